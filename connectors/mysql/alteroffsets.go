@@ -12,7 +12,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -109,7 +110,7 @@ func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) err
 }
 
 // checkOffsetFields finds the mistakes that decodeOffset tolerates.
-func checkOffsetFields(fields cdc.OffsetFields) error {
+func checkOffsetFields(fields relational.OffsetFields) error {
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		switch name {
 		case "file", "gtids", "snapshot", "snapshot_completed", "penstock", "penstock_snapshot", "penstock_incremental":
@@ -136,7 +137,7 @@ func checkOffsetFields(fields cdc.OffsetFields) error {
 
 // checkUnfinishedSnapshots refuses to take a snapshot to another position. Its jobs follow the renames in the log, and
 // the rows that it has sent rely on the changes after them.
-func checkUnfinishedSnapshots(o *offset, fields cdc.OffsetFields) error {
+func checkUnfinishedSnapshots(o *offset, fields relational.OffsetFields) error {
 	hasJobs := fields["penstock_snapshot"] != nil || fields["penstock_incremental"] != nil
 	if o.hasUnfinishedSnapshot || hasJobs && o.History == "" {
 		return errors.New("the offset is in the middle of a snapshot, which cannot go on from another position. " +
@@ -172,7 +173,7 @@ func (s *settings) checkAgainstLog(ctx context.Context, conn *server.Conn, o *of
 			"If the position is right, leave that field out", o.position)
 	}
 	if o.seconds != 0 && boundary.Seconds != 0 && o.seconds != boundary.Seconds {
-		return fmt.Errorf("a change of ts_sec has no effect; use `penstock connector offsets set %s --to TIME`", s.name())
+		return fmt.Errorf("a change of ts_sec has no effect; use `penstock connector offsets set %s --to TIME`", s.ConnectorName())
 	}
 	return nil
 }
@@ -191,7 +192,7 @@ func (s *settings) requireBoundary(ctx context.Context, conn *server.Conn, p bin
 	}
 	if p.Pos > files[i].Pos {
 		return b, fmt.Errorf("%s is beyond the end of the file, which is at %d. "+
-			"For the end of the log, use `penstock connector offsets set %s --to latest`", p, files[i].Pos, s.name())
+			"For the end of the log, use `penstock connector offsets set %s --to latest`", p, files[i].Pos, s.ConnectorName())
 	}
 
 	b, err = conn.BoundaryAt(ctx, p)

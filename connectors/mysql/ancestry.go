@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -14,11 +14,11 @@ import (
 // which is stored in the schema history together with the statement that has changed it (I4).
 
 // rulesIn returns the rules for the columns of a table in a catalog.
-func (s *settings) rulesIn(catalog *schema.Catalog, table *schema.Table) *cdc.ColumnRules {
+func (s *settings) rulesIn(catalog *schema.Catalog, table *schema.Table) *relational.ColumnRules {
 	return s.RulesFor(toCDC(table.ID), table.ColumnNames(), catalog.Ancestry(table.ID).Lineage)
 }
 
-func (t *tables) rulesOf(table *schema.Table) *cdc.ColumnRules {
+func (t *tables) rulesOf(table *schema.Table) *relational.ColumnRules {
 	return t.settings.rulesIn(t.catalog, table)
 }
 
@@ -113,7 +113,7 @@ func (u *ancestryUpdate) changed() (ancestries []schema.Ancestry) {
 }
 
 // rulesAt returns the rules for a name at the current step.
-func (u *ancestryUpdate) rulesAt(id schema.TableID) *cdc.ColumnRules {
+func (u *ancestryUpdate) rulesAt(id schema.TableID) *relational.ColumnRules {
 	columns, isTracked := u.columns[id]
 	if !isTracked {
 		columns = u.catalog.Table(id).ColumnNames()
@@ -201,15 +201,15 @@ func (u *ancestryUpdate) inheritFromLookalikes(table *schema.Table) {
 	compare := func(other schema.TableID, otherColumns []string) {
 		original := u.settings.RulesFor(toCDC(other), otherColumns, u.catalog.Ancestry(other).Lineage)
 		resemblance := original.ResemblanceOf(id, columns)
-		if resemblance == cdc.Unrelated {
+		if resemblance == relational.Unrelated {
 			return
 		}
 
 		a, inheritance := u.catalog.Ancestry(table.ID), original.Inheritance()
-		if resemblance == cdc.AlteredCopy && a.Predecessor == nil {
+		if resemblance == relational.AlteredCopy && a.Predecessor == nil {
 			a.Predecessor = otherColumns
 		}
-		if resemblance == cdc.AlteredCopy || u.rulesOf(table).HidesMoreWith(inheritance) {
+		if resemblance == relational.AlteredCopy || u.rulesOf(table).HidesMoreWith(inheritance) {
 			a.Lineage = a.Lineage.Merge(inheritance)
 			u.put(a)
 		}

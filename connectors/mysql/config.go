@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
@@ -21,7 +21,7 @@ var Source = connectapi.Source[Config]{
 		Capabilities: capabilities(),
 		Doc:          "Captures row changes of MySQL and MariaDB: a snapshot, then the binary log.",
 		Aliases:      []string{"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
-		Metrics:      slices.Concat(cdc.ProgressMetrics, cdc.StreamMetrics, ownMetrics),
+		Metrics:      slices.Concat(cdc.Metrics, ownMetrics),
 		OtherKeys:    slices.Concat(cdc.OtherKeys, otherKeys),
 	},
 	Validate:              validate,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -111,8 +111,11 @@ func (t *task) correctDefinition(table *schema.Table) {
 	})
 }
 
-// loadCatalog reads the definitions at the offset from the history.
+// loadCatalog reads the definitions at the offset from the history, unless the task has them.
 func (t *task) loadCatalog(ctx context.Context) error {
+	if t.tables.catalog != nil {
+		return nil
+	}
 	if t.offset.History == "" {
 		index, err := t.history.readIndex(ctx, t.host, t.conn.Dialect)
 		if err != nil {
@@ -154,7 +157,7 @@ func (t *task) recoverCatalog(ctx context.Context) error {
 	// The first version of the connector wrote no history as long as there were no tables.
 	if !t.settings.RecoversHistory && len(captured) > 0 {
 		return fmt.Errorf("the schema history topic %s %w, so old events could not be read. Restore the topic, "+
-			"or make it again with snapshot.mode=recovery, or %s", t.settings.HistoryTopic, errHistoryLost, t.settings.newSnapshotAdvice())
+			"or make it again with snapshot.mode=recovery, or %s", t.settings.HistoryTopic, errHistoryLost, t.settings.NewSnapshotAdvice())
 	}
 
 	d, err := t.readDefinitions(ctx, request.From, t.settings.wantsDefinition)

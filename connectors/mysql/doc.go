@@ -33,7 +33,7 @@
 //	values   values of columns, from row images and from results
 //	charset  text in the servers' character sets
 //
-// What does not depend on MySQL is in connectors/internal/cdc.
+// What does not depend on MySQL is in connect-api/cdc and connectors/internal/relational.
 //
 // # Invariants
 //

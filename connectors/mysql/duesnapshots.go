@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -24,13 +25,13 @@ func (t *task) askForSnapshot(definition *schema.Table, reason string) {
 	isPartlySent := func(job cdc.Job) bool { return job.Table == toCDC(id) && job.After != nil } // its end mends nothing
 	isFull := !isListed && len(t.offset.DueSnapshots) >= maxDueSnapshots
 	if isFull || slices.ContainsFunc(slices.Concat(t.offset.ConsistentJobs, t.offset.IncrementalJobs), isPartlySent) {
-		t.status.WarnAndShow(cdc.Warning{Subject: table, Message: reason})
+		t.status.ShowWrongRows(relational.CodeSnapshotNeeded, toCDC(id), relational.Resync, reason)
 		return
 	}
 
 	// An incremental snapshot needs a key. And it would send the rows that an override leaves out, which may still have an
 	// earlier name of the table.
-	command := "penstock connector snapshot " + t.settings.name() + " " + table
+	command := "penstock connector snapshot " + t.settings.ConnectorName() + " " + table
 	if len(definition.Key) == 0 || len(t.settings.SnapshotSelects) > 0 {
 		command += " --blocking"
 	}
@@ -38,21 +39,27 @@ func (t *task) askForSnapshot(definition *schema.Table, reason string) {
 	if !isListed {
 		t.offset.DueSnapshots = append(slices.Clone(t.offset.DueSnapshots), table) // copies of the offset share the old memory
 	}
-	t.status.ShowDueSnapshot(table, reason+". Run "+command)
+	t.status.ShowLoss(relational.CodeSnapshotNeeded, connectapi.Subject{Table: table}, relational.Resync,
+		dueSnapshotPrefix(table)+reason+". Run "+command)
 }
 
-// noteSnapshotDone is called when a job has sent all its rows.
-func (t *task) noteSnapshotDone(job cdc.Job) {
-	if job.Condition == "" {
-		t.withdrawDueSnapshot(job.Table.String())
-	}
+// dueSnapshotPrefix returns how each message begins that asks for a snapshot of a table. Earlier releases have stored
+// such warnings without a code.
+func dueSnapshotPrefix(table string) string {
+	return "table " + table + " needs a snapshot: "
 }
 
-func (t *task) withdrawDueSnapshot(table string) {
-	if i := slices.Index(t.offset.DueSnapshots, table); i >= 0 {
-		t.offset.DueSnapshots = slices.Delete(slices.Clone(t.offset.DueSnapshots), i, i+1)
-		t.status.WithdrawDueSnapshot(table)
+// JobDone implements [cdc.JobObserver].
+func (t *task) JobDone(job cdc.Job) {
+	table := job.Table.String()
+	i := slices.Index(t.offset.DueSnapshots, table)
+	if i < 0 || job.Condition != "" {
+		return
 	}
+
+	t.offset.DueSnapshots = slices.Delete(slices.Clone(t.offset.DueSnapshots), i, i+1)
+	t.status.Resolve(connectapi.Resolution{Code: relational.CodeSnapshotNeeded, Subject: connectapi.Subject{Table: table}})
+	t.status.Resolve(connectapi.Resolution{MessagePrefix: dueSnapshotPrefix(table)})
 }
 
 // noteTableLists stores in the offset which tables are captured. If it was written for other lists, the user is asked for
@@ -91,8 +98,7 @@ func (t *task) noteTableLists(conn *server.Conn) error {
 
 // warnOfNewTables is for tables that are too many to be named, or not known.
 func (t *task) warnOfNewTables(what string) {
-	text := what + ". Of a table that was added only new changes are sent; for the rows that it already has, " +
-		"run penstock connector snapshot " + t.settings.name() + " with its name, and with --blocking if it has no key"
-	t.log.Warn(text)
-	t.status.ShowHint(tableListsChanged, connectapi.LastingPrefix+text)
+	t.status.ShowTaskLoss(relational.CodeSnapshotNeeded, relational.NoRemedy, "%s. Of a table that was added only new "+
+		"changes are sent; for the rows that it already has, run penstock connector snapshot %s with its name, and with "+
+		"--blocking if it has no key", what, t.settings.ConnectorName())
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
 // warnOfEarlierRun warns if a connector without an offset finds a schema history of its topic.prefix. Its topics then have
@@ -22,11 +24,12 @@ func (t *task) warnOfEarlierRun(ctx context.Context) {
 		return
 	}
 
-	advice := fmt.Sprintf(deletedRowsAdvice, t.settings.name())
+	advice := fmt.Sprintf(deletedRowsAdvice, t.settings.ConnectorName())
 	if !t.settings.ReadsRows {
 		advice = "With snapshot.mode=" + t.settings.SnapshotMode + ", no change in between is sent. " + advice
 	}
-	t.status.WarnOfData("the connector begins without an offset, but topic %s shows an earlier run with topic.prefix=%s. %s",
+	t.status.ShowTaskLoss(relational.CodeEarlierRun, relational.Rebuild,
+		"the connector begins without an offset, but topic %s shows an earlier run with topic.prefix=%s. %s",
 		t.settings.HistoryTopic, t.settings.Prefix, advice)
 }
 

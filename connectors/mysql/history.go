@@ -11,7 +11,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -232,7 +233,7 @@ func (h *history) visit(
 
 // isAfterOffset reports whether the statement of a record is read again when the log is followed from the offset.
 func (h *history) isAfterOffset(record *schema.Record, value []byte, conn *server.Conn) bool {
-	position := cdc.OffsetFields(record.Position)
+	position := relational.OffsetFields(record.Position)
 	gtids, err := conn.ParseGTIDs(position.Text("gtids"))
 	hasGTIDs := err == nil && !gtids.IsEmpty() && h.offset.gtids != nil && !h.ignoresGTIDs
 	isFromFirstConnector := bytes.Contains(value, []byte(`"penstockType"`))

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
@@ -56,7 +56,7 @@ func (h *history) readIndex(
 
 // add adds the anchors before and after a record.
 func (x *historyIndex) add(id, previousID string, record *schema.Record) {
-	fields := cdc.OffsetFields(record.Position)
+	fields := relational.OffsetFields(record.Position)
 	if x.firstOwn.File == "" {
 		x.firstOwn = positionOf(fields)
 	}

@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
 func TestKeysWithoutEffectAreFoundEvenWithoutAServer(t *testing.T) {
@@ -73,7 +74,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		message.key.columns column.propagate.source.type datatype.propagate.source.type provide.transaction.metadata
 		extended.headers.enabled heartbeat.interval.ms snapshot.select.statement.overrides snapshot.max.threads
 		snapshot.delay.ms signal.enabled.channels notification.enabled.channels`
-	s := &settings{Settings: &cdc.Settings{}}
+	s := &settings{Settings: &relational.Settings{Settings: &cdc.Settings{}}}
 
 	undecided, err := idlekeys.Undecided[Config](s.keyConditions(), always)
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
 )
 
 // These are the counters of problems.
@@ -24,38 +23,12 @@ var ownMetrics = []connectapi.Metric{
 	{Name: "schema_changes", Counter: true, Help: "Statements in the log that have changed definitions."},
 }
 
-// These are the warnings about the connector as a whole.
-const (
-	tableListsChanged cdc.Hint = iota
-	heartbeatQueryFails
-	negativeValue
-	logWasLost
-	workTablesSkipped
-)
-
 // retentionInterval is how often the server is asked how long it keeps its log.
 const retentionInterval = time.Minute
 
-// logCounts count what a task has read from the log.
-type logCounts struct {
-	cdc.LogCounts
-	schemaChanges   int64
-	retentionReadAt time.Time
-}
-
-// addLogMetrics adds the counts to the metrics of a report. Now and then it measures the retention anew.
-func (t *task) addLogMetrics(metrics map[string]float64) {
-	t.counts.AddTo(metrics)
-	metrics["schema_changes"] = float64(t.counts.schemaChanges)
-
-	if time.Since(t.counts.retentionReadAt) >= retentionInterval {
-		t.measureRetention()
-	}
-}
-
 // measureRetention finds the retention of the log for all later reports.
 func (t *task) measureRetention() {
-	t.counts.retentionReadAt = time.Now()
+	t.retentionReadAt = time.Now()
 	if seconds, err := t.logRetention(); err == nil { // a broken connection shows elsewhere
 		t.status.SetMetrics(map[string]float64{"log_retention_seconds": seconds})
 	}

@@ -1,13 +1,13 @@
 package mysql
 
 import (
-	"encoding/json"
 	"errors"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 )
 
@@ -44,7 +44,7 @@ type extension struct {
 	Partial     partialTransaction `json:"partial,omitzero"`
 
 	cdc.SnapshotState
-	cdc.TableLists
+	relational.TableLists
 	DueSnapshots []string `json:"due,omitempty"` // tables for whose snapshot a warning asks
 }
 
@@ -102,15 +102,14 @@ func (o *offset) encode() connectapi.Offset {
 	}
 
 	o.Version, o.At = extensionVersion, o.position.String()
-	extension, _ := json.Marshal(o.extension) // strings and numbers always can be
-	pairs := []any{"penstock", string(extension)}
+	var pairs []any
 	for name, value := range o.logFields() {
 		pairs = append(pairs, name, value)
 	}
-	return connectapi.NewOffset(append(pairs, o.OffsetFields()...)...)
+	return o.Encode(o.extension, pairs...)
 }
 
-func positionOf(f cdc.OffsetFields) binlog.Position {
+func positionOf(f relational.OffsetFields) binlog.Position {
 	return binlog.Position{File: f.Text("file"), Pos: uint64(max(f.Number("pos"), binlog.FirstEvent))}
 }
 
@@ -121,7 +120,7 @@ func decodeOffset(stored connectapi.Offset, parseGTIDs func(string) (mysql.GTIDS
 		return o, nil
 	}
 
-	var fields cdc.OffsetFields
+	var fields relational.OffsetFields
 	fields, err := stored.Fields()
 	if err != nil {
 		return o, err
@@ -140,27 +139,24 @@ func decodeOffset(stored connectapi.Offset, parseGTIDs func(string) (mysql.GTIDS
 		o.decodeDebezium(fields)
 		return o, nil
 	}
-	err = o.decodeExtension(fields)
+	err = o.decodeExtension(stored)
 	return o, err
 }
 
-func (o *offset) decodeExtension(fields cdc.OffsetFields) error {
-	if err := json.Unmarshal([]byte(fields.Text("penstock")), &o.extension); err != nil {
-		return err
-	}
+func (o *offset) decodeExtension(stored connectapi.Offset) error {
+	err := o.Decode(stored, &o.extension)
 	if o.Version > extensionVersion {
 		return errors.New("a newer version of the connector has written it")
 	}
 	if o.At != o.position.String() {
 		o.movedFrom = anchor{o.History, binlog.ParsePosition(o.At), o.Fingerprint}
 		o.extension = extension{SnapshotState: o.SnapshotState, TableLists: o.TableLists, DueSnapshots: o.DueSnapshots}
-		o.Reloads = nil
+		o.NoteMoved()
 	}
-
-	return o.ReadJobs(fields)
+	return err
 }
 
-func (o *offset) decodeDebezium(fields cdc.OffsetFields) {
+func (o *offset) decodeDebezium(fields relational.OffsetFields) {
 	o.hasUnfinishedSnapshot, o.hasUnfinishedIncremental = fields.UnfinishedSnapshots()
 
 	o.Partial = partialTransaction{

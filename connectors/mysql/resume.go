@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -28,15 +29,15 @@ func (e *lostLogError) Error() string {
 		e.position, e.time.UTC().Format(time.RFC3339), e.reason, e.connector, fmt.Sprintf(deletedRowsAdvice, e.connector))
 }
 
-const deletedRowsAdvice = "Rows that were deleted meanwhile get no event, and stay in the sinks' targets until those are rebuilt " +
-	"(Elasticsearch: penstock connector reload with --from-snapshot %s; Iceberg: penstock lake drop --help)"
+const deletedRowsAdvice = "Rows that were deleted meanwhile get no event, and stay in the sinks' targets until those " +
+	"are rebuilt (" + relational.RebuildAdvice + ")"
 
 func (t *task) lostLog(format string, args ...any) error {
 	return &lostLogError{
 		position:  t.offset.position,
 		time:      time.Unix(t.offset.seconds, 0),
 		reason:    fmt.Sprintf(format, args...),
-		connector: t.settings.name(),
+		connector: t.settings.ConnectorName(),
 	}
 }
 

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
 // publishStatement sends a statement of the log to the schema change topic, once for each table that it has changed.
 func (t *task) publishStatement(from origin, statement *schema.Statement, changes []schema.Change) {
-	t.counts.schemaChanges++
+	t.schemaChanges++
 	from.thread = 0
 	if len(changes) == 0 || len(statement.Tables) == 0 {
 		from.table = schema.TableID{Database: statement.Database}
@@ -109,7 +109,7 @@ func (t *task) publishSchemaChange(from origin, sql string, changes ...schema.Ch
 	value = connectapi.AppendInt(value, time.Now().UnixMilli())
 	value = connectapi.AppendString(connectapi.AppendNotNull(value), database)
 	value = connectapi.AppendNull(value) // schemaName
-	value = cdc.AppendOptionalString(value, sql)
+	value = relational.AppendOptionalString(value, sql)
 	value = schema.AppendTableChanges(value, changes, s.SendsComments)
 	t.out.Add(t.source.schemaChanges, connectapi.AppendString(nil, database), value)
 }

@@ -8,8 +8,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/topicrules"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -18,7 +19,7 @@ import (
 
 // settings is a checked configuration.
 type settings struct {
-	*cdc.Settings
+	*relational.Settings
 	Options
 
 	shape connectapi.RecordShape // only set in a task
@@ -31,7 +32,7 @@ type settings struct {
 
 func newSettings(cfg Config) (*settings, error) {
 	cfg, modeErr := cdc.NormalizeModes[Config](cfg.Raw)
-	common, err := cdc.NewSettings(cfg.Config, "database")
+	common, err := relational.NewSettings(cfg.Config, "database")
 	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err
 	}
@@ -193,17 +194,6 @@ func (s *settings) isOutbox(id schema.TableID) bool {
 // hasOverride reports whether snapshot.select.statement.overrides has a SELECT for a table.
 func (s *settings) hasOverride(id schema.TableID) bool {
 	return s.SelectFor(toCDC(id)) != ""
-}
-
-// name returns the name of the connector, for the commands that messages suggest.
-func (s *settings) name() string {
-	return cmp.Or(s.Raw["name"], "CONNECTOR")
-}
-
-// newSnapshotAdvice returns the end of the errors after which the log cannot be read on.
-func (s *settings) newSnapshotAdvice() string {
-	return "take a new snapshot with `penstock connector offsets reset " + s.name() + "` " +
-		"(and snapshot.mode=initial). Rows that were deleted in between get no event"
 }
 
 // replicaName returns the name under which the server lists the connector among its replicas.

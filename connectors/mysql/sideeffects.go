@@ -5,14 +5,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
 // warnOfUnloggedRows warns of a schema change after which a copy of a captured table may differ from it.
 func (t *tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.Table, change schema.Change) {
 	isBeyondReload := leavesStaleRows(statement, before, change)
-	warn := func(id schema.TableID, effect string) {
+	warn := func(code string, id schema.TableID, effect string) {
 		if !t.settings.captures(id) {
 			return
 		}
@@ -20,19 +21,19 @@ func (t *tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.
 		w := cdc.Warning{Subject: id.String(), Message: effect + "; the log has no events for its rows"}
 		t.status.Count(unloggedChanges, w)
 		if isBeyondReload {
-			t.status.Show(w)
+			t.status.ShowWrongRows(code, toCDC(id), relational.Rebuild, w.Message)
 		}
 	}
 
 	switch {
 	case change.IsForgotten:
 	case change.Type == schema.Drop, change.Type == schema.Create && before != nil:
-		warn(change.ID, "a table was dropped")
+		warn(relational.CodeTableDropped, change.ID, "a table was dropped")
 	case change.PreviousID != schema.TableID{}:
-		warn(change.PreviousID, "a table was renamed")
-		warn(change.ID, "a table has got this name")
+		warn(relational.CodeTableRenamed, change.PreviousID, "a table was renamed")
+		warn(relational.CodeTableRenamed, change.ID, "a table has got this name")
 	case before != nil && !keepsRows(statement, before, change.Table):
-		warn(change.ID, "ALTER TABLE may have changed the values or keys of a table")
+		warn(relational.CodeKeyChanged, change.ID, "ALTER TABLE may have changed the values or keys of a table")
 	}
 }
 
@@ -87,7 +88,8 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 		s.askForSnapshot(after, "it is not sent again after its schema change, since "+
 			"snapshot.select.statement.overrides limits its rows. Check that key first")
 	case len(after.Key) == 0:
-		s.status.WarnAndShow(cdc.Warning{Subject: change.ID.String(), Message: "a table is not sent again after its schema change, since it has no key"})
+		s.status.ShowWrongRows(relational.CodeTableRewritten, job.Table, relational.Rebuild,
+			"a table is not sent again after its schema change, since it has no key")
 	case !slices.Concat(s.offset.ConsistentJobs, s.offset.IncrementalJobs, cdc.Jobs{job}).FitIntoOffset():
 		s.askForSnapshot(after, "it is not sent again after its schema change, since too many wait")
 	default:
@@ -112,7 +114,7 @@ func (s *sender) warnIfRewritten(statement *schema.Statement, before *schema.Tab
 	}
 
 	if len(change.Table.Key) == 0 { // a snapshot would add its rows to the old ones
-		s.status.Show(cdc.Warning{Subject: change.ID.String(), Message: text})
+		s.status.ShowWrongRows(relational.CodeTableRewritten, toCDC(change.ID), relational.Rebuild, text)
 	} else {
 		s.askForSnapshot(change.Table, text)
 	}

@@ -4,9 +4,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
-	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
 )
 
@@ -32,34 +31,21 @@ func newSignalReader(definition *schema.Table, m *replication.TableMapEvent, o *
 	return &signalReader{images, table.Schemas()}, err
 }
 
-// read calls handle with the signal in each new row, and with the reason if the row is none.
-func (r *signalReader) read(rows values.Rows, handle func(cdc.Signal, error) error) error {
+// read calls handle with the texts of the columns in each new row.
+func (r *signalReader) read(rows values.Rows, handle func(columns ...string) error) error {
 	if rows.Kind != values.Insert {
 		return nil
 	}
-	return r.images.Read(rows, func(_, after *cdc.Row) error { return handle(cdc.SignalOfRow(after, r.schemas)) })
-}
 
-// signalTarget returns what the signals act on.
-func (s *stream) signalTarget() *cdc.SignalTarget {
-	return &cdc.SignalTarget{
-		State:       &s.offset.SnapshotState,
-		Tables:      s.capturedTables,
-		IsTransient: server.IsTransient,
-		OnChange:    func() { s.incremental = incremental{stream: s} }, // it begins again with the jobs that are left
-	}
-}
-
-func (s *stream) handleSignal(signal cdc.Signal, problem error) error {
-	return s.signals.Handle(s.target, signal, problem)
-}
-
-func (t *task) capturedTables() ([]cdc.TableID, error) {
-	ids, err := t.conn.Tables(t.settings.captures)
-
-	var tables []cdc.TableID
-	for _, id := range ids {
-		tables = append(tables, toCDC(id))
-	}
-	return tables, err
+	return r.images.Read(rows, func(_, after *cdc.Row) error {
+		texts := make([]string, len(r.schemas))
+		for i, schema := range r.schemas {
+			reader := connectapi.NewReader(after.Value(i))
+			if value := reader.Value(schema); !value.IsNull() {
+				text, _ := value.AppendText(nil) // a value that has none makes a bad signal, which is reported as such
+				texts[i] = string(text)
+			}
+		}
+		return handle(texts...)
+	})
 }

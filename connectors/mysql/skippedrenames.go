@@ -40,7 +40,7 @@ func (t *task) followSkippedRenames(ctx context.Context, last anchor, now *schem
 		return err
 	}
 
-	replay := &tables{catalog: before, settings: t.settings, status: t.status}
+	replay := &tables{catalog: before, settings: t.settings, driver: t.driver, status: t.status}
 	for _, statement := range skipped {
 		definitions := replay.definitionsOf(statement)
 		changes, _ := before.Apply(statement) // as in the stream, its tables are forgotten if it fails

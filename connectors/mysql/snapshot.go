@@ -4,58 +4,45 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
-// runSnapshot calls snapshot. If the server refuses it a connection, the next attempt has half as many threads, since
-// the snapshot's own readers may be what has used up the limit.
-func (t *task) runSnapshot(ctx context.Context, snapshot func(context.Context) error) error {
-	err := snapshot(ctx)
-
-	switch {
-	case err == nil:
-		t.snapshotThreads = t.settings.SnapshotThreads
-	case server.IsOutOfConnections(err) && t.snapshotThreads > 1:
-		t.snapshotThreads /= 2
-		t.log.Warn("the server allows too few connections for snapshot.max.threads, so the snapshot has fewer threads",
-			"threads", t.snapshotThreads)
-	}
-	return err
-}
-
-// takeFirstSnapshot gives the task its first offset and the definitions of the tables, and reads their rows.
-func (t *task) takeFirstSnapshot(ctx context.Context) error {
+// FirstSnapshot implements [cdc.Snapshots]. It also gives the task the definitions of the tables.
+func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 	t.warnOfEarlierRun(ctx)
-	t.pause(ctx, "snapshot.delay.ms", t.settings.SnapshotDelay)
 	ancestries, err := t.earlierAncestries(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := t.showWorkTables(); err != nil {
-		return err
+		return nil, err
 	}
 
 	v, err := t.openFirstView(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer v.close()
 	v.definitions.ancestries = ancestries
+	if err := t.beginAt(ctx, v); err != nil {
+		v.close()
+		return nil, err
+	}
+	return &snapshot{task: t, view: v}, nil
+}
 
+// beginAt gives the task its first offset.
+func (t *task) beginAt(ctx context.Context, v *view) error {
 	first, err := t.firstOffset(ctx, v)
 	if err != nil {
 		return err
 	}
 	t.offset = first
-	t.log.Info("snapshot begins", "tables", len(first.ConsistentJobs), "position", v.position.String(), "gtids", first.gtidText())
 
 	if err := t.useDefinitions(ctx, v.definitions); err != nil {
 		return err
@@ -63,27 +50,8 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 	if err := t.publishDefinitions(ctx, v); err != nil {
 		return err
 	}
-	t.out.NotifyOfSnapshot("STARTED", map[string]string{"data_collections": first.ConsistentJobs.Names()})
-
-	// With this offset, rows that are deleted after they were sent get their events, even if the task is killed.
-	if err := t.flush(ctx); err != nil {
-		return err
-	}
-	if err := t.readTables(ctx, v); err != nil {
-		return err
-	}
-
-	v.close()
-	t.pause(ctx, "streaming.delay.ms", t.settings.StreamingDelay)
+	t.driver.AnnounceSnapshot(first.ConsistentJobs)
 	return nil
-}
-
-func (t *task) pause(ctx context.Context, key string, length time.Duration) {
-	if length > 0 {
-		t.status.SetWaiting("the end of " + key)
-		wait.Sleep(ctx, length)
-		t.status.SetWaiting("")
-	}
 }
 
 func (t *task) openFirstView(ctx context.Context) (*view, error) {
@@ -111,7 +79,7 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 		seconds:  time.Now().Unix(),
 		extension: extension{
 			Server:        t.conn.Identity,
-			SnapshotState: cdc.SnapshotState{Signals: t.offset.Signals},
+			SnapshotState: t.offset.Cleared(),
 			TableLists:    t.settings.TableLists(),
 			DueSnapshots:  t.offset.DueSnapshots,
 		},
@@ -127,6 +95,7 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 		return o, err
 	}
 
+	var tables []cdc.TableID
 	for _, definition := range v.definitions.tables {
 		id := definition.Table.ID
 		if definition.Table.IsSequence || !t.settings.captures(id) {
@@ -135,85 +104,47 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 		if err := t.warnOfCascades(id, definition.SQL); err != nil {
 			return o, err
 		}
-		if t.settings.ReadsRows && t.settings.IsInFirstSnapshot(toCDC(id)) {
-			o.ConsistentJobs = append(o.ConsistentJobs, cdc.Job{Table: toCDC(id)})
+		if t.settings.ReadsRows {
+			tables = append(tables, toCDC(id))
 		}
 	}
-	return o, t.settings.SortJobs(o.ConsistentJobs, t.estimateRows)
+	o.ConsistentJobs, err = t.driver.FirstJobs(tables)
+	return o, err
 }
 
-func (t *task) estimateRows(table cdc.TableID) (int64, error) {
-	size, err := t.conn.SizeOf(fromCDC(table))
-	return size.Rows, err
-}
-
-// continueSnapshot reads the tables of a blocking snapshot, or those that an interrupted snapshot has left.
-func (t *task) continueSnapshot(ctx context.Context) error {
+// NextSnapshot implements [cdc.Snapshots].
+func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
+	if err := t.loadCatalog(ctx); err != nil {
+		return nil, err
+	}
 	if t.offset.IsInFirstSnapshot() && !t.settings.ReadsRows && !t.settings.RecoversHistory {
-		t.status.WarnOfData("the snapshot is not finished, because snapshot.mode was changed. To send the missing rows, run "+
-			"penstock connector snapshot %s with these tables: %.500s", t.settings.name(), fmt.Sprint(t.offset.ConsistentJobs.Names()))
+		t.status.ShowCancelledSnapshot(t.offset.ConsistentJobs)
 		t.offset.ConsistentJobs = nil
-		return nil
+		return nil, nil
 	}
 
 	// Most of the log is read before the view is opened, since the server has to keep old rows for a view.
 	end, err := t.conn.LogEnd()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := t.followLogTo(ctx, end); err != nil || len(t.offset.ConsistentJobs) == 0 {
-		return err
+		return nil, err
 	}
 
 	v, err := t.openView(ctx, t.snapshotThreads, t.settings.captures)
 	if err != nil && isFinal(err) && !t.offset.IsInFirstSnapshot() {
-		t.signals.AbandonBlockingSnapshots(&t.offset.SnapshotState, err)
-		return t.flush(ctx)
+		t.driver.AbandonSnapshots(err)
+		return nil, t.out.Flush(ctx)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer v.close()
 	if err := t.followLogTo(ctx, v.position); err != nil {
-		return err
+		v.close()
+		return nil, err
 	}
-
-	t.log.Info("snapshot goes on", "tables", len(t.offset.ConsistentJobs), "position", v.position.String())
-	return t.readTables(ctx, v)
-}
-
-// readTables does all jobs from a view at the offset's position.
-func (t *task) readTables(ctx context.Context, v *view) error {
-	if !t.offset.IsInFirstSnapshot() {
-		defer t.signals.AllowInterruption(t.conn.Abort)()
-	}
-
-	tables, err := t.planTables(v)
-	if err == nil {
-		err = t.readChunks(ctx, v, tables)
-	}
-
-	// A mistake in a signal, such as in its condition, must not stop the connector for good.
-	if failed, ok := errors.AsType[*jobError](err); ok && isFinal(failed) && failed.job.SignalID != "" {
-		t.status.SignalFailed(failed.job.SignalID, err)
-		t.offset.ConsistentJobs = slices.DeleteFunc(t.offset.ConsistentJobs, failed.job.IsSame)
-		return nil
-	}
-	return err
-}
-
-// jobError is an error in reading one table.
-type jobError struct {
-	job cdc.Job
-	err error
-}
-
-func (e *jobError) Error() string {
-	return fmt.Sprintf("reading table %s in the snapshot: %v", e.job.Table, e.err)
-}
-
-func (e *jobError) Unwrap() error {
-	return e.err
+	return &snapshot{task: t, view: v}, nil
 }
 
 // isFinal reports whether a snapshot is not tried again after an error.
@@ -221,48 +152,68 @@ func isFinal(err error) bool {
 	return !server.IsTransient(err) && !errors.Is(err, errSchemaChanged) && !errors.Is(err, context.Canceled)
 }
 
-// planTables returns a plan for each job. It removes the jobs for tables that are gone, or no longer captured.
-func (t *task) planTables(v *view) ([]*tablePlan, error) {
-	definitions := map[cdc.TableID]*schema.Table{}
-	for _, definition := range v.definitions.tables {
-		definitions[toCDC(definition.Table.ID)] = definition.Table
-	}
-	t.offset.ConsistentJobs = slices.DeleteFunc(t.offset.ConsistentJobs, func(j cdc.Job) bool { return definitions[j.Table] == nil })
-
-	plans := make([]*tablePlan, len(t.offset.ConsistentJobs))
-	for i, job := range t.offset.ConsistentJobs {
-		var err error
-		if plans[i], err = t.planTable(definitions[job.Table], job); server.IsMissing(err) {
-			return nil, errSchemaChanged
-		} else if err != nil {
-			return nil, &jobError{job, err}
-		}
-	}
-	return plans, nil
+// snapshot is a view at the offset's position.
+type snapshot struct {
+	*task
+	view         *view
+	stopAborting func() bool // nil before Plan
 }
 
-func (t *task) planTable(definition *schema.Table, job cdc.Job) (plan *tablePlan, err error) {
-	t.correctDefinition(definition)
-	plan = &tablePlan{job: job}
-	if plan.capture, err = t.tables.captureOf(definition); err != nil {
-		return nil, err
+// Close implements [cdc.Snapshot].
+func (s *snapshot) Close() {
+	if s.stopAborting != nil {
+		s.stopAborting()
+	}
+	s.view.close()
+}
+
+// Plan implements [cdc.Snapshot]. It removes the jobs for tables that are gone, or no longer captured.
+func (s *snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
+	s.stopAborting = context.AfterFunc(ctx, s.conn.Abort) // it looks for the bounds of chunks
+
+	definitions := map[cdc.TableID]*schema.Table{}
+	for _, definition := range s.view.definitions.tables {
+		definitions[toCDC(definition.Table.ID)] = definition.Table
+	}
+	isGone := func(job cdc.Job) bool { return definitions[job.Table] == nil }
+	s.offset.ConsistentJobs = slices.DeleteFunc(s.offset.ConsistentJobs, isGone)
+
+	plan, guard := cdc.Plan{Readers: len(s.view.readers)}, newViewGuard(s.view, s.offset.ConsistentJobs)
+	for _, job := range s.offset.ConsistentJobs {
+		table, err := s.planTable(definitions[job.Table], job, guard)
+		if server.IsMissing(err) {
+			return plan, errSchemaChanged
+		}
+		if err != nil {
+			return plan, &cdc.JobError{Job: job, Err: err}
+		}
+		plan.Tables = append(plan.Tables, table)
 	}
 
-	// The condition of a blocking snapshot may be a whole statement, as Debezium has it.
-	if job.HasOwnSelect() {
-		plan.ownSelect = job.Condition
-	} else if job.Condition == "" {
-		plan.ownSelect = t.settings.SelectFor(job.Table)
+	for _, conn := range s.view.readers {
+		if err := conn.Exec(s.settings.lockTimeoutSQL(), "SAVEPOINT no_tables"); err != nil {
+			return plan, err
+		}
 	}
-	if plan.chunker, err = t.chunkerFor(definition, definition.Key, &plan.job); err != nil {
-		return nil, err
+	return plan, nil
+}
+
+func (s *snapshot) planTable(definition *schema.Table, job cdc.Job, guard *viewGuard) (plan cdc.TablePlan, err error) {
+	s.correctDefinition(definition)
+	scan := &viewScan{readers: s.view.readers, guard: guard, ownSelect: s.settings.OwnSelect(job)}
+	scan.conn = s.conn
+	if scan.capture, err = s.tables.captureOf(definition); err != nil {
+		return plan, err
+	}
+	if scan.chunker, err = s.chunkerFor(definition, definition.Key, &job); err != nil {
+		return plan, err
 	}
 
 	const minRowBytes, bytesPerColumn = 64, 8
-	size, err := t.conn.SizeOf(definition.ID)
+	size, err := s.conn.SizeOf(definition.ID)
 	rowBytes := int(max(size.RowBytes, minRowBytes)) + bytesPerColumn*len(definition.Columns)
-	plan.chunkRows = cmp.Or(t.settings.SnapshotChunkRows, max(cdc.ChunkBytes/rowBytes, 1))
-	return plan, err
+	chunkRows := cmp.Or(s.settings.SnapshotChunkRows, cdc.ChunkBytes/rowBytes)
+	return cdc.TablePlan{Scan: scan, Order: job.Order, ChunkRows: chunkRows}, err
 }
 
 // chunkerFor returns the chunker for a job. The job starts again if the order of its table has changed.
@@ -277,17 +228,4 @@ func (t *task) chunkerFor(definition *schema.Table, key []string, job *cdc.Job) 
 
 	job.UseOrder(chunker.Order())
 	return chunker, nil
-}
-
-// estimateProgress returns the progress of a snapshot that starts or resumes now.
-func (t *task) estimateProgress(jobs cdc.Jobs) (cdc.Progress, error) {
-	progress := cdc.Progress{Started: time.Now()}
-	for _, job := range jobs {
-		size, err := t.conn.SizeOf(fromCDC(job.Table))
-		if err != nil {
-			return cdc.Progress{}, err
-		}
-		progress.Expect(job, size.Rows)
-	}
-	return progress, nil
 }

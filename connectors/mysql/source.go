@@ -4,7 +4,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
@@ -24,6 +25,11 @@ type origin struct {
 // snapshotOrigin returns the origin of what is read from the server now.
 func snapshotOrigin(table schema.TableID, position binlog.Position, mark string) origin {
 	return origin{table: table, micros: time.Now().Unix() * 1e6, snapshot: mark, position: position}
+}
+
+// SnapshotSource implements [cdc.Snapshots].
+func (t *task) SnapshotSource(table cdc.TableID, mark string) []byte {
+	return t.source.encode(snapshotOrigin(fromCDC(table), t.offset.position, mark))
 }
 
 // sourceFormat encodes the field source of events, and the events of the schema change topic.
@@ -73,9 +79,9 @@ func (f *sourceFormat) encode(o origin) []byte {
 // appendBeforeRow appends the fields before row. They are the same for all rows of an event in the log.
 func (f *sourceFormat) appendBeforeRow(dst []byte, o *origin) []byte {
 	dst = f.head.Append(dst, o.micros, o.snapshot, o.table.Database, nil)
-	dst = cdc.AppendOptionalString(dst, o.table.Name)
+	dst = relational.AppendOptionalString(dst, o.table.Name)
 	dst = connectapi.AppendInt(dst, int64(o.serverID))
-	dst = cdc.AppendOptionalString(dst, o.gtid)
+	dst = relational.AppendOptionalString(dst, o.gtid)
 	dst = connectapi.AppendString(dst, o.position.File)
 	return connectapi.AppendInt(dst, int64(o.position.Pos))
 }
@@ -88,5 +94,5 @@ func (f *sourceFormat) appendFromRow(dst []byte, o *origin, row int) []byte {
 	} else {
 		dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), int64(o.thread))
 	}
-	return cdc.AppendOptionalString(dst, o.query)
+	return relational.AppendOptionalString(dst, o.query)
 }

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -104,13 +105,12 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 		if !s.wantsRows || !s.settings.captures(id) {
 			continue
 		}
+		text := "a table was truncated, and sinks with ExtractNewRecordState drop that event"
 		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
-			w := cdc.Warning{Subject: id.String(), Message: "a table was truncated, and no event says so (skipped.operations)"}
-			s.status.Count(unloggedChanges, w)
-			s.status.Show(w)
-		} else {
-			s.status.Show(cdc.Warning{Subject: id.String(), Message: "a table was truncated, and sinks with ExtractNewRecordState drop that event"})
+			text = "a table was truncated, and no event says so (skipped.operations)"
+			s.status.Count(unloggedChanges, cdc.Warning{Subject: id.String(), Message: text})
 		}
+		s.status.ShowWrongRows(relational.CodeTableTruncated, toCDC(id), relational.Rebuild, text)
 
 		definition := s.tables.catalog.Table(id)
 		if definition == nil { // the event has no rows, so any definition will do
@@ -125,7 +125,7 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 			return err
 		}
 		s.origin.table = id
-		s.addChange(&cdc.Change{Table: capture.events, Operation: cdc.Truncate, Source: s.source.encode(s.origin)})
+		s.out.AddChange(&cdc.Change{Table: capture.events, Operation: cdc.Truncate, Source: s.source.encode(s.origin)})
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
 				"The server does not log them, so they get no events"
 			w := cdc.Warning{Subject: id.String(), Message: text}
 			s.status.Count(unloggedChanges, w, "position", s.origin.position.String())
-			s.status.Show(w)
+			s.status.ShowWrongRows(codeRowsNotLogged, toCDC(id), relational.Rebuild, text)
 		}
 
 		sql := statement.Text
@@ -180,7 +180,7 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 	}
 	s.observeWorkTables(query.Statement)
 	clear(s.tableMaps)
-	s.incremental.observeStatement(query.Statement)
+	s.discardChunk(func(id schema.TableID) bool { return query.MayChange(id) || slices.Contains(query.Tables, id) })
 
 	for id, definition := range before {
 		isRenamedOrCopied := len(before) > 1

@@ -13,7 +13,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -23,12 +23,8 @@ const (
 	// serverHeartbeat is how often a quiet server sends something. Signals and timers are looked at that often.
 	serverHeartbeat = 200 * time.Millisecond
 
-	// flushInterval is the shortest time between two flushes of buffers that are not full. A change after a quiet time
-	// is flushed at once.
-	flushInterval = 5 * time.Millisecond
-
-	// reportInterval is how often the status is updated, and an offset is sent that has moved without records.
-	reportInterval = time.Second
+	// maintenanceInterval is how often Maintain looks for work.
+	maintenanceInterval = time.Second
 )
 
 // stream is a task while it follows the log over one connection.
@@ -42,61 +38,33 @@ type stream struct {
 	prepared    preparedTransactions
 	incremental incremental
 	sender      sender
-	target      *cdc.SignalTarget
 
 	lookahead *server.Lookahead
 	verified  map[*schema.Table]binlog.Position // where the log ended when a definition was last verified
 	temporary schema.TemporaryTables
 
-	isIdle        bool // the server had nothing more to send
-	flushedAt     time.Time
-	reportedAt    time.Time
-	heartbeatAt   time.Time
-	flushedOffset connectapi.Offset // at the last report
+	isIdle       bool // the server had nothing more to send
+	maintainedAt time.Time
 
 	areWorkTablesShown bool      // no statement has named one since
 	searchedTablesAt   time.Time // see findUnseenTables
-	heartbeatLockedAt  time.Time // when a lock last kept heartbeat.action.query from running
 	domains            []uint32  // of MariaDB's GTIDs before the current file, or before the start of the stream
 }
 
-// followLog follows the log until a signal asks for a blocking snapshot.
-func (t *task) followLog(ctx context.Context) error {
-	return t.withStream(ctx, func(s *stream) error {
-		for {
-			if err := s.signals.HandleTopic(s.target); err != nil || len(t.offset.ConsistentJobs) > 0 {
-				return err
-			}
+// Follow implements [cdc.Log]. It leaves the log before a snapshot to NextSnapshot.
+func (t *task) Follow(ctx context.Context, run func(cdc.Stream) error) error {
+	if err := t.loadCatalog(ctx); err != nil || len(t.offset.ConsistentJobs) > 0 {
+		return err
+	}
 
-			step := s.readStep
-			if s.incremental.isDue() {
-				step = s.incremental.step
-			}
-			if err := step(ctx); err != nil {
-				return err
-			}
-			if err := s.doPeriodicWork(ctx); err != nil {
-				return err
-			}
-		}
-	})
+	t.snapshotThreads = t.settings.SnapshotThreads
+	return t.withStream(ctx, func(s *stream) error { return run(s) })
 }
 
 // followLogTo follows the log up to a position.
 func (t *task) followLogTo(ctx context.Context, end binlog.Position) error {
 	return t.withStream(ctx, func(s *stream) error {
-		for !s.scanner.HasReached(end) {
-			if err := s.signals.HandleTopic(s.target); err != nil {
-				return err
-			}
-			if err := s.readStep(ctx); err != nil {
-				return err
-			}
-			if err := s.doPeriodicWork(ctx); err != nil {
-				return err
-			}
-		}
-		return nil
+		return t.driver.CatchUp(ctx, s, func() bool { return s.scanner.HasReached(end) })
 	})
 }
 
@@ -131,16 +99,12 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 			verified:  map[*schema.Table]binlog.Position{},
 			temporary: schema.TemporaryTables{},
 		}
-		s.incremental.stream, s.target = s, s.signalTarget()
 		if request.After == nil {
 			s.domains = slices.Collect(maps.Keys(domainsOf(t.offset.gtids)))
 		}
 		return follow(s)
 	})
-	if err != nil {
-		return t.explainStreamError(err)
-	}
-	return t.flush(ctx)
+	return t.explainStreamError(err)
 }
 
 func (t *task) explainStreamError(err error) error {
@@ -158,21 +122,15 @@ func (t *task) explainStreamError(err error) error {
 			"Set gtid_mode to ON_PERMISSIVE or OFF_PERMISSIVE until the connector has caught up", err)
 	case isAboutLog:
 		return fmt.Errorf("the server cannot send its log after %s: %w. If that lasts, %s",
-			t.offset.position, err, t.settings.newSnapshotAdvice())
+			t.offset.position, err, t.settings.NewSnapshotAdvice())
 	}
 	return err
 }
 
-// readStep reads and sends the next transaction. Records are not held back while it waits for that.
-func (s *stream) readStep(ctx context.Context) error {
-	if s.out.Size() > 0 {
-		left := flushInterval - time.Since(s.flushedAt)
-		if left <= 0 || s.out.IsNearlyFull() || !s.reader.Await(left) {
-			if err := s.flush(ctx); err != nil {
-				return err
-			}
-			s.flushedAt = time.Now()
-		}
+// ReadNext implements [cdc.Stream].
+func (s *stream) ReadNext(ctx context.Context, patience time.Duration) error {
+	if patience < serverHeartbeat && !s.reader.Await(patience) {
+		return nil
 	}
 
 	step, err := s.scanner.Next()
@@ -228,25 +186,13 @@ func (s *stream) advanceOffset(step binlog.Step) error {
 	return nil
 }
 
-func (s *stream) doPeriodicWork(ctx context.Context) error {
-	now := time.Now()
-	if interval := s.settings.HeartbeatInterval; interval > 0 && now.Sub(s.heartbeatAt) >= interval {
-		s.heartbeatAt = now
-		if err := s.sendHeartbeat(); err != nil {
-			return err
-		}
-	}
-	if now.Sub(s.reportedAt) < reportInterval {
+// Maintain implements [cdc.Maintainer].
+func (s *stream) Maintain(ctx context.Context, now time.Time) error {
+	if now.Sub(s.maintainedAt) < maintenanceInterval {
 		return nil
 	}
+	s.maintainedAt = now
 
-	s.reportedAt = now
-	if err := s.signals.HandleFile(s.target); err != nil {
-		return err
-	}
-	if err := s.reportLag(); err != nil {
-		return err
-	}
 	if !s.areWorkTablesShown {
 		if err := s.showWorkTables(); err != nil {
 			return err
@@ -257,54 +203,25 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 		return err
 	}
 	if s.history.length > maxChainLength {
-		if err := s.history.beginChain(ctx, s.tables.catalog); err != nil {
-			return err
-		}
-	}
-
-	// The offset also moves while the captured tables are quiet, so that it stays within the logs that the server keeps.
-	if current := s.offset.encode(); current != s.flushedOffset {
-		s.flushedOffset = current
-		return s.flush(ctx)
+		return s.history.beginChain(ctx, s.tables.catalog)
 	}
 	return nil
 }
 
-func (s *stream) sendHeartbeat() error {
-	s.out.AddHeartbeat()
-	if s.settings.HeartbeatQuery == "" || time.Since(s.heartbeatLockedAt) < lockedPause {
-		return nil
+// Lag implements [cdc.Stream].
+func (s *stream) Lag(metrics map[string]float64) (lag cdc.Lag, err error) {
+	if lag.Bytes, err = s.unreadBytes(); err != nil {
+		return lag, err
+	}
+	if lag.Bytes > 0 {
+		lag.Seconds = max(time.Now().Unix()-s.offset.seconds, 0)
 	}
 
-	err := s.conn.UnlessLocked(func() error { return s.conn.Exec(s.settings.HeartbeatQuery) })
-	if errors.Is(err, server.ErrLocked) {
-		s.heartbeatLockedAt = time.Now()
+	metrics["schema_changes"] = float64(s.schemaChanges)
+	if time.Since(s.retentionReadAt) >= retentionInterval {
+		s.measureRetention()
 	}
-	if err != nil && !errors.Is(err, mysql.ErrBadConn) {
-		s.status.Warn(cdc.Warning{Subject: "heartbeat.action.query", Message: "a statement has failed"}, "error", err)
-		s.status.ShowHint(heartbeatQueryFails, fmt.Sprintf("heartbeat.action.query has failed: %.300s", err))
-		return nil
-	}
-
-	s.status.ClearHint(heartbeatQueryFails)
-	return err
-}
-
-func (s *stream) reportLag() error {
-	bytes, err := s.unreadBytes()
-	if err != nil {
-		return err
-	}
-	var seconds int64
-	if bytes > 0 {
-		seconds = max(time.Now().Unix()-s.offset.seconds, 0)
-	}
-
-	metrics := map[string]float64{"seconds_behind_source": float64(seconds), "bytes_behind_source": float64(bytes)}
-	activity := fmt.Sprintf("streaming, %d s and %d bytes behind", seconds, bytes) + s.incremental.describe(metrics)
-	s.addLogMetrics(metrics)
-	s.status.Report(activity, s.offset.describe(), metrics)
-	return nil
+	return lag, nil
 }
 
 func (s *stream) unreadBytes() (uint64, error) {

@@ -4,7 +4,8 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
 )
@@ -16,9 +17,9 @@ type tables struct {
 	settings *settings
 	options  *values.Options
 	source   *connectapi.Schema
-	status   *cdc.Status
+	driver   *cdc.Driver
+	status   *relational.Status
 	captures map[schema.TableID]*capture
-	topics   map[string]schema.TableID // the table that has last begun to use each
 
 	forgotten map[schema.TableID]bool // see unseentables.go
 }
@@ -30,33 +31,14 @@ type capture struct {
 	events     *cdc.Table
 }
 
-func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status *cdc.Status) *tables {
-	options := s.valueOptions(dialect)
-	options.OnNotice = func(column, what string) {
-		status.Count(replacedValues, cdc.Warning{Subject: column, Message: what})
-		if what == values.NoticeNegative { // unlike the others, such a value looks right
-			status.ShowHint(negativeValue, connectapi.LastingPrefix+column+": "+what)
-		}
-	}
-	options.OnFailure = func(column string, err error) error {
-		const key = "event.converting.failure.handling.mode"
-		if s.OnBadValue == "fail" {
-			return fmt.Errorf("%w; choose another mode for its type, or set %s=warn", err, key)
-		}
-
-		status.Count(replacedValues, cdc.Warning{Subject: column, Message: "a value is sent as null or as the default (" + key + ")"}, "error", err)
-		status.ShowText(column + ": values that do not fit the mode of their type are sent as null or as the default. The log " +
-			"has an example. Choose another mode for the type, and load the table again")
-		return nil
-	}
-
+func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, d *cdc.Driver, status *relational.Status) *tables {
 	return &tables{
 		settings: s,
-		options:  options,
+		options:  s.valueOptions(dialect),
+		driver:   d,
 		source:   source.schema,
 		status:   status,
 		captures: map[schema.TableID]*capture{},
-		topics:   map[string]schema.TableID{},
 
 		forgotten: map[schema.TableID]bool{},
 	}
@@ -72,42 +54,21 @@ func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
 		return nil, err
 	}
 	rules := t.rulesOf(definition)
-	c, err := newCapture(t.settings, definition, rules, t.options, t.source)
+	c, err := newCapture(t.settings, definition, rules, t.optionsFor(definition), t.source)
 	if err != nil {
 		return nil, err
 	}
 
-	if text := rules.DescribeInherited(); text != "" {
-		t.status.WarnOfData("%s", text)
-	}
-	for _, text := range c.events.Warnings {
-		t.status.Log().Warn(text)
-	}
-	if t.settings.LacksKeyColumn(c.events) {
-		t.status.WarnOfData("%s: a table lacks a column of message.key.columns, so different rows may get the same key, "+
-			"which has the columns %q", definition.ID, c.events.KeyNames)
-	}
-	t.noteTopicOf(definition.ID)
+	t.status.ShowInheritedMasks(rules)
+	t.driver.UseTable(c.events)
 
 	t.captures[definition.ID] = c
 	return c, nil
 }
 
-// noteTopicOf warns if another table has the same topic, as happens when characters are replaced or a name is cut.
-func (t *tables) noteTopicOf(id schema.TableID) {
-	topic := t.settings.TopicOf(toCDC(id))
-	if other, isTaken := t.topics[topic]; isTaken && other != id {
-		t.status.WarnOfData("%s and %s: two tables have the same topic, %s, where rows with equal keys replace each other. "+
-			"Exclude one, or set topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy", other, id, topic)
-	}
-	t.topics[topic] = id
-}
-
 func (t *tables) dropCapture(id schema.TableID) {
 	delete(t.captures, id)
-	if topic := t.settings.TopicOf(toCDC(id)); t.topics[topic] == id {
-		delete(t.topics, topic)
-	}
+	t.driver.ForgetTable(toCDC(id))
 }
 
 // definitionsOf returns the present definitions of the tables that a statement names. An unknown one is nil.
@@ -154,7 +115,7 @@ func (t *tables) forget(statement *schema.Statement) *schema.Record {
 }
 
 func newCapture(
-	s *settings, definition *schema.Table, rules *cdc.ColumnRules, options *values.Options, source *connectapi.Schema,
+	s *settings, definition *schema.Table, rules *relational.ColumnRules, options *values.Options, source *connectapi.Schema,
 ) (*capture, error) {
 	selection := rules.Select(definition.Key)
 

@@ -4,35 +4,39 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
-	"sync"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// task captures the changes of one server. Its state belongs to the goroutine that executes run.
+// task captures the changes of one server. It is the [cdc.Database] of its driver, to whose goroutine its
+// state belongs.
 type task struct {
 	settings  *settings
 	host      connectapi.SourceContext
 	log       *slog.Logger
 	replicaID uint32
 	source    *sourceFormat
+	driver    *cdc.Driver
 	out       *cdc.Writer
-	status    *cdc.Status
-	signals   *cdc.SignalHandler
+	status    *relational.Status
 
 	conn    *server.Conn // for all but the log and views; replaced after each failure
 	offset  offset
 	tables  *tables
 	history *history
-	counts  logCounts
+
+	schemaChanges   int64 // that were read from the log
+	retentionReadAt time.Time
 
 	isNew bool // the task has begun without an offset, and has not looked for an earlier history yet
 
@@ -40,9 +44,6 @@ type task struct {
 
 	// snapshotThreads is snapshot.max.threads, or less while the server has too few connections for a snapshot.
 	snapshotThreads int
-
-	stop    context.CancelFunc
-	running sync.WaitGroup
 }
 
 // open connects once, so that a task with a wrong configuration fails at its start, and then starts the work.
@@ -69,10 +70,8 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 		return nil, err
 	}
 
-	ctx, t.stop = context.WithCancel(context.WithoutCancel(ctx))
-	t.running.Go(func() { t.out.Close(t.run(ctx)) })
-	t.running.Go(func() { t.signals.Run(ctx) })
-	return t, nil
+	t.driver.Start(ctx)
+	return t.driver, nil
 }
 
 func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *task {
@@ -83,11 +82,18 @@ func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *tas
 		log:       host.Log(),
 		replicaID: uint32(s.ServerID),
 		source:    newSourceFormat(name, s.Prefix),
-		out:       cdc.NewWriter(s.Settings, name),
-		status:    cdc.NewStatus(host, s.name(), skippedEvents, replacedValues, unloggedChanges),
 	}
-	t.signals = cdc.NewSignalHandler(t.out, t.status)
-	t.tables = newTables(s, conn.Dialect, t.source, t.status)
+	t.driver = cdc.NewDriver(host, s.Settings.Settings, t, cdc.Options{
+		Connector:     name,
+		Address:       s.connection.Address(),
+		State:         &t.offset.SnapshotState,
+		SnapshotsOnly: !s.Streams,
+		MaxRetries:    s.Retries,
+		MaxRetryWait:  s.RetryWait,
+		Counters:      []string{skippedEvents, replacedValues, unloggedChanges},
+	})
+	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
+	t.tables = newTables(s, conn.Dialect, t.source, t.driver, t.status)
 	t.history = newHistory(s, t.out, &t.offset)
 	t.snapshotThreads = s.SnapshotThreads
 
@@ -107,11 +113,11 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 	case t.settings.SnapshotMode == "always" || t.offset.hasUnfinishedSnapshot:
 		t.forgetOffset()
 	case err != nil:
-		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.newSnapshotAdvice())
+		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.NewSnapshotAdvice())
 	case stored == "" && t.settings.RecoversHistory && t.settings.SnapshotMode != "configuration_based":
 		return cdc.InvalidValue("snapshot.mode", t.settings.SnapshotMode, "the connector has no offset to recover from")
 	case t.offset.hasUnfinishedIncremental:
-		t.status.WarnOfData("a snapshot that a signal has started in Debezium is not continued; send the signal again")
+		t.status.ShowDebeziumsSnapshot()
 	}
 
 	return t.noteTableLists(conn)
@@ -119,97 +125,108 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
-	t.offset = offset{extension: extension{SnapshotState: cdc.SnapshotState{Signals: t.offset.Signals}, DueSnapshots: t.offset.DueSnapshots}}
+	t.offset = offset{extension: extension{SnapshotState: t.offset.Cleared(), DueSnapshots: t.offset.DueSnapshots}}
 }
 
-// Read implements [connectapi.SourceTask].
-func (t *task) Read(ctx context.Context, batch *connectapi.Batch) error {
-	return t.out.Read(ctx, batch)
-}
+// Connect implements [cdc.Database].
+func (t *task) Connect(ctx context.Context) (err error) {
+	if t.conn, err = server.Connect(ctx, &t.settings.connection); err != nil {
+		return err
+	}
 
-// Close implements [connectapi.SourceTask].
-func (t *task) Close(context.Context) error {
-	t.stop()
-	t.running.Wait()
+	// The server may have been restarted with other settings, or be another one.
+	if err := checkLogSettings(t.settings, t.conn); err != nil {
+		t.conn.Close()
+		return err
+	}
+	t.measureRetention()
 	return nil
 }
 
-// run captures changes until ctx ends, or until there is an error that a new connection does not mend.
-func (t *task) run(ctx context.Context) error {
-	err := cdc.RetryLoop{
-		Status:      t.status,
-		Address:     t.settings.connection.Address(),
-		MaxWait:     t.settings.RetryWait,
-		Capture:     t.connectAndCapture,
-		Flush:       t.flush,
-		Progress:    func() (string, string) { return string(t.offset.encode()), t.offset.position.String() },
-		ShouldRetry: t.shouldRetry,
-	}.Run(ctx)
+// Disconnect implements [cdc.Database].
+func (t *task) Disconnect() {
+	t.conn.Close()
+}
 
-	if server.Code(err) == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR {
+// Classify implements [cdc.Database].
+func (t *task) Classify(err error) cdc.Failure {
+	switch {
+	case errors.Is(err, errSchemaChanged), errors.Is(err, errDamaged):
+		return cdc.Outdated
+	case server.Code(err) == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG: // the check of the offset may find out why
+		return cdc.Unclear
+	case errors.Is(err, binlog.ErrChecksum): // outside the stream, such as in a search of the log
+		return cdc.Unclear
+	case server.IsTransient(err), errors.Is(err, errReplicaBehind):
+		return cdc.Transient
+	}
+	return cdc.Fatal
+}
+
+// Recover implements [cdc.Recoverer]. It begins a new snapshot after the log was lost, if the configuration allows that.
+func (t *task) Recover(_ context.Context, err error) error {
+	lost, isLost := errors.AsType[*lostLogError](err)
+	isInSnapshot := t.offset.position.File == "" || len(t.offset.ConsistentJobs) > 0
+
+	switch {
+	case isLost && t.settings.SnapshotsIfLogIsLost:
+		t.log.Warn("the log no longer has the changes after the offset, so a new snapshot is taken. "+
+			"Rows that were deleted in between get no event", "reason", lost.reason)
+		t.status.ShowTaskLoss(relational.CodeLogLost, relational.Rebuild,
+			"the log after %s was lost, so a new snapshot was taken. "+deletedRowsAdvice, lost.position, lost.connector)
+		t.forgetOffset()
+		return nil
+
+	case server.Code(err) == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR:
 		return fmt.Errorf("%w. To see the GRANT that is missing, run penstock doctor", err)
+
+	case isInSnapshot && server.IsOutOfConnections(err) && t.snapshotThreads > 1:
+		t.snapshotThreads /= 2 // the snapshot's own readers may be what has used up the limit
+		t.log.Warn("the server allows too few connections for snapshot.max.threads, so the snapshot has fewer threads",
+			"threads", t.snapshotThreads)
 	}
 	return err
 }
 
-func (t *task) shouldRetry(err error, earlierFailures int) bool {
-	switch {
-	case t.signals.HasInterrupted(), errors.Is(err, errSchemaChanged), errors.Is(err, errDamaged):
-		return true
-	case t.settings.Retries >= 0 && earlierFailures >= t.settings.Retries:
-		return false
-	case server.Code(err) == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG:
-		return earlierFailures == 0 // the check of the offset may find out why
-	case errors.Is(err, binlog.ErrChecksum): // outside the stream, such as in a search of the log
-		return earlierFailures == 0
-	}
-	return server.IsTransient(err) || errors.Is(err, errReplicaBehind)
+// Tables implements [cdc.Catalog].
+func (t *task) Tables() ([]cdc.TableID, error) {
+	return t.tablesWhere(t.settings.captures)
 }
 
-// connectAndCapture works over one connection. It always returns an error; io.EOF if the log is not to be followed.
-func (t *task) connectAndCapture(ctx context.Context) (err error) {
-	if t.conn, err = server.Connect(ctx, &t.settings.connection); err != nil {
+func (t *task) tablesWhere(matches func(schema.TableID) bool) ([]cdc.TableID, error) {
+	ids, err := t.conn.Tables(matches)
+
+	var tables []cdc.TableID
+	for _, id := range ids {
+		tables = append(tables, toCDC(id))
+	}
+	return tables, err
+}
+
+// EstimateRows implements [cdc.Catalog].
+func (t *task) EstimateRows(table cdc.TableID) (int64, error) {
+	size, err := t.conn.SizeOf(fromCDC(table))
+	return size.Rows, err
+}
+
+// Checkpoint implements [cdc.Log].
+func (t *task) Checkpoint() cdc.Checkpoint {
+	return cdc.Checkpoint{Offset: t.offset.encode(), IsPartial: t.offset.Partial.Rows > 0}
+}
+
+// Position implements [cdc.Log].
+func (t *task) Position() string {
+	return t.offset.describe()
+}
+
+// Exec implements [cdc.Executor].
+func (t *task) Exec(statement string) error {
+	switch err := t.conn.UnlessLocked(func() error { return t.conn.Exec(statement) }); {
+	case err == nil, errors.Is(err, mysql.ErrBadConn):
 		return err
+	case errors.Is(err, server.ErrLocked):
+		return &cdc.WaitError{Reason: err.Error(), Pause: lockedPause}
+	default:
+		return &cdc.WaitError{Reason: err.Error()}
 	}
-	defer t.conn.Close()
-
-	// The server may have been restarted with other settings, or be another one.
-	if err := checkLogSettings(t.settings, t.conn); err != nil {
-		return err
-	}
-	t.measureRetention()
-
-	for {
-		t.status.SetWaiting("")
-		err := t.doNextPhase(ctx)
-
-		if lost, ok := errors.AsType[*lostLogError](err); ok && t.settings.SnapshotsIfLogIsLost {
-			t.log.Warn("the log no longer has the changes after the offset, so a new snapshot is taken. "+
-				"Rows that were deleted in between get no event", "reason", lost.reason)
-			t.status.ShowHint(logWasLost, fmt.Sprintf("%sthe log after %s was lost, so a new snapshot was taken. %s",
-				connectapi.LastingPrefix, lost.position, fmt.Sprintf(deletedRowsAdvice, lost.connector)))
-			t.forgetOffset()
-		} else if err != nil {
-			return err
-		}
-	}
-}
-
-func (t *task) doNextPhase(ctx context.Context) error {
-	switch {
-	case t.offset.position.File == "":
-		return t.runSnapshot(ctx, t.takeFirstSnapshot)
-	case len(t.offset.ConsistentJobs) == 0 && !t.settings.Streams:
-		return io.EOF
-	case t.tables.catalog == nil:
-		return t.loadCatalog(ctx)
-	case len(t.offset.ConsistentJobs) > 0:
-		return t.runSnapshot(ctx, t.continueSnapshot)
-	}
-	return t.followLog(ctx)
-}
-
-// flush hands the records that were added to the worker, together with the offset.
-func (t *task) flush(ctx context.Context) error {
-	return t.out.Flush(ctx, cdc.Checkpoint{Offset: t.offset.encode(), IsPartial: t.offset.Partial.Rows > 0})
 }

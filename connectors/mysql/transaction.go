@@ -11,7 +11,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -100,7 +101,6 @@ func (s *stream) send(ctx context.Context, commit, content *binlog.Transaction) 
 
 	if err == nil {
 		s.out.EndTransaction()
-		s.counts.Transactions++
 	}
 	return err
 }
@@ -127,11 +127,11 @@ func (s *stream) skipOrFail(at binlog.Position, problem error) error {
 
 	if mode == "fail" {
 		return fmt.Errorf("reading the log at %s: %w. To go on without these changes, set %s=warn. Otherwise %s",
-			at, problem, key, s.settings.newSnapshotAdvice())
+			at, problem, key, s.settings.NewSnapshotAdvice())
 	}
 	s.status.Count(skippedEvents, cdc.Warning{Subject: problem.Error(), Message: "changes are left out (" + key + ")"}, "position", at.String())
-	s.status.ShowText("changes were left out, as " + key + " asks, so consumers may have wrong rows. " +
-		"To see which: penstock connector logs " + s.settings.name())
+	s.status.ShowTaskLoss(relational.CodeChangesSkipped, relational.NoRemedy, "changes were left out, as %s asks, so "+
+		"consumers may have wrong rows. To see which: penstock connector logs %s", key, s.settings.ConnectorName())
 	return nil
 }
 
@@ -201,7 +201,7 @@ func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
 	definition = s.completeLabels(definition, m)
 
 	if s.settings.IsSignalTable(toCDC(table.id)) {
-		if table.signals, err = newSignalReader(definition, m, s.tables.options); err != nil {
+		if table.signals, err = newSignalReader(definition, m, s.tables.optionsFor(definition)); err != nil {
 			return err
 		}
 	}
@@ -256,7 +256,7 @@ func (s *sender) readRows(ctx context.Context, index int, e *binlog.Event, table
 	}
 
 	if table.signals != nil && !s.sent.covers(index, 0) {
-		if err := table.signals.read(rows, s.handleSignal); err != nil {
+		if err := table.signals.read(rows, s.driver.HandleSignal); err != nil {
 			return err
 		}
 	}
@@ -293,14 +293,14 @@ func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, tabl
 
 			MayBeUnfinished: s.sent.mayEndWithin(index, row),
 		}
-		s.addChange(&change)
+		s.out.AddChange(&change)
 
 		if row++; change.IsRepeated {
 			return nil
 		}
 		s.noteSent(index, row)
 		if s.out.IsFull() {
-			return s.flush(ctx)
+			return s.out.Flush(ctx)
 		}
 		return nil
 	})
@@ -309,10 +309,4 @@ func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, tabl
 // noteSent notes in the offset that so many events of the transaction were sent, and so many rows of the next one.
 func (s *sender) noteSent(events, rows int) {
 	s.offset.Partial = partialTransaction{File: s.commit.Start.File, Pos: s.commit.Start.Pos, Events: events, Rows: rows}
-}
-
-func (s *sender) addChange(change *cdc.Change) {
-	s.out.AddChange(change)
-	s.counts.Count(change)
-	s.incremental.observeChange(change, s.commit)
 }

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -375,7 +376,7 @@ func (c *checker) checkDatabaseList(captured []schema.TableID) {
 func (c *checker) checkDecimals(id schema.TableID, column string) {
 	if !c.hasDecimals && c.SendsDecimalsAsBase64() {
 		c.hasDecimals = true
-		c.findings = append(c.findings, cdc.DecimalsWarning(toCDC(id), column))
+		c.findings = append(c.findings, relational.DecimalsWarning(toCDC(id), column))
 	}
 }
 
@@ -386,7 +387,7 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 	definition, err := c.conn.DefinitionOf(id)
 	var table *capture
 	if err == nil {
-		rules := c.RulesFor(toCDC(id), definition.Table.ColumnNames(), cdc.Lineage{})
+		rules := c.RulesFor(toCDC(id), definition.Table.ColumnNames(), relational.Lineage{})
 		table, err = newCapture(c.settings, definition.Table, rules, c.valueOptions(c.conn.Dialect), connectapi.StringSchema)
 	}
 	if err == nil && c.ReadsRows {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -90,7 +90,8 @@ func (s *sender) verify(ctx context.Context, known *schema.Table, fits func(*sch
 		"If the table was altered without the log after this position, the events up to then are wrong: "+
 		"take a new snapshot of it", "table", known.ID.String(), "position", s.origin.position.String(),
 		"history", known.String(), "server", present.Table.String())
-	s.status.Show(cdc.Warning{Subject: known.ID.String(), Message: "it was altered without the log, so some events may have values under wrong names"})
+	s.status.ShowWrongRows(codeDefinitionDiffers, toCDC(known.ID), relational.Resync,
+		"it was altered without the log, so some events may have values under wrong names")
 	s.replaceDefinition(present.Table)
 	return present.Table, nil
 }
@@ -126,8 +127,5 @@ func (s *sender) warnOfUnverified(id schema.TableID, reason error) {
 // replaceDefinition corrects a definition, and discards the chunk that was read with the old one.
 func (s *stream) replaceDefinition(table *schema.Table) {
 	s.correctDefinition(table)
-
-	if jobs := s.offset.IncrementalJobs; len(jobs) > 0 && fromCDC(jobs[0].Table) == table.ID {
-		s.incremental.scan, s.incremental.pending = nil, nil
-	}
+	s.discardChunk(func(id schema.TableID) bool { return id == table.ID })
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -22,10 +23,10 @@ type viewGuard struct {
 	isReplaced map[schema.TableID]bool // has all tables of the snapshot
 }
 
-func newViewGuard(v *view, tables []*tablePlan) *viewGuard {
+func newViewGuard(v *view, jobs cdc.Jobs) *viewGuard {
 	g := &viewGuard{scanned: v.position, isReplaced: map[schema.TableID]bool{}}
-	for _, table := range tables {
-		g.isReplaced[table.capture.definition.ID] = false
+	for _, job := range jobs {
+		g.isReplaced[fromCDC(job.Table)] = false
 	}
 	return g
 }

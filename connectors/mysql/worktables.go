@@ -3,23 +3,17 @@ package mysql
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
 // showWorkTables names the server's tables that are skipped as work tables, since one may be an ordinary table.
 func (t *task) showWorkTables() error {
-	ids, err := t.conn.Tables(t.settings.skipsWorkTable)
-	if err != nil {
-		return err
+	skipped, err := t.tablesWhere(t.settings.skipsWorkTable)
+	if err == nil {
+		t.status.ShowWorkTables(skipped)
 	}
-
-	var skipped []cdc.TableID
-	for _, id := range ids {
-		skipped = append(skipped, toCDC(id))
-	}
-	t.status.SetHint(workTablesSkipped, cdc.DescribeWorkTables(skipped))
-	return nil
+	return err
 }
 
 // observeWorkTables logs the work tables that a statement names. They may be gone before the status shows them.

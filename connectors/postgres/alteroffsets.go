@@ -11,7 +11,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
@@ -84,7 +85,7 @@ func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) err
 
 // decodeNewOffset also finds the mistakes that decodeOffset tolerates.
 func decodeNewOffset(given connectapi.Offset) (offset, error) {
-	var fields cdc.OffsetFields
+	var fields relational.OffsetFields
 	fields, err := given.Fields()
 	if err != nil {
 		return offset{}, err
@@ -121,9 +122,9 @@ func (s *settings) checkAgainstSlot(conn *server.Conn, o *offset) error {
 	switch {
 	case slot == nil:
 		return fmt.Errorf("slot %s does not exist on %s, so no offset can be read from. Check slot.name, or %s",
-			s.Slot, conn.Address(), s.newSnapshotAdvice())
+			s.Slot, conn.Address(), s.NewSnapshotAdvice())
 	case slot.IsLost:
-		return fmt.Errorf("%s. To go on, %s", describeLoss(s.Slot, slot), s.newSnapshotAdvice())
+		return fmt.Errorf("%s. To go on, %s", describeLoss(s.Slot, slot), s.NewSnapshotAdvice())
 	case o.position > slot.LogEnd:
 		return fmt.Errorf("the offset is at %s (%d), but the server's log ends at %s (%d)",
 			o.position, int64(o.position), slot.LogEnd, int64(slot.LogEnd))

@@ -7,42 +7,49 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/values"
 )
 
-// maxRemembered limits the types and the topics that a task keeps in mind.
+// maxRemembered limits the types and the tables that a task keeps in mind.
 const maxRemembered = 100_000
+
+// captureContext is what all captures of a task share.
+type captureContext struct {
+	settings *settings
+	source   *connectapi.Schema
+	status   *relational.Status
+}
 
 // captureFactory makes the capture for each shape of a table.
 type captureFactory struct {
-	settings *settings
-	source   *connectapi.Schema
-	status   *cdc.Status
+	*captureContext
 
 	types     map[uint32]*values.Type
 	typeNames map[uint32]string       // as the stream has named them
-	topics    map[string]cdc.TableID  // the table that has last begun to use each
 	outlines  map[cdc.TableID]outline // of the last capture of each table
 }
 
 // capture turns the rows of one shape of a table into events. It is safe for concurrent use.
 type capture struct {
 	events  *cdc.Table
+	rules   *relational.ColumnRules
 	columns []capturedColumn // one for each value of a Row
 	key     []string         // the columns that tell rows apart
 	layout  string           // is equal for two captures whose rows are encoded alike
 
 	lacksOldKey bool // the log does not have the key of events for the old row of a change
 
-	settings *settings
-	status   *cdc.Status
+	widened *widenedCaptures
+	*captureContext
 }
 
 type capturedColumn struct {
 	*values.Codec
+	definition   values.Column
 	name         string
 	index        int            // into the columns of the relation
 	details      *server.Column // nil if the catalog no longer has it
@@ -59,15 +66,13 @@ type shape struct {
 	nullable   []string           // columns in which a NULL was seen
 }
 
-func newCaptureFactory(s *settings, source *connectapi.Schema, status *cdc.Status) *captureFactory {
+func newCaptureFactory(s *settings, source *connectapi.Schema, status *relational.Status) *captureFactory {
 	return &captureFactory{
-		settings:  s,
-		source:    source,
-		status:    status,
+		captureContext: &captureContext{s, source, status},
+
 		types:     map[uint32]*values.Type{},
 		typeNames: map[uint32]string{},
 		outlines:  map[cdc.TableID]outline{},
-		topics:    map[string]cdc.TableID{},
 	}
 }
 
@@ -107,22 +112,23 @@ func (c *captureFactory) typeOf(oid uint32) *values.Type {
 }
 
 // newCapture returns the capture for a shape. It may read types over conn.
-func (c *captureFactory) newCapture(conn *server.Conn, sh shape, rules *cdc.ColumnRules) (*capture, error) {
+func (c *captureFactory) newCapture(conn *server.Conn, sh shape, rules *relational.ColumnRules) (*capture, error) {
 	r, details := sh.relation, sh.details()
 	id := idOf(r)
 	if err := c.readTypes(conn, r); err != nil {
 		return nil, err
 	}
 
-	result := &capture{key: sh.key(details), settings: c.settings, status: c.status}
-	selection := rules.Limit(c.sendableNames(r, result.key)).Select(result.key)
+	result := &capture{key: sh.key(details), widened: &widenedCaptures{}, captureContext: c.captureContext}
+	result.rules = rules.Limit(c.sendableNames(r, result.key))
+	selection := result.rules.Select(result.key)
 	result.layout = fmt.Sprintf("%s %q", id, result.key)
 
-	described := make([]cdc.Column, len(selection.Columns))
-	for i, index := range selection.Columns {
+	for _, index := range selection.Columns {
 		column := c.columnOf(sh, index, details[index])
 		result.columns = append(result.columns, capturedColumn{
 			Codec:        c.settings.values.NewCodec(column),
+			definition:   column,
 			name:         column.Name,
 			index:        index,
 			details:      details[index],
@@ -131,16 +137,26 @@ func (c *captureFactory) newCapture(conn *server.Conn, sh shape, rules *cdc.Colu
 			isHidden:     rules.Hides(column.Name),
 		})
 
-		described[i] = result.columns[i].Describe()
 		result.layout += fmt.Sprintf(" %q %d %d %t", column.Name, column.Type.OID, column.Modifier, column.IsNullable)
 		result.lacksOldKey = result.lacksOldKey || slices.Contains(selection.KeyNames, column.Name) && !r.Columns[index].IsInIdentity
 	}
 
 	var err error
-	if result.events, err = c.settings.NewTable(selection, described, c.source); err != nil {
-		return nil, fmt.Errorf("table %s: %w", id, err)
+	result.events, err = result.newTable(selection)
+	return result, err
+}
+
+func (c *capture) newTable(selection cdc.Selection) (*cdc.Table, error) {
+	described := make([]cdc.Column, len(c.columns))
+	for i := range c.columns {
+		described[i] = c.columns[i].Describe()
 	}
-	return result, nil
+
+	table, err := c.settings.NewTable(selection, described, c.source)
+	if err != nil {
+		return nil, fmt.Errorf("table %s: %w", selection.ID, err)
+	}
+	return table, nil
 }
 
 // captureFor is like newCapture, and tells the user what is wrong with the table.
@@ -154,14 +170,13 @@ func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
 		return nil, err
 	}
 
-	if text := rules.DescribeInherited(); text != "" {
-		t.status.WarnOfData("%s", text)
-	}
+	t.status.ShowInheritedMasks(rules)
 	t.factory.warnOfTypes(result, sh.relation)
-	t.factory.warnOf(result.events)
+	result.showInexactColumns()
+	t.driver.UseTable(result.events)
 	t.factory.warnOfMigration(result)
 	if problem := sh.describeWeakKey(result); problem != "" && t.settings.Streams {
-		t.status.WarnOfData("%s", problem)
+		t.status.ShowLoss(codeWeakKey, connectapi.Subject{Table: result.events.ID.String()}, relational.NoRemedy, problem)
 	}
 	return result, nil
 }
@@ -169,7 +184,7 @@ func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
 func (c *captureFactory) warnOfTypes(result *capture, r *pgoutput.Relation) {
 	id, sent := result.events.ID, result.names()
 	for _, column := range r.Columns {
-		if t := c.typeOf(column.Type); !slices.Contains(sent, column.Name) && result.events.Rules.Sends(column.Name) {
+		if t := c.typeOf(column.Type); !slices.Contains(sent, column.Name) && result.rules.Sends(column.Name) {
 			w := cdc.Warning{Subject: id.String() + "." + column.Name, Message: "a column is left out, since its type has no mapping"}
 			c.status.Warn(w, "type", t.Name, "advice", "to send its text, set include.unknown.datatypes=true")
 		}
@@ -184,16 +199,23 @@ func idOf(r *pgoutput.Relation) cdc.TableID {
 func (c *captureFactory) sendableNames(r *pgoutput.Relation, key []string) []string {
 	names := make([]string, len(r.Columns))
 	for i, column := range r.Columns {
-		if c.settings.values.Supports(c.typeOf(column.Type)) || slices.Contains(key, column.Name) {
+		if c.settings.values.Supports(c.typeOf(column.Type)) || slices.Contains(key, column.Name) || c.isJSONArray(r, i) {
 			names[i] = column.Name
 		}
 	}
 	return names
 }
 
+// isJSONArray reports whether a column of a relation is an array that is sent as JSON.
+func (c *captureFactory) isJSONArray(r *pgoutput.Relation, index int) bool {
+	column := r.Columns[index]
+	return c.typeOf(column.Type).IsArray() && c.settings.jsonArrays(idOf(r).String()+"."+column.Name)
+}
+
 func (c *captureFactory) columnOf(sh shape, index int, details *server.Column) values.Column {
 	streamed := sh.relation.Columns[index]
 	column := values.Column{Name: streamed.Name, Type: c.typeOf(streamed.Type), Modifier: streamed.Modifier, IsNullable: true}
+	column.IsJSONArray = c.isJSONArray(sh.relation, index)
 
 	if details != nil {
 		column.IsNullable, column.Default = details.IsNullable, details.Default
@@ -206,26 +228,6 @@ func (c *captureFactory) columnOf(sh shape, index int, details *server.Column) v
 	}
 	column.IsNullable = column.IsNullable || slices.Contains(sh.nullable, column.Name)
 	return column
-}
-
-func (c *captureFactory) warnOf(table *cdc.Table) {
-	for _, text := range table.Warnings {
-		c.status.Warn(cdc.Warning{Subject: table.ID.String(), Message: text})
-	}
-	if c.settings.LacksKeyColumn(table) {
-		c.status.WarnOfData("%s: a table lacks a column of message.key.columns, so different rows may get the same key, "+
-			"which has the columns %q", table.ID, table.KeyNames)
-	}
-
-	topic := c.settings.TopicOf(table.ID)
-	if other, isTaken := c.topics[topic]; isTaken && other != table.ID {
-		c.status.WarnOfData("%s and %s: two tables have the same topic, %s, where rows with equal keys replace each other. "+
-			"Exclude one, or set topic.naming.strategy=io.debezium.schema.SchemaUnicodeTopicNamingStrategy", other, table.ID, topic)
-	}
-	if len(c.topics) >= maxRemembered {
-		clear(c.topics)
-	}
-	c.topics[topic] = table.ID
 }
 
 // details returns the catalog's column for each column of the relation, or nil where none fits any more.
@@ -423,49 +425,28 @@ func (c *capturedColumn) append(row, text []byte, limit int) ([]byte, error) {
 	return extended, err
 }
 
-// readRow encodes a row of a query. places says where in it each captured column is, with -1 for one that it lacks. If
-// places is nil, the query has exactly the captured columns.
-func (c *capture) readRow(row *cdc.Row, texts [][]byte, places []int) error {
+// readRow encodes a row of a query, and returns the table that describes it. places says where in the query each captured
+// column is, with -1 for one that it lacks.
+func (c *capture) readRow(row *cdc.Row, texts [][]byte, places []int) (_ *cdc.Table, err error) {
 	row.Reset()
-	for i := range c.columns {
-		column, place := &c.columns[i], i
-		if places != nil {
-			place = places[i]
-		}
+	for i, place := range places {
+		column := &c.columns[i]
 
-		var err error
 		if place < 0 {
 			row.Data = column.AppendAbsent(row.Data)
 		} else if row.Data, err = column.append(row.Data, texts[place], maxEventBytes); err != nil {
+			if c.needsNull(column, err) {
+				wide, err := c.widen(i)
+				if err != nil {
+					return nil, err
+				}
+				return wide.readRow(row, texts, places)
+			}
 			if err := c.handleBadValue(column, err); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		row.Ends = append(row.Ends, len(row.Data))
 	}
-	return nil
-}
-
-// handleBadValue applies event.converting.failure.handling.mode to the error of a codec.
-func (c *capture) handleBadValue(column *capturedColumn, err error) error {
-	const key = "event.converting.failure.handling.mode"
-	name := c.events.ID.String() + "." + column.name
-
-	switch {
-	case errors.Is(err, values.ErrUnknownLabel): // the value was appended
-		return nil
-	case errors.Is(err, values.ErrInfiniteDate), errors.Is(err, errTooLarge) && c.settings.OnBadValue == "fail":
-		return fmt.Errorf("reading column %s: %w", name, err)
-	case c.settings.OnBadValue == "fail":
-		return fmt.Errorf("reading column %s: %w; choose another mode for its type, or set %s=warn", name, err, key)
-	}
-
-	c.status.Count(replacedValues, cdc.Warning{Subject: name, Message: "a value can't be sent as it is (" + key + ")"}, "error", err)
-	if errors.Is(err, errTooLarge) {
-		c.status.ShowText(name + ": a value is sent as null or as the default: " + err.Error())
-		return nil
-	}
-	c.status.ShowText(name + ": values that do not fit the mode of their type are sent as null, as zero, or with characters " +
-		"replaced. The log has the reason. Choose another mode for the type, and load the table again")
-	return nil
+	return c.events, nil
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/values"
 )
@@ -21,7 +21,7 @@ var Source = connectapi.Source[Config]{
 		Capabilities: capabilities(),
 		Doc:          "Captures row changes of PostgreSQL: a snapshot, then a logical replication slot.",
 		Aliases:      []string{"io.debezium.connector.postgresql.PostgresConnector"},
-		Metrics:      slices.Concat(cdc.ProgressMetrics, cdc.StreamMetrics, ownMetrics),
+		Metrics:      slices.Concat(cdc.Metrics, ownMetrics),
 		OtherKeys:    slices.Concat(cdc.OtherKeys, otherKeys),
 	},
 	Validate:              validate,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
@@ -161,15 +161,14 @@ func (c *coverage) refusingUpdates() []*server.Table {
 	return c.tablesWhere(func(t *server.Table) bool { return !t.IsPartitioned && !t.HasIdentity() && c.main.Covers(t) })
 }
 
-// describeWorkTables returns a warning about the tables that are skipped as work tables, or "" if there are none.
-func (c *coverage) describeWorkTables() string {
-	var skipped []cdc.TableID
+// workTables returns the tables that are skipped as work tables.
+func (c *coverage) workTables() (skipped []cdc.TableID) {
 	for _, t := range c.Tables {
 		if c.settings.skipsWorkTable(t.ID) {
 			skipped = append(skipped, t.ID)
 		}
 	}
-	return cdc.DescribeWorkTables(skipped)
+	return skipped
 }
 
 // resolve returns the table of a job, or nil if it is gone or no longer captured. It makes the job follow a table that was renamed,
@@ -196,7 +195,7 @@ func (c *coverage) withRotated(jobs cdc.Jobs) (all cdc.Jobs) {
 		all = append(all, job)
 
 		t := c.Table(job.TableNumber)
-		if t == nil || t.ID == job.Table || c.TableNamed(job.Table) == nil || !isAutomatic(job) {
+		if t == nil || t.ID == job.Table || c.TableNamed(job.Table) == nil || !job.IsAutomatic() {
 			continue
 		}
 

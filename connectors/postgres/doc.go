@@ -22,7 +22,7 @@
 //	values   values of columns, from their text
 //	pgtest   the harness of the tests
 //
-// What does not depend on PostgreSQL is in connectors/internal/cdc.
+// What does not depend on PostgreSQL is in connect-api/cdc and connectors/internal/relational.
 //
 // # Invariants
 //

@@ -3,7 +3,8 @@ package postgres
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
@@ -78,7 +79,7 @@ func (h hiddenColumns) without(tables []uint32) hiddenColumns {
 
 // lineage returns the lineage of the one table that h has the columns of. It takes the last name of each column for the
 // present one.
-func (h hiddenColumns) lineage() (lineage cdc.Lineage) {
+func (h hiddenColumns) lineage() (lineage relational.Lineage) {
 	for i, column := range h {
 		lineage = lineage.WithTables(column.tableID())
 		for _, earlier := range h[:i] {
@@ -91,7 +92,7 @@ func (h hiddenColumns) lineage() (lineage cdc.Lineage) {
 }
 
 // lineageIn returns the names that the table of a shape and its columns have had.
-func (h hiddenColumns) lineageIn(sh shape) (lineage cdc.Lineage) {
+func (h hiddenColumns) lineageIn(sh shape) (lineage relational.Lineage) {
 	details := sh.details()
 	for _, column := range h.of(sh.relation.OID) {
 		lineage = lineage.WithTables(column.tableID())
@@ -103,7 +104,7 @@ func (h hiddenColumns) lineageIn(sh shape) (lineage cdc.Lineage) {
 }
 
 // locate notes where the columns are in a shape, and removes those that the configuration no longer hides.
-func (h hiddenColumns) locate(sh shape, rules *cdc.ColumnRules) (located hiddenColumns) {
+func (h hiddenColumns) locate(sh shape, rules *relational.ColumnRules) (located hiddenColumns) {
 	details := sh.details()
 	for _, column := range h {
 		if i := column.placeIn(sh, details); i >= 0 {
@@ -124,7 +125,7 @@ func (h hiddenColumns) locate(sh shape, rules *cdc.ColumnRules) (located hiddenC
 
 // remember adds the names under which the columns of a shape are hidden, followed by their present ones. It reports
 // whether there was room for all.
-func (h hiddenColumns) remember(sh shape, rules *cdc.ColumnRules) (_ hiddenColumns, isComplete bool) {
+func (h hiddenColumns) remember(sh shape, rules *relational.ColumnRules) (_ hiddenColumns, isComplete bool) {
 	r, details := sh.relation, sh.details()
 	tables := rules.Inheritance().Tables
 	h, isComplete = slices.Clip(h), true

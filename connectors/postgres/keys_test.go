@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 )
 
 func TestEveryKeyOfDebeziumIsAcceptedOrRefusedWithAReason(t *testing.T) {

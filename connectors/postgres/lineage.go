@@ -3,7 +3,8 @@ package postgres
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -24,9 +25,9 @@ type lineageFinder struct {
 }
 
 // rulesFor returns the rules for the columns of a shape, and remembers the hidden ones in the offset.
-func (t *task) rulesFor(conn *server.Conn, sh shape) (*cdc.ColumnRules, error) {
+func (t *task) rulesFor(conn *server.Conn, sh shape) (*relational.ColumnRules, error) {
 	if !t.settings.HidesColumns() {
-		return t.settings.RulesFor(idOf(sh.relation), sh.names(), cdc.Lineage{}), nil
+		return t.settings.RulesFor(idOf(sh.relation), sh.names(), relational.Lineage{}), nil
 	}
 
 	f := &lineageFinder{task: t, survey: t.coverage, conn: conn}
@@ -40,7 +41,7 @@ func (t *task) rulesFor(conn *server.Conn, sh shape) (*cdc.ColumnRules, error) {
 	return rules, nil
 }
 
-func (t *task) rememberHidden(sh shape, rules *cdc.ColumnRules) {
+func (t *task) rememberHidden(sh shape, rules *relational.ColumnRules) {
 	var isComplete bool
 	if t.offset.Hidden, isComplete = t.offset.Hidden.remember(sh, rules); !isComplete {
 		t.status.Warn(cdc.Warning{Subject: t.settings.target.Database, Message: tooManyHidden})
@@ -112,7 +113,7 @@ func (s *stream) forgetDroppedColumns() (err error) {
 }
 
 // rules returns the rules for a shape, or an error if it may have a hidden column of its predecessor under a new name.
-func (f *lineageFinder) rules(sh shape) (*cdc.ColumnRules, error) {
+func (f *lineageFinder) rules(sh shape) (*relational.ColumnRules, error) {
 	id, oid, hidden := idOf(sh.relation), sh.relation.OID, f.offset.Hidden
 	own := hidden.of(oid)
 
@@ -163,7 +164,7 @@ func (f *lineageFinder) predecessorsOf(sh shape) (predecessors []hiddenColumns) 
 
 // inheritFromLookalikes adds the lineages of the older tables that a new one may be a copy of. It returns an error if
 // the new one may have a hidden column of theirs under another name.
-func (f *lineageFinder) inheritFromLookalikes(sh shape, lineage cdc.Lineage) (_ cdc.Lineage, err error) {
+func (f *lineageFinder) inheritFromLookalikes(sh shape, lineage relational.Lineage) (_ relational.Lineage, err error) {
 	id, columns, oids := idOf(sh.relation), sh.names(), f.offset.Hidden.tables()
 	if f.originals == nil {
 		if f.originals, err = f.conn.Definitions(oids...); err != nil {
@@ -180,12 +181,12 @@ func (f *lineageFinder) inheritFromLookalikes(sh shape, lineage cdc.Lineage) (_ 
 		other := shape{relation: d.Relation(original, nil), definition: d}
 		rules := f.settings.RulesFor(original.ID, other.names(), f.offset.Hidden.lineageIn(other))
 		resemblance := rules.ResemblanceOf(id, columns)
-		if resemblance == cdc.Unrelated {
+		if resemblance == relational.Unrelated {
 			continue
 		}
 
 		inheritance := rules.Inheritance()
-		if resemblance == cdc.AlteredCopy {
+		if resemblance == relational.AlteredCopy {
 			if err := f.settings.RulesFor(id, columns, lineage.Merge(inheritance)).CheckSuccessor(other.names()); err != nil {
 				return lineage, err
 			}

@@ -1,9 +1,6 @@
 package postgres
 
-import (
-	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
-)
+import connectapi "github.com/penstockio/penstock/connect-api"
 
 // These are the counters of problems.
 const (
@@ -28,28 +25,12 @@ var ownMetrics = []connectapi.Metric{
 	{Name: "slot_spilled_bytes", Unit: "bytes", Help: "Transactions that the server had to write to disk to decode them."},
 }
 
-// These are the warnings about the connector as a whole, the most urgent first.
-const (
-	slotInDanger cdc.Hint = iota
-	slotKeepsMuch
-	logWasLost
-	publicationNotChanged
-	tablesNotPublished
-	operationsNotPublished
-	tablesRefuseUpdates
-	viewFails
-	heartbeatQueryFails
-	workTablesSkipped
-)
-
 // streamCounts count what a task has read from the slot.
 type streamCounts struct {
-	cdc.LogCounts
 	unavailable, fetched, definitions, chunksAgain int64
 }
 
 func (c *streamCounts) addTo(metrics map[string]float64) {
-	c.AddTo(metrics)
 	metrics["unavailable_values"] = float64(c.unavailable)
 	metrics["fetched_values"] = float64(c.fetched)
 	metrics["definitions_read"] = float64(c.definitions)

@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
 // ALTER TABLE changes rows without any events. The task warns of that where the next change of the table shows it.
@@ -93,11 +94,11 @@ func (c *captureFactory) warnOfMigration(result *capture) {
 	if !slices.EqualFunc(before.key, now.key, outlineColumn.isSame) {
 		text := fmt.Sprintf("the key of a table has changed from %v to %v, or to other columns with those names, so the rows under "+
 			"the old key get no more events", before.key, now.key)
-		c.status.WarnAndShow(cdc.Warning{Subject: id.String(), Message: text})
+		c.status.ShowWrongRows(relational.CodeKeyChanged, id, relational.Rebuild, text)
 	}
 	if names := now.changedSince(before); len(names) > 0 {
 		text := fmt.Sprintf("ALTER TABLE may have given the older rows other values in %.200s, and no event has those",
 			strings.Join(names, ", "))
-		c.status.WarnAndShow(cdc.Warning{Subject: id.String(), Message: text})
+		c.status.ShowWrongRows(relational.CodeTableRewritten, id, relational.Resync, text)
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/internal/wait"
@@ -29,7 +30,7 @@ const (
 // monitor watches the slot. It does not depend on the task's progress, since the log grows most while that is paused.
 type monitor struct {
 	settings *settings
-	status   *cdc.Status
+	status   *relational.Status
 	acks     *acks
 
 	// These belong to run.
@@ -179,8 +180,8 @@ func (m *monitor) report(slot *server.Slot, left time.Duration) {
 	case slot.RetainedBytes() > m.settings.warnBytes(slot):
 		retention = fmt.Sprintf("slot %s keeps %s of log on the server's disk. %s", name, retained, m.adviceFor(slot))
 	}
-	m.status.SetHint(slotInDanger, danger)
-	m.status.SetHint(slotKeepsMuch, retention)
+	m.status.SetWarning(codeSlotInDanger, relational.NoRemedy, danger)
+	m.status.SetWarning(codeSlotRetainsWAL, relational.NoRemedy, retention)
 }
 
 func (s *settings) warnBytes(slot *server.Slot) int64 {
@@ -251,7 +252,7 @@ func (m *monitor) lastCheck(age time.Duration) slotCheck {
 
 // bytesAfter returns how much log there was after a position a moment ago.
 func (m *monitor) bytesAfter(position pgoutput.LSN) uint64 {
-	if check := m.lastCheck(reportInterval); check.Slot != nil && check.LogEnd > position {
+	if check := m.lastCheck(time.Second); check.Slot != nil && check.LogEnd > position {
 		return uint64(check.LogEnd - position)
 	}
 	return 0

@@ -6,17 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
 // The stream has the changes of a table only from the moment that it is both captured and published. So the offset
 // lists the tables for which that holds, and each one that joins them later is read by a snapshot.
-
-// isAutomatic reports whether a job belongs to the first snapshot or to a new table, and not to a user's signal.
-func isAutomatic(job cdc.Job) bool {
-	return job.SignalID == "" || job.SignalID == cdc.NewTableSignal
-}
 
 // syncTables surveys the tables, publishes those that are missing, and queues the snapshots of new ones.
 func (t *task) syncTables() error {
@@ -44,7 +40,7 @@ func (t *task) syncTables() error {
 	if t.conn.IsBroken() {
 		return err
 	}
-	t.status.SetHint(publicationNotChanged, errorText("changes of some tables are not sent: ", err))
+	t.status.SetWarning(codePublicationNotChanged, remedyFor(err), errorText("changes of some tables are not sent: ", err))
 	if changed != c {
 		if err := t.noteTables(changed); err != nil {
 			return err
@@ -62,17 +58,22 @@ func errorText(prefix string, err error) string {
 }
 
 func (t *task) showCoverage() {
-	t.insertOnly = nameSome(t.coverage.insertOnly())
-	t.status.SetHint(tablesNotPublished, t.coverage.describeUnpublished())
-	t.status.SetHint(operationsNotPublished, t.coverage.describeMissingOperations())
-	t.status.SetHint(tablesRefuseUpdates, t.coverage.describeRefusedUpdates())
+	c := t.coverage
+	t.insertOnly = nameSome(c.insertOnly())
+	for code, p := range map[string]problem{
+		codeTablesNotPublished:     c.describeUnpublished(),
+		codeOperationsNotPublished: c.describeMissingOperations(),
+		codeUpdatesRefused:         c.describeRefusedUpdates(),
+	} {
+		t.status.SetWarning(code, relational.Run(p.statement), p.text)
+	}
 }
 
 // noteTables stores in the offset which tables are streamed, and queues the snapshots of those that were not.
 func (t *task) noteTables(c *coverage) (err error) {
 	t.warnOfDroppedTables(c)
 	t.warnIfOperationsWereMissing(c)
-	t.status.SetHint(workTablesSkipped, c.describeWorkTables())
+	t.status.ShowWorkTables(c.workTables())
 	t.coverage = c
 
 	before := t.offset.Tables
@@ -89,8 +90,9 @@ func (t *task) noteTables(c *coverage) (err error) {
 
 		names[markIn(publication, table)] = checksumOf(table.ID)
 		if now.removeFormer(table.OID) {
-			t.warnOfTable(table, "rows of a table were sent before, but for a while its changes were not. Rows that "+
-				"were deleted meanwhile get no event, and a snapshot may send the others again")
+			t.warnOfTable(codeTableWasUnpublished, table,
+				"rows of a table were sent before, but for a while its changes were not. Rows that "+
+					"were deleted meanwhile get no event, and a snapshot may send the others again")
 		}
 		if before.hasLooked() && t.needsSnapshot(table, publication, namesBefore) {
 			added = append(added, table)
@@ -140,30 +142,32 @@ func (t *task) noteUnstreamedTable(now *seenTables, table *server.Table, namesBe
 	}
 
 	if t.settings.captures(table.ID) {
-		t.warnOfTable(table, leftPublication)
+		t.warnOfTable(codeTableWasUnpublished, table, leftPublication)
 		return
 	}
 
 	now.addFormer(table.OID)
 	if name != checksumOf(table.ID) {
-		t.warnOfTable(table, "a captured table was renamed to this, which is not captured, and its rows get no delete events")
+		t.warnOfTable(relational.CodeTableRenamed, table,
+			"a captured table was renamed to this, which is not captured, and its rows get no delete events")
 	}
 }
 
-// warnIfOperationsWereMissing leaves a lasting warning when the publication has all operations again, since the hint ends then.
+// warnIfOperationsWereMissing leaves a data-loss condition when the publication has all operations again, since
+// the warning ends then.
 func (t *task) warnIfOperationsWereMissing(now *coverage) {
-	wereMissing := t.coverage != nil && t.coverage.describeMissingOperations() != ""
-	if wereMissing && now.describeMissingOperations() == "" {
-		t.status.WarnOfData("publication %s has left out some operations for a while, and those get no events",
-			t.settings.Publication)
+	wereMissing := t.coverage != nil && t.coverage.describeMissingOperations().text != ""
+	if wereMissing && now.describeMissingOperations().text == "" {
+		t.status.ShowTaskLoss(codeOperationsMissed, relational.Rebuild,
+			"publication %s has left out some operations for a while, and those get no events", t.settings.Publication)
 	}
 }
 
 const leftPublication = "a table has been out of its publication, and rows that were deleted meanwhile get no event. " +
 	"When it is back, a snapshot may send its rows again"
 
-func (t *task) warnOfTable(table *server.Table, text string) {
-	t.status.WarnAndShow(cdc.Warning{Subject: table.ID.String(), Message: text})
+func (t *task) warnOfTable(code string, table *server.Table, text string) {
+	t.status.ShowWrongRows(code, table.ID, relational.Rebuild, text)
 }
 
 // needsSnapshot reports whether a streamed table has rows that were not sent. It warns of what no snapshot mends.
@@ -172,17 +176,19 @@ func (t *task) needsSnapshot(table *server.Table, publication *server.Publicatio
 
 	if name, wasStreamed := namesBefore[markIn(publication, table)]; wasStreamed {
 		if name != checksumOf(table.ID) {
-			t.warnOfTable(table, "a table was renamed to this, so its earlier rows are in another topic")
+			t.warnOfTable(relational.CodeTableRenamed, table,
+				"a table was renamed to this, so its earlier rows are in another topic")
 		}
 		wasAddedAgain := publication.AddedAs(table) > before.NewestMember
 		if wasAddedAgain {
-			t.warnOfTable(table, leftPublication)
+			t.warnOfTable(codeTableWasUnpublished, table, leftPublication)
 		}
 		return wasAddedAgain
 	}
 
 	if _, hadOnlyInserts := namesBefore[markOf(table.OID, true)]; hadOnlyInserts {
-		t.warnOfTable(table, "the updates and deletes of a table are sent from now on, but earlier ones were not")
+		t.warnOfTable(codeOperationsMissed, table,
+			"the updates and deletes of a table are sent from now on, but earlier ones were not")
 		return table.HasKey // nobody could tell that rows without a key come a second time
 	}
 	return !t.wasCreatedPublished(table, publication, namesBefore)
@@ -201,9 +207,9 @@ func (t *task) warnOfDroppedTables(c *coverage) {
 		}
 	}
 
-	if len(names) > 0 {
-		t.status.WarnOfData("the rows of dropped tables get no delete events, and stay in the targets: %.500s", strings.Join(names, ", "))
-	}
+	t.status.ShowLossOfTables(relational.CodeTableDropped, names, relational.NoRemedy, func(names string) string {
+		return "the rows of dropped tables get no delete events, and stay in the targets: " + names
+	})
 }
 
 // wasCreatedPublished reports whether a table has been streamed from its first row on, as in a publication for all tables.
@@ -237,14 +243,14 @@ func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, n
 func (t *task) readNewTables(tables []*server.Table) {
 	s, o := t.settings, &t.offset
 
-	var unread []*server.Table
+	var unread []string
 	for _, table := range tables {
 		job := cdc.Job{Table: table.ID, TableNumber: table.OID, SignalID: cdc.NewTableSignal}
 		isNewer := table.OID > o.Tables.NewestFirst // all its rows are changes since the connector's start
 
 		switch {
 		case !isNewer && (!s.ReadsRows || !s.IsInFirstSnapshot(table.ID)), s.NewTables == "off":
-			unread = append(unread, table)
+			unread = append(unread, table.ID.String())
 		case slices.ContainsFunc(o.ConsistentJobs, func(other cdc.Job) bool { return job.IsSame(other) && !other.HasBegun() }):
 		case t.canReadIncrementally(table) && !t.conn.IsStandby: // a standby can't tell who is still writing to it
 			o.IncrementalJobs = o.IncrementalJobs.Add(job)
@@ -254,11 +260,11 @@ func (t *task) readNewTables(tables []*server.Table) {
 	}
 
 	t.log.Info("more tables are captured", "tables", nameSome(tables))
-	if len(unread) > 0 {
-		t.status.WarnOfData("only the changes from now on are sent of %s, since the configuration has no snapshot for them. For the "+
-			"earlier rows, run penstock connector snapshot %s with the names, and with --blocking for tables without a key",
-			nameSome(unread), s.name())
-	}
+	t.status.ShowLossOfTables(relational.CodeSnapshotNeeded, unread, relational.Resync, func(names string) string {
+		return fmt.Sprintf("only the changes from now on are sent of %s, since the configuration has no snapshot for them. "+
+			"For the earlier rows, run penstock connector snapshot %s with the names, and with --blocking for tables "+
+			"without a key", names, s.ConnectorName())
+	})
 }
 
 // canReadIncrementally reports whether an incremental snapshot sends the same rows of a table as the first one would.

@@ -2,12 +2,12 @@ package postgres
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
 
@@ -117,7 +117,6 @@ func (o *offset) encode() connectapi.Offset {
 	}
 
 	o.Version, o.At = extensionVersion, o.position.String()
-	extension, _ := json.Marshal(o.extension) // strings and numbers always can be
 
 	last, xid, messageType := o.position, o.Last.XID, "COMMIT"
 	if p := o.Partial; p.XID != 0 {
@@ -128,7 +127,6 @@ func (o *offset) encode() connectapi.Offset {
 		"lsn_commit", int64(o.position),
 		"messageType", messageType,
 		"ts_usec", o.micros,
-		"penstock", string(extension),
 	}
 
 	// Debezium skips a transaction up to and including its changes at lsn_proc. That would lose changes if more follow at
@@ -140,7 +138,7 @@ func (o *offset) encode() connectapi.Offset {
 	if xid != 0 {
 		pairs = append(pairs, "txId", int64(xid))
 	}
-	return connectapi.NewOffset(append(pairs, o.OffsetFields()...)...)
+	return o.Encode(o.extension, pairs...)
 }
 
 // decodeOffset reads an offset of this connector or of Debezium.
@@ -150,7 +148,7 @@ func decodeOffset(stored connectapi.Offset) (offset, error) {
 		return o, nil
 	}
 
-	var fields cdc.OffsetFields
+	var fields relational.OffsetFields
 	fields, err := stored.Fields()
 	if err != nil {
 		return o, err
@@ -160,7 +158,7 @@ func decodeOffset(stored connectapi.Offset) (offset, error) {
 
 	if fields.Text("penstock") == "" {
 		o.decodeDebezium(fields)
-	} else if err := o.decodeExtension(fields); err != nil {
+	} else if err := o.decodeExtension(stored, fields); err != nil {
 		return o, err
 	}
 	if o.position == 0 && !o.hasUnfinishedSnapshot {
@@ -178,21 +176,20 @@ func decodeOffset(stored connectapi.Offset) (offset, error) {
 	return o, nil
 }
 
-func (o *offset) decodeExtension(fields cdc.OffsetFields) error {
-	if err := json.Unmarshal([]byte(fields.Text("penstock")), &o.extension); err != nil {
-		return err
-	}
+func (o *offset) decodeExtension(stored connectapi.Offset, fields relational.OffsetFields) error {
+	err := o.Decode(stored, &o.extension)
 	if o.Version > extensionVersion {
 		return errors.New("a newer version of the connector has written it")
 	}
 	o.Partial.complete = pgoutput.LSN(fields.Number("lsn_proc"))
 	if o.At != o.position.String() {
-		o.history, o.Reloads = history{}, nil
+		o.history = history{}
+		o.NoteMoved()
 	}
-	return o.ReadJobs(fields)
+	return err
 }
 
-func (o *offset) decodeDebezium(fields cdc.OffsetFields) {
+func (o *offset) decodeDebezium(fields relational.OffsetFields) {
 	o.hasUnfinishedSnapshot, o.hasUnfinishedIncremental = fields.UnfinishedSnapshots()
 	o.LastCommit = pgoutput.LSN(fields.Number("lsn_commit"))
 

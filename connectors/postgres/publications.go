@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -37,7 +38,7 @@ func (c *coverage) mayAddTables() bool {
 type publisher struct {
 	*coverage
 	conn   *server.Conn
-	status *cdc.Status
+	status *relational.Status
 
 	// mayAdd reports whether the time has come to add a table.
 	mayAdd func(*server.Table) bool
@@ -68,7 +69,7 @@ func (t *task) publish(c *coverage, mayAdd func(*server.Table) bool) (*coverage,
 // run runs a statement. Its error has it, so that the user can run it.
 func (p *publisher) run(statement string) error {
 	if p.conn.IsStandby {
-		return fmt.Errorf("the server is a standby, so run this on its primary: %.1000s", statement)
+		return &refusedError{fmt.Errorf("the server is a standby, so run this on its primary: %.1000s", statement), statement}
 	}
 
 	err := p.conn.Exec(statement)
@@ -82,7 +83,7 @@ func (p *publisher) run(statement string) error {
 	case code == duplicateObject || code == uniqueViolation || code == "42P01":
 		return fmt.Errorf("another session has been faster with %.200s: %s, so %w", statement, err.Error(), errNotYet)
 	case code == server.CodeNoPrivilege:
-		return fmt.Errorf("%w. Let a user with that right run this: %.1000s", err, statement)
+		return &refusedError{fmt.Errorf("%w. Let a user with that right run this: %.1000s", err, statement), statement}
 	}
 	return fmt.Errorf("running %.200s: %w", statement, err)
 }
@@ -141,11 +142,9 @@ func (p *publisher) protectWriters() error {
 		if err := p.run("ALTER PUBLICATION " + server.QuoteName(p.main.Name) + " DROP TABLE ONLY " + server.QuoteTable(t.ID)); err != nil {
 			return err
 		}
-		p.status.WarnAndShow(cdc.Warning{
-			Subject: t.ID.String(),
-			Message: "a table has lost its replica identity, so its updates and deletes are not sent until it has one again. " +
-				"A snapshot may send its rows a second time",
-		})
+		p.status.ShowWrongRows(codeReplicaIdentityLost, t.ID, relational.Run(fullIdentitySQL(t)),
+			"a table has lost its replica identity, so its updates and deletes are not sent until it has one again. "+
+				"A snapshot may send its rows a second time")
 	}
 	return nil
 }
@@ -257,9 +256,9 @@ func additionOf(publication string, tables []*server.Table) string {
 	return "ALTER PUBLICATION " + server.QuoteName(publication) + " ADD TABLE " + server.ListTables(tables)
 }
 
-// describeUnpublished returns a warning about the captured tables whose changes are not sent, or "" if there are none.
-func (c *coverage) describeUnpublished() string {
-	var texts []string
+// describeUnpublished returns the problem with the captured tables whose changes are not sent.
+func (c *coverage) describeUnpublished() problem {
+	var texts, statements []string
 	var unlogged, hidden, absent []*server.Table
 	for _, t := range c.unpublished() {
 		switch {
@@ -275,11 +274,15 @@ func (c *coverage) describeUnpublished() string {
 	unlogged = append(unlogged, c.unloggedPartitions()...)
 
 	if len(absent) > 0 {
+		if !slices.ContainsFunc(absent, func(t *server.Table) bool { return !t.HasIdentity() }) { // see I4
+			statements = append(statements, additionOf(c.settings.Publication, absent[:min(len(absent), 5)]))
+		}
 		texts = append(texts, fmt.Sprintf("no changes are sent of %s, since publication %s does not have them. Leave them out with "+
 			"table.include.list, or set publication.autocreate.mode=filtered, or give them a replica identity and run %s",
 			nameSome(absent), c.settings.Publication, additionOf(c.settings.Publication, absent[:min(len(absent), 5)])))
 	}
 	if len(unlogged) > 0 {
+		statements = append(statements, "ALTER TABLE "+server.QuoteTable(unlogged[0].ID)+" SET LOGGED")
 		texts = append(texts, fmt.Sprintf("no changes are sent of %s, since they are unlogged. Leave them out, or run ALTER TABLE %s "+
 			"SET LOGGED", nameSome(unlogged), server.QuoteTable(unlogged[0].ID)))
 	}
@@ -297,17 +300,22 @@ func (c *coverage) describeUnpublished() string {
 			"old rows than the partitioned table names. Give it and its partitions, such as %s, the same key and replica identity",
 			nameSome(roots), roots[0].MismatchedPartition().ID))
 	}
-	return strings.Join(texts, ". Also, ")
+	return problem{strings.Join(texts, ". Also, "), strings.Join(statements, "; ")}
 }
 
-// describeRefusedUpdates returns a warning about the tables whose updates the publication makes fail, or "".
-func (c *coverage) describeRefusedUpdates() string {
+// describeRefusedUpdates returns the problem with the tables whose updates the publication makes fail.
+func (c *coverage) describeRefusedUpdates() problem {
 	tables := c.refusingUpdates()
 	if len(tables) == 0 {
-		return ""
+		return problem{}
 	}
-	return fmt.Sprintf("the server refuses each UPDATE and DELETE on %s, since they are in publication %s and have no replica "+
-		"identity. %s", nameSome(tables), c.main.Name, c.identityAdvice(tables[0]))
+
+	p := problem{text: fmt.Sprintf("the server refuses each UPDATE and DELETE on %s, since they are in publication %s and "+
+		"have no replica identity. %s", nameSome(tables), c.main.Name, c.identityAdvice(tables[0]))}
+	if tables[0].UnsentColumn == "" {
+		p.statement = fullIdentitySQL(tables[0])
+	}
+	return p
 }
 
 // identityAdvice returns the sentences that tell a user how to give a table a replica identity.
@@ -320,20 +328,22 @@ func (c *coverage) identityAdvice(t *server.Table) string {
 		t.ID, t.UnsentColumn, generatedColumnsSQL(c.settings.Publication))
 }
 
-// describeMissingOperations returns a warning if the publication lacks an operation that is not skipped, and otherwise "".
-func (c *coverage) describeMissingOperations() string {
+// describeMissingOperations returns the problem with a publication that lacks an operation which is not skipped.
+func (c *coverage) describeMissingOperations() problem {
 	p := c.main
 	if p == nil {
-		return ""
+		return problem{}
 	}
 	lacks := func(op cdc.Operation, isPublished bool) bool {
 		return !isPublished && !slices.Contains(c.settings.SkippedOperations, string(op))
 	}
 	lacksRows := lacks(cdc.Create, p.HasInserts) || lacks(cdc.Update, p.HasUpdates) || lacks(cdc.Delete, p.HasDeletes)
 	if !lacksRows && !lacks(cdc.Truncate, p.HasTruncates) {
-		return ""
+		return problem{}
 	}
 
-	return fmt.Sprintf("publication %s leaves out inserts, updates, deletes or truncates. If that is meant, list them in skipped.operations. "+
-		"Otherwise run ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate')", p.Name, server.QuoteName(p.Name))
+	statement := "ALTER PUBLICATION " + server.QuoteName(p.Name) + " SET (publish = 'insert, update, delete, truncate')"
+	text := fmt.Sprintf("publication %s leaves out inserts, updates, deletes or truncates. If that is meant, list them in "+
+		"skipped.operations. Otherwise run %s", p.Name, statement)
+	return problem{text, statement}
 }

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/internal/wait"
@@ -24,7 +25,7 @@ func (e *lostLogError) Error() string {
 }
 
 func (s *settings) lostLog(format string, args ...any) *lostLogError {
-	return &lostLogError{reason: fmt.Sprintf(format, args...), advice: s.newSnapshotAdvice()}
+	return &lostLogError{reason: fmt.Sprintf(format, args...), advice: s.NewSnapshotAdvice()}
 }
 
 // checkSlotKind returns an error if the connector can't use a slot, whatever its position.
@@ -241,7 +242,7 @@ func (s *settings) acceptsGapAfter(o *offset) bool {
 func (t *task) skipTo(position pgoutput.LSN, reason string) {
 	text := fmt.Sprintf("%s. As configured, the task goes on from %s, and changes may be missing", reason, position)
 	t.status.Count(skippedGaps, cdc.Warning{Subject: t.settings.Slot, Message: text})
-	t.status.ShowText(text)
+	t.status.ShowTaskLoss(relational.CodeChangesSkipped, relational.Rebuild, "%s", text)
 	t.offset.position = position
 	t.offset.forgetLast()
 }
@@ -256,5 +257,5 @@ func (t *task) replaceDroppedSlot(ctx context.Context) error {
 
 	t.skipTo(v.position, "slot "+t.settings.Slot+" was dropped when the task stopped (slot.drop.on.stop)")
 	t.offset.history, t.offset.Publications = v.history, v.publications
-	return t.flush(ctx)
+	return t.out.Flush(ctx)
 }

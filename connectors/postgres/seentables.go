@@ -8,7 +8,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 

@@ -9,8 +9,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/values"
@@ -18,7 +19,7 @@ import (
 
 // settings is a checked configuration.
 type settings struct {
-	*cdc.Settings
+	*relational.Settings
 	Options
 
 	target     *server.Target
@@ -26,6 +27,7 @@ type settings struct {
 	binary     types.BinaryMode // for the content of logical messages
 	schemas    cdc.Filter
 	prefixes   cdc.Filter
+	jsonArrays cdc.Matcher
 	identities []identityRule
 
 	isSlotOfPrefix bool // the slot has its name from topic.prefix
@@ -45,7 +47,7 @@ type identityRule struct {
 
 func newSettings(cfg Config) (*settings, error) {
 	cfg, modeErr := cdc.NormalizeModes[Config](cfg.Raw)
-	common, err := cdc.NewSettings(cfg.Config, "schema")
+	common, err := relational.NewSettings(cfg.Config, "schema")
 	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err
 	}
@@ -56,8 +58,8 @@ func newSettings(cfg Config) (*settings, error) {
 		schemas:  common.NewFilter("schema.include.list", "schema.exclude.list"),
 		prefixes: common.NewFilter("message.prefix.include.list", "message.prefix.exclude.list"),
 	}
+	s.jsonArrays = s.NewMatcher(jsonArraysKey, cfg.JSONArrays)
 	s.FlushesLSN = s.FlushesLSN && s.FlushMode != "manual"
-	s.SplitsBeforeSkipping = true
 	s.expandSnapshotMode()
 
 	var targetErr, valuesErr error
@@ -181,15 +183,4 @@ func (s *settings) connect(ctx context.Context) (*server.Conn, error) {
 		return nil, connectapi.NotConnectedError(err)
 	}
 	return conn, err
-}
-
-// name returns the name of the connector, for the commands that messages suggest.
-func (s *settings) name() string {
-	return cmp.Or(s.Raw["name"], "CONNECTOR")
-}
-
-// newSnapshotAdvice returns the end of the errors after which the slot cannot be read on.
-func (s *settings) newSnapshotAdvice() string {
-	return "take a new snapshot with `penstock connector offsets reset " + s.name() + "` " +
-		"(and snapshot.mode=initial). Rows that were deleted in between get no event"
 }

@@ -3,58 +3,53 @@ package postgres
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
-// takeFirstSnapshot gives the task its first offset, and reads the rows of the tables.
-func (t *task) takeFirstSnapshot(ctx context.Context) error {
-	s, o := t.settings, &t.offset
+// FirstSnapshot implements [cdc.Snapshots].
+func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 	if isDone, err := t.startAtSlot(ctx); isDone || err != nil {
-		return err
+		return nil, err
 	}
-
 	if err := t.warnIfSlotWasRead(); err != nil {
-		return err
+		return nil, err
 	}
 
-	t.pause(ctx, "snapshot.delay.ms", s.SnapshotDelay)
-	v, err := t.openFirstView(ctx, s.SnapshotThreads)
+	v, err := t.openFirstView(ctx, t.settings.SnapshotThreads)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer v.close()
+	if err := t.beginAt(v); err != nil {
+		v.close()
+		return nil, err
+	}
+	return snapshot{t, v}, nil
+}
 
-	c, err := s.survey(v.readers[0], nil)
+// beginAt gives the task its first offset.
+func (t *task) beginAt(v *view) error {
+	c, err := t.settings.survey(v.readers[0], nil)
 	if err != nil {
 		return err
 	}
 	if err := t.surveyHiddenColumns(v.readers[0], c); err != nil {
 		return err
 	}
+
+	o := &t.offset
 	o.position, o.micros, o.history, o.Publications = v.position, time.Now().UnixMicro(), v.history, v.publications
 	if err := t.noteTables(c); err != nil {
 		return err
 	}
 	t.planFirstSnapshot()
-
-	// With this offset, rows that are deleted after they were sent get their events, even if the task is killed.
-	if err := t.flush(ctx); err != nil {
-		return err
-	}
-	if err := t.readTables(ctx, v); err != nil {
-		return err
-	}
-
-	v.close()
-	t.pause(ctx, "streaming.delay.ms", s.StreamingDelay)
 	return nil
 }
 
@@ -74,8 +69,9 @@ func (t *task) warnIfSlotWasRead() error {
 		return err
 	}
 	if p := t.coverage.main; p != nil && p.Comment == s.commentWithSlot() {
-		t.status.WarnOfData("the connector has no offset, but its slot %s exists, so the offsets may have been reset or lost. If the "+
-			"topics have earlier events, rows that were deleted since then get no event, and the snapshot sends the others again", s.Slot)
+		t.status.ShowTaskLoss(relational.CodeEarlierRun, relational.Rebuild, "the connector has no offset, but its slot %s "+
+			"exists, so the offsets may have been reset or lost. If the topics have earlier events, rows that were deleted "+
+			"since then get no event, and the snapshot sends the others again", s.Slot)
 	}
 	return nil
 }
@@ -103,32 +99,25 @@ func (t *task) startAtSlot(ctx context.Context) (isDone bool, err error) {
 	return true, nil
 }
 
-func (t *task) pause(ctx context.Context, key string, length time.Duration) {
-	if length > 0 {
-		t.status.SetWaiting("the end of " + key)
-		wait.Sleep(ctx, length)
-		t.status.SetWaiting("")
-	}
-}
-
 // planFirstSnapshot replaces the jobs with those of the first snapshot. Only those for other new tables stay.
 func (t *task) planFirstSnapshot() {
 	s, o := t.settings, &t.offset
 	t.isSnapshotDue = false
 
-	var jobs cdc.Jobs
+	var tables []cdc.TableID
 	for _, table := range t.coverage.readable() {
-		if s.ReadsRows && s.IsInFirstSnapshot(table.ID) && !t.isAboutToBePublished(table) {
-			jobs = append(jobs, cdc.Job{Table: table.ID, TableNumber: table.OID})
+		if s.ReadsRows && !t.isAboutToBePublished(table) {
+			tables = append(tables, table.ID)
 		}
 	}
-	_ = s.SortJobs(jobs, func(id cdc.TableID) (int64, error) { return t.coverage.TableNamed(id).Rows, nil })
+	jobs, _ := t.driver.FirstJobs(tables) // see EstimateRows
 
 	newTables := slices.DeleteFunc(o.ConsistentJobs, func(job cdc.Job) bool {
 		return job.SignalID != cdc.NewTableSignal || slices.ContainsFunc(jobs, job.IsSame)
 	})
 	o.ConsistentJobs = nil
 	for _, job := range jobs {
+		job.TableNumber = t.coverage.TableNamed(job.Table).OID
 		if s.IsConcurrent && s.Streams && t.canReadIncrementally(t.coverage.Table(job.TableNumber)) {
 			o.IncrementalJobs = o.IncrementalJobs.Add(job)
 		} else {
@@ -136,9 +125,7 @@ func (t *task) planFirstSnapshot() {
 		}
 	}
 	o.ConsistentJobs = append(o.ConsistentJobs, newTables...)
-
-	t.log.Info("snapshot begins", "tables", len(jobs), "position", o.position.String())
-	t.out.NotifyOfSnapshot("STARTED", map[string]string{"data_collections": jobs.Names()})
+	t.driver.AnnounceSnapshot(jobs)
 }
 
 // isAboutToBePublished reports whether a table was created after the publications were prepared. It is read as a new one.
@@ -149,15 +136,23 @@ func (t *task) isAboutToBePublished(table *server.Table) bool {
 	return mayPublish && isMissing && table.IsOwned && !table.IsUnlogged
 }
 
-// continueSnapshot reads the tables of a blocking snapshot, or those that an interrupted snapshot has left.
-func (t *task) continueSnapshot(ctx context.Context) error {
+// NextSnapshot implements [cdc.Snapshots].
+func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 	v, err := t.openLaterView(ctx, t.settings.SnapshotThreads)
 	if err != nil {
-		return t.postponeView(err)
+		return nil, t.postponeView(err)
 	}
-	defer v.close()
-	t.status.ClearHint(viewFails)
+	t.status.Clear(codeSnapshotPostponed, connectapi.Subject{})
 
+	if err := t.advanceTo(ctx, v); err != nil {
+		v.close()
+		return nil, err
+	}
+	return snapshot{t, v}, nil
+}
+
+// advanceTo brings the offset to a view.
+func (t *task) advanceTo(ctx context.Context, v *view) error {
 	if t.settings.Streams {
 		// The stream must know which tables the view will read before it sends their changes.
 		if err := t.noteTablesOf(v); err != nil {
@@ -175,13 +170,7 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 			t.usePublications(v.publications)
 		}
 	}
-
-	if err := t.noteTablesOf(v); err != nil || len(t.offset.ConsistentJobs) == 0 {
-		return err
-	}
-
-	t.log.Info("snapshot goes on", "tables", len(t.offset.ConsistentJobs), "position", v.position.String())
-	return t.readTables(ctx, v)
+	return t.noteTablesOf(v)
 }
 
 func (t *task) noteTablesOf(v *view) error {
@@ -192,80 +181,54 @@ func (t *task) noteTablesOf(v *view) error {
 	return t.noteTables(c)
 }
 
-// readTables does all consistent jobs from a view at the offset's position.
-func (t *task) readTables(ctx context.Context, v *view) error {
-	if !t.offset.IsInFirstSnapshot() {
-		var interrupt context.CancelFunc
-		ctx, interrupt = context.WithCancel(ctx)
-		defer interrupt()
-		defer t.signals.AllowInterruption(interrupt)()
-	}
-
-	tables, err := t.planTables(v.readers[0])
-	if err == nil {
-		err = t.readChunks(ctx, v, tables)
-	}
-
-	// A mistake in a signal, such as in its condition, must not stop the connector for good.
-	if failed, ok := errors.AsType[*jobError](err); ok && isFinal(failed) && failed.job.SignalID != "" {
-		t.giveUp(failed)
-		t.offset.ConsistentJobs = slices.DeleteFunc(t.offset.ConsistentJobs, failed.job.IsSame)
-		return nil
-	}
-	return err
-}
-
-// jobError is an error in reading one table.
-type jobError struct {
-	job  cdc.Job
-	user string
-	err  error
-}
-
-func (t *task) failure(job cdc.Job, err error) *jobError {
-	return &jobError{job, t.settings.target.User, err}
-}
-
-func (e *jobError) Error() string {
-	text := fmt.Sprintf("reading table %s in a snapshot: %v", e.job.Table, e.err)
-	user := server.QuoteName(e.user)
+// failure returns the error of a job, with the statement that grants a missing privilege.
+func (s *settings) failure(job cdc.Job, err error) *cdc.JobError {
+	failed, user := &cdc.JobError{Job: job, Err: err}, server.QuoteName(s.target.User)
 
 	switch {
-	case server.Code(e.err) != server.CodeNoPrivilege:
-		return text
-	case strings.Contains(text, "row-level security"):
-		return text + ". Run ALTER ROLE " + user + " BYPASSRLS"
+	case server.Code(err) != server.CodeNoPrivilege:
+	case strings.Contains(err.Error(), "row-level security"):
+		failed.Statement = "ALTER ROLE " + user + " BYPASSRLS"
+	default:
+		failed.Statement = fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %[2]s",
+			server.QuoteName(job.Table.Namespace), user, server.QuoteTable(job.Table))
 	}
-	return fmt.Sprintf("%s. Run GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %[3]s",
-		text, server.QuoteName(e.job.Table.Namespace), user, server.QuoteTable(e.job.Table))
+	return failed
 }
 
-func (e *jobError) Unwrap() error {
-	return e.err
+// snapshot is a view at the offset's position.
+type snapshot struct {
+	*task
+	view *view
 }
 
-// giveUp tells the user that a job has failed for good.
-func (t *task) giveUp(failed *jobError) {
-	if failed.job.SignalID != cdc.NewTableSignal {
-		t.status.SignalFailed(failed.job.SignalID, failed)
-		return
+// Close implements [cdc.Snapshot].
+func (s snapshot) Close() {
+	s.view.close()
+}
+
+// Plan implements [cdc.Snapshot].
+func (s snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
+	plan := cdc.Plan{Readers: len(s.view.readers)}
+	scans, err := s.planTables(s.view.readers[0])
+	if err != nil {
+		return plan, err
 	}
-	t.status.WarnOfData("the earlier rows of a new table are not sent: %.600s. Then run penstock connector snapshot %s %s --blocking",
-		failed.Error(), t.settings.name(), failed.job.Table)
+
+	for _, table := range scans {
+		scan := &viewScan{tableScan: table, task: s.task, readers: s.view.readers}
+		plan.Tables = append(plan.Tables, cdc.TablePlan{Scan: scan, Order: table.job.Order, ChunkRows: table.chunkRows})
+		if s.settings.LockingMode == "shared" {
+			if err := scan.holdUntilClosed(ctx); err != nil {
+				return plan, err
+			}
+		}
+	}
+	return plan, nil
 }
 
-// tablePlan describes how a snapshot reads a table.
-type tablePlan struct {
-	job       cdc.Job
-	table     *server.Table
-	capture   *capture
-	chunker   *server.Chunker
-	chunkRows int
-	ownSelect string // the user's statement, whose result is one chunk
-}
-
-// planTables returns a plan for each job. It removes the jobs for tables that are gone, or no longer captured.
-func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
+// planTables returns a scan for each job. It removes the jobs for tables that are gone, or no longer captured.
+func (t *task) planTables(conn *server.Conn) ([]*tableScan, error) {
 	var jobs cdc.Jobs
 	var oids []uint32
 	for _, job := range t.coverage.withRotated(t.offset.ConsistentJobs) {
@@ -283,21 +246,17 @@ func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
 	}
 	t.factory.forgetTypes()
 
-	plans := make([]*tablePlan, len(jobs))
+	plans := make([]*tableScan, len(jobs))
 	for i, job := range jobs {
 		if plans[i], err = t.planTable(conn, job, definitions[job.TableNumber]); err != nil {
-			return nil, t.failure(job, err)
+			return nil, t.settings.failure(job, err)
 		}
 
-		if job.HasOwnSelect() { // the condition of a blocking snapshot may be a whole statement, as Debezium has it
-			plans[i].ownSelect = job.Condition
-		} else if job.Condition == "" {
-			plans[i].ownSelect = t.settings.SelectFor(job.Table)
-		}
+		plans[i].ownSelect = t.settings.OwnSelect(job)
 		if job.HasBegun() && !plans[i].chunker.HasKey() {
 			const text = "the snapshot of a table without a key was interrupted, so some rows may be sent twice, " +
 				"and ones that were updated meanwhile may be missing"
-			t.status.WarnAndShow(cdc.Warning{Subject: job.Table.String(), Message: text})
+			t.status.ShowWrongRows(codeSnapshotRepeated, job.Table, relational.Rebuild, text)
 		}
 	}
 	return plans, conn.ReleaseLocks()
@@ -305,7 +264,7 @@ func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
 
 // planTable plans a job with the columns and rows that the stream has of its table. The definition must come from the
 // transaction that conn is in.
-func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (_ *tablePlan, err error) {
+func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (_ *tableScan, err error) {
 	table := t.coverage.Table(job.TableNumber)
 	publication := t.coverage.publicationOf(table, t.offset.Publications)
 	d = cmp.Or(d, &server.Definition{}) // the table has no columns
@@ -313,7 +272,7 @@ func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (
 		t.offset.Tables.addFormer(table.OID)
 	}
 
-	plan := &tablePlan{job: job, table: table}
+	plan := &tableScan{conn: conn, job: job, table: table}
 	if plan.capture, err = t.captureFor(conn, shape{relation: d.Relation(table, publication), definition: d}); err != nil {
 		return nil, err
 	}
@@ -352,15 +311,4 @@ func chunkKey(d *server.Definition, job cdc.Job) ([]int, error) {
 		return nil, fmt.Errorf("it has no column %s, which the signal names as surrogate-key", name)
 	}
 	return []int{i}, nil
-}
-
-// estimateProgress returns the progress of a snapshot that starts or resumes now.
-func (t *task) estimateProgress(jobs cdc.Jobs) cdc.Progress {
-	progress := cdc.Progress{Started: time.Now()}
-	for _, job := range jobs {
-		if table := t.coverage.TableNamed(job.Table); table != nil {
-			progress.Expect(job, table.Rows)
-		}
-	}
-	return progress
 }

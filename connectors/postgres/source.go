@@ -5,7 +5,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
 
@@ -49,8 +50,8 @@ func newSourceFormat(s *settings) *sourceFormat {
 	return f
 }
 
-// snapshotSource returns the source of rows that are read from a table now.
-func (t *task) snapshotSource(table cdc.TableID, mark string) []byte {
+// SnapshotSource implements [cdc.Snapshots].
+func (t *task) SnapshotSource(table cdc.TableID, mark string) []byte {
 	o := &t.offset
 	return t.source.append(nil, &origin{
 		table:      table,
@@ -76,7 +77,7 @@ func (f *sourceFormat) append(dst []byte, o *origin) []byte {
 	dst = appendOptionalNumber(dst, int64(o.xid))
 	dst = appendOptionalNumber(dst, int64(lsn))
 	dst = appendOptionalNumber(dst, o.xmin)
-	dst = cdc.AppendOptionalString(dst, o.name)
+	dst = relational.AppendOptionalString(dst, o.name)
 	return appendOptionalNumber(dst, int64(o.remoteLSN))
 }
 

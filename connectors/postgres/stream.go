@@ -8,21 +8,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
 const (
-	// idleWait is how long the task waits for a message before it looks at signals and timers.
+	// idleWait is how long the task waits for a message within a transaction, and between two looks at the server.
 	idleWait = 200 * time.Millisecond
-
-	// flushInterval is the shortest time between two flushes of buffers that are not full. A change after a quiet time
-	// is flushed at once.
-	flushInterval = 5 * time.Millisecond
-
-	// reportInterval is how often the status is updated.
-	reportInterval = time.Second
 
 	// firstMaxSilence is how long a server may at least be silent. See explainStreamError.
 	firstMaxSilence = time.Minute
@@ -31,9 +26,8 @@ const (
 // stream is a task while it reads the slot over one connection.
 type stream struct {
 	*task
-	in         *pgoutput.Stream
-	end        pgoutput.LSN // where it stops; zero if it does not
-	forSignals *cdc.SignalTarget
+	in  *pgoutput.Stream
+	end pgoutput.LSN // where it stops; zero if it does not
 
 	tables      map[uint32]*streamedTable
 	sender      sender
@@ -46,11 +40,6 @@ type stream struct {
 
 	isIdle        bool // the server had nothing more to send
 	capturedUntil time.Time
-	flushedAt     time.Time
-	movedAt       time.Time
-	movedOffset   string // as of then
-	reportedAt    time.Time
-	heartbeatAt   time.Time
 	surveyedAt    time.Time
 	surveyedEnd   pgoutput.LSN // of the log, before the last survey
 
@@ -58,8 +47,8 @@ type stream struct {
 	dropped         droppedTables
 }
 
-// followLog follows the log until it is time for a view.
-func (t *task) followLog(ctx context.Context) error {
+// Follow implements [cdc.Log].
+func (t *task) Follow(ctx context.Context, run func(cdc.Stream) error) error {
 	return t.withStream(ctx, 0, func(s *stream) error {
 		if err := s.surveyTables(); err != nil {
 			return err
@@ -67,48 +56,21 @@ func (t *task) followLog(ctx context.Context) error {
 		if t.isSnapshotDue {
 			t.planFirstSnapshot()
 		}
-
-		for {
-			if err := s.signals.HandleTopic(s.forSignals); err != nil {
-				return err
-			}
-			if isReady, err := s.isReadyForView(); isReady || err != nil {
-				return err
-			}
-
-			step := s.readStep
-			if s.incremental.isDue() {
-				step = s.incremental.step
-			}
-			if err := step(ctx); err != nil {
-				return err
-			}
-			if err := s.doPeriodicWork(ctx); err != nil {
-				return err
-			}
-		}
+		return run(s)
 	})
 }
 
 // followLogTo follows the log exactly up to a position.
 func (t *task) followLogTo(ctx context.Context, end pgoutput.LSN) error {
 	return t.withStream(ctx, end, func(s *stream) error {
-		for t.offset.position < end {
-			if err := s.readStep(ctx); err != nil {
-				return err
-			}
-			if err := s.doPeriodicWork(ctx); err != nil {
-				return err
-			}
-		}
-		return nil
+		return t.driver.CatchUp(ctx, s, func() bool { return t.offset.position >= end })
 	})
 }
 
 // withStream calls follow with a stream that begins at the offset.
 func (t *task) withStream(ctx context.Context, end pgoutput.LSN, follow func(*stream) error) error {
 	s := &stream{task: t, end: end, tables: map[uint32]*streamedTable{}, capturedUntil: time.UnixMicro(t.offset.micros)}
-	s.sender.stream, s.incremental.stream, s.forSignals = s, s, s.signalTarget()
+	s.sender.stream, s.incremental.stream = s, s
 
 	// The stream outlives ctx for a moment, to tell the server what was acknowledged last.
 	streamCtx, abort := context.WithCancel(context.WithoutCancel(ctx))
@@ -129,10 +91,7 @@ func (t *task) withStream(ctx context.Context, end pgoutput.LSN, follow func(*st
 		err = follow(s)
 	}
 	t.out.AbandonTransaction()
-	if err != nil {
-		return t.explainStreamError(err)
-	}
-	return t.flush(ctx)
+	return t.explainStreamError(err)
 }
 
 func (s *stream) start(ctx context.Context) error {
@@ -213,8 +172,9 @@ func (t *task) explainStreamError(err error) error {
 
 	case pgoutput.IsPublicationMissing(err) && strings.Contains(err.Error(), inserts) && slices.Contains(o.Publications, inserts):
 		t.usePublications(slices.DeleteFunc(slices.Clone(o.Publications), func(name string) bool { return name == inserts }))
-		t.status.WarnOfData("publication %s was dropped, or the server was restored from a backup. Its tables are read again, so "+
-			"their rows come twice. After a restore, %s", inserts, t.settings.newSnapshotAdvice())
+		t.status.ShowTaskLoss(codePublicationDropped, relational.Rebuild, "publication %s was dropped, or the server was "+
+			"restored from a backup. Its tables are read again, so their rows come twice. After a restore, %s",
+			inserts, t.settings.NewSnapshotAdvice())
 		return fmt.Errorf("publication %s was dropped, so its tables are read anew, and %w", inserts, errNotYet)
 
 	case pgoutput.IsPublicationMissing(err):
@@ -233,17 +193,8 @@ func (t *task) usePublications(names []string) {
 	}
 }
 
-// readStep reads and sends the next transaction. Records are not held back while it waits for that.
-func (s *stream) readStep(ctx context.Context) error {
-	patience := min(idleWait, s.settings.ConfirmInterval)
-	if s.out.Size() > 0 {
-		if left := flushInterval - time.Since(s.flushedAt); left > 0 && !s.out.IsNearlyFull() {
-			patience = left
-		} else if err := s.flushNow(ctx); err != nil {
-			return err
-		}
-	}
-
+// ReadNext implements [cdc.Stream].
+func (s *stream) ReadNext(ctx context.Context, patience time.Duration) error {
 	m, err := s.next(ctx, patience)
 	if err != nil {
 		return err
@@ -294,50 +245,14 @@ func (s *stream) advance(position pgoutput.LSN) {
 	}
 }
 
-func (s *stream) flushNow(ctx context.Context) error {
-	err := s.flush(ctx)
-	s.flushedAt = time.Now()
-	return err
-}
-
-func (s *stream) doPeriodicWork(ctx context.Context) error {
-	now := time.Now()
-	isDue := func(last *time.Time, interval time.Duration) bool {
-		if now.Sub(*last) < interval {
-			return false
-		}
-		*last = now
-		return true
-	}
-
-	if s.settings.HeartbeatInterval > 0 && isDue(&s.heartbeatAt, s.settings.HeartbeatInterval) {
-		if err := s.sendHeartbeat(); err != nil {
-			return err
-		}
-	}
+// Maintain implements [cdc.Maintainer].
+func (s *stream) Maintain(_ context.Context, now time.Time) error {
 	if now.Sub(s.surveyedAt) >= s.settings.CheckInterval {
 		if err := s.surveyTables(); err != nil {
 			return err
 		}
 	}
-	if err := s.checkSchemaNames(); err != nil {
-		return err
-	}
-	if isDue(&s.reportedAt, min(reportInterval, s.settings.ConfirmInterval)) {
-		if err := s.signals.HandleFile(s.forSignals); err != nil {
-			return err
-		}
-		s.report()
-	}
-
-	// The offset also moves while the captured tables are quiet, so that the server can remove its log.
-	if isDue(&s.movedAt, s.settings.ConfirmInterval) {
-		if current := string(s.offset.encode()); current != s.movedOffset {
-			s.movedOffset = current
-			return s.flush(ctx)
-		}
-	}
-	return nil
+	return s.checkSchemaNames()
 }
 
 // surveyTables looks for new tables. It does nothing while the stream is followed up to a view, since that view would
@@ -354,50 +269,37 @@ func (s *stream) surveyTables() (err error) {
 		return err
 	}
 	if s.newTableCount != countBefore { // the job that is running may have to start again
-		s.incremental.reset()
+		s.driver.RestartIncremental()
 	}
 
 	s.surveyedAt = time.Now()
 	s.forgetDroppedTables()
 	if len(s.offset.ConsistentJobs) == 0 {
-		s.status.ClearHint(viewFails)
+		s.status.Clear(codeSnapshotPostponed, connectapi.Subject{})
 	}
 	s.areNamesChecked = false
 	return s.forgetDroppedColumns()
 }
 
-func (s *stream) sendHeartbeat() error {
-	s.out.AddHeartbeat()
-	if s.settings.HeartbeatQuery == "" {
-		return nil
-	}
-
-	err := s.conn.Exec(s.settings.HeartbeatQuery)
-	if s.conn.IsBroken() {
-		return err
-	}
-	if server.Code(err) == server.CodeLockTimeout {
-		s.heartbeatAt = time.Now().Add(lockedPause)
-	}
-	s.status.SetHint(heartbeatQueryFails, errorText("heartbeat.action.query has failed: ", err))
-	return nil
+func (s *stream) report() {
+	_ = s.driver.Report(s) // only an error of Lag would come
 }
 
-func (s *stream) report() {
+// Lag implements [cdc.Stream].
+func (s *stream) Lag(metrics map[string]float64) (cdc.Lag, error) {
 	bytes := s.monitor.bytesAfter(s.offset.position)
 	if committed := time.UnixMicro(s.offset.micros); s.isIdle && bytes == 0 {
 		s.capturedUntil = time.Now()
 	} else if committed.After(s.capturedUntil) {
 		s.capturedUntil = committed
 	}
-	seconds := max(int64(time.Since(s.capturedUntil).Seconds()), 0)
 
-	metrics := map[string]float64{"seconds_behind_source": float64(seconds), "bytes_behind_source": float64(bytes)}
 	s.counts.addTo(metrics)
-
-	activity := fmt.Sprintf("streaming, %d s and %d bytes behind", seconds, bytes) + s.incremental.describe(metrics) +
-		s.viewWait.describe() + s.describeInsertOnly() + s.monitor.describeSlot()
-	s.status.Report(activity, s.offset.position.String(), metrics)
+	return cdc.Lag{
+		Seconds: max(int64(time.Since(s.capturedUntil).Seconds()), 0),
+		Bytes:   bytes,
+		Details: s.viewWait.describe() + s.describeInsertOnly() + s.monitor.describeSlot(),
+	}, nil
 }
 
 func (t *task) describeInsertOnly() string {
@@ -405,26 +307,6 @@ func (t *task) describeInsertOnly() string {
 		return ""
 	}
 	return "; only inserts of " + t.insertOnly + " (no replica identity)"
-}
-
-// signalTarget returns what the signals act on.
-func (s *stream) signalTarget() *cdc.SignalTarget {
-	return &cdc.SignalTarget{
-		State:       &s.offset.SnapshotState,
-		Tables:      s.capturedTables,
-		IsTransient: server.IsTransient,
-		OnChange:    s.incremental.reset,
-	}
-}
-
-func (t *task) capturedTables() (ids []cdc.TableID, err error) {
-	if err := t.refreshCoverage(); err != nil {
-		return nil, err
-	}
-	for _, table := range t.coverage.readable() {
-		ids = append(ids, table.ID)
-	}
-	return ids, nil
 }
 
 func (t *task) refreshCoverage() error {

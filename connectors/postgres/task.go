@@ -4,25 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
-// task captures the changes of one database. Its state belongs to the goroutine that executes run.
+// task captures the changes of one database. It is the [cdc.Database] of its driver, to whose goroutine its
+// state belongs.
 type task struct {
 	settings *settings
 	log      *slog.Logger
 	source   *sourceFormat
+	driver   *cdc.Driver
 	out      *cdc.Writer
-	status   *cdc.Status
-	signals  *cdc.SignalHandler
+	status   *relational.Status
 	monitor  *monitor
 	acks     acks
 
@@ -46,8 +47,8 @@ type task struct {
 
 	startedWithoutOffset bool // see warnIfSlotWasRead
 
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	stopMonitor context.CancelFunc
+	monitoring  sync.WaitGroup
 }
 
 // open connects once, so that a task with a wrong configuration fails at its start, and then starts the work.
@@ -73,25 +74,29 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 		return nil, err
 	}
 
-	ctx, t.stop = context.WithCancel(context.WithoutCancel(ctx))
-	t.running.Go(func() { t.out.Close(t.run(ctx)) })
-	t.running.Go(func() { t.signals.Run(ctx) })
+	t.driver.Start(ctx)
+	ctx, t.stopMonitor = context.WithCancel(context.WithoutCancel(ctx))
 	if s.Streams {
-		t.running.Go(func() { t.monitor.run(ctx) })
+		t.monitoring.Go(func() { t.monitor.run(ctx) })
 	}
 	return t, nil
 }
 
 func newTask(s *settings, host connectapi.SourceContext) *task {
-	t := &task{
-		settings: s,
-		log:      host.Log(),
-		source:   newSourceFormat(s),
-		out:      cdc.NewWriter(s.Settings, connectorName),
-		status:   cdc.NewStatus(host, s.name(), replacedValues, skippedGaps),
-	}
+	t := &task{settings: s, log: host.Log(), source: newSourceFormat(s)}
+	t.driver = cdc.NewDriver(host, s.Settings.Settings, t, cdc.Options{
+		Connector:            connectorName,
+		Address:              s.target.Address(),
+		State:                &t.offset.SnapshotState,
+		SnapshotsOnly:        !s.Streams,
+		MaxRetries:           s.Retries,
+		MaxRetryWait:         s.RetryWait,
+		OffsetInterval:       s.ConfirmInterval,
+		Counters:             []string{replacedValues, skippedGaps},
+		SplitsBeforeSkipping: true,
+	})
+	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.out.UseMessages(t.source.schema, s.binary.Schema())
-	t.signals = cdc.NewSignalHandler(t.out, t.status)
 	t.factory = newCaptureFactory(s, t.source.schema, t.status)
 	t.monitor = &monitor{settings: s, status: t.status, acks: &t.acks}
 	return t
@@ -99,7 +104,7 @@ func newTask(s *settings, host connectapi.SourceContext) *task {
 
 func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 	if t.offset, err = decodeOffset(stored); err != nil {
-		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.newSnapshotAdvice())
+		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.NewSnapshotAdvice())
 	}
 	t.acks.note(t.offset)
 	t.startedWithoutOffset = stored == ""
@@ -109,10 +114,9 @@ func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 	case t.offset.hasUnfinishedSnapshot:
 		t.forgetOffset()
 	case t.offset.hasUnfinishedIncremental:
-		t.status.WarnOfData("a snapshot that a signal has started in Debezium is not continued; send the signal again")
+		t.status.ShowDebeziumsSnapshot()
 	case t.offset.IsInFirstSnapshot() && !t.settings.ReadsRows:
-		t.status.WarnOfData("the snapshot is not finished, because snapshot.mode was changed. To send the missing rows, run "+
-			"penstock connector snapshot %s with these tables: %.500s", t.settings.name(), t.offset.ConsistentJobs.Names())
+		t.status.ShowCancelledSnapshot(t.offset.ConsistentJobs)
 		t.offset.ConsistentJobs = nil
 	}
 	return nil
@@ -123,21 +127,22 @@ func (t *task) forgetOffset() {
 	t.offset = offset{extension: extension{
 		Hidden:        t.offset.Hidden,
 		MadeSlot:      t.offset.MadeSlot,
-		SnapshotState: cdc.SnapshotState{Signals: t.offset.Signals},
+		SnapshotState: t.offset.Cleared(),
 	}}
 }
 
 // Read implements [connectapi.SourceTask].
 func (t *task) Read(ctx context.Context, batch *connectapi.Batch) error {
-	return t.out.Read(ctx, batch)
+	return t.driver.Read(ctx, batch)
 }
 
 // Close implements [connectapi.SourceTask].
 func (t *task) Close(ctx context.Context) error {
-	t.stop()
-	t.running.Wait()
-	if !t.settings.DropsOnStop || !t.settings.Streams {
-		return nil
+	t.stopMonitor()
+	err := t.driver.Close(ctx)
+	t.monitoring.Wait()
+	if err != nil || !t.settings.DropsOnStop || !t.settings.Streams {
+		return err
 	}
 
 	conn, err := t.settings.target.Connect(ctx)
@@ -148,75 +153,47 @@ func (t *task) Close(ctx context.Context) error {
 	return t.settings.dropSlot(ctx, conn)
 }
 
-// run captures changes until ctx ends, or until there is an error that a new connection does not mend.
-func (t *task) run(ctx context.Context) error {
-	return cdc.RetryLoop{
-		Status:      t.status,
-		Address:     t.settings.target.Address(),
-		MaxWait:     t.settings.RetryWait,
-		Capture:     t.connectAndCapture,
-		Flush:       t.flush,
-		Progress:    func() (string, string) { return string(t.offset.encode()), t.offset.position.String() },
-		ShouldRetry: t.shouldRetry,
-	}.Run(ctx)
-}
-
 // errNotYet is wrapped by the errors for a state of the server that is expected to pass.
 var errNotYet = errors.New("the task tries again")
 
-func (t *task) shouldRetry(err error, earlierFailures int) bool {
-	switch {
-	case t.signals.HasInterrupted(), errors.Is(err, server.ErrTableChanged):
-		return true
-	case err == io.EOF, t.settings.Retries >= 0 && earlierFailures >= t.settings.Retries:
-		return false
-	case server.Code(err) == server.CodeWrongState || server.Code(err) == server.CodeUndefinedObject:
-		return earlierFailures == 0 // the check of the slot may find out why
-	}
-	return server.IsTransient(err) || errors.Is(err, errNotYet)
-}
-
-// connectAndCapture works over one connection. It always returns an error; io.EOF if no slot is to be read.
-func (t *task) connectAndCapture(ctx context.Context) (err error) {
+// Connect implements [cdc.Database].
+func (t *task) Connect(ctx context.Context) (err error) {
 	if t.conn, err = t.settings.target.Connect(ctx); err != nil {
 		return err
 	}
-	defer t.conn.Close()
 
 	// The server may have been restarted with other settings, or be another one.
-	if err := checkServer(t.settings, t.conn); err != nil {
+	if err = checkServer(t.settings, t.conn); err != nil {
+		t.conn.Close()
+	}
+	return err
+}
+
+// Disconnect implements [cdc.Database].
+func (t *task) Disconnect() {
+	t.conn.Close()
+}
+
+// Classify implements [cdc.Database].
+func (t *task) Classify(err error) cdc.Failure {
+	switch {
+	case errors.Is(err, server.ErrTableChanged):
+		return cdc.Outdated
+	case server.Code(err) == server.CodeWrongState, server.Code(err) == server.CodeUndefinedObject:
+		return cdc.Unclear // the check of the slot may find out why
+	case server.IsTransient(err), errors.Is(err, errNotYet):
+		return cdc.Transient
+	}
+	return cdc.Fatal
+}
+
+// Recover implements [cdc.Recoverer]. It begins a new snapshot after the log was lost, if the configuration allows that.
+func (t *task) Recover(ctx context.Context, err error) error {
+	const maxPerHour = 3
+	lost, isLost := errors.AsType[*lostLogError](err)
+	if !isLost {
 		return err
 	}
-
-	for {
-		t.status.SetWaiting("")
-		err := t.doNextPhase(ctx)
-		if lost, ok := errors.AsType[*lostLogError](err); ok {
-			err = t.recoverFrom(ctx, lost)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-func (t *task) doNextPhase(ctx context.Context) error {
-	switch {
-	case t.offset.position == 0:
-		return t.takeFirstSnapshot(ctx)
-	case t.settings.Streams:
-		if err := t.followLog(ctx); err != nil {
-			return err
-		}
-	case len(t.offset.ConsistentJobs) == 0:
-		return io.EOF
-	}
-	return t.continueSnapshot(ctx)
-}
-
-// recoverFrom begins a new snapshot after the log was lost, or returns the error if the configuration does not allow that.
-func (t *task) recoverFrom(ctx context.Context, lost *lostLogError) error {
-	const maxPerHour = 3
 
 	t.lossTimes = slices.DeleteFunc(t.lossTimes, func(at time.Time) bool { return time.Since(at) > time.Hour })
 	switch {
@@ -230,15 +207,49 @@ func (t *task) recoverFrom(ctx context.Context, lost *lostLogError) error {
 	}
 	t.lossTimes = append(t.lossTimes, time.Now())
 
-	text := fmt.Sprintf("the changes after %s were lost, so a new snapshot is taken: %s. Rows that were deleted in between get no "+
-		"event, and stay in the targets", t.offset.position, lost.reason)
-	t.log.Warn(text)
-	t.status.ShowHint(logWasLost, connectapi.LastingPrefix+text)
+	t.status.ShowTaskLoss(relational.CodeLogLost, relational.Rebuild, "the changes after %s were lost, so a new snapshot is "+
+		"taken: %s. Rows that were deleted in between get no event, and stay in the targets", t.offset.position, lost.reason)
 	t.forgetOffset()
 	return nil
 }
 
-// flush hands the records that were added to the worker, together with the offset.
-func (t *task) flush(ctx context.Context) error {
-	return t.out.Flush(ctx, cdc.Checkpoint{Offset: t.offset.encode(), IsPartial: t.offset.Partial.XID != 0})
+// Tables implements [cdc.Catalog].
+func (t *task) Tables() (ids []cdc.TableID, err error) {
+	if err := t.refreshCoverage(); err != nil {
+		return nil, err
+	}
+	for _, table := range t.coverage.readable() {
+		ids = append(ids, table.ID)
+	}
+	return ids, nil
+}
+
+// EstimateRows implements [cdc.Catalog]. It goes by the last survey, so it never fails.
+func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
+	if table := t.coverage.TableNamed(id); table != nil {
+		return table.Rows, nil
+	}
+	return 0, nil
+}
+
+// Checkpoint implements [cdc.Log].
+func (t *task) Checkpoint() cdc.Checkpoint {
+	return cdc.Checkpoint{Offset: t.offset.encode(), IsPartial: t.offset.Partial.XID != 0}
+}
+
+// Position implements [cdc.Log].
+func (t *task) Position() string {
+	return t.offset.position.String()
+}
+
+// Exec implements [cdc.Executor].
+func (t *task) Exec(statement string) error {
+	switch err := t.conn.Exec(statement); {
+	case err == nil, t.conn.IsBroken():
+		return err
+	case server.Code(err) == server.CodeLockTimeout:
+		return &cdc.WaitError{Reason: err.Error(), Pause: lockedPause}
+	default:
+		return &cdc.WaitError{Reason: err.Error()}
+	}
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/internal/wait"
@@ -120,7 +120,8 @@ func (sh shape) isStillInPlace(index int, details []*server.Column) bool {
 }
 
 func (s *sender) warnOfFetch(table *streamedTable, reason string) {
-	s.status.WarnAndShow(cdc.Warning{Subject: table.id.String(), Message: "a large value could not be fetched, since " + reason})
+	s.status.ShowWrongRows(codeToastNotFetched, table.id, relational.Resync,
+		"a large value could not be fetched, since "+reason)
 }
 
 // visibility says whether queries see the transaction that is being sent.

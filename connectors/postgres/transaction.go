@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/values"
 )
 
@@ -23,7 +27,8 @@ type sender struct {
 	origin     origin
 	current    partialTransaction // the change that is being sent
 	visibility visibility
-	hasChanges bool // of rows
+	hasChanges bool     // of rows
+	capture    *capture // for the change that is being sent: that of its table, or a widened one
 
 	// These keep their memory from one change to the next.
 	before, after cdc.Row
@@ -64,7 +69,7 @@ func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) e
 
 		if err == nil && (s.out.IsFull() || m.Kind == pgoutput.Nothing && s.out.Size() > 0) {
 			s.report()
-			err = s.flushNow(ctx)
+			err = s.out.Flush(ctx)
 		}
 		if err != nil {
 			return err
@@ -86,11 +91,12 @@ func (s *sender) commit(m *pgoutput.Message, wasSent bool) error {
 	s.isBusy = false
 	if s.settings.SendsTransactions {
 		s.out.RenameTransaction(s.transactionID(m.LSN))
-		s.out.EndTransaction()
 	}
 	if wasSent {
+		s.out.AbandonTransaction()
 		return nil
 	}
+	s.out.EndTransaction()
 
 	o := &s.offset
 	o.micros, o.LastCommit, o.Partial = s.tx.Micros, m.LSN, partialTransaction{}
@@ -98,7 +104,6 @@ func (s *sender) commit(m *pgoutput.Message, wasSent bool) error {
 		o.Last, o.QuietFrom = s.tx, m.LSN
 	}
 	s.advance(m.LSN)
-	s.counts.Transactions++
 	return s.incremental.observeCommit(s.tx.XID)
 }
 
@@ -152,8 +157,7 @@ func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bo
 	}
 
 	if table.isSignal && m.Kind == pgoutput.Insert && !isRepeated {
-		signal, problem := signalOf(m.New)
-		if err := s.signals.Handle(s.forSignals, signal, problem); err != nil {
+		if err := s.driver.HandleSignal(textsOf(m.New)...); err != nil {
 			return err
 		}
 	}
@@ -170,11 +174,12 @@ func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bo
 	return nil
 }
 
-func signalOf(row pgoutput.Tuple) (cdc.Signal, error) {
-	if len(row) < 3 {
-		return cdc.Signal{}, errors.New("the signal table must have three columns: id, type and data")
+func textsOf(row pgoutput.Tuple) []string {
+	texts := make([]string, len(row))
+	for i, value := range row {
+		texts[i] = string(value.Text)
 	}
-	return cdc.ParseSignal(string(row[0].Text), string(row[1].Text), string(row[2].Text))
+	return texts
 }
 
 func (s *sender) addChange(table *streamedTable, change *cdc.Change) {
@@ -186,10 +191,9 @@ func (s *sender) addChange(table *streamedTable, change *cdc.Change) {
 	s.encodedSource = s.source.append(s.encodedSource[:0], &s.origin)
 	change.Source = s.encodedSource
 
+	s.incremental.observeChange(table)
 	s.out.AddChange(change)
-	s.counts.Count(change)
 	s.offset.Sent = s.tx.Commit + 1
-	s.incremental.observeChange(table, change, s.tx.XID)
 }
 
 // isLeftToSnapshot reports whether a table without a key has yet to be read as a whole. Its changes until then are part of
@@ -200,12 +204,12 @@ func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
 	}
 	return slices.ContainsFunc(s.offset.ConsistentJobs, func(job cdc.Job) bool {
 		wasSentBefore := job.SignalID == "" && s.settings.SnapshotMode == "always"
-		return job.TableNumber == table.relation.OID && !job.HasBegun() && isAutomatic(job) && !wasSentBefore
+		return job.TableNumber == table.relation.OID && !job.HasBegun() && job.IsAutomatic() && !wasSentBefore
 	})
 }
 
-// errOutdated means that a row did not fit the table's capture, so that was replaced, and the row has to be read again. It
-// happens at most once for each column that turns out to be nullable, and once for the labels of enums.
+// errOutdated means that a row did not fit the table's capture, so that was replaced, and the row has to be read
+// again. It happens for a column that turns out to be nullable or has to be widened, and once for the labels of enums.
 var errOutdated = errors.New("the capture is out of date")
 
 func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutput.Message) (change cdc.Change, err error) {
@@ -218,8 +222,8 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 		}
 	}
 
-	for {
-		c := table.capture
+	for s.capture = table.capture; ; {
+		c := s.capture
 		change = cdc.Change{Table: c.events, IsBeforePartial: !m.IsOldFull, LacksOldKey: c.lacksOldKey && !m.IsOldFull}
 		s.after.Reset()
 		if m.Kind != pgoutput.Delete {
@@ -248,18 +252,18 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 }
 
 func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
-	if deleted.LacksOldKey {
-		s.status.WarnAndShow(cdc.Warning{
-			Subject: table.id.String(),
-			Message: "a delete is sent without a key, since the log lacks the columns of message.key.columns; " +
-				"give the table REPLICA IDENTITY FULL",
-		})
+	if !deleted.LacksOldKey || s.status.Has(codeDeleteWithoutKey, connectapi.Subject{Table: table.id.String()}) {
+		return
 	}
+
+	s.status.ShowWrongRows(codeDeleteWithoutKey, table.id, relational.Run(fullIdentitySQL(&server.Table{ID: table.id})),
+		"a delete is sent without a key, since the log lacks the columns of message.key.columns; "+
+			"give the table REPLICA IDENTITY FULL")
 }
 
 // readTuple encodes a row of the stream. A partial one has only the columns of the replica identity.
 func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tuple, isPartial bool) (err error) {
-	c := table.capture
+	c := s.capture
 	row.Reset()
 	limit := maxEventBytes - len(s.after.Data) // the old row gets what the new one has left
 
@@ -275,10 +279,11 @@ func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tu
 			if err := s.buildCapture(table); err != nil {
 				return err
 			}
+			s.capture = table.capture
 			return errOutdated
 		default:
 			if row.Data, err = column.append(row.Data, value.Text, limit); err != nil {
-				if err := s.handleBadValue(table, column, err); err != nil {
+				if err := s.handleBadValue(table, i, err); err != nil {
 					return err
 				}
 			}
@@ -288,13 +293,18 @@ func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tu
 	return nil
 }
 
-func (s *sender) handleBadValue(table *streamedTable, column *capturedColumn, err error) error {
-	if !errors.Is(err, values.ErrUnknownLabel) {
-		return table.capture.handleBadValue(column, err)
+func (s *sender) handleBadValue(table *streamedTable, index int, problem error) (err error) {
+	switch column := &s.capture.columns[index]; {
+	case s.capture.needsNull(column, problem):
+		s.capture, err = s.capture.widen(index)
+		return cmp.Or(err, errOutdated)
+	case !errors.Is(problem, values.ErrUnknownLabel):
+		return s.capture.handleBadValue(column, problem)
 	}
 
 	isNew, err := s.readLabelsAgain(table, s.tx)
 	if isNew && err == nil {
+		s.capture = table.capture
 		return errOutdated
 	}
 	return err
@@ -316,7 +326,7 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 	for _, table := range tables {
 		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) && !isRepeated {
 			const text = "a table was truncated, and no event says so (skipped.operations)"
-			s.status.WarnAndShow(cdc.Warning{Subject: table.id.String(), Message: text})
+			s.status.ShowWrongRows(relational.CodeTableTruncated, table.id, relational.Rebuild, text)
 		}
 		s.addChange(table, &cdc.Change{Table: table.capture.events, Operation: cdc.Truncate, IsRepeated: isRepeated})
 	}
@@ -342,7 +352,8 @@ func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.
 
 	if size := len(prefix) + len(m.Content); size > s.settings.MaxMessageBytes { // any user of the database can write one
 		s.status.Count(replacedValues, cdc.Warning{Subject: "logical messages", Message: "one is too large"}, "bytes", size, "lsn", m.LSN.String())
-		s.status.ShowText("a logical message was left out, since it is larger than logical.message.max.bytes; the log has its size")
+		s.status.ShowTaskLoss(codeMessageTooLarge, relational.NoRemedy,
+			"a logical message was left out, since it is larger than logical.message.max.bytes; the log has its size")
 		return
 	}
 

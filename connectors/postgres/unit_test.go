@@ -8,8 +8,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -104,8 +105,8 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		provide.transaction.metadata extended.headers.enabled heartbeat.interval.ms snapshot.select.statement.overrides
 		snapshot.max.threads snapshot.delay.ms signal.enabled.channels notification.enabled.channels decimal.handling.mode
 		time.precision.mode binary.handling.mode hstore.handling.mode interval.handling.mode money.fraction.digits
-		table.independent.list include.unknown.datatypes text.fallback date.infinity.mode`
-	s := &settings{Settings: &cdc.Settings{}, target: &server.Target{}}
+		table.independent.list include.unknown.datatypes text.fallback date.infinity.mode array.json.columns`
+	s := &settings{Settings: &relational.Settings{Settings: &cdc.Settings{}}, target: &server.Target{}}
 
 	undecided, err := idlekeys.Undecided[Config](s.keyConditions(), always)
 

@@ -211,7 +211,7 @@ func (c *checker) checkSlot(slot *server.Slot) {
 	}
 
 	if slot.IsLost {
-		c.warn(key, "%s. A connector that has an offset can't go on; %s", describeLoss(c.Slot, slot), c.newSnapshotAdvice())
+		c.warn(key, "%s. A connector that has an offset can't go on; %s", describeLoss(c.Slot, slot), c.NewSnapshotAdvice())
 	} else if slot.RetainedBytes() > c.warnBytes(slot) {
 		c.warn(key, "slot %s keeps %s of log on the server's disk", c.Slot, formatBytes(slot.RetainedBytes()))
 	}
@@ -294,7 +294,7 @@ func (c *checker) checkPublication(slot *server.Slot) {
 		}
 	}
 	if c.PublicationMode != "all_tables" || p != nil {
-		if text := cov.describeUnpublished(); text != "" {
+		if text := cov.describeUnpublished().text; text != "" {
 			c.warn("table.include.list", "%s", text)
 		}
 	}
@@ -302,10 +302,10 @@ func (c *checker) checkPublication(slot *server.Slot) {
 		return
 	}
 
-	if text := cov.describeRefusedUpdates(); text != "" {
+	if text := cov.describeRefusedUpdates().text; text != "" {
 		c.warn(key, "%s", text)
 	}
-	if text := cov.describeMissingOperations(); text != "" {
+	if text := cov.describeMissingOperations().text; text != "" {
 		c.warn(key, "%s", text)
 	}
 	if p.IsViaRoot != c.IsViaRoot && c.isSet("publish.via.partition.root") {

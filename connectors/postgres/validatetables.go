@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -189,7 +190,7 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 
 	relation := d.Relation(table, publication)
 	sh := shape{relation: relation, definition: d}
-	rules := t.RulesFor(table.ID, sh.names(), cdc.Lineage{Relatives: t.coverage.relativesOf(table.OID)})
+	rules := t.RulesFor(table.ID, sh.names(), relational.Lineage{Relatives: t.coverage.relativesOf(table.OID)})
 	c, err := t.factory.newCapture(t.conn, sh, rules)
 	if err != nil {
 		t.refuse("table.include.list", "%w", err)
@@ -234,7 +235,7 @@ func (t *tableChecker) checkTypes(c *capture, r *pgoutput.Relation, d *server.De
 		isStreamed := slices.ContainsFunc(r.Columns, func(other pgoutput.Column) bool { return other.Name == column.Name })
 
 		switch {
-		case !c.events.Rules.Sends(column.Name) || slices.Contains(c.names(), column.Name):
+		case !c.rules.Sends(column.Name) || slices.Contains(c.names(), column.Name):
 		case isStreamed:
 			t.warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
 				"include.unknown.datatypes=true", id, column.Name, t.factory.typeOf(column.Type).Name)
@@ -251,7 +252,7 @@ func (t *tableChecker) checkTypes(c *capture, r *pgoutput.Relation, d *server.De
 		t.types = append(t.types, id.String()+"."+described.TypeName)
 		if strings.HasSuffix(described.Schema.Name(), "Decimal") && t.SendsDecimalsAsBase64() && t.counts["decimals"] == 0 {
 			t.counts["decimals"]++
-			t.findings = append(t.findings, cdc.DecimalsWarning(id, column.name))
+			t.findings = append(t.findings, relational.DecimalsWarning(id, column.name))
 		}
 	}
 }

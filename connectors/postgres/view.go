@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/internal/wait"
@@ -182,7 +183,8 @@ func (t *task) wantsView() bool {
 	return time.Since(t.viewFailedAt) > pauseAfterFailure
 }
 
-func (s *stream) isReadyForView() (_ bool, err error) {
+// IsSnapshotDue implements [cdc.SnapshotScheduler].
+func (s *stream) IsSnapshotDue() (_ bool, err error) {
 	if !s.wantsView() {
 		s.viewWait = nil
 		return false, nil
@@ -229,7 +231,8 @@ func (t *task) postponeView(err error) error {
 	}
 
 	t.viewFailedAt = time.Now()
-	t.status.SetHint(viewFails, errorText("a snapshot can't begin, and is tried again each minute: ", err))
+	t.status.SetWarning(codeSnapshotPostponed, relational.NoRemedy,
+		errorText("a snapshot can't begin, and is tried again each minute: ", err))
 	return nil
 }
 

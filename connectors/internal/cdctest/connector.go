@@ -70,7 +70,7 @@ type Connector struct {
 	topics    map[string][]connectapi.Record // the raw topics
 	logLines  []string
 	reports   []Report
-	activity  string
+	status    connectapi.StatusReport
 
 	isWithholdingAcks bool
 }
@@ -284,11 +284,33 @@ func (c *Connector) Reports() []Report {
 	return slices.Clone(c.reports)
 }
 
-// Activity returns the last activity that a task has reported.
+// Activity returns the last status that a task has reported, as one text: its conditions, and then its activity.
 func (c *Connector) Activity() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.activity
+	return c.status.Text()
+}
+
+// AwaitCondition waits until the task's status shows a condition, and returns it. If that fails, so does the test.
+func (c *Connector) AwaitCondition(code string, subject connectapi.Subject) (found connectapi.Condition) {
+	c.t.Helper()
+	err := c.Await(func() bool {
+		return slices.ContainsFunc(c.Conditions(), func(condition connectapi.Condition) bool {
+			found = condition
+			return condition.Code == code && condition.Subject == subject
+		})
+	})
+	if err != nil {
+		c.t.Fatalf("waiting for the condition %s of %+v: %v; there are %+v", code, subject, err, c.Conditions())
+	}
+	return found
+}
+
+// Conditions returns the conditions that the task's status shows now.
+func (c *Connector) Conditions() []connectapi.Condition {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.status.Conditions
 }
 
 // Metric returns the last value that a task has reported for a metric.
@@ -304,9 +326,10 @@ func (c *Connector) Metric(name string) (value float64, ok bool) {
 // Warnings returns the warnings in the log, followed by those that the task's status shows now.
 func (c *Connector) Warnings() []string {
 	warnings := slices.DeleteFunc(c.LogLines(), func(line string) bool { return !strings.Contains(line, "level=WARN") })
-	if text, ok := strings.CutPrefix(c.Activity(), connectapi.WarningPrefix); ok {
-		text, _, _ = strings.Cut(text, connectapi.ActivitySeparator)
-		warnings = append(warnings, strings.Split(text, "\n")...)
+	for _, condition := range c.Conditions() {
+		if condition.Severity != connectapi.SeverityInfo {
+			warnings = append(warnings, condition.Message)
+		}
 	}
 	return warnings
 }

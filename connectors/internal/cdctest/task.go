@@ -178,8 +178,12 @@ func (s *sourceContext) Report(waitingFor string, metrics map[string]float64) {
 }
 
 func (s *sourceContext) ReportActivity(text string) {
+	s.ReportStatus(connectapi.StatusReport{Activity: text})
+}
+
+func (s *sourceContext) ReportStatus(report connectapi.StatusReport) {
 	c := s.connector
-	c.update(func() { c.activity = text })
+	c.update(func() { c.status = report })
 }
 
 func (c *Connector) logger() *slog.Logger {

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
 // Ancestry is what masks and exclusions need to know of the past of a table name. It stays with the name when the table
 // is renamed, dropped or forgotten, so the next table with that name takes it over.
 type Ancestry struct {
-	ID      TableID     `json:"id"`
-	Lineage cdc.Lineage `json:"lineage,omitzero"`
+	ID      TableID            `json:"id"`
+	Lineage relational.Lineage `json:"lineage,omitzero"`
 
 	// Dropped are the hidden columns that ALTER TABLE has dropped from the table.
 	Dropped []string `json:"dropped,omitempty"`

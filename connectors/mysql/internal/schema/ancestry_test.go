@@ -7,13 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
 func TestRecordWithAncestriesKeepsItsFormat(t *testing.T) {
 	want := Ancestry{
 		ID: TableID{"shop", "archive"},
-		Lineage: cdc.Lineage{
+		Lineage: relational.Lineage{
 			Tables:  []cdc.TableID{{Namespace: "shop", Name: "customer"}},
 			Columns: map[string][]string{"pan": {"card"}},
 		},

@@ -16,7 +16,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/protocol"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -98,7 +98,7 @@ const lockWaitSeconds = 30
 
 // prepareSession finds out what the server is, and switches off all settings that change or limit what is read.
 func (c *Conn) prepareSession() error {
-	for i, statement := range cdc.SplitStatements(c.cfg.InitialStatements) {
+	for i, statement := range relational.SplitStatements(c.cfg.InitialStatements) {
 		if err := c.Exec(statement); IsTransient(err) {
 			return err
 		} else if err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/mysql/internal/charset"
 )
 
@@ -44,8 +44,11 @@ func (c *column) appendAfterError(dst []byte, err error) ([]byte, error) {
 		return c.appendNull(dst), nil
 	case errors.Is(err, errInvalidDate) && c.isInKey && c.options.OnFailure != nil:
 		err = c.options.OnFailure(c.fullName, fmt.Errorf("%w, so different rows may get the same key", err))
+	case errors.Is(err, errInvalidDate) && c.IsNullable:
+		c.notify(NoticeNullDate)
+		err = nil
 	case errors.Is(err, errInvalidDate):
-		c.notify(noticeInvalidDate)
+		c.notify(NoticeInvalidDate)
 		err = nil
 	case errors.Is(err, types.ErrOutOfRange) && c.options.OnFailure != nil:
 		err = c.options.OnFailure(c.fullName, err)
@@ -207,7 +210,7 @@ func (c *column) appendText(dst []byte, from *charset.Decoder, text []byte) []by
 	dst, start := types.BeginBytes(dst)
 	dst, isValid := from.Append(dst, text)
 	if !isValid {
-		c.notify(noticeInvalidText)
+		c.notify(NoticeInvalidText)
 	}
 	return types.EndBytes(dst, start)
 }

@@ -3,7 +3,7 @@ package values
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 // A stored decimal consists of big-endian groups of nine digits. The first group of the whole part and the last group

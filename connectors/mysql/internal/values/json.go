@@ -12,7 +12,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 // A document in MySQL's binary JSON is a type byte and a value. An object or an array consists of:

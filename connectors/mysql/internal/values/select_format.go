@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 // resultSizes contains the sizes of the types that have no length in the binary protocol.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -41,9 +41,10 @@ type Options struct {
 
 // These are the sentences for OnNotice.
 const (
-	noticeInvalidDate = "a zero or impossible date was replaced by null, the default or the epoch"
+	NoticeInvalidDate = "a zero or impossible date was replaced by the default or the epoch"
+	NoticeNullDate    = "a zero or impossible date was replaced by null"
 	NoticeNegative    = "a BIGINT UNSIGNED became negative; bigint.unsigned.handling.mode=precise keeps such values"
-	noticeInvalidText = "bytes that are not valid in the character set were replaced by U+FFFD"
+	NoticeInvalidText = "bytes that are not valid in the character set were replaced by U+FFFD"
 	noticeNull        = "a null in a NOT NULL column was replaced by the default or zero"
 )
 

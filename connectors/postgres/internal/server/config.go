@@ -8,8 +8,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
 )
 
 // Config contains the keys for connections.

@@ -13,7 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
 
@@ -146,7 +147,7 @@ SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.pg_is_in_rec
 	pg_catalog.current_setting('search_path')`
 
 func (c *Conn) setUp(isReplication bool) error {
-	for _, statement := range cdc.SplitStatements(c.target.InitialStatements) {
+	for _, statement := range relational.SplitStatements(c.target.InitialStatements) {
 		if isReplication && !strings.EqualFold(strings.Fields(statement)[0], "SET") {
 			continue
 		}

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
 

@@ -9,7 +9,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-var errDimensions = errors.New("the array has more than one dimension, which its schema can't hold")
+// ErrDimensions means that an array can only be sent as JSON.
+var ErrDimensions = errors.New("the array has more than one dimension, which its schema can't hold; " +
+	"list the column in array.json.columns")
 
 func arrayMapping(element mapping, delimiter byte) mapping {
 	return mapping{
@@ -33,7 +35,7 @@ func (a arrayEncoder) append(dst, text []byte) ([]byte, error) {
 	case !ok:
 		return nil, errMalformed
 	case len(rest) > 0 && rest[0] == '{':
-		return nil, errDimensions
+		return nil, ErrDimensions
 	}
 
 	var problem error // of an element that was appended in spite of it
@@ -45,7 +47,7 @@ func (a arrayEncoder) append(dst, text []byte) ([]byte, error) {
 		}
 
 		var err error
-		if dst, err = a.appendElement(dst, element); err != nil && !keepsValue(err) {
+		if dst, err = a.appendElement(dst, element); err != nil && !KeepsValue(err) {
 			return nil, err
 		}
 		if err != nil && !errors.Is(problem, ErrUnknownLabel) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 var (
@@ -26,11 +26,11 @@ var (
 )
 
 // encoder appends the value that a text means, without the marker of an optional value. After an error, the slice that
-// it returns is only valid if keepsValue says so.
+// it returns is only valid if KeepsValue says so.
 type encoder func(dst, text []byte) ([]byte, error)
 
-// keepsValue reports whether an encoder has appended a value in spite of its error.
-func keepsValue(err error) bool {
+// KeepsValue reports whether an encoder has appended a value in spite of its error.
+func KeepsValue(err error) bool {
 	return errors.Is(err, ErrUnknownLabel) || errors.Is(err, errInvalidUTF8)
 }
 
@@ -42,6 +42,8 @@ type Column struct {
 	IsNullable bool
 	Default    string // as pg_get_expr prints it; empty if none
 	Comment    string // becomes the schema's documentation
+
+	IsJSONArray bool // it is an array that is sent as JSON
 }
 
 // Codec encodes the values of one column. It is safe for concurrent use. Its methods append a field of a struct, which
@@ -49,6 +51,9 @@ type Column struct {
 type Codec struct {
 	// Loss names the part of a value that events lack, such as "leading zeros". It is empty for most types.
 	Loss string
+
+	// Rounding is like Loss, where different values hardly ever get the same event.
+	Rounding string
 
 	description cdc.Column
 	encode      encoder
@@ -70,10 +75,14 @@ func (o *Options) Supports(t *Type) bool {
 // since a column of a key can't be left out. A default that is not understood is ignored.
 func (o *Options) NewCodec(c Column) *Codec {
 	m, _ := o.mappingOf(c.Type, c.Modifier)
+	if c.IsJSONArray {
+		m = jsonArrayMapping(c.Type)
+	}
 	defaultValue := encodeDefault(c, m.encode)
 	schema := buildSchema(c, m.schema, defaultValue)
 
 	codec := &Codec{Loss: o.lossOf(c), description: describe(c, schema), encode: m.encode, isOptional: schema.Optional()}
+	codec.Rounding = o.roundingOf(c)
 	codec.replacement = connectapi.AppendNull(nil)
 	if !c.IsNullable {
 		codec.replacement = codec.asField(m.encodeZero(schema))
@@ -108,6 +117,16 @@ func (o *Options) lossOf(c Column) string {
 		if o.time == types.TimeConnect && scale > millisecondDigits {
 			return "microseconds (time.precision.mode)"
 		}
+	}
+	return ""
+}
+
+func (o *Options) roundingOf(c Column) string {
+	switch t, _ := c.Type.withoutDomains(c.Modifier); {
+	case t.knownName() == "interval" && !o.isIntervalString:
+		return "difference between a month and 30.4375 days (interval.handling.mode)"
+	case t.knownName() == "money" && t.currencyDigits > o.moneyDigits:
+		return "last digits (money.fraction.digits)"
 	}
 	return ""
 }
@@ -180,7 +199,7 @@ func (c *Codec) Append(dst, text []byte) ([]byte, error) {
 
 	extended, err := c.encode(extended, text)
 	switch {
-	case err == nil || keepsValue(err):
+	case err == nil || KeepsValue(err):
 		return extended, err
 	case c.isOptional && errors.Is(err, errBecomesNull):
 		return connectapi.AppendNull(dst), nil

@@ -10,12 +10,13 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
+// These are the errors for numbers that only another decimal.handling.mode can hold.
 var (
-	errNotFinite = errors.New("a precise decimal can't be NaN or infinite; use decimal.handling.mode=string or double")
-	errNoDouble  = errors.New("the number is too large for a double; use decimal.handling.mode=string or precise")
+	ErrNotFinite = errors.New("a precise decimal can't be NaN or infinite; use decimal.handling.mode=string or double")
+	ErrNoDouble  = errors.New("the number is too large for a double; use decimal.handling.mode=string or precise")
 )
 
 // specialNumbers has the values of numeric that are not finite, and Debezium's strings for them.
@@ -76,7 +77,7 @@ func (o *Options) appendNumeric(dst, text []byte, scale int) ([]byte, error) {
 	case o.decimal == types.DecimalDouble:
 		dst, err := appendFloat64(dst, text)
 		if err != nil {
-			return nil, errNoDouble
+			return nil, ErrNoDouble
 		}
 		return dst, nil
 	case scale == anyScale:
@@ -97,7 +98,7 @@ func (o *Options) appendSpecialNumber(dst, text []byte) ([]byte, error) {
 	case o.decimal == types.DecimalDouble:
 		return appendFloat64(dst, text)
 	default:
-		return nil, errNotFinite
+		return nil, ErrNotFinite
 	}
 }
 

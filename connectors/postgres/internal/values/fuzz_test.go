@@ -38,8 +38,8 @@ func FuzzAnyTextGivesAValidValue(f *testing.F) {
 func isFixedMessage(err error) bool {
 	message := err.Error()
 	for _, known := range []error{
-		ErrUnknownLabel, ErrInfiniteDate, errMalformed, errInvalidUTF8, errNotFinite, errNoDouble, errEmptyBit,
-		errBitArray, errDimensions, errInfiniteInterval, errLongInterval, errLargeVector,
+		ErrUnknownLabel, ErrInfiniteDate, errMalformed, errInvalidUTF8, ErrNotFinite, ErrNoDouble, errEmptyBit,
+		ErrBitArray, ErrDimensions, errInfiniteInterval, ErrLongInterval, errLargeVector,
 	} {
 		message = strings.TrimSpace(strings.TrimPrefix(message, known.Error()))
 	}

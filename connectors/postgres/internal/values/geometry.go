@@ -6,7 +6,7 @@ import (
 	"math"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 // Well-known binary (WKB) begins with a byte for the byte order and four bytes for the type. In the extended form of

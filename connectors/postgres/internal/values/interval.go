@@ -8,12 +8,14 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 var (
 	errInfiniteInterval = errors.New("the interval is infinite, which no interval.handling.mode can hold")
-	errLongInterval     = errors.New("the interval is too long for microseconds; use interval.handling.mode=string")
+
+	// ErrLongInterval means that an interval can only be sent as a string.
+	ErrLongInterval = errors.New("the interval is too long for microseconds; use interval.handling.mode=string")
 )
 
 // interval has the parts that PostgreSQL prints. Each may be negative.
@@ -72,7 +74,7 @@ func appendIntervalMicros(dst, text []byte) ([]byte, error) {
 
 	seconds := (v.years*12+v.months)*secondsPerMonth + (v.days*24+v.hours)*3600 + int64(v.rest/time.Second)
 	if max(seconds, -seconds) >= math.MaxInt64/microsPerSecond {
-		return nil, errLongInterval
+		return nil, ErrLongInterval
 	}
 	return connectapi.AppendInt(dst, seconds*microsPerSecond+(v.rest%time.Second).Microseconds()), nil
 }

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 // mapping says how the values of a type are sent.
@@ -189,11 +189,13 @@ func bitsMapping(modifier int32) mapping {
 	return m
 }
 
-var errBitArray = errors.New("the schema of an array of bits can only hold one element; use text.fallback=true")
+// ErrBitArray is the error for each array of bits that has the schema which Debezium gives it.
+var ErrBitArray = errors.New("the schema of an array of bits can only hold one element; " +
+	"use text.fallback=true, or list the column in array.json.columns")
 
 // bitArrayMapping has the schema that Debezium gives to an array of bits, which is that of one element.
 func bitArrayMapping(modifier int32) mapping {
 	m := bitsMapping(modifier)
-	m.encode = func(_, _ []byte) ([]byte, error) { return nil, errBitArray }
+	m.encode = func(_, _ []byte) ([]byte, error) { return nil, ErrBitArray }
 	return m
 }

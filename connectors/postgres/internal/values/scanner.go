@@ -3,7 +3,7 @@ package values
 import (
 	"time"
 
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 // scanner reads the parts of a date, a time or an interval. After a mistake it returns zeros, so that the caller has to

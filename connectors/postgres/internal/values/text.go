@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 )
 
 func appendText(dst, text []byte) ([]byte, error) {

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
-	"github.com/penstockio/penstock/connectors/internal/cdc"
-	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -125,9 +125,9 @@ func TestValuesAtTheEdges(t *testing.T) {
 		{"", "int8", "9223372036854775808", "null", errMalformed},
 		{"", "int4", "", "null", errMalformed},
 		{"", "float8", "5e-324", "5e-324", nil},
-		{"", "numeric", "-Infinity", "null", errNotFinite},
+		{"", "numeric", "-Infinity", "null", ErrNotFinite},
 		{asString, "numeric", "-Infinity", `"NEGATIVE_INFINITY"`, nil},
-		{"decimal.handling.mode=double", "numeric", "1" + strings.Repeat("0", 400), "null", errNoDouble},
+		{"decimal.handling.mode=double", "numeric", "1" + strings.Repeat("0", 400), "null", ErrNoDouble},
 		{"", "numeric", strings.Repeat("9", maxNumericSize+1), "null", errMalformed},
 		{asString, "money", "-$92,233,720,368,547,758.08", `"-92233720368547758.08"`, nil},
 		{asString, "money", "(1.234,50 €)", `"-1234.50"`, nil},
@@ -156,15 +156,15 @@ func TestValuesAtTheEdges(t *testing.T) {
 		{"", "time", "24:00:00.1", "null", errMalformed},
 		{"", "timetz", "00:00:00+15:59:59", `"08:00:01Z"`, nil},
 		{"", "timestamptz", "1880-01-01 00:00:00+00:53:28", `"1879-12-31T23:06:32.000000Z"`, nil},
-		{"", "interval", "178000000 years", "null", errLongInterval},
+		{"", "interval", "178000000 years", "null", ErrLongInterval},
 		{"", "interval", "-infinity", "null", errInfiniteInterval},
 		{"interval.handling.mode=string", "interval", "-1 days +100:00:10", `"P0Y0M-1DT100H0M10S"`, nil},
 
 		{"", "_int4", "[0:1]={1,2}", "[1,2]", nil},
-		{"", "_int4", "{{1},{2}}", "null", errDimensions},
+		{"", "_int4", "{{1},{2}}", "null", ErrDimensions},
 		{"", "_text", `{"","{",NULL,"NULL","a\\\"b"}`, `["","{",null,"NULL","a\\\"b"]`, nil},
 		{"", "_text", `{"a}`, "null", errMalformed},
-		{"", "_bit", "{101}", "null", errBitArray},
+		{"", "_bit", "{101}", "null", ErrBitArray},
 		{fallback, "_bit", "{101}", `["101"]`, nil},
 		{fallback, "_interval", `{"1 day"}`, `["1 day"]`, nil},
 		{fallback, "int4multirange", "{[1,3)}", `"{[1,3)}"`, nil},

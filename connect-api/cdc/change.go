@@ -1,0 +1,128 @@
+package cdc
+
+import connectapi "github.com/penstockio/penstock/connect-api"
+
+// Operation is the field op of an event.
+type Operation byte
+
+// These are the operations.
+const (
+	Read     Operation = 'r' // by a snapshot
+	Create   Operation = 'c'
+	Update   Operation = 'u'
+	Delete   Operation = 'd'
+	Truncate Operation = 't'
+)
+
+// Change is what has happened to a row, or with Truncate to all rows.
+type Change struct {
+	Table         *Table
+	Operation     Operation
+	Before, After *Row   // nil if the operation has none
+	Source        []byte // the encoded source block
+
+	// IsBeforePartial says that Before has only the columns that identify the row in the log. LacksOldKey says that the
+	// key of events is not among them. An update may also come without Before.
+	IsBeforePartial, LacksOldKey bool
+
+	// IsRepeated marks a change that was sent before a restart in the middle of its transaction. It is only counted.
+	IsRepeated bool
+
+	// MayBeUnfinished marks a repeated change of which only the first record was sent for certain. The others are added.
+	MayBeUnfinished bool
+}
+
+// OperationOf returns the operation of a change in the log.
+func OperationOf(before, after *Row) Operation {
+	switch {
+	case before == nil:
+		return Create
+	case after == nil:
+		return Delete
+	}
+	return Update
+}
+
+// AddChange adds the records for a change, unless the configuration skips it. A delete is followed by a tombstone. An
+// update that changes the key becomes a delete and a create. The writer keeps no memory of c.
+func (w *Writer) AddChange(c *Change) {
+	w.addChange(c)
+	w.counts.count(c)
+	if w.window != nil {
+		w.window.apply(c)
+	}
+}
+
+func (w *Writer) addChange(c *Change) {
+	t := c.Table
+	switch {
+	case w.isSkipped[c.Operation]:
+	case c.Operation != Update:
+		w.addEvent(c, nil)
+	case c.Before == nil || c.LacksOldKey:
+		w.addEvent(c, nil)
+	case !haveEqualColumns(c.Before, c.After, t.key):
+		w.addKeyChange(c)
+	case !w.settings.SkipsUnchanged || c.IsBeforePartial || !haveEqualColumns(c.Before, c.After, t.value):
+		w.addEvent(c, nil)
+	}
+}
+
+func (w *Writer) addKeyChange(c *Change) {
+	keyHeader := func(name string, row *Row) []header {
+		return []header{{name, connectapi.NewValue(c.Table.events.Key, appendColumns(nil, row, c.Table.key))}}
+	}
+	addUnlessSkipped := func(part *Change, headers []header) {
+		if !w.splitsBeforeSkipping || !w.isSkipped[part.Operation] {
+			w.addEvent(part, headers)
+		}
+	}
+
+	deleted := *c
+	deleted.Operation, deleted.After = Delete, nil
+	addUnlessSkipped(&deleted, keyHeader("__debezium.newkey", c.After))
+
+	created := *c
+	created.Operation, created.Before = Create, nil
+	created.IsRepeated = c.IsRepeated && !c.MayBeUnfinished
+	addUnlessSkipped(&created, keyHeader("__debezium.oldkey", c.Before))
+}
+
+func (w *Writer) addEvent(c *Change, headers []header) {
+	t, b := c.Table, w.current
+	w.countEvent(t.name, c.IsRepeated)
+	if c.IsRepeated && !c.MayBeUnfinished {
+		return
+	}
+
+	if c.After != nil && len(c.After.Unavailable) > 0 {
+		headers = t.appendUnavailableHeader(headers, c.After)
+	}
+
+	event := record{route: t.events, headers: headers}
+	hasKey := t.HasKey() && (c.Operation != Delete || !c.LacksOldKey)
+	switch {
+	case c.Operation == Truncate:
+		event.route = t.truncates
+	case !hasKey:
+	case c.Operation == Delete:
+		event.key = b.extend(appendColumns(b.data, c.Before, t.key))
+	default:
+		event.key = b.extend(appendColumns(b.data, c.After, t.key))
+	}
+
+	b.noteTime()
+	data := t.appendValue(b.data, c.Before)
+	data = t.appendValue(data, c.After)
+	data = append(data, c.Source...)
+	data = w.transaction.appendBlock(data, t.name)
+	data = connectapi.AppendBytes(data, []byte{byte(c.Operation)})
+	event.value = b.extend(append(data, b.times...))
+	if !c.IsRepeated {
+		b.records = append(b.records, event)
+	}
+
+	if c.Operation == Delete && w.settings.SendsTombstones && hasKey {
+		b.records = append(b.records, record{route: t.tombstones, key: event.key, headers: headers})
+	}
+}

@@ -1,0 +1,96 @@
+package cdc
+
+import (
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Config contains the keys that all connectors for change data capture have. A key with suggested values allows only
+// those, in any case; see [NormalizeModes].
+//
+// The driver applies all keys but these, which are left to the source: table.independent.list, snapshot.max.threads,
+// snapshot.select.statement.overrides ([Settings.SelectFor]) and signal.data.collection ([Settings.IsSignalTable]).
+type Config struct {
+	connectapi.RawConfig
+
+	Prefix           string `connect:"topic.prefix,old_name=database.server.name,required,affects=topics" doc:"Logical name of the server. Topics are named <prefix>.<table>, with the table named as in table.include.list. Changing it makes a new connector."`
+	Delimiter        string `connect:"topic.delimiter,default=.,importance=low,affects=topics" doc:"What separates the parts of a topic's name."`
+	TopicNaming      string `connect:"topic.naming.strategy,default=,importance=low,affects=topics" doc:"A class of io.debezium.schema: DefaultTopicNamingStrategy, the default for MySQL, or SchemaTopicNamingStrategy, that for PostgreSQL, where the first leaves out the schema. With Unicode before Topic, forbidden characters are escaped."`
+	HeartbeatPrefix  string `connect:"topic.heartbeat.prefix,old_name=heartbeat.topics.prefix,default=__debezium-heartbeat,importance=low" doc:"Heartbeats go to the topic <this>.<prefix>."`
+	HeartbeatTopic   string `connect:"topic.heartbeat.name,default=,importance=low" doc:"Whole name of the topic for heartbeats, in place of topic.heartbeat.prefix."`
+	TransactionTopic string `connect:"topic.transaction,default=transaction,importance=low" doc:"Transaction metadata goes to the topic <prefix>.<this>."`
+	SchemaNames      string `connect:"schema.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low,affects=values" doc:"What becomes of characters that Avro forbids in names of schemas: _ with avro, _uXXXX with avro_unicode."`
+	FieldNames       string `connect:"field.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low,affects=values" doc:"The same for names of fields."`
+
+	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects,importance=high,affects=rows" doc:"Regular expressions of the tables to capture. A table is named database.table in MySQL, and schema.table in PostgreSQL."`
+	TableExclude      string `connect:"table.exclude.list,old_name=table.blacklist,default=,selects,affects=rows" doc:"Regular expressions of the tables not to capture."`
+	IndependentTables string `connect:"table.independent.list,default=,selects,importance=low,affects=rows" doc:"Regular expressions of tables that only resemble a work table of a migration tool, or a copy of another table. They are captured like any other, and take over no masks from other tables."`
+	ColumnInclude     string `connect:"column.include.list,old_name=column.whitelist,default=,selects,affects=columns" doc:"Regular expressions of the columns to send in values. A column is named as its table, followed by a dot and its own name."`
+	ColumnExclude     string `connect:"column.exclude.list,old_name=column.blacklist,default=,selects,affects=columns" doc:"Regular expressions of the columns not to send in values."`
+	KeyColumns        string `connect:"message.key.columns,default=,selects,affects=keys" doc:"Keys in place of the primary keys, as table:column,column;table:column."`
+	PropagatedColumns string `connect:"column.propagate.source.type,default=,importance=low,affects=values" doc:"Regular expressions of the columns whose schemas name the column's type."`
+	PropagatedTypes   string `connect:"datatype.propagate.source.type,default=,importance=low,affects=values" doc:"The same, with a type in place of the column's own name."`
+
+	SkippedOperations []string      `connect:"skipped.operations,default=t,suggest=c|u|d|t|none,selects,importance=low,affects=rows" doc:"Operations that are not sent: create, update, delete, truncate."`
+	SkipsUnchanged    bool          `connect:"skip.messages.without.change,default=false,importance=low" doc:"Whether updates that change no captured column are left out."`
+	SendsTombstones   bool          `connect:"tombstones.on.delete,default=true,affects=rows" doc:"Whether a delete event is followed by a tombstone."`
+	SendsTransactions bool          `connect:"provide.transaction.metadata,default=false,importance=low" doc:"Whether the beginning and the end of each transaction are sent, and events name their transaction."`
+	SendsContext      bool          `connect:"extended.headers.enabled,default=false,importance=low" doc:"Whether each record has the headers __debezium.context.*."`
+	HeartbeatInterval time.Duration `connect:"heartbeat.interval.ms,default=0,min=0,importance=low" doc:"Time between two heartbeat records; 0: none. Offsets move without them, too."`
+	HeartbeatQuery    string        `connect:"heartbeat.action.query,default=,importance=low" doc:"SQL that is run with each heartbeat."`
+
+	SnapshotTables  string        `connect:"snapshot.include.collection.list,default=,selects,importance=low" doc:"Regular expressions of the captured tables that the first snapshot reads; default: all."`
+	SnapshotSelects []string      `connect:"snapshot.select.statement.overrides,default=,selects,importance=low,affects=rows" doc:"Tables that are read with the SELECT in the key <this key>.<table>."`
+	SnapshotThreads int           `connect:"snapshot.max.threads,default=1,min=1,max=64" doc:"Connections that read chunks of a snapshot at the same time."`
+	SnapshotOrder   string        `connect:"snapshot.tables.order.by.row.count,default=disabled,suggest=disabled|ascending|descending,importance=low" doc:"Whether tables are read in the order of their sizes."`
+	SnapshotDelay   time.Duration `connect:"snapshot.delay.ms,default=0,min=0,importance=low" doc:"Pause before the first snapshot."`
+	StreamingDelay  time.Duration `connect:"streaming.delay.ms,default=0,min=0,importance=low" doc:"Pause after the first snapshot."`
+	ChunkRows       int           `connect:"incremental.snapshot.chunk.size,default=1024,min=1,importance=low" doc:"Rows that an incremental snapshot reads at once."`
+
+	SignalTable          string   `connect:"signal.data.collection,default=,importance=low" doc:"Table whose new rows (id, type, data) are signals."`
+	SignalChannels       []string `connect:"signal.enabled.channels,default=source,importance=low" doc:"Where signals come from besides REST: source (the table), kafka (the topic) and file."`
+	SignalFile           string   `connect:"signal.file,default=file-signals.txt,importance=low" doc:"File on the task's worker with one signal in each line. It is emptied when it is read."`
+	SignalTopic          string   `connect:"signal.kafka.topic,default=,importance=low" doc:"Topic for signals; default: <prefix>-signal."`
+	NotificationChannels []string `connect:"notification.enabled.channels,default=,importance=low" doc:"With sink, the progress of snapshots is sent to a topic. It is always logged."`
+	NotificationTopic    string   `connect:"notification.sink.topic.name,default=,importance=low" doc:"Topic for notifications."`
+}
+
+// OtherKeys describes Debezium's keys that are not fields of Config. A source declares them in [connectapi.Info].
+var OtherKeys = []connectapi.OtherKey{
+	{Pattern: maskKey.String(), Affects: connectapi.AffectsColumns},
+	{Pattern: hashKey.String(), Affects: connectapi.AffectsColumns},
+	{Pattern: truncateKey.String(), Affects: connectapi.AffectsColumns},
+	{Pattern: `snapshot\.select\.statement\.overrides\..+`, Affects: connectapi.AffectsRows},
+
+	{
+		Pattern: `column\.(mask|truncate)\..*`,
+		Refused: "the forms are column.mask.with.N.chars, column.mask.hash.ALGORITHM.with.salt.SALT and " +
+			"column.truncate.to.N.chars",
+	},
+	{
+		Pattern: `sanitize\.field\.names`,
+		Refused: "this key is gone from Debezium, too; use field.name.adjustment.mode, with avro for true",
+	},
+	{Pattern: `transaction\.topic`, Refused: "this key is gone from Debezium, too; use topic.transaction"},
+	{Pattern: `post\.processors|snapshot\..*custom\.name`, Refused: "Java classes can't run in this connector"},
+
+	{Pattern: `compression\.type`, Ignored: "use producer.override.compression.type"},
+	{
+		Pattern: `max\.batch\.size|max\.queue\.size.*|(signal\.)?poll\..*|(snapshot|query)\.fetch\.size|` +
+			`topic\.cache\.size|queue\.provider\.type`,
+		Ignored: "memory is bounded by bytes, and nothing is polled",
+	},
+	{
+		Pattern: `snapshot\.max\.threads\.multiplier.*|legacy\.snapshot\.max\.threads|snapshot\.query\.mode`,
+		Ignored: "tables are always read in chunks of a few megabytes",
+	},
+	{Pattern: `incremental\.snapshot\.allow\.schema\.changes`, Ignored: "schema changes are always allowed"},
+	{Pattern: `signal\.(kafka|consumer)\..*`, Ignored: "the signal topic is read from the worker's own cluster"},
+	{Pattern: `sourceinfo\.struct\.maker|transaction\.metadata\.factory`, Ignored: "events have Debezium's default form"},
+	{
+		Pattern: `custom\..*|openlineage\..*|guardrail\..*|internal\..*|statistics\.metrics\.enabled|signal\.emit\..*|` +
+			`executor\.shutdown\.timeout\.ms|connection\.validation\.timeout\.ms`,
+		Ignored: "it concerns Debezium's Java process",
+	},
+}

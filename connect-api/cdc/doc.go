@@ -1,0 +1,70 @@
+// Package cdc is the driver for sources that capture the changes of a database. Its settings, topics, events and signals
+// are those of Debezium.
+//
+// The [Driver] runs the task: it reconnects, takes consistent and incremental snapshots, obeys signals, sends heartbeats,
+// applies filters and masks, sends offsets, and reports progress and metrics. The source implements [Database]. The
+// package's example is a whole source, for documents without fixed columns.
+//
+// # What a source supplies
+//
+//	Catalog      the captured tables, and their sizes
+//	Snapshots    a Snapshot at the task's position, with a Scan that reads each table in chunks
+//	Log          the task's position, and a Stream that reads the transactions after it
+//	ChunkReader  optional: the chunks of incremental snapshots, each with a Fence in the log
+//
+// [Recoverer], [Executor], [JobObserver], [Maintainer] and [SnapshotScheduler] are optional too. No interface ever gets
+// another method. New abilities come as optional interfaces, or as new fields, so write struct literals with field names.
+//
+// # Opening a task
+//
+// A source embeds [Config] in its configuration, and declares [Metrics] and [OtherKeys] in its Info. In Open it does this:
+//
+//  1. It checks the configuration with [NormalizeModes] and [NewSettings].
+//  2. It reads its position and the [SnapshotState] from the committed offset of [Settings.Partition].
+//  3. It calls [NewDriver] and [Driver.Start], and returns the driver as its task.
+//
+// # The task's loop
+//
+// One goroutine calls the source, which therefore needs no locks. The only exception is the [Scan] of a consistent
+// snapshot. After each Connect, the driver does this:
+//
+//  1. If the task has no offset, it calls FirstSnapshot, and reads the jobs.
+//  2. It calls Follow, and reads the stream. Between two transactions it handles signals and timers, and reads the next
+//     chunk of an incremental snapshot.
+//  3. When there are consistent jobs, from a signal or from an interrupted snapshot, it calls NextSnapshot, reads them,
+//     and goes back to step 2.
+//
+// After an error it flushes the records so far, and disconnects. [Database.Classify] says whether it begins again.
+//
+// # Rows and tables
+//
+// A [Row] holds encoded values, which the driver never decodes unless it masks them. A [Table] describes them. To make
+// one, pass the names of the columns to [Settings.Select], and the schemas of the selected ones to [Settings.NewTable].
+// Keep it for further rows, and pass it to [Driver.UseTable] for the warnings about it.
+//
+// Each row comes with its table, so no columns are fixed. A source makes a new table after a schema change, or one for
+// each set of fields that its documents have. Or it sends whole documents in one column, and applies [Settings.Sends] and
+// [Settings.MaskOf] to their fields itself.
+//
+// Each event has a source block, which the source encodes. [SourceHead] has its common fields.
+//
+// # Offsets
+//
+// The source decides what a position is, and the driver what else a restart needs: the [Jobs] of snapshots with their
+// progress, and the signals that were handled. [SnapshotState.Encode] puts both into one offset. The driver never looks
+// into a position or a [Bound].
+//
+// # Invariants
+//
+//	I1. Whenever the source returns or flushes, its Checkpoint describes exactly the records that were added so far. A
+//	    restart then repeats no change of the log, and at most the unfinished chunk of a snapshot.
+//	I2. A snapshot's rows are sent at the position to which they belong. So an event never carries an older state of a row
+//	    than the one before it.
+//	I3. Memory is bounded by bytes, provided that a stream flushes whenever [Writer.IsFull] holds.
+//
+// # Terms
+//
+// A consistent snapshot reads tables as they are at one position, while the stream waits. The first snapshot and blocking
+// ones are of that kind. An incremental snapshot reads them beside the stream. A job is a table that a snapshot has yet
+// to read, and a chunk is a range of its keys.
+package cdc

@@ -1,0 +1,213 @@
+package cdc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+// FirstJobs returns the jobs for those of the tables that snapshot.include.collection.list has. They are ordered by size
+// if the user has asked for that, and else as table.include.list names them.
+func (d *Driver) FirstJobs(tables []TableID) (jobs Jobs, err error) {
+	s, rank := d.settings, map[TableID]int64{}
+	for _, id := range tables {
+		if !s.IsInFirstSnapshot(id) {
+			continue
+		}
+		jobs = append(jobs, Job{Table: id})
+
+		if s.SnapshotOrder == "disabled" {
+			rank[id] = int64(slices.IndexFunc(s.includedTables, func(matches Matcher) bool { return matches(id.String()) }))
+		} else if rank[id], err = d.db.EstimateRows(id); err != nil {
+			return nil, err
+		}
+		if s.SnapshotOrder == "descending" {
+			rank[id] = -rank[id]
+		}
+	}
+
+	slices.SortStableFunc(jobs, func(a, b Job) int { return cmp.Compare(rank[a.Table], rank[b.Table]) })
+	return jobs, nil
+}
+
+// AnnounceSnapshot logs that the first snapshot begins with these jobs, and adds the notification for that.
+func (d *Driver) AnnounceSnapshot(jobs Jobs) {
+	d.status.log.Info("snapshot begins", "tables", len(jobs), "position", d.db.Position())
+	d.out.notifyOfSnapshot("STARTED", map[string]string{"data_collections": jobs.Names()})
+}
+
+// AbandonSnapshots removes the consistent jobs and fails their signals, so that the stream goes on.
+func (d *Driver) AbandonSnapshots(reason error) {
+	haveSameSignal := func(a, b Job) bool { return a.SignalID == b.SignalID }
+	for _, job := range slices.CompactFunc(d.state.ConsistentJobs, haveSameSignal) {
+		d.status.signalFailed(job.SignalID, reason)
+	}
+
+	d.state.ConsistentJobs = nil
+	d.out.notifyOfSnapshot("ABORTED", nil)
+}
+
+func (d *Driver) takeFirstSnapshot(ctx context.Context) error {
+	d.pause(ctx, "snapshot.delay.ms", d.settings.SnapshotDelay)
+	snapshot, err := d.db.FirstSnapshot(ctx)
+	if err != nil || snapshot == nil {
+		return err
+	}
+
+	// With this offset, rows that are deleted after they were sent get their events, even if the task is killed.
+	if err := d.out.Flush(ctx); err != nil {
+		snapshot.Close()
+		return err
+	}
+	if err := d.readSnapshot(ctx, snapshot); err != nil {
+		return err
+	}
+
+	d.pause(ctx, "streaming.delay.ms", d.settings.StreamingDelay)
+	return nil
+}
+
+func (d *Driver) pause(ctx context.Context, key string, length time.Duration) {
+	if length > 0 {
+		d.status.SetWaiting("the end of " + key)
+		wait.Sleep(ctx, length)
+		d.status.SetWaiting("")
+	}
+}
+
+// takeNextSnapshot reads the tables of a blocking snapshot, or those that an interrupted snapshot has left.
+func (d *Driver) takeNextSnapshot(ctx context.Context) error {
+	snapshot, err := d.db.NextSnapshot(ctx)
+	if err != nil || snapshot == nil {
+		return err
+	}
+	if len(d.state.ConsistentJobs) == 0 {
+		snapshot.Close()
+		return nil
+	}
+
+	d.status.log.Info("snapshot goes on", "tables", len(d.state.ConsistentJobs), "position", d.db.Position())
+	return d.readSnapshot(ctx, snapshot)
+}
+
+// readSnapshot does all consistent jobs, and closes the snapshot.
+func (d *Driver) readSnapshot(ctx context.Context, snapshot Snapshot) error {
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	defer snapshot.Close()
+	if !d.state.IsInFirstSnapshot() {
+		defer d.signals.allowInterruption(interrupt)()
+	}
+
+	plan, err := snapshot.Plan(ctx)
+	if err == nil {
+		err = d.readPlan(ctx, plan)
+	}
+
+	// A mistake in a signal, such as in its condition, must not stop the connector for good.
+	if failed, ok := errors.AsType[*JobError](err); ok && d.endsOnlyJob(failed) {
+		d.giveUp(failed)
+		d.state.ConsistentJobs = slices.DeleteFunc(d.state.ConsistentJobs, failed.Job.IsSame)
+		return nil
+	}
+	return err
+}
+
+func (d *Driver) readPlan(ctx context.Context, plan Plan) error {
+	jobs := slices.Clone(d.state.ConsistentJobs)
+	if len(plan.Tables) != len(jobs) {
+		return fmt.Errorf("the connector has planned %d tables for a snapshot of %d", len(plan.Tables), len(jobs))
+	}
+	progress, err := d.estimateProgress(jobs)
+	if err != nil {
+		return err
+	}
+
+	w := newSnapshotWriter(d, progress)
+	return w.finish(ctx, readChunks(ctx, divideTables(jobs, plan.Tables), max(plan.Readers, 1), w))
+}
+
+// divideTables yields the chunks of the jobs. Any bounds are correct, so they need not come from the snapshot.
+func divideTables(jobs Jobs, tables []TablePlan) iter.Seq[*plannedChunk] {
+	return func(yield func(*plannedChunk) bool) {
+		for i, table := range tables {
+			job := &jobs[i]
+			job.UseOrder(table.Order)
+
+			for after := job.After; ; {
+				c := &plannedChunk{Chunk: Chunk{After: after}, job: job, scan: table.Scan}
+				c.Last, c.boundErr = table.Scan.NextBound(c.Chunk, max(table.ChunkRows, 1))
+				if !yield(c) || c.boundErr != nil {
+					return
+				}
+				if after = c.Last; after == nil {
+					break
+				}
+			}
+		}
+	}
+}
+
+// estimateProgress returns the progress of a snapshot that starts or resumes now.
+func (d *Driver) estimateProgress(jobs Jobs) (progress, error) {
+	p := progress{started: time.Now()}
+	for _, job := range jobs {
+		rows, err := d.db.EstimateRows(job.Table)
+		if err != nil {
+			return progress{}, err
+		}
+		p.expect(job, rows)
+	}
+	return p, nil
+}
+
+// errorOf returns the JobError for an error in a job.
+func errorOf(job Job, err error) *JobError {
+	if failed, ok := errors.AsType[*JobError](err); ok {
+		return failed
+	}
+	return &JobError{Job: job, Err: err}
+}
+
+// endsOnlyJob reports whether a job is given up after an error. The first snapshot must not end without one of its tables.
+func (d *Driver) endsOnlyJob(failed *JobError) bool {
+	failure := d.db.Classify(failed)
+	isFinal := (failure == Fatal || failure == Unclear) && !errors.Is(failed, context.Canceled)
+	return isFinal && failed.Job.SignalID != ""
+}
+
+// giveUp tells the user that a job has failed for good.
+func (d *Driver) giveUp(failed *JobError) {
+	job := failed.Job
+	if job.SignalID != NewTableSignal {
+		d.status.signalFailed(job.SignalID, fmt.Errorf("the snapshot of table %s is given up: %s", job.Table, failed.cause()))
+		return
+	}
+
+	remedy := connectapi.Remedy{Action: connectapi.ActionResync}
+	if failed.Statement != "" {
+		remedy = connectapi.Remedy{Action: connectapi.ActionRunStatement, Statement: failed.Statement}
+	}
+	d.status.Set(connectapi.Condition{
+		Code:     CodeSnapshotIncomplete,
+		Subject:  connectapi.Subject{Table: job.Table.String()},
+		Severity: connectapi.SeverityDataLoss,
+		Message: fmt.Sprintf("the earlier rows of a new table are not sent: %.600s. Then run penstock connector snapshot "+
+			"%s %s --blocking", failed, d.settings.ConnectorName(), job.Table),
+		Remedy: remedy,
+	})
+}
+
+// noteJobDone is called when a job has sent all its rows.
+func (d *Driver) noteJobDone(job Job) {
+	if observer, ok := d.db.(JobObserver); ok {
+		observer.JobDone(job)
+	}
+}

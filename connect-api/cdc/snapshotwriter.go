@@ -1,0 +1,130 @@
+package cdc
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// snapshotWriter makes the events for the rows of a consistent snapshot. It holds each row back until the next one
+// comes, because the last row of a table, and of the snapshot, is marked as such.
+type snapshotWriter struct {
+	*Driver
+	progress progress
+
+	held      Row
+	heldTable *Table
+	heldChunk *plannedChunk // nil if no row is held
+	heldMark  string        // unless the row turns out to be a last one
+
+	ended []*plannedChunk // whose rows were all sent, except perhaps the held one
+
+	// The source of an event is the same as that of the one before, unless its table or its mark is another.
+	change     Change
+	changeMark string
+}
+
+// newSnapshotWriter returns the writer for a snapshot that starts or resumes now.
+func newSnapshotWriter(d *Driver, p progress) *snapshotWriter {
+	w := &snapshotWriter{Driver: d, progress: p}
+	w.report()
+	return w
+}
+
+// addRow adds the next row.
+func (w *snapshotWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row *Row) error {
+	mark := "true"
+	switch {
+	case w.heldChunk == nil:
+		if c.After == nil {
+			mark = "first"
+		}
+	case w.heldChunk.job == c.job:
+		w.sendHeldRow(w.heldMark)
+	default:
+		if w.heldMark != "first" {
+			w.heldMark = "last_in_data_collection"
+		}
+		w.sendHeldRow(w.heldMark)
+		mark = "first_in_data_collection"
+	}
+
+	w.held.Data, w.held.Ends = append(w.held.Data[:0], row.Data...), append(w.held.Ends[:0], row.Ends...)
+	w.heldChunk, w.heldTable, w.heldMark = c, t, mark
+	c.rows++
+
+	if len(w.ended) > 0 {
+		w.noteEndedChunks()
+		w.report()
+		return w.out.Flush(ctx)
+	}
+	if w.out.IsFull() {
+		w.report()
+	}
+	return w.out.FlushIfFull(ctx)
+}
+
+// endChunk is called after the last row of each chunk.
+func (w *snapshotWriter) endChunk(c *plannedChunk) {
+	w.ended = append(w.ended, c)
+}
+
+// finish is called with the result of readChunks. It sends the last row, and returns the first error.
+func (w *snapshotWriter) finish(ctx context.Context, readErr error) error {
+	if readErr != nil {
+		if w.heldChunk != nil && !slices.Contains(w.ended, w.heldChunk) {
+			w.state.ConsistentJobs[0].WasCut = true
+		}
+		w.sendHeldRow("true")
+		w.noteEndedChunks()
+		return readErr
+	}
+
+	w.sendHeldRow("last")
+	w.noteEndedChunks()
+	w.report()
+	w.out.notifyOfSnapshot("COMPLETED", nil)
+
+	w.status.log.Info("snapshot is done", "rows", w.progress.rows, "seconds", time.Since(w.progress.started).Seconds())
+	return w.out.Flush(ctx)
+}
+
+func (w *snapshotWriter) sendHeldRow(mark string) {
+	if w.heldChunk == nil {
+		return
+	}
+
+	if table := w.heldTable; w.change.Table != table || w.changeMark != mark {
+		w.change = Change{Table: table, Operation: Read, After: &w.held, Source: w.db.SnapshotSource(table.ID, mark)}
+		w.changeMark = mark
+	}
+
+	w.out.addChange(&w.change)
+	w.progress.rows++
+}
+
+// noteEndedChunks moves the jobs in the offset after the chunks that have ended. None of their rows may be held.
+func (w *snapshotWriter) noteEndedChunks() {
+	state := w.state
+	for _, c := range w.ended {
+		job := &state.ConsistentJobs[0]
+		job.UseOrder(c.job.Order)
+		job.After = c.Last
+		job.Rows += c.rows
+		if c.Last != nil {
+			continue
+		}
+
+		w.status.log.Info("snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
+		w.out.notifyOfSnapshot("TABLE_SCAN_COMPLETED", scanDetails(*job, jobSucceeded))
+		w.noteJobDone(*job)
+		state.ConsistentJobs = state.ConsistentJobs[1:]
+	}
+	w.ended = nil
+}
+
+func (w *snapshotWriter) report() {
+	metrics := map[string]float64{}
+	activity := "snapshot: " + w.progress.describe(w.state.ConsistentJobs, metrics)
+	w.status.report(activity, w.db.Position(), metrics)
+}

@@ -1,0 +1,356 @@
+package cdc
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/avroname"
+)
+
+// Selection lists the columns of a table that are read for its keys and values.
+type Selection struct {
+	ID       TableID
+	KeyNames []string // the columns in the keys of events
+
+	// Columns are the indexes of the table's columns that a Row must have, in ascending order.
+	Columns []int
+
+	masks map[int]*Mask // by index into a Row
+
+	// These are indexes into a Row.
+	value      []int
+	key        []int // of events
+	primaryKey []int
+}
+
+// ColumnRules decide what is sent of the columns of one table. The settings go by the present names. A source has rules
+// of its own if it makes them follow renames, too.
+type ColumnRules interface {
+	Sends(column string) bool
+	Mask(column string) *Mask // nil: none
+
+	// Key returns the columns in the keys of events.
+	Key(primaryKey []string) []string
+}
+
+// presentNames are the rules of the settings.
+type presentNames struct {
+	settings *Settings
+	id       TableID
+	columns  []string
+}
+
+func (r presentNames) Sends(column string) bool { return r.settings.Sends(r.id, column) }
+func (r presentNames) Mask(column string) *Mask { return r.settings.MaskOf(r.id, column) }
+
+func (r presentNames) Key(primaryKey []string) []string {
+	if key := r.settings.ConfiguredKey(r.id, r.columns); len(key) > 0 {
+		return key
+	}
+	return primaryKey
+}
+
+// Select applies the column filters, the masks and message.key.columns to a table. Columns without a name are never
+// selected. If r is nil, the settings apply as they are.
+func (s *Settings) Select(id TableID, columns, primaryKey []string, r ColumnRules) Selection {
+	if r == nil {
+		r = presentNames{s, id, columns}
+	}
+	key := r.Key(primaryKey)
+
+	selection := Selection{
+		ID:         id,
+		masks:      map[int]*Mask{},
+		KeyNames:   key,
+		key:        make([]int, len(key)),
+		primaryKey: make([]int, len(primaryKey)),
+	}
+	for i, name := range columns {
+		isSame := func(other string) bool { // the exact spelling is preferred
+			return name == other || strings.EqualFold(name, other) && !slices.Contains(columns, other)
+		}
+		inKey, inPrimaryKey := slices.IndexFunc(key, isSame), slices.IndexFunc(primaryKey, isSame)
+		isInValue := name != "" && r.Sends(name)
+		if !isInValue && inKey < 0 && inPrimaryKey < 0 {
+			continue
+		}
+
+		inRow := len(selection.Columns)
+		selection.Columns = append(selection.Columns, i)
+		if isInValue {
+			selection.value = append(selection.value, inRow)
+			if mask := r.Mask(name); mask != nil {
+				selection.masks[inRow] = mask
+			}
+		}
+		if inKey >= 0 {
+			selection.key[inKey] = inRow
+		}
+		if inPrimaryKey >= 0 {
+			selection.primaryKey[inPrimaryKey] = inRow
+		}
+	}
+	return selection
+}
+
+// ConfiguredKey returns those columns of a table that message.key.columns names, in the order of the key.
+func (s *Settings) ConfiguredKey(table TableID, columns []string) []string {
+	var key []string
+	for _, rule := range s.keyRules {
+		if !rule.table(table.String()) {
+			continue
+		}
+		for _, matches := range rule.columns {
+			for _, column := range columns {
+				if column != "" && matches(column) && !slices.Contains(key, column) {
+					key = append(key, column)
+				}
+			}
+		}
+	}
+	return key
+}
+
+// Column describes a selected column.
+type Column struct {
+	Name     string
+	Schema   *connectapi.Schema
+	TypeName string // in the database, such as INT UNSIGNED
+	Length   int    // negative: none
+	Scale    int    // negative: none
+	Comment  string
+	IsText   bool // its type is one of characters, so it can be masked
+}
+
+// Table makes the keys and values for one definition of a table, or for the documents that have the same fields. It does
+// not change, so it is safe for concurrent use.
+type Table struct {
+	Selection
+
+	// Warnings name the columns that a mask is meant to hide, but does not.
+	Warnings []string
+
+	name       string // of ID
+	columns    []Column
+	fields     []field
+	isWholeRow bool // a row is a value as it is: no column is left out or masked
+	events     *connectapi.Route
+	tombstones *connectapi.Route
+	truncates  *connectapi.Route
+}
+
+// field is a column in the values of events.
+type field struct {
+	column     int
+	name       string
+	mask       maskFunc // nil: none
+	isOptional bool
+}
+
+// NewTable returns a table with the selected columns. source is the schema of the events' source block.
+func (s *Settings) NewTable(selection Selection, columns []Column, source *connectapi.Schema) (*Table, error) {
+	if len(columns) != len(selection.Columns) {
+		return nil, fmt.Errorf("%d columns are selected, but %d are described", len(selection.Columns), len(columns))
+	}
+	t := &Table{
+		Selection:  selection,
+		name:       selection.ID.String(),
+		columns:    slices.Clone(columns),
+		isWholeRow: len(selection.value) == len(columns),
+	}
+	topic := s.TopicOf(t.ID)
+	name := avroname.AdjustFull(s.SchemaNames, topic)
+
+	value, err := s.addFields(t, name, columns)
+	if err != nil {
+		return nil, err
+	}
+	key, err := s.keySchema(t, name, columns)
+	if err != nil {
+		return nil, err
+	}
+	envelope, err := connectapi.NewStruct(name+".Envelope").Version(2).
+		Field("before", value).
+		Field("after", value).
+		Field("source", source).
+		Field("transaction", transactionBlockSchema).
+		Field("op", connectapi.StringSchema).
+		Field("ts_ms", connectapi.OptionalInt64Schema).
+		Field("ts_us", connectapi.OptionalInt64Schema).
+		Field("ts_ns", connectapi.OptionalInt64Schema).
+		Build()
+	if err != nil {
+		return nil, err
+	}
+
+	t.events = connectapi.NewRoute(topic, key, envelope)
+	t.tombstones = connectapi.NewRoute(topic, key, nil)
+	t.truncates = connectapi.NewRoute(topic, nil, envelope)
+	return t, s.Err()
+}
+
+// addFields fills t.fields, and returns their schema.
+func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*connectapi.Schema, error) {
+	value := connectapi.NewStruct(schemaName + ".Value").Optional()
+	names := fieldNames{s.FieldNames, map[string]string{}}
+
+	for _, i := range t.key {
+		if s.Raw["column.exclude.list"] != "" && !slices.Contains(t.value, i) {
+			name := t.name + "." + columns[i].Name
+			t.Warnings = append(t.Warnings, name+" is NOT left out of keys; choose another key with message.key.columns")
+		}
+	}
+
+	for _, i := range t.value {
+		column := &columns[i]
+		f := field{column: i, isOptional: column.Schema.Optional()}
+		builder := s.schemaOf(t, column)
+		if rule := t.masks[i]; rule != nil {
+			f.mask = rule.forColumn(column, builder)
+			t.isWholeRow = false
+			t.warnIfVisible(rule, column, i)
+		}
+
+		schema, err := builder.Build()
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", column.Name, err)
+		}
+		if f.name, err = names.add(column.Name); err != nil {
+			return nil, err
+		}
+
+		value.Field(f.name, schema)
+		t.fields = append(t.fields, f)
+	}
+	return value.Build()
+}
+
+func (t *Table) warnIfVisible(rule *Mask, column *Column, inRow int) {
+	name := t.name + "." + column.Name
+	canBeTruncated := column.Schema.Type() == connectapi.TypeString || column.Schema.Type() == connectapi.TypeBytes && column.Schema.Name() == ""
+	switch {
+	case rule.kind == maskByTruncating && !canBeTruncated:
+		t.Warnings = append(t.Warnings, name+" is NOT truncated, since only text and bytes can be")
+	case rule.kind == maskByTruncating && slices.Contains(t.key, inRow):
+		t.Warnings = append(t.Warnings, name+" is NOT truncated in keys; choose another key with message.key.columns")
+	case rule.kind == maskByTruncating:
+	case !column.IsText:
+		t.Warnings = append(t.Warnings, name+" is NOT masked, since only text can be; use column.exclude.list")
+	case slices.Contains(t.key, inRow):
+		t.Warnings = append(t.Warnings, name+" is NOT masked in keys; choose another key with message.key.columns")
+	}
+}
+
+// keySchema returns nil if the table has no key.
+func (s *Settings) keySchema(t *Table, schemaName string, columns []Column) (*connectapi.Schema, error) {
+	if !t.HasKey() {
+		return nil, nil
+	}
+
+	key := connectapi.NewStruct(schemaName + ".Key")
+	for _, i := range t.key {
+		key.Field(avroname.Adjust(s.FieldNames, columns[i].Name), columns[i].Schema)
+	}
+	return key.Build()
+}
+
+// schemaOf returns the schema of a column, with its type in the database if the user has asked for that.
+func (s *Settings) schemaOf(t *Table, column *Column) *connectapi.Builder {
+	schema := column.Schema.Builder()
+	if !s.propagatesColumn(t.name+"."+column.Name) && !s.propagatesType(t.name+"."+column.TypeName) {
+		return schema
+	}
+
+	const prefix = "__debezium.source.column."
+	schema.Parameter(prefix+"type", column.TypeName)
+	if column.Length >= 0 {
+		schema.Parameter(prefix+"length", strconv.Itoa(column.Length))
+	}
+	if column.Scale >= 0 {
+		schema.Parameter(prefix+"scale", strconv.Itoa(column.Scale))
+	}
+	if column.Comment != "" {
+		schema.Parameter(prefix+"comment", column.Comment)
+	}
+	return schema.Parameter(prefix+"name", column.Name)
+}
+
+// HasKey reports whether the table's events have keys.
+func (t *Table) HasKey() bool {
+	return len(t.key) > 0
+}
+
+// appendValue appends a row as the field before or after. Nil is null.
+func (t *Table) appendValue(dst []byte, row *Row) []byte {
+	if row == nil {
+		return connectapi.AppendNull(dst)
+	}
+
+	dst = connectapi.AppendNotNull(dst)
+	if t.isWholeRow {
+		return append(dst, row.Data...)
+	}
+	for _, f := range t.fields {
+		if slices.Contains(row.Unavailable, f.column) {
+			f.mask = nil // sinks must recognize the placeholder, which shows nothing of the value
+		}
+		dst = f.append(dst, row.Value(f.column))
+	}
+	return dst
+}
+
+// appendUnavailableHeader adds the header that lists the fields whose values the log has left out, if there are any.
+func (t *Table) appendUnavailableHeader(headers []header, row *Row) []header {
+	var names []string
+	for _, f := range t.fields {
+		if slices.Contains(row.Unavailable, f.column) {
+			names = append(names, f.name)
+		}
+	}
+	if len(names) == 0 {
+		return headers
+	}
+
+	text, _ := json.Marshal(names) // strings always can be
+	return append(headers, header{"__penstock.unavailable", connectapi.NewValue(connectapi.StringSchema, text)})
+}
+
+func (f field) append(dst, encoded []byte) []byte {
+	if f.mask == nil {
+		return append(dst, encoded...)
+	}
+
+	var value []byte
+	if r := connectapi.NewReader(encoded); !f.isOptional || r.Union() {
+		value = r.Bytes()
+	}
+	if value = f.mask(value); value == nil {
+		return connectapi.AppendNull(dst)
+	}
+
+	if f.isOptional {
+		dst = connectapi.AppendNotNull(dst)
+	}
+	return connectapi.AppendBytes(dst, value)
+}
+
+func appendColumns(dst []byte, row *Row, columns []int) []byte {
+	for _, column := range columns {
+		dst = append(dst, row.Value(column)...)
+	}
+	return dst
+}
+
+func haveEqualColumns(a, b *Row, columns []int) bool {
+	for _, column := range columns {
+		if !bytes.Equal(a.Value(column), b.Value(column)) {
+			return false
+		}
+	}
+	return true
+}
