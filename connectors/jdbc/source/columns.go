@@ -116,11 +116,14 @@ type layout struct {
 	route     *connectapi.Route
 	fields    []field
 	keyFields []int
+
+	onZeroDate func(column string) // called at the first one that a field sends as 1970; may be nil
 }
 
 type field struct {
-	name       string
-	isOptional bool
+	name        string
+	isOptional  bool
+	hasZeroDate bool
 	encoder
 }
 
@@ -138,7 +141,7 @@ func newLayout(cfg Config, db *sqldb.DB, name string, table *sqldb.Table, column
 	l, value := &layout{}, connectapi.NewStruct(name)
 	for _, c := range columns {
 		c = described(c, table, db.Dialect)
-		f := field{c.Name, c.IsNullable, newEncoder(cfg, db, c)}
+		f := field{name: c.Name, isOptional: c.IsNullable, encoder: newEncoder(cfg, db, c)}
 		if f.isOptional {
 			f.schema = f.schema.AsOptional()
 		}
@@ -154,7 +157,7 @@ func newLayout(cfg Config, db *sqldb.DB, name string, table *sqldb.Table, column
 	if err != nil {
 		return nil, connectapi.ConfigError("key.columns", err)
 	}
-	l.route = connectapi.NewRoute(cfg.TopicPrefix+name, keySchema, valueSchema)
+	l.route = connectapi.NewRoute(cfg.topicOf(name), keySchema, valueSchema)
 	return l, nil
 }
 
@@ -189,8 +192,14 @@ func (l *layout) findKey(cfg Config, name string, table *sqldb.Table) (*connecta
 // encode appends the key and the value of a row.
 func (l *layout) encode(key, value []byte, row [][]byte) (_, _ []byte, err error) {
 	for i := range l.fields {
-		if value, err = l.fields[i].encode(value, row[i]); err != nil {
-			return nil, nil, fmt.Errorf("column %s: %w", l.fields[i].name, err)
+		f := &l.fields[i]
+		switch value, err = f.encode(value, row[i]); {
+		case err == nil:
+		case err != errZeroDate:
+			return nil, nil, fmt.Errorf("column %s: %w", f.name, err)
+		case !f.hasZeroDate && l.onZeroDate != nil:
+			f.hasZeroDate = true
+			l.onZeroDate(f.name)
 		}
 	}
 	for _, i := range l.keyFields {
@@ -214,9 +223,6 @@ func (f *field) encode(dst, text []byte) ([]byte, error) {
 	dst, err := f.append(dst, text)
 	if err == errZeroDate && f.isOptional {
 		return connectapi.AppendNull(dst[:start]), nil
-	}
-	if err == errZeroDate {
-		return dst, nil
 	}
 	return dst, err
 }

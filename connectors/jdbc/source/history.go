@@ -112,6 +112,6 @@ func (p position) isBefore(other position) bool {
 }
 
 func (r *reader) warnOfUnreadRows(what string) {
-	r.historyWarning = fmt.Sprintf("%s %s its offset (%s), so they are not read. To read all its rows, set the offset "+
-		"of the partition %s to null with penstock connector offsets set -f", r, what, r.at, r.partition)
+	r.showLoss(codeRowsBeforeOffset, "", fmt.Sprintf("%s %s its offset (%s), so they are not read. To read all its rows, set the offset "+
+		"of the partition %s to null with penstock connector offsets set -f", r, what, r.at, r.partition))
 }

@@ -32,16 +32,16 @@ type reader struct {
 	isAtInitial bool  // the position is that of timestamp.initial or incrementing.initial
 	tableID     int64 // see identityQuery; 0: not known
 	plan        *plan // nil: it has to be made
+	topic       string
 	route       *connectapi.Route
 	seenID      *seenID
 	lastLook    *look // nil before the first
 
-	dueAt          time.Time
-	rows           int64 // since the task was opened
-	failures       int32 // in a row
-	lastError      error // of the last poll
-	historyWarning string
-	timeWarning    string
+	dueAt     time.Time
+	rows      int64 // since the task was opened
+	failures  int32 // in a row
+	lastError error // of the last poll
+	status    *connectapi.Status
 }
 
 // output is where polls put their rows.
@@ -127,7 +127,7 @@ func (r *reader) replan(ctx context.Context, s *session) (err error) {
 
 // checkTimes warns of rows that are never selected because SQLite can't read their timestamps, or these are only dates.
 func (r *reader) checkTimes(ctx context.Context, s *session) error {
-	if s.db.Dialect != sqldb.SQLite || !r.cfg.usesTime() || r.timeWarning != "" {
+	if s.db.Dialect != sqldb.SQLite || !r.cfg.usesTime() || r.status.Has(codeUnusableTimes, r.subject()) {
 		return nil
 	}
 	row, err := s.queryRow(ctx, r.plan.oddTimeStatement(r.plan.timeColumns))
@@ -136,9 +136,9 @@ func (r *reader) checkTimes(ctx context.Context, s *session) error {
 	}
 
 	if row != nil {
-		r.timeWarning = fmt.Sprintf("%s has rows that are not read, since SQLite does not take their value in column "+
+		r.showLoss(codeUnusableTimes, "", fmt.Sprintf("%s has rows that are not read, since SQLite does not take their value in column "+
 			"%s for a time, such as %q. Write times like 2024-07-01 12:00:00 or 2024-07-01T12:00:00+02:00, and then "+
-			"reset the offsets. Or use mode=incrementing", r, strings.Join(r.plan.timeColumns, " or "), row[0])
+			"reset the offsets. Or use mode=incrementing", r, strings.Join(r.plan.timeColumns, " or "), row[0]))
 		return nil
 	}
 
@@ -146,9 +146,9 @@ func (r *reader) checkTimes(ctx context.Context, s *session) error {
 		return fmt.Errorf("looking for timestamps without a time of day: %w", err)
 	}
 	if row != nil {
-		r.timeWarning = fmt.Sprintf("%s has dates without a time in column %s, such as %s. After one row of a day was read, "+
+		r.showLoss(codeUnusableTimes, "", fmt.Sprintf("%s has dates without a time in column %s, such as %s. After one row of a day was read, "+
 			"later changes of that day can be missed. Write the time too, or use mode=incrementing",
-			r, strings.Join(r.plan.timeColumns, " or "), row[0])
+			r, strings.Join(r.plan.timeColumns, " or "), row[0]))
 	}
 	return nil
 }
@@ -235,6 +235,7 @@ func (c *cursor) begin(columns []sqldb.Column) (err error) {
 	if c.layout, err = newLayout(c.cfg, c.db, c.name.Table, c.plan.table, columns); err != nil {
 		return err
 	}
+	c.layout.route.Topic, c.layout.onZeroDate = c.topic, c.showZeroDate
 	if c.route == nil || !c.route.Equal(c.layout.route) {
 		c.route = c.layout.route
 	}

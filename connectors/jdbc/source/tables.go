@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/javaregexp"
 )
@@ -115,15 +116,33 @@ func selectTables(cfg Config, db *sqldb.DB, all []listedTable) (selected []sqldb
 	return selected, checkTopicsDiffer(cfg, selected)
 }
 
+var forbiddenInTopics = regexp.MustCompile(`[^a-zA-Z0-9._-]`)
+
+// topicOf returns the topic of a table, or that of the query if the name is empty.
+func (cfg Config) topicOf(table string) string {
+	return cfg.TopicPrefix + forbiddenInTopics.ReplaceAllString(table, "_")
+}
+
+// topicBefore returns the topic that a table's records have before the transforms. If those make a valid topic of the
+// table's own name, they get that name, since their patterns were written for it.
+func (cfg Config) topicBefore(transforms connectapi.RecordShape, table string) string {
+	plain := cfg.TopicPrefix + table
+	if routed, isKnown := topicrules.Route(transforms, plain); isKnown && !forbiddenInTopics.MatchString(routed) {
+		return plain
+	}
+	return cfg.topicOf(table)
+}
+
 func checkTopicsDiffer(cfg Config, tables []sqldb.TableName) error {
-	byName := map[string]sqldb.TableName{}
+	byTopic := map[string]sqldb.TableName{}
 	for _, table := range tables {
-		if other, exists := byName[table.Table]; exists {
+		topic := cfg.topicOf(table.Table)
+		if other, exists := byTopic[topic]; exists {
 			return connectapi.ConfigErrorf("table.whitelist", "the tables %s and %s would both go to the topic "+
 				"%s; list only one of them, with its whole name, and give the other a connector of its own",
-				other, table, cfg.TopicPrefix+table.Table)
+				other, table, topic)
 		}
-		byName[table.Table] = table
+		byTopic[topic] = table
 	}
 	return nil
 }

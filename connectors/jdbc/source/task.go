@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -55,7 +54,7 @@ type poll struct {
 	err          error
 }
 
-func open(_ context.Context, cfg Config, worker connectapi.SourceContext) (connectapi.SourceTask, error) {
+func open(ctx context.Context, cfg Config, worker connectapi.SourceContext) (connectapi.SourceTask, error) {
 	var names []sqldb.TableName
 	if cfg.query() != "" {
 		names = []sqldb.TableName{{}}
@@ -73,13 +72,14 @@ func open(_ context.Context, cfg Config, worker connectapi.SourceContext) (conne
 		if err != nil {
 			return nil, errors.Join(err, db.Close())
 		}
+		r.topic = cfg.topicBefore(connectapi.ShapeOf(ctx), name.Table)
 		t.readers = append(t.readers, r)
 	}
 	return t, nil
 }
 
 func (t *task) newReader(name sqldb.TableName, committed map[connectapi.Partition]connectapi.Offset) (*reader, error) {
-	r := &reader{cfg: t.cfg, name: name, partition: queryPartition, horizon: &t.horizon, out: &t.out}
+	r := &reader{cfg: t.cfg, name: name, partition: queryPartition, horizon: &t.horizon, out: &t.out, status: t.status}
 	offset := committed[queryPartition]
 	if name.Table != "" {
 		r.partition, offset = findOffset(committed, t.db, name)
@@ -202,6 +202,7 @@ func (t *task) endPoll() error {
 		r.failures, r.lastError = r.failures+1, fmt.Errorf("reading %s: %w", r, hideQuery(t.cfg, err))
 	}
 
+	r.showResult()
 	if t.cfg.MaxRetries >= 0 && r.failures > t.cfg.MaxRetries {
 		return fmt.Errorf("no more attempts are left (query.retry.attempts): %w", r.lastError)
 	}
@@ -245,7 +246,6 @@ func (t *task) report(last *reader) {
 		activity = "polling " + last.String()
 	}
 	t.status.SetActivity(activity)
-	t.reportConditions(last)
 }
 
 // Close ends the current poll, and the connection.
@@ -278,27 +278,4 @@ func startOfLateTable(committed map[connectapi.Partition]connectapi.Offset, inte
 		newest = now
 	}
 	return newest.Add(-interval - restartOfTasks).UTC(), true
-}
-
-// reportConditions shows what a reader has found at its last poll.
-func (t *task) reportConditions(r *reader) {
-	var subject connectapi.Subject // a query is the only reader of its task
-	if r.name.Table != "" {
-		subject.Table = r.name.String()
-	}
-	show := func(code string, severity connectapi.Severity, message string) {
-		if message == "" {
-			t.status.Clear(code, subject)
-			return
-		}
-		t.status.Set(connectapi.Condition{Code: code, Subject: subject, Severity: severity, Message: message})
-	}
-
-	failure := ""
-	if r.lastError != nil {
-		failure = strings.ReplaceAll(r.lastError.Error(), "\n", "; ") + ". It is tried again at each poll"
-	}
-	show("rows-behind-offset", connectapi.SeverityDataLoss, r.historyWarning)
-	show("timestamps-unreliable", connectapi.SeverityDataLoss, r.timeWarning)
-	show("poll-failed", connectapi.SeverityError, failure)
 }
