@@ -50,7 +50,7 @@ func (r *lineReader) startPosition(f *os.File) (filePosition, error) {
 	case r.resumeAt.offset <= info.Size():
 		start.offset = r.resumeAt.offset
 	default:
-		r.warn("file-truncated", fmt.Sprintf("file %s is shorter than the %d bytes that were read of it: it was truncated or replaced, "+
+		r.warn(codeFileTruncated, fmt.Sprintf("file %s is shorter than the %d bytes that were read of it: it was truncated or replaced, "+
 			"and is read from its start", r.path, r.resumeAt.offset))
 	}
 	return start, nil
@@ -211,7 +211,7 @@ func (r *lineReader) findNext(p filePosition, files logFiles) (*os.File, filePos
 
 func (r *lineReader) warnOfLostFile(p filePosition, next *os.File) {
 	if p.offset > 0 {
-		r.warn("file-lost", fmt.Sprintf("the file that was read last is gone, or has other content: if it held more than %d bytes, "+
+		r.warn(codeFileLost, fmt.Sprintf("the file that was read last is gone, or has other content: if it held more than %d bytes, "+
 			"those lines are lost. Reading goes on at the start of %s, also if that repeats lines", p.offset, next.Name()))
 	}
 }
@@ -330,3 +330,9 @@ func (r *lineReader) hasMissedFile() (bool, error) {
 	}
 	return false, nil
 }
+
+// These are the codes of the conditions that the source reports.
+const (
+	codeFileLost      = "file-lost"
+	codeFileTruncated = "file-truncated"
+)
