@@ -97,7 +97,7 @@ func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 			return notTimeOfDay, nil
 		}
 	case (k == Float32 || k == Float64) && l.OnlyFiniteNumbers:
-		if f, _ := t.Float(v); !IsFinite(f) {
+		if f, _ := v.Float64(); !IsFinite(f) {
 			return notFinite, nil
 		}
 	case t.IsUnsigned && l.OnlySignedIntegers:

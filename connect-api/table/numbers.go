@@ -13,14 +13,6 @@ import (
 // MaxScale is the most digits that a decimal may have after its point. No database has more.
 const MaxScale = 16383
 
-// Float returns a value of any kind of number but Decimal. It must not be null.
-func (t *Type) Float(v connectapi.Value) (float64, error) {
-	if t.IsText() {
-		return strconv.ParseFloat(string(v.Encoded()), 64)
-	}
-	return v.Float64()
-}
-
 // Unscaled returns a Decimal as its digits in a big-endian two's complement, and how many of them follow the point. The value
 // must not be null. See [SmallUnscaled] and connectapi.ParseUnscaled.
 func (t *Type) Unscaled(v connectapi.Value) (unscaled []byte, scale int, err error) {

@@ -23,6 +23,9 @@ type binaryCase struct {
 }
 
 func binaryCases(random *rand.Rand) []binaryCase {
+	firstUsualTime := time.Date(1583, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
+	endOfUsualTimes := time.Date(10_000, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
+
 	var integers, days, decimals, floats32, floats64 [][]byte
 	numbers := []int64{
 		0, 1, -1, 9999, 10_000, 32767, 32768, -32769, 1 << 31, math.MaxInt64, math.MinInt64, positiveInfinity,
@@ -47,9 +50,6 @@ func binaryCases(random *rand.Rand) []binaryCase {
 		}
 		return values
 	}
-	named := func(name string) *connectapi.Schema {
-		return connectapi.NewSchema(logicalTypes[name].physical).Name(name).MustBuild()
-	}
 	const timestamps = "timestamp|timestamp(1)|timestamptz"
 	cases := []binaryCase{
 		{connectapi.Int64Schema, "smallint|integer|bigint", integers},
@@ -61,10 +61,10 @@ func binaryCases(random *rand.Rand) []binaryCase {
 		{connectapi.StringSchema, "json|jsonb", texts(`{"b": 1, "a": [1.0]}`, "{", `"\u0000"`, "")},
 		{connectapi.StringSchema, "uuid", texts("123e4567-e89b-12d3-a456-426614174000",
 			"123E4567-E89B-12D3-A456-426614174000", "123e4567-e89b-12d3-a456-42661417400x", "1")},
-		{named(connectapi.DateName), "date", days},
-		{named(connectapi.TimestampName), timestamps, integers},
-		{named("io.debezium.time.MicroTimestamp"), timestamps, integers},
-		{named("io.debezium.time.ZonedTimestamp"), "timestamptz|timestamptz(2)", texts("2026-12-27T10:30:00Z",
+		{connectapi.NewDate().MustBuild(), "date", days},
+		{connectapi.NewTimestamp().MustBuild(), timestamps, integers},
+		{logical(connectapi.TypeInt64, "time.MicroTimestamp"), timestamps, integers},
+		{logical(connectapi.TypeString, "time.ZonedTimestamp"), "timestamptz|timestamptz(2)", texts("2026-12-27T10:30:00Z",
 			"2026-12-27T10:30:00.123456Z", "2026-12-27T10:30:00.1234567Z", "2026-12-27T10:30:00+02:00", "infinity",
 			"0001-01-01T00:00:00Z", "2026-02-29T00:00:00Z", "2026-12-27T23:59:60Z")},
 	}

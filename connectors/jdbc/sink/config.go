@@ -40,6 +40,7 @@ type Config struct {
 	ReplacesNulls   bool     `connect:"replace.null.with.default,default=false,importance=low,affects=values" doc:"Whether a null becomes the default of its field. It is true by default under the class names of Confluent and Aiven, except in an envelope."`
 	Calendar        string   `connect:"date.calendar.system,default=PROLEPTIC_GREGORIAN,one_of=LEGACY|PROLEPTIC_GREGORIAN,importance=low,affects=values" doc:"LEGACY writes dates before 15 October 1582 as Julian ones, except in an envelope. It must be the same as in the JDBC source. Under the class names of Confluent and Aiven the default is LEGACY."`
 	InsertsIdentity bool     `connect:"dialect.sqlserver.identity.insert,default=false,importance=low" doc:"Whether SQL Server takes the values of a column that it would count itself. Debezium's key."`
+	TimeType        string   `connect:"time.column.type,default=time,one_of=time|interval,importance=low,affects=creation" doc:"Type of new PostgreSQL columns for times. Only interval holds those of MySQL that are negative or beyond 24:00:00. Penstock's own key."`
 	TimestampFields []string `connect:"timestamp.fields.list,default=,importance=low,affects=values" doc:"Fields whose integers or strings are timestamps."`
 	TimestampUnit   string   `connect:"timestamp.precision.mode,default=microseconds,one_of=milliseconds|microseconds|nanoseconds,importance=low,affects=values" doc:"Unit of the integers in timestamp.fields.list."`
 

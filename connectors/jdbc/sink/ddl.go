@@ -6,11 +6,10 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
-
-// keyCharacterSet ends the type of a string in a key of MySQL.
-const keyCharacterSet = "CHARACTER SET utf8mb4"
 
 // MySQL and MariaDB have other names for the collation that heeds spaces at the end. MySQL before 8.0.17 has none.
 const keyCollationQuery = `
@@ -29,20 +28,20 @@ func keyCollation(ctx context.Context, db *sqldb.DB) (collation string, err erro
 }
 
 // createTable returns the statement that creates a table for the fields. The collation is that of keyCollation.
-func createTable(db *sqldb.DB, name sqldb.TableName, fields []field, collation string) string {
+func createTable(db *sqldb.DB, name sqldb.TableName, fields []cells.Field, collation string) string {
 	d, keys := db.Dialect, countKeys(fields)
 
 	var parts, key []string
 	for _, f := range fields {
 		definition, _ := defineColumn(db, f, keys)
-		if strings.HasSuffix(definition, keyCharacterSet) {
+		if strings.HasSuffix(definition, cells.KeyCharacterSet) {
 			definition += " COLLATE " + collation
 		}
-		if f.isKey || !f.schema.Optional() {
+		if f.IsKey || !f.Schema.Optional() {
 			definition += " NOT NULL"
 		}
-		if parts = append(parts, definition); f.isKey {
-			key = append(key, d.Quote(f.name))
+		if parts = append(parts, definition); f.IsKey {
+			key = append(key, d.Quote(f.Name))
 		}
 	}
 	if keys > 0 {
@@ -57,9 +56,9 @@ func createTable(db *sqldb.DB, name sqldb.TableName, fields []field, collation s
 }
 
 // addColumn returns the statement that adds a column. It allows null unless a default gives the older rows a value.
-func addColumn(db *sqldb.DB, name sqldb.TableName, f field) string {
+func addColumn(db *sqldb.DB, name sqldb.TableName, f cells.Field) string {
 	definition, hasDefault := defineColumn(db, f, 0)
-	if hasDefault && !f.schema.Optional() {
+	if hasDefault && !f.Schema.Optional() {
 		definition += " NOT NULL"
 	}
 	if hasDefault && db.Dialect == sqldb.SQLServer {
@@ -69,20 +68,18 @@ func addColumn(db *sqldb.DB, name sqldb.TableName, f field) string {
 }
 
 // defineColumn returns the name, the type and the default of a new column.
-func defineColumn(db *sqldb.DB, f field, keyColumns int) (definition string, hasDefault bool) {
-	declaration := newType(db.Dialect, f, keyColumns)
-	definition = db.Dialect.Quote(f.name) + " " + declaration
+func defineColumn(db *sqldb.DB, f cells.Field, keyColumns int) (definition string, hasDefault bool) {
+	declaration := cells.NewType(db.Dialect, f, keyColumns)
+	definition = db.Dialect.Quote(f.Name) + " " + declaration
 
 	// Debezium sends 1970 for the default CURRENT_TIMESTAMP, so times get none.
-	isSimple := f.kind == textKind || f.kind == booleanKind || f.kind.isNumber()
-	if !f.schema.HasDefault() || f.isKey || !isSimple {
+	isSimple := f.Kind == table.String || f.Kind == table.Bool || f.Kind.IsNumber()
+	if !f.Schema.HasDefault() || f.IsKey || !isSimple {
 		return definition, false
 	}
 
-	c := &column{Column: sqldb.Column{Declaration: declaration}}
-	c.Type, c.Size, c.Scale = sqldb.ParseType(declaration)
-	c.kind = kindOfColumn(db.Dialect, c.Type)
-	cell, err := newEncoder(db, f, c).append(nil, connectapi.NewValue(f.schema, f.schema.EncodedDefault()))
+	c := cells.Declare(db.Dialect, f.Name, declaration)
+	cell, err := cells.NewEncoder(db, f, c).Append(nil, connectapi.NewValue(f.Schema, f.Schema.EncodedDefault()))
 	if err != nil || strings.Contains(string(cell), "\x00") {
 		return definition, false
 	}
@@ -90,18 +87,18 @@ func defineColumn(db *sqldb.DB, f field, keyColumns int) (definition string, has
 }
 
 // literal returns a cell as a constant. Its meaning does not depend on how the session treats backslashes.
-func literal(d sqldb.Dialect, c *column, cell string) string {
+func literal(d sqldb.Dialect, c *cells.Column, cell string) string {
 	quoted := "'" + strings.ReplaceAll(cell, "'", "''") + "'"
 	hasBackslash := strings.Contains(cell, `\`)
 
 	switch {
 	case d == sqldb.PostgreSQL && hasBackslash:
 		return "E" + strings.ReplaceAll(quoted, `\`, `\\`)
-	case d.IsMySQL() && c.kind == textKind && unusual.MatchString(cell):
+	case d.IsMySQL() && c.Kind == table.String && unusual.MatchString(cell):
 		return fmt.Sprintf("(CONVERT(X'%x' USING utf8mb4))", cell)
-	case d.IsMySQL() && c.kind == textKind: // a column of text can only have an expression
+	case d.IsMySQL() && c.Kind == table.String: // a column of text can only have an expression
 		return "(" + quoted + ")"
-	case d == sqldb.SQLServer && c.kind == textKind:
+	case d == sqldb.SQLServer && c.Kind == table.String:
 		return "N" + quoted
 	}
 	return quoted

@@ -2,14 +2,12 @@
 //
 // A record goes this way:
 //
-//  1. The task (task.go) reads the record's operation and key (record.go), and names its table (names.go). JSON
-//     without a schema gets one (json.go).
+//  1. The toolkit (package table of the SDK) reads it as a change. The task (task.go) finds its operation and key by the settings
+//     (event.go), and names its table (names.go).
 //  2. The layout of its schemas says which field goes into which column (layout.go). For schemas that it has not
-//     seen, the task first creates or alters the table (table.go, types.go). It warns if a change of the source's
+//     seen, the task first creates or alters the table (table.go, ddl.go). It warns if a change of the source's
 //     columns may have made older rows wrong (olderrows.go).
-//  3. Each value becomes a cell: the text that the database reads for that column, or its bytes (value.go,
-//     temporal.go, timetext.go, bits.go), unless it would be cut (loss.go). The record is now a change in the batch
-//     (batch.go). For PostgreSQL, a row of usual values gets its binary format instead (binary.go).
+//  3. Each value becomes a cell (encode.go, internal/cells). The record is now a change in the batch (batch.go).
 //  4. The changes are grouped into few statements (plan.go, statement.go). Where their order can't matter (order.go),
 //     they are first sorted and collapsed by key. The statements run in one transaction (write.go, execute.go,
 //     postgresql.go). If the database refuses a row, the transaction is made again, and the changes are halved until
@@ -19,11 +17,12 @@
 //
 // # Invariants
 //
-//	I1  When Write returns nil, each of its records is committed, has failed, or asks for nothing.
-//	I2  A transaction commits only after the worker has dealt with the records that have failed in it.
+//	I1  When a batch of records ends without an error, each is committed, has failed, asks for nothing, or follows one for
+//	    which the worker ends the task.
+//	I2  A transaction commits only after the worker has dealt with the records that have failed in it, or ends before the first.
 //	I3  A record fails only if it is refused alone, after all before it, and by the table as it is now.
 //	I4  With exactly_once, rows and offsets commit together, and only for the task with the latest epoch.
-//	I5  Tables and columns are only added, and never within a transaction.
+//	I5  Tables and columns are only added or allowed to be null, and never within a transaction.
 //	I6  Values reach the database as parameters, and names in quotes. Only the defaults of new columns are literals.
 //	I7  A transaction commits only if its tables are as the task knows them. It asks after it has written, since from
 //	    then on its locks keep others from altering them.

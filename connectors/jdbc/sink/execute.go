@@ -5,15 +5,15 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
 // These limit a statement of MySQL. With longer lists of keys, its optimizer may read the whole table.
@@ -35,7 +35,7 @@ func (t *task) execute(ctx context.Context, tx *transaction, s step) error {
 	}
 
 	if i := slices.IndexFunc(s.rows, func(c *change) bool { return c.lacks != "" }); i >= 0 {
-		t.status.warnOfLeftOutValues(s.table, s.rows[i].lacks)
+		t.warnOfUnavailableValues(s.rows[i])
 	}
 	return nil
 }
@@ -79,12 +79,12 @@ func (t *task) run(ctx context.Context, tx *transaction, s statement, rows []*ch
 	case err == nil:
 		return found, nil
 	case isGuardError(err) && s.verb == upsert:
-		return 0, blame(fmt.Errorf("writing table %s: a row with another key has the same value in a unique index",
+		return 0, table.Reject(fmt.Errorf("writing table %s: a row with another key has the same value in a unique index",
 			s.table.name))
 	case lacksUniqueKey(err) && s.verb == upsert:
 		return 0, noUniqueKeyError(s.shape)
 	case isCollationError(err) && (s.verb == remove || s.verb == update):
-		return 0, blame(fmt.Errorf("writing table %s: the key has a character that its column can't store: %w",
+		return 0, table.Reject(fmt.Errorf("writing table %s: the key has a character that its column can't store: %w",
 			s.table.name, err))
 	}
 	return 0, fmt.Errorf("writing table %s: %w", s.table.name, t.blameRows(err))
@@ -94,11 +94,11 @@ func (t *task) run(ctx context.Context, tx *transaction, s statement, rows []*ch
 func (t *task) blameRows(err error) error {
 	switch class := sqldb.Classify(err); {
 	case class == sqldb.BadValue && t.settings.HidesValues:
-		return blame(errors.New("a value does not fit its column; trim.sensitive.log hides which"))
+		return table.Reject(errors.New("a value does not fit its column; trim.sensitive.log hides which"))
 	case class == sqldb.Constraint && t.settings.HidesValues:
-		return blame(errors.New("the row breaks a unique key or a foreign key; trim.sensitive.log hides which"))
+		return table.Reject(errors.New("the row breaks a unique key or a foreign key; trim.sensitive.log hides which"))
 	case class == sqldb.BadValue || class == sqldb.Constraint:
-		return blame(err)
+		return table.Reject(err)
 	}
 	return err
 }
@@ -191,56 +191,13 @@ func (t *task) appendArguments(args []any, s statement, row *change) []any {
 	for i := range s.columns {
 		index := (first + i) % len(s.columns)
 		value, isNull := t.batch.value(row, index)
-		arg := argument(t.db.Dialect, s.columns[index], value, isNull)
+		arg := cells.Argument(t.db.Dialect, s.columns[index], value, isNull)
 		if index < s.keyCount && (s.verb == update || s.verb == remove) && t.db.Dialect.IsMySQL() {
-			arg = storedKey(t.db.Dialect, s.columns[index], arg)
+			arg = cells.StoredKey(t.db.Dialect, s.columns[index], arg)
 		}
 		args = append(args, arg)
 	}
 	return args
-}
-
-// storedKey returns the argument for a key as MySQL has stored it. It would not find the row otherwise.
-func storedKey(d sqldb.Dialect, c *column, arg any) any {
-	switch key := arg.(type) {
-	case []byte:
-		if c.Type == "binary" && len(key) < c.Size {
-			return slices.Concat(key, make([]byte, c.Size-len(key)))
-		}
-	case float64:
-		if floatBits(d, c) == 32 && math.Abs(key) <= math.MaxFloat32 {
-			return float64(float32(key))
-		}
-	}
-	return arg
-}
-
-// argument returns a cell for a driver. Numbers are no strings there, since MySQL would compare those as doubles.
-func argument(d sqldb.Dialect, c *column, cell []byte, isNull bool) any {
-	switch {
-	case isNull && c.isBinary(d) && d == sqldb.SQLServer: // its nulls have types
-		return []byte(nil)
-	case isNull:
-		return nil
-	case c.isUntyped(d):
-		return argument(d, typedColumns[kind(cell[0])], cell[1:], false)
-	case c.isBinary(d) && len(cell) == 0: // nil would be null
-		return []byte{}
-	case c.isBinary(d):
-		return cell
-	case c.kind == float64Kind:
-		if f, err := strconv.ParseFloat(string(cell), 64); err == nil {
-			return f
-		}
-	case c.kind == int64Kind || c.kind == bitsKind:
-		if n, err := strconv.ParseInt(string(cell), 10, 64); err == nil {
-			return n
-		}
-		if n, err := strconv.ParseUint(string(cell), 10, 64); err == nil && d.IsMySQL() {
-			return n
-		}
-	}
-	return string(cell)
 }
 
 // transaction is an open transaction.

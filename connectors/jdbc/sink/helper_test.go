@@ -254,14 +254,17 @@ func inEnvelope(op string, r record) record {
 type run struct {
 	t       testing.TB
 	task    *task
-	next    int64 // the offset of the next record
+	sink    connectapi.SinkTask // runs the task
+	next    int64               // the offset of the next record
 	history string
 
-	mu           sync.Mutex
-	failed       map[int64]error // by offset
-	activity     string
-	metrics      map[string]float64
-	isIntolerant bool // a failed record ends the task
+	mu            sync.Mutex
+	failed        map[int64]error // by offset
+	activity      string
+	metrics       map[string]float64
+	conditions    []connectapi.Condition
+	endsAtFailure bool
+	isIntolerant  bool // a failed record ends the task, and the worker does not say so
 }
 
 var testPartition = connectapi.TopicPartition{Topic: "t"}
@@ -269,7 +272,16 @@ var testPartition = connectapi.TopicPartition{Topic: "t"}
 func (r *run) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
 func (r *run) RequestCommit()    {}
 
-func (r *run) ReportActivity(text string) { r.activity = text }
+func (r *run) ReportActivity(string) {}
+func (r *run) EndsAtFailure() bool   { return r.endsAtFailure }
+
+// ReportStatus keeps the conditions. For tests that look for words, the activity has their codes and messages too.
+func (r *run) ReportStatus(status connectapi.StatusReport) {
+	r.conditions, r.activity = status.Conditions, status.Activity
+	for _, c := range status.Conditions {
+		r.activity += fmt.Sprintf("\n%s: %s: %s", c.Severity, c.Code, c.Message)
+	}
+}
 
 func (r *run) Report(_ string, metrics map[string]float64) {
 	r.mu.Lock()
@@ -292,10 +304,12 @@ func (db *database) start(pairs string) *run {
 	must(db.t, err)
 
 	r := &run{t: db.t, history: "first", failed: map[int64]error{}, metrics: map[string]float64{}}
-	opened, err := definition.OpenSink(db.t.Context(), db.config(pairs), r)
+	r.endsAtFailure = strings.Contains(pairs, "errors.tolerance=none")
+	cfg, err := connectapi.DecodeConfig[Config](definition.Config, db.config(pairs))
 	must(db.t, err)
-	r.task = opened.(*task)
-	db.t.Cleanup(func() { r.task.Close(context.Background()) })
+	r.task, r.sink, err = openTask(db.t.Context(), cfg, r)
+	must(db.t, err)
+	db.t.Cleanup(func() { r.sink.Close(context.Background()) })
 
 	r.assign(-1)
 	return r
@@ -338,8 +352,9 @@ func (r *run) try(records ...record) error {
 	}
 
 	onFail := func(record *connectapi.Record, err error) { r.failed[record.Offset] = err }
-	err := r.task.Write(r.t.Context(), connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory,
-		onFail))
+	all := connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory, onFail)
+	all.EndAfter(func(o connectapi.Origin) bool { return r.endsAtFailure && r.failed[o.Offset] != nil })
+	err := r.sink.Write(r.t.Context(), all)
 	if err == nil {
 		r.next += int64(len(records))
 	}

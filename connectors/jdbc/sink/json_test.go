@@ -53,7 +53,7 @@ func TestNumbersAndArraysWithoutASchemaFitTheirColumns(t *testing.T) {
 		db.expectCells("", "jsonb",
 			cellCase{jsonRow("1.0"), "1.0"},
 			cellCase{jsonRow(deep(9000)), deep(9000)},
-			cellCase{jsonRow(`["\u0000"]`), refused})
+			cellCase{jsonRow(`["\u0000"]`), "[\"\uFFFD\"]"})
 		db.expectCells("", "numeric[]",
 			cellCase{jsonRow(`[]`), "{}"},
 			cellCase{jsonRow(`[[1, 2.5], [null, ` + large + `]]`), "{{1,2.5},{NULL," + large + "}}"},

@@ -5,54 +5,42 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
 // layoutKey has everything that a layout depends on.
 type layoutKey struct {
-	table    *table
+	table    *knownTable
 	topic    string
 	key, row *connectapi.Schema // nil: the event has none
 }
 
 // layout says which values of an event go into which columns.
 type layout struct {
-	encoders       []*encoder      // one for each column of the shape
-	binaryEncoders []binaryEncoder // the same for PostgreSQL's binary format; nil: it can't be used
+	encoders       []*cells.Encoder      // one for each column of the shape
+	binaryEncoders []cells.BinaryEncoder // the same for PostgreSQL's binary format; nil: it can't be used
 	shape          *shape
-	err            error // why such events can't be written
-}
 
-// recordError is an error for which one record is to blame. The others can go on.
-type recordError struct{ error }
+	// optionalForRequired has the encoders of optional fields whose columns the sink may alter to allow null.
+	optionalForRequired []*cells.Encoder
 
-func (e recordError) Unwrap() error { return e.error }
-
-// blame marks an error as that of a record. It returns nil for nil.
-func blame(err error) error {
-	if err == nil {
-		return nil
-	}
-	return recordError{err}
-}
-
-func isRecordError(err error) bool {
-	_, ok := errors.AsType[recordError](err)
-	return ok
+	keyHasColumns, rowHasColumns bool  // see table.HasColumns
+	err                          error // why such events can't be written
 }
 
 // layoutOf returns the layout of an event. For a new one it creates or alters the table, if that is necessary and
 // allowed.
-func (t *task) layoutOf(ctx context.Context, target *table, e *event) (*layout, error) {
-	key := layoutKey{target, e.topic, e.key.Schema(), e.row.Schema()}
+func (t *task) layoutOf(ctx context.Context, target *knownTable, e *event) (*layout, error) {
+	key := layoutKey{target, e.Record.Topic, e.key.Schema(), e.row.Schema()}
 	if l, ok := t.layouts[key]; ok {
 		return l, l.err
 	}
 
 	l, err := t.newLayout(ctx, target, e)
-	if isRecordError(err) {
+	if table.IsRejection(err) {
 		l = &layout{err: err}
 	} else if err != nil {
 		return nil, err
@@ -63,35 +51,38 @@ func (t *task) layoutOf(ctx context.Context, target *table, e *event) (*layout, 
 	return l, err
 }
 
-func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout, error) {
+func (t *task) newLayout(ctx context.Context, target *knownTable, e *event) (*layout, error) {
 	fields, err := t.fieldsOf(e)
 	if err != nil {
-		return nil, blame(err)
+		return nil, table.Reject(err)
 	}
 	if err := t.prepareTable(ctx, target, fields, e); err != nil {
 		return nil, err
 	}
 
-	l := &layout{}
-	var columns []*column
+	l := &layout{keyHasColumns: table.HasColumns(e.key.Schema()), rowHasColumns: table.HasColumns(e.row.Schema())}
+	var columns []*cells.Column
 	for _, f := range fields {
-		c := t.columnOf(target, f)
+		c := t.columnOf(target, f, fields)
 		switch {
-		case c == nil && !f.isKey: // its type is not known, since it is null
+		case c == nil && !f.IsKey: // its type is not known, since it is null
 			continue
 		case c == nil:
-			return nil, blame(fmt.Errorf("table %s has no column for the key field %q", target.name, f.name))
-		case c.IsGenerated && !f.isKey:
+			return nil, table.Reject(fmt.Errorf("table %s has no column for the key field %q", target.name, f.Name))
+		case c.IsGenerated && !f.IsKey:
 			continue
 		case slices.Contains(columns, c):
-			return nil, blame(fmt.Errorf("two fields belong into column %s of table %s; rename one",
+			return nil, table.Reject(fmt.Errorf("two fields belong into column %s of table %s; rename one",
 				c.Name, target.name))
 		}
 		t.warnOfRepeatedHour(target, f, c)
-		columns, l.encoders = append(columns, c), append(l.encoders, newEncoder(t.db, f, c))
+		columns, l.encoders = append(columns, c), append(l.encoders, cells.NewEncoder(t.db, f, c))
+		if t.settings.Evolves && !f.IsKey && f.Schema.Optional() && !c.IsNullable && !c.IsAutoIncrement {
+			l.optionalForRequired = append(l.optionalForRequired, l.encoders[len(l.encoders)-1])
+		}
 	}
 	if len(columns) == 0 {
-		return nil, blame(errNoFields)
+		return nil, table.Reject(errNoFields)
 	}
 
 	l.shape, l.binaryEncoders = target.shapeOf(columns, countKeys(fields)), binaryEncodersOf(l)
@@ -101,22 +92,54 @@ func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout,
 	return l, nil
 }
 
+// binaryEncodersOf returns an encoder for each column of a layout, or nil if one of them needs text.
+func binaryEncodersOf(l *layout) (all []cells.BinaryEncoder) {
+	for _, e := range l.encoders {
+		encode := e.BinaryEncoder()
+		if encode == nil {
+			return nil
+		}
+		all = append(all, encode)
+	}
+	return all
+}
+
+// fieldNameAt returns the name of a field in an event, which may not be that of its column, or "" for a value without fields.
+func (l *layout) fieldNameAt(e *event, index int) string {
+	switch {
+	case e.key.IsNull():
+	case !l.keyHasColumns && index == 0:
+		return ""
+	case !l.keyHasColumns:
+		index--
+	case index < len(e.key.Schema().Fields()):
+		return e.key.Schema().Fields()[index].Name
+	default:
+		index -= len(e.key.Schema().Fields())
+	}
+
+	if !l.rowHasColumns {
+		return ""
+	}
+	return e.row.Schema().Fields()[index].Name
+}
+
 var errNoFields = errors.New("the record has no field to write; check its value, " +
 	"fields.whitelist and field.exclude.list")
 
 // fieldsOf returns the fields of an event that have columns. Those of the key are first.
-func (t *task) fieldsOf(e *event) ([]field, error) {
+func (t *task) fieldsOf(e *event) ([]cells.Field, error) {
 	s := t.settings
 	keyName := ""
-	if !e.key.IsNull() && !hasFields(e.key.Schema()) {
+	if !e.key.IsNull() && !table.HasColumns(e.key.Schema()) {
 		if len(s.KeyFields) != 1 {
 			return nil, errors.New("the record's key has no fields, so pk.fields must name one column for it")
 		}
 		keyName = s.KeyFields[0]
 	}
 
-	ofKey := listFields(e.key.Schema(), keyName, 0, e.isKeyInferred)
-	ofRow := listFields(e.row.Schema(), s.ValueColumn, len(ofKey), e.isRowInferred)
+	ofKey := listFields(e.key.Schema(), keyName, 0, e.IsKeyInferred)
+	ofRow := listFields(e.row.Schema(), s.ValueColumn, len(ofKey), e.IsInferred)
 	if s.KeyMode == valueKey {
 		ofKey = ofRow
 	}
@@ -127,29 +150,30 @@ func (t *task) fieldsOf(e *event) ([]field, error) {
 
 	keys := len(fields)
 	for _, f := range ofRow {
-		isKey := slices.ContainsFunc(fields[:keys], func(key field) bool { return key.name == f.name })
-		if !isKey && s.writesField(e.topic, f.name) {
+		isKey := slices.ContainsFunc(fields[:keys], func(key cells.Field) bool { return key.Name == f.Name })
+		if !isKey && s.writesField(e.Record.Topic, f.Name) {
 			fields = append(fields, f)
 		}
 	}
 
 	for i := range fields {
 		f := &fields[i]
-		isPlain := f.kind == int64Kind || f.kind == textKind
-		if isPlain && slices.Contains(s.TimestampFields, f.name) {
-			f.kind, f.unit = instantKind, s.timestampUnit
+		isPlain := f.Kind == table.Int64 || f.Kind == table.String
+		if isPlain && slices.Contains(s.TimestampFields, f.Name) {
+			f.AsInstant(s.timestampUnit)
 		}
-		if name := f.schema.Name(); !e.isInEnvelope && (name == connectapi.DateName || name == connectapi.TimestampName) {
-			f.isJulian, f.isCalendarAssumed = s.isJulian, !s.isSet("date.calendar.system")
+		if name := f.Schema.Name(); e.Form != table.Envelope && (name == connectapi.DateName || name == connectapi.TimestampName) {
+			f.IsJulian, f.IsCalendarAssumed = s.isJulian, !s.isSet("date.calendar.system")
 		}
 		// A tombstone has no envelope, but its key must find the row that an envelope has written.
-		isDebeziumKey := f.isKey && !e.key.IsNull() && strings.HasSuffix(e.key.Schema().Name(), ".Key")
-		f.hasTimesInUTC = !e.isInEnvelope && !s.isDebezium && !isDebeziumKey
-		if original, ok := f.schema.Parameter("__debezium.source.column.name"); ok && s.isDebezium {
-			f.name = original
+		isDebeziumKey := f.IsKey && table.IsDebeziumKey(e.key.Schema())
+		f.HasTimesInUTC = e.Form != table.Envelope && !s.isDebezium && !isDebeziumKey
+		f.TimesAsInterval = s.TimeType == "interval"
+		if original, ok := f.Schema.Parameter("__debezium.source.column.name"); ok && s.isDebezium {
+			f.Name = original
 		}
-		f.name = s.identifier(t.db.Dialect, f.name)
-		if err := checkLength(t.db.Dialect, f.name); err != nil {
+		f.Name = s.identifier(t.db.Dialect, f.Name)
+		if err := checkLength(t.db.Dialect, f.Name); err != nil {
 			return nil, fmt.Errorf("%w. Rename the field with the transform ReplaceField, or leave it out", err)
 		}
 	}
@@ -158,25 +182,25 @@ func (t *task) fieldsOf(e *event) ([]field, error) {
 
 // listFields returns the fields of a key or a row, or one with the given name if it has none. Their indexes begin at
 // first.
-func listFields(schema *connectapi.Schema, name string, first int, isInferred bool) (fields []field) {
+func listFields(schema *connectapi.Schema, name string, first int, isInferred bool) (fields []cells.Field) {
 	if schema == nil {
 		return nil
 	}
 	all := []connectapi.Field{{Name: name, Schema: schema}}
-	if hasFields(schema) {
+	if table.HasColumns(schema) {
 		all = schema.Fields()
 	}
 
 	for i, part := range all {
-		f := newField(part.Name, part.Schema)
-		f.index, f.isInferred = first+i, isInferred
+		f := cells.NewField(part.Name, part.Schema)
+		f.Index, f.IsInferred = first+i, isInferred
 		fields = append(fields, f)
 	}
 	return fields
 }
 
 // chooseKey returns those of the fields that pk.fields names.
-func (s *settings) chooseKey(candidates []field) (key []field, err error) {
+func (s *settings) chooseKey(candidates []cells.Field) (key []cells.Field, err error) {
 	if s.KeyMode == noKey {
 		return nil, nil
 	}
@@ -185,7 +209,7 @@ func (s *settings) chooseKey(candidates []field) (key []field, err error) {
 		key = slices.Clone(candidates)
 	}
 	for _, name := range s.KeyFields {
-		i := slices.IndexFunc(candidates, func(f field) bool { return f.name == name })
+		i := slices.IndexFunc(candidates, func(f cells.Field) bool { return f.Name == name })
 		if i < 0 {
 			return nil, fmt.Errorf("pk.fields names %q, which the record does not have with pk.mode=%s",
 				name, s.KeyMode)
@@ -197,10 +221,10 @@ func (s *settings) chooseKey(candidates []field) (key []field, err error) {
 	}
 
 	for i := range key {
-		if key[i].schema == jsonNull {
-			return nil, nullKeyError(key[i].name)
+		if key[i].Kind == table.Untyped {
+			return nil, nullKeyError(key[i].Name)
 		}
-		key[i].isKey = true
+		key[i].IsKey = true
 	}
 	return key, nil
 }
@@ -209,8 +233,8 @@ func nullKeyError(name string) error {
 	return fmt.Errorf("the key field %q is null", name)
 }
 
-func countKeys(fields []field) (n int) {
-	for n < len(fields) && fields[n].isKey {
+func countKeys(fields []cells.Field) (n int) {
+	for n < len(fields) && fields[n].IsKey {
 		n++
 	}
 	return n

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -145,7 +146,7 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 			outcome := fits
 			if len(r.failed) > 0 {
 				outcome = fails
-			} else if strings.Contains(r.activity, connectapi.LastingPrefix+"column v") {
+			} else if strings.Contains(r.activity, table.CodeValueRounded+": column v") {
 				outcome = warns
 			}
 			if outcome != c.outcome {

@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
 const offsetTableKey = "offsets.table.name"
@@ -49,21 +50,22 @@ type offsets struct {
 
 	claims    map[connectapi.TopicPartition]claim
 	committed connectapi.Offsets                     // in Kafka, when the partitions were assigned
-	pending   map[connectapi.TopicPartition]position // after the current batch
+	admitted  []connectapi.Origin                    // the records of the current batch
+	pending   map[connectapi.TopicPartition]position // what store has written last
 }
 
 // offsetFields returns the columns of the table.
-func offsetFields() []field {
-	fields := []field{
-		newField("connector", connectapi.StringSchema),
-		newField("topic", connectapi.StringSchema),
-		newField("topic_partition", connectapi.Int32Schema),
-		newField("epoch", connectapi.Int64Schema),
-		newField("next_offset", connectapi.Int64Schema),
-		newField("history", connectapi.OptionalStringSchema),
+func offsetFields() []cells.Field {
+	fields := []cells.Field{
+		cells.NewField("connector", connectapi.StringSchema),
+		cells.NewField("topic", connectapi.StringSchema),
+		cells.NewField("topic_partition", connectapi.Int32Schema),
+		cells.NewField("epoch", connectapi.Int64Schema),
+		cells.NewField("next_offset", connectapi.Int64Schema),
+		cells.NewField("history", connectapi.OptionalStringSchema),
 	}
 	for i := range 3 {
-		fields[i].isKey = true
+		fields[i].IsKey = true
 	}
 	return fields
 }
@@ -80,9 +82,9 @@ func (s *settings) offsetTableName(d sqldb.Dialect) (sqldb.TableName, error) {
 // checkOffsetTable returns an error if a table that exists can't keep offsets.
 func checkOffsetTable(description *sqldb.Table) error {
 	for _, f := range offsetFields() {
-		if description.Column(f.name) == nil {
+		if description.Column(f.Name) == nil {
 			return connectapi.ConfigErrorf(offsetTableKey,
-				"table %s has no column %s; name a table that is not used for anything else", description.Name, f.name)
+				"table %s has no column %s; name a table that is not used for anything else", description.Name, f.Name)
 		}
 	}
 	if !description.HasTransactions {
@@ -103,7 +105,7 @@ func (o *offsets) createTable(ctx context.Context) error {
 
 	fields := offsetFields()
 	for i := range fields {
-		fields[i].name = o.db.Dialect.Fold(fields[i].name)
+		fields[i].Name = o.db.Dialect.Fold(fields[i].Name)
 	}
 	collation, err := keyCollation(ctx, o.db)
 	if err != nil {
@@ -234,9 +236,9 @@ func (t *task) admit(record *connectapi.Record) (bool, error) {
 		return false, fmt.Errorf("partition %d of topic %s is not assigned to this task", tp.Partition, tp.Topic)
 	}
 	if c.stored.covers(origin) {
-		t.batch.repeated++
+		t.batch.skipped[repeatedMetric]++
 		if record.Time.After(c.knownAt) { // it can't have been written before it was made
-			t.status.warnOfReusedOffsets(tp, c.stored.next)
+			t.warnOfReusedOffsets(tp, c.stored.next)
 		}
 		return false, nil
 	}
@@ -246,7 +248,7 @@ func (t *task) admit(record *connectapi.Record) (bool, error) {
 	committed := o.committed[tp]
 	isOfOtherTopic := c.stored.next > 0 && !connectapi.IsSameTopic(origin.History, c.stored.history)
 	if isOfOtherTopic && committed > 0 {
-		t.status.warnOfUnwrittenRecords(tp, committed)
+		t.warnOfUnwrittenRecords(tp, committed)
 	}
 	if origin.Offset < committed {
 		if isOfOtherTopic {
@@ -255,16 +257,24 @@ func (t *task) admit(record *connectapi.Record) (bool, error) {
 		t.batch.recovered++
 	}
 
-	o.pending[tp] = position{origin.Offset + 1, origin.History}
+	o.admitted = append(o.admitted, origin)
 	return true, nil
 }
 
 func (o *offsets) hasMoved() bool {
-	return len(o.pending) > 0
+	return len(o.admitted) > 0
 }
 
-// store writes the offsets after the batch.
-func (o *offsets) store(ctx context.Context, tx *transaction) error {
+// store writes the offsets after the batch, or those before one of its records if that is not nil.
+func (o *offsets) store(ctx context.Context, tx *transaction, before *connectapi.Record) error {
+	clear(o.pending)
+	for _, origin := range o.admitted {
+		if before != nil && origin == before.Original {
+			break
+		}
+		o.pending[connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}] = position{origin.Offset + 1, origin.History}
+	}
+
 	for _, tp := range sortedPartitions(o.pending) {
 		c, to := o.claims[tp], o.pending[tp]
 		statement := o.sql("UPDATE TABLE SET next_offset = ?, history = ?" + ofPartition +
@@ -290,7 +300,6 @@ func (o *offsets) confirm() {
 	for tp, to := range o.pending {
 		o.claims[tp] = claim{o.claims[tp].epoch, to, time.Now()}
 	}
-	clear(o.pending)
 }
 
 // sortedPartitions returns the keys of a map in the order in which all tasks lock their rows.

@@ -54,7 +54,7 @@ func TestNewRecordsBelowTheStoredOffsetGetAWarning(t *testing.T) {
 	fresh.millis = time.Now().Add(time.Second).UnixMilli()
 	r.write(fresh)
 
-	expectText(t, r.activity, connectapi.LastingPrefix, "below offset 2 of topic t", "If Kafka was restored")
+	expectText(t, r.activity, codeOffsetsReused, "below offset 2 of topic t", "If Kafka was restored")
 	if strings.Contains(afterRepeat, connectapi.WarningPrefix) {
 		t.Errorf("a repeated record gives the activity %q", afterRepeat)
 	}

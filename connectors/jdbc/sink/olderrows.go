@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
 // ALTER TABLE changes the rows of a source without events, and the events after it do not say how. The checks in this
@@ -16,31 +17,25 @@ import (
 
 // hasSourceColumns reports whether the fields of the row are the columns of a table, as in a change event.
 func (e *event) hasSourceColumns() bool {
-	if e.row.IsNull() || e.isRowInferred {
-		return false
-	}
-	return e.isInEnvelope || strings.HasSuffix(e.row.Schema().Name(), ".Value")
+	return !e.row.IsNull() && !e.IsInferred && (e.Form == table.Envelope || strings.HasSuffix(e.row.Schema().Name(), ".Value"))
 }
 
 // checkColumnNames warns if a column of the source may have taken over the name of another.
-func (t *task) checkColumnNames(target *table, e *event, record *connectapi.Record) {
+func (t *task) checkColumnNames(target *knownTable, e *event) {
 	if !e.hasSourceColumns() {
 		return
 	}
 
-	row := changeevent.Row{Target: target.name.Table, Schema: e.row.Schema(), Key: record.Key.Schema()}
-	if e.isInEnvelope {
-		row.Envelope = record.Value
-	}
-	if doubts := t.columns.Watch(record.Original, row); len(doubts) > 0 {
-		t.status.warnOfOlderRows(target, "in the source, "+strings.Join(doubts, "; "))
+	row := changeevent.Row{Target: target.name.Table, Schema: e.row.Schema(), Key: e.Record.Key.Schema(), Envelope: e.Envelope}
+	if doubts := t.columns.Watch(e.Record.Original, row); len(doubts) > 0 {
+		t.warnOfOlderRows(target, e, "", "in the source, "+strings.Join(doubts, "; "))
 	}
 }
 
 // checkNewColumn warns if the default of a field may not be what the source has in its older rows. It is called before
 // the column is added, since nothing shows afterwards that it was new.
-func (t *task) checkNewColumn(ctx context.Context, target *table, e *event, f field) {
-	isDoubtful := f.schema.HasDefault() && (f.schema.Optional() || e.hasSourceColumns())
+func (t *task) checkNewColumn(ctx context.Context, target *knownTable, e *event, f cells.Field) {
+	isDoubtful := f.Schema.HasDefault() && (f.Schema.Optional() || e.hasSourceColumns())
 	if !isDoubtful || !t.mayHaveRows(ctx, target) {
 		return
 	}
@@ -50,12 +45,12 @@ func (t *task) checkNewColumn(ctx context.Context, target *table, e *event, f fi
 	if _, hasDefault := defineColumn(t.db, f, 0); !hasDefault {
 		reason = "they get null in the new column %s, although it has a default in the source"
 	}
-	t.status.warnOfOlderRows(target, fmt.Sprintf(reason, f.name))
+	t.warnOfOlderRows(target, e, f.Name, fmt.Sprintf(reason, f.Name))
 }
 
 // mayHaveRows reports whether a table has rows, or gets some before the current record. It returns true if the database
 // does not tell, as when the user may not read the table.
-func (t *task) mayHaveRows(ctx context.Context, target *table) bool {
+func (t *task) mayHaveRows(ctx context.Context, target *knownTable) bool {
 	earlier := t.batch.changes[:len(t.batch.changes)-1]
 	writesRow := func(c change) bool {
 		return c.err == nil && c.table == target && c.verb != remove && c.verb != truncate

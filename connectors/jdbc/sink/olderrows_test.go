@@ -5,10 +5,11 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-const olderRowsWarning = connectapi.LastingPrefix + "older rows of table t may differ from the source"
+const olderRowsWarning = table.CodeOlderRows + ": older rows of table t may differ from the source"
 
 // numbers returns a change event with the key id, and with zeros in columns of these names.
 func numbers(id int, names string) record {
@@ -21,7 +22,7 @@ func numbers(id int, names string) record {
 
 func (r *run) expectNoWarning() {
 	r.t.Helper()
-	if strings.HasPrefix(r.activity, connectapi.WarningPrefix) {
+	if len(r.conditions) > 0 {
 		r.t.Errorf("the task has the warning %q", r.activity)
 	}
 }
@@ -38,7 +39,7 @@ func TestColumnThatMayHaveTakenOverANameIsReported(t *testing.T) {
 
 		r.write(numbers(2, c.after))
 
-		expectText(t, r.activity, olderRowsWarning, c.want, "penstock connector snapshot")
+		expectText(t, r.activity, olderRowsWarning, c.want, "Resync the table")
 	}
 }
 

@@ -1,7 +1,6 @@
 package sink
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
@@ -34,7 +33,7 @@ OR EXISTS (SELECT 1 FROM sqlite_schema s, pragma_foreign_key_list(s.name) k
 	WHERE s.type = 'table' AND (s.name = ?1 COLLATE NOCASE OR k."table" = ?1 COLLATE NOCASE))`
 
 // isLinked reports whether a change of one row of a table may affect other rows, or depend on them.
-func (t *task) isLinked(ctx context.Context, target *table) (isLinked bool, err error) {
+func (t *task) isLinked(ctx context.Context, target *knownTable) (isLinked bool, err error) {
 	var query string
 	var args []any
 	switch d, name := t.db.Dialect, target.name; {
@@ -65,7 +64,7 @@ WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ?
 	AND data_type = 'varchar' AND collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`
 
 // markExactTexts marks the columns of a table whose texts are only equal if their bytes are.
-func (t *task) markExactTexts(ctx context.Context, target *table) error {
+func (t *task) markExactTexts(ctx context.Context, target *knownTable) error {
 	var query string
 	var args []any
 	switch d := t.db.Dialect; {
@@ -89,14 +88,14 @@ func (t *task) markExactTexts(ctx context.Context, target *table) error {
 			return err
 		}
 		if c := target.columns[name]; c != nil {
-			c.isExactText = true
+			c.IsExactText = true
 		}
 	}
 	return rows.Err()
 }
 
 // describeOrder reads what a plan needs to know about a table that exists.
-func (t *task) describeOrder(ctx context.Context, target *table) (err error) {
+func (t *task) describeOrder(ctx context.Context, target *knownTable) (err error) {
 	if target.isLinked, err = t.isLinked(ctx, target); err != nil {
 		return fmt.Errorf("reading the foreign keys and triggers of table %s: %w", target.name, err)
 	}
@@ -104,26 +103,4 @@ func (t *task) describeOrder(ctx context.Context, target *table) (err error) {
 		return fmt.Errorf("reading the collations of table %s: %w", target.name, err)
 	}
 	return nil
-}
-
-// isExact reports whether comparing the bytes of this cell tells what the database takes for equal. That is not so
-// for "Bob", which equals "bob" under many collations, or for 1.0, which equals 1.00.
-func (e *encoder) isExact(cell []byte) bool {
-	switch c := e.column; {
-	case c.kind == int64Kind:
-		return e.field.kind.isInteger() && c.Type != "year" // in MySQL, 24 is the year 2024
-	case c.kind == bytesKind:
-		return c.Type != "binary" // which is filled with zeros
-	case c.kind == dateKind:
-		return e.field.unit == day
-	case c.Type == "uuid":
-		return isUsualUUID(cell)
-	}
-	return e.column.isExactText
-}
-
-// isUsualUUID reports whether a UUID has lower case and its four hyphens.
-func isUsualUUID(text []byte) bool {
-	hasHyphens := len(text) == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-'
-	return hasHyphens && !bytes.ContainsAny(text, "ABCDEF")
 }

@@ -110,7 +110,9 @@ func TestUsualTableGetsFewStatements(t *testing.T) {
 		r.write(row(1, "a"))
 
 		for _, record := range []record{row(1, "a"), tombstone(2), row(1, "b"), tombstone(3), row(4, "c")} {
-			must(t, r.task.add(t.Context(), &connectapi.Record{Topic: "t", Key: record.key, Value: record.value}))
+			change, err := r.task.Reader.Read(&connectapi.Record{Topic: "t", Key: record.key, Value: record.value})
+			must(t, err)
+			must(t, r.task.add(t.Context(), change))
 		}
 
 		if steps := r.task.batch.plan(db.Dialect, r.task.batch.writableFrom(0)); len(steps) != 2 {

@@ -23,8 +23,8 @@ func (b *batch) plan(d sqldb.Dialect, changes []*change) (steps []step) {
 		return b.planInOrder(d, changes)
 	}
 
-	var tables []*table
-	byTable := map[*table][]*change{}
+	var tables []*knownTable
+	byTable := map[*knownTable][]*change{}
 	for _, c := range changes {
 		if byTable[c.table] == nil {
 			tables = append(tables, c.table)

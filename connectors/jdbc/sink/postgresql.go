@@ -13,7 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
 // shortcutsQuery asks whether COPY does what INSERT would. It does not for views, rules and the security of rows, and it
@@ -72,7 +74,7 @@ func mayCopyUpserts(s statement, rows []*change) bool {
 // runWithArrays sends the first columns of the rows to PostgreSQL, each as one array. It returns the number of rows
 // that the statement has found.
 func (t *task) runWithArrays(
-	ctx context.Context, tx *transaction, sql string, columns []*column, rows []*change,
+	ctx context.Context, tx *transaction, sql string, columns []*cells.Column, rows []*change,
 ) (int64, error) {
 	arrays, types := make([][]byte, len(columns)), make([]uint32, len(columns))
 	buffer := t.buffer[:0]
@@ -94,14 +96,11 @@ func (t *task) runWithArrays(
 }
 
 // appendArray appends one column of the rows as an array, and returns its type.
-func (b *batch) appendArray(dst []byte, c *column, rows []*change, index int) (_ []byte, oid uint32) {
-	element := textType
-	if rows[0].isBinary || c.Type == "bytea" {
-		element = binaryTypes[c.Type]
-	}
+func (b *batch) appendArray(dst []byte, c *cells.Column, rows []*change, index int) (_ []byte, oid uint32) {
+	element := cells.ArrayType(c, rows[0].isBinary)
 
 	const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
-	for _, n := range [...]uint32{dimensions, mayHaveNulls, element.oid, uint32(len(rows)), firstIndex} {
+	for _, n := range [...]uint32{dimensions, mayHaveNulls, element.OID, uint32(len(rows)), firstIndex} {
 		dst = binary.BigEndian.AppendUint32(dst, n)
 	}
 	for _, row := range rows {
@@ -111,7 +110,7 @@ func (b *batch) appendArray(dst []byte, c *column, rows []*change, index int) (_
 			dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(value))), value...)
 		}
 	}
-	return dst, element.arrayOID
+	return dst, element.ArrayOID
 }
 
 // runCopy inserts rows with COPY.
@@ -146,7 +145,7 @@ func (b *batch) appendTextRow(dst []byte, row *change) []byte {
 		switch value, isNull := b.value(row, i); {
 		case isNull:
 			dst = append(dst, `\N`...)
-		case c.kind == bytesKind:
+		case c.Kind == table.Bytes:
 			dst = hex.AppendEncode(append(dst, `\\x`...), value)
 		default:
 			dst = appendEscaped(dst, value)

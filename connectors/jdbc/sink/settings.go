@@ -7,7 +7,6 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
 
@@ -31,7 +30,6 @@ type settings struct {
 	verb          verb // for a row that is not deleted
 	isExactlyOnce bool
 	tableOfTopic  map[string]string
-	placeholders  changeevent.Placeholders
 	timestampUnit time.Duration
 
 	// These depend on the class name.
@@ -48,7 +46,6 @@ func newSettings(cfg Config) (*settings, error) {
 		Config:        cfg,
 		verb:          verbs[cfg.InsertMode],
 		isExactlyOnce: cfg.Guarantee == "exactly_once",
-		placeholders:  changeevent.PlaceholdersOf(cfg.Placeholder),
 	}
 	s.timestampUnit = map[string]time.Duration{
 		"milliseconds": time.Millisecond, "microseconds": time.Microsecond, "nanoseconds": time.Nanosecond,
@@ -158,6 +155,7 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 		when(!s.isExactlyOnce, "without delivery.guarantee=exactly_once", "offsets.table.name"),
 		when(!strings.Contains(s.Raw["connection.url"], "sqlserver:"), "in other databases than SQL Server",
 			"dialect.sqlserver.identity.insert"),
+		when(!strings.Contains(s.Raw["connection.url"], "postgresql:"), "in other databases than PostgreSQL", "time.column.type"),
 		when(len(s.TimestampFields) == 0, "without timestamp.fields.list", "timestamp.precision.mode"),
 		when(s.shape.Schemaless, idlekeys.WithoutSchemas, "replace.null.with.default"),
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -156,6 +157,25 @@ func TestNothingIsCommittedIfAFailedRecordEndsTheTask(t *testing.T) {
 	})
 }
 
+func TestRecordsBeforeOneThatEndsTheTaskAreCommitted(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		for name, bad := range map[string]record{
+			"refused":     row(3, nil),
+			"without key": {value: row(3, "c").value},
+			"unreadable":  inEnvelope("?", row(3, "c")),
+		} {
+			db.exec("DROP TABLE IF EXISTS t", "DROP TABLE IF EXISTS penstock_offsets",
+				"CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT NOT NULL)")
+			r := db.start("delivery.guarantee=exactly_once pk.mode=record_key batch.size=4 errors.tolerance=none")
+
+			r.writeWithFailures([]int{2}, row(1, "a"), row(2, "b"), bad, row(4, "d"), row(5, "e"))
+
+			db.expect(allRows+" -- "+name, "1,a 2,b")
+			db.expect("SELECT next_offset FROM penstock_offsets -- "+name, "2")
+		}
+	})
+}
+
 func TestDeferredConstraintFailsItsRecord(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v BIGINT REFERENCES t DEFERRABLE INITIALLY DEFERRED)")
@@ -226,14 +246,14 @@ func TestBadInput(t *testing.T) {
 		{"fraction for an integer", "INT", with(connectapi.Float64Schema, 1.5), everywhere, "no whole number"},
 		{"whole decimal for an integer", "INT", with(decimal, connectapi.Decimal{Unscaled: big.NewInt(3)}), "", ""},
 		{"integer too large", "INT", with(integer, int64(1<<40)), "PostgreSQL MySQL MariaDB", "out of range"},
-		{"NaN", "DOUBLE PRECISION", with(connectapi.Float64Schema, math.NaN()), "MySQL MariaDB SQLite", "NaN"},
+		{"NaN", "DOUBLE PRECISION", with(connectapi.Float64Schema, math.NaN()), "", ""},
 		{"year 0", "DATE", with(date, year(0)), "", ""},
 		{"year 9999", "DATE", with(date, year(9999)), "", ""},
-		{"year 10000", "DATE", with(date, year(10000)), "MySQL MariaDB SQLite", "year"},
+		{"year 10000", "DATE", with(date, year(10000)), "", ""},
 		{"number for a date", "DATE", with(integer, int64(20240101)), "PostgreSQL MySQL MariaDB", "no unit"},
 		{"decimal beyond the precision", "DECIMAL(10,2)", with(decimal, huge), everywhere, ""},
 		{"invalid UTF-8", "TEXT", row(2, "a\xff"), everywhere, "UTF-8"},
-		{"zero byte", "TEXT", row(2, "a\x00"), "PostgreSQL", "0x00"},
+		{"zero byte", "TEXT", row(2, "a\x00"), "", ""},
 		{"text too long", "CHAR(2)", row(2, "abc"), "PostgreSQL MySQL MariaDB", "too long"},
 		{"unknown operation", "TEXT", inEnvelope("x", row(2, "a")), everywhere, "unknown operation"},
 		{"event without a row", "TEXT", inEnvelope("c", tombstone(2)), everywhere, "no row"},
@@ -367,7 +387,7 @@ func TestLeftOutValuesAreKept(t *testing.T) {
 
 		r.write(rowOf(schema, 2, "new", []byte(placeholder), nil, int64(3)))
 		db.expect("SELECT b, n FROM t WHERE id = 2", "NULL,3")
-		expectText(t, r.activity, connectapi.LastingPrefix+"table t has new rows without their values of b")
+		expectText(t, r.activity, table.CodeUnavailable+": table t has new rows without their values of b")
 	})
 }
 
@@ -422,7 +442,7 @@ func TestRoundedDecimalGetsALastingWarning(t *testing.T) {
 		}
 		r.write(row(1, "1.234"))
 
-		expectText(t, r.activity, connectapi.LastingPrefix+"column v of table t")
+		expectText(t, r.activity, table.CodeValueRounded+": column v of table t")
 	}, sqldb.PostgreSQL, sqldb.MySQL)
 }
 
@@ -464,13 +484,11 @@ func TestNamesThatPostgreSQLWouldCutAreRefused(t *testing.T) {
 	expectText(t, db.findings(exactlyOnce+"offsets.table.name=b"+longest), "error at offsets.table.name")
 }
 
-func TestFieldWithAnotherCaseGetsItsOwnColumn(t *testing.T) {
+func TestFieldWithAnotherCaseGetsItsOwnColumnIfTheRowHasBoth(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
-	upper := func(v string) record { return rowOf(structOf("id", integer, "V", optionalText), 1, v) }
 	db.start(replica).write(row(1, "a"))
 
-	db.start(replica + "auto.evolve=false").write(upper("b"))
-	db.start(replica).write(upper("c"))
+	db.start(replica).write(rowOf(structOf("id", integer, "v", optionalText, "V", optionalText), 1, "b", "c"))
 
 	db.expect(`SELECT v, "V" FROM t`, "b,c")
 }
@@ -612,7 +630,7 @@ func TestTruncationThatCrossesAnotherPartitionGetsALastingWarning(t *testing.T) 
 
 		r.write(c.records...)
 
-		if strings.Contains(r.activity, connectapi.LastingPrefix) != c.warns {
+		if strings.Contains(r.activity, table.CodeOutOfOrder) != c.warns {
 			t.Errorf("%s: got the activity %q", name, r.activity)
 		}
 	}

@@ -7,7 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
 // statement is what a verb does with the rows of a shape.
@@ -48,13 +50,13 @@ type sqlWriter struct {
 	parameters int    // so far
 }
 
-func (w *sqlWriter) keyColumns() []*column { return w.columns[:w.keyCount] }
+func (w *sqlWriter) keyColumns() []*cells.Column { return w.columns[:w.keyCount] }
 
-func (w *sqlWriter) otherColumns() []*column { return w.columns[w.keyCount:] }
+func (w *sqlWriter) otherColumns() []*cells.Column { return w.columns[w.keyCount:] }
 
 // list returns the pattern for each column, with a separator between them. In the pattern, # stands for the name of
 // the column, and ? for its value.
-func (w *sqlWriter) list(columns []*column, pattern, separator string) string {
+func (w *sqlWriter) list(columns []*cells.Column, pattern, separator string) string {
 	var text strings.Builder
 	for i, c := range columns {
 		if i > 0 {
@@ -76,11 +78,11 @@ func (w *sqlWriter) list(columns []*column, pattern, separator string) string {
 
 // value returns the expression for the next value of a column. A key that is looked for is first rounded as it was when
 // its row was written.
-func (w *sqlWriter) value(c *column) string {
+func (w *sqlWriter) value(c *cells.Column) string {
 	isCompared := w.verb != insert && w.verb != upsert && slices.Contains(w.keyColumns(), c)
 	if w.dialect == sqldb.PostgreSQL {
 		element := "v.c" + strconv.Itoa(slices.Index(w.columns, c)+1)
-		if isCompared && (c.kind == decimalKind || c.kind.isTemporal() || c.kind == durationKind) {
+		if isCompared && (c.Kind == table.Decimal || cells.IsTemporal(c.Kind) || c.Kind == table.Duration) {
 			return element + "::" + c.Declaration
 		}
 		return element + "::" + castType(c)
@@ -90,15 +92,15 @@ func (w *sqlWriter) value(c *column) string {
 	parameter := w.dialect.Param(w.parameters)
 	isCast := w.dialect.IsMySQL() && isCompared
 	switch {
-	case isCast && c.kind == decimalKind: // MySQL would also compare a string and a decimal as doubles
+	case isCast && c.Kind == table.Decimal: // MySQL would also compare a string and a decimal as doubles
 		return fmt.Sprintf("CAST(%s AS DECIMAL(65,%d))", parameter, max(c.Scale, 0))
-	case isCast && c.kind == timeKind: // MySQL finds no row if the parameter itself has the type of the cast
+	case isCast && c.Kind == table.Time: // MySQL finds no row if the parameter itself has the type of the cast
 		return fmt.Sprintf("CAST(CONCAT(%s) AS TIME(%d))", parameter, max(c.Size, 0))
-	case isCast && (c.kind == localTimestampKind || c.kind == zonedTimestampKind):
+	case isCast && (c.Kind == table.Timestamp || c.Kind == table.Instant):
 		return fmt.Sprintf("CAST(%s AS DATETIME(%d))", parameter, max(c.Size, 0))
-	case w.dialect == sqldb.Oracle && c.kind == localTimestampKind:
+	case w.dialect == sqldb.Oracle && c.Kind == table.Timestamp:
 		return "TO_TIMESTAMP(" + parameter + ", 'YYYY-MM-DD HH24:MI:SS.FF')"
-	case w.dialect == sqldb.Oracle && c.kind == zonedTimestampKind:
+	case w.dialect == sqldb.Oracle && c.Kind == table.Instant:
 		return "TO_TIMESTAMP_TZ(" + parameter + ", 'YYYY-MM-DD HH24:MI:SS.FFTZH:TZM')"
 	}
 	return parameter
@@ -108,7 +110,7 @@ var typeModifier = regexp.MustCompile(`\([^()"]*\)`)
 
 // castType returns the type of a column of PostgreSQL without its length. A cast to a length would cut a value in
 // silence, while the assignment to the column refuses it.
-func castType(c *column) string {
+func castType(c *cells.Column) string {
 	element := strings.TrimSuffix(c.Type, "[]")
 	switch element {
 	case "character": // without a length, these two have the length 1
@@ -191,7 +193,7 @@ func (s statement) copySQL() string {
 
 // writesIdentity reports whether the rows have values for a column that the database would count itself.
 func (s *shape) writesIdentity() bool {
-	return slices.ContainsFunc(s.columns, func(c *column) bool { return c.IsAutoIncrement })
+	return slices.ContainsFunc(s.columns, func(c *cells.Column) bool { return c.IsAutoIncrement })
 }
 
 // assignments returns what follows SET. A row that is nothing but its key gets the key that it has.

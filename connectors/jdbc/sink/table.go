@@ -10,14 +10,16 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
-// table is what a task knows about a table.
-type table struct {
+// knownTable is what a task knows about a table.
+type knownTable struct {
 	name        sqldb.TableName
 	description *sqldb.Table // nil: the table does not exist
-	columns     map[string]*column
+	columns     map[string]*cells.Column
 	shapes      map[string]*shape
 	whole       *shape // without columns, as for a truncation
 	allowsCopy  bool   // in PostgreSQL
@@ -31,8 +33,8 @@ type table struct {
 
 // shape is a list of columns of a table. Changes with the same shape and verb can be in one statement.
 type shape struct {
-	table    *table
-	columns  []*column // those of the key are first
+	table    *knownTable
+	columns  []*cells.Column // those of the key are first
 	keyCount int
 	keyShape *shape // with only the columns of the key
 
@@ -47,21 +49,29 @@ func (s *shape) binaryShape() *shape {
 	return s.binary
 }
 
-// columnOf returns the column for a field, or nil. It stays the same when the table gets more columns. Its name may
-// have another case, unless the field can get a column of its own.
-func (t *task) columnOf(target *table, f field) *column {
-	heedsCase := t.db.Dialect == sqldb.PostgreSQL || t.db.Dialect == sqldb.Oracle
-	getsOwnColumn := heedsCase && t.settings.quotes && t.settings.Evolves && !f.isKey
-
-	c := target.description.Column(f.name)
-	if c == nil || c.Name != f.name && getsOwnColumn {
+// columnOf returns the column for one of the fields, or nil. It stays the same when the table gets more columns. Its name may have
+// another case, unless the database tells the two apart and the field can get a column of its own.
+func (t *task) columnOf(target *knownTable, f cells.Field, fields []cells.Field) *cells.Column {
+	c := target.description.Column(f.Name)
+	if c == nil {
 		return nil
+	}
+
+	heedsCase := t.db.Dialect == sqldb.PostgreSQL || t.db.Dialect == sqldb.Oracle
+	if c.Name != f.Name && heedsCase && t.settings.quotes && t.settings.Evolves && !f.IsKey {
+		var names []string
+		for _, other := range fields {
+			names = append(names, other.Name)
+		}
+		if table.MatchColumn(f.Name, names, slices.Collect(maps.Keys(target.columns))) < 0 {
+			return nil
+		}
 	}
 	return target.columns[c.Name]
 }
 
 // shapeOf returns the same shape whenever it gets the same columns.
-func (t *table) shapeOf(columns []*column, keys int) *shape {
+func (t *knownTable) shapeOf(columns []*cells.Column, keys int) *shape {
 	id := strconv.Itoa(keys) + "\x00" + strings.Join(namesOf(columns), "\x00")
 	s, ok := t.shapes[id]
 	if !ok {
@@ -72,7 +82,7 @@ func (t *table) shapeOf(columns []*column, keys int) *shape {
 	return s
 }
 
-func namesOf(columns []*column) (names []string) {
+func namesOf(columns []*cells.Column) (names []string) {
 	for _, c := range columns {
 		names = append(names, c.Name)
 	}
@@ -80,14 +90,14 @@ func namesOf(columns []*column) (names []string) {
 }
 
 // tableOf returns the table of an event.
-func (t *task) tableOf(ctx context.Context, e *event) (*table, error) {
-	if target, ok := t.tableOfTopic[e.topic]; ok {
+func (t *task) tableOf(ctx context.Context, e *event) (*knownTable, error) {
+	if target, ok := t.tableOfTopic[e.Record.Topic]; ok {
 		return target, nil
 	}
 
-	text, err := t.settings.tableText(e.topic, e.source)
+	text, err := t.settings.tableText(e.Record.Topic, e.Source)
 	if err != nil {
-		return nil, blame(err)
+		return nil, table.Reject(err)
 	}
 	name, err := t.settings.tableName(t.db.Dialect, text)
 	if err != nil {
@@ -96,7 +106,7 @@ func (t *task) tableOf(ctx context.Context, e *event) (*table, error) {
 
 	target, ok := t.tables[name]
 	if !ok {
-		target = &table{name: name, columns: map[string]*column{}, shapes: map[string]*shape{}}
+		target = &knownTable{name: name, columns: map[string]*cells.Column{}, shapes: map[string]*shape{}}
 		target.whole = target.shapeOf(nil, 0)
 		if err := t.describe(ctx, target); err != nil {
 			return nil, err
@@ -104,14 +114,14 @@ func (t *task) tableOf(ctx context.Context, e *event) (*table, error) {
 		t.tables[name] = target
 		t.cachedBytes += 500 + 200*len(target.columns)
 	}
-	if !t.settings.needsSource(e.topic) {
-		t.tableOfTopic[e.topic] = target
+	if !t.settings.needsSource(e.Record.Topic) {
+		t.tableOfTopic[e.Record.Topic] = target
 	}
 	return target, nil
 }
 
 // describe reads what the database says about a table now.
-func (t *task) describe(ctx context.Context, target *table) error {
+func (t *task) describe(ctx context.Context, target *knownTable) error {
 	t.abandonStream()
 
 	description, err := t.db.Describe(ctx, t.db, target.name)
@@ -127,7 +137,7 @@ func (t *task) describe(ctx context.Context, target *table) error {
 	target.description = description
 	for _, c := range description.Columns {
 		if target.columns[c.Name] == nil {
-			target.columns[c.Name] = &column{Column: c, kind: kindOfColumn(t.db.Dialect, c.Type)}
+			target.columns[c.Name] = cells.NewColumn(t.db.Dialect, c)
 		}
 	}
 	if err := t.describeOrder(ctx, target); err != nil {
@@ -207,7 +217,7 @@ FROM (SELECT (SELECT to_regclass($1))::oid AS id) AS t`
 
 // versionOf returns a text that changes when the columns or the indexes of a table do, or "" if the database has none.
 // It costs a fraction of a description.
-func (t *task) versionOf(ctx context.Context, q sqldb.Querier, target *table) (version string, err error) {
+func (t *task) versionOf(ctx context.Context, q sqldb.Querier, target *knownTable) (version string, err error) {
 	if t.db.Dialect == sqldb.PostgreSQL {
 		err = q.QueryRowContext(ctx, versionQuery, t.db.Dialect.QuoteTable(target.name)).Scan(&version)
 	}
@@ -215,11 +225,11 @@ func (t *task) versionOf(ctx context.Context, q sqldb.Querier, target *table) (v
 }
 
 // prepareTable creates a table, or adds columns, so that it has the fields.
-func (t *task) prepareTable(ctx context.Context, target *table, fields []field, e *event) error {
-	fields = slices.DeleteFunc(slices.Clone(fields), func(f field) bool { return f.schema == jsonNull })
+func (t *task) prepareTable(ctx context.Context, target *knownTable, fields []cells.Field, e *event) error {
+	fields = slices.DeleteFunc(slices.Clone(fields), func(f cells.Field) bool { return f.Kind == table.Untyped })
 	if target.description == nil {
 		if len(fields) == 0 {
-			return blame(errNoFields)
+			return table.Reject(errNoFields)
 		}
 		collation, err := keyCollation(ctx, t.db)
 		if err != nil {
@@ -232,29 +242,54 @@ func (t *task) prepareTable(ctx context.Context, target *table, fields []field, 
 	}
 
 	for _, f := range fields {
-		isDone := func() bool { return t.columnOf(target, f) != nil }
+		isDone := func() bool { return t.columnOf(target, f, fields) != nil }
 		switch {
-		case isDone() || f.isKey || e.verb == remove:
+		case isDone() || f.IsKey || e.verb == remove:
 			continue
 		case !t.settings.Evolves:
-			return blame(fmt.Errorf("table %s has no column for the field %q. Add it, set auto.evolve=true, "+
-				"or leave the field out with field.exclude.list", target.name, f.name))
+			return table.Reject(fmt.Errorf("table %s has no column for the field %q. Add it, set auto.evolve=true, "+
+				"or leave the field out with field.exclude.list", target.name, f.Name))
 		}
 
 		t.checkNewColumn(ctx, target, e, f)
 		if err := t.alter(ctx, target, addColumn(t.db, target.name, f), isDone); err != nil {
 			return err
 		}
-		if !f.schema.Optional() && t.columnOf(target, f).IsNullable {
-			t.host.Log().Warn("the column of a required field allows null, since older rows have no value for it",
-				"table", target.name.String(), "column", f.name)
+		if !f.Schema.Optional() && t.columnOf(target, f, fields).IsNullable {
+			t.Host.Log().Warn("the column of a required field allows null, since older rows have no value for it",
+				"table", target.name.String(), "column", f.Name)
 		}
 	}
 	return nil
 }
 
+// allowNull lets a column allow null, as its field does now. In MySQL that repeats the whole definition, so it is only done for a
+// column that has the type which the sink would create. SQLite can't alter a column.
+func (t *task) allowNull(ctx context.Context, target *knownTable, f cells.Field, c *cells.Column) error {
+	d := t.db.Dialect
+	statement := "ALTER TABLE " + d.QuoteTable(target.name)
+	switch own := cells.Declare(d, c.Name, cells.NewType(d, f, 0)); {
+	case d == sqldb.PostgreSQL:
+		statement += " ALTER " + d.Quote(c.Name) + " DROP NOT NULL"
+	case d.IsMySQL() && own.Type == c.Type && own.Scale == c.Scale && (own.Size == c.Size || own.Size < 0):
+		f.Name = c.Name
+		definition, _ := defineColumn(t.db, f, 0)
+		statement += " MODIFY " + definition + " NULL"
+	default:
+		return nil
+	}
+
+	return t.alter(ctx, target, statement, func() bool {
+		now := target.description.Column(c.Name)
+		if now != nil {
+			c.Column = *now
+		}
+		return c.IsNullable
+	})
+}
+
 // alter runs a statement that creates or alters a table. It may fail if another task has just done the same.
-func (t *task) alter(ctx context.Context, target *table, statement string, isDone func() bool) error {
+func (t *task) alter(ctx context.Context, target *knownTable, statement string, isDone func() bool) error {
 	t.abandonStream()
 
 	_, alterErr := t.db.ExecContext(ctx, statement)
@@ -264,7 +299,7 @@ func (t *task) alter(ctx context.Context, target *table, statement string, isDon
 
 	switch class := sqldb.Classify(alterErr); {
 	case alterErr == nil && isDone():
-		t.host.Log().Info("changed a table", "statement", statement)
+		t.Host.Log().Info("changed a table", "statement", statement)
 		return nil
 	case isDone():
 		return nil

@@ -1,15 +1,16 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
-	"net"
+	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -23,9 +24,6 @@ const (
 	// maxWrittenTables bounds the names of tables that a task remembers.
 	maxWrittenTables = 10_000
 
-	// slowAfter is when the status begins to say that the task waits for an answer.
-	slowAfter = 3 * time.Second
-
 	// maxFreshStarts is how often Write begins again at once, after it has learnt that its knowledge was outdated.
 	maxFreshStarts = 3
 )
@@ -33,14 +31,13 @@ const (
 // errOutdated means that a table is not as the task knows it.
 var errOutdated = errors.New("a table was altered meanwhile")
 
-// task implements connectapi.SinkTask and connectapi.Assigner.
+// task is the sink's table.Writer. It writes each batch of records in one transaction or more.
 type task struct {
+	*table.Task
 	settings  *settings
-	host      connectapi.SinkContext
 	db        *sqldb.DB
-	events    *eventReader
+	keys      keyReader
 	offsets   *offsets
-	status    *status
 	columns   changeevent.ColumnWatcher
 	timelines map[sqldb.TableName]*timeline // only with truncate.enabled
 
@@ -48,8 +45,8 @@ type task struct {
 	writtenTables map[sqldb.TableName]bool
 	firstTables   map[string]sqldb.TableName // by the topic that was consumed
 
-	tables       map[sqldb.TableName]*table
-	tableOfTopic map[string]*table
+	tables       map[sqldb.TableName]*knownTable
+	tableOfTopic map[string]*knownTable
 	layouts      map[layoutKey]*layout
 	cachedAt     time.Time
 	cachedBytes  int
@@ -59,40 +56,67 @@ type task struct {
 	values []connectapi.Value // of the current event
 	buffer []byte             // of the current statement for PostgreSQL
 
+	call       *call // of the current batch of records
+	isUnadded  bool  // exactly_once has admitted the current record, and it is not in the batch
+	isRefitted bool  // the toolkit has replaced values of the current record
+	recovered  int   // see batch
+
+	endsAtFailure bool
+	hasStopped    bool // a record has failed for which the worker ends the task
+
 	// These last while a method is called again after an error.
-	done         int // the records of Write that are committed
 	failingSince time.Time
+	freshStarts  int
 	retries      int // after errors whose meaning is not known
 }
 
 // open starts a task. It does not connect, so that a database that is away is waited for like at any other time.
-func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	_, sinkTask, err := openTask(ctx, cfg, host)
+	return sinkTask, err
+}
+
+func openTask(ctx context.Context, cfg Config, host connectapi.SinkContext) (*task, connectapi.SinkTask, error) {
 	s, err := newSettings(cfg)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	db, err := sqldb.Open(cfg.Config)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	db.SetMaxOpenConns(1)
 	db.SetConnMaxIdleTime(maxIdleInTransaction / 2) // before MySQL closes it
 
-	t := &task{settings: s, host: host, db: db, events: &eventReader{settings: s}}
-	t.timelines = map[sqldb.TableName]*timeline{}
-	t.writtenTables, t.firstTables = map[sqldb.TableName]bool{}, map[string]sqldb.TableName{}
-	t.status = &status{host: host, counts: map[string]float64{}}
-	t.offsets = &offsets{
-		db:        db,
-		connector: cfg.Raw["name"],
-		claims:    map[connectapi.TopicPartition]claim{},
-		committed: connectapi.Offsets{},
-		pending:   map[connectapi.TopicPartition]position{},
+	t := &task{
+		settings:      s,
+		db:            db,
+		keys:          keyReader{settings: s},
+		timelines:     map[sqldb.TableName]*timeline{},
+		writtenTables: map[sqldb.TableName]bool{},
+		firstTables:   map[string]sqldb.TableName{},
+		endsAtFailure: connectapi.EndsAtFailure(host),
+		offsets: &offsets{
+			db:        db,
+			connector: cfg.Raw["name"],
+			claims:    map[connectapi.TopicPartition]claim{},
+			committed: connectapi.Offsets{},
+			pending:   map[connectapi.TopicPartition]position{},
+		},
 	}
 	if t.offsets.table, err = s.offsetTableName(db.Dialect); err != nil {
-		return nil, errors.Join(err, db.Close())
+		return nil, nil, errors.Join(err, db.Close())
 	}
-	return t, nil
+
+	options := table.Options{
+		ReaderOptions:   table.ReaderOptions{SkipsKeys: s.KeyMode != recordKey, Placeholder: s.Placeholder},
+		IsTransactional: true,
+	}
+	sinkTask, err := table.Open(ctx, host, options, func(toolkit *table.Task) (table.Writer, error) {
+		t.Task = toolkit
+		return t, nil
+	})
+	return t, sinkTask, err
 }
 
 // Assigned claims partitions for exactly_once. One whose stored offset is below the committed one begins there, since
@@ -103,8 +127,8 @@ func (t *task) Assigned(ctx context.Context, committed connectapi.Offsets) (conn
 	if !t.settings.isExactlyOnce || len(committed) == 0 {
 		return nil, nil
 	}
-	err := t.useDatabase(ctx, func(ctx context.Context) error { return t.claimPartitions(ctx, committed) })
-	if err != nil {
+	call := t.beginCall(ctx)
+	if err := t.endCall(call, t.claimPartitions(call.ctx, committed)); err != nil {
 		return nil, err
 	}
 
@@ -113,7 +137,7 @@ func (t *task) Assigned(ctx context.Context, committed connectapi.Offsets) (conn
 	for tp, offset := range committed {
 		if stored := t.offsets.claims[tp].stored.next; 0 < stored && stored < offset {
 			starts[tp] = stored
-			t.host.Log().Info("a partition begins at the offset in the table of offsets, which is below the "+
+			t.Host.Log().Info("a partition begins at the offset in the table of offsets, which is below the "+
 				"committed one; to skip records, delete its row there", "table", t.offsets.table.String(),
 				"topic", tp.Topic, "partition", tp.Partition, "stored", stored, "committed", offset)
 		}
@@ -130,85 +154,111 @@ func (t *task) Revoked(_ context.Context, partitions []connectapi.TopicPartition
 	return nil
 }
 
-// Write writes the records in one transaction or more.
-func (t *task) Write(ctx context.Context, records *connectapi.Records) error {
-	return t.useDatabase(ctx, func(ctx context.Context) (err error) {
-		for range maxFreshStarts {
-			switch err = t.writeRecords(ctx, records); {
-			case errors.Is(err, errOffsetsDiffer):
-				if err := t.reloadOffsets(ctx); err != nil {
-					return err
-				}
-			case errors.Is(err, errOutdated) || sqldb.Classify(err) == sqldb.Missing:
-				t.forgetTables()
-			default:
-				return err
-			}
-		}
-		return err
-	})
+// BeginBatch begins an attempt at a batch of records, which has a time limit.
+func (t *task) BeginBatch(ctx context.Context, _ *connectapi.Records) error {
+	t.call = t.beginCall(ctx)
+	t.resetBatch()
+	return nil
 }
 
-// writeRecords writes the records that an earlier call has not committed.
-func (t *task) writeRecords(ctx context.Context, records *connectapi.Records) error {
-	defer t.abandonStream()
-
-	t.beginBatch()
-	seen := 0
-	for record := range records.All() {
-		if seen++; seen <= t.done {
-			continue
-		}
-		if err := t.add(ctx, record); err != nil {
-			return err
-		}
-
-		isFull := t.batch.seen >= int(t.settings.BatchSize) || len(t.batch.data) >= maxBatchBytes
-		if !isFull && seen < records.Len() && t.cachedBytes <= maxCachedBytes {
-			t.streamChanges(ctx)
-			continue
-		}
-
-		if err := t.writeBatch(ctx); err != nil {
-			return err
-		}
-		t.status.count(&t.batch)
-		t.status.warnOfRounding(&t.batch)
-		t.checkTruncations()
-		t.noteWrittenTables()
-		t.done = seen
-		t.beginBatch()
+// Admit reports whether a record has yet to be written.
+func (t *task) Admit(record *connectapi.Record) (bool, error) {
+	t.isRefitted = false
+	if t.hasStopped || !t.settings.isExactlyOnce {
+		return !t.hasStopped, nil
 	}
 
-	t.done = 0
-	return records.Err()
+	isAdmitted, err := t.admit(record)
+	t.isUnadded = isAdmitted
+	return isAdmitted, err
 }
 
-func (t *task) beginBatch() {
+// Write adds a change to the batch, and commits that when it is full.
+func (t *task) Write(_ context.Context, c *table.Change) error {
+	ctx := t.call.ctx
+	if err := t.add(ctx, c); err != nil {
+		return err
+	}
+
+	isFull := t.batch.seen >= int(t.settings.BatchSize) || len(t.batch.data) >= maxBatchBytes
+	if !isFull && t.cachedBytes <= maxCachedBytes {
+		t.streamChanges(ctx)
+		return nil
+	}
+	if err := t.commitBatch(ctx); err != nil {
+		return err
+	}
+	t.Checkpoint()
+	return nil
+}
+
+// EndBatch commits the rest of the records, and says what an error means for the task.
+func (t *task) EndBatch(_ context.Context, err error) error {
+	if admitted := t.offsets.admitted; t.isUnadded && t.endsAtFailure { // the toolkit has failed the last record
+		t.offsets.admitted = admitted[:len(admitted)-1]
+	}
+	if err == nil {
+		err = t.commitBatch(t.call.ctx)
+	}
+	t.abandonStream()
+
+	canStartAgain := false
+	switch {
+	case errors.Is(err, errOffsetsDiffer):
+		reloadErr := t.reloadOffsets(t.call.ctx)
+		canStartAgain, err = reloadErr == nil, cmp.Or(reloadErr, err)
+	case errors.Is(err, errOutdated) || sqldb.Classify(err) == sqldb.Missing:
+		canStartAgain = true
+		t.forgetTables()
+	}
+
+	if t.freshStarts++; canStartAgain && t.freshStarts < maxFreshStarts {
+		t.call.end()
+		return table.ErrAgain
+	}
+	t.freshStarts = 0
+	return t.endCall(t.call, err)
+}
+
+func (t *task) commitBatch(ctx context.Context) error {
+	if err := t.writeBatch(ctx); err != nil {
+		return err
+	}
+
+	t.count(&t.batch)
+	t.warnOfRounding()
+	t.checkTruncations()
+	t.noteWrittenTables()
+	t.resetBatch()
+	return nil
+}
+
+func (t *task) resetBatch() {
 	t.batch.reset()
-	clear(t.offsets.pending)
+	t.offsets.admitted, t.isUnadded = t.offsets.admitted[:0], false
 	if time.Since(t.cachedAt) > maxCacheAge || t.cachedBytes > maxCachedBytes {
 		t.forgetTables()
 	}
 }
 
 func (t *task) forgetTables() {
-	t.tables, t.tableOfTopic, t.layouts = map[sqldb.TableName]*table{}, map[string]*table{}, map[layoutKey]*layout{}
+	t.tables, t.tableOfTopic, t.layouts = map[sqldb.TableName]*knownTable{}, map[string]*knownTable{}, map[layoutKey]*layout{}
 	t.cachedAt, t.cachedBytes = time.Now(), 0
 }
 
-// add adds the change of a record to the batch, if it has one.
-func (t *task) add(ctx context.Context, record *connectapi.Record) error {
-	t.batch.seen++
-	if t.settings.isExactlyOnce {
-		if isNew, err := t.admit(record); !isNew {
-			return err
-		}
+// add adds a change to the batch, if it asks for anything. A record that can't be written fails only with the batch (I3).
+func (t *task) add(ctx context.Context, from *table.Change) error {
+	c := t.batch.add(from.Record)
+	c.err = t.fill(ctx, c, t.settings.eventOf(from))
+	if unfit, isUnfit := errors.AsType[*table.UnfitError](c.err); isUnfit {
+		t.batch.removeLast()
+		t.isRefitted = true
+		return unfit
 	}
 
-	c := t.batch.add(record)
-	switch c.err = t.fill(ctx, c, record); {
-	case c.err != nil && !isRecordError(c.err):
+	t.batch.seen, t.isUnadded = t.batch.seen+1, false
+	switch {
+	case c.err != nil && !table.IsRejection(c.err):
 		return c.err
 	case c.err != nil:
 		t.abandonStream()
@@ -220,11 +270,10 @@ func (t *task) add(ctx context.Context, record *connectapi.Record) error {
 	return nil
 }
 
-// fill sets what the record of a change asks for.
-func (t *task) fill(ctx context.Context, c *change, record *connectapi.Record) error {
-	e, err := t.events.read(record)
-	if err != nil || t.skips(&e) {
-		return blame(err)
+// fill sets what the event of a change asks for.
+func (t *task) fill(ctx context.Context, c *change, e event) error {
+	if t.skips(&e) {
+		return nil
 	}
 
 	target, err := t.tableOf(ctx, &e)
@@ -241,28 +290,52 @@ func (t *task) fill(ctx context.Context, c *change, record *connectapi.Record) e
 	if e.verb == truncate {
 		return nil
 	}
-	if err := t.events.readKey(&e, record); err != nil {
-		return blame(err)
+	if err := t.keys.readKey(&e); err != nil {
+		return table.Reject(err)
 	}
-	t.checkColumnNames(target, &e, record)
+	t.checkColumnNames(target, &e)
 
 	wasMissing := target.description == nil
 	l, err := t.layoutOf(ctx, target, &e)
 	if err != nil {
 		return err
 	}
-	if _, isKnown := t.firstTables[record.Original.Topic]; !isKnown {
-		t.firstTables[record.Original.Topic] = target.name
+	if _, isKnown := t.firstTables[e.Record.Original.Topic]; !isKnown {
+		t.firstTables[e.Record.Original.Topic] = target.name
 	}
 	if wasMissing {
-		t.checkCreatedTable(target, record)
+		t.checkCreatedTable(target, e.Record)
 	}
-	return blame(t.encode(c, l, &e))
+
+	if err := t.readValues(l, &e); err != nil {
+		return table.Reject(err)
+	}
+	if err := t.allowNulls(ctx, target, l, &e); err != nil {
+		return err
+	}
+	return table.Reject(t.encode(c, l, &e))
+}
+
+// allowNulls alters the required columns for which an event has a null: one that the source's column allows now, or one that stands
+// for a value which the column can't hold. Any other is for the database to refuse, or for a trigger to replace.
+func (t *task) allowNulls(ctx context.Context, target *knownTable, l *layout, e *event) error {
+	for _, encoder := range l.optionalForRequired {
+		f, c := encoder.Field(), encoder.Column()
+		if !t.values[f.Index].IsNull() || c.IsNullable || slices.Contains(e.Unavailable, f.Name) {
+			continue
+		}
+		if t.isRefitted || e.hasSourceColumns() && !target.isLinked {
+			if err := t.allowNull(ctx, target, *f, c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // checkCreatedTable warns if records before this one were meant for the table that was created for it. If a transform
 // or the record chooses the table, that is only likely, and only while its topic has gone to no other table.
-func (t *task) checkCreatedTable(target *table, record *connectapi.Record) {
+func (t *task) checkCreatedTable(target *knownTable, record *connectapi.Record) {
 	origin := record.Original
 	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
 	hasOneTable := record.Topic == origin.Topic && !t.settings.needsSource(record.Topic)
@@ -270,9 +343,9 @@ func (t *task) checkCreatedTable(target *table, record *connectapi.Record) {
 
 	switch {
 	case t.writtenTables[target.name], hasOffset && hasOneTable:
-		t.status.warnOfLostTable(target)
+		t.warnOfLostTable(target, origin.Topic, "written or skipped records for it before")
 	case hasOffset && t.firstTables[origin.Topic] == target.name:
-		t.status.warnOfPossiblyLostTable(target, origin.Topic)
+		t.warnOfLostTable(target, origin.Topic, "read topic "+origin.Topic+" before. If earlier records went to this table, it lacks them")
 	}
 }
 
@@ -289,76 +362,16 @@ func (t *task) noteWrittenTables() {
 func (t *task) skips(e *event) bool {
 	switch {
 	case e.verb == remove && !t.settings.Deletes:
-		t.batch.skippedDeletes++
+		t.batch.skipped[skippedDeletesMetric]++
 		return true
 	case e.verb == truncate && !t.settings.Truncates:
-		t.batch.skippedTruncations++
+		t.batch.skipped[skippedTruncationsMetric]++
 		return true
 	}
 
 	// A tombstone can't name its table then. The delete event before it has done the work.
-	isUnplaced := e.verb == remove && e.source.IsNull() && t.settings.needsSource(e.topic)
+	isUnplaced := e.verb == remove && e.Source.IsNull() && t.settings.needsSource(e.Record.Topic)
 	return e.verb == nothing || isUnplaced
-}
-
-// useDatabase calls work with a time limit, keeps the status up to date, and says what its error means for the task.
-func (t *task) useDatabase(ctx context.Context, work func(context.Context) error) error {
-	limited, cancel := context.WithTimeout(ctx, t.settings.Timeout)
-	defer cancel()
-
-	start, reported := time.Now(), make(chan struct{})
-	slow := time.AfterFunc(slowAfter, func() {
-		defer close(reported)
-		t.host.Report(fmt.Sprintf("%s to answer, since %s", t.db, start.UTC().Format(time.RFC3339)), nil)
-	})
-	err := work(limited)
-	if !slow.Stop() {
-		<-reported
-	}
-	t.status.report()
-
-	switch {
-	case err == nil:
-		t.failingSince, t.retries = time.Time{}, 0
-		return nil
-	case ctx.Err() != nil:
-		return err
-	case limited.Err() != nil:
-		err = fmt.Errorf("no answer within query.timeout.ms: %w", limited.Err())
-	}
-	if t.failingSince.IsZero() {
-		t.failingSince = start
-	}
-	return t.explain(err)
-}
-
-// explain returns the error for the worker.
-func (t *task) explain(err error) error {
-	_, isFenced := errors.AsType[*fencedError](err)
-	if _, isDecided := errors.AsType[*connectapi.Error](err); isDecided || isFenced {
-		return err
-	}
-
-	since := t.failingSince.UTC().Format(time.RFC3339)
-	switch sqldb.Classify(err) {
-	case sqldb.Away:
-		if cause, ok := errors.AsType[*net.OpError](err); ok { // the driver for PostgreSQL repeats it for each attempt
-			err = cause
-		}
-		return connectapi.Retry(fmt.Errorf("%s is not available since %s: %w", t.db, since, err), 0)
-	case sqldb.Conflict:
-		return connectapi.Retry(fmt.Errorf("other transactions in %s hold locks since %s: %w", t.db, since, err), 0)
-	case sqldb.LoginRefused:
-		return connectapi.ConfigErrorf("connection.password", "logging in to %s: %w", t.db, err)
-	case sqldb.Refused:
-		return fmt.Errorf("%s has refused: %w", t.db, err)
-	}
-
-	t.forgetTables()
-	if t.retries++; t.retries > int(t.settings.MaxRetries) {
-		return fmt.Errorf("giving up on %s after %d attempts (max.retries): %w", t.db, t.retries, err)
-	}
-	return connectapi.Retry(fmt.Errorf("using %s: %w", t.db, err), t.settings.Backoff)
 }
 
 // Close closes the connection.

@@ -42,9 +42,7 @@ func (t *task) checkTruncations() {
 			t.timelines[c.table.name] = line
 		}
 		if !line.add(c.verb, record) {
-			t.status.warn("table %s was truncated out of order with the records of another partition, "+
-				"so it lacks rows or has old ones. Empty it, and take a new snapshot. "+
-				"A topic with one partition keeps the order", c.table.name)
+			t.warnOfTruncation(c.table, record.Original.Topic)
 		}
 	}
 }

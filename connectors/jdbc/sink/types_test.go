@@ -9,7 +9,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 	"github.com/penstockio/penstock/internal/golden"
 )
 
@@ -143,22 +145,22 @@ func recordsOfTypes(cases []typeCase) []record {
 }
 
 // column returns the type of a column, and its cells as the database prints them.
-func (db *database) column(tableName, name string) (declaration string, cells []string) {
-	table, err := db.Describe(db.t.Context(), db, sqldb.TableName{Table: tableName})
+func (db *database) column(tableName, name string) (declaration string, texts []string) {
+	description, err := db.Describe(db.t.Context(), db, sqldb.TableName{Table: tableName})
 	must(db.t, err)
-	c := table.Column(name)
+	c := description.Column(name)
 
 	expression := "CAST(" + name + " AS TEXT)"
-	switch k := kindOfColumn(db.Dialect, c.Type); {
-	case db.Dialect != sqldb.PostgreSQL && (k == bytesKind || k == bitsKind || k == geometryKind):
+	switch k := cells.NewColumn(db.Dialect, *c).Kind; {
+	case db.Dialect != sqldb.PostgreSQL && (k == table.Bytes || k == table.Bits || k == table.Geometry):
 		expression = "CASE WHEN " + name + " IS NOT NULL THEN hex(" + name + ") END"
 	case db.Dialect.IsMySQL():
 		expression = "CAST(" + name + " AS CHAR)"
 	}
 	for _, row := range db.cells("SELECT " + expression + " FROM " + tableName + " ORDER BY id") {
-		cells = append(cells, row[0])
+		texts = append(texts, row[0])
 	}
-	return c.Declaration, cells
+	return c.Declaration, texts
 }
 
 func TestTypes(t *testing.T) {
@@ -200,7 +202,7 @@ func TestValuesForColumnsThatTheUserHasChosen(t *testing.T) {
 			{postgres, "timestamptz", connectapi.NewTimestamp(), int64(0), "1970-01-01 00:00:00+00"},
 			{postgres, "timestamp(3)", local, int64(0), "1970-01-01 00:00:00"},
 			{postgres, "timestamptz", local, int64(0), "1969-12-31 15:00:00+00"},
-			{postgres, "timestamp", local, int64(positiveInfinity), "infinity"},
+			{postgres, "timestamp", local, positiveInfinity, "infinity"},
 			{postgres, "timestamp", debezium(connectapi.TypeInt64, "Timestamp"), int64(9223372036825200), "infinity"},
 			{postgres, "timestamp", debezium(connectapi.TypeInt64, "Timestamp"), int64(-9223372036832400), "-infinity"},
 			{postgres, "timestamptz", debezium(connectapi.TypeString, "ZonedTimestamp"), "-infinity", "-infinity"},
@@ -260,26 +262,23 @@ func TestValuesForColumnsThatTheUserHasChosen(t *testing.T) {
 func TestStatements(t *testing.T) {
 	for _, d := range sqldb.Dialects {
 		db := &sqldb.DB{Dialect: d, Zone: time.UTC}
-		fields := []field{newField("id", integer), newField("name", connectapi.StringSchema)}
-		fields[0].isKey, fields[1].isKey = true, true
+		fields := []cells.Field{cells.NewField("id", integer), cells.NewField("name", connectapi.StringSchema)}
+		fields[0].IsKey, fields[1].IsKey = true, true
 		for _, c := range append(typeCases(), moreTypeCases()...) {
-			fields = append(fields, newField(c.name, c.schema.Optional().MustBuild()))
+			fields = append(fields, cells.NewField(c.name, c.schema.Optional().MustBuild()))
 		}
 
-		target := &table{name: sqldb.TableName{Table: "t"}, description: &sqldb.Table{}, shapes: map[string]*shape{}}
-		var columns []*column
-		for _, f := range append(fields[:3:3], newField("at", connectapi.NewTimestamp().MustBuild())) {
-			c := &column{Column: sqldb.Column{Name: f.name, Declaration: newType(d, f, 2)}}
-			c.Type, c.Size, c.Scale = sqldb.ParseType(c.Declaration)
-			c.kind = kindOfColumn(d, c.Type)
-			columns = append(columns, c)
+		target := &knownTable{name: sqldb.TableName{Table: "t"}, description: &sqldb.Table{}, shapes: map[string]*shape{}}
+		var columns []*cells.Column
+		for _, f := range append(fields[:3:3], cells.NewField("at", connectapi.NewTimestamp().MustBuild())) {
+			columns = append(columns, cells.Declare(d, f.Name, cells.NewType(d, f, 2)))
 		}
 		whole := target.shapeOf(columns, 2)
 
 		lines := []string{
 			strings.ReplaceAll(createTable(db, target.name, fields, "utf8mb4_0900_bin"), ", ", ",\n\t"),
-			addColumn(db, target.name, newField("n", integer)),
-			addColumn(db, target.name, newField("s",
+			addColumn(db, target.name, cells.NewField("n", integer)),
+			addColumn(db, target.name, cells.NewField("s",
 				connectapi.NewSchema(connectapi.TypeString).Default(`it's \`).MustBuild())),
 		}
 		for _, s := range []statement{

@@ -3,11 +3,13 @@ package sink
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -30,15 +32,22 @@ func (t *task) writeBatch(ctx context.Context) error {
 		return nil
 	}
 
+	if err := t.awaitFailures(); err != nil { // those that the toolkit has failed
+		return err
+	}
+
 	// What an engine without transactions has written can't be taken back, so it must get one row at a time.
 	changes := t.batch.writableFrom(0)
 	isWhole := len(changes) == len(t.batch.changes)
+	if failed := t.stoppingChange(); failed != nil {
+		changes = changes[:failed.place] // it is the first that has failed
+	}
 	if t.stream != nil {
-		if err := t.finishStream(); !isRecordError(err) {
+		if err := t.finishStream(); !table.IsRejection(err) {
 			return err
 		}
 	} else if isWhole && canRollBack(changes) {
-		if err := t.write(ctx, changes, allAtOnce); !isRecordError(err) {
+		if err := t.write(ctx, changes, allAtOnce); !table.IsRejection(err) {
 			return err
 		}
 	}
@@ -47,14 +56,14 @@ func (t *task) writeBatch(ctx context.Context) error {
 		return err
 	}
 	err := t.write(ctx, changes, inHalves)
-	if isRecordError(err) && t.db.Dialect == sqldb.PostgreSQL {
+	if table.IsRejection(err) && t.db.Dialect == sqldb.PostgreSQL {
 		for _, c := range changes {
 			c.err = nil // it may have been refused because of the row that breaks the deferred constraint
 		}
 		err = t.write(ctx, changes, inHalvesUndeferred)
 	}
-	if isRecordError(err) {
-		return connectapi.DataError(fmt.Errorf("%w; to find the record, make the constraint immediate", err))
+	if table.IsRejection(err) {
+		return connectapi.DataError(errors.New(err.Error() + "; to find the record, make the constraint immediate"))
 	}
 	return err
 }
@@ -67,10 +76,10 @@ func canRollBack(changes []*change) bool {
 func (t *task) write(ctx context.Context, changes []*change, how attempt) error {
 	err := t.transact(ctx, func(tx *transaction) error {
 		tx.attempt = how
-		if err := t.offsets.store(ctx, tx); err != nil {
-			return err
-		}
 		if how == allAtOnce {
+			if err := t.offsets.store(ctx, tx, nil); err != nil {
+				return err
+			}
 			return t.applyAndCheck(ctx, tx, changes)
 		}
 
@@ -90,12 +99,32 @@ func (t *task) write(ctx context.Context, changes []*change, how attempt) error 
 				return err
 			}
 		}
+		if failed := t.stoppingChange(); failed != nil {
+			return t.offsets.store(ctx, tx, t.batch.recordOf(failed))
+		}
+		if err := t.offsets.store(ctx, tx, nil); err != nil {
+			return err
+		}
 		return t.reportFailures()
 	})
-	if err == nil {
-		t.offsets.confirm()
+	if err != nil {
+		return err
 	}
-	return err
+
+	t.offsets.confirm()
+	if failed := t.stoppingChange(); failed != nil {
+		t.Fail(t.batch.recordOf(failed), failed.err)
+		t.batch.changes, t.hasStopped = t.batch.changes[:failed.place], true
+	}
+	return nil
+}
+
+// stoppingChange returns the change for which the worker will end the task, or nil. Only those before it are written.
+func (t *task) stoppingChange() *change {
+	if !t.endsAtFailure {
+		return nil
+	}
+	return t.batch.firstFailure()
 }
 
 // checkConstraints makes PostgreSQL check the deferred constraints now, and after each further statement.
@@ -126,9 +155,12 @@ func (t *task) apply(ctx context.Context, tx *transaction, changes []*change) er
 // bisect applies all changes that the database accepts, and sets the error of the others. The halves keep their order,
 // so a change that needs an earlier one, as for a unique key or a foreign key, does not fail.
 func (t *task) bisect(ctx context.Context, tx *transaction, changes []*change) error {
+	if failed := t.stoppingChange(); failed != nil && len(changes) > 0 && failed.place < changes[0].place {
+		return nil
+	}
 	if len(changes) <= 1 || canRollBack(changes) {
 		err := t.applyOrUndo(ctx, tx, changes)
-		if !isRecordError(err) {
+		if !table.IsRejection(err) {
 			return err
 		}
 		if len(changes) == 1 {
@@ -156,7 +188,7 @@ func (t *task) applyOrUndo(ctx context.Context, tx *transaction, changes []*chan
 	}
 
 	refusal := t.apply(ctx, tx, changes)
-	if refusal != nil && !isRecordError(refusal) {
+	if refusal != nil && !table.IsRejection(refusal) {
 		return refusal
 	}
 	if refusal != nil {
@@ -193,11 +225,18 @@ func savepointStatements(d sqldb.Dialect) (set, undo, release string) {
 func (t *task) reportFailures() error {
 	for i := range t.batch.changes {
 		if c := &t.batch.changes[i]; c.err != nil {
-			t.batch.recordOf(c).Fail(c.err)
+			t.Fail(t.batch.recordOf(c), c.err)
 		}
 	}
+	return t.awaitFailures()
+}
 
-	if err := t.host.AwaitFailures(); err != nil {
+// awaitFailures waits until the worker has dealt with the records that have failed, unless it would end the task for them.
+func (t *task) awaitFailures() error {
+	if t.endsAtFailure {
+		return nil
+	}
+	if err := t.Host.AwaitFailures(); err != nil {
 		return connectapi.DataError(fmt.Errorf("waiting for the worker to deal with failed records: %w", err))
 	}
 	return nil

@@ -1,6 +1,7 @@
-package sink
+package cells
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -17,13 +19,13 @@ import (
 // a row goes in PostgreSQL's binary format if each of its values simply belongs into its column. Any other row goes as
 // text, and only there are values converted, rounded or refused.
 
-// binaryType is a type of PostgreSQL with its arrays.
-type binaryType struct{ oid, arrayOID uint32 }
+// BinaryType is a type of PostgreSQL with its arrays.
+type BinaryType struct{ OID, ArrayOID uint32 }
 
-var textType = binaryType{pgtype.TextOID, pgtype.TextArrayOID}
+var textType = BinaryType{pgtype.TextOID, pgtype.TextArrayOID}
 
 // binaryTypes has the types by their names in columns.
-var binaryTypes = map[string]binaryType{
+var binaryTypes = map[string]BinaryType{
 	"text":                        textType,
 	"character varying":           textType,
 	"character":                   textType,
@@ -43,115 +45,75 @@ var binaryTypes = map[string]binaryType{
 	"timestamp with time zone":    {pgtype.TimestamptzOID, pgtype.TimestamptzArrayOID},
 }
 
-// binaryEncoder appends a value that is not null in the binary format of its column, and reports whether it could.
-type binaryEncoder func(dst []byte, v connectapi.Value) ([]byte, bool)
+// BinaryEncoder appends a value that is not null in the binary format of its column, and reports whether it could.
+type BinaryEncoder func(dst []byte, v connectapi.Value) ([]byte, bool)
 
-// binaryEncodersOf returns an encoder for each column of a layout, or nil if one of them needs text.
-func binaryEncodersOf(l *layout) (all []binaryEncoder) {
-	for _, e := range l.encoders {
-		encode := e.binaryEncoder()
-		if encode == nil {
-			return nil
-		}
-		all = append(all, encode)
+// ArrayType returns the type of the array in which the cells of a column go to PostgreSQL.
+func ArrayType(c *Column, areBinary bool) BinaryType {
+	if areBinary || c.Type == "bytea" {
+		return binaryTypes[c.Type]
 	}
-	return all
+	return textType
 }
 
-func (e *encoder) binaryEncoder() binaryEncoder {
+// BinaryEncoder returns the encoder for PostgreSQL's binary format, or nil if the values need text.
+func (e *Encoder) BinaryEncoder() BinaryEncoder {
 	if e.dialect != sqldb.PostgreSQL {
 		return nil
 	}
 
 	f, c := e.field, e.column
-	hasStrings := f.schema.Type() == connectapi.TypeString
-	hasTexts := hasStrings && (f.kind == textKind || f.kind == jsonKind || f.kind == uuidKind)
-	keepsAllDigits := c.Size < 0 || e.scale <= c.Scale
-	switch oid := binaryTypes[c.Type].oid; {
+	hasTexts := f.Kind == table.String || f.Kind == table.UUID || f.Kind == table.JSON && !f.IsJSONText()
+	keepsAllDigits := c.Size < 0 || e.field.Scale <= c.Scale
+	switch oid := binaryTypes[c.Type].OID; {
 	case oid == pgtype.TextOID && hasTexts:
 		return e.appendBinaryText
 	case oid == pgtype.JSONBOID && hasTexts:
 		return appendBinaryJSON
 	case oid == pgtype.UUIDOID && hasTexts:
 		return appendBinaryUUID
-	case oid == pgtype.ByteaOID && f.kind == bytesKind:
+	case oid == pgtype.ByteaOID && f.Kind == table.Bytes:
 		return appendBinaryBytes
-	case oid == pgtype.BoolOID && f.kind == booleanKind:
+	case oid == pgtype.BoolOID && f.Kind == table.Bool:
 		return appendBinaryBool
-	case oid == pgtype.Int2OID && f.kind.isInteger():
+	case oid == pgtype.Int2OID && f.Kind.IsInteger():
 		return appendBinaryInt16
-	case oid == pgtype.Int4OID && f.kind.isInteger():
+	case oid == pgtype.Int4OID && f.Kind.IsInteger():
 		return appendBinaryInt32
-	case oid == pgtype.Int8OID && f.kind.isInteger():
+	case oid == pgtype.Int8OID && f.Kind.IsInteger() && !f.IsUnsigned:
 		return appendBinaryInt64
-	case oid == pgtype.Float4OID && f.kind == float32Kind:
+	case oid == pgtype.Float4OID && f.Kind == table.Float32:
 		return appendBinaryFloat32
-	case oid == pgtype.Float8OID && f.schema.Type() == connectapi.TypeFloat64:
+	case oid == pgtype.Float8OID && f.Schema.Type() == connectapi.TypeFloat64:
 		return appendBinaryFloat64
-	case oid == pgtype.NumericOID && f.schema.Name() == connectapi.DecimalName && f.kind == decimalKind && keepsAllDigits:
+	case oid == pgtype.NumericOID && f.HasScale && keepsAllDigits:
 		return e.appendBinaryDecimal
-	case oid == pgtype.DateOID && f.kind == dateKind && !hasStrings:
+	case oid == pgtype.DateOID && f.Kind == table.Date && f.Unit > 0:
 		return appendBinaryDate
-	case oid == pgtype.TimestamptzOID && f.kind == zonedTimestampKind:
+	case oid == pgtype.TimestamptzOID && f.hasZonedText() && f.IsText():
 		return appendBinaryZonedTimestamp
-	case (oid == pgtype.TimestampOID || oid == pgtype.TimestamptzOID) && !hasStrings && e.keepsTimestamps():
+	case (oid == pgtype.TimestampOID || oid == pgtype.TimestamptzOID) && !f.IsText() && e.keepsTimestamps():
 		return e.appendBinaryTimestamp
 	}
 	return nil
 }
 
 // keepsTimestamps reports whether the field has timestamps that are neither rounded nor moved to another time zone.
-func (e *encoder) keepsTimestamps() bool {
-	k := e.field.kind
-	isMoved := (k == instantKind) != (e.column.kind == zonedTimestampKind) && e.zone != time.UTC
-	return (k == instantKind || k == localTimestampKind) && e.field.unit >= time.Microsecond && !isMoved
+func (e *Encoder) keepsTimestamps() bool {
+	k := e.field.Kind
+	isMoved := (k == table.Instant) != (e.column.Kind == table.Instant) && e.zone != time.UTC
+	return (k == table.Instant || k == table.Timestamp) && e.field.Unit >= time.Microsecond && !isMoved
 }
 
-// encodeBinary adds the values of the task to the batch as a row of COPY's binary format, and reports whether it could.
-// The cells of the change lie within that row. Its key is also added as text, which all changes are compared by.
-func (t *task) encodeBinary(c *change, l *layout) bool {
-	b := &t.batch
-	for _, e := range l.encoders[:l.shape.keyCount] {
-		if v := t.values[e.field.index]; v.IsNull() || t.encodeCell(c, e, v) != nil {
-			return false
-		}
-	}
-
-	start := len(b.data)
-	data, cells := binary.BigEndian.AppendUint16(b.data, uint16(len(l.encoders))), b.cells[:c.first]
-	for i, e := range l.encoders {
-		data = binary.BigEndian.AppendUint32(data, nullLength)
-		v := t.values[e.field.index]
-		if v.IsNull() {
-			cells = append(cells, nullCell)
-			continue
-		}
-
-		from := len(data)
-		var fits bool
-		if data, fits = l.binaryEncoders[i](data, v); !fits || isPlaceholder(t.settings.placeholders, v) {
-			return false
-		}
-		binary.BigEndian.PutUint32(data[from-4:], uint32(len(data)-from))
-		cells = append(cells, cell{from, len(data)})
-	}
-
-	b.data, b.cells = data, cells
-	c.shape, c.rowCells = l.shape.binaryShape(), cell{start, len(data)}
-	return true
-}
-
-// nullLength stands in the place of the length of a value that is null.
-const nullLength = math.MaxUint32
-
-func (e *encoder) appendBinaryText(dst []byte, v connectapi.Value) ([]byte, bool) {
+func (e *Encoder) appendBinaryText(dst []byte, v connectapi.Value) ([]byte, bool) {
 	text := v.Encoded()
-	return append(dst, text...), utf8.Valid(text) && !e.losesSpaces(text)
+	return append(dst, text...), utf8.Valid(text) && bytes.IndexByte(text, 0) < 0 && !e.losesSpaces(text)
 }
 
 func appendBinaryJSON(dst []byte, v connectapi.Value) ([]byte, bool) {
 	const version = 1
-	return append(append(dst, version), v.Encoded()...), utf8.Valid(v.Encoded())
+	text := v.Encoded()
+	return append(append(dst, version), text...), utf8.Valid(text) && !bytes.Contains(text, []byte(`\u0000`))
 }
 
 func appendBinaryUUID(dst []byte, v connectapi.Value) ([]byte, bool) {
@@ -208,15 +170,20 @@ func appendBinaryFloat64(dst []byte, v connectapi.Value) ([]byte, bool) {
 
 // appendBinaryDecimal appends a decimal of up to 64 bits. The format has its digits in groups of four, counted from the
 // point. Before them are their number, the power of 10,000 of the first one, the sign and the scale.
-func (e *encoder) appendBinaryDecimal(dst []byte, v connectapi.Value) ([]byte, bool) {
+func (e *Encoder) appendBinaryDecimal(dst []byte, v connectapi.Value) ([]byte, bool) {
 	const maxSmallScale = 64
-	size, isNegative, isSmall := smallUnscaled(v.Encoded())
-	if !isSmall || e.scale < 0 || e.scale > maxSmallScale {
+	n, isSmall := table.SmallUnscaled(v.Encoded())
+	if !isSmall || e.field.Scale < 0 || e.field.Scale > maxSmallScale {
 		return nil, false
 	}
 
+	size, sign := uint64(n), 0
+	if n < 0 {
+		size, sign = -size, 0x4000
+	}
+
 	groups := make([]uint16, 0, 6) // the last one is first
-	if digits := e.scale % 4; digits > 0 {
+	if digits := e.field.Scale % 4; digits > 0 {
 		limit := [...]uint64{1, 10, 100, 1000}[digits]
 		groups, size = append(groups, uint16(size%limit*(10_000/limit))), size/limit
 	}
@@ -224,11 +191,7 @@ func (e *encoder) appendBinaryDecimal(dst []byte, v connectapi.Value) ([]byte, b
 		groups = append(groups, uint16(size%10_000))
 	}
 
-	sign := 0
-	if isNegative {
-		sign = 0x4000
-	}
-	for _, n := range [...]int{len(groups), len(groups) - 1 - (e.scale+3)/4, sign, e.scale} {
+	for _, n := range [...]int{len(groups), len(groups) - 1 - (e.field.Scale+3)/4, sign, e.field.Scale} {
 		dst = binary.BigEndian.AppendUint16(dst, uint16(n))
 	}
 	for i := len(groups) - 1; i >= 0; i-- {
@@ -256,9 +219,9 @@ func appendBinaryDate(dst []byte, v connectapi.Value) ([]byte, bool) {
 	return binary.BigEndian.AppendUint32(dst, uint32(micros/day.Microseconds())), err == nil && isUsual
 }
 
-func (e *encoder) appendBinaryTimestamp(dst []byte, v connectapi.Value) ([]byte, bool) {
+func (e *Encoder) appendBinaryTimestamp(dst []byte, v connectapi.Value) ([]byte, bool) {
 	n, err := v.Int64()
-	micros, isUsual := sinceEpoch(n, e.field.unit)
+	micros, isUsual := sinceEpoch(n, e.field.Unit)
 	return binary.BigEndian.AppendUint64(dst, uint64(micros)), err == nil && isUsual
 }
 

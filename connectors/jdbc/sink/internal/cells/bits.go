@@ -1,13 +1,13 @@
-package sink
+package cells
 
 import (
 	"errors"
 	"fmt"
 	"math"
 	"math/big"
-	"slices"
 	"strconv"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -16,26 +16,19 @@ const maxBits = 1 << 16
 
 var errNoBits = errors.New("it is neither a whole number nor a string of 0 and 1, or has more than 64 bits")
 
-// appendDebeziumBits appends Debezium's bits, whose lowest byte is first.
-func (e *encoder) appendDebeziumBits(dst, bits []byte) []byte {
-	bits = slices.Clone(bits)
-	slices.Reverse(bits)
-	return e.appendBits(dst, new(big.Int).SetBytes(bits))
-}
-
 // appendAsBits appends the cell of another field for a column of bits. A string has the digits of the bits, and a
 // number their value. By itself, MySQL would take both for a value, and PostgreSQL both for digits. The cell may lie
 // in the spare capacity of dst.
-func (e *encoder) appendAsBits(dst, cell []byte) (_ []byte, err error) {
+func (e *Encoder) appendAsBits(dst, cell []byte) (_ []byte, err error) {
 	var n uint64
-	switch k := e.field.kind; {
-	case k == textKind && e.dialect == sqldb.PostgreSQL:
+	switch k := e.field.Kind; {
+	case k == table.String && e.dialect == sqldb.PostgreSQL:
 		return append(dst, cell...), nil
-	case k == textKind:
+	case k == table.String:
 		n, err = strconv.ParseUint(string(cell), 2, 64)
-	case k == bytesKind:
+	case k == table.Bytes:
 		return e.appendBits(dst, new(big.Int).SetBytes(cell)), nil
-	case k.isNumber(), k == booleanKind:
+	case k.IsNumber(), k == table.Bool:
 		n, err = e.bitsOfNumber(cell)
 	default:
 		err = errNoBits
@@ -48,14 +41,14 @@ func (e *encoder) appendAsBits(dst, cell []byte) (_ []byte, err error) {
 }
 
 // bitsOfNumber returns the bits of a whole number. The JDBC source gives a sign to 8 bits, and to 64.
-func (e *encoder) bitsOfNumber(cell []byte) (uint64, error) {
+func (e *Encoder) bitsOfNumber(cell []byte) (uint64, error) {
 	whole, err := wholeNumber(cell)
 	if err != nil {
 		return 0, err
 	}
 
 	n, err := strconv.ParseInt(string(whole), 10, 64)
-	switch isByte := e.field.kind == int8Kind || e.column.Size == 8; {
+	switch isByte := e.field.Kind == table.Int8 || e.column.Size == 8; {
 	case err != nil:
 		return strconv.ParseUint(string(whole), 10, 64)
 	case isByte && math.MinInt8 <= n && n < 0:
@@ -65,16 +58,16 @@ func (e *encoder) bitsOfNumber(cell []byte) (uint64, error) {
 }
 
 // appendBits appends bits as digits for PostgreSQL and for texts, and else as a number.
-func (e *encoder) appendBits(dst []byte, n *big.Int) []byte {
-	if e.column.kind == int64Kind || e.column.kind == bitsKind && e.dialect != sqldb.PostgreSQL {
+func (e *Encoder) appendBits(dst []byte, n *big.Int) []byte {
+	if e.column.Kind == table.Int64 || e.column.Kind == table.Bits && e.dialect != sqldb.PostgreSQL {
 		return append(dst, n.Text(10)...)
 	}
 
-	length := e.field.number("length")
+	length := e.field.Length
 	switch {
 	case e.column.Type == "bit":
 		length = e.column.Size
-	case length > maxBits || isBitVarying(e.field):
+	case length > maxBits || e.field.isBitVarying():
 		length = 0
 	}
 	return fmt.Appendf(dst, "%0*b", max(length, 0), n)

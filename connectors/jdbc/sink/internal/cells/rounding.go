@@ -1,18 +1,15 @@
-package sink
+package cells
 
 import (
 	"bytes"
-	"context"
 	"errors"
-	"fmt"
-	"math"
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -45,66 +42,8 @@ func isChangedAsNumber(cell []byte) bool {
 	return len(cell) > float64Digits || !plainFraction.Match(cell)
 }
 
-const hasBeforeTriggerInMySQL = `
-SELECT EXISTS (SELECT 1 FROM information_schema.triggers
-	WHERE event_object_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND event_object_table = ?
-		AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' AND LOCATE(?, action_statement) > 0)`
-
-// silentLossesInPostgreSQL asks whether a table or one of its partitions is unlogged, and whether it hides rows from the user.
-const silentLossesInPostgreSQL = `
-SELECT COALESCE(bool_or(relpersistence = 'u'), false), COALESCE(row_security_active(to_regclass($1)), false)
-FROM pg_class WHERE oid = to_regclass($1) OR oid IN (SELECT relid FROM pg_partition_tree(to_regclass($1)))`
-
-// warnOfSilentLosses warns if a table of PostgreSQL can lose changes without an error.
-func (t *task) warnOfSilentLosses(ctx context.Context, target *table) error {
-	var isUnlogged, hidesRows bool
-	row := t.db.QueryRowContext(ctx, silentLossesInPostgreSQL, t.db.Dialect.QuoteTable(target.name))
-	if err := row.Scan(&isUnlogged, &hidesRows); err != nil {
-		return fmt.Errorf("finding out how table %s is stored: %w", target.name, err)
-	}
-
-	if isUnlogged {
-		t.status.warn("table %s is UNLOGGED. A crash of the database empties it, and the connector does not fill it again",
-			target.name)
-	}
-	if hidesRows {
-		t.status.warn("table %s has row-level security. Deletes and updates of rows that its policies hide do nothing, "+
-			"without an error. Give the user BYPASSRLS, or policies for all rows", target.name)
-	}
-	return nil
-}
-
-// warnOfRepeatedHour warns if two instants can become the same key when the clocks go back.
-func (t *task) warnOfRepeatedHour(target *table, f field, c *column) {
-	isInstant := f.kind == instantKind || f.kind == zonedTimestampKind
-	_, nextChange := time.Now().In(t.db.Zone).ZoneBounds()
-	if f.isKey && isInstant && c.kind == localTimestampKind && !nextChange.IsZero() {
-		t.status.warn("key column %s of table %s has no time zone. When the clocks of db.timezone go back, two instants get the "+
-			"same key there, and one row replaces the other. Give the column a zone, or set db.timezone=UTC", c.Name, target.name)
-	}
-}
-
-// describeLosses finds out how the columns of a table change values, where their types alone don't tell.
-func (t *task) describeLosses(ctx context.Context, target *table) (err error) {
-	for _, c := range target.columns {
-		switch d := t.db.Dialect; {
-		case d.IsMySQL() && c.Type == "timestamp" && !c.IsNullable: // other types refuse a null
-			var mayBeSet bool // by a trigger that names the column
-			row := t.db.QueryRowContext(ctx, hasBeforeTriggerInMySQL, target.name.Catalog, target.name.Table, c.Name)
-			err = row.Scan(&mayBeSet)
-			c.replacesNull = !mayBeSet
-		case d == sqldb.PostgreSQL && (c.Type == "money" || c.Type == "money[]"):
-			err = t.db.QueryRowContext(ctx, "SELECT scale(0::money::numeric)").Scan(&c.moneyScale)
-		}
-		if err != nil {
-			return fmt.Errorf("finding out how column %s of table %s stores values: %w", c.Name, target.name, err)
-		}
-	}
-	return nil
-}
-
 // losesSpaces reports whether the database would cut the spaces at the end of a cell that is too long.
-func (e *encoder) losesSpaces(cell []byte) bool {
+func (e *Encoder) losesSpaces(cell []byte) bool {
 	c := e.column
 	if len(cell) == 0 || !unicode.IsSpace(rune(cell[len(cell)-1])) || e.dialect == sqldb.SQLite {
 		return false
@@ -124,21 +63,21 @@ func (e *encoder) losesSpaces(cell []byte) bool {
 var mySQLTextBytes = map[string]int{"tinytext": 1<<8 - 1, "text": 1<<16 - 1, "mediumtext": 1<<24 - 1}
 
 // rounds reports whether the column rounds the cell for a number.
-func (e *encoder) rounds(cell []byte) bool {
+func (e *Encoder) rounds(cell []byte) bool {
 	c := e.column
-	hasScale := c.Scale >= 0 || c.kind == decimalKind && c.Size > 0 && e.dialect == sqldb.PostgreSQL
+	hasScale := c.Scale >= 0 || c.Kind == table.Decimal && c.Size > 0 && e.dialect == sqldb.PostgreSQL
 	if hasScale && e.dialect != sqldb.SQLite && e.exceedsScale(cell, c.Scale) { // SQLite does not heed a scale
 		return true
 	}
 
 	bits := floatBits(e.dialect, c)
-	if e.dialect == sqldb.SQLite && e.field.kind == float64Kind { // it stays a float in a column of decimals
+	if e.dialect == sqldb.SQLite && e.field.Kind == table.Float64 { // it stays a float in a column of decimals
 		bits = 64
 	}
 	switch {
-	case bits == 0, e.field.kind == float32Kind:
+	case bits == 0, e.field.Kind == table.Float32:
 		return false
-	case bits == 64 && e.field.kind == float64Kind && e.field.schema != jsonNumber:
+	case bits == 64 && e.field.Kind == table.Float64 && !e.field.IsJSONText():
 		return false
 	case bits == 64 && len(cell) <= float64Digits && !bytes.ContainsAny(cell, "eE"):
 		return false
@@ -147,8 +86,8 @@ func (e *encoder) rounds(cell []byte) bool {
 }
 
 // exceedsScale reports whether a number has digits that a scale has no place for.
-func (e *encoder) exceedsScale(cell []byte, scale int) bool {
-	if e.field.kind == float32Kind { // its cell may have the digits of a float64
+func (e *Encoder) exceedsScale(cell []byte, scale int) bool {
+	if e.field.Kind == table.Float32 { // its cell may have the digits of a float64
 		f, _ := strconv.ParseFloat(string(cell), 32)
 		cell = strconv.AppendFloat(nil, f, 'e', -1, 32)
 	}
@@ -159,9 +98,9 @@ func (e *encoder) exceedsScale(cell []byte, scale int) bool {
 }
 
 // floatBits returns the size of the floats in a column, or 0 if it holds none.
-func floatBits(d sqldb.Dialect, c *column) int {
+func floatBits(d sqldb.Dialect, c *Column) int {
 	switch {
-	case c.kind != float64Kind:
+	case c.Kind != table.Float64:
 		return 0
 	case d == sqldb.SQLite: // all its floats are doubles
 		return 64
@@ -174,7 +113,7 @@ func floatBits(d sqldb.Dialect, c *column) int {
 // isRoundedInFloat reports whether a float rounds a number. Nothing is lost if the float gives the same digits back.
 func isRoundedInFloat(cell []byte, bits int) bool {
 	f, _ := strconv.ParseFloat(string(cell), bits)
-	if math.IsNaN(f) || math.IsInf(f, 0) { // the database refuses a number that is too large
+	if !table.IsFinite(f) { // the database refuses a number that is too large
 		return false
 	}
 
@@ -200,9 +139,19 @@ func appendDigits(dst, number []byte) (digits []byte, exponent int) {
 	return digits, exponent - len(fraction) + len(all) - len(digits)
 }
 
-// takeRounding reports whether the column rounds a number since the last call, or an element of an array.
-func (e *encoder) takeRounding() bool {
-	isRounded := e.element != nil && e.element.takeRounding() || e.isRounded
+// TakeRounding reports whether the column rounds a number since the last call, or an element of an array.
+func (e *Encoder) TakeRounding() bool {
+	isRounded := e.element != nil && e.element.TakeRounding() || e.isRounded
 	e.isRounded = false
 	return isRounded
+}
+
+// TakeCalendarDoubt reports whether the encoder has got a date that depends on a calendar which the user has not named. It does so
+// only once.
+func (e *Encoder) TakeCalendarDoubt() bool {
+	if !e.hasOldDate || !e.field.IsCalendarAssumed {
+		return false
+	}
+	e.field.IsCalendarAssumed = false
+	return true
 }
