@@ -30,8 +30,8 @@ type Change struct {
 }
 
 // AddChange completes the validation of a configuration that replaces another one.
-func (r *Runtime) AddChange(v *Validation, change Change) {
-	if !r.SameClass(change.Before[connectorClassKey], change.After[connectorClassKey]) {
+func (val *validator) AddChange(v *Validation, change Change) {
+	if !val.SameClass(change.Before[connectorClassKey], change.After[connectorClassKey]) {
 		return
 	}
 
@@ -112,7 +112,7 @@ var dataLossCodes = map[connectapi.Effect]string{
 
 // AddStoredOffsets warns that a new connector goes on from the offsets of an earlier one with its name. Users delete a
 // connector and create it again to make it begin anew, and wonder why nothing comes.
-func (r *Runtime) AddStoredOffsets(ctx context.Context, v *Validation, cfg map[string]string) {
+func (val *validator) AddStoredOffsets(ctx context.Context, v *Validation, cfg map[string]string) {
 	// Offsets in other places are there on purpose, and a validation must neither create a topic nor wait for another cluster.
 	keysOfOtherPlaces := []string{
 		offsetTopicKey, "consumer.override.group.id", "consumer.override.bootstrap.servers", "producer.override.bootstrap.servers",
@@ -125,7 +125,7 @@ func (r *Runtime) AddStoredOffsets(ctx context.Context, v *Validation, cfg map[s
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	name := cfg["name"]
-	if positions, err := r.Offsets(ctx, name, cfg); err != nil || len(positions) == 0 { // the tasks report such an error
+	if positions, err := val.offsetEditor.Offsets(ctx, name, cfg); err != nil || len(positions) == 0 { // the tasks report such an error
 		return
 	}
 

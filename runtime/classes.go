@@ -20,9 +20,9 @@ type PluginClass struct {
 }
 
 // Classes returns the connectors and, if not only these are wanted, also the transforms, predicates and converters.
-func (r *Runtime) Classes(connectorsOnly bool) []PluginClass {
+func (val *validator) Classes(connectorsOnly bool) []PluginClass {
 	var all []PluginClass
-	for _, c := range r.plugins.All() {
+	for _, c := range val.plugins.All() {
 		for _, name := range c.Names() {
 			all = append(all, PluginClass{Class: name, Type: c.Type(), Version: c.Version})
 		}
@@ -45,7 +45,7 @@ func (r *Runtime) Classes(connectorsOnly bool) []PluginClass {
 }
 
 // Definitions returns the configuration keys of a class of any type. A connector's include those of the framework.
-func (r *Runtime) Definitions(ctx context.Context, wanted plugins.Selector) ([]connectapi.ConfigKey, error) {
+func (val *validator) Definitions(ctx context.Context, wanted plugins.Selector) ([]connectapi.ConfigKey, error) {
 	class := wanted.Class
 	if definition, err := transform.PredicateDefinition(class); err == nil {
 		return definition.Keys(), nil
@@ -57,7 +57,7 @@ func (r *Runtime) Definitions(ctx context.Context, wanted plugins.Selector) ([]c
 		return definition.Keys(), nil
 	}
 
-	connectorClass, err := r.plugins.Find(ctx, wanted)
+	connectorClass, err := val.plugins.Find(ctx, wanted)
 	if err != nil {
 		return nil, err
 	}
@@ -68,8 +68,8 @@ func (r *Runtime) Definitions(ctx context.Context, wanted plugins.Selector) ([]c
 // SameClass reports whether the class in a request's path is that of a configuration. Like Kafka Connect it takes any
 // end of the class's name, such as the name without its package, and ignores "Connector" at the end. It also takes
 // another name of the same class.
-func (r *Runtime) SameClass(inPath, inConfig string) bool {
-	if class := r.plugins.Lookup(inPath); class != nil && class == r.plugins.Lookup(inConfig) {
+func (val *validator) SameClass(inPath, inConfig string) bool {
+	if class := val.plugins.Lookup(inPath); class != nil && class == val.plugins.Lookup(inConfig) {
 		return true
 	}
 

@@ -9,33 +9,33 @@ import (
 
 // MayNeedCleanup reports whether a connector may keep something in the other system that has to be removed at its
 // deletion. That is also so for a source whose plugin is missing, since only the plugin knows.
-func (r *Runtime) MayNeedCleanup(ctx context.Context, cfg map[string]string) bool {
-	if r.isSink(cfg) {
+func (o *sourceOperator) MayNeedCleanup(ctx context.Context, cfg map[string]string) bool {
+	if o.isSink(cfg) {
 		return false
 	}
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+	class, err := o.plugins.Find(ctx, plugins.SelectorOf(cfg))
 	return err != nil || class.CleansUp
 }
 
 // CleanUp has a source remove what it keeps in the other system, see [connectapi.Source.Delete]. Its tasks must have
 // ended. The configuration may hold references.
-func (r *Runtime) CleanUp(ctx context.Context, connector string, cfg map[string]string) (err error) {
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+func (o *sourceOperator) CleanUp(ctx context.Context, connector string, cfg map[string]string) (err error) {
+	class, err := o.plugins.Find(ctx, plugins.SelectorOf(cfg))
 	if err != nil {
 		return err
 	}
-	resolved, err := r.resolve(cfg)
+	resolved, err := o.resolve(cfg)
 	if err != nil {
 		return err
 	}
 	defer func() { err = resolved.HideInError(err) }()
 
-	committed, err := r.Offsets(ctx, connector, cfg)
+	committed, err := o.offsetEditor.Offsets(ctx, connector, cfg)
 	if err != nil {
 		return fmt.Errorf("reading its offsets: %w", err)
 	}
 
-	process, err := r.startPlugin(ctx, class, OwnerOf(cfg).User, r.pluginLog(connector, class, resolved))
+	process, err := o.startPlugin(ctx, class, OwnerOf(cfg).User, o.pluginLog(connector, class, resolved))
 	if err != nil {
 		return err
 	}

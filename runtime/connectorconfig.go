@@ -11,14 +11,14 @@ import (
 )
 
 // resolve resolves the references in a connector's configuration, and checks that this worker allows the result.
-func (r *Runtime) resolve(cfg map[string]string) (*providers.Resolved, error) {
-	resolved, err := r.secretsOf(cfg["name"], cfg).Resolve(cfg["name"], cfg, r.KeysOf(cfg))
+func (e *environment) resolve(cfg map[string]string) (*providers.Resolved, error) {
+	resolved, err := e.secretsOf(cfg["name"], cfg).Resolve(cfg["name"], cfg, e.KeysOf(cfg))
 	if err != nil {
 		return nil, err
 	}
 
-	if err = r.checkAllowed(resolved.Values); err == nil {
-		err = r.rightsOf(cfg["name"], cfg).requireOwnResources(resolved.Values)
+	if err = e.checkAllowed(resolved.Values); err == nil {
+		err = e.rightsOf(cfg["name"], cfg).requireOwnResources(resolved.Values)
 	}
 	return resolved, resolved.HideInError(err)
 }
@@ -31,43 +31,43 @@ var frameworkPrefixes = []string{
 
 // resolveFrameworkKeys is like resolve, but leaves out the keys that only the plugin needs, except for more. A worker that
 // only answers a call need not know the password of a database.
-func (r *Runtime) resolveFrameworkKeys(cfg map[string]string, more ...string) (*providers.Resolved, error) {
+func (e *environment) resolveFrameworkKeys(cfg map[string]string, more ...string) (*providers.Resolved, error) {
 	needed := maps.Clone(cfg)
 	maps.DeleteFunc(needed, func(key, _ string) bool {
 		isIdentity := key == "name" || key == OwnerKey || key == ReloadOfKey
 		return !isIdentity && !slices.Contains(more, key) &&
 			!slices.ContainsFunc(frameworkPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	})
-	return r.resolve(needed)
+	return e.resolve(needed)
 }
 
 // checkAllowed returns an error if this worker does not allow a configuration. It may have been validated by a worker
 // with other settings.
-func (r *Runtime) checkAllowed(cfg map[string]string) error {
+func (e *environment) checkAllowed(cfg map[string]string) error {
 	for _, key := range ownTopicKeys {
-		if err := r.checkOwnTopic(key, cfg[key]); err != nil {
+		if err := e.checkOwnTopic(key, cfg[key]); err != nil {
 			return err
 		}
 	}
-	return r.checkOverrides(cfg)
+	return e.checkOverrides(cfg)
 }
 
 // ownTopicKeys name topics that the worker reads and writes for one connector.
 var ownTopicKeys = []string{offsetTopicKey, policy.DeadLetterTopicKey}
 
 // checkOwnTopic returns an error if a key names one of the worker's internal topics.
-func (r *Runtime) checkOwnTopic(key, topic string) error {
+func (e *environment) checkOwnTopic(key, topic string) error {
 	topic = strings.TrimSpace(topic)
-	isSharedOffsets := key == offsetTopicKey && topic == r.cfg.OffsetTopic
-	if slices.Contains(r.cfg.InternalTopics, topic) && !isSharedOffsets || topic == r.cfg.Secrets.Access.Topic() {
+	isSharedOffsets := key == offsetTopicKey && topic == e.cfg.OffsetTopic
+	if slices.Contains(e.cfg.InternalTopics, topic) && !isSharedOffsets || topic == e.cfg.Secrets.Access.Topic() {
 		return fmt.Errorf("Invalid value %s for configuration %s: this is an internal topic of the workers", topic, key)
 	}
 	return nil
 }
 
 // isSink reports whether a connector is a sink. If its plugin is missing, its keys tell.
-func (r *Runtime) isSink(cfg map[string]string) bool {
-	if class := r.plugins.Lookup(cfg[connectorClassKey]); class != nil {
+func (e *environment) isSink(cfg map[string]string) bool {
+	if class := e.plugins.Lookup(cfg[connectorClassKey]); class != nil {
 		return class.Sink
 	}
 	return cfg["topics"] != "" || cfg["topics.regex"] != ""
@@ -75,4 +75,6 @@ func (r *Runtime) isSink(cfg map[string]string) bool {
 
 // taskIDPrefix returns what precedes the task's number in the transactional id of a source task, as in Kafka Connect, and
 // in the group.instance.id of a sink task.
-func (r *Runtime) taskIDPrefix(connector string) string { return r.cfg.Group + "-" + connector + "-" }
+func (e *environment) taskIDPrefix(connector string) string {
+	return e.cfg.Group + "-" + connector + "-"
+}

@@ -29,7 +29,7 @@ import (
 type DeadLetters struct {
 	*deadletter.Queue
 
-	rt     *Runtime
+	rt     *deadLetterOpener
 	config *providers.Resolved
 	rights *connectorRights
 	owner  string // of the connector; "" if it has none
@@ -50,8 +50,8 @@ const (
 
 // WithDeadLetters calls use with the dead letter queue of a connector, whose configuration may hold references. If there is
 // none, the error is of the kind [connectapi.Config].
-func (r *Runtime) WithDeadLetters(ctx context.Context, connector string, cfg map[string]string, use func(*DeadLetters) error) error {
-	resolved, err := r.resolveFrameworkKeys(cfg)
+func (o *deadLetterOpener) WithDeadLetters(ctx context.Context, connector string, cfg map[string]string, use func(*DeadLetters) error) error {
+	resolved, err := o.resolveFrameworkKeys(cfg)
 	if err != nil {
 		return err
 	}
@@ -62,24 +62,24 @@ func (r *Runtime) WithDeadLetters(ctx context.Context, connector string, cfg map
 	}
 
 	// Whoever configures a connector can name any topic as its queue.
-	rights := r.rightsOf(connector, cfg)
+	rights := o.rightsOf(connector, cfg)
 	if err := cmp.Or(rights.require(access.Write, access.Topic, topic), requireOfCaller(ctx, access.Read, topic)); err != nil {
 		return resolved.HideInError(err)
 	}
 
-	cluster := r.clientsFor(resolved.Values).OfProducers(kafka.Overrides(resolved.Values, "producer"))
-	queue, err := deadletter.Open(ctx, cluster, connector, topic, r.cfg.ReplayNotes)
+	cluster := o.clientsFor(resolved.Values).OfProducers(kafka.Overrides(resolved.Values, "producer"))
+	queue, err := deadletter.Open(ctx, cluster, connector, topic, o.cfg.ReplayNotes)
 	if err != nil {
 		return resolved.HideInError(err)
 	}
 	defer queue.Close()
 	return resolved.HideInError(use(&DeadLetters{
 		Queue:  queue,
-		rt:     r,
+		rt:     o,
 		config: resolved,
 		rights: rights,
 		owner:  OwnerOf(cfg).User,
-		isSink: r.isSink(cfg),
+		isSink: o.isSink(cfg),
 	}))
 }
 
@@ -223,12 +223,12 @@ func (d *DeadLetters) checkCompare(ctx context.Context, topic string) error {
 }
 
 // newPipeline returns the transforms and converters of a source.
-func (r *Runtime) newPipeline(
+func (o *deadLetterOpener) newPipeline(
 	cfg map[string]string, rights *connectorRights, account *budget.Account,
 ) (source.Pipeline, error) {
 	transforms, transformsErr := transform.NewCharged(cfg, account)
-	options := r.converterOptions(rights, account)
-	converters, err := newConverters(cfg, r.cfg.Defaults, options)
+	options := o.converterOptions(rights, account)
+	converters, err := newConverters(cfg, o.cfg.Defaults, options)
 	return converters.after(transforms), errors.Join(transformsErr, err)
 }
 

@@ -20,7 +20,7 @@ func TestReplayWorksForTheOwnerOfItsConnector(t *testing.T) {
 	config := &providers.Resolved{Values: map[string]string{OwnerKey: FormatOwner(access.Identity{User: "shop"})}}
 
 	for _, isSink := range []bool{true, false} {
-		producer, err := (&DeadLetters{rt: r.Runtime, config: config, isSink: isSink}).newProducer()
+		producer, err := (&DeadLetters{rt: r.deadLetterOpener, config: config, isSink: isSink}).newProducer()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func TestReplayNeedsTheRightOfItsCaller(t *testing.T) {
 }
 
 func TestReplayOfASourceCountsForItsOwner(t *testing.T) {
-	rt := &Runtime{budgets: budget.New(budget.Config{Bytes: taskSize / 2}, prometheus.NewRegistry())}
+	rt := &deadLetterOpener{environment: &environment{budgets: budget.New(budget.Config{Bytes: taskSize / 2}, prometheus.NewRegistry())}}
 	letters := &DeadLetters{rt: rt, config: &providers.Resolved{}, owner: "alice"}
 
 	_, err := letters.Replay(t.Context(), deadletter.ReplayRequest{DryRun: true})

@@ -15,12 +15,18 @@
 //   - rights.go: what a connector may read and write; secrets.go: restarts when a secret has changed
 //   - memory.go: charging tasks and plugin processes to the budget of their owner
 //   - drain.go: waiting until tasks have stopped
-//   - status.go, observe.go, configwarnings.go, metrics.go and processmetrics.go: what users see of all this
+//   - status.go, observe.go, conditions.go, configwarnings.go and the files of metrics: what users see of all this
 //
 // The package does not take part in the worker group; the caller tells it when this worker has lost its place there. It
-// also validates connectors' configurations (validate.go, unusedkeys.go, conflicts.go), and creates and reads topics for
-// source tasks (topics.go, readtopic.go). For users it changes offsets (offsets.go, offsetstore.go) and opens dead letter
-// queues (deadletters.go).
+// knows no connector by name, and goes by the capabilities that plugins declare. The [Runtime] consists of these parts:
+//
+//   - environment resolves a configuration into secrets, permissions, clients and a plugin process, for all other parts
+//   - supervisor makes the runners
+//   - validator checks configurations (validate.go, unusedkeys.go, changes.go, conflicts.go)
+//   - offsetEditor reads and changes offsets (offsets.go)
+//   - rebuilder does the steps of a reload that need the plugin (reload.go)
+//   - sourceOperator sends signals and cleans up (signals.go, cleanup.go)
+//   - deadLetterOpener opens dead letter queues (deadletters.go)
 //
 // Invariants
 //

@@ -52,8 +52,8 @@ func (r *Runner) nextTaskToEnd() *task {
 const defaultStopGrace = 30 * time.Second
 
 // overdueAfter returns a channel that is closed if something has not ended in time after ctx has. Then it also calls report.
-func (r *Runtime) overdueAfter(ctx context.Context, ended <-chan struct{}, report func()) <-chan struct{} {
-	overdue, limit := make(chan struct{}), r.cfg.DrainTimeout+cmp.Or(r.stopGrace, defaultStopGrace)
+func (s *supervisor) overdueAfter(ctx context.Context, ended <-chan struct{}, report func()) <-chan struct{} {
+	overdue, limit := make(chan struct{}), s.cfg.DrainTimeout+cmp.Or(s.stopGrace, defaultStopGrace)
 	context.AfterFunc(ctx, func() {
 		timer := time.NewTimer(limit)
 		defer timer.Stop()
@@ -77,9 +77,9 @@ const lostDrainTimeout = 500 * time.Millisecond
 var errMembershipLost = errors.New("this worker lost its place in the group")
 
 // drainTimeout returns how long a task may take to stop. stopped is its context, which has ended.
-func (r *Runtime) drainTimeout(stopped context.Context) time.Duration {
+func (s *supervisor) drainTimeout(stopped context.Context) time.Duration {
 	if errors.Is(context.Cause(stopped), errMembershipLost) {
-		return min(r.cfg.DrainTimeout, lostDrainTimeout)
+		return min(s.cfg.DrainTimeout, lostDrainTimeout)
 	}
-	return r.cfg.DrainTimeout
+	return s.cfg.DrainTimeout
 }

@@ -69,8 +69,8 @@ func exactlyOnceKeys() []connectapi.ConfigKey {
 }
 
 // exactlyOnce returns how the tasks of a source write exactly once, or nil if the worker lets them write at least once.
-func (r *Runtime) exactlyOnce(cfg map[string]string) *source.ExactlyOnce {
-	if !r.cfg.ExactlyOnce {
+func (e *environment) exactlyOnce(cfg map[string]string) *source.ExactlyOnce {
+	if !e.cfg.ExactlyOnce {
 		return nil
 	}
 
@@ -79,7 +79,7 @@ func (r *Runtime) exactlyOnce(cfg map[string]string) *source.ExactlyOnce {
 	interval := time.Duration(min(max(ms, 0), maxTransactionTimeout.Milliseconds())) * time.Millisecond
 	return &source.ExactlyOnce{
 		Boundary: source.Boundary(strings.ToLower(strings.TrimSpace(boundary))),
-		Interval: cmp.Or(interval, r.cfg.OffsetCommitInterval),
+		Interval: cmp.Or(interval, e.cfg.OffsetCommitInterval),
 	}
 }
 

@@ -22,7 +22,7 @@ const (
 
 // openAccount charges a task to the owner of its connector, before anything is made from its configuration. If the task
 // takes too much later, its context ends.
-func (r *Runtime) openAccount(t *task, connectorConfig, taskConfig map[string]string) (*budget.Account, error) {
+func (s *supervisor) openAccount(t *task, connectorConfig, taskConfig map[string]string) (*budget.Account, error) {
 	owner := OwnerOf(t.spec.Connector).User
 	if owner == "" {
 		return nil, nil
@@ -40,13 +40,13 @@ func (r *Runtime) openAccount(t *task, connectorConfig, taskConfig map[string]st
 			bytes += javaregexp.BytesPerPatternByte * len(value)
 		}
 	}
-	return r.budgets.OpenTask(owner, bytes, t.cancel)
+	return s.budgets.OpenTask(owner, bytes, t.cancel)
 }
 
 // checkTransformMemory returns an error if the transforms of one task would take more than a quarter of their owner's budget.
 // Validation must not make those.
-func (r *Runtime) checkTransformMemory(cfg map[string]string) error {
-	bytes, limit := int64(transform.MemorySize(cfg)), r.cfg.UserMemory.Bytes/4
+func (e *environment) checkTransformMemory(cfg map[string]string) error {
+	bytes, limit := int64(transform.MemorySize(cfg)), e.cfg.UserMemory.Bytes/4
 	if cfg[OwnerKey] == "" || limit == 0 || bytes <= limit {
 		return nil
 	}
@@ -55,15 +55,15 @@ func (r *Runtime) checkTransformMemory(cfg map[string]string) error {
 }
 
 // startPlugin starts a plugin process, which is charged to an owner until it ends. The caller stops it.
-func (r *Runtime) startPlugin(
+func (e *environment) startPlugin(
 	ctx context.Context, class *plugins.ConnectorClass, owner string, log *slog.Logger,
 ) (*host.Process, error) {
-	process, err := r.plugins.Start(ctx, class, log)
+	process, err := e.plugins.Start(ctx, class, log)
 	if err != nil {
 		return nil, err
 	}
 
-	if account := r.budgets.OpenPlugin(owner, process.ResidentBytes, process.KillFor); account != nil {
+	if account := e.budgets.OpenPlugin(owner, process.ResidentBytes, process.KillFor); account != nil {
 		go func() {
 			<-process.Done()
 			account.Close()

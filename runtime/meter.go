@@ -28,12 +28,12 @@ type trafficMeter struct {
 	storedAt time.Time
 }
 
-func (r *Runtime) openMeter(connector string, id int, task observable, skipped func() int64) *trafficMeter {
+func (s *supervisor) openMeter(connector string, id int, task observable, skipped func() int64) *trafficMeter {
 	m := &trafficMeter{task: task, skipped: skipped, storedAt: time.Now()}
 	if _, isSink := task.(meteredSink); isSink {
-		m.Meter = r.traffic.Sink(connector, id)
+		m.Meter = s.traffic.Sink(connector, id)
 	} else {
-		m.Meter = r.traffic.Source(connector, id)
+		m.Meter = s.traffic.Source(connector, id)
 	}
 	return m
 }
@@ -70,4 +70,4 @@ func (m *trafficMeter) delayOf(sink meteredSink, now time.Time) float64 {
 }
 
 // Traffic returns the store with the numbers of the tasks on this worker.
-func (r *Runtime) Traffic() *traffic.Store { return &r.traffic }
+func (s *supervisor) Traffic() *traffic.Store { return &s.traffic }

@@ -16,15 +16,15 @@ import (
 )
 
 // Offsets returns the committed offsets of a connector, whose configuration may hold references.
-func (r *Runtime) Offsets(ctx context.Context, connector string, cfg map[string]string) (_ []connectapi.Position, err error) {
-	resolved, err := r.resolveFrameworkKeys(cfg)
+func (e *offsetEditor) Offsets(ctx context.Context, connector string, cfg map[string]string) (_ []connectapi.Position, err error) {
+	resolved, err := e.resolveFrameworkKeys(cfg)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = resolved.HideInError(err) }()
 
-	if r.isSink(cfg) {
-		group, err := r.openGroup(connector, resolved.Values)
+	if e.isSink(cfg) {
+		group, err := e.openGroup(connector, resolved.Values)
 		if err != nil {
 			return nil, err
 		}
@@ -32,7 +32,7 @@ func (r *Runtime) Offsets(ctx context.Context, connector string, cfg map[string]
 		return group.Committed(ctx)
 	}
 
-	store, err := r.openOffsetStore(ctx, connector, resolved.Values, nil)
+	store, err := e.openOffsetStore(ctx, connector, resolved.Values, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -41,14 +41,14 @@ func (r *Runtime) Offsets(ctx context.Context, connector string, cfg map[string]
 }
 
 // SinkLag returns the number of records that follow the committed offsets of a sink, whose configuration may hold references.
-func (r *Runtime) SinkLag(ctx context.Context, connector string, cfg map[string]string) (_ int64, err error) {
-	resolved, err := r.resolveFrameworkKeys(cfg)
+func (e *offsetEditor) SinkLag(ctx context.Context, connector string, cfg map[string]string) (_ int64, err error) {
+	resolved, err := e.resolveFrameworkKeys(cfg)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = resolved.HideInError(err) }()
 
-	group, err := r.openGroup(connector, resolved.Values)
+	group, err := e.openGroup(connector, resolved.Values)
 	if err != nil {
 		return 0, err
 	}
@@ -74,23 +74,23 @@ type EditedOffsets struct {
 }
 
 // EditOffsets changes the offsets of a connector. An error of the kind [connectapi.Config] means that the request is wrong.
-func (r *Runtime) EditOffsets(ctx context.Context, edit OffsetsEdit) (result EditedOffsets, err error) {
-	resolved, err := r.resolve(edit.Config)
+func (e *offsetEditor) EditOffsets(ctx context.Context, edit OffsetsEdit) (result EditedOffsets, err error) {
+	resolved, err := e.resolve(edit.Config)
 	if err != nil {
 		return result, err
 	}
 
 	edit.Config = resolved.Values
-	if r.isSink(edit.Config) {
-		result.Changes, err = r.editSinkOffsets(ctx, edit)
+	if e.isSink(edit.Config) {
+		result.Changes, err = e.editSinkOffsets(ctx, edit)
 	} else {
-		result, err = r.editSourceOffsets(ctx, edit, resolved)
+		result, err = e.editSourceOffsets(ctx, edit, resolved)
 	}
 	return result, resolved.HideInError(err)
 }
 
-func (r *Runtime) editSinkOffsets(ctx context.Context, edit OffsetsEdit) ([]offsets.Change, error) {
-	group, err := r.openGroup(edit.Connector, edit.Config)
+func (e *offsetEditor) editSinkOffsets(ctx context.Context, edit OffsetsEdit) ([]offsets.Change, error) {
+	group, err := e.openGroup(edit.Connector, edit.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -107,31 +107,31 @@ func (r *Runtime) editSinkOffsets(ctx context.Context, edit OffsetsEdit) ([]offs
 }
 
 // openGroup returns the consumer group of a sink. The caller has to close its client.
-func (r *Runtime) openGroup(connector string, cfg map[string]string) (*offsets.Group, error) {
+func (e *offsetEditor) openGroup(connector string, cfg map[string]string) (*offsets.Group, error) {
 	overrides := kafka.Overrides(cfg, "consumer")
-	client, err := r.clientsFor(cfg).ConsumerCluster("connector-offsets-"+connector, overrides)
+	client, err := e.clientsFor(cfg).ConsumerCluster("connector-offsets-"+connector, overrides)
 	if err != nil {
 		return nil, err
 	}
 
-	rights := r.rightsOf(connector, cfg)
+	rights := e.rightsOf(connector, cfg)
 	listTopics := func(ctx context.Context) ([]string, error) {
-		return sink.ListTopics(ctx, r.clientsFor(cfg), cfg, rights.mayRead)
+		return sink.ListTopics(ctx, e.clientsFor(cfg), cfg, rights.mayRead)
 	}
 	return &offsets.Group{
 		Admin:          kadm.NewClient(client),
-		Name:           r.consumerGroup(connector, cfg),
+		Name:           e.consumerGroup(connector, cfg),
 		ListTopics:     listTopics,
 		MayRead:        rights.mayRead,
-		InstancePrefix: r.taskIDPrefix(connector),
-		StartsAtEnd:    r.clients.ConsumerSetting("auto.offset.reset", overrides) == "latest",
+		InstancePrefix: e.taskIDPrefix(connector),
+		StartsAtEnd:    e.clients.ConsumerSetting("auto.offset.reset", overrides) == "latest",
 	}, nil
 }
 
-func (r *Runtime) editSourceOffsets(
+func (e *offsetEditor) editSourceOffsets(
 	ctx context.Context, edit OffsetsEdit, config *providers.Resolved,
 ) (result EditedOffsets, err error) {
-	store, err := r.openOffsetStore(ctx, edit.Connector, edit.Config, nil)
+	store, err := e.openOffsetStore(ctx, edit.Connector, edit.Config, nil)
 	if err != nil {
 		return result, err
 	}
@@ -141,11 +141,11 @@ func (r *Runtime) editSourceOffsets(
 		return result, err
 	}
 
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(edit.Config))
+	class, err := e.plugins.Find(ctx, plugins.SelectorOf(edit.Config))
 	if err != nil {
 		return result, err
 	}
-	process, err := r.startPlugin(ctx, class, OwnerOf(edit.Config).User, r.pluginLog(edit.Connector, class, config))
+	process, err := e.startPlugin(ctx, class, OwnerOf(edit.Config).User, e.pluginLog(edit.Connector, class, config))
 	if err != nil {
 		return result, err
 	}
@@ -156,7 +156,7 @@ func (r *Runtime) editSourceOffsets(
 		return result, err
 	}
 	positions := offsets.Positions(result.Changes)
-	if err := r.checkRoom(ctx, edit, positions); err != nil {
+	if err := e.checkRoom(ctx, edit, positions); err != nil {
 		return result, err
 	}
 
@@ -166,11 +166,11 @@ func (r *Runtime) editSourceOffsets(
 	}
 
 	return result, edit.Guard(func(ctx context.Context) error {
-		if err := r.checkRoom(ctx, edit, positions); err != nil { // other edits may have been stored meanwhile
+		if err := e.checkRoom(ctx, edit, positions); err != nil { // other edits may have been stored meanwhile
 			return err
 		}
 
-		firstTask := r.taskIDPrefix(edit.Connector) + "0"
+		firstTask := e.taskIDPrefix(edit.Connector) + "0"
 		if err := store.overwrite(ctx, edit.Connector, firstTask, positions); err != nil {
 			return fmt.Errorf("writing the offsets of connector %s: %w", edit.Connector, err)
 		}
@@ -180,12 +180,12 @@ func (r *Runtime) editSourceOffsets(
 
 // checkRoom returns an error if an edit would add too much to the workers' offset topic, which every worker has in
 // memory. That topic also gets the edits of a connector that has its own.
-func (r *Runtime) checkRoom(ctx context.Context, edit OffsetsEdit, positions []connectapi.Position) error {
+func (e *offsetEditor) checkRoom(ctx context.Context, edit OffsetsEdit, positions []connectapi.Position) error {
 	if !edit.IsLimited {
 		return nil
 	}
 
-	hasRoom, err := r.offsets.HasRoom(ctx, edit.Connector, positions)
+	hasRoom, err := e.offsets.HasRoom(ctx, edit.Connector, positions)
 	if err != nil || hasRoom {
 		return err
 	}

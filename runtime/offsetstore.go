@@ -77,19 +77,19 @@ type offsetStore struct {
 }
 
 // openOffsetStore opens the offsets of a connector. account may be nil.
-func (r *Runtime) openOffsetStore(
+func (e *environment) openOffsetStore(
 	ctx context.Context, connector string, cfg map[string]string, account *budget.Account,
 ) (_ *offsetStore, err error) {
-	s := &offsetStore{shared: r.offsets, clients: r.clientsFor(cfg).ChargedTo(account), overrides: kafka.Overrides(cfg, "producer")}
+	s := &offsetStore{shared: e.offsets, clients: e.clientsFor(cfg).ChargedTo(account), overrides: kafka.Overrides(cfg, "producer")}
 	cluster := s.clients.OfProducers(s.overrides)
-	s.isRemote = !slices.Equal(cluster.Bootstrap(), r.clients.Bootstrap())
+	s.isRemote = !slices.Equal(cluster.Bootstrap(), e.clients.Bootstrap())
 
-	topic := cmp.Or(strings.TrimSpace(cfg[offsetTopicKey]), r.cfg.OffsetTopic)
-	if topic == r.cfg.OffsetTopic && !s.isRemote {
+	topic := cmp.Or(strings.TrimSpace(cfg[offsetTopicKey]), e.cfg.OffsetTopic)
+	if topic == e.cfg.OffsetTopic && !s.isRemote {
 		return s, nil
 	}
 
-	s.own, err = r.cfg.OpenOffsetTopic(ctx, OwnOffsetTopic{
+	s.own, err = e.cfg.OpenOffsetTopic(ctx, OwnOffsetTopic{
 		Cluster:   cluster,
 		Topic:     topic,
 		Connector: connector,

@@ -69,14 +69,14 @@ func (p OverridePolicy) refused(cfg map[string]string) map[string]error {
 
 // refusedOverrides returns an error for each key of a connector's configuration that the policy refuses, or that could make
 // the worker read or load what it should not.
-func (r *Runtime) refusedOverrides(cfg map[string]string) map[string]error {
+func (e *environment) refusedOverrides(cfg map[string]string) map[string]error {
 	refused := map[string]error{}
 	for key, value := range cfg {
-		if err := r.checkClientSetting(key, strings.TrimSpace(value)); err != nil {
+		if err := e.checkClientSetting(key, strings.TrimSpace(value)); err != nil {
 			refused[key] = err
 		}
 	}
-	maps.Copy(refused, r.cfg.Overrides.refused(cfg))
+	maps.Copy(refused, e.cfg.Overrides.refused(cfg))
 	return refused
 }
 
@@ -88,9 +88,9 @@ var (
 	oauthURL      = regexp.MustCompile(`^sasl\.oauthbearer\..*\.url$`)
 )
 
-func (r *Runtime) checkClientSetting(key, value string) error {
+func (e *environment) checkClientSetting(key, value string) error {
 	const allowed = "connector.client.config.override.allowed"
-	policy, setting := r.cfg.Overrides, ""
+	policy, setting := e.cfg.Overrides, ""
 	if groups := clientSetting.FindStringSubmatch(key); groups != nil {
 		setting = groups[1]
 	}
@@ -106,11 +106,11 @@ func (r *Runtime) checkClientSetting(key, value string) error {
 		return fmt.Errorf("a connector may only name the URLs in the worker's %s.urls", allowed)
 	case !storeLocation.MatchString(setting):
 		return nil
-	case providers.IsInside(value, r.cfg.Secrets.PrivatePaths):
+	case providers.IsInside(value, e.cfg.Secrets.PrivatePaths):
 		return fmt.Errorf("%s belongs to the server's own data, which connectors can't read", value)
 	}
 
-	isLimited := len(policy.AllowedPaths) > 0 || !r.cfg.Secrets.Access.IsOpen()
+	isLimited := len(policy.AllowedPaths) > 0 || !e.cfg.Secrets.Access.IsOpen()
 	if isLimited && !providers.IsInside(value, policy.AllowedPaths) {
 		return fmt.Errorf("%s does not exist, or is outside the worker's %s.paths", value, allowed)
 	}
@@ -119,8 +119,8 @@ func (r *Runtime) checkClientSetting(key, value string) error {
 
 // checkOverrides returns all that refusedOverrides does as one error. Tasks need it because their connector may have been
 // created under another policy.
-func (r *Runtime) checkOverrides(cfg map[string]string) error {
-	refused := r.refusedOverrides(cfg)
+func (e *environment) checkOverrides(cfg map[string]string) error {
+	refused := e.refusedOverrides(cfg)
 	var errs []error
 	for _, key := range slices.Sorted(maps.Keys(refused)) {
 		errs = append(errs, fmt.Errorf("%s: %w", key, refused[key]))

@@ -61,7 +61,7 @@ func TestOverridePolicies(t *testing.T) {
 			if d := cmp.Diff(c.refused, slices.Sorted(maps.Keys(policy.refused(cfg)))); d != "" {
 				t.Error(d)
 			}
-			r := &Runtime{cfg: Config{Overrides: policy}}
+			r := &environment{cfg: Config{Overrides: policy}}
 			if err := r.checkOverrides(cfg); (err != nil) != (len(c.refused) > 0) {
 				t.Errorf("checkOverrides returns %v", err)
 			}
@@ -89,7 +89,7 @@ func TestUnknownOverridePolicyIsRefused(t *testing.T) {
 }
 
 func TestConsumerGroupOfTheWorkerCountsUnlessItIsOverridden(t *testing.T) {
-	r := &Runtime{cfg: Config{Defaults: map[string]string{"consumer.group.id": "shared"}}}
+	r := &environment{cfg: Config{Defaults: map[string]string{"consumer.group.id": "shared"}}}
 
 	for want, cfg := range map[string]map[string]string{"shared": nil, "own": {consumerGroupKey: "own"}} {
 		if got := r.consumerGroup("c", cfg); got != want {
@@ -108,7 +108,7 @@ func TestOverridesCannotMakeTheWorkerLoadOrReadThings(t *testing.T) {
 	if err := os.Symlink(other+"/worker.p12", filepath.Join(allowed, "link")); err != nil {
 		t.Fatal(err)
 	}
-	r := &Runtime{cfg: Config{
+	r := &environment{cfg: Config{
 		Overrides: OverridePolicy{AllowedPaths: []string{allowed}, AllowedURLs: []string{"https://idp/token"}},
 		Secrets:   providers.Resolver{Access: access.NewStore(access.Config{})},
 	}}

@@ -34,22 +34,22 @@ func IsWorkersReloadKey(key string) bool {
 }
 
 // CanReload reports whether a connector is a sink that can be reloaded with its configuration.
-func (r *Runtime) CanReload(ctx context.Context, cfg map[string]string) bool {
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+func (b *rebuilder) CanReload(ctx context.Context, cfg map[string]string) bool {
+	class, err := b.plugins.Find(ctx, plugins.SelectorOf(cfg))
 	return err == nil && class.Sink && plugins.CapabilitiesOf(class, cfg).CanRebuild.Holds(cfg)
 }
 
 // LoaderConfig returns the configuration of a loader for a sink. The caller adds the topics and the keys above.
-func (r *Runtime) LoaderConfig(ctx context.Context, loader string, sink map[string]string) (map[string]string, error) {
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(sink))
+func (b *rebuilder) LoaderConfig(ctx context.Context, loader string, sink map[string]string) (map[string]string, error) {
+	class, err := b.plugins.Find(ctx, plugins.SelectorOf(sink))
 	if err != nil {
 		return nil, err
 	}
-	if !r.CanReload(ctx, sink) {
+	if !b.CanReload(ctx, sink) {
 		return nil, refuseReload(class, sink)
 	}
 
-	cfg, err := r.cfg.Secrets.Keyring.Reseal(sink["name"], loader, sink)
+	cfg, err := b.cfg.Secrets.Keyring.Reseal(sink["name"], loader, sink)
 	if err != nil {
 		return nil, err
 	}
@@ -60,11 +60,11 @@ func (r *Runtime) LoaderConfig(ctx context.Context, loader string, sink map[stri
 	// If retention removes records before the loader has read them, it should fail instead of going on without them.
 	strict := maps.Clone(cfg)
 	strict["consumer.override.auto.offset.reset"] = "none"
-	if r.checkAllowed(strict) == nil {
+	if b.checkAllowed(strict) == nil {
 		cfg = strict
 	}
 
-	if r.consumerGroup(loader, cfg) != "connect-"+loader {
+	if b.consumerGroup(loader, cfg) != "connect-"+loader {
 		return nil, connectapi.ConfigError(consumerGroupKey,
 			errors.New("a reload needs a consumer group of its own, and the worker has the setting consumer.group.id"))
 	}
@@ -98,23 +98,23 @@ func SetLoaderSkipping(cfg map[string]string, maySkip bool) {
 }
 
 // withGroup calls use with the consumer group of a sink, whose configuration may hold references.
-func (r *Runtime) withGroup(connector string, cfg map[string]string, use func(*offsets.Group, *kafka.Clients) error) error {
-	resolved, err := r.resolveFrameworkKeys(cfg)
+func (e *offsetEditor) withGroup(connector string, cfg map[string]string, use func(*offsets.Group, *kafka.Clients) error) error {
+	resolved, err := e.resolveFrameworkKeys(cfg)
 	if err != nil {
 		return err
 	}
-	group, err := r.openGroup(connector, resolved.Values)
+	group, err := e.openGroup(connector, resolved.Values)
 	if err != nil {
 		return resolved.HideInError(err)
 	}
 	defer group.Admin.Close()
 
-	return resolved.HideInError(use(group, r.clientsFor(cfg).OfConsumers(kafka.Overrides(resolved.Values, "consumer"))))
+	return resolved.HideInError(use(group, e.clientsFor(cfg).OfConsumers(kafka.Overrides(resolved.Values, "consumer"))))
 }
 
 // SinkBounds returns where a sink stands in its topics.
-func (r *Runtime) SinkBounds(ctx context.Context, connector string, cfg map[string]string) (bounds offsets.Bounds, err error) {
-	err = r.withGroup(connector, cfg, func(group *offsets.Group, _ *kafka.Clients) (err error) {
+func (e *offsetEditor) SinkBounds(ctx context.Context, connector string, cfg map[string]string) (bounds offsets.Bounds, err error) {
+	err = e.withGroup(connector, cfg, func(group *offsets.Group, _ *kafka.Clients) (err error) {
 		bounds, err = group.Bounds(ctx)
 		return err
 	})
@@ -123,11 +123,11 @@ func (r *Runtime) SinkBounds(ctx context.Context, connector string, cfg map[stri
 
 // HasRecordsBefore reports whether a sink has yet to commit a record below some offsets. Its offsets alone don't tell,
 // because it does not commit past the markers of transactions.
-func (r *Runtime) HasRecordsBefore(ctx context.Context, connector string, cfg map[string]string, until connectapi.Offsets) (bool, error) {
+func (e *offsetEditor) HasRecordsBefore(ctx context.Context, connector string, cfg map[string]string, until connectapi.Offsets) (bool, error) {
 	errFound := errors.New("there is a record")
 	hasRecords := false
 
-	err := r.withGroup(connector, cfg, func(group *offsets.Group, cluster *kafka.Clients) error {
+	err := e.withGroup(connector, cfg, func(group *offsets.Group, cluster *kafka.Clients) error {
 		bounds, err := group.Bounds(ctx)
 		for tp, end := range until {
 			part := kafka.TopicPart{Topic: tp.Topic, Partition: tp.Partition, Start: bounds.Next(tp), End: end}
@@ -146,16 +146,16 @@ func (r *Runtime) HasRecordsBefore(ctx context.Context, connector string, cfg ma
 
 // SwapReloaded has a loader's plugin put what it has written in the place of the old target. The sink will go on at the
 // given offsets.
-func (r *Runtime) SwapReloaded(ctx context.Context, loader string, cfg map[string]string, to []connectapi.Position) error {
-	resolved, err := r.resolve(cfg)
+func (b *rebuilder) SwapReloaded(ctx context.Context, loader string, cfg map[string]string, to []connectapi.Position) error {
+	resolved, err := b.resolve(cfg)
 	if err != nil {
 		return err
 	}
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(resolved.Values))
+	class, err := b.plugins.Find(ctx, plugins.SelectorOf(resolved.Values))
 	if err != nil {
 		return err
 	}
-	bounds, err := r.SinkBounds(ctx, loader, cfg)
+	bounds, err := b.offsetEditor.SinkBounds(ctx, loader, cfg)
 	if err != nil {
 		return err
 	}
@@ -163,13 +163,13 @@ func (r *Runtime) SwapReloaded(ctx context.Context, loader string, cfg map[strin
 		resolved.Values[connectapi.RebuildRestoredKey] = "true"
 	}
 
-	process, err := r.startPlugin(ctx, class, OwnerOf(cfg).User, r.pluginLog(loader, class, resolved))
+	process, err := b.startPlugin(ctx, class, OwnerOf(cfg).User, b.pluginLog(loader, class, resolved))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = process.Stop(ctx) }() // only its answer matters, not how it ends
 
-	isSwapped, err := process.AlterOffsets(r.withShapeOf(ctx, resolved.Values), class.Name, resolved.Values, to, false)
+	isSwapped, err := process.AlterOffsets(b.withShapeOf(ctx, resolved.Values), class.Name, resolved.Values, to, false)
 	if err == nil && !isSwapped {
 		return fmt.Errorf("the plugin of the class %s has not confirmed the swap", class.Name)
 	}

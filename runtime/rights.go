@@ -38,8 +38,8 @@ func OwnerOf(cfg map[string]string) access.Identity {
 
 // clientsFor returns what makes the Kafka clients of a connector. Their groups, transactional ids and new topics
 // count for its owner.
-func (r *Runtime) clientsFor(cfg map[string]string) *kafka.Clients {
-	return r.clients.OwnedBy(OwnerOf(cfg).User)
+func (e *environment) clientsFor(cfg map[string]string) *kafka.Clients {
+	return e.clients.OwnedBy(OwnerOf(cfg).User)
 }
 
 // right is an operation on a resource.
@@ -55,7 +55,7 @@ var errSubscriptionChanged = errors.New("the topics that the sink may read have 
 // connectorRights checks what a connector may do. It remembers what it has allowed, so that a task can be ended when a right
 // is taken away. It is safe for concurrent use.
 type connectorRights struct {
-	rt        *Runtime
+	rt        *environment
 	connector string
 	session   *access.Session
 	hasOwner  bool
@@ -65,16 +65,16 @@ type connectorRights struct {
 	onLoss  func(why error) // nil: nobody watches
 }
 
-func (r *Runtime) rightsOf(connector string, cfg map[string]string) *connectorRights {
+func (e *environment) rightsOf(connector string, cfg map[string]string) *connectorRights {
 	subject := connector
 	if sink := cfg[ReloadOfKey]; sink != "" { // only a super user can set that
 		subject = sink
 	}
 	return &connectorRights{
-		rt:        r,
+		rt:        e,
 		hasOwner:  cfg[OwnerKey] != "",
 		connector: connector,
-		session:   r.cfg.Secrets.Access.ConnectorSession(subject, OwnerOf(cfg)),
+		session:   e.cfg.Secrets.Access.ConnectorSession(subject, OwnerOf(cfg)),
 		granted:   map[right]bool{},
 	}
 }
@@ -188,8 +188,8 @@ func (c *connectorRights) checkDeadLetterQueue(cfg map[string]string) error {
 
 // CheckKeepsTopics returns an error if a sink would no longer be allowed to read a topic that it has used and still names.
 // With topics.regex it would not even fail.
-func (r *Runtime) CheckKeepsTopics(cfg map[string]string, used []string) error {
-	rights, reads := r.rightsOf(cfg["name"], cfg), sink.Guess(cfg)
+func (e *environment) CheckKeepsTopics(cfg map[string]string, used []string) error {
+	rights, reads := e.rightsOf(cfg["name"], cfg), sink.Guess(cfg)
 	for _, topic := range used {
 		if wanted := (right{access.Read, access.Topic, topic}); !rights.has(wanted) && reads(topic) {
 			return rights.check(wanted)

@@ -55,7 +55,7 @@ func (c Callbacks) resolve(connector string, resolution connectapi.Resolution) {
 
 // Runner runs the work units of one connector on this worker. Its methods are safe for concurrent use.
 type Runner struct {
-	rt        *Runtime
+	rt        *supervisor
 	name      string // of the connector
 	callbacks Callbacks
 	log       *slog.Logger
@@ -83,21 +83,21 @@ type Runner struct {
 }
 
 // NewRunner returns the runner of a connector. It runs nothing until Set is called.
-func (r *Runtime) NewRunner(connector string, callbacks Callbacks) *Runner {
-	n := r.newRunner(connector, callbacks)
+func (s *supervisor) NewRunner(connector string, callbacks Callbacks) *Runner {
+	n := s.newRunner(connector, callbacks)
 	go n.loop()
 	return n
 }
 
-func (r *Runtime) newRunner(connector string, callbacks Callbacks) *Runner {
+func (s *supervisor) newRunner(connector string, callbacks Callbacks) *Runner {
 	ctx, cancel := context.WithCancel(context.Background())
 	logFilter := &providers.LogFilter{}
-	log := logFilter.Logger(r.connectorLog(connector))
+	log := logFilter.Logger(s.connectorLog(connector))
 
 	done := make(chan struct{})
 
 	return &Runner{
-		rt:             r,
+		rt:             s,
 		name:           connector,
 		callbacks:      callbacks,
 		log:            log,
@@ -105,7 +105,7 @@ func (r *Runtime) newRunner(connector string, callbacks Callbacks) *Runner {
 		ctx:            ctx,
 		cancel:         cancel,
 		done:           done,
-		overdue:        r.overdueAfter(ctx, done, func() {}), // its tasks report that
+		overdue:        s.overdueAfter(ctx, done, func() {}), // its tasks report that
 		desiredChanged: wait.NewSignal(),
 		calls:          make(chan func(), 16),
 		process:        newPluginProcess(),
@@ -117,7 +117,7 @@ func (r *Runtime) newRunner(connector string, callbacks Callbacks) *Runner {
 			reported:  map[int]Status{},
 			streaks:   map[int]failureStreak{},
 			callback:  callbacks.Status,
-			metrics:   r.metrics,
+			metrics:   s.metrics,
 			log:       log,
 		},
 	}

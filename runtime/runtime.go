@@ -70,16 +70,34 @@ type Config struct {
 	CheckLease func() error
 }
 
-// Runtime runs connectors. It is safe for concurrent use.
+// Runtime runs connectors, and does for users what needs their plugins or their clients. It has the exported methods of its
+// parts by embedding. It is safe for concurrent use.
 type Runtime struct {
+	*environment
+	*supervisor
+	*validator
+	*offsetEditor
+	*rebuilder
+	*sourceOperator
+	*deadLetterOpener
+}
+
+// environment turns the configuration of a connector into what it works with on this worker: secrets, permissions, clients,
+// converters, an offset store and a plugin process. All parts of a runtime build on it.
+type environment struct {
 	cfg     Config
 	plugins *plugins.Registry
 	clients *kafka.Clients
 	offsets OffsetTopic
 	budgets *budget.Budgets
-	traffic traffic.Store
 	log     *slog.Logger
+}
 
+// supervisor makes the runners of connectors, and holds what they measure.
+type supervisor struct {
+	*environment
+
+	traffic       traffic.Store
 	metrics       *metrics
 	sourceMetrics *source.Metrics
 	sinkMetrics   *sink.Metrics
@@ -87,6 +105,30 @@ type Runtime struct {
 
 	stopGrace time.Duration // tests set it instead of defaultStopGrace
 }
+
+// validator describes and checks configurations. It changes nothing.
+type validator struct {
+	*environment
+	offsetEditor *offsetEditor // for the offsets that an earlier connector has left
+}
+
+// offsetEditor reads and changes the offsets of connectors.
+type offsetEditor struct{ *environment }
+
+// rebuilder configures the loader of a sink, and has its plugin swap the targets.
+type rebuilder struct {
+	*environment
+	offsetEditor *offsetEditor
+}
+
+// sourceOperator acts on a source from outside its tasks: it sends signals, and cleans up at its deletion.
+type sourceOperator struct {
+	*environment
+	offsetEditor *offsetEditor
+}
+
+// deadLetterOpener opens the dead letter queues of connectors.
+type deadLetterOpener struct{ *environment }
 
 // New returns a runtime that runs nothing yet.
 func New(
@@ -100,24 +142,38 @@ func New(
 	if cfg.Secrets.Access == nil {
 		cfg.Secrets.Access = access.NewStore(access.Config{})
 	}
+
+	env := &environment{
+		cfg:     cfg,
+		plugins: registry,
+		clients: clients,
+		offsets: offsets,
+		budgets: budget.New(cfg.UserMemory, prom),
+		log:     log,
+	}
+	editor := &offsetEditor{env}
+
 	return &Runtime{
-		cfg:           cfg,
-		plugins:       registry,
-		clients:       clients,
-		offsets:       offsets,
-		budgets:       budget.New(cfg.UserMemory, prom),
-		log:           log,
-		metrics:       newMetrics(prom),
-		sourceMetrics: source.NewMetrics(prom),
-		sinkMetrics:   sink.NewMetrics(prom),
-		policyMetrics: policy.NewMetrics(prom),
+		environment: env,
+		supervisor: &supervisor{
+			environment:   env,
+			metrics:       newMetrics(prom),
+			sourceMetrics: source.NewMetrics(prom),
+			sinkMetrics:   sink.NewMetrics(prom),
+			policyMetrics: policy.NewMetrics(prom),
+		},
+		validator:        &validator{env, editor},
+		offsetEditor:     editor,
+		rebuilder:        &rebuilder{env, editor},
+		sourceOperator:   &sourceOperator{env, editor},
+		deadLetterOpener: &deadLetterOpener{env},
 	}
 }
 
 // Plugins returns the registry of plugins.
-func (r *Runtime) Plugins() *plugins.Registry { return r.plugins }
+func (e *environment) Plugins() *plugins.Registry { return e.plugins }
 
 // connectorLog returns the logger of a connector, whose level can be set on its own.
-func (r *Runtime) connectorLog(connector string) *slog.Logger {
-	return r.log.With("logger", "connector."+connector, "connector", connector)
+func (e *environment) connectorLog(connector string) *slog.Logger {
+	return e.log.With("logger", "connector."+connector, "connector", connector)
 }

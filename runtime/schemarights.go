@@ -12,23 +12,23 @@ import (
 )
 
 // schemasFor returns the worker's schema registry as a connector or a caller may use it, or nil if there is none.
-func (r *Runtime) schemasFor(rights registry.Rights) schemas.Registry {
+func (e *environment) schemasFor(rights registry.Rights) schemas.Registry {
 	switch {
-	case r.cfg.Schemas == nil:
+	case e.cfg.Schemas == nil:
 		return nil
-	case r.cfg.Secrets.Access.IsOpen():
-		return r.cfg.Schemas
+	case e.cfg.Secrets.Access.IsOpen():
+		return e.cfg.Schemas
 	}
-	return r.cfg.Schemas.WithRights(rights)
+	return e.cfg.Schemas.WithRights(rights)
 }
 
-func (r *Runtime) converterOptions(rights registry.Rights, account *budget.Account) convert.Options {
-	return convert.Options{Registry: r.schemasFor(rights), LimitedUser: rights.LimitedUser(), Account: account}
+func (e *environment) converterOptions(rights registry.Rights, account *budget.Account) convert.Options {
+	return convert.Options{Registry: e.schemasFor(rights), LimitedUser: rights.LimitedUser(), Account: account}
 }
 
 // NewReader returns a reader of records for the caller in ctx. It uses the schemas that the caller may read.
-func (r *Runtime) NewReader(ctx context.Context) *convert.Reader {
-	return convert.NewReader(r.schemasFor(callerRights{access.FromContext(ctx)}), slog.New(slog.DiscardHandler))
+func (e *environment) NewReader(ctx context.Context) *convert.Reader {
+	return convert.NewReader(e.schemasFor(callerRights{access.FromContext(ctx)}), slog.New(slog.DiscardHandler))
 }
 
 // MayRead is part of [registry.Rights].

@@ -14,29 +14,29 @@ import (
 const reloadActionKey = "config.action.reload"
 
 // KeysOf returns the keys of a connector's plugin, or nil if that is missing. It never starts a plugin.
-func (r *Runtime) KeysOf(cfg map[string]string) *connectapi.ConfigDef {
-	if class := r.plugins.Select(plugins.SelectorOf(cfg)); class != nil {
+func (e *environment) KeysOf(cfg map[string]string) *connectapi.ConfigDef {
+	if class := e.plugins.Select(plugins.SelectorOf(cfg)); class != nil {
 		return class.Config
 	}
-	if class := r.plugins.Select(plugins.SelectorOf(cfg).AnyVersion()); class != nil {
+	if class := e.plugins.Select(plugins.SelectorOf(cfg).AnyVersion()); class != nil {
 		return class.Config
 	}
 	return nil
 }
 
 // secretsOf returns the resolver for a connector with this configuration, and for its tasks.
-func (r *Runtime) secretsOf(connector string, cfg map[string]string) providers.Resolver {
+func (e *environment) secretsOf(connector string, cfg map[string]string) providers.Resolver {
 	if cfg[OwnerKey] == "" {
-		return r.cfg.Secrets
+		return e.cfg.Secrets
 	}
-	return r.cfg.Secrets.OwnedBy(r.rightsOf(connector, cfg).session)
+	return e.cfg.Secrets.OwnedBy(e.rightsOf(connector, cfg).session)
 }
 
 // pluginLog returns the logger for a plugin process that is started for one call.
-func (r *Runtime) pluginLog(connector string, class *plugins.ConnectorClass, config *providers.Resolved) *slog.Logger {
+func (e *environment) pluginLog(connector string, class *plugins.ConnectorClass, config *providers.Resolved) *slog.Logger {
 	var filter providers.LogFilter
 	filter.Add(config, class.Config)
-	return filter.Logger(r.connectorLog(connector)).With("plugin", class.Name)
+	return filter.Logger(e.connectorLog(connector)).With("plugin", class.Name)
 }
 
 // restartOnNewSecret reads the values of a configuration's references now and then, until ctx ends. If one has changed, it

@@ -20,8 +20,8 @@ var ErrTakesNoSignals = errors.New("the connector takes no signals")
 
 // WriteSignal writes a record into the signal topic of a connector, whose configuration may hold references. It
 // creates the topic if needed.
-func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value []byte) error {
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+func (o *sourceOperator) WriteSignal(ctx context.Context, cfg map[string]string, value []byte) error {
+	class, err := o.plugins.Find(ctx, plugins.SelectorOf(cfg))
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value 
 			"delete its offsets, and resume it", ErrTakesNoSignals, class.Name)
 	}
 
-	resolved, err := r.resolveFrameworkKeys(cfg, slices.Concat(can.Changes.TopicPrefix.Settings(), can.Changes.SignalTopic.Settings())...)
+	resolved, err := o.resolveFrameworkKeys(cfg, slices.Concat(can.Changes.TopicPrefix.Settings(), can.Changes.SignalTopic.Settings())...)
 	if err != nil {
 		return err
 	}
@@ -41,11 +41,11 @@ func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value 
 		return fmt.Errorf("%w: its configuration names no signal topic; see %s", ErrTakesNoSignals,
 			strings.Join(can.Changes.SignalTopic.Settings(), ", "))
 	}
-	if err := r.rightsOf(cfg["name"], cfg).require(access.Write, access.Topic, topic); err != nil {
+	if err := o.rightsOf(cfg["name"], cfg).require(access.Write, access.Topic, topic); err != nil {
 		return resolved.HideInError(err)
 	}
 
-	cluster := r.clientsFor(cfg).OfProducers(kafka.Overrides(resolved.Values, "producer")) // tasks read topics from there
+	cluster := o.clientsFor(cfg).OfProducers(kafka.Overrides(resolved.Values, "producer")) // tasks read topics from there
 	return resolved.HideInError(produceSignal(ctx, cluster, &kgo.Record{Topic: topic, Key: []byte(prefix), Value: value}))
 }
 

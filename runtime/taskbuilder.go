@@ -32,7 +32,7 @@ type runningTask interface {
 // taskBuilder makes the source or sink task that does a task's work, with all that it needs: transforms, converters and
 // Kafka clients.
 type taskBuilder struct {
-	rt              *Runtime
+	rt              *supervisor
 	connector       string
 	task            *task
 	connectorConfig map[string]string // with references resolved
@@ -289,8 +289,8 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 
 const consumerGroupKey = "consumer.override.group.id"
 
-func (r *Runtime) consumerGroup(connector string, cfg map[string]string) string {
-	return cmp.Or(strings.TrimSpace(cmp.Or(cfg[consumerGroupKey], r.cfg.Defaults["consumer.group.id"])), "connect-"+connector)
+func (e *environment) consumerGroup(connector string, cfg map[string]string) string {
+	return cmp.Or(strings.TrimSpace(cmp.Or(cfg[consumerGroupKey], e.cfg.Defaults["consumer.group.id"])), "connect-"+connector)
 }
 
 // converters are those of one connector.

@@ -99,7 +99,7 @@ func TestPermanentErrors(t *testing.T) {
 }
 
 func TestAnOutageDoesNotUseUpTheRestarts(t *testing.T) {
-	runner := &Runner{rt: &Runtime{}, taskRetries: map[int]retrySchedule{}}
+	runner := &Runner{rt: &supervisor{environment: &environment{}}, taskRetries: map[int]retrySchedule{}}
 	failed := &task{spec: TaskSpec{Connector: map[string]string{restartAttemptsKey: "2"}}}
 
 	for range 5 {

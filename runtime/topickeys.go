@@ -59,15 +59,15 @@ func unknownTopicKey(name string, cfg map[string]string) (UnusedKey, bool) {
 }
 
 // invalidTopicSettings returns, by key, why the broker would refuse to create the topics of a source.
-func (r *Runtime) invalidTopicSettings(cfg map[string]string) map[string][]string {
-	if r.cfg.CheckTopicSetting == nil || cfg["producer.override.bootstrap.servers"] != "" {
+func (val *validator) invalidTopicSettings(cfg map[string]string) map[string][]string {
+	if val.cfg.CheckTopicSetting == nil || cfg["producer.override.bootstrap.servers"] != "" {
 		return nil
 	}
 
 	problems := map[string][]string{}
 	for name, value := range cfg {
 		if _, setting, _ := splitTopicKey(name, cfg); slices.Contains(topicSettings, setting) {
-			if err := r.cfg.CheckTopicSetting(setting, value); err != nil {
+			if err := val.cfg.CheckTopicSetting(setting, value); err != nil {
 				problems[name] = []string{fmt.Sprintf("Invalid value for configuration %s: %v", name, err)}
 			}
 		}
@@ -76,8 +76,8 @@ func (r *Runtime) invalidTopicSettings(cfg map[string]string) map[string][]strin
 }
 
 // unmetTopicKeys returns the keys for new topics that this worker, or its broker, does not follow.
-func (r *Runtime) unmetTopicKeys(cfg map[string]string) (unmet []UnusedKey) {
-	hasOneBroker := r.cfg.HasBundledBroker && cfg["producer.override.bootstrap.servers"] == ""
+func (val *validator) unmetTopicKeys(cfg map[string]string) (unmet []UnusedKey) {
+	hasOneBroker := val.cfg.HasBundledBroker && cfg["producer.override.bootstrap.servers"] == ""
 
 	for _, name := range slices.Sorted(maps.Keys(cfg)) {
 		_, setting, isInGroup := splitTopicKey(name, cfg)
@@ -85,7 +85,7 @@ func (r *Runtime) unmetTopicKeys(cfg map[string]string) (unmet []UnusedKey) {
 		count, _ := strconv.Atoi(strings.TrimSpace(cfg[name])) // validation reports what is no number
 
 		switch {
-		case isInGroup && !r.cfg.TopicCreation:
+		case isInGroup && !val.cfg.TopicCreation:
 			unmet = append(unmet, UnusedKey{Name: name, Text: name + " has no effect: the worker has topic.creation.enable=false"})
 		case asksForReplicas && count > 1 && hasOneBroker:
 			text := fmt.Sprintf("%s=%d has no effect: the bundled broker keeps one copy; set 1, or use a Kafka cluster", name, count)
@@ -93,7 +93,7 @@ func (r *Runtime) unmetTopicKeys(cfg map[string]string) (unmet []UnusedKey) {
 		case hasOneBroker && setting == "compression.type" && !compressesAsAsked(cfg, cfg[name]):
 			text := name + " has no effect: the bundled broker stores batches as they come; set producer.override.compression.type"
 			unmet = append(unmet, UnusedKey{Name: name, Text: text})
-		case hasOneBroker && setting != "compression.type" && !asksForReplicas && isInGroup && r.isOnlyStored(setting):
+		case hasOneBroker && setting != "compression.type" && !asksForReplicas && isInGroup && val.isOnlyStored(setting):
 			text := name + " has no effect: the bundled broker only stores this setting"
 			unmet = append(unmet, UnusedKey{Name: name, Text: text, IsHarmless: true})
 		}
@@ -107,6 +107,6 @@ func compressesAsAsked(cfg map[string]string, codec string) bool {
 	return policy.Is(codec, "producer") || own != "" && policy.Is(codec, strings.Replace(own, "none", "uncompressed", 1))
 }
 
-func (r *Runtime) isOnlyStored(setting string) bool {
-	return r.cfg.IsTopicSettingOnlyStored != nil && r.cfg.IsTopicSettingOnlyStored(setting)
+func (val *validator) isOnlyStored(setting string) bool {
+	return val.cfg.IsTopicSettingOnlyStored != nil && val.cfg.IsTopicSettingOnlyStored(setting)
 }

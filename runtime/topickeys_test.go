@@ -45,7 +45,7 @@ func TestReplicasAreOnlyAWarningOnTheBundledBroker(t *testing.T) {
 		"Kafka":             {worker: Config{TopicCreation: true}, replicas: "3"},
 		"no topic creation": {replicas: "3", want: 2},
 	} {
-		unmet := (&Runtime{cfg: test.worker}).unmetTopicKeys(map[string]string{
+		unmet := (&validator{environment: &environment{cfg: test.worker}}).unmetTopicKeys(map[string]string{
 			"topic.creation.default.replication.factor":  test.replicas,
 			"topic.creation.default.min.insync.replicas": test.replicas,
 			policy.DeadLetterReplicasKey:                 test.replicas,
@@ -60,7 +60,7 @@ func TestReplicasAreOnlyAWarningOnTheBundledBroker(t *testing.T) {
 
 func TestTopicSettingsThatTheBundledBrokerOnlyStoresAreNamed(t *testing.T) {
 	isOnlyStored := func(name string) bool { return name != "retention.ms" }
-	r := &Runtime{cfg: Config{TopicCreation: true, HasBundledBroker: true, IsTopicSettingOnlyStored: isOnlyStored}}
+	r := &validator{environment: &environment{cfg: Config{TopicCreation: true, HasBundledBroker: true, IsTopicSettingOnlyStored: isOnlyStored}}}
 
 	for settings, want := range map[string]int{
 		"retention.ms=1":            0,

@@ -52,8 +52,8 @@ type topicGroup struct {
 
 // topicGroups reads the topic creation groups of a connector's configuration. There are none if the worker does not
 // create topics.
-func (r *Runtime) topicGroups(cfg map[string]string) (topicGroups, error) {
-	if !r.cfg.TopicCreation {
+func (e *environment) topicGroups(cfg map[string]string) (topicGroups, error) {
+	if !e.cfg.TopicCreation {
 		return nil, nil
 	}
 	return parseTopicGroups(cfg)

@@ -71,7 +71,7 @@ func TestTopicCreationRefusesNumbersThatDoNotFit(t *testing.T) {
 func TestTopicsAreCreatedWithAdminOverrides(t *testing.T) {
 	r := newTestRuntime(t)
 	builder := &taskBuilder{
-		rt:              r.Runtime,
+		rt:              r.supervisor,
 		connector:       "src",
 		task:            &task{},
 		connectorConfig: map[string]string{"admin.override.request.timeout.ms": "soon"},

@@ -42,12 +42,12 @@ type usedTopics struct {
 
 // trackTopics returns a function that a source task calls with the topic of each record, and a sink task with that of
 // each partition it has fetched. The id and the number of partitions may be zero.
-func (r *Runtime) trackTopics(connector string, task int) func(topic string, id [16]byte, partitions int) {
-	if r.cfg.TopicTracker == nil {
+func (s *supervisor) trackTopics(connector string, task int) func(topic string, id [16]byte, partitions int) {
+	if s.cfg.TopicTracker == nil {
 		return func(string, [16]byte, int) {}
 	}
 
-	u := &usedTopics{tracker: r.cfg.TopicTracker, connector: connector, task: task, reported: map[string]int{}}
+	u := &usedTopics{tracker: s.cfg.TopicTracker, connector: connector, task: task, reported: map[string]int{}}
 	return u.add
 }
 

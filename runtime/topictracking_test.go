@@ -24,7 +24,7 @@ func (r *recordingTracker) TopicUsed(connector string, task int, topic UsedTopic
 
 func TestTopicsAreReportedOnceUntilTheyAreReset(t *testing.T) {
 	tracker := &recordingTracker{}
-	track := (&Runtime{cfg: Config{TopicTracker: tracker}}).trackTopics("c", 1)
+	track := (&supervisor{environment: &environment{cfg: Config{TopicTracker: tracker}}}).trackTopics("c", 1)
 	add := func(topic string) { track(topic, [16]byte{}, 0) }
 
 	for range 3 {
@@ -44,5 +44,5 @@ func TestTopicsAreReportedOnceUntilTheyAreReset(t *testing.T) {
 }
 
 func TestTopicsNeedNoTracker(t *testing.T) {
-	(&Runtime{}).trackTopics("c", 1)("a", [16]byte{}, 0)
+	(&supervisor{environment: &environment{}}).trackTopics("c", 1)("a", [16]byte{}, 0)
 }

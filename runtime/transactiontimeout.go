@@ -21,13 +21,13 @@ const (
 
 // transactionTimeout returns the transaction timeout of a source connector's tasks: the configured one, or else one that
 // is long enough for the interval. It returns an error if transactions would time out before they are committed.
-func (r *Runtime) transactionTimeout(cfg map[string]string) (time.Duration, error) {
+func (e *environment) transactionTimeout(cfg map[string]string) (time.Duration, error) {
 	var interval time.Duration
-	if e := r.exactlyOnce(cfg); e != nil && e.Boundary == source.BoundaryInterval {
-		interval = e.Interval
+	if once := e.exactlyOnce(cfg); once != nil && once.Boundary == source.BoundaryInterval {
+		interval = once.Interval
 	}
 
-	timeout, isSet := r.clients.TransactionTimeout(kafka.Overrides(cfg, "producer"))
+	timeout, isSet := e.clients.TransactionTimeout(kafka.Overrides(cfg, "producer"))
 	if !isSet {
 		timeout = defaultTransactionTimeout(interval)
 	}

@@ -11,15 +11,15 @@ import (
 
 // TransitTopics returns the consumer group of a sink, and those of its topics that keep their records until this group has
 // passed them. For other connectors, and for sinks that read another cluster, it returns no topics.
-func (r *Runtime) TransitTopics(ctx context.Context, connector string, cfg map[string]string) (name string, topics []string, err error) {
+func (e *offsetEditor) TransitTopics(ctx context.Context, connector string, cfg map[string]string) (name string, topics []string, err error) {
 	if cfg["consumer.override.bootstrap.servers"] != "" {
 		return "", nil, nil
 	}
-	if class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg)); err != nil || !class.Sink {
+	if class, err := e.plugins.Find(ctx, plugins.SelectorOf(cfg)); err != nil || !class.Sink {
 		return "", nil, err
 	}
 
-	err = r.withGroup(connector, cfg, func(group *offsets.Group, _ *kafka.Clients) error {
+	err = e.withGroup(connector, cfg, func(group *offsets.Group, _ *kafka.Clients) error {
 		read, err := group.ListTopics(ctx)
 		if err != nil || len(read) == 0 {
 			return err

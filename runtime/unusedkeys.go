@@ -32,18 +32,18 @@ type UnusedKey struct {
 
 // UnusedKeys returns the keys of a connector's configuration that have no effect, ordered by name. It returns none if
 // the connector's plugin is not there.
-func (r *Runtime) UnusedKeys(cfg map[string]string) []UnusedKey {
-	class := r.plugins.Select(plugins.SelectorOf(cfg))
+func (val *validator) UnusedKeys(cfg map[string]string) []UnusedKey {
+	class := val.plugins.Select(plugins.SelectorOf(cfg))
 	if class == nil {
 		return nil
 	}
-	return r.unusedKeysHere(cfg, class)
+	return val.unusedKeysHere(cfg, class)
 }
 
 // unusedKeysHere returns the keys that have no effect on any worker, and those that have none on this one.
-func (r *Runtime) unusedKeysHere(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKey {
-	unused := slices.Concat(unusedKeys(cfg, class), r.unmetTopicKeys(cfg))
-	if !class.Sink && !r.cfg.ExactlyOnce {
+func (val *validator) unusedKeysHere(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKey {
+	unused := slices.Concat(unusedKeys(cfg, class), val.unmetTopicKeys(cfg))
+	if !class.Sink && !val.cfg.ExactlyOnce {
 		unused = append(unused, idleTransactionKeys(cfg)...)
 	}
 

@@ -91,17 +91,17 @@ func withKey(key, text string) string {
 // again.
 //
 // The configuration may hold references. The result shows these, and never the values that they stand for.
-func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validation, error) {
-	class, err := r.ClassOf(ctx, cfg)
+func (val *validator) Validate(ctx context.Context, cfg map[string]string) (*Validation, error) {
+	class, err := val.ClassOf(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 
-	resolved, resolveErr := r.secretsOf(cfg["name"], cfg).Resolve(cfg["name"], cfg, class.Config)
+	resolved, resolveErr := val.secretsOf(cfg["name"], cfg).Resolve(cfg["name"], cfg, class.Config)
 	secretLists := removeSecretLists(resolved)
 
-	v := &Validation{Class: class, plugins: r.plugins, outages: map[string]int{}}
-	if err := r.validateKeys(ctx, v, resolved.Values); err != nil {
+	v := &Validation{Class: class, plugins: val.plugins, outages: map[string]int{}}
+	if err := val.validateKeys(ctx, v, resolved.Values); err != nil {
 		return nil, resolved.HideInError(err)
 	}
 	if name := cfg["name"]; !utf8.ValidString(name) || strings.IndexFunc(name, unicode.IsControl) >= 0 {
@@ -109,25 +109,25 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 			v.addError("name", fmt.Sprintf("the name %q must be UTF-8 without control characters", name))
 		}
 	} else if resolveErr == nil { // the plugin needs every value
-		if err := r.rightsOf(cfg["name"], cfg).checkDeadLetterQueue(resolved.Values); err != nil {
+		if err := val.rightsOf(cfg["name"], cfg).checkDeadLetterQueue(resolved.Values); err != nil {
 			v.addError(policy.DeadLetterTopicKey, err.Error())
 		}
-		if err := r.validateWithPlugin(ctx, v, resolved); err != nil {
+		if err := val.validateWithPlugin(ctx, v, resolved); err != nil {
 			return nil, resolved.HideInError(err)
 		}
 	}
-	if err := r.validateConvertersAndTopics(v, resolved.Values); err != nil {
+	if err := val.validateConvertersAndTopics(v, resolved.Values); err != nil {
 		return nil, resolved.HideInError(err)
 	}
 
-	if resolveErr == nil && r.checkOverrides(resolved.Values) == nil { // the worker's policy may forbid the files
+	if resolveErr == nil && val.checkOverrides(resolved.Values) == nil { // the worker's policy may forbid the files
 		v.warnOfUnusableRegistries(ctx, resolved.Values)
 	}
 
-	v.item(plugins.VersionKey).Value.Recommended = r.plugins.Versions(plugins.SelectorOf(cfg))
-	r.warnOfUnusedJar(v, cfg)
-	if wanted := plugins.SelectorOf(cfg); r.plugins.Select(wanted) == nil {
-		if _, err := r.plugins.Find(ctx, wanted); err != nil {
+	v.item(plugins.VersionKey).Value.Recommended = val.plugins.Versions(plugins.SelectorOf(cfg))
+	val.warnOfUnusedJar(v, cfg)
+	if wanted := plugins.SelectorOf(cfg); val.plugins.Select(wanted) == nil {
+		if _, err := val.plugins.Find(ctx, wanted); err != nil {
 			v.addError(plugins.VersionKey, err.Error())
 		}
 	}
@@ -140,8 +140,8 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	return v, nil
 }
 
-func (r *Runtime) warnOfUnusedJar(v *Validation, cfg map[string]string) {
-	if warning := r.UnusedJarWarning(cfg, v.Class); warning != "" {
+func (val *validator) warnOfUnusedJar(v *Validation, cfg map[string]string) {
+	if warning := val.UnusedJarWarning(cfg, v.Class); warning != "" {
 		item := v.item(plugins.PluginKey)
 		item.Value.Warnings = append(item.Value.Warnings, warning)
 	}
@@ -149,14 +149,14 @@ func (r *Runtime) warnOfUnusedJar(v *Validation, cfg map[string]string) {
 
 // UnusedJarWarning returns a warning if the Java class of a configuration is installed, but one of our own connectors runs in
 // its place, and the user has not chosen that. Otherwise it returns "". class is the one that runs, and may be nil.
-func (r *Runtime) UnusedJarWarning(cfg map[string]string, class *plugins.ConnectorClass) string {
+func (val *validator) UnusedJarWarning(cfg map[string]string, class *plugins.ConnectorClass) string {
 	wanted := plugins.SelectorOf(cfg)
 	if class == nil || class.IsJava || wanted.Plugin != "" || wanted.Class == class.Name {
 		return ""
 	}
 
 	wanted.Plugin = plugins.JavaPlugin
-	jar := r.plugins.Select(wanted)
+	jar := val.plugins.Select(wanted)
 	if jar == nil {
 		return ""
 	}
@@ -166,17 +166,17 @@ func (r *Runtime) UnusedJarWarning(cfg map[string]string, class *plugins.Connect
 }
 
 // ClassOf returns the class that validates a configuration: the newest version, if the one that it asks for is missing.
-func (r *Runtime) ClassOf(ctx context.Context, cfg map[string]string) (*plugins.ConnectorClass, error) {
+func (val *validator) ClassOf(ctx context.Context, cfg map[string]string) (*plugins.ConnectorClass, error) {
 	if cfg[connectorClassKey] == "" {
 		return nil, ErrNoClass
 	}
-	if err := checkSize(cfg, r.KeysOf(cfg)); err != nil {
+	if err := checkSize(cfg, val.KeysOf(cfg)); err != nil {
 		return nil, err
 	}
 
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+	class, err := val.plugins.Find(ctx, plugins.SelectorOf(cfg))
 	if _, hasUnknownVersion := errors.AsType[*plugins.UnknownVersionError](err); hasUnknownVersion {
-		return r.plugins.Find(ctx, plugins.SelectorOf(cfg).AnyVersion())
+		return val.plugins.Find(ctx, plugins.SelectorOf(cfg).AnyVersion())
 	}
 	return class, err
 }
@@ -184,11 +184,11 @@ func (r *Runtime) ClassOf(ctx context.Context, cfg map[string]string) (*plugins.
 // validateKeys checks the configuration against the keys that the framework, the transforms and the plugin define, and
 // against the worker's rules for overrides. The keys of converters and topic creation follow after those of the plugin,
 // see validateConvertersAndTopics.
-func (r *Runtime) validateKeys(ctx context.Context, v *Validation, cfg map[string]string) error {
+func (val *validator) validateKeys(ctx context.Context, v *Validation, cfg map[string]string) error {
 	if err := v.addKeys(cfg, "", frameworkKeysFor(v.Class)); err != nil {
 		return err
 	}
-	if err := r.checkTransformMemory(cfg); err != nil {
+	if err := val.checkTransformMemory(cfg); err != nil {
 		v.addError("transforms", err.Error())
 	} else {
 		v.addTransforms(ctx, cfg)
@@ -198,22 +198,22 @@ func (r *Runtime) validateKeys(ctx context.Context, v *Validation, cfg map[strin
 	}
 
 	if v.Class.Sink {
-		v.addErrors(sinkProblems(cfg, r.cfg.Group))
+		v.addErrors(sinkProblems(cfg, val.cfg.Group))
 		v.warnOfAnonymousDeadLetters(cfg)
-	} else if _, err := r.transactionTimeout(cfg); err != nil {
+	} else if _, err := val.transactionTimeout(cfg); err != nil {
 		v.addError(transactionIntervalKey, err.Error())
 	}
 	for _, key := range ownTopicKeys {
-		if err := r.checkOwnTopic(key, cfg[key]); err != nil {
+		if err := val.checkOwnTopic(key, cfg[key]); err != nil {
 			v.addError(key, err.Error())
 		}
 	}
-	r.addOverrides(v, cfg)
+	val.addOverrides(v, cfg)
 	v.warnOfUnknownProviders(cfg)
-	for key, err := range r.refusedOverrides(cfg) {
+	for key, err := range val.refusedOverrides(cfg) {
 		v.addError(key, err.Error())
 	}
-	for _, unused := range r.unusedKeysHere(cfg, v.Class) {
+	for _, unused := range val.unusedKeysHere(cfg, v.Class) {
 		if unused.IsRefused {
 			v.addError(unused.Name, unused.Text)
 		} else {
@@ -236,7 +236,7 @@ func (v *Validation) warnOfAnonymousDeadLetters(cfg map[string]string) {
 }
 
 // addOverrides adds the settings of Kafka clients that the configuration has, and what is wrong with them.
-func (r *Runtime) addOverrides(v *Validation, cfg map[string]string) {
+func (val *validator) addOverrides(v *Validation, cfg map[string]string) {
 	for _, client := range []string{"producer", "consumer", "admin"} {
 		overrides := kafka.Overrides(cfg, client)
 		for _, setting := range slices.Sorted(maps.Keys(overrides)) {
@@ -258,8 +258,8 @@ func (r *Runtime) addOverrides(v *Validation, cfg map[string]string) {
 		if overrides[setting] == "" {
 			setting = "bootstrap.servers" // another cluster needs other credentials
 		}
-		if overrides[setting] != "" && r.checkOverrides(cfg) == nil {
-			if err := r.clients.CheckOverrides(client, overrides); err != nil {
+		if overrides[setting] != "" && val.checkOverrides(cfg) == nil {
+			if err := val.clients.CheckOverrides(client, overrides); err != nil {
 				v.addError(client+".override."+setting, err.Error())
 			}
 		}
@@ -289,21 +289,21 @@ func frameworkKeysFor(class *plugins.ConnectorClass) []connectapi.ConfigKey {
 }
 
 // validateWithPlugin starts the plugin and lets it check the configuration.
-func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, resolved *providers.Resolved) error {
+func (val *validator) validateWithPlugin(ctx context.Context, v *Validation, resolved *providers.Resolved) error {
 	cfg := resolved.Values
-	process, err := r.startPlugin(ctx, v.Class, OwnerOf(cfg).User, r.pluginLog(cfg["name"], v.Class, resolved))
+	process, err := val.startPlugin(ctx, v.Class, OwnerOf(cfg).User, val.pluginLog(cfg["name"], v.Class, resolved))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = process.Stop(ctx) }() // only its answer matters, not how it ends
 
-	answer, err := process.Validate(r.withShapeOf(ctx, cfg), v.Class.Name, cfg)
+	answer, err := process.Validate(val.withShapeOf(ctx, cfg), v.Class.Name, cfg)
 	if err != nil {
 		return err
 	}
 
 	if !v.Class.Sink {
-		v.addErrors(exactlyOnceProblems(r.cfg.ExactlyOnce, v.Class, answer, cfg))
+		v.addErrors(exactlyOnceProblems(val.cfg.ExactlyOnce, v.Class, answer, cfg))
 	}
 	for _, finding := range answer.Findings {
 		key := finding.Key
@@ -329,7 +329,7 @@ func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, resolve
 	return nil
 }
 
-func (r *Runtime) validateConvertersAndTopics(v *Validation, cfg map[string]string) error {
+func (val *validator) validateConvertersAndTopics(v *Validation, cfg map[string]string) error {
 	for _, key := range []string{"header.converter", "key.converter", "value.converter"} {
 		definition, err := convert.DefinitionIn(cfg, key)
 		if err != nil {
@@ -341,13 +341,13 @@ func (r *Runtime) validateConvertersAndTopics(v *Validation, cfg map[string]stri
 	}
 
 	if !v.Class.Sink {
-		_, err := r.topicGroups(cfg)
+		_, err := val.topicGroups(cfg)
 		if wrong, isOfOneKey := errors.AsType[*topicKeyError](err); isOfOneKey {
 			v.addError(wrong.key, err.Error())
 		} else if err != nil {
 			v.addError("topic.creation.groups", err.Error())
 		}
-		v.addErrors(r.invalidTopicSettings(cfg))
+		v.addErrors(val.invalidTopicSettings(cfg))
 	}
 	return nil
 }

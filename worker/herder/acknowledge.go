@@ -11,19 +11,19 @@ import (
 
 // AcknowledgeWarnings deletes the stored conditions of a connector. If its tasks still show some, they are restarted, which
 // makes them forget. Only the leader can do that.
-func (h *Herder) AcknowledgeWarnings(ctx context.Context, name string) error {
-	status, err := h.Status(name)
+func (c *controller) AcknowledgeWarnings(ctx context.Context, name string) error {
+	status, err := c.status.Status(name)
 	if err != nil {
 		return err
 	}
 
 	needsRestart := slices.ContainsFunc(status.Tasks, func(task api.TaskState) bool { return task.Warning != "" })
-	return h.acknowledge(ctx, name, needsRestart, func(topics.StoredCondition) bool { return true })
+	return c.acknowledge(ctx, name, needsRestart, func(topics.StoredCondition) bool { return true })
 }
 
 // AcknowledgeConditions is like AcknowledgeWarnings, for the conditions with one code.
-func (h *Herder) AcknowledgeConditions(ctx context.Context, name, code string) error {
-	status, err := h.Status(name)
+func (c *controller) AcknowledgeConditions(ctx context.Context, name, code string) error {
+	status, err := c.status.Status(name)
 	if err != nil {
 		return err
 	}
@@ -38,11 +38,11 @@ func (h *Herder) AcknowledgeConditions(ctx context.Context, name, code string) e
 		return errs.Errorf(errs.NotFound, "Connector %s has no condition %.100q that can be acknowledged; its status has the codes",
 			name, code)
 	}
-	return h.acknowledge(ctx, name, isReported, func(c topics.StoredCondition) bool { return c.Code == code })
+	return c.acknowledge(ctx, name, isReported, func(stored topics.StoredCondition) bool { return stored.Code == code })
 }
 
-func (h *Herder) acknowledge(ctx context.Context, name string, needsRestart bool, isMeant func(topics.StoredCondition) bool) error {
-	return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+func (c *controller) acknowledge(ctx context.Context, name string, needsRestart bool, isMeant func(topics.StoredCondition) bool) error {
+	return c.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
 		if needsRestart {
 			const includeTasks, onlyFailed = true, false
 			if err := w.PutRestart(ctx, name, includeTasks, onlyFailed); err != nil {
@@ -50,7 +50,7 @@ func (h *Herder) acknowledge(ctx context.Context, name string, needsRestart bool
 			}
 		}
 
-		h.log.Info("warnings acknowledged", "connector", name)
-		return h.cfg.Statuses.DeleteConditions(ctx, name, isMeant)
+		c.log.Info("warnings acknowledged", "connector", name)
+		return c.statuses.DeleteConditions(ctx, name, isMeant)
 	})
 }

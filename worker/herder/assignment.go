@@ -2,6 +2,8 @@ package herder
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 	"strconv"
 	"time"
 
@@ -16,23 +18,46 @@ import (
 // some worker had joined the last rebalance before it had stopped the tasks that they replace.
 const rebalanceAgainAfter = 50 * time.Millisecond
 
+// scheduler follows the assignment of this worker: it tells the runners what should run here. Its units, its runners
+// and its weights belong to the goroutine of loop.
+type scheduler struct {
+	configs   *topics.Config
+	rebalance func()
+	runtime   *runtime.Runtime
+	statuses  *topics.Statuses
+
+	log          *slog.Logger
+	loop         *eventLoop
+	membership   *membership
+	statusWriter *statusWriter
+	taskGate     *taskGate
+	units        unitSet
+	writeGate    *writeGate
+	fencer       *fencer
+	keys         *sessionKeys
+	publisher    *taskPublisher
+
+	runners runnerSet
+	weights map[string]string // by connector: the weight of its tasks, as it was last configured
+}
+
 // BeforeJoin is called before this worker joins a rebalance; see [group.Config] and [taskGate].
-func (h *Herder) BeforeJoin(ctx context.Context) (configOffset int64) {
-	err := h.cfg.Configs.ReadToEnd(ctx)
-	h.membership.brokerAnswered(err == nil)
+func (s *scheduler) BeforeJoin(ctx context.Context) (configOffset int64) {
+	err := s.configs.ReadToEnd(ctx)
+	s.membership.brokerAnswered(err == nil)
 	if err != nil {
 		if ctx.Err() == nil {
-			h.log.Warn("reading the config topic to its end before a rebalance failed", "error", err)
+			s.log.Warn("reading the config topic to its end before a rebalance failed", "error", err)
 		}
-		return h.taskGate.stableOffset.Load()
+		return s.taskGate.stableOffset.Load()
 	}
-	configOffset = h.cfg.Configs.Offset()
+	configOffset = s.configs.Offset()
 
 	// The loop has received all changes up to this offset before it runs this function.
 	stopped := make(chan struct{})
-	h.loop.post(func() {
-		changed := h.taskGate.takeChanged()
-		runners := h.runners.of(changed)
+	s.loop.post(func() {
+		changed := s.taskGate.takeChanged()
+		runners := s.runners.of(changed)
 		go func() {
 			waitStopped(runners)
 			close(stopped)
@@ -43,7 +68,7 @@ func (h *Herder) BeforeJoin(ctx context.Context) (configOffset int64) {
 			select {
 			case <-stopped:
 			default:
-				h.loop.post(func() { h.taskGate.putBack(changed) })
+				s.loop.post(func() { s.taskGate.putBack(changed) })
 			}
 		})
 	})
@@ -52,133 +77,127 @@ func (h *Herder) BeforeJoin(ctx context.Context) (configOffset int64) {
 	case <-stopped:
 		return configOffset
 	case <-ctx.Done():
-	case <-h.loop.ended:
+	case <-s.loop.ended:
 	}
-	return h.taskGate.stableOffset.Load()
+	return s.taskGate.stableOffset.Load()
 }
 
 // OnAssigned is called at the end of a rebalance. It returns when the tasks have stopped that were revoked.
-func (h *Herder) OnAssigned(ctx context.Context, a group.Assignment) {
-	if h.cfg.Configs.Offset() < a.ConfigOffset {
-		if err := h.cfg.Configs.ReadToEnd(ctx); err != nil {
-			h.log.Warn("reading the config topic to its end after an assignment failed", "error", err)
+func (s *scheduler) OnAssigned(ctx context.Context, a group.Assignment) {
+	if s.configs.Offset() < a.ConfigOffset {
+		if err := s.configs.ReadToEnd(ctx); err != nil {
+			s.log.Warn("reading the config topic to its end after an assignment failed", "error", err)
 		}
 	}
 
 	stopped := make(chan struct{})
-	h.loop.post(func() { h.applyAssignment(a, stopped) })
+	s.loop.post(func() { s.applyAssignment(a, stopped) })
 	select {
 	case <-stopped:
 	case <-ctx.Done():
-	case <-h.loop.ended:
+	case <-s.loop.ended:
 	}
-	h.log.Debug("took part in a rebalance of the worker group",
+	s.log.Debug("took part in a rebalance of the worker group",
 		"generation", a.Generation, "leader", a.IsLeader, "added", len(a.Add), "revoked", len(a.Revoke))
 }
 
 // applyAssignment starts what a rebalance has assigned, and stops what it has revoked. It does not wait for either,
 // but closes the channel stopped when the revoked tasks have stopped.
-func (h *Herder) applyAssignment(a group.Assignment, stopped chan<- struct{}) {
-	h.membership.assigned(a)
-	h.taskGate.raiseStableOffset(a.StableOffset)
+func (s *scheduler) applyAssignment(a group.Assignment, stopped chan<- struct{}) {
+	s.membership.assigned(a)
+	s.taskGate.raiseStableOffset(a.StableOffset)
 	// A group that was deleted at the broker counts generations from 1 again, but readers ignore states of
 	// lower generations than they have seen.
-	h.statusWriter.joined(max(a.Generation, h.cfg.Statuses.HighestGeneration()))
+	s.statusWriter.joined(max(a.Generation, s.statuses.HighestGeneration()))
 	if a.IsLeader {
-		h.writeGate.elect()
+		s.writeGate.elect()
 	} else {
-		h.writeGate.resign()
+		s.writeGate.resign()
 	}
 
 	changed, revoked := map[string]bool{}, map[string]bool{}
 	for _, unit := range a.Revoke {
-		delete(h.units, unit)
+		delete(s.units, unit)
 		changed[unit.Connector], revoked[unit.Connector] = true, true
 	}
 	for _, unit := range a.Add {
-		h.units[unit] = true
+		s.units[unit] = true
 		changed[unit.Connector] = true
 	}
 	for name := range changed {
-		h.publishTasksIfDue(name)
-		h.updateRunner(name)
+		s.publisher.publishTasksIfDue(name)
+		s.updateRunner(name)
 	}
-	if h.startWaitingTasks() {
-		time.AfterFunc(rebalanceAgainAfter, h.cfg.Rebalance)
+	if s.startWaitingTasks() {
+		time.AfterFunc(rebalanceAgainAfter, s.rebalance)
 	}
 
 	if a.IsLeader {
-		h.deleteObsoleteStates()
-		h.fenceAndRenewKey()
-		h.fenceBeforeStart(h.cfg.Configs.Names()...)
-		h.fenceRemovedTasks()
+		s.deleteObsoleteStates()
+		s.keys.fenceAndRenewKey()
+		s.fencer.fenceBeforeStart(s.configs.Names()...)
+		s.fencer.fenceRemovedTasks()
 	}
-	h.fencing.forgetStable(h.isStable)
+	s.fencer.fencing.forgetStable(s.fencer.isStable)
 
-	h.closeWhenStopped(stopped, revoked)
-}
-
-// isStable reports whether the earlier tasks of a connector have stopped on all workers.
-func (h *Herder) isStable(name string) bool {
-	connector, _ := h.cfg.Configs.Get(name)
-	return !h.taskGate.holdsBack(connector)
+	s.closeWhenStopped(stopped, revoked)
 }
 
 // OnLost is called when this worker is no member of its group any more. It stops everything, with hardly any time to
 // finish: other workers may already run the same connectors and tasks, and writes from here may be refused.
-func (h *Herder) OnLost(_ context.Context, cause error) {
+func (s *scheduler) OnLost(_ context.Context, cause error) {
 	stopped := make(chan struct{})
-	h.loop.post(func() {
-		h.log.Warn("this worker lost its place in the group; its connectors stop until it has joined again",
+	s.loop.post(func() {
+		s.log.Warn("this worker lost its place in the group; its connectors stop until it has joined again",
 			"error", cause)
-		h.membership.lost(cause)
-		h.statusWriter.lost()
-		h.writeGate.resign()
+		s.membership.lost(cause)
+		s.statusWriter.lost()
+		s.writeGate.resign()
 
 		revoked := map[string]bool{}
-		for unit := range h.units {
+		for unit := range s.units {
 			revoked[unit.Connector] = true
 		}
-		clear(h.units)
-		for name := range h.runners.active {
-			h.generated.forget(name)
-			h.updateRunner(name)
+		clear(s.units)
+		for name := range s.runners.active {
+			s.publisher.generated.forget(name)
+			s.updateRunner(name)
 		}
-		h.closeWhenStopped(stopped, revoked)
+		s.closeWhenStopped(stopped, revoked)
 	})
 
 	select {
 	case <-stopped:
-	case <-h.loop.ended:
+	case <-s.loop.ended:
 	}
 }
 
 // closeWhenStopped closes the channel stopped when all tasks of some connectors have stopped that are not to run here
 // any more, and their states have been written or flushTimeout has passed. It returns at once.
-func (h *Herder) closeWhenStopped(stopped chan<- struct{}, connectors map[string]bool) {
-	runners := h.runners.of(connectors)
+func (s *scheduler) closeWhenStopped(stopped chan<- struct{}, connectors map[string]bool) {
+	runners := s.runners.of(connectors)
 	go func() {
 		waitStopped(runners)
-		h.statusWriter.flush(connectors)
+		s.statusWriter.flush(connectors)
 		close(stopped)
 	}()
 }
 
 // deleteObsoleteStates deletes the states of connectors and tasks that no longer exist. The leader does that
 // after each rebalance.
-func (h *Herder) deleteObsoleteStates() {
-	for _, name := range h.cfg.Statuses.Names() {
-		connector, exists := h.cfg.Configs.Get(name)
+func (s *scheduler) deleteObsoleteStates() {
+	for _, name := range s.statuses.Names() {
+		connector, exists := s.configs.Get(name)
 		if !exists {
-			h.statusWriter.deleteConnector(name)
+			s.statusWriter.deleteConnector(name)
 			continue
 		}
 		if connector.TasksIncomplete {
 			continue // how many there are is not known
 		}
-		for _, task := range h.cfg.Statuses.Tasks(name) {
+		for _, task := range s.statuses.Tasks(name) {
 			if task.ID >= len(connector.Tasks) {
-				h.statusWriter.deleteTask(name, task.ID)
+				s.statusWriter.deleteTask(name, task.ID)
 			}
 		}
 	}
@@ -236,4 +255,98 @@ func (v groupView) LastOwners(ctx context.Context, units []assign.Unit) (map[ass
 		owners[unit] = owner
 	}
 	return owners, nil
+}
+
+// TopicUsed notes that a task here uses a topic. It is part of [runtime.TopicTracker].
+func (s *scheduler) TopicUsed(connector string, task int, topic runtime.UsedTopic) {
+	s.statusWriter.putActiveTopic(connector, task, topics.ActiveTopic{Name: topic.Name, ID: topic.ID, Partitions: topic.Partitions})
+}
+
+func (s *scheduler) applyChange(change topics.Change) {
+	name := change.Connector
+	switch change.Kind {
+	case topics.ConnectorDeleted:
+		s.deleted(name)
+		s.rebalance()
+
+	case topics.ConnectorConfigured:
+		s.updateRunner(name)
+		hasNewWeight := s.updateWeight(name)
+		// A connector that does not run here may be new. A rebalance finds out.
+		if !s.units.hasConnector(name) || hasNewWeight {
+			s.rebalance()
+		}
+
+	case topics.TasksCommitted:
+		s.taskGate.tasksChanged(name)
+		s.fencer.fencing.tasksCommitted(name, change.TasksBefore)
+		s.updateRunner(name)
+		if s.taskGate.isWaiting(name) || s.needsAssignment(name) {
+			s.rebalance()
+		}
+
+	case topics.RestartRequested:
+		s.restartHere(change)
+
+	default:
+		s.updateRunner(name)
+	}
+	s.publisher.publishTasksIfDue(name)
+}
+
+// updateWeight notes the weight of a connector's tasks, and reports whether it has changed.
+func (s *scheduler) updateWeight(name string) bool {
+	connector, _ := s.configs.Get(name)
+	before, now := s.weights[name], connector.Config[runtime.TaskWeightKey]
+	if now == "" {
+		delete(s.weights, name)
+	} else {
+		s.weights[name] = now
+	}
+	return before != now
+}
+
+// needsAssignment reports whether a connector has tasks that are not assigned to this worker, or no longer has some
+// that are.
+func (s *scheduler) needsAssignment(name string) bool {
+	connector, _ := s.configs.Get(name)
+	for task := range connector.Tasks {
+		if !s.units.hasTask(name, task) {
+			return true
+		}
+	}
+	for unit := range s.units {
+		if unit.Connector == name && int(unit.Task) >= len(connector.Tasks) {
+			return true
+		}
+	}
+	return false
+}
+
+// Owner returns the URL of the worker that runs a task, or the connector itself if the number of the task is
+// negative. It is "" if that is this worker. If only the leader can tell, it is the URL of the leader.
+func (s *scheduler) Owner(ctx context.Context, id api.TaskID) (url string, err error) {
+	unit := assign.Unit{Connector: id.Connector, Task: int32(max(id.Task, runtime.ConnectorUnit))}
+	isHere := make(chan bool, 1)
+	s.loop.post(func() { isHere <- s.units[unit] })
+	select {
+	case here := <-isHere:
+		if here {
+			return "", nil
+		}
+	case <-s.loop.ended:
+		return "", errStopping
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+
+	leaderURL, err := s.membership.Leader(ctx)
+	if err != nil || leaderURL != "" {
+		return leaderURL, err
+	}
+	url, ok := s.membership.owner(unit)
+	if !ok {
+		return "", fmt.Errorf("connector %s is not assigned to a worker yet", id.Connector)
+	}
+	return url, nil
 }

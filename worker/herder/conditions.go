@@ -52,13 +52,13 @@ func taskWarning(connector string, task topics.Status) string {
 }
 
 // conditionsOf returns the conditions of a connector's tasks, and its stored ones.
-func (h *Herder) conditionsOf(name string, taskCount int) []shownCondition {
-	tasks := slices.DeleteFunc(h.cfg.Statuses.Tasks(name), func(task topics.TaskStatus) bool { return task.ID >= taskCount })
-	return mergeConditions(name, tasks, h.cfg.Statuses.StoredConditions(name))
+func (s *statusReader) conditionsOf(name string, taskCount int) []shownCondition {
+	tasks := slices.DeleteFunc(s.statuses.Tasks(name), func(task topics.TaskStatus) bool { return task.ID >= taskCount })
+	return mergeConditions(name, tasks, s.statuses.StoredConditions(name))
 }
 
 // configConditions returns the warnings about the configuration of a connector.
-func (h *Herder) configConditions(name string, connector topics.Connector, status topics.Status) (conditions []shownCondition) {
+func (s *statusReader) configConditions(name string, connector topics.Connector, status topics.Status) (conditions []shownCondition) {
 	add := func(code string, messages ...string) {
 		for _, message := range messages {
 			c := connectapi.Condition{Code: code, Severity: connectapi.SeverityWarning, Message: message}
@@ -66,9 +66,9 @@ func (h *Herder) configConditions(name string, connector topics.Connector, statu
 		}
 	}
 
-	add("setting-unused", h.keyWarnings(name, connector.Config)...)
-	add("consumer-group-shared", h.groupWarnings(name, connector.Config)...)
-	add("source-mismatch", h.sourceWarnings(name, connector.Config)...)
+	add("setting-unused", s.keyWarnings(name, connector.Config)...)
+	add("consumer-group-shared", s.groupWarnings(name, connector.Config)...)
+	add("source-mismatch", s.sourceWarnings(name, connector.Config)...)
 	if status.Warning != "" {
 		add("validation-warning", strings.Split(status.Warning, "\n")...)
 	}
@@ -81,11 +81,11 @@ func (h *Herder) configConditions(name string, connector topics.Connector, statu
 }
 
 // describeConditions returns the conditions of a connector as users see them.
-func (h *Herder) describeConditions(name string, config map[string]string, conditions []shownCondition) (described []api.ConditionGroup) {
-	isSink := h.typeOf(config) == "sink"
+func (s *statusReader) describeConditions(name string, config map[string]string, conditions []shownCondition) (described []api.ConditionGroup) {
+	isSink := s.catalog.typeOf(config) == "sink"
 	for _, group := range groupConditions(conditions) {
 		shown := describeGroup(group)
-		if remedy := remedyOf(group, isSink); remedy != nil && h.isCapableOf(name, config, remedy) {
+		if remedy := remedyOf(group, isSink); remedy != nil && s.isCapableOf(name, config, remedy) {
 			shown.Remedy = remedy
 			if remedy.Action != api.RemedyRunStatement {
 				remedy.Command = "penstock connector fix " + shellWord(name) + " " + shown.Code
@@ -107,39 +107,39 @@ func shellWord(text string) string {
 }
 
 // isCapableOf reports whether a remedy can be carried out for a connector.
-func (h *Herder) isCapableOf(name string, config map[string]string, remedy *api.Remedy) bool {
+func (s *statusReader) isCapableOf(name string, config map[string]string, remedy *api.Remedy) bool {
 	hasSource := func(topics []string) bool {
-		sources := h.changeSourcesOf(context.Background(), topics) // which they are is not shown
+		sources := s.catalog.changeSourcesOf(context.Background(), topics) // which they are is not shown
 		if len(sources) != 1 {
 			return false
 		}
-		source, _ := h.cfg.Configs.Get(sources[0])
-		return h.Capabilities(source.Config).TakesSignals()
+		source, _ := s.configs.Get(sources[0])
+		return s.catalog.Capabilities(source.Config).TakesSignals()
 	}
 
 	switch remedy.Action {
 	case api.RemedyRebuild:
-		return h.describeCapabilities(config).CanRebuild
+		return s.describeCapabilities(config).CanRebuild
 	case api.RemedyRebuildFromSnapshot:
-		return h.describeCapabilities(config).CanRebuild && hasSource(h.cfg.Statuses.ActiveTopics(name))
+		return s.describeCapabilities(config).CanRebuild && hasSource(s.statuses.ActiveTopics(name))
 	case api.RemedyResync:
 		if len(remedy.Resync.Topics) > 0 {
 			return hasSource(remedy.Resync.Topics)
 		}
-		return h.describeCapabilities(config).CanResync
+		return s.describeCapabilities(config).CanResync
 	}
 	return true
 }
 
 // remedyForFailure returns the rebuild that the trace of a task advises, or "". An error has no typed remedy.
-func (h *Herder) remedyForFailure(name string, config map[string]string, trace string) string {
+func (s *statusReader) remedyForFailure(name string, config map[string]string, trace string) string {
 	if trace == "" {
 		return ""
 	}
 
 	reason := policy.CutAtWord(trace, connectapi.MaxConditionBytes)
 	remedy := &api.Remedy{Action: string(legacy.Classify(reason, connectapi.SeverityError).Remedy.Action)}
-	if !isRebuild(remedy.Action) || !h.isCapableOf(name, config, remedy) {
+	if !isRebuild(remedy.Action) || !s.isCapableOf(name, config, remedy) {
 		return ""
 	}
 	return remedy.Action
@@ -150,11 +150,11 @@ func isRebuild(action string) bool {
 }
 
 // describeCapabilities returns what a connector can do with a configuration.
-func (h *Herder) describeCapabilities(config map[string]string) api.Capabilities {
-	can := h.Capabilities(config)
+func (s *statusReader) describeCapabilities(config map[string]string) api.Capabilities {
+	can := s.catalog.Capabilities(config)
 	isLoader := config[runtime.ReloadIDKey] != ""
 	described := api.Capabilities{
-		CanRebuild:    h.typeOf(config) == "sink" && can.CanRebuild.Holds(config) && !isLoader,
+		CanRebuild:    s.catalog.typeOf(config) == "sink" && can.CanRebuild.Holds(config) && !isLoader,
 		CanResync:     can.TakesSignals(),
 		AppendsOnly:   can.AppendsOnly.Holds(config),
 		NeedsOrder:    can.NeedsOrder.Holds(config) && !can.AppendsOnly.Holds(config),
@@ -173,8 +173,8 @@ func (h *Herder) describeCapabilities(config map[string]string) api.Capabilities
 }
 
 // earlierWarnings returns the stored conditions of a connector that none of its tasks shows now, as texts.
-func (h *Herder) earlierWarnings(name string, tasks []api.TaskState) (texts []string) {
-	stored := h.cfg.Statuses.StoredConditions(name)
+func (s *statusReader) earlierWarnings(name string, tasks []api.TaskState) (texts []string) {
+	stored := s.statuses.StoredConditions(name)
 	if len(stored) == 0 {
 		return nil
 	}

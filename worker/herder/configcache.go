@@ -59,9 +59,9 @@ func (f *configFacts) hide(trace string, maxTraces int) string {
 	return cmp.Or(shown, trace)
 }
 
-func (h *Herder) factsOf(name string, config map[string]string) *configFacts {
-	class, keys := h.cfg.Runtime.Plugins().Select(plugins.SelectorOf(config)), h.cfg.Runtime.KeysOf(config)
-	cache := &h.configCache
+func (c *catalog) factsOf(name string, config map[string]string) *configFacts {
+	class, keys := c.runtime.Plugins().Select(plugins.SelectorOf(config)), c.runtime.KeysOf(config)
+	cache := &c.configCache
 	cache.mu.Lock()
 	facts := cache.entries[name]
 	cache.mu.Unlock()
@@ -73,12 +73,12 @@ func (h *Herder) factsOf(name string, config map[string]string) *configFacts {
 		config:      config,
 		class:       class,
 		keys:        keys,
-		keyWarnings: sync.OnceValue(func() []string { return unusedKeyWarnings(h.cfg.Runtime.UnusedKeys(config)) }),
+		keyWarnings: sync.OnceValue(func() []string { return unusedKeyWarnings(c.runtime.UnusedKeys(config)) }),
 		secrets:     sync.OnceValue(func() *providers.Resolved { return providers.LiteralSecrets(config, keys) }),
 		masked:      sync.OnceValue(func() map[string]string { return providers.Mask(config, keys) }),
 		changes:     sync.OnceValue(func() transform.Changes { return changesOf(plugins.CapabilitiesOf(class, config), config) }),
 	}
-	connectors := len(h.cfg.Configs.Names())
+	connectors := len(c.configs.Names())
 
 	cache.mu.Lock()
 	defer cache.mu.Unlock()

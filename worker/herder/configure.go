@@ -15,80 +15,28 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/topics"
 )
 
 // A configuration is stored with its owner and with its secrets sealed. Users see it without the one, and with masks in place of
-// the others. This file has the way from each form to the other.
-
-// shownConfig returns a stored configuration as users see it.
-func (h *Herder) shownConfig(name string, stored map[string]string) map[string]string {
-	if h.cfg.ShowsSecrets {
-		return h.plainConfig(name, stored)
-	}
-	return h.maskedConfig(name, stored)
-}
-
-func (h *Herder) maskedConfig(name string, stored map[string]string) map[string]string {
-	masked := maps.Clone(h.factsOf(name, stored).masked())
-	delete(masked, runtime.OwnerKey)
-	return masked
-}
-
-func (h *Herder) plainConfig(name string, stored map[string]string) map[string]string {
-	plain, err := h.cfg.Secrets.Keyring.Unseal(name, stored)
-	if err != nil { // the connector's status says why
-		return h.maskedConfig(name, stored)
-	}
-	delete(plain, runtime.OwnerKey)
-	return plain
-}
-
-// shownTaskConfig returns the configuration of a task as users see it. connector is the one from which it was made.
-func (h *Herder) shownTaskConfig(name string, task, connector map[string]string) map[string]string {
-	if h.cfg.ShowsSecrets {
-		return h.plainConfig(name, task)
-	}
-	masked := providers.MaskTask(task, connector, h.cfg.Runtime.KeysOf(connector))
-	delete(masked, runtime.OwnerKey)
-	return masked
-}
-
-// shownTrace returns the trace of a failure without secrets. A Java worker, or an earlier version, may have written it.
-func (h *Herder) shownTrace(name, trace string, connector topics.Connector) string {
-	if trace == "" {
-		return ""
-	}
-	const room = 100 // for the connector's own trace, and for its events
-	return h.factsOf(name, connector.Config).hide(trace, 2*len(connector.Tasks)+room)
-}
-
-// limitedCaller returns the session of the user who has made a call, or nil if the caller may do everything.
-func (h *Herder) limitedCaller(ctx context.Context) *access.Session {
-	caller := access.FromContext(ctx)
-	if caller == nil || caller.IsSuper() || h.cfg.Secrets.Access.IsOpen() {
-		return nil
-	}
-	return caller
-}
+// the others. This file has the way from their form to the stored one, and catalog.go the way back.
 
 // keyring returns what seals new secrets, or nil if they are stored as they are.
-func (h *Herder) keyring() *providers.Keyring {
-	if !h.cfg.AlwaysSeals && h.cfg.Secrets.Access.IsOpen() {
+func (c *configurator) keyring() *providers.Keyring {
+	if !c.alwaysSeals && c.secrets.Access.IsOpen() {
 		return nil
 	}
-	return h.cfg.Secrets.Keyring
+	return c.secrets.Keyring
 }
 
 // configToStore returns the form in which a configuration that a user has sent is stored, if the user may configure that. It
 // resolves nothing, and starts no plugin for it. stored is nil for a new connector.
-func (h *Herder) configToStore(ctx context.Context, given, stored map[string]string) (map[string]string, error) {
-	name, caller := given["name"], h.limitedCaller(ctx)
+func (c *configurator) configToStore(ctx context.Context, given, stored map[string]string) (map[string]string, error) {
+	name, caller := given["name"], c.catalog.limitedCaller(ctx)
 	owner, removesOwner := given[runtime.OwnerKey]
 	if removesOwner && (owner != "" || caller != nil) {
 		return nil, errs.Errorf(errs.Invalid, "configuration %s: only a worker sets this key: remove it", runtime.OwnerKey)
 	}
-	class, err := h.cfg.Runtime.ClassOf(ctx, given)
+	class, err := c.runtime.ClassOf(ctx, given)
 	if err != nil {
 		return nil, validationError(err)
 	}
@@ -96,11 +44,11 @@ func (h *Herder) configToStore(ctx context.Context, given, stored map[string]str
 	if caller != nil && !caller.IsAllowed(access.AlterConfigs, access.Connector, name) {
 		stored = nil // whoever may only create a connector learns nothing of one that has its name
 	}
-	config, hasKeptSecrets, err := providers.Unmask(given, stored, h.cfg.Runtime.KeysOf(stored))
+	config, hasKeptSecrets, err := providers.Unmask(given, stored, c.runtime.KeysOf(stored))
 	if err != nil {
 		return nil, errs.Errorf(errs.Invalid, "%v", err)
 	}
-	config = h.keyring().Seal(name, config, class.Config)
+	config = c.keyring().Seal(name, config, class.Config)
 	delete(config, runtime.OwnerKey)
 	if owner, hasOwner := stored[runtime.OwnerKey]; hasOwner && !removesOwner {
 		config[runtime.OwnerKey] = owner
@@ -109,9 +57,9 @@ func (h *Herder) configToStore(ctx context.Context, given, stored map[string]str
 		return config, nil
 	}
 
-	changed := changedKeys(h.keyring().Seal(name, stored, class.Config), config)
+	changed := changedKeys(c.keyring().Seal(name, stored, class.Config), config)
 	err = errors.Join(
-		h.checkRights(caller, class, config), checkBrokers(caller, changed, config), checkChanges(changed, hasKeptSecrets))
+		c.checkRights(caller, class, config), checkBrokers(caller, changed, config), checkChanges(changed, hasKeptSecrets))
 	if err != nil {
 		return nil, err
 	}
@@ -122,20 +70,20 @@ func (h *Herder) configToStore(ctx context.Context, given, stored map[string]str
 
 	config[runtime.OwnerKey] = runtime.FormatOwner(caller.Identity)
 	if stored != nil && !wasOwner {
-		if err := h.cfg.Runtime.CheckKeepsTopics(config, h.ActiveTopics(name)); err != nil {
+		if err := c.runtime.CheckKeepsTopics(config, c.catalog.ActiveTopics(name)); err != nil {
 			return nil, errs.Errorf(errs.Forbidden, "Whoever changes a connector becomes its owner, and then %v", err)
 		}
 	}
-	return config, h.checkUserLimits(caller.User, config)
+	return config, c.checkUserLimits(caller.User, config)
 }
 
 // checkRights returns an error unless a user may use the plugin and the secrets of a configuration.
-func (h *Herder) checkRights(caller *access.Session, class *plugins.ConnectorClass, config map[string]string) error {
+func (c *configurator) checkRights(caller *access.Session, class *plugins.ConnectorClass, config map[string]string) error {
 	if err := caller.Require(access.Describe, access.Plugin, class.Name); err != nil {
 		return err
 	}
 
-	for _, reference := range h.cfg.Secrets.Providers.References(config) {
+	for _, reference := range c.secrets.Providers.References(config) {
 		// A rule for the prefix /shop/ must not give /shop/../bank.
 		if p := reference.Path; p != "" && (path.Clean(p) != p || slices.Contains(strings.Split(p, "/"), "..")) {
 			return errs.Errorf(errs.Invalid, "the path of the secret %.300s must be written without . and .., "+
@@ -200,19 +148,19 @@ func checkChanges(changed []string, hasKeptSecrets bool) error {
 
 // checkSealed is called before a configuration is stored. A worker that can't seal its secrets refuses it if other workers
 // do seal theirs. Otherwise it warns, once.
-func (h *Herder) checkSealed(config map[string]string) error {
-	if h.cfg.Secrets.Keyring != nil || !providers.HasLiteralSecrets(config, h.cfg.Runtime.KeysOf(config)) {
+func (c *configurator) checkSealed(config map[string]string) error {
+	if c.secrets.Keyring != nil || !providers.HasLiteralSecrets(config, c.runtime.KeysOf(config)) {
 		return nil
 	}
 
-	for _, name := range h.cfg.Configs.Names() {
-		if connector, _ := h.cfg.Configs.Get(name); providers.HasSealed(connector.Config) {
+	for _, name := range c.configs.Names() {
+		if connector, _ := c.configs.Get(name); providers.HasSealed(connector.Config) {
 			return errs.Errorf(errs.Failed, "nothing was changed: this group seals its secrets, and its leader %s has no key: "+
-				"set secrets.key.file there to a copy of the other workers' file", h.cfg.WorkerID)
+				"set secrets.key.file there to a copy of the other workers' file", c.workerID)
 		}
 	}
-	h.unsealedWarning.Do(func() {
-		h.log.Warn("secrets of connectors are stored in the config topic as they are, as in Kafka Connect: " +
+	c.unsealedWarning.Do(func() {
+		c.log.Warn("secrets of connectors are stored in the config topic as they are, as in Kafka Connect: " +
 			"set secrets.key.file to seal them, or use references")
 	})
 	return nil

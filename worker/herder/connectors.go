@@ -3,20 +3,39 @@ package herder
 import (
 	"context"
 	"errors"
-	"fmt"
+	"log/slog"
 	"maps"
 	"strings"
+	"sync"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
+// configurator validates and stores the configurations that users send.
+type configurator struct {
+	alwaysSeals bool
+	configs     *topics.Config
+	runtime     *runtime.Runtime
+	secrets     providers.Resolver
+	userLimits  UserLimits
+	workerID    string
+
+	log          *slog.Logger
+	statusWriter *statusWriter
+	writeGate    *writeGate
+	catalog      *catalog
+
+	unsealedWarning sync.Once
+}
+
 // Create creates a connector.
-func (h *Herder) Create(ctx context.Context, request api.CreateRequest) (api.ConnectorInfo, error) {
+func (c *configurator) Create(ctx context.Context, request api.CreateRequest) (api.ConnectorInfo, error) {
 	name, config := request.Stored()
 	if given, ok := request.Config["name"]; ok && given != name {
 		return api.ConnectorInfo{}, errs.Errorf(errs.Invalid,
@@ -27,13 +46,13 @@ func (h *Herder) Create(ctx context.Context, request api.CreateRequest) (api.Con
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
-	config, validation, err := h.accept(ctx, config, nil)
+	config, validation, err := c.accept(ctx, config, nil)
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
 
-	err = h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		if _, exists := h.cfg.Configs.Get(name); exists {
+	err = c.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		if _, exists := c.configs.Get(name); exists {
 			return errs.Errorf(errs.AlreadyExists, "Connector %s already exists", name)
 		}
 		return w.PutConnector(ctx, name, config, target)
@@ -41,18 +60,18 @@ func (h *Herder) Create(ctx context.Context, request api.CreateRequest) (api.Con
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
-	h.log.Info("connector created", "connector", name, "class", config["connector.class"])
-	return h.reportConfigured(name, validation)
+	c.log.Info("connector created", "connector", name, "class", config["connector.class"])
+	return c.reportConfigured(name, validation)
 }
 
 // reportConfigured returns the answer to a call that has stored a configuration. Warnings that last also go into the
 // connector's status, since tools do not show the answer.
-func (h *Herder) reportConfigured(name string, validation *runtime.Validation) (api.ConnectorInfo, error) {
+func (c *configurator) reportConfigured(name string, validation *runtime.Validation) (api.ConnectorInfo, error) {
 	for _, condition := range validation.Conditions {
-		h.statusWriter.putCondition(name, runtime.ConnectorUnit, condition)
+		c.statusWriter.putCondition(name, runtime.ConnectorUnit, condition)
 	}
 
-	info, err := h.Info(name)
+	info, err := c.catalog.Info(name)
 	info.Warnings = validation.Warnings()
 	return info, err
 }
@@ -78,7 +97,7 @@ func parseInitialState(state *string) (*runtime.TargetState, error) {
 }
 
 // PutConfig replaces the configuration of a connector, or creates the connector.
-func (h *Herder) PutConfig(
+func (c *configurator) PutConfig(
 	ctx context.Context, name string, config api.Config,
 ) (info api.ConnectorInfo, created bool, err error) {
 	full := map[string]string(maps.Clone(config))
@@ -89,32 +108,32 @@ func (h *Herder) PutConfig(
 	full["name"] = name
 
 	var validation *runtime.Validation
-	created, err = h.replaceConfig(ctx, name, func(stored map[string]string) (config map[string]string, err error) {
-		if caller := h.limitedCaller(ctx); caller != nil && stored != nil { // it may have been created during the call
+	created, err = c.replaceConfig(ctx, name, func(stored map[string]string) (config map[string]string, err error) {
+		if caller := c.catalog.limitedCaller(ctx); caller != nil && stored != nil { // it may have been created during the call
 			if err := caller.Require(access.AlterConfigs, access.Connector, name); err != nil {
 				return nil, err
 			}
 		}
-		config, validation, err = h.accept(ctx, full, stored)
+		config, validation, err = c.accept(ctx, full, stored)
 		return config, err
 	})
 	if err != nil {
 		return api.ConnectorInfo{}, false, err
 	}
 
-	info, err = h.reportConfigured(name, validation)
+	info, err = c.reportConfigured(name, validation)
 	return info, created, err
 }
 
 // PatchConfig changes some keys of a connector's configuration.
-func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) (api.ConnectorInfo, error) {
+func (c *configurator) PatchConfig(ctx context.Context, name string, patch api.Patch) (api.ConnectorInfo, error) {
 	var validation *runtime.Validation
-	_, err := h.replaceConfig(ctx, name, func(stored map[string]string) (config map[string]string, err error) {
+	_, err := c.replaceConfig(ctx, name, func(stored map[string]string) (config map[string]string, err error) {
 		if stored == nil {
 			return nil, notFoundError(name)
 		}
 
-		config = h.shownConfig(name, stored)
+		config = c.catalog.shownConfig(name, stored)
 		for key, value := range patch {
 			if value == nil {
 				delete(config, key)
@@ -123,35 +142,35 @@ func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) 
 			}
 		}
 		config["name"] = name
-		config, validation, err = h.accept(ctx, config, stored)
+		config, validation, err = c.accept(ctx, config, stored)
 		return config, err
 	})
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
-	return h.reportConfigured(name, validation)
+	return c.reportConfigured(name, validation)
 }
 
 // accept returns the form in which a configuration that a user has sent is stored, if it is allowed and valid.
-func (h *Herder) accept(ctx context.Context, given, stored map[string]string) (map[string]string, *runtime.Validation, error) {
-	config, err := h.configToStore(ctx, given, stored)
+func (c *configurator) accept(ctx context.Context, given, stored map[string]string) (map[string]string, *runtime.Validation, error) {
+	config, err := c.configToStore(ctx, given, stored)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	validation, err := h.examine(ctx, config, stored)
+	validation, err := c.examine(ctx, config, stored)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := h.requireValid(config["name"], validation); err != nil {
+	if err := c.requireValid(config["name"], validation); err != nil {
 		return nil, nil, err
 	}
-	return config, validation, h.checkSealed(config)
+	return config, validation, c.checkSealed(config)
 }
 
 // updateConfig lets edit change a copy of a connector's stored configuration, and writes the result; see replaceConfig.
-func (h *Herder) updateConfig(ctx context.Context, name string, edit func(config map[string]string) error) error {
-	_, err := h.replaceConfig(ctx, name, func(stored map[string]string) (map[string]string, error) {
+func (c *configurator) updateConfig(ctx context.Context, name string, edit func(config map[string]string) error) error {
+	_, err := c.replaceConfig(ctx, name, func(stored map[string]string) (map[string]string, error) {
 		if stored == nil {
 			return nil, notFoundError(name)
 		}
@@ -170,19 +189,19 @@ func (h *Herder) updateConfig(ctx context.Context, name string, edit func(config
 // A record that changes nothing is not written, since it would do harm. It would come after the commit record of the connector's
 // tasks, which are not committed again then. Compaction would remove the earlier record of the connector, and a worker that starts
 // later would ignore the tasks, because they were committed for a connector that it does not know yet.
-func (h *Herder) replaceConfig(
+func (c *configurator) replaceConfig(
 	ctx context.Context, name string, replace func(stored map[string]string) (map[string]string, error),
 ) (created bool, err error) {
 	for {
-		before, existed := h.cfg.Configs.Get(name)
+		before, existed := c.configs.Get(name)
 		config, err := replace(before.Config)
 		if err != nil {
 			return false, err
 		}
 
 		isStale := false
-		err = h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-			now, exists := h.cfg.Configs.Get(name)
+		err = c.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+			now, exists := c.configs.Get(name)
 			isStale = exists != existed || !maps.Equal(now.Config, before.Config)
 			if isStale || exists && maps.Equal(config, before.Config) {
 				return nil
@@ -192,9 +211,9 @@ func (h *Herder) replaceConfig(
 			}
 
 			if exists {
-				h.log.Info("connector configuration changed", "connector", name)
+				c.log.Info("connector configuration changed", "connector", name)
 			} else {
-				h.log.Info("connector created", "connector", name, "class", config["connector.class"])
+				c.log.Info("connector created", "connector", name, "class", config["connector.class"])
 			}
 			return nil
 		})
@@ -209,71 +228,58 @@ func notFoundError(name string) error {
 }
 
 // validate returns an error that lists all that is wrong with the configuration of a new connector.
-func (h *Herder) validate(ctx context.Context, config map[string]string) error {
-	validation, err := h.examine(ctx, config, nil)
+func (c *configurator) validate(ctx context.Context, config map[string]string) error {
+	validation, err := c.examine(ctx, config, nil)
 	if err != nil {
 		return err
 	}
-	return h.requireValid(config["name"], validation)
+	return c.requireValid(config["name"], validation)
 }
 
 // examine validates a configuration by itself, beside the other connectors, and as a change of the stored one, which may be
 // nil.
-func (h *Herder) examine(ctx context.Context, config, stored map[string]string) (*runtime.Validation, error) {
-	validation, err := h.cfg.Runtime.Validate(ctx, config)
+func (c *configurator) examine(ctx context.Context, config, stored map[string]string) (*runtime.Validation, error) {
+	validation, err := c.runtime.Validate(ctx, config)
 	if err != nil {
 		return nil, validationError(err)
 	}
 
 	name := config["name"]
-	others := h.configsExcept(ctx, name)
+	others := c.catalog.configsExcept(ctx, name)
 	validation.AddConflicts(config, others)
 
 	// The other warnings would tell anybody whether they have guessed a stored value, or an earlier name.
-	if caller := h.limitedCaller(ctx); caller != nil && !caller.IsAllowed(access.AlterConfigs, access.Connector, name) {
+	if caller := c.catalog.limitedCaller(ctx); caller != nil && !caller.IsAllowed(access.AlterConfigs, access.Connector, name) {
 		return validation, nil
 	}
 
 	switch {
 	case stored != nil:
-		h.cfg.Runtime.AddChange(validation, runtime.Change{
-			Before: h.plainConfig(name, stored),
-			After:  h.plainConfig(name, config),
+		c.runtime.AddChange(validation, runtime.Change{
+			Before: c.catalog.plainConfig(name, stored),
+			After:  c.catalog.plainConfig(name, config),
 			Owner:  runtime.OwnerOf(config).User,
-			Topics: h.ActiveTopics(name),
+			Topics: c.catalog.ActiveTopics(name),
 			Others: others,
 		})
 	case len(validation.Errors()) == 0:
-		h.cfg.Runtime.AddStoredOffsets(ctx, validation, config)
+		c.runtime.AddStoredOffsets(ctx, validation, config)
 	}
 	return validation, nil
 }
 
 // requireValid returns an error that lists all that a validation has found wrong. If there is nothing, it logs the warnings.
-func (h *Herder) requireValid(name string, validation *runtime.Validation) error {
+func (c *configurator) requireValid(name string, validation *runtime.Validation) error {
 	problems := validation.Errors()
 	if len(problems) == 0 {
 		for _, warning := range validation.Warnings() {
-			h.log.Warn("about a connector's configuration", "connector", name, "warning", warning)
+			c.log.Warn("about a connector's configuration", "connector", name, "warning", warning)
 		}
 		return nil
 	}
 	return errs.Errorf(errs.Invalid, "Connector configuration is invalid and contains the following %d error(s):\n%s\n"+
 		"You can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`",
 		len(problems), strings.Join(problems, "\n"))
-}
-
-// configsExcept returns the configurations of all connectors but one that the caller may see, by name.
-func (h *Herder) configsExcept(ctx context.Context, name string) map[string]map[string]string {
-	caller := h.limitedCaller(ctx)
-	configs := map[string]map[string]string{}
-	for _, other := range h.cfg.Configs.Names() {
-		isVisible := caller == nil || caller.IsAllowed(access.Describe, access.Connector, other)
-		if connector, exists := h.cfg.Configs.Get(other); exists && other != name && isVisible {
-			configs[other] = connector.Config
-		}
-	}
-	return configs
 }
 
 // validationError returns the error for a configuration that could not be validated.
@@ -285,50 +291,49 @@ func validationError(err error) error {
 	return err
 }
 
-// Pause pauses the tasks of a connector. They stay on their workers.
-func (h *Herder) Pause(ctx context.Context, name string) error {
-	return h.writeGate.write(ctx, func(ctx context.Context) error {
-		return h.putTargetState(ctx, name, runtime.TargetPaused, "connector paused")
-	})
-}
-
-// Resume lets a paused or stopped connector go on.
-func (h *Herder) Resume(ctx context.Context, name string) error {
-	return h.writeGate.write(ctx, func(ctx context.Context) error {
-		return h.putTargetState(ctx, name, runtime.TargetStarted, "connector resumed")
-	})
-}
-
-// Stop stops a connector and commits that it has no tasks.
-func (h *Herder) Stop(ctx context.Context, name string) error {
-	return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		if err := h.putTargetState(ctx, name, runtime.TargetStopped, "connector stopped"); err != nil {
-			return err
-		}
-		if err := w.PutTasks(ctx, name, nil); err != nil {
-			return fmt.Errorf("connector %s is stopped, but removing its tasks' configurations failed; stop it again: %w",
-				name, err)
-		}
-		return nil
-	})
-}
-
-// putTargetState writes the target state of a connector and logs message.
-func (h *Herder) putTargetState(ctx context.Context, name string, target runtime.TargetState, message string) error {
-	if _, exists := h.cfg.Configs.Get(name); !exists {
-		return errs.Errorf(errs.NotFound, "Unknown connector %s", name)
+// Validate checks the configuration of a connector of some class. What is wrong with it is part of the
+// result, not an error.
+func (c *configurator) Validate(ctx context.Context, class string, config api.Config) (api.ConfigInfos, error) {
+	given := config["connector.class"]
+	if given == "" {
+		return api.ConfigInfos{}, errs.Errorf(errs.Invalid, "%v", runtime.ErrNoClass)
 	}
-	if err := h.cfg.Configs.PutTargetState(ctx, name, target); err != nil {
-		return err
+	if !c.runtime.SameClass(class, given) {
+		return api.ConfigInfos{}, errs.Errorf(errs.Invalid,
+			"Included connector type %s does not match request type %s", given, class)
 	}
-	h.log.Info(message, "connector", name)
-	return nil
-}
 
-// RequestLogLevel asks every worker of the group, this one included, to change the level of a logger. It does
-// not wait until they have done so.
-func (h *Herder) RequestLogLevel(ctx context.Context, logger, level string) error {
-	return h.writeGate.write(ctx, func(ctx context.Context) error {
-		return h.cfg.Configs.PutLogLevel(ctx, logger, level)
-	})
+	stored, _ := c.configs.Get(config["name"])
+	config, err := c.configToStore(ctx, config, stored.Config)
+	if err != nil {
+		return api.ConfigInfos{}, err
+	}
+
+	validation, err := c.examine(ctx, config, stored.Config)
+	if err != nil {
+		return api.ConfigInfos{}, err
+	}
+
+	infos := api.ConfigInfos{
+		Name:       given,
+		ErrorCount: len(validation.Errors()),
+		Groups:     emptyIfNil(validation.Groups),
+		Configs:    []api.ConfigInfo{},
+	}
+	for _, item := range validation.Items {
+		info := api.ConfigInfo{Value: &api.ConfigValue{
+			Name:              item.Value.Name,
+			Value:             item.Text,
+			RecommendedValues: emptyIfNil(item.Value.Recommended),
+			Errors:            emptyIfNil(item.Value.Errors),
+			Visible:           item.Value.Visible,
+			Warnings:          item.Value.Warnings,
+			IsHarmless:        item.IsHarmless && len(item.Value.Warnings) == 1,
+		}}
+		if item.Key != nil {
+			info.Definition = describeKey(item.Key)
+		}
+		infos.Configs = append(infos.Configs, info)
+	}
+	return infos, nil
 }

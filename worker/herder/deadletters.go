@@ -4,38 +4,54 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/semaphore"
 
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/topics"
 )
 
 // maxQueueReaders is how many calls may read dead letter queues at once. Each holds a fetch in memory. Package rest lets one
 // user make four.
 const maxQueueReaders = 8
 
-func (h *Herder) withDeadLetters(ctx context.Context, name string, use func(*runtime.DeadLetters) error) error {
-	connector, err := h.currentConnector(ctx, name)
+// deadLetterQueues reads and replays the dead letters of connectors.
+type deadLetterQueues struct {
+	configs *topics.Config
+	runtime *runtime.Runtime
+
+	log     *slog.Logger
+	catalog *catalog
+
+	queueReaders *semaphore.Weighted // calls that read dead letters
+	replaying    wait.Mutexes        // by connector
+}
+
+func (q *deadLetterQueues) withDeadLetters(ctx context.Context, name string, use func(*runtime.DeadLetters) error) error {
+	connector, err := q.catalog.currentConnector(ctx, name)
 	if err != nil {
 		return err
 	}
 
-	if err := h.queueReaders.Acquire(ctx, 1); err != nil {
+	if err := q.queueReaders.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("waiting for other calls that read dead letters: %w", err)
 	}
-	defer h.queueReaders.Release(1)
-	return blameRequest(h.cfg.Runtime.WithDeadLetters(ctx, name, connector.Config, use))
+	defer q.queueReaders.Release(1)
+	return blameRequest(q.runtime.WithDeadLetters(ctx, name, connector.Config, use))
 }
 
 // DeadLetters returns a page of a connector's dead letters.
-func (h *Herder) DeadLetters(ctx context.Context, name string, from deadletter.ID, limit int) (api.DeadLetters, error) {
+func (q *deadLetterQueues) DeadLetters(ctx context.Context, name string, from deadletter.ID, limit int) (api.DeadLetters, error) {
 	page := api.DeadLetters{Items: []api.DeadLetter{}}
-	err := h.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) error {
+	err := q.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) error {
 		letters, next, err := queue.List(ctx, from, limit)
 		for _, letter := range letters {
 			page.Items = append(page.Items, describeLetter(letter))
@@ -46,7 +62,7 @@ func (h *Herder) DeadLetters(ctx context.Context, name string, from deadletter.I
 		return err
 	})
 
-	connector, _ := h.cfg.Configs.Get(name)
+	connector, _ := q.configs.Get(name)
 	page.Topic = deadletter.TopicOf(connector.Config) // without resolving a reference
 	return page, err
 }
@@ -58,8 +74,8 @@ const (
 )
 
 // DeadLetter returns a dead letter with its content.
-func (h *Herder) DeadLetter(ctx context.Context, name string, id deadletter.ID) (shown api.DeadLetterRecord, err error) {
-	err = h.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) error {
+func (q *deadLetterQueues) DeadLetter(ctx context.Context, name string, id deadletter.ID) (shown api.DeadLetterRecord, err error) {
+	err = q.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) error {
 		letter, record, err := queue.Get(ctx, id)
 		if err != nil {
 			return err
@@ -90,14 +106,14 @@ func (h *Herder) DeadLetter(ctx context.Context, name string, id deadletter.ID) 
 
 // Replay produces dead letters again. It is called on the leader, which does one replay at a time for a connector,
 // so that each knows what those before it have replayed.
-func (h *Herder) Replay(ctx context.Context, name string, request deadletter.ReplayRequest) (result api.ReplayResult, err error) {
-	if err := h.replaying.Lock(ctx, name); err != nil {
+func (q *deadLetterQueues) Replay(ctx context.Context, name string, request deadletter.ReplayRequest) (result api.ReplayResult, err error) {
+	if err := q.replaying.Lock(ctx, name); err != nil {
 		return result, fmt.Errorf("waiting for another replay: %w", err)
 	}
-	defer h.replaying.Unlock(name)
+	defer q.replaying.Unlock(name)
 
 	var outcomes []deadletter.Outcome
-	err = h.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) (err error) {
+	err = q.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) (err error) {
 		outcomes, err = queue.Replay(ctx, request)
 		return err
 	})
@@ -114,7 +130,7 @@ func (h *Herder) Replay(ctx context.Context, name string, request deadletter.Rep
 		result.Items = append(result.Items, item)
 	}
 	if replayed > 0 {
-		h.log.Info("dead letters replayed", "connector", name, "count", replayed)
+		q.log.Info("dead letters replayed", "connector", name, "count", replayed)
 	}
 	return result, err
 }

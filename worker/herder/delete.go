@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -20,46 +21,57 @@ const (
 	cleanupTimeout  = 20 * time.Second
 )
 
+// deleter deletes connectors, and has sources remove what they keep in other systems.
+type deleter struct {
+	configs *topics.Config
+	runtime *runtime.Runtime
+
+	log        *slog.Logger
+	writeGate  *writeGate
+	catalog    *catalog
+	controller *controller
+}
+
 // Delete deletes a connector for a user. Its source offsets and its consumer group stay, as in Kafka Connect. A sink for
 // which a transit topic waits is not deleted, since that topic would keep all its records from then on.
 //
 // A source first removes what it keeps in the other system. If that fails, it is deleted all the same, since that system
 // may be gone for good, and the result has a warning.
-func (h *Herder) Delete(ctx context.Context, name string, options api.DeleteOptions) (api.DeleteResult, error) {
+func (d *deleter) Delete(ctx context.Context, name string, options api.DeleteOptions) (api.DeleteResult, error) {
 	// Only a leader that may write is sure to know the connector.
 	var connector topics.Connector
 	var exists bool
-	err := h.writeGate.writeAsLeader(ctx, func(context.Context, *topics.ConfigWriter) error {
-		connector, exists = h.cfg.Configs.Get(name)
+	err := d.writeGate.writeAsLeader(ctx, func(context.Context, *topics.ConfigWriter) error {
+		connector, exists = d.configs.Get(name)
 		return nil
 	})
 	if err != nil {
 		return api.DeleteResult{}, err
 	}
 
-	if !exists || options.KeepResources || !h.cfg.Runtime.MayNeedCleanup(ctx, connector.Config) {
-		return api.DeleteResult{}, h.deleteIf(ctx, name, h.requireNoTransit)
+	if !exists || options.KeepResources || !d.runtime.MayNeedCleanup(ctx, connector.Config) {
+		return api.DeleteResult{}, d.deleteIf(ctx, name, d.requireNoTransit)
 	}
-	return h.cleanUpAndDelete(context.WithoutCancel(ctx), name) // it is not given up halfway if the user goes away
+	return d.cleanUpAndDelete(context.WithoutCancel(ctx), name) // it is not given up halfway if the user goes away
 }
 
 // cleanUpAndDelete stops a source, has it clean up, and deletes it. The configuration goes last: if this worker dies in
 // between, the connector is still there and can be deleted again, so nothing is left behind unnoticed.
-func (h *Herder) cleanUpAndDelete(ctx context.Context, name string) (result api.DeleteResult, err error) {
-	stopped, err := h.stopForDeletion(ctx, name)
+func (d *deleter) cleanUpAndDelete(ctx context.Context, name string) (result api.DeleteResult, err error) {
+	stopped, err := d.stopForDeletion(ctx, name)
 	if err != nil {
 		return result, err
 	}
 
-	if err := h.cleanUp(ctx, name, stopped.Config); err != nil {
-		h.log.Warn("a connector that is being deleted may leave something behind in its source",
+	if err := d.cleanUp(ctx, name, stopped.Config); err != nil {
+		d.log.Warn("a connector that is being deleted may leave something behind in its source",
 			"connector", name, "error", err)
 		result.Warnings = []string{fmt.Sprintf("connector %s is deleted, but what it has made in its source, such as "+
 			"a replication slot, may be left there: %v", name, err)}
 	}
 
-	return result, h.deleteIf(ctx, name, func(context.Context, string) error {
-		if now, _ := h.cfg.Configs.Get(name); !isStopped(now) || now.TasksOffset != stopped.TasksOffset {
+	return result, d.deleteIf(ctx, name, func(context.Context, string) error {
+		if now, _ := d.configs.Get(name); !isStopped(now) || now.TasksOffset != stopped.TasksOffset {
 			return errs.Errorf(errs.Failed, "Connector %s is not deleted, because another call has changed it meanwhile. "+
 				"What it had made in its source may be removed already: see its status, or delete it again", name)
 		}
@@ -68,15 +80,15 @@ func (h *Herder) cleanUpAndDelete(ctx context.Context, name string) (result api.
 }
 
 // stopForDeletion stops a connector, and returns it when its tasks have ended.
-func (h *Herder) stopForDeletion(ctx context.Context, name string) (topics.Connector, error) {
+func (d *deleter) stopForDeletion(ctx context.Context, name string) (topics.Connector, error) {
 	ctx, cancel := context.WithTimeout(ctx, tasksEndTimeout)
 	defer cancel()
 
-	if err := h.Stop(ctx, name); err != nil {
+	if err := d.controller.Stop(ctx, name); err != nil {
 		return topics.Connector{}, err
 	}
 
-	stopped, err := h.awaitTasksEnded(ctx, name)
+	stopped, err := d.controller.awaitTasksEnded(ctx, name)
 	if err != nil && errs.KindOf(err) != errs.NotFound {
 		return stopped, errs.Errorf(errs.Failed, "Connector %s was stopped but is not deleted: not all workers have confirmed "+
 			"in time that its tasks have ended, or it was resumed. Delete it again. With ?keep_resources=true "+
@@ -86,21 +98,21 @@ func (h *Herder) stopForDeletion(ctx context.Context, name string) (topics.Conne
 }
 
 // cleanUp has a source remove what it keeps in the other system, unless another connector needs that.
-func (h *Herder) cleanUp(ctx context.Context, name string, config map[string]string) error {
-	for _, resource := range h.Capabilities(config).Resources {
+func (d *deleter) cleanUp(ctx context.Context, name string, config map[string]string) error {
+	for _, resource := range d.catalog.Capabilities(config).Resources {
 		isUser := func(otherName string) bool {
-			other, _ := h.cfg.Configs.Get(otherName)
-			return otherName != name && runtime.SharesResource(resource, config, h.Capabilities(other.Config), other.Config)
+			other, _ := d.configs.Get(otherName)
+			return otherName != name && runtime.SharesResource(resource, config, d.catalog.Capabilities(other.Config), other.Config)
 		}
-		if resource.IsDeleted && slices.ContainsFunc(h.cfg.Configs.Names(), isUser) {
+		if resource.IsDeleted && slices.ContainsFunc(d.configs.Names(), isUser) {
 			return errors.New("nothing was removed, because another connector has the same " + resource.Kind)
 		}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
-	defer context.AfterFunc(h.writeGate.workerCtx, cancel)()
-	return h.cfg.Runtime.CleanUp(ctx, name, config)
+	defer context.AfterFunc(d.writeGate.workerCtx, cancel)()
+	return d.runtime.CleanUp(ctx, name, config)
 }
 
 // transitCheckTimeout bounds how long a deletion waits for the settings of a sink's topics.
@@ -108,17 +120,17 @@ const transitCheckTimeout = 5 * time.Second
 
 // requireNoTransit returns an error if a transit topic names the group of a connector. If that can't be found out, it returns
 // nil: it must be possible to delete a broken connector, and the topic only keeps more records than it has to.
-func (h *Herder) requireNoTransit(ctx context.Context, name string) error {
-	connector, exists := h.cfg.Configs.Get(name)
+func (d *deleter) requireNoTransit(ctx context.Context, name string) error {
+	connector, exists := d.configs.Get(name)
 	if !exists {
 		return nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, transitCheckTimeout)
 	defer cancel()
-	group, transit, err := h.cfg.Runtime.TransitTopics(ctx, name, connector.Config)
+	group, transit, err := d.runtime.TransitTopics(ctx, name, connector.Config)
 	if err != nil {
-		h.log.Info("it is not known whether transit topics wait for a connector", "connector", name, "error", err)
+		d.log.Info("it is not known whether transit topics wait for a connector", "connector", name, "error", err)
 	}
 	if len(transit) == 0 {
 		return nil
@@ -130,14 +142,14 @@ func (h *Herder) requireNoTransit(ctx context.Context, name string) error {
 
 // deleteConnector deletes only the configuration, and does not look at transit topics. It is for the worker's own
 // connectors.
-func (h *Herder) deleteConnector(ctx context.Context, name string) error {
-	return h.deleteIf(ctx, name, func(context.Context, string) error { return nil })
+func (d *deleter) deleteConnector(ctx context.Context, name string) error {
+	return d.deleteIf(ctx, name, func(context.Context, string) error { return nil })
 }
 
 // deleteIf deletes a connector unless check returns an error. A worker that can't write does not wait for the check.
-func (h *Herder) deleteIf(ctx context.Context, name string, check func(ctx context.Context, name string) error) error {
-	err := h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		if _, exists := h.cfg.Configs.Get(name); !exists {
+func (d *deleter) deleteIf(ctx context.Context, name string, check func(ctx context.Context, name string) error) error {
+	err := d.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		if _, exists := d.configs.Get(name); !exists {
 			return notFoundError(name)
 		}
 		if err := check(ctx, name); err != nil {
@@ -146,7 +158,7 @@ func (h *Herder) deleteIf(ctx context.Context, name string, check func(ctx conte
 		return w.DeleteConnector(ctx, name)
 	})
 	if err == nil {
-		h.log.Info("connector deleted", "connector", name)
+		d.log.Info("connector deleted", "connector", name)
 	}
 	return err
 }

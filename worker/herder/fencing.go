@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/internal/wait"
@@ -53,79 +55,97 @@ func (f fencingState) forgetStable(isStable func(connector string) bool) {
 	maps.DeleteFunc(f.tasksBefore, func(connector string, _ int) bool { return isStable(connector) })
 }
 
+// fencer fences the producers of tasks that were replaced or removed.
+type fencer struct {
+	configs      *topics.Config
+	exactlyOnce  bool
+	fencerClient *kgo.Client
+	group        string
+
+	log        *slog.Logger
+	loop       *eventLoop
+	membership *membership
+	taskGate   *taskGate
+	writeGate  *writeGate
+	catalog    *catalog
+	keys       *sessionKeys
+
+	fencing fencingState
+}
+
 // awaitsFencing reports whether the tasks of a connector must not start yet, because producers of earlier
 // tasks have to be fenced.
-func (h *Herder) awaitsFencing(connector topics.Connector) bool {
-	return h.cfg.ExactlyOnce && connector.NeedsFencing && h.typeOf(connector.Config) != "sink"
+func (f *fencer) awaitsFencing(connector topics.Connector) bool {
+	return f.exactlyOnce && connector.NeedsFencing && f.catalog.typeOf(connector.Config) != "sink"
 }
 
 // isFencingDue reports whether the earlier tasks of a connector are to be fenced now. That is so when they
 // have stopped, except on workers that are out of the group, and when there are others to start.
-func (h *Herder) isFencingDue(connector topics.Connector) bool {
+func (f *fencer) isFencingDue(connector topics.Connector) bool {
 	return connector.NeedsFencing &&
 		len(connector.Tasks) > 0 &&
-		!h.taskGate.holdsBack(connector) &&
-		h.typeOf(connector.Config) != "sink"
+		!f.taskGate.holdsBack(connector) &&
+		f.catalog.typeOf(connector.Config) != "sink"
 }
 
 // fenceBeforeStart fences the earlier tasks of those connectors whose new tasks wait for that. It returns at once.
-func (h *Herder) fenceBeforeStart(names ...string) {
-	if !h.cfg.ExactlyOnce || h.loop.isStopping() {
+func (f *fencer) fenceBeforeStart(names ...string) {
+	if !f.exactlyOnce || f.loop.isStopping() {
 		return
 	}
 	for _, name := range names {
-		connector, exists := h.cfg.Configs.Get(name)
-		if exists && !h.fencing.inProgress[name] && h.isFencingDue(connector) {
-			h.fencing.inProgress[name] = true
-			go h.fenceUntilDone(name)
+		connector, exists := f.configs.Get(name)
+		if exists && !f.fencing.inProgress[name] && f.isFencingDue(connector) {
+			f.fencing.inProgress[name] = true
+			go f.fenceUntilDone(name)
 		}
 	}
 }
 
 // fenceUntilDone fences the earlier tasks of a connector, as long as this worker leads and the connector needs it.
-func (h *Herder) fenceUntilDone(name string) {
-	defer h.loop.post(func() {
-		delete(h.fencing.inProgress, name)
-		if h.membership.leads() {
-			h.fenceBeforeStart(name) // more tasks may have been committed meanwhile
+func (f *fencer) fenceUntilDone(name string) {
+	defer f.loop.post(func() {
+		delete(f.fencing.inProgress, name)
+		if f.membership.leads() {
+			f.fenceBeforeStart(name) // more tasks may have been committed meanwhile
 		}
 	})
 
-	for !h.loop.isStopping() {
+	for !f.loop.isStopping() {
 		// An empty URL means that this worker leads.
-		if leaderURL, err := h.Leader(h.loop.ctx); err != nil || leaderURL != "" {
+		if leaderURL, err := f.membership.Leader(f.loop.ctx); err != nil || leaderURL != "" {
 			return // the new leader does it
 		}
-		connector, exists := h.cfg.Configs.Get(name)
-		if !exists || !h.isFencingDue(connector) {
+		connector, exists := f.configs.Get(name)
+		if !exists || !f.isFencingDue(connector) {
 			return
 		}
 
-		ctx, cancel := context.WithTimeout(h.loop.ctx, fencingTimeout)
-		err := h.fenceEarlierTasks(ctx, name, connector)
+		ctx, cancel := context.WithTimeout(f.loop.ctx, fencingTimeout)
+		err := f.fenceEarlierTasks(ctx, name, connector)
 		cancel()
 		if err != nil {
-			h.log.Warn("fencing the producers of a connector's earlier tasks failed, trying again; its tasks wait",
+			f.log.Warn("fencing the producers of a connector's earlier tasks failed, trying again; its tasks wait",
 				"connector", name, "error", err, "in", fencingRetryWait)
-			wait.Sleep(h.loop.ctx, fencingRetryWait)
+			wait.Sleep(f.loop.ctx, fencingRetryWait)
 		}
 	}
 }
 
 // fenceEarlierTasks fences the earlier tasks of a connector, and notes for how many new ones that was done.
-func (h *Herder) fenceEarlierTasks(ctx context.Context, name string, connector topics.Connector) error {
+func (f *fencer) fenceEarlierTasks(ctx context.Context, name string, connector topics.Connector) error {
 	// A single task that follows a single task fences its predecessor itself.
 	isSuccessorEnough := connector.FencedTasks == 1 && len(connector.Tasks) == 1
 	if !isSuccessorEnough {
 		for task := range max(connector.FencedTasks, 0) {
-			if err := h.fenceTask(ctx, name, task); err != nil {
+			if err := f.fenceTask(ctx, name, task); err != nil {
 				return err
 			}
 		}
 	}
 
-	return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		now, exists := h.cfg.Configs.Get(name)
+	return f.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		now, exists := f.configs.Get(name)
 		if !exists || len(now.Tasks) != len(connector.Tasks) {
 			return nil // other tasks were committed meanwhile, which need fencing of their own
 		}
@@ -135,39 +155,39 @@ func (h *Herder) fenceEarlierTasks(ctx context.Context, name string, connector t
 
 // fenceRemovedTasks fences the tasks that connectors no longer have. With exactly-once support fenceBeforeStart does
 // that.
-func (h *Herder) fenceRemovedTasks() {
-	if h.cfg.ExactlyOnce {
+func (f *fencer) fenceRemovedTasks() {
+	if f.exactlyOnce {
 		return
 	}
-	for name, tasksBefore := range h.fencing.tasksBefore {
-		connector, exists := h.cfg.Configs.Get(name)
+	for name, tasksBefore := range f.fencing.tasksBefore {
+		connector, exists := f.configs.Get(name)
 		hasRemovedTasks := exists && tasksBefore > len(connector.Tasks)
-		if hasRemovedTasks && !h.taskGate.holdsBack(connector) && h.typeOf(connector.Config) == "source" {
-			go h.fenceTasksFrom(name, tasksBefore-1)
+		if hasRemovedTasks && !f.taskGate.holdsBack(connector) && f.catalog.typeOf(connector.Config) == "source" {
+			go f.fenceTasksFrom(name, tasksBefore-1)
 		}
 	}
 }
 
 // fenceTasksFrom fences a task and those with lower numbers, down to the first number that the connector uses.
-func (h *Herder) fenceTasksFrom(name string, highest int) {
-	ctx, cancel := context.WithTimeout(h.loop.ctx, fencingTimeout)
+func (f *fencer) fenceTasksFrom(name string, highest int) {
+	ctx, cancel := context.WithTimeout(f.loop.ctx, fencingTimeout)
 	defer cancel()
 
 	for task := highest; task >= 0; task-- {
-		if connector, exists := h.cfg.Configs.Get(name); !exists || task < len(connector.Tasks) {
+		if connector, exists := f.configs.Get(name); !exists || task < len(connector.Tasks) {
 			return
 		}
-		if err := h.fenceTask(ctx, name, task); err != nil && !h.loop.isStopping() {
-			h.log.Warn("fencing a removed task failed", "connector", name, "task", task, "error", err)
+		if err := f.fenceTask(ctx, name, task); err != nil && !f.loop.isStopping() {
+			f.log.Warn("fencing a removed task failed", "connector", name, "task", task, "error", err)
 		}
 	}
 }
 
 // fenceTask raises the epoch of a task's transactional id, as its next holder would. While a transaction of
 // the previous holder is being aborted, the coordinator asks to try again.
-func (h *Herder) fenceTask(ctx context.Context, connector string, task int) error {
-	transactionalID := fmt.Sprintf("%s-%s-%d", h.cfg.Group, connector, task)
-	if h.isUnusedID(ctx, transactionalID) {
+func (f *fencer) fenceTask(ctx context.Context, connector string, task int) error {
+	transactionalID := fmt.Sprintf("%s-%s-%d", f.group, connector, task)
+	if f.isUnusedID(ctx, transactionalID) {
 		return nil
 	}
 
@@ -176,7 +196,7 @@ func (h *Herder) fenceTask(ctx context.Context, connector string, task int) erro
 		request.TransactionalID = &transactionalID
 		request.TransactionTimeoutMillis = 1000 // no transaction follows, and every broker allows this
 
-		response, err := request.RequestWith(ctx, h.cfg.FencerClient)
+		response, err := request.RequestWith(ctx, f.fencerClient)
 		if err == nil {
 			err = kerr.ErrorForCode(response.ErrorCode)
 		}
@@ -193,11 +213,11 @@ func (h *Herder) fenceTask(ctx context.Context, connector string, task int) erro
 
 // isUnusedID reports whether the broker says that nobody holds a transactional id. Fencing would create such an id, and
 // so let any user fill the room that the bundled broker keeps for workers.
-func (h *Herder) isUnusedID(ctx context.Context, transactionalID string) bool {
+func (f *fencer) isUnusedID(ctx context.Context, transactionalID string) bool {
 	request := kmsg.NewPtrDescribeTransactionsRequest()
 	request.TransactionalIDs = []string{transactionalID}
 
-	response, err := request.RequestWith(ctx, h.cfg.FencerClient) // Kafka knows this request since 3.0
+	response, err := request.RequestWith(ctx, f.fencerClient) // Kafka knows this request since 3.0
 	if err != nil || len(response.TransactionStates) != 1 {
 		return false
 	}
@@ -206,47 +226,35 @@ func (h *Herder) isUnusedID(ctx context.Context, transactionalID string) bool {
 
 // FenceTasks fences the earlier tasks of a source connector at the request of another worker.
 // Kafka Connect's workers make this call. Ours never do, since the leader fences by itself.
-func (h *Herder) FenceTasks(ctx context.Context, name string, signed peer.SignedBody) error {
-	if err := h.verifySignature(signed); err != nil {
+func (f *fencer) FenceTasks(ctx context.Context, name string, signed peer.SignedBody) error {
+	if err := f.keys.verifySignature(signed); err != nil {
 		return err
 	}
-	if err := h.requireLeader(ctx); err != nil {
+	if err := f.membership.requireLeader(ctx); err != nil {
 		return err
 	}
 
-	connector, exists := h.cfg.Configs.Get(name)
+	connector, exists := f.configs.Get(name)
 	switch {
 	case !exists:
 		return notFoundError(name)
-	case h.typeOf(connector.Config) == "sink":
+	case f.catalog.typeOf(connector.Config) == "sink":
 		return errs.Errorf(errs.Invalid, "Connector %s is not a source connector", name)
 	case !connector.NeedsFencing:
 		return nil
 	}
 
-	if err := h.fenceEarlierTasks(ctx, name, connector); err != nil {
+	if err := f.fenceEarlierTasks(ctx, name, connector); err != nil {
 		return err
 	}
-	if now, exists := h.cfg.Configs.Get(name); exists && now.NeedsFencing {
+	if now, exists := f.configs.Get(name); exists && now.NeedsFencing {
 		return errs.Errorf(errs.Rebalancing, "the tasks of connector %s changed meanwhile", name)
 	}
 	return nil
 }
 
-// verifySignature returns an error unless a request was signed by a worker of the group.
-func (h *Herder) verifySignature(signed peer.SignedBody) error {
-	key, _ := h.cfg.Configs.SessionKey()
-	return h.cfg.Signing.Verify(key, signed)
-}
-
-// requireLeader returns an error unless this worker leads.
-func (h *Herder) requireLeader(ctx context.Context) error {
-	leaderURL, err := h.Leader(ctx)
-	if err != nil {
-		return err
-	}
-	if leaderURL != "" {
-		return errs.Errorf(errs.Rebalancing, "the leader is %s", leaderURL)
-	}
-	return nil
+// isStable reports whether the earlier tasks of a connector have stopped on all workers.
+func (f *fencer) isStable(name string) bool {
+	connector, _ := f.configs.Get(name)
+	return !f.taskGate.holdsBack(connector)
 }

@@ -18,7 +18,7 @@ func TestAStoppingLeaderBeginsNoFencing(t *testing.T) {
 	if err := h.writeTasks(t.Context(), "c", []map[string]string{{}}); err != nil {
 		t.Fatal(err)
 	}
-	h.taskGate.raiseStableOffset(h.cfg.Configs.Offset())
+	h.scheduler.taskGate.raiseStableOffset(h.cfg.Configs.Offset())
 	h.loop.stop()
 	<-h.loop.ended
 	registry, err := plugins.New([]string{t.TempDir()}, discardLog)
@@ -26,8 +26,8 @@ func TestAStoppingLeaderBeginsNoFencing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = registry.Close() }()
-	h.cfg.Runtime = runtime.New(runtime.Config{}, registry, clients, nil, discardLog, prometheus.NewRegistry())
-	h.cfg.ExactlyOnce = true
+	h.catalog.runtime = runtime.New(runtime.Config{}, registry, clients, nil, discardLog, prometheus.NewRegistry())
+	h.fencer.exactlyOnce = true
 
 	h.fenceBeforeStart("c")
 

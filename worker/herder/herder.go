@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
-	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/semaphore"
 
-	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/providers"
@@ -54,62 +51,57 @@ type Config struct {
 	NodeCheck func() error
 }
 
-// Herder decides what runs on this worker. Its exported methods are safe for concurrent use.
+// Herder decides what runs on this worker, and answers the requests of users. It only starts and stops its parts, whose
+// exported methods it has by embedding. They are safe for concurrent use.
 type Herder struct {
+	// These only answer questions.
+	catalog
+	statusReader
+	pluginLister
+
+	// These follow the group.
+	*membership
+	scheduler
+	taskPublisher
+	fencer
+	sessionKeys
+
+	// These change something for users.
+	configurator
+	controller
+	deleter
+	offsetEditor
+	signaler
+	deadLetterQueues
+	rebuilder
+
 	cfg Config
 	log *slog.Logger
 
 	loop         *eventLoop
-	membership   *membership
 	writeGate    *writeGate
 	statusWriter *statusWriter
 	peers        *peer.Client
-
-	queueReaders *semaphore.Weighted // calls that read dead letters
-	replaying    wait.Mutexes        // by connector
-	reloads      *reloadTracker
-	groupLags    *groupLags
-
-	unsealedWarning sync.Once
-	configCache     configCache
-
-	// The fields below belong to the goroutine of loop.
-	units      unitSet // the connectors and tasks that are assigned to this worker
-	runners    runnerSet
-	taskGate   *taskGate
-	generated  generatedTaskSet
-	fencing    fencingState
-	keyRenewal *time.Timer       // of the session key, while this worker leads
-	weights    map[string]string // by connector: the weight of its tasks, as it was last configured
 }
 
-// New returns a herder. ConfigChanged may be called at once, but no other method before Open.
+// New returns a herder. ConfigChanged and Collectors may be called at once, but no other method before Open.
 func New(log *slog.Logger) *Herder {
 	loop := newEventLoop()
-	return &Herder{
-		log:        log,
-		loop:       loop,
-		membership: &membership{workerCtx: loop.ctx},
-		units:      unitSet{},
-		runners:    newRunnerSet(),
-		taskGate:   newTaskGate(),
-		generated:  generatedTaskSet{},
-		fencing:    newFencingState(),
-		weights:    map[string]string{},
-
-		queueReaders: semaphore.NewWeighted(maxQueueReaders),
-		reloads:      newReloadTracker(),
-	}
+	return &Herder{log: log, loop: loop, membership: &membership{workerCtx: loop.ctx}}
 }
 
 // Open gives the herder what it needs.
 func (h *Herder) Open(cfg Config) {
 	h.cfg = cfg
-	h.groupLags = &groupLags{measure: h.measureGroupLag, last: map[string]measuredLag{}}
 	h.peers = peer.NewClient(cfg.PeerTLS)
 	h.membership.askBroker = cfg.Configs.ReadToEnd
 	h.writeGate = newWriteGate(h.loop.ctx, cfg, h.membership, h.log)
 	h.statusWriter = newStatusWriter(cfg.Statuses, cfg.WorkerID, cfg.Lease, h.log)
+
+	gate := newTaskGate()
+	h.openReaders(cfg)
+	h.openAssignment(cfg, gate)
+	h.openWriters(cfg, gate)
 }
 
 // Run decides what runs here until ctx ends. Then it stops everything and returns.
@@ -137,67 +129,6 @@ func (h *Herder) Run(ctx context.Context) {
 // ConfigChanged is called with every change of the config topic.
 func (h *Herder) ConfigChanged(change topics.Change) {
 	h.loop.post(func() { h.applyChange(change) })
-}
-
-func (h *Herder) applyChange(change topics.Change) {
-	name := change.Connector
-	switch change.Kind {
-	case topics.ConnectorDeleted:
-		h.deleted(name)
-		h.cfg.Rebalance()
-
-	case topics.ConnectorConfigured:
-		h.updateRunner(name)
-		hasNewWeight := h.updateWeight(name)
-		// A connector that does not run here may be new. A rebalance finds out.
-		if !h.units.hasConnector(name) || hasNewWeight {
-			h.cfg.Rebalance()
-		}
-
-	case topics.TasksCommitted:
-		h.taskGate.tasksChanged(name)
-		h.fencing.tasksCommitted(name, change.TasksBefore)
-		h.updateRunner(name)
-		if h.taskGate.isWaiting(name) || h.needsAssignment(name) {
-			h.cfg.Rebalance()
-		}
-
-	case topics.RestartRequested:
-		h.restartHere(change)
-
-	default:
-		h.updateRunner(name)
-	}
-	h.publishTasksIfDue(name)
-}
-
-// updateWeight notes the weight of a connector's tasks, and reports whether it has changed.
-func (h *Herder) updateWeight(name string) bool {
-	connector, _ := h.cfg.Configs.Get(name)
-	before, now := h.weights[name], connector.Config[runtime.TaskWeightKey]
-	if now == "" {
-		delete(h.weights, name)
-	} else {
-		h.weights[name] = now
-	}
-	return before != now
-}
-
-// needsAssignment reports whether a connector has tasks that are not assigned to this worker, or no longer has some
-// that are.
-func (h *Herder) needsAssignment(name string) bool {
-	connector, _ := h.cfg.Configs.Get(name)
-	for task := range connector.Tasks {
-		if !h.units.hasTask(name, task) {
-			return true
-		}
-	}
-	for unit := range h.units {
-		if unit.Connector == name && int(unit.Task) >= len(connector.Tasks) {
-			return true
-		}
-	}
-	return false
 }
 
 // Health returns nil if the worker works. started is false until it has joined its group for the first time.
@@ -230,4 +161,22 @@ func (h *Herder) Health(ctx context.Context) (started bool, err error) {
 	case <-ctx.Done():
 		return true, errors.New("the worker hangs: the goroutine that decides what runs here did not answer in time")
 	}
+}
+
+// Collectors returns the metrics that follow from the internal topics. They are empty until the worker has joined its
+// group.
+func (h *Herder) Collectors() []prometheus.Collector {
+	return []prometheus.Collector{groupCollector{h.membership, &h.statusReader}, infoCollector{&h.cfg, h.membership, &h.statusReader}}
+}
+
+// ServerInfo returns the versions of this worker and the id of its Kafka cluster.
+func (h *Herder) ServerInfo() api.ServerInfo { return h.cfg.Info }
+
+// BusyWorkers returns the ids of the leader and of the workers that run something, sorted. One of them may have crashed.
+func (h *Herder) BusyWorkers() []string {
+	if state, _ := h.membership.get(); state != joined {
+		return nil
+	}
+	leaderURL, _ := h.leader()
+	return h.busyWorkers(leaderURL)
 }

@@ -55,8 +55,8 @@ func TestNewWeightAsksForARebalance(t *testing.T) {
 		done := make(chan struct{})
 		h.loop.post(func() {
 			defer close(done)
-			h.cfg.Rebalance = func() { rebalances++ }
-			h.units = unitSet{unit: runsHere}
+			h.scheduler.rebalance = func() { rebalances++ }
+			h.scheduler.units = unitSet{unit: runsHere}
 			h.runners.closing[nil] = "c" // so that no runner is started
 			defer delete(h.runners.closing, nil)
 			h.applyChange(topics.Change{Connector: "c", Kind: topics.ConnectorConfigured})

@@ -10,12 +10,12 @@ import (
 )
 
 // keyWarnings returns the warnings about the keys of a stored configuration that have no effect, or that it lacks.
-func (h *Herder) keyWarnings(name string, config map[string]string) []string {
-	facts := h.factsOf(name, config)
+func (s *statusReader) keyWarnings(name string, config map[string]string) []string {
+	facts := s.catalog.factsOf(name, config)
 	warnings := slices.Clone(facts.keyWarnings())
 
 	// A new version of Penstock may bring a connector for a class that has run from a jar so far.
-	if warning := h.cfg.Runtime.UnusedJarWarning(config, facts.class); warning != "" {
+	if warning := s.runtime.UnusedJarWarning(config, facts.class); warning != "" {
 		warnings = append(warnings, warning)
 	}
 	return warnings

@@ -10,8 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/internal/wait"
-	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/assign"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/group"
@@ -178,38 +176,22 @@ func outOfGroupError(cause error) error {
 
 // Leader returns the URL of the worker that writes configurations, or "" if it is this one. After an error of kind
 // [errs.Failed] it makes no sense to wait; after other errors the leader will be known soon.
-func (h *Herder) Leader(ctx context.Context) (url string, err error) {
-	h.membership.awaitBroker(ctx)
-	return h.membership.leader()
-}
-
-// Owner returns the URL of the worker that runs a task, or the connector itself if the number of the task is
-// negative. It is "" if that is this worker. If only the leader can tell, it is the URL of the leader.
-func (h *Herder) Owner(ctx context.Context, id api.TaskID) (url string, err error) {
-	unit := assign.Unit{Connector: id.Connector, Task: int32(max(id.Task, runtime.ConnectorUnit))}
-	isHere := make(chan bool, 1)
-	h.loop.post(func() { isHere <- h.units[unit] })
-	select {
-	case here := <-isHere:
-		if here {
-			return "", nil
-		}
-	case <-h.loop.ended:
-		return "", errStopping
-	case <-ctx.Done():
-		return "", ctx.Err()
-	}
-
-	leaderURL, err := h.Leader(ctx)
-	if err != nil || leaderURL != "" {
-		return leaderURL, err
-	}
-	url, ok := h.membership.owner(unit)
-	if !ok {
-		return "", fmt.Errorf("connector %s is not assigned to a worker yet", id.Connector)
-	}
-	return url, nil
+func (m *membership) Leader(ctx context.Context) (url string, err error) {
+	m.awaitBroker(ctx)
+	return m.leader()
 }
 
 // errStopping is the error of calls that are not done when the worker stops.
 var errStopping = errors.New("the worker is shutting down")
+
+// requireLeader returns an error unless this worker leads.
+func (m *membership) requireLeader(ctx context.Context) error {
+	leaderURL, err := m.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	if leaderURL != "" {
+		return errs.Errorf(errs.Rebalancing, "the leader is %s", leaderURL)
+	}
+	return nil
+}

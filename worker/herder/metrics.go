@@ -31,13 +31,10 @@ var connectorInfo = prometheus.NewDesc("penstock_connector_info",
 	"1 for a connector that runs on this worker, with its type, its connector.class and the version of its plugin.",
 	[]string{"connector", "type", "class", "version"}, nil)
 
-// Collectors returns the metrics that follow from the internal topics. They are empty until the worker has joined its
-// group.
-func (h *Herder) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{groupCollector{h}, infoCollector{h}}
+type groupCollector struct {
+	membership *membership
+	status     *statusReader
 }
-
-type groupCollector struct{ *Herder }
 
 // Describe implements [prometheus.Collector].
 func (groupCollector) Describe(descs chan<- *prometheus.Desc) {
@@ -53,7 +50,7 @@ func (c groupCollector) Collect(values chan<- prometheus.Metric) {
 	}
 
 	taskCounts := map[string]int{}
-	c.cfg.Configs.Each(func(name string, _ map[string]string, tasks int) { taskCounts[name] = tasks })
+	c.status.configs.Each(func(name string, _ map[string]string, tasks int) { taskCounts[name] = tasks })
 	values <- gauge(groupConnectors, len(taskCounts))
 
 	for name, tasks := range taskCounts {
@@ -62,10 +59,10 @@ func (c groupCollector) Collect(values chan<- prometheus.Metric) {
 			values <- gauge(groupTasks, count, name, string(state))
 		}
 		values <- gauge(groupUnassigned, unassigned, name)
-		values <- gauge(groupWarnings, len(c.cfg.Statuses.StoredConditions(name)), name)
+		values <- gauge(groupWarnings, len(c.status.statuses.StoredConditions(name)), name)
 
 		counts := map[[2]string]int{}
-		for _, condition := range c.conditionsOf(name, tasks) {
+		for _, condition := range c.status.conditionsOf(name, tasks) {
 			counts[[2]string{condition.Code, condition.Severity.String()}]++
 		}
 		for labels, count := range counts {
@@ -82,7 +79,7 @@ func (c groupCollector) countTasks(name string, tasks int) (byState map[api.Stat
 
 	byState = map[api.State]int{}
 	for task := range tasks {
-		status, _ := c.cfg.Statuses.Task(name, task)
+		status, _ := c.status.statuses.Task(name, task)
 		if _, isAssigned := c.membership.owner(assign.Unit{Connector: name, Task: int32(task)}); !isAssigned {
 			status.State = ""
 			unassigned++
@@ -92,7 +89,11 @@ func (c groupCollector) countTasks(name string, tasks int) (byState map[api.Stat
 	return byState, unassigned
 }
 
-type infoCollector struct{ *Herder }
+type infoCollector struct {
+	cfg        *Config // set when the worker has joined
+	membership *membership
+	status     *statusReader
+}
 
 // Describe implements [prometheus.Collector].
 func (infoCollector) Describe(descs chan<- *prometheus.Desc) { descs <- connectorInfo }
@@ -104,11 +105,11 @@ func (c infoCollector) Collect(values chan<- prometheus.Metric) {
 	}
 
 	classes := map[string]string{}
-	c.cfg.Configs.Each(func(name string, config map[string]string, _ int) { classes[name] = config["connector.class"] })
+	c.status.configs.Each(func(name string, config map[string]string, _ int) { classes[name] = config["connector.class"] })
 	for name, class := range classes {
-		status, _ := c.cfg.Statuses.Connector(name)
+		status, _ := c.status.statuses.Connector(name)
 		if status.WorkerID == c.cfg.WorkerID && api.State(status.State) != api.Unassigned {
-			kind := c.typeOf(map[string]string{"connector.class": class})
+			kind := c.status.catalog.typeOf(map[string]string{"connector.class": class})
 			values <- gauge(connectorInfo, 1, name, kind, class, status.Version)
 		}
 	}
@@ -122,12 +123,8 @@ func gauge(desc *prometheus.Desc, value int, labels ...string) prometheus.Metric
 	return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
 }
 
-// BusyWorkers returns the ids of the leader and of the workers that run something, sorted. One of them may have crashed.
-func (h *Herder) BusyWorkers() []string {
-	if state, _ := h.membership.get(); state != joined {
-		return nil
-	}
-
+// busyWorkers returns the ids of the leader and of the workers that run something, sorted.
+func (s *statusReader) busyWorkers(leaderURL string) []string {
 	var workers []string
 	add := func(worker, state string) {
 		if worker != "" && api.State(state) != api.Unassigned && !slices.Contains(workers, worker) {
@@ -135,13 +132,12 @@ func (h *Herder) BusyWorkers() []string {
 		}
 	}
 
-	leaderURL, _ := h.membership.leader()
 	_, leader, _ := strings.Cut(strings.TrimSuffix(leaderURL, "/"), "://")
 	add(leader, "")
-	for _, name := range h.cfg.Configs.Names() {
-		status, _ := h.cfg.Statuses.Connector(name)
+	for _, name := range s.configs.Names() {
+		status, _ := s.statuses.Connector(name)
 		add(status.WorkerID, status.State)
-		for _, task := range h.cfg.Statuses.Tasks(name) {
+		for _, task := range s.statuses.Tasks(name) {
 			add(task.WorkerID, task.State)
 		}
 	}

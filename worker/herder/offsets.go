@@ -5,11 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"strings"
-	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/offsets"
@@ -17,14 +16,26 @@ import (
 	"github.com/penstockio/penstock/worker/topics"
 )
 
+// offsetEditor shows and changes the offsets of connectors.
+type offsetEditor struct {
+	configs *topics.Config
+	runtime *runtime.Runtime
+
+	log        *slog.Logger
+	writeGate  *writeGate
+	catalog    *catalog
+	controller *controller
+	fencer     *fencer
+}
+
 // Offsets returns how far a connector has come: the source offsets of a source, or the consumer offsets of a sink.
-func (h *Herder) Offsets(ctx context.Context, name string) (api.OffsetsInfo, error) {
-	connector, exists := h.cfg.Configs.Get(name)
+func (e *offsetEditor) Offsets(ctx context.Context, name string) (api.OffsetsInfo, error) {
+	connector, exists := e.configs.Get(name)
 	if !exists {
 		return api.OffsetsInfo{}, notFoundError(name)
 	}
 
-	committed, err := h.cfg.Runtime.Offsets(ctx, name, connector.Config)
+	committed, err := e.runtime.Offsets(ctx, name, connector.Config)
 	info := api.OffsetsInfo{Offsets: make([]api.OffsetInfo, len(committed))}
 	for i, position := range committed {
 		info.Offsets[i] = api.OffsetInfo{Partition: []byte(position.Partition), Offset: offsetJSON(position.Offset)}
@@ -33,15 +44,15 @@ func (h *Herder) Offsets(ctx context.Context, name string) (api.OffsetsInfo, err
 }
 
 // EditOffsets changes the offsets of a connector. Only the leader can do that, except in a dry run.
-func (h *Herder) EditOffsets(
+func (e *offsetEditor) EditOffsets(
 	ctx context.Context, name string, request offsets.Request, options api.OffsetsOptions,
 ) (api.OffsetsResult, error) {
-	connector, err := h.currentConnector(ctx, name)
+	connector, err := e.catalog.currentConnector(ctx, name)
 	if err != nil {
 		return api.OffsetsResult{}, err
 	}
 
-	if !options.DryRun && h.isSourceOfReload(name) {
+	if !options.DryRun && e.catalog.isSourceOfReload(name) {
 		return api.OffsetsResult{}, errs.Errorf(errs.Invalid, "the reload of a sink depends on a snapshot of connector %s, which "+
 			"other offsets would end: wait for that reload, or cancel it", name)
 	}
@@ -51,15 +62,15 @@ func (h *Herder) EditOffsets(
 		Connector: name,
 		Config:    connector.Config,
 		Request:   request,
-		IsLimited: h.limitedCaller(ctx) != nil,
+		IsLimited: e.catalog.limitedCaller(ctx) != nil,
 	}
 	switch {
 	case options.DryRun:
-		edited, err = h.cfg.Runtime.EditOffsets(ctx, edit)
+		edited, err = e.runtime.EditOffsets(ctx, edit)
 	case options.Stop && !isStopped(connector):
-		edited, err = h.stopAndEdit(ctx, edit, connector.Target)
+		edited, err = e.stopAndEdit(ctx, edit, connector.Target)
 	default:
-		edited, err = h.editStopped(ctx, edit)
+		edited, err = e.editStopped(ctx, edit)
 	}
 	if err != nil {
 		return api.OffsetsResult{}, blameRequest(err)
@@ -68,7 +79,7 @@ func (h *Herder) EditOffsets(
 	result := api.OffsetsResult{
 		Message:  editMessage(request, edited),
 		Changes:  describeChanges(edited.Changes),
-		Warnings: h.rereadWarnings(ctx, name, connector.Config, edited.Changes),
+		Warnings: e.rereadWarnings(ctx, name, connector.Config, edited.Changes),
 	}
 	switch {
 	case options.DryRun:
@@ -90,18 +101,6 @@ func onlyMessage(result api.OffsetsResult) api.OffsetsResult {
 	return api.OffsetsResult{Message: message}
 }
 
-// currentConnector returns a connector, even if another worker has only just created or changed it.
-func (h *Herder) currentConnector(ctx context.Context, name string) (topics.Connector, error) {
-	if err := h.CatchUp(ctx); err != nil {
-		return topics.Connector{}, err
-	}
-	connector, exists := h.cfg.Configs.Get(name)
-	if !exists {
-		return connector, notFoundError(name)
-	}
-	return connector, nil
-}
-
 // blameRequest converts the runtime's error for a wrong request. It returns other errors unchanged.
 func blameRequest(err error) error {
 	if err != nil && connectapi.KindOf(err) == connectapi.Config {
@@ -115,23 +114,23 @@ func isStopped(connector topics.Connector) bool {
 }
 
 // stopAndEdit stops a connector, changes its offsets, and gives it its former target state, also after a failure.
-func (h *Herder) stopAndEdit(
+func (e *offsetEditor) stopAndEdit(
 	ctx context.Context, edit runtime.OffsetsEdit, former runtime.TargetState,
 ) (edited runtime.EditedOffsets, err error) {
 	// A dry run comes first, so that a wrong request does not disturb the connector.
-	if _, err := h.cfg.Runtime.EditOffsets(ctx, edit); err != nil {
+	if _, err := e.runtime.EditOffsets(ctx, edit); err != nil {
 		return edited, err
 	}
 
-	if err = h.Stop(ctx, edit.Connector); err == nil {
-		edited, err = h.editStopped(ctx, edit)
+	if err = e.controller.Stop(ctx, edit.Connector); err == nil {
+		edited, err = e.editStopped(ctx, edit)
 	}
 
-	restoreErr := h.writeGate.write(context.WithoutCancel(ctx), func(ctx context.Context) error {
-		if now, _ := h.cfg.Configs.Get(edit.Connector); now.Target != runtime.TargetStopped {
+	restoreErr := e.writeGate.write(context.WithoutCancel(ctx), func(ctx context.Context) error {
+		if now, _ := e.configs.Get(edit.Connector); now.Target != runtime.TargetStopped {
 			return nil // somebody else has decided meanwhile
 		}
-		return h.putTargetState(ctx, edit.Connector, former, "connector has its former target state again")
+		return e.controller.putTargetState(ctx, edit.Connector, former, "connector has its former target state again")
 	})
 	if restoreErr == nil {
 		return edited, err
@@ -149,29 +148,29 @@ func (h *Herder) stopAndEdit(
 // No task may commit an offset afterwards that it had before. So this waits until the tasks have ended on all members of
 // the group, and fences those on workers that are out of the group. New tasks can't start while the offsets are stored,
 // since their configurations have to pass the write gate too.
-func (h *Herder) editStopped(ctx context.Context, edit runtime.OffsetsEdit) (edited runtime.EditedOffsets, err error) {
-	stopped, err := h.awaitTasksEnded(ctx, edit.Connector)
+func (e *offsetEditor) editStopped(ctx context.Context, edit runtime.OffsetsEdit) (edited runtime.EditedOffsets, err error) {
+	stopped, err := e.controller.awaitTasksEnded(ctx, edit.Connector)
 	if err != nil {
 		return edited, err
 	}
 
 	edit.Guard = func(store func(context.Context) error) error {
-		return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, _ *topics.ConfigWriter) error {
-			now, _ := h.cfg.Configs.Get(edit.Connector)
+		return e.writeGate.writeAsLeader(ctx, func(ctx context.Context, _ *topics.ConfigWriter) error {
+			now, _ := e.configs.Get(edit.Connector)
 			if !isStopped(now) || now.TasksOffset != stopped.TasksOffset {
 				return errs.Errorf(errs.Rebalancing, "connector %s was changed meanwhile", edit.Connector)
 			}
-			if err := h.fenceFormerTasks(ctx, edit.Connector, now); err != nil {
+			if err := e.fenceFormerTasks(ctx, edit.Connector, now); err != nil {
 				return err
 			}
 			return store(ctx)
 		})
 	}
-	if edited, err = h.cfg.Runtime.EditOffsets(ctx, edit); err != nil {
+	if edited, err = e.runtime.EditOffsets(ctx, edit); err != nil {
 		return edited, err
 	}
 
-	h.log.Info("offsets changed by a user", "connector", edit.Connector,
+	e.log.Info("offsets changed by a user", "connector", edit.Connector,
 		"partitions", len(edited.Changes), "changes", summarizeChanges(edited.Changes))
 	return edited, nil
 }
@@ -195,43 +194,15 @@ func summarizeChanges(changes []offsets.Change) string {
 	return summary.String()
 }
 
-// awaitTasksEnded waits until a rebalance has shown that no member of the group runs a task of a stopped connector.
-func (h *Herder) awaitTasksEnded(ctx context.Context, name string) (topics.Connector, error) {
-	const checkInterval, rebalanceInterval = 20 * time.Millisecond, time.Second
-
-	var askedAt time.Time
-	for {
-		connector, exists := h.cfg.Configs.Get(name)
-		switch {
-		case !exists:
-			return connector, notFoundError(name)
-		case !isStopped(connector):
-			return connector, errs.Errorf(errs.Invalid, "Connectors must be in the STOPPED state before their offsets can be "+
-				"modified. Call PUT /connectors/%s/stop first, or add ?stop=true to have it stopped and resumed.", name)
-		case !h.taskGate.holdsBack(connector):
-			return connector, nil
-		}
-
-		if time.Since(askedAt) >= rebalanceInterval {
-			askedAt = time.Now()
-			h.cfg.Rebalance()
-		}
-		if !wait.Sleep(ctx, checkInterval) {
-			return connector, errs.Errorf(errs.Failed, "No offset was changed: not all workers have confirmed in time "+
-				"that the tasks of connector %s have ended", name)
-		}
-	}
-}
-
 // fenceFormerTasks fences all tasks that a stopped source may have had.
-func (h *Herder) fenceFormerTasks(ctx context.Context, name string, connector topics.Connector) error {
-	if h.typeOf(connector.Config) != "source" {
+func (e *offsetEditor) fenceFormerTasks(ctx context.Context, name string, connector topics.Connector) error {
+	if e.catalog.typeOf(connector.Config) != "source" {
 		return nil
 	}
 
 	const mostTasks = 100 // tasks.max may be far above the real number; fenceRemovedTasks knows that, and fences the rest
 	for task := range max(min(maxTasksOf(connector.Config), mostTasks), connector.FencedTasks) {
-		if err := h.fenceTask(ctx, name, task); err != nil {
+		if err := e.fencer.fenceTask(ctx, name, task); err != nil {
 			return err
 		}
 	}

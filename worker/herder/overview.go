@@ -2,7 +2,6 @@ package herder
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
-	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/traffic"
 )
@@ -23,10 +21,10 @@ const (
 )
 
 // Summaries returns the health of all connectors without their traffic, sorted by name.
-func (h *Herder) Summaries() []api.ConnectorSummary {
+func (s *statusReader) Summaries() []api.ConnectorSummary {
 	summaries := []api.ConnectorSummary{}
-	for _, name := range h.Connectors() {
-		if summary, _, exists := h.summarize(name); exists {
+	for _, name := range s.catalog.Connectors() {
+		if summary, _, exists := s.summarize(name); exists {
 			summaries = append(summaries, summary)
 		}
 	}
@@ -34,29 +32,29 @@ func (h *Herder) Summaries() []api.ConnectorSummary {
 }
 
 // Details returns the health, the states and the events of a connector.
-func (h *Herder) Details(name string) (api.ConnectorDetails, error) {
-	summary, states, exists := h.summarize(name)
+func (s *statusReader) Details(name string) (api.ConnectorDetails, error) {
+	summary, states, exists := s.summarize(name)
 	if !exists {
 		return api.ConnectorDetails{}, notFoundError(name)
 	}
 
-	details := api.ConnectorDetails{ConnectorSummary: summary, Status: states, Events: h.Events(name)}
-	if connector, exists := h.cfg.Configs.Get(name); exists {
-		details.Capabilities = h.describeCapabilities(h.maskedConfig(name, connector.Config))
+	details := api.ConnectorDetails{ConnectorSummary: summary, Status: states, Events: s.Events(name)}
+	if connector, exists := s.configs.Get(name); exists {
+		details.Capabilities = s.describeCapabilities(s.catalog.maskedConfig(name, connector.Config))
 	}
-	if withWarnings, err := h.Status(name); err == nil { // a new connector has no status yet
+	if withWarnings, err := s.Status(name); err == nil { // a new connector has no status yet
 		details.Status = withWarnings
 	}
 	return details, nil
 }
 
-func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo, exists bool) {
-	connector, exists := h.cfg.Configs.Get(name)
-	status, _ := h.cfg.Statuses.Connector(name)
+func (s *statusReader) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo, exists bool) {
+	connector, exists := s.configs.Get(name)
+	status, _ := s.statuses.Connector(name)
 	status.State = cmp.Or(status.State, string(api.Unassigned))
-	states := h.states(name, connector, status)
+	states := s.states(name, connector, status)
 	keepFirstTrace(states.Tasks)
-	h.hideSecrets(&states, connector)
+	s.hideSecrets(&states, connector)
 
 	summary := api.ConnectorSummary{
 		Name:            name,
@@ -70,12 +68,12 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 		Owner:           runtime.OwnerOf(connector.Config).User,
 		Workers:         map[string]int{status.WorkerID: 0},
 	}
-	class := h.cfg.Runtime.Plugins().Lookup(connector.Config["connector.class"])
+	class := s.runtime.Plugins().Lookup(connector.Config["connector.class"])
 	if class != nil {
 		summary.Plugin = class.Name
 	}
 	summary.OwnTopics = runtime.OwnTopics(connector.Config, class)
-	if stored := h.cfg.Statuses.StoredConditions(name); len(stored) > 0 {
+	if stored := s.statuses.StoredConditions(name); len(stored) > 0 {
 		summary.Warning = stored[len(stored)-1].Message
 	}
 	for _, task := range states.Tasks {
@@ -96,7 +94,7 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 		summary.Verdict = api.HasWarnings
 	}
 	summary.Reason = policy.CutAtWord(summary.Reason, maxSummaryReason)
-	if at := h.cfg.Statuses.LastEventTime(name); summary.Since == "" && !at.IsZero() {
+	if at := s.statuses.LastEventTime(name); summary.Since == "" && !at.IsZero() {
 		summary.Since = formatTime(at.UnixMilli())
 	}
 	return summary, states, exists
@@ -113,17 +111,17 @@ func keepFirstTrace(tasks []api.TaskState) {
 }
 
 // Events returns the recent changes in the status of a connector, the newest first.
-func (h *Herder) Events(name string) []api.Event {
-	connector, _ := h.cfg.Configs.Get(name)
+func (s *statusReader) Events(name string) []api.Event {
+	connector, _ := s.configs.Get(name)
 
 	events := []api.Event{}
-	for _, e := range slices.Backward(h.cfg.Statuses.Events(name)) {
+	for _, e := range slices.Backward(s.statuses.Events(name)) {
 		event := api.Event{At: e.At.UTC(), Connector: name, State: api.State(e.State), Worker: e.WorkerID}
 		if e.Task != runtime.ConnectorUnit {
 			event.Task = &e.Task
 		}
 		if e.Reason != "" {
-			event.Reason = policy.CutAtWord(h.shownTrace(name, e.Reason, connector), maxSummaryReason)
+			event.Reason = policy.CutAtWord(s.catalog.shownTrace(name, e.Reason, connector), maxSummaryReason)
 		}
 		events = append(events, event)
 	}
@@ -131,9 +129,9 @@ func (h *Herder) Events(name string) []api.Event {
 }
 
 // Traffic returns the numbers of the tasks that run on this worker.
-func (h *Herder) Traffic() []api.TaskTraffic {
+func (s *statusReader) Traffic() []api.TaskTraffic {
 	var tasks []api.TaskTraffic
-	for _, t := range h.cfg.Runtime.Traffic().Tasks() {
+	for _, t := range s.runtime.Traffic().Tasks() {
 		task := api.TaskTraffic{
 			TaskID:   api.TaskID{Connector: t.Connector, Task: t.ID},
 			Traffic:  api.Traffic{Rate: rounded(t.Rate), Delay: rounded(t.Delay), Records: t.Records, Skipped: t.Skipped},
@@ -188,8 +186,8 @@ func describeSnapshot(reported map[string]float64) *api.Snapshot {
 }
 
 // Series returns the sum of the histories that this worker has of the connectors for which isWanted returns true.
-func (h *Herder) Series(span traffic.Span, isWanted func(connector string) bool) (series api.Series) {
-	store := h.cfg.Runtime.Traffic()
+func (s *statusReader) Series(span traffic.Span, isWanted func(connector string) bool) (series api.Series) {
+	store := s.runtime.Traffic()
 	connectors := slices.DeleteFunc(store.Connectors(), func(name string) bool { return !isWanted(name) })
 
 	for _, p := range store.Points(connectors, span, time.Now()) {
@@ -205,33 +203,4 @@ func (h *Herder) Series(span traffic.Span, isWanted func(connector string) bool)
 		series.Lag, series.Delay = add(series.Lag, p.Lag), add(series.Delay, p.Delay)
 	}
 	return series
-}
-
-// PluginDetails returns the classes of connectors, each once with all its names.
-func (h *Herder) PluginDetails(ctx context.Context) api.Page[api.PluginDetails] {
-	page := api.Page[api.PluginDetails]{Items: []api.PluginDetails{}}
-	for _, info := range h.Plugins(ctx, true) {
-		if info.Error != "" {
-			page.Warnings = append(page.Warnings, info.Class+": "+info.Error)
-		}
-	}
-
-	for _, class := range h.cfg.Runtime.Plugins().All() {
-		names, can := class.Names(), plugins.CapabilitiesOf(class, nil)
-		page.Items = append(page.Items, api.PluginDetails{
-			Name:    class.Name,
-			Aliases: names[:len(names)-1],
-			Type:    class.Type(),
-			Version: class.Version,
-			Doc:     class.Doc,
-			IsJava:  class.IsJava,
-			Path:    class.Path,
-
-			URLSchemes:    can.URLSchemes,
-			CopySettings:  can.CopySettings,
-			CopyNeedsRows: can.CopyNeedsRows,
-		})
-	}
-	page.Total = len(page.Items)
-	return page
 }

@@ -13,13 +13,13 @@ import (
 // that it never gets. The warnings do not name the other connector, which the reader may have no right to see.
 
 // groupWarnings returns a warning if a sink names a consumer group that another one uses.
-func (h *Herder) groupWarnings(name string, config map[string]string) []string {
+func (s *statusReader) groupWarnings(name string, config map[string]string) []string {
 	if config["consumer.override.group.id"] == "" {
 		return nil
 	}
 
-	for _, other := range h.cfg.Configs.Names() {
-		if connector, _ := h.cfg.Configs.Get(other); other != name && runtime.ShareGroup(config, connector.Config) {
+	for _, other := range s.configs.Names() {
+		if connector, _ := s.configs.Get(other); other != name && runtime.ShareGroup(config, connector.Config) {
 			return []string{"another sink" + runtime.SharedGroupWarning}
 		}
 	}
@@ -27,32 +27,32 @@ func (h *Herder) groupWarnings(name string, config map[string]string) []string {
 }
 
 // sourceWarnings returns the warnings about settings of a sink that the sources of its topics leave without effect.
-func (h *Herder) sourceWarnings(name string, config map[string]string) []string {
-	sink := h.Capabilities(config)
+func (s *statusReader) sourceWarnings(name string, config map[string]string) []string {
+	sink := s.catalog.Capabilities(config)
 	if sink.TopicPrefix(config) != "" || !sink.DeletesOnTombstones.Holds(config) && !unwrapsAllRecords(config) {
 		return nil
 	}
 
-	read := h.ActiveTopics(name)
+	read := s.catalog.ActiveTopics(name)
 	isRead := func(topic string) bool {
 		_, isFound := slices.BinarySearch(read, topic)
 		return isFound
 	}
 
-	for _, other := range h.cfg.Configs.Names() {
-		source, _ := h.cfg.Configs.Get(other)
+	for _, other := range s.configs.Names() {
+		source, _ := s.configs.Get(other)
 		if isSink := source.Config["topics"] != "" || source.Config["topics.regex"] != ""; isSink {
 			continue
 		}
 
-		written := h.ActiveTopics(other)
+		written := s.catalog.ActiveTopics(other)
 		shared := slices.IndexFunc(written, isRead)
-		if shared < 0 || !h.isChangeSource(source.Config) {
+		if shared < 0 || !s.catalog.isChangeSource(source.Config) {
 			continue
 		}
 
-		sent := h.factsOf(other, source.Config).changes()
-		if problem := mismatch(h.Capabilities(source.Config).Changes, sent, sink.DeletesOnTombstones, config); problem != "" {
+		sent := s.catalog.factsOf(other, source.Config).changes()
+		if problem := mismatch(s.catalog.Capabilities(source.Config).Changes, sent, sink.DeletesOnTombstones, config); problem != "" {
 			return []string{"the source of topic " + written[shared] + " " + problem}
 		}
 	}

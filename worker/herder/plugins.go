@@ -13,28 +13,34 @@ import (
 	"github.com/penstockio/penstock/worker/errs"
 )
 
+// pluginLister describes the installed plugins.
+type pluginLister struct {
+	info    api.ServerInfo
+	runtime *runtime.Runtime
+}
+
 // Plugins returns the classes of connectors, and with connectorsOnly=false also those of transforms,
 // converters and the like. Files that are no usable plugins come last.
-func (h *Herder) Plugins(ctx context.Context, connectorsOnly bool) []api.PluginInfo {
+func (l *pluginLister) Plugins(ctx context.Context, connectorsOnly bool) []api.PluginInfo {
 	// Right after the start, the plugins are still being asked for their classes. One that hangs must not hold up the list.
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	h.cfg.Runtime.Plugins().Scan(ctx)
+	l.runtime.Plugins().Scan(ctx)
 
 	infos := []api.PluginInfo{}
-	for _, class := range h.cfg.Runtime.Classes(connectorsOnly) {
-		version := cmp.Or(class.Version, h.cfg.Info.Version) // built-in classes have none of their own
+	for _, class := range l.runtime.Classes(connectorsOnly) {
+		version := cmp.Or(class.Version, l.info.Version) // built-in classes have none of their own
 		infos = append(infos, api.PluginInfo{Class: class.Class, Type: class.Type, Version: version})
 	}
-	for _, problem := range h.cfg.Runtime.Plugins().Problems() {
+	for _, problem := range l.runtime.Plugins().Problems() {
 		infos = append(infos, api.PluginInfo{Class: filepath.Base(problem.Path), Type: "unknown", Error: problem.Err.Error()})
 	}
 	return infos
 }
 
 // PluginConfig returns the configuration keys of a class.
-func (h *Herder) PluginConfig(ctx context.Context, class, versions string) ([]api.ConfigKey, error) {
-	keys, err := h.cfg.Runtime.Definitions(ctx, plugins.Selector{Class: class, Versions: versions})
+func (l *pluginLister) PluginConfig(ctx context.Context, class, versions string) ([]api.ConfigKey, error) {
+	keys, err := l.runtime.Definitions(ctx, plugins.Selector{Class: class, Versions: versions})
 	if err != nil {
 		return nil, errs.Errorf(errs.NotFound, "%v", err)
 	}
@@ -42,53 +48,6 @@ func (h *Herder) PluginConfig(ctx context.Context, class, versions string) ([]ap
 	infos := []api.ConfigKey{}
 	for i := range keys {
 		infos = append(infos, *describeKey(&keys[i]))
-	}
-	return infos, nil
-}
-
-// Validate checks the configuration of a connector of some class. What is wrong with it is part of the
-// result, not an error.
-func (h *Herder) Validate(ctx context.Context, class string, config api.Config) (api.ConfigInfos, error) {
-	given := config["connector.class"]
-	if given == "" {
-		return api.ConfigInfos{}, errs.Errorf(errs.Invalid, "%v", runtime.ErrNoClass)
-	}
-	if !h.cfg.Runtime.SameClass(class, given) {
-		return api.ConfigInfos{}, errs.Errorf(errs.Invalid,
-			"Included connector type %s does not match request type %s", given, class)
-	}
-
-	stored, _ := h.cfg.Configs.Get(config["name"])
-	config, err := h.configToStore(ctx, config, stored.Config)
-	if err != nil {
-		return api.ConfigInfos{}, err
-	}
-
-	validation, err := h.examine(ctx, config, stored.Config)
-	if err != nil {
-		return api.ConfigInfos{}, err
-	}
-
-	infos := api.ConfigInfos{
-		Name:       given,
-		ErrorCount: len(validation.Errors()),
-		Groups:     emptyIfNil(validation.Groups),
-		Configs:    []api.ConfigInfo{},
-	}
-	for _, item := range validation.Items {
-		info := api.ConfigInfo{Value: &api.ConfigValue{
-			Name:              item.Value.Name,
-			Value:             item.Text,
-			RecommendedValues: emptyIfNil(item.Value.Recommended),
-			Errors:            emptyIfNil(item.Value.Errors),
-			Visible:           item.Value.Visible,
-			Warnings:          item.Value.Warnings,
-			IsHarmless:        item.IsHarmless && len(item.Value.Warnings) == 1,
-		}}
-		if item.Key != nil {
-			info.Definition = describeKey(item.Key)
-		}
-		infos.Configs = append(infos.Configs, info)
 	}
 	return infos, nil
 }
@@ -131,4 +90,33 @@ func emptyIfNil(s []string) []string {
 		return []string{}
 	}
 	return s
+}
+
+// PluginDetails returns the classes of connectors, each once with all its names.
+func (l *pluginLister) PluginDetails(ctx context.Context) api.Page[api.PluginDetails] {
+	page := api.Page[api.PluginDetails]{Items: []api.PluginDetails{}}
+	for _, info := range l.Plugins(ctx, true) {
+		if info.Error != "" {
+			page.Warnings = append(page.Warnings, info.Class+": "+info.Error)
+		}
+	}
+
+	for _, class := range l.runtime.Plugins().All() {
+		names, can := class.Names(), plugins.CapabilitiesOf(class, nil)
+		page.Items = append(page.Items, api.PluginDetails{
+			Name:    class.Name,
+			Aliases: names[:len(names)-1],
+			Type:    class.Type(),
+			Version: class.Version,
+			Doc:     class.Doc,
+			IsJava:  class.IsJava,
+			Path:    class.Path,
+
+			URLSchemes:    can.URLSchemes,
+			CopySettings:  can.CopySettings,
+			CopyNeedsRows: can.CopyNeedsRows,
+		})
+	}
+	page.Total = len(page.Items)
+	return page
 }

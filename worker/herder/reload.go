@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,56 +69,61 @@ func (r reload) firstInfo() api.ReloadInfo {
 	return r.info(api.ReloadLoading)
 }
 
-func (h *Herder) findReload(sink string) (_ reload, exists bool) {
-	loader, exists := h.cfg.Configs.Get(loaderOf(sink))
-	return reload{sink, loader.Config}, exists && loader.Config[runtime.ReloadOfKey] == sink
-}
+// rebuilder starts, advances and ends the reloads of sinks.
+type rebuilder struct {
+	configs  *topics.Config
+	runtime  *runtime.Runtime
+	statuses *topics.Statuses
 
-// isSourceOfReload reports whether a reload from a snapshot of a connector is under way.
-func (h *Herder) isSourceOfReload(source string) bool {
-	return slices.ContainsFunc(h.cfg.Configs.Names(), func(name string) bool {
-		sink, mayBeLoader := strings.CutSuffix(name, loaderOf(""))
-		if !mayBeLoader {
-			return false
-		}
-		r, exists := h.findReload(sink)
-		return exists && r.source() == source
-	})
+	log          *slog.Logger
+	membership   *membership
+	statusWriter *statusWriter
+	writeGate    *writeGate
+	catalog      *catalog
+	configurator *configurator
+	controller   *controller
+	deadLetters  *deadLetterQueues
+	deleter      *deleter
+	offsets      *offsetEditor
+	signaler     *signaler
+	status       *statusReader
+
+	reloads *reloadTracker
 }
 
 // StartReload begins a reload of a sink. Only the leader can do that.
-func (h *Herder) StartReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error) {
-	if err := h.reloads.changing.Lock(ctx, name); err != nil {
+func (b *rebuilder) StartReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error) {
+	if err := b.reloads.changing.Lock(ctx, name); err != nil {
 		return api.ReloadInfo{}, err
 	}
-	defer h.reloads.changing.Unlock(name)
+	defer b.reloads.changing.Unlock(name)
 
-	r, signal, err := h.planReload(ctx, name, request)
+	r, signal, err := b.planReload(ctx, name, request)
 	if err != nil {
 		return api.ReloadInfo{}, blameRequest(err)
 	}
-	if err := h.createLoader(ctx, r); err != nil {
+	if err := b.createLoader(ctx, r); err != nil {
 		return api.ReloadInfo{}, err
 	}
 
-	if err := h.startLoader(ctx, r, signal); err != nil {
-		return api.ReloadInfo{}, errors.Join(blameRequest(err), h.deleteConnector(context.WithoutCancel(ctx), r.loader()))
+	if err := b.startLoader(ctx, r, signal); err != nil {
+		return api.ReloadInfo{}, errors.Join(blameRequest(err), b.deleter.deleteConnector(context.WithoutCancel(ctx), r.loader()))
 	}
-	h.log.Info("reload started", "connector", name, "id", r.id(), "topics", r.config["topics"], "source", r.source())
+	b.log.Info("reload started", "connector", name, "id", r.id(), "topics", r.config["topics"], "source", r.source())
 
 	info := r.firstInfo()
-	info.Warnings = h.reloadWarnings(ctx, r)
+	info.Warnings = b.reloadWarnings(ctx, r)
 	return info, nil
 }
 
 // planReload checks a request, and returns the reload for it. The signal is nil unless a snapshot is needed.
-func (h *Herder) planReload(ctx context.Context, name string, request api.ReloadRequest) (reload, *api.Signal, error) {
+func (b *rebuilder) planReload(ctx context.Context, name string, request api.ReloadRequest) (reload, *api.Signal, error) {
 	r := reload{sink: name}
-	sink, err := h.currentConnector(ctx, name)
+	sink, err := b.catalog.currentConnector(ctx, name)
 	if err != nil {
 		return r, nil, err
 	}
-	if _, isTaken := h.cfg.Configs.Get(r.loader()); isTaken {
+	if _, isTaken := b.configs.Get(r.loader()); isTaken {
 		return r, nil, errs.Errorf(errs.AlreadyExists, "Connector %s already exists: if a reload is under way, "+
 			"wait for it or cancel it", r.loader())
 	}
@@ -125,10 +131,10 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 		return r, nil, errs.Errorf(errs.Invalid, "connector %s does a reload itself", name)
 	}
 
-	if r.config, err = h.cfg.Runtime.LoaderConfig(ctx, r.loader(), sink.Config); err != nil {
+	if r.config, err = b.runtime.LoaderConfig(ctx, r.loader(), sink.Config); err != nil {
 		return r, nil, err
 	}
-	bounds, err := h.cfg.Runtime.SinkBounds(ctx, name, sink.Config)
+	bounds, err := b.runtime.SinkBounds(ctx, name, sink.Config)
 	if err != nil {
 		return r, nil, err
 	}
@@ -137,7 +143,7 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 		return r, nil, err
 	}
 	if request.FromSnapshot == "" && !request.Force {
-		if err := h.checkKeysHaveNotMoved(name, chosen, bounds.Starts); err != nil {
+		if err := b.checkKeysHaveNotMoved(name, chosen, bounds.Starts); err != nil {
 			return r, nil, err
 		}
 	}
@@ -147,42 +153,42 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 	r.config[runtime.ReloadForceKey] = strconv.FormatBool(request.Force)
 	r.config[runtime.ReloadOfKey] = name
 	runtime.SetLoaderSkipping(r.config, request.SkipBadRecords)
-	if err := h.validate(ctx, r.config); err != nil || request.FromSnapshot == "" {
+	if err := b.configurator.validate(ctx, r.config); err != nil || request.FromSnapshot == "" {
 		return r, nil, err
 	}
 
 	if request.FromSnapshot == api.AutoSource {
-		if request.FromSnapshot, err = h.onlySourceOf(ctx, chosen); err != nil {
+		if request.FromSnapshot, err = b.onlySourceOf(ctx, chosen); err != nil {
 			return r, nil, err
 		}
 	}
-	if caller := h.limitedCaller(ctx); caller != nil { // the source gets a signal
+	if caller := b.catalog.limitedCaller(ctx); caller != nil { // the source gets a signal
 		if err := caller.Require(access.Alter, access.Connector, request.FromSnapshot); err != nil {
 			return r, nil, err
 		}
 	}
 	r.config[runtime.ReloadSourceKey] = request.FromSnapshot
-	if source, _ := h.cfg.Configs.Get(r.source()); !changesOf(h.Capabilities(source.Config), source.Config).After(sink.Config).HasTombstones {
+	if source, _ := b.configs.Get(r.source()); !changesOf(b.catalog.Capabilities(source.Config), source.Config).After(sink.Config).HasTombstones {
 		r.config[runtime.ReloadLacksDeletesKey] = "true"
 	}
 
-	signal, err := h.snapshotSignal(ctx, r)
+	signal, err := b.snapshotSignal(ctx, r)
 	if err == nil && !request.Force {
-		err = h.checkIsOnlyWriter(ctx, r)
+		err = b.checkIsOnlyWriter(ctx, r)
 	}
 	return r, signal, err
 }
 
 // checkKeysHaveNotMoved returns an error if a topic has got more partitions. The changes of a key are in two of them then, and
 // a reload would read those in any order.
-func (h *Herder) checkKeysHaveNotMoved(sink string, topics []string, partitions connectapi.Offsets) error {
+func (b *rebuilder) checkKeysHaveNotMoved(sink string, topics []string, partitions connectapi.Offsets) error {
 	counts := map[string]int{}
 	for tp := range partitions {
 		counts[tp.Topic]++
 	}
 
 	for _, topic := range topics {
-		if h.cfg.Statuses.HasGrown(sink, topic, counts[topic]) {
+		if b.statuses.HasGrown(sink, topic, counts[topic]) {
 			return errs.Errorf(errs.Invalid, "topic %s has got more partitions, so a reload from it can bring back old values and "+
 				"deleted rows. Reload from a snapshot of the source (from_snapshot), or accept that (force)", topic)
 		}
@@ -191,17 +197,17 @@ func (h *Herder) checkKeysHaveNotMoved(sink string, topics []string, partitions 
 }
 
 // checkIsOnlyWriter returns an error if another source writes to a topic of a reload. The snapshot would lack its rows.
-func (h *Herder) checkIsOnlyWriter(ctx context.Context, r reload) error {
-	caller, reloaded := h.limitedCaller(ctx), r.topics()
+func (b *rebuilder) checkIsOnlyWriter(ctx context.Context, r reload) error {
+	caller, reloaded := b.catalog.limitedCaller(ctx), r.topics()
 
-	for _, name := range h.cfg.Configs.Names() {
-		other, _ := h.cfg.Configs.Get(name)
-		isSink := !h.isChangeSource(other.Config) && cmp.Or(other.Config["topics"], other.Config["topics.regex"]) != ""
+	for _, name := range b.configs.Names() {
+		other, _ := b.configs.Get(name)
+		isSink := !b.catalog.isChangeSource(other.Config) && cmp.Or(other.Config["topics"], other.Config["topics.regex"]) != ""
 		if name == r.source() || isSink {
 			continue
 		}
 
-		for _, topic := range h.ActiveTopics(name) {
+		for _, topic := range b.catalog.ActiveTopics(name) {
 			if _, isReloaded := slices.BinarySearch(reloaded, topic); !isReloaded {
 				continue
 			}
@@ -218,8 +224,8 @@ func (h *Herder) checkIsOnlyWriter(ctx context.Context, r reload) error {
 
 // onlySourceOf returns the connector that writes the changes of a database to some topics. It returns an error if there are
 // several, since the snapshot of one would lack the rows of the others.
-func (h *Herder) onlySourceOf(ctx context.Context, topics []string) (string, error) {
-	switch sources := h.changeSourcesOf(ctx, topics); len(sources) {
+func (b *rebuilder) onlySourceOf(ctx context.Context, topics []string) (string, error) {
+	switch sources := b.catalog.changeSourcesOf(ctx, topics); len(sources) {
 	case 0:
 		return "", errs.Errorf(errs.Invalid, "no source on these workers is known to write the changes of a database to %.300s. "+
 			"Name the source instead of %s, or reload from the topics", strings.Join(topics, ", "), api.AutoSource)
@@ -261,19 +267,19 @@ func chooseTopics(starts connectapi.Offsets, request api.ReloadRequest) ([]strin
 }
 
 // snapshotSignal returns the signal that has the source send the tables of a reload's topics again.
-func (h *Herder) snapshotSignal(ctx context.Context, r reload) (*api.Signal, error) {
-	source, exists := h.cfg.Configs.Get(r.source())
+func (b *rebuilder) snapshotSignal(ctx context.Context, r reload) (*api.Signal, error) {
+	source, exists := b.configs.Get(r.source())
 	if !exists {
 		hint := ""
-		if writer := h.changeSourceOf(ctx, r.topics()); writer != "" {
+		if writer := b.catalog.changeSourceOf(ctx, r.topics()); writer != "" {
 			hint = ": the sink's topics are written by " + writer
 		}
 		return nil, errs.Errorf(errs.Invalid, "there is no source connector %.300q%s", r.source(), hint)
 	}
 
-	tables, areNamed := h.tablesOfTopics(source.Config, r.topics())
+	tables, areNamed := b.catalog.tablesOfTopics(source.Config, r.topics())
 	if !areNamed {
-		if err := h.checkSnapshotFills(r, source.Config); err != nil {
+		if err := b.checkSnapshotFills(r, source.Config); err != nil {
 			return nil, err
 		}
 	}
@@ -281,25 +287,6 @@ func (h *Herder) snapshotSignal(ctx context.Context, r reload) (*api.Signal, err
 	signal := &api.Signal{ID: r.signalID(), Type: "execute-snapshot"}
 	signal.Data.Tables = tables
 	return signal, nil
-}
-
-// tablesOfTopics returns regular expressions for the tables that a source writes to some topics. If the topics are not
-// simply named after them, it returns one for all tables.
-func (h *Herder) tablesOfTopics(source map[string]string, topics []string) (tables []string, areNamed bool) {
-	allTables := []string{".*"}
-	if findTransform(source, "Router") != "" {
-		return allTables, false
-	}
-
-	prefix := h.Capabilities(source).TopicPrefix(source) + "."
-	for _, topic := range topics {
-		table, hasPrefix := strings.CutPrefix(topic, prefix)
-		if !hasPrefix {
-			return allTables, false
-		}
-		tables = append(tables, regexp.QuoteMeta(table))
-	}
-	return tables, true
 }
 
 // findTransform returns the type of the first transform of a connector whose type has the given suffix, or "".
@@ -313,14 +300,14 @@ func findTransform(config map[string]string, suffix string) string {
 }
 
 // checkSnapshotFills returns an error unless a snapshot of all tables of the source puts all rows into a reload's topics.
-func (h *Herder) checkSnapshotFills(r reload, source map[string]string) error {
+func (b *rebuilder) checkSnapshotFills(r reload, source map[string]string) error {
 	// An outbox is emptied, and a timestamp sends the rows to new topics.
 	if class := cmp.Or(findTransform(source, "EventRouter"), findTransform(source, "TimestampRouter")); class != "" {
 		return errs.Errorf(errs.Invalid, "a snapshot does not send all rows to the topics again, because %s has the "+
 			"transform %s. Reload from the topics instead", r.source(), class)
 	}
 
-	written := h.ActiveTopics(r.source())
+	written := b.catalog.ActiveTopics(r.source())
 	for _, topic := range r.topics() {
 		if !slices.Contains(written, topic) {
 			return errs.Errorf(errs.Invalid, "connector %s is not known to write topic %s. Name only topics that "+
@@ -331,9 +318,9 @@ func (h *Herder) checkSnapshotFills(r reload, source map[string]string) error {
 }
 
 // createLoader creates the loader as a stopped connector.
-func (h *Herder) createLoader(ctx context.Context, r reload) error {
-	return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		if _, exists := h.cfg.Configs.Get(r.loader()); exists {
+func (b *rebuilder) createLoader(ctx context.Context, r reload) error {
+	return b.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		if _, exists := b.configs.Get(r.loader()); exists {
 			return errs.Errorf(errs.AlreadyExists, "Connector %s already exists", r.loader())
 		}
 		stopped := runtime.TargetStopped
@@ -342,27 +329,27 @@ func (h *Herder) createLoader(ctx context.Context, r reload) error {
 }
 
 // startLoader lets the loader read its topics from their start, or from where the snapshot will begin.
-func (h *Herder) startLoader(ctx context.Context, r reload, signal *api.Signal) error {
+func (b *rebuilder) startLoader(ctx context.Context, r reload, signal *api.Signal) error {
 	request := offsets.Request{To: offsets.Earliest}
 	if signal != nil {
 		request.To = offsets.Latest
 	}
 
-	if _, err := h.editStopped(ctx, runtime.OffsetsEdit{Connector: r.loader(), Config: r.config, Request: request}); err != nil {
+	if _, err := b.offsets.editStopped(ctx, runtime.OffsetsEdit{Connector: r.loader(), Config: r.config, Request: request}); err != nil {
 		return err
 	}
-	if err := h.Resume(ctx, r.loader()); err != nil || signal == nil {
+	if err := b.controller.Resume(ctx, r.loader()); err != nil || signal == nil {
 		return err
 	}
-	_, err := h.Signal(ctx, r.source(), *signal)
+	_, err := b.signaler.Signal(ctx, r.source(), *signal)
 	return err
 }
 
 // Reload returns the state of a sink's last reload. Only the leader knows it. Of a reload that has ended, a new leader
 // knows nothing.
-func (h *Herder) Reload(name string) (api.ReloadInfo, error) {
-	r, isUnderWay := h.findReload(name)
-	info, isKnown := h.reloads.lastInfo(name)
+func (b *rebuilder) Reload(name string) (api.ReloadInfo, error) {
+	r, isUnderWay := b.catalog.findReload(name)
+	info, isKnown := b.reloads.lastInfo(name)
 
 	switch {
 	case isUnderWay && info.ID != r.id():
@@ -374,15 +361,33 @@ func (h *Herder) Reload(name string) (api.ReloadInfo, error) {
 }
 
 // CancelReload gives a reload up. What the loader has written stays. Only the leader can do that.
-func (h *Herder) CancelReload(ctx context.Context, name string) (api.ReloadInfo, error) {
-	if err := h.reloads.changing.Lock(ctx, name); err != nil {
+func (b *rebuilder) CancelReload(ctx context.Context, name string) (api.ReloadInfo, error) {
+	if err := b.reloads.changing.Lock(ctx, name); err != nil {
 		return api.ReloadInfo{}, err
 	}
-	defer h.reloads.changing.Unlock(name)
+	defer b.reloads.changing.Unlock(name)
 
-	r, exists := h.findReload(name)
+	r, exists := b.catalog.findReload(name)
 	if !exists {
 		return api.ReloadInfo{}, errs.Errorf(errs.NotFound, "No reload of connector %s is under way", name)
 	}
-	return r.info(api.ReloadCancelled), h.endReload(ctx, r, api.ReloadCancelled)
+	return r.info(api.ReloadCancelled), b.endReload(ctx, r, api.ReloadCancelled)
+}
+
+// reloadWarnings returns the warnings for the start of a reload.
+func (b *rebuilder) reloadWarnings(ctx context.Context, r reload) []string {
+	warnings := b.catalog.Capabilities(r.config).AdviceOn(connectapi.OnRebuild, b.catalog.adviceConfig(r.sink, r.config))
+
+	if r.source() == "" {
+		if sources := b.catalog.changeSourcesOf(ctx, r.topics()); len(sources) > 0 {
+			warnings = append(warnings, outdatedRecordsWarning(sources[0])+snapshotReloadAdvice(r.sink, sources))
+		}
+		return warnings
+	}
+
+	source, _ := b.configs.Get(r.source())
+	if _, areNamed := b.catalog.tablesOfTopics(source.Config, r.topics()); !areNamed {
+		warnings = append(warnings, fmt.Sprintf("%s sends all of its tables again, because its topics are not named after them.", r.source()))
+	}
+	return warnings
 }

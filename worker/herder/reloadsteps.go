@@ -93,25 +93,25 @@ type lapState struct {
 }
 
 // followReloads advances all reloads while this worker leads, until ctx ends. One that waits for a server holds up no other.
-func (h *Herder) followReloads(ctx context.Context) {
+func (b *rebuilder) followReloads(ctx context.Context) {
 	progress := map[string]*reloadProgress{} // by the id of the reload
 	var steps sync.WaitGroup
 	defer steps.Wait()
 
 	for wait.Sleep(ctx, reloadInterval) {
-		if !h.membership.leads() {
+		if !b.membership.leads() {
 			continue
 		}
 
 		// A reload whose last step is under way has no loader any more, and must not be forgotten yet.
 		before := maps.Clone(progress)
 		maps.DeleteFunc(progress, func(_ string, p *reloadProgress) bool { return !p.isStepping.Load() })
-		for _, name := range h.cfg.Configs.Names() {
+		for _, name := range b.configs.Names() {
 			sink, mayBeLoader := strings.CutSuffix(name, loaderOf(""))
 			if !mayBeLoader {
 				continue
 			}
-			r, exists := h.findReload(sink)
+			r, exists := b.catalog.findReload(sink)
 			if !exists {
 				continue
 			}
@@ -121,13 +121,13 @@ func (h *Herder) followReloads(ctx context.Context) {
 			if p.isStepping.CompareAndSwap(false, true) {
 				steps.Go(func() {
 					defer p.isStepping.Store(false)
-					h.stepReload(ctx, r, p)
+					b.stepReload(ctx, r, p)
 				})
 			}
 		}
 
-		h.reloads.forgetUnless(func(sink string, info api.ReloadInfo) bool {
-			_, sinkExists := h.cfg.Configs.Get(sink)
+		b.reloads.forgetUnless(func(sink string, info api.ReloadInfo) bool {
+			_, sinkExists := b.configs.Get(sink)
 			hasEnded := info.State == api.ReloadDone || info.State == api.ReloadCancelled
 			return sinkExists && (hasEnded || progress[info.ID] != nil)
 		})
@@ -135,44 +135,44 @@ func (h *Herder) followReloads(ctx context.Context) {
 }
 
 // stepReload advances a reload, and notes its state for users.
-func (h *Herder) stepReload(ctx context.Context, listed reload, p *reloadProgress) {
+func (b *rebuilder) stepReload(ctx context.Context, listed reload, p *reloadProgress) {
 	ctx, cancel := context.WithTimeout(ctx, reloadStepTimeout)
 	defer cancel()
-	if time.Now().Before(p.retryAt) || h.reloads.changing.Lock(ctx, listed.sink) != nil {
+	if time.Now().Before(p.retryAt) || b.reloads.changing.Lock(ctx, listed.sink) != nil {
 		return
 	}
-	defer h.reloads.changing.Unlock(listed.sink)
+	defer b.reloads.changing.Unlock(listed.sink)
 
-	r, exists := h.findReload(listed.sink)
+	r, exists := b.catalog.findReload(listed.sink)
 	if !exists || r.id() != listed.id() {
 		return // it was cancelled meanwhile
 	}
 
 	// Users must get an answer between the deletion of the loader and the end of the step.
-	last, _ := h.reloads.lastInfo(r.sink)
+	last, _ := b.reloads.lastInfo(r.sink)
 	if last.ID != r.id() {
-		h.reloads.setInfo(r.sink, r.firstInfo())
+		b.reloads.setInfo(r.sink, r.firstInfo())
 	}
 
-	info, err := h.advanceReload(ctx, r, p)
+	info, err := b.advanceReload(ctx, r, p)
 	if err != nil {
 		info.Problem = err.Error()
 	}
 	if info.Problem != "" && info.Problem != last.Problem {
-		h.log.Warn("a reload makes no progress", "connector", r.sink, "id", r.id(), "problem", info.Problem)
+		b.log.Warn("a reload makes no progress", "connector", r.sink, "id", r.id(), "problem", info.Problem)
 	}
 	if info.State == api.ReloadFailing && last.State != api.ReloadFailing {
-		h.warnOfStuckReload(r.sink, info.Problem)
+		b.warnOfStuckReload(r.sink, info.Problem)
 	}
-	h.reloads.setInfo(r.sink, info)
+	b.reloads.setInfo(r.sink, info)
 }
 
 // stuckReloadCode is that of a stored condition, which is deleted when the reload ends.
 const stuckReloadCode = "rebuild-stuck"
 
 // warnOfStuckReload gives a sink a condition with the problem of its reload, so that its status and the alerts show it.
-func (h *Herder) warnOfStuckReload(sink, problem string) {
-	h.statusWriter.putCondition(sink, runtime.ConnectorUnit, connectapi.Condition{
+func (b *rebuilder) warnOfStuckReload(sink, problem string) {
+	b.statusWriter.putCondition(sink, runtime.ConnectorUnit, connectapi.Condition{
 		Code:     stuckReloadCode,
 		Severity: connectapi.SeverityDataLoss,
 		Message:  "a reload has got stuck, and the old target still serves: " + policy.CutAtWord(problem, maxSummaryReason),
@@ -180,19 +180,19 @@ func (h *Herder) warnOfStuckReload(sink, problem string) {
 }
 
 // advanceReload finds out how far a reload has come, and finishes it when it is time.
-func (h *Herder) advanceReload(ctx context.Context, r reload, p *reloadProgress) (info api.ReloadInfo, err error) {
-	if _, exists := h.cfg.Configs.Get(r.sink); !exists {
-		return r.info(api.ReloadCancelled), h.endReload(ctx, r, api.ReloadCancelled)
+func (b *rebuilder) advanceReload(ctx context.Context, r reload, p *reloadProgress) (info api.ReloadInfo, err error) {
+	if _, exists := b.configs.Get(r.sink); !exists {
+		return r.info(api.ReloadCancelled), b.endReload(ctx, r, api.ReloadCancelled)
 	}
 
 	if r.formerTarget() == "" {
 		var isReady bool
-		if info, isReady, err = h.measureReload(ctx, r, p); err != nil || !isReady {
+		if info, isReady, err = b.measureReload(ctx, r, p); err != nil || !isReady {
 			return info, err
 		}
 	}
 
-	err = h.finishReload(ctx, r)
+	err = b.finishReload(ctx, r)
 	switch {
 	case err == nil:
 		return r.info(api.ReloadDone), nil
@@ -201,7 +201,7 @@ func (h *Herder) advanceReload(ctx context.Context, r reload, p *reloadProgress)
 	}
 
 	err = fmt.Errorf("the swap has failed: %w", err)
-	if failure := h.interruptSwap(ctx, r.sink); failure != nil {
+	if failure := b.interruptSwap(ctx, r.sink); failure != nil {
 		return r.info(api.ReloadFailing), errors.Join(err, failure) // no pause, since the sink may still be stopped
 	}
 	p.lapState = lapState{isSnapshotDone: true, retryAt: time.Now().Add(swapRetryPause)}
@@ -209,10 +209,10 @@ func (h *Herder) advanceReload(ctx context.Context, r reload, p *reloadProgress)
 }
 
 // measureReload returns the state of a reload, and whether it is ready for the swap.
-func (h *Herder) measureReload(ctx context.Context, r reload, p *reloadProgress) (info api.ReloadInfo, isReady bool, err error) {
+func (b *rebuilder) measureReload(ctx context.Context, r reload, p *reloadProgress) (info api.ReloadInfo, isReady bool, err error) {
 	info = r.info(api.ReloadLoading)
 	if r.source() != "" && !p.isSnapshotDone {
-		if p.isSnapshotDone, info.Problem, err = h.checkSnapshot(ctx, r); err != nil {
+		if p.isSnapshotDone, info.Problem, err = b.checkSnapshot(ctx, r); err != nil {
 			return r.firstInfo(), false, err
 		}
 		if !p.isSnapshotDone {
@@ -222,25 +222,25 @@ func (h *Herder) measureReload(ctx context.Context, r reload, p *reloadProgress)
 	}
 
 	if info.Problem == "" {
-		info.Problem = h.loaderProblem(r)
+		info.Problem = b.loaderProblem(r)
 	}
 	if info.Problem != "" {
 		info.State = api.ReloadFailing
 	}
 
 	// The ends are listed after the snapshot was seen to be done, so they are behind its last row.
-	bounds, err := h.cfg.Runtime.SinkBounds(ctx, r.loader(), r.config)
+	bounds, err := b.runtime.SinkBounds(ctx, r.loader(), r.config)
 	info.Backlog = bounds.Backlog(bounds.Ends)
 	if err != nil || info.State != api.ReloadLoading {
 		return info, false, err
 	}
 
-	isReady, err = h.hasCaughtUp(ctx, r, p, bounds)
+	isReady, err = b.hasCaughtUp(ctx, r, p, bounds)
 	return info, isReady, err
 }
 
 // hasCaughtUp reports whether the loader is as close to the end of its topics as it will get.
-func (h *Herder) hasCaughtUp(ctx context.Context, r reload, p *reloadProgress, bounds offsets.Bounds) (bool, error) {
+func (b *rebuilder) hasCaughtUp(ctx context.Context, r reload, p *reloadProgress, bounds offsets.Bounds) (bool, error) {
 	if p.lapEnd == nil {
 		p.lapEnd, p.lapStart = bounds.Ends, time.Now()
 	}
@@ -250,7 +250,7 @@ func (h *Herder) hasCaughtUp(ctx context.Context, r reload, p *reloadProgress, b
 			p.lastBacklog = backlog
 			return false, nil
 		}
-		if hasRecords, err := h.cfg.Runtime.HasRecordsBefore(ctx, r.loader(), r.config, p.lapEnd); hasRecords || err != nil {
+		if hasRecords, err := b.runtime.HasRecordsBefore(ctx, r.loader(), r.config, p.lapEnd); hasRecords || err != nil {
 			return false, err
 		}
 	}
@@ -264,12 +264,12 @@ func (h *Herder) hasCaughtUp(ctx context.Context, r reload, p *reloadProgress, b
 }
 
 // loaderProblem returns why the loader does not work, or "".
-func (h *Herder) loaderProblem(r reload) string {
-	if loader, _ := h.cfg.Configs.Get(r.loader()); loader.Target != runtime.TargetStarted {
+func (b *rebuilder) loaderProblem(r reload) string {
+	if loader, _ := b.configs.Get(r.loader()); loader.Target != runtime.TargetStarted {
 		return fmt.Sprintf("connector %s is %s", r.loader(), loader.Target)
 	}
 
-	status, _ := h.Status(r.loader()) // a new connector has none
+	status, _ := b.status.Status(r.loader()) // a new connector has none
 	if status.Connector.State == api.Failed {
 		return fmt.Sprintf("connector %s has failed: %s", r.loader(), firstLine(status.Connector.Trace))
 	}
@@ -302,17 +302,17 @@ func firstLine(text string) string {
 //
 // A source says in its offset how many tables it has sent for a signal; see [connectapi.RebuildLoadedPrefix]. An offset is
 // stored only after the records before it.
-func (h *Herder) checkSnapshot(ctx context.Context, r reload) (isDone bool, problem string, err error) {
-	source, exists := h.cfg.Configs.Get(r.source())
+func (b *rebuilder) checkSnapshot(ctx context.Context, r reload) (isDone bool, problem string, err error) {
+	source, exists := b.configs.Get(r.source())
 	if !exists {
 		return false, fmt.Sprintf("connector %s was deleted", r.source()), nil
 	}
-	positions, err := h.cfg.Runtime.Offsets(ctx, r.source(), source.Config)
+	positions, err := b.runtime.Offsets(ctx, r.source(), source.Config)
 	if err != nil {
 		return false, "", err
 	}
 
-	tables, _ := h.tablesOfTopics(source.Config, r.topics())
+	tables, _ := b.catalog.tablesOfTopics(source.Config, r.topics())
 	for _, position := range positions {
 		fields, _ := position.Offset.Fields() // without fields, there is no count
 		sent, err := strconv.Atoi(fmt.Sprint(fields[connectapi.RebuildLoadedPrefix+r.signalID()]))
@@ -329,7 +329,7 @@ func (h *Herder) checkSnapshot(ctx context.Context, r reload) (isDone bool, prob
 			"of the same table has taken the place of this one. Cancel the reload, and start it again", r.source(), sent, wanted)
 	}
 
-	status, _ := h.Status(r.source()) // a new connector has none
+	status, _ := b.status.Status(r.source()) // a new connector has none
 	for _, task := range status.Tasks {
 		if reason, hasFailed := task.SignalFailure(r.signalID()); hasFailed {
 			problem = fmt.Sprintf("the snapshot of connector %s has failed: %s. Cancel the reload. To do without a table that "+
@@ -341,10 +341,10 @@ func (h *Herder) checkSnapshot(ctx context.Context, r reload) (isDone bool, prob
 
 // finishReload swaps the targets, and lets the sink go on where the loader has stopped. It can be repeated after a
 // failure at any point.
-func (h *Herder) finishReload(ctx context.Context, r reload) error {
-	sink, _ := h.cfg.Configs.Get(r.sink)
+func (b *rebuilder) finishReload(ctx context.Context, r reload) error {
+	sink, _ := b.configs.Get(r.sink)
 	if r.formerTarget() == "" {
-		err := h.updateConfig(ctx, r.loader(), func(config map[string]string) error {
+		err := b.configurator.updateConfig(ctx, r.loader(), func(config map[string]string) error {
 			config[runtime.ReloadFinishingKey] = string(sink.Target)
 			r.config = config
 			return nil
@@ -355,43 +355,43 @@ func (h *Herder) finishReload(ctx context.Context, r reload) error {
 	}
 
 	for _, name := range []string{r.loader(), r.sink} {
-		if err := h.Stop(ctx, name); err != nil {
+		if err := b.controller.Stop(ctx, name); err != nil {
 			return err
 		}
-		if _, err := h.awaitTasksEnded(ctx, name); err != nil {
+		if _, err := b.controller.awaitTasksEnded(ctx, name); err != nil {
 			return err
 		}
 	}
-	reached, lower, err := h.offsetsForSwap(ctx, r, sink.Config)
+	reached, lower, err := b.offsetsForSwap(ctx, r, sink.Config)
 	if err != nil {
 		return err
 	}
 
 	// With the lower of both offsets, the sink misses no record in either target, whatever becomes of the swap.
-	if _, err := h.editStopped(ctx, runtime.OffsetsEdit{Connector: r.sink, Config: sink.Config, Request: lower}); err != nil {
+	if _, err := b.offsets.editStopped(ctx, runtime.OffsetsEdit{Connector: r.sink, Config: sink.Config, Request: lower}); err != nil {
 		return err
 	}
-	if err := h.cfg.Runtime.SwapReloaded(ctx, r.loader(), r.config, reached.Positions); err != nil {
+	if err := b.runtime.SwapReloaded(ctx, r.loader(), r.config, reached.Positions); err != nil {
 		return err
 	}
-	if _, err := h.editStopped(ctx, runtime.OffsetsEdit{Connector: r.sink, Config: sink.Config, Request: reached}); err != nil {
+	if _, err := b.offsets.editStopped(ctx, runtime.OffsetsEdit{Connector: r.sink, Config: sink.Config, Request: reached}); err != nil {
 		return err
 	}
 
-	h.deleteFixedConditions(ctx, r)
-	h.settleDeadLetters(ctx, r, sink.Config)
-	return h.endReload(ctx, r, api.ReloadDone)
+	b.deleteFixedConditions(ctx, r)
+	b.settleDeadLetters(ctx, r, sink.Config)
+	return b.endReload(ctx, r, api.ReloadDone)
 }
 
 // deleteFixedConditions deletes the stored conditions of a sink whose remedy a finished reload has been.
-func (h *Herder) deleteFixedConditions(ctx context.Context, r reload) {
-	err := h.cfg.Statuses.ReadToEnd(ctx) // the tasks may have run on other workers
+func (b *rebuilder) deleteFixedConditions(ctx context.Context, r reload) {
+	err := b.statuses.ReadToEnd(ctx) // the tasks may have run on other workers
 	if err == nil {
-		used, ofLoader := h.cfg.Statuses.ActiveTopics(r.sink), h.cfg.Statuses.StoredConditions(r.loader())
-		err = h.cfg.Statuses.DeleteConditions(ctx, r.sink, func(c topics.StoredCondition) bool { return r.fixes(c, used, ofLoader) })
+		used, ofLoader := b.statuses.ActiveTopics(r.sink), b.statuses.StoredConditions(r.loader())
+		err = b.statuses.DeleteConditions(ctx, r.sink, func(c topics.StoredCondition) bool { return r.fixes(c, used, ofLoader) })
 	}
 	if err != nil {
-		h.log.Warn("the conditions that a reload has fixed were not deleted; acknowledge them", "connector", r.sink, "error", err)
+		b.log.Warn("the conditions that a reload has fixed were not deleted; acknowledge them", "connector", r.sink, "error", err)
 	}
 }
 
@@ -418,7 +418,7 @@ func (r reload) fixes(c topics.StoredCondition, used []string, ofLoader []topics
 
 // settleDeadLetters marks the sink's dead letters as replayed, as far as the new target has their records or newer ones.
 // A replay would otherwise bring back rows that a snapshot has removed. The sink is stopped, so this must not take long.
-func (h *Herder) settleDeadLetters(ctx context.Context, r reload, sinkConfig map[string]string) {
+func (b *rebuilder) settleDeadLetters(ctx context.Context, r reload, sinkConfig map[string]string) {
 	mayLackRecords := r.config[runtime.ReloadSkipKey] == "true" || r.source() == "" && r.config[runtime.ReloadForceKey] == "true"
 	if mayLackRecords || deadletter.TopicOf(sinkConfig) == "" {
 		return
@@ -426,14 +426,14 @@ func (h *Herder) settleDeadLetters(ctx context.Context, r reload, sinkConfig map
 
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	if err := h.markDelivered(ctx, r); err != nil {
-		h.log.Warn("the dead letters from before a reload were not marked as replayed; do not replay them",
+	if err := b.markDelivered(ctx, r); err != nil {
+		b.log.Warn("the dead letters from before a reload were not marked as replayed; do not replay them",
 			"connector", r.sink, "error", err)
 	}
 }
 
-func (h *Herder) markDelivered(ctx context.Context, r reload) error {
-	bounds, err := h.cfg.Runtime.SinkBounds(ctx, r.loader(), r.config)
+func (b *rebuilder) markDelivered(ctx context.Context, r reload) error {
+	bounds, err := b.runtime.SinkBounds(ctx, r.loader(), r.config)
 	if err != nil {
 		return err
 	}
@@ -442,20 +442,20 @@ func (h *Herder) markDelivered(ctx context.Context, r reload) error {
 		reached[tp] = bounds.Next(tp)
 	}
 
-	if err := h.replaying.Lock(ctx, r.sink); err != nil {
+	if err := b.deadLetters.replaying.Lock(ctx, r.sink); err != nil {
 		return err
 	}
-	defer h.replaying.Unlock(r.sink)
-	return h.withDeadLetters(ctx, r.sink, func(queue *runtime.DeadLetters) error { return queue.MarkDelivered(ctx, reached) })
+	defer b.deadLetters.replaying.Unlock(r.sink)
+	return b.deadLetters.withDeadLetters(ctx, r.sink, func(queue *runtime.DeadLetters) error { return queue.MarkDelivered(ctx, reached) })
 }
 
 // offsetsForSwap returns the offsets that the loader has reached, and the lower of those and the sink's.
-func (h *Herder) offsetsForSwap(ctx context.Context, r reload, sinkConfig map[string]string) (reached, lower offsets.Request, err error) {
-	loader, err := h.cfg.Runtime.SinkBounds(ctx, r.loader(), r.config)
+func (b *rebuilder) offsetsForSwap(ctx context.Context, r reload, sinkConfig map[string]string) (reached, lower offsets.Request, err error) {
+	loader, err := b.runtime.SinkBounds(ctx, r.loader(), r.config)
 	if err != nil {
 		return reached, lower, err
 	}
-	sink, err := h.cfg.Runtime.SinkBounds(ctx, r.sink, sinkConfig)
+	sink, err := b.runtime.SinkBounds(ctx, r.sink, sinkConfig)
 	if err != nil {
 		return reached, lower, err
 	}
@@ -469,64 +469,64 @@ func (h *Herder) offsetsForSwap(ctx context.Context, r reload, sinkConfig map[st
 }
 
 // interruptSwap lets the sink and the loader go on after a swap has failed.
-func (h *Herder) interruptSwap(ctx context.Context, sink string) error {
+func (b *rebuilder) interruptSwap(ctx context.Context, sink string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reloadStepTimeout) // the swap may have timed out
 	defer cancel()
 
-	r, exists := h.findReload(sink)
+	r, exists := b.catalog.findReload(sink)
 	if !exists {
 		return nil
 	}
-	if err := h.restoreSink(ctx, r); err != nil {
+	if err := b.restoreSink(ctx, r); err != nil {
 		return err
 	}
-	if err := h.Resume(ctx, r.loader()); err != nil {
+	if err := b.controller.Resume(ctx, r.loader()); err != nil {
 		return err
 	}
-	return h.updateConfig(ctx, r.loader(), func(config map[string]string) error {
+	return b.configurator.updateConfig(ctx, r.loader(), func(config map[string]string) error {
 		delete(config, runtime.ReloadFinishingKey)
 		return nil
 	})
 }
 
 // restoreSink gives the sink the target state that it had before it was stopped for the swap.
-func (h *Herder) restoreSink(ctx context.Context, r reload) error {
-	return h.writeGate.write(ctx, func(ctx context.Context) error {
-		sink, exists := h.cfg.Configs.Get(r.sink)
+func (b *rebuilder) restoreSink(ctx context.Context, r reload) error {
+	return b.writeGate.write(ctx, func(ctx context.Context) error {
+		sink, exists := b.configs.Get(r.sink)
 		if r.formerTarget() == "" || !exists || sink.Target != runtime.TargetStopped {
 			return nil
 		}
-		return h.putTargetState(ctx, r.sink, r.formerTarget(), "connector has its former target state again")
+		return b.controller.putTargetState(ctx, r.sink, r.formerTarget(), "connector has its former target state again")
 	})
 }
 
 // endReload lets the sink go on, and deletes the loader.
-func (h *Herder) endReload(ctx context.Context, r reload, outcome api.ReloadState) error {
-	if err := h.restoreSink(ctx, r); err != nil {
+func (b *rebuilder) endReload(ctx context.Context, r reload, outcome api.ReloadState) error {
+	if err := b.restoreSink(ctx, r); err != nil {
 		return err
 	}
-	if err := h.Stop(ctx, r.loader()); err != nil {
+	if err := b.controller.Stop(ctx, r.loader()); err != nil {
 		return err
 	}
-	if _, err := h.awaitTasksEnded(ctx, r.loader()); err != nil {
+	if _, err := b.controller.awaitTasksEnded(ctx, r.loader()); err != nil {
 		return err
 	}
-	if err := h.deleteConnector(ctx, r.loader()); err != nil {
+	if err := b.deleter.deleteConnector(ctx, r.loader()); err != nil {
 		return err
 	}
-	h.reloads.setInfo(r.sink, r.info(outcome))
-	h.statusWriter.resolve(r.sink, connectapi.Resolution{Code: stuckReloadCode})
-	h.log.Info("reload ended", "connector", r.sink, "id", r.id(), "outcome", outcome)
+	b.reloads.setInfo(r.sink, r.info(outcome))
+	b.statusWriter.resolve(r.sink, connectapi.Resolution{Code: stuckReloadCode})
+	b.log.Info("reload ended", "connector", r.sink, "id", r.id(), "outcome", outcome)
 
 	// The group goes last, because a swap that is repeated needs its offsets. It does no harm if it stays.
-	_, err := h.cfg.Runtime.EditOffsets(ctx, runtime.OffsetsEdit{
+	_, err := b.runtime.EditOffsets(ctx, runtime.OffsetsEdit{
 		Connector: r.loader(),
 		Config:    r.config,
 		Request:   offsets.Request{To: offsets.Deleted},
 		Guard:     func(store func(context.Context) error) error { return store(ctx) },
 	})
 	if err != nil {
-		h.log.Warn("the consumer group of a reload was not deleted", "connector", r.loader(), "error", err)
+		b.log.Warn("the consumer group of a reload was not deleted", "connector", r.loader(), "error", err)
 	}
 	return nil
 }

@@ -69,36 +69,36 @@ func (s runnerSet) of(connectors map[string]bool) []*runtime.Runner {
 
 // updateRunner gives the runner of a connector its desired state. It starts a runner if there is none and something
 // should run.
-func (h *Herder) updateRunner(name string) {
-	desired := h.computeDesiredState(name)
-	if h.hasWaitingTask(name) {
-		h.taskGate.noteWaiting(name)
+func (s *scheduler) updateRunner(name string) {
+	desired := s.computeDesiredState(name)
+	if s.hasWaitingTask(name) {
+		s.taskGate.noteWaiting(name)
 	}
 
-	runner := h.runners.active[name]
+	runner := s.runners.active[name]
 	if runner == nil {
 		hasWork := desired.RunConnector || len(desired.Tasks) > 0
-		if !hasWork || h.loop.isStopping() || h.runners.isClosing(name) {
+		if !hasWork || s.loop.isStopping() || s.runners.isClosing(name) {
 			return // if a runner is closing, runnerClosed calls updateRunner again
 		}
-		runner = h.cfg.Runtime.NewRunner(name, runtime.Callbacks{
-			Status:            h.statusWriter.put,
-			StoreCondition:    h.statusWriter.putCondition,
-			ResolveConditions: h.statusWriter.resolve,
-			TaskConfigs:       h.tasksGenerated,
+		runner = s.runtime.NewRunner(name, runtime.Callbacks{
+			Status:            s.statusWriter.put,
+			StoreCondition:    s.statusWriter.putCondition,
+			ResolveConditions: s.statusWriter.resolve,
+			TaskConfigs:       s.publisher.tasksGenerated,
 		})
-		h.runners.active[name] = runner
+		s.runners.active[name] = runner
 	}
 	runner.Set(desired)
 }
 
 // hasWaitingTask reports whether a task of a connector waits here for a rebalance. One that also awaits fencing is not
 // in the desired state, but needs the rebalance all the same: the leader fences only after it.
-func (h *Herder) hasWaitingTask(name string) bool {
-	connector, _ := h.cfg.Configs.Get(name)
+func (s *scheduler) hasWaitingTask(name string) bool {
+	connector, _ := s.configs.Get(name)
 	for task := range connector.Tasks {
-		if h.units.hasTask(name, task) {
-			return h.taskGate.holdsBack(connector)
+		if s.units.hasTask(name, task) {
+			return s.taskGate.holdsBack(connector)
 		}
 	}
 	return false
@@ -106,9 +106,9 @@ func (h *Herder) hasWaitingTask(name string) bool {
 
 // computeDesiredState returns what should run of a connector here. That follows from its configuration, from what is
 // assigned to this worker, and from whether its tasks have to wait.
-func (h *Herder) computeDesiredState(name string) runtime.DesiredState {
-	connector, exists := h.cfg.Configs.Get(name)
-	state, _ := h.membership.get()
+func (s *scheduler) computeDesiredState(name string) runtime.DesiredState {
+	connector, exists := s.configs.Get(name)
+	state, _ := s.membership.get()
 	desired := runtime.DesiredState{
 		Config:         connector.Config,
 		Target:         connector.Target,
@@ -119,10 +119,10 @@ func (h *Herder) computeDesiredState(name string) runtime.DesiredState {
 		return desired
 	}
 
-	desired.RunConnector = h.units.hasConnector(name)
-	mustWait := h.taskGate.holdsBack(connector)
+	desired.RunConnector = s.units.hasConnector(name)
+	mustWait := s.taskGate.holdsBack(connector)
 	for task, config := range connector.Tasks {
-		if !h.units.hasTask(name, task) || h.awaitsFencing(connector) {
+		if !s.units.hasTask(name, task) || s.fencer.awaitsFencing(connector) {
 			continue
 		}
 		desired.Tasks[task] = runtime.TaskSpec{Connector: connector.AppliedConfig, Task: config, MustWait: mustWait}
@@ -132,66 +132,66 @@ func (h *Herder) computeDesiredState(name string) runtime.DesiredState {
 
 // deleted stops what runs here of a deleted connector. The worker to which the connector itself was assigned also
 // deletes its states.
-func (h *Herder) deleted(name string) {
-	h.generated.forget(name)
-	h.taskGate.tasksChanged(name)
+func (s *scheduler) deleted(name string) {
+	s.publisher.generated.forget(name)
+	s.taskGate.tasksChanged(name)
 
-	ranConnector := h.units.hasConnector(name)
-	runner := h.runners.active[name]
+	ranConnector := s.units.hasConnector(name)
+	runner := s.runners.active[name]
 	if runner == nil {
 		if ranConnector {
-			h.statusWriter.deleteConnector(name)
+			s.statusWriter.deleteConnector(name)
 		}
 		return
 	}
-	h.closeRunner(name, func() {
+	s.closeRunner(name, func() {
 		if ranConnector {
-			h.statusWriter.deleteConnector(name)
+			s.statusWriter.deleteConnector(name)
 		}
 	})
 }
 
 // stopRunners closes all runners because the worker stops.
-func (h *Herder) stopRunners() {
-	for name := range h.runners.active {
-		h.closeRunner(name, func() {})
+func (s *scheduler) stopRunners() {
+	for name := range s.runners.active {
+		s.closeRunner(name, func() {})
 	}
 }
 
 // closeRunner closes the runner of a connector on another goroutine, and calls closed there when everything has
 // stopped.
-func (h *Herder) closeRunner(name string, closed func()) {
-	runner := h.runners.active[name]
-	delete(h.runners.active, name)
-	h.runners.closing[runner] = name
+func (s *scheduler) closeRunner(name string, closed func()) {
+	runner := s.runners.active[name]
+	delete(s.runners.active, name)
+	s.runners.closing[runner] = name
 
 	go func() {
 		runner.Close()
 		closed()
-		h.loop.events <- func() { h.runnerClosed(runner, name) } // the loop runs until all runners are closed
+		s.loop.events <- func() { s.runnerClosed(runner, name) } // the loop runs until all runners are closed
 	}()
 }
 
 // runnerClosed is called when a runner has been closed. It starts a connector that was created in the meantime with
 // the same name.
-func (h *Herder) runnerClosed(runner *runtime.Runner, name string) {
-	delete(h.runners.closing, runner)
-	if !h.runners.isClosing(name) && !h.loop.isStopping() {
-		h.updateRunner(name)
+func (s *scheduler) runnerClosed(runner *runtime.Runner, name string) {
+	delete(s.runners.closing, runner)
+	if !s.runners.isClosing(name) && !s.loop.isStopping() {
+		s.updateRunner(name)
 	}
 }
 
 // restartHere restarts this worker's part of a connector, as every worker was asked to do.
-func (h *Herder) restartHere(change topics.Change) {
+func (s *scheduler) restartHere(change topics.Change) {
 	name := change.Connector
-	runner := h.runners.active[name]
-	if runner == nil || !h.units.hasAnyOf(name) {
+	runner := s.runners.active[name]
+	if runner == nil || !s.units.hasAnyOf(name) {
 		return
 	}
 	go func() {
-		err := runner.Restart(h.loop.ctx, change.IncludeTasks, change.OnlyFailed)
-		if err != nil && !h.loop.isStopping() {
-			h.log.Warn("restarting a connector failed", "connector", name, "error", err)
+		err := runner.Restart(s.loop.ctx, change.IncludeTasks, change.OnlyFailed)
+		if err != nil && !s.loop.isStopping() {
+			s.log.Warn("restarting a connector failed", "connector", name, "error", err)
 		}
 	}()
 }

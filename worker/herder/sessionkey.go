@@ -3,6 +3,7 @@ package herder
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/penstockio/penstock/worker/peer"
@@ -19,36 +20,49 @@ const (
 	sessionKeyTimerMargin = time.Millisecond
 )
 
+// sessionKeys renews the key with which workers sign their calls to each other, and verifies such calls.
+type sessionKeys struct {
+	configs *topics.Config
+	signing peer.Signing
+
+	log        *slog.Logger
+	loop       *eventLoop
+	membership *membership
+	writeGate  *writeGate
+
+	keyRenewal *time.Timer // belongs to the goroutine of loop; set while this worker leads
+}
+
 // fenceAndRenewKey writes a new session key if there is none, or if the present one has expired or does not fit the
 // configuration. The leader calls it after each rebalance, when the key expires, and some time after a failure. It does not wait.
 //
 // Even if no new key is needed, this acquires the right to write configurations. So an earlier leader that does
 // not know yet that this worker leads now loses the right at once.
-func (h *Herder) fenceAndRenewKey() {
+func (k *sessionKeys) fenceAndRenewKey() {
 	go func() {
-		ctx, cancel := context.WithTimeout(h.loop.ctx, sessionKeyTimeout)
+		ctx, cancel := context.WithTimeout(k.loop.ctx, sessionKeyTimeout)
 		defer cancel()
 
 		var next time.Time
-		err := h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) (err error) {
-			next, err = h.writeSessionKeyIfDue(ctx, w)
+		err := k.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) (err error) {
+			next, err = k.writeSessionKeyIfDue(ctx, w)
 			return err
 		})
 		if err != nil {
-			if h.loop.isStopping() {
+			if k.loop.isStopping() {
 				return
 			}
-			h.log.Warn("checking the group's session key failed, trying again", "error", err, "in", sessionKeyRetryWait)
+			k.log.Warn("checking the group's session key failed, trying again", "error", err, "in", sessionKeyRetryWait)
 			next = time.Now().Add(sessionKeyRetryWait)
 		}
-		h.loop.post(func() { h.scheduleKeyRenewal(next) })
+		k.loop.post(func() { k.scheduleKeyRenewal(next) })
 	}()
 }
 
 // writeSessionKeyIfDue writes a new key if one is needed. It returns when that has to be checked again.
-func (h *Herder) writeSessionKeyIfDue(ctx context.Context, w *topics.ConfigWriter) (next time.Time, err error) {
-	signing := h.cfg.Signing
-	key, _ := h.cfg.Configs.SessionKey()
+func (k *sessionKeys) writeSessionKeyIfDue(ctx context.Context, w *topics.ConfigWriter) (next time.Time, err error) {
+	signing := k.signing
+	key, _ := k.configs.SessionKey()
 	if expires := signing.Expires(key); time.Now().Before(expires) {
 		return expires, nil
 	}
@@ -61,19 +75,25 @@ func (h *Herder) writeSessionKeyIfDue(ctx context.Context, w *topics.ConfigWrite
 }
 
 // scheduleKeyRenewal has the key renewed at a certain time, if this worker leads then.
-func (h *Herder) scheduleKeyRenewal(at time.Time) {
-	if h.keyRenewal != nil {
-		h.keyRenewal.Stop()
+func (k *sessionKeys) scheduleKeyRenewal(at time.Time) {
+	if k.keyRenewal != nil {
+		k.keyRenewal.Stop()
 	}
-	h.keyRenewal = time.AfterFunc(time.Until(at)+sessionKeyTimerMargin, func() {
-		if h.membership.leads() {
-			h.fenceAndRenewKey()
+	k.keyRenewal = time.AfterFunc(time.Until(at)+sessionKeyTimerMargin, func() {
+		if k.membership.leads() {
+			k.fenceAndRenewKey()
 		}
 	})
 }
 
 // Signer returns how the group signs calls between workers. Its key has no secret if none has been read yet.
-func (h *Herder) Signer() peer.Signer {
-	key, _ := h.cfg.Configs.SessionKey()
-	return peer.Signer{Signing: h.cfg.Signing, Key: key}
+func (k *sessionKeys) Signer() peer.Signer {
+	key, _ := k.configs.SessionKey()
+	return peer.Signer{Signing: k.signing, Key: key}
+}
+
+// verifySignature returns an error unless a request was signed by a worker of the group.
+func (k *sessionKeys) verifySignature(signed peer.SignedBody) error {
+	key, _ := k.configs.SessionKey()
+	return k.signing.Verify(key, signed)
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/penstockio/penstock/worker/topics"
+
 	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/access"
@@ -22,9 +24,18 @@ type signalRecord struct {
 	Channel string `json:"channel"`
 }
 
+// signaler sends signals to sources.
+type signaler struct {
+	configs  *topics.Config
+	runtime  *runtime.Runtime
+	statuses *topics.Statuses
+
+	catalog *catalog
+}
+
 // Signal writes a signal into the signal topic of a connector. It does not wait for the connector to read it.
-func (h *Herder) Signal(ctx context.Context, name string, signal api.Signal) (api.SignalInfo, error) {
-	connector, err := h.currentConnector(ctx, name)
+func (s *signaler) Signal(ctx context.Context, name string, signal api.Signal) (api.SignalInfo, error) {
+	connector, err := s.catalog.currentConnector(ctx, name)
 	if err != nil {
 		return api.SignalInfo{}, err
 	}
@@ -35,7 +46,7 @@ func (h *Herder) Signal(ctx context.Context, name string, signal api.Signal) (ap
 		return api.SignalInfo{}, err
 	}
 
-	err = h.cfg.Runtime.WriteSignal(ctx, connector.Config, value)
+	err = s.runtime.WriteSignal(ctx, connector.Config, value)
 	if errors.Is(err, runtime.ErrTakesNoSignals) {
 		err = errs.Errorf(errs.Invalid, "%v", err)
 	}
@@ -43,7 +54,7 @@ func (h *Herder) Signal(ctx context.Context, name string, signal api.Signal) (ap
 }
 
 // Resync has tables sent again: those of a source, or those from which the topics of a sink come. It does not wait for that.
-func (h *Herder) Resync(ctx context.Context, name string, request api.ResyncRequest) (api.ResyncInfo, error) {
+func (s *signaler) Resync(ctx context.Context, name string, request api.ResyncRequest) (api.ResyncInfo, error) {
 	if (len(request.Tables) == 0) == (len(request.Topics) == 0) || slices.Contains(request.Tables, "") {
 		return api.ResyncInfo{}, errs.Errorf(errs.Invalid, `name either the "tables" of a source or the "topics" of a sink`)
 	}
@@ -54,43 +65,43 @@ func (h *Herder) Resync(ctx context.Context, name string, request api.ResyncRequ
 	}
 	if len(request.Topics) > 0 {
 		var err error
-		if source, signal.Data.Tables, err = h.originOf(ctx, name, request.Topics); err != nil {
+		if source, signal.Data.Tables, err = s.originOf(ctx, name, request.Topics); err != nil {
 			return api.ResyncInfo{}, err
 		}
 	}
 
-	connector, _ := h.cfg.Configs.Get(source)
-	if can := h.Capabilities(connector.Config); can.TakesSignals() && can.Changes.NeedsBlockingSnapshot.Holds(connector.Config) {
+	connector, _ := s.configs.Get(source)
+	if can := s.catalog.Capabilities(connector.Config); can.TakesSignals() && can.Changes.NeedsBlockingSnapshot.Holds(connector.Config) {
 		signal.Data.Type = "blocking"
 	}
-	info, err := h.Signal(ctx, source, signal)
+	info, err := s.Signal(ctx, source, signal)
 	return api.ResyncInfo{Source: source, Signal: info.ID}, err
 }
 
 // originOf returns the source that writes some topics of a sink, and patterns for their tables, if the caller may signal it.
-func (h *Herder) originOf(ctx context.Context, sink string, topics []string) (source string, tables []string, err error) {
-	if _, err := h.currentConnector(ctx, sink); err != nil {
+func (s *signaler) originOf(ctx context.Context, sink string, topics []string) (source string, tables []string, err error) {
+	if _, err := s.catalog.currentConnector(ctx, sink); err != nil {
 		return "", nil, err
 	}
-	read := h.cfg.Statuses.ActiveTopics(sink)
+	read := s.statuses.ActiveTopics(sink)
 	for _, topic := range topics {
 		if !slices.Contains(read, topic) {
 			return "", nil, errs.Errorf(errs.Invalid, "connector %s is not known to read topic %.300q", sink, topic)
 		}
 	}
 
-	sources := h.changeSourcesOf(ctx, topics)
+	sources := s.catalog.changeSourcesOf(ctx, topics)
 	if len(sources) != 1 {
 		return "", nil, errs.Errorf(errs.Invalid, "%d sources of database changes are known to write these topics, and a resync "+
 			"needs one. Run penstock connector snapshot with the source and its tables instead", len(sources))
 	}
-	if caller := h.limitedCaller(ctx); caller != nil {
+	if caller := s.catalog.limitedCaller(ctx); caller != nil {
 		if err := caller.Require(access.Alter, access.Connector, sources[0]); err != nil {
 			return "", nil, err
 		}
 	}
 
-	connector, _ := h.cfg.Configs.Get(sources[0])
-	tables, _ = h.tablesOfTopics(connector.Config, topics)
+	connector, _ := s.configs.Get(sources[0])
+	tables, _ = s.catalog.tablesOfTopics(connector.Config, topics)
 	return sources[0], tables, nil
 }

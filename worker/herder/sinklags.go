@@ -40,27 +40,27 @@ type measuredLag struct {
 
 // SinkLags returns the number of records that some sinks have yet to write, by the offsets of their consumer groups. It
 // waits for fresh numbers until ctx ends, and leaves out the sinks whose lag is not known then.
-func (h *Herder) SinkLags(ctx context.Context, sinks []string) map[string]int64 {
-	h.groupLags.forget(func(sink string) bool {
-		_, exists := h.cfg.Configs.Get(sink)
+func (s *statusReader) SinkLags(ctx context.Context, sinks []string) map[string]int64 {
+	s.groupLags.forget(func(sink string) bool {
+		_, exists := s.configs.Get(sink)
 		return !exists
 	})
 
-	if round, mustWait := h.groupLags.refresh(h.loop.ctx, sinks); mustWait {
+	if round, mustWait := s.groupLags.refresh(s.loop.ctx, sinks); mustWait {
 		select {
 		case <-round:
 		case <-ctx.Done():
 		}
 	}
-	return h.groupLags.known(sinks)
+	return s.groupLags.known(sinks)
 }
 
-func (h *Herder) measureGroupLag(ctx context.Context, sink string) (int64, error) {
-	connector, exists := h.cfg.Configs.Get(sink)
+func (s *statusReader) measureGroupLag(ctx context.Context, sink string) (int64, error) {
+	connector, exists := s.configs.Get(sink)
 	if !exists {
 		return 0, notFoundError(sink)
 	}
-	return h.cfg.Runtime.SinkLag(ctx, sink, connector.Config)
+	return s.runtime.SinkLag(ctx, sink, connector.Config)
 }
 
 func (g *groupLags) forget(isDeleted func(sink string) bool) {

@@ -73,11 +73,11 @@ func (g *taskGate) takeWaiting() map[string]bool {
 
 // startWaitingTasks starts the tasks that a rebalance has allowed to start. It reports whether others still
 // have to wait.
-func (h *Herder) startWaitingTasks() (moreWait bool) {
-	for name := range h.taskGate.takeWaiting() {
-		h.updateRunner(name)
+func (s *scheduler) startWaitingTasks() (moreWait bool) {
+	for name := range s.taskGate.takeWaiting() {
+		s.updateRunner(name)
 	}
-	return len(h.taskGate.waiting) > 0
+	return len(s.taskGate.waiting) > 0
 }
 
 // waitStopped waits until all tasks have stopped that the runners are not to run any more.

@@ -37,16 +37,33 @@ type generatedTasks struct {
 // its tasks anew.
 func (s generatedTaskSet) forget(connector string) { delete(s, connector) }
 
+// taskPublisher gets the task configurations that connectors generate here into the config topic. It uses units and
+// generated only on the goroutine of loop.
+type taskPublisher struct {
+	configs *topics.Config
+	signing peer.Signing
+
+	log        *slog.Logger
+	loop       *eventLoop
+	membership *membership
+	peers      *peer.Client
+	units      unitSet
+	writeGate  *writeGate
+	keys       *sessionKeys
+
+	generated generatedTaskSet
+}
+
 // tasksGenerated is called by a runner when its connector has generated tasks.
-func (h *Herder) tasksGenerated(name string, from map[string]string, tasks []map[string]string) {
+func (p *taskPublisher) tasksGenerated(name string, from map[string]string, tasks []map[string]string) {
 	generated := &generatedTasks{from: from, backoff: wait.Backoff{First: time.Second, Max: time.Minute}}
 	for _, task := range tasks {
 		generated.tasks = append(generated.tasks, storedTaskConfig(from, task))
 	}
 
-	h.loop.post(func() {
-		h.generated[name] = generated
-		h.publishTasksIfDue(name)
+	p.loop.post(func() {
+		p.generated[name] = generated
+		p.publishTasksIfDue(name)
 	})
 }
 
@@ -70,14 +87,14 @@ func storedTaskConfig(connector, task map[string]string) map[string]string {
 // publishTasksIfDue publishes the tasks that a connector has generated if the config topic does not have them.
 // That is so when they are new, when the last attempt failed, or when others were committed since: stopping a
 // connector commits that it has none.
-func (h *Herder) publishTasksIfDue(name string) {
-	generated := h.generated[name]
-	if generated == nil || h.loop.isStopping() {
+func (p *taskPublisher) publishTasksIfDue(name string) {
+	generated := p.generated[name]
+	if generated == nil || p.loop.isStopping() {
 		return
 	}
-	connector, exists := h.cfg.Configs.Get(name)
-	if !exists || !h.units.hasConnector(name) {
-		h.generated.forget(name)
+	connector, exists := p.configs.Get(name)
+	if !exists || !p.units.hasConnector(name) {
+		p.generated.forget(name)
 		return
 	}
 
@@ -86,7 +103,7 @@ func (h *Herder) publishTasksIfDue(name string) {
 		return
 	}
 	generated.isPublishing = true
-	go h.publishTasks(name, generated)
+	go p.publishTasks(name, generated)
 }
 
 // areInForce reports whether tasks that were generated from the present configuration of a connector are the
@@ -99,55 +116,55 @@ func areInForce(tasks []map[string]string, connector topics.Connector) bool {
 
 // publishTasks makes one attempt to publish tasks, and waits for a while if it fails. Then it has the loop
 // look whether another one is due.
-func (h *Herder) publishTasks(name string, generated *generatedTasks) {
-	ctx, cancel := context.WithTimeout(h.loop.ctx, publishTimeout)
-	err := h.sendTasksToLeader(ctx, name, generated.tasks)
+func (p *taskPublisher) publishTasks(name string, generated *generatedTasks) {
+	ctx, cancel := context.WithTimeout(p.loop.ctx, publishTimeout)
+	err := p.sendTasksToLeader(ctx, name, generated.tasks)
 	cancel()
 
 	if err == nil {
 		generated.backoff.Reset()
-	} else if !h.loop.isStopping() {
+	} else if !p.loop.isStopping() {
 		pause := generated.backoff.Next()
 		level := slog.LevelError
 		if errs.KindOf(err) == errs.NotFound {
 			level = slog.LevelDebug // the connector was deleted; this worker will read that soon
 		}
-		h.log.Log(h.loop.ctx, level, "publishing the tasks of a connector failed, trying again",
+		p.log.Log(p.loop.ctx, level, "publishing the tasks of a connector failed, trying again",
 			"connector", name, "error", err, "in", pause)
-		wait.Sleep(h.loop.ctx, pause)
+		wait.Sleep(p.loop.ctx, pause)
 	}
 
-	h.loop.post(func() {
+	p.loop.post(func() {
 		generated.isPublishing = false
-		h.publishTasksIfDue(name)
+		p.publishTasksIfDue(name)
 	})
 }
 
 // sendTasksToLeader has the leader write the tasks of a connector, or writes them if this worker leads.
-func (h *Herder) sendTasksToLeader(ctx context.Context, name string, tasks []map[string]string) error {
-	leaderURL, err := h.Leader(ctx)
+func (p *taskPublisher) sendTasksToLeader(ctx context.Context, name string, tasks []map[string]string) error {
+	leaderURL, err := p.membership.Leader(ctx)
 	if err != nil {
 		return err
 	}
 	if leaderURL == "" {
-		return h.writeTasks(ctx, name, tasks)
+		return p.writeTasks(ctx, name, tasks)
 	}
 
-	key, ok := h.cfg.Configs.SessionKey()
+	key, ok := p.configs.SessionKey()
 	if !ok {
 		return errors.New("the group's session key has not been read yet")
 	}
-	signer := peer.Signer{Signing: h.cfg.Signing, Key: key}
-	if err := h.peers.PutTasks(ctx, leaderURL, signer, name, tasks); err != nil {
+	signer := peer.Signer{Signing: p.signing, Key: key}
+	if err := p.peers.PutTasks(ctx, leaderURL, signer, name, tasks); err != nil {
 		return err
 	}
-	return h.cfg.Configs.ReadToEnd(ctx) // so that publishTasksIfDue sees them
+	return p.configs.ReadToEnd(ctx) // so that publishTasksIfDue sees them
 }
 
 // writeTasks writes the tasks of a connector as the leader.
-func (h *Herder) writeTasks(ctx context.Context, name string, tasks []map[string]string) error {
-	return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		connector, exists := h.cfg.Configs.Get(name)
+func (p *taskPublisher) writeTasks(ctx context.Context, name string, tasks []map[string]string) error {
+	return p.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		connector, exists := p.configs.Get(name)
 		if !exists {
 			return notFoundError(name)
 		}
@@ -160,16 +177,16 @@ func (h *Herder) writeTasks(ctx context.Context, name string, tasks []map[string
 }
 
 // PutTasks writes the tasks of a connector at the request of the worker on which it runs. The body has the tasks.
-func (h *Herder) PutTasks(ctx context.Context, name string, signed peer.SignedBody) error {
-	if err := h.verifySignature(signed); err != nil {
+func (p *taskPublisher) PutTasks(ctx context.Context, name string, signed peer.SignedBody) error {
+	if err := p.keys.verifySignature(signed); err != nil {
 		return err
 	}
 	var tasks []map[string]string
 	if err := json.Unmarshal(signed.Body, &tasks); err != nil {
 		return errs.Errorf(errs.Invalid, "decoding the tasks of connector %s: %v", name, err)
 	}
-	if err := h.requireLeader(ctx); err != nil {
+	if err := p.membership.requireLeader(ctx); err != nil {
 		return err
 	}
-	return h.writeTasks(ctx, name, tasks)
+	return p.writeTasks(ctx, name, tasks)
 }

@@ -90,7 +90,7 @@ func TestPublishingTasksIsTriedAgain(t *testing.T) {
 	h := startLeader(ctx, t, clients)
 	config := map[string]string{"connector.class": "X"}
 	createConnectors(ctx, t, h, config, "here", "elsewhere")
-	h.loop.post(func() { h.units[assign.Unit{Connector: "here", Task: runtime.ConnectorUnit}] = true })
+	h.loop.post(func() { h.scheduler.units[assign.Unit{Connector: "here", Task: runtime.ConnectorUnit}] = true })
 
 	var writes atomic.Int32
 	cluster.ControlKey(int16(kmsg.Produce), func(request kmsg.Request) (kmsg.Response, error, bool) {
@@ -138,7 +138,7 @@ func TestTasksArePublishedAgainAfterAShortStop(t *testing.T) {
 	h := startLeader(ctx, t, clients)
 	config := map[string]string{"connector.class": "X"}
 	createConnectors(ctx, t, h, config, "c")
-	h.loop.post(func() { h.units[assign.Unit{Connector: "c", Task: runtime.ConnectorUnit}] = true })
+	h.loop.post(func() { h.scheduler.units[assign.Unit{Connector: "c", Task: runtime.ConnectorUnit}] = true })
 	h.tasksGenerated("c", config, []map[string]string{{"n": "0"}})
 	awaitTasks(t, h.cfg.Configs, "c", 1)
 

@@ -18,14 +18,14 @@ const configBytesPerTask = 10 << 10
 
 // checkUserLimits returns an error if a user would own too much with a configuration. Calls that come at the same time don't
 // see each other, but package rest lets only a few of one user pass at once.
-func (h *Herder) checkUserLimits(user string, config map[string]string) error {
+func (c *configurator) checkUserLimits(user string, config map[string]string) error {
 	if strings.Contains(config["tasks.max"], "${") {
 		return errs.Errorf(errs.Invalid, "configuration tasks.max: only a super user may use a reference here: write the number")
 	}
 
 	connectors, tasks, bytes := 1, maxTasksOf(config), taskConfigBytes(config)
-	for _, name := range h.cfg.Configs.Names() {
-		other, _ := h.cfg.Configs.Get(name)
+	for _, name := range c.configs.Names() {
+		other, _ := c.configs.Get(name)
 		if name != config["name"] && runtime.OwnerOf(other.Config).User == user {
 			connectors++
 			tasks += maxTasksOf(other.Config)
@@ -33,7 +33,7 @@ func (h *Herder) checkUserLimits(user string, config map[string]string) error {
 		}
 	}
 
-	switch limits := h.cfg.UserLimits; {
+	switch limits := c.userLimits; {
 	case connectors > limits.Connectors:
 		return errs.Errorf(errs.Forbidden, "user %s would own %d connectors, and max.connectors.per.user is %d: "+
 			"delete one, or have the workers' setting raised", user, connectors, limits.Connectors)

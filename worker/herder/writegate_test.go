@@ -250,5 +250,6 @@ func TestStatesOfTheMembership(t *testing.T) {
 func newHerderWithoutBroker() *Herder {
 	h := New(discardLog)
 	h.writeGate = newWriteGate(h.loop.ctx, Config{}, h.membership, h.log)
+	h.openWriters(Config{}, newTaskGate())
 	return h
 }

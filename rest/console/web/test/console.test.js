@@ -248,6 +248,24 @@ test('unsaved changes outlast a look at another tab, and a mistyped topic is nam
   await page.getByText('do not exist yet').waitFor({ state: 'detached' });
 });
 
+test('a condition has only the buttons that its connector is capable of', async () => {
+  const config = { 'connector.class': 'blackhole', topics: 'shop.shop.orders' };
+  const drop = { transforms: 'd', 'transforms.d.type': 'ReplaceField$Value', 'transforms.d.exclude': 'note' };
+  await api('PUT', '/connectors/changed/config', config);
+  await eventually(async () => (await api('GET', '/connectors/changed/topics')).changed.topics.length, 1);
+  await api('PUT', '/connectors/changed/config', { ...config, ...drop });
+
+  await visit('connectors/changed');
+  await see('columns-changed');
+  assert.equal(await page.getByRole('button', { name: 'Rebuild the target' }).count(), 0);
+  await keyboard.button('Acknowledge');
+  await page.getByRole('dialog').getByRole('button', { name: 'Acknowledge' }).click();
+
+  await page.getByText('columns-changed').waitFor({ state: 'detached' });
+  await visit('connectors');
+  await api('DELETE', '/connectors/changed');
+});
+
 test('a table is loaded again', async () => {
   await database('target', 'DELETE FROM shop_shop_customers');
 
