@@ -34,6 +34,17 @@ type JSONOptions struct {
 	Override func(path string, t *Type) AppendFunc
 }
 
+// LikeJSONConverter is an Override that writes the parts of a value which need no decoding as Kafka Connect's JsonConverter does.
+func LikeJSONConverter(_ string, t *Type) AppendFunc {
+	needsDecoding := func(t *Type) bool {
+		return (t.Kind.HasDate() || t.Kind == Time) && t.Unit > 0 || t.Kind == Decimal && !t.HasScale || t.IsUnsigned
+	}
+	if t.Contains(needsDecoding) {
+		return nil
+	}
+	return jsonvalue.Format{NumericDecimals: true}.Limited(MaxJSONBytes).Append
+}
+
 // JSONEncoder writes the values of one type as JSON on one line. Numbers keep all their digits, and a whole float gets ".0".
 // Dates and times become their text, see [Type.AppendText]. Bytes and bits are base64, and a Geometry is an object. It is not
 // safe for concurrent use.

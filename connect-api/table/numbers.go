@@ -52,7 +52,7 @@ func parseUnscaled(text []byte) (unscaled []byte, scale int, err error) {
 
 // bytesAndNumber returns two fields of a struct. The number is 0 if it is null or missing.
 func bytesAndNumber(v connectapi.Value, bytesName, numberName string) (b []byte, n int64, err error) {
-	first, err := v.Field(bytesName)
+	first, err := v.FieldAt(v.Schema().FieldIndex(bytesName))
 	if err != nil {
 		return nil, 0, err
 	}

@@ -346,6 +346,11 @@ func (t committingTask) Commit(ctx context.Context, all bool) (connectapi.Offset
 	}
 
 	durable := t.ledger.durable()
+	for tp, stop := range t.stops {
+		if offset, isKnown := durable[tp]; isKnown {
+			durable[tp] = min(offset, stop)
+		}
+	}
 	t.reviewSuspensions(durable, all)
 	return durable, nil
 }

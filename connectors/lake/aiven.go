@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 )
 
 // AivenConfig has the keys of Aiven's S3 sink. That connector has other formats and file names than Confluent's. They are
@@ -93,7 +94,7 @@ func newAivenFormat(c *Config) *format {
 		f = newAvroFormat(c)
 	case "csv":
 		line := aivenCSVLine{fields: c.OutputFields, encodesValue: c.ValueEncoding == "base64"}
-		f = newLineFormat(aivenCSVFormat, "", lineSyntax{appendLine: line.append, between: "\n", end: "\n"})
+		f = newLineFormat(aivenCSVFormat, "", encoding.LineSyntax{AppendLine: line.append, Between: "\n", End: "\n"})
 	default:
 		f = newLineFormat(jsonFormat, "", aivenJSONSyntax(c))
 	}
@@ -102,13 +103,13 @@ func newAivenFormat(c *Config) *format {
 	return f.withoutExtension()
 }
 
-func aivenJSONSyntax(c *Config) lineSyntax {
-	syntax := lineSyntax{appendLine: newJSONLine(c).append, between: "\n", end: "\n"}
+func aivenJSONSyntax(c *Config) encoding.LineSyntax {
+	syntax := encoding.LineSyntax{AppendLine: newJSONLine(c).append, Between: "\n", End: "\n"}
 	if c.HasEnvelope {
-		syntax.appendLine = aivenJSONLine{json: newJSONLine(c), fields: c.OutputFields}.append
+		syntax.AppendLine = aivenJSONLine{json: newJSONLine(c), fields: c.OutputFields}.append
 	}
 	if c.OutputType == "json" { // the file is one array
-		syntax.start, syntax.between, syntax.end = "[\n", ",\n", "\n]"
+		syntax.Start, syntax.Between, syntax.End = "[\n", ",\n", "\n]"
 	}
 	return syntax
 }

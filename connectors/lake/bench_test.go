@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // order is a row of ten columns, and envelope the change event around it.
@@ -181,7 +181,7 @@ func BenchmarkInference(b *testing.B) {
 func (h *harness) writeEncoded(batches [][]byte, dir *connectapi.Directory) {
 	fail := func(r *connectapi.Record, err error) { h.t.Fatal(r.Original, err) }
 	for _, rows := range batches {
-		if err := h.task.Write(context.Background(), connectapi.NewRecords(rows, benchBatch, 0, dir, fail)); err != nil {
+		if err := h.sink.Write(context.Background(), connectapi.NewRecords(rows, benchBatch, 0, dir, fail)); err != nil {
 			h.t.Fatal(err)
 		}
 	}
@@ -199,28 +199,5 @@ func writeAll(b *testing.B, data [][]byte, dir *connectapi.Directory, codec stri
 	e, err := lookUp(context.Background(), h.task.store, "t/partition=0/"+filepath.Base(path), parquetFormat)
 	if err != nil || e == nil || len(e.offsets) != benchRows {
 		b.Fatalf("%+v %v", e, err)
-	}
-}
-
-// Staging rows allocates nothing per record once its memory has grown.
-func TestStagingAllocatesNothing(t *testing.T) {
-	data, dir, _ := batches(t, envelope, anEvent, 1000, 1000)
-	l, err := newLayout(envelope, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := newParquetRows(l)
-	rs := connectapi.NewRecords(data[0], 1000, 0, dir, nil)
-	stage := func() {
-		for r := range rs.All() {
-			if err := w.add(r.Value, &r.Original); err != nil {
-				t.Fatal(err)
-			}
-		}
-		w.reset()
-	}
-	stage()
-	if n := testing.AllocsPerRun(10, stage); n > 10 {
-		t.Fatalf("%v allocations for 1000 rows", n)
 	}
 }

@@ -15,12 +15,13 @@ func (t *task) addFile(s *slot, r *row) {
 	s.partition.openFiles++
 	t.active[s.partition] = true
 	t.account(s.file)
+	t.showTarget(s.key.topic)
 }
 
 // removeFile forgets an open file, whether it was published or not.
 func (t *task) removeFile(f *file) {
 	if err := f.discard(); err != nil {
-		t.host.Log().Warn("removing an unfinished file", "error", err)
+		t.Host.Log().Warn("removing an unfinished file", "error", err)
 	}
 	t.account(f)
 
@@ -31,7 +32,6 @@ func (t *task) removeFile(f *file) {
 	if p.openFiles == 0 {
 		delete(t.active, p)
 	}
-	t.metrics.add(f.slot.key.topic, counts{}) // its commit lag changes
 }
 
 // changeFile calls a method of a file that writes, and accounts for the file's memory afterwards. After an error nobody

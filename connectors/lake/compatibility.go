@@ -1,6 +1,9 @@
 package lake
 
-import connectapi "github.com/penstockio/penstock/connect-api"
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+)
 
 // schemaFamily stands for the versions of one struct in one topic.
 type schemaFamily struct {
@@ -27,11 +30,11 @@ func (m *rowMaker) project(p *partition, r *connectapi.Record) (connectapi.Value
 		m.reader.Reset(r.Value.Encoded())
 		m.isAltered = false
 		if arena := project(m.arena, &m.reader); !m.isAltered {
-			return m.grow(arena, current), checkEnd(&m.reader)
+			return m.grow(arena, current), encoding.CheckEnd(&m.reader)
 		}
 	}
 
-	if _, err := m.formats[0].layouts.of(own); err != nil { // other records must not be projected to it
+	if _, err := m.formats[0].layouts.Of(own); err != nil { // other records must not be projected to it
 		return connectapi.Value{}, err
 	}
 	if p.versions == nil || len(p.versions) >= maxCachedSchemas {

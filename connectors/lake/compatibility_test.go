@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 )
 
 func TestInterleavedVersionsMakeFewFiles(t *testing.T) {
@@ -124,7 +125,7 @@ func TestProjection(t *testing.T) {
 		}
 		in := connectapi.NewReader(encoded)
 		got, err := jsonvalue.Format{}.Append(nil, connectapi.NewValue(to, project(nil, &in)))
-		if err != nil || checkEnd(&in) != nil || string(got) != c.want {
+		if err != nil || encoding.CheckEnd(&in) != nil || string(got) != c.want {
 			t.Errorf("%s: got %s, %v, want %s", name, got, err, c.want)
 		}
 	}

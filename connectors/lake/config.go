@@ -5,9 +5,11 @@ import (
 	"errors"
 	"strings"
 	"time"
+
 	_ "time/tzdata" // for containers without zone files
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // Version is the connector's version.
@@ -57,7 +59,7 @@ type Config struct {
 	Compression      string `connect:"s3.compression.type,default=none,one_of=none|gzip|zstd,group=Format" doc:"Compression of JsonFormat, CsvFormat and ByteArrayFormat."`
 	CompressionLevel int    `connect:"s3.compression.level,default=-1,min=-1,max=9,importance=low,group=Format" doc:"Level of s3.compression.type=gzip; -1: the usual one."`
 	Decimals         string `connect:"json.decimal.format,default=BASE64,one_of=BASE64|NUMERIC,group=Format" doc:"How JsonFormat writes decimals."`
-	TimeType         string `connect:"time.type,default=time,one_of=time|micros,group=Format" doc:"Times of day in Parquet and Avro: as times (beyond a day is an error), or as integers of microseconds."`
+	TimeType         string `connect:"time.type,default=time,one_of=time|micros,group=Format" doc:"Times of day in Parquet and Avro: as times (one beyond a day becomes null), or as integers of microseconds."`
 	InfersColumns    bool   `connect:"infer.columns,default=true,group=Format" doc:"Find the columns of JSON values that have no schema. false: write their text into one column."`
 	Compatibility    string `connect:"schema.compatibility,default=NONE,one_of=NONE|BACKWARD|FORWARD|FULL,group=Format" doc:"NONE: each version of a schema has files of its own. BACKWARD and FULL: records are projected to the newest version. FORWARD: to the oldest."`
 	NullValues       string `connect:"behavior.on.null.values,default=ignore,one_of=ignore|fail|write,group=Format" doc:"Records without a value: left out, an error, or rows of the folder 'tombstone' that hold the key."`
@@ -95,7 +97,7 @@ type settings struct {
 	formats     []*format // of the values, and then of the side files
 	partitioner *partitioner
 	namer       *namer
-	store       store
+	store       store.Store
 }
 
 // newSettings returns the settings of a configuration, or all that is wrong with it. It connects to nothing. If only
@@ -122,5 +124,5 @@ func validate(ctx context.Context, c Config) error {
 	}
 
 	needsLabels := len(s.formats) > 0 && s.formats[0].name != parquetFormat
-	return errors.Join(err, s.store.check(ctx, checkOptions{needsLabels: needsLabels}))
+	return errors.Join(err, s.store.Check(ctx, store.CheckOptions{NeedsLabels: needsLabels}))
 }

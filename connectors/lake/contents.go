@@ -12,6 +12,8 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // The keys under which a file says what it holds: in the footer of Parquet, and in the label of any file.
@@ -45,17 +47,15 @@ func (c contents) hasOriginOf(other contents) bool {
 	return c.origin == other.origin && c.history == other.history
 }
 
-type metadataEntry struct{ key, value string }
-
-func (c contents) metadata() []metadataEntry {
-	return []metadataEntry{
-		{metaTopic, c.origin.Topic},
-		{metaPartition, strconv.Itoa(int(c.origin.Partition))},
-		{metaFirst, strconv.FormatInt(c.first, 10)},
-		{metaLast, strconv.FormatInt(c.last, 10)},
-		{metaRows, strconv.Itoa(c.rows)},
-		{metaHistory, c.history},
-		{metaConnector, c.connector},
+func (c contents) metadata() []encoding.Metadata {
+	return []encoding.Metadata{
+		{Key: metaTopic, Value: c.origin.Topic},
+		{Key: metaPartition, Value: strconv.Itoa(int(c.origin.Partition))},
+		{Key: metaFirst, Value: strconv.FormatInt(c.first, 10)},
+		{Key: metaLast, Value: strconv.FormatInt(c.last, 10)},
+		{Key: metaRows, Value: strconv.Itoa(c.rows)},
+		{Key: metaHistory, Value: c.history},
+		{Key: metaConnector, Value: c.connector},
 	}
 }
 
@@ -63,7 +63,7 @@ func (c contents) metadata() []metadataEntry {
 func (c contents) label() string {
 	values := url.Values{}
 	for _, entry := range c.metadata() {
-		values.Set(entry.key, entry.value)
+		values.Set(entry.Key, entry.Value)
 	}
 	return values.Encode()
 }
@@ -94,8 +94,8 @@ type publishedFile struct {
 }
 
 // lookUp returns the file at a path. It returns nil if there is none, or if it does not say what it holds.
-func lookUp(ctx context.Context, s store, path string, name formatName) (_ *publishedFile, err error) {
-	in, err := s.open(ctx, path)
+func lookUp(ctx context.Context, s store.Store, path string, name formatName) (_ *publishedFile, err error) {
+	in, err := s.Open(ctx, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -116,7 +116,7 @@ func lookUp(ctx context.Context, s store, path string, name formatName) (_ *publ
 	return &publishedFile{contents: c, path: path}, nil
 }
 
-func readParquetContents(in storedFile, path string) (*publishedFile, error) {
+func readParquetContents(in store.File, path string) (*publishedFile, error) {
 	reader := &errorKeepingReader{r: in}
 	f, err := parquet.OpenFile(reader, in.Size(), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
 	if err != nil {
@@ -154,9 +154,9 @@ func (r *errorKeepingReader) ReadAt(b []byte, offset int64) (int, error) {
 
 // readOffsets returns the values of the column __offset.
 func readOffsets(f *parquet.File) (offsets []int64, err error) {
-	leaf, ok := f.Schema().Lookup(offsetColumn)
+	leaf, ok := f.Schema().Lookup(encoding.OffsetColumn)
 	if !ok {
-		return nil, fmt.Errorf("there is no column %s", offsetColumn)
+		return nil, fmt.Errorf("there is no column %s", encoding.OffsetColumn)
 	}
 
 	offsets = make([]int64, 0, f.NumRows())

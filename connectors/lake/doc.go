@@ -14,12 +14,12 @@
 // make no small files.
 //
 // A file (file.go) consists of parts: the values and the side files. Each part has an encoder of its format (format.go).
-// Parquet, Avro and CSV have columns, which a layout derives from a schema (layout.go, column.go). A value that its column
-// can't hold fails the record, and is never changed into something else.
+// Parquet, Avro and CSV have columns (internal/encoding). The toolkit replaces a value that its column can't hold, such as an
+// infinite date, and reports that. Any other that does not fit fails the record.
 //
 // All open files of a topic partition end together (rotate.go): when they are full, when their time has come, when a slot
 // needs other columns, when the task needs memory (budget.go), or when the worker asks for it. They are then published
-// in the store (publish.go, store.go), and the next commit has their offsets.
+// in the store (publish.go, internal/store, s3.go), and the next commit has their offsets.
 //
 // # Names
 //
@@ -37,7 +37,7 @@
 // Before a record becomes the first row of a file, the task looks up the file's name (replay.go). If a file is there,
 // the records of the slot that it holds are left out. The record after them begins the next file of the slot, as it did
 // before the crash, and so finds that file, too. If another connector has written the file, the status warns
-// (status.go).
+// (conditions.go).
 //
 // If no file is there, the new one may lie in a gap between published files. So the task lists the later names, and ends
 // the file before a record with which a published file begins (gap.go).

@@ -20,6 +20,9 @@ const (
 
 var envelopeFields = []string{keyField, valueField, offsetField, timestampField, headersField}
 
+// maxCachedSchemas bounds what is remembered about schemas. A source may make a new one for every record.
+const maxCachedSchemas = 1 << 12
+
 // envelopes makes structs of the fields of records, for Parquet and Avro.
 type envelopes struct {
 	fields  []string

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -20,26 +21,26 @@ var errKilled = errors.New("killed")
 
 // dyingStore publishes some files, and then no more.
 type dyingStore struct {
-	store
+	store.Store
 	publishes int // that are left
 }
 
 type dyingUpload struct {
-	upload
+	store.Upload
 	store *dyingStore
 }
 
-func (s *dyingStore) create(prefix string) (upload, error) {
-	u, err := s.store.create(prefix)
+func (s *dyingStore) Create(prefix string) (store.Upload, error) {
+	u, err := s.Store.Create(prefix)
 	return &dyingUpload{u, s}, err
 }
 
-func (u *dyingUpload) publish(ctx context.Context, path string, c contents) error {
+func (u *dyingUpload) Publish(ctx context.Context, path string, label string) error {
 	if u.store.publishes == 0 {
 		return errKilled
 	}
 	u.store.publishes--
-	return u.upload.publish(ctx, path, c)
+	return u.Upload.Publish(ctx, path, label)
 }
 
 // TestEachRecordIsInOneFileAfterCrashes runs one task after another. Each ends its files at random records, as the clock
@@ -76,7 +77,7 @@ func TestEachRecordIsInOneFileAfterCrashes(t *testing.T) {
 
 // runUntilCrash writes numbered records from the committed offset on, and returns the offset that is committed in the end.
 func runUntilCrash(h *harness, random *rand.Rand, committed, total int64) int64 {
-	h.task.store = &dyingStore{store: h.task.store, publishes: random.IntN(6)}
+	h.task.store = &dyingStore{Store: h.task.store, publishes: random.IntN(6)}
 	h.assign("t", 0, committed)
 
 	for next := committed; next < total && random.IntN(5) > 0; {
@@ -84,7 +85,7 @@ func runUntilCrash(h *harness, random *rand.Rand, committed, total int64) int64 
 		h.write(numbered(next, end)...)
 		next = end
 
-		offsets, err := h.task.Commit(context.Background(), true)
+		offsets, err := h.sink.Commit(context.Background(), true)
 		if errors.Is(err, errKilled) {
 			break
 		}
@@ -132,9 +133,9 @@ func TestValuesJoinTheSideFileThatACrashHasLeft(t *testing.T) {
 	dir := t.TempDir()
 	settings := []string{"location", dir, "format.class", "json", "store.kafka.keys", "true", "keys.format.class", "json"}
 	h := newHarness(t, settings...)
-	h.task.store = &dyingStore{store: h.task.store, publishes: 1}
+	h.task.store = &dyingStore{Store: h.task.store, publishes: 1}
 	h.write(numbered(0, 2)...)
-	if _, err := h.task.Commit(t.Context(), true); !errors.Is(err, errKilled) {
+	if _, err := h.sink.Commit(t.Context(), true); !errors.Is(err, errKilled) {
 		t.Fatal(err)
 	}
 
@@ -203,7 +204,7 @@ func TestAFileWithoutALabelCountsOnlyIfItHasTheSameBytes(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		path := filepath.Join(dir, "t/partition=0/t+0+0000000000.json")
-		if err := errors.Join(makeFolders(filepath.Dir(path)), os.WriteFile(path, []byte(existing), 0o600)); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(existing), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 

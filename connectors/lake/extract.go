@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // extractor returns the time of a record. An error is the record's fault.
@@ -97,17 +98,15 @@ func startOfDay(date time.Time, zone *time.Location) time.Time {
 
 // timeOfInteger returns the time of an integer. It counts milliseconds unless its schema, which may be nil, says otherwise.
 func timeOfInteger(s *connectapi.Schema, n int64, zone *time.Location) time.Time {
-	if s == nil {
+	if s == nil || s.Name() == "" {
 		return time.UnixMilli(n)
 	}
 
-	switch s.Name() {
-	case connectapi.DateName, debeziumDate:
-		return startOfDay(time.Unix(n*secondsOfDay, 0).UTC(), zone)
-	case debeziumMicroTimestamp:
-		return time.UnixMicro(n)
-	case debeziumNanoTimestamp:
-		return time.Unix(0, n)
+	switch t := table.TypeOf(s); t.Kind {
+	case table.Date:
+		return startOfDay(t.TimeAt(n), zone)
+	case table.Timestamp, table.Instant:
+		return t.TimeAt(n)
 	}
 	return time.UnixMilli(n)
 }

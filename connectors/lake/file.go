@@ -6,6 +6,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // file is an open file together with its side files. These are its parts: they have a row for the same records, and
@@ -30,10 +32,10 @@ type file struct {
 	memory     int64 // as the task has last accounted for it
 }
 
-func newFile(s *slot, formats []*format, layouts []*layout, store store) *file {
+func newFile(s *slot, formats []*format, layouts []*encoding.Layout, files store.Store) *file {
 	f := &file{contents: contents{origin: s.partition.tp, history: s.key.history}, slot: s, endOffset: -1}
 	for i, format := range formats {
-		f.parts = append(f.parts, newPart(format, layouts[i], store, tempPrefix(f.origin)))
+		f.parts = append(f.parts, newPart(format, layouts[i], files, tempPrefix(f.origin)))
 	}
 	return f
 }
@@ -41,7 +43,7 @@ func newFile(s *slot, formats []*format, layouts []*layout, store store) *file {
 // accepts reports whether a row has the columns of the file.
 func (f *file) accepts(r *row) bool {
 	for i, p := range f.parts {
-		if !p.layout.equals(r.layouts[i]) {
+		if !p.layout.Equals(r.layouts[i]) {
 			return false
 		}
 	}
@@ -51,9 +53,9 @@ func (f *file) accepts(r *row) bool {
 // stage adds a row to all parts, or to none (I5). An error is the record's fault. Either keep or unstage must follow.
 func (f *file) stage(r *row, record *connectapi.Record) error {
 	for i, p := range f.parts {
-		if err := p.encoder.stage(r.values[i], record); err != nil {
+		if err := p.encoder.Stage(r.values[i], record); err != nil {
 			for _, staged := range f.parts[:i] {
-				staged.encoder.unstage()
+				staged.encoder.Unstage()
 			}
 			return err
 		}
@@ -64,7 +66,7 @@ func (f *file) stage(r *row, record *connectapi.Record) error {
 // unstage takes back the row that was staged last.
 func (f *file) unstage() {
 	for _, p := range f.parts {
-		p.encoder.unstage()
+		p.encoder.Unstage()
 	}
 }
 
@@ -81,12 +83,12 @@ func (f *file) keep(offset int64, now time.Time) {
 // drain makes sure that nothing in the file refers to the present batch (I6).
 func (f *file) drain() error {
 	f.stagedRows = 0
-	return f.forEachPart(func(p *part) error { return p.encoder.drain() })
+	return f.forEachPart(func(p *part) error { return p.encoder.Drain() })
 }
 
 // spill writes the rows that are in memory to disk.
 func (f *file) spill() error {
-	return f.forEachPart(func(p *part) error { return p.encoder.spill() })
+	return f.forEachPart(func(p *part) error { return p.encoder.Spill() })
 }
 
 // close writes the rest of the file, unless that was done before.
@@ -116,7 +118,7 @@ func (f *file) measureMemory() (fixed, buffered int64) {
 	}
 
 	for _, p := range f.parts {
-		partFixed, partBuffered := p.encoder.memory()
+		partFixed, partBuffered := p.encoder.Memory()
 		fixed += partFixed + compressorMemory[p.format.compression]
 		buffered += partBuffered
 	}
@@ -138,7 +140,7 @@ func (f *file) discard() error {
 	var errs []error
 	for _, p := range f.parts {
 		if p.out.upload != nil {
-			errs = append(errs, p.out.upload.discard())
+			errs = append(errs, p.out.upload.Discard())
 		}
 	}
 	return errors.Join(errs...)

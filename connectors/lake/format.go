@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 )
 
 // formatName is a value of format.class, without package and suffix, in lower case.
@@ -29,31 +30,10 @@ type format struct {
 	compressionLevel int
 
 	// layouts is nil if the format has no columns. Then one file takes values of all schemas.
-	layouts *layouts
+	layouts *encoding.Layouts
 
 	// newEncoder begins a file. The layout is nil if the format has no columns.
-	newEncoder func(out io.Writer, l *layout) encoder
-}
-
-// encoder writes the rows of one file. It writes nothing before drain, spill or close is called.
-type encoder interface {
-	// stage adds a value of a record as a row. An error is the record's fault, and leaves nothing behind (I5).
-	stage(v connectapi.Value, r *connectapi.Record) error
-
-	// unstage takes back the row that was staged last.
-	unstage()
-
-	// drain copies or writes the staged rows, so that nothing refers to the memory of their batch (I6).
-	drain() error
-
-	// spill writes the rows that are in memory.
-	spill() error
-
-	// memory returns about how many bytes the encoder takes in any case, and how many more spill would free.
-	memory() (fixed, buffered int64)
-
-	// close writes the rest of the file.
-	close(c contents) error
+	newEncoder func(out io.Writer, l *encoding.Layout) encoding.Encoder
 }
 
 var compressionExtensions = map[string]string{"gzip": ".gz", "zstd": ".zst", "snappy": ".snappy"}
@@ -114,14 +94,14 @@ func newFormat(c *Config, key, className string) (*format, error) {
 	case avroFormat:
 		return newAvroFormat(c), nil
 	case csvFormat:
-		f = newCSVFormat()
+		f = &format{name: csvFormat, extension: ".csv", layouts: &encoding.Layouts{}, newEncoder: encoding.NewCSV}
 	case jsonFormat:
-		f = newLineFormat(jsonFormat, ".json", lineSyntax{appendLine: newJSONLine(c).append, between: "\n", end: "\n"})
+		f = newLineFormat(jsonFormat, ".json", encoding.LineSyntax{AppendLine: newJSONLine(c).append, Between: "\n", End: "\n"})
 	case bytesFormat:
 		if err := checkNamePart("format.bytearray.extension", c.BytesExtension); err != nil {
 			return nil, err
 		}
-		syntax := lineSyntax{appendLine: appendBytes, between: c.bytesSeparator(), end: c.bytesSeparator()}
+		syntax := encoding.LineSyntax{AppendLine: appendBytes, Between: c.bytesSeparator(), End: c.bytesSeparator()}
 		f = newLineFormat(bytesFormat, c.BytesExtension, syntax)
 	default:
 		return nil, connectapi.ConfigErrorf(key, "%s is not written by this connector: "+
@@ -131,6 +111,26 @@ func newFormat(c *Config, key, className string) (*format, error) {
 	f.compression, f.compressionLevel = c.Compression, c.CompressionLevel
 	f.extension += compressionExtensions[c.Compression]
 	return f, nil
+}
+
+func newParquetFormat(c *Config, codec string) *format {
+	return &format{
+		name:      parquetFormat,
+		extension: ".parquet",
+		layouts:   encoding.ParquetLayouts(c.TimeType == "micros"),
+		newEncoder: func(out io.Writer, l *encoding.Layout) encoding.Encoder {
+			return encoding.NewParquet(out, l, codec, Version)
+		},
+	}
+}
+
+func newAvroFormat(c *Config) *format {
+	return &format{
+		name:       avroFormat,
+		extension:  ".avro",
+		layouts:    encoding.AvroLayouts(c.TimeType == "micros"),
+		newEncoder: func(out io.Writer, l *encoding.Layout) encoding.Encoder { return encoding.NewAvro(out, l, c.AvroCodec) },
+	}
 }
 
 func (f *format) hasColumns() bool {

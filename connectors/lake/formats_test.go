@@ -156,7 +156,7 @@ func TestDuckDBReadsEveryCodec(t *testing.T) {
 		{"csv", "s3.compression.type", "gzip", ".csv.gz"},
 		{"json", "s3.compression.type", "zstd", ".json.zst"},
 	}
-	for codec := range parquetCodecs {
+	for _, codec := range []string{"snappy", "zstd", "gzip", "lz4", "brotli", "none"} {
 		cases = append(cases, codecCase{"parquet", "parquet.codec", codec, ".parquet"})
 	}
 

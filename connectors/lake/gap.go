@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // Published files have a gap between them if records were skipped, or if a file was removed. When the offsets are set
@@ -17,7 +19,7 @@ const maxListings = 1024
 
 // findLaterStarts returns the offsets in the names that may follow a name in the store, in ascending order. The store is
 // asked once for each folder, since the files that the task adds begin before the records that are still to come.
-func (p *partition) findLaterStarts(ctx context.Context, s store, name fileName) ([]int64, error) {
+func (p *partition) findLaterStarts(ctx context.Context, s store.Store, name fileName) ([]int64, error) {
 	prefix := name.beforeOffset
 	if starts, isKnown := p.laterStarts[prefix]; isKnown {
 		return starts, nil
@@ -30,7 +32,7 @@ func (p *partition) findLaterStarts(ctx context.Context, s store, name fileName)
 	}
 
 	var starts []int64
-	err := s.list(ctx, prefix, after, func(path string) {
+	err := s.List(ctx, prefix, after, func(path string) {
 		if start, ok := leadingNumber(strings.TrimPrefix(path, prefix)); ok && start > name.first {
 			starts = append(starts, start)
 		}

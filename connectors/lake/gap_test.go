@@ -120,7 +120,7 @@ func TestMissingFolderGivesAWarningIfOffsetsWereCommitted(t *testing.T) {
 	for committed, isMissed := range map[int64]bool{-1: false, 5: true} {
 		h := newHarness(t, "location", filepath.Join(t.TempDir(), "lake"))
 
-		_, err := h.task.Assigned(t.Context(), connectapi.Offsets{{Topic: "t"}: committed})
+		_, err := h.sink.Assigned(t.Context(), connectapi.Offsets{{Topic: "t"}: committed})
 
 		if err != nil || strings.Contains(h.host.activity, "did not exist") != isMissed {
 			t.Errorf("offset %d: the status says %q (%v)", committed, h.host.activity, err)

@@ -13,24 +13,35 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // fakeHost is what a task sees of its host.
 type fakeHost struct {
-	commits  atomic.Int64
-	activity string
-	metrics  map[string]float64 // the last value of each
+	endsAtFailure bool
+	commits       atomic.Int64
+	activity      string // the codes and messages of the conditions
+	conditions    []connectapi.Condition
+	metrics       map[string]float64 // the last value of each
 }
 
-func (h *fakeHost) Log() *slog.Logger          { return slog.New(slog.DiscardHandler) }
-func (h *fakeHost) ReportActivity(text string) { h.activity = text }
-func (h *fakeHost) Seek(connectapi.Offsets)    {}
-func (h *fakeHost) AwaitFailures() error       { return nil }
-func (h *fakeHost) RequestCommit()             { h.commits.Add(1) }
+func (h *fakeHost) Log() *slog.Logger       { return slog.New(slog.DiscardHandler) }
+func (h *fakeHost) ReportActivity(string)   {}
+func (h *fakeHost) Seek(connectapi.Offsets) {}
+func (h *fakeHost) AwaitFailures() error    { return nil }
+func (h *fakeHost) RequestCommit()          { h.commits.Add(1) }
+
+func (h *fakeHost) EndsAtFailure() bool { return h.endsAtFailure }
+
+func (h *fakeHost) ReportStatus(status connectapi.StatusReport) {
+	h.activity, h.conditions = status.Activity, status.Conditions
+	for _, c := range status.Conditions {
+		h.activity += c.Code + ": " + c.Message + "\n"
+	}
+}
 
 func (h *fakeHost) Report(_ string, metrics map[string]float64) {
-	if metrics == nil { // a wait, from another goroutine
+	if len(metrics) == 0 { // a wait, from another goroutine
 		return
 	}
 	if h.metrics == nil {
@@ -39,10 +50,17 @@ func (h *fakeHost) Report(_ string, metrics map[string]float64) {
 	maps.Copy(h.metrics, metrics)
 }
 
+type sinkTask interface {
+	connectapi.SinkTask
+	connectapi.Committer
+	connectapi.Assigner
+}
+
 // harness drives a task in process, with a clock of its own.
 type harness struct {
 	t      testing.TB
 	task   *task
+	sink   sinkTask // runs the task
 	host   *fakeHost
 	clock  time.Time
 	failed []string // offset: error
@@ -71,13 +89,15 @@ var start = time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 func newHarness(t testing.TB, kv ...string) *harness {
 	t.Helper()
 	h := &harness{t: t, host: &fakeHost{}, clock: start}
-	task, err := open(config(t, kv...), h.host, func() time.Time { return h.clock })
+	cfg := config(t, kv...)
+	h.host.endsAtFailure = cfg.Raw["errors.tolerance"] != "all"
+	task, sink, err := open(t.Context(), cfg, h.host, func() time.Time { return h.clock })
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.task = task
+	h.task, h.sink = task, sink.(sinkTask)
 	t.Cleanup(func() {
-		if err := task.Close(context.Background()); err != nil {
+		if err := sink.Close(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -142,7 +162,8 @@ func (h *harness) tryWrite(recs ...rec) error {
 	rs := connectapi.NewRecords(b.Encoded(), b.Len(), b.Base(), dir, func(r *connectapi.Record, err error) {
 		h.failed = append(h.failed, fmt.Sprintf("%d: %v", r.Original.Offset, err))
 	})
-	err := h.task.Write(context.Background(), rs)
+	rs.EndAfter(func(connectapi.Origin) bool { return h.host.endsAtFailure && len(h.failed) > 0 })
+	err := h.sink.Write(context.Background(), rs)
 	if err == nil {
 		err = rs.Err()
 	}
@@ -175,7 +196,7 @@ func strs(from, to int64) (out []rec) {
 
 func (h *harness) commit(all bool) connectapi.Offsets {
 	h.t.Helper()
-	o, err := h.task.Commit(context.Background(), all)
+	o, err := h.sink.Commit(context.Background(), all)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -184,7 +205,7 @@ func (h *harness) commit(all bool) connectapi.Offsets {
 
 func (h *harness) assign(topic string, partition int32, at int64) {
 	h.t.Helper()
-	if _, err := h.task.Assigned(context.Background(), connectapi.Offsets{{Topic: topic, Partition: partition}: at}); err != nil {
+	if _, err := h.sink.Assigned(context.Background(), connectapi.Offsets{{Topic: topic, Partition: partition}: at}); err != nil {
 		h.t.Fatal(err)
 	}
 }

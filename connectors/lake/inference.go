@@ -2,10 +2,10 @@ package lake
 
 import (
 	"fmt"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 )
 
 // maxSampledRecords is how many records of a topic partition are looked at before they are written.
@@ -13,11 +13,11 @@ const maxSampledRecords = 1000
 
 var (
 	// jsonTextSchema is that of values without a schema if infer.columns is false.
-	jsonTextSchema = connectapi.NewSchema(connectapi.TypeString).Name(debeziumJSON).MustBuild()
+	jsonTextSchema = connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").MustBuild()
 
 	// nullRow is written for a value such as {}, as long as no column is known.
 	nullRow = connectapi.NewValue(
-		connectapi.NewStruct("").Field(valueColumn, connectapi.OptionalStringSchema).MustBuild(),
+		connectapi.NewStruct("").Field(encoding.ValueColumn, connectapi.OptionalStringSchema).MustBuild(),
 		connectapi.AppendNull(nil),
 	)
 )
@@ -59,7 +59,7 @@ func (m *rowMaker) infer(p *partition, r *connectapi.Record) (connectapi.Value, 
 			return v, fmt.Errorf("finding the columns of a value without a schema: %w. "+
 				"Or set infer.columns=false to write its text into one column", err)
 		}
-		m.warnOfChangedType(r)
+		m.warnOfChangedType(r.Original)
 	}
 
 	if v.IsNull() {
@@ -75,7 +75,7 @@ func (m *rowMaker) widen(p *partition, r *connectapi.Record, known infer.Shape) 
 		return v, err
 	}
 
-	if _, err := m.formats[0].layouts.of(v.Schema()); err != nil {
+	if _, err := m.formats[0].layouts.Of(v.Schema()); err != nil {
 		return v, err
 	}
 	if p.shapes == nil || len(p.shapes) >= maxCachedSchemas {
@@ -83,23 +83,6 @@ func (m *rowMaker) widen(p *partition, r *connectapi.Record, known infer.Shape) 
 	}
 	p.shapes[r.Topic] = wider
 	return v, nil
-}
-
-// warnOfChangedType warns of the first record of each topic that does not fit the columns of the earlier ones.
-func (m *rowMaker) warnOfChangedType(r *connectapi.Record) {
-	origin := r.Original
-	place := fmt.Sprintf("offset %d of %s-%d", origin.Offset, origin.Topic, origin.Partition)
-	if !m.changedTypes.add(origin.Topic, place) {
-		return
-	}
-
-	places := strings.Join(m.changedTypes.texts, " and at ")
-	if m.changedTypes.hasMore {
-		places += " and in further topics"
-	}
-	m.status.warn(changedType, fmt.Sprintf("the JSON at %s does not fit the columns of other records, so the "+
-		"files have different columns. If that happens often, give the records a schema or set infer.columns=false",
-		places))
 }
 
 // keyWithSchema returns the key of a record for a format with columns. The schema of a key that has none is inferred from

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // location is where the files go: a local folder, or a bucket.
@@ -91,4 +92,23 @@ func parseLocation(text string) (location, error) {
 		return location{bucket: u.Host, prefix: strings.Trim(u.Path, "/"), key: key}, nil
 	}
 	return location{}, connectapi.ConfigErrorf(key, "%q is neither file:///folder nor s3://bucket/prefix", text)
+}
+
+func openStore(c *Config) (store.Store, error) {
+	l, err := c.location()
+	if err != nil {
+		return nil, err
+	}
+	if err := c.checkCredentials(); err != nil {
+		return nil, err
+	}
+
+	if l.folder != "" {
+		return store.NewLocal(l.folder, l.key), nil
+	}
+	s, err := newS3Store(c, l)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
 }

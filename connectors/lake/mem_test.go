@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"runtime"
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -31,7 +33,7 @@ func TestMemoryOfOpenFiles(t *testing.T) {
 		for p := range int32(files) {
 			data, dir, _ := batchesOf(t, envelope, anEvent, each, each, p)
 			rs := connectapi.NewRecords(data[0], each, 0, dir, func(r *connectapi.Record, err error) { t.Fatal(r.Original, err) })
-			if err := h.task.Write(context.Background(), rs); err != nil {
+			if err := h.sink.Write(context.Background(), rs); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -46,20 +48,22 @@ func TestMemoryOfOpenFiles(t *testing.T) {
 
 // countingStore keeps no files. It counts the rows of those that are published.
 type countingStore struct {
-	store
+	store.Store
 	rows int
 }
 
-func (s *countingStore) create(string) (upload, error)                    { return s, nil }
-func (s *countingStore) open(context.Context, string) (storedFile, error) { return nil, fs.ErrNotExist }
+func (s *countingStore) Create(string) (store.Upload, error)              { return s, nil }
+func (s *countingStore) Open(context.Context, string) (store.File, error) { return nil, fs.ErrNotExist }
 func (s *countingStore) Write(b []byte) (int, error)                      { return len(b), nil }
-func (s *countingStore) discard() error                                   { return nil }
+func (s *countingStore) Discard() error                                   { return nil }
 
-func (s *countingStore) list(context.Context, string, string, func(string)) error { return nil }
+func (s *countingStore) List(context.Context, string, string, func(string)) error { return nil }
 
-func (s *countingStore) publish(_ context.Context, _ string, c contents) error {
+func (s *countingStore) Publish(_ context.Context, _ string, label string) error {
+	values, err := url.ParseQuery(label)
+	c, _ := parseContents(values.Get)
 	s.rows += c.rows
-	return nil
+	return err
 }
 
 func TestTenThousandTopicsStayWithinTheBudget(t *testing.T) {

@@ -227,7 +227,7 @@ func TestMinIOIsKilledInAnUpload(t *testing.T) {
 	h := b.harness(t, "store.url", b.interruptUpload(t, func() { b.server.Kill(); close(killed) }))
 	h.write(bulky(0, 100)...)
 
-	_, err := h.task.Commit(t.Context(), true)
+	_, err := h.sink.Commit(t.Context(), true)
 	if connectapi.KindOf(err) != connectapi.Transient {
 		t.Fatalf("the commit returns %v", err)
 	}

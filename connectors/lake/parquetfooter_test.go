@@ -10,7 +10,8 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -77,7 +78,7 @@ func TestShortValuesKeepStatistics(t *testing.T) {
 	s := connectapi.NewStruct("v").Field("short", connectapi.StringSchema).Field("long", connectapi.BytesSchema).MustBuild()
 	v := connectapi.NewStructValue(s)
 	v.SetAt(0, "abc")
-	v.SetAt(1, bytes.Repeat([]byte{0xff}, maxStatistics))
+	v.SetAt(1, bytes.Repeat([]byte{0xff}, encoding.MaxStatistics))
 
 	h.write(rec{topic: "t", schema: s, value: v})
 	h.commit(true)

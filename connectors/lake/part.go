@@ -7,6 +7,9 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // zstdWindowBytes is smaller than usual, because many files may be open.
@@ -19,15 +22,15 @@ var compressorMemory = map[string]int64{"gzip": 1 << 20, "zstd": 3 << 20}
 // compressor, if there is one, to the output.
 type part struct {
 	format     *format
-	layout     *layout
-	encoder    encoder        // nil when the part is closed
-	compressor io.WriteCloser // nil before the first byte
+	layout     *encoding.Layout
+	encoder    encoding.Encoder // nil when the part is closed
+	compressor io.WriteCloser   // nil before the first byte
 	out        output
 
 	publishedAs string // its path, if it is published
 }
 
-func newPart(f *format, l *layout, s store, tempPrefix string) *part {
+func newPart(f *format, l *encoding.Layout, s store.Store, tempPrefix string) *part {
 	p := &part{format: f, layout: l, out: output{store: s, tempPrefix: tempPrefix}}
 	if f.name != parquetFormat {
 		p.out.hash = sha256.New()
@@ -48,7 +51,7 @@ func (p *part) Write(b []byte) (_ int, err error) {
 
 // close writes the rest of the part, and frees its memory.
 func (p *part) close(c contents) error {
-	if err := p.encoder.close(c); err != nil {
+	if err := p.encoder.Close(c.metadata()); err != nil {
 		return err
 	}
 	if err := p.compressor.Close(); err != nil {
@@ -75,17 +78,17 @@ func (uncompressed) Close() error { return nil }
 
 // output writes the bytes of a part into an upload, which it begins when the first bytes come.
 type output struct {
-	store      store
+	store      store.Store
 	tempPrefix string
 
-	upload upload
+	upload store.Upload
 	size   int64
 	hash   hash.Hash // of all bytes; nil for Parquet, whose files always say what they hold
 }
 
 func (o *output) Write(b []byte) (int, error) {
 	if o.upload == nil {
-		upload, err := o.store.create(o.tempPrefix)
+		upload, err := o.store.Create(o.tempPrefix)
 		if err != nil {
 			return 0, err
 		}

@@ -6,14 +6,15 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/table/infer"
 )
 
 // partition is what a task knows about one topic partition. All its files end together.
 type partition struct {
-	tp      connectapi.TopicPartition
-	next    int64 // the offset after the last record that was taken
-	durable int64 // the offset to commit; negative if none is known
+	tp   connectapi.TopicPartition
+	next int64       // the offset after the last record that was taken
+	hold *table.Hold // of the records that may come again after a crash; nil: there are none
 
 	slots     map[slotKey]*slot
 	lastSlot  *slot // saves a lookup, since most records go where the one before them went
@@ -56,7 +57,7 @@ type slot struct {
 }
 
 func newPartition(tp connectapi.TopicPartition, offset int64) *partition {
-	return &partition{tp: tp, next: offset, durable: offset}
+	return &partition{tp: tp, next: offset}
 }
 
 // slot returns the slot of a key. It makes one if there is none.
@@ -97,11 +98,11 @@ func (p *partition) count(r *connectapi.Record, recordTime, now time.Time) {
 	p.lastWriteAt = now
 }
 
-// advanceDurable moves the durable offset past all records that were taken, if none of them is in an open file (I3).
+// release lets the offset pass all records that were taken, if none of them is in an open file (I3).
 //
 // It never stops in the middle of a published file: a task that began there would not find the file by its name, and
 // would write the rest of its records again.
-func (p *partition) advanceDurable() {
+func (p *partition) release() {
 	if p.openFiles > 0 {
 		return
 	}
@@ -113,8 +114,9 @@ func (p *partition) advanceDurable() {
 	}
 	p.lastSlot = nil
 
-	if len(p.slots) == 0 {
-		p.durable, p.slots = p.next, nil
+	if len(p.slots) == 0 && p.hold != nil {
+		p.hold.Release()
+		p.hold, p.slots = nil, nil
 	}
 }
 

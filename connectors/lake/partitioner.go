@@ -11,6 +11,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/joda"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // The patterns of DailyPartitioner and HourlyPartitioner.
@@ -154,11 +156,11 @@ func (f *fieldFolders) appendField(field fieldPath, value connectapi.Value) erro
 	if err != nil {
 		return err
 	}
-	f.buffer = append(appendEscaped(f.buffer, field.name), '=')
+	f.buffer = append(store.AppendEscaped(f.buffer, field.name), '=')
 	if !v.IsNull() && looksLikeNull(string(text)) {
 		f.buffer, text = fmt.Appendf(f.buffer, "%%%02X", text[0]), text[1:]
 	}
-	f.buffer = appendEscaped(f.buffer, string(text))
+	f.buffer = store.AppendEscaped(f.buffer, string(text))
 	return nil
 }
 
@@ -201,7 +203,7 @@ type timeFolders struct {
 	time       extractor
 	zone       *time.Location
 	spanMillis int64
-	pattern    *joda
+	pattern    *joda.Pattern
 
 	// The folder of the last record is remembered, since most records have the same.
 	lastSpanStart  int64
@@ -228,23 +230,23 @@ func (p *partitioner) useTimeFolders(span time.Duration, pathFormat, locale stri
 	return errors.Join(spanErr, patternErr)
 }
 
-func parsePathFormat(pathFormat, locale string) (*joda, error) {
+func parsePathFormat(pathFormat, locale string) (*joda.Pattern, error) {
 	if pathFormat == "" {
 		return nil, connectapi.ConfigErrorf("path.format", "is needed by TimeBasedPartitioner, e.g. %s", dailyPattern)
 	}
 
-	pattern, err := parseJoda(pathFormat)
+	pattern, err := joda.Parse(pathFormat)
 	if err != nil {
 		return nil, connectapi.ConfigError("path.format", err)
 	}
 	example := time.Unix(0, 0).UTC()
-	if err := checkPath(pattern.format(example, example)); err != nil {
+	if err := checkPath(pattern.Format(example, example)); err != nil {
 		return nil, connectapi.ConfigErrorf("path.format", "%q: %w", pathFormat, err)
 	}
 
 	// Many configurations have the locale US. It is no language, so Java takes English.
 	language, _, _ := strings.Cut(strings.ReplaceAll(strings.ToLower(cmp.Or(locale, "en")), "_", "-"), "-")
-	if language != "en" && language != "us" && pattern.hasWords() {
+	if language != "en" && language != "us" && pattern.HasWords() {
 		return nil, connectapi.ConfigErrorf("locale",
 			"%q is not offered: names of months and days are English (en)", locale)
 	}
@@ -265,7 +267,7 @@ func (f *timeFolders) folder(r *connectapi.Record) (string, error) {
 		return f.lastFolder, nil
 	}
 
-	folder := f.pattern.format(time.UnixMilli(spanStart).UTC(), t)
+	folder := f.pattern.Format(time.UnixMilli(spanStart).UTC(), t)
 	if err := checkFolderLengths(folder); err != nil {
 		return "", err
 	}

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/joda"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -122,7 +123,7 @@ func TestPartitionErrorsAreTheRecords(t *testing.T) {
 }
 
 func TestExtractors(t *testing.T) {
-	micro := connectapi.NewSchema(connectapi.TypeInt64).Name(debeziumMicroTimestamp).MustBuild()
+	micro := connectapi.NewSchema(connectapi.TypeInt64).Name("io.debezium.time.MicroTimestamp").MustBuild()
 	s := connectapi.NewStruct("v").Field("ms", connectapi.OptionalInt64Schema).Field("us", micro).Field("iso", connectapi.StringSchema).
 		Field("digits", connectapi.StringSchema).Field("bad", connectapi.StringSchema).MustBuild()
 	v := connectapi.NewStructValue(s)
@@ -146,7 +147,7 @@ func TestExtractors(t *testing.T) {
 }
 
 func TestDateIsFiledUnderItsOwnDayInEveryZone(t *testing.T) {
-	days := connectapi.NewSchema(connectapi.TypeInt32).Name(debeziumDate).MustBuild()
+	days := connectapi.NewSchema(connectapi.TypeInt32).Name("io.debezium.time.Date").MustBuild()
 	s := connectapi.NewStruct("v").Field("days", days).Field("text", connectapi.StringSchema).MustBuild()
 	v := connectapi.NewStructValue(s)
 	v.SetAt(0, int32(17839))
@@ -186,9 +187,9 @@ func FuzzJoda(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, pattern string) {
-		p, err := parseJoda(pattern)
+		p, err := joda.Parse(pattern)
 		if err == nil && len(pattern) < 200 {
-			_ = p.format(start, start)
+			_ = p.Format(start, start)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // maxFolderBytes bounds the name of a folder. File systems allow 255 bytes, and object stores 1024 for a whole key.
@@ -80,32 +81,14 @@ type fileName struct {
 func (n fileName) String() string {
 	name := fmt.Appendf(nil, "%s%0*d%s", n.beforeOffset, n.offsetDigits, n.first, n.uniqueTag)
 	if n.history != "" {
-		name = appendEscaped(append(name, '+'), n.history)
+		name = store.AppendEscaped(append(name, '+'), n.history)
 	}
 	return string(name) + n.afterOffset
 }
 
-// appendEscaped percent-encodes all bytes but letters, digits and - _ . ~. The result is one part of a path in any store
-// (I4), and readers of Hive partitions decode it.
-func appendEscaped(dst []byte, s string) []byte {
-	const hexDigits = "0123456789ABCDEF"
-
-	for i := range len(s) {
-		c := s[i]
-		isLetter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
-		isDigit := c >= '0' && c <= '9'
-		if isLetter || isDigit || strings.IndexByte("-_.~", c) >= 0 {
-			dst = append(dst, c)
-		} else {
-			dst = append(dst, '%', hexDigits[c>>4], hexDigits[c&15])
-		}
-	}
-	return dst
-}
-
 // folderName returns the name of a topic's folder. It is never empty, hidden or "..".
 func folderName(topic string) string {
-	name := string(appendEscaped(nil, topic))
+	name := string(store.AppendEscaped(nil, topic))
 	if strings.HasPrefix(name, ".") {
 		return "%2E" + name[1:]
 	}

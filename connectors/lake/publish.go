@@ -9,6 +9,8 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // nameTakenError means that another file has the name that a part should get.
@@ -23,7 +25,7 @@ func (e *nameTakenError) Error() string {
 
 // publish makes a closed file appear. If other records have its name, it gets a longer one. publish may be called again
 // after an error.
-func (f *file) publish(ctx context.Context, s store) error {
+func (f *file) publish(ctx context.Context, s store.Store) error {
 	for {
 		err := f.publishParts(ctx, s)
 		taken, isTaken := errors.AsType[*nameTakenError](err)
@@ -66,14 +68,14 @@ func (f *file) addUniqueTagToName() bool {
 }
 
 // publishParts publishes the side files, and then the values. So a file with values always has its side files (I7).
-func (f *file) publishParts(ctx context.Context, s store) error {
+func (f *file) publishParts(ctx context.Context, s store.Store) error {
 	for _, p := range slices.Backward(f.parts) {
 		path := f.pathOf(p)
 		if p.publishedAs == path {
 			continue
 		}
 
-		err := p.out.upload.publish(ctx, path, f.contents)
+		err := p.out.upload.Publish(ctx, path, f.label())
 		if errors.Is(err, fs.ErrExist) {
 			err = f.checkIsSame(ctx, s, p)
 		}
@@ -87,7 +89,7 @@ func (f *file) publishParts(ctx context.Context, s store) error {
 
 // checkIsSame returns a nameTakenError unless the file that has the name of a part holds the same records. It may have been
 // published by another run, or by a request whose answer was lost.
-func (f *file) checkIsSame(ctx context.Context, s store, p *part) error {
+func (f *file) checkIsSame(ctx context.Context, s store.Store, p *part) error {
 	path := f.pathOf(p)
 	other, err := lookUp(ctx, s, path, p.format.name)
 	if err != nil {
@@ -111,8 +113,8 @@ func (f *file) checkIsSame(ctx context.Context, s store, p *part) error {
 }
 
 // hasBytesOf reports whether a published file has the bytes that were written to an output.
-func hasBytesOf(ctx context.Context, s store, path string, out *output) (_ bool, err error) {
-	other, err := s.open(ctx, path)
+func hasBytesOf(ctx context.Context, s store.Store, path string, out *output) (_ bool, err error) {
+	other, err := s.Open(ctx, path)
 	if err != nil {
 		return false, err
 	}

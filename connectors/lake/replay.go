@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 // replay is a published file whose records come again, because their offsets were not committed.
@@ -69,16 +71,16 @@ func (t *task) isPublished(ctx context.Context, s *slot, offset int64) (bool, er
 		return false, f.adoptSideFiles(ctx, t.store)
 	}
 
-	t.host.Log().Info("records come again that a published file holds; they are left out",
+	t.Host.Log().Info("records come again that a published file holds; they are left out",
 		"file", earlier.path, "first", earlier.first, "last", earlier.last)
-	t.status.warnOfOtherConnector(f.contents, earlier.contents)
+	t.warnOfOtherConnector(f.contents, earlier.contents)
 	s.replays = append(s.replays, &replay{publishedFile: earlier})
 	return s.replays.skip(offset)
 }
 
 // findEarlier returns the published file that has the name of a part and records of the same origin, or nil. If the name
 // is taken by a file of another topic or another history, it adds the history to f's name and looks again.
-func (f *file) findEarlier(ctx context.Context, s store, p *part) (*publishedFile, error) {
+func (f *file) findEarlier(ctx context.Context, s store.Store, p *part) (*publishedFile, error) {
 	for {
 		other, err := lookUp(ctx, s, f.pathOf(p), p.format.name)
 		if err != nil || other == nil || other.hasOriginOf(f.contents) {
@@ -91,7 +93,7 @@ func (f *file) findEarlier(ctx context.Context, s store, p *part) (*publishedFil
 }
 
 // adoptSideFiles makes the file end where its side files do, if an earlier run has published those and was then killed.
-func (f *file) adoptSideFiles(ctx context.Context, s store) error {
+func (f *file) adoptSideFiles(ctx context.Context, s store.Store) error {
 	f.endOffset = -1
 	if len(f.parts) == 1 {
 		return nil

@@ -8,12 +8,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -182,13 +182,13 @@ func TestSweepsUnfinished(t *testing.T) {
 		other[i].partition = 11
 	}
 	h.write(other...)
-	if got := names(t, dir); len(got) != 2 || !strings.HasPrefix(got[0], unfinishedFolder+"/t+0+") || !strings.HasPrefix(got[1], unfinishedFolder+"/t+11+") {
+	if got := names(t, dir); len(got) != 2 || !strings.HasPrefix(got[0], store.UnfinishedFolder+"/t+0+") || !strings.HasPrefix(got[1], store.UnfinishedFolder+"/t+11+") {
 		t.Fatal(got)
 	}
 	b := newHarness(t, "location", dir)
 	b.assign("t", 0, 0)
 	b.assign("t", 1, 0)
-	if got := names(t, dir); len(got) != 1 || !strings.HasPrefix(got[0], unfinishedFolder+"/t+11+") {
+	if got := names(t, dir); len(got) != 1 || !strings.HasPrefix(got[0], store.UnfinishedFolder+"/t+11+") {
 		t.Fatal(got)
 	}
 }
@@ -199,7 +199,7 @@ func TestRevoked(t *testing.T) {
 	h := newHarness(t, "location", dir)
 	h.assign("t", 0, 0)
 	h.write(strs(0, 3)...)
-	if err := h.task.Revoked(context.Background(), []connectapi.TopicPartition{{Topic: "t"}}, true); err != nil {
+	if err := h.sink.Revoked(context.Background(), []connectapi.TopicPartition{{Topic: "t"}}, true); err != nil {
 		t.Fatal(err)
 	}
 	if got := h.commit(true); len(got) != 0 {
@@ -216,29 +216,29 @@ func TestRevoked(t *testing.T) {
 
 // brokenStore fails in turn at each step of publishing.
 type brokenStore struct {
-	store
+	store.Store
 	fail int // calls of publish still to fail
 	err  error
 	late bool // fail after the file appeared: a lost answer
 }
 
 type brokenUpload struct {
-	upload
+	store.Upload
 	s *brokenStore
 }
 
-func (s *brokenStore) create(prefix string) (upload, error) {
-	u, err := s.store.create(prefix)
+func (s *brokenStore) Create(prefix string) (store.Upload, error) {
+	u, err := s.Store.Create(prefix)
 	return &brokenUpload{u, s}, err
 }
 
-func (u *brokenUpload) publish(ctx context.Context, path string, c contents) error {
+func (u *brokenUpload) Publish(ctx context.Context, path string, label string) error {
 	if u.s.fail == 0 {
-		return u.upload.publish(ctx, path, c)
+		return u.Upload.Publish(ctx, path, label)
 	}
 	u.s.fail--
 	if u.s.late {
-		if err := u.upload.publish(ctx, path, c); err != nil {
+		if err := u.Upload.Publish(ctx, path, label); err != nil {
 			return err
 		}
 	}
@@ -251,7 +251,7 @@ func TestPublishIsTriedAgain(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		dir := t.TempDir()
 		h := newHarness(t, "location", dir, "flush.size", "4")
-		b := &brokenStore{store: h.task.store, fail: 2, err: connectapi.Retry(errors.New("503"), 0), late: late}
+		b := &brokenStore{Store: h.task.store, fail: 2, err: connectapi.Retry(errors.New("503"), 0), late: late}
 		h.task.store = b
 		h.assign("t", 0, 0)
 		recs := strs(0, 10)
@@ -260,7 +260,7 @@ func TestPublishIsTriedAgain(t *testing.T) {
 		}
 		if late {
 			b.fail = 0
-		} else if _, err := h.task.Commit(context.Background(), false); connectapi.KindOf(err) != connectapi.Transient {
+		} else if _, err := h.sink.Commit(context.Background(), false); connectapi.KindOf(err) != connectapi.Transient {
 			t.Fatal(err)
 		}
 		h.write(recs...)
@@ -273,17 +273,17 @@ func TestPublishIsTriedAgain(t *testing.T) {
 
 // fullDisk fails writes from some byte on.
 type fullDisk struct {
-	store
+	store.Store
 	room int
 }
 
 type fullUpload struct {
-	upload
+	store.Upload
 	s *fullDisk
 }
 
-func (s *fullDisk) create(prefix string) (upload, error) {
-	u, err := s.store.create(prefix)
+func (s *fullDisk) Create(prefix string) (store.Upload, error) {
+	u, err := s.Store.Create(prefix)
 	return &fullUpload{u, s}, err
 }
 
@@ -293,7 +293,7 @@ func (u *fullUpload) Write(b []byte) (int, error) {
 	if u.s.room -= len(b); u.s.room < 0 {
 		return 0, errFull
 	}
-	return u.upload.Write(b)
+	return u.Upload.Write(b)
 }
 
 // A full disk fails the task: no file appears, no offset is reported. The worker starts a new one, which with room writes all.
@@ -304,7 +304,7 @@ func TestDiskFull(t *testing.T) {
 	h.assign("t", 0, 0)
 	h.write(strs(0, 100)...)
 	for range 2 {
-		if o, err := h.task.Commit(context.Background(), true); !errors.Is(err, errFull) || o != nil {
+		if o, err := h.sink.Commit(context.Background(), true); !errors.Is(err, errFull) || o != nil {
 			t.Fatal(o, err)
 		} else if kind := connectapi.KindOf(err); kind != connectapi.System {
 			t.Fatalf("the error is of kind %v, after which the worker starts no new task", kind)
@@ -359,26 +359,6 @@ func TestAppearsWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkStrs(t, dir, 10000)
-}
-
-// Without hard links a file is renamed to a name that must be free.
-func TestRenameNew(t *testing.T) {
-	dir := t.TempDir()
-	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
-	for _, p := range []string{a, b} {
-		if err := os.WriteFile(p, []byte(p), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := renameNew(a, b); !errors.Is(err, fs.ErrExist) {
-		t.Fatal(err)
-	}
-	if err := renameNew(a, filepath.Join(dir, "c")); err != nil {
-		t.Fatal(err)
-	}
-	if got := names(t, dir); !slices.Equal(got, []string{"b", "c"}) {
-		t.Fatal(got)
-	}
 }
 
 func TestBoundary(t *testing.T) {

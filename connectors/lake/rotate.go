@@ -2,11 +2,8 @@ package lake
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
-
-	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // endFiles publishes all open files of a partition. It may be called again after an error.
@@ -22,10 +19,10 @@ func (t *task) endFiles(ctx context.Context, p *partition) error {
 	}
 
 	if p.records > 0 {
-		t.host.RequestCommit()
+		t.Host.RequestCommit()
 	}
 	p.records, p.bytes, p.isEnding = 0, 0, false
-	p.advanceDurable()
+	p.release()
 	return nil
 }
 
@@ -36,28 +33,15 @@ func (t *task) publish(ctx context.Context, f *file) error {
 
 	topic := f.slot.key.topic
 	if err := f.publish(ctx, t.store); err != nil {
-		t.metrics.add(topic, counts{publishErrors: 1})
+		t.Meter.Add(topic, publishErrorsMetric, 1)
 		return err
 	}
-	t.status.warnOfOtherConnector(f.contents, f.found)
-	if warning := f.duplicatesWarning(); warning != "" {
-		t.status.warn(duplicateRecords, connectapi.LastingPrefix+warning)
-	}
-	t.metrics.add(topic, counts{files: int64(len(f.parts)), rows: int64(f.rows), bytes: f.size()})
+	t.warnOfOtherConnector(f.contents, f.found)
+	t.warnOfDuplicates(f)
+	t.Meter.Add(topic, filesMetric, int64(len(f.parts)))
+	t.Meter.Add(topic, rowsMetric, int64(f.rows))
+	t.Meter.Add(topic, bytesMetric, f.size())
 	return nil
-}
-
-// duplicatesWarning returns why other files may have the data of a published one, or "".
-func (f *file) duplicatesWarning() string {
-	switch {
-	case f.name.uniqueTag != "":
-		return fmt.Sprintf("the name of file %s was taken by another file, which may have some of its records too. "+
-			"That happens after a copy without extended attributes, or with a second writer", f.pathOf(f.parts[0]))
-	case f.repeatsOffsets:
-		return fmt.Sprintf("topic %s was restored from a backup or created again, and the files already have other records "+
-			"with its offsets. Whatever its source sends a second time is there twice", f.origin.Topic)
-	}
-	return ""
 }
 
 // isFull reports whether the files of a partition must end because of the records that they have.
@@ -122,20 +106,14 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// setTimer arranges that the worker is asked for a commit when the next files are due. So they end although no record
+// scheduleFlush has Flush called when the next files are due. So they end although no record
 // comes.
-func (t *task) setTimer() {
+func (t *task) scheduleFlush() {
 	var due time.Time
 	for p := range t.active {
 		due = earlier(due, t.dueTime(p))
 	}
-	if due.Equal(t.timerDue) {
-		return
-	}
-
-	t.timerDue = due
-	t.timer.Stop()
 	if !due.IsZero() {
-		t.timer.Reset(max(due.Sub(t.now()), 0))
+		t.FlushAt(time.Now().Add(due.Sub(t.now())))
 	}
 }

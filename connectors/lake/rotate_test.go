@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -33,7 +34,7 @@ func TestRotatesByRows(t *testing.T) {
 	}
 	visible := func() (out []string) {
 		for _, n := range names(t, dir) {
-			if !strings.HasPrefix(n, unfinishedFolder) {
+			if !strings.HasPrefix(n, store.UnfinishedFolder) {
 				out = append(out, n)
 			}
 		}
@@ -137,11 +138,11 @@ func TestRotatesWhenIdle(t *testing.T) {
 // The clock's rotation needs no record and no commit interval: the task asks for a commit.
 func TestClockAsksForCommit(t *testing.T) {
 	h := &fakeHost{}
-	task, err := open(config(t, "location", t.TempDir(), "rotate.idle.ms", "20", "rotate.schedule.interval.ms", "-1"), h, time.Now)
+	task, sink, err := open(t.Context(), config(t, "location", t.TempDir(), "rotate.idle.ms", "20", "rotate.schedule.interval.ms", "-1"), h, time.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &harness{t: t, task: task, host: h}
+	x := &harness{t: t, task: task, sink: sink.(sinkTask), host: h}
 	x.assign("t", 0, 0)
 	x.write(strs(0, 1)...)
 	for deadline := time.Now().Add(10 * time.Second); h.commits.Load() == 0; time.Sleep(time.Millisecond) {

@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 )
 
 const (
@@ -35,13 +37,13 @@ var (
 type row struct {
 	slot    slotKey
 	values  []connectapi.Value // one for each format of the task
-	layouts []*layout          // of the values; nil for a format without columns
+	layouts []*encoding.Layout // of the values; nil for a format without columns
 }
 
 // rowMaker turns records into rows. It applies the partitioner, finds columns, and projects values.
 type rowMaker struct {
 	cfg         *Config
-	status      *status
+	status      *connectapi.Status
 	formats     []*format
 	partitioner *partitioner
 
@@ -52,18 +54,18 @@ type rowMaker struct {
 	lastSchema         *connectapi.Schema // of the last value that was not null
 	hasWarnedOfDeletes bool
 
-	unavailable  unavailableMarker
-	converter    infer.Converter
-	changedTypes topicNotes                           // where a value has first not fitted the columns
-	projections  map[[2]*connectapi.Schema]projection // by the schemas from and to; nil if there is none
-	reader       connectapi.Reader                    // of the value that is projected
-	isAltered    bool                                 // by its projection; see projector
+	unavailable unavailableMarker
+	converter   infer.Converter
+	projections map[[2]*connectapi.Schema]projection // by the schemas from and to; nil if there is none
+	reader      connectapi.Reader                    // of the value that is projected
+	isAltered   bool                                 // by its projection; see projector
 
-	row   row
-	arena []byte // the values that were made for this batch. Staged rows refer to them.
+	record connectapi.Record // a copy of the present one, which may be changed
+	row    row
+	arena  []byte // the values that were made for this batch. Staged rows refer to them.
 }
 
-func newRowMaker(c *Config, s settings, status *status) *rowMaker {
+func newRowMaker(c *Config, s settings, status *connectapi.Status) *rowMaker {
 	m := &rowMaker{
 		cfg:         c,
 		status:      status,
@@ -86,7 +88,7 @@ func newRowMaker(c *Config, s settings, status *status) *rowMaker {
 
 // endBatch frees the values of the rows that were made so far.
 func (m *rowMaker) endBatch() {
-	m.arena = m.arena[:0]
+	m.record, m.arena = connectapi.Record{}, m.arena[:0]
 	if cap(m.arena) > maxKeptArena {
 		m.arena = []byte{}
 	}
@@ -94,7 +96,10 @@ func (m *rowMaker) endBatch() {
 
 // makeRow returns the row of a record, or nil if the record is left out. The row is valid until the next call, and its
 // values until endBatch. An error is the record's fault.
-func (m *rowMaker) makeRow(p *partition, r *connectapi.Record) (*row, error) {
+func (m *rowMaker) makeRow(p *partition, c *table.Change) (*row, error) {
+	m.record = *c.Record
+	r := &m.record
+	r.Key = c.Key
 	m.row.slot = slotKey{topic: r.Topic, history: r.Original.History}
 	m.row.values, m.row.layouts = m.row.values[:0], m.row.layouts[:0]
 
@@ -102,7 +107,7 @@ func (m *rowMaker) makeRow(p *partition, r *connectapi.Record) (*row, error) {
 	switch {
 	case !r.Value.IsNull() || m.writesNullsInRow:
 		m.lastSchema = r.Value.Schema()
-		err = m.addValue(p, r)
+		err = m.addValue(p, r, c.Row)
 	case m.nullValues == "write":
 		err = m.addTombstone(r)
 	case m.nullValues == "fail":
@@ -131,10 +136,9 @@ func (m *rowMaker) warnOfDelete(r *connectapi.Record) {
 	}
 
 	m.hasWarnedOfDeletes = true
-	m.status.warn(lostDeletes, fmt.Sprintf("%sthe deletes of topic %s are in no file, because they have no value. "+
-		"To keep them, give ExtractNewRecordState delete.tombstone.handling.mode=rewrite. If that is meant, set "+
-		"behavior.on.null.values=ignore",
-		connectapi.LastingPrefix, r.Original.Topic))
+	m.status.Set(dataLoss(table.CodeDeletesLost, connectapi.Subject{Topic: r.Original.Topic},
+		"the deletes of topic %s are in no file, because they have no value. To keep them, give ExtractNewRecordState "+
+			"delete.tombstone.handling.mode=rewrite. If that is meant, set behavior.on.null.values=ignore", r.Original.Topic))
 }
 
 // nextFormat returns the format of the next value that is added to the row.
@@ -143,26 +147,27 @@ func (m *rowMaker) nextFormat() *format {
 }
 
 func (m *rowMaker) add(v connectapi.Value) (err error) {
-	var l *layout
+	var l *encoding.Layout
 	if f := m.nextFormat(); f.hasColumns() {
-		l, err = f.layouts.of(v.Schema())
+		l, err = f.layouts.Of(v.Schema())
 	}
 	m.row.values, m.row.layouts = append(m.row.values, v), append(m.row.layouts, l)
 	return err
 }
 
-func (m *rowMaker) addValue(p *partition, r *connectapi.Record) (err error) {
+// addValue adds the value of a record, in which the toolkit may have replaced something.
+func (m *rowMaker) addValue(p *partition, r *connectapi.Record, value connectapi.Value) (err error) {
 	if m.row.slot.folder, err = m.partitioner.folder(r); err != nil {
 		return err
 	}
 
-	isMarked := false
+	isMarked := value.Schema() != r.Value.Schema()
+	r.Value = value
 	if m.nextFormat().name != bytesFormat && m.unavailable.begin(r) {
-		marked := *r
-		if marked.Value, err = m.unavailable.mark(r.Value); err != nil {
+		if r.Value, err = m.unavailable.mark(value); err != nil {
 			return err
 		}
-		r, isMarked = &marked, marked.Value.Schema() != r.Value.Schema()
+		isMarked = isMarked || r.Value.Schema() != value.Schema()
 	}
 
 	v := r.Value

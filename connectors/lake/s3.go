@@ -7,8 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +18,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
 const (
@@ -49,7 +50,7 @@ func (s *s3Store) objectName(path string) string {
 	return s.location.prefix + "/" + path
 }
 
-func (s *s3Store) check(ctx context.Context, _ checkOptions) error {
+func (s *s3Store) Check(ctx context.Context, _ store.CheckOptions) error {
 	ctx, cancel := context.WithTimeout(ctx, s3CheckTimeout)
 	defer cancel()
 
@@ -77,7 +78,7 @@ func (s *s3Store) checkBucket(ctx context.Context) error {
 func (s *s3Store) checkRightToWrite(ctx context.Context) error {
 	client, name := minio.Core{Client: s.client}, s.objectName(checkObject)
 
-	id, err := client.NewMultipartUpload(ctx, s.location.bucket, name, s.putOptions(checkObject, contents{}))
+	id, err := client.NewMultipartUpload(ctx, s.location.bucket, name, s.putOptions(checkObject, contents{}.label()))
 	if minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented {
 		return s.checkHeadersAreImplemented(ctx, err)
 	}
@@ -170,8 +171,8 @@ func (s *s3Store) classify(err error) error {
 	return err
 }
 
-// create begins a local file without a name, so that a killed task leaves nothing behind.
-func (s *s3Store) create(string) (upload, error) {
+// Create begins a local file without a name, so that a killed task leaves nothing behind.
+func (s *s3Store) Create(string) (store.Upload, error) {
 	f, err := os.CreateTemp("", "penstock-lake-*")
 	if err != nil {
 		return nil, fmt.Errorf("beginning a file to upload: %w", err)
@@ -182,9 +183,9 @@ func (s *s3Store) create(string) (upload, error) {
 	return &s3Upload{store: s, file: f}, nil
 }
 
-func (s *s3Store) removeUnfinished(map[string]bool) error { return nil }
+func (s *s3Store) RemoveUnfinished(map[string]bool) error { return nil }
 
-func (s *s3Store) open(ctx context.Context, path string) (storedFile, error) {
+func (s *s3Store) Open(ctx context.Context, path string) (store.File, error) {
 	options := minio.GetObjectOptions{ServerSideEncryption: s.encryption} // only a customer's key is sent
 	object, err := s.client.GetObject(ctx, s.location.bucket, s.objectName(path), options)
 	if err != nil {
@@ -198,7 +199,7 @@ func (s *s3Store) open(ctx context.Context, path string) (storedFile, error) {
 	return &s3Object{Object: object, store: s, info: info}, nil
 }
 
-func (s *s3Store) list(ctx context.Context, prefix, after string, each func(path string)) error {
+func (s *s3Store) List(ctx context.Context, prefix, after string, each func(path string)) error {
 	options := minio.ListObjectsOptions{Prefix: s.objectName(prefix)}
 	if after != "" {
 		options.StartAfter = s.objectName(after)
@@ -214,11 +215,11 @@ func (s *s3Store) list(ctx context.Context, prefix, after string, each func(path
 }
 
 // putOptions returns the headers of an object.
-func (s *s3Store) putOptions(path string, c contents) minio.PutObjectOptions {
+func (s *s3Store) putOptions(path, label string) minio.PutObjectOptions {
 	options := minio.PutObjectOptions{
 		DisableMultipart:     true,
 		ServerSideEncryption: s.encryption,
-		UserMetadata:         map[string]string{labelHeader: c.label()},
+		UserMetadata:         map[string]string{labelHeader: label},
 	}
 
 	if strings.HasSuffix(path, ".parquet") {
@@ -228,10 +229,11 @@ func (s *s3Store) putOptions(path string, c contents) minio.PutObjectOptions {
 		options.UserMetadata["X-Amz-Acl"] = s.cfg.ACL
 	}
 	if s.cfg.TagsObjects {
+		values, _ := url.ParseQuery(label) // it is our own
 		options.UserTags = map[string]string{
-			"startOffset": strconv.FormatInt(c.first, 10),
-			"endOffset":   strconv.FormatInt(c.last, 10),
-			"recordCount": strconv.Itoa(c.rows),
+			"startOffset": values.Get(metaFirst),
+			"endOffset":   values.Get(metaLast),
+			"recordCount": values.Get(metaRows),
 		}
 	}
 	return options
@@ -266,9 +268,9 @@ func (u *s3Upload) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (u *s3Upload) publish(ctx context.Context, path string, c contents) error {
+func (u *s3Upload) Publish(ctx context.Context, path string, label string) error {
 	s := u.store
-	options := s.putOptions(path, c)
+	options := s.putOptions(path, label)
 	if s.cfg.ConditionalWrites {
 		options.SetMatchETagExcept("*")
 	} else if err := s.checkIsFree(ctx, path); err != nil {
@@ -284,7 +286,7 @@ func (u *s3Upload) publish(ctx context.Context, path string, c contents) error {
 
 // checkIsFree returns fs.ErrExist if there is an object for a path.
 func (s *s3Store) checkIsFree(ctx context.Context, path string) error {
-	object, err := s.open(ctx, path)
+	object, err := s.Open(ctx, path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
@@ -294,6 +296,6 @@ func (s *s3Store) checkIsFree(ctx context.Context, path string) error {
 	return errors.Join(fs.ErrExist, object.Close())
 }
 
-func (u *s3Upload) discard() error {
+func (u *s3Upload) Discard() error {
 	return u.file.Close()
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/minio/minio-go/v7"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // bucket is an S3 server in process with one bucket.
@@ -147,7 +147,7 @@ func TestS3Trouble(t *testing.T) {
 		w.WriteHeader(http.StatusForbidden)
 		return true
 	})
-	if _, err := h.task.Commit(context.Background(), true); err == nil || connectapi.KindOf(err) == connectapi.Transient {
+	if _, err := h.sink.Commit(context.Background(), true); err == nil || connectapi.KindOf(err) == connectapi.Transient {
 		t.Fatalf("forbidden: %v", err)
 	}
 	b.set(func(_ http.ResponseWriter, r *http.Request) bool {
@@ -158,7 +158,7 @@ func TestS3Trouble(t *testing.T) {
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := h.task.Commit(ctx, true); !errors.Is(err, context.Canceled) {
+	if _, err := h.sink.Commit(ctx, true); !errors.Is(err, context.Canceled) {
 		t.Fatalf("cancelled: %v", err)
 	}
 	b.set(nil)
@@ -172,9 +172,9 @@ func TestS3LostAnswer(t *testing.T) {
 	b := newBucket(t)
 	h := b.harness(t)
 	h.assign("t", 0, 0)
-	h.task.store = &brokenStore{store: h.task.store, fail: 1, err: errors.New("no answer"), late: true}
+	h.task.store = &brokenStore{Store: h.task.store, fail: 1, err: errors.New("no answer"), late: true}
 	h.write(strs(0, 5)...)
-	if _, err := h.task.Commit(context.Background(), true); err == nil {
+	if _, err := h.sink.Commit(context.Background(), true); err == nil {
 		t.Fatal("the answer was not lost")
 	}
 
@@ -325,7 +325,7 @@ func refuseInMidUpload(w http.ResponseWriter, r *http.Request, status int, code 
 // wantRetry checks that a commit is to be tried again, and that the bucket is still empty.
 func (b *bucket) wantRetry(t *testing.T, h *harness) {
 	t.Helper()
-	if offsets, err := h.task.Commit(t.Context(), true); connectapi.KindOf(err) != connectapi.Transient || offsets != nil {
+	if offsets, err := h.sink.Commit(t.Context(), true); connectapi.KindOf(err) != connectapi.Transient || offsets != nil {
 		t.Fatalf("the commit returns %v, %v", offsets, err)
 	}
 	wantNames(t, b.download(t, h))

@@ -38,7 +38,7 @@ func TestStoreThatHangsIsNamedAndTriedAgain(t *testing.T) {
 				return r.Method == http.MethodPut
 			})
 
-			_, err := h.task.Commit(t.Context(), true)
+			_, err := h.sink.Commit(t.Context(), true)
 			close(mended)
 
 			if connectapi.KindOf(err) != connectapi.Transient {

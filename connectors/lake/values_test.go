@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -62,8 +62,6 @@ func TestWrongValues(t *testing.T) {
 		value  any
 		want   string
 	}{
-		{"time of more than a day", debezium(connectapi.TypeInt64, "time.MicroTime").MustBuild(), int64(838 * 3600 * 1e6), "column f.x: 838h0m0s is no time of a day"},
-		{"negative time", debezium(connectapi.TypeInt64, "time.MicroTime").MustBuild(), int64(-1), "column f.x: -1µs is no time of a day"},
 		{"zoned", debezium(connectapi.TypeString, "time.ZonedTimestamp").MustBuild(), "0000-00-00", `column f.x: "0000-00-00" is no time with a zone`},
 		{"nanoseconds", debezium(connectapi.TypeString, "time.ZonedTimestamp").MustBuild(), "2020-01-01T00:00:00.1234567Z", "is finer than"},
 		{"far", debezium(connectapi.TypeInt64, "time.Timestamp").MustBuild(), int64(1) << 62, "column f.x: the time 4611686018427387904 is too far away"},

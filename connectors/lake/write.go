@@ -3,23 +3,38 @@ package lake
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 )
 
 // maxStagedRows is how many rows a file collects before it drains them.
 const maxStagedRows = 128
 
-// Write adds records to their files. They are durable when those are published.
-func (t *task) Write(ctx context.Context, records *connectapi.Records) error {
+// BeginBatch ends the files that are due, and looks at the records.
+func (t *task) BeginBatch(ctx context.Context, records *connectapi.Records) error {
 	if t.fatalErr != nil {
 		return t.fatalErr
 	}
 
 	t.watchFolder()
-	err := t.writeBatch(ctx, records)
+	if err := t.endDue(ctx); err != nil {
+		return err
+	}
+	t.batchTime = t.now()
+	t.learnColumns(records)
+	return nil
+}
+
+// Admit leaves out a record that was taken before its files failed to end.
+func (t *task) Admit(r *connectapi.Record) (bool, error) {
+	return r.Original.Offset >= t.partitionOf(r).next, nil
+}
+
+// EndBatch lets go of the batch, and keeps the memory within its budget.
+func (t *task) EndBatch(ctx context.Context, err error) error {
 	if t.fatalErr == nil {
 		err = errors.Join(err, t.drainBatch())
 	}
@@ -27,34 +42,11 @@ func (t *task) Write(ctx context.Context, records *connectapi.Records) error {
 		err = t.keepBudget(ctx)
 	}
 
-	t.setTimer()
-	if t.now().Sub(t.metrics.reportedAt) >= reportInterval {
-		t.report()
+	t.scheduleFlush()
+	if t.now().Sub(t.reportedAt) >= reportInterval {
+		t.setGauges()
 	}
 	return err
-}
-
-func (t *task) writeBatch(ctx context.Context, records *connectapi.Records) error {
-	if err := t.endDue(ctx); err != nil {
-		return err
-	}
-	t.batchTime = t.now()
-	t.learnColumns(records)
-
-	for r := range records.All() {
-		if t.isFailing {
-			break
-		}
-
-		p := t.partitionOf(r)
-		if r.Original.Offset < p.next {
-			continue // an earlier attempt to write this batch has taken it
-		}
-		if err := t.take(ctx, p, r); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // drainBatch makes sure that nothing refers to the batch (I6), and removes the files that have got no row.
@@ -92,22 +84,33 @@ func (t *task) partitionOf(r *connectapi.Record) *partition {
 	return t.lastPartition
 }
 
-// take writes a record, leaves it out, or fails it. Then it ends the files of the partition if they are full. An error is
-// that of the task.
-func (t *task) take(ctx context.Context, p *partition, r *connectapi.Record) error {
-	row, recordTime, err := t.prepare(p, r)
-	if err != nil {
-		t.fail(r, err)
-	} else if row != nil {
-		if err := t.write(ctx, pendingRecord{p, r, row, recordTime}); err != nil {
-			return err
+// Write adds the record of a change to its file, leaves it out, or fails it. Then it ends the files of the partition if they are full.
+func (t *task) Write(ctx context.Context, c *table.Change) error {
+	r, p := c.Record, t.partitionOf(c.Record)
+	row, recordTime, err := t.prepare(p, c)
+	if err == nil && row != nil {
+		err = t.write(ctx, pendingRecord{p, r, row, recordTime})
+	}
+
+	switch {
+	case err == nil:
+		if p.hold == nil {
+			p.hold = t.NewHold("")
+			p.hold.Add(r.Original)
+		}
+	case !table.IsRejection(err):
+		return err
+	default:
+		if unfit := t.unfit(c, err); unfit != nil {
+			return unfit
+		}
+		t.Meter.Add(r.Topic, errorsMetric, 1)
+		if t.Fail(r, err); connectapi.EndsAtFailure(t.Host) {
+			return nil // the record comes again
 		}
 	}
-	if t.isFailing {
-		return nil
-	}
-	p.next = r.Original.Offset + 1
 
+	p.next = r.Original.Offset + 1
 	if p.isEnding || t.isFull(p) {
 		return t.endFiles(ctx, p)
 	}
@@ -115,19 +118,29 @@ func (t *task) take(ctx context.Context, p *partition, r *connectapi.Record) err
 }
 
 // prepare returns the row of a record, which is nil if it is left out. It returns the record's time, too, if
-// rotate.interval.ms needs it. An error is the record's fault.
-func (t *task) prepare(p *partition, r *connectapi.Record) (row *row, recordTime time.Time, err error) {
-	row, err = t.rows.makeRow(p, r)
+// rotate.interval.ms needs it.
+func (t *task) prepare(p *partition, c *table.Change) (row *row, recordTime time.Time, err error) {
+	row, err = t.rows.makeRow(p, c)
 	if err == nil && row != nil && t.cfg.RotateInterval > 0 {
-		recordTime, err = t.partitioner.time(r)
+		recordTime, err = t.partitioner.time(c.Record)
 	}
-	return row, recordTime, err
+	return row, recordTime, table.Reject(err)
 }
 
-func (t *task) fail(r *connectapi.Record, err error) {
-	t.metrics.add(r.Topic, counts{errors: 1})
-	r.Fail(connectapi.DataError(err))
-	t.isFailing = !strings.EqualFold(strings.TrimSpace(t.cfg.Raw["errors.tolerance"]), "all")
+// unfit returns the error with which the toolkit replaces the values that an encoder has refused, or nil if that would not help.
+func (t *task) unfit(c *table.Change, err error) error {
+	limits, isBeyond := encoding.LimitsOf(err)
+	if !isBeyond {
+		return nil
+	}
+
+	writesKey := t.cfg.StoresKeys || t.rows.envelopes != nil
+	unfit := &table.UnfitError{Table: c.Record.Topic, Limits: limits, Err: err, KeepsKey: !writesKey}
+	if limits.OnlyTimesOfDay && t.cfg.TimeType != "micros" {
+		unfit.Advice = "With time.type=micros, later files keep them as microseconds"
+		unfit.Remedy = connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: map[string]string{"time.type": "micros"}}
+	}
+	return unfit
 }
 
 // pendingRecord is a record that is about to be written.
@@ -148,8 +161,7 @@ func (t *task) write(ctx context.Context, r pendingRecord) error {
 	// The row is staged first, so that a record which failed before a restart fails again and is not taken for published.
 	f, offset := s.file, r.record.Original.Offset
 	if err := f.stage(r.row, r.record); err != nil {
-		t.fail(r.record, err)
-		return nil
+		return table.Reject(err)
 	}
 
 	isPublished, err := t.isPublished(ctx, s, offset)

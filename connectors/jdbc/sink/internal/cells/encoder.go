@@ -15,7 +15,6 @@ import (
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -66,20 +65,9 @@ func NewEncoder(db *sqldb.DB, f Field, c *Column) *Encoder {
 			e.element = NewEncoder(db, f, element)
 		}
 	case isDocument(f.Kind):
-		e.json = table.NewJSONEncoder(f.Type, table.JSONOptions{Override: likeKafkaConnect})
+		e.json = table.NewJSONEncoder(f.Type, table.JSONOptions{Override: table.LikeJSONConverter})
 	}
 	return e
-}
-
-// likeKafkaConnect writes the parts of a document that need no decoding as Kafka Connect's JsonConverter does.
-func likeKafkaConnect(_ string, t *table.Type) table.AppendFunc {
-	needsDecoding := func(t *table.Type) bool {
-		return (IsTemporal(t.Kind) && !t.IsText()) || t.Kind == table.Decimal && !t.HasScale || t.IsUnsigned
-	}
-	if t.Contains(needsDecoding) {
-		return nil
-	}
-	return jsonvalue.Format{NumericDecimals: true}.Limited(table.MaxJSONBytes).Append
 }
 
 // Field returns the field whose values the encoder gets.

@@ -1,4 +1,4 @@
-package lake
+package encoding
 
 import (
 	"fmt"
@@ -18,12 +18,12 @@ import (
 const (
 	topicColumn     = "__topic"
 	partitionColumn = "__partition"
-	offsetColumn    = "__offset"
+	OffsetColumn    = "__offset"
 	historyColumn   = "__history"
 )
 
 // originColumns follow the columns of the value, in this order.
-var originColumns = []string{topicColumn, partitionColumn, offsetColumn, historyColumn}
+var originColumns = []string{topicColumn, partitionColumn, OffsetColumn, historyColumn}
 
 const (
 	pageBytes          = 32 << 10  // of a column, before compression. A required column allocates it at once.
@@ -48,16 +48,12 @@ func (*fastSnappy) Encode(dst, src []byte) ([]byte, error) {
 	return s2.EncodeSnappy(dst[:cap(dst)], src), nil
 }
 
-func newParquetFormat(c *Config, codec string) *format {
-	return &format{
-		name:       parquetFormat,
-		extension:  ".parquet",
-		layouts:    &layouts{timesAreIntegers: c.TimeType == "micros", complete: checkColumnNames},
-		newEncoder: func(out io.Writer, l *layout) encoder { return newParquetEncoder(out, l, parquetCodecs[codec]) },
-	}
+// ParquetLayouts returns the layouts of Parquet files. With timesAreIntegers, times of day are microseconds.
+func ParquetLayouts(timesAreIntegers bool) *Layouts {
+	return &Layouts{timesAreIntegers: timesAreIntegers, complete: checkColumnNames}
 }
 
-func checkColumnNames(l *layout) error {
+func checkColumnNames(l *Layout) error {
 	for _, c := range l.columns {
 		if slices.Contains(originColumns, c.name) {
 			return fmt.Errorf("the value has a field %s, which names a column of the lake's own: rename it by a transform",
@@ -67,12 +63,12 @@ func checkColumnNames(l *layout) error {
 	return nil
 }
 
-func parquetSchema(l *layout) *parquet.Schema {
+func parquetSchema(l *Layout) *parquet.Schema {
 	root := newGroup(l.columns)
 	root.fields = append(root.fields,
 		&groupField{parquet.Encoded(parquet.String(), &parquet.RLEDictionary), topicColumn},
 		&groupField{parquet.Encoded(parquet.Int(32), &parquet.RLEDictionary), partitionColumn},
-		&groupField{parquet.Encoded(parquet.Int(64), &parquet.DeltaBinaryPacked), offsetColumn},
+		&groupField{parquet.Encoded(parquet.Int(64), &parquet.DeltaBinaryPacked), OffsetColumn},
 		&groupField{parquet.Encoded(parquet.String(), &parquet.RLEDictionary), historyColumn},
 	)
 	return parquet.NewSchema("record", root)
@@ -124,28 +120,29 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func newParquetEncoder(out io.Writer, l *layout, codec compress.Codec) *parquetEncoder {
+// NewParquet returns an encoder with the name of a codec. The file has the connector's version.
+func NewParquet(out io.Writer, l *Layout, codec, version string) Encoder {
 	e := &parquetEncoder{staged: newParquetRows(l), out: &countingWriter{w: out}}
 	e.writer = parquet.NewGenericWriter[any](e.out, parquetSchema(l),
-		parquet.Compression(codec),
+		parquet.Compression(parquetCodecs[codec]),
 		parquet.PageBufferSize(pageBytes),
 		parquet.DictionaryMaxBytes(maxDictionaryBytes),
 		parquet.DataPageStatistics(false), // would put whole values into page headers; the column index has short ones
-		parquet.CreatedBy("penstock", Version, "lake"),
+		parquet.CreatedBy("penstock", version, "lake"),
 	)
 	return e
 }
 
-func (e *parquetEncoder) stage(v connectapi.Value, r *connectapi.Record) error {
+func (e *parquetEncoder) Stage(v connectapi.Value, r *connectapi.Record) error {
 	return e.staged.add(v, &r.Original)
 }
 
-func (e *parquetEncoder) unstage() {
+func (e *parquetEncoder) Unstage() {
 	e.staged.removeLast()
 }
 
-// drain copies the staged rows into the buffers of the columns, and writes the row group if it has become large.
-func (e *parquetEncoder) drain() error {
+// Drain copies the staged rows into the buffers of the columns, and writes the row group if it has become large.
+func (e *parquetEncoder) Drain() error {
 	if e.staged.count == 0 {
 		return nil
 	}
@@ -159,28 +156,28 @@ func (e *parquetEncoder) drain() error {
 
 	e.buffered = e.writer.Size() - e.out.count
 	if e.buffered > maxRowGroupBytes {
-		return e.spill()
+		return e.Spill()
 	}
 	return nil
 }
 
-// spill writes the row group. Staged rows go into the next one.
-func (e *parquetEncoder) spill() error {
+// Spill writes the row group. Staged rows go into the next one.
+func (e *parquetEncoder) Spill() error {
 	e.buffered = 0
 	return e.writer.Flush()
 }
 
-func (e *parquetEncoder) memory() (fixed, buffered int64) {
+func (e *parquetEncoder) Memory() (fixed, buffered int64) {
 	return int64(len(e.staged.columns)) * columnOverhead, e.buffered
 }
 
-func (e *parquetEncoder) close(c contents) error {
-	if err := e.drain(); err != nil {
+func (e *parquetEncoder) Close(metadata []Metadata) error {
+	if err := e.Drain(); err != nil {
 		return err
 	}
 
-	for _, entry := range c.metadata() {
-		e.writer.SetKeyValueMetadata(entry.key, entry.value)
+	for _, entry := range metadata {
+		e.writer.SetKeyValueMetadata(entry.Key, entry.Value)
 	}
 	return e.closeWriter()
 }

@@ -1,4 +1,4 @@
-package lake
+package encoding
 
 import (
 	"cmp"
@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/linkedin/goavro/v2"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/avroname"
 )
 
@@ -37,23 +39,9 @@ type avroLogicalType struct {
 	isKnownToGoavro bool // then the name in a union is base.name
 }
 
-// avroLogicalTypes does not use local-timestamp-micros for Debezium's times without a zone, because DuckDB refuses a file
-// with that type. The property adjust-to-utc tells them apart, as in Iceberg.
-var avroLogicalTypes = map[string]avroLogicalType{
-	connectapi.DateName:      {"int", "date", true},
-	debeziumDate:             {"int", "date", true},
-	connectapi.TimeName:      {"int", "time-millis", true},
-	debeziumTime:             {"int", "time-millis", true},
-	debeziumMicroTime:        {"long", "time-micros", true},
-	connectapi.TimestampName: {"long", "timestamp-millis", true},
-	debeziumTimestamp:        {"long", "timestamp-millis", true},
-	debeziumMicroTimestamp:   {"long", "timestamp-micros", true},
-	debeziumNanoTimestamp:    {"long", "timestamp-nanos", false},
-}
-
 // addAvroSchema sets l.avro.
-func addAvroSchema(l *layout) error {
-	root := &column{name: valueColumn, schema: l.schema, kind: structKind, children: l.columns}
+func addAvroSchema(l *Layout) error {
+	root := &column{name: ValueColumn, schema: l.schema, typ: table.TypeOf(l.schema), kind: structKind, children: l.columns}
 	if l.isOneColumn {
 		root = l.columns[0]
 	}
@@ -193,7 +181,7 @@ func avroScalarType(c *column) (unionName string, definition any) {
 
 		properties := object{"type": logical.base, "logicalType": logical.name}
 		if strings.HasPrefix(logical.name, "timestamp-") {
-			properties["adjust-to-utc"] = c.schema.Name() == connectapi.TimestampName
+			properties["adjust-to-utc"] = c.typ.Kind == table.Instant
 		}
 		return unionName, properties
 	}
@@ -207,7 +195,7 @@ func avroScalarType(c *column) (unionName string, definition any) {
 		unionName = "boolean"
 	case int32Kind:
 		unionName = "int"
-	case int64Kind, scaledKind, timeKind:
+	case int64Kind, checkedKind:
 		unionName = "long"
 	case floatKind:
 		unionName = "float"
@@ -222,13 +210,23 @@ func avroScalarType(c *column) (unionName string, definition any) {
 }
 
 // avroLogicalType returns the logical type of a column of integers, if it has one.
+//
+// Times without a zone do not get local-timestamp-micros, because DuckDB refuses a file with that type. The property adjust-to-utc
+// tells them apart, as in Iceberg.
 func (c *column) avroLogicalType() (avroLogicalType, bool) {
-	logical, isLogical := avroLogicalTypes[c.schema.Name()]
-
-	wantedType := connectapi.TypeInt64
-	if logical.base == "int" {
-		wantedType = connectapi.TypeInt32
+	switch unit := c.typ.Unit; {
+	case c.kind == dateKind:
+		return avroLogicalType{"int", "date", true}, true
+	case c.isClock && unit == time.Millisecond:
+		return avroLogicalType{"int", "time-millis", true}, true
+	case c.isClock && unit == time.Microsecond:
+		return avroLogicalType{"long", "time-micros", true}, true
+	case c.kind != checkedKind || !c.typ.Kind.HasDate():
+		return avroLogicalType{}, false
+	case unit == time.Millisecond:
+		return avroLogicalType{"long", "timestamp-millis", true}, true
+	case unit == time.Microsecond:
+		return avroLogicalType{"long", "timestamp-micros", true}, true
 	}
-	isPlainTime := strings.HasPrefix(logical.name, "time-") && c.kind != timeKind // time.type=micros
-	return logical, isLogical && c.schema.Type() == wantedType && !isPlainTime
+	return avroLogicalType{"long", "timestamp-nanos", false}, true
 }

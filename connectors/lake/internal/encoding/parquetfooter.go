@@ -1,4 +1,4 @@
-package lake
+package encoding
 
 import (
 	"bytes"
@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// maxStatistics is the most bytes that the minimum and maximum of a column chunk may have together. The Java
+	// MaxStatistics is the most bytes that the minimum and maximum of a column chunk may have together. The Java
 	// implementation of Parquet has the same limit.
-	maxStatistics = 4096
+	MaxStatistics = 4096
 
 	// indexedBytes is how many bytes of a minimum or maximum the column index holds.
 	indexedBytes = parquet.DefaultColumnIndexSizeLimit
@@ -57,7 +57,7 @@ func removeLongStatistics(meta *parquetformat.FileMetaData) bool {
 		if len(stats.MaxValue) > indexedBytes && allOnes(stats.MaxValue[:indexedBytes]) {
 			wrongIndex = true
 		}
-		if len(stats.MinValue)+len(stats.MaxValue) > maxStatistics {
+		if len(stats.MinValue)+len(stats.MaxValue) > MaxStatistics {
 			stats.MinValue, stats.MaxValue = nil, nil
 			changed = true
 		}

@@ -1,4 +1,4 @@
-package lake
+package encoding
 
 import (
 	"encoding/binary"
@@ -17,7 +17,7 @@ import (
 // says in which list the value begins a new element. The definition level says how many of the optional and repeated
 // columns around it are not null or empty.
 type parquetRows struct {
-	layout  *layout
+	layout  *Layout
 	columns [][]parquet.Value // the leaves of the layout, and then originColumns
 	count   int               // rows that are staged
 	arena   []byte
@@ -30,7 +30,7 @@ type parquetRows struct {
 	history   []byte
 }
 
-func newParquetRows(l *layout) *parquetRows {
+func newParquetRows(l *Layout) *parquetRows {
 	return &parquetRows{
 		layout:     l,
 		columns:    make([][]parquet.Value, l.leaves+len(originColumns)),
@@ -71,7 +71,7 @@ func (r *parquetRows) reset() {
 	offsets := r.layout.leaves + offsetPosition
 	r.columns[offsets] = r.columns[offsets][:0]
 	for i := range r.layout.leaves {
-		clear(r.columns[i]) // the batch must not be kept (I6)
+		clear(r.columns[i]) // the batch must not be kept
 		r.columns[i] = r.columns[i][:0]
 	}
 	r.count = 0
@@ -82,7 +82,7 @@ func (r *parquetRows) reset() {
 	r.arena = r.arena[:0]
 }
 
-// add stages a value as a row. An error leaves the rows as they were (I5).
+// add stages a value as a row. An error leaves the rows as they were.
 func (r *parquetRows) add(v connectapi.Value, origin *connectapi.Origin) error {
 	for i := range r.lastStarts {
 		r.lastStarts[i] = len(r.columns[i])
@@ -129,7 +129,7 @@ func (r *parquetRows) addWhole(v connectapi.Value) error {
 		if err := r.addPresent(l.columns[0], &in, 0, 0); err != nil {
 			return err
 		}
-		return checkEnd(&in)
+		return CheckEnd(&in)
 	}
 
 	for _, c := range l.columns {
@@ -137,7 +137,7 @@ func (r *parquetRows) addWhole(v connectapi.Value) error {
 			return err
 		}
 	}
-	return checkEnd(&in)
+	return CheckEnd(&in)
 }
 
 // put stages a value of a leaf. A column's writer does not look at the column index of its values, so those without
@@ -196,8 +196,15 @@ func (r *parquetRows) addPresent(c *column, in *connectapi.Reader, rep, def int)
 		}
 		r.put(c.firstLeaf, parquet.Int32Value(int32(n)), rep, def)
 
-	case scaledKind, timeKind:
-		n, err := c.scaled(in.Int())
+	case dateKind:
+		n, err := c.checked(in.Int())
+		if err != nil {
+			return err
+		}
+		r.put(c.firstLeaf, parquet.Int32Value(int32(n)), rep, def)
+
+	case checkedKind:
+		n, err := c.checked(in.Int())
 		if err != nil {
 			return err
 		}
@@ -209,7 +216,7 @@ func (r *parquetRows) addPresent(c *column, in *connectapi.Reader, rep, def int)
 		return r.addElements(c, in, rep, def)
 
 	default:
-		b := in.Bytes()
+		b := c.readWhole(in)
 		if in.Err() != nil {
 			return in.Err()
 		}
@@ -266,12 +273,12 @@ func (r *parquetRows) addBytes(c *column, b []byte, rep, def int) error {
 		r.put(c.firstLeaf, parquet.Int64Value(micros), rep, def)
 
 	case decimalTextKind:
-		text, err := c.decimalText(b)
+		arena, err := c.appendText(r.arena, connectapi.NewValue(c.schema, b))
 		if err != nil {
 			return err
 		}
 		start := len(r.arena)
-		r.arena = append(r.arena, text...)
+		r.arena = arena
 		r.put(c.firstLeaf, parquet.ByteArrayValue(r.arena[start:]), rep, def)
 
 	default:

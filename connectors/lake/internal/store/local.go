@@ -1,4 +1,4 @@
-package lake
+package store
 
 import (
 	"context"
@@ -14,23 +14,32 @@ import (
 )
 
 const (
-	// unfinishedFolder has the files that are being written. It is in the lake, so that publishing is one link.
-	unfinishedFolder = ".unfinished"
+	// UnfinishedFolder has the files that are being written. It is in the lake, so that publishing is one link.
+	UnfinishedFolder = ".unfinished"
 
-	// maxDurableFolders bounds the folders that a localStore remembers.
+	// maxDurableFolders bounds the folders that a Local remembers.
 	maxDurableFolders = 1 << 14
 )
 
-// localStore keeps the lake in a folder. It belongs to one task.
-type localStore struct {
+// Local keeps the lake in a folder. It belongs to one task.
+type Local struct {
 	root           string
 	key            string          // of the configuration; errors name it
 	durableFolders map[string]bool // their entries in the folders above them are known to be durable
 	hasRoot        bool            // when it was last looked for
 }
 
-// check writes a file in the folder. If that does not exist yet, it writes one where the folder would be made.
-func (s *localStore) check(_ context.Context, options checkOptions) error {
+// NewLocal returns the store in a folder. Errors name the setting with the key.
+func NewLocal(root, key string) *Local { return &Local{root: root, key: key} }
+
+// Root returns the folder.
+func (s *Local) Root() string { return s.root }
+
+// Exists reports whether the folder was there at the last call of WasRemoved.
+func (s *Local) Exists() bool { return s.hasRoot }
+
+// Check writes a file in the folder. If that does not exist yet, it writes one where the folder would be made.
+func (s *Local) Check(_ context.Context, options CheckOptions) error {
 	dir, err := nearestFolder(s.root)
 	if err != nil {
 		return connectapi.ConfigError(s.key, err)
@@ -42,7 +51,7 @@ func (s *localStore) check(_ context.Context, options checkOptions) error {
 	}
 
 	var warning error
-	if options.needsLabels && setLabel(f, "check") != nil {
+	if options.NeedsLabels && setLabel(f, "check") != nil {
 		warning = &connectapi.ConfigWarning{
 			Key: s.key,
 			Text: fmt.Sprintf("the file system of %s has no extended attributes, "+
@@ -66,16 +75,16 @@ func nearestFolder(dir string) (string, error) {
 	return "", fmt.Errorf("looking for the folder: %w", err)
 }
 
-// wasRemoved reports whether the folder of the lake has disappeared since the last call.
-func (s *localStore) wasRemoved() bool {
+// WasRemoved reports whether the folder of the lake has disappeared since the last call.
+func (s *Local) WasRemoved() bool {
 	_, err := os.Stat(s.root)
 	isRemoved := s.hasRoot && errors.Is(err, fs.ErrNotExist)
 	s.hasRoot = err == nil
 	return isRemoved
 }
 
-func (s *localStore) create(tempPrefix string) (upload, error) {
-	dir := filepath.Join(s.root, unfinishedFolder)
+func (s *Local) Create(tempPrefix string) (Upload, error) {
+	dir := filepath.Join(s.root, UnfinishedFolder)
 	if err := makeFolders(dir); err != nil {
 		return nil, err
 	}
@@ -87,14 +96,14 @@ func (s *localStore) create(tempPrefix string) (upload, error) {
 	}
 	u := &localUpload{store: s, file: f}
 	if err := f.Chmod(0o644); err != nil {
-		return nil, errors.Join(fmt.Errorf("beginning a file: %w", err), u.discard())
+		return nil, errors.Join(fmt.Errorf("beginning a file: %w", err), u.Discard())
 	}
 	return u, nil
 }
 
-// open opens a file, and makes its name durable. The caller will take its rows for durable, but the task that published
+// Open opens a file, and makes its name durable. The caller will take its rows for durable, but the task that published
 // it may have been killed before it synced the folder.
-func (s *localStore) open(_ context.Context, path string) (storedFile, error) {
+func (s *Local) Open(_ context.Context, path string) (File, error) {
 	path = filepath.Join(s.root, filepath.FromSlash(path))
 	f, err := os.Open(path)
 	if err != nil {
@@ -121,7 +130,7 @@ type localFile struct {
 func (f *localFile) Size() int64   { return f.size }
 func (f *localFile) Label() string { return readLabel(f.File) }
 
-func (s *localStore) list(_ context.Context, prefix, _ string, each func(path string)) (err error) {
+func (s *Local) List(_ context.Context, prefix, _ string, each func(path string)) (err error) {
 	folder := prefix[:strings.LastIndexByte(prefix, '/')+1]
 	dir, err := os.Open(filepath.Join(s.root, filepath.FromSlash(folder)))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -150,8 +159,8 @@ func (s *localStore) list(_ context.Context, prefix, _ string, each func(path st
 	}
 }
 
-func (s *localStore) removeUnfinished(tempPrefixes map[string]bool) error {
-	dir := filepath.Join(s.root, unfinishedFolder)
+func (s *Local) RemoveUnfinished(tempPrefixes map[string]bool) error {
+	dir := filepath.Join(s.root, UnfinishedFolder)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -172,7 +181,7 @@ func (s *localStore) removeUnfinished(tempPrefixes map[string]bool) error {
 
 // makeDurableFolder makes a folder of the lake, and syncs those above it. It also syncs them if the folder exists, because
 // the task that made it may have been killed too early.
-func (s *localStore) makeDurableFolder(dir string) error {
+func (s *Local) makeDurableFolder(dir string) error {
 	if _, err := os.Stat(dir); err == nil && s.durableFolders[dir] {
 		return nil
 	}
@@ -198,7 +207,7 @@ func (s *localStore) makeDurableFolder(dir string) error {
 }
 
 type localUpload struct {
-	store    *localStore
+	store    *Local
 	file     *os.File
 	isSynced bool
 
@@ -211,8 +220,8 @@ func (u *localUpload) Write(b []byte) (int, error) {
 	return u.file.Write(b)
 }
 
-func (u *localUpload) publish(_ context.Context, path string, c contents) error {
-	if err := u.labelAndSync(c); err != nil {
+func (u *localUpload) Publish(_ context.Context, path string, label string) error {
+	if err := u.labelAndSync(label); err != nil {
 		return err
 	}
 
@@ -228,13 +237,13 @@ func (u *localUpload) publish(_ context.Context, path string, c contents) error 
 	return u.syncErr
 }
 
-func (u *localUpload) labelAndSync(c contents) error {
+func (u *localUpload) labelAndSync(label string) error {
 	if u.isSynced || u.syncErr != nil {
 		return u.syncErr
 	}
 
 	// Validation warns of a file system without labels.
-	if err := setLabel(u.file, c.label()); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err := setLabel(u.file, label); err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return fmt.Errorf("setting an extended attribute of file %s: %w", u.file.Name(), err)
 	}
 	if err := u.file.Sync(); err != nil {
@@ -245,7 +254,7 @@ func (u *localUpload) labelAndSync(c contents) error {
 	return nil
 }
 
-func (u *localUpload) discard() error {
+func (u *localUpload) Discard() error {
 	return errors.Join(u.file.Close(), removeIfExists(u.file.Name()))
 }
 

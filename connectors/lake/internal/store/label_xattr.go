@@ -1,6 +1,6 @@
 //go:build linux || darwin
 
-package lake
+package store
 
 import (
 	"errors"

@@ -1,14 +1,15 @@
-package lake
+package encoding
 
 import (
 	"fmt"
 	"math/big"
-	"slices"
 	"strconv"
+	"time"
 
 	"github.com/parquet-go/parquet-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // kind says how the values of a column are stored.
@@ -18,8 +19,8 @@ const (
 	boolKind kind = iota
 	int32Kind
 	int64Kind
-	scaledKind // an integer that is multiplied by the column's factor
-	timeKind   // like scaledKind, but it must be within a day
+	checkedKind // a time or an unsigned integer, which must be within the column's limits and is multiplied by its factor
+	dateKind    // like checkedKind, in 32 bits
 	floatKind
 	doubleKind
 	bytesKind
@@ -28,45 +29,27 @@ const (
 	decimal32Kind   // up to 9 digits
 	decimal64Kind   // up to 18 digits
 	decimal128Kind  // up to 38 digits
-	decimalTextKind // more digits, which are stored as text
+	decimalTextKind // more digits, or a scale for each value; they are stored as text
 	emptyStructKind // it is stored as the text {}, because Parquet has no group without columns
 	structKind
 	listKind
 	mapKind
 )
 
-// The names of Debezium's logical types.
-const (
-	debeziumDate           = "io.debezium.time.Date"
-	debeziumTime           = "io.debezium.time.Time"
-	debeziumMicroTime      = "io.debezium.time.MicroTime"
-	debeziumNanoTime       = "io.debezium.time.NanoTime"
-	debeziumTimestamp      = "io.debezium.time.Timestamp"
-	debeziumMicroTimestamp = "io.debezium.time.MicroTimestamp"
-	debeziumNanoTimestamp  = "io.debezium.time.NanoTimestamp"
-	debeziumZonedTimestamp = "io.debezium.time.ZonedTimestamp"
-	debeziumJSON           = "io.debezium.data.Json"
-)
-
-const (
-	// maxPrecision is the most digits of a decimal that readers of Parquet take.
-	maxPrecision = 38
-
-	secondsOfDay = 24 * 60 * 60
-	microsOfDay  = secondsOfDay * 1_000_000
-	nanosOfDay   = microsOfDay * 1000
-)
+// maxPrecision is the most digits of a decimal that readers of Parquet take.
+const maxPrecision = 38
 
 // column is a field of a value, at any depth. A column without children is a leaf, and is one column in a Parquet file.
 type column struct {
 	name       string
 	schema     *connectapi.Schema
+	typ        *table.Type
 	kind       kind
 	isOptional bool      // the key of a map never is, whatever its schema says
 	children   []*column // the fields of a struct, the element of a list, or the key and the value of a map
 
-	factor    int64 // for scaledKind and timeKind
-	dayLength int64 // for timeKind, in the unit that is stored
+	factor  int64 // for checkedKind and dateKind
+	isClock bool  // it holds only times of day
 
 	// These are for decimals.
 	precision int
@@ -90,22 +73,25 @@ type columnBuilder struct {
 }
 
 // field returns a column that is optional if its schema is.
-func (b *columnBuilder) field(name string, s *connectapi.Schema) (*column, error) {
-	c, err := b.required(name, s)
-	if err == nil && s.Optional() {
+func (b *columnBuilder) field(name string, t *table.Type) (*column, error) {
+	c, err := b.required(name, t)
+	if err == nil && t.Schema.Optional() {
 		c.isOptional, c.node = true, parquet.Optional(c.node)
 	}
 	return c, err
 }
 
 // required returns a column that holds no null.
-func (b *columnBuilder) required(name string, s *connectapi.Schema) (_ *column, err error) {
-	c := &column{name: name, schema: s, firstLeaf: b.leaves}
+func (b *columnBuilder) required(name string, t *table.Type) (_ *column, err error) {
+	c := &column{name: name, schema: t.Schema, typ: t, firstLeaf: b.leaves}
+	if t.Kind != table.Decimal && t.Unit == 0 && !t.IsText() && !t.IsUnsigned { // such as a time in a struct, which stays one
+		c.typ = table.PhysicalTypeOf(t.Schema)
+	}
 
 	switch {
-	case s.Type() == connectapi.TypeStruct && len(s.Fields()) > 0:
+	case c.typ.Kind == table.Struct && len(t.Fields) > 0:
 		err = b.makeStruct(c)
-	case s.Type() == connectapi.TypeArray || s.Type() == connectapi.TypeMap:
+	case c.typ.Kind == table.Array || c.typ.Kind == table.Map:
 		err = b.makeListOrMap(c)
 	default:
 		err = b.makeLeaf(c)
@@ -117,8 +103,8 @@ func (b *columnBuilder) required(name string, s *connectapi.Schema) (_ *column, 
 }
 
 func (b *columnBuilder) makeStruct(c *column) error {
-	for _, field := range c.schema.Fields() {
-		child, err := b.field(field.Name, field.Schema)
+	for _, field := range c.typ.Fields {
+		child, err := b.field(field.Name, field.Type)
 		if err != nil {
 			return err
 		}
@@ -135,7 +121,7 @@ func (b *columnBuilder) makeListOrMap(c *column) error {
 	c.repetitionLevel = b.repetitionLevel
 
 	if c.schema.Type() == connectapi.TypeArray {
-		element, err := b.field("element", c.schema.Elem())
+		element, err := b.field("element", c.typ.Elem)
 		if err != nil {
 			return err
 		}
@@ -143,11 +129,11 @@ func (b *columnBuilder) makeListOrMap(c *column) error {
 		return nil
 	}
 
-	key, err := b.required("key", c.schema.Keys())
+	key, err := b.required("key", c.typ.Key)
 	if err != nil {
 		return err
 	}
-	value, err := b.field("value", c.schema.Elem())
+	value, err := b.field("value", c.typ.Elem)
 	if err != nil {
 		return err
 	}
@@ -156,7 +142,7 @@ func (b *columnBuilder) makeListOrMap(c *column) error {
 }
 
 func (b *columnBuilder) makeLeaf(c *column) error {
-	if c.schema.Name() == connectapi.DecimalName && c.schema.Type() == connectapi.TypeBytes {
+	if c.typ.Kind == table.Decimal {
 		return makeDecimal(c)
 	}
 	if b.makeLogical(c) {
@@ -190,53 +176,42 @@ func (b *columnBuilder) makeLeaf(c *column) error {
 	return nil
 }
 
-// makeLogical gives a leaf the logical type that its schema names. It returns false if the name is not known, or belongs
-// to another base type.
+// makeLogical gives a leaf the logical type of Parquet for its kind, and reports whether there is one.
 func (b *columnBuilder) makeLogical(c *column) bool {
-	const utc, withoutZone = true, false
-	is := func(base connectapi.Type, names ...string) bool {
-		return c.schema.Type() == base && slices.Contains(names, c.schema.Name())
+	t, unit := c.typ, parquet.TimeUnit(parquet.Microsecond)
+	c.factor = max(int64(t.Unit/time.Microsecond), 1)
+	if t.Unit == time.Nanosecond {
+		unit = parquet.Nanosecond
 	}
 
 	switch {
-	case is(connectapi.TypeInt32, connectapi.DateName, debeziumDate):
-		c.kind, c.node = int32Kind, parquet.Date()
-	case is(connectapi.TypeInt32, connectapi.TimeName, debeziumTime):
-		b.makeTime(c, 1000)
-	case is(connectapi.TypeInt64, debeziumMicroTime):
-		b.makeTime(c, 1)
-	case is(connectapi.TypeInt64, debeziumNanoTime):
-		c.kind, c.node = timeKind, parquet.TimeAdjusted(parquet.Nanosecond, withoutZone)
-		c.factor, c.dayLength = 1, nanosOfDay
-	case is(connectapi.TypeInt64, connectapi.TimestampName):
-		c.kind, c.factor, c.node = scaledKind, 1000, parquet.TimestampAdjusted(parquet.Microsecond, utc)
-	case is(connectapi.TypeInt64, debeziumTimestamp):
-		c.kind, c.factor, c.node = scaledKind, 1000, parquet.TimestampAdjusted(parquet.Microsecond, withoutZone)
-	case is(connectapi.TypeInt64, debeziumMicroTimestamp):
-		c.kind, c.node = int64Kind, parquet.TimestampAdjusted(parquet.Microsecond, withoutZone)
-	case is(connectapi.TypeInt64, debeziumNanoTimestamp):
-		c.kind, c.node = int64Kind, parquet.TimestampAdjusted(parquet.Nanosecond, withoutZone)
-	case is(connectapi.TypeString, debeziumZonedTimestamp):
-		c.kind, c.node = zonedKind, parquet.TimestampAdjusted(parquet.Microsecond, utc)
-	case is(connectapi.TypeString, debeziumJSON):
+	case t.Kind == table.JSON:
 		c.kind, c.node = stringKind, parquet.JSON()
+	case t.Kind == table.Instant && t.IsText():
+		c.kind, c.node = zonedKind, parquet.TimestampAdjusted(unit, true)
+	case t.IsUnsigned, t.Kind == table.Time && t.Unit >= time.Microsecond && b.timesAreIntegers:
+		c.kind, c.node = checkedKind, parquet.Int(64)
+	case t.Unit == 0:
+		return false
+	case t.Kind == table.Date:
+		c.kind, c.factor, c.node = dateKind, 1, parquet.Date()
+	case t.Kind == table.Time:
+		c.kind, c.isClock, c.node = checkedKind, true, parquet.TimeAdjusted(unit, false)
+	case t.Kind.HasDate():
+		c.kind, c.node = checkedKind, parquet.TimestampAdjusted(unit, t.Kind == table.Instant)
 	default:
+		c.typ = table.PhysicalTypeOf(t.Schema)
 		return false
 	}
 	return true
 }
 
-// makeTime makes a column for a time of day, whose unit has a number of microseconds.
-func (b *columnBuilder) makeTime(c *column, unitMicros int64) {
-	c.factor = unitMicros
-	if b.timesAreIntegers {
-		c.kind, c.node = scaledKind, parquet.Int(64)
-		return
-	}
-	c.kind, c.dayLength, c.node = timeKind, microsOfDay, parquet.TimeAdjusted(parquet.Microsecond, false)
-}
-
 func makeDecimal(c *column) (err error) {
+	if c.schema.Type() == connectapi.TypeStruct {
+		c.kind, c.node = decimalTextKind, parquet.String()
+		return nil
+	}
+
 	if c.scale, err = c.schema.Scale(); err != nil {
 		return fmt.Errorf("field %s: %w", c.name, err)
 	}

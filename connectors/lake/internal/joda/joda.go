@@ -1,4 +1,5 @@
-package lake
+// Package joda formats times with the patterns of Joda-Time, in which the Java connectors name folders.
+package joda
 
 import (
 	"fmt"
@@ -6,25 +7,27 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
-// joda is a pattern of Joda-Time, the language of path.format: its letters differ from java.time's (YYYY is the year of
+// Pattern is a pattern of Joda-Time, the language of path.format: its letters differ from java.time's (YYYY is the year of
 // era, not the week's year).
-type joda struct {
-	parts []jodaPart
+type Pattern struct {
+	parts []part
 }
 
-type jodaPart struct {
+type part struct {
 	literal string
 	letter  byte // 0: literal
 	count   int
 }
 
-const jodaLetters = "GCYxweEyDMdaKhHkmsSzZ"
+const letters = "GCYxweEyDMdaKhHkmsSzZ"
 
-// parseJoda reads a pattern; an error names the letter.
-func parseJoda(pattern string) (*joda, error) {
-	p := &joda{}
+// Parse reads a pattern; an error names the letter.
+func Parse(pattern string) (*Pattern, error) {
+	p := &Pattern{}
 	for i := 0; i < len(pattern); {
 		c := pattern[i]
 		switch {
@@ -33,29 +36,29 @@ func parseJoda(pattern string) (*joda, error) {
 			if err != nil {
 				return nil, err
 			}
-			p.parts = append(p.parts, jodaPart{literal: text})
+			p.parts = append(p.parts, part{literal: text})
 			i += n
 		case c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z':
 			n := 1
 			for i+n < len(pattern) && pattern[i+n] == c {
 				n++
 			}
-			if strings.IndexByte(jodaLetters, c) < 0 {
+			if strings.IndexByte(letters, c) < 0 {
 				return nil, fmt.Errorf("the letter %q at place %d means nothing: text stands in single quotes", c, i+1)
 			}
-			p.parts = append(p.parts, jodaPart{letter: c, count: n})
+			p.parts = append(p.parts, part{letter: c, count: n})
 			i += n
 		default:
-			p.parts = append(p.parts, jodaPart{literal: string(c)})
+			p.parts = append(p.parts, part{literal: string(c)})
 			i++
 		}
 	}
 	return p, nil
 }
 
-// hasWords reports whether the pattern prints words, such as the names of months, which depend on the language.
-func (p *joda) hasWords() bool {
-	return slices.ContainsFunc(p.parts, func(part jodaPart) bool {
+// HasWords reports whether the pattern prints words, such as the names of months, which depend on the language.
+func (p *Pattern) HasWords() bool {
+	return slices.ContainsFunc(p.parts, func(part part) bool {
 		return strings.IndexByte("GEa", part.letter) >= 0 || (part.letter == 'M' && part.count >= 3)
 	})
 }
@@ -81,8 +84,8 @@ func quoted(s string) (text string, n int, err error) {
 	return "", 0, fmt.Errorf("a single quote is not closed: %.50q", s)
 }
 
-// format writes local, a wall clock's time as if in UTC; at is the moment, in its zone.
-func (p *joda) format(local, at time.Time) string {
+// Format writes local, a wall clock's time as if in UTC; at is the moment, in its zone.
+func (p *Pattern) Format(local, at time.Time) string {
 	var b []byte
 	for _, x := range p.parts {
 		if x.letter == 0 {
@@ -94,7 +97,7 @@ func (p *joda) format(local, at time.Time) string {
 	return string(b)
 }
 
-func (x jodaPart) append(b []byte, t, at time.Time) []byte {
+func (x part) append(b []byte, t, at time.Time) []byte {
 	weekOf, week := t.ISOWeek()
 	switch x.letter {
 	case 'G':
@@ -129,7 +132,7 @@ func (x jodaPart) append(b []byte, t, at time.Time) []byte {
 	return x.clock(b, t, at)
 }
 
-func (x jodaPart) clock(b []byte, t, at time.Time) []byte {
+func (x part) clock(b []byte, t, at time.Time) []byte {
 	switch h := t.Hour(); x.letter {
 	case 'a':
 		return append(b, t.Format("PM")...)
@@ -152,15 +155,15 @@ func (x jodaPart) clock(b []byte, t, at time.Time) []byte {
 		}
 		return append(b, digits[:x.count]...)
 	case 'z':
-		return appendEscaped(b, at.Format("MST"))
+		return store.AppendEscaped(b, at.Format("MST"))
 	default: // Z
 		switch x.count {
 		case 1:
 			return append(b, at.Format("-0700")...)
 		case 2:
-			return appendEscaped(b, at.Format("-07:00"))
+			return store.AppendEscaped(b, at.Format("-07:00"))
 		}
-		return appendEscaped(b, at.Location().String())
+		return store.AppendEscaped(b, at.Location().String())
 	}
 }
 

@@ -1,4 +1,4 @@
-package lake
+package encoding
 
 import (
 	"bytes"
@@ -23,15 +23,14 @@ const (
 	avroEncoderOverhead = 16 << 10
 )
 
-func newAvroFormat(c *Config) *format {
-	return &format{
-		name:      avroFormat,
-		extension: ".avro",
-		layouts:   &layouts{timesAreIntegers: c.TimeType == "micros", complete: addAvroSchema},
-		newEncoder: func(out io.Writer, l *layout) encoder {
-			return &avroEncoder{out: out, schema: l.avro, compression: c.AvroCodec}
-		},
-	}
+// AvroLayouts is like ParquetLayouts for Avro files.
+func AvroLayouts(timesAreIntegers bool) *Layouts {
+	return &Layouts{timesAreIntegers: timesAreIntegers, complete: addAvroSchema}
+}
+
+// NewAvro returns an encoder with the name of a codec.
+func NewAvro(out io.Writer, l *Layout, codec string) Encoder {
+	return &avroEncoder{out: out, schema: l.avro, compression: codec}
 }
 
 // avroEncoder writes an Avro container file with goavro. That library checks few values, and finds a wrong one only when
@@ -47,7 +46,7 @@ type avroEncoder struct {
 	rowMemory   int64 // of the row that was staged last
 }
 
-func (e *avroEncoder) stage(v connectapi.Value, _ *connectapi.Record) error {
+func (e *avroEncoder) Stage(v connectapi.Value, _ *connectapi.Record) error {
 	e.rowMemory = int64(len(v.Encoded()))
 	row, err := e.convertWhole(v)
 	if err != nil {
@@ -59,20 +58,20 @@ func (e *avroEncoder) stage(v connectapi.Value, _ *connectapi.Record) error {
 	return nil
 }
 
-func (e *avroEncoder) unstage() {
+func (e *avroEncoder) Unstage() {
 	e.block = e.block[:len(e.block)-1]
 	e.blockMemory -= e.rowMemory
 }
 
-func (e *avroEncoder) drain() error {
+func (e *avroEncoder) Drain() error {
 	if e.blockMemory < maxAvroBlockMemory {
 		return nil
 	}
-	return e.spill()
+	return e.Spill()
 }
 
-// spill writes the rows as a block.
-func (e *avroEncoder) spill() (err error) {
+// Spill writes the rows as a block.
+func (e *avroEncoder) Spill() (err error) {
 	if len(e.block) == 0 {
 		return nil
 	}
@@ -95,12 +94,12 @@ func (e *avroEncoder) spill() (err error) {
 	return err
 }
 
-func (e *avroEncoder) memory() (fixed, buffered int64) {
+func (e *avroEncoder) Memory() (fixed, buffered int64) {
 	return avroEncoderOverhead, e.blockMemory
 }
 
-func (e *avroEncoder) close(contents) error {
-	return e.spill()
+func (e *avroEncoder) Close([]Metadata) error {
+	return e.Spill()
 }
 
 // convertWhole converts the value of a record.
@@ -119,7 +118,7 @@ func (e *avroEncoder) convertWhole(v connectapi.Value) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return row, checkEnd(&in)
+	return row, CheckEnd(&in)
 }
 
 // convertNested converts a value that is part of another one, and may be null.
@@ -150,7 +149,7 @@ func (e *avroEncoder) convert(n *avroNode, in *connectapi.Reader) (value any, er
 		return in.Float32(), nil
 	case doubleKind:
 		return in.Float64(), nil
-	case int32Kind, int64Kind, scaledKind, timeKind:
+	case int32Kind, int64Kind, checkedKind, dateKind:
 		return avroInteger(n.column, in.Int())
 	case emptyStructKind:
 		return "{}", nil
@@ -159,7 +158,7 @@ func (e *avroEncoder) convert(n *avroNode, in *connectapi.Reader) (value any, er
 	case listKind, mapKind:
 		value, err = e.convertElements(n, in)
 	default:
-		b := in.Bytes()
+		b := n.readWhole(in)
 		if in.Err() != nil {
 			return nil, in.Err()
 		}
@@ -234,16 +233,11 @@ func avroInteger(c *column, n int64) (any, error) {
 		return n, nil
 	}
 
-	if _, isLogical := c.avroLogicalType(); !isLogical {
-		return c.scaled(n) // time.type=micros, or nanoseconds of a day
-	}
-
-	// The logical types of Avro have the unit of the schema.
-	if c.kind == timeKind {
-		_, err := c.scaled(n) // it must be within a day
+	scaled, err := c.checked(n)
+	if _, isLogical := c.avroLogicalType(); isLogical { // those have the unit of the schema
 		return n, err
 	}
-	return n, nil
+	return scaled, err
 }
 
 // avroBytes converts a value whose schema has the type string or bytes.
@@ -259,7 +253,8 @@ func avroBytes(c *column, b []byte) (any, error) {
 	case zonedKind:
 		return c.zonedMicros(b)
 	case decimalTextKind:
-		return c.decimalText(b)
+		text, err := c.appendText(nil, connectapi.NewValue(c.schema, b))
+		return string(text), err
 	}
 
 	unscaled := connectapi.ParseUnscaled(b)

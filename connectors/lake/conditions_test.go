@@ -18,13 +18,13 @@ func (h *harness) wantInStatus(texts ...string) {
 func TestTheWarningOfAChangedTypeNamesEachTopic(t *testing.T) {
 	h := newHarness(t, "location", t.TempDir(), "format.class", "CsvFormat")
 
-	for i := range maxNamedTopics + 1 {
+	for i := range 11 {
 		for offset, value := range []string{`{"a":1}`, `{"a":"text"}`, `{"a":true}`} {
 			h.write(rec{topic: fmt.Sprint("t", i), offset: int64(offset), value: value})
 		}
 	}
 
-	h.wantInStatus("offset 1 of t0-0 and at offset 1 of t1-0", "t9-0 and in further topics does not fit")
+	h.wantInStatus(codeMixedTypes+": the JSON at offset 1 of t0-0", "offset 1 of t10-0 does not fit")
 }
 
 func TestTheStatusWarnsIfAnotherConnectorHasWrittenTheRecords(t *testing.T) {
@@ -53,7 +53,7 @@ func TestTheStatusWarnsIfAnotherConnectorHasWrittenTheRecords(t *testing.T) {
 
 				wantNames(t, dir, "t/partition=0/t+0+0000000000."+format)
 				if c.warns {
-					second.wantInStatus("warning: lasting: connector a has written records of topic t")
+					second.wantInStatus(codeSharedLocation + ": connector a has written records of topic t")
 				} else if second.host.activity != "" {
 					t.Errorf("the status says %q", second.host.activity)
 				}

@@ -1,15 +1,18 @@
-package lake
+package encoding
 
-import connectapi "github.com/penstockio/penstock/connect-api"
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+)
 
-// valueColumn is the name of the only column of a value that is not a struct.
-const valueColumn = "value"
+// ValueColumn is the name of the only column of a value that is not a struct.
+const ValueColumn = "value"
 
 // maxCachedSchemas bounds what is remembered about schemas. A source may make a new one for every record.
 const maxCachedSchemas = 1 << 12
 
-// layout says how the values of one schema become columns.
-type layout struct {
+// Layout says how the values of one schema become columns.
+type Layout struct {
 	schema      *connectapi.Schema
 	columns     []*column // one for each field of a struct
 	isOneColumn bool      // the whole value is the only column
@@ -19,17 +22,18 @@ type layout struct {
 }
 
 // newLayout returns the layout of a schema. If timesAreIntegers is set, times of day are microseconds (time.type).
-func newLayout(s *connectapi.Schema, timesAreIntegers bool) (*layout, error) {
+func newLayout(s *connectapi.Schema, timesAreIntegers bool) (*Layout, error) {
 	b := columnBuilder{timesAreIntegers: timesAreIntegers}
 
-	if s.Type() != connectapi.TypeStruct || len(s.Fields()) == 0 {
-		c, err := b.required(valueColumn, s)
-		return &layout{schema: s, columns: []*column{c}, isOneColumn: true, leaves: b.leaves}, err
+	t := table.TypeOf(s)
+	if s.Type() != connectapi.TypeStruct || len(s.Fields()) == 0 || t.Kind == table.Decimal {
+		c, err := b.required(ValueColumn, t)
+		return &Layout{schema: s, columns: []*column{c}, isOneColumn: true, leaves: b.leaves}, err
 	}
 
-	l := &layout{schema: s}
-	for _, field := range s.Fields() {
-		c, err := b.field(field.Name, field.Schema)
+	l := &Layout{schema: s}
+	for _, field := range t.Fields {
+		c, err := b.field(field.Name, field.Type)
 		if err != nil {
 			return nil, err
 		}
@@ -39,28 +43,28 @@ func newLayout(s *connectapi.Schema, timesAreIntegers bool) (*layout, error) {
 	return l, nil
 }
 
-// equals reports whether two layouts of a format are the same. Both are nil if it has no columns.
-func (l *layout) equals(other *layout) bool {
+// Equals reports whether two layouts of a format are the same. Both are nil if it has no columns.
+func (l *Layout) Equals(other *Layout) bool {
 	return l == other || l.schema.Equal(other.schema)
 }
 
-// layouts remembers the layouts of one format, and why a schema has none.
-type layouts struct {
+// Layouts remembers the layouts of one format, and why a schema has none. The zero value is for CSV.
+type Layouts struct {
 	timesAreIntegers bool
 
 	// complete adds to a new layout what the format needs, or says why the format can't write it. It may be nil.
-	complete func(l *layout) error
+	complete func(l *Layout) error
 
 	bySchema map[*connectapi.Schema]layoutOrError
 }
 
 type layoutOrError struct {
-	layout *layout
+	layout *Layout
 	err    error
 }
 
-// of returns the layout of a schema.
-func (ls *layouts) of(s *connectapi.Schema) (*layout, error) {
+// Of returns the layout of a schema.
+func (ls *Layouts) Of(s *connectapi.Schema) (*Layout, error) {
 	if known, isKnown := ls.bySchema[s]; isKnown {
 		return known.layout, known.err
 	}

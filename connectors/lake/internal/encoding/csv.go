@@ -1,0 +1,107 @@
+package encoding
+
+import (
+	"bytes"
+	"encoding/base64"
+	"io"
+	"strconv"
+	"unicode/utf8"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// NewCSV returns an encoder for the format of RFC 4180, with the names of the columns in the first line. A null is nothing, and an
+// empty string is "".
+func NewCSV(out io.Writer, l *Layout) Encoder {
+	line := &csvLine{layout: l, documents: map[*column]*table.JSONEncoder{}}
+	return NewLines(out, LineSyntax{AppendLine: line.append, Start: csvHeader(l), Between: "\n", End: "\n"})
+}
+
+func csvHeader(l *Layout) string {
+	var header []byte
+	for i, c := range l.columns {
+		if i > 0 {
+			header = append(header, ',')
+		}
+		header = appendCSVText(header, []byte(c.name))
+	}
+	return string(header) + "\n"
+}
+
+// csvLine writes the values of one layout.
+type csvLine struct {
+	layout    *Layout
+	documents map[*column]*table.JSONEncoder
+	text      []byte // of the present cell
+}
+
+func (l *csvLine) append(dst []byte, v connectapi.Value, _ *connectapi.Record) (_ []byte, err error) {
+	if l.layout.isOneColumn {
+		return l.appendCell(dst, l.layout.columns[0], v)
+	}
+
+	in := v.Reader()
+	for i, c := range l.layout.columns {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		if dst, err = l.appendCell(dst, c, in.Value(c.schema)); err != nil {
+			return nil, err
+		}
+	}
+	return dst, CheckEnd(&in)
+}
+
+func (l *csvLine) appendCell(dst []byte, c *column, v connectapi.Value) (_ []byte, err error) {
+	if v.IsNull() {
+		return dst, nil
+	}
+
+	if l.text, err = l.appendCellText(l.text[:0], c, v); err != nil {
+		return nil, err
+	}
+	if !utf8.Valid(l.text) {
+		return nil, c.utf8Error(l.text)
+	}
+	return appendCSVText(dst, l.text), nil
+}
+
+// appendCellText appends a value that is not null. Dates and times follow ISO 8601, bytes are in base64, and arrays, maps
+// and structs are JSON.
+func (l *csvLine) appendCellText(dst []byte, c *column, v connectapi.Value) ([]byte, error) {
+	switch c.kind {
+	case stringKind, zonedKind:
+		return append(dst, v.Encoded()...), nil
+	case bytesKind:
+		return base64.StdEncoding.AppendEncode(dst, v.Encoded()), nil
+	case floatKind:
+		n, err := v.Float64()
+		return strconv.AppendFloat(dst, n, 'g', -1, 32), err
+	case doubleKind:
+		n, err := v.Float64()
+		return strconv.AppendFloat(dst, n, 'g', -1, 64), err
+	case structKind, emptyStructKind, listKind, mapKind:
+		if l.documents[c] == nil {
+			l.documents[c] = table.NewJSONEncoder(c.typ, table.JSONOptions{Override: table.LikeJSONConverter})
+		}
+		return l.documents[c].Append(dst, v)
+	}
+	return c.appendText(dst, v)
+}
+
+// appendCSVText appends the text of a cell, in quotes if it needs them.
+func appendCSVText(dst, text []byte) []byte {
+	if len(text) > 0 && !bytes.ContainsAny(text, ",\"\r\n") {
+		return append(dst, text...)
+	}
+
+	dst = append(dst, '"')
+	for _, c := range text {
+		if c == '"' {
+			dst = append(dst, '"')
+		}
+		dst = append(dst, c)
+	}
+	return append(dst, '"')
+}
