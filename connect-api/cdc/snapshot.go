@@ -85,10 +85,15 @@ func (d *Driver) pause(ctx context.Context, key string, length time.Duration) {
 // takeNextSnapshot reads the tables of a blocking snapshot, or those that an interrupted snapshot has left.
 func (d *Driver) takeNextSnapshot(ctx context.Context) error {
 	snapshot, err := d.db.NextSnapshot(ctx)
-	if err != nil || snapshot == nil {
+	switch hasJobs := len(d.state.ConsistentJobs) > 0; {
+	case err != nil:
 		return err
-	}
-	if len(d.state.ConsistentJobs) == 0 {
+	case snapshot == nil:
+		if hasJobs { // the source may be asked again at once
+			wait.Sleep(ctx, idleWait)
+		}
+		return nil
+	case !hasJobs:
 		snapshot.Close()
 		return nil
 	}

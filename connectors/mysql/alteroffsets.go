@@ -5,28 +5,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
+	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
 const offsetFormAdvice = `An offset looks like {"file": "binlog.000012", "pos": 4}`
 
 // offsetsAt implements [connectapi.Source.OffsetsAt].
-func offsetsAt(ctx context.Context, cfg Config, at time.Time) ([]connectapi.Position, error) {
-	s, err := newSettings(cfg)
+func offsetsAt(ctx context.Context, cfg config.Config, at time.Time) ([]connectapi.Position, error) {
+	s, err := config.New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := server.Connect(ctx, &s.connection)
+	conn, err := server.Connect(ctx, &s.Connection)
 	if err != nil {
 		return nil, err
 	}
@@ -37,11 +36,11 @@ func offsetsAt(ctx context.Context, cfg Config, at time.Time) ([]connectapi.Posi
 		return nil, err
 	}
 
-	o := offset{seconds: cmp.Or(at, time.Now()).Unix(), extension: extension{SnapshotState: cdc.NewSnapshotState()}}
-	if err := o.placeAt(boundary, conn); err != nil {
+	o := offsets.Offset{Seconds: cmp.Or(at, time.Now()).Unix(), Extension: offsets.Extension{SnapshotState: cdc.NewSnapshotState()}}
+	if err := o.PlaceAt(boundary, conn); err != nil {
 		return nil, err
 	}
-	return []connectapi.Position{{Partition: s.Partition(), Offset: o.encode()}}, nil
+	return []connectapi.Position{{Partition: s.Partition(), Offset: o.Stored()}}, nil
 }
 
 func boundaryAtTimeOrEnd(ctx context.Context, conn *server.Conn, at time.Time) (server.Boundary, error) {
@@ -58,7 +57,7 @@ func boundaryAtTimeOrEnd(ctx context.Context, conn *server.Conn, at time.Time) (
 
 // alterOffsets implements [connectapi.Source.AlterOffsets]. The server stores no offsets, so it only checks them.
 // Deleting needs no server, and is also allowed for the partition of an earlier topic.prefix.
-func alterOffsets(ctx context.Context, cfg Config, to []connectapi.Position, _ bool) (bool, error) {
+func alterOffsets(ctx context.Context, cfg config.Config, to []connectapi.Position, _ bool) (bool, error) {
 	for _, position := range to {
 		if position.Offset == "" {
 			continue
@@ -70,8 +69,8 @@ func alterOffsets(ctx context.Context, cfg Config, to []connectapi.Position, _ b
 	return true, nil
 }
 
-func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) error {
-	s, err := newSettings(cfg)
+func checkNewOffset(ctx context.Context, cfg config.Config, to connectapi.Position) error {
+	s, err := config.New(cfg)
 	if err != nil {
 		return err
 	}
@@ -84,62 +83,36 @@ func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) err
 
 	fields, err := to.Offset.Fields()
 	if err == nil {
-		err = checkOffsetFields(fields)
+		err = offsets.CheckFields(fields)
 	}
 	if err != nil {
 		return fmt.Errorf("reading the offset: %w. %s", err, offsetFormAdvice)
 	}
 
-	conn, err := server.Connect(ctx, &s.connection)
+	conn, err := server.Connect(ctx, &s.Connection)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 
-	o, err := decodeOffset(to.Offset, conn.ParseGTIDs)
+	o, err := offsets.Decode(to.Offset, conn.ParseGTIDs)
 	if err != nil {
 		return fmt.Errorf("reading the offset: %w. %s%s", err, offsetFormAdvice, adviceForGTIDs(ctx, conn, &o))
 	}
 	if err := checkUnfinishedSnapshots(&o, fields); err != nil {
 		return err
 	}
-	if err := s.checkAgainstLog(ctx, conn, &o); err != nil {
+	if err := checkAgainstLog(ctx, s, conn, &o); err != nil {
 		return fmt.Errorf("%w%s", err, adviceForGTIDs(ctx, conn, &o))
-	}
-	return nil
-}
-
-// checkOffsetFields finds the mistakes that decodeOffset tolerates.
-func checkOffsetFields(fields relational.OffsetFields) error {
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		switch name {
-		case "file", "gtids", "snapshot", "snapshot_completed", "penstock", "penstock_snapshot", "penstock_incremental":
-		case "pos", "ts_sec", "server_id", "event", "row":
-			if _, err := strconv.ParseUint(fields.Text(name), 10, 63); err != nil && fields[name] != nil {
-				return fmt.Errorf("%s is %q, but must be a whole number that is not negative", name, fields.Text(name))
-			}
-		default:
-			isFromDebezium := strings.HasPrefix(name, "transaction_") || strings.HasPrefix(name, "incremental_snapshot_")
-			if !isFromDebezium {
-				return fmt.Errorf("the field %q is not known", name)
-			}
-		}
-	}
-
-	if fields["file"] != nil && fields["pos"] == nil {
-		return errors.New("it has no pos")
-	}
-	if fields["penstock"] != nil && (fields.Number("event") > 0 || fields.Number("row") > 0) {
-		return errors.New("event and row have no effect unless the field penstock is left out")
 	}
 	return nil
 }
 
 // checkUnfinishedSnapshots refuses to take a snapshot to another position. Its jobs follow the renames in the log, and
 // the rows that it has sent rely on the changes after them.
-func checkUnfinishedSnapshots(o *offset, fields relational.OffsetFields) error {
+func checkUnfinishedSnapshots(o *offsets.Offset, fields relational.OffsetFields) error {
 	hasJobs := fields["penstock_snapshot"] != nil || fields["penstock_incremental"] != nil
-	if o.hasUnfinishedSnapshot || hasJobs && o.History == "" {
+	if o.HasUnfinishedSnapshot || hasJobs && o.History == "" {
 		return errors.New("the offset is in the middle of a snapshot, which cannot go on from another position. " +
 			"Let it finish, or reset the offsets to begin it again. To give it up, send only file and pos, " +
 			"and load the missing tables with `penstock connector snapshot`")
@@ -148,38 +121,38 @@ func checkUnfinishedSnapshots(o *offset, fields relational.OffsetFields) error {
 }
 
 // checkAgainstLog returns an error unless all fields of an offset describe the same boundary of the server's log.
-func (s *settings) checkAgainstLog(ctx context.Context, conn *server.Conn, o *offset) error {
-	boundary, err := s.requireBoundary(ctx, conn, o.position)
+func checkAgainstLog(ctx context.Context, s *config.Settings, conn *server.Conn, o *offsets.Offset) error {
+	boundary, err := requireBoundary(ctx, s, conn, o.Position)
 	if err != nil {
 		return err
 	}
 
-	if o.gtids != nil && (boundary.GTIDs == nil || !o.gtids.Equal(boundary.GTIDs)) {
+	if o.GTIDs != nil && (boundary.GTIDs == nil || !o.GTIDs.Equal(boundary.GTIDs)) {
 		return fmt.Errorf("gtids is %q, but at %s the log has reached %q. To go by file and pos, leave gtids out",
-			o.gtids, o.position, boundary.GTIDs)
+			o.GTIDs, o.Position, boundary.GTIDs)
 	}
 	if o.Fingerprint.Start == 0 {
 		return nil
 	}
 
 	if isFromSnapshot := o.Fingerprint.Start == binlog.FirstEvent; isFromSnapshot {
-		fileStart := binlog.Position{File: o.position.File, Pos: binlog.FirstEvent}
+		fileStart := binlog.Position{File: o.Position.File, Pos: binlog.FirstEvent}
 		if boundary, err = conn.BoundaryAt(ctx, fileStart); err != nil {
 			return err
 		}
 	}
 	if o.Fingerprint != boundary.Fingerprint {
 		return fmt.Errorf("the field penstock does not describe %s: it was edited, or is from another log. "+
-			"If the position is right, leave that field out", o.position)
+			"If the position is right, leave that field out", o.Position)
 	}
-	if o.seconds != 0 && boundary.Seconds != 0 && o.seconds != boundary.Seconds {
+	if o.Seconds != 0 && boundary.Seconds != 0 && o.Seconds != boundary.Seconds {
 		return fmt.Errorf("a change of ts_sec has no effect; use `penstock connector offsets set %s --to TIME`", s.ConnectorName())
 	}
 	return nil
 }
 
 // requireBoundary returns the boundary at a position, or an error that names positions which would do.
-func (s *settings) requireBoundary(ctx context.Context, conn *server.Conn, p binlog.Position) (b server.Boundary, err error) {
+func requireBoundary(ctx context.Context, s *config.Settings, conn *server.Conn, p binlog.Position) (b server.Boundary, err error) {
 	files, err := conn.LogFiles()
 	if err != nil {
 		return b, err
@@ -209,13 +182,13 @@ func (s *settings) requireBoundary(ctx context.Context, conn *server.Conn, p bin
 }
 
 // adviceForGTIDs returns a sentence to append to an error, if the GTIDs of an offset lead to another position.
-func adviceForGTIDs(ctx context.Context, conn *server.Conn, o *offset) string {
-	if o.gtids == nil {
+func adviceForGTIDs(ctx context.Context, conn *server.Conn, o *offsets.Offset) string {
+	if o.GTIDs == nil {
 		return ""
 	}
 
-	p, err := conn.PositionAfter(ctx, o.gtids)
-	if err != nil || p == o.position {
+	p, err := conn.PositionAfter(ctx, o.GTIDs)
+	if err != nil || p == o.Position {
 		return ""
 	}
 	return fmt.Sprintf(`. To go by gtids, send {"file": %q, "pos": %d}`, p.File, p.Pos)

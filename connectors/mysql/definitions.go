@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/history"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -63,10 +65,10 @@ func (t *task) readDefinitions(
 		case err == nil:
 			d.tables = append(d.tables, definition)
 		case server.IsMissing(err): // dropped just now
-		case server.IsDenied(err) && t.settings.needsDefinition(id):
+		case server.IsDenied(err) && t.settings.NeedsDefinition(id):
 			return d, fmt.Errorf("%w. Grants on columns are not enough. Run %s, or leave the table out",
 				err, t.conn.Grant("SELECT", server.QuoteTable(id)))
-		case server.IsTransient(err) || t.settings.needsDefinition(id):
+		case server.IsTransient(err) || t.settings.NeedsDefinition(id):
 			return d, err
 		}
 	}
@@ -89,55 +91,55 @@ func (t *task) readDefinitions(
 
 // useDefinitions replaces the catalog, and begins a new history with it.
 func (t *task) useDefinitions(ctx context.Context, d definitions) error {
-	t.tables.catalog = d.catalog(t.conn.Dialect)
+	t.tables.Catalog = d.catalog(t.conn.Dialect)
 	for _, id := range d.changed {
-		t.tables.noteForgotten(id)
+		t.tables.NoteForgotten(id)
 	}
-	return t.history.beginChain(ctx, t.tables.catalog)
+	return t.history.BeginChain(ctx, t.tables.Catalog)
 }
 
 // correctDefinition puts a definition into the catalog and the history, unless it is there already.
 func (t *task) correctDefinition(table *schema.Table) {
-	known := t.tables.catalog.Table(table.ID)
+	known := t.tables.Catalog.Table(table.ID)
 	if table.Equal(known) && len(table.Indexes) == len(known.Indexes) {
 		return
 	}
 
-	t.tables.catalog.Put(table)
-	t.history.add(&schema.Record{
+	t.tables.Catalog.Put(table)
+	t.history.Add(&schema.Record{
 		Database:   table.ID.Database,
 		Changes:    []schema.Change{{Type: schema.Alter, ID: table.ID, Table: table}},
-		Ancestries: t.tables.followCorrection(known, table),
+		Ancestries: t.tables.FollowCorrection(known, table),
 	})
 }
 
 // loadCatalog reads the definitions at the offset from the history, unless the task has them.
 func (t *task) loadCatalog(ctx context.Context) error {
-	if t.tables.catalog != nil {
+	if t.tables.Catalog != nil {
 		return nil
 	}
 	if t.offset.History == "" {
-		index, err := t.history.readIndex(ctx, t.host, t.conn.Dialect)
+		index, err := t.history.ReadIndex(ctx, t.host, t.conn.Dialect)
 		if err != nil {
 			return err
 		}
-		if !index.isTakeover(&t.offset) {
-			return t.rebuildCatalog(ctx, index.anchors)
+		if !index.IsTakeover(&t.offset) {
+			return t.rebuildCatalog(ctx, index.Anchors)
 		}
 	}
 
-	catalog, err := t.history.load(ctx, t.host, t.conn, t.offset.History)
-	if errors.Is(err, errHistoryLost) {
+	catalog, err := t.history.Load(ctx, t.host, t.conn, t.offset.History)
+	if errors.Is(err, history.ErrLost) {
 		return t.recoverCatalog(ctx)
 	}
 	if err != nil {
 		return err
 	}
 
-	t.log.Info("schema history read", "topic", t.settings.HistoryTopic, "records", t.history.length)
-	t.tables.catalog = catalog
+	t.log.Info("schema history read", "topic", t.settings.HistoryTopic, "records", t.history.Length)
+	t.tables.Catalog = catalog
 	if t.offset.History == "" {
-		return t.history.beginChain(ctx, catalog)
+		return t.history.BeginChain(ctx, catalog)
 	}
 	return nil
 }
@@ -149,7 +151,7 @@ func (t *task) recoverCatalog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	captured, err := t.conn.Tables(t.settings.captures)
+	captured, err := t.conn.Tables(t.settings.IsCaptured)
 	if err != nil {
 		return err
 	}
@@ -157,10 +159,11 @@ func (t *task) recoverCatalog(ctx context.Context) error {
 	// The first version of the connector wrote no history as long as there were no tables.
 	if !t.settings.RecoversHistory && len(captured) > 0 {
 		return fmt.Errorf("the schema history topic %s %w, so old events could not be read. Restore the topic, "+
-			"or make it again with snapshot.mode=recovery, or %s", t.settings.HistoryTopic, errHistoryLost, t.settings.NewSnapshotAdvice())
+			"or make it again with snapshot.mode=recovery, or %s",
+			t.settings.HistoryTopic, history.ErrLost, t.settings.NewSnapshotAdvice())
 	}
 
-	d, err := t.readDefinitions(ctx, request.From, t.settings.wantsDefinition)
+	d, err := t.readDefinitions(ctx, request.From, t.settings.WantsDefinition)
 	if err != nil {
 		return err
 	}
@@ -208,7 +211,7 @@ func (s *sender) definitionFor(
 ) (*schema.Table, error) {
 	charsetOf := func(collation uint64) string { return s.parser.Charsets[collation] }
 
-	known, historyProblem := s.tables.catalog.Table(id), "does not have it"
+	known, historyProblem := s.tables.Catalog.Table(id), "does not have it"
 	if known != nil {
 		err := known.Check(m, charsetOf)
 		if err == nil {
@@ -284,4 +287,25 @@ func isAmbiguous(logged, known *schema.Table) bool {
 		mayBeRowEnd := c.Type == "timestamp" && c.Scale == 6 && slices.Contains(logged.Key, c.Name)
 		return mayBeNative || mayBeRowEnd
 	})
+}
+
+// earlierAncestries returns the ancestries in all chains of the history, oldest first. With them, a renamed table keeps
+// its masks when the offset is moved or reset.
+func (t *task) earlierAncestries(ctx context.Context) (ancestries []schema.Ancestry, err error) {
+	if !t.settings.HidesColumns() {
+		return nil, nil
+	}
+
+	err = t.history.Visit(ctx, t.host, func(_, _ string, value []byte) error {
+		if !bytes.Contains(value, []byte(`"penstockAncestries"`)) {
+			return nil
+		}
+
+		record, err := t.conn.Dialect.ParseRecord(value)
+		if err == nil && record.Server == t.settings.Prefix {
+			ancestries = append(ancestries, record.Ancestries...)
+		}
+		return err
+	})
+	return ancestries, err
 }

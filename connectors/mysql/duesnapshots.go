@@ -22,10 +22,10 @@ func (t *task) askForSnapshot(definition *schema.Table, reason string) {
 	id := definition.ID
 	table := id.String()
 	isListed := slices.Contains(t.offset.DueSnapshots, table)
-	isPartlySent := func(job cdc.Job) bool { return job.Table == toCDC(id) && job.After != nil } // its end mends nothing
+	isPartlySent := func(job cdc.Job) bool { return job.Table == schema.ToCDC(id) && job.After != nil } // its end mends nothing
 	isFull := !isListed && len(t.offset.DueSnapshots) >= maxDueSnapshots
 	if isFull || slices.ContainsFunc(slices.Concat(t.offset.ConsistentJobs, t.offset.IncrementalJobs), isPartlySent) {
-		t.status.ShowWrongRows(relational.CodeSnapshotNeeded, toCDC(id), relational.Resync, reason)
+		t.status.ShowWrongRows(relational.CodeSnapshotNeeded, schema.ToCDC(id), relational.Resync, reason)
 		return
 	}
 
@@ -77,7 +77,7 @@ func (t *task) noteTableLists(conn *server.Conn) error {
 	}
 
 	wasListed := t.settings.ListedBy(before)
-	added, err := conn.Tables(func(id schema.TableID) bool { return t.settings.captures(id) && !wasListed(toCDC(id)) })
+	added, err := conn.Tables(func(id schema.TableID) bool { return t.settings.IsCaptured(id) && !wasListed(schema.ToCDC(id)) })
 	if err != nil {
 		return err
 	}

@@ -28,9 +28,9 @@ func (t *task) isReplicaBehind() (bool, error) {
 
 	if t.conn.Dialect.IsMariaDB {
 		current, err := t.conn.GTIDs("@@global.gtid_current_pos")
-		return current != nil && t.offset.gtids.Contain(current) && !current.Contain(t.offset.gtids), err
+		return current != nil && t.offset.GTIDs.Contain(current) && !current.Contain(t.offset.GTIDs), err
 	}
-	unread, err := t.conn.Value("GTID_SUBTRACT(@@global.gtid_executed, " + server.QuoteText(t.offset.gtidText()) + ")")
+	unread, err := t.conn.Value("GTID_SUBTRACT(@@global.gtid_executed, " + server.QuoteText(t.offset.GTIDText()) + ")")
 	return t.includedGTIDs(unread) == "", err
 }
 
@@ -43,7 +43,7 @@ func (t *task) detectInheritedID(ctx context.Context, files []binlog.Position) e
 	}
 
 	applied, err := t.conn.GTIDs("@@global.gtid_slave_pos")
-	if applied == nil || !applied.Contain(t.offset.gtids) {
+	if applied == nil || !applied.Contain(t.offset.GTIDs) {
 		return err
 	}
 
@@ -63,14 +63,14 @@ func (t *task) hasLoggedLastTransaction(ctx context.Context, files []binlog.Posi
 		if earlier == nil {
 			return false, err
 		}
-		if earlier.Contain(t.offset.gtids) {
+		if earlier.Contain(t.offset.GTIDs) {
 			continue
 		}
 
-		lastGTIDs := strings.Split(t.offset.gtidText(), ",")
+		lastGTIDs := strings.Split(t.offset.GTIDText(), ",")
 		isFound := false
 		err = t.conn.ScanLog(ctx, start, end, func(logged *binlog.Transaction) {
-			if int64(logged.Seconds) == t.offset.seconds && slices.Contains(lastGTIDs, logged.GTID.String()) {
+			if int64(logged.Seconds) == t.offset.Seconds && slices.Contains(lastGTIDs, logged.GTID.String()) {
 				isFound = true
 			}
 		})

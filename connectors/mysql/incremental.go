@@ -85,7 +85,7 @@ func (f *fence) Pass() error {
 
 // discardChunk has the chunk read again, with a new scan, if its table is one that has changed.
 func (s *stream) discardChunk(hasChanged func(schema.TableID) bool) {
-	if jobs := s.offset.IncrementalJobs; len(jobs) == 0 || !hasChanged(fromCDC(jobs[0].Table)) {
+	if jobs := s.offset.IncrementalJobs; len(jobs) == 0 || !hasChanged(schema.FromCDC(jobs[0].Table)) {
 		return
 	}
 
@@ -97,7 +97,7 @@ func (s *stream) discardChunk(hasChanged func(schema.TableID) bool) {
 
 // findCorrection returns the server's definition of a table if the catalog has another one, and else nil.
 func (s *stream) findCorrection(id schema.TableID) (*schema.Table, error) {
-	known := s.tables.catalog.Table(id)
+	known := s.tables.Catalog.Table(id)
 	if known == nil {
 		return nil, nil
 	}
@@ -111,36 +111,36 @@ func (s *stream) findCorrection(id schema.TableID) (*schema.Table, error) {
 
 func (s *stream) applyCorrection(table *schema.Table) {
 	s.log.Warn("the server has another definition of a table than the log has led to, and it is used from here on",
-		"table", table.ID.String(), "position", s.offset.position.String())
+		"table", table.ID.String(), "position", s.offset.Position.String())
 	s.replaceDefinition(table)
 	clear(s.tableMaps)
 }
 
 func (s *stream) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan, err error) {
-	id := fromCDC(job.Table)
-	if !s.settings.captures(id) {
+	id := schema.FromCDC(job.Table)
+	if !s.settings.IsCaptured(id) {
 		return nil, cdc.ErrTableGone
 	}
-	if job.SignalID == schemaChangeSignal && s.settings.hasOverride(id) { // the job is older than the override
+	if job.SignalID == schemaChangeSignal && s.settings.HasOverride(id) { // the job is older than the override
 		return nil, errors.New("it would send the rows that snapshot.select.statement.overrides leaves out")
 	}
 
-	definition := s.tables.catalog.Table(id)
+	definition := s.tables.Catalog.Table(id)
 	if definition == nil {
-		if definition, err = s.presentDefinition(ctx, id, s.offset.position); err != nil {
+		if definition, err = s.presentDefinition(ctx, id, s.offset.Position); err != nil {
 			return nil, err
 		}
 		s.correctDefinition(definition)
 	}
 
 	scan := &tableScan{conn: s.conn}
-	if scan.capture, err = s.tables.captureOf(definition); err != nil {
+	if scan.capture, err = s.tables.CaptureOf(definition); err != nil {
 		return nil, err
 	}
 
 	key := definition.Key
 	if len(key) == 0 {
-		key = scan.capture.events.KeyNames
+		key = scan.capture.Events.KeyNames
 	}
 	if scan.chunker, err = s.chunkerFor(definition, key, job); err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func (s *stream) fillWindow(ctx context.Context, w *cdc.Window, f *fence) (err e
 
 	n := &s.incremental
 	if n.scan == nil {
-		if f.correction, err = s.findCorrection(fromCDC(w.Job.Table)); f.correction != nil || err != nil {
+		if f.correction, err = s.findCorrection(schema.FromCDC(w.Job.Table)); f.correction != nil || err != nil {
 			return err
 		}
 		if n.scan, err = s.beginScan(ctx, w.Job); err != nil {
@@ -186,8 +186,8 @@ func (s *stream) awaitVisibility() (lockClause string, err error) {
 	}
 
 	// Transactions are committed in the order of the log, so one of our own waits for all others.
-	if id, ok := s.settings.writableSignalTable(); ok {
-		if definition := s.tables.catalog.Table(id); definition != nil {
+	if id, ok := s.settings.WritableSignalTable(); ok {
+		if definition := s.tables.Catalog.Table(id); definition != nil {
 			table, mark := server.QuoteTable(id), server.QuoteText(uuid.NewString())
 			err := s.conn.Exec("INSERT INTO " + table + " VALUES (" + mark + ", 'snapshot-window-open', '{}')")
 			if err == nil { // without the right to delete, the row stays, as Debezium's do

@@ -5,20 +5,14 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-)
-
-// These are the counters of problems.
-const (
-	skippedEvents   = "skipped_events"
-	replacedValues  = "replaced_values"
-	unloggedChanges = "unlogged_changes"
+	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
 )
 
 // ownMetrics are the metrics that other databases do not have. The alerts know log_retention_seconds by this name.
 var ownMetrics = []connectapi.Metric{
-	{Name: skippedEvents, Counter: true, Help: "Events that could not be read, and were left out as configured."},
-	{Name: replacedValues, Counter: true, Help: "Values that could not be sent as they are, such as zero dates."},
-	{Name: unloggedChanges, Counter: true, Help: "Statements that may have changed rows without logging them."},
+	{Name: conditions.SkippedEvents, Counter: true, Help: "Events that could not be read, and were left out as configured."},
+	{Name: conditions.ReplacedValues, Counter: true, Help: "Values that could not be sent as they are, such as zero dates."},
+	{Name: conditions.UnloggedChanges, Counter: true, Help: "Statements that may have changed rows without logging them."},
 	{Name: "log_retention_seconds", Unit: "seconds", Help: "How long the server keeps its log; 0: it does not say."},
 	{Name: "schema_changes", Counter: true, Help: "Statements in the log that have changed definitions."},
 }

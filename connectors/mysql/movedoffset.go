@@ -1,14 +1,14 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/history"
+	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
-	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
 // maxCheckedAnchors limits the anchors that are looked up in the log on each side of an offset. Each takes a connection.
@@ -18,14 +18,14 @@ const maxCheckedAnchors = 200
 //
 // Definitions are known at the anchors of the history, and at the end of the log, where they are the server's. One of them
 // is used only if no statement between there and the offset has changed its table (I3). Other tables stay unknown.
-func (t *task) rebuildCatalog(ctx context.Context, anchors []anchor) error {
+func (t *task) rebuildCatalog(ctx context.Context, anchors []offsets.Anchor) error {
 	t.status.SetWaiting("a search of the log for the definitions of tables at the new offset")
 	defer t.status.SetWaiting("")
 
 	if err := t.completeOffset(ctx); err != nil {
 		return err
 	}
-	present, err := t.readDefinitions(ctx, t.offset.position, t.settings.wantsDefinition)
+	present, err := t.readDefinitions(ctx, t.offset.Position, t.settings.WantsDefinition)
 	if err != nil {
 		return err
 	}
@@ -49,9 +49,9 @@ func (t *task) rebuildCatalog(ctx context.Context, anchors []anchor) error {
 		}
 	}
 
-	t.log.Info("the offset was moved, so the schema history begins again", "position", t.offset.position.String())
-	t.tables.catalog = catalog
-	return t.history.beginChain(ctx, catalog)
+	t.log.Info("the offset was moved, so the schema history begins again", "position", t.offset.Position.String())
+	t.tables.Catalog = catalog
+	return t.history.BeginChain(ctx, catalog)
 }
 
 // completeOffset adds what a user's offset lacks to survive a failover, and to notice a reset of the log.
@@ -68,30 +68,15 @@ func (t *task) completeOffset(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return t.offset.placeAt(boundary, t.conn)
-}
-
-// placeAt sets the position of an offset, and its GTIDs unless it has some.
-func (o *offset) placeAt(b server.Boundary, conn *server.Conn) error {
-	usesGTIDs, err := conn.UsesGTIDs()
-	if err != nil {
-		return err
-	}
-
-	o.position, o.Fingerprint, o.Server = b.Position, b.Fingerprint, conn.Identity
-	o.seconds = cmp.Or(b.Seconds, o.seconds)
-	if usesGTIDs && o.gtids == nil {
-		o.gtids = b.GTIDs
-	}
-	return nil
+	return t.offset.PlaceAt(boundary, t.conn)
 }
 
 // chooseAnchors returns the anchors to take definitions from. Later ones have precedence.
-func (t *task) chooseAnchors(ctx context.Context, anchors []anchor, present definitions) ([]anchor, error) {
-	var earlier, later []anchor
-	slices.SortStableFunc(anchors, func(a, b anchor) int { return t.conn.Order.Compare(a.position, b.position) })
+func (t *task) chooseAnchors(ctx context.Context, anchors []offsets.Anchor, present definitions) ([]offsets.Anchor, error) {
+	var earlier, later []offsets.Anchor
+	slices.SortStableFunc(anchors, func(a, b offsets.Anchor) int { return t.conn.Order.Compare(a.Position, b.Position) })
 	for _, a := range anchors {
-		if t.conn.Order.IsBefore(t.offset.position, a.position) {
+		if t.conn.Order.IsBefore(t.offset.Position, a.Position) {
 			later = append(later, a)
 		} else {
 			earlier = append(earlier, a)
@@ -100,7 +85,7 @@ func (t *task) chooseAnchors(ctx context.Context, anchors []anchor, present defi
 	slices.Reverse(earlier)
 
 	next, err := t.firstInLog(ctx, later)
-	if err != nil || next.id == "" && present.isComplete {
+	if err != nil || next.ID == "" && present.isComplete {
 		return nil, err
 	}
 	previous, err := t.firstInLog(ctx, earlier)
@@ -108,54 +93,54 @@ func (t *task) chooseAnchors(ctx context.Context, anchors []anchor, present defi
 		return nil, err
 	}
 
-	var movedFrom anchor
-	if t.conn.Order.IsBefore(t.offset.movedFrom.position, t.offset.position) {
-		if movedFrom, err = t.firstInLog(ctx, []anchor{t.offset.movedFrom}); err != nil {
+	var movedFrom offsets.Anchor
+	if t.conn.Order.IsBefore(t.offset.MovedFrom.Position, t.offset.Position) {
+		if movedFrom, err = t.firstInLog(ctx, []offsets.Anchor{t.offset.MovedFrom}); err != nil {
 			return nil, err
 		}
 	}
 
 	// The previous anchor may be days away, so the log is not read from there if another has the same definitions.
-	if previous.id == next.id || previous.id == movedFrom.id {
-		previous = anchor{}
+	if previous.ID == next.ID || previous.ID == movedFrom.ID {
+		previous = offsets.Anchor{}
 	}
-	return slices.DeleteFunc([]anchor{next, movedFrom, previous}, func(a anchor) bool { return a.id == "" }), nil
+	return slices.DeleteFunc([]offsets.Anchor{next, movedFrom, previous}, func(a offsets.Anchor) bool { return a.ID == "" }), nil
 }
 
 // firstInLog returns the first anchor that belongs to the server's present log, or the zero value. Others are purged, or
 // from before a failover or a reset.
-func (t *task) firstInLog(ctx context.Context, anchors []anchor) (anchor, error) {
+func (t *task) firstInLog(ctx context.Context, anchors []offsets.Anchor) (offsets.Anchor, error) {
 	files, err := t.conn.LogFiles()
 	if err != nil {
-		return anchor{}, err
+		return offsets.Anchor{}, err
 	}
 
 	for _, a := range anchors[:min(len(anchors), maxCheckedAnchors)] {
-		file := a.position.File
-		hasAnchor := func(end binlog.Position) bool { return end.File == file && a.position.Pos <= end.Pos }
-		if a.fingerprint.Start == 0 || !slices.ContainsFunc(files, hasAnchor) {
+		file := a.Position.File
+		hasAnchor := func(end binlog.Position) bool { return end.File == file && a.Position.Pos <= end.Pos }
+		if a.Fingerprint.Start == 0 || !slices.ContainsFunc(files, hasAnchor) {
 			continue
 		}
 
-		found, err := t.conn.FingerprintAt(ctx, binlog.Position{File: file, Pos: a.fingerprint.Start})
-		if err != nil || found == a.fingerprint {
+		found, err := t.conn.FingerprintAt(ctx, binlog.Position{File: file, Pos: a.Fingerprint.Start})
+		if err != nil || found == a.Fingerprint {
 			return a, err
 		}
 	}
-	return anchor{}, nil
+	return offsets.Anchor{}, nil
 }
 
 // copyUnchanged puts those definitions of an anchor into a catalog that are the same at the offset.
-func (t *task) copyUnchanged(ctx context.Context, a anchor, into *schema.Catalog) error {
-	known, err := t.history.load(ctx, t.host, t.conn, a.id)
-	if errors.Is(err, errHistoryLost) {
+func (t *task) copyUnchanged(ctx context.Context, a offsets.Anchor, into *schema.Catalog) error {
+	known, err := t.history.Load(ctx, t.host, t.conn, a.ID)
+	if errors.Is(err, history.ErrLost) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 
-	from, to := a.position, t.offset.position
+	from, to := a.Position, t.offset.Position
 	if t.conn.Order.IsBefore(to, from) {
 		from, to = to, from
 	}

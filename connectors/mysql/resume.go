@@ -34,8 +34,8 @@ const deletedRowsAdvice = "Rows that were deleted meanwhile get no event, and st
 
 func (t *task) lostLog(format string, args ...any) error {
 	return &lostLogError{
-		position:  t.offset.position,
-		time:      time.Unix(t.offset.seconds, 0),
+		position:  t.offset.Position,
+		time:      time.Unix(t.offset.Seconds, 0),
 		reason:    fmt.Sprintf(format, args...),
 		connector: t.settings.ConnectorName(),
 	}
@@ -68,18 +68,18 @@ func (t *task) locateOffset(ctx context.Context) (binlog.Request, error) {
 		return binlog.Request{}, err
 	}
 
-	byPosition := binlog.Request{From: t.offset.position}
+	byPosition := binlog.Request{From: t.offset.Position}
 	byGTIDs := binlog.Request{From: binlog.Position{File: files[0].File, Pos: binlog.FirstEvent}}
 	hasPosition := match == logVerified || match == logUnverified
-	hasGTIDs := usesGTIDs && !t.settings.IgnoresGTIDs && t.offset.gtidText() != ""
+	hasGTIDs := usesGTIDs && !t.settings.IgnoresGTIDs && t.offset.GTIDText() != ""
 
 	if hasPosition && t.conn.Dialect.IsMariaDB {
-		there, err := t.conn.MariaDBGTIDsAt(t.offset.position)
+		there, err := t.conn.MariaDBGTIDsAt(t.offset.Position)
 		if err != nil {
 			return byPosition, err
 		}
-		if !hasGTIDs || there != nil && there.Equal(t.offset.gtids) {
-			t.offset.gtids = there
+		if !hasGTIDs || there != nil && there.Equal(t.offset.GTIDs) {
+			t.offset.GTIDs = there
 			return byPosition, nil
 		}
 	} else if match == logVerified || hasPosition && !hasGTIDs {
@@ -103,7 +103,7 @@ func (t *task) locateOffset(ctx context.Context) (binlog.Request, error) {
 		if err != nil {
 			return byGTIDs, err
 		}
-		if before == nil || !before.Contain(t.offset.gtids) { // the files were not purged, but reset to a higher number
+		if before == nil || !before.Contain(t.offset.GTIDs) { // the files were not purged, but reset to a higher number
 			return byGTIDs, t.explainMismatch(logRewritten, files)
 		}
 	}
@@ -118,12 +118,12 @@ func (t *task) locateOffset(ctx context.Context) (binlog.Request, error) {
 
 func (t *task) matchLog(ctx context.Context, files []binlog.Position) (logMatch, error) {
 	o := &t.offset
-	i := slices.IndexFunc(files, func(end binlog.Position) bool { return end.File == o.position.File })
-	hasPosition := i >= 0 && o.position.Pos <= files[i].Pos
+	i := slices.IndexFunc(files, func(end binlog.Position) bool { return end.File == o.Position.File })
+	hasPosition := i >= 0 && o.Position.Pos <= files[i].Pos
 
 	// A copy of a server with its logs has another identity, but the same events.
 	if hasPosition && o.Fingerprint.Start != 0 {
-		found, err := t.conn.FingerprintAt(ctx, binlog.Position{File: o.position.File, Pos: o.Fingerprint.Start})
+		found, err := t.conn.FingerprintAt(ctx, binlog.Position{File: o.Position.File, Pos: o.Fingerprint.Start})
 		isConclusive := o.Server == t.conn.Identity || o.Fingerprint.Start > binlog.FirstEvent
 		if err != nil || found == o.Fingerprint && isConclusive {
 			return logVerified, err
@@ -133,7 +133,7 @@ func (t *task) matchLog(ctx context.Context, files []binlog.Position) (logMatch,
 	switch {
 	case o.Server != "" && o.Server != t.conn.Identity:
 		return logOfOtherServer, nil
-	case i < 0 && t.conn.Order.IsBefore(o.position, files[0]):
+	case i < 0 && t.conn.Order.IsBefore(o.Position, files[0]):
 		return logPurged, nil
 	case hasPosition && o.Fingerprint.Start == 0:
 		return logUnverified, nil
@@ -158,7 +158,7 @@ func (t *task) explainMismatch(match logMatch, files []binlog.Position) error {
 // checkMySQLGTIDs returns the GTIDs to continue after. The server must have all transactions that were read, and must
 // not have purged others. Sources that the configuration excludes do not count.
 func (t *task) checkMySQLGTIDs(logStart binlog.Position) (mysql.GTIDSet, error) {
-	read := server.QuoteText(t.offset.gtidText())
+	read := server.QuoteText(t.offset.GTIDText())
 	row, err := t.conn.Row(2, fmt.Sprintf(
 		"SELECT GTID_SUBTRACT(%[1]s, @@global.gtid_executed), GTID_SUBTRACT(@@global.gtid_purged, %[1]s)", read))
 	if err != nil {
@@ -180,7 +180,7 @@ func (t *task) checkMySQLGTIDs(logStart binlog.Position) (mysql.GTIDSet, error) 
 func (t *task) includedGTIDs(set string) string {
 	parts := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(set, ",", " ")), func(part string) bool {
 		source, _, _ := strings.Cut(part, ":")
-		return !t.settings.gtidSources(source)
+		return !t.settings.GTIDSources(source)
 	})
 	return strings.Join(parts, ",")
 }
@@ -200,9 +200,9 @@ func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error
 		return nil, err
 	}
 
-	start := t.offset.gtids.Clone()
+	start := t.offset.GTIDs.Clone()
 	isIncluded := func(g *mysql.MariadbGTID) bool {
-		return t.settings.gtidSources(fmt.Sprintf("%d-%d", g.DomainID, g.ServerID))
+		return t.settings.GTIDSources(fmt.Sprintf("%d-%d", g.DomainID, g.ServerID))
 	}
 	for domain, read := range domainsOf(start) {
 		// A domain that was deleted is still listed at the start of older files.
@@ -243,14 +243,14 @@ func (t *task) warnOfErrantTransactions() error {
 // addEarlierGTIDs adds the GTIDs with which MySQL begins a file to those that were read.
 func (t *task) addEarlierGTIDs(earlier mysql.GTIDSet) (err error) {
 	o := &t.offset
-	if o.gtids == nil {
+	if o.GTIDs == nil {
 		// The GTIDs of a loaded dump are only among the purged ones.
-		if o.gtids, err = t.conn.PurgedGTIDs(binlog.Position{}); err != nil || o.gtids == nil {
+		if o.GTIDs, err = t.conn.PurgedGTIDs(binlog.Position{}); err != nil || o.GTIDs == nil {
 			return err
 		}
 	}
 
-	return o.gtids.Update(earlier.String())
+	return o.GTIDs.Update(earlier.String())
 }
 
 // forgetDeletedDomains is called with the domains that MariaDB lists at the start of a file. One that it no longer lists
@@ -258,7 +258,7 @@ func (t *task) addEarlierGTIDs(earlier mysql.GTIDSet) (err error) {
 func (s *stream) forgetDeletedDomains(listed []uint32) {
 	for _, domain := range s.domains {
 		if !slices.Contains(listed, domain) {
-			delete(domainsOf(s.offset.gtids), domain)
+			delete(domainsOf(s.offset.GTIDs), domain)
 		}
 	}
 	s.domains = listed
@@ -266,11 +266,11 @@ func (s *stream) forgetDeletedDomains(listed []uint32) {
 
 // checkUnloggedGTIDs returns an error if MySQL counts transactions as purged that were never in its log.
 func (t *task) checkUnloggedGTIDs() error {
-	if t.offset.gtids == nil || t.settings.IgnoresGTIDs {
+	if t.offset.GTIDs == nil || t.settings.IgnoresGTIDs {
 		return nil
 	}
 
-	unlogged, err := t.conn.Value("GTID_SUBTRACT(@@global.gtid_purged, " + server.QuoteText(t.offset.gtidText()) + ")")
+	unlogged, err := t.conn.Value("GTID_SUBTRACT(@@global.gtid_purged, " + server.QuoteText(t.offset.GTIDText()) + ")")
 	if gtids := t.includedGTIDs(unlogged); gtids != "" {
 		return t.lostLog("transactions %s are purged and were not read. If they come from a dump that was loaded, "+
 			"and do not matter, name their source in gtid.source.excludes", gtids)

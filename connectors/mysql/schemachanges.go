@@ -98,10 +98,10 @@ func (t *task) publishDefinitions(ctx context.Context, v *view) error {
 func (t *task) publishSchemaChange(from origin, sql string, changes ...schema.Change) {
 	s, database := t.settings, from.table.Database
 	isAboutServer := database == "" && from.snapshot != ""
-	if !s.SendsSchemaChanges || !isAboutServer && !s.capturesDatabase(database) {
+	if !s.SendsSchemaChanges || !isAboutServer && !s.CapturesDatabase(database) {
 		return
 	}
-	if s.OnlyCapturedTables && from.table.Name != "" && !s.captures(from.table) {
+	if s.OnlyCapturedTables && from.table.Name != "" && !s.IsCaptured(from.table) {
 		return
 	}
 

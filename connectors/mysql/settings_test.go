@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -21,16 +21,16 @@ func TestTasksReloadTablesOnlyUnderOurOwnClassName(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		cfg, err := connectapi.DecodeConfig[Config](definition.Config, tasks[0])
+		cfg, err := connectapi.DecodeConfig[config.Config](definition.Config, tasks[0])
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := newSettings(cfg)
+		s, err := config.New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		if got := s.reloads(schema.TableID{Database: "shop", Name: "t"}); got != want {
+		if got := s.Reloads(schema.TableID{Database: "shop", Name: "t"}); got != want {
 			t.Errorf("%s: got %v, want %v", class, got, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -56,10 +57,10 @@ func (t *task) beginAt(ctx context.Context, v *view) error {
 
 func (t *task) openFirstView(ctx context.Context) (*view, error) {
 	if t.settings.ReadsRows {
-		return t.openView(ctx, t.snapshotThreads, t.settings.wantsDefinition)
+		return t.openView(ctx, t.snapshotThreads, t.settings.WantsDefinition)
 	}
 	if t.settings.SnapshotMode != "never" {
-		return t.openView(ctx, 0, t.settings.wantsDefinition)
+		return t.openView(ctx, 0, t.settings.WantsDefinition)
 	}
 
 	// With snapshot.mode=never, the log is read from its start.
@@ -68,16 +69,16 @@ func (t *task) openFirstView(ctx context.Context) (*view, error) {
 		return nil, err
 	}
 	v := &view{position: binlog.Position{File: files[0].File, Pos: binlog.FirstEvent}}
-	v.definitions, err = t.readDefinitions(ctx, v.position, t.settings.wantsDefinition)
+	v.definitions, err = t.readDefinitions(ctx, v.position, t.settings.WantsDefinition)
 	return v, err
 }
 
-func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
-	o = offset{
-		position: v.position,
-		gtids:    v.gtids,
-		seconds:  time.Now().Unix(),
-		extension: extension{
+func (t *task) firstOffset(ctx context.Context, v *view) (o offsets.Offset, err error) {
+	o = offsets.Offset{
+		Position: v.position,
+		GTIDs:    v.gtids,
+		Seconds:  time.Now().Unix(),
+		Extension: offsets.Extension{
 			Server:        t.conn.Identity,
 			SnapshotState: t.offset.Cleared(),
 			TableLists:    t.settings.TableLists(),
@@ -85,7 +86,7 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 		},
 	}
 	if t.conn.Dialect.IsMariaDB {
-		if o.gtids, err = t.conn.MariaDBGTIDsAt(v.position); err != nil {
+		if o.GTIDs, err = t.conn.MariaDBGTIDsAt(v.position); err != nil {
 			return o, err
 		}
 	}
@@ -98,14 +99,14 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 	var tables []cdc.TableID
 	for _, definition := range v.definitions.tables {
 		id := definition.Table.ID
-		if definition.Table.IsSequence || !t.settings.captures(id) {
+		if definition.Table.IsSequence || !t.settings.IsCaptured(id) {
 			continue
 		}
 		if err := t.warnOfCascades(id, definition.SQL); err != nil {
 			return o, err
 		}
 		if t.settings.ReadsRows {
-			tables = append(tables, toCDC(id))
+			tables = append(tables, schema.ToCDC(id))
 		}
 	}
 	o.ConsistentJobs, err = t.driver.FirstJobs(tables)
@@ -132,7 +133,7 @@ func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 		return nil, err
 	}
 
-	v, err := t.openView(ctx, t.snapshotThreads, t.settings.captures)
+	v, err := t.openView(ctx, t.snapshotThreads, t.settings.IsCaptured)
 	if err != nil && isFinal(err) && !t.offset.IsInFirstSnapshot() {
 		t.driver.AbandonSnapshots(err)
 		return nil, t.out.Flush(ctx)
@@ -173,7 +174,7 @@ func (s *snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
 
 	definitions := map[cdc.TableID]*schema.Table{}
 	for _, definition := range s.view.definitions.tables {
-		definitions[toCDC(definition.Table.ID)] = definition.Table
+		definitions[schema.ToCDC(definition.Table.ID)] = definition.Table
 	}
 	isGone := func(job cdc.Job) bool { return definitions[job.Table] == nil }
 	s.offset.ConsistentJobs = slices.DeleteFunc(s.offset.ConsistentJobs, isGone)
@@ -191,7 +192,7 @@ func (s *snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
 	}
 
 	for _, conn := range s.view.readers {
-		if err := conn.Exec(s.settings.lockTimeoutSQL(), "SAVEPOINT no_tables"); err != nil {
+		if err := conn.Exec(lockTimeoutSQL(s.settings), "SAVEPOINT no_tables"); err != nil {
 			return plan, err
 		}
 	}
@@ -202,7 +203,7 @@ func (s *snapshot) planTable(definition *schema.Table, job cdc.Job, guard *viewG
 	s.correctDefinition(definition)
 	scan := &viewScan{readers: s.view.readers, guard: guard, ownSelect: s.settings.OwnSelect(job)}
 	scan.conn = s.conn
-	if scan.capture, err = s.tables.captureOf(definition); err != nil {
+	if scan.capture, err = s.tables.CaptureOf(definition); err != nil {
 		return plan, err
 	}
 	if scan.chunker, err = s.chunkerFor(definition, definition.Key, &job); err != nil {

@@ -8,12 +8,12 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
+	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/validation"
 )
-
-const cascadeWarning = "the server does not log the rows that it changes because of a foreign key with CASCADE or " +
-	"SET NULL, so they get no events"
 
 const sideEffectWarning = "a session logged a statement instead of rows (binlog_format). Its table is not captured, " +
 	"but what it has done to other tables through a view, a trigger or a function gets no events"
@@ -27,7 +27,7 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 	isAboutTemporary := s.temporary.Observe(schema.SessionID{Server: e.ServerID, Thread: query.Thread}, query.Statement)
 	if isAboutTemporary || query.Kind == schema.Other {
 		if query.Kind == schema.RowChange || query.CopiesRows {
-			s.status.Count(unloggedChanges, cdc.Warning{Subject: "a temporary table", Message: sideEffectWarning})
+			s.status.Count(conditions.UnloggedChanges, cdc.Warning{Subject: "a temporary table", Message: sideEffectWarning})
 		}
 		return nil
 	}
@@ -40,7 +40,7 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 
 	switch query.Kind {
 	case schema.Truncate:
-		if query.UsesTemporaryTable && slices.ContainsFunc(query.Tables, s.settings.captures) {
+		if query.UsesTemporaryTable && slices.ContainsFunc(query.Tables, s.settings.IsCaptured) {
 			s.log.Warn("a TRUNCATE is taken to be about a captured table, but may be about a temporary one of that name",
 				"tables", fmt.Sprint(query.Tables), "position", s.origin.position.String())
 		}
@@ -85,11 +85,11 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 	}
 	for _, id := range statement.Tables {
 		switch {
-		case s.isUndone(index, id) || s.settings.isIgnoredBuiltin(id.Database):
-		case s.settings.captures(id):
+		case s.isUndone(index, id) || s.settings.IsIgnoredBuiltin(id.Database):
+		case s.settings.IsCaptured(id):
 			return refuse("table " + id.String())
 		default:
-			s.status.Count(unloggedChanges, cdc.Warning{Subject: id.String(), Message: sideEffectWarning})
+			s.status.Count(conditions.UnloggedChanges, cdc.Warning{Subject: id.String(), Message: sideEffectWarning})
 		}
 	}
 	return nil
@@ -102,17 +102,17 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 
 	for _, id := range statement.Tables {
 		s.warnIfMergeTable(id)
-		if !s.wantsRows || !s.settings.captures(id) {
+		if !s.wantsRows || !s.settings.IsCaptured(id) {
 			continue
 		}
 		text := "a table was truncated, and sinks with ExtractNewRecordState drop that event"
 		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
 			text = "a table was truncated, and no event says so (skipped.operations)"
-			s.status.Count(unloggedChanges, cdc.Warning{Subject: id.String(), Message: text})
+			s.status.Count(conditions.UnloggedChanges, cdc.Warning{Subject: id.String(), Message: text})
 		}
-		s.status.ShowWrongRows(relational.CodeTableTruncated, toCDC(id), relational.Rebuild, text)
+		s.status.ShowWrongRows(relational.CodeTableTruncated, schema.ToCDC(id), relational.Rebuild, text)
 
-		definition := s.tables.catalog.Table(id)
+		definition := s.tables.Catalog.Table(id)
 		if definition == nil { // the event has no rows, so any definition will do
 			definition = &schema.Table{ID: id}
 			if present, err := s.conn.DefinitionOf(id); err == nil {
@@ -120,19 +120,19 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 			}
 		}
 
-		capture, err := s.tables.captureOf(definition)
+		capture, err := s.tables.CaptureOf(definition)
 		if err != nil {
 			return err
 		}
 		s.origin.table = id
-		s.out.AddChange(&cdc.Change{Table: capture.events, Operation: cdc.Truncate, Source: s.source.encode(s.origin)})
+		s.out.AddChange(&cdc.Change{Table: capture.Events, Operation: cdc.Truncate, Source: s.source.encode(s.origin)})
 	}
 	return nil
 }
 
 func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
 	for _, id := range statement.Tables {
-		if !s.settings.captures(id) {
+		if !s.settings.IsCaptured(id) {
 			continue
 		}
 
@@ -140,12 +140,12 @@ func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
 			const text = "a statement such as DROP, TRUNCATE or EXCHANGE PARTITION may have removed or added rows. " +
 				"The server does not log them, so they get no events"
 			w := cdc.Warning{Subject: id.String(), Message: text}
-			s.status.Count(unloggedChanges, w, "position", s.origin.position.String())
-			s.status.ShowWrongRows(codeRowsNotLogged, toCDC(id), relational.Rebuild, text)
+			s.status.Count(conditions.UnloggedChanges, w, "position", s.origin.position.String())
+			s.status.ShowWrongRows(conditions.RowsNotLogged, schema.ToCDC(id), relational.Rebuild, text)
 		}
 
 		sql := statement.Text
-		if isNewName := len(statement.Tables) > 1 && s.tables.catalog.Table(id) == nil; isNewName {
+		if isNewName := len(statement.Tables) > 1 && s.tables.Catalog.Table(id) == nil; isNewName {
 			present, _ := s.conn.DefinitionUnlessLocked(id) // it is only for a warning
 			sql = present.SQL
 		}
@@ -164,18 +164,18 @@ func (t *task) warnOfCascades(id schema.TableID, sql string) error {
 
 	areLogged, err := t.conn.LogsCascades()
 	if err == nil && !areLogged {
-		t.log.Warn(cascadeWarning, "table", id.String())
+		t.log.Warn(validation.CascadeWarning, "table", id.String())
 	}
 	return err
 }
 
 func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]schema.Change, error) {
-	before := s.tables.definitionsOf(query.Statement)
+	before := s.tables.DefinitionsOf(query.Statement)
 	record, err := s.applyDefinition(ctx, query)
 	if err != nil {
 		return nil, err
 	}
-	if record.Ancestries, err = s.tables.followStatement(query.Statement, before, record.Changes); err != nil {
+	if record.Ancestries, err = s.tables.FollowStatement(query.Statement, before, record.Changes); err != nil {
 		return nil, err
 	}
 	s.observeWorkTables(query.Statement)
@@ -184,13 +184,13 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 
 	for id, definition := range before {
 		isRenamedOrCopied := len(before) > 1
-		if (definition != nil || isRenamedOrCopied) && s.tables.catalog.Table(id) == nil && s.settings.captures(id) {
-			s.tables.noteForgotten(id)
+		if (definition != nil || isRenamedOrCopied) && s.tables.Catalog.Table(id) == nil && s.settings.IsCaptured(id) {
+			s.tables.NoteForgotten(id)
 		}
 	}
 	for _, change := range record.Changes {
 		if change.PreviousID != (schema.TableID{}) {
-			from, to := toCDC(change.PreviousID), toCDC(change.ID)
+			from, to := schema.ToCDC(change.PreviousID), schema.ToCDC(change.ID)
 			s.offset.ConsistentJobs = s.offset.ConsistentJobs.FollowRename(from, to)
 			s.offset.IncrementalJobs = s.offset.IncrementalJobs.FollowRename(from, to)
 		}
@@ -205,21 +205,21 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 	}
 
 	if len(record.Changes) > 0 || len(record.Databases) > 0 || len(record.Ancestries) > 0 {
-		after := offset{position: s.commit.End, gtids: s.offset.gtids, seconds: int64(s.commit.Seconds)}
-		after.serverID = s.commit.ServerID
-		record.Position = after.logFields()
-		s.history.add(record)
+		after := offsets.Offset{Position: s.commit.End, GTIDs: s.offset.GTIDs, Seconds: int64(s.commit.Seconds)}
+		after.ServerID = s.commit.ServerID
+		record.Position = after.LogFields()
+		s.history.Add(record)
 	}
 	return record.Changes, nil
 }
 
 func (s *sender) applyDefinition(ctx context.Context, query binlog.Query) (*schema.Record, error) {
 	isInWantedDatabase := func(id schema.TableID) bool {
-		return s.settings.capturesDatabase(id.Database) || s.settings.wantsDefinition(id)
+		return s.settings.CapturesDatabase(id.Database) || s.settings.WantsDefinition(id)
 	}
 	isUnwanted := len(query.Tables) > 0 && !slices.ContainsFunc(query.Tables, isInWantedDatabase)
 	if isUnwanted || query.HasFailed { // nobody knows how far a failed statement came
-		return s.tables.forget(query.Statement), nil
+		return s.tables.Forget(query.Statement), nil
 	}
 
 	if err := s.learnDatabaseCharset(ctx, query.Statement); err != nil {
@@ -229,7 +229,7 @@ func (s *sender) applyDefinition(ctx context.Context, query binlog.Query) (*sche
 		return nil, err
 	}
 
-	record, err := s.tables.apply(query.Statement)
+	record, err := s.tables.Apply(query.Statement)
 	if err != nil {
 		s.log.Warn("a schema statement could not be applied; its tables are looked up when their next rows come",
 			"tables", fmt.Sprint(query.Tables), "position", s.origin.position.String(), "error", err)

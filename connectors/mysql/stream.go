@@ -15,8 +15,11 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/history"
+	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/validation"
 )
 
 const (
@@ -74,7 +77,8 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(checkLoggedDatabases(t.settings, t.conn), checkReplicaID(t.settings, t.conn)); err != nil {
+	err = errors.Join(validation.CheckLoggedDatabases(t.settings, t.conn), validation.CheckReplicaID(t.settings, t.conn))
+	if err != nil {
 		return err
 	}
 	parser, err := t.conn.QueryParser()
@@ -83,9 +87,9 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 	}
 	parser.ReadsBegin = t.settings.SendsQueries
 
-	request.ServerID, request.Name = t.replicaID, t.settings.replicaName()
+	request.ServerID, request.Name = t.replicaID, t.settings.ReplicaName()
 	request.Heartbeat, request.Timeout = serverHeartbeat, t.settings.KeepAlive
-	t.log.Info("following the log", "position", t.offset.position.String(), "gtids", t.offset.gtidText(),
+	t.log.Info("following the log", "position", t.offset.Position.String(), "gtids", t.offset.GTIDText(),
 		"by_gtids", request.After != nil, "server", t.conn.Identity, "replica_id", fmt.Sprint(t.replicaID))
 
 	err = t.conn.ReadLog(ctx, request, func(reader *binlog.Reader) error {
@@ -100,7 +104,7 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 			temporary: schema.TemporaryTables{},
 		}
 		if request.After == nil {
-			s.domains = slices.Collect(maps.Keys(domainsOf(t.offset.gtids)))
+			s.domains = slices.Collect(maps.Keys(domainsOf(t.offset.GTIDs)))
 		}
 		return follow(s)
 	})
@@ -114,7 +118,7 @@ func (t *task) explainStreamError(err error) error {
 	switch {
 	case server.Code(err) == codeSameReplicaID || isAboutLog && strings.Contains(err.Error(), "same server_uuid/server_id"):
 		return connectapi.ConfigError("database.server.id", fmt.Errorf(
-			"another replica has connected with database.server.id=%d: %s", t.replicaID, ownReplicaIDAdvice))
+			"another replica has connected with database.server.id=%d: %s", t.replicaID, validation.OwnReplicaIDAdvice))
 	case isAboutLog && strings.Contains(err.Error(), "not in the master's binlog"):
 		return t.lostLog("%v", err)
 	case isAboutLog && strings.Contains(err.Error(), "GTID_MODE"):
@@ -122,7 +126,7 @@ func (t *task) explainStreamError(err error) error {
 			"Set gtid_mode to ON_PERMISSIVE or OFF_PERMISSIVE until the connector has caught up", err)
 	case isAboutLog:
 		return fmt.Errorf("the server cannot send its log after %s: %w. If that lasts, %s",
-			t.offset.position, err, t.settings.NewSnapshotAdvice())
+			t.offset.Position, err, t.settings.NewSnapshotAdvice())
 	}
 	return err
 }
@@ -166,22 +170,22 @@ func (s *stream) advanceOffset(step binlog.Step) error {
 
 	o := &s.offset
 	if t := step.Transaction; t != nil {
-		o.seconds = cmp.Or(int64(t.Seconds), o.seconds) // what MariaDB logs while it recovers has no time
-		o.serverID, o.Partial = t.ServerID, partialTransaction{}
+		o.Seconds = cmp.Or(int64(t.Seconds), o.Seconds) // what MariaDB logs while it recovers has no time
+		o.ServerID, o.Partial = t.ServerID, offsets.PartialTransaction{}
 		if t.GTID.IsZero() {
-			o.gtids = nil // they no longer say what was read
+			o.GTIDs = nil // they no longer say what was read
 		}
-		t.GTID.AddTo(o.gtids)
+		t.GTID.AddTo(o.GTIDs)
 	}
 
 	// A server that is asked by GTIDs begins at the start of a file, and skips what was read.
-	isSkipping := o.Server == s.conn.Identity && s.conn.Order.IsBefore(step.Resume, o.position)
+	isSkipping := o.Server == s.conn.Identity && s.conn.Order.IsBefore(step.Resume, o.Position)
 	if step.Resume.File != "" && !isSkipping {
 		if o.Server != "" && o.Server != s.conn.Identity {
 			s.log.Warn("the log of another server is followed now", "before", o.Server, "now", s.conn.Identity)
-			o.Partial = partialTransaction{} // it may have divided the transaction into other events
+			o.Partial = offsets.PartialTransaction{} // it may have divided the transaction into other events
 		}
-		o.position, o.Fingerprint, o.Server = step.Resume, step.Fingerprint, s.conn.Identity
+		o.Position, o.Fingerprint, o.Server = step.Resume, step.Fingerprint, s.conn.Identity
 	}
 	return nil
 }
@@ -202,8 +206,8 @@ func (s *stream) Maintain(ctx context.Context, now time.Time) error {
 	if err := s.findUnseenTables(ctx, now); err != nil {
 		return err
 	}
-	if s.history.length > maxChainLength {
-		return s.history.beginChain(ctx, s.tables.catalog)
+	if s.history.Length > history.MaxChainLength {
+		return s.history.BeginChain(ctx, s.tables.Catalog)
 	}
 	return nil
 }
@@ -214,7 +218,7 @@ func (s *stream) Lag(metrics map[string]float64) (lag cdc.Lag, err error) {
 		return lag, err
 	}
 	if lag.Bytes > 0 {
-		lag.Seconds = max(time.Now().Unix()-s.offset.seconds, 0)
+		lag.Seconds = max(time.Now().Unix()-s.offset.Seconds, 0)
 	}
 
 	metrics["schema_changes"] = float64(s.schemaChanges)
@@ -228,7 +232,7 @@ func (s *stream) unreadBytes() (uint64, error) {
 	if s.isIdle {
 		return 0, nil
 	}
-	read := s.offset.position
+	read := s.offset.Position
 
 	end, err := s.conn.LogEnd()
 	files := []binlog.Position{end}

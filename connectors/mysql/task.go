@@ -14,14 +14,20 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
+	"github.com/penstockio/penstock/connectors/mysql/internal/history"
+	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/validation"
 )
 
 // task captures the changes of one server. It is the [cdc.Database] of its driver, to whose goroutine its
 // state belongs.
 type task struct {
-	settings  *settings
+	settings  *config.Settings
 	host      connectapi.SourceContext
 	log       *slog.Logger
 	replicaID uint32
@@ -31,9 +37,9 @@ type task struct {
 	status    *relational.Status
 
 	conn    *server.Conn // for all but the log and views; replaced after each failure
-	offset  offset
-	tables  *tables
-	history *history
+	offset  offsets.Offset
+	tables  *captures.Tables
+	history *history.Topic
 
 	schemaChanges   int64 // that were read from the log
 	retentionReadAt time.Time
@@ -47,12 +53,12 @@ type task struct {
 }
 
 // open connects once, so that a task with a wrong configuration fails at its start, and then starts the work.
-func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
-	s, err := newSettings(cfg)
+func open(ctx context.Context, cfg config.Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
+	s, err := config.New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := server.Connect(ctx, &s.connection)
+	conn, err := server.Connect(ctx, &s.Connection)
 	if server.IsTransient(err) && s.Retries < 0 {
 		return nil, connectapi.NotConnectedError(err) // the worker then tries without limit
 	}
@@ -61,10 +67,10 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 	}
 	defer conn.Close()
 
-	if err := errors.Join(checkLogSettings(s, conn), checkReplicaID(s, conn)); err != nil {
+	if err := errors.Join(validation.CheckLogSettings(s, conn), validation.CheckReplicaID(s, conn)); err != nil {
 		return nil, err
 	}
-	s.shape = connectapi.ShapeOf(ctx)
+	s.Shape = connectapi.ShapeOf(ctx)
 	t := newTask(s, host, conn)
 	if err := t.loadOffset(conn); err != nil {
 		return nil, err
@@ -74,8 +80,8 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 	return t.driver, nil
 }
 
-func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *task {
-	name := s.connectorName(conn.Flavor())
+func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Conn) *task {
+	name := s.ConnectorKind(conn.Flavor())
 	t := &task{
 		settings:  s,
 		host:      host,
@@ -85,16 +91,16 @@ func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *tas
 	}
 	t.driver = cdc.NewDriver(host, s.Settings.Settings, t, cdc.Options{
 		Connector:     name,
-		Address:       s.connection.Address(),
+		Address:       s.Connection.Address(),
 		State:         &t.offset.SnapshotState,
 		SnapshotsOnly: !s.Streams,
 		MaxRetries:    s.Retries,
 		MaxRetryWait:  s.RetryWait,
-		Counters:      []string{skippedEvents, replacedValues, unloggedChanges},
+		Counters:      []string{conditions.SkippedEvents, conditions.ReplacedValues, conditions.UnloggedChanges},
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
-	t.tables = newTables(s, conn.Dialect, t.source, t.driver, t.status)
-	t.history = newHistory(s, t.out, &t.offset)
+	t.tables = captures.NewTables(s, conn.Dialect, t.source.schema, t.driver, t.status)
+	t.history = history.New(s, t.out, &t.offset)
 	t.snapshotThreads = s.SnapshotThreads
 
 	if t.replicaID == 0 {
@@ -106,17 +112,17 @@ func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *tas
 
 func (t *task) loadOffset(conn *server.Conn) (err error) {
 	stored := t.host.Committed()[t.settings.Partition()]
-	t.offset, err = decodeOffset(stored, conn.ParseGTIDs)
+	t.offset, err = offsets.Decode(stored, conn.ParseGTIDs)
 	t.isNew = stored == ""
 
 	switch {
-	case t.settings.SnapshotMode == "always" || t.offset.hasUnfinishedSnapshot:
+	case t.settings.SnapshotMode == "always" || t.offset.HasUnfinishedSnapshot:
 		t.forgetOffset()
 	case err != nil:
 		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.NewSnapshotAdvice())
 	case stored == "" && t.settings.RecoversHistory && t.settings.SnapshotMode != "configuration_based":
 		return cdc.InvalidValue("snapshot.mode", t.settings.SnapshotMode, "the connector has no offset to recover from")
-	case t.offset.hasUnfinishedIncremental:
+	case t.offset.HasUnfinishedIncremental:
 		t.status.ShowDebeziumsSnapshot()
 	}
 
@@ -125,17 +131,17 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
-	t.offset = offset{extension: extension{SnapshotState: t.offset.Cleared(), DueSnapshots: t.offset.DueSnapshots}}
+	t.offset = offsets.Offset{Extension: offsets.Extension{SnapshotState: t.offset.Cleared(), DueSnapshots: t.offset.DueSnapshots}}
 }
 
 // Connect implements [cdc.Database].
 func (t *task) Connect(ctx context.Context) (err error) {
-	if t.conn, err = server.Connect(ctx, &t.settings.connection); err != nil {
+	if t.conn, err = server.Connect(ctx, &t.settings.Connection); err != nil {
 		return err
 	}
 
 	// The server may have been restarted with other settings, or be another one.
-	if err := checkLogSettings(t.settings, t.conn); err != nil {
+	if err := validation.CheckLogSettings(t.settings, t.conn); err != nil {
 		t.conn.Close()
 		return err
 	}
@@ -166,7 +172,7 @@ func (t *task) Classify(err error) cdc.Failure {
 // Recover implements [cdc.Recoverer]. It begins a new snapshot after the log was lost, if the configuration allows that.
 func (t *task) Recover(_ context.Context, err error) error {
 	lost, isLost := errors.AsType[*lostLogError](err)
-	isInSnapshot := t.offset.position.File == "" || len(t.offset.ConsistentJobs) > 0
+	isInSnapshot := t.offset.Position.File == "" || len(t.offset.ConsistentJobs) > 0
 
 	switch {
 	case isLost && t.settings.SnapshotsIfLogIsLost:
@@ -190,7 +196,7 @@ func (t *task) Recover(_ context.Context, err error) error {
 
 // Tables implements [cdc.Catalog].
 func (t *task) Tables() ([]cdc.TableID, error) {
-	return t.tablesWhere(t.settings.captures)
+	return t.tablesWhere(t.settings.IsCaptured)
 }
 
 func (t *task) tablesWhere(matches func(schema.TableID) bool) ([]cdc.TableID, error) {
@@ -198,25 +204,25 @@ func (t *task) tablesWhere(matches func(schema.TableID) bool) ([]cdc.TableID, er
 
 	var tables []cdc.TableID
 	for _, id := range ids {
-		tables = append(tables, toCDC(id))
+		tables = append(tables, schema.ToCDC(id))
 	}
 	return tables, err
 }
 
 // EstimateRows implements [cdc.Catalog].
 func (t *task) EstimateRows(table cdc.TableID) (int64, error) {
-	size, err := t.conn.SizeOf(fromCDC(table))
+	size, err := t.conn.SizeOf(schema.FromCDC(table))
 	return size.Rows, err
 }
 
 // Checkpoint implements [cdc.Log].
 func (t *task) Checkpoint() cdc.Checkpoint {
-	return cdc.Checkpoint{Offset: t.offset.encode(), IsPartial: t.offset.Partial.Rows > 0}
+	return cdc.Checkpoint{Offset: t.offset.Stored(), IsPartial: t.offset.Partial.Rows > 0}
 }
 
 // Position implements [cdc.Log].
 func (t *task) Position() string {
-	return t.offset.describe()
+	return t.offset.Describe()
 }
 
 // Exec implements [cdc.Executor].

@@ -14,6 +14,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
+	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
@@ -30,7 +33,7 @@ type mappedTable struct {
 	// These are set at the first rows, since a server also announces tables that a statement does not change.
 	isPrepared bool
 	problem    error               // why the rows can't be read
-	capture    *capture            // nil if the table is not captured
+	capture    *captures.Capture   // nil if the table is not captured
 	images     *values.ImageReader // for capture
 	signals    *signalReader       // nil unless it is the signal table
 }
@@ -41,7 +44,7 @@ type sender struct {
 	commit  *binlog.Transaction
 	content *binlog.Transaction // the same, except for XA
 
-	sent       partialTransaction // before a restart
+	sent       offsets.PartialTransaction // before a restart
 	wantsRows  bool
 	origin     origin
 	sourceData []byte // reused
@@ -57,7 +60,7 @@ func (s *stream) handleTransaction(ctx context.Context, t *binlog.Transaction) e
 		s.prepared.add(t)
 	case t.Outcome == binlog.XARolledBack:
 		s.prepared.take(t.XID)
-	case t.GTID.IsIn(s.offset.gtids): // it was read from another server, in another order
+	case t.GTID.IsIn(s.offset.GTIDs): // it was read from another server, in another order
 	case t.Outcome == binlog.Committed:
 		return s.send(ctx, t, t)
 
@@ -85,7 +88,7 @@ func (s *stream) send(ctx context.Context, commit, content *binlog.Transaction) 
 		commit:     commit,
 		content:    content,
 		sent:       s.sentPartOf(commit),
-		wantsRows:  s.settings.capturesRowsOf(commit.GTID),
+		wantsRows:  s.settings.CapturesRowsOf(commit.GTID),
 		origin:     origin{gtid: commit.GTID.String(), thread: content.Thread},
 		sourceData: s.sender.sourceData,
 	}
@@ -106,14 +109,14 @@ func (s *stream) send(ctx context.Context, commit, content *binlog.Transaction) 
 }
 
 // sentPartOf returns how much of a transaction was sent before. In doubt that is nothing.
-func (s *stream) sentPartOf(t *binlog.Transaction) partialTransaction {
+func (s *stream) sentPartOf(t *binlog.Transaction) offsets.PartialTransaction {
 	sent := s.offset.Partial
 	isSameLog := s.offset.Server == "" || s.offset.Server == s.conn.Identity
 	isSameTransaction := sent.File == t.Start.File && t.Start.Pos <= sent.Pos && sent.Pos < t.End.Pos
 	isCountedOtherwise := sent.IsFromDebezium && (t.IsCompressed || t.XID != "")
 
 	if !isSameLog || !isSameTransaction || isCountedOtherwise {
-		return partialTransaction{}
+		return offsets.PartialTransaction{}
 	}
 	return sent
 }
@@ -129,7 +132,8 @@ func (s *stream) skipOrFail(at binlog.Position, problem error) error {
 		return fmt.Errorf("reading the log at %s: %w. To go on without these changes, set %s=warn. Otherwise %s",
 			at, problem, key, s.settings.NewSnapshotAdvice())
 	}
-	s.status.Count(skippedEvents, cdc.Warning{Subject: problem.Error(), Message: "changes are left out (" + key + ")"}, "position", at.String())
+	w := cdc.Warning{Subject: problem.Error(), Message: "changes are left out (" + key + ")"}
+	s.status.Count(conditions.SkippedEvents, w, "position", at.String())
 	s.status.ShowTaskLoss(relational.CodeChangesSkipped, relational.NoRemedy, "changes were left out, as %s asks, so "+
 		"consumers may have wrong rows. To see which: penstock connector logs %s", key, s.settings.ConnectorName())
 	return nil
@@ -186,7 +190,7 @@ func (s *sender) handleTableMap(e *binlog.Event) error {
 
 // prepare makes the readers for the rows of a table, if they are needed.
 func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
-	if !s.settings.needsDefinition(table.id) {
+	if !s.settings.NeedsDefinition(table.id) {
 		s.warnIfMergeTable(table.id)
 		return nil
 	}
@@ -200,18 +204,18 @@ func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
 	}
 	definition = s.completeLabels(definition, m)
 
-	if s.settings.IsSignalTable(toCDC(table.id)) {
-		if table.signals, err = newSignalReader(definition, m, s.tables.optionsFor(definition)); err != nil {
+	if s.settings.IsSignalTable(schema.ToCDC(table.id)) {
+		if table.signals, err = newSignalReader(definition, m, s.tables.OptionsFor(definition)); err != nil {
 			return err
 		}
 	}
-	if !s.settings.captures(table.id) {
+	if !s.settings.IsCaptured(table.id) {
 		return nil
 	}
-	if table.capture, err = s.tables.captureOf(definition); err != nil {
+	if table.capture, err = s.tables.CaptureOf(definition); err != nil {
 		return err
 	}
-	table.images, err = table.capture.values.NewImageReader(m)
+	table.images, err = table.capture.Values.NewImageReader(m)
 	return err
 }
 
@@ -255,7 +259,7 @@ func (s *sender) readRows(ctx context.Context, index int, e *binlog.Event, table
 		return err
 	}
 
-	if table.signals != nil && !s.sent.covers(index, 0) {
+	if table.signals != nil && !s.sent.Covers(index, 0) {
 		if err := table.signals.read(rows, s.driver.HandleSignal); err != nil {
 			return err
 		}
@@ -272,7 +276,7 @@ func (s *sender) isUndone(index int, id schema.TableID) bool {
 		return false
 	}
 
-	definition := s.tables.catalog.Table(id)
+	definition := s.tables.Catalog.Table(id)
 	return definition == nil || definition.IsTransactional()
 }
 
@@ -284,14 +288,14 @@ func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, tabl
 	return table.images.Read(rows, func(before, after *cdc.Row) error {
 		s.sourceData = s.source.appendFromRow(s.sourceData[:beforeRow], &s.origin, row)
 		change := cdc.Change{
-			Table:      table.capture.events,
+			Table:      table.capture.Events,
 			Operation:  cdc.OperationOf(before, after),
 			Before:     before,
 			After:      after,
 			Source:     s.sourceData,
-			IsRepeated: s.sent.covers(index, row),
+			IsRepeated: s.sent.Covers(index, row),
 
-			MayBeUnfinished: s.sent.mayEndWithin(index, row),
+			MayBeUnfinished: s.sent.MayEndWithin(index, row),
 		}
 		s.out.AddChange(&change)
 
@@ -308,5 +312,5 @@ func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, tabl
 
 // noteSent notes in the offset that so many events of the transaction were sent, and so many rows of the next one.
 func (s *sender) noteSent(events, rows int) {
-	s.offset.Partial = partialTransaction{File: s.commit.Start.File, Pos: s.commit.Start.Pos, Events: events, Rows: rows}
+	s.offset.Partial = offsets.PartialTransaction{File: s.commit.Start.File, Pos: s.commit.Start.Pos, Events: events, Rows: rows}
 }

@@ -9,7 +9,7 @@ import (
 
 // showWorkTables names the server's tables that are skipped as work tables, since one may be an ordinary table.
 func (t *task) showWorkTables() error {
-	skipped, err := t.tablesWhere(t.settings.skipsWorkTable)
+	skipped, err := t.tablesWhere(t.settings.SkipsAsWorkTable)
 	if err == nil {
 		t.status.ShowWorkTables(skipped)
 	}
@@ -19,8 +19,8 @@ func (t *task) showWorkTables() error {
 // observeWorkTables logs the work tables that a statement names. They may be gone before the status shows them.
 func (s *stream) observeWorkTables(statement *schema.Statement) {
 	for _, id := range statement.Tables {
-		if s.settings.skipsWorkTable(id) {
-			s.status.WarnOfWorkTable(toCDC(id))
+		if s.settings.SkipsAsWorkTable(id) {
+			s.status.WarnOfWorkTable(schema.ToCDC(id))
 			s.areWorkTablesShown = false
 		}
 	}
@@ -32,7 +32,7 @@ func (s *stream) observeWorkTables(statement *schema.Statement) {
 
 // dropJobsOfWorkTables removes the jobs that have followed a table to the name under which a tool retires it.
 func (t *task) dropJobsOfWorkTables() {
-	isSkipped := func(job cdc.Job) bool { return t.settings.skipsWorkTable(fromCDC(job.Table)) }
+	isSkipped := func(job cdc.Job) bool { return t.settings.SkipsAsWorkTable(schema.FromCDC(job.Table)) }
 	t.offset.ConsistentJobs = slices.DeleteFunc(t.offset.ConsistentJobs, isSkipped)
 	t.offset.IncrementalJobs = slices.DeleteFunc(t.offset.IncrementalJobs, isSkipped)
 }

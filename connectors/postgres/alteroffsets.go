@@ -4,46 +4,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
+	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
 )
 
 const offsetFormAdvice = `An offset looks like {"lsn": 24023128}; SELECT '0/16E9058'::pg_lsn - '0/0' gives such a number`
 
 // offsetsAt implements [connectapi.Source.OffsetsAt].
-func offsetsAt(ctx context.Context, cfg Config, at time.Time) ([]connectapi.Position, error) {
+func offsetsAt(ctx context.Context, cfg config.Config, at time.Time) ([]connectapi.Position, error) {
 	if !at.IsZero() {
 		return nil, errors.New("a replication slot can't go back to a time, since the server removes what it has confirmed. " +
 			"To send rows again, use penstock connector snapshot")
 	}
-	s, err := newSettings(cfg)
+	s, err := config.New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := s.connect(ctx)
+	conn, err := s.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
 
-	o := offset{micros: time.Now().UnixMicro(), extension: extension{SnapshotState: cdc.NewSnapshotState()}}
-	if o.position, err = conn.LogEnd(); err != nil {
+	o := offsets.Offset{Micros: time.Now().UnixMicro(), Extension: offsets.Extension{SnapshotState: cdc.NewSnapshotState()}}
+	if o.Position, err = conn.LogEnd(); err != nil {
 		return nil, err
 	}
-	return []connectapi.Position{{Partition: s.Partition(), Offset: o.encode()}}, nil
+	return []connectapi.Position{{Partition: s.Partition(), Offset: o.Stored()}}, nil
 }
 
 // alterOffsets implements [connectapi.Source.AlterOffsets]. It only checks them, since the slot follows the offset.
 // Deleting needs no server, and is also allowed for the partition of an earlier topic.prefix.
-func alterOffsets(ctx context.Context, cfg Config, to []connectapi.Position, _ bool) (bool, error) {
+func alterOffsets(ctx context.Context, cfg config.Config, to []connectapi.Position, _ bool) (bool, error) {
 	for _, position := range to {
 		if position.Offset == "" {
 			continue
@@ -55,8 +53,8 @@ func alterOffsets(ctx context.Context, cfg Config, to []connectapi.Position, _ b
 	return true, nil
 }
 
-func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) error {
-	s, err := newSettings(cfg)
+func checkNewOffset(ctx context.Context, cfg config.Config, to connectapi.Position) error {
+	s, err := config.New(cfg)
 	if err != nil {
 		return err
 	}
@@ -67,53 +65,23 @@ func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) err
 		return fmt.Errorf("with snapshot.mode=%s no slot is read; set it to initial first", s.SnapshotMode)
 	}
 
-	o, err := decodeNewOffset(to.Offset)
+	o, err := offsets.DecodeStrictly(to.Offset)
 	if err != nil {
 		return fmt.Errorf("reading the offset: %w. %s", err, offsetFormAdvice)
 	}
-	if o.hasUnfinishedSnapshot {
+	if o.HasUnfinishedSnapshot {
 		return nil // the task begins anew
 	}
 
-	conn, err := s.connect(ctx)
+	conn, err := s.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	return s.checkAgainstSlot(conn, &o)
+	return checkAgainstSlot(s, conn, &o)
 }
 
-// decodeNewOffset also finds the mistakes that decodeOffset tolerates.
-func decodeNewOffset(given connectapi.Offset) (offset, error) {
-	var fields relational.OffsetFields
-	fields, err := given.Fields()
-	if err != nil {
-		return offset{}, err
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		hasPrefix := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		switch name {
-		case "messageType", "last_snapshot_record":
-		case "lsn", "lsn_proc", "lsn_commit", "lsn_events_processed", "txId", "ts_usec", "xmin":
-			if _, err := strconv.ParseInt(fields.Text(name), 10, 64); err != nil && fields[name] != nil {
-				return offset{}, fmt.Errorf("%s is %q, but must be a whole number", name, fields.Text(name))
-			}
-		default:
-			if !slices.ContainsFunc([]string{"penstock", "snapshot", "transaction_", "incremental_snapshot_"}, hasPrefix) {
-				return offset{}, fmt.Errorf("the field %q is not known", name)
-			}
-		}
-	}
-
-	o, err := decodeOffset(given)
-	if err == nil && fields["penstock"] != nil && o.Partial.XID == 0 && fields.Number("lsn") != int64(o.position) {
-		return o, errors.New("lsn differs from lsn_commit, which is the one that counts; change both, or send only lsn")
-	}
-	return o, err
-}
-
-func (s *settings) checkAgainstSlot(conn *server.Conn, o *offset) error {
+func checkAgainstSlot(s *config.Settings, conn *server.Conn, o *offsets.Offset) error {
 	slot, err := conn.Slot(s.Slot)
 	if err != nil {
 		return err
@@ -124,13 +92,14 @@ func (s *settings) checkAgainstSlot(conn *server.Conn, o *offset) error {
 		return fmt.Errorf("slot %s does not exist on %s, so no offset can be read from. Check slot.name, or %s",
 			s.Slot, conn.Address(), s.NewSnapshotAdvice())
 	case slot.IsLost:
-		return fmt.Errorf("%s. To go on, %s", describeLoss(s.Slot, slot), s.NewSnapshotAdvice())
-	case o.position > slot.LogEnd:
+		return fmt.Errorf("%s. To go on, %s", slots.DescribeLoss(s.Slot, slot), s.NewSnapshotAdvice())
+	case o.Position > slot.LogEnd:
 		return fmt.Errorf("the offset is at %s (%d), but the server's log ends at %s (%d)",
-			o.position, int64(o.position), slot.LogEnd, int64(slot.LogEnd))
-	case o.position < slot.Confirmed && !o.lacksCommit && !s.acceptsGapAfter(o):
+			o.Position, int64(o.Position), slot.LogEnd, int64(slot.LogEnd))
+	case o.Position < slot.Confirmed && !o.LacksCommit && !acceptsGapAfter(s, o):
 		return fmt.Errorf("the offset is at %s (%d), but slot %s has nothing before %s (%d), and a slot can't go back. "+
-			"To send rows again, use penstock connector snapshot", o.position, int64(o.position), s.Slot, slot.Confirmed, int64(slot.Confirmed))
+			"To send rows again, use penstock connector snapshot",
+			o.Position, int64(o.Position), s.Slot, slot.Confirmed, int64(slot.Confirmed))
 	}
-	return s.checkSlotKind(slot)
+	return slots.CheckKind(s, slot)
 }

@@ -6,12 +6,16 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
+	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
 )
 
 // deleteConnector implements [connectapi.Source.Delete]. It drops the slot and the publications that the connector has made.
-func deleteConnector(ctx context.Context, cfg Config, committed []connectapi.Position) error {
-	s, err := newSettings(cfg)
+func deleteConnector(ctx context.Context, cfg config.Config, committed []connectapi.Position) error {
+	s, err := config.New(cfg)
 	if err != nil {
 		return err
 	}
@@ -19,58 +23,50 @@ func deleteConnector(ctx context.Context, cfg Config, committed []connectapi.Pos
 		return nil
 	}
 
-	conn, err := s.target.Connect(ctx)
+	conn, err := s.Target.Connect(ctx)
 	if err != nil {
-		return s.slotLeftError(err)
+		return slotLeftError(s, err)
 	}
 	defer conn.Close()
 
-	c, err := s.survey(conn, nil)
+	c, err := publications.Survey(s, conn, nil)
 	if err != nil {
-		return s.slotLeftError(err)
+		return slotLeftError(s, err)
 	}
 	slot, err := conn.Slot(s.Slot)
 	switch {
 	case err != nil:
-		return s.slotLeftError(err)
-	case slot == nil || s.checkSlotKind(slot) != nil: // the connector has never used it
-	case !s.hasMadeSlot(c, committed):
-		return s.slotLeftError(errors.New("the connector has not made it"))
+		return slotLeftError(s, err)
+	case slot == nil || slots.CheckKind(s, slot) != nil: // the connector has never used it
+	case !hasMadeSlot(s, c, committed):
+		return slotLeftError(s, errors.New("the connector has not made it"))
 	default:
-		if err := s.dropSlot(ctx, conn); err != nil {
-			return s.slotLeftError(err)
+		if err := slots.Drop(ctx, s, conn); err != nil {
+			return slotLeftError(s, err)
 		}
 	}
-	return errors.Join(s.dropPublication(conn, c.main), s.dropPublication(conn, c.inserts))
+	return errors.Join(dropPublication(s, conn, c.Main), dropPublication(s, conn, c.Inserts))
 }
 
-func (s *settings) slotLeftError(reason error) error {
+func slotLeftError(s *config.Settings, reason error) error {
 	return fmt.Errorf("slot %s was not dropped: %w. As long as it exists, the server at %s keeps its log for it, which fills the "+
-		"disk. If nobody needs it, run %s there", s.Slot, reason, s.target.Address(), server.DropSlotSQL(s.Slot))
+		"disk. If nobody needs it, run %s there", s.Slot, reason, s.Target.Address(), server.DropSlotSQL(s.Slot))
 }
 
 // hasMadeSlot reports whether the connector has created its slot. The offset says so, unless none was stored, or the
 // offsets were reset.
-func (s *settings) hasMadeSlot(c *coverage, committed []connectapi.Position) bool {
+func hasMadeSlot(s *config.Settings, c *publications.Coverage, committed []connectapi.Position) bool {
 	for _, position := range committed {
-		if o, err := decodeOffset(position.Offset); err == nil && o.MadeSlot == s.Slot {
+		if o, err := offsets.Decode(position.Offset); err == nil && o.MadeSlot == s.Slot {
 			return true
 		}
 	}
-	return s.isSlotOfPrefix || c.main != nil && c.main.Comment == s.commentWithSlot()
-}
-
-func (s *settings) dropSlot(ctx context.Context, conn *server.Conn) error {
-	slot, err := s.awaitSlot(ctx, conn)
-	if slot == nil {
-		return err
-	}
-	return conn.DropSlot(s.Slot)
+	return s.IsSlotOfPrefix || c.Main != nil && c.Main.Comment == publications.CommentWithSlot(s)
 }
 
 // dropPublication drops a publication that a connector has made, unless another slot may need it. It may be nil.
-func (s *settings) dropPublication(conn *server.Conn, p *server.Publication) error {
-	if !isOurs(p) {
+func dropPublication(s *config.Settings, conn *server.Conn, p *server.Publication) error {
+	if !publications.IsOurs(p) {
 		return nil
 	}
 	statement := "DROP PUBLICATION IF EXISTS " + server.QuoteName(p.Name)

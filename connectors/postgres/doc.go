@@ -1,28 +1,36 @@
 // Package postgres is the source connector for PostgreSQL. It reads a consistent snapshot, and then a logical replication
 // slot from exactly where the snapshot stood. Its keys and events are Debezium's; DIFFERENCES.md lists the exceptions.
 //
-// One goroutine does the work (task.go). It brings the publications in line with the captured tables (coverage.go,
-// publications.go), and queues snapshots for tables that are new (newtables.go). Before each stream it checks that slot
-// and server still are those of the offset (resume.go, replay.go). It follows the stream (stream.go), whose transactions become
-// events (transaction.go, capture.go), and warns when ALTER TABLE has changed rows without events (migration.go). Between
-// two transactions it reads the next chunk of an incremental snapshot (incremental.go).
+// The driver in connect-api/cdc runs the task, and this package is its database (task.go). It brings the publications in
+// line with the captured tables, and queues snapshots for tables that are new (newtables.go). Before each stream it checks
+// that slot and server still are those of the offset (resume.go, replay.go). It follows the stream (stream.go), whose
+// transactions become events (transaction.go), and reads the chunks of incremental snapshots (incremental.go).
 //
-// Other snapshots are read from a view, which is a snapshot of the server that belongs to an exact position in its log
-// (view.go, snapshot.go). The first view comes with the slot. A later one comes with a temporary slot, and the stream is
-// followed up to it before its rows are read. So an event never carries an older state of a row than the one before it.
+// Other snapshots are read from a view, which is a snapshot of the server that belongs to an exact position in its WAL
+// (snapshotview.go, snapshot.go, scan.go). The first view comes with the slot. A later one comes with a temporary slot, and
+// the stream is followed up to it before its rows are read. So an event never carries an older state of a row than the one
+// before it.
 //
-// Masks and exclusions follow renames, copies and partitions of tables (lineage.go, hidden.go).
+// Masks and exclusions follow renames, copies and partitions of tables (lineage.go).
 //
-// A second goroutine watches the slot over a connection of its own, also while the task is paused (monitor.go).
+// A second goroutine watches the slot over a connection of its own, also while the task is paused.
 //
 // The packages under internal are these:
 //
-//	server   connections, and the questions to the server
-//	pgoutput the messages of the stream
-//	values   values of columns, from their text
-//	pgtest   the harness of the tests
+//	config       the settings
+//	validation   checks of the settings against the server
+//	conditions   the codes of conditions
+//	offsets      the stored offset
+//	publications which tables are published, and the statements that change that
+//	slots        checks, confirmation and monitoring of the slot
+//	shapes       the columns and the key of a table at one position
+//	captures     events from the rows of a shape
+//	server       connections, and the questions to the server
+//	pgoutput     the messages of the stream
+//	values       values of columns, from their text
+//	pgtest       the harness of the tests
 //
-// What does not depend on PostgreSQL is in connect-api/cdc and connectors/internal/relational.
+// What it shares with the MySQL source beyond the driver is in connectors/internal/relational.
 //
 // # Invariants
 //

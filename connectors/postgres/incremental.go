@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -67,7 +68,7 @@ func (s *stream) ReadChunk(ctx context.Context, w *cdc.Window) (cdc.Fence, error
 		n.scan = nil
 		return nil, n.readAgain(idleWait)
 	default:
-		return nil, s.settings.failure(*w.Job, err)
+		return nil, failure(s.settings, *w.Job, err)
 	}
 }
 
@@ -86,14 +87,14 @@ func (f *fence) MayLack() bool {
 
 func (f *fence) IsReached() (bool, error) {
 	isOverdue := !f.flushedAt.IsZero() && time.Now().After(f.flushedAt) // all commits before it are on disk by now
-	if f.offset.position < f.position && isOverdue {
+	if f.offset.Position < f.position && isOverdue {
 		flushed, err := f.conn.LogEnd()
 		if err != nil {
 			return false, err
 		}
 		f.position, f.flushedAt = min(f.position, flushed), time.Time{}
 	}
-	return f.offset.position >= f.position, nil
+	return f.offset.Position >= f.position, nil
 }
 
 func (f *fence) Pass() error {
@@ -121,8 +122,8 @@ func (n *incremental) observeCommit(xid uint32) error {
 
 // observeChange is called before a change of a table is sent.
 func (n *incremental) observeChange(table *streamedTable) {
-	n.isScanned = n.scan != nil && n.scan.table.OID == table.relation.OID
-	if !n.isScanned || table.capture.layout == n.scan.capture.layout {
+	n.isScanned = n.scan != nil && n.scan.table.OID == table.Relation.OID
+	if !n.isScanned || table.capture.Layout == n.scan.capture.Layout {
 		return
 	}
 
@@ -136,7 +137,7 @@ func (n *incremental) observeChange(table *streamedTable) {
 func (n *incremental) readChunk(ctx context.Context, w *cdc.Window) error {
 	job := w.Job
 	if n.scan == nil {
-		table := n.coverage.resolve(job)
+		table := n.coverage.Resolve(job)
 		if table == nil {
 			return cdc.ErrTableGone
 		}
@@ -158,7 +159,7 @@ func (n *incremental) readChunk(ctx context.Context, w *cdc.Window) error {
 			if n.scan, err = n.beginScan(job); err != nil {
 				return err
 			}
-		} else if err := n.scan.chunker.Hold(n.conn, n.scan.capture.names()); err != nil {
+		} else if err := n.scan.chunker.Hold(n.conn, n.scan.capture.Names()); err != nil {
 			return err
 		}
 
@@ -177,7 +178,7 @@ func (n *incremental) readChunk(ctx context.Context, w *cdc.Window) error {
 // disk yet. But the end of the log may also be a record that nobody flushes soon, so the stream does not wait long for it.
 func (n *incremental) placeFence(f *fence) (err error) {
 	if f.seen.Equal(n.lastSeen) {
-		f.position = n.offset.position
+		f.position = n.offset.Position
 		return nil
 	}
 
@@ -217,7 +218,7 @@ func (n *incremental) beginScan(job *cdc.Job) (*tableScan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := plan.chunker.Hold(n.conn, plan.capture.names()); err != nil {
+	if err := plan.chunker.Hold(n.conn, plan.capture.Names()); err != nil {
 		return nil, err
 	}
 	if !plan.chunker.HasKey() {
@@ -232,7 +233,7 @@ func (n *incremental) beginScan(job *cdc.Job) (*tableScan, error) {
 }
 
 // withKey lets a job for a table without a key go by the first column of message.key.columns.
-func withKey(job cdc.Job, d *server.Definition, s *settings) cdc.Job {
+func withKey(job cdc.Job, d *server.Definition, s *config.Settings) cdc.Job {
 	if len(d.Key) > 0 || job.SurrogateKey != "" {
 		return job
 	}

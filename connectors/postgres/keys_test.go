@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 )
 
 func TestEveryKeyOfDebeziumIsAcceptedOrRefusedWithAReason(t *testing.T) {
@@ -68,7 +69,7 @@ func checkValue(name, value string) error {
 	values := map[string]string{"database.hostname": "h", "database.user": "u", "database.dbname": "d", "topic.prefix": "p"}
 	values[name] = value
 
-	_, err := newSettings(Config{Config: cdc.Config{RawConfig: connectapi.RawConfig{Raw: values}}})
+	_, err := config.New(config.Config{Config: cdc.Config{RawConfig: connectapi.RawConfig{Raw: values}}})
 	return err
 }
 

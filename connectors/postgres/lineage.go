@@ -6,7 +6,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
 )
 
 // The WAL has no DDL. So the lineage of a table comes from the hidden columns in the offset: its own, those of the tables
@@ -18,16 +20,16 @@ const tooManyHidden = "more than 200 columns are hidden. If one of the others is
 // lineageFinder finds the lineages of tables.
 type lineageFinder struct {
 	*task
-	survey *coverage
+	survey *publications.Coverage
 	conn   *server.Conn
 
 	originals map[uint32]*server.Definition // of the tables with hidden columns; nil until they are needed
 }
 
 // rulesFor returns the rules for the columns of a shape, and remembers the hidden ones in the offset.
-func (t *task) rulesFor(conn *server.Conn, sh shape) (*relational.ColumnRules, error) {
+func (t *task) rulesFor(conn *server.Conn, sh shapes.Shape) (*relational.ColumnRules, error) {
 	if !t.settings.HidesColumns() {
-		return t.settings.RulesFor(idOf(sh.relation), sh.names(), relational.Lineage{}), nil
+		return t.settings.RulesFor(shapes.IDOf(sh.Relation), sh.Names(), relational.Lineage{}), nil
 	}
 
 	f := &lineageFinder{task: t, survey: t.coverage, conn: conn}
@@ -36,28 +38,28 @@ func (t *task) rulesFor(conn *server.Conn, sh shape) (*relational.ColumnRules, e
 		return nil, err
 	}
 
-	t.offset.Hidden = t.offset.Hidden.locate(sh, rules)
+	t.offset.Hidden = t.offset.Hidden.Locate(sh, rules)
 	t.rememberHidden(sh, rules)
 	return rules, nil
 }
 
-func (t *task) rememberHidden(sh shape, rules *relational.ColumnRules) {
+func (t *task) rememberHidden(sh shapes.Shape, rules *relational.ColumnRules) {
 	var isComplete bool
-	if t.offset.Hidden, isComplete = t.offset.Hidden.remember(sh, rules); !isComplete {
-		t.status.Warn(cdc.Warning{Subject: t.settings.target.Database, Message: tooManyHidden})
+	if t.offset.Hidden, isComplete = t.offset.Hidden.Remember(sh, rules); !isComplete {
+		t.status.Warn(cdc.Warning{Subject: t.settings.Target.Database, Message: tooManyHidden})
 	}
 }
 
 // surveyHiddenColumns remembers the hidden columns of the captured tables that are new or renamed. A table may be renamed
 // again, or replaced, before the stream has any change of it.
-func (t *task) surveyHiddenColumns(conn *server.Conn, c *coverage) error {
+func (t *task) surveyHiddenColumns(conn *server.Conn, c *publications.Coverage) error {
 	if !t.settings.HidesColumns() {
 		return nil
 	}
 
 	names := map[uint32]cdc.TableID{}
 	var oids []uint32
-	for _, table := range c.readable() {
+	for _, table := range c.Readable() {
 		if names[table.OID] = table.ID; t.surveyedNames[table.OID] != table.ID {
 			oids = append(oids, table.OID)
 		}
@@ -76,7 +78,7 @@ func (t *task) surveyHiddenColumns(conn *server.Conn, c *coverage) error {
 			continue
 		}
 
-		sh := shape{relation: d.Relation(c.Table(oid), c.main), definition: d}
+		sh := shapes.Shape{Relation: d.Relation(c.Table(oid), c.Main), Definition: d}
 		rules, err := f.rules(sh)
 		if err != nil {
 			return err
@@ -99,13 +101,13 @@ type droppedTables struct {
 
 // forgetDroppedColumns removes the hidden columns of dropped tables once the stream has passed their end.
 func (s *stream) forgetDroppedColumns() (err error) {
-	if s.offset.position < s.dropped.before {
+	if s.offset.Position < s.dropped.before {
 		return nil
 	}
 	exists := func(oid uint32) bool { return s.coverage.Table(oid) != nil }
-	s.offset.Hidden = s.offset.Hidden.without(slices.DeleteFunc(s.dropped.oids, exists))
+	s.offset.Hidden = s.offset.Hidden.Without(slices.DeleteFunc(s.dropped.oids, exists))
 
-	s.dropped = droppedTables{oids: slices.DeleteFunc(s.offset.Hidden.tables(), exists)}
+	s.dropped = droppedTables{oids: slices.DeleteFunc(s.offset.Hidden.Tables(), exists)}
 	if len(s.dropped.oids) > 0 {
 		s.dropped.before, err = s.conn.LogEnd()
 	}
@@ -113,23 +115,23 @@ func (s *stream) forgetDroppedColumns() (err error) {
 }
 
 // rules returns the rules for a shape, or an error if it may have a hidden column of its predecessor under a new name.
-func (f *lineageFinder) rules(sh shape) (*relational.ColumnRules, error) {
-	id, oid, hidden := idOf(sh.relation), sh.relation.OID, f.offset.Hidden
-	own := hidden.of(oid)
+func (f *lineageFinder) rules(sh shapes.Shape) (*relational.ColumnRules, error) {
+	id, oid, hidden := shapes.IDOf(sh.Relation), sh.Relation.OID, f.offset.Hidden
+	own := hidden.Of(oid)
 
-	lineage := hidden.lineageIn(sh)
-	lineage.Relatives = f.survey.relativesOf(oid)
+	lineage := hidden.LineageIn(sh)
+	lineage.Relatives = f.survey.RelativesOf(oid)
 	for _, relative := range lineage.Relatives {
-		lineage = lineage.WithTables(hidden.of(f.survey.TableNamed(relative).OID).lineage().Tables...)
+		lineage = lineage.WithTables(hidden.Of(f.survey.TableNamed(relative).OID).Lineage().Tables...)
 	}
 
 	var earlierColumns []string
 	for _, predecessor := range f.predecessorsOf(sh) {
-		lineage = lineage.Merge(predecessor.lineage())
+		lineage = lineage.Merge(predecessor.Lineage())
 		for _, column := range predecessor {
 			name := column.Name[2]
-			hadColumn := slices.ContainsFunc(own, func(known hiddenColumn) bool { return known.Name[2] == name })
-			if wasDropped := hadColumn && !slices.Contains(sh.names(), name); !wasDropped && !slices.Contains(earlierColumns, name) {
+			hadColumn := slices.ContainsFunc(own, func(known shapes.HiddenColumn) bool { return known.Name[2] == name })
+			if wasDropped := hadColumn && !slices.Contains(sh.Names(), name); !wasDropped && !slices.Contains(earlierColumns, name) {
 				earlierColumns = append(earlierColumns, name)
 			}
 		}
@@ -143,29 +145,29 @@ func (f *lineageFinder) rules(sh shape) (*relational.ColumnRules, error) {
 		}
 	}
 
-	rules := f.settings.RulesFor(id, sh.names(), lineage)
+	rules := f.settings.RulesFor(id, sh.Names(), lineage)
 	return rules, rules.CheckSuccessor(earlierColumns)
 }
 
 // predecessorsOf returns the hidden columns of each older table that has had the name of a shape's table.
-func (f *lineageFinder) predecessorsOf(sh shape) (predecessors []hiddenColumns) {
-	var namesakes hiddenColumns
+func (f *lineageFinder) predecessorsOf(sh shapes.Shape) (predecessors []shapes.HiddenColumns) {
+	var namesakes shapes.HiddenColumns
 	for _, column := range f.offset.Hidden {
-		if column.Table < sh.relation.OID && column.tableID() == idOf(sh.relation) {
+		if column.Table < sh.Relation.OID && column.TableID() == shapes.IDOf(sh.Relation) {
 			namesakes = append(namesakes, column)
 		}
 	}
 
-	for _, oid := range namesakes.tables() {
-		predecessors = append(predecessors, f.offset.Hidden.of(oid))
+	for _, oid := range namesakes.Tables() {
+		predecessors = append(predecessors, f.offset.Hidden.Of(oid))
 	}
 	return predecessors
 }
 
 // inheritFromLookalikes adds the lineages of the older tables that a new one may be a copy of. It returns an error if
 // the new one may have a hidden column of theirs under another name.
-func (f *lineageFinder) inheritFromLookalikes(sh shape, lineage relational.Lineage) (_ relational.Lineage, err error) {
-	id, columns, oids := idOf(sh.relation), sh.names(), f.offset.Hidden.tables()
+func (f *lineageFinder) inheritFromLookalikes(sh shapes.Shape, lineage relational.Lineage) (_ relational.Lineage, err error) {
+	id, columns, oids := shapes.IDOf(sh.Relation), sh.Names(), f.offset.Hidden.Tables()
 	if f.originals == nil {
 		if f.originals, err = f.conn.Definitions(oids...); err != nil {
 			return lineage, err
@@ -174,12 +176,12 @@ func (f *lineageFinder) inheritFromLookalikes(sh shape, lineage relational.Linea
 
 	for _, oid := range oids {
 		original, d := f.survey.Table(oid), f.originals[oid]
-		if oid >= sh.relation.OID || original == nil || d == nil {
+		if oid >= sh.Relation.OID || original == nil || d == nil {
 			continue
 		}
 
-		other := shape{relation: d.Relation(original, nil), definition: d}
-		rules := f.settings.RulesFor(original.ID, other.names(), f.offset.Hidden.lineageIn(other))
+		other := shapes.Shape{Relation: d.Relation(original, nil), Definition: d}
+		rules := f.settings.RulesFor(original.ID, other.Names(), f.offset.Hidden.LineageIn(other))
 		resemblance := rules.ResemblanceOf(id, columns)
 		if resemblance == relational.Unrelated {
 			continue
@@ -187,7 +189,7 @@ func (f *lineageFinder) inheritFromLookalikes(sh shape, lineage relational.Linea
 
 		inheritance := rules.Inheritance()
 		if resemblance == relational.AlteredCopy {
-			if err := f.settings.RulesFor(id, columns, lineage.Merge(inheritance)).CheckSuccessor(other.names()); err != nil {
+			if err := f.settings.RulesFor(id, columns, lineage.Merge(inheritance)).CheckSuccessor(other.Names()); err != nil {
 				return lineage, err
 			}
 		}
@@ -196,21 +198,4 @@ func (f *lineageFinder) inheritFromLookalikes(sh shape, lineage relational.Linea
 		}
 	}
 	return lineage, nil
-}
-
-// relativesOf returns the tables that a table is a partition of, and its own partitions. Their rows are the same.
-func (c *coverage) relativesOf(oid uint32) (relatives []cdc.TableID) {
-	table := c.Table(oid)
-	if table == nil {
-		return nil
-	}
-
-	for ancestor := range table.Parent.Lineage() {
-		relatives = append(relatives, ancestor.ID)
-	}
-	for partitions := slices.Clone(table.Partitions); len(partitions) > 0; partitions = partitions[1:] {
-		relatives = append(relatives, partitions[0].ID)
-		partitions = append(partitions, partitions[0].Partitions...)
-	}
-	return relatives
 }

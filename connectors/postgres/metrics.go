@@ -1,16 +1,18 @@
 package postgres
 
-import connectapi "github.com/penstockio/penstock/connect-api"
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
+)
 
 // These are the counters of problems.
 const (
-	replacedValues = "replaced_values"
-	skippedGaps    = "skipped_gaps"
+	skippedGaps = "skipped_gaps"
 )
 
 // ownMetrics are the metrics that other databases do not have. The alerts know those of the slot by their names.
 var ownMetrics = []connectapi.Metric{
-	{Name: replacedValues, Counter: true, Help: "Values that could not be sent as they are, such as NaN as a decimal."},
+	{Name: captures.ReplacedValues, Counter: true, Help: "Values that could not be sent as they are, such as NaN as a decimal."},
 	{Name: skippedGaps, Counter: true, Help: "Times that the task went on from a slot that did not fit its offset."},
 	{Name: "unavailable_values", Counter: true, Help: "Large values that the log had left out, and that were not sent."},
 	{Name: "fetched_values", Counter: true, Help: "Large values that the log had left out, and that were read from the table."},

@@ -8,6 +8,9 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
+	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
@@ -16,11 +19,11 @@ import (
 
 // syncTables surveys the tables, publishes those that are missing, and queues the snapshots of new ones.
 func (t *task) syncTables() error {
-	c, err := t.settings.survey(t.conn, t.offset.Publications)
+	c, err := publications.Survey(t.settings, t.conn, t.offset.Publications)
 	if err != nil {
 		return err
 	}
-	t.monitor.noteSurvey()
+	t.monitor.NoteSurvey()
 	if err := t.surveyHiddenColumns(t.conn, c); err != nil {
 		return err
 	}
@@ -29,18 +32,20 @@ func (t *task) syncTables() error {
 	}
 
 	// If the task were killed right after a table was added, it must not take that table for one that it has seen.
-	durable := t.acks.durableTables()
-	durableMarks := durable.marks()
+	durable := t.acks.DurableTables()
+	durableMarks := durable.Marks()
 	mayAdd := func(table *server.Table) bool {
 		isReplacing := !slices.Contains(t.offset.Publications, t.settings.Publication) // the old one still has the table
-		return durable.hasLooked() && (isReplacing || c.main.Covers(table) || !hasMark(durableMarks, markOf(table.OID, !table.HasIdentity())))
+		wasSeen := offsets.HasMark(durableMarks, offsets.MarkOf(table.OID, !table.HasIdentity()))
+		return durable.HasLooked() && (isReplacing || c.Main.Covers(table) || !wasSeen)
 	}
 
-	changed, err := t.publish(c, mayAdd)
+	changed, err := c.Publish(t.conn, t.status, t.offset.Publications, mayAdd)
 	if t.conn.IsBroken() {
 		return err
 	}
-	t.status.SetWarning(codePublicationNotChanged, remedyFor(err), errorText("changes of some tables are not sent: ", err))
+	t.status.SetWarning(conditions.PublicationNotChanged, publications.RemedyFor(err),
+		errorText("changes of some tables are not sent: ", err))
 	if changed != c {
 		if err := t.noteTables(changed); err != nil {
 			return err
@@ -59,42 +64,42 @@ func errorText(prefix string, err error) string {
 
 func (t *task) showCoverage() {
 	c := t.coverage
-	t.insertOnly = nameSome(c.insertOnly())
-	for code, p := range map[string]problem{
-		codeTablesNotPublished:     c.describeUnpublished(),
-		codeOperationsNotPublished: c.describeMissingOperations(),
-		codeUpdatesRefused:         c.describeRefusedUpdates(),
+	t.insertOnly = publications.NameSome(c.InsertOnly())
+	for code, p := range map[string]publications.Problem{
+		conditions.TablesNotPublished:     c.DescribeUnpublished(),
+		conditions.OperationsNotPublished: c.DescribeMissingOperations(),
+		conditions.UpdatesRefused:         c.DescribeRefusedUpdates(),
 	} {
-		t.status.SetWarning(code, relational.Run(p.statement), p.text)
+		t.status.SetWarning(code, relational.Run(p.Statement), p.Text)
 	}
 }
 
 // noteTables stores in the offset which tables are streamed, and queues the snapshots of those that were not.
-func (t *task) noteTables(c *coverage) (err error) {
+func (t *task) noteTables(c *publications.Coverage) (err error) {
 	t.warnOfDroppedTables(c)
 	t.warnIfOperationsWereMissing(c)
-	t.status.ShowWorkTables(c.workTables())
+	t.status.ShowWorkTables(c.WorkTables())
 	t.coverage = c
 
 	before := t.offset.Tables
-	now, namesBefore := t.nextSeenTables(), before.names()
-	names := map[tableMark]uint16{}
+	now, namesBefore := t.nextSeenTables(), before.Checksums()
+	names := map[offsets.TableMark]uint16{}
 	var added []*server.Table
 
 	for _, table := range c.Tables {
-		publication := c.publicationOf(table, t.offset.Publications)
-		if publication == nil || !t.settings.captures(table.ID) {
+		publication := c.PublicationOf(table, t.offset.Publications)
+		if publication == nil || !t.settings.IsCaptured(table.ID) {
 			t.noteUnstreamedTable(&now, table, namesBefore)
 			continue
 		}
 
-		names[markIn(publication, table)] = checksumOf(table.ID)
-		if now.removeFormer(table.OID) {
-			t.warnOfTable(codeTableWasUnpublished, table,
+		names[offsets.MarkIn(publication, table)] = offsets.ChecksumOf(table.ID)
+		if now.RemoveFormer(table.OID) {
+			t.warnOfTable(conditions.TableWasUnpublished, table,
 				"rows of a table were sent before, but for a while its changes were not. Rows that "+
 					"were deleted meanwhile get no event, and a snapshot may send the others again")
 		}
-		if before.hasLooked() && t.needsSnapshot(table, publication, namesBefore) {
+		if before.HasLooked() && t.needsSnapshot(table, publication, namesBefore) {
 			added = append(added, table)
 		}
 	}
@@ -107,17 +112,17 @@ func (t *task) noteTables(c *coverage) (err error) {
 		t.newTableCount += len(added)
 	}
 
-	now.setNames(names)
+	now.SetChecksums(names)
 	t.offset.Tables = now
 	return nil
 }
 
 // nextSeenTables returns what the offset keeps of the last survey, except for the list of streamed tables.
-func (t *task) nextSeenTables() seenTables {
+func (t *task) nextSeenTables() offsets.StreamedTables {
 	const newestWithoutTables = 1 // zero would mean that the task has never looked
 	c, before := t.coverage, t.offset.Tables
 
-	next := seenTables{Newest: newestWithoutTables, Filters: t.settings.filterChecksum()}
+	next := offsets.StreamedTables{Newest: newestWithoutTables, Filters: t.settings.FilterChecksum()}
 	for _, table := range c.Tables {
 		next.Newest = max(next.Newest, table.OID)
 	}
@@ -132,22 +137,22 @@ func (t *task) nextSeenTables() seenTables {
 }
 
 // noteUnstreamedTable handles a table that is not captured or not published. It does nothing unless that is new.
-func (t *task) noteUnstreamedTable(now *seenTables, table *server.Table, namesBefore map[tableMark]uint16) {
-	name, wasStreamed := namesBefore[markOf(table.OID, false)]
+func (t *task) noteUnstreamedTable(now *offsets.StreamedTables, table *server.Table, namesBefore map[offsets.TableMark]uint16) {
+	name, wasStreamed := namesBefore[offsets.MarkOf(table.OID, false)]
 	if !wasStreamed {
-		name, wasStreamed = namesBefore[markOf(table.OID, true)]
+		name, wasStreamed = namesBefore[offsets.MarkOf(table.OID, true)]
 	}
 	if !wasStreamed {
 		return
 	}
 
-	if t.settings.captures(table.ID) {
-		t.warnOfTable(codeTableWasUnpublished, table, leftPublication)
+	if t.settings.IsCaptured(table.ID) {
+		t.warnOfTable(conditions.TableWasUnpublished, table, leftPublication)
 		return
 	}
 
-	now.addFormer(table.OID)
-	if name != checksumOf(table.ID) {
+	now.AddFormer(table.OID)
+	if name != offsets.ChecksumOf(table.ID) {
 		t.warnOfTable(relational.CodeTableRenamed, table,
 			"a captured table was renamed to this, which is not captured, and its rows get no delete events")
 	}
@@ -155,10 +160,10 @@ func (t *task) noteUnstreamedTable(now *seenTables, table *server.Table, namesBe
 
 // warnIfOperationsWereMissing leaves a data-loss condition when the publication has all operations again, since
 // the warning ends then.
-func (t *task) warnIfOperationsWereMissing(now *coverage) {
-	wereMissing := t.coverage != nil && t.coverage.describeMissingOperations().text != ""
-	if wereMissing && now.describeMissingOperations().text == "" {
-		t.status.ShowTaskLoss(codeOperationsMissed, relational.Rebuild,
+func (t *task) warnIfOperationsWereMissing(now *publications.Coverage) {
+	wereMissing := t.coverage != nil && t.coverage.DescribeMissingOperations().Text != ""
+	if wereMissing && now.DescribeMissingOperations().Text == "" {
+		t.status.ShowTaskLoss(conditions.OperationsMissed, relational.Rebuild,
 			"publication %s has left out some operations for a while, and those get no events", t.settings.Publication)
 	}
 }
@@ -171,23 +176,23 @@ func (t *task) warnOfTable(code string, table *server.Table, text string) {
 }
 
 // needsSnapshot reports whether a streamed table has rows that were not sent. It warns of what no snapshot mends.
-func (t *task) needsSnapshot(table *server.Table, publication *server.Publication, namesBefore map[tableMark]uint16) bool {
+func (t *task) needsSnapshot(table *server.Table, publication *server.Publication, namesBefore map[offsets.TableMark]uint16) bool {
 	before := t.offset.Tables
 
-	if name, wasStreamed := namesBefore[markIn(publication, table)]; wasStreamed {
-		if name != checksumOf(table.ID) {
+	if name, wasStreamed := namesBefore[offsets.MarkIn(publication, table)]; wasStreamed {
+		if name != offsets.ChecksumOf(table.ID) {
 			t.warnOfTable(relational.CodeTableRenamed, table,
 				"a table was renamed to this, so its earlier rows are in another topic")
 		}
 		wasAddedAgain := publication.AddedAs(table) > before.NewestMember
 		if wasAddedAgain {
-			t.warnOfTable(codeTableWasUnpublished, table, leftPublication)
+			t.warnOfTable(conditions.TableWasUnpublished, table, leftPublication)
 		}
 		return wasAddedAgain
 	}
 
-	if _, hadOnlyInserts := namesBefore[markOf(table.OID, true)]; hadOnlyInserts {
-		t.warnOfTable(codeOperationsMissed, table,
+	if _, hadOnlyInserts := namesBefore[offsets.MarkOf(table.OID, true)]; hadOnlyInserts {
+		t.warnOfTable(conditions.OperationsMissed, table,
 			"the updates and deletes of a table are sent from now on, but earlier ones were not")
 		return table.HasKey // nobody could tell that rows without a key come a second time
 	}
@@ -195,9 +200,9 @@ func (t *task) needsSnapshot(table *server.Table, publication *server.Publicatio
 }
 
 // warnOfDroppedTables names the streamed tables that a new survey lacks. The log has nothing of their end.
-func (t *task) warnOfDroppedTables(c *coverage) {
+func (t *task) warnOfDroppedTables(c *publications.Coverage) {
 	var names []string
-	for _, mark := range t.offset.Tables.marks() {
+	for _, mark := range t.offset.Tables.Marks() {
 		switch oid := uint32(mark / 2); {
 		case c.Table(oid) != nil:
 		case t.coverage != nil && t.coverage.Table(oid) != nil:
@@ -213,9 +218,9 @@ func (t *task) warnOfDroppedTables(c *coverage) {
 }
 
 // wasCreatedPublished reports whether a table has been streamed from its first row on, as in a publication for all tables.
-func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, namesBefore map[tableMark]uint16) bool {
+func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, namesBefore map[offsets.TableMark]uint16) bool {
 	before := t.offset.Tables
-	hasSameSettings := before.Filters == t.settings.filterChecksum() && before.NewestMember != otherPublication
+	hasSameSettings := before.Filters == t.settings.FilterChecksum() && before.NewestMember != offsets.OtherPublication
 	wasAddedLater := p.AddedAs(table) > min(table.OID, before.NewestMember)
 	if !hasSameSettings || table.OID <= before.Newest || wasAddedLater {
 		return false
@@ -224,7 +229,7 @@ func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, n
 	// It may have been filled first, and then attached, renamed, moved or made logged. So may the tables that it is a
 	// partition of, up to one whose other partitions were streamed. If that can't be told, it is read.
 	wasStreamed := func(leaf *server.Table) bool {
-		_, isFound := namesBefore[markIn(p, leaf)]
+		_, isFound := namesBefore[offsets.MarkIn(p, leaf)]
 		return isFound
 	}
 
@@ -259,7 +264,7 @@ func (t *task) readNewTables(tables []*server.Table) {
 		}
 	}
 
-	t.log.Info("more tables are captured", "tables", nameSome(tables))
+	t.log.Info("more tables are captured", "tables", publications.NameSome(tables))
 	t.status.ShowLossOfTables(relational.CodeSnapshotNeeded, unread, relational.Resync, func(names string) string {
 		return fmt.Sprintf("only the changes from now on are sent of %s, since the configuration has no snapshot for them. "+
 			"For the earlier rows, run penstock connector snapshot %s with the names, and with --blocking for tables "+

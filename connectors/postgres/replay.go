@@ -20,15 +20,15 @@ type replay struct {
 func (s *stream) planReplay(slot *server.Slot) pgoutput.LSN {
 	o := &s.offset
 	if o.QuietFrom == 0 || s.settings.OnMismatch == "trust_slot" {
-		o.forgetLast()
+		o.ForgetLast()
 	}
 
 	if o.Last.Commit >= slot.Confirmed {
 		s.replay.expected = o.Last
 	}
 	start := cmp.Or(s.replay.expected.Commit, max(o.QuietFrom, slot.Confirmed))
-	s.replay.isRunning = start < o.position
-	return min(start, o.position)
+	s.replay.isRunning = start < o.Position
+	return min(start, o.Position)
 }
 
 // checkReplay looks at a message that is not within a transaction.
@@ -46,9 +46,9 @@ func (s *stream) checkReplay(m *pgoutput.Message) error {
 		r.expected = pgoutput.Transaction{}
 	case r.expected.Commit != 0 && (m.Kind == pgoutput.Begin || position > r.expected.Commit):
 		return s.logDiffers("does not have the last transaction that was sent", r.expected)
-	case position >= s.offset.position:
+	case position >= s.offset.Position:
 		r.isRunning = false
-		s.acks.allow(s.offset.history)
+		s.acks.Allow(s.offset.History)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (s *stream) checkPartial(m *pgoutput.Message) error {
 	expected := pgoutput.Transaction{XID: p.XID, Commit: p.Commit, Micros: p.Micros}
 	isMissing := m.LSN > expected.Commit
 	if m.Kind == pgoutput.Begin {
-		isMissing = m.Transaction.Commit >= s.offset.position && m.Transaction != expected
+		isMissing = m.Transaction.Commit >= s.offset.Position && m.Transaction != expected
 	}
 	if isMissing {
 		return s.logDiffers("does not have the transaction of which a part was sent", expected)
@@ -73,6 +73,6 @@ func (s *stream) checkPartial(m *pgoutput.Message) error {
 }
 
 func (s *stream) logDiffers(how string, tx pgoutput.Transaction) error {
-	return s.settings.lostLog("the log of the server at %s %s (%d at %s). The server was restored from a backup, so consumers "+
+	return lostLog(s.settings, "the log of the server at %s %s (%d at %s). The server was restored from a backup, so consumers "+
 		"have other rows than it has", s.conn.Address(), how, tx.XID, tx.Commit)
 }

@@ -11,7 +11,13 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
+	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
+	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
 )
 
 // FirstSnapshot implements [cdc.Snapshots].
@@ -36,7 +42,7 @@ func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 
 // beginAt gives the task its first offset.
 func (t *task) beginAt(v *view) error {
-	c, err := t.settings.survey(v.readers[0], nil)
+	c, err := publications.Survey(t.settings, v.readers[0], nil)
 	if err != nil {
 		return err
 	}
@@ -45,7 +51,7 @@ func (t *task) beginAt(v *view) error {
 	}
 
 	o := &t.offset
-	o.position, o.micros, o.history, o.Publications = v.position, time.Now().UnixMicro(), v.history, v.publications
+	o.Position, o.Micros, o.History, o.Publications = v.position, time.Now().UnixMicro(), v.history, v.publications
 	if err := t.noteTables(c); err != nil {
 		return err
 	}
@@ -68,7 +74,7 @@ func (t *task) warnIfSlotWasRead() error {
 	if err := t.refreshCoverage(); err != nil {
 		return err
 	}
-	if p := t.coverage.main; p != nil && p.Comment == s.commentWithSlot() {
+	if p := t.coverage.Main; p != nil && p.Comment == publications.CommentWithSlot(s) {
 		t.status.ShowTaskLoss(relational.CodeEarlierRun, relational.Rebuild, "the connector has no offset, but its slot %s "+
 			"exists, so the offsets may have been reset or lost. If the topics have earlier events, rows that were deleted "+
 			"since then get no event, and the snapshot sends the others again", s.Slot)
@@ -83,19 +89,19 @@ func (t *task) startAtSlot(ctx context.Context) (isDone bool, err error) {
 		return false, nil
 	}
 
-	slot, err := s.awaitSlot(ctx, t.conn)
+	slot, err := slots.Await(ctx, s, t.conn)
 	if slot == nil || slot.IsLost {
 		return false, err
 	}
 	if err := t.refreshCoverage(); err != nil {
 		return false, err
 	}
-	if p := t.coverage.main; p == nil || isOurs(p) && p.Comment != s.commentWithSlot() {
+	if p := t.coverage.Main; p == nil || publications.IsOurs(p) && p.Comment != publications.CommentWithSlot(s) {
 		return false, nil
 	}
 
 	o := &t.offset
-	o.position, o.micros, o.Publications = slot.Confirmed, time.Now().UnixMicro(), t.coverage.publicationNames()
+	o.Position, o.Micros, o.Publications = slot.Confirmed, time.Now().UnixMicro(), t.coverage.PublicationNames()
 	return true, nil
 }
 
@@ -105,7 +111,7 @@ func (t *task) planFirstSnapshot() {
 	t.isSnapshotDue = false
 
 	var tables []cdc.TableID
-	for _, table := range t.coverage.readable() {
+	for _, table := range t.coverage.Readable() {
 		if s.ReadsRows && !t.isAboutToBePublished(table) {
 			tables = append(tables, table.ID)
 		}
@@ -131,8 +137,8 @@ func (t *task) planFirstSnapshot() {
 // isAboutToBePublished reports whether a table was created after the publications were prepared. It is read as a new one.
 func (t *task) isAboutToBePublished(table *server.Table) bool {
 	c := t.coverage
-	mayPublish := t.settings.Streams && t.settings.NewTables != "off" && c.mayAddTables() && !t.conn.IsStandby
-	isMissing := c.publicationOf(table, t.offset.Publications) == nil && !c.main.Covers(table)
+	mayPublish := t.settings.Streams && t.settings.NewTables != "off" && c.MayAddTables() && !t.conn.IsStandby
+	isMissing := c.PublicationOf(table, t.offset.Publications) == nil && !c.Main.Covers(table)
 	return mayPublish && isMissing && table.IsOwned && !table.IsUnlogged
 }
 
@@ -142,7 +148,7 @@ func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 	if err != nil {
 		return nil, t.postponeView(err)
 	}
-	t.status.Clear(codeSnapshotPostponed, connectapi.Subject{})
+	t.status.Clear(conditions.SnapshotPostponed, connectapi.Subject{})
 
 	if err := t.advanceTo(ctx, v); err != nil {
 		v.close()
@@ -165,7 +171,7 @@ func (t *task) advanceTo(ctx context.Context, v *view) error {
 		if slices.Contains(v.publications, t.settings.Publication) {
 			// The tables were added to a new publication, which must not be taken for their return to the old one.
 			if !slices.Contains(t.offset.Publications, t.settings.Publication) {
-				t.offset.Tables.NewestMember = otherPublication
+				t.offset.Tables.NewestMember = offsets.OtherPublication
 			}
 			t.usePublications(v.publications)
 		}
@@ -174,7 +180,7 @@ func (t *task) advanceTo(ctx context.Context, v *view) error {
 }
 
 func (t *task) noteTablesOf(v *view) error {
-	c, err := t.settings.survey(v.readers[0], t.offset.Publications)
+	c, err := publications.Survey(t.settings, v.readers[0], t.offset.Publications)
 	if err != nil {
 		return err
 	}
@@ -182,8 +188,8 @@ func (t *task) noteTablesOf(v *view) error {
 }
 
 // failure returns the error of a job, with the statement that grants a missing privilege.
-func (s *settings) failure(job cdc.Job, err error) *cdc.JobError {
-	failed, user := &cdc.JobError{Job: job, Err: err}, server.QuoteName(s.target.User)
+func failure(s *config.Settings, job cdc.Job, err error) *cdc.JobError {
+	failed, user := &cdc.JobError{Job: job, Err: err}, server.QuoteName(s.Target.User)
 
 	switch {
 	case server.Code(err) != server.CodeNoPrivilege:
@@ -231,8 +237,8 @@ func (s snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
 func (t *task) planTables(conn *server.Conn) ([]*tableScan, error) {
 	var jobs cdc.Jobs
 	var oids []uint32
-	for _, job := range t.coverage.withRotated(t.offset.ConsistentJobs) {
-		if t.coverage.resolve(&job) == nil {
+	for _, job := range t.coverage.WithRotated(t.offset.ConsistentJobs) {
+		if t.coverage.Resolve(&job) == nil {
 			t.log.Warn("a table is not read, since it is gone or no longer captured", "table", job.Table.String())
 			continue
 		}
@@ -244,19 +250,19 @@ func (t *task) planTables(conn *server.Conn) ([]*tableScan, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.factory.forgetTypes()
+	t.factory.ForgetTypes()
 
 	plans := make([]*tableScan, len(jobs))
 	for i, job := range jobs {
 		if plans[i], err = t.planTable(conn, job, definitions[job.TableNumber]); err != nil {
-			return nil, t.settings.failure(job, err)
+			return nil, failure(t.settings, job, err)
 		}
 
 		plans[i].ownSelect = t.settings.OwnSelect(job)
 		if job.HasBegun() && !plans[i].chunker.HasKey() {
 			const text = "the snapshot of a table without a key was interrupted, so some rows may be sent twice, " +
 				"and ones that were updated meanwhile may be missing"
-			t.status.ShowWrongRows(codeSnapshotRepeated, job.Table, relational.Rebuild, text)
+			t.status.ShowWrongRows(conditions.SnapshotRepeated, job.Table, relational.Rebuild, text)
 		}
 	}
 	return plans, conn.ReleaseLocks()
@@ -266,14 +272,14 @@ func (t *task) planTables(conn *server.Conn) ([]*tableScan, error) {
 // transaction that conn is in.
 func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (_ *tableScan, err error) {
 	table := t.coverage.Table(job.TableNumber)
-	publication := t.coverage.publicationOf(table, t.offset.Publications)
+	publication := t.coverage.PublicationOf(table, t.offset.Publications)
 	d = cmp.Or(d, &server.Definition{}) // the table has no columns
 	if publication == nil && t.settings.Streams {
-		t.offset.Tables.addFormer(table.OID)
+		t.offset.Tables.AddFormer(table.OID)
 	}
 
 	plan := &tableScan{conn: conn, job: job, table: table}
-	if plan.capture, err = t.captureFor(conn, shape{relation: d.Relation(table, publication), definition: d}); err != nil {
+	if plan.capture, err = t.captureFor(conn, shapes.Shape{Relation: d.Relation(table, publication), Definition: d}); err != nil {
 		return nil, err
 	}
 

@@ -11,7 +11,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
+	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
@@ -35,8 +38,8 @@ type stream struct {
 	viewWait    *viewWait // nil unless a view is wanted
 
 	replay   replay
-	resumed  partialTransaction // what an earlier stream has sent of a transaction
-	startEnd pgoutput.LSN       // of the log, when the stream began
+	resumed  offsets.PartialTransaction // what an earlier stream has sent of a transaction
+	startEnd pgoutput.LSN               // of the log, when the stream began
 
 	isIdle        bool // the server had nothing more to send
 	capturedUntil time.Time
@@ -63,13 +66,13 @@ func (t *task) Follow(ctx context.Context, run func(cdc.Stream) error) error {
 // followLogTo follows the log exactly up to a position.
 func (t *task) followLogTo(ctx context.Context, end pgoutput.LSN) error {
 	return t.withStream(ctx, end, func(s *stream) error {
-		return t.driver.CatchUp(ctx, s, func() bool { return t.offset.position >= end })
+		return t.driver.CatchUp(ctx, s, func() bool { return t.offset.Position >= end })
 	})
 }
 
 // withStream calls follow with a stream that begins at the offset.
 func (t *task) withStream(ctx context.Context, end pgoutput.LSN, follow func(*stream) error) error {
-	s := &stream{task: t, end: end, tables: map[uint32]*streamedTable{}, capturedUntil: time.UnixMicro(t.offset.micros)}
+	s := &stream{task: t, end: end, tables: map[uint32]*streamedTable{}, capturedUntil: time.UnixMicro(t.offset.Micros)}
 	s.sender.stream, s.incremental.stream = s, s
 
 	// The stream outlives ctx for a moment, to tell the server what was acknowledged last.
@@ -82,8 +85,8 @@ func (t *task) withStream(ctx context.Context, end pgoutput.LSN, follow func(*st
 		return t.explainStreamError(err)
 	}
 
-	t.acks.attach(s.in)
-	defer t.acks.attach(nil)
+	t.acks.Attach(s.in)
+	defer t.acks.Attach(nil)
 	defer s.in.Close()
 
 	if err = s.checkSlotAgain(); err == nil {
@@ -109,15 +112,15 @@ func (s *stream) start(ctx context.Context) error {
 		return err
 	}
 
-	s.log.Info("reading the slot", "slot", s.settings.Slot, "position", s.offset.position.String(), "server", r.Address(),
+	s.log.Info("reading the slot", "slot", s.settings.Slot, "position", s.offset.Position.String(), "server", r.Address(),
 		"publications", strings.Join(s.offset.Publications, ","))
 	s.resumed, s.startEnd = s.offset.Partial, slot.LogEnd
 	s.in, err = r.Stream(ctx, server.StreamRequest{
 		Slot:         s.settings.Slot,
 		Publications: s.offset.Publications,
 		Start:        s.planReplay(slot),
-		HasMessages:  s.settings.sendsMessages,
-		Origin:       s.settings.originFilter,
+		HasMessages:  s.settings.SendsMessages,
+		Origin:       s.settings.OriginFilter,
 		Options: pgoutput.Options{
 			StatusInterval:  s.settings.StatusInterval,
 			MaxSilence:      firstMaxSilence << s.silences,
@@ -153,14 +156,14 @@ func (s *stream) checkSlotAgain() error {
 
 	s.in.Confirm(slot.Confirmed) // older servers would move the slot back to an earlier position
 	if !s.replay.isRunning {
-		s.acks.allow(s.offset.history)
+		s.acks.Allow(s.offset.History)
 	}
 	return nil
 }
 
 func (t *task) explainStreamError(err error) error {
 	const maxDoublings = 6
-	o, inserts := &t.offset, t.settings.insertPublication()
+	o, inserts := &t.offset, t.settings.InsertPublication()
 
 	switch {
 	case errors.Is(err, pgoutput.ErrSilent):
@@ -168,19 +171,20 @@ func (t *task) explainStreamError(err error) error {
 		t.silences = min(t.silences+1, maxDoublings)
 
 	case server.Code(err) == server.CodeFileMissing:
-		return t.settings.lostLog("slot %s needs a file that the server no longer has, as after pg_resetwal (%s)", t.settings.Slot, err.Error())
+		return lostLog(t.settings, "slot %s needs a file that the server no longer has, as after pg_resetwal (%s)",
+			t.settings.Slot, err.Error())
 
 	case pgoutput.IsPublicationMissing(err) && strings.Contains(err.Error(), inserts) && slices.Contains(o.Publications, inserts):
 		t.usePublications(slices.DeleteFunc(slices.Clone(o.Publications), func(name string) bool { return name == inserts }))
-		t.status.ShowTaskLoss(codePublicationDropped, relational.Rebuild, "publication %s was dropped, or the server was "+
+		t.status.ShowTaskLoss(conditions.PublicationDropped, relational.Rebuild, "publication %s was dropped, or the server was "+
 			"restored from a backup. Its tables are read again, so their rows come twice. After a restore, %s",
 			inserts, t.settings.NewSnapshotAdvice())
-		return fmt.Errorf("publication %s was dropped, so its tables are read anew, and %w", inserts, errNotYet)
+		return fmt.Errorf("publication %s was dropped, so its tables are read anew, and %w", inserts, server.ErrNotYet)
 
 	case pgoutput.IsPublicationMissing(err):
-		return t.settings.lostLog("publication %s did not exist when a change after %s was made, so slot %s can't send that. "+
+		return lostLog(t.settings, "publication %s did not exist when a change after %s was made, so slot %s can't send that. "+
 			"It was dropped, or is newer than the slot, or publication.name is wrong (%s)",
-			o.Publications[0], o.position, t.settings.Slot, err.Error())
+			o.Publications[0], o.Position, t.settings.Slot, err.Error())
 	}
 	return err
 }
@@ -189,7 +193,7 @@ func (t *task) explainStreamError(err error) error {
 func (t *task) usePublications(names []string) {
 	if !slices.Equal(names, t.offset.Publications) {
 		t.offset.Publications = names
-		t.offset.forgetLast() // it can't be read again with these
+		t.offset.ForgetLast() // it can't be read again with these
 	}
 }
 
@@ -237,10 +241,10 @@ func (s *stream) advance(position pgoutput.LSN) {
 	if s.end != 0 {
 		position = min(position, s.end)
 	}
-	s.offset.position = max(s.offset.position, position)
+	s.offset.Position = max(s.offset.Position, position)
 
-	if hasCaughtUp := s.offset.position >= s.startEnd; hasCaughtUp {
-		s.offset.Partial = partialTransaction{} // a transaction that an earlier stream has begun would have come by now
+	if hasCaughtUp := s.offset.Position >= s.startEnd; hasCaughtUp {
+		s.offset.Partial = offsets.PartialTransaction{} // a transaction that an earlier stream has begun would have come by now
 		s.silences = 0
 	}
 }
@@ -275,7 +279,7 @@ func (s *stream) surveyTables() (err error) {
 	s.surveyedAt = time.Now()
 	s.forgetDroppedTables()
 	if len(s.offset.ConsistentJobs) == 0 {
-		s.status.Clear(codeSnapshotPostponed, connectapi.Subject{})
+		s.status.Clear(conditions.SnapshotPostponed, connectapi.Subject{})
 	}
 	s.areNamesChecked = false
 	return s.forgetDroppedColumns()
@@ -287,8 +291,8 @@ func (s *stream) report() {
 
 // Lag implements [cdc.Stream].
 func (s *stream) Lag(metrics map[string]float64) (cdc.Lag, error) {
-	bytes := s.monitor.bytesAfter(s.offset.position)
-	if committed := time.UnixMicro(s.offset.micros); s.isIdle && bytes == 0 {
+	bytes := s.monitor.BytesAfter(s.offset.Position)
+	if committed := time.UnixMicro(s.offset.Micros); s.isIdle && bytes == 0 {
 		s.capturedUntil = time.Now()
 	} else if committed.After(s.capturedUntil) {
 		s.capturedUntil = committed
@@ -298,7 +302,7 @@ func (s *stream) Lag(metrics map[string]float64) (cdc.Lag, error) {
 	return cdc.Lag{
 		Seconds: max(int64(time.Since(s.capturedUntil).Seconds()), 0),
 		Bytes:   bytes,
-		Details: s.viewWait.describe() + s.describeInsertOnly() + s.monitor.describeSlot(),
+		Details: s.viewWait.describe() + s.describeInsertOnly() + s.monitor.DescribeSlot(),
 	}, nil
 }
 
@@ -310,7 +314,7 @@ func (t *task) describeInsertOnly() string {
 }
 
 func (t *task) refreshCoverage() error {
-	c, err := t.settings.survey(t.conn, t.offset.Publications)
+	c, err := publications.Survey(t.settings, t.conn, t.offset.Publications)
 	if err == nil {
 		t.coverage = c
 	}

@@ -6,31 +6,41 @@ import (
 	"maps"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
+	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
 // streamedTable is a table as the stream has last described it.
 type streamedTable struct {
-	shape
+	shapes.Shape
 	id                   cdc.TableID
 	isCaptured, isSignal bool
 
-	capture *capture     // nil until the next change needs it
-	readEnd pgoutput.LSN // where the log ended when the labels of its enums were last read again
-	retryAt time.Time    // when the catalog is read again; zero unless it was older than the change
+	capture *captures.Capture // nil until the next change needs it
+	readEnd pgoutput.LSN      // where the log ended when the labels of its enums were last read again
+	retryAt time.Time         // when the catalog is read again; zero unless it was older than the change
 
 	goneAt pgoutput.LSN // where the log ended when a survey first lacked the table
 }
 
 // describeTable notes the shape that the following changes of a table have.
 func (s *stream) describeTable(r *pgoutput.Relation) {
-	id := idOf(r)
-	table := &streamedTable{shape: shape{relation: r}, id: id, isCaptured: s.settings.captures(id), isSignal: s.settings.IsSignalTable(id)}
+	id := shapes.IDOf(r)
+	table := &streamedTable{
+		Shape:      shapes.Shape{Relation: r},
+		id:         id,
+		isCaptured: s.settings.IsCaptured(id),
+		isSignal:   s.settings.IsSignalTable(id),
+	}
 
-	if s.settings.skipsWorkTable(id) {
+	if s.settings.SkipsAsWorkTable(id) {
 		s.status.WarnOfWorkTable(id)
 	}
 
@@ -40,12 +50,12 @@ func (s *stream) describeTable(r *pgoutput.Relation) {
 		return
 	}
 
-	table.lastKey = before.lastKey
+	table.LastKey = before.LastKey
 	if before.id != id && table.isCaptured {
 		s.log.Info("a table was renamed, so its changes go to another topic", "before", before.id.String(), "now", id.String())
 	}
 	if table.isCaptured && !before.isCaptured {
-		s.offset.Tables.forget(r.OID)
+		s.offset.Tables.Forget(r.OID)
 		s.surveyedEnd = 0
 	}
 }
@@ -54,7 +64,7 @@ func (s *stream) describeTable(r *pgoutput.Relation) {
 func (s *stream) tableOf(oid uint32) (*streamedTable, error) {
 	table := s.tables[oid]
 	if table == nil {
-		return nil, fmt.Errorf("the server has sent a change of table %d without describing it, so %w", oid, errNotYet)
+		return nil, fmt.Errorf("the server has sent a change of table %d without describing it, so %w", oid, server.ErrNotYet)
 	}
 	return table, nil
 }
@@ -68,7 +78,7 @@ func (s *stream) forgetDroppedTables() {
 		case table.goneAt == 0:
 			table.goneAt = s.surveyedEnd
 		default:
-			return s.offset.position > table.goneAt && !s.sender.isBusy
+			return s.offset.Position > table.goneAt && !s.sender.isBusy
 		}
 		return false
 	})
@@ -76,7 +86,7 @@ func (s *stream) forgetDroppedTables() {
 
 // checkSchemaNames ends the stream if a table's schema was renamed. Older servers do not describe the table again then.
 func (s *stream) checkSchemaNames() error {
-	hasPassedSurvey := s.offset.position >= s.surveyedEnd && !s.replay.isRunning
+	hasPassedSurvey := s.offset.Position >= s.surveyedEnd && !s.replay.isRunning
 	if s.areNamesChecked || s.conn.Version >= 17 || !hasPassedSurvey {
 		return nil
 	}
@@ -87,9 +97,9 @@ func (s *stream) checkSchemaNames() error {
 		if present == nil || present.ID.Namespace == table.id.Namespace {
 			continue
 		}
-		if table.isCaptured || s.settings.captures(present.ID) {
-			s.offset.forgetLast() // to read it again would bring the old name back
-			return fmt.Errorf("table %s is now %s, which only a new stream says, so %w", table.id, present.ID, errNotYet)
+		if table.isCaptured || s.settings.IsCaptured(present.ID) {
+			s.offset.ForgetLast() // to read it again would bring the old name back
+			return fmt.Errorf("table %s is now %s, which only a new stream says, so %w", table.id, present.ID, server.ErrNotYet)
 		}
 	}
 	return nil
@@ -107,7 +117,7 @@ func (s *stream) prepareCapture(ctx context.Context, table *streamedTable, tx pg
 	}
 
 	// If a snapshot will read the table, that must be known before its first change is sent.
-	if table.capture == nil && tx.Commit >= s.surveyedEnd && !s.offset.Tables.has(table.relation.OID) {
+	if table.capture == nil && tx.Commit >= s.surveyedEnd && !s.offset.Tables.Has(table.Relation.OID) {
 		if err := s.surveyTables(); err != nil {
 			return err
 		}
@@ -116,12 +126,12 @@ func (s *stream) prepareCapture(ctx context.Context, table *streamedTable, tx pg
 }
 
 func (s *stream) buildCapture(table *streamedTable) error {
-	c, err := s.captureFor(s.conn, table.shape)
+	c, err := s.captureFor(s.conn, table.Shape)
 	if err != nil {
 		return err
 	}
 
-	table.capture, table.lastKey = c, c.key
+	table.capture, table.LastKey = c, c.Key
 	return nil
 }
 
@@ -137,8 +147,8 @@ func (s *stream) readDefinition(ctx context.Context, table *streamedTable, xid u
 			if isLastAttempt := i == attempts-1; !isVisible && !isLastAttempt {
 				return nil
 			}
-			definitions, err := s.conn.Definitions(table.relation.OID)
-			table.definition = definitions[table.relation.OID]
+			definitions, err := s.conn.Definitions(table.Relation.OID)
+			table.Definition = definitions[table.Relation.OID]
 			return err
 		})
 		if err != nil {
@@ -164,6 +174,28 @@ func (s *stream) readLabelsAgain(table *streamedTable, tx pgoutput.Transaction) 
 		return false, err
 	}
 
-	s.factory.forgetTypes()
+	s.factory.ForgetTypes()
 	return true, s.buildCapture(table)
+}
+
+// captureFor is like NewCapture, and tells the user what is wrong with the table.
+func (t *task) captureFor(conn *server.Conn, sh shapes.Shape) (*captures.Capture, error) {
+	rules, err := t.rulesFor(conn, sh)
+	if err != nil {
+		return nil, err
+	}
+	result, err := t.factory.NewCapture(conn, sh, rules)
+	if err != nil {
+		return nil, err
+	}
+
+	t.status.ShowInheritedMasks(rules)
+	t.factory.WarnOfTypes(result, sh.Relation)
+	result.ShowInexactColumns()
+	t.driver.UseTable(result.Events)
+	t.factory.WarnOfMigration(result)
+	if problem := captures.DescribeWeakKey(sh, result); problem != "" && t.settings.Streams {
+		t.status.ShowLoss(conditions.WeakKey, connectapi.Subject{Table: result.Events.ID.String()}, relational.NoRemedy, problem)
+	}
+	return result, nil
 }

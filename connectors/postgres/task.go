@@ -12,25 +12,31 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
+	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
+	"github.com/penstockio/penstock/connectors/postgres/internal/validation"
 )
 
 // task captures the changes of one database. It is the [cdc.Database] of its driver, to whose goroutine its
 // state belongs.
 type task struct {
-	settings *settings
+	settings *config.Settings
 	log      *slog.Logger
 	source   *sourceFormat
 	driver   *cdc.Driver
 	out      *cdc.Writer
 	status   *relational.Status
-	monitor  *monitor
-	acks     acks
+	monitor  *slots.Monitor
+	acks     slots.Acks
 
 	conn     *server.Conn // for all but streams and views; replaced after each failure
-	offset   offset
-	coverage *coverage // as of the last survey
-	factory  *captureFactory
+	offset   offsets.Offset
+	coverage *publications.Coverage // as of the last survey
+	factory  *captures.Factory
 	counts   streamCounts
 
 	surveyedNames map[uint32]cdc.TableID // see surveyHiddenColumns
@@ -52,14 +58,14 @@ type task struct {
 }
 
 // open connects once, so that a task with a wrong configuration fails at its start, and then starts the work.
-func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
-	s, err := newSettings(cfg)
+func open(ctx context.Context, cfg config.Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
+	s, err := config.New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := s.target.Connect(ctx)
+	conn, err := s.Target.Connect(ctx)
 	if err == nil {
-		err = checkServer(s, conn)
+		err = validation.CheckServer(s, conn)
 		conn.Close()
 	}
 	if server.IsTransient(err) && s.Retries < 0 {
@@ -77,43 +83,43 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 	t.driver.Start(ctx)
 	ctx, t.stopMonitor = context.WithCancel(context.WithoutCancel(ctx))
 	if s.Streams {
-		t.monitoring.Go(func() { t.monitor.run(ctx) })
+		t.monitoring.Go(func() { t.monitor.Run(ctx) })
 	}
 	return t, nil
 }
 
-func newTask(s *settings, host connectapi.SourceContext) *task {
+func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 	t := &task{settings: s, log: host.Log(), source: newSourceFormat(s)}
 	t.driver = cdc.NewDriver(host, s.Settings.Settings, t, cdc.Options{
 		Connector:            connectorName,
-		Address:              s.target.Address(),
+		Address:              s.Target.Address(),
 		State:                &t.offset.SnapshotState,
 		SnapshotsOnly:        !s.Streams,
 		MaxRetries:           s.Retries,
 		MaxRetryWait:         s.RetryWait,
 		OffsetInterval:       s.ConfirmInterval,
-		Counters:             []string{replacedValues, skippedGaps},
+		Counters:             []string{captures.ReplacedValues, skippedGaps},
 		SplitsBeforeSkipping: true,
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
-	t.out.UseMessages(t.source.schema, s.binary.Schema())
-	t.factory = newCaptureFactory(s, t.source.schema, t.status)
-	t.monitor = &monitor{settings: s, status: t.status, acks: &t.acks}
+	t.out.UseMessages(t.source.schema, s.BinaryMode.Schema())
+	t.factory = captures.NewFactory(s, t.source.schema, t.status)
+	t.monitor = slots.NewMonitor(s, t.status, &t.acks)
 	return t
 }
 
 func (t *task) loadOffset(stored connectapi.Offset) (err error) {
-	if t.offset, err = decodeOffset(stored); err != nil {
+	if t.offset, err = offsets.Decode(stored); err != nil {
 		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.NewSnapshotAdvice())
 	}
-	t.acks.note(t.offset)
+	t.acks.Note(t.offset)
 	t.startedWithoutOffset = stored == ""
 	t.isSnapshotDue = t.settings.SnapshotMode == "always"
 
 	switch {
-	case t.offset.hasUnfinishedSnapshot:
+	case t.offset.HasUnfinishedSnapshot:
 		t.forgetOffset()
-	case t.offset.hasUnfinishedIncremental:
+	case t.offset.HasUnfinishedIncremental:
 		t.status.ShowDebeziumsSnapshot()
 	case t.offset.IsInFirstSnapshot() && !t.settings.ReadsRows:
 		t.status.ShowCancelledSnapshot(t.offset.ConsistentJobs)
@@ -124,7 +130,7 @@ func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
-	t.offset = offset{extension: extension{
+	t.offset = offsets.Offset{Extension: offsets.Extension{
 		Hidden:        t.offset.Hidden,
 		MadeSlot:      t.offset.MadeSlot,
 		SnapshotState: t.offset.Cleared(),
@@ -145,25 +151,22 @@ func (t *task) Close(ctx context.Context) error {
 		return err
 	}
 
-	conn, err := t.settings.target.Connect(ctx)
+	conn, err := t.settings.Target.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	return t.settings.dropSlot(ctx, conn)
+	return slots.Drop(ctx, t.settings, conn)
 }
-
-// errNotYet is wrapped by the errors for a state of the server that is expected to pass.
-var errNotYet = errors.New("the task tries again")
 
 // Connect implements [cdc.Database].
 func (t *task) Connect(ctx context.Context) (err error) {
-	if t.conn, err = t.settings.target.Connect(ctx); err != nil {
+	if t.conn, err = t.settings.Target.Connect(ctx); err != nil {
 		return err
 	}
 
 	// The server may have been restarted with other settings, or be another one.
-	if err = checkServer(t.settings, t.conn); err != nil {
+	if err = validation.CheckServer(t.settings, t.conn); err != nil {
 		t.conn.Close()
 	}
 	return err
@@ -181,7 +184,7 @@ func (t *task) Classify(err error) cdc.Failure {
 		return cdc.Outdated
 	case server.Code(err) == server.CodeWrongState, server.Code(err) == server.CodeUndefinedObject:
 		return cdc.Unclear // the check of the slot may find out why
-	case server.IsTransient(err), errors.Is(err, errNotYet):
+	case server.IsTransient(err), errors.Is(err, server.ErrNotYet):
 		return cdc.Transient
 	}
 	return cdc.Fatal
@@ -208,7 +211,7 @@ func (t *task) Recover(ctx context.Context, err error) error {
 	t.lossTimes = append(t.lossTimes, time.Now())
 
 	t.status.ShowTaskLoss(relational.CodeLogLost, relational.Rebuild, "the changes after %s were lost, so a new snapshot is "+
-		"taken: %s. Rows that were deleted in between get no event, and stay in the targets", t.offset.position, lost.reason)
+		"taken: %s. Rows that were deleted in between get no event, and stay in the targets", t.offset.Position, lost.reason)
 	t.forgetOffset()
 	return nil
 }
@@ -218,7 +221,7 @@ func (t *task) Tables() (ids []cdc.TableID, err error) {
 	if err := t.refreshCoverage(); err != nil {
 		return nil, err
 	}
-	for _, table := range t.coverage.readable() {
+	for _, table := range t.coverage.Readable() {
 		ids = append(ids, table.ID)
 	}
 	return ids, nil
@@ -234,12 +237,12 @@ func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
 
 // Checkpoint implements [cdc.Log].
 func (t *task) Checkpoint() cdc.Checkpoint {
-	return cdc.Checkpoint{Offset: t.offset.encode(), IsPartial: t.offset.Partial.XID != 0}
+	return cdc.Checkpoint{Offset: t.offset.Stored(), IsPartial: t.offset.Partial.XID != 0}
 }
 
 // Position implements [cdc.Log].
 func (t *task) Position() string {
-	return t.offset.position.String()
+	return t.offset.Position.String()
 }
 
 // Exec implements [cdc.Executor].
@@ -252,4 +255,16 @@ func (t *task) Exec(statement string) error {
 	default:
 		return &cdc.WaitError{Reason: err.Error()}
 	}
+}
+
+// Ack implements [connectapi.Acker].
+func (t *task) Ack(_ context.Context, positions []connectapi.Position) error {
+	for _, position := range positions {
+		durable, err := offsets.Decode(position.Offset)
+		if err != nil {
+			return err
+		}
+		t.acks.Note(durable)
+	}
+	return nil
 }

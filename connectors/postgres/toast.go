@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
+	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/internal/wait"
@@ -19,7 +21,7 @@ import (
 // completeRow fills in the values that the new row of an update lacks, where the old row or toast.mode allows that.
 func (s *sender) completeRow(ctx context.Context, table *streamedTable, m *pgoutput.Message) error {
 	hasNewKey, lacksValues := m.Kind == pgoutput.Insert, false // a row filter can turn an update into an insert
-	for i, column := range table.relation.Columns {
+	for i, column := range table.Relation.Columns {
 		value, hasOld := &m.New[i], m.IsOldFull || m.HasOld && column.IsInIdentity
 
 		// An old row that is called full has only the key if it comes from a partition without REPLICA IDENTITY FULL.
@@ -27,7 +29,7 @@ func (s *sender) completeRow(ctx context.Context, table *streamedTable, m *pgout
 			*value = m.Old[i]
 		}
 		lacksValues = lacksValues || value.IsUnchanged
-		if hasOld && !bytes.Equal(value.Text, m.Old[i].Text) && slices.Contains(table.capture.key, column.Name) {
+		if hasOld && !bytes.Equal(value.Text, m.Old[i].Text) && slices.Contains(table.capture.Key, column.Name) {
 			hasNewKey = true
 		}
 	}
@@ -74,28 +76,28 @@ func (s *sender) fetchValues(ctx context.Context, table *streamedTable, row pgou
 
 // lookupFor returns the lookup for the missing values of a row, and their indexes. It has no table if that is gone.
 func (s *sender) lookupFor(table *streamedTable, row pgoutput.Tuple) (lookup server.Lookup, missing []int, err error) {
-	if table.definition == nil {
+	if table.Definition == nil {
 		return lookup, nil, nil
 	}
-	if present := s.coverage.Table(table.relation.OID); present == nil && table.goneAt == 0 {
+	if present := s.coverage.Table(table.Relation.OID); present == nil && table.goneAt == 0 {
 		err = s.refreshCoverage()
 	}
-	lookup.Table = s.coverage.Table(table.relation.OID)
+	lookup.Table = s.coverage.Table(table.Relation.OID)
 
-	details := table.details()
-	for _, column := range table.capture.columns {
+	details := table.Details()
+	for _, column := range table.capture.Columns {
 		switch {
-		case !row[column.index].IsUnchanged:
-		case table.isStillInPlace(column.index, details):
-			missing, lookup.Columns = append(missing, column.index), append(lookup.Columns, column.name)
+		case !row[column.Index].IsUnchanged:
+		case table.IsStillInPlace(column.Index, details):
+			missing, lookup.Columns = append(missing, column.Index), append(lookup.Columns, column.Name)
 		default:
 			s.warnOfFetch(table, "its column was renamed, dropped or changed")
 		}
 	}
 
-	for i, column := range table.relation.Columns {
+	for i, column := range table.Relation.Columns {
 		switch {
-		case !slices.Contains(table.capture.key, column.Name):
+		case !slices.Contains(table.capture.Key, column.Name):
 		case details[i] == nil || !details[i].IsComparable():
 			lookup.Key = nil
 			return lookup, missing, err
@@ -106,21 +108,8 @@ func (s *sender) lookupFor(table *streamedTable, row pgoutput.Tuple) (lookup ser
 	return lookup, missing, err
 }
 
-// isStillInPlace reports whether the catalog has a column under the same name, and between the same neighbors. Otherwise
-// the name may belong to another column by now.
-func (sh shape) isStillInPlace(index int, details []*server.Column) bool {
-	own := details[index]
-	if own == nil || own.Name != sh.relation.Columns[index].Name {
-		return false
-	}
-
-	isAfter := func(other *server.Column) bool { return other != nil && other.Number > own.Number }
-	isBefore := func(other *server.Column) bool { return other != nil && other.Number < own.Number }
-	return !slices.ContainsFunc(details[:index], isAfter) && !slices.ContainsFunc(details[index+1:], isBefore)
-}
-
 func (s *sender) warnOfFetch(table *streamedTable, reason string) {
-	s.status.ShowWrongRows(codeToastNotFetched, table.id, relational.Resync,
+	s.status.ShowWrongRows(conditions.ToastNotFetched, table.id, relational.Resync,
 		"a large value could not be fetched, since "+reason)
 }
 
@@ -157,7 +146,7 @@ func (s *sender) awaitVisibility(ctx context.Context) error {
 	return nil
 }
 
-func (s *sender) appendUnavailable(dst []byte, column *capturedColumn) []byte {
+func (s *sender) appendUnavailable(dst []byte, column *captures.Column) []byte {
 	if s.settings.ToastMode == "omit" {
 		return column.AppendAbsent(dst)
 	}

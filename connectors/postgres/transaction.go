@@ -13,7 +13,11 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
+	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
+	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/values"
 )
@@ -25,10 +29,10 @@ type sender struct {
 
 	tx         pgoutput.Transaction
 	origin     origin
-	current    partialTransaction // the change that is being sent
+	current    offsets.PartialTransaction // the change that is being sent
 	visibility visibility
-	hasChanges bool     // of rows
-	capture    *capture // for the change that is being sent: that of its table, or a widened one
+	hasChanges bool              // of rows
+	capture    *captures.Capture // for the change that is being sent: that of its table, or a widened one
 
 	// These keep their memory from one change to the next.
 	before, after cdc.Row
@@ -38,7 +42,7 @@ type sender struct {
 // sendTransaction sends a transaction up to its commit.
 func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) error {
 	s.begin(begin)
-	wasSent := s.tx.Commit < s.offset.position
+	wasSent := s.tx.Commit < s.offset.Position
 
 	for {
 		m, err := s.next(ctx, idleWait)
@@ -52,7 +56,7 @@ func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) e
 		case pgoutput.Describe:
 			s.describeTable(m.Relation)
 		case pgoutput.TypeName:
-			s.factory.nameType(m.OID, m.Name)
+			s.factory.NameType(m.OID, m.Name)
 		case pgoutput.Origin:
 			s.origin.name, s.origin.remoteLSN = m.Name, m.OriginLSN
 		case pgoutput.Begin:
@@ -79,8 +83,8 @@ func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) e
 
 func (s *sender) begin(m *pgoutput.Message) {
 	s.isBusy, s.hasChanges, s.visibility = true, false, notAsked
-	s.tx, s.current = m.Transaction, partialTransaction{XID: m.Transaction.XID}
-	s.origin = origin{micros: s.tx.Micros, lastCommit: s.offset.LastCommit, xid: s.tx.XID, xmin: s.monitor.xmin()}
+	s.tx, s.current = m.Transaction, offsets.PartialTransaction{XID: m.Transaction.XID}
+	s.origin = origin{micros: s.tx.Micros, lastCommit: s.offset.LastCommit, xid: s.tx.XID, xmin: s.monitor.Xmin()}
 
 	if s.settings.SendsTransactions {
 		s.out.BeginTransaction(s.transactionID(m.LSN), time.UnixMicro(s.tx.Micros))
@@ -99,7 +103,7 @@ func (s *sender) commit(m *pgoutput.Message, wasSent bool) error {
 	s.out.EndTransaction()
 
 	o := &s.offset
-	o.micros, o.LastCommit, o.Partial = s.tx.Micros, m.LSN, partialTransaction{}
+	o.Micros, o.LastCommit, o.Partial = s.tx.Micros, m.LSN, offsets.PartialTransaction{}
 	if s.hasChanges {
 		o.Last, o.QuietFrom = s.tx, m.LSN
 	}
@@ -118,14 +122,14 @@ func (s *sender) transactionID(lsn pgoutput.LSN) string {
 // sendChange adds all records for a message, or with an error none.
 func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error) {
 	if m.LSN != s.current.LSN {
-		s.current.complete, s.current.LSN, s.current.Count = s.current.LSN, m.LSN, 0
+		s.current.Complete, s.current.LSN, s.current.Count = s.current.LSN, m.LSN, 0
 	}
 	s.current.Count++
-	s.current.kind, s.origin.lsn = m.Kind, m.LSN
+	s.current.Kind, s.origin.lsn = m.Kind, m.LSN
 	if m.Kind != pgoutput.Logical {
 		s.hasChanges, s.current.Commit, s.current.Micros = true, s.tx.Commit, s.tx.Micros
 	}
-	isRepeated := s.resumed.covers(&s.current)
+	isRepeated := s.resumed.Covers(&s.current)
 
 	if s.settings.SendsTransactions {
 		s.out.RenameTransaction(s.transactionID(m.LSN))
@@ -134,7 +138,7 @@ func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error
 	case pgoutput.Logical:
 		s.addMessage(m, isRepeated, s.tx.Commit+1)
 	case pgoutput.Truncate:
-		err = s.sendTruncate(ctx, m, isRepeated && !s.resumed.mayEndWithin(&s.current))
+		err = s.sendTruncate(ctx, m, isRepeated && !s.resumed.MayEndWithin(&s.current))
 	default:
 		err = s.sendRow(ctx, m, isRepeated)
 	}
@@ -150,7 +154,7 @@ func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bo
 	if err != nil {
 		return err
 	}
-	columns := len(table.relation.Columns)
+	columns := len(table.Relation.Columns)
 	oldFits, newFits := !m.HasOld || len(m.Old) == columns, m.Kind == pgoutput.Delete || len(m.New) == columns
 	if !oldFits || !newFits {
 		return fmt.Errorf("%w: a row of %s at %s does not have %d columns", pgoutput.ErrMalformed, table.id, m.LSN, columns)
@@ -169,7 +173,7 @@ func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bo
 	if err != nil {
 		return err
 	}
-	change.IsRepeated, change.MayBeUnfinished = isRepeated, isRepeated && s.resumed.mayEndWithin(&s.current)
+	change.IsRepeated, change.MayBeUnfinished = isRepeated, isRepeated && s.resumed.MayEndWithin(&s.current)
 	s.addChange(table, &change)
 	return nil
 }
@@ -199,12 +203,12 @@ func (s *sender) addChange(table *streamedTable, change *cdc.Change) {
 // isLeftToSnapshot reports whether a table without a key has yet to be read as a whole. Its changes until then are part of
 // what the snapshot sends, and nobody could tell that they came twice.
 func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
-	if table.capture.events.HasKey() || s.settings.SelectFor(table.id) != "" {
+	if table.capture.Events.HasKey() || s.settings.SelectFor(table.id) != "" {
 		return false
 	}
 	return slices.ContainsFunc(s.offset.ConsistentJobs, func(job cdc.Job) bool {
 		wasSentBefore := job.SignalID == "" && s.settings.SnapshotMode == "always"
-		return job.TableNumber == table.relation.OID && !job.HasBegun() && job.IsAutomatic() && !wasSentBefore
+		return job.TableNumber == table.Relation.OID && !job.HasBegun() && job.IsAutomatic() && !wasSentBefore
 	})
 }
 
@@ -224,7 +228,7 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 
 	for s.capture = table.capture; ; {
 		c := s.capture
-		change = cdc.Change{Table: c.events, IsBeforePartial: !m.IsOldFull, LacksOldKey: c.lacksOldKey && !m.IsOldFull}
+		change = cdc.Change{Table: c.Events, IsBeforePartial: !m.IsOldFull, LacksOldKey: c.LacksOldKey && !m.IsOldFull}
 		s.after.Reset()
 		if m.Kind != pgoutput.Delete {
 			change.After, err = &s.after, s.readTuple(table, &s.after, m.New, false)
@@ -252,11 +256,12 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 }
 
 func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
-	if !deleted.LacksOldKey || s.status.Has(codeDeleteWithoutKey, connectapi.Subject{Table: table.id.String()}) {
+	if !deleted.LacksOldKey || s.status.Has(conditions.DeleteWithoutKey, connectapi.Subject{Table: table.id.String()}) {
 		return
 	}
 
-	s.status.ShowWrongRows(codeDeleteWithoutKey, table.id, relational.Run(fullIdentitySQL(&server.Table{ID: table.id})),
+	remedy := relational.Run(publications.FullIdentitySQL(&server.Table{ID: table.id}))
+	s.status.ShowWrongRows(conditions.DeleteWithoutKey, table.id, remedy,
 		"a delete is sent without a key, since the log lacks the columns of message.key.columns; "+
 			"give the table REPLICA IDENTITY FULL")
 }
@@ -265,24 +270,24 @@ func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
 func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tuple, isPartial bool) (err error) {
 	c := s.capture
 	row.Reset()
-	limit := maxEventBytes - len(s.after.Data) // the old row gets what the new one has left
+	limit := captures.MaxEventBytes - len(s.after.Data) // the old row gets what the new one has left
 
-	for i := range c.columns {
-		column := &c.columns[i]
-		switch value := &tuple[column.index]; {
-		case isPartial && !column.isInIdentity:
+	for i := range c.Columns {
+		column := &c.Columns[i]
+		switch value := &tuple[column.Index]; {
+		case isPartial && !column.IsInIdentity:
 			row.Data = column.AppendAbsent(row.Data)
 		case value.IsUnchanged:
 			row.Data, row.Unavailable = s.appendUnavailable(row.Data, column), append(row.Unavailable, i)
-		case value.Text == nil && !column.isNullable: // it was made NOT NULL after this change
-			table.nullable = append(table.nullable, column.name)
+		case value.Text == nil && !column.IsNullable: // it was made NOT NULL after this change
+			table.Nullable = append(table.Nullable, column.Name)
 			if err := s.buildCapture(table); err != nil {
 				return err
 			}
 			s.capture = table.capture
 			return errOutdated
 		default:
-			if row.Data, err = column.append(row.Data, value.Text, limit); err != nil {
+			if row.Data, err = column.AppendWithin(row.Data, value.Text, limit); err != nil {
 				if err := s.handleBadValue(table, i, err); err != nil {
 					return err
 				}
@@ -294,12 +299,12 @@ func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tu
 }
 
 func (s *sender) handleBadValue(table *streamedTable, index int, problem error) (err error) {
-	switch column := &s.capture.columns[index]; {
-	case s.capture.needsNull(column, problem):
-		s.capture, err = s.capture.widen(index)
+	switch column := &s.capture.Columns[index]; {
+	case s.capture.NeedsNull(column, problem):
+		s.capture, err = s.capture.Widen(index)
 		return cmp.Or(err, errOutdated)
 	case !errors.Is(problem, values.ErrUnknownLabel):
-		return s.capture.handleBadValue(column, problem)
+		return s.capture.HandleBadValue(column, problem)
 	}
 
 	isNew, err := s.readLabelsAgain(table, s.tx)
@@ -328,14 +333,14 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 			const text = "a table was truncated, and no event says so (skipped.operations)"
 			s.status.ShowWrongRows(relational.CodeTableTruncated, table.id, relational.Rebuild, text)
 		}
-		s.addChange(table, &cdc.Change{Table: table.capture.events, Operation: cdc.Truncate, IsRepeated: isRepeated})
+		s.addChange(table, &cdc.Change{Table: table.capture.Events, Operation: cdc.Truncate, IsRepeated: isRepeated})
 	}
 	return nil
 }
 
 // sendLoneMessage sends a logical message that belongs to no transaction.
 func (s *sender) sendLoneMessage(m *pgoutput.Message) {
-	if m.LSN > s.offset.position && (s.end == 0 || m.LSN <= s.end) {
+	if m.LSN > s.offset.Position && (s.end == 0 || m.LSN <= s.end) {
 		s.offset.LastCommit = m.LSN // as in Debezium, it counts as a commit
 		s.origin = origin{micros: time.Now().UnixMicro(), lastCommit: m.LSN, lsn: m.LSN}
 		s.addMessage(m, false, m.LSN)
@@ -346,13 +351,14 @@ func (s *sender) sendLoneMessage(m *pgoutput.Message) {
 // addMessage adds a logical message. sent is the value that the offset's field Sent gets.
 func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.LSN) {
 	prefix := strings.ToValidUTF8(m.Name, "\uFFFD")
-	if !s.settings.prefixes(prefix) {
+	if !s.settings.Prefixes(prefix) {
 		return
 	}
 
 	if size := len(prefix) + len(m.Content); size > s.settings.MaxMessageBytes { // any user of the database can write one
-		s.status.Count(replacedValues, cdc.Warning{Subject: "logical messages", Message: "one is too large"}, "bytes", size, "lsn", m.LSN.String())
-		s.status.ShowTaskLoss(codeMessageTooLarge, relational.NoRemedy,
+		w := cdc.Warning{Subject: "logical messages", Message: "one is too large"}
+		s.status.Count(captures.ReplacedValues, w, "bytes", size, "lsn", m.LSN.String())
+		s.status.ShowTaskLoss(conditions.MessageTooLarge, relational.NoRemedy,
 			"a logical message was left out, since it is larger than logical.message.max.bytes; the log has its size")
 		return
 	}
@@ -360,7 +366,7 @@ func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.
 	s.origin.table, s.offset.Sent = cdc.TableID{}, sent
 	s.out.AddMessage(cdc.Message{
 		Prefix:     prefix,
-		Content:    s.settings.binary.Append(nil, m.Content),
+		Content:    s.settings.BinaryMode.Append(nil, m.Content),
 		Source:     s.source.append(nil, &s.origin),
 		IsRepeated: isRepeated,
 	})

@@ -21,11 +21,15 @@ var allowed = map[string][]string{
 	"access":                {},
 	"broker":                {"access"},
 	"rest/api":              {"access"},
-	"connectors":            {"connect-api"},
+	"connectors":            {"connect-api", "connectors/internal/relational"},
 	"runtime":               {"access", "connect-api"},
 	"worker":                {"access", "runtime", "rest/api", "connect-api"},
 	"rest":                  {"access", "worker", "runtime", "rest/api", "connect-api", "broker"},
 	"cmd/penstock":          {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api"},
+
+	// The driver and what is built on it know no connector.
+	"connect-api/cdc":                {"connect-api"},
+	"connectors/internal/relational": {"connect-api", "connectors/internal/idlekeys"},
 
 	// Layers of their own, so that only tests can import them.
 	"connectors/internal/cdctest":         {"connect-api", "internal/shapetest"},

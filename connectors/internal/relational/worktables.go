@@ -119,5 +119,6 @@ func describeWorkTables(skipped []cdc.TableID) string {
 
 // WarnOfWorkTable logs that a table is skipped.
 func (s *Status) WarnOfWorkTable(id cdc.TableID) {
-	s.Warn(cdc.Warning{Subject: id.String(), Message: "a table is not captured, since it is named like the work table of a migration tool; see " + independentKey})
+	const text = "a table is not captured, since it is named like the work table of a migration tool; see "
+	s.Warn(cdc.Warning{Subject: id.String(), Message: text + independentKey})
 }

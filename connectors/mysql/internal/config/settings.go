@@ -1,0 +1,208 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/topicrules"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+)
+
+// Settings is a checked configuration.
+type Settings struct {
+	*relational.Settings
+	Options
+
+	Shape connectapi.RecordShape // only set in a task
+
+	Connection  server.Config
+	databases   cdc.Filter
+	GTIDSources cdc.Filter
+	converters  []values.Converter
+}
+
+// New checks a configuration.
+func New(cfg Config) (*Settings, error) {
+	cfg, modeErr := cdc.NormalizeModes[Config](cfg.Raw)
+	common, err := relational.NewSettings(cfg.Config, "database")
+	if err := errors.Join(modeErr, err); err != nil {
+		return nil, err
+	}
+
+	s := &Settings{
+		Settings:    common,
+		Options:     cfg.Options,
+		Connection:  cfg.ConnectionConfig,
+		databases:   common.NewFilter("database.include.list", "database.exclude.list"),
+		GTIDSources: common.NewFilter("gtid.source.includes", "gtid.source.excludes"),
+	}
+	s.HistoryTopic = cmp.Or(s.HistoryTopic, s.Prefix+".schema-history")
+	if s.OnBadEvent == "fail" {
+		s.OnBadEvent = s.OnBadEventOldKey
+	}
+	s.expandSnapshotMode()
+
+	if err := s.Connection.ApplyDriverKeys(cfg.Raw); err != nil {
+		return nil, err
+	}
+	if err := s.readConverters(); err != nil {
+		return nil, err
+	}
+	return s, s.Err()
+}
+
+// expandSnapshotMode sets the flags of the mode configuration_based to what the chosen mode means.
+func (s *Settings) expandSnapshotMode() {
+	isMode := func(modes ...string) bool { return slices.Contains(modes, s.SnapshotMode) }
+	if isMode("configuration_based") {
+		return
+	}
+
+	s.ReadsRows = isMode("initial", "initial_only", "when_needed", "always")
+	s.Streams = !isMode("initial_only")
+	s.RecoversHistory = isMode("recovery", "schema_only_recovery")
+	s.SnapshotsIfLogIsLost = isMode("when_needed", "always")
+}
+
+func (s *Settings) readConverters() error {
+	compile := func(patterns string) (func(string) bool, error) {
+		return s.NewMatcher("converters", patterns), s.Err()
+	}
+
+	for _, name := range s.Converters {
+		keys := map[string]string{}
+		for key, value := range s.Raw {
+			if key, ok := strings.CutPrefix(key, name+"."); ok {
+				keys[key] = value
+			}
+		}
+
+		class := keys["type"]
+		delete(keys, "type")
+		converter, err := values.NewConverter(class, keys, compile)
+		if err != nil {
+			return connectapi.ConfigError("converters", fmt.Errorf("converter %s: %w", name, err))
+		}
+		s.converters = append(s.converters, converter)
+	}
+	return nil
+}
+
+// ValueOptions returns how values are sent. Problems with values are ignored until the caller sets the callbacks.
+func (s *Settings) ValueOptions(dialect schema.Dialect) *values.Options {
+	return &values.Options{
+		IsMariaDB:       dialect.IsMariaDB,
+		Decimal:         s.Decimal,
+		BigintUnsigned:  s.BigintUnsigned,
+		TimePrecision:   s.TimePrecision,
+		Binary:          s.Binary,
+		TinyintAsInt8:   s.Tinyint == "int8",
+		AdjustYears:     s.AdjustsYears,
+		IncludeComments: s.SendsComments,
+		Placeholder:     s.Placeholder,
+		Converters:      s.converters,
+		OnFailure:       func(string, error) error { return nil },
+		OnNotice:        func(string, string) {},
+	}
+}
+
+// BuiltinDatabases are the server's own databases.
+var BuiltinDatabases = []string{"mysql", "sys", "information_schema", "performance_schema"}
+
+// IsIgnoredBuiltin reports whether table.ignore.builtin leaves out a database.
+func (s *Settings) IsIgnoredBuiltin(database string) bool {
+	return s.IgnoresBuiltin && slices.Contains(BuiltinDatabases, database)
+}
+
+// CapturesDatabase reports whether tables of a database may be captured.
+func (s *Settings) CapturesDatabase(database string) bool {
+	return !s.IsIgnoredBuiltin(database) && s.databases(database)
+}
+
+// IsCaptured reports whether the changes of a table are sent.
+func (s *Settings) IsCaptured(id schema.TableID) bool {
+	return s.CapturesDatabase(id.Database) && s.CapturesTable(schema.ToCDC(id))
+}
+
+// SkipsAsWorkTable reports whether a table is not captured only because it is named like a migration tool's work table.
+func (s *Settings) SkipsAsWorkTable(id schema.TableID) bool {
+	return s.SkipsWorkTable(schema.ToCDC(id)) && s.CapturesDatabase(id.Database)
+}
+
+// NeedsDefinition reports whether the rows of a table are read, to be sent or as signals.
+func (s *Settings) NeedsDefinition(id schema.TableID) bool {
+	return s.IsCaptured(id) || s.IsSignalTable(schema.ToCDC(id))
+}
+
+// WantsDefinition reports whether a new schema history has a table. By default it has all, so that any of them can be
+// captured later.
+func (s *Settings) WantsDefinition(id schema.TableID) bool {
+	switch {
+	case s.NeedsDefinition(id):
+		return true
+	case s.OnlyCapturedTables:
+		return false
+	case s.OnlyCapturedDatabases:
+		return s.CapturesDatabase(id.Database)
+	}
+	return !s.IsIgnoredBuiltin(id.Database)
+}
+
+// CapturesRowsOf reports whether the rows of a transaction pass the filter for the sources of GTIDs.
+func (s *Settings) CapturesRowsOf(gtid binlog.GTID) bool {
+	hasFilter := s.GTIDSourceInclude != "" || s.GTIDSourceExclude != ""
+	return !hasFilter || !s.FiltersRowsByGTID || gtid.IsZero() || s.GTIDSources(gtid.Source())
+}
+
+// WritableSignalTable returns the signal table, if there is one and the connector may write to it.
+func (s *Settings) WritableSignalTable() (id schema.TableID, ok bool) {
+	id.Database, id.Name, ok = strings.Cut(s.SignalTable, ".")
+	return id, ok && !s.IsReadOnly
+}
+
+// ConnectorKind returns what events call the connector: mysql or mariadb. The class that the user has named comes
+// before the flavor of the server.
+func (s *Settings) ConnectorKind(flavor string) string {
+	switch class := s.Raw["connector.class"]; {
+	case strings.HasSuffix(class, "MariaDbConnector"):
+		return "mariadb"
+	case strings.HasSuffix(class, "MySqlConnector"):
+		return "mysql"
+	}
+	return flavor
+}
+
+// Reloads reports whether a table is sent again after schema changes. Debezium does not do that, so under its class
+// names it has to be asked for. It also has to for a table whose old rows the user has not wanted at the first start.
+func (s *Settings) Reloads(id schema.TableID) bool {
+	if s.ReloadsTables != "" {
+		return s.ReloadsTables == "true"
+	}
+	hasOwnClass := strings.EqualFold(strings.TrimSpace(s.Raw["connector.class"]), "mysql")
+	return hasOwnClass && s.ReadsRows && s.IsInFirstSnapshot(schema.ToCDC(id))
+}
+
+// IsOutbox reports whether the rows of a table may be turned into messages, which must not be sent again.
+func (s *Settings) IsOutbox(id schema.TableID) bool {
+	return topicrules.MayBecomeMessages(s.Shape, s.TopicOf(schema.ToCDC(id)))
+}
+
+// HasOverride reports whether snapshot.select.statement.overrides has a SELECT for a table.
+func (s *Settings) HasOverride(id schema.TableID) bool {
+	return s.SelectFor(schema.ToCDC(id)) != ""
+}
+
+// ReplicaName returns the name under which the server lists the connector among its replicas.
+func (s *Settings) ReplicaName() string {
+	name := "penstock-" + s.Prefix
+	return name[:min(len(name), binlog.MaxNameLength)]
+}

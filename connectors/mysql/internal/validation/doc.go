@@ -1,0 +1,2 @@
+// Package validation checks a configuration of the MySQL source against its server. It changes nothing there.
+package validation

@@ -1,0 +1,434 @@
+package validation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+const (
+	// tableCheckTime limits how long single tables are checked. A server may have a hundred thousand.
+	tableCheckTime = 5 * time.Second
+
+	// maxFindings limits the findings that single tables can add.
+	maxFindings = 50
+)
+
+// Validate checks a configuration against its server. It names each problem with what mends it.
+func Validate(ctx context.Context, cfg config.Config) error {
+	s, err := config.New(cfg)
+	if err != nil {
+		return err
+	}
+	conn, err := server.Connect(ctx, &s.Connection)
+	if err != nil {
+		return errors.Join(err, s.WarnOfIdleKeys())
+	}
+	defer conn.Close()
+
+	c := &checker{Settings: s, conn: conn}
+	c.checkLogSettings()
+	c.checkLogPrivileges(ctx)
+	c.checkOperation()
+	c.checkSignalTable()
+	c.checkTables()
+	return errors.Join(append(c.findings, s.WarnOfIdleKeys(), s.Err())...)
+}
+
+// CheckLogSettings returns an error if the server does not log rows.
+func CheckLogSettings(s *config.Settings, conn *server.Conn) error {
+	c := &checker{Settings: s, conn: conn}
+	c.checkLogSettings()
+	return errors.Join(c.findings...)
+}
+
+// CheckLoggedDatabases returns an error if the server does not log the changes of a captured table.
+func CheckLoggedDatabases(s *config.Settings, conn *server.Conn) error {
+	ids, err := conn.UnloggedTables(s.IsCaptured)
+	if len(ids) == 0 {
+		return err
+	}
+	return connectapi.ConfigError("database.hostname", fmt.Errorf("the server does not log the changes of table %s: "+
+		"remove binlog-do-db and binlog-ignore-db from its configuration, or leave the table out", ids[0]))
+}
+
+// OwnReplicaIDAdvice ends the errors about database.server.id.
+const OwnReplicaIDAdvice = "choose an id of its own for each connector and replica, or leave the key out"
+
+// CheckReplicaID returns an error if another replica uses the connector's id. The server would disconnect that one.
+func CheckReplicaID(s *config.Settings, conn *server.Conn) error {
+	if s.ServerID == 0 {
+		return nil
+	}
+
+	replicas, _ := conn.Replicas() // on MariaDB this needs a privilege that the user need not have
+	if host, isUsed := replicas[uint32(s.ServerID)]; isUsed && host != s.ReplicaName() {
+		return fmt.Errorf("another replica (%q) is connected with database.server.id=%d: %s",
+			host, s.ServerID, OwnReplicaIDAdvice)
+	}
+	return nil
+}
+
+// checker collects what is wrong with a server for a configuration.
+type checker struct {
+	*config.Settings
+	conn     *server.Conn
+	columns  map[cdc.TableID][]string // of the tables that were checked
+	types    []string                 // of those columns, as database.table.type
+	findings []error
+
+	hasDecimals bool // checkDecimals has warned
+}
+
+func (c *checker) refuse(key, format string, args ...any) {
+	c.findings = append(c.findings, connectapi.ConfigError(key, fmt.Errorf(format, args...)))
+}
+
+func (c *checker) warn(key, format string, args ...any) {
+	c.findings = append(c.findings, &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf(format, args...)})
+}
+
+// succeeded reports whether a question was answered, and notes the error otherwise.
+func (c *checker) succeeded(err error) bool {
+	if err != nil {
+		c.findings = append(c.findings, err)
+	}
+	return err == nil
+}
+
+func (c *checker) variable(name string) string {
+	value, err := c.conn.Variable(name)
+	c.succeeded(err)
+	return value
+}
+
+func (c *checker) checkLogSettings() {
+	const key, persist = "database.hostname", "set it in the server's configuration too, and let open sessions reconnect"
+	theServer := "the server at " + c.Connection.Address()
+
+	if c.variable("log_bin") == "0" {
+		c.refuse(key, "%s has binary logging off (log_bin=OFF): set log-bin in its configuration and restart it", theServer)
+	}
+	if format := c.variable("binlog_format"); format != "ROW" && format != "" {
+		c.refuse(key, "%s logs statements, not only rows (binlog_format=%s): run SET GLOBAL binlog_format=ROW, %s",
+			theServer, format, persist)
+	}
+	if c.variable("binlog_row_image") == "MINIMAL" {
+		c.refuse(key, "%s logs partial rows (binlog_row_image=MINIMAL): run SET GLOBAL binlog_row_image=FULL, %s",
+			theServer, persist)
+	}
+	if c.ServerID != 0 && c.variable("server_id") == strconv.FormatInt(c.ServerID, 10) {
+		c.refuse("database.server.id", "database.server.id=%d is the server's own id: %s", c.ServerID, OwnReplicaIDAdvice)
+	}
+
+	if c.variable("log_slave_updates") == "0" || c.variable("log_replica_updates") == "0" {
+		if isReplica, _ := c.conn.IsReplica(); isReplica { // on MariaDB the user may lack the privilege
+			c.refuse(key, "%s is a replica that does not log what it replicates: set log_replica_updates "+
+				"(log_slave_updates on MariaDB) in its configuration and restart it. "+
+				"If it was promoted, run RESET REPLICA ALL there", theServer)
+		}
+	}
+}
+
+// checkLogPrivileges tries what the connector will do, since privileges can come from roles and have several names.
+func (c *checker) checkLogPrivileges(ctx context.Context) {
+	end, err := c.conn.LogEnd()
+	if server.IsDenied(err) {
+		c.refuse("database.user", "the user may not read the server's log position. Run: %s",
+			c.conn.Grant("REPLICATION CLIENT", "*.*"))
+	}
+
+	_, err = c.conn.FingerprintAt(ctx, binlog.Position{File: end.File, Pos: binlog.FirstEvent})
+	if server.IsDenied(err) {
+		c.refuse("database.user", "the user may not read the log. Run: %s", c.conn.Grant("REPLICATION SLAVE", "*.*"))
+	} else if err != nil {
+		c.refuse("database.user", "reading the log over a second connection: %w", err)
+	}
+}
+
+// globalLockGrant matches a line of SHOW GRANTS that allows a lock on all tables.
+var globalLockGrant = regexp.MustCompile(`^GRANT .*(ALL PRIVILEGES|RELOAD|FLUSH_TABLES|LOCK TABLES).* ON \*\.\* TO `)
+
+// checkLockPrivileges only warns: taking the lock to try it would stop writers, and the snapshot may be over.
+func (c *checker) checkLockPrivileges(captured []schema.TableID) {
+	takesLock := c.LockingMode == "extended" || c.LockingMode != "none" && !c.conn.Dialect.IsMariaDB
+	if !c.ReadsRows || !takesLock {
+		return
+	}
+
+	grants, err := c.conn.Rows(1, "SHOW GRANTS")
+	allowsLock := func(row []string) bool { return globalLockGrant.MatchString(row[0]) }
+	if !c.succeeded(err) || slices.ContainsFunc(grants, allowsLock) {
+		return
+	}
+
+	var databases []string
+	for _, id := range captured {
+		databases = append(databases, id.Database)
+	}
+	isDenied := func(database string) bool { return !c.conn.MayLockTablesIn(database) }
+	if slices.ContainsFunc(slices.Compact(databases), isDenied) {
+		c.warn("database.user", "a snapshot will fail, because the user may not lock tables. "+
+			"Set snapshot.locking.mode=none, or run: %s", c.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
+	}
+}
+
+// checkOperation warns of what works today, but may hurt later.
+func (c *checker) checkOperation() {
+	const key, day = "database.hostname", 24 * 60 * 60
+
+	if seconds, _ := strconv.Atoi(c.variable("binlog_expire_logs_seconds")); seconds > 0 && seconds < day {
+		c.warn(key, "the server keeps its log for only %d seconds, so a longer outage needs a new snapshot. "+
+			"Run: SET GLOBAL binlog_expire_logs_seconds=%d", seconds, 7*day)
+	}
+	if usesGTIDs, err := c.conn.UsesGTIDs(); c.succeeded(err) && !usesGTIDs {
+		c.warn(key, "the server has no GTIDs, so a failover needs a new snapshot: "+
+			"set gtid_mode=ON and enforce_gtid_consistency=ON in its configuration and restart it")
+	}
+	if c.variable("binlog_row_image") == "NOBLOB" {
+		c.warn(key, "BLOB and TEXT columns that an update does not change are sent as %s. "+
+			"Run: SET GLOBAL binlog_row_image=FULL", c.Placeholder)
+	}
+	if c.Connection.IgnoresAuthorities() {
+		c.warn("database.ssl.mode", "the server's certificate is not verified, although authorities are configured: "+
+			"set database.ssl.mode to verify_ca or verify_identity")
+	}
+	if err := CheckReplicaID(c.Settings, c.conn); err != nil {
+		c.warn("database.server.id", "%v", err)
+	}
+	c.checkGTIDSources()
+
+	for _, name := range []string{"binlog_rows_query_log_events", "binlog_annotate_row_events"} {
+		if c.SendsQueries && c.variable(name) == "0" {
+			c.warn("include.query", "the server does not log statements beside rows. Run: SET GLOBAL %s=ON", name)
+		}
+	}
+}
+
+// checkGTIDSources warns of a filter that leaves out the server's changes, as one that was copied from another server does.
+func (c *checker) checkGTIDSources() {
+	key := "gtid.source.includes"
+	if c.GTIDSourceInclude == "" {
+		key = "gtid.source.excludes"
+	}
+	if c.GTIDSourceInclude == "" && c.GTIDSourceExclude == "" || !c.FiltersRowsByGTID {
+		return
+	}
+
+	own, logged := c.gtidSourcesOfServer()
+	if c.GTIDSources(own) {
+		return
+	}
+	isReplica, _ := c.conn.IsReplica() // on MariaDB the user may lack the privilege
+	if !isReplica || !slices.ContainsFunc(logged, c.GTIDSources) {
+		c.warn(key, "%s leaves out all changes that are made on this server, whose GTIDs have the source %s. "+
+			"Unless that is meant, change or remove the key", key, own)
+	}
+}
+
+// gtidSourcesOfServer returns the source of the server's own transactions, and the sources of those in its log.
+func (c *checker) gtidSourcesOfServer() (own string, logged []string) {
+	own, gtids := c.variable("server_uuid"), c.variable("gtid_executed")
+	if c.conn.Dialect.IsMariaDB {
+		own, gtids = c.variable("gtid_domain_id")+"-"+c.variable("server_id"), c.variable("gtid_binlog_state")
+	}
+
+	for gtid := range strings.SplitSeq(gtids, ",") {
+		source, _, _ := strings.Cut(strings.TrimSpace(gtid), ":")
+		if c.conn.Dialect.IsMariaDB { // domain-server-sequence
+			source = source[:max(strings.LastIndexByte(source, '-'), 0)]
+		}
+		logged = append(logged, source)
+	}
+	return own, logged
+}
+
+func (c *checker) checkSignalTable() {
+	if c.SignalTable == "" {
+		return
+	}
+
+	const key = "signal.data.collection"
+	database, name, _ := strings.Cut(c.SignalTable, ".")
+	if database == "" || name == "" {
+		c.warn(key, "%s=%s names no table, so no signals are read from it; the form is database.table", key, c.SignalTable)
+		return
+	}
+
+	id := schema.TableID{Database: database, Name: name}
+	definition, err := c.conn.DefinitionOf(id)
+	switch table := server.QuoteTable(id); {
+	case server.IsDenied(err):
+		c.warn(key, "the user may not read table %s. Run: %s", id, c.conn.Grant("SELECT, INSERT, DELETE", table))
+	case server.IsMissing(err):
+		c.warn(key, "there is no table %s. Run: CREATE TABLE %s "+
+			"(id VARCHAR(42) PRIMARY KEY, type VARCHAR(32) NOT NULL, data VARCHAR(2048))", id, table)
+	case err != nil:
+		c.warn(key, "%v; the form is database.table", err)
+	case len(definition.Table.Columns) < 3:
+		c.warn(key, "table %s has %d columns, but needs three: id, type and data", id, len(definition.Table.Columns))
+	}
+}
+
+func (c *checker) checkTables() {
+	ids, err := c.conn.Tables(c.IsCaptured)
+	if !c.succeeded(err) {
+		return
+	}
+	c.checkIncludeLists(ids)
+	c.checkTableExcludeList(ids)
+	c.checkDatabaseExcludeList(ids)
+	c.checkTopics(ids)
+	c.checkLockPrivileges(ids)
+
+	logsCascades, err := c.conn.LogsCascades()
+	c.succeeded(err)
+	if err := CheckLoggedDatabases(c.Settings, c.conn); connectapi.KindOf(err) == connectapi.Config {
+		c.findings = append(c.findings, err) // checkLogPrivileges has explained other errors
+	}
+
+	c.columns = map[cdc.TableID][]string{}
+	deadline := time.Now().Add(tableCheckTime)
+	for _, id := range ids {
+		if len(c.findings) >= maxFindings || time.Now().After(deadline) {
+			c.warn("table.include.list", "table %s and those after it were not checked", id)
+			return
+		}
+
+		if sql := c.checkTable(id); !logsCascades && server.HasCascades(sql) {
+			c.warn("table.include.list", "table %s: %s", id, CascadeWarning)
+		}
+	}
+	c.findings = append(c.findings, c.IdlePatterns(c.columns)...)
+	c.findings = append(c.findings, c.IdleTypePatterns(c.types)...)
+}
+
+// checkTopics warns if two tables have the same topic, where the keys of one would overwrite those of the other.
+func (c *checker) checkTopics(captured []schema.TableID) {
+	byTopic := map[string]schema.TableID{}
+	for _, id := range captured {
+		topic := c.TopicOf(schema.ToCDC(id))
+		if other, isTaken := byTopic[topic]; isTaken {
+			c.warn("topic.naming.strategy", "the tables %s and %s both have the topic %s: "+
+				"set topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy", other, id, topic)
+			return
+		}
+		byTopic[topic] = id
+	}
+}
+
+// checkIncludeLists looks for patterns that match nothing, which is most often a mistake.
+func (c *checker) checkIncludeLists(captured []schema.TableID) {
+	const key = "table.include.list"
+	grant := c.conn.Grant("SELECT", "*.*")
+	within := ""
+	for _, list := range []string{"database.include.list", "database.exclude.list"} {
+		if c.Raw[list] != "" {
+			within = " in the databases that " + list + " allows"
+		}
+	}
+
+	switch {
+	case len(captured) == 0 && c.TableInclude != "":
+		c.refuse(key, "no table of the server matches %s=%s%s; names are database.table. "+
+			"If the user can't see them, run: %s", key, c.TableInclude, within, grant)
+		return
+	case len(captured) == 0:
+		c.warn("database.include.list", "no table is captured yet. If the user can't see them, run: %s", grant)
+	}
+
+	for _, pattern := range cdc.SplitPatterns(c.TableInclude) {
+		matches := c.NewMatcher(key, pattern)
+		if !slices.ContainsFunc(captured, func(id schema.TableID) bool { return matches(id.String()) }) {
+			c.warn(key, "%s matches no table that the user can see%s", pattern, within)
+		}
+	}
+	if len(captured) > 0 && c.TableInclude == "" {
+		c.checkDatabaseList(captured)
+	}
+}
+
+// checkDatabaseList warns of a database without tables. The user may only be unable to see them, and then a snapshot
+// leaves them out.
+func (c *checker) checkDatabaseList(captured []schema.TableID) {
+	const key = "database.include.list"
+
+	for _, pattern := range cdc.SplitPatterns(c.DatabaseInclude) {
+		matches := c.NewMatcher(key, pattern)
+		if !slices.ContainsFunc(captured, func(id schema.TableID) bool { return matches(id.Database) }) {
+			c.warn(key, "%s matches no database with a captured table. If it has tables, grant the user SELECT on it", pattern)
+		}
+	}
+}
+
+// checkDecimals warns, for the first column of decimals, if no reader of the topic could tell them from text.
+func (c *checker) checkDecimals(id schema.TableID, column string) {
+	if !c.hasDecimals && c.SendsDecimalsAsBase64() {
+		c.hasDecimals = true
+		c.findings = append(c.findings, relational.DecimalsWarning(schema.ToCDC(id), column))
+	}
+}
+
+// checkTable checks a captured table, and returns its CREATE TABLE.
+func (c *checker) checkTable(id schema.TableID) (sql string) {
+	const key = "table.include.list"
+
+	definition, err := c.conn.DefinitionOf(id)
+	var table *captures.Capture
+	if err == nil {
+		rules := c.RulesFor(schema.ToCDC(id), definition.Table.ColumnNames(), relational.Lineage{})
+		table, err = captures.NewCapture(c.Settings, definition.Table, rules, c.ValueOptions(c.conn.Dialect), connectapi.StringSchema)
+	}
+	if err == nil && c.ReadsRows {
+		err = c.conn.Exec("SELECT " + table.Values.SelectList() + " FROM " + server.QuoteTable(id) + " LIMIT 0")
+	}
+
+	switch {
+	case server.IsDenied(err):
+		c.refuse("database.user", "the user may not read table %s. Run: %s",
+			id, c.conn.Grant("SELECT", server.QuoteTable(id)))
+		return ""
+	case server.IsMissing(err):
+		return ""
+	case err != nil:
+		c.refuse(key, "%w", err)
+		return ""
+	}
+
+	for _, column := range definition.Table.Columns {
+		c.columns[schema.ToCDC(id)] = append(c.columns[schema.ToCDC(id)], column.Name)
+		c.types = append(c.types, schema.ToCDC(id).String()+"."+column.TypeName())
+		if strings.HasPrefix(column.TypeName(), "DECIMAL") {
+			c.checkDecimals(id, column.Name)
+		}
+	}
+	for _, text := range table.Events.Warnings {
+		c.warn("column.exclude.list", "%s", text)
+	}
+	if !table.Events.HasKey() {
+		c.warn("message.key.columns", "table %s has no primary key, so its events have no key", id)
+	}
+	if c.ReadsRows && c.LockingMode != "extended" && !definition.Table.IsTransactional() {
+		c.warn("snapshot.locking.mode", "table %s has the engine %s, so changes during a snapshot may be sent twice, "+
+			"unless snapshot.locking.mode is extended", id, definition.Table.Engine)
+	}
+	return definition.SQL
+}
+
+// CascadeWarning is the warning for a foreign key whose effects are not logged.
+const CascadeWarning = "the server does not log the rows that it changes because of a foreign key with CASCADE or " +
+	"SET NULL, so they get no events"

@@ -1,0 +1,127 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+// tableScan is the [cdc.Scan] for one definition of a table.
+type tableScan struct {
+	conn       *server.Conn
+	capture    *captures.Capture
+	chunker    *server.Chunker
+	lockClause string
+}
+
+func (s *tableScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+	return s.chunker.NextBound(s.conn, server.Range{After: within.After, Last: within.Last}, rows)
+}
+
+func (s *tableScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	return s.selectRange(s.conn, c, func(row *cdc.Row) error { return emit(s.capture.Events, row) })
+}
+
+// selectRange calls each with the rows. A virtual column such as DATE(created_at) is computed in the session's time zone. The
+// log has it in that of the application, which is usually the server's, so the query uses that zone too. The same
+// holds for whether a text such as '2023-02-30' counts as a date.
+func (s *tableScan) selectRange(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row) error) error {
+	table, keys := s.capture.Values, server.Range{After: c.After, Last: c.Last}
+	read := func(columns string) error {
+		return table.Select(conn.Client, s.chunker.Select(columns, keys)+s.lockClause, each)
+	}
+
+	if !table.HasComputedColumns() || s.chunker.NeedsUTC() {
+		return read(table.SelectList())
+	}
+
+	readInServerZone := func() error {
+		return conn.InServerZone(func() error { return read(table.SelectListForAnyZone()) })
+	}
+	if s.chunker.NeedsInvalidDates() {
+		return readInServerZone()
+	}
+	return conn.WithServerDates(readInServerZone)
+}
+
+// viewScan is the [cdc.Scan] that reads a table over the connections of a view.
+type viewScan struct {
+	tableScan
+	readers   []*server.Conn
+	guard     *viewGuard
+	ownSelect string // the user's statement, whose result is one chunk
+	boundErr  error  // why the last chunk has no upper bound
+}
+
+// NextBound leaves an error to the chunk's reader, which can tell whether the table was altered.
+func (s *viewScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+	if s.ownSelect != "" {
+		return nil, nil
+	}
+
+	bound, err := s.tableScan.NextBound(within, rows)
+	if err != nil {
+		bound, s.boundErr = nil, err
+	}
+	return bound, nil
+}
+
+func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	conn := s.readers[c.Reader]
+	defer context.AfterFunc(ctx, conn.Abort)()
+
+	err := s.holdDefinition(ctx, conn)
+	if c.Last == nil {
+		err = errors.Join(err, s.boundErr)
+	}
+	if err == nil {
+		err = s.selectRows(conn, c, func(row *cdc.Row) error { return emit(s.capture.Events, row) })
+	}
+	if server.Code(err) == mysql.ER_TABLE_DEF_CHANGED {
+		return errSchemaChanged
+	}
+	if err != nil {
+		return err
+	}
+
+	// An ALTER TABLE that waits for the snapshot would make all writers wait, so the table is released after each chunk.
+	return conn.Exec("ROLLBACK TO SAVEPOINT no_tables")
+}
+
+func (s *viewScan) selectRows(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row) error) error {
+	if s.ownSelect == "" {
+		return s.selectRange(conn, c, each)
+	}
+
+	table := s.capture.Values
+	query, err := table.AdaptQuery(conn.Client, conn.Dialect, s.ownSelect, s.capture.Events.KeyNames)
+	if err != nil {
+		return err
+	}
+	return table.Select(conn.Client, query, each)
+}
+
+// holdDefinition keeps others from altering the table, and checks that nobody has. A view shows old rows, but always
+// under the present definition.
+func (s *viewScan) holdDefinition(ctx context.Context, conn *server.Conn) error {
+	planned := s.capture.Definition
+	if err := conn.Exec("SELECT 1 FROM " + server.QuoteTable(planned.ID) + " LIMIT 0"); server.IsMissing(err) {
+		return errSchemaChanged
+	} else if err != nil {
+		return err
+	}
+
+	present, err := conn.DefinitionOf(planned.ID)
+	if err != nil {
+		return err
+	}
+	if !present.Table.Equal(planned) {
+		return errSchemaChanged
+	}
+	return s.guard.check(ctx, conn, planned.ID)
+}

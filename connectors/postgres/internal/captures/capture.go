@@ -1,0 +1,291 @@
+package captures
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
+	"github.com/penstockio/penstock/connectors/postgres/internal/values"
+)
+
+// maxRemembered limits the types and the tables that a task keeps in mind.
+const maxRemembered = 100_000
+
+// captureContext is what all captures of a task share.
+type captureContext struct {
+	settings *config.Settings
+	source   *connectapi.Schema
+	status   *relational.Status
+}
+
+// Factory makes the capture for each shape of a table.
+type Factory struct {
+	*captureContext
+
+	types     map[uint32]*values.Type
+	typeNames map[uint32]string       // as the stream has named them
+	outlines  map[cdc.TableID]outline // of the last capture of each table
+}
+
+// Capture turns the rows of one shape of a table into events. It is safe for concurrent use.
+type Capture struct {
+	Events  *cdc.Table
+	Rules   *relational.ColumnRules
+	Columns []Column // one for each value of a Row
+	Key     []string // the columns that tell rows apart
+	Layout  string   // is equal for two captures whose rows are encoded alike
+
+	LacksOldKey bool // the log does not have the key of events for the old row of a change
+
+	widened *widenedCaptures
+	*captureContext
+}
+
+// Column is a column that a capture reads.
+type Column struct {
+	*values.Codec
+	definition   values.Column
+	Name         string
+	Index        int            // into the columns of the relation
+	details      *server.Column // nil if the catalog no longer has it
+	IsNullable   bool
+	IsInIdentity bool
+	isHidden     bool // it is masked or truncated
+}
+
+// NewFactory returns the factory of a task. source is the schema of the source block.
+func NewFactory(s *config.Settings, source *connectapi.Schema, status *relational.Status) *Factory {
+	return &Factory{
+		captureContext: &captureContext{s, source, status},
+
+		types:     map[uint32]*values.Type{},
+		typeNames: map[uint32]string{},
+		outlines:  map[cdc.TableID]outline{},
+	}
+}
+
+// ForgetTypes makes later captures read their types again, such as the labels of an enum.
+func (c *Factory) ForgetTypes() {
+	clear(c.types)
+}
+
+// NameType notes what the stream calls a type, which may be dropped by now.
+func (c *Factory) NameType(oid uint32, name string) {
+	if len(c.typeNames) >= maxRemembered {
+		clear(c.typeNames)
+	}
+	c.typeNames[oid] = name
+}
+
+func (c *Factory) readTypes(conn *server.Conn, r *pgoutput.Relation) error {
+	if len(c.types) >= maxRemembered {
+		c.ForgetTypes()
+	}
+
+	var unknown []uint32
+	for _, column := range r.Columns {
+		if c.types[column.Type] == nil {
+			unknown = append(unknown, column.Type)
+		}
+	}
+	found, err := values.ReadTypes(conn.Query, unknown)
+	maps.Copy(c.types, found)
+	return err
+}
+
+// TypeOf returns a type that was read for a capture, or what is known of a dropped one.
+func (c *Factory) TypeOf(oid uint32) *values.Type {
+	if t := c.types[oid]; t != nil {
+		return t
+	}
+	return values.DroppedType(oid, c.typeNames[oid])
+}
+
+// NewCapture returns the capture for a shape. It may read types over conn.
+func (c *Factory) NewCapture(conn *server.Conn, sh shapes.Shape, rules *relational.ColumnRules) (*Capture, error) {
+	r, details := sh.Relation, sh.Details()
+	id := shapes.IDOf(r)
+	if err := c.readTypes(conn, r); err != nil {
+		return nil, err
+	}
+
+	result := &Capture{Key: sh.Key(details), widened: &widenedCaptures{}, captureContext: c.captureContext}
+	result.Rules = rules.Limit(c.sendableNames(r, result.Key))
+	selection := result.Rules.Select(result.Key)
+	result.Layout = fmt.Sprintf("%s %q", id, result.Key)
+
+	for _, index := range selection.Columns {
+		column := c.columnOf(sh, index, details[index])
+		result.Columns = append(result.Columns, Column{
+			Codec:        c.settings.Values.NewCodec(column),
+			definition:   column,
+			Name:         column.Name,
+			Index:        index,
+			details:      details[index],
+			IsNullable:   column.IsNullable,
+			IsInIdentity: r.Columns[index].IsInIdentity,
+			isHidden:     rules.Hides(column.Name),
+		})
+
+		result.Layout += fmt.Sprintf(" %q %d %d %t", column.Name, column.Type.OID, column.Modifier, column.IsNullable)
+		result.LacksOldKey = result.LacksOldKey || slices.Contains(selection.KeyNames, column.Name) && !r.Columns[index].IsInIdentity
+	}
+
+	var err error
+	result.Events, err = result.newTable(selection)
+	return result, err
+}
+
+func (c *Capture) newTable(selection cdc.Selection) (*cdc.Table, error) {
+	described := make([]cdc.Column, len(c.Columns))
+	for i := range c.Columns {
+		described[i] = c.Columns[i].Describe()
+	}
+
+	table, err := c.settings.NewTable(selection, described, c.source)
+	if err != nil {
+		return nil, fmt.Errorf("table %s: %w", selection.ID, err)
+	}
+	return table, nil
+}
+
+// WarnOfTypes logs the columns that are left out because of their types.
+func (c *Factory) WarnOfTypes(result *Capture, r *pgoutput.Relation) {
+	id, sent := result.Events.ID, result.Names()
+	for _, column := range r.Columns {
+		if t := c.TypeOf(column.Type); !slices.Contains(sent, column.Name) && result.Rules.Sends(column.Name) {
+			w := cdc.Warning{Subject: id.String() + "." + column.Name, Message: "a column is left out, since its type has no mapping"}
+			c.status.Warn(w, "type", t.Name, "advice", "to send its text, set include.unknown.datatypes=true")
+		}
+	}
+}
+
+// sendableNames returns the names of the columns, with an empty one for each whose type is not sent.
+func (c *Factory) sendableNames(r *pgoutput.Relation, key []string) []string {
+	names := make([]string, len(r.Columns))
+	for i, column := range r.Columns {
+		if c.settings.Values.Supports(c.TypeOf(column.Type)) || slices.Contains(key, column.Name) || c.isJSONArray(r, i) {
+			names[i] = column.Name
+		}
+	}
+	return names
+}
+
+// isJSONArray reports whether a column of a relation is an array that is sent as JSON.
+func (c *Factory) isJSONArray(r *pgoutput.Relation, index int) bool {
+	column := r.Columns[index]
+	return c.TypeOf(column.Type).IsArray() && c.settings.IsJSONArray(shapes.IDOf(r).String()+"."+column.Name)
+}
+
+func (c *Factory) columnOf(sh shapes.Shape, index int, details *server.Column) values.Column {
+	streamed := sh.Relation.Columns[index]
+	column := values.Column{Name: streamed.Name, Type: c.TypeOf(streamed.Type), Modifier: streamed.Modifier, IsNullable: true}
+	column.IsJSONArray = c.isJSONArray(sh.Relation, index)
+
+	if details != nil {
+		column.IsNullable, column.Default = details.IsNullable, details.Default
+		if c.settings.SendsComments {
+			column.Comment = details.Comment
+		}
+	}
+	if streamed.IsInIdentity && sh.Relation.Identity != pgoutput.IdentityFull {
+		column.IsNullable = false
+	}
+	column.IsNullable = column.IsNullable || slices.Contains(sh.Nullable, column.Name)
+	return column
+}
+
+// DescribeWeakKey returns a warning if two rows may get the same key in their events, and otherwise "".
+func DescribeWeakKey(sh shapes.Shape, c *Capture) string {
+	d := sh.Definition
+	if d == nil || !slices.Equal(c.Events.KeyNames, c.Key) {
+		return ""
+	}
+
+	for _, i := range d.IdentityKey {
+		if column := d.Columns[i]; column.Generated != ' ' && !slices.Contains(c.Key, column.Name) {
+			return fmt.Sprintf("the key of table %s has the generated column %s, which the log lacks, so different rows may get the "+
+				"same key. Give the table another key, or publish that column (PostgreSQL 18)", c.Events.ID, column.Name)
+		}
+	}
+
+	for _, column := range c.Columns {
+		if column.Loss != "" && slices.Contains(c.Key, column.Name) {
+			return fmt.Sprintf("the key of table %s has the column %s, and events lack its %s. So different rows may get the "+
+				"same key. Choose another mode for its type, or other columns with message.key.columns",
+				c.Events.ID, column.Name, column.Loss)
+		}
+	}
+
+	isKeyUnknown := len(c.Key) == 0 && len(d.Key) > 0 && sh.Relation.Identity == pgoutput.IdentityFull
+	if isKeyUnknown && slices.Contains(sh.Details(), nil) {
+		return fmt.Sprintf("some changes of table %s are sent without a key, since columns were dropped and renamed before they "+
+			"were read. Load the table again", c.Events.ID)
+	}
+
+	if d.IsKeyDeferrable && slices.Equal(c.Key, d.Names(d.Key)) {
+		return fmt.Sprintf("the key of table %s is DEFERRABLE. If two rows have the same key for a moment, as in UPDATE SET id = id + 1, "+
+			"consumers lose one of them. Choose other columns with message.key.columns", c.Events.ID)
+	}
+	return ""
+}
+
+// Names returns the columns that a Row has.
+func (c *Capture) Names() []string {
+	names := make([]string, len(c.Columns))
+	for i, column := range c.Columns {
+		names[i] = column.Name
+	}
+	return names
+}
+
+// MaxEventBytes is what the rows of an event may take, so that it fits into a message to the worker.
+const MaxEventBytes = 63 << 20
+
+var errTooLarge = errors.New("the value is too large, since an event can have 63 MiB; use column.truncate.to.N.chars or " +
+	"column.exclude.list")
+
+// AppendWithin appends a value to a row, unless that would have more than limit bytes then.
+func (c *Column) AppendWithin(row, text []byte, limit int) ([]byte, error) {
+	const smallValue = 256 // those of a whole row stay within the margin of the limit
+
+	extended, err := c.Append(row, text)
+	if len(extended) > limit && len(text) > smallValue && !c.isHidden {
+		return c.AppendAbsent(row), errTooLarge
+	}
+	return extended, err
+}
+
+// ReadRow encodes a row of a query, and returns the table that describes it. places says where in the query each captured
+// column is, with -1 for one that it lacks.
+func (c *Capture) ReadRow(row *cdc.Row, texts [][]byte, places []int) (_ *cdc.Table, err error) {
+	row.Reset()
+	for i, place := range places {
+		column := &c.Columns[i]
+
+		if place < 0 {
+			row.Data = column.AppendAbsent(row.Data)
+		} else if row.Data, err = column.AppendWithin(row.Data, texts[place], MaxEventBytes); err != nil {
+			if c.NeedsNull(column, err) {
+				wide, err := c.Widen(i)
+				if err != nil {
+					return nil, err
+				}
+				return wide.ReadRow(row, texts, places)
+			}
+			if err := c.HandleBadValue(column, err); err != nil {
+				return nil, err
+			}
+		}
+		row.Ends = append(row.Ends, len(row.Data))
+	}
+	return c.Events, nil
+}

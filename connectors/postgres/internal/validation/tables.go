@@ -1,0 +1,317 @@
+package validation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
+)
+
+const (
+	// maxCheckedTables limits the tables that are checked one by one. A database may have a hundred thousand.
+	maxCheckedTables = 2000
+
+	// maxFindingsOfKind limits how many tables or columns are named with the same problem.
+	maxFindingsOfKind = 5
+)
+
+// tableChecker checks single tables.
+type tableChecker struct {
+	*checker
+	factory *captures.Factory
+
+	counts  map[string]int           // of the findings, by their format
+	columns map[cdc.TableID][]string // of the tables that were checked
+	types   []string                 // of those columns, as schema.table.type
+	topics  map[string]cdc.TableID
+}
+
+func (c *checker) checkSignalTable() {
+	const key = "signal.data.collection"
+	if c.SignalTable == "" {
+		return
+	}
+
+	schema, name, _ := strings.Cut(c.SignalTable, ".")
+	tables := c.coverage.TablesWhere(func(t *server.Table) bool { return strings.EqualFold(t.ID.String(), c.SignalTable) })
+	switch {
+	case schema == "" || name == "":
+		c.warn(key, "%s=%s names no table, so no signals are read from it; the form is schema.table", key, c.SignalTable)
+	case len(tables) == 0:
+		c.warn(key, "there is no table %s. Run: CREATE TABLE %s (id text PRIMARY KEY, type text NOT NULL, data text)",
+			c.SignalTable, server.QuoteTable(cdc.TableID{Namespace: schema, Name: name}))
+	case c.coverage.Main != nil && !c.coverage.MayAddTables() &&
+		c.coverage.PublicationOf(tables[0], c.coverage.PublicationNames()) == nil:
+		c.warn(key, "no signals come from table %s, since it is not published. Run %s",
+			c.SignalTable, publications.AdditionOf(c.Publication, tables[:1]))
+	}
+}
+
+func (c *checker) checkTables() {
+	tables := c.coverage.Readable()
+	c.checkIncludeLists()
+	c.checkForeignTables()
+
+	isComplete := len(tables) <= maxCheckedTables
+	if !isComplete {
+		c.warn("table.include.list", "table %s and those after it were not checked", tables[maxCheckedTables].ID)
+		tables = tables[:maxCheckedTables]
+	}
+
+	var oids []uint32
+	for _, table := range tables {
+		oids = append(oids, table.OID)
+	}
+	definitions, err := c.conn.Definitions(oids...)
+	if !c.succeeded(err) {
+		return
+	}
+	facts, err := c.conn.FactsOf(oids)
+	if !c.succeeded(err) {
+		return
+	}
+
+	t := &tableChecker{
+		checker: c,
+		factory: captures.NewFactory(c.Settings, connectapi.StringSchema, nil),
+		counts:  map[string]int{},
+		columns: map[cdc.TableID][]string{},
+		topics:  map[string]cdc.TableID{},
+	}
+	for _, table := range tables {
+		if definition := definitions[table.OID]; definition != nil {
+			t.checkRights(table, facts[table.OID])
+			t.checkColumns(table, definition, facts[table.OID])
+		}
+	}
+	if isComplete && len(tables) > 0 {
+		c.findings = slices.Concat(c.findings, c.IdlePatterns(t.columns), c.IdleTypePatterns(t.types))
+	}
+}
+
+// checkIncludeLists looks for patterns that match nothing, which is most often a mistake.
+func (c *checker) checkIncludeLists() {
+	captured := c.coverage.TablesWhere(func(t *server.Table) bool { return c.IsCaptured(t.ID) })
+	check := func(key, list, advice string, nameOf func(*server.Table) string) {
+		for _, pattern := range cdc.SplitPatterns(list) {
+			matches := c.NewMatcher(key, pattern)
+			if !slices.ContainsFunc(captured, func(t *server.Table) bool { return matches(nameOf(t)) }) {
+				c.warn(key, "%s matches no captured table of database %s yet%s", pattern, c.Target.Database, advice)
+			}
+		}
+	}
+
+	check("table.include.list", c.TableInclude, "; names are schema.table, such as public.orders",
+		func(t *server.Table) string { return t.ID.String() })
+	check("schema.include.list", c.SchemaInclude, "", func(t *server.Table) string { return t.ID.Namespace })
+	if len(captured) == 0 && c.TableInclude == "" && c.SchemaInclude == "" {
+		c.warn("database.dbname", "database %s has no captured table yet", c.Target.Database)
+	}
+
+	for _, pattern := range cdc.SplitPatterns(c.TableExclude) {
+		matches := c.NewMatcher("table.exclude.list", pattern)
+		if !slices.ContainsFunc(c.coverage.Tables, func(t *server.Table) bool { return matches(t.ID.String()) }) {
+			c.warn("table.exclude.list", "%s matches no table, so it leaves none out; names are schema.table", pattern)
+		}
+	}
+}
+
+// checkForeignTables warns of views and foreign tables that the include list names.
+func (c *checker) checkForeignTables() {
+	if c.TableInclude == "" {
+		return
+	}
+	rows, err := c.conn.Query(`SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+		WHERE relkind IN ('f', 'm', 'v') AND c.oid >= 16384 ORDER BY 1, 2`)
+	c.succeeded(err)
+
+	var named []*server.Table
+	for _, row := range rows {
+		if id := (cdc.TableID{Namespace: row[0], Name: row[len(row)-1]}); c.IsCaptured(id) {
+			named = append(named, &server.Table{ID: id})
+		}
+	}
+	if len(named) > 0 {
+		c.warn("table.include.list", "nothing is sent of %s: the log has no changes of views and foreign tables",
+			publications.NameSome(named))
+	}
+}
+
+// admit reports whether one more finding of a kind is to be shown.
+func (t *tableChecker) admit(kind string) bool {
+	t.counts[kind]++
+	return t.counts[kind] <= maxFindingsOfKind
+}
+
+func (t *tableChecker) warn(key, format string, args ...any) {
+	if t.admit(format) {
+		t.checker.warn(key, format, args...)
+	}
+}
+
+func (t *tableChecker) checkRights(table *server.Table, facts server.Facts) {
+	if facts.HasChildren {
+		t.warn("table.include.list", "the rows of the tables that inherit from %s are sent under their own names, if those are captured", table.ID)
+	}
+	if table.IsPartitioned && t.Streams {
+		t.warn("publish.via.partition.root", "no events are sent when a partition of %s is attached, detached, dropped or truncated", table.ID)
+	}
+
+	var problem string
+	switch {
+	case t.SelectFor(table.ID) != "":
+	case !facts.CanUseSchema:
+		problem = fmt.Sprintf("the user may not use the schema of table %s. Run GRANT USAGE ON SCHEMA %s TO %s",
+			table.ID, server.QuoteName(table.ID.Namespace), t.user())
+	case !facts.CanSelect:
+		problem = fmt.Sprintf("the user may not read table %s. Run GRANT SELECT ON %s TO %s", table.ID, server.QuoteTable(table.ID), t.user())
+	case facts.HasPolicies:
+		problem = fmt.Sprintf("row-level security would hide rows of table %s from a snapshot. Run ALTER ROLE %s BYPASSRLS", table.ID, t.user())
+	}
+
+	switch isRead := t.ReadsRows && t.IsInFirstSnapshot(table.ID); {
+	case problem == "":
+	case !isRead:
+		t.warn("database.user", "snapshots would fail, since %s", problem)
+	case t.admit("rights"):
+		t.refuseUnlessRunning("database.user", "%s", problem)
+	}
+}
+
+func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, facts server.Facts) {
+	var publication *server.Publication
+	if t.Streams {
+		toBeMade := &server.Publication{HasGenerated: t.conn.Version >= 18}
+		publication = cmp.Or(t.coverage.PublicationOf(table, t.coverage.PublicationNames()), t.coverage.Main, toBeMade)
+	}
+
+	relation := d.Relation(table, publication)
+	sh := shapes.Shape{Relation: relation, Definition: d}
+	rules := t.RulesFor(table.ID, sh.Names(), relational.Lineage{Relatives: t.coverage.RelativesOf(table.OID)})
+	c, err := t.factory.NewCapture(t.conn, sh, rules)
+	if err != nil {
+		t.refuse("table.include.list", "%w", err)
+		return
+	}
+
+	t.checkNames(c.Events)
+	weakKey := captures.DescribeWeakKey(sh, c)
+	if weakKey != "" && t.Streams && t.admit("weak key") {
+		t.checker.warn("message.key.columns", "%s", weakKey)
+	}
+	t.checkTypes(c, relation, d)
+	if t.Streams && !table.IsUnlogged && weakKey == "" {
+		t.checkIdentity(table, c, d, facts)
+		t.checkMember(table, publication.Members[table.OID], d)
+	}
+}
+
+func (t *tableChecker) checkNames(events *cdc.Table) {
+	for _, text := range events.Warnings {
+		t.warn("column.exclude.list", "%s", text)
+	}
+
+	id, topic := events.ID, t.TopicOf(events.ID)
+	switch other, isTaken := t.topics[strings.ToLower(topic)]; {
+	case isTaken && t.TopicOf(other) == topic:
+		t.warn("topic.naming.strategy", "the tables %s and %s both have the topic %s: set topic.naming.strategy="+
+			"io.debezium.schema.SchemaUnicodeTopicNamingStrategy", other, id, topic)
+	case isTaken:
+		t.warn("table.include.list", "the names of the tables %s and %s differ only in case, so each pattern matches both", other, id)
+	case strings.ContainsAny(id.Namespace+id.Name, `."`):
+		t.warn("table.include.list", "the name of table %s has a dot or a quote, so patterns and signals may mean another one too. "+
+			"Its topic is %s", server.QuoteTable(id), topic)
+	}
+	t.topics[strings.ToLower(topic)] = id
+}
+
+func (t *tableChecker) checkTypes(c *captures.Capture, r *pgoutput.Relation, d *server.Definition) {
+	id := c.Events.ID
+	for _, column := range d.Columns {
+		t.columns[id] = append(t.columns[id], column.Name)
+		isStreamed := slices.ContainsFunc(r.Columns, func(other pgoutput.Column) bool { return other.Name == column.Name })
+
+		switch {
+		case !c.Rules.Sends(column.Name) || slices.Contains(c.Names(), column.Name):
+		case isStreamed:
+			t.warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
+				"include.unknown.datatypes=true", id, column.Name, t.factory.TypeOf(column.Type).Name)
+		case column.Generated == 'v':
+			t.warn("table.include.list", "column %s.%s is left out, since the log has no virtual columns", id, column.Name)
+		case column.Generated == 's':
+			t.warn("table.include.list", "column %s.%s is left out, since it is generated. From PostgreSQL 18 on, it is sent after "+
+				"%s", id, column.Name, publications.GeneratedColumnsSQL(t.Publication))
+		}
+	}
+
+	for _, column := range c.Columns {
+		described := column.Describe()
+		t.types = append(t.types, id.String()+"."+described.TypeName)
+		if strings.HasSuffix(described.Schema.Name(), "Decimal") && t.SendsDecimalsAsBase64() && t.counts["decimals"] == 0 {
+			t.counts["decimals"]++
+			t.findings = append(t.findings, relational.DecimalsWarning(id, column.Name))
+		}
+	}
+}
+
+func (t *tableChecker) checkIdentity(table *server.Table, c *captures.Capture, d *server.Definition, facts server.Facts) {
+	const key = "replica.identity.autoset.values"
+	makeFull := publications.FullIdentitySQL(table)
+	if slices.ContainsFunc(t.IdentityRules, func(r config.IdentityRule) bool { return r.Tables(table.ID.String()) }) {
+		return
+	}
+
+	// It is the replica identity of a partition that counts, even if its changes are sent under the name of the root.
+	withoutIdentity := table.FirstLeaf(func(leaf *server.Table) bool { return !leaf.HasIdentity() })
+	notFull := table.FirstLeaf(func(leaf *server.Table) bool { return leaf.Identity != pgoutput.IdentityFull })
+
+	switch {
+	case withoutIdentity != nil:
+		t.warn(key, "table %s has no replica identity, so only its inserts can be sent. %s",
+			withoutIdentity.ID, t.coverage.IdentityAdvice(withoutIdentity))
+	case table.Identity == pgoutput.IdentityFull && notFull != nil:
+		t.warn(key, "table %s has REPLICA IDENTITY FULL, but its partition %s does not, so old rows have only their keys. Run %s",
+			table.ID, notFull.ID, publications.FullIdentitySQL(notFull))
+	case !c.Events.HasKey():
+		t.warn("message.key.columns", "table %s has no primary key, so its events have no key", table.ID)
+	case table.Identity == pgoutput.IdentityFull:
+	case c.LacksOldKey:
+		t.warn("message.key.columns", "deletes of table %s have no key, since the log lacks those columns, and an update of them "+
+			"leaves the row under its old key. Run %s", table.ID, makeFull)
+	case d.HasPrimaryKey && !slices.Equal(c.Key, d.Names(d.Key)):
+		t.warn(key, "the events of table %s have the key (%s), since the log lacks the primary key of a deleted row. For that one, run "+
+			"ALTER TABLE %s REPLICA IDENTITY DEFAULT", table.ID, strings.Join(c.Key, ", "), server.QuoteTable(table.ID))
+	case t.ToastMode == "placeholder" && facts.HasLargeValues:
+		t.warn("toast.mode", "table %s has large values, and an update that keeps one has a placeholder for it. Penstock's sinks know "+
+			"that. For other consumers set toast.mode=fetch, or run %s, which makes the server log each old row", table.ID, makeFull)
+	}
+}
+
+func (t *tableChecker) checkMember(table *server.Table, member server.Member, d *server.Definition) {
+	const key = "publication.name"
+	if member.HasFilter {
+		t.warn(key, "the publication has only some rows of table %s, and so have snapshots", table.ID)
+	}
+	if len(member.Columns) == 0 {
+		return
+	}
+
+	isLeftOut := func(column int) bool { return !slices.Contains(member.Columns, d.Columns[column].Number) }
+	if table.Identity == pgoutput.IdentityFull || slices.ContainsFunc(d.IdentityKey, isLeftOut) {
+		t.warn(key, "the publication lists columns of table %s that do not cover its replica identity, so the server refuses each "+
+			"UPDATE and DELETE. Run ALTER PUBLICATION %s DROP TABLE %s, and add it without a list",
+			table.ID, server.QuoteName(t.Publication), server.QuoteTable(table.ID))
+	} else {
+		t.warn(key, "the publication has only some columns of table %s, and so have snapshots", table.ID)
+	}
+}

@@ -1,0 +1,149 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+// tableScan is the [cdc.Scan] for one definition of a table, within the transaction that a session is in.
+type tableScan struct {
+	conn      *server.Conn
+	job       cdc.Job
+	table     *server.Table
+	capture   *captures.Capture
+	chunker   *server.Chunker
+	chunkRows int
+	ownSelect string // the user's statement, whose result is one chunk
+}
+
+func (s *tableScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+	return s.chunker.NextBound(s.conn, server.Range{After: within.After, Last: within.Last}, rows)
+}
+
+func (s *tableScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	return s.selectRows(s.conn, c, emit, func() {})
+}
+
+// selectRows reads a chunk. If it can't use a row, it calls abort before the rest of the result is skipped.
+func (s *tableScan) selectRows(conn *server.Conn, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error, abort func()) error {
+	query, names := s.ownSelect, s.capture.Names()
+
+	var places []int
+	findPlaces := func(selected []string) error {
+		for _, name := range names {
+			place := slices.Index(selected, name)
+			if place < 0 && slices.Contains(s.capture.Events.KeyNames, name) {
+				return fmt.Errorf("the SELECT lacks the column %s, which is part of the key", name)
+			}
+			if place < 0 {
+				s.capture.ShowMissingColumn(name)
+			}
+			places = append(places, place)
+		}
+		return nil
+	}
+	if query == "" {
+		query = s.chunker.Query(names, server.Range{After: c.After, Last: c.Last})
+	}
+
+	var row cdc.Row
+	return conn.Select(query, findPlaces, func(texts [][]byte) error {
+		table, err := s.capture.ReadRow(&row, texts, places)
+		if err == nil {
+			err = emit(table, &row)
+		}
+		if err != nil {
+			abort()
+		}
+		return err
+	})
+}
+
+// viewScan is the [cdc.Scan] that reads a table over the sessions of a view.
+type viewScan struct {
+	*tableScan
+	task    *task
+	readers []*server.Conn
+}
+
+// NextBound makes the chunk the rest of the table if the server can't tell its end. Its reader then finds out whether
+// something is wrong with that.
+func (s *viewScan) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err error) {
+	const attempts = 5
+	if s.ownSelect != "" {
+		return nil, nil
+	}
+
+	conn := s.task.conn
+	for range attempts {
+		err = conn.ReadBriefly(func() (err error) {
+			bound, err = s.chunker.NextBound(conn, server.Range{After: within.After}, rows)
+			return err
+		})
+		if server.Code(err) != server.CodeLockTimeout {
+			break
+		}
+	}
+	if err == nil || conn.IsBroken() {
+		return bound, err
+	}
+
+	s.task.log.Warn("the rest of a table is read as one chunk", "table", s.job.Table.String(), "code", server.Code(err))
+	return nil, nil
+}
+
+func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	conn := s.readers[c.Reader]
+	defer context.AfterFunc(ctx, conn.Abort)()
+
+	err := s.hold(conn)
+	if err == nil {
+		err = s.selectRows(conn, c, emit, conn.Abort) // the rest of the result may be large
+	}
+	if err != nil {
+		return failure(s.task.settings, s.job, err)
+	}
+
+	// An ALTER TABLE that waits for the snapshot would make all writers wait, so the table is released after each chunk.
+	return conn.ReleaseLocks()
+}
+
+// hold locks the table against changes of its definition. It waits as long as that takes, and says so.
+func (s *viewScan) hold(conn *server.Conn) error {
+	for hasWaited := false; ; hasWaited = true {
+		err := s.chunker.Hold(conn, s.capture.Names())
+		if server.Code(err) != server.CodeLockTimeout {
+			if hasWaited {
+				s.task.status.SetWaiting("")
+			}
+			return err
+		}
+
+		if err := conn.ReleaseLocks(); err != nil {
+			return err
+		}
+		s.task.status.SetWaiting(fmt.Sprintf("a lock that %s has on table %s", conn.LockHolders(s.table), s.job.Table))
+	}
+}
+
+// holdUntilClosed locks the table in all sessions until the view is closed.
+func (s *viewScan) holdUntilClosed(ctx context.Context) error {
+	for _, conn := range s.readers {
+		stopAborting := context.AfterFunc(ctx, conn.Abort)
+		err := s.hold(conn)
+		stopAborting()
+		if err != nil {
+			return failure(s.task.settings, s.job, err)
+		}
+
+		if err := conn.KeepLocks(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
