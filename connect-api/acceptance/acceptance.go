@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/plugintest"
 )
 
-// Suite is a [Source] or a [Sink].
+// Suite is a [Source], a [Sink] or a [Table].
 type Suite interface{ run(t *testing.T) }
 
 // Run tests a connector.
@@ -78,7 +78,7 @@ func (c *connector) description(t *testing.T, p *host.Process) host.Description 
 	return host.Description{}
 }
 
-// testDescription checks that the connector and its configuration keys are documented.
+// testDescription checks that the connector and its configuration keys are documented, and that its capabilities fit it.
 func (c *connector) testDescription(t *testing.T, isSink bool) {
 	d := c.description(t, c.start(t))
 
@@ -87,6 +87,9 @@ func (c *connector) testDescription(t *testing.T, isSink bool) {
 	}
 	if d.Version == "" || d.Doc == "" {
 		t.Errorf("connector %s has no version or no documentation", c.name)
+	}
+	for _, problem := range capabilityProblems(d) {
+		t.Errorf("connector %s: %s", c.name, problem)
 	}
 	for _, key := range d.Config.Keys() {
 		if key.Doc == "" {

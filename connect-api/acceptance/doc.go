@@ -1,6 +1,7 @@
 // Package acceptance tests a finished plugin, in whatever language it is written, by using it as a worker does. It checks
 // what the plugin says about its connectors, which wrong configurations it finds, and that its tasks read, write, stop
-// and resume, also after they were killed.
+// and resume, also after they were killed. It checks the capabilities and conditions that it sees, and with [Table] what a sink makes
+// of change events.
 //
 // A test names the executable, and has a function that makes data for a source, or checks the target of a sink:
 //

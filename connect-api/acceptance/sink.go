@@ -24,6 +24,9 @@ type Sink struct {
 
 	// Check fails the test unless the target has all of the first n records. Some may be there more than once.
 	Check func(t *testing.T, n int)
+
+	// Bad returns a record that the sink must fail. Nil: none is tried.
+	Bad func() (key, value connectapi.Value)
 }
 
 // RecordText returns the value of a record if [Sink.Record] is not set.
@@ -31,14 +34,13 @@ func RecordText(i int) string {
 	return fmt.Sprintf("record %d", i)
 }
 
-var sinkPartition = connectapi.TopicPartition{Topic: "acceptance", Partition: 0}
-
 // sinkTest is the state that the test cases share.
 type sinkTest struct {
-	Sink
+	suite Sink
 	connector
-	sent    int64 // the offset after the last record that was sent
-	durable int64 // the offset that the plugin has reported as durable
+	partition connectapi.TopicPartition
+	sent      int64 // the offset after the last record that was sent
+	durable   int64 // the offset that the plugin has reported as durable
 }
 
 func (s Sink) run(t *testing.T) {
@@ -47,7 +49,7 @@ func (s Sink) run(t *testing.T) {
 			return connectapi.Value{}, connectapi.NewValue(connectapi.StringSchema, []byte(RecordText(i)))
 		}
 	}
-	st := &sinkTest{Sink: s, connector: connector{
+	st := &sinkTest{suite: s, partition: connectapi.TopicPartition{Topic: "acceptance"}, connector: connector{
 		binary:   s.Binary,
 		env:      s.Env,
 		name:     s.Connector,
@@ -64,6 +66,7 @@ func (s Sink) run(t *testing.T) {
 		{"KilledAfterCommit", st.testResumesAfterKill},
 		{"RevokedAndAssignedAgain", st.testRevoked},
 		{"StopsWhenIdle", st.testStopsWhenIdle},
+		{"CommitsRecordsBeforeAFailure", st.testFailure},
 	})
 }
 
@@ -72,9 +75,10 @@ func (st *sinkTest) open(t *testing.T) (*host.Process, *host.Sink) {
 	t.Helper()
 	p := st.start(t)
 	s, err := p.OpenSink(contextFor(t, caseTimeout), host.SinkOptions{
-		Connector:    st.name,
-		Config:       st.taskConfig(t, p),
-		RetryTimeout: retryTimeout,
+		Connector:     st.name,
+		Config:        st.taskConfig(t, p),
+		RetryTimeout:  retryTimeout,
+		EndsAtFailure: true,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -87,13 +91,13 @@ func (st *sinkTest) open(t *testing.T) (*host.Process, *host.Sink) {
 // assign assigns the partition, and continues at the offset that the task chooses.
 func (st *sinkTest) assign(t *testing.T, s *host.Sink) {
 	t.Helper()
-	if err := s.Assign(connectapi.Offsets{sinkPartition: st.durable}); err != nil {
+	if err := s.Assign(connectapi.Offsets{st.partition: st.durable}); err != nil {
 		t.Fatal(err)
 	}
 	assigned := waitForEvent[*host.Assigned](t, st, s)
-	start, ok := assigned.From[sinkPartition]
+	start, ok := assigned.From[st.partition]
 	if !ok {
-		t.Fatalf("assigned says nothing of %v: %v", sinkPartition, assigned.From)
+		t.Fatalf("assigned says nothing of %v: %v", st.partition, assigned.From)
 	}
 	st.sent = start
 }
@@ -112,7 +116,9 @@ func waitForEvent[E host.SinkEvent](t *testing.T, st *sinkTest, s *host.Sink) E 
 		case *host.Durable:
 			st.setDurable(t, e.Offsets)
 		case *host.Failed:
-			t.Fatalf("record %d failed: %v", e.Offset, e.Err)
+			if _, isWanted := event.(E); !isWanted {
+				t.Fatalf("record %d failed: %v", e.Offset, e.Err)
+			}
 		}
 		if e, ok := event.(E); ok {
 			return e
@@ -123,7 +129,7 @@ func waitForEvent[E host.SinkEvent](t *testing.T, st *sinkTest, s *host.Sink) E 
 func (st *sinkTest) setDurable(t *testing.T, offsets connectapi.Offsets) {
 	t.Helper()
 	for tp, offset := range offsets {
-		if tp != sinkPartition || offset > st.sent || offset < st.durable {
+		if tp != st.partition || offset > st.sent || offset < st.durable {
 			t.Fatalf("offset %d of %v is said to be durable: sent up to %d, durable before %d", offset, tp, st.sent, st.durable)
 		}
 		st.durable = offset
@@ -133,16 +139,22 @@ func (st *sinkTest) setDurable(t *testing.T, offsets connectapi.Offsets) {
 // send sends the records for one test case.
 func (st *sinkTest) send(t *testing.T, s *host.Sink) {
 	t.Helper()
+	st.sendRecords(t, s, recordsPerCase, func(int) (key, value connectapi.Value) { return st.suite.Record(int(st.sent)) })
+}
+
+// sendRecords sends a batch of n records.
+func (st *sinkTest) sendRecords(t *testing.T, s *host.Sink, n int, record func(i int) (key, value connectapi.Value)) {
+	t.Helper()
 	b := s.NewBatch()
-	for range recordsPerCase {
-		key, value := st.Record(int(st.sent))
-		route := &connectapi.Route{Topic: sinkPartition.Topic, Key: key.Schema(), Value: value.Schema()}
+	for i := range n {
+		key, value := record(i)
+		route := &connectapi.Route{Topic: st.partition.Topic, Key: key.Schema(), Value: value.Schema()}
 		if err := b.Append(route, 1_700_000_000_000, st.sent, key.Encoded(), value.Encoded()); err != nil {
 			t.Fatal(err)
 		}
 		st.sent++
 	}
-	if err := s.Send(contextFor(t, caseTimeout), b, connectapi.Offsets{sinkPartition: st.sent}); err != nil {
+	if err := s.Send(contextFor(t, caseTimeout), b, connectapi.Offsets{st.partition: st.sent}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -162,7 +174,7 @@ func (st *sinkTest) flush(t *testing.T, s *host.Sink) {
 // checkTarget checks that the target has all records that the plugin has reported as durable.
 func (st *sinkTest) checkTarget(t *testing.T) {
 	t.Helper()
-	st.Check(t, int(st.durable))
+	st.suite.Check(t, int(st.durable))
 }
 
 func (st *sinkTest) stop(t *testing.T, s *host.Sink) {
@@ -190,6 +202,7 @@ func (st *sinkTest) testWrites(t *testing.T) {
 	st.flush(t, s)
 
 	st.checkTarget(t)
+	st.checkConditions(t, p, s.Report(), false)
 	st.stop(t, s)
 	stopProcess(t, p)
 	st.checkTarget(t)
@@ -218,7 +231,7 @@ func (st *sinkTest) testRevoked(t *testing.T) {
 	st.send(t, s)
 	st.flush(t, s)
 
-	if err := s.Revoke([]connectapi.TopicPartition{sinkPartition}); err != nil {
+	if err := s.Revoke([]connectapi.TopicPartition{st.partition}); err != nil {
 		t.Fatal(err)
 	}
 	waitForEvent[*host.Revoked](t, st, s)
@@ -227,7 +240,7 @@ func (st *sinkTest) testRevoked(t *testing.T) {
 	st.flush(t, s)
 	st.checkTarget(t)
 
-	if err := s.Lost([]connectapi.TopicPartition{sinkPartition}); err != nil {
+	if err := s.Lost([]connectapi.TopicPartition{st.partition}); err != nil {
 		t.Fatal(err)
 	}
 	waitForEvent[*host.Revoked](t, st, s)
@@ -240,4 +253,28 @@ func (st *sinkTest) testStopsWhenIdle(t *testing.T) {
 	st.stop(t, s)
 
 	stopProcess(t, p)
+}
+
+// testFailure checks that a record for which the worker ends the task is the next one after a restart.
+func (st *sinkTest) testFailure(t *testing.T) {
+	if st.suite.Bad == nil {
+		t.Skip("the suite has no bad record")
+	}
+	_, s := st.open(t)
+	bad := st.sent + recordsPerCase/2
+
+	st.sendRecords(t, s, recordsPerCase, func(int) (key, value connectapi.Value) {
+		if st.sent == bad {
+			return st.suite.Bad()
+		}
+		return st.suite.Record(int(st.sent))
+	})
+	if err := s.Flush(true); err != nil {
+		t.Fatal(err)
+	}
+
+	if failed := waitForEvent[*host.Failed](t, st, s); failed.Offset != bad || st.durable != bad {
+		t.Errorf("record %d has failed when offset %d was durable, want %d for both", failed.Offset, st.durable, bad)
+	}
+	st.checkTarget(t)
 }

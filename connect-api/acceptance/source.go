@@ -169,6 +169,7 @@ func (st *sourceTest) testReadsInOrder(t *testing.T) {
 	if st.resumeAt != st.produced {
 		t.Fatalf("there is no position after record %d, only after %d", st.produced-1, st.resumeAt-1)
 	}
+	st.checkConditions(t, p, s.Report(), false)
 	st.stop(t, s)
 	stopProcess(t, p)
 }

@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -30,6 +31,9 @@ func TestAcceptance(t *testing.T) {
 		Binary: plugintest.Build(t, "connectors/lake/plugin"), Connector: "lake",
 		Config: map[string]string{"location": "file://" + dir, "flush.size": "7"},
 		Wrong:  map[string]string{"location": "file://" + dir, "timezone": "Mars/Olympus"}, WrongKey: "timezone",
+		Bad: func() (key, value connectapi.Value) {
+			return key, connectapi.NewValue(connectapi.StringSchema, []byte("no UTF-8: \xff"))
+		},
 		Check: func(t *testing.T, n int) {
 			rows, err := testenv.ReadLake(dir)
 			if err != nil {

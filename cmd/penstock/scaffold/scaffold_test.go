@@ -72,6 +72,13 @@ func TestGuideShowsTheCodeOfNewPlugins(t *testing.T) {
 		t.Fatal(err)
 	}
 	code += files["main.go"]
+	for _, name := range []string{"main.go", "schema.go", "rows.go", "main_test.go"} {
+		example, err := os.ReadFile("../../../examples/table-sink/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		code += string(example)
+	}
 
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
 
