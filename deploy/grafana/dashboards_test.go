@@ -93,6 +93,7 @@ var dashboards = []dashboard{
 				query{byTask + " not read", "penstock_sink_unread_records"}),
 			show("Delay of a sink", "s", byTask, "penstock_sink_delay_seconds"),
 			show("Waiting", "s", byTask, "penstock_task_waiting_seconds"),
+			show("Conditions", "none", "{{code}} ({{severity}})", sum("code, severity", "penstock_group_conditions")),
 			show("Records that fail", "cps", byTask, rate("penstock_task_record_failures_total"),
 				query{byTask + " skipped", rate("penstock_task_records_skipped_total")}),
 			show("Commits of offsets, 99th percentile", "s", byConnector,

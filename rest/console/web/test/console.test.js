@@ -88,7 +88,7 @@ test('a sink needs only its database, and the rows arrive', async () => {
   await keyboard.type('connection.url', `jdbc:postgresql://127.0.0.1:${process.env.TARGET_PORT}/postgres`);
   await keyboard.type('connection.user', 'postgres');
   await keyboard.type('connection.password', 'secret');
-  await keyboard.check(/^Go on after a record that fails/);
+  await keyboard.check(/^Continue after a record that fails/);
   await createConnector();
 
   await health('Healthy');
@@ -135,7 +135,7 @@ test('the form promises no dead letters without a topic for them', async () => {
   await keyboard.button('Continue');
   await see('Records that fail are dropped');
 
-  await keyboard.check(/^Go on after a record that fails/);
+  await keyboard.check(/^Continue after a record that fails/);
 
   await page.getByText('Records that fail are dropped').waitFor({ state: 'detached' });
   await visit('connectors');
@@ -214,7 +214,7 @@ test('a dead letter is shown and replayed', async () => {
 
 test('a change keeps the password, and the record that then fails can be seen and skipped', async () => {
   await keyboard.link('Configuration');
-  await keyboard.check(/^Go on after a record that fails/);
+  await keyboard.check(/^Continue after a record that fails/);
   await keyboard.button('Save');
   await see('Saved.');
   await eventually(async () => (await api('GET', `/api/v1/connectors/${sink}`)).health, 'HEALTHY');
@@ -229,7 +229,7 @@ test('a change keeps the password, and the record that then fails can be seen an
   await page.goBack();
   await keyboard.button('Skip the record');
   await keyboard.button('Skip the record');
-  await health('Healthy');
+  await health('Has warnings'); // of the dead letter, which nobody has acknowledged
   await eventually(() => database('target', 'SELECT name FROM shop_shop_products WHERE id > 4'), 'Leek');
 });
 
@@ -423,7 +423,7 @@ test('dead letters without context headers go back to their own topics', async (
   await keyboard.button('Replay all');
   assert.equal(await page.getByRole('dialog').getByLabel('Topic').count(), 0);
   const ids = (await api('GET', '/api/v1/connectors/mixed/dlq')).items.map(({ id }) => id);
-  const { items } = await api('POST', '/api/v1/connectors/mixed/dlq/replay', { ids, dry_run: true, force: true });
+  const { items } = await api('POST', '/api/v1/connectors/mixed/dlq/replay?dry_run=true', { ids, force: true });
   assert.deepEqual([...new Set(items.map(({ topic }) => topic))].sort(), ['shop.shop.customers', 'shop.shop.products']);
 
   await keyboard.keys('Escape');
