@@ -20,8 +20,8 @@ import (
 const offsetFormAdvice = `An offset looks like {"file": "binlog.000012", "pos": 4}`
 
 // offsetsAt implements [connectapi.Source.OffsetsAt].
-func offsetsAt(ctx context.Context, cfg config.Config, at time.Time) ([]connectapi.Position, error) {
-	s, err := config.New(cfg)
+func offsetsAt(ctx context.Context, cfg Config, at time.Time) ([]connectapi.Position, error) {
+	s, err := config.New(cfg.Raw)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func boundaryAtTimeOrEnd(ctx context.Context, conn *server.Conn, at time.Time) (
 
 // alterOffsets implements [connectapi.Source.AlterOffsets]. The server stores no offsets, so it only checks them.
 // Deleting needs no server, and is also allowed for the partition of an earlier topic.prefix.
-func alterOffsets(ctx context.Context, cfg config.Config, to []connectapi.Position, _ bool) (bool, error) {
+func alterOffsets(ctx context.Context, cfg Config, to []connectapi.Position, _ bool) (bool, error) {
 	for _, position := range to {
 		if position.Offset == "" {
 			continue
@@ -69,8 +69,8 @@ func alterOffsets(ctx context.Context, cfg config.Config, to []connectapi.Positi
 	return true, nil
 }
 
-func checkNewOffset(ctx context.Context, cfg config.Config, to connectapi.Position) error {
-	s, err := config.New(cfg)
+func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) error {
+	s, err := config.New(cfg.Raw)
 	if err != nil {
 		return err
 	}

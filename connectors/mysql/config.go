@@ -1,10 +1,12 @@
 package mysql
 
 import (
+	"context"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	released "github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/validation"
 )
@@ -23,7 +25,7 @@ var Source = connectapi.Source[Config]{
 		Metrics:      slices.Concat(cdc.Metrics, ownMetrics),
 		OtherKeys:    slices.Concat(cdc.OtherKeys, config.OtherKeys),
 	},
-	Validate:              validation.Validate,
+	Validate:              validate,
 	Open:                  open,
 	AlterOffsets:          alterOffsets,
 	OffsetsAt:             offsetsAt,
@@ -32,10 +34,18 @@ var Source = connectapi.Source[Config]{
 }
 
 // Config contains all keys of the connector.
-type Config = config.Config
+type Config struct {
+	ConnectionConfig
+	released.Config
+	Options
+}
 
 // ConnectionConfig contains the keys for connections.
 type ConnectionConfig = config.ConnectionConfig
 
 // Options contains the keys that concern neither connections nor other databases.
-type Options = config.Options
+type Options config.Options
+
+func validate(ctx context.Context, cfg Config) error {
+	return validation.Validate(ctx, cfg.Raw)
+}

@@ -21,11 +21,11 @@ func TestTasksReloadTablesOnlyUnderOurOwnClassName(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		cfg, err := connectapi.DecodeConfig[config.Config](definition.Config, tasks[0])
+		cfg, err := connectapi.DecodeConfig[Config](definition.Config, tasks[0])
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := config.New(cfg)
+		s, err := config.New(cfg.Raw)
 		if err != nil {
 			t.Fatal(err)
 		}

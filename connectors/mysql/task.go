@@ -53,8 +53,8 @@ type task struct {
 }
 
 // open connects once, so that a task with a wrong configuration fails at its start, and then starts the work.
-func open(ctx context.Context, cfg config.Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
-	s, err := config.New(cfg)
+func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
+	s, err := config.New(cfg.Raw)
 	if err != nil {
 		return nil, err
 	}

@@ -17,12 +17,12 @@ import (
 const offsetFormAdvice = `An offset looks like {"lsn": 24023128}; SELECT '0/16E9058'::pg_lsn - '0/0' gives such a number`
 
 // offsetsAt implements [connectapi.Source.OffsetsAt].
-func offsetsAt(ctx context.Context, cfg config.Config, at time.Time) ([]connectapi.Position, error) {
+func offsetsAt(ctx context.Context, cfg Config, at time.Time) ([]connectapi.Position, error) {
 	if !at.IsZero() {
 		return nil, errors.New("a replication slot can't go back to a time, since the server removes what it has confirmed. " +
 			"To send rows again, use penstock connector snapshot")
 	}
-	s, err := config.New(cfg)
+	s, err := config.New(cfg.Raw)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func offsetsAt(ctx context.Context, cfg config.Config, at time.Time) ([]connecta
 
 // alterOffsets implements [connectapi.Source.AlterOffsets]. It only checks them, since the slot follows the offset.
 // Deleting needs no server, and is also allowed for the partition of an earlier topic.prefix.
-func alterOffsets(ctx context.Context, cfg config.Config, to []connectapi.Position, _ bool) (bool, error) {
+func alterOffsets(ctx context.Context, cfg Config, to []connectapi.Position, _ bool) (bool, error) {
 	for _, position := range to {
 		if position.Offset == "" {
 			continue
@@ -53,8 +53,8 @@ func alterOffsets(ctx context.Context, cfg config.Config, to []connectapi.Positi
 	return true, nil
 }
 
-func checkNewOffset(ctx context.Context, cfg config.Config, to connectapi.Position) error {
-	s, err := config.New(cfg)
+func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) error {
+	s, err := config.New(cfg.Raw)
 	if err != nil {
 		return err
 	}

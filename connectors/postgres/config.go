@@ -1,10 +1,12 @@
 package postgres
 
 import (
+	"context"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	released "github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/validation"
 )
@@ -23,7 +25,7 @@ var Source = connectapi.Source[Config]{
 		Metrics:      slices.Concat(cdc.Metrics, ownMetrics),
 		OtherKeys:    slices.Concat(cdc.OtherKeys, config.OtherKeys),
 	},
-	Validate:              validation.Validate,
+	Validate:              validate,
 	Open:                  open,
 	AlterOffsets:          alterOffsets,
 	OffsetsAt:             offsetsAt,
@@ -33,7 +35,12 @@ var Source = connectapi.Source[Config]{
 }
 
 // Config contains all keys of the connector.
-type Config = config.Config
+type Config struct {
+	ConnectionConfig
+	released.Config
+	Options
+	ValueConfig
+}
 
 // ConnectionConfig contains the keys for connections.
 type ConnectionConfig = config.ConnectionConfig
@@ -42,4 +49,8 @@ type ConnectionConfig = config.ConnectionConfig
 type ValueConfig = config.ValueConfig
 
 // Options contains the keys that concern neither connections, nor values, nor other databases.
-type Options = config.Options
+type Options config.Options
+
+func validate(ctx context.Context, cfg Config) error {
+	return validation.Validate(ctx, cfg.Raw)
+}

@@ -14,8 +14,8 @@ import (
 )
 
 // deleteConnector implements [connectapi.Source.Delete]. It drops the slot and the publications that the connector has made.
-func deleteConnector(ctx context.Context, cfg config.Config, committed []connectapi.Position) error {
-	s, err := config.New(cfg)
+func deleteConnector(ctx context.Context, cfg Config, committed []connectapi.Position) error {
+	s, err := config.New(cfg.Raw)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 )
 
@@ -69,7 +68,7 @@ func checkValue(name, value string) error {
 	values := map[string]string{"database.hostname": "h", "database.user": "u", "database.dbname": "d", "topic.prefix": "p"}
 	values[name] = value
 
-	_, err := config.New(config.Config{Config: cdc.Config{RawConfig: connectapi.RawConfig{Raw: values}}})
+	_, err := config.New(values)
 	return err
 }
 

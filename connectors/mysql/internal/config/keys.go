@@ -12,7 +12,7 @@ import (
 // ConnectionConfig contains the keys for connections.
 type ConnectionConfig = server.Config
 
-// Config contains all keys of the connector.
+// Config contains all keys of the connector. The exported Config has the same fields.
 type Config struct {
 	ConnectionConfig
 	cdc.Config

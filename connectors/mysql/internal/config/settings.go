@@ -31,8 +31,8 @@ type Settings struct {
 }
 
 // New checks a configuration.
-func New(cfg Config) (*Settings, error) {
-	cfg, modeErr := cdc.NormalizeModes[Config](cfg.Raw)
+func New(raw map[string]string) (*Settings, error) {
+	cfg, modeErr := cdc.NormalizeModes[Config](raw)
 	common, err := relational.NewSettings(cfg.Config, "database")
 	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err

@@ -29,8 +29,8 @@ const (
 )
 
 // Validate checks a configuration against its server. It names each problem with what mends it.
-func Validate(ctx context.Context, cfg config.Config) error {
-	s, err := config.New(cfg)
+func Validate(ctx context.Context, raw map[string]string) error {
+	s, err := config.New(raw)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ type ConnectionConfig = server.Config
 // ValueConfig contains the keys that decide how values are sent.
 type ValueConfig = values.Config
 
-// Config contains all keys of the connector.
+// Config contains all keys of the connector. The exported Config has the same fields.
 type Config struct {
 	ConnectionConfig
 	cdc.Config

@@ -51,8 +51,8 @@ type IdentityRule struct {
 }
 
 // New checks a configuration.
-func New(cfg Config) (*Settings, error) {
-	cfg, modeErr := cdc.NormalizeModes[Config](cfg.Raw)
+func New(raw map[string]string) (*Settings, error) {
+	cfg, modeErr := cdc.NormalizeModes[Config](raw)
 	common, err := relational.NewSettings(cfg.Config, "schema")
 	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err
