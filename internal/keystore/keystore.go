@@ -58,7 +58,7 @@ func (s Store) AddAuthorities(pool *x509.CertPool) error {
 	}
 
 	if !pool.AppendCertsFromPEM(content) {
-		return errors.New("it contains no certificate")
+		return errors.New("it contains no certificate as JKS, PKCS12 or PEM")
 	}
 	return nil
 }
