@@ -4,26 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 )
-
-// op is what an item of a bulk request does.
-type op uint8
-
-const (
-	opIndex op = iota
-	opUpdate
-	opDelete
-	opCreate // the only one that a data stream takes
-)
-
-// String returns the name in a bulk request.
-func (o op) String() string { return [...]string{"index", "update", "delete", "create"}[o] }
 
 // action is what a record asks Elasticsearch to do.
 type action struct {
-	op      op
+	op      cluster.Op
 	index   string
 	id      string // empty: Elasticsearch makes one
 	routing string
@@ -32,8 +24,8 @@ type action struct {
 	version     int64
 	history     int64 // number of the record's history
 
-	changes []byte   // what an update writes into an existing document, if that is less than its own
-	leftOut *leftOut // what a document needs of the one that it replaces; nil: nothing
+	changes []byte            // what an update writes into an existing document, if that is less than its own
+	leftOut *document.LeftOut // what a document needs of the one that it replaces; nil: nothing
 }
 
 // setHistory makes a document of a later history newer than all before. If its id is made of the offset, it gets an id of
@@ -52,49 +44,86 @@ func (a *action) setHistory(n int64) {
 // errSkip means that a record asks for nothing.
 var errSkip = errors.New("nothing to do")
 
-// action returns what a record does, and leaves its document in t.document. Any error but errSkip means that the record
-// is invalid.
+// transcoder turns records into actions. It is for one goroutine.
+type transcoder struct {
+	set      *settings
+	keys     document.Keys
+	document []byte // of the last record
+
+	// Most records have the topic and the schema of the one before.
+	topic, index string
+	checked      *connectapi.Schema
+}
+
+func newTranscoder(set *settings) *transcoder {
+	return &transcoder{set: set, keys: document.Keys{Chosen: set.KeyFields, Separator: set.KeySeparator[0]}}
+}
+
+// action returns what a record does to which document. Any error but errSkip means that the record is invalid.
 func (t *transcoder) action(r *connectapi.Record) (a action, err error) {
 	s := t.set
 	if a.op, err = s.opOf(r); err != nil {
 		return a, err
 	}
-	if a.index, err = t.index(r.Topic); err != nil {
-		return a, err
+
+	if r.Topic != t.topic || t.index == "" {
+		t.topic = strings.Clone(r.Topic)
+		if t.index, err = s.index(t.topic); err != nil {
+			return a, err
+		}
+	}
+	a.index = t.index
+
+	t.keys.Reset()
+	switch o := &r.Original; {
+	case s.generatesIDs:
+	case s.ignoresKey(r):
+		a.id = o.Topic + "+" + strconv.Itoa(int(o.Partition)) + "+" + strconv.FormatInt(o.Offset, 10)
+	default:
+		a.id, err = t.keys.ID(r.Key)
 	}
 
-	t.keyFields, t.idFields = t.keyFields[:0], t.idFields[:0]
-	if !s.generatesIDs {
-		if a.id, err = t.idOf(r); err != nil {
-			return a, err
+	if schema := r.Value.Schema(); err == nil && a.op != cluster.OpDelete && schema != t.checked {
+		if err = s.documents.Check(schema); err == nil {
+			t.checked = schema
 		}
-	}
-
-	t.document = t.document[:0]
-	if a.op != opDelete {
-		if t.document, err = t.appendDocument(t.document, r.Value); err != nil {
-			return a, err
-		}
-	}
-	if a.op == opCreate {
-		if t.document, err = s.withTimestamp(t.document, r.Time); err != nil {
-			return a, err
-		}
-	}
-
-	if s.RoutingField != "" {
-		if a.routing, err = t.routing(); err != nil {
-			return a, err
-		}
-	}
-	if s.versionType != "" && !s.ignoresKey(r) {
-		a.versionType = s.versionType
-		a.version, err = t.versionOf(r)
 	}
 	return a, err
 }
 
-func (s *settings) opOf(r *connectapi.Record) (op, error) {
+// complete leaves the document of a change in t.document, and gives its action what follows from that. A delete needs no
+// encoder. An error means that the record is invalid.
+func (t *transcoder) complete(a *action, c *table.Change, encoder *document.Encoder) (err error) {
+	s, r := t.set, c.Record
+	routingField, versionField := s.RoutingField, s.VersionField
+
+	if t.document = t.document[:0]; a.op != cluster.OpDelete {
+		if t.document, err = encoder.Encode(t.document, c.Row); err != nil {
+			return err
+		}
+		if len(encoder.Renamed) > 0 {
+			routingField, versionField = encoder.PathOf(routingField), encoder.PathOf(versionField)
+		}
+	}
+	if a.op == cluster.OpCreate {
+		if t.document, err = document.WithTimestamp(t.document, s.TimestampFields, r.Time); err != nil {
+			return err
+		}
+	}
+
+	if routingField != "" {
+		if a.routing, err = t.routing(routingField); err != nil {
+			return err
+		}
+	}
+	if s.versionType != "" && !s.ignoresKey(r) {
+		a.versionType = s.versionType
+		a.version, err = t.versionOf(r, versionField)
+	}
+	return err
+}
+
+func (s *settings) opOf(r *connectapi.Record) (cluster.Op, error) {
 	switch {
 	case !r.Value.IsNull():
 		return s.writeOp, nil
@@ -106,31 +135,31 @@ func (s *settings) opOf(r *connectapi.Record) (op, error) {
 	case s.generatesIDs, s.ignoresKey(r), r.Key.IsNull():
 		return 0, errSkip // no document has this key as its id
 	}
-	return opDelete, nil
+	return cluster.OpDelete, nil
 }
 
 // routing returns the value of routing.field. The key comes first, because a tombstone has nothing else.
-func (t *transcoder) routing() (string, error) {
+func (t *transcoder) routing(path string) (string, error) {
 	name := t.set.RoutingField
-	for _, field := range t.keyFields {
-		if field.Name == name && len(field.text) > 0 {
-			return string(field.text), nil
+	for _, field := range t.keys.Fields {
+		if field.Name == name && len(field.Text) > 0 {
+			return string(field.Text), nil
 		}
 	}
 
-	if text := scalarText(findMember(t.document, name)); len(text) > 0 {
+	if text := document.ScalarText(document.FindMember(t.document, path)); len(text) > 0 {
 		return string(text), nil
 	}
 	return "", fmt.Errorf("neither the key nor the value has a text or a number in field %s, which routing.field names", name)
 }
 
 // versionOf returns the external version of a record.
-func (t *transcoder) versionOf(r *connectapi.Record) (int64, error) {
+func (t *transcoder) versionOf(r *connectapi.Record, field string) (int64, error) {
 	switch s := t.set; {
 	case s.VersionHeader != "":
 		return versionInHeader(r, s.VersionHeader)
-	case s.VersionField != "":
-		return versionInField(t.document, s.VersionField)
+	case field != "":
+		return versionInField(t.document, field)
 	}
 	return r.Original.Offset, nil
 }
@@ -152,8 +181,8 @@ func versionInHeader(r *connectapi.Record, name string) (int64, error) {
 	return version, nil
 }
 
-func versionInField(document []byte, name string) (int64, error) {
-	version, err := strconv.ParseInt(string(scalarText(findMember(document, name))), 10, 64)
+func versionInField(doc []byte, name string) (int64, error) {
+	version, err := strconv.ParseInt(string(document.ScalarText(document.FindMember(doc, name))), 10, 64)
 	if err != nil || version < 0 {
 		return 0, fmt.Errorf("the field %s, of external.version.field, holds no integer from 0", name)
 	}
@@ -168,25 +197,25 @@ func (a *action) append(dst []byte, document []byte, retryOnConflict int) []byte
 	dst = append(dst, a.index...) // checkIndexName allows no character that needs an escape
 	dst = append(dst, '"')
 	if a.id != "" {
-		dst = appendString(append(dst, `,"_id":`...), a.id)
+		dst = jsonvalue.AppendString(append(dst, `,"_id":`...), a.id)
 	}
 	if a.routing != "" {
-		dst = appendString(append(dst, `,"routing":`...), a.routing)
+		dst = jsonvalue.AppendString(append(dst, `,"routing":`...), a.routing)
 	}
 	if a.versionType != "" {
 		dst = strconv.AppendInt(append(dst, `,"version":`...), a.version, 10)
 		dst = append(dst, `,"version_type":"`...)
 		dst = append(append(dst, a.versionType...), '"')
 	}
-	if a.op == opUpdate {
+	if a.op == cluster.OpUpdate {
 		dst = strconv.AppendInt(append(dst, `,"retry_on_conflict":`...), int64(retryOnConflict), 10)
 	}
 	dst = append(dst, "}}\n"...)
 
 	switch a.op {
-	case opIndex, opCreate:
+	case cluster.OpIndex, cluster.OpCreate:
 		dst = append(dst, document...)
-	case opUpdate:
+	case cluster.OpUpdate:
 		changes := document
 		if a.changes != nil {
 			changes = a.changes
@@ -194,7 +223,7 @@ func (a *action) append(dst []byte, document []byte, retryOnConflict int) []byte
 		dst = append(append(dst, `{"doc":`...), changes...)
 		dst = append(append(dst, `,"upsert":`...), document...)
 		dst = append(dst, '}')
-	case opDelete:
+	case cluster.OpDelete:
 		return dst
 	}
 	return append(dst, '\n')

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/internal/shapetest"
 )
 
@@ -50,14 +52,34 @@ func settingsOf(t testing.TB, values map[string]string) *settings {
 	return s
 }
 
-// lines is what a record becomes in a bulk body.
+// encoderOf returns the encoder of a schema for a new index.
+func encoderOf(s *settings, schema *connectapi.Schema) *document.Encoder {
+	return document.NewEncoder(schema, s.documents, document.Target{})
+}
+
+// linesOf returns what a record becomes in a bulk body.
 func linesOf(s *settings, r *connectapi.Record) (string, error) {
-	tr := newTranscoder(s)
-	a, err := tr.action(r)
-	if err != nil {
-		return "", err
+	lines, err := newTranscoder(s).appendLines(nil, r, encoderOf(s, r.Value.Schema()))
+	return string(lines), err
+}
+
+func (t *transcoder) appendLines(dst []byte, r *connectapi.Record, encoder *document.Encoder) ([]byte, error) {
+	a, err := t.action(r)
+	if err == nil {
+		err = t.complete(&a, &table.Change{Record: r, Row: r.Value}, encoder)
 	}
-	return string(a.append(nil, tr.document, 5)), nil
+	if err != nil {
+		return dst, err
+	}
+	return a.append(dst, t.document, 5), nil
+}
+
+// documentOf returns the document of a value for a new index.
+func documentOf(s *settings, v connectapi.Value) ([]byte, error) {
+	if err := s.documents.Check(v.Schema()); err != nil {
+		return nil, err
+	}
+	return encoderOf(s, v.Schema()).Encode(nil, v)
 }
 
 // TestBulkBodyGolden holds the part of case C055 that says which actions have a version.
@@ -190,11 +212,14 @@ func FuzzAppendString(f *testing.F) {
 	for _, s := range []string{"", "a\"b\\\n\r\t\x00\x1f\x7f", "é\u2028\U0001f600", "\xff\xc3", "a\xed\xa0\x80b", "\xe2\x82"} {
 		f.Add(s)
 	}
+	row := connectapi.NewStruct("row").Field("s", connectapi.StringSchema).MustBuild()
+	encoder := encoderOf(settingsOf(f, nil), row)
 	f.Fuzz(func(t *testing.T, s string) {
-		got := appendString(nil, s)
-		if again := appendString(nil, []byte(s)); !bytes.Equal(got, again) {
-			t.Fatalf("%q as string, %q as bytes", got, again)
+		got, err := encoder.Encode(nil, connectapi.NewValue(row, connectapi.AppendString(nil, s)))
+		if err != nil {
+			t.Fatal(err)
 		}
+		got = got[len(`{"s":`) : len(got)-1]
 		if bytes.ContainsAny(got, "\n\r") {
 			t.Fatalf("a line end in %q", got)
 		}

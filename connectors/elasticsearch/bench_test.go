@@ -93,12 +93,12 @@ func BenchmarkDocuments(b *testing.B) {
 						recs = append(recs, benchRecord(b, total+i))
 					}
 					var body []byte
+					tr, encoder := newTranscoder(set), encoderOf(set, benchSchema)
 					for got := range r.records(b, recs...).All() {
-						l, err := linesOf(set, got)
-						if err != nil {
+						var err error
+						if body, err = tr.appendLines(body, got, encoder); err != nil {
 							b.Fatal(err)
 						}
-						body = append(body, l...)
 					}
 					bodies <- body
 					total += benchDocs
@@ -123,17 +123,16 @@ func BenchmarkTranscode(b *testing.B) {
 	}
 	rs := r.records(b, recs...)
 	set := settingsOf(b, nil)
-	tr := newTranscoder(set)
+	tr, encoder := newTranscoder(set), encoderOf(set, benchSchema)
 	var lines []byte
 	b.ReportAllocs()
 	b.ResetTimer()
 	for n := 0; n < b.N; {
 		for got := range rs.All() {
-			a, err := tr.action(got)
-			if err != nil {
+			var err error
+			if lines, err = tr.appendLines(lines[:0], got, encoder); err != nil {
 				b.Fatal(err)
 			}
-			lines = a.append(lines[:0], tr.document, 5)
 			n++
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -65,7 +66,7 @@ func TestVersionConflictsAreNeverSilent(t *testing.T) {
 // awaitIdle waits until all records are done, and reports the metrics.
 func (r *run) awaitIdle(t *testing.T) {
 	t.Helper()
-	testenv.Eventually(t, time.Minute, "all records are done", func() bool { _, isIdle, _ := r.tracker.state(); return isIdle })
+	testenv.Eventually(t, time.Minute, "all records are done", r.isIdle)
 	r.report()
 }
 
@@ -113,7 +114,7 @@ func TestIgnoredDocumentsGoByTheirStatus(t *testing.T) {
 				return http.StatusBadRequest, id
 			case id == rejected && sent[id] <= refusals:
 				return http.StatusTooManyRequests, id
-			case id == typeBlocked && sent[id] <= refusals, id == denied:
+			case id == cluster.TypeBlocked && sent[id] <= refusals, id == denied:
 				return http.StatusForbidden, id
 			}
 			return 0, ""
@@ -127,7 +128,7 @@ func TestIgnoredDocumentsGoByTheirStatus(t *testing.T) {
 			"linger.ms":              "3600000",
 		})
 
-		for _, id := range append([]string{"good", typeBlocked, rejected}, malformed...) {
+		for _, id := range append([]string{"good", cluster.TypeBlocked, rejected}, malformed...) {
 			r.write(t, rec{key: text(id), value: jsonValue(`{}`)})
 		}
 		r.flush(t)
@@ -136,14 +137,14 @@ func TestIgnoredDocumentsGoByTheirStatus(t *testing.T) {
 		f.mu.Lock()
 		sizes, written := fmt.Sprint(f.sizes), slices.Sorted(maps.Keys(f.docs))
 		f.mu.Unlock()
-		if sizes != "[7 2 2 2]" || !slices.Equal(written, []string{typeBlocked, rejected, "good"}) {
+		if sizes != "[7 2 2 2]" || !slices.Equal(written, []string{cluster.TypeBlocked, rejected, "good"}) {
 			t.Errorf("the requests had %s items, and wrote %v", sizes, written)
 		}
 		if failed, counted := r.host.failures(), r.host.value("malformed"); len(failed) != wantFailed || counted != 4 {
 			t.Errorf("errors.tolerance=%s: %v are counted, and these failed: %v", tolerance, counted, failed)
 		}
 		r.host.mu.Lock()
-		contains(t, fmt.Sprint(r.host.reasons), "index x: status 403, "+typeBlocked)
+		contains(t, fmt.Sprint(r.host.reasons), "index x: status 403, "+cluster.TypeBlocked)
 		r.host.mu.Unlock()
 
 		r.write(t, rec{key: text(denied), value: jsonValue(`{}`)})

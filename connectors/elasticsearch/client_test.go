@@ -6,6 +6,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
 func TestALongAnswerSplitsTheRequestAndThenFailsTheTask(t *testing.T) {
@@ -21,7 +24,7 @@ func TestOfManyLargeMappingsOnlyTheNewestIsRead(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/logs/_mapping":
-			_, _ = w.Write(make([]byte, maxIndexReply+1))
+			_, _ = w.Write(make([]byte, cluster.MaxIndexReply+1))
 		case "/logs/_settings/index.uuid":
 			_, _ = io.WriteString(w, `{"logs-1":{},"logs-2":{}}`)
 		case "/logs-2/_mapping":
@@ -30,9 +33,9 @@ func TestOfManyLargeMappingsOnlyTheNewestIsRead(t *testing.T) {
 	}))
 	defer server.Close()
 
-	current, err := newRun(t, "logs", server.URL, nil).admin.readMapping(t.Context(), "logs")
+	current, err := newRun(t, "logs", server.URL, nil).admin.ReadMapping(t.Context(), "logs")
 
-	if err != nil || len(current.byIndex) != 2 || findField(propertiesOf(current.newest), "n") == nil {
+	if err != nil || len(current.ByIndex) != 2 || mapping.FindField(mapping.Properties(current.Newest), "n") == nil {
 		t.Errorf("got %v, %v", current, err)
 	}
 }

@@ -24,12 +24,11 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 		},
 		Metrics: metrics,
 	},
-	Open: func(ctx context.Context, cfg Config, t connectapi.SinkContext) (connectapi.SinkTask, error) {
-		return open(ctx, cfg, t)
-	},
+	Open:          open,
+	FinishRebuild: func(ctx context.Context, cfg Config, _ []connectapi.Position) error { return finishReload(ctx, cfg) },
 }}
 
-// connector adds what [connectapi.Sink] has no place for: keys outside of Config, warnings, and the end of a reload.
+// connector adds what [connectapi.Sink] has no place for: keys outside of Config, and warnings.
 type connector struct{ connectapi.Sink[Config] }
 
 // Definition returns the connector in its general form.
@@ -51,15 +50,6 @@ func (c connector) Definition() (*connectapi.Definition, error) {
 
 		more, err := validate(ctx, cfg)
 		return append(findings, more...), err
-	}
-
-	// The worker calls this of a sink only at the end of a reload, before the reload's offsets become the connector's.
-	d.AlterOffsets = func(ctx context.Context, values map[string]string, _ []connectapi.Position, dryRun bool) (bool, error) {
-		cfg, err := connectapi.DecodeConfig[Config](d.Config, values)
-		if err != nil || cfg.ReloadID == "" || dryRun {
-			return false, err
-		}
-		return true, finishReload(ctx, cfg)
 	}
 	return d, nil
 }

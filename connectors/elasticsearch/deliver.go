@@ -8,9 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/connect-api/table/lanes"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 )
 
 const (
@@ -18,40 +20,66 @@ const (
 	leastBulkBytes   = 1024
 )
 
-// pause computes the pauses between the attempts of a request.
-type pause struct {
-	first  time.Duration
-	long   time.Duration // the first one if the server needs an operator
-	delays backoff.Backoff
+// item is the lines of one record in a bulk request. Its Table is the index, and its Key the id of the document.
+type item = lanes.Item[itemState]
+
+// chunk is the items of one bulk request.
+type chunk = lanes.Batch[itemState]
+
+// itemState is what a lane has to know about an item.
+type itemState struct {
+	op        cluster.Op
+	versioned bool
+	isNew     bool // no task can have sent it before
+	isRetried bool // this task has sent it before
+	isPartial bool // it is an update that leaves fields alone; see unavailable.go
+	tries     int32
+	history   int64 // number of the record's history
+
+	// These are for a document that needs values of the one which it replaces.
+	leftOut      *document.LeftOut // nil: it needs none
+	routing      string
+	isIncomplete bool // the stored one did not have them all
 }
 
-// wait sleeps until the next attempt.
-func (p *pause) wait(ctx context.Context, isLong bool) error {
-	p.delays.First = p.first
-	if isLong {
-		p.delays.First = max(p.first, p.long)
+// lane sends the chunks of one lane of the queue.
+type lane struct {
+	t     *task
+	admin *cluster.Admin // it also shows what the lane waits for
+}
+
+func (t *task) startLanes() {
+	set := t.set
+	for range set.InFlight {
+		t.lanes = append(t.lanes, lane{t, t.newAdmin()})
 	}
-	return p.delays.Wait(ctx)
+
+	options := lanes.Options{
+		Lanes:      len(t.lanes),
+		BatchItems: int(set.BatchSize),
+		BatchBytes: int(set.BulkBytes),
+		MaxItems:   int(set.Buffered),
+		MaxBytes:   int(set.BufferBytes),
+		Linger:     set.Linger,
+		AfterSend:  t.report,
+	}
+	t.queue = lanes.NewQueue(t.Task, options, func(ctx context.Context, c *chunk) error { return t.lanes[c.Lane].send(ctx, c) })
+	t.ctx = t.queue.Context()
 }
 
 // send sends a chunk until each of its items is written, dropped or failed. An error ends the task.
 func (l *lane) send(ctx context.Context, c *chunk) error {
-	deliver := l.deliverAll
-	if c.lacksValues {
-		deliver = l.deliverFilled
-	}
-	err := deliver(ctx, c)
+	defer l.admin.OnWait("")
 
-	l.mu.Lock()
-	l.sending = nil
-	l.mu.Unlock()
-	l.t.waits(l.number, "")
-	return err
+	if lacksValues(c) {
+		return l.deliverFilled(ctx, c)
+	}
+	return l.deliverAll(ctx, c)
 }
 
 // deliverAll delivers all items of a chunk as they are.
 func (l *lane) deliverAll(ctx context.Context, c *chunk) error {
-	pending := make([]int, len(c.items))
+	pending := make([]int, len(c.Items))
 	for i := range pending {
 		pending[i] = i
 	}
@@ -61,9 +89,10 @@ func (l *lane) deliverAll(ctx context.Context, c *chunk) error {
 // deliver is send for some items of a chunk. pending has their positions, in order.
 func (l *lane) deliver(ctx context.Context, c *chunk, pending []int) error {
 	set := l.t.set
-	pause, failures, timeout := l.t.pause(), int32(0), set.ReadTimeout
+	delays, failures, timeout := backoff.Backoff{}, int32(0), set.ReadTimeout
+	isRevoked := func(i int) bool { return l.t.queue.IsRevoked(&c.Items[i]) }
 	for {
-		if pending = l.withoutRevoked(c, pending); len(pending) == 0 {
+		if pending = slices.DeleteFunc(pending, isRevoked); len(pending) == 0 {
 			return nil
 		}
 
@@ -72,7 +101,8 @@ func (l *lane) deliver(ctx context.Context, c *chunk, pending []int) error {
 			return err
 		}
 		if out.isAllIndexed {
-			l.endIndexed(c.items)
+			l.t.countWritten(c.Items...)
+			l.t.conflicts.noteWritten(c.Items...)
 			return nil
 		}
 		if out.hasTimedOut {
@@ -80,33 +110,34 @@ func (l *lane) deliver(ctx context.Context, c *chunk, pending []int) error {
 		}
 
 		switch out.verdict {
-		case done:
+		case cluster.Done:
 			retry, err := l.settle(ctx, c, pending, out.items)
 			if err != nil || len(retry.items) == 0 {
 				return err
 			}
 			if hasProgressed := len(retry.items) < len(pending); hasProgressed {
-				pause.delays.Reset()
+				delays.Reset()
 			}
 			failures, pending = 0, retry.items
 			out.reason, out.needsLongPause = retry.reason, retry.needsLongPause
-		case split:
+		case cluster.Split:
 			return l.deliverInHalves(ctx, c, pending, out)
-		case again:
+		case cluster.Again:
 			if failures++; failures > set.MaxRetries {
 				return fmt.Errorf("sending %d documents to Elasticsearch at %s: %s, %d times in a row (max.retries)",
-					len(pending), set.hosts(), out.reason, failures)
+					len(pending), l.t.client.Hosts(), out.reason, failures)
 			}
-		case fatal:
+		case cluster.Fatal:
 			return out.err
 		}
 
 		for _, i := range pending {
-			c.items[i].isNew, c.items[i].isRetried = false, true
+			c.Items[i].Value.isNew, c.Items[i].Value.isRetried = false, true
 		}
-		l.t.counters.retries.Add(1)
-		l.t.waits(l.number, out.reason)
-		if err := pause.wait(ctx, out.needsLongPause); err != nil {
+		l.t.Meter.Add("", "retries", 1)
+		l.admin.OnWait(out.reason)
+		l.t.report()
+		if err := l.t.client.Pause(ctx, &delays, out.needsLongPause); err != nil {
 			return err
 		}
 	}
@@ -115,24 +146,25 @@ func (l *lane) deliver(ctx context.Context, c *chunk, pending []int) error {
 // deliverInHalves deals with a request that the server has refused as a whole. A single item is itself at fault.
 func (l *lane) deliverInHalves(ctx context.Context, c *chunk, pending []int, out outcome) error {
 	if len(pending) == 1 {
-		it := &c.items[pending[0]]
+		it := &c.Items[pending[0]]
 		if out.isTooLarge {
 			l.t.failItem(it, fmt.Errorf("the document has %d bytes, more than Elasticsearch takes "+
-				"(its http.max_content_length): %s", it.to-it.from, out.reason))
+				"(its http.max_content_length): %s", it.Size(), out.reason))
 		} else {
 			l.t.malformed(it, fmt.Errorf("Elasticsearch refuses the document: %s", out.reason)) //nolint:staticcheck // a name
 		}
-		it.batch.done(1)
 		return nil
 	}
 
-	l.t.counters.splits.Add(1)
+	l.t.Meter.Add("", "splits", 1)
 	if out.isTooLarge {
 		size := 0
 		for _, i := range pending {
-			size += c.items[i].to - c.items[i].from
+			size += c.Items[i].Size()
 		}
-		l.t.shrink(int64(size / 2))
+		if size = max(size/2, leastBulkBytes); l.t.queue.Shrink(size) {
+			l.t.log.Warn("Elasticsearch takes smaller requests only (its http.max_content_length): lower bulk.size.bytes", "bytes", size)
+		}
 	}
 
 	middle := len(pending) / 2
@@ -142,30 +174,12 @@ func (l *lane) deliverInHalves(ctx context.Context, c *chunk, pending []int, out
 	return l.deliver(ctx, c, pending[middle:])
 }
 
-// withoutRevoked leaves out the items of partitions that another task has now.
-func (l *lane) withoutRevoked(c *chunk, pending []int) []int {
-	if !l.t.tracker.anyGone() {
-		return pending
-	}
-
-	var kept []int
-	for _, i := range pending {
-		it := &c.items[i]
-		if l.t.tracker.isGone(connectapi.TopicPartition{Topic: it.origin.Topic, Partition: it.origin.Partition}, it.batch) {
-			it.batch.done(1)
-		} else {
-			kept = append(kept, i)
-		}
-	}
-	return kept
-}
-
 // outcome is the result of one request.
 type outcome struct {
-	verdict verdict
-	items   []itemReply // if the verdict is done
-	reason  string      // for any other verdict
-	err     error       // if the verdict is fatal
+	verdict cluster.Verdict
+	items   []cluster.ItemReply // if the verdict is done
+	reason  string              // for any other verdict
+	err     error               // if the verdict is fatal
 
 	needsLongPause bool
 	isTooLarge     bool
@@ -175,31 +189,31 @@ type outcome struct {
 
 // request sends items once. It returns an error only if the task has ended.
 func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout time.Duration) (outcome, error) {
-	body := c.lines
-	if len(pending) < len(c.items) {
+	body := c.Data
+	if len(pending) < len(c.Items) {
 		body = nil // new memory: an answer may come while the last body is still being sent
 		for _, i := range pending {
-			body = append(body, c.lines[c.items[i].from:c.items[i].to]...)
+			body = append(body, c.DataOf(&c.Items[i])...)
 		}
 	}
 
-	if err := l.t.requestLimit.acquire(ctx); err != nil {
+	if err := l.t.requestLimit.Acquire(ctx); err != nil {
 		return outcome{}, err
 	}
 	if err := l.t.checkNotFrozen(); err != nil {
 		return outcome{}, err
 	}
-	stopWatching := l.t.watchAnswer(l.number, "sending documents")
-	status, reply, err := l.t.client.bulk(ctx, timeout, body, len(pending))
+	stopWatching := l.admin.OnAttempt("sending documents")
+	status, reply, err := l.t.client.Bulk(ctx, timeout, body, len(pending))
 	stopWatching()
-	l.t.counters.requests.Add(1)
+	l.t.Meter.Add("", "requests", 1)
 
 	var out outcome
 	switch {
 	case errors.Is(err, httpclient.ErrTooLarge) && len(pending) > 1:
-		out = outcome{verdict: split, reason: err.Error()}
+		out = outcome{verdict: cluster.Split, reason: err.Error()}
 	case errors.Is(err, httpclient.ErrTooLarge):
-		out = outcome{verdict: again, reason: err.Error()}
+		out = outcome{verdict: cluster.Again, reason: err.Error()}
 	case err != nil:
 		out = l.judgeLostRequest(err)
 	case status >= 200 && status < 300:
@@ -208,62 +222,62 @@ func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout tim
 		out = l.judgeRefusal(status, reply)
 	}
 
-	isRejected := func(r itemReply) bool { return r.Status == http.StatusTooManyRequests }
+	isRejected := func(r cluster.ItemReply) bool { return r.Status == http.StatusTooManyRequests }
 	isOverloaded := out.hasTimedOut || status == http.StatusTooManyRequests || slices.ContainsFunc(out.items, isRejected)
-	l.t.requestLimit.release(isOverloaded)
+	l.t.requestLimit.Release(isOverloaded)
 	return out, ctx.Err()
 }
 
 // judgeLostRequest returns the outcome of a request without an answer.
 func (l *lane) judgeLostRequest(err error) outcome {
-	if permanent(err) {
-		return outcome{verdict: fatal, err: connectionProblem(l.t.set, err)}
+	if cluster.IsPermanent(err) {
+		return outcome{verdict: cluster.Fatal, err: l.t.client.ConnectionProblem(err)}
 	}
 
-	reason := fmt.Sprintf("Elasticsearch at %s, which cannot be reached: %v", l.t.set.hosts(), err)
-	return outcome{verdict: wait, reason: reason, hasTimedOut: errors.Is(err, httpclient.ErrTimeout)}
+	reason := fmt.Sprintf("Elasticsearch at %s, which cannot be reached: %v", l.t.client.Hosts(), err)
+	return outcome{verdict: cluster.Wait, reason: reason, hasTimedOut: errors.Is(err, httpclient.ErrTimeout)}
 }
 
 // judgeReply returns the outcome of a request that the server has taken.
 func (l *lane) judgeReply(c *chunk, pending []int, reply []byte) outcome {
-	if len(pending) == len(c.items) && !c.lacksValues && isAllIndexed(reply, c.items) {
-		return outcome{verdict: done, isAllIndexed: true}
+	idOf := func(i int) string { return c.Items[i].Key }
+	if len(pending) == len(c.Items) && !lacksValues(c) && cluster.IsAllIndexed(reply, len(pending), idOf) {
+		return outcome{verdict: cluster.Done, isAllIndexed: true}
 	}
 
-	items, err := parseReply(reply, len(pending))
+	items, err := cluster.ParseReply(reply, len(pending))
 	if err == nil {
 		err = checkIDs(c, pending, items)
 	}
 	if err != nil { // some items may be applied: those with an id are safe to send again (I2), and others are doubled
-		reason := fmt.Sprintf("the answer of Elasticsearch at %s makes no sense: %v", l.t.set.hosts(), err)
-		return outcome{verdict: again, reason: reason}
+		reason := fmt.Sprintf("the answer of Elasticsearch at %s makes no sense: %v", l.t.client.Hosts(), err)
+		return outcome{verdict: cluster.Again, reason: reason}
 	}
-	return outcome{verdict: done, items: items}
+	return outcome{verdict: cluster.Done, items: items}
 }
 
 // judgeRefusal returns the outcome of a request that the server has refused as a whole.
 func (l *lane) judgeRefusal(status int, reply []byte) outcome {
-	set := l.t.set
 	out := outcome{
-		verdict:    judgeStatus(status, errorOf(reply).Type),
-		reason:     set.redact(statusText(status, reply)),
+		verdict:    cluster.JudgeStatus(status, cluster.ErrorOf(reply).Type),
+		reason:     l.t.client.StatusText(status, reply),
 		isTooLarge: status == http.StatusRequestEntityTooLarge,
 	}
 
 	switch out.verdict {
-	case fatal:
-		out.err = refusal(set, status, out.reason)
-	case wait, waitLong:
-		out.reason = fmt.Sprintf("Elasticsearch at %s takes no documents for now: %s", set.hosts(), out.reason)
-		out.needsLongPause = out.verdict == waitLong
+	case cluster.Fatal:
+		out.err = l.t.client.Refusal(status, out.reason)
+	case cluster.Wait, cluster.WaitLong:
+		out.reason = fmt.Sprintf("Elasticsearch at %s takes no documents for now: %s", l.t.client.Hosts(), out.reason)
+		out.needsLongPause = out.verdict == cluster.WaitLong
 	}
 	return out
 }
 
 // checkIDs returns an error unless the replies belong to the items that were sent (I3).
-func checkIDs(c *chunk, pending []int, replies []itemReply) error {
+func checkIDs(c *chunk, pending []int, replies []cluster.ItemReply) error {
 	for k, i := range pending {
-		if sent := c.items[i].id; sent != "" && replies[k].ID != sent {
+		if sent := c.Items[i].Key; sent != "" && replies[k].ID != sent {
 			return fmt.Errorf("item %d is of id %.100q and not %.100q", k, replies[k].ID, sent)
 		}
 	}
@@ -279,31 +293,31 @@ type itemRetry struct {
 
 // settle ends the items that need no other attempt, and returns the rest. If an item is sent again, so are all later ones
 // of its document, so that the last record is also applied last (I2).
-func (l *lane) settle(ctx context.Context, c *chunk, pending []int, replies []itemReply) (retry itemRetry, err error) {
-	isHeldBack := map[document]bool{}
+func (l *lane) settle(ctx context.Context, c *chunk, pending []int, replies []cluster.ItemReply) (retry itemRetry, err error) {
+	isHeldBack := map[documentID]bool{}
 
 	for k, i := range pending {
-		it, reply := &c.items[i], &replies[k]
-		v := judgeItem(it.op, it.versioned, reply)
-		if v == again {
-			if it.tries++; it.tries > l.t.set.MaxRetries {
-				v = failRecord
+		it, reply := &c.Items[i], &replies[k]
+		v := cluster.JudgeItem(it.Value.op, it.Value.versioned, reply)
+		if v == cluster.Again {
+			if it.Value.tries++; it.Value.tries > l.t.set.MaxRetries {
+				v = cluster.FailRecord
 			}
 		}
 
-		doc := document{it.index, it.id}
-		if v == again || v == wait || v == waitLong || isHeldBack[doc] {
-			isHeldBack[doc] = it.id != "" // documents without an id have no order, and must not be written twice
+		doc := documentID{it.Table, it.Key}
+		if v == cluster.Again || v == cluster.Wait || v == cluster.WaitLong || isHeldBack[doc] {
+			isHeldBack[doc] = it.Key != "" // documents without an id have no order, and must not be written twice
 			retry.items = append(retry.items, i)
-			retry.needsLongPause = retry.needsLongPause || v == waitLong
+			retry.needsLongPause = retry.needsLongPause || v == cluster.WaitLong
 			if retry.reason == "" {
 				retry.reason = fmt.Sprintf("Elasticsearch at %s takes no documents for index %s: %s",
-					l.t.set.hosts(), it.index, itemText(reply))
+					l.t.client.Hosts(), it.Table, reply.Text())
 			}
 			continue
 		}
 
-		if v == conflict && it.versioned {
+		if v == cluster.Conflict && it.Value.versioned {
 			if err := l.t.checkConflict(ctx, it, reply); err != nil {
 				return retry, err
 			}
@@ -315,46 +329,44 @@ func (l *lane) settle(ctx context.Context, c *chunk, pending []int, replies []it
 	return retry, nil
 }
 
-// endIndexed counts items as written. Those of one batch stand side by side, and are counted together.
-func (l *lane) endIndexed(items []item) {
-	l.t.indexCounts.addWritten(items...)
-	l.t.conflicts.noteWritten(items...)
-
-	first := 0
-	for i := range items {
-		if next := i + 1; next == len(items) || items[next].batch != items[i].batch {
-			items[i].batch.done(next - first)
-			first = next
-		}
-	}
-}
-
 // end counts, drops or fails an item, according to its verdict. An error ends the task.
-func (l *lane) end(it *item, r *itemReply, v verdict) error {
+func (l *lane) end(it *item, r *cluster.ItemReply, v cluster.Verdict) error {
 	switch v {
-	case done:
-		l.t.indexCounts.addWritten(*it)
+	case cluster.Done:
+		l.t.countWritten(*it)
 		l.t.conflicts.noteWritten(*it)
-		if it.isIncomplete || it.isPartial && r.Status == http.StatusCreated { // there was no value to keep
-			l.t.warnOfPlaceholder(it.index)
+		if it.Value.isIncomplete || it.Value.isPartial && r.Status == http.StatusCreated { // there was no value to keep
+			l.t.warnOfPlaceholder(it.Table)
 		}
-	case conflict:
+	case cluster.Conflict:
 		l.t.noteConflict(it)
-		if it.versioned && l.t.set.versionsByOffset() {
+		if it.Value.versioned && l.t.set.versionsByOffset() {
 			l.t.conflicts.noteConflict(it, r)
 			l.t.explainConflict(it, r)
 		}
-	case refused:
-		l.t.malformed(it, fmt.Errorf("Elasticsearch refuses document %.100q of index %s: %s", it.id, it.index, itemText(r))) //nolint:staticcheck // a name
-	case failRecord:
-		l.t.failItem(it, fmt.Errorf("writing document %.100q of index %s failed %d times (max.retries): %s", it.id, it.index, it.tries, itemText(r)))
+	case cluster.Refused:
+		//nolint:staticcheck // a name
+		l.t.malformed(it, fmt.Errorf("Elasticsearch refuses document %.100q of index %s: %s%s",
+			it.Key, it.Table, r.Text(), fieldLimitAdvice(r.Text())))
+	case cluster.FailRecord:
+		l.t.failItem(it, fmt.Errorf("writing document %.100q of index %s failed %d times (max.retries): %s",
+			it.Key, it.Table, it.Value.tries, r.Text()))
 	default:
-		return itemRefusal(l.t.set, it, r)
+		return l.itemRefusal(it, r)
 	}
-	it.batch.done(1)
 	return nil
 }
 
-func itemText(r *itemReply) string {
-	return fmt.Sprintf("status %d, %s", r.Status, r.Error.String())
+// itemRefusal is the error of a task one of whose documents cannot be written, for a reason that is not the document's.
+func (l *lane) itemRefusal(it *item, r *cluster.ItemReply) error {
+	why := l.t.client.Redact(r.Text())
+	if r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden {
+		return l.t.client.Refusal(r.Status, why)
+	}
+	if r.Error != nil && r.Error.Type == cluster.TypeNoIndex {
+		why += ": create the index, or allow it with the server's setting action.auto_create_index"
+	}
+	o := it.Origin
+	return fmt.Errorf("writing record %s-%d@%d (%s of document %.100q of index %s): %s",
+		o.Topic, o.Partition, o.Offset, it.Value.op, it.Key, it.Table, why)
 }

@@ -1,18 +1,20 @@
-// Package elasticsearch is the sink connector that writes records as documents of Elasticsearch or OpenSearch. It reads
-// documents only to keep values that the source has left out (placeholder.go, stored.go). It knows nothing of processes
-// and Kafka: package serve drives it.
+// Package elasticsearch is the sink connector that writes records as documents of Elasticsearch or OpenSearch. Its task is a
+// table.Writer. These parts stand alone:
+//
+//	internal/document  the JSON of a value, and the id of a key
+//	internal/mapping   the mapping that a schema needs, and whether an index can hold it
+//	internal/notes     what the sink stores in the _meta of a mapping
+//	internal/cluster   requests, and what their responses mean
 //
 // # The way of a record
 //
-// A task (task.go) turns each record into an action (action.go), which has an index (names.go), an id (id.go) and a
-// document (json.go). Before the first record of a schema, it creates the index and adds to its mapping (index.go,
-// mapping.go). A record fails if the mapping can't hold it exactly (mismatch.go). Entries of the configuration that
-// match no topic or field get a warning (unmatched.go).
+// A task (task.go) turns each record into an action (action.go), which has an index (names.go) and an id. Before the first
+// record of a schema, it creates the index (index.go) and adds to its mapping (evolution.go). A record fails if the mapping
+// can't hold its type. The mapping also decides how the document is written. Values that the source has left out are taken
+// from the stored document (unavailable.go).
 //
-// The id chooses one of several lanes (lane.go). A lane sends one bulk request at a time, and sends again what the server
-// has not taken (deliver.go, classify.go). A tracker knows below which offsets all records are done (track.go).
-//
-// All requests are built with package esapi. The bodies of bulk requests are our own.
+// The lines of the action go into a lanes.Queue, which chooses a lane by the id and holds the offsets. A lane sends one bulk
+// request at a time, and sends again what the server has not taken (deliver.go).
 //
 // # Versions
 //
@@ -21,7 +23,7 @@
 // Therefore the mapping of an index notes the histories of its topics, and later ones count as newer (history.go).
 //
 // Offsets of different partitions say nothing about each other. If a document gets records from several, the status
-// warns (overtaken.go).
+// warns (ordering.go).
 //
 // UPSERT takes no version, so its order rests on I2 alone. After a timeout, the first request may still be applied after
 // the second. So may a write after a later delete, once the server has forgotten the version of the deleted document. A task
@@ -32,24 +34,24 @@
 // A task waits without limit for a server that is away, is overloaded or blocks an index, and its status says why. Other
 // errors of the server are tried max.retries times. Refused credentials and privileges fail the task at once. A request
 // that is refused as a whole is sent in halves, until the document at fault is found. A refused document follows
-// behavior.on.malformed.documents, but with errors.tolerance=all it always goes to the worker (dropped.go).
+// behavior.on.malformed.documents, but with errors.tolerance=all it always goes to the worker (failures.go).
 //
 // # Lost and rebuilt indices
 //
-// A task notices that an index was deleted, before it writes (replaced.go) and while no record comes (watch.go). The next
-// record creates the index again, and its mapping notes the loss, so that later tasks warn too (loss.go). The same
-// goes for an index that was restored from a snapshot (restored.go).
+// A task notices that an index was deleted, before it writes (loss.go) and while no record comes (watch.go). The next
+// record creates the index again, and its mapping notes the loss, so that later tasks warn too (recall.go). The same
+// goes for an index that was restored from a snapshot.
 //
 // The task checks before its first document after a start or a pause, and every 3 seconds under load. Without records it
 // checks the latest index of each topic every 10 seconds, at most 10 indices a second. A change of the indices behind an
 // alias is no loss.
 //
 // A dynamic mapping can put back the _meta of a moment before. So for a minute after writing a note there, a task checks
-// it about every 10 seconds and when it stops, and writes it again if it is gone.
+// it about every 10 seconds and when it stops, and writes it again if it is gone (notes.go).
 //
 // In a reload, a copy of the connector writes new indices, which then replace the old ones (reload.go). An index also
 // needs that when ids are made from other fields or types of the key than before, and tasks warn until then (keychange.go).
-// A reload withdraws the lasting warnings whose cause it removes (mended.go).
+// conditions.go lists what a task reports. The worker withdraws the stored conditions that a reload has fixed.
 //
 // # Invariants
 //

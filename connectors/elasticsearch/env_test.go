@@ -15,7 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/shapetest"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -48,14 +49,49 @@ type testHost struct {
 	reasons  []string // every other reason reported
 	values   map[string]float64
 	asked    int
-	activity lockedBuffer
+	activity lockedBuffer // a line for each report, with the messages of its conditions
+	status   connectapi.StatusReport
 	failed   map[int64]error
 }
 
 func (h *testHost) Log() *slog.Logger { return slog.New(slog.NewTextHandler(&h.text, nil)) }
 
-func (h *testHost) ReportActivity(text string) {
-	fmt.Fprintln(&h.activity, strings.ReplaceAll(text, "\n", "; ")) // as the worker shows it
+func (h *testHost) ReportActivity(string) { panic("the task reports text instead of conditions") }
+
+func (h *testHost) ReportStatus(status connectapi.StatusReport) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	var messages []string
+	for _, c := range status.Conditions {
+		messages = append(messages, c.Message)
+	}
+	fmt.Fprintln(&h.activity, strings.Join(messages, "; "))
+	h.status = status
+}
+
+// expectCondition waits until the status has a condition, and returns it.
+func (r *run) expectCondition(t *testing.T, code string, subject connectapi.Subject) (found connectapi.Condition) {
+	t.Helper()
+	testenv.Eventually(t, 30*time.Second, fmt.Sprintf("the status has %s for %+v", code, subject), func() bool {
+		r.host.mu.Lock()
+		defer r.host.mu.Unlock()
+		for _, found = range r.host.status.Conditions {
+			if found.Code == code && found.Subject == subject {
+				return true
+			}
+		}
+		return false
+	})
+	return found
+}
+
+// expectDataLoss is like expectCondition, for one that the worker stores until it has carried out a remedy.
+func (r *run) expectDataLoss(t *testing.T, code string, subject connectapi.Subject, remedy connectapi.Action) {
+	t.Helper()
+	if c := r.expectCondition(t, code, subject); c.Severity != connectapi.SeverityDataLoss || c.Remedy.Action != remedy {
+		t.Errorf("got %+v, want a loss of data with the remedy %q", c, remedy)
+	}
 }
 
 func (h *testHost) Report(waiting string, values map[string]float64) {
@@ -106,6 +142,7 @@ type rec struct {
 // run drives a task.
 type run struct {
 	*task
+	sink      connectapi.SinkTask // the toolkit around it
 	host      *testHost
 	catalog   *connectapi.Catalog
 	dir       *connectapi.Directory
@@ -137,18 +174,50 @@ func newRun(t testing.TB, topic, url string, values map[string]string) *run {
 	all := map[string]string{"connection.url": url, "retry.backoff.ms": "10"}
 	maps.Copy(all, values)
 	h := &testHost{failed: map[int64]error{}}
-	task, err := open(shapetest.Context(t.Context(), all), configOf(t, all), h)
+	r := &run{host: h, catalog: connectapi.NewCatalog(), dir: connectapi.NewDirectory(), topic: topic}
+
+	var err error
+	ctx := shapetest.Context(t.Context(), all)
+	r.sink, err = table.Open(ctx, h, tableOptions, func(base *table.Task) (_ table.Writer, err error) {
+		r.task, err = newTask(ctx, configOf(t, all), base)
+		return r.task, err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	task.longPause, task.mendedTime = 20*time.Millisecond, 0
-	r := &run{task: task, host: h, catalog: connectapi.NewCatalog(), dir: connectapi.NewDirectory(), topic: topic}
+	r.client.LongBackoff, r.mendedTime = 20*time.Millisecond, 0
 	r.batch = connectapi.NewBatch(r.catalog)
 	t.Cleanup(r.close)
 	return r
 }
 
-func (r *run) close() { _ = r.Close(context.Background()) }
+func (r *run) close() { _ = r.sink.Close(context.Background()) }
+
+func (r *run) Write(ctx context.Context, records *connectapi.Records) error {
+	return r.sink.Write(ctx, records)
+}
+
+func (r *run) Commit(ctx context.Context, all bool) (connectapi.Offsets, error) {
+	return r.sink.(connectapi.Committer).Commit(ctx, all)
+}
+
+func (r *run) Assigned(ctx context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
+	if len(committed) == 0 { // the toolkit passes on only assignments with partitions
+		committed = connectapi.Offsets{r.tp(): -1}
+	}
+	return r.sink.(connectapi.Assigner).Assigned(ctx, committed)
+}
+
+func (r *run) Revoked(ctx context.Context, partitions []connectapi.TopicPartition, areLost bool) error {
+	return r.sink.(connectapi.Assigner).Revoked(ctx, partitions, areLost)
+}
+
+func (r *run) isIdle() bool {
+	holds, _ := r.Holds()
+	return holds == 0
+}
+
+const debeziumTime = "io.debezium.time."
 
 func (r *run) tp() connectapi.TopicPartition {
 	return connectapi.TopicPartition{Topic: r.topic, Partition: r.partition}

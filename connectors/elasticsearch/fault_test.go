@@ -217,10 +217,10 @@ func TestRequestsThatAreTooLargeAreSplit(t *testing.T) {
 			t.Errorf("document %d: %.20s", i, f.document(fmt.Sprint(i)))
 		}
 	}
-	before := r.counters.splits.Load()
+	before := r.Meter.Count("splits")
 	r.write(t, recs[:20]...)
 	r.flush(t)
-	if r.counters.splits.Load() != before {
+	if r.Meter.Count("splits") != before {
 		t.Error("the size that fits was forgotten")
 	}
 }
@@ -396,8 +396,8 @@ func TestMemoryIsBounded(t *testing.T) {
 			}
 		}
 	}()
-	testenv.Eventually(t, time.Minute, "the budget is used", func() bool { _, b := r.budget.held(); return b > 900_000 })
-	if n, b := r.budget.held(); b > 1<<20 {
+	testenv.Eventually(t, time.Minute, "the budget is used", func() bool { _, b := r.queue.Held(); return b > 900_000 })
+	if n, b := r.queue.Held(); b > 1<<20 {
 		t.Fatalf("%d records of %d bytes held", n, b)
 	}
 	select {
@@ -444,22 +444,8 @@ func TestStormOf429IsWaitedOut(t *testing.T) {
 			t.Errorf("document %d is %s", i%ids, got)
 		}
 	}
-	if allowed, failed := r.requestLimit.current(), r.host.failures(); allowed != 8 || len(failed) > 0 {
+	if allowed, failed := r.requestLimit.Limit(), r.host.failures(); allowed != 8 || len(failed) > 0 {
 		t.Errorf("%d requests at once are allowed; failed: %v", allowed, failed)
-	}
-}
-
-func TestEachOverloadHalvesTheRequestsAtOnce(t *testing.T) {
-	l := newLimiter(8)
-	for _, want := range []int{4, 2, 1, 1} {
-		if err := l.acquire(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		l.release(true)
-
-		if got := l.current(); got != want {
-			t.Fatalf("the limit is %d, want %d", got, want)
-		}
 	}
 }
 
@@ -517,8 +503,8 @@ func TestTaskThatLostItsPartitionChangesNothing(t *testing.T) {
 	release()
 	offsets, err := old.Commit(t.Context(), true)
 
-	if err != nil || len(offsets) > 0 || old.counters.conflicts.Load() != 2 {
-		t.Errorf("the old task commits %v, %v after %d conflicts", offsets, err, old.counters.conflicts.Load())
+	if err != nil || len(offsets) > 0 || old.Meter.Count("version_conflicts") != 2 {
+		t.Errorf("the old task commits %v, %v after %d conflicts", offsets, err, old.Meter.Count("version_conflicts"))
 	}
 	if kept, gone := f.document("kept"), f.document("gone"); kept != `{"n":2}` || gone != "null" {
 		t.Errorf("the documents are %s and %s", kept, gone)
@@ -589,7 +575,7 @@ func TestRevokedRecordsAreNotSent(t *testing.T) {
 	if err := r.Revoked(t.Context(), []connectapi.TopicPartition{r.tp()}, true); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, time.Minute, "the record is dropped", func() bool { _, idle, _ := r.tracker.state(); return idle })
+	testenv.Eventually(t, time.Minute, "the record is dropped", r.isIdle)
 	if o, err := r.Commit(t.Context(), false); err != nil || len(o) != 0 {
 		t.Fatalf("offsets %v, %v", o, err)
 	}

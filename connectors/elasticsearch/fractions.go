@@ -2,70 +2,26 @@ package elasticsearch
 
 import (
 	"context"
-	"fmt"
-	"math"
 	"slices"
-	"strings"
-
-	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
 // This file warns when documents without a schema have fractions in a field of integers. Elasticsearch guesses such a
 // field from a first value without a fraction, and later indexes 2.75 as 2 without an error.
 
-const (
-	maxFractionFields = 1000 // an index has no more fields by default
-	maxFractionDepth  = 20   // nor deeper ones
-)
-
-// fractionFields has the paths of the fields in which documents had a fraction. The value is true once the type of the field is
-// known.
-type fractionFields map[string]bool
-
-// add adds the fields with fractions in a value, and reports whether one of them is new.
-func (f fractionFields) add(path []byte, value gjson.Result, depth int) (isNew bool) {
-	if value.Type != gjson.JSON {
-		if !hasFraction(value) || len(f) >= maxFractionFields {
-			return false
-		}
-		_, isKnown := f[string(path)]
-		if !isKnown {
-			f[string(path)] = false
-		}
-		return !isKnown
-	}
-
-	isObject := value.IsObject()
-	if isObject && depth > 0 {
-		path = append(path, '.')
-	}
-	value.ForEach(func(name, member gjson.Result) bool {
-		const maxPathBytes = 1000
-		if depth < maxFractionDepth && len(path)+len(name.Str) <= maxPathBytes {
-			isNew = f.add(append(path, name.Str...), member, depth+1) || isNew
-		}
-		return true
-	})
-	return isNew
-}
-
-// hasFraction reports whether a value is a number with a fraction. Elasticsearch also takes one that is written as a string.
-func hasFraction(value gjson.Result) bool {
-	isNumber := value.Type == gjson.Number || value.Type == gjson.String && strings.Trim(value.Str, "-.0123456789") == ""
-	return isNumber && value.Float() != math.Trunc(value.Float())
-}
-
 // noteFractions looks for fractions in a document without a schema.
-func (x *indices) noteFractions(ctx context.Context, need indexNeed, document []byte) {
-	state := x.stateOf(need.index)
+func (x *indices) noteFractions(ctx context.Context, key indexTopic, doc []byte) {
+	state := x.stateOf(key.index)
 	if state.fractions == nil {
-		state.fractions = fractionFields{}
+		state.fractions = document.Fractions{}
 	}
 
-	if state.fractions.add(x.pathBuffer[:0], gjson.ParseBytes(document), 0) {
-		x.checkFractions(ctx, indexTopic{need.index, need.topic}, state)
+	if state.fractions.Add(doc, x.pathBuffer[:]) {
+		x.checkFractions(ctx, key, state)
 	}
 }
 
@@ -81,32 +37,50 @@ func (x *indices) checkFractions(ctx context.Context, key indexTopic, state *ind
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
-	current, err := x.t.quietAdmin.readMapping(ctx, key.index)
+	current, err := x.t.quietAdmin.ReadMapping(ctx, key.index)
 	if err != nil { // documents don't depend on it
 		return
 	}
 
 	served := x.servedName(key.index)
-	chosen := x.t.set.chosenTypes.forTopic(key.topic, served)
+	chosen := x.t.set.chosenTypes.ForTopic(key.topic, served)
 	for _, path := range slices.Sorted(slices.Values(unchecked)) {
-		field := findField(propertiesOf(current.newest), path)
+		field := mapping.FindField(mapping.Properties(current.Newest), path)
 		state.fractions[path] = field != nil
-		if mapped := typeOf(field); isIntegerType(mapped) && chosen.of(served, path) != mapped {
+		if mapped := mapping.TypeOf(field); mapping.IsIntegerType(mapped) && chosen.Of(served, path) != mapped {
 			x.warnOfCutField(served, path, mapped)
 		}
 	}
 }
 
-func isIntegerType(mapped string) bool {
-	return slices.Contains(integerTypes, mapped) || mapped == "unsigned_long"
+// checkIgnoredSchema warns if a schema that is ignored has fractions in a field which Elasticsearch has taken for an integer.
+func (x *indices) checkIgnoredSchema(state *indexState, target document.Target, fields []mapping.Field) {
+	const maxIntegers = 1000 // an index has no more fields by default
+	if state.integers == nil {
+		state.integers = map[string]bool{}
+	}
+
+	mapping.Walk(fields, "", func(path string, f mapping.Field) {
+		chosen := target.Chosen.Of(target.Index, path)
+		mapped := chosen
+		if field := mapping.FindField(mapping.Properties(target.Mapping), path); field != nil {
+			mapped = mapping.TypeOf(field)
+		} else if mapped == "" && state.integers[path] { // the documents that will map it are still under way
+			mapped = "long"
+		}
+		if f.Type.Kind.IsInteger() && len(state.integers) < maxIntegers {
+			state.integers[path] = true
+		}
+
+		if f.LosesFractionsIn(mapped) && chosen != mapped {
+			x.warnOfCutField(target.Index, path, mapped)
+		}
+	})
 }
 
-func cutFractionsWarning(served string) string { return "index " + served + " cuts off fractions" }
-
 func (x *indices) warnOfCutField(served, path, mapped string) {
-	x.t.warnings.set("fractions in "+served, fmt.Sprintf("%s%s: its field %s is a %s, so searches and sums are wrong. "+
-		"Add %s:double to %s, and run `%s`", connectapi.LastingPrefix, cutFractionsWarning(served), path, mapped, path,
-		fieldTypesKey, x.t.set.reloadCommand()), "index", served)
+	x.t.warn(table.CodeValueRounded, connectapi.Subject{Table: served, Column: path}, "index %s cuts off fractions: its field %s "+
+		"is a %s, so searches and sums are wrong. Add %[2]s:double to field.types, and rebuild the index", served, path, mapped)
 }

@@ -32,7 +32,7 @@ func (t *task) checkNotFrozen() error {
 		return nil
 	}
 
-	t.fail(connectapi.NotConnectedError(fmt.Errorf("the task has stood still for %v, or the clock has jumped. Another task "+
+	t.queue.Fail(connectapi.NotConnectedError(fmt.Errorf("the task has stood still for %v, or the clock has jumped. Another task "+
 		"may have written newer records meanwhile, so this one has to start again", still.Round(time.Second))))
-	return t.err()
+	return t.queue.Err()
 }

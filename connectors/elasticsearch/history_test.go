@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/notes"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -110,7 +112,7 @@ func TestRestoredTopicWithoutKeysGivesAWarning(t *testing.T) {
 		r.flush(t)
 	}
 
-	r.awaitWarning(t, "was restored from a backup")
+	r.expectDataLoss(t, codeTopicRestored, subjectOf(ix, ix), connectapi.ActionRebuild)
 }
 
 func TestTheHistoriesOfARestoredTopicAreNumberedByTheirAge(t *testing.T) {
@@ -119,7 +121,7 @@ func TestTheHistoriesOfARestoredTopicAreNumberedByTheirAge(t *testing.T) {
 	for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}, {2, 0, 1}, {1, 0, 2}, {1, 2, 0}} {
 		known := map[string]int64{}
 		for _, i := range order {
-			known[byAge[i]] = numberOfNew(byAge[i], known)
+			known[byAge[i]] = notes.NumberOfNew(byAge[i], known)
 		}
 
 		if known[byAge[0]] != 0 || known[byAge[1]] <= 0 || known[byAge[2]] <= known[byAge[1]] {

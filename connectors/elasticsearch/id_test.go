@@ -32,7 +32,7 @@ func TestIDsOfCompositeKeys(t *testing.T) {
 		{key: jsonValue(`{}`), fail: "empty"},
 	}
 	for i, c := range cases {
-		id, err := newTranscoder(settingsOf(t, c.config)).idOf(&connectapi.Record{Key: c.key})
+		id, err := newTranscoder(settingsOf(t, c.config)).keys.ID(c.key)
 
 		if id != c.id || (err != nil) != (c.fail != "") {
 			t.Errorf("case %d: the id is %q, want %q; error: %v", i, id, c.id, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/notes"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -53,7 +54,8 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 
 	after := start("second", nil) // noting a history must keep the note of the key
 	after.writeWithKey(t, "id", "r")
-	contains(t, after.warning(), "from (id) to (id, r)", "penstock connector reload "+ix+" --from-snapshot")
+	contains(t, after.warning(), "from (id) to (id, r)", "from a snapshot")
+	after.expectCondition(t, codeKeyChanged, subjectOf(ix, ix))
 	contains(t, after.host.text.String(), "from (id) to (id, r)")
 	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "first:0", "second:1")
 
@@ -72,7 +74,7 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	namesake.checkNoWarning(t)
 
 	reload := reloadConfig(es.URL, ix, "keys")
-	reload[snapshotSourceKey], reload["behavior.on.null.values"] = "source", "delete"
+	reload[connectapi.RebuildSourceKey], reload["behavior.on.null.values"] = "source", "delete"
 	start("second", reload).writeWithKey(t, "id", "r")
 	mustFinishReload(t, reload)
 
@@ -92,7 +94,8 @@ func TestOnlyKeyFieldsThatMakeTheIDCountAsAChange(t *testing.T) {
 	}
 
 	contains(t, all.warning(), "from (id) to (id, r)")
-	contains(t, chosen.warning(), "lasting: key.fields leaves r out of the key of topic")
+	contains(t, chosen.warning(), "key.fields leaves r out of the key of topic")
+	chosen.expectDataLoss(t, codePartialKey, subjectOf(chosen.topic, chosen.topic), connectapi.ActionRebuild)
 	if shown := chosen.host.activity.String(); strings.Contains(shown, "from (id)") {
 		t.Errorf("the status shows a change of the key: %s", shown)
 	}
@@ -131,19 +134,19 @@ func TestWhichChangesOfAKeysTypeAreShown(t *testing.T) {
 		{jsonValue(`7`), jsonValue(`{"id":7,"r":1}`), "(the key) to (id, r)"},
 	} {
 		trans := newTranscoder(settingsOf(t, nil))
-		var note keyNote
+		var note notes.Key
 		var ids []string
 		for _, key := range []connectapi.Value{c.before, c.after} {
 			a, err := trans.action(&connectapi.Record{Topic: "t", Key: key, Value: jsonValue(`{}`)})
 			if err != nil {
 				t.Fatal(err)
 			}
-			ids, note.Fields = append(ids, a.id), append(note.Fields, slices.Clone(trans.idFields))
+			ids, note.Fields = append(ids, a.id), append(note.Fields, slices.Clone(trans.keys.IDFields))
 		}
 
 		isChanged := ids[0] != ids[1]
-		if note.hasOtherIDs() != isChanged || isChanged != (c.want != "") || !strings.Contains(note.String(), c.want) {
-			t.Errorf("%s: the ids are %q, and the note says that they differ: %t", note, ids, note.hasOtherIDs())
+		if note.HasOtherIDs() != isChanged || isChanged != (c.want != "") || !strings.Contains(note.String(), c.want) {
+			t.Errorf("%s: the ids are %q, and the note says that they differ: %t", note, ids, note.HasOtherIDs())
 		}
 	}
 }

@@ -7,13 +7,14 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -183,6 +184,65 @@ func TestNothingIsLeftBehind(t *testing.T) {
 			r.close()
 			f.Close()
 			goleak.VerifyNone(t, before)
+		})
+	}
+}
+
+// The plugin's worker ends the task at a failed record, as it does with errors.tolerance=none.
+func TestRecordsBeforeAFailingOneAreCommitted(t *testing.T) {
+	tier.In(t, tier.Full)
+	es := testenv.SharedElasticsearch(t)
+	bin, err := plugin()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for name, bad := range map[string]string{"invalid": `1`, "refused": `{"n":"many"}`} {
+		t.Run(name, func(t *testing.T) {
+			const before = 50
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			must := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			tp := connectapi.TopicPartition{Topic: index(t)}
+			config := map[string]string{"connection.url": es.URL, "linger.ms": "200", fieldTypesKey: "n:long"}
+			p, err := host.Start(ctx, host.Options{Path: bin, Log: slog.New(slog.DiscardHandler)})
+			must(err)
+			defer p.Kill()
+			s, err := p.OpenSink(ctx, host.SinkOptions{Connector: "elasticsearch", Config: config, EndsAtFailure: true})
+			must(err)
+			defer s.Close()
+			must(s.Assign(connectapi.Offsets{tp: 0}))
+
+			b, route := s.NewBatch(), &connectapi.Route{Topic: tp.Topic, Key: connectapi.StringSchema}
+			for i, value := range append(slices.Repeat([]string{`{"n":1}`}, before), bad, `{"n":2}`) {
+				must(b.Append(route, connectapi.NoTime, int64(i), fmt.Append(nil, i), []byte(value)))
+			}
+			must(s.Send(ctx, b, connectapi.Offsets{tp: before + 2}))
+
+			durable, failed := int64(0), int64(-1)
+			for failed < 0 {
+				event, err := s.Recv(ctx)
+				must(err)
+				switch e := event.(type) {
+				case *host.Durable:
+					durable = e.Offsets[tp]
+				case *host.Failed:
+					failed = e.Offset
+				case *host.CommitRequested:
+					must(s.Flush(false))
+				}
+			}
+
+			docs := documents(t, es, tp.Topic)
+			delete(docs, fmt.Sprint(before+1)) // it may have been sent before the refusal came
+			if durable != before || failed != before || len(docs) != before {
+				t.Errorf("record %d has failed, with %d documents and the durable offset %d", failed, len(docs), durable)
+			}
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -58,7 +59,11 @@ func TestLossIsShownUntilTheIndexIsRebuilt(t *testing.T) {
 	idle.checkNothingIsLost(t)
 
 	do(t, es, "DELETE", "/"+ix, "", 200)
-	idle.awaitWarning(t, ix+" was deleted: earlier documents are missing. "+idle.set.rebuildAdvice())
+	idle.awaitWarning(t, ix+" was deleted: earlier documents are missing. Rebuild it")
+	lost := idle.expectCondition(t, table.CodeTargetLost, connectapi.Subject{Table: ix, Setting: acceptedLossKey})
+	if lost.Remedy.Action != connectapi.ActionRebuildFromSnapshot {
+		t.Errorf("the remedy is %v", lost.Remedy)
+	}
 	idle.close()
 
 	restarted := resume(t, ix, 1, nil)
@@ -69,7 +74,7 @@ func TestLossIsShownUntilTheIndexIsRebuilt(t *testing.T) {
 
 	for _, config := range []map[string]string{nil, {"topics": "", "topics.regex": ix}} {
 		later := resume(t, ix, 2, config)
-		later.awaitWarning(t, "earlier documents are missing. "+later.set.rebuildAdvice())
+		later.awaitWarning(t, "earlier documents are missing. Rebuild it")
 		later.close()
 	}
 
@@ -139,6 +144,9 @@ func TestIndicesThatComeAndGoByTheDayAreNoLoss(t *testing.T) {
 	do(t, es, "DELETE", "/"+ix+"-monday", "", 200)
 
 	r.checkNothingIsLost(t)
+
+	do(t, es, "DELETE", "/"+ix+"-tuesday", "", 200) // the next task would not know its name
+	r.expectDataLoss(t, table.CodeTargetLost, subjectOf(ix+"-tuesday", ""), connectapi.ActionRebuild)
 }
 
 func TestIndexOfARevokedTopicIsNotWatched(t *testing.T) {

@@ -1,13 +1,14 @@
 package elasticsearch
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
 // deletedField is "true" in the row that ExtractNewRecordState makes of a delete in its rewrite modes.
@@ -30,24 +31,25 @@ func (t *task) checkRows(r *connectapi.Record, a *action) {
 		t.rows[tp] = w
 	}
 
-	if !w.hasWarnedOfKey && len(t.transcoder.idFields) < len(t.transcoder.keyFields) {
+	keys := &t.transcoder.keys
+	if !w.hasWarnedOfKey && len(keys.IDFields) < len(keys.Fields) {
 		w.hasWarnedOfKey = true
 		t.warnOfPartialKey(tp.Topic, a.index)
 	}
-	if isSingleValue := len(t.transcoder.idFields) == 1 && t.transcoder.idFields[0].Name == ""; isSingleValue && !w.hasWarnedOfKey {
+	if isSingleValue := len(keys.IDFields) == 1 && keys.IDFields[0].Name == ""; isSingleValue && !w.hasWarnedOfKey {
 		w.hasWarnedOfKey = true
 		t.warnOfIdleKeyFields(tp.Topic)
 	}
 	if !w.isDeleteKnown && w.missesTombstone(a, t.transcoder.document) {
-		t.warnings.set("marked rows of "+tp.Topic, fmt.Sprintf("%sindex %s keeps the deleted rows of topic %s, since they come with "+
-			"%s=true and no tombstone. Set delete.tombstone.handling.mode=tombstone in ExtractNewRecordState, and delete the "+
-			"documents that have this mark", connectapi.LastingPrefix, servedNameOf(a.index), tp.Topic, deletedField))
+		t.warn(table.CodeDeletesLost, subjectOf(a.index, tp.Topic), "index %s keeps the deleted rows of topic %s, since they come "+
+			"with %s=true and no tombstone. Set delete.tombstone.handling.mode=tombstone in ExtractNewRecordState, and delete the "+
+			"documents that have this mark", servedNameOf(a.index), tp.Topic, deletedField)
 	}
 }
 
 // missesTombstone reports whether the record before was marked as deleted, and this one is not its tombstone.
 func (w *rowWatch) missesTombstone(a *action, document []byte) bool {
-	if a.op == opDelete {
+	if a.op == cluster.OpDelete {
 		w.isDeleteKnown = true
 		return false
 	}
@@ -66,20 +68,20 @@ func (w *rowWatch) missesTombstone(a *action, document []byte) bool {
 
 func (t *task) warnOfPartialKey(topic, index string) {
 	var leftOut []string
-	for _, field := range t.transcoder.keyFields {
+	for _, field := range t.transcoder.keys.Fields {
 		if !slices.Contains(t.set.KeyFields, field.Name) {
 			leftOut = append(leftOut, field.Name)
 		}
 	}
 
-	t.warnings.set("partial key of "+topic, fmt.Sprintf("%skey.fields leaves %.200s out of the key of topic %s, so rows that differ "+
+	t.warn(codePartialKey, subjectOf(index, topic), "key.fields leaves %.200s out of the key of topic %s, so rows that differ "+
 		"only in that overwrite and delete each other in index %s. That is harmless if the rest is unique. Otherwise remove "+
-		"key.fields, and run %s", connectapi.LastingPrefix, strings.Join(leftOut, ", "), topic, servedNameOf(index), t.set.reloadCommand()))
+		"key.fields, and rebuild the index", strings.Join(leftOut, ", "), topic, servedNameOf(index))
 }
 
 func (t *task) warnOfIdleKeyFields(topic string) {
 	if len(t.set.KeyFields) > 0 {
-		t.warnings.set("single key of "+topic, fmt.Sprintf("key.fields has no effect for topic %s: its keys are single "+
-			"values, which become the ids. To take ids from the row, use the transform ValueToKey", topic))
+		t.warn(codeSettingUnused, connectapi.Subject{Topic: topic, Setting: "key.fields"}, "key.fields has no effect for topic %s: "+
+			"its keys are single values, which become the ids. To take ids from the row, use the transform ValueToKey", topic)
 	}
 }

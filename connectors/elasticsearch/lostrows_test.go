@@ -3,6 +3,8 @@ package elasticsearch
 import (
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -30,7 +32,7 @@ func TestStatusWarnsOfMarkedRowsWithoutTombstones(t *testing.T) {
 	deleted := run("delete", row("a", "true"), row("a", "true"), rec{key: text("a")}, row("b", "false"))
 	keptOnPurpose := run("ignore", row("a", "true"), row("b", "false"))
 
-	contains(t, kept.warning(), "lasting: index", "keeps the deleted rows")
+	kept.expectDataLoss(t, table.CodeDeletesLost, subjectOf(kept.topic, kept.topic), "")
 	deleted.checkNoWarning(t)
 	keptOnPurpose.checkNoWarning(t)
 }
@@ -41,5 +43,5 @@ func TestKeyFieldsHaveNoEffectOnAKeyOfOneValue(t *testing.T) {
 	r.write(t, rec{key: text("a"), value: jsonValue(`{"mail":"b"}`)})
 	r.flush(t)
 
-	contains(t, r.warning(), "key.fields has no effect")
+	r.expectCondition(t, codeSettingUnused, connectapi.Subject{Topic: r.topic, Setting: "key.fields"})
 }

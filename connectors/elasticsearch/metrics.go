@@ -1,12 +1,6 @@
 package elasticsearch
 
-import (
-	"sync"
-	"sync/atomic"
-	"time"
-
-	"github.com/penstockio/penstock/connect-api"
-)
+import connectapi "github.com/penstockio/penstock/connect-api"
 
 // metrics are what a task reports. The first four are also reported for each index.
 var metrics = []connectapi.Metric{
@@ -28,110 +22,42 @@ var metrics = []connectapi.Metric{
 	{Name: "requests_allowed", Help: "Bulk requests that may be under way at once: fewer while the server is overloaded."},
 }
 
-// counters count for the whole task.
-type counters struct {
-	requests, retries, conflicts, malformed, splits atomic.Int64
-}
-
-// documentCounts say what became of the documents of one index, or of all.
-type documentCounts struct {
-	documents, bytes, errors int64
-}
-
-func (c documentCounts) plus(other documentCounts) documentCounts {
-	return documentCounts{c.documents + other.documents, c.bytes + other.bytes, c.errors + other.errors}
-}
-
-func (c documentCounts) values(commitLag time.Duration) map[string]float64 {
-	return map[string]float64{
-		"documents":          float64(c.documents),
-		"bytes":              float64(c.bytes),
-		"errors":             float64(c.errors),
-		"commit_lag_seconds": commitLag.Seconds(),
+// startCounters makes the counters show before anything is counted.
+func (t *task) startCounters() {
+	for _, m := range metrics {
+		if m.Counter {
+			t.Meter.Add("", m.Name, 0)
+		}
 	}
 }
 
-// indexCounts count for each index. All lanes share them.
-type indexCounts struct {
-	mu      sync.Mutex
-	total   documentCounts
-	byIndex map[string]documentCounts
-	changed map[string]bool // the indices that the next report must have
-}
-
-func newIndexCounts() *indexCounts {
-	return &indexCounts{byIndex: map[string]documentCounts{}, changed: map[string]bool{}}
-}
-
-// addWritten counts documents that Elasticsearch has taken. Neighbours of the same index are counted together.
-func (c *indexCounts) addWritten(items ...item) {
-	var run documentCounts
+// countWritten counts documents that Elasticsearch has taken. Neighbors of the same index are counted together.
+func (t *task) countWritten(items ...item) {
+	var documents, bytes int64
 	for i := range items {
-		run.documents++
-		run.bytes += int64(items[i].to - items[i].from)
-		if next := i + 1; next == len(items) || items[next].index != items[i].index {
-			c.add(items[i].index, run)
-			run = documentCounts{}
+		documents, bytes = documents+1, bytes+int64(items[i].Size())
+		if next := i + 1; next == len(items) || items[next].Table != items[i].Table {
+			t.count(items[i].Table, documents, bytes, 0)
+			documents, bytes = 0, 0
 		}
 	}
 }
 
-func (c *indexCounts) addFailed(it *item) {
-	c.add(it.index, documentCounts{errors: 1})
+func (t *task) count(index string, documents, bytes, failures int64) {
+	t.Meter.Add(index, "documents", documents)
+	t.Meter.Add(index, "bytes", bytes)
+	t.Meter.Add(index, "errors", failures)
 }
 
-func (c *indexCounts) add(index string, more documentCounts) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	c.total = c.total.plus(more)
-	c.byIndex[index] = c.byIndex[index].plus(more)
-	c.changed[index] = true
-}
-
-// values returns the metrics of all indices together, and of each one that has changed or has documents that wait.
-func (c *indexCounts) values(lags map[string]time.Duration) map[string]float64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	var longestLag time.Duration
-	for index, lag := range lags {
-		longestLag = max(longestLag, lag)
-		c.changed[index] = true
-	}
-
-	values := c.total.values(longestLag)
-	for index := range c.changed {
-		for name, value := range c.byIndex[index].values(lags[index]) {
-			values[connectapi.TargetMetric(name, index)] = value
-		}
-		if lags[index] == 0 { // otherwise a later report has to set the lag back
-			delete(c.changed, index)
-		}
-	}
-	return values
-}
-
-// report sends the metrics to the worker, with what the task waits for.
+// report sets the gauges, and sends the metrics to the worker.
 func (t *task) report() {
-	t.reportMu.Lock() // so that an older report does not overtake a newer one
+	t.reportMu.Lock() // so that older values do not replace newer ones
 	defer t.reportMu.Unlock()
 
-	lags := map[string]time.Duration{}
-	for _, l := range t.lanes {
-		l.addLags(lags)
-	}
-	values := t.indexCounts.values(lags)
-
-	records, bytes := t.budget.held()
-	values["buffered_records"] = float64(records)
-	values["buffered_bytes"] = float64(bytes)
-	values["requests_allowed"] = float64(t.requestLimit.current())
-	values["requests"] = float64(t.counters.requests.Load())
-	values["retries"] = float64(t.counters.retries.Load())
-	values["version_conflicts"] = float64(t.counters.conflicts.Load())
-	values["malformed"] = float64(t.counters.malformed.Load())
-	values["splits"] = float64(t.counters.splits.Load())
-
-	t.host.Report(t.waiting(), values)
+	records, bytes := t.queue.Held()
+	t.Meter.Set("buffered_records", float64(records))
+	t.Meter.Set("buffered_bytes", float64(bytes))
+	t.Meter.Set("requests_allowed", float64(t.requestLimit.Limit()))
+	t.Meter.SetByTable("commit_lag_seconds", t.Lags())
+	t.Meter.Report()
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/internal/shorten"
 )
 
@@ -39,7 +40,7 @@ func (s *settings) servedName(topic string) (string, error) {
 	}
 
 	name := cmp.Or(s.indexByTopic[topic], strings.ReplaceAll(s.IndexName, "${topic}", topic))
-	if s.writeOp == opCreate {
+	if s.writeOp == cluster.OpCreate {
 		namespace := strings.ReplaceAll(s.StreamNamespace, "${topic}", topic)
 		name = s.StreamType + "-" + s.StreamDataset + "-" + shorten.Cut(namespace, maxStreamPart)
 	}
@@ -88,4 +89,12 @@ func parseTopicMap(entries []string) (map[string]string, error) {
 		names[topic] = name
 	}
 	return names, nil
+}
+
+type indexTopic struct{ index, topic string }
+
+// servedNameOf returns the name under which users know an index that may come from any reload.
+func servedNameOf(index string) string {
+	served, _, _ := strings.Cut(index, reloadInfix)
+	return served
 }

@@ -30,7 +30,7 @@ func TestOpenSearch(t *testing.T) {
 	t.Run("mappings", TestMappingsOnARealServer)
 	t.Run("changed-types", TestChangedTypeFailsTheRecordAndItsRemedyWorks)
 	t.Run("new-types", TestReloadFromASnapshotGivesAFieldItsNewType)
-	t.Run("mended", TestAReloadWithdrawsTheWarningOfStaleFieldsOnce)
+	t.Run("mended", TestTheMendedNoteOfAnEarlierReleaseIsPassedOnOnce)
 	t.Run("blocks", TestBlocksAreWaitedFor)
 	t.Run("histories", TestRecordsOfARecreatedTopicAreNewer)
 	t.Run("lost-index", TestDeletedIndexIsMadeAgainWithAWarning)

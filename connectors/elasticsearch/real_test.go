@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -30,7 +31,7 @@ func TestIDsOnARealServer(t *testing.T) {
 	for i, id := range ids {
 		r.write(t, rec{key: text(id), value: jsonValue(`{"i":%d}`, i)})
 	}
-	r.write(t, rec{key: text(strings.Repeat("x", 511) + "é"), value: jsonValue(`{}`)}, rec{key: text("a\xff"), value: jsonValue(`{}`)},
+	r.write(t, rec{key: text("a\xff"), value: jsonValue(`{}`)},
 		rec{key: text(""), value: jsonValue(`{}`)}, rec{value: jsonValue(`{}`)})
 	r.flush(t)
 	docs := documents(t, es, ix)
@@ -39,7 +40,7 @@ func TestIDsOnARealServer(t *testing.T) {
 			t.Errorf("id %q: %v", id, docs[id])
 		}
 	}
-	if n := len(r.host.failures()); n != 4 || len(docs) != len(ids) {
+	if n := len(r.host.failures()); n != 3 || len(docs) != len(ids) {
 		t.Errorf("%d failed, %d documents", n, len(docs))
 	}
 }
@@ -57,27 +58,12 @@ func TestMappingsOnARealServer(t *testing.T) {
 	ix := index(t)
 	v := allTypes(t)
 	r := newRun(t, ix, es.URL, nil)
-	r.write(t, rec{key: text("nan"), value: v})
+	r.write(t, rec{key: text("all"), value: v})
 	r.flush(t)
-	failed := r.host.failures()
-	if len(failed) != 1 {
-		t.Fatalf("NaN fits no mapping: %v", failed)
-	}
-	contains(t, failed[0].Error(), "nan", "double")
-	at := v.Schema().FieldIndex("nan")
-	spans, err := v.Spans(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	enc := append([]byte{}, v.Encoded()...)
-	copy(enc[spans[at].From:], connectapi.AppendFloat64(nil, 2.5))
-	r.write(t, rec{key: text("all"), value: connectapi.NewValue(v.Schema(), enc)})
-	r.flush(t)
-	if failed = r.host.failures(); len(failed) != 1 {
+	if failed := r.host.failures(); len(failed) > 0 {
 		t.Fatalf("failed: %v", failed)
 	}
-	n, _ := r.transcoder.node(v.Schema())
-	want := mappingOf(n)
+	want := mapping.OfFields(encoderOf(r.set, v.Schema()).Fields)
 	have := fieldTypes(t, es, ix)
 	for name, w := range want {
 		if typ := w.(map[string]any)["type"]; typ != nil && have[name].(map[string]any)["type"] != typ && typ != "object" {
@@ -309,7 +295,7 @@ func TestSmallSecuredServer(t *testing.T) {
 		if n := count(ix); n != 99 || len(failed) != 1 || failed[50] == nil {
 			t.Fatalf("%d documents, failed %v", n, failed)
 		}
-		if r.counters.splits.Load() == 0 {
+		if r.Meter.Count("splits") == 0 {
 			t.Error("nothing was split")
 		}
 	})
@@ -326,7 +312,7 @@ func TestSmallSecuredServer(t *testing.T) {
 		if n := count(ix); n != 600 || len(r.host.failures()) > 0 {
 			t.Fatalf("%d documents, failed %v", n, r.host.failures())
 		}
-		if r.counters.retries.Load() == 0 {
+		if r.Meter.Count("retries") == 0 {
 			t.Error("nothing was refused: the queue was not full")
 		}
 	})

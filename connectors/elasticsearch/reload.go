@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +14,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/notes"
 )
 
 // In a reload, the worker runs a copy of a connector that has the key reload.id. The copy writes to new indices, whose
@@ -23,15 +24,6 @@ import (
 // See docs/decisions/017-reload.md.
 
 const reloadInfix = "-reload-"
-
-// snapshotSourceKey is set by the worker if the copy reads a new snapshot. It names the source.
-const snapshotSourceKey = "reload.snapshot.of"
-
-// lacksDeletesKey is set by the worker if the deletes of that source do not reach the sink.
-const lacksDeletesKey = "reload.lacks.deletes"
-
-// restoredKey is set by the worker for the swap if a topic was restored from a backup, which no record may show yet.
-const restoredKey = "reload.topic.restored"
 
 // reloadSuffix returns what follows the served name in the name of a new index, or "" outside of a reload.
 func (s *settings) reloadSuffix() string {
@@ -42,7 +34,7 @@ func (s *settings) reloadSuffix() string {
 }
 
 // sinkName returns the name of the connector. In a reload, it returns that of the connector that is reloaded.
-func (s *settings) sinkName() string { return cmp.Or(s.Raw["reload.of"], s.Raw["name"]) }
+func (s *settings) sinkName() string { return cmp.Or(s.Raw[connectapi.RebuildOfKey], s.Raw["name"]) }
 
 func (s *settings) reloadCommand() string { return "penstock connector reload " + s.sinkName() }
 
@@ -60,49 +52,28 @@ func (s *settings) rebuildAdvice() string {
 // commitOften asks for a commit each second until the task ends. The worker follows a reload by its committed offsets.
 func (t *task) commitOften() {
 	for backoff.Sleep(t.ctx, time.Second) == nil {
-		t.host.RequestCommit()
+		t.Host.RequestCommit()
 	}
 }
 
-// indexDefinition is what Elasticsearch tells of an index, and what it takes to create one.
-type indexDefinition struct {
-	Aliases  map[string]map[string]any `json:"aliases,omitempty"`
-	Mappings mapping                   `json:"mappings,omitempty"`
-	Settings map[string]any            `json:"settings,omitempty"` // by their full names
-}
-
-// readServed returns the index that a name stands for. The name of that index is empty if there is none.
-func (a *admin) readServed(ctx context.Context, served string) (index string, definition indexDefinition, err error) {
-	var byName map[string]indexDefinition
-	err = a.call(ctx, "reading index "+served, func() esapi.Request {
-		return esapi.IndicesGetRequest{Index: inPath(served), FlatSettings: esapi.BoolPtr(true)}
-	}, &byName)
-	if hasStatus(err, http.StatusNotFound) {
-		return "", definition, nil
-	}
-	if len(byName) > 1 {
-		return "", definition, connectapi.ConfigError("reload.id",
-			fmt.Errorf("%s stands for %d indices, and a reload can only replace one", served, len(byName)))
-	}
-
-	for index, definition := range byName {
-		return index, definition, nil
-	}
-	return "", definition, err
+// reloader makes the new indices of a reload, and puts them in place.
+type reloader struct {
+	*cluster.Admin
+	set *settings
 }
 
 // readOrCreateServed returns the definition of a served index. If that is missing, it creates an empty one, to which
 // Elasticsearch applies its templates. They may not match the name of the successor.
-func (a *admin) readOrCreateServed(ctx context.Context, served string) (indexDefinition, error) {
-	index, definition, err := a.readServed(ctx, served)
+func (a reloader) readOrCreateServed(ctx context.Context, served string) (cluster.Index, error) {
+	index, definition, err := a.ReadServed(ctx, served)
 	if err != nil || index != "" || a.set.resourceByTopic != nil {
 		return definition, err
 	}
 
-	if _, err := a.createIndex(ctx, served, indexDefinition{}); err != nil {
+	if _, err := a.CreateIndex(ctx, served, cluster.Index{}); err != nil {
 		return definition, err
 	}
-	_, definition, err = a.readServed(ctx, served)
+	_, definition, err = a.ReadServed(ctx, served)
 	return definition, err
 }
 
@@ -115,14 +86,14 @@ var uncopiedSettings = []string{
 
 // successorOf returns the definition of the index that will replace a served one. It keeps what users may have set up,
 // such as shards, analyzers and the mapping. Only the fields in field.types change.
-func (a *admin) successorOf(ctx context.Context, key indexTopic) (indexDefinition, error) {
+func (a reloader) successorOf(ctx context.Context, key indexTopic) (cluster.Index, error) {
 	served := key.index
 	old, err := a.readOrCreateServed(ctx, served)
 	if err != nil {
-		return indexDefinition{}, err
+		return cluster.Index{}, err
 	}
 	if err := a.set.checkAllTopicsAreReloaded(served, old.Mappings); err != nil {
-		return indexDefinition{}, err
+		return cluster.Index{}, err
 	}
 
 	// Searches with a wildcard must not find each document twice.
@@ -135,43 +106,34 @@ func (a *admin) successorOf(ctx context.Context, key indexTopic) (indexDefinitio
 	}
 
 	// The new index has no documents with earlier keys or columns, and lacks none.
-	meta, _ := old.Mappings["_meta"].(map[string]any)
-	delete(ownMeta(meta), keysNote)
-	delete(ownMeta(meta), columnsNote)
-	delete(ownMeta(meta), lossNote)
-
-	// Nor has it any of the topics that a forced reload leaves out.
-	histories, _ := ownMeta(meta)["histories"].(map[string]any)
-	maps.DeleteFunc(histories, func(topic string, _ any) bool {
-		return topic != key.topic && !slices.Contains(a.set.topics(), topic)
-	})
-
-	if old.Mappings, err = a.set.noteSnapshot(served, old.Mappings); err != nil {
-		return indexDefinition{}, err
+	for _, kind := range []string{notes.KindKeys, notes.KindColumns, notes.KindLoss} {
+		old.Mappings = notes.With(old.Mappings, kind, nil)
 	}
 
-	old.Mappings = a.set.noteMended(key, old.Mappings)
-	removeNullValues(old.Mappings)
+	// Nor has it any of the topics that a forced reload leaves out.
+	for topic := range notes.HistoriesIn(old.Mappings) {
+		if topic != key.topic && !slices.Contains(a.set.topics(), topic) {
+			old.Mappings = notes.WithTopic(old.Mappings, notes.KindHistories, topic, nil)
+		}
+	}
 
-	a.set.chosenTypes.forTopic(key.topic, served).apply(served, "", propertiesOf(old.Mappings))
-	return indexDefinition{Mappings: old.Mappings, Settings: settings}, nil
+	if old.Mappings, err = a.set.noteSnapshot(served, old.Mappings); err != nil {
+		return cluster.Index{}, err
+	}
+
+	mapping.RemoveNullValues(old.Mappings)
+
+	a.set.chosenTypes.ForTopic(key.topic, served).Apply(served, "", mapping.Properties(old.Mappings))
+	return cluster.Index{Mappings: old.Mappings, Settings: settings}, nil
 }
-
-// snapshotNote is in the _meta of an index that was rebuilt from a snapshot.
-const snapshotNote = "from_snapshot"
 
 // noteSnapshot returns the mapping for the successor of an index. A snapshot removes what the topic still has, such as truncated
 // rows, so it returns an error if a reload from the topic is to follow one.
-func (s *settings) noteSnapshot(served string, m mapping) (mapping, error) {
-	meta, _ := m["_meta"].(map[string]any)
-
+func (s *settings) noteSnapshot(served string, m mapping.Mapping) (mapping.Mapping, error) {
 	switch {
-	case s.Raw[snapshotSourceKey] != "":
-		noted := mapping{}
-		maps.Copy(noted, m)
-		noted["_meta"] = withNote(meta, snapshotNote, true)
-		return noted, nil
-	case ownMeta(meta)[snapshotNote] != nil && !s.ReloadForce:
+	case s.Raw[connectapi.RebuildSourceKey] != "":
+		return notes.With(m, notes.KindSnapshot, true), nil
+	case notes.Get[bool](m, notes.KindSnapshot) && !s.ReloadForce:
 		return nil, connectapi.ConfigError("reload.force", fmt.Errorf("index %s was rebuilt from a snapshot, and its topic may "+
 			"still have rows or columns that are gone: cancel the reload, and start it again from a snapshot, or with force", served))
 	}
@@ -179,9 +141,8 @@ func (s *settings) noteSnapshot(served string, m mapping) (mapping, error) {
 }
 
 // checkAllTopicsAreReloaded returns an error if the mapping of an index notes a topic that the reload does not read.
-func (s *settings) checkAllTopicsAreReloaded(served string, m mapping) error {
-	_, notes := historiesIn(indexMapping{byIndex: map[string]mapping{served: m}})
-	for _, topic := range slices.Sorted(maps.Keys(notes)) {
+func (s *settings) checkAllTopicsAreReloaded(served string, m mapping.Mapping) error {
+	for _, topic := range slices.Sorted(maps.Keys(notes.HistoriesIn(m))) {
 		if !s.ReloadForce && !slices.Contains(s.topics(), topic) {
 			return connectapi.ConfigError("reload.force", fmt.Errorf("index %s also has documents of topic %s, which "+
 				"would be lost: cancel the reload, and start it again with that topic, or with force", served, topic))
@@ -196,17 +157,17 @@ func finishReload(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	client, err := newClient(set)
+	client, err := set.newClient(set.urls...)
 	if err != nil {
 		return err
 	}
-	defer client.close()
+	defer client.Close()
 
 	// The connector is stopped meanwhile, so it is better to fail than to wait for a server that is away.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	a := &admin{set: set, client: client, newPause: func() pause { return pause{first: set.Backoff} }}
-	a.reportWait = func(reason string) {
+	a := reloader{&cluster.Admin{Client: client}, set}
+	a.OnWait = func(reason string) {
 		if reason != "" {
 			cancel(errors.New(reason))
 		}
@@ -219,34 +180,27 @@ func finishReload(ctx context.Context, cfg Config) error {
 	return err
 }
 
-func (a *admin) swapIndices(ctx context.Context) error {
-	const includingHidden = "open,hidden"
+func (a reloader) swapIndices(ctx context.Context) error {
 	suffix := a.set.reloadSuffix()
-	pattern := []string{"*" + url.PathEscape(suffix)}
+	pattern := "*" + suffix
 
 	if err := a.createUnwritten(ctx); err != nil {
 		return err
 	}
 
-	var newIndices map[string]any
-	err := a.call(ctx, "listing the new indices", func() esapi.Request {
-		return esapi.IndicesGetSettingsRequest{Index: pattern, Name: []string{"index.uuid"}, ExpandWildcards: includingHidden}
-	}, &newIndices)
+	newIndices, err := a.List(ctx, pattern)
 	if err != nil || len(newIndices) == 0 {
 		return err
 	}
 
-	err = a.call(ctx, "refreshing the new indices", func() esapi.Request {
-		return esapi.IndicesRefreshRequest{Index: pattern, ExpandWildcards: includingHidden}
-	}, nil)
-	if err != nil {
+	if err := a.Refresh(ctx, pattern); err != nil {
 		return err
 	}
 
 	var actions []aliasAction
 	for index := range newIndices {
 		served := strings.TrimSuffix(index, suffix)
-		oldIndex, old, err := a.readServed(ctx, served)
+		oldIndex, old, err := a.ReadServed(ctx, served)
 		if err != nil {
 			return err
 		}
@@ -257,23 +211,20 @@ func (a *admin) swapIndices(ctx context.Context) error {
 	}
 
 	if len(actions) > 0 {
-		err = a.call(ctx, "swapping the indices", func() esapi.Request {
-			return esapi.IndicesUpdateAliasesRequest{Body: jsonBody(map[string]any{"actions": actions})}
+		err = a.Call(ctx, "swapping the indices", func() esapi.Request {
+			return esapi.IndicesUpdateAliasesRequest{Body: cluster.JsonBody(map[string]any{"actions": actions})}
 		}, nil)
 	}
 	if err != nil {
 		return err
 	}
 
-	return a.call(ctx, "making the new indices visible", func() esapi.Request {
-		body := jsonBody(map[string]any{"index.hidden": false})
-		return esapi.IndicesPutSettingsRequest{Index: pattern, Body: body, ExpandWildcards: includingHidden}
-	}, nil)
+	return a.PutSetting(ctx, pattern, "index.hidden", false)
 }
 
 // createUnwritten creates the new indices that have got no record, as when a table is empty. Otherwise the old ones would
 // stay with their documents. It can only do that where the configuration tells the index of a topic.
-func (a *admin) createUnwritten(ctx context.Context) error {
+func (a reloader) createUnwritten(ctx context.Context) error {
 	for _, topic := range a.set.topics() {
 		routed, isKnown := a.set.routedTopic(topic)
 		index, err := a.set.index(routed)
@@ -282,8 +233,8 @@ func (a *admin) createUnwritten(ctx context.Context) error {
 		}
 
 		served := strings.TrimSuffix(index, a.set.reloadSuffix())
-		oldIndex, _, oldErr := a.readServed(ctx, served)
-		newIndex, _, newErr := a.readServed(ctx, index)
+		oldIndex, _, oldErr := a.ReadServed(ctx, served)
+		newIndex, _, newErr := a.ReadServed(ctx, index)
 		if err := cmp.Or(oldErr, newErr); err != nil {
 			return err
 		}
@@ -295,7 +246,7 @@ func (a *admin) createUnwritten(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if _, err := a.createIndex(ctx, index, definition); err != nil {
+		if _, err := a.CreateIndex(ctx, index, definition); err != nil {
 			return err
 		}
 	}
@@ -304,26 +255,26 @@ func (a *admin) createUnwritten(ctx context.Context) error {
 
 // checkComplete returns an error if a new index seems to lack documents: it was lost meanwhile, is empty, less than half as large
 // as the old one, or smaller while its topic may have lost records.
-func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) error {
+func (a reloader) checkComplete(ctx context.Context, oldIndex, newIndex string) error {
 	if a.set.ReloadForce || oldIndex == "" || oldIndex == newIndex {
 		return nil
 	}
 
 	// Elasticsearch makes an index that is missing for the next document, perhaps before a task notices. That one is not hidden.
-	_, definition, err := a.readServed(ctx, newIndex)
+	_, definition, err := a.ReadServed(ctx, newIndex)
 	if err != nil {
 		return err
 	}
-	if lossIn(definition.Mappings) != nil || definition.Settings["index.hidden"] != "true" {
+	if notes.LossIn(definition.Mappings) != nil || definition.Settings["index.hidden"] != "true" {
 		return fmt.Errorf("the new index %s was deleted or replaced during the reload, so it lacks documents. "+
 			"Cancel the reload, and start it again", newIndex)
 	}
 
-	newCount, err := a.countDocuments(ctx, newIndex)
+	newCount, err := a.CountDocuments(ctx, newIndex)
 	if err != nil {
 		return err
 	}
-	oldCount, err := a.countDocuments(ctx, oldIndex)
+	oldCount, err := a.CountDocuments(ctx, oldIndex)
 	if err != nil || newCount >= oldCount {
 		return err
 	}
@@ -333,7 +284,7 @@ func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) er
 			"all records were skipped. If the index should be empty, cancel the reload, and start it again with force",
 			newIndex, oldIndex, oldCount)
 	}
-	if a.set.Raw[snapshotSourceKey] != "" {
+	if a.set.Raw[connectapi.RebuildSourceKey] != "" {
 		return a.set.checkSnapshotLosesNothing(oldIndex, oldCount, newCount)
 	}
 
@@ -343,9 +294,8 @@ func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) er
 	}
 
 	// It has the notes of the old index, and its own.
-	_, notes := historiesIn(indexMapping{byIndex: map[string]mapping{newIndex: definition.Mappings}})
-	for topic, histories := range notes {
-		if len(histories) > 1 || a.set.Raw[restoredKey] != "" {
+	for topic, histories := range notes.HistoriesIn(definition.Mappings) {
+		if len(histories) > 1 || a.set.Raw[connectapi.RebuildRestoredKey] != "" {
 			return fmt.Errorf("the new index %s has only %d of the %d documents of %s, and topic %s was created again or "+
 				"restored, so it may lack records. Cancel the reload, and start it again from a snapshot, or with force",
 				newIndex, newCount, oldCount, oldIndex, topic)
@@ -361,7 +311,7 @@ func (s *settings) checkSnapshotLosesNothing(index string, oldCount, newCount in
 	switch {
 	case s.keepsEachChange():
 		reason = "the sink ignores keys, so the index may be a history of changes"
-	case s.onNull != "delete" || s.Raw[lacksDeletesKey] != "":
+	case s.onNull != "delete" || s.Raw[connectapi.RebuildLacksDeletesKey] != "":
 		reason = "deletes remove no documents, so the index may be an archive of deleted rows"
 	case newCount < oldCount/2:
 		reason = "that is less than half"
@@ -378,27 +328,6 @@ func (s *settings) checkSnapshotLosesNothing(index string, oldCount, newCount in
 func (s *settings) keepsEachChange() bool {
 	hasNoKey := func(topic string) bool { return s.topicsWithoutKey[topic] }
 	return s.KeyIgnore || s.generatesIDs || slices.ContainsFunc(s.topics(), hasNoKey)
-}
-
-// countDocuments returns how many documents an index has, including nested ones. It reads the statistics, because a
-// search would need the privilege read.
-func (a *admin) countDocuments(ctx context.Context, index string) (int64, error) {
-	refresh := func() esapi.Request { return esapi.IndicesRefreshRequest{Index: inPath(index)} }
-	if err := a.call(ctx, "refreshing index "+index, refresh, nil); err != nil {
-		return 0, err
-	}
-
-	var stats struct {
-		All struct {
-			Primaries struct {
-				Docs struct{ Count int64 }
-			}
-		} `json:"_all"`
-	}
-	err := a.call(ctx, "counting the documents of index "+index, func() esapi.Request {
-		return esapi.IndicesStatsRequest{Index: inPath(index), Metric: []string{"docs"}}
-	}, &stats)
-	return stats.All.Primaries.Docs.Count, err
 }
 
 // aliasAction is one action of the API _aliases: its name, and its parameters.

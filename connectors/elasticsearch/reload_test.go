@@ -90,15 +90,15 @@ func TestForcedReloadForgetsTheTopicsThatItLeavesOut(t *testing.T) {
 	newRun(t, ix, es.URL, forced).writeRow(t, 1)
 	mustFinishReload(t, forced)
 
-	if mapping := fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)); strings.Contains(mapping, "other:") {
-		t.Errorf("the new index still notes the topic: %s", mapping)
+	if got := fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)); strings.Contains(got, "other:") {
+		t.Errorf("the new index still notes the topic: %s", got)
 	}
 }
 
 func TestReloadFromTheTopicDoesNotUndoOneFromASnapshot(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	fromSnapshot := reloadConfig(es.URL, ix, "snapshot")
-	fromSnapshot[snapshotSourceKey] = "source"
+	fromSnapshot[connectapi.RebuildSourceKey] = "source"
 	newRun(t, ix, es.URL, fromSnapshot).writeRow(t, 1)
 	mustFinishReload(t, fromSnapshot)
 
@@ -225,7 +225,7 @@ func TestASnapshotOnlyShrinksAnIndexThatMirrorsItsTable(t *testing.T) {
 	}{
 		{map[string]string{onNullKey: "delete"}, 60, ""},
 		{map[string]string{onNullKey: "delete"}, 40, "less than half"},
-		{map[string]string{onNullKey: "delete", lacksDeletesKey: "true"}, 99, "archive"},
+		{map[string]string{onNullKey: "delete", connectapi.RebuildLacksDeletesKey: "true"}, 99, "archive"},
 		{map[string]string{onNullKey: "ignore"}, 99, "archive"},
 		{map[string]string{"key.ignore": "true"}, 99, "history"},
 		{map[string]string{onNullKey: "delete", "topics": "a", "topic.key.ignore": "a"}, 99, "history"},
@@ -244,7 +244,7 @@ func TestASnapshotDoesNotReplaceAHistory(t *testing.T) {
 		do(t, es, "PUT", fmt.Sprint("/", ix, "/_doc/", id), `{}`, 201)
 	}
 	config := reloadConfig(es.URL, ix, "history")
-	config["key.ignore"], config[snapshotSourceKey] = "true", "source"
+	config["key.ignore"], config[connectapi.RebuildSourceKey] = "true", "source"
 	newRun(t, ix, es.URL, config).writeRow(t, 1)
 
 	err := finishReload(t.Context(), configOf(t, config))

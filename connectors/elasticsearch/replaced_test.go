@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // writeRow writes the document "a", with a field whose type Elasticsearch would not guess.
@@ -33,7 +34,7 @@ func TestDeletedIndexIsMadeAgainWithAWarning(t *testing.T) {
 	r.writeRowAfterPause(t, 2)
 
 	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "type:byte", "first:0")
-	contains(t, r.host.activity.String(), ix+" was deleted", "connector reload")
+	contains(t, r.host.activity.String(), ix+" was deleted", "Rebuild it")
 	contains(t, r.host.text.String(), ix+" was deleted")
 }
 
@@ -82,6 +83,7 @@ func TestRolloverIsReportedIfRecordsHaveKeys(t *testing.T) {
 	keyless.writeRow(t, 1)
 
 	contains(t, keyed.warning(), "stands for several indices")
+	keyed.expectCondition(t, codeSeveralIndices, subjectOf(alias, ""))
 	keyless.checkNoWarning(t)
 }
 
@@ -107,7 +109,7 @@ func TestARecreatedTopicIsReportedButARestoredOneIsNot(t *testing.T) {
 
 	r.history = "second"
 	r.writeRow(t, 1)
-	contains(t, r.warning(), "was deleted and created again")
+	r.expectDataLoss(t, table.CodeTopicRecreated, subjectOf(r.topic, r.topic), connectapi.ActionRebuildFromSnapshot)
 }
 
 func TestTopicsThatDifferOnlyInCaseAreReported(t *testing.T) {
@@ -119,6 +121,7 @@ func TestTopicsThatDifferOnlyInCaseAreReported(t *testing.T) {
 	upper.writeRow(t, 1)
 
 	contains(t, upper.warning(), "both go to index "+ix)
+	upper.expectCondition(t, codeIndexShared, subjectOf(ix, ""))
 }
 
 func TestIndexThatIsMissingAfterARestartIsReported(t *testing.T) {

@@ -2,8 +2,6 @@ package elasticsearch
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,35 +9,20 @@ import (
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/notes"
 )
 
 // An upsert changes only the fields that a record has. So documents keep the value of a column that was dropped, renamed or
-// excluded, whatever is sent later. The column may go while no task runs, so the mapping notes the last ones of each topic:
-//
-//	{"penstock": {"columns": {"orders": {"names": ["id", "total"], "partition": 0, "offset": 7, "time": 1700000000000}}}}
+// excluded, whatever is sent later. The column may go while no task runs, so the mapping notes the last ones of each topic.
 //
 // The note also says which record has had these columns first. An older record, from a partition that is behind or from
 // a replay, lacks the columns that were added since. So it is not compared with the note, and does not replace it.
 //
 // The name of a schema tells whether records are the rows of a table. Records without one count as rows until a member that
 // a partition has lost comes back.
-
-const columnsNote = "columns"
-
-// notedColumns is what an index notes about the records of a topic.
-type notedColumns struct {
-	Names     []string `json:"names"`
-	IsPartial bool     `json:"partial,omitempty"` // records without a schema leave out members on purpose
-
-	Partition int32 `json:"partition"`
-	Offset    int64 `json:"offset"`
-	Millis    int64 `json:"time"`
-}
-
-// isAfter reports whether the columns are those of a later record than the noted ones.
-func (c notedColumns) isAfter(noted notedColumns) bool {
-	return noted.Names == nil || c.Millis > noted.Millis || c.Partition == noted.Partition && c.Offset > noted.Offset
-}
 
 // seenColumns is what a task knows of the records of a partition.
 type seenColumns struct {
@@ -85,8 +68,8 @@ func columnsOf(schema *connectapi.Schema, document []byte) map[string]bool {
 
 // checkStaleFields warns if the rows of a table have lost a column or have a map, and are written as upserts. The caller
 // holds writeMu.
-func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index string) {
-	if t.set.writeOp != opUpdate || t.set.ignoresKey(r) { // without keys, each record has a document of its own
+func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index string, fields []mapping.Field) {
+	if t.set.writeOp != cluster.OpUpdate || t.set.ignoresKey(r) { // without keys, each record has a document of its own
 		return
 	}
 
@@ -98,7 +81,7 @@ func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index
 	}
 	if schema != nil && schema != seen.checkedForMaps {
 		seen.checkedForMaps = schema
-		t.checkMergedMaps(schema, indexTopic{index, tp.Topic})
+		t.checkMergedMaps(fields, indexTopic{index, tp.Topic})
 	}
 	if seen.isAsBefore(schema, t.transcoder.document) {
 		return
@@ -112,7 +95,7 @@ func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index
 	isPresent := func(name string) bool { return names[name] }
 	hasReturned := schema == nil && slices.ContainsFunc(seen.lost, isPresent)
 
-	columns := notedColumns{
+	columns := notes.Columns{
 		Names:     slices.Sorted(maps.Keys(names)),
 		IsPartial: hasReturned,
 		Partition: tp.Partition,
@@ -129,39 +112,35 @@ func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index
 	}
 
 	earlier := slices.Sorted(maps.Keys(before))
-	if before == nil && columns.isAfter(noted) {
+	if before == nil && columns.IsAfter(noted) {
 		earlier = noted.Names
 	}
 	if lost := slices.DeleteFunc(earlier, isPresent); len(lost) > 0 {
 		seen.lost = append(seen.lost[max(0, len(seen.lost)-maxLostColumns):], lost...)
-		t.warnOfStaleFields(ctx, r, index, lost)
+		t.warnOfStaleFields(r, index, lost)
 	}
 }
 
 // checkMergedMaps warns if upserts have maps as objects, which Elasticsearch merges with those of the document.
-func (t *task) checkMergedMaps(schema *connectapi.Schema, key indexTopic) {
-	fields := t.set.mergedMaps(schema, "")
-	if len(fields) == 0 {
-		return
+func (t *task) checkMergedMaps(fields []mapping.Field, key indexTopic) {
+	if paths := mergedMaps(fields, ""); len(paths) > 0 {
+		t.warn(codeMapsMerged, subjectOf(key.index, key.topic), "index %s keeps entries that are removed from the map %.500s of "+
+			"topic %s, because write.method=UPSERT merges objects. Unless you want that, set write.method=INSERT, or for a map "+
+			"compact.map.entries=false, and rebuild the index", servedNameOf(key.index), strings.Join(paths, ", "), key.topic)
 	}
-
-	t.warnings.set("maps of "+key.topic, fmt.Sprintf("%sindex %s keeps entries that are removed from the map %.500s of topic %s, "+
-		"because write.method=UPSERT merges objects. Unless you want that, set write.method=INSERT or compact.map.entries=false, "+
-		"and run %s", connectapi.LastingPrefix, servedNameOf(key.index), strings.Join(fields, ", "), key.topic, t.set.reloadCommand()))
 }
 
-// mergedMaps returns the paths of the fields that are maps and become objects. It leaves out those in arrays, since an upsert
-// replaces an array as a whole.
-func (s *settings) mergedMaps(schema *connectapi.Schema, prefix string) (paths []string) {
-	if kindOf(schema) != kindStruct {
-		return nil
-	}
-
-	for _, field := range schema.Fields() {
-		if kindOf(field.Schema) == kindObject && s.writesAsObject(field.Schema) {
-			paths = append(paths, prefix+field.Name)
+// mergedMaps returns the paths of the maps and of the JSON columns that become objects. It leaves out those in arrays, since
+// an upsert replaces an array as a whole.
+func mergedMaps(fields []mapping.Field, prefix string) (paths []string) {
+	for _, f := range fields {
+		switch {
+		case f.IsArray:
+		case f.IsOpen():
+			paths = append(paths, prefix+f.Name)
+		case f.Type.Kind == table.Struct:
+			paths = append(paths, mergedMaps(f.Fields, prefix+f.Name+".")...)
 		}
-		paths = append(paths, s.mergedMaps(field.Schema, prefix+field.Name+".")...)
 	}
 	return paths
 }
@@ -169,47 +148,30 @@ func (s *settings) mergedMaps(schema *connectapi.Schema, prefix string) (paths [
 // maxLostColumns is about how many lost columns of a partition a task remembers.
 const maxLostColumns = 1000
 
-func staleFieldsWarning(served string) string { return "index " + served + " keeps the old values" }
-
-func (t *task) warnOfStaleFields(ctx context.Context, r *connectapi.Record, index string, lost []string) {
-	topic, beginning := r.Original.Topic, staleFieldsWarning(servedNameOf(index))
-	advice := "Nothing is wrong if the column was never dropped, and the source has only sent older records again. Else rebuild it: "
+func (t *task) warnOfStaleFields(r *connectapi.Record, index string, lost []string) {
+	advice := "Nothing is wrong if the column was never dropped, and the source has only sent older records again. Otherwise"
 	if r.Value.Schema() == nil {
-		advice = "That is right if records leave out fields on purpose. For the rows of a table, rebuild it: "
+		advice = "That is right if records leave out fields on purpose. For the rows of a table,"
 	}
-	t.warnings.set("stale fields of "+topic, fmt.Sprintf("%s%s of %.500s, which topic %s no longer has, "+
-		"because write.method=UPSERT removes no field. %s%s",
-		connectapi.LastingPrefix, beginning, strings.Join(lost, ", "), topic, advice, t.set.snapshotReloadCommand()))
-
-	if t.set.ReloadID != "" { // the column has gone during the reload, so the new index has it too
-		t.dropMended(ctx, index, []string{beginning})
-	}
+	t.warn(codeStaleFields, subjectOf(index, r.Original.Topic), "index %s keeps the old values of %.500s, which topic %s no longer "+
+		"has, because write.method=UPSERT removes no field. %s rebuild the index from a snapshot",
+		servedNameOf(index), strings.Join(lost, ", "), r.Original.Topic, advice)
 }
 
 // noteColumns notes the columns of a topic in an index, and returns what it has noted before.
-func (t *task) noteColumns(ctx context.Context, key indexTopic, columns notedColumns) (earlier notedColumns, err error) {
-	ctx, cancel := context.WithTimeout(ctx, noteLossTimeout)
-	defer cancel()
-	current, err := t.quietAdmin.readMapping(ctx, key.index)
-	if err != nil {
-		return earlier, err
-	}
+func (t *task) noteColumns(ctx context.Context, key indexTopic, columns notes.Columns) (earlier notes.Columns, err error) {
+	err = t.changeNotes(ctx, key.index, func(current cluster.Mappings) mapping.Mapping {
+		earlier = notes.Get[map[string]notes.Columns](current.Newest, notes.KindColumns)[key.topic]
+		isPartial := columns.IsPartial || earlier.IsPartial
+		if !columns.IsAfter(earlier) {
+			columns = earlier
+		}
+		columns.IsPartial = isPartial
 
-	meta, _ := current.newest["_meta"].(map[string]any)
-	var notes map[string]notedColumns
-	if err := json.NewDecoder(jsonBody(ownMeta(meta)[columnsNote])).Decode(&notes); err != nil || notes == nil {
-		notes = map[string]notedColumns{} // notes that somebody has spoiled are written anew
-	}
-	earlier = notes[key.topic]
-	isPartial := columns.IsPartial || earlier.IsPartial
-	if !columns.isAfter(earlier) {
-		columns = earlier
-	}
-	columns.IsPartial = isPartial
-	if slices.Equal(earlier.Names, columns.Names) && earlier.IsPartial == columns.IsPartial {
-		return earlier, nil
-	}
-
-	notes[key.topic] = columns
-	return earlier, t.quietAdmin.putMapping(ctx, key.index, current, mapping{"_meta": withNote(meta, columnsNote, notes)})
+		if slices.Equal(earlier.Names, columns.Names) && earlier.IsPartial == columns.IsPartial {
+			return nil
+		}
+		return notes.WithTopic(current.Newest, notes.KindColumns, key.topic, columns)
+	})
+	return earlier, err
 }

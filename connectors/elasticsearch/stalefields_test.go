@@ -2,7 +2,7 @@ package elasticsearch
 
 import (
 	"fmt"
-	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -94,53 +94,46 @@ func TestUpsertsWithoutASchemaCountAsRowsUntilAMemberComesBack(t *testing.T) {
 	}
 }
 
-func TestAReloadWithdrawsTheWarningOfStaleFieldsOnce(t *testing.T) {
-	tier.In(t, tier.Oracle)
-	es := realServer(t)
-	for name, c := range map[string]struct {
-		source   string
-		reloaded []string
-		isMended bool
-	}{
-		"snapshot":       {"shop", []string{`{"a":1}`}, true},
-		"topic":          {"", []string{`{"a":1}`}, false},
-		"drop-meanwhile": {"shop", []string{`{"a":1}`, `{}`}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			ix := index(t)
-			config := map[string]string{"name": ix, "topics": ix, "write.method": "UPSERT"}
-			write := func(config map[string]string, documents ...string) string {
-				r := newRun(t, ix, es.URL, config)
-				for _, document := range documents {
-					r.write(t, rec{key: text("k"), value: jsonValue("%s", document)})
-					r.flush(t)
-				}
-				return r.warning()
-			}
-			warning := write(config, `{"a":1,"b":1}`, `{"a":1}`)
-			isWithdrawnAtStart := func() bool {
-				r := newRun(t, ix, es.URL, config)
-				r.recallWarnings()
-				r.checkNoWarning(t)
-				beginning := staleFieldsWarning(ix)
-				contains(t, warning, connectapi.LastingPrefix+beginning)
-				return strings.Contains(r.host.activity.String(), connectapi.MendedPrefix+beginning)
-			}
-
-			reload := reloadConfig(es.URL, ix, "stale")
-			maps.Copy(reload, config)
-			reload[snapshotSourceKey] = c.source
-			write(reload, c.reloaded...)
-			if isWithdrawnAtStart() {
-				t.Error("the warning is withdrawn before the new index serves")
-			}
-			mustFinishReload(t, reload)
-
-			if first, second := isWithdrawnAtStart(), isWithdrawnAtStart(); first != c.isMended || second {
-				t.Errorf("the warning is withdrawn at the first start: %t, at the second: %t", first, second)
-			}
-		})
+// The worker withdraws the condition of the sink after a rebuild from a snapshot, unless the loader has it too.
+func TestALoaderReportsStaleFieldsOnlyIfAColumnGoesMeanwhile(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	write := func(r *run, documents ...string) {
+		for _, text := range documents {
+			r.write(t, rec{key: number(1), value: jsonValue("%s", text)})
+			r.flush(t)
+		}
 	}
+	sink := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
+	write(sink, `{"a":1,"b":1}`, `{"a":1}`)
+	sink.expectDataLoss(t, codeStaleFields, subjectOf(ix, ix), connectapi.ActionRebuildFromSnapshot)
+	reload := reloadConfig(es.URL, ix, "stale")
+	reload["write.method"], reload[connectapi.RebuildSourceKey] = "UPSERT", "shop"
+	loader := newRun(t, ix, es.URL, reload)
+
+	write(loader, `{"a":1}`)
+	loader.checkNoWarning(t)
+
+	write(loader, `{}`)
+	loader.expectCondition(t, codeStaleFields, subjectOf(ix, ix))
+}
+
+func TestTheMendedNoteOfAnEarlierReleaseIsPassedOnOnce(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	beginning := "index " + ix + " keeps the old values"
+	do(t, es, "PUT", "/"+ix, fmt.Sprintf(
+		`{"mappings":{"_meta":{"owner":"somebody","penstock":{"mended":{"connector":"search","warnings":[%q]}}}}}`, beginning), 200)
+	resolvedAtStart := func(name string) []connectapi.Resolution {
+		r := newRun(t, ix, es.URL, map[string]string{"name": name, "topics": ix})
+		r.recallWarnings()
+		return r.host.status.Resolved
+	}
+
+	other, first, second := resolvedAtStart("other"), resolvedAtStart("search"), resolvedAtStart("search")
+
+	if other != nil || !slices.Equal(first, []connectapi.Resolution{{MessagePrefix: beginning}}) || second != nil {
+		t.Errorf("another connector resolves %v, the first task %v, and the second %v", other, first, second)
+	}
+	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "owner:somebody")
 }
 
 func TestTheStatusWarnsIfUpsertsMergeAMap(t *testing.T) {
@@ -167,8 +160,8 @@ func TestTheStatusWarnsIfUpsertsMergeAMap(t *testing.T) {
 			if doc := fmt.Sprint(do(t, es, "GET", "/"+ix+"/_source/k", "", 200)); strings.Contains(doc, "apples") != c.keeps {
 				t.Errorf("the document is %s", doc)
 			}
-			if warning := r.warning(); strings.Contains(warning, "removed from the map counts") != c.keeps {
-				t.Errorf("the task reports %q", warning)
+			if r.Status.Has(codeMapsMerged, subjectOf(ix, ix)) != c.keeps {
+				t.Errorf("the task reports %q", r.warning())
 			}
 		})
 	}

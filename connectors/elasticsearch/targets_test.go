@@ -39,7 +39,7 @@ func TestDataStreamTakesEachRecordOnce(t *testing.T) {
 	}
 
 	docs := documents(t, es, stream)
-	if len(docs) != 5 || len(r.host.failures()) > 0 || r.counters.conflicts.Load() != 4 {
+	if len(docs) != 5 || len(r.host.failures()) > 0 || r.Meter.Count("version_conflicts") != 4 {
 		t.Fatalf("documents %v, failed %v", docs, r.host.failures())
 	}
 	for offset, want := range []any{"2020-01-02", "2021-01-02", 1.7e12, 1.7e12} {
@@ -204,7 +204,7 @@ func TestMemoryIsBoundedWithManyIndices(t *testing.T) {
 
 	grown := heap() - before
 	t.Logf("10,000 indices with a schema each take %d MB", grown>>20)
-	if grown > 64<<20 || r.indexCounts.total.documents != 10_000 {
-		t.Errorf("the heap grew by %d MB for %d documents", grown>>20, r.indexCounts.total.documents)
+	if grown > 64<<20 || r.Meter.Count("documents") != 10_000 {
+		t.Errorf("the heap grew by %d MB for %d documents", grown>>20, r.Meter.Count("documents"))
 	}
 }

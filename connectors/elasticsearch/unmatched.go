@@ -8,6 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
 // Some keys list topics, indices and fields by their names. An entry with a wrong name does nothing, so validation warns
@@ -20,6 +21,10 @@ type namingEntry struct {
 	key, text string
 	target    string // a topic, in field.types also an index; empty for all
 	path      string // of the field; empty outside of field.types
+}
+
+func (e namingEntry) subject() connectapi.Subject {
+	return connectapi.Subject{Setting: e.key, Topic: e.target, Column: e.path}
 }
 
 func (s *settings) namingEntries() []namingEntry {
@@ -36,9 +41,9 @@ func (s *settings) namingEntries() []namingEntry {
 	for field, name := range s.chosenTypes {
 		entries = append(entries, namingEntry{
 			key:    fieldTypesKey,
-			text:   strings.TrimPrefix(field.index+":"+field.path+":"+name, ":"),
-			target: field.index,
-			path:   field.path,
+			text:   strings.TrimPrefix(field.Index+":"+field.Path+":"+name, ":"),
+			target: field.Index,
+			path:   field.Path,
 		})
 	}
 
@@ -71,7 +76,7 @@ const (
 	// unmatchedLogDelay is how long after its first document a task logs the entries that it can't be sure about.
 	unmatchedLogDelay = time.Minute
 
-	// maxUnmatchedShown leaves room in the status for other warnings. Further entries are only logged.
+	// maxUnmatchedShown leaves room in the status for other conditions. Further entries are only logged.
 	maxUnmatchedShown = 5
 )
 
@@ -127,7 +132,7 @@ func (u *unmatchedEntries) noteFields(index, topic string, properties map[string
 		isForThem := entry.target == "" || entry.target == index || entry.target == topic
 		switch {
 		case entry.path == "" || !isForThem:
-		case findField(properties, entry.path) != nil:
+		case mapping.FindField(properties, entry.path) != nil:
 			u.match(entry)
 		case entry.target != "":
 			u.seenTargets[entry.target] = true
@@ -137,7 +142,7 @@ func (u *unmatchedEntries) noteFields(index, topic string, properties map[string
 
 func (u *unmatchedEntries) match(entry namingEntry) {
 	delete(u.entries, entry)
-	u.t.warnings.remove(entry.key + entry.text)
+	u.t.Status.Clear(codeSettingUnused, entry.subject())
 }
 
 // warn shows an entry in the status if the task has had documents of the entry's topic or index, or of all topics.
@@ -160,7 +165,7 @@ func (u *unmatchedEntries) warn() {
 		switch {
 		case isLikelyWrong && shown < maxUnmatchedShown:
 			shown++
-			u.t.warnings.set(entry.key+entry.text, text)
+			u.t.warn(codeSettingUnused, entry.subject(), "%s", text)
 		case !isLogged && (isLikelyWrong || time.Since(u.firstAt) >= unmatchedLogDelay):
 			u.entries[entry] = true
 			u.t.log.Warn(text)

@@ -42,7 +42,7 @@ func TestChosenTypeThatTheIndexRefusesFailsNoRecordWithoutASchema(t *testing.T) 
 	r.write(t, rec{key: text("a"), value: jsonValue(`{"a":1}`)})
 	r.flush(t)
 
-	contains(t, r.warning(), "field.types has no effect")
+	r.expectCondition(t, codeSettingUnused, connectapi.Subject{Table: ix, Setting: fieldTypesKey})
 	if failed := r.host.failures(); len(failed) > 0 {
 		t.Errorf("these records have failed: %v", failed)
 	}
@@ -61,7 +61,8 @@ func TestChosenTypeOfAnExistingFieldWaitsForAReload(t *testing.T) {
 	loader.writeRow(t, 1)
 	mustFinishReload(t, config)
 
-	contains(t, sink.warning(), "chooses double for field n", "as long", "connector reload")
+	contains(t, sink.warning(), "chooses double for field n", "as long")
+	sink.expectCondition(t, codeFieldTypeDiffers, connectapi.Subject{Table: ix, Column: "n"})
 	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "n:map[type:double]")
 }
 
@@ -134,7 +135,7 @@ func TestIndexMapWithTheNameBeforeATransformIsShown(t *testing.T) {
 
 	r.writeRow(t, 1)
 
-	contains(t, r.warning(), "emp:people of topic.index.map has matched no record")
+	r.expectCondition(t, codeSettingUnused, connectapi.Subject{Topic: "emp", Setting: indexMapKey})
 }
 
 func TestKeysThatNeedAnotherOneGetAWarning(t *testing.T) {

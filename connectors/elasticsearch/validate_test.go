@@ -5,15 +5,17 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
 func TestValidationDoesNotReadALongAnswer(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = w.Write(make([]byte, 2*maxShortReply))
+		_, _ = w.Write(make([]byte, 2*cluster.MaxShortReply))
 	}))
 	defer server.Close()
 
 	findings, err := validate(t.Context(), configOf(t, map[string]string{"connection.url": server.URL}))
 
-	contains(t, fmt.Sprint(findings, err), fmt.Sprint("larger than ", maxShortReply))
+	contains(t, fmt.Sprint(findings, err), fmt.Sprint("larger than ", cluster.MaxShortReply))
 }

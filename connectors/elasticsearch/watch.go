@@ -7,9 +7,10 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/topicrules"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
-// A task checks an index before it writes to it (replaced.go). But no record may come for days, so it also watches the
+// A task checks an index before it writes to it (loss.go). But no record may come for days, so it also watches the
 // latest index of each of its topics. Earlier ones, such as that of last month, may well be deleted on purpose.
 const (
 	watchPause     = 10 * time.Second       // between two rounds
@@ -53,7 +54,7 @@ func (t *task) watchIndices() {
 			}
 		}
 
-		for _, index := range t.keptNotes.indices() {
+		for _, index := range t.keptNotes.Indices() {
 			t.restoreNotes(t.ctx, index)
 			if backoff.Sleep(t.ctx, watchStepPause) != nil {
 				return
@@ -91,9 +92,9 @@ func (t *task) checkWatched(topic string) {
 	x.recheck(t.ctx, watched.name, state)
 	state.round = x.round - 1 // the next record has its own check
 
-	if watched.isExpected && state.identity != identityUnknown {
+	if watched.isExpected && state.identity != cluster.IdentityUnknown {
 		x.watched[topic] = watchedIndex{name: watched.name}
-		if state.identity == identityMissing {
+		if state.identity == cluster.IdentityMissing {
 			x.recordLoss(watched.name, "did not exist when the task resumed topic "+topic+": earlier documents are missing")
 		}
 	}
@@ -101,6 +102,6 @@ func (t *task) checkWatched(topic string) {
 	x.checkRestored(t.ctx, watched.name, state)
 	x.checkFractions(t.ctx, indexTopic{watched.name, topic}, state)
 
-	// This also mends a note that another task has overwritten: Elasticsearch replaces _meta as a whole.
+	// This also restores a note that another task has overwritten: Elasticsearch replaces _meta as a whole.
 	x.noteLoss(t.ctx, watched.name, state)
 }

@@ -156,7 +156,7 @@ func TestSearchSinkReportsDroppedRecordsAndADeletedIndex(t *testing.T) {
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
 	s := server(t, "elasticsearch")
-	produce(t, s, value("refused", `{"_id":1}`), value("refused", "1"))
+	produce(t, s, value("refused", `{"":1}`), value("refused", "1"))
 
 	s.Create(t, "out", map[string]string{
 		"connector.class":                   "elasticsearch",
