@@ -14,6 +14,10 @@ type Capabilities struct {
 	// URLSchemes are the schemes of the URLs that name the connector's system, such as "postgres".
 	URLSchemes []string `json:"url_schemes,omitempty"`
 
+	// Endpoints say how a pipeline configures the connector for a URL. A source that has some can send a table stream, and a
+	// sink can keep replicas of one.
+	Endpoints []Endpoint `json:"endpoints,omitempty"`
+
 	// Resources are what the connector must not share with another one.
 	Resources []Resource `json:"resources,omitempty"`
 

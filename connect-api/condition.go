@@ -109,6 +109,7 @@ type StatusReport struct {
 	Activity   string
 	Conditions []Condition // the oldest first
 	Resolved   []Resolution
+	Tables     []TableStatus
 }
 
 // StatusReporter is a [TaskContext] that takes conditions. Connectors use it through a [Status].

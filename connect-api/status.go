@@ -30,6 +30,7 @@ type Status struct {
 	activity    string
 	conditions  []Condition // the oldest first
 	resolutions []timedResolution
+	tables      []TableStatus
 }
 
 type timedResolution struct {
@@ -167,7 +168,7 @@ func (s *Status) report() {
 	now := time.Now()
 	s.resolutions = slices.DeleteFunc(s.resolutions, func(r timedResolution) bool { return now.After(r.expires) })
 
-	report := StatusReport{Activity: s.activity, Conditions: slices.Clone(s.conditions)}
+	report := StatusReport{Activity: s.activity, Conditions: slices.Clone(s.conditions), Tables: s.tables}
 	for _, r := range s.resolutions {
 		report.Resolved = append(report.Resolved, r.Resolution)
 	}

@@ -171,3 +171,8 @@ func AddRoute(d *connectapi.Directory, m *connectpb.Route) error {
 	}
 	return d.AddRoute(m.Id, r)
 }
+
+// DecodeSchema returns the schema of a message that is not part of a directory.
+func DecodeSchema(m *connectpb.Schema) (*connectapi.Schema, error) {
+	return new(schemaDecoder).decode(m, 0)
+}

@@ -1,0 +1,32 @@
+// Package replica keeps tables of a target equal to those in a table stream (package tablestream). A sink embeds [Config],
+// implements [Target], and returns the task of [Open] if replica.enabled is set.
+//
+// The package decides everything that is the same for all targets: names, which schema changes are made in place, when a table needs a
+// load, which records are repeats, the columns of the modes, and rows without a key. A target only carries out the steps.
+//
+// # Tables
+//
+// Each [Table] has a key, and all its other columns allow null. These columns are added to those of the source:
+//
+//	_row_id       no key in the source, or history: a number in the order of the rows, which is the key
+//	_row_hash     no key in the source, unless history: the same in equal rows, for [Target.Find]
+//	_deleted      soft_delete: whether the source no longer has the row
+//	_generation   soft_delete: the last load before the row was written, for [Target.Sweep]
+//	_op           history: r (loaded), c (inserted), u (updated), d (deleted), or t (all earlier rows are gone)
+//	_ts           history: when the source committed or read it
+//	_unavailable  history: the columns that an update has not changed, and for which it has null
+//
+// # Loads
+//
+// The first load of a table writes into the table. In the mode mirror a later one writes into a staging table, which then takes its
+// place. In the other modes it writes into the table too, so that past rows stay.
+//
+// # Invariants
+//
+//	I1  A table's State describes exactly the records that it has. Where a target can't store both at once, a step that must not
+//	    be repeated is preceded by a state which says that the table needs a load.
+//	I2  A table is only changed if its State names this pipeline and the table's topic, or if the user has said to adopt it.
+//	I3  An offset is committed only after a State with it, if the table exists. So a gap in the offsets means lost records.
+//	I4  No error of one table stops another, unless it is one of the connection.
+//	I5  A task holds at most Traits.BatchBytes of rows, and one record more.
+package replica

@@ -1,0 +1,83 @@
+package replica
+
+import (
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// Role says what a column is for that the source does not have.
+type Role string
+
+// The roles. A column of the source has none.
+const (
+	RoleID          Role = "row_id"      // Int64
+	RoleHash        Role = "row_hash"    // String of 32 hexadecimal digits. It should have an index
+	RoleDeleted     Role = "deleted"     // Bool
+	RoleGeneration  Role = "generation"  // Int64
+	RoleOp          Role = "op"          // String
+	RoleTime        Role = "ts"          // Instant
+	RoleUnavailable Role = "unavailable" // String
+)
+
+// Column is a column of a replica.
+type Column struct {
+	ID     string // stays when the column is renamed
+	Name   string // in the target
+	Native string // its type there
+	Type   *table.Type
+	Role   Role
+	IsKey  bool // its values are never null. The target must tell them apart by their bytes, whatever their case
+}
+
+// Table describes a replica. It must not be changed. A target may keep what it derives from one, by its pointer, for the last
+// table of each name.
+type Table struct {
+	Name     Name
+	Columns  []Column
+	Key      []int              // indexes of Columns, in the order of the source's key; never empty
+	Schema   *connectapi.Schema // that of a [Batch] with all columns
+	IsStaged bool               // it is the staging table of that name
+}
+
+// ColumnWith returns the column with a role, or nil.
+func (t *Table) ColumnWith(role Role) *Column {
+	if i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Role == role }); i >= 0 {
+		return &t.Columns[i]
+	}
+	return nil
+}
+
+// Alteration is what happens to one column.
+type Alteration struct {
+	From *Column // nil: it is added
+	To   *Column // nil: it is dropped
+}
+
+// Alterations returns the columns that are dropped, then those that get another name or native type, and then those that are added.
+// Columns may swap their names. The order of the columns in the target does not matter.
+func (s *Step) Alterations() []Alteration {
+	find := func(t *Table, id string) *Column {
+		if i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.ID == id }); i >= 0 {
+			return &t.Columns[i]
+		}
+		return nil
+	}
+
+	var dropped, changed, added []Alteration
+	for i := range s.From.Columns {
+		switch from, to := &s.From.Columns[i], find(s.Table, s.From.Columns[i].ID); {
+		case to == nil:
+			dropped = append(dropped, Alteration{From: from})
+		case to.Name != from.Name || to.Native != from.Native:
+			changed = append(changed, Alteration{From: from, To: to})
+		}
+	}
+	for i := range s.Table.Columns {
+		if to := &s.Table.Columns[i]; find(s.From, to.ID) == nil {
+			added = append(added, Alteration{To: to})
+		}
+	}
+	return slices.Concat(dropped, changed, added)
+}

@@ -1,0 +1,50 @@
+package connectapi
+
+import "time"
+
+// TableState is what a replicated table is doing in one connector.
+type TableState string
+
+// The states of a table.
+const (
+	TableLoading   TableState = "loading"   // it gets its rows for the first time, or waits for them
+	TableStreaming TableState = "streaming" // it follows the changes of its source
+	TableResyncing TableState = "resyncing" // it gets its rows again, or waits for them
+	TablePaused    TableState = "paused"    // it waits for a user, who is told what to do
+	TableFailed    TableState = "failed"    // it can't be written, and is tried again with backoff
+	TableDropped   TableState = "dropped"   // the source no longer has it, and the target keeps it
+)
+
+// TableStatus is what a source or a sink says about a table that it replicates. See package tablestream.
+type TableStatus struct {
+	Topic string // identifies the table in all connectors
+	Table string // its name in the connector's system
+	State TableState
+	Cause string // why it is not streaming; may be empty
+
+	// NeedsLoad says that a sink waits for all rows of the table. The worker then asks the source for them.
+	NeedsLoad bool
+
+	// Barrier is the last one that a source has sent for the table, or that a sink has committed.
+	Barrier int64
+
+	// Approval identifies a schema change at which a sink has paused the table. See replica.approved.
+	Approval string
+
+	Rows         int64 // that the present or the last load has read or written
+	ExpectedRows int64 // an estimate of all its rows; 0: unknown
+
+	// Lag is how much older than now the oldest change is that a sink has read and not committed. If there is none, it is how
+	// old the last one was at its commit.
+	Lag time.Duration
+}
+
+// SetTables shows the tables that the task replicates, in the place of the earlier ones. The status keeps the slice. A task
+// with many tables calls it a few times a second at most.
+func (s *Status) SetTables(tables []TableStatus) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.tables = tables
+	s.report()
+}

@@ -1,0 +1,128 @@
+package tablestream
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/connect-api/internal/wire"
+)
+
+// Name names a table. Its namespace is a database in MySQL, and a schema in PostgreSQL.
+type Name struct {
+	Namespace string `json:"namespace,omitempty"`
+	Table     string `json:"table"`
+}
+
+// String returns the name with a dot after its namespace, if it has one.
+func (n Name) String() string {
+	if n.Namespace == "" {
+		return n.Table
+	}
+	return n.Namespace + "." + n.Table
+}
+
+// Column is a column of a table, after the rules were applied.
+type Column struct {
+	// ID stays when the column is renamed, and no other column gets it within an epoch.
+	ID   string `json:"id"`
+	Name string `json:"name"`
+
+	// Schema should have the type in the source's database, in the parameters __debezium.source.column.type, .length and .scale.
+	Schema Schema `json:"schema"`
+
+	// IsBackfilled says that older rows may have got a value other than null when the column was added.
+	IsBackfilled bool `json:"backfilled,omitempty"`
+}
+
+// Schema is a schema that can be stored as JSON.
+type Schema struct{ *connectapi.Schema }
+
+// MarshalJSON returns the schema's message of the plugin protocol, in base64.
+func (s Schema) MarshalJSON() ([]byte, error) {
+	message, err := proto.MarshalOptions{Deterministic: true}.Marshal(wire.EncodeSchema(0, s.Schema))
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(message)
+}
+
+// UnmarshalJSON is the reverse of MarshalJSON.
+func (s *Schema) UnmarshalJSON(text []byte) (err error) {
+	var encoded []byte
+	if err := json.Unmarshal(text, &encoded); err != nil {
+		return err
+	}
+
+	var message connectpb.Schema
+	if err := proto.Unmarshal(encoded, &message); err != nil {
+		return err
+	}
+	s.Schema, err = wire.DecodeSchema(&message)
+	return err
+}
+
+// Definition describes a table as its replicas should have it. It must not be changed after [Definition.Seal].
+type Definition struct {
+	Name Name `json:"name"`
+
+	// Epoch stays for as long as the stream explains all values of the table. It changes when another table takes the name, when
+	// a statement may have rewritten values, and when rules are edited. A rename, a new or a dropped column, and a wider
+	// type need not change it.
+	Epoch string `json:"epoch"`
+
+	// FormerTopic and FormerName are those before the table was last renamed. If they are lost, replicas are loaded again.
+	FormerTopic string `json:"former_topic,omitempty"`
+	FormerName  Name   `json:"former_name,omitzero"`
+
+	Columns []Column `json:"columns"`
+	Key     []int    `json:"key,omitempty"` // indexes of Columns; empty: equal rows can exist
+
+	row, key *connectapi.Schema
+	encoded  []byte
+}
+
+// Seal checks the definition, and prepares it for records.
+func (d *Definition) Seal() (err error) {
+	if d.Name.Table == "" || len(d.Columns) == 0 {
+		return errors.New("a table needs a name and a column")
+	}
+
+	row, key, ids := connectapi.NewStruct(""), connectapi.NewStruct(""), map[string]bool{}
+	for _, c := range d.Columns {
+		if c.ID == "" || ids[c.ID] || c.Schema.Schema == nil {
+			return fmt.Errorf("column %s of table %s needs a schema, and an id of its own", c.Name, d.Name)
+		}
+		ids[c.ID] = true
+		row.Field(c.Name, c.Schema.Schema)
+	}
+	for i, column := range d.Key {
+		if column < 0 || column >= len(d.Columns) || slices.Contains(d.Key[:i], column) {
+			return fmt.Errorf("the key of table %s has the column %d twice, or it does not exist", d.Name, column)
+		}
+		key.Field(d.Columns[column].Name, d.Columns[column].Schema.Schema)
+	}
+
+	if d.row, err = row.Build(); err != nil {
+		return fmt.Errorf("table %s: %w", d.Name, err)
+	}
+	if d.key, err = key.Build(); err != nil {
+		return fmt.Errorf("the key of table %s: %w", d.Name, err)
+	}
+	d.encoded, err = json.Marshal(d)
+	return err
+}
+
+// RowSchema returns the struct of all columns.
+func (d *Definition) RowSchema() *connectapi.Schema { return d.row }
+
+// KeySchema returns the struct of the key's columns, in the order of Key.
+func (d *Definition) KeySchema() *connectapi.Schema { return d.key }
+
+// Size returns how many bytes the definition takes in each record.
+func (d *Definition) Size() int { return len(d.encoded) }

@@ -1,0 +1,24 @@
+// Package tablestream is the format in which a source sends whole tables to sinks that keep replicas of them. Package cdc
+// writes it, and package replica reads it. docs/formats/table-stream.md has the bytes.
+//
+// A table has one topic with one partition, which is neither compacted nor written in transactions. Its records have no key,
+// and their values are bytes, which pass ByteArrayConverter. Each [Record] has the [Definition] of its table, so a sink needs no
+// earlier one to read it.
+//
+// # Who decides what
+//
+// The source sends facts: rows, definitions, and loads when it is asked for them. It keeps no state of any target. A sink
+// compares each definition with its table. If it can't follow in place, or if records are missing, it says that it needs a
+// load, and the worker passes that to the source as a [Signal].
+//
+// # What a source guarantees
+//
+//	S1  The positions of a table's changes increase strictly. After a restart a change may come again, with the same position.
+//	S2  A definition is that of the table at the position of its record.
+//	S3  If the stored values of a table have changed without rows in the stream, the source sends Invalid, or the next
+//	    definition has another Epoch.
+//	S4  The blocks of a load are the rows at the position of their records. Each LoadBegin has a generation that no other has
+//	    had, also after a restart. Changes may come between the blocks, and all blocks after them, or after a restart, have
+//	    MayOverlap. A table without a key has no such blocks: its load begins again.
+//	S5  A barrier comes after all changes that were committed before its signal was sent, and after the loads that were due then.
+package tablestream

@@ -1,0 +1,205 @@
+package tablestream
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// BlockBytes is the size that the data of a record should not exceed, unless it has a single row.
+const BlockBytes = 512 << 10
+
+// magic begins each record. Its last byte is the version of the format.
+const magic = "\x00PTS\x01"
+
+// Kind is what a record says.
+type Kind string
+
+// The kinds of records.
+const (
+	Changes   Kind = "changes"    // Data has changes of rows, see [AppendChange]
+	Describe  Kind = "describe"   // only the definition and the barrier count
+	Truncate  Kind = "truncate"   // all rows are gone
+	Invalid   Kind = "invalid"    // changes are missing before this record, so replicas need a load
+	Drop      Kind = "drop"       // the table is gone, or is no longer replicated
+	LoadBegin Kind = "load-begin" // all rows follow
+	Block     Kind = "block"      // Data has rows of a load, each an encoded struct, without anything between them
+	LoadEnd   Kind = "load-end"
+)
+
+// Position is a place in the source's log. The first number is the most significant.
+type Position [3]uint64
+
+// Compare returns -1 if p is before other, 1 if it is after it, and else 0.
+func (p Position) Compare(other Position) int {
+	return slices.Compare(p[:], other[:])
+}
+
+// Header is what a record has besides its definition and its data.
+type Header struct {
+	Kind Kind `json:"kind"`
+
+	// Position is that of a record of any kind but Changes. For Truncate, Invalid and Drop it is that of the statement, and
+	// after all changes before it. For the others it is at or after the last change that they cover, and before the next one.
+	Position Position `json:"position,omitzero"`
+
+	// Millis is when the source's database committed the record's first change, or when it was read, since 1970.
+	Millis int64 `json:"millis,omitempty"`
+
+	Barrier int64  `json:"barrier,omitempty"`  // of Describe or Drop: the number of a [Signal]
+	Reason  string `json:"reason,omitempty"`   // of Invalid or LoadBegin, for users
+	MovedTo string `json:"moved_to,omitempty"` // of Drop: the topic of the name that the table has now, if it is replicated
+
+	// These are for loads.
+	Generation   int64    `json:"generation,omitempty"` // not 0
+	Targets      []string `json:"targets,omitempty"`    // of LoadBegin: those that must take it; empty: all
+	ExpectedRows int64    `json:"expected_rows,omitempty"`
+	MayOverlap   bool     `json:"may_overlap,omitempty"` // of Block: replicas may have some of its rows already
+	Rows         int      `json:"rows,omitempty"`        // of Block
+}
+
+// Time returns Millis as a time.
+func (h *Header) Time() time.Time { return time.UnixMilli(h.Millis) }
+
+// Record is a record of a table's topic.
+type Record struct {
+	Header
+	Definition *Definition
+	Data       []byte
+}
+
+// Append appends the encoded record. Its definition must be sealed.
+func (r *Record) Append(dst []byte) []byte {
+	header, _ := json.Marshal(r.Header) // strings and numbers always can be
+	dst = connectapi.AppendBytes(append(dst, magic...), header)
+	dst = connectapi.AppendBytes(dst, r.Definition.encoded)
+	return append(dst, r.Data...)
+}
+
+// IsRecord reports whether a value begins like a record, of any version.
+func IsRecord(value []byte) bool {
+	return bytes.HasPrefix(value, []byte(magic[:len(magic)-1]))
+}
+
+// Decode returns the record in a value, whose memory its Data refers to. If its definition equals last, which may be nil, it
+// has that pointer.
+func Decode(value []byte, last *Definition) (*Record, error) {
+	rest, isKnown := bytes.CutPrefix(value, []byte(magic))
+	switch {
+	case !IsRecord(value):
+		return nil, errors.New("the record is not part of a table stream. Set replica.enabled=true in its source, and " +
+			"value.converter=org.apache.kafka.connect.converters.ByteArrayConverter in both connectors")
+	case !isKnown:
+		return nil, errors.New("the record has a later version of the table stream's format. Upgrade this plugin")
+	}
+
+	in := connectapi.NewReader(rest)
+	header, definition := in.Bytes(), in.Bytes()
+	if in.Err() != nil {
+		return nil, fmt.Errorf("the record is cut off: %w", in.Err())
+	}
+
+	r := &Record{Definition: last, Data: in.Rest()}
+	if err := json.Unmarshal(header, &r.Header); err != nil {
+		return nil, fmt.Errorf("reading the record's header: %w", err)
+	}
+	if last != nil && bytes.Equal(last.encoded, definition) {
+		return r, nil
+	}
+
+	r.Definition = &Definition{}
+	if err := json.Unmarshal(definition, r.Definition); err != nil {
+		return nil, fmt.Errorf("reading the record's table: %w", err)
+	}
+	if err := r.Definition.Seal(); err != nil {
+		return nil, err
+	}
+	r.Definition.encoded = bytes.Clone(definition) // it may have members of a later release
+	return r, nil
+}
+
+// Op is what has happened to a row.
+type Op byte
+
+// The operations. An update that changes the key, and each update in a table without one, is a delete and an insert.
+const (
+	Read   Op = 'r' // a row of a block
+	Insert Op = 'c'
+	Update Op = 'u' // the row may be new to replicas, as when it begins to match a filter
+	Delete Op = 'd'
+)
+
+// Change is a change of one row.
+type Change struct {
+	Op       Op
+	Position Position
+
+	// Row is an encoded struct of [Definition.RowSchema]. For a delete in a table with a key it is one of [Definition.KeySchema].
+	Row []byte
+
+	// Unavailable has the indexes of the columns whose values an update has not changed, and which the source has left out. Row
+	// has any value for them. They are in ascending order, and not part of the key. A table without a key has none.
+	Unavailable []int
+}
+
+// AppendChange appends a change to the data of a record of the kind Changes.
+func AppendChange(data []byte, c *Change) []byte {
+	data = append(data, byte(c.Op))
+	for _, n := range c.Position {
+		data = binary.AppendUvarint(data, n)
+	}
+
+	data = binary.AppendUvarint(data, uint64(len(c.Unavailable)))
+	for _, column := range c.Unavailable {
+		data = binary.AppendUvarint(data, uint64(column))
+	}
+	return connectapi.AppendBytes(data, c.Row)
+}
+
+// All yields the changes of a record of the kind Changes, or the rows of a Block. The *Change is the same each time. An error
+// ends the sequence.
+func (r *Record) All() iter.Seq2[*Change, error] {
+	return func(yield func(*Change, error) bool) {
+		c := &Change{Op: Read, Position: r.Position}
+		for in := connectapi.NewReader(r.Data); in.Len() > 0; {
+			var err error
+			if r.Kind == Block {
+				c.Row = in.Value(r.Definition.row).Encoded()
+			} else {
+				err = r.readChange(&in, c)
+			}
+
+			if err = errors.Join(in.Err(), err); !yield(c, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+func (r *Record) readChange(in *connectapi.Reader, c *Change) error {
+	c.Op = Op(in.Uvarint()) // each is below 128
+	if c.Op != Insert && c.Op != Update && c.Op != Delete {
+		return fmt.Errorf("a change has the unknown operation %q", c.Op)
+	}
+	for i := range c.Position {
+		c.Position[i] = in.Uvarint()
+	}
+
+	c.Unavailable = c.Unavailable[:0]
+	for count := in.Uvarint(); count > 0 && in.Err() == nil; count-- {
+		column := in.Uvarint()
+		if column >= uint64(len(r.Definition.Columns)) {
+			return fmt.Errorf("a change lacks the column %d, which its table does not have", column)
+		}
+		c.Unavailable = append(c.Unavailable, int(column))
+	}
+	c.Row = in.Bytes()
+	return nil
+}

@@ -1,0 +1,86 @@
+package tablestream
+
+import (
+	"fmt"
+	"hash/fnv"
+	"regexp"
+	"strings"
+)
+
+// The settings of a source that a pipeline sets.
+const (
+	EnabledKey = "replica.enabled" // also of a sink
+	RulesKey   = "replica.rules"   // a JSON array of [Rule]; empty: all tables as they are
+	SecretKey  = "replica.secret"  // the key of the mask "hash"
+)
+
+// Rule says which tables a source sends, and how. The first rule that matches a table counts.
+type Rule struct {
+	Match   string            `json:"match"`             // see [Matches]
+	To      string            `json:"to,omitempty"`      // the name of the table in targets; several tables are merged into it
+	Where   string            `json:"where,omitempty"`   // an expression of CEL over row
+	Exclude []string          `json:"exclude,omitempty"` // columns
+	Mask    map[string]string `json:"mask,omitempty"`    // "hash" or "null", by column
+	Add     map[string]string `json:"add,omitempty"`     // expressions of CEL, by the names of new columns
+	Key     []string          `json:"key,omitempty"`     // for a table that has none
+}
+
+// Matches reports whether a pattern matches a table. In it, * stands for any text and ? for one character. It is compared with the
+// table's own name, and if it has a dot also with NAMESPACE.TABLE.
+func Matches(pattern string, name Name) bool {
+	return matchesGlob([]rune(pattern), []rune(name.Table)) ||
+		strings.Contains(pattern, ".") && matchesGlob([]rune(pattern), []rune(name.String()))
+}
+
+// matchesGlob takes at most the product of the lengths, since it only goes back to the last star.
+func matchesGlob(pattern, text []rune) bool {
+	p, t, star, resume := 0, 0, -1, 0
+	for t < len(text) {
+		switch {
+		case p < len(pattern) && pattern[p] == '*':
+			star, resume, p = p, t, p+1
+		case p < len(pattern) && (pattern[p] == '?' || pattern[p] == text[t]):
+			p, t = p+1, t+1
+		case star >= 0:
+			resume++
+			p, t = star+1, resume
+		default:
+			return false
+		}
+	}
+	return strings.Trim(string(pattern[p:]), "*") == ""
+}
+
+// maxTopicBytes is the length of the longest name that Kafka allows.
+const maxTopicBytes = 249
+
+var notInTopicPart = regexp.MustCompile(`[^A-Za-z0-9_-]`)
+
+// TopicOf returns the topic of a table, PREFIX.table.NAMESPACE.TABLE. If a topic can't have these names, it has similar ones and a
+// hash. So does one with capitals, or with _ in its namespace: Kafka refuses topics that differ only in . and _, and on some file
+// systems those that differ in case.
+func TopicOf(prefix string, name Name) string {
+	namespace, table := notInTopicPart.ReplaceAllString(name.Namespace, "_"), notInTopicPart.ReplaceAllString(name.Table, "_")
+	own := namespace + "." + table
+	topic := prefix + ".table." + own
+
+	isExact := namespace == name.Namespace && table == name.Table && len(topic) <= maxTopicBytes
+	if isExact && own == strings.ToLower(own) && !strings.Contains(namespace, "_") {
+		return topic
+	}
+
+	suffix := "." + name.Hash()
+	return topic[:min(len(topic), maxTopicBytes-len(suffix))] + suffix
+}
+
+// TopicPattern returns a regular expression for the topics of all tables of a source, for topics.regex.
+func TopicPattern(prefix string) string {
+	return regexp.QuoteMeta(prefix+".table.") + ".*"
+}
+
+// Hash returns eight hexadecimal digits that tell the name from similar ones.
+func (n Name) Hash() string {
+	h := fnv.New32a()
+	h.Write([]byte(n.Namespace + "\x00" + n.Table))
+	return fmt.Sprintf("%08x", h.Sum32())
+}
