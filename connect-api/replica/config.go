@@ -17,8 +17,8 @@ const (
 // Config has the settings of a sink that keeps replicas.
 type Config struct {
 	IsEnabled     bool     `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=rows" doc:"Whether the topics are table streams, and the target has a replica of each table. Pipelines set it."`
-	Owner         string   `connect:"replica.owner,default=,group=Replica,importance=low" doc:"Marks the tables that this connector may alter and empty; default: its name."`
-	TargetName    string   `connect:"replica.target,default=,group=Replica,importance=low" doc:"Name by which loads are addressed to this connector; default: its name."`
+	Owner         string   `connect:"replica.owner,default=,group=Replica,importance=low" doc:"Marks the tables that this connector may alter and empty. Each connector that writes into a target needs its own."`
+	TargetName    string   `connect:"replica.target,default=,group=Replica,importance=low" doc:"Name by which loads are addressed to this connector."`
 	Mode          string   `connect:"replica.mode,default=mirror,one_of=mirror|soft_delete|history,group=Replica,importance=low" doc:"Whether a table has the source's rows, also its deleted rows, or all its changes."`
 	SchemaChanges string   `connect:"replica.schema.changes,default=evolve,one_of=evolve|keep_columns|pause,group=Replica,importance=low" doc:"Whether tables follow schema changes, also keep dropped columns, or wait for approval."`
 	Tables        []string `connect:"replica.tables,default=,group=Replica,importance=low" doc:"Patterns of the tables to keep, with * and ?; default: all."`

@@ -61,7 +61,8 @@ type Target interface {
 	// Truncate removes all rows of a table.
 	Truncate(ctx context.Context, s *Step) error
 
-	// Rename gives the table s.From the name of s.Table, which is free, and removes the State of the old name.
+	// Rename gives the table s.From the name of s.Table, which no table has. It removes the State of the old name, and
+	// replaces any that the new name has.
 	Rename(ctx context.Context, s *Step) error
 
 	// Sweep sets the column with RoleDeleted in the rows whose column with RoleGeneration is not generation.
@@ -84,7 +85,7 @@ type Traits struct {
 	HasAtomicWrites bool
 
 	// HasAtomicDDL says the same of Swap, Alter, Truncate and Rename. Otherwise a table needs a load after one of them was
-	// interrupted. Create must then store the State first.
+	// interrupted. Create and Rename must then store the new State first.
 	HasAtomicDDL bool
 
 	BatchBytes int           // bounds the rows of all tables that wait; 0: 16 MiB

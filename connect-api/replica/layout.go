@@ -1,0 +1,180 @@
+package replica
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// layout encodes the rows of a shape.
+type layout struct {
+	*Table
+	shape   *shape
+	fitters []*table.Fitter
+	roles   map[Role]int
+	byID    []int // the indexes of the source's columns, in the order of their ids
+
+	// values has a value for each column, and is the row that is being encoded.
+	values []connectapi.Value
+	hashed []byte
+
+	parts map[string]*Batch // without rows, by the columns that they lack
+}
+
+func (w *writer) newLayout(name Name, s *shape, isStaged bool) (*layout, error) {
+	l := &layout{
+		Table:  &Table{Name: name, Key: s.key(), IsStaged: isStaged},
+		shape:  s,
+		roles:  map[Role]int{},
+		values: make([]connectapi.Value, len(s.Columns)),
+		parts:  map[string]*Batch{},
+	}
+
+	for i, stored := range s.Columns {
+		c := stored.column()
+		_, limits := w.target.ColumnType(Column{ID: c.ID, Name: c.Name, Type: c.Type, Role: c.Role, IsKey: c.IsKey})
+		fitter, err := limits.NewFitter(name.String(), c.Name, c.Type, c.IsKey)
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", c.Name, err)
+		}
+
+		c.Type = table.TypeOf(fitter.Schema)
+		l.Columns, l.fitters, l.roles[c.Role] = append(l.Columns, c), append(l.fitters, fitter), i
+		if stored.isOfSource() {
+			l.byID = append(l.byID, i)
+		}
+	}
+	slices.SortFunc(l.byID, func(a, b int) int { return s.Columns[a].ID - s.Columns[b].ID })
+
+	whole, err := l.part(nil)
+	if err != nil {
+		return nil, err
+	}
+	l.Schema = whole.Schema
+	return l, nil
+}
+
+// part returns an empty batch with all columns but some.
+func (l *layout) part(missing []int) (Batch, error) {
+	const maxParts = 256
+	id := fmt.Sprint(missing)
+	if b := l.parts[id]; b != nil {
+		return *b, nil
+	}
+
+	var b Batch
+	schema := connectapi.NewStruct("")
+	for i, c := range l.Columns {
+		if !slices.Contains(missing, i) {
+			b.Columns = append(b.Columns, c)
+			schema.Field(c.Name, c.Type.Schema)
+		}
+	}
+
+	var err error
+	if b.Schema, err = schema.Build(); err != nil {
+		return b, err
+	}
+	if len(l.parts) >= maxParts {
+		clear(l.parts)
+	}
+	l.parts[id] = &b
+	return b, nil
+}
+
+// allBut returns the indexes of the columns that are neither part of the key nor have one of some roles.
+func (l *layout) allBut(roles ...Role) (indexes []int) {
+	for i, c := range l.Columns {
+		if !c.IsKey && !slices.Contains(roles, c.Role) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+// readRow begins a row with the values of the source's columns.
+func (l *layout) readRow(in *connectapi.Reader) {
+	for i := range l.byID {
+		l.values[i] = in.Value(l.shape.Columns[i].Schema.Schema)
+	}
+	clear(l.values[len(l.byID):])
+}
+
+// readKey begins a row with the values of the source's key.
+func (l *layout) readKey(in *connectapi.Reader) {
+	clear(l.values)
+	for _, i := range l.shape.SourceKey {
+		l.values[i] = in.Value(l.shape.Columns[i].Schema.Schema)
+	}
+}
+
+// set sets the row's column with a role, if there is one.
+func (l *layout) set(role Role, encoded []byte) {
+	if i, exists := l.roles[role]; exists {
+		l.values[i] = connectapi.NewValue(roleSchemas[role], encoded)
+	}
+}
+
+// hash returns the row's value for the column with RoleHash. It stays when a column is renamed, moved, or added with null.
+func (l *layout) hash() []byte {
+	l.hashed = l.hashed[:0]
+	for _, i := range l.byID {
+		if v := l.values[i]; !v.IsNull() {
+			l.hashed = connectapi.AppendBytes(connectapi.AppendInt(l.hashed, int64(l.shape.Columns[i].ID)), v.Encoded())
+		}
+	}
+
+	sum := sha256.Sum256(l.hashed)
+	return hex.AppendEncode(nil, sum[:16])
+}
+
+// appendRow appends the row, and passes on a condition for each value that it replaces.
+func (l *layout) appendRow(dst []byte, replaced func(connectapi.Condition)) ([]byte, error) {
+	for i, fitter := range l.fitters {
+		var conditions []connectapi.Condition
+		var err error
+		if dst, conditions, err = fitter.Append(dst, l.values[i]); err != nil {
+			return dst, fmt.Errorf("column %s: %w", l.Columns[i].Name, err)
+		}
+		for _, c := range conditions {
+			replaced(c)
+		}
+	}
+	return dst, nil
+}
+
+// appendFields appends for each column the field of one of two rows from appendRow. pick returns its index, or none.
+func (l *layout) appendFields(dst []byte, rows [][]byte, pick func(column int) int) []byte {
+	var readers [2]connectapi.Reader
+	for i, row := range rows {
+		readers[i].Reset(row)
+	}
+
+	for column, c := range l.Columns {
+		picked := pick(column)
+		for i, row := range rows {
+			start := readers[i].Offset()
+			if readers[i].Skip(c.Type.Schema); i == picked {
+				dst = append(dst, row[start:readers[i].Offset()]...)
+			}
+		}
+	}
+	return dst
+}
+
+// appendWithout appends a row without some columns.
+func (l *layout) appendWithout(dst, row []byte, missing []int) []byte {
+	return l.appendFields(dst, [][]byte{row}, func(column int) int {
+		if _, isMissing := slices.BinarySearch(missing, column); isMissing {
+			return none
+		}
+		return 0
+	})
+}
+
+// none is the index of no row.
+const none = -1

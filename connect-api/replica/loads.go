@@ -1,0 +1,90 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// beginLoad prepares the table that the blocks of a load go into.
+func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
+	if err := t.awaitApproval(r.Definition); err != nil {
+		return err
+	}
+	if err := t.flushRows(ctx); err != nil {
+		return err
+	}
+	if err := t.checkExistence(ctx); err != nil {
+		return err
+	}
+	if t.state.Mode != Mirror && t.state.Live != nil {
+		if err := t.alter(ctx, r.Definition); err != nil {
+			return err
+		}
+	}
+
+	next := t.state
+	if !next.NeedsLoad || next.IsRejected {
+		next.Cause = r.Reason
+	}
+	next.Generation, next.Position, next.Rows, next.ExpectedRows = r.Generation, r.Position, 0, r.ExpectedRows
+	next.IsLoading, next.MayOverlap, next.NeedsLoad, next.IsRejected = true, false, false, false
+	next.IsDropped, next.MovedTo = false, ""
+
+	switch {
+	case !t.exists:
+		next.Live = t.evolve(nil, r.Definition).next
+		return t.change(ctx, next, nil, t.target.Create)
+	case next.Mode == Mirror || next.Live == nil:
+		next.Staged = t.evolve(next.Live, r.Definition).next
+		return t.change(ctx, next, nil, t.target.Stage)
+	}
+
+	next.MayOverlap = true
+	if t.state = next; next.Mode == History {
+		t.fill(r, t.addTruncation)
+	}
+	return nil
+}
+
+// checkExistence notices if somebody has dropped or created the table.
+func (t *replica) checkExistence(ctx context.Context) error {
+	exists, stored, err := t.target.Inspect(ctx, t.name)
+	switch {
+	case err != nil:
+		return err
+	case exists != t.exists || stored.Revision != t.revision:
+		return fmt.Errorf("%w, or somebody has dropped or created it", ErrConflict)
+	}
+	return nil
+}
+
+// endLoad puts the staging table in the place of the table, or marks the rows that the load has not sent.
+func (t *replica) endLoad(ctx context.Context, r *tablestream.Record) error {
+	if !t.state.IsLoading || r.Generation != t.state.Generation {
+		return nil
+	}
+	if err := t.follow(ctx, r); err != nil {
+		return err
+	}
+	if err := t.flushRows(ctx); err != nil || !t.state.IsLoading {
+		return err
+	}
+
+	before, next := t.state, t.state
+	next.IsLoading, next.HasLoaded, next.Cause = false, true, ""
+	switch {
+	case before.Staged != nil:
+		next.Live, next.Staged = before.Staged, nil
+		if err := t.guard(ctx); err != nil {
+			return err
+		}
+		return t.unlessLoadIsNeeded(t.change(ctx, next, before.Live, t.target.Swap))
+	case next.Mode == SoftDelete && before.MayOverlap:
+		return t.change(ctx, next, nil, func(ctx context.Context, s *Step) error { return t.target.Sweep(ctx, s, next.Generation) })
+	}
+
+	t.state = next
+	return nil
+}

@@ -1,0 +1,154 @@
+package replica
+
+import (
+	"context"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// take takes a record of the table's topic.
+func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) error {
+	s := &t.state
+	isSameTopic := s.Offset != unknownOffset && s.History == origin.History
+	if isSameTopic && origin.Offset < s.Offset {
+		return nil
+	}
+	if !isSameTopic || origin.Offset > s.Offset { // I3
+		s.needLoad("the topic no longer has records that the target lacks")
+		s.History, s.Offset = origin.History, origin.Offset
+	}
+
+	if err := t.apply(ctx, r); err != nil {
+		return err
+	}
+	s.Offset, s.Barrier, t.isDirty = origin.Offset+1, max(s.Barrier, r.Barrier), true
+	return nil
+}
+
+// apply does what a record says. A step that it stores has the offset of the record, so it has no effect when that comes again.
+func (t *replica) apply(ctx context.Context, r *tablestream.Record) error {
+	s := &t.state
+	order := r.Position.Compare(s.Position)
+	switch r.Kind {
+	case tablestream.Changes:
+		return t.takeChanges(ctx, r)
+	case tablestream.Describe:
+		if order >= 0 {
+			return t.follow(ctx, r)
+		}
+	case tablestream.Truncate:
+		if order > 0 {
+			return t.truncate(ctx, r)
+		}
+	case tablestream.Drop:
+		if order > 0 || order == 0 && r.Barrier != 0 {
+			s.Position, s.IsDropped, s.MovedTo = r.Position, true, r.MovedTo
+		}
+	case tablestream.LoadBegin:
+		if r.Generation != s.Generation && t.wants(r) {
+			return t.beginLoad(ctx, r)
+		}
+	case tablestream.Block:
+		return t.takeBlock(ctx, r)
+	case tablestream.LoadEnd:
+		return t.endLoad(ctx, r)
+	case tablestream.Invalid:
+		if order > 0 {
+			s.Position = r.Position
+			s.needLoad(r.Reason)
+		}
+	default:
+		s.needLoad("the source has sent a record of a later release, of the kind " + string(r.Kind))
+	}
+	return nil
+}
+
+// wants reports whether a load is for this table. One that comes during another has taken its place in the source.
+func (t *replica) wants(r *tablestream.Record) bool {
+	s := &t.state
+	return len(r.Targets) == 0 || slices.Contains(r.Targets, t.cfg.TargetName) || s.NeedsLoad || s.IsLoading || s.IsDropped
+}
+
+func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record) error {
+	last := t.state.Position
+	for c, err := range r.All() {
+		if err != nil {
+			t.giveUpRows(err)
+			return nil
+		}
+		last = c.Position
+	}
+	if last.Compare(t.state.Position) <= 0 {
+		return nil // its definition may be outdated
+	}
+
+	if t.state.Mode != History && t.buffer != nil && len(t.buffer.loaded) > 0 { // a change may name one of those rows
+		if err := t.flush(ctx); err != nil {
+			return err
+		}
+	}
+	if err := t.follow(ctx, r); err != nil {
+		return err
+	}
+	if t.state.isFollowing() {
+		t.fill(r, t.addChanges)
+	}
+	t.state.Position = last
+	return nil
+}
+
+func (t *replica) takeBlock(ctx context.Context, r *tablestream.Record) error {
+	if !t.state.IsLoading || r.Generation != t.state.Generation {
+		return nil
+	}
+
+	if r.MayOverlap && t.state.Mode != History && t.buffer != nil && len(t.buffer.loaded) > 0 {
+		if err := t.flush(ctx); err != nil {
+			return err
+		}
+	}
+	if err := t.follow(ctx, r); err != nil {
+		return err
+	}
+	if t.state.IsLoading {
+		t.fill(r, t.addBlock)
+	}
+	return nil
+}
+
+func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
+	if err := t.follow(ctx, r); err != nil {
+		return err
+	}
+	if err := t.flushRows(ctx); err != nil {
+		return err
+	}
+	if t.state.IsLoading {
+		t.state.needLoad("the table was truncated during its load")
+	}
+
+	next := t.state
+	next.Position = r.Position
+	switch {
+	case !next.isFollowing():
+		t.state = next
+	case next.Mode == History:
+		t.state = next
+		t.fill(r, t.addTruncation)
+	case next.Mode == SoftDelete:
+		return t.change(ctx, next, nil, func(ctx context.Context, s *Step) error { return t.target.Sweep(ctx, s, 0) })
+	default:
+		if err := t.guard(ctx); err != nil {
+			return err
+		}
+		return t.unlessLoadIsNeeded(t.change(ctx, next, nil, t.target.Truncate))
+	}
+	return nil
+}
+
+func (t *replica) addTruncation(r *tablestream.Record) error {
+	clear(t.layout.values)
+	return t.addEvent(truncated, r.Millis, nil)
+}

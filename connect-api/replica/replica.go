@@ -1,0 +1,286 @@
+package replica
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// replica is what a task knows about one table. After an error that is not one of the connection it is discarded, and made
+// again from the stored state and the topic. After the others, each method can be called again.
+type replica struct {
+	*writer
+	name   Name
+	exists bool // the target has a table of that name
+
+	state    state // after all records so far
+	stored   state // as the target has it, or would if the table were ours
+	revision int64
+	isDirty  bool // state differs from stored
+
+	layout  *layout                 // of state.current(); nil if there is none
+	fitted  *tablestream.Definition // the last that the layout was found to be for
+	buffer  *buffer                 // nil: no row waits
+	counted int                     // of the buffer's size, in the writer's bufferedBytes
+	due     time.Time               // when it is to be stored; zero if it is not dirty
+	oldest  time.Time               // of the changes in the buffer
+	lag     time.Duration           // at the last commit
+}
+
+// open finds the table for a topic, or a free name for it (I2).
+func (w *writer) open(ctx context.Context, topic string, source tablestream.Name) (*replica, error) {
+	var first *replica
+	var obstacle error
+	for _, name := range w.names.tableNames(source) {
+		t, err := w.inspect(ctx, name)
+		switch s := &t.state; {
+		case err != nil:
+			return nil, err
+		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic == topic && t.exists:
+			return t, t.resume()
+		case first != nil || obstacle != nil:
+		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic != topic: // another of our tables has the name
+		case !t.exists || matchesAny(w.cfg.Adopted, source) && !slices.Contains(s.FormerOwners, w.cfg.Owner):
+			first = t
+		default:
+			obstacle = t.notOurs()
+		}
+	}
+
+	switch {
+	case obstacle != nil:
+		return nil, obstacle
+	case first == nil:
+		return nil, &BlockedError{Err: errors.New("other tables have all names that it can get. Give it another with \"to\" in its rule")}
+	}
+	first.begin(topic)
+	return first, nil
+}
+
+func matchesAny(patterns []string, name tablestream.Name) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return tablestream.Matches(pattern, name) })
+}
+
+// inspect returns a table with its stored state, whoever owns it.
+func (w *writer) inspect(ctx context.Context, name Name) (*replica, error) {
+	exists, stored, err := w.target.Inspect(ctx, name)
+	t := &replica{writer: w, name: name, exists: exists, revision: stored.Revision}
+	if err == nil && stored.Revision != 0 {
+		if t.state, err = decodeState(stored.Data); !exists {
+			err = nil
+		}
+	}
+	return t, err
+}
+
+func (t *replica) notOurs() error {
+	who := "was not made by a pipeline"
+	if t.state.Version != 0 {
+		who = fmt.Sprintf("belongs to another pipeline or target (%.200s)", t.state.Owner)
+	}
+	return &BlockedError{Err: fmt.Errorf("the target has a table %s that %s. Drop or rename it, or name it in the target's "+
+		"\"adopt\" (replica.adopt) to have its rows replaced", t.name, who)}
+}
+
+// resume goes on with a table that is ours.
+func (t *replica) resume() error {
+	if t.state.Mode != t.cfg.Mode {
+		return &BlockedError{Err: fmt.Errorf("it has the mode %s, which can't become %s. Set the mode back, or drop the table",
+			t.state.Mode, t.cfg.Mode)}
+	}
+	t.stored = t.state
+	return t.useShape()
+}
+
+// begin makes the state that of a table which has yet to be created or adopted.
+func (t *replica) begin(topic string) {
+	former := t.state
+	t.state = state{Version: stateVersion, Owner: t.cfg.Owner, Mode: t.cfg.Mode, Topic: topic, Offset: unknownOffset}
+	t.state.needLoad("")
+	if t.exists && former.Version != 0 {
+		t.state.FormerOwners = append(former.FormerOwners, former.Owner)
+	}
+	t.stored, t.layout, t.fitted = t.state, nil, nil
+}
+
+// unknownOffset is that of a table of which no record was read.
+const unknownOffset = -1
+
+// useShape makes the layout that of the state.
+func (t *replica) useShape() (err error) {
+	s := t.state.current()
+	if s != nil && (t.layout == nil || t.layout.shape != s || t.layout.Name != t.name || t.layout.IsStaged != (t.state.Staged != nil)) {
+		t.fitted = nil
+		t.layout, err = t.newLayout(t.name, s, t.state.Staged != nil)
+	}
+	return err
+}
+
+// store runs a step that stores a state.
+func (t *replica) store(ctx context.Context, s state, step Step, run func(context.Context, *Step) error) error {
+	const slowAfter = 3 * time.Second
+	defer t.task.Meter.IfSlow(slowAfter, func() string { return "the target to write table " + step.Table.Name.String() })()
+
+	data, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	step.State = State{Revision: t.revision + 1, Data: data}
+	if err := run(ctx, &step); err != nil {
+		return err
+	}
+
+	t.stored, t.revision = s, t.revision+1
+	t.noteStatusChange()
+	return nil
+}
+
+func (t *replica) write(ctx context.Context, s state, batches []*Batch) error {
+	return t.store(ctx, s, Step{Table: t.layout.Table}, func(ctx context.Context, step *Step) error {
+		return t.target.Write(ctx, step, batches)
+	})
+}
+
+// change runs a step after which the table has the state next. Its buffer must be empty. from is the table's shape before, or nil.
+func (t *replica) change(ctx context.Context, next state, from *shape, run func(context.Context, *Step) error) error {
+	to, err := t.newLayout(t.name, next.current(), next.Staged != nil)
+	if err != nil {
+		return err
+	}
+	step := Step{Table: to.Table}
+	if from != nil {
+		l, err := t.newLayout(t.name, from, false)
+		if err != nil {
+			return err
+		}
+		step.From = l.Table
+	}
+
+	if err := t.store(ctx, next, step, run); err != nil {
+		return err
+	}
+	t.state, t.exists, t.layout, t.fitted = next, true, to, nil
+	return nil
+}
+
+// guard makes sure that the table is loaded again if the next step is interrupted (I1).
+func (t *replica) guard(ctx context.Context) error {
+	if t.names.traits.HasAtomicDDL {
+		return nil
+	}
+
+	guarded := t.state
+	guarded.needLoad("a change of the target's table was interrupted")
+	if err := t.write(ctx, guarded, nil); err != nil {
+		return err
+	}
+	t.state = guarded
+	return nil
+}
+
+// flush stores the buffer and the state.
+func (t *replica) flush(ctx context.Context) error {
+	err := t.writeBuffer(ctx)
+	if table.IsRejection(err) || errors.Is(err, ErrNeedsLoad) {
+		t.giveUpRows(err)
+		err = t.writeBuffer(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
+	if t.buffer != nil {
+		t.lag = max(time.Since(t.oldest), 0)
+	}
+	t.dropBuffer()
+	t.isDirty, t.due = false, time.Time{}
+	return nil
+}
+
+// flushRows stores the buffer, if it has rows.
+func (t *replica) flushRows(ctx context.Context) error {
+	if t.buffer == nil {
+		return nil
+	}
+	return t.flush(ctx)
+}
+
+func (t *replica) writeBuffer(ctx context.Context) error {
+	switch {
+	case t.layout == nil: // there is nowhere to store a state, and nothing that it would describe
+		t.stored = t.state
+		t.noteStatusChange()
+		return nil
+	case t.buffer == nil:
+		return t.write(ctx, t.state, nil)
+	}
+
+	if err := t.findRows(ctx); err != nil {
+		return err
+	}
+	if t.buffer.deletesRows && !t.names.traits.HasAtomicWrites { // a second attempt would delete other equal rows
+		guarded := t.stored
+		guarded.needLoad("a write of the target's table was interrupted")
+		if err := t.write(ctx, guarded, nil); err != nil {
+			return err
+		}
+	}
+
+	batches, err := t.buffer.batches()
+	if err != nil {
+		return err
+	}
+	if err := t.write(ctx, t.state, batches); err != nil {
+		return err
+	}
+	for _, b := range batches {
+		metric := rowsMetric
+		if b.Op == Delete {
+			metric = deletesMetric
+		}
+		t.task.Meter.Add(t.name.String(), metric, int64(len(b.Rows)))
+	}
+	return nil
+}
+
+// giveUpRows discards rows that can't be written. Only a load can get past them, after the user has corrected the source or the target.
+func (t *replica) giveUpRows(cause error) {
+	t.dropBuffer()
+	t.state.NeedsLoad = false
+	t.state.needLoad(fmt.Sprintf("%.1000s", cause))
+	t.state.IsRejected = !errors.Is(cause, ErrNeedsLoad) || t.state.Mode != Mirror
+}
+
+func (t *replica) dropBuffer() {
+	t.bufferedBytes -= t.counted
+	t.buffer, t.counted = nil, 0
+}
+
+// fill adds the rows of a record to the buffer.
+func (t *replica) fill(r *tablestream.Record, add func(*tablestream.Record) error) {
+	if t.buffer == nil {
+		t.buffer, t.oldest = newBuffer(t.layout), r.Time()
+	}
+	if err := add(r); err != nil {
+		t.giveUpRows(err)
+		return
+	}
+
+	size := t.buffer.size()
+	t.bufferedBytes, t.counted = t.bufferedBytes+size-t.counted, size
+}
+
+func (t *replica) countReplaced(c connectapi.Condition) {
+	key := conditionKey{c.Code, c.Subject}
+	if t.replaced[key] == nil {
+		t.replaced[key] = &c
+	}
+	t.replaced[key].Count++
+}

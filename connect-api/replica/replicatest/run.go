@@ -1,0 +1,134 @@
+package replicatest
+
+import (
+	"fmt"
+	"math/big"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+)
+
+// Row is a row as a client reads it, by the names of its columns in the target. A null has no entry. Numbers have digits and may
+// have a point, and a boolean is true, false, 1 or 0. Of the columns that replicas add, it needs _row_id, _op, _deleted and
+// _unavailable, by these names.
+type Row map[string]string
+
+// System is a target under test.
+type System struct {
+	// Open returns a new connection to the same target. The task closes it.
+	Open func(t *testing.T) replica.Target
+
+	// Read returns the rows of a table, by the name in its status.
+	Read func(t *testing.T, table string) []Row
+
+	Mode  string // see replica.Config; empty: mirror
+	Steps int    // changes of the source; 0: 150
+}
+
+// Run runs the model with a seed. Its tables have names that tell the seed and the mode, so runs can share a target.
+func Run(t *testing.T, seed uint64, system System) {
+	t.Helper()
+	if system.Mode == "" {
+		system.Mode = replica.Mirror
+	}
+	if system.Steps == 0 {
+		system.Steps = 150
+	}
+
+	random := rand.New(rand.NewPCG(seed, 0))
+	src := newSource(t, random, fmt.Sprintf("%c%d", system.Mode[0], seed))
+	w := &worker{t: t, random: random, system: system, source: src, committed: connectapi.Offsets{}}
+	w.open()
+	defer func() { w.close() }()
+
+	for step := range system.Steps {
+		src.step()
+		w.hasFaults = true
+		w.step()
+		if step%50 == 49 || step == system.Steps-1 {
+			w.hasFaults = false
+			w.settle()
+			w.compare()
+		}
+	}
+}
+
+// compare fails the test unless each table has the rows of the source.
+func (w *worker) compare() {
+	w.t.Helper()
+	for _, table := range w.source.tables {
+		name := w.statusOf(table.topic()).Table
+		rows := w.system.Read(w.t, name)
+		if w.system.Mode == replica.History {
+			rows = fold(rows, table.keyNames(), table.names())
+		}
+
+		var got, want []string
+		for _, row := range rows {
+			if row["_deleted"] != "true" && row["_deleted"] != "1" {
+				got = append(got, textOf(row, table.names(), w.system.Mode == replica.Mirror))
+			}
+		}
+		for _, row := range table.rows {
+			want = append(want, textOf(table.read(row), table.names(), true))
+		}
+
+		slices.Sort(got)
+		if slices.Sort(want); !slices.Equal(got, want) {
+			w.t.Fatalf("table %s has\n%s\nand its source\n%s\nafter\n%s", name, strings.Join(got, "\n"), strings.Join(want, "\n"),
+				strings.Join(w.source.story, "\n"))
+		}
+	}
+}
+
+// textOf returns some columns of a row. With all, it also has those others that replicas don't add.
+func textOf(row Row, columns []string, all bool) string {
+	var parts []string
+	for name, value := range row {
+		if !slices.Contains(columns, name) && (!all || !strings.HasPrefix(name, "c")) {
+			continue
+		}
+		if number, isNumber := new(big.Rat).SetString(value); isNumber {
+			value = number.RatString()
+		}
+		parts = append(parts, name+"="+strconv.Quote(value))
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, " ")
+}
+
+// fold returns the rows that a history leaves.
+func fold(history []Row, key, columns []string) (rows []Row) {
+	idOf := func(row Row) int { id, _ := strconv.Atoi(row["_row_id"]); return id }
+	slices.SortFunc(history, func(a, b Row) int { return idOf(a) - idOf(b) })
+	identity := key
+	if len(key) == 0 {
+		identity = columns
+	}
+
+	for _, event := range history {
+		at := slices.IndexFunc(rows, func(row Row) bool { return textOf(row, identity, false) == textOf(event, identity, false) })
+		switch op := event["_op"]; {
+		case op == "t":
+			rows = nil
+		case op == "d" && at >= 0:
+			rows = slices.Delete(rows, at, at+1)
+		case op == "d":
+		case at >= 0 && len(key) > 0:
+			for name, value := range rows[at] {
+				if _, isSet := event[name]; !isSet && event["_unavailable"] != "" && !slices.Contains(key, name) {
+					event[name] = value
+				}
+			}
+			rows[at] = event
+		default:
+			rows = append(rows, event)
+		}
+	}
+	return rows
+}

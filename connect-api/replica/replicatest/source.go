@@ -1,0 +1,347 @@
+package replicatest
+
+import (
+	"fmt"
+	"maps"
+	"math/big"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// source is a database with its connector.
+type source struct {
+	t      *testing.T
+	random *rand.Rand
+	prefix string
+	story  []string
+
+	tables   []*sourceTable
+	topics   map[string][][]byte
+	recent   []sent // the records of the log since the last offset, which a kill repeats
+	position uint64
+	counter  int // for names, ids, epochs and generations
+}
+
+type sent struct {
+	topic string
+	value []byte
+}
+
+// The types of columns.
+const (
+	smallInt = iota
+	bigInt
+	text
+	money
+	finerMoney
+)
+
+type sourceColumn struct {
+	id, name     string
+	typ          int
+	isBackfilled bool
+}
+
+type sourceRow map[string]int64 // by the ids of columns; a null has no entry
+
+type sourceTable struct {
+	name, formerName tablestream.Name
+	epoch            string
+	columns          []sourceColumn // with hasKey, the first is the key
+	hasKey           bool
+	rows             []sourceRow
+}
+
+func newSource(t *testing.T, random *rand.Rand, prefix string) *source {
+	s := &source{t: t, random: random, prefix: prefix, topics: map[string][][]byte{}, position: 1}
+	for i := range 3 {
+		table := &sourceTable{name: s.newName(), epoch: s.unique(""), hasKey: i < 2}
+		table.columns = []sourceColumn{s.newColumn(smallInt), s.newColumn(text), s.newColumn(money)}
+		for range random.IntN(6) {
+			if row := s.newRow(table); table.indexOfKey(row) < 0 {
+				table.rows = append(table.rows, row)
+			}
+		}
+		s.tables = append(s.tables, table)
+		s.load(table, nil)
+	}
+	return s
+}
+
+func (s *source) unique(prefix string) string {
+	s.counter++
+	return prefix + strconv.Itoa(s.counter)
+}
+
+func (s *source) newName() tablestream.Name {
+	return tablestream.Name{Namespace: "model", Table: s.unique(s.prefix + "_t")}
+}
+
+func (s *source) newColumn(typ int) sourceColumn {
+	return sourceColumn{id: s.unique(""), name: s.unique("c"), typ: typ}
+}
+
+func (s *source) newRow(t *sourceTable) sourceRow {
+	row := sourceRow{}
+	for i, c := range t.columns {
+		switch {
+		case i == 0 && t.hasKey:
+			row[c.id] = s.random.Int64N(12)
+		case s.random.IntN(4) > 0:
+			row[c.id] = s.random.Int64N(3) - 1 // so that equal rows occur
+		}
+	}
+	return row
+}
+
+func (t *sourceTable) topic() string { return tablestream.TopicOf("model", t.name) }
+
+func (t *sourceTable) names() (names []string) {
+	for _, c := range t.columns {
+		names = append(names, c.name)
+	}
+	return names
+}
+
+func (t *sourceTable) keyNames() []string {
+	if t.hasKey {
+		return t.names()[:1]
+	}
+	return nil
+}
+
+func (t *sourceTable) indexOfKey(row sourceRow) int {
+	id := t.columns[0].id
+	return slices.IndexFunc(t.rows, func(other sourceRow) bool { return t.hasKey && other[id] == row[id] })
+}
+
+var texts = []string{"", "it's \"é\"\t\\", "Text"}
+
+// read returns a row as a client shows it.
+func (t *sourceTable) read(row sourceRow) Row {
+	read := Row{}
+	for _, c := range t.columns {
+		switch n, isSet := row[c.id]; {
+		case !isSet:
+		case c.typ == text:
+			read[c.name] = texts[(n+3)%3]
+		case c.typ >= money:
+			read[c.name] = big.NewRat(n*125, 100).FloatString(2)
+		default:
+			read[c.name] = strconv.FormatInt(n, 10)
+		}
+	}
+	return read
+}
+
+func (c sourceColumn) schema() *connectapi.Schema {
+	decimal := func(precision, scale string) *connectapi.Builder {
+		return connectapi.NewSchema(connectapi.TypeBytes).Name(connectapi.DecimalName).Version(1).
+			Parameter("scale", scale).Parameter("connect.decimal.precision", precision)
+	}
+	return []*connectapi.Builder{
+		smallInt:   connectapi.NewSchema(connectapi.TypeInt32),
+		bigInt:     connectapi.NewSchema(connectapi.TypeInt64),
+		text:       connectapi.NewSchema(connectapi.TypeString),
+		money:      decimal("8", "2"),
+		finerMoney: decimal("12", "3"),
+	}[c.typ].Optional().MustBuild()
+}
+
+// encode returns some first columns of a row.
+func (s *source) encode(columns []sourceColumn, row sourceRow) (encoded []byte) {
+	for _, c := range columns {
+		var value any
+		switch n, isSet := row[c.id]; {
+		case !isSet:
+		case c.typ == text:
+			value = texts[(n+3)%3]
+		case c.typ == money:
+			value = connectapi.Decimal{Unscaled: big.NewInt(n * 125), Scale: 2}
+		case c.typ == finerMoney:
+			value = connectapi.Decimal{Unscaled: big.NewInt(n * 1250), Scale: 3}
+		default:
+			value = n
+		}
+
+		v, err := connectapi.Encode(c.schema(), value)
+		must(s.t, err)
+		encoded, err = connectapi.AppendNested(encoded, v)
+		must(s.t, err)
+	}
+	return encoded
+}
+
+// send appends a record to a table's topic.
+func (s *source) send(t *sourceTable, h tablestream.Header, data []byte) {
+	d := &tablestream.Definition{Name: t.name, Epoch: t.epoch, FormerName: t.formerName}
+	if t.formerName.Table != "" {
+		d.FormerTopic = tablestream.TopicOf("model", t.formerName)
+	}
+	if t.hasKey {
+		d.Key = []int{0}
+	}
+	for _, c := range t.columns {
+		column := tablestream.Column{ID: c.id, Name: c.name, Schema: tablestream.Schema{Schema: c.schema()}, IsBackfilled: c.isBackfilled}
+		d.Columns = append(d.Columns, column)
+	}
+	must(s.t, d.Seal())
+
+	h.Position, h.Millis = tablestream.Position{0, s.position}, 1_700_000_000_000
+	value := (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil)
+	s.topics[t.topic()] = append(s.topics[t.topic()], value)
+	if h.Generation == 0 && h.Barrier == 0 {
+		s.recent = append(s.recent, sent{t.topic(), value})
+	}
+}
+
+// announce sends a record for a statement.
+func (s *source) announce(t *sourceTable, h tablestream.Header, format string, args ...any) {
+	s.position++
+	s.story = append(s.story, t.name.Table+": "+fmt.Sprintf(format, args...))
+	s.send(t, h, nil)
+}
+
+// load sends all rows of a table. It may be interrupted by changes, and then repeats a row.
+func (s *source) load(t *sourceTable, targets []string) {
+	s.counter++
+	h := tablestream.Header{Kind: tablestream.LoadBegin, Generation: int64(s.counter), Targets: targets}
+	s.story = append(s.story, fmt.Sprintf("%s: load for %v", t.name.Table, targets))
+	s.send(t, h, nil)
+
+	h.Kind = tablestream.Block
+	if len(t.rows) > 0 && s.random.IntN(3) == 0 {
+		s.send(t, h, s.encode(t.columns, t.rows[0]))
+		s.changeRows(t)
+		if !t.hasKey {
+			s.load(t, targets)
+			return
+		}
+		h.MayOverlap = true
+	}
+	for rows := range slices.Chunk(t.rows, 3) {
+		var data []byte
+		for _, row := range rows {
+			data = append(data, s.encode(t.columns, row)...)
+		}
+		s.send(t, h, data)
+	}
+
+	h.Kind = tablestream.LoadEnd
+	s.send(t, h, nil)
+}
+
+func (s *source) step() {
+	t := s.tables[s.random.IntN(len(s.tables))]
+	switch n := s.random.IntN(100); {
+	case n < 70:
+		s.changeRows(t)
+	case n < 85:
+		s.alter(t)
+	case n < 87:
+		t.rows = nil
+		s.announce(t, tablestream.Header{Kind: tablestream.Truncate}, "truncate")
+	case n < 89:
+		t.rows = t.rows[len(t.rows)/2:]
+		s.announce(t, tablestream.Header{Kind: tablestream.Invalid, Reason: "a partition was dropped"}, "drop a partition")
+	case n < 91:
+		s.load(t, []string{"other", targetName}[:1+s.random.IntN(2)])
+	case n < 92:
+		name := s.newName()
+		s.announce(t, tablestream.Header{Kind: tablestream.Drop, MovedTo: tablestream.TopicOf("model", name)}, "rename to %s", name)
+		t.name, t.formerName = name, t.name
+		s.send(t, tablestream.Header{Kind: tablestream.Describe}, nil)
+	case n < 96:
+		s.story = append(s.story, fmt.Sprintf("the source repeats %d records", len(s.recent)))
+		for _, r := range s.recent {
+			s.topics[r.topic] = append(s.topics[r.topic], r.value)
+		}
+	default:
+		s.recent = nil
+	}
+}
+
+func (s *source) changeRows(t *sourceTable) {
+	var data []byte
+	add := func(op tablestream.Op, columns []sourceColumn, row sourceRow, unavailable ...int) {
+		s.position++
+		c := tablestream.Change{Op: op, Position: tablestream.Position{0, s.position}, Row: s.encode(columns, row), Unavailable: unavailable}
+		data = tablestream.AppendChange(data, &c)
+		s.story = append(s.story, fmt.Sprintf("%s: %c %v without %v", t.name.Table, op, t.read(row), unavailable))
+	}
+
+	for range 1 + s.random.IntN(4) {
+		row := s.newRow(t)
+		switch at := t.indexOfKey(row); {
+		case len(t.rows) > 0 && s.random.IntN(3) == 0:
+			at, identity := s.random.IntN(len(t.rows)), t.columns
+			if t.hasKey {
+				identity = identity[:1]
+			}
+			add(tablestream.Delete, identity, t.rows[at])
+			t.rows = slices.Delete(t.rows, at, at+1)
+		case at < 0:
+			add(tablestream.Insert, t.columns, row)
+			t.rows = append(t.rows, row)
+		case s.random.IntN(3) == 0 && len(t.columns) > 1: // the values that it does not set stay
+			var unavailable []int
+			for i, c := range t.columns {
+				if _, isSet := row[c.id]; !isSet {
+					unavailable = append(unavailable, i)
+				}
+			}
+			add(tablestream.Update, t.columns, row, unavailable...)
+			maps.Copy(t.rows[at], row)
+		default:
+			add(tablestream.Update, t.columns, row)
+			t.rows[at] = row
+		}
+	}
+	s.send(t, tablestream.Header{Kind: tablestream.Changes}, data)
+}
+
+func (s *source) alter(t *sourceTable) {
+	at := s.random.IntN(len(t.columns))
+	c, last := &t.columns[at], &t.columns[len(t.columns)-1]
+	var what string
+	switch n := s.random.IntN(9); {
+	case n < 2 && len(t.columns) < 7:
+		added := s.newColumn(s.random.IntN(finerMoney))
+		if added.isBackfilled = n == 0; added.isBackfilled {
+			for _, row := range t.rows {
+				row[added.id] = 1
+			}
+		}
+		t.columns, what = append(t.columns, added), "add"
+	case n == 2 && at > 0:
+		t.columns, what = slices.Delete(t.columns, at, at+1), "drop"
+	case n == 3:
+		c.name, last.name, what = last.name, c.name, "swap names"
+	case n == 4 && (c.typ == smallInt || c.typ == money):
+		c.typ, what = c.typ+1, "widen"
+	case n == 5 && at > 0:
+		c.typ, what = (c.typ+2)%finerMoney, "convert"
+	case n == 6 && at > 0:
+		for _, row := range t.rows {
+			row[c.id] = 0
+		}
+		t.epoch, what = s.unique(""), "rewrite"
+	case n == 7 && t.hasKey && s.random.IntN(3) == 0:
+		t.hasKey, what = false, "drop the key"
+	default:
+		c.name, what = s.unique("c"), "rename"
+	}
+	s.announce(t, tablestream.Header{Kind: tablestream.Describe}, "%s: %v", what, t.columns)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,216 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// truncated is the value of the column with RoleOp after which all earlier rows are gone.
+const truncated tablestream.Op = 't'
+
+// addBlock adds the rows of a load to a table's buffer. An error means that they are malformed, or can't be written.
+func (t *replica) addBlock(r *tablestream.Record) error {
+	l := t.layout
+	mayOverlap := (r.MayOverlap || t.state.MayOverlap) && len(l.shape.SourceKey) > 0
+	for in := connectapi.NewReader(r.Data); in.Len() > 0; t.state.Rows++ {
+		if l.readRow(&in); in.Err() != nil {
+			return in.Err()
+		}
+
+		var err error
+		switch {
+		case t.state.Mode == History:
+			err = t.addEvent(tablestream.Read, r.Millis, nil)
+		case mayOverlap:
+			err = t.add(Upsert, nil)
+		default:
+			t.identify()
+			err = t.addNew()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addChanges adds the changes of a record that the table does not have yet. Its errors are those of addBlock.
+func (t *replica) addChanges(r *tablestream.Record) error {
+	for c, err := range r.All() {
+		if err != nil {
+			return err
+		}
+		if c.Position.Compare(t.state.Position) <= 0 {
+			continue
+		}
+
+		t.state.Position, t.state.MayOverlap = c.Position, true
+		if err := t.addChange(c, r.Millis); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *replica) addChange(c *tablestream.Change, millis int64) error {
+	l, in := t.layout, connectapi.NewReader(c.Row)
+	hasKey, isDelete := len(l.shape.SourceKey) > 0, c.Op == tablestream.Delete
+	if hasKey && isDelete {
+		l.readKey(&in)
+	} else {
+		l.readRow(&in)
+	}
+	if in.Err() != nil {
+		return in.Err()
+	}
+	for _, column := range c.Unavailable {
+		l.values[column] = connectapi.Value{}
+	}
+
+	switch {
+	case t.state.Mode == History:
+		return t.addEvent(c.Op, millis, c.Unavailable)
+	case hasKey && isDelete:
+		return t.addDelete()
+	case isDelete:
+		return t.deleteEqualRow()
+	case !hasKey:
+		hash := string(t.identify())
+		t.buffer.inserted[hash] = append(t.buffer.inserted[hash], t.state.LastID)
+		return t.add(Append, nil)
+	case len(c.Unavailable) > 0:
+		return t.add(Patch, slices.Clone(c.Unavailable))
+	}
+	return t.add(Upsert, nil)
+}
+
+// identify gives the present row an id and a hash, if its table has no key. It returns the hash.
+func (t *replica) identify() (hash []byte) {
+	if len(t.layout.shape.SourceKey) > 0 {
+		return nil
+	}
+
+	t.state.LastID++
+	hash = t.layout.hash()
+	t.layout.set(RoleID, connectapi.AppendInt(nil, t.state.LastID))
+	t.layout.set(RoleHash, hash)
+	return hash
+}
+
+// encode appends the present row to the buffer's data.
+func (t *replica) encode(isDeleted bool) (err error) {
+	l := t.layout
+	if t.state.Mode == SoftDelete {
+		l.set(RoleDeleted, connectapi.AppendBool(nil, isDeleted))
+		l.set(RoleGeneration, connectapi.AppendInt(nil, t.state.Generation))
+	}
+	t.buffer.data, err = l.appendRow(t.buffer.data, t.countReplaced)
+	return err
+}
+
+func (t *replica) add(op Op, missing []int) error {
+	from := len(t.buffer.data)
+	err := t.encode(false)
+	if err == nil {
+		t.buffer.add(op, from, missing)
+	}
+	return err
+}
+
+// addNew adds the present row as one whose key is new, and that no change in the buffer will name.
+func (t *replica) addNew() error {
+	if len(t.buffer.entries) > 0 {
+		return t.add(Append, nil)
+	}
+
+	err := t.encode(false)
+	if err == nil {
+		t.buffer.addLoaded()
+	}
+	return err
+}
+
+// addDelete deletes the row with the key of the present one, or marks it.
+func (t *replica) addDelete() error {
+	from := len(t.buffer.data)
+	switch err := t.encode(true); {
+	case err != nil:
+		return err
+	case t.state.Mode == SoftDelete:
+		t.buffer.add(Patch, from, t.layout.allBut(RoleDeleted, RoleGeneration))
+	default:
+		t.buffer.add(Delete, from, nil)
+	}
+	return nil
+}
+
+// addEvent adds the present row to a history.
+func (t *replica) addEvent(op tablestream.Op, millis int64, unavailable []int) error {
+	l := t.layout
+	t.state.LastID++
+	l.set(RoleID, connectapi.AppendInt(nil, t.state.LastID))
+	l.set(RoleOp, []byte{byte(op)})
+	l.set(RoleTime, connectapi.AppendInt(nil, millis))
+
+	if len(unavailable) > 0 {
+		var names []string
+		for _, column := range unavailable {
+			names = append(names, l.Columns[column].Name)
+		}
+		l.set(RoleUnavailable, []byte(strings.Join(names, ",")))
+	}
+	return t.addNew()
+}
+
+// deleteEqualRow deletes one of the rows that equal the present one. If the buffer has none, findRows looks for it later.
+func (t *replica) deleteEqualRow() error {
+	b, hash := t.buffer, string(t.layout.hash())
+	b.deletesRows = true
+
+	ids := b.inserted[hash]
+	if len(ids) == 0 {
+		b.unfound[hash]++
+		return nil
+	}
+	b.inserted[hash] = ids[:len(ids)-1]
+	return t.deleteByID(ids[len(ids)-1])
+}
+
+func (t *replica) deleteByID(id int64) error {
+	clear(t.layout.values)
+	t.layout.set(RoleID, connectapi.AppendInt(nil, id))
+	return t.addDelete()
+}
+
+// findRows deletes the older rows that the buffer only knows by their hashes.
+func (t *replica) findRows(ctx context.Context) error {
+	b := t.buffer
+	if len(b.unfound) == 0 {
+		return nil
+	}
+	found, err := t.target.Find(ctx, t.layout.Table, maps.Clone(b.unfound))
+	if err != nil {
+		return fmt.Errorf("finding the rows to delete: %w", err)
+	}
+
+	for hash, count := range b.unfound {
+		// A target without atomic writes may have rows of this buffer from an earlier attempt.
+		ids := slices.DeleteFunc(found[hash], func(id int64) bool { return id > t.stored.LastID })
+		if len(ids) < count {
+			t.state.needLoad("the source has deleted a row that the target does not have")
+		}
+		for _, id := range ids[:min(count, len(ids))] {
+			if err := t.deleteByID(id); err != nil {
+				return err
+			}
+		}
+	}
+	clear(b.unfound)
+	return nil
+}

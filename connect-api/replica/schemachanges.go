@@ -1,0 +1,200 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// follow brings the table to the definition of a record that is no repeat, or makes it wait for a load.
+func (t *replica) follow(ctx context.Context, r *tablestream.Record) error {
+	d := r.Definition
+	if t.state.IsDropped {
+		t.state.IsDropped, t.state.MovedTo = false, ""
+		t.state.needLoad("the source has a table of this name again")
+	}
+	if !t.state.isFollowing() || t.fitted == d {
+		return nil
+	}
+
+	if !t.state.current().isFor(d) {
+		if err := t.awaitApproval(d); err != nil {
+			return err
+		}
+		if err := t.flushRows(ctx); err != nil {
+			return err
+		}
+		if t.state.IsLoading {
+			t.state.needLoad("the table was altered during its load")
+		}
+		if !t.state.isFollowing() {
+			return nil
+		}
+		if err := t.alter(ctx, d); err != nil || !t.state.isFollowing() {
+			return err
+		}
+	}
+
+	t.fitted = d
+	return nil
+}
+
+// approvalError is the obstacle of a table that waits for a user to approve a schema change.
+type approvalError struct{ approval string }
+
+func (e approvalError) Error() string {
+	return "the source has changed its columns, and schema changes need approval. Resume the table to accept that (" + e.approval + ")"
+}
+
+// awaitApproval returns an error if a definition is a schema change that a user has to approve first.
+func (t *replica) awaitApproval(d *tablestream.Definition) error {
+	if t.cfg.SchemaChanges != Pause || t.state.Live == nil || t.state.Live.hasColumnsOf(d) {
+		return nil
+	}
+
+	approval := approvalOf(d)
+	if slices.Contains(t.cfg.Approved, approval) {
+		return nil
+	}
+	settings := map[string]string{"replica.approved": strings.Join(append(slices.Clone(t.cfg.Approved), approval), ",")}
+	return &BlockedError{Err: approvalError{approval}, Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings}}
+}
+
+// alter gives the table the columns of a definition. If that is not possible, a mirror waits for a load, and any other table
+// is put aside with its past rows. The buffer must be empty.
+func (t *replica) alter(ctx context.Context, d *tablestream.Definition) error {
+	old := t.state.Live
+	if old.isFor(d) {
+		return nil
+	}
+
+	e, next := t.evolve(old, d), t.state
+	if next.Live = e.next; e.whyLoad != "" {
+		if t.state.needLoad(e.whyLoad); next.Mode == Mirror {
+			return nil
+		}
+		next.needLoad(e.whyLoad)
+	}
+	if !slices.Equal(old.keyIDs(old.key()), e.next.keyIDs(e.next.key())) {
+		return t.archive(ctx)
+	}
+
+	if step := (Step{From: old.table(), Table: e.next.table()}); len(step.Alterations()) == 0 {
+		t.state = next
+		return t.useShape()
+	}
+	if err := t.guard(ctx); err != nil {
+		return err
+	}
+
+	err := t.change(ctx, next, old, t.target.Alter)
+	if errors.Is(err, ErrNeedsLoad) && next.Mode != Mirror {
+		return t.archive(ctx)
+	}
+	return t.unlessLoadIsNeeded(err)
+}
+
+// table returns a table with only the columns of a shape.
+func (s *shape) table() *Table {
+	t := &Table{}
+	for _, c := range s.Columns {
+		t.Columns = append(t.Columns, c.column())
+	}
+	return t
+}
+
+// unlessLoadIsNeeded returns the error of a step, unless a load gets past it. The table then waits for one.
+func (t *replica) unlessLoadIsNeeded(err error) error {
+	if !errors.Is(err, ErrNeedsLoad) && !table.IsRejection(err) {
+		return err
+	}
+	t.giveUpRows(err)
+	return nil
+}
+
+// rename gives the table another name and state.
+func (t *replica) rename(ctx context.Context, name Name, next state) error {
+	to, err := t.newLayout(name, next.Live, false)
+	if err != nil {
+		return err
+	}
+	from, err := t.newLayout(t.name, next.Live, false)
+	if err != nil {
+		return err
+	}
+	return t.store(ctx, next, Step{Table: to.Table, From: from.Table}, t.target.Rename)
+}
+
+// archive renames a table whose past rows can't get its new columns or key, and makes way for a new one.
+func (t *replica) archive(ctx context.Context) error {
+	name := t.name
+	for number, isTaken := 1, true; isTaken; number++ {
+		name.Table = t.names.withSuffix(t.name.Table, "_archived_"+strconv.Itoa(number))
+		exists, stored, err := t.target.Inspect(ctx, name)
+		if err != nil {
+			return err
+		}
+		isTaken = exists || stored.Revision != 0
+	}
+
+	archived := t.state
+	archived.Topic, archived.IsDropped = "", true
+	if err := t.rename(ctx, name, archived); err != nil {
+		return fmt.Errorf("renaming it to %s: %w", name, err)
+	}
+	t.task.Status.Set(connectapi.Condition{
+		Code:     CodeArchived,
+		Subject:  connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+		Severity: connectapi.SeverityInfo,
+		Message:  fmt.Sprintf("table %s can't follow a schema change in place. Its past rows are now in %s", t.name, name),
+	})
+
+	t.exists, t.revision, t.layout, t.fitted = false, 0, nil, nil
+	t.state.Live, t.state.Staged = nil, nil
+	t.state.needLoad("the table has another key, or columns that the target can't alter")
+	t.stored = t.state
+	return nil
+}
+
+// errRenamePending makes a table wait for the records of its former name.
+var errRenamePending = errors.New("it waits for the last changes under its former name")
+
+// takeOver renames the table of a former name, if it has all changes up to the rename. It is called for the first record after
+// that. Otherwise the table stays, and the new name is loaded.
+func (t *replica) takeOver(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition, mayWait bool) error {
+	for _, name := range t.names.tableNames(d.FormerName) {
+		former, err := t.inspect(ctx, name)
+		s := former.state
+		switch {
+		case err != nil:
+			return err
+		case !former.exists || s.Owner != t.cfg.Owner || s.Topic != d.FormerTopic || s.Live == nil || s.Mode != t.cfg.Mode:
+			continue
+		case s.MovedTo == t.state.Topic:
+		case mayWait && !s.IsDropped && s.Live.Epoch == d.Epoch:
+			return errRenamePending
+		default:
+			continue
+		}
+
+		if s.IsLoading {
+			s.needLoad("the table was renamed during its load")
+		}
+		s.Topic, s.History, s.Offset, s.Barrier = t.state.Topic, origin.History, origin.Offset, 0
+		s.IsDropped, s.MovedTo, s.Staged = false, "", nil
+		if err := former.rename(ctx, t.name, s); err != nil {
+			return fmt.Errorf("renaming %s: %w", name, err)
+		}
+
+		t.state, t.stored, t.revision, t.exists = s, s, former.revision, true
+		return t.useShape()
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// CodeArchived is that of the condition which names the table that has the past rows of another.
+const CodeArchived = "table-archived"
+
+const (
+	rowsMetric     = "replica_rows"
+	deletesMetric  = "replica_deletes"
+	bufferedMetric = "replica_buffered"
+)
+
+// Metrics returns the metrics that a task from [Open] reports, for connectapi.Info.
+func Metrics() []connectapi.Metric {
+	return []connectapi.Metric{
+		{Name: rowsMetric, Counter: true, Help: "Rows that were written to replicas."},
+		{Name: deletesMetric, Counter: true, Help: "Rows that were deleted from replicas."},
+		{Name: bufferedMetric, Unit: "bytes", Help: "Memory of the rows that wait to be written to replicas."},
+	}
+}
+
+type conditionKey struct {
+	code    string
+	subject connectapi.Subject
+}
+
+// noteStatusChange has the tables reported soon.
+func (w *writer) noteStatusChange() {
+	const delay = 50 * time.Millisecond
+	w.hasFreshStatus = true
+	w.task.FlushAt(time.Now().Add(delay))
+}
+
+// report shows the tables and the replaced values. It comes before each commit of offsets.
+func (w *writer) report() {
+	for _, c := range w.replaced {
+		w.task.Status.Add(*c)
+	}
+	clear(w.replaced)
+	w.task.Meter.Set(bufferedMetric, float64(w.bufferedBytes))
+	if !w.hasFreshStatus {
+		return
+	}
+
+	tables := make([]connectapi.TableStatus, 0, len(w.topics))
+	for name, t := range w.topics {
+		if !t.isIgnored && (t.replica != nil || t.failure != nil) {
+			tables = append(tables, t.status(name))
+		}
+	}
+	slices.SortFunc(tables, func(a, b connectapi.TableStatus) int { return strings.Compare(a.Topic, b.Topic) })
+	w.task.Status.SetTables(tables)
+	w.hasFreshStatus = false
+}
+
+func (t *topic) status(name string) connectapi.TableStatus {
+	status := connectapi.TableStatus{Topic: name, Table: t.definition.Name.String(), State: connectapi.TableLoading}
+	if t.replica != nil {
+		t.replica.describe(&status)
+	}
+
+	approval, isUnapproved := errors.AsType[approvalError](t.failure)
+	_, isBlocked := errors.AsType[*BlockedError](t.failure)
+	switch {
+	case t.failure == nil, errors.Is(t.failure, ErrConflict), errors.Is(t.failure, errRenamePending):
+		return status
+	case isUnapproved:
+		status.State, status.Approval = connectapi.TablePaused, approval.approval
+	case isBlocked:
+		status.State = connectapi.TablePaused
+	default:
+		status.State = connectapi.TableFailed
+	}
+	status.Cause, status.NeedsLoad = fmt.Sprintf("%.1000s", t.failure), false
+	return status
+}
+
+// describe says what is stored of a table.
+func (t *replica) describe(status *connectapi.TableStatus) {
+	s := &t.stored
+	status.Table, status.Barrier, status.Cause = t.name.String(), s.Barrier, s.Cause
+	status.Rows, status.ExpectedRows, status.NeedsLoad = s.Rows, s.ExpectedRows, s.NeedsLoad && !s.IsDropped
+	if status.Lag = t.lag; t.buffer != nil {
+		status.Lag = max(time.Since(t.oldest), 0)
+	}
+
+	switch {
+	case s.IsDropped:
+		status.State, status.Cause = connectapi.TableDropped, ""
+	case s.IsRejected:
+		status.State = connectapi.TableFailed
+	case !s.NeedsLoad && !s.IsLoading:
+		status.State = connectapi.TableStreaming
+	case s.HasLoaded:
+		status.State = connectapi.TableResyncing
+	}
+}

@@ -1,0 +1,250 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Open returns a sink task that keeps replicas in a target, and closes that with itself. ctx is that of connectapi.Sink.Open.
+func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target Target) (connectapi.SinkTask, error) {
+	traits := target.Traits()
+	traits.BatchBytes, traits.Linger = cmp.Or(traits.BatchBytes, 16<<20), cmp.Or(traits.Linger, 100*time.Millisecond)
+	cfg.Mode = cmp.Or(cfg.Mode, Mirror)
+
+	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true}
+	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
+		return &writer{
+			task:     task,
+			cfg:      cfg,
+			target:   target,
+			names:    namer{target, traits},
+			topics:   map[string]*topic{},
+			replaced: map[conditionKey]*connectapi.Condition{},
+		}, nil
+	})
+}
+
+// writer passes the records of each topic to its replica, and decides when those are flushed.
+type writer struct {
+	task   *table.Task
+	cfg    Config
+	target Target
+	names  namer
+
+	topics        map[string]*topic
+	bufferedBytes int
+
+	replaced       map[conditionKey]*connectapi.Condition // since the last report
+	hasFreshStatus bool
+}
+
+// topic is what lasts of a table while its topic is assigned.
+type topic struct {
+	definition *tablestream.Definition // of the last record
+	isIgnored  bool                    // replica.tables does not name it
+	replica    *replica                // nil before the first record, and after an error
+	hold       *table.Hold             // nil if all records are durable
+	last       int64                   // the offset of the last record
+
+	failure   error // until the table has got past failedAt
+	failedAt  int64
+	waitsFrom time.Time // for its former name
+}
+
+// Write takes a record.
+func (w *writer) Write(ctx context.Context, c *table.Change) error {
+	origin := c.Record.Original
+	if origin.Partition != 0 {
+		return table.Reject(fmt.Errorf("topic %s has several partitions, but that of a table stream must have one", origin.Topic))
+	}
+	t := w.topics[origin.Topic]
+	if t == nil {
+		t = &topic{}
+	}
+	r, err := tablestream.Decode(c.Row.Encoded(), t.definition)
+	if err != nil {
+		return table.Reject(err)
+	}
+
+	if t.definition != r.Definition {
+		t.definition, t.isIgnored = r.Definition, len(w.cfg.Tables) > 0 && !matchesAny(w.cfg.Tables, r.Definition.Name)
+		w.topics[origin.Topic] = t
+	}
+	if t.isIgnored {
+		return nil
+	}
+
+	if t.hold == nil {
+		t.hold = w.task.NewHold(r.Definition.Name.String())
+	}
+	t.hold.Add(origin)
+	t.last = origin.Offset
+	if err := w.take(ctx, t, origin, r); err != nil {
+		return w.fail(t, err)
+	}
+
+	// The record is taken, so it is a repeat if an error of the connection has it passed again.
+	if err := w.schedule(ctx, t, r); err != nil {
+		return err
+	}
+	return w.makeRoom(ctx)
+}
+
+func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r *tablestream.Record) (err error) {
+	const renamePatience = 30 * time.Second
+	d := r.Definition
+	if t.replica == nil {
+		if t.replica, err = w.open(ctx, origin.Topic, d.Name); err != nil {
+			t.replica = nil
+			return err
+		}
+		w.noteStatusChange()
+	}
+
+	if origin.Offset == 0 && d.FormerTopic != "" && !t.replica.exists && t.replica.state.Offset == unknownOffset {
+		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
+		if err := t.replica.takeOver(ctx, origin, d, time.Since(t.waitsFrom) < renamePatience); err != nil {
+			return err
+		}
+	}
+	return t.replica.take(ctx, origin, r)
+}
+
+// schedule flushes a table after a record that somebody waits for, and otherwise says when that is due.
+func (w *writer) schedule(ctx context.Context, t *topic, r *tablestream.Record) error {
+	const lingersInLoad = 20
+	linger := w.names.traits.Linger
+	switch {
+	case !t.replica.isDirty, r.Barrier != 0, r.Kind == tablestream.Drop:
+		return w.flush(ctx, t)
+	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
+		linger *= lingersInLoad
+	}
+
+	if due := time.Now().Add(linger); t.replica.due.IsZero() || due.Before(t.replica.due) {
+		t.replica.due = due
+		w.task.FlushAt(due)
+	}
+	return nil
+}
+
+// makeRoom flushes the largest buffers until the rest are within their bound (I5).
+func (w *writer) makeRoom(ctx context.Context) error {
+	for w.bufferedBytes >= w.names.traits.BatchBytes {
+		var largest *topic
+		for _, t := range w.topics {
+			if t.replica != nil && (largest == nil || t.replica.counted > largest.replica.counted) {
+				largest = t
+			}
+		}
+		if err := w.flush(ctx, largest); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// flush makes the records of a table durable. It only returns errors of the connection.
+func (w *writer) flush(ctx context.Context, t *topic) error {
+	if t.replica.isDirty {
+		if err := t.replica.flush(ctx); err != nil {
+			return w.fail(t, err)
+		}
+	}
+
+	if t.hold != nil {
+		t.hold.Release()
+		t.hold = nil
+	}
+	if t.failure != nil && t.last >= t.failedAt {
+		t.failure = nil
+		w.noteStatusChange()
+	}
+	return nil
+}
+
+// fail makes a table begin again from its stored state, after a pause (I4). It returns an error of the connection instead.
+func (w *writer) fail(t *topic, err error) error {
+	if kind := connectapi.KindOf(err); kind == connectapi.Transient || kind == connectapi.NotConnected {
+		return err
+	}
+
+	failure := &table.Error{Table: t.definition.Name.String(), Err: err}
+	if blocked, isBlocked := errors.AsType[*BlockedError](err); isBlocked {
+		failure.Remedy = blocked.Remedy
+	}
+	hold := t.hold
+	t.forget()
+	t.failure, t.failedAt = err, t.last
+	w.noteStatusChange()
+	return w.task.Abandon(hold, failure)
+}
+
+// forget discards what is not stored.
+func (t *topic) forget() {
+	if t.replica != nil {
+		t.replica.dropBuffer()
+	}
+	t.replica, t.hold = nil, nil
+}
+
+// Flush flushes the tables that are due, or all.
+func (w *writer) Flush(ctx context.Context, all bool) error {
+	defer w.report()
+
+	for _, t := range w.topics {
+		switch {
+		case t.replica == nil || !t.replica.isDirty:
+		case !all && time.Now().Before(t.replica.due):
+			w.task.FlushAt(t.replica.due)
+		default:
+			if err := w.flush(ctx, t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Assigned lets topics begin at their committed offsets, which are never after those in the target (I3).
+func (w *writer) Assigned(_ context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
+	for tp := range committed {
+		w.remove(tp.Topic)
+	}
+	return nil, nil
+}
+
+// Revoked forgets tables, which another task may write now.
+func (w *writer) Revoked(_ context.Context, partitions []connectapi.TopicPartition, _ bool) error {
+	for _, tp := range partitions {
+		w.remove(tp.Topic)
+	}
+	w.report()
+	return nil
+}
+
+func (w *writer) remove(name string) {
+	t := w.topics[name]
+	if t == nil {
+		return
+	}
+
+	if t.hold != nil {
+		t.hold.Release()
+	}
+	t.forget()
+	delete(w.topics, name)
+	w.noteStatusChange()
+}
+
+// Close closes the target. The rows that wait were not reported as durable.
+func (w *writer) Close(ctx context.Context) error {
+	return w.target.Close(ctx)
+}

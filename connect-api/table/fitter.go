@@ -1,0 +1,51 @@
+package table
+
+import (
+	"errors"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Fitter copies the values of one column into rows, and replaces those that are beyond its limits. It is for writers that encode
+// their own rows; others return an [UnfitError].
+type Fitter struct {
+	// Schema is that of the copies. It has no default, and allows null unless the column is part of a key.
+	Schema *connectapi.Schema
+
+	typ       *Type
+	limits    Limits
+	isLimited bool
+	names     UnfitError
+}
+
+// NewFitter returns a fitter for values of a type. The names are for its conditions.
+func (l Limits) NewFitter(table, column string, t *Type, isKey bool) (*Fitter, error) {
+	builder := relax(t, l, "").Builder().Optional()
+	if isKey {
+		builder.Required()
+	}
+
+	schema, err := builder.BuildWithDefault(nil)
+	names := UnfitError{Table: table, Column: column}
+	return &Fitter{Schema: schema, typ: t, limits: l, isLimited: t.Contains(l.concerns), names: names}, err
+}
+
+// Append appends a value as a field of a struct. It returns a condition for each kind of replacement that it has made.
+func (f *Fitter) Append(dst []byte, v connectapi.Value) ([]byte, []connectapi.Condition, error) {
+	var conditions []connectapi.Condition
+	if f.isLimited && f.limits.AreExceededBy(f.typ, v) {
+		w := rewriter{limits: f.limits, column: f.names.Column}
+		if v = w.value(f.names.Column, f.typ, f.Schema, v); w.err != nil {
+			return dst, nil, w.err
+		}
+		for _, r := range w.replaced {
+			conditions = append(conditions, f.names.condition(r))
+		}
+	}
+
+	if v.IsNull() && !f.Schema.Optional() {
+		return dst, nil, errors.New("it is part of the key, and a row has null in it, or a value that the target can't hold")
+	}
+	dst, err := connectapi.AppendNested(dst, connectapi.NewValue(f.Schema, v.Encoded()))
+	return dst, conditions, err
+}
