@@ -136,6 +136,14 @@ func (r *Reader) Bool() bool {
 
 // Bytes reads a string or bytes. The result refers to the memory of the value (I5).
 func (r *Reader) Bytes() []byte {
+	// Most lengths have one byte. Its highest bit says that more follow, and its lowest that the number is negative.
+	if rest := r.buf[r.off:]; r.err == nil && len(rest) > 0 && rest[0]&0x81 == 0 {
+		if end := 1 + int(rest[0]>>1); end <= len(rest) {
+			r.off += end
+			return rest[1:end:end]
+		}
+	}
+
 	n := r.Int()
 	if n < 0 || n > int64(r.Len()) {
 		r.fail(fmt.Sprintf("a length of %d with %d bytes left", n, r.Len()))
@@ -269,7 +277,7 @@ func (r *Reader) Value(s *Schema) Value {
 	case TypeString, TypeBytes:
 		data = r.Bytes() // without the length, since it is a whole value now
 	case TypeInt32, TypeInt64: // the most frequent ones
-		r.Uvarint()
+		r.skipInt()
 		data = r.buf[start:r.off:r.off]
 	default:
 		r.SkipPresent(s)
@@ -279,4 +287,16 @@ func (r *Reader) Value(s *Schema) Value {
 		return Value{schema: s}
 	}
 	return Value{s, data}
+}
+
+// skipInt skips an integer. Only one of the greatest length can be too large, so it decodes no other.
+func (r *Reader) skipInt() {
+	rest := r.buf[r.off:]
+	for i := 0; r.err == nil && i < min(len(rest), binary.MaxVarintLen64-1); i++ {
+		if rest[i] < 0x80 {
+			r.off += i + 1
+			return
+		}
+	}
+	r.Uvarint()
 }

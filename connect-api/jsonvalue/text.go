@@ -35,8 +35,8 @@ func appendString[T string | []byte](dst []byte, s T, e escapes) []byte {
 	copied := 0 // s is copied up to here
 	for i := 0; i < len(s); {
 		c := s[i]
-		if isPlain(c) {
-			i++
+		if plainCharacters[c] {
+			i += plainPrefix(s[i:])
 			continue
 		}
 
@@ -70,6 +70,35 @@ func appendString[T string | []byte](dst []byte, s T, e escapes) []byte {
 func isPlain(c byte) bool {
 	return c >= 0x20 && c != '"' && c != '\\' && c < utf8.RuneSelf
 }
+
+// plainPrefix returns the number of characters at the beginning of s that need no escape and no check.
+func plainPrefix[T string | []byte](s T) int {
+	const ones, highBits = 0x0101010101010101, 0x8080808080808080
+
+	// Eight characters are checked at once. A subtraction sets the high bit of the first byte that is too small for it.
+	i := 0
+	for ; len(s)-i >= 8; i += 8 {
+		b := s[i : i+8]
+		w := uint64(b[0]) | uint64(b[1])<<8 | uint64(b[2])<<16 | uint64(b[3])<<24 |
+			uint64(b[4])<<32 | uint64(b[5])<<40 | uint64(b[6])<<48 | uint64(b[7])<<56
+		if (w|(w-' '*ones)|((w^'"'*ones)-ones)|((w^'\\'*ones)-ones))&highBits != 0 {
+			break
+		}
+	}
+
+	for i < len(s) && plainCharacters[s[i]] {
+		i++
+	}
+	return i
+}
+
+// plainCharacters has the results of isPlain. A look at it takes half the time.
+var plainCharacters = func() (table [256]bool) {
+	for c := range table {
+		table[c] = isPlain(byte(c))
+	}
+	return table
+}()
 
 func decodeRune[T string | []byte](s T) (char rune, size int) {
 	var buf [utf8.UTFMax]byte

@@ -200,11 +200,17 @@ func (e *JSONEncoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 
 // append appends a value that is a part of another.
 func (e *JSONEncoder) append(dst []byte, n *jsonNode, in *connectapi.Reader) []byte {
-	if n.form == formCustom {
+	switch {
+	case n.form == formCustom:
 		if v := in.Value(n.schema); !v.IsNull() {
 			return e.appendCustom(dst, n, v)
 		}
-	} else if !n.isOptional || in.Union() {
+	case n.isOptional && !in.Union():
+	case n.form == formInt: // the two most frequent forms save a call
+		return strconv.AppendInt(dst, in.Int(), 10)
+	case n.form == formString:
+		return jsonvalue.AppendString(dst, in.Bytes())
+	default:
 		return e.appendPresent(dst, n, in)
 	}
 	return append(dst, "null"...)
@@ -229,14 +235,13 @@ func (e *JSONEncoder) appendPresent(dst []byte, n *jsonNode, in *connectapi.Read
 		return e.appendFloat(dst, in.Float64(), 64)
 	case formBool:
 		return strconv.AppendBool(dst, in.Bool())
-	case formString:
-		return jsonvalue.AppendString(dst, in.Bytes())
 	case formBytes:
 		return appendBase64(dst, in.Bytes())
 	case formStruct:
 		dst = append(dst, '{')
 		for i := range n.fields {
-			dst = e.append(append(dst, n.fields[i].prefix...), n.fields[i].node, in)
+			field := &n.fields[i]
+			dst = e.append(append(dst, field.prefix...), field.node, in)
 		}
 		return append(dst, '}')
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -94,7 +93,7 @@ func SmallUnscaled(unscaled []byte) (n int64, isSmall bool) {
 // AppendDecimal appends a decimal with all its digits and without an exponent, such as -12.50.
 func AppendDecimal(dst, unscaled []byte, scale int) []byte {
 	n, isSmall := SmallUnscaled(unscaled)
-	if !isSmall || scale < 0 {
+	if !isSmall || scale < 0 || scale > 20 {
 		return append(dst, connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: scale}.String()...)
 	}
 
@@ -102,11 +101,21 @@ func AppendDecimal(dst, unscaled []byte, scale int) []byte {
 	if n < 0 {
 		dst, size = append(dst, '-'), -size
 	}
-	dst = appendPadded(dst, size, scale+1)
 	if scale == 0 {
-		return dst
+		return strconv.AppendUint(dst, size, 10)
 	}
-	return slices.Insert(dst, len(dst)-scale, '.')
+
+	var buffer [22]byte // it is filled from its end
+	at := len(buffer)
+	for digits := 0; size > 0 || digits <= scale; digits++ {
+		if digits == scale {
+			at--
+			buffer[at] = '.'
+		}
+		at--
+		buffer[at], size = byte('0'+size%10), size/10
+	}
+	return append(dst, buffer[at:]...)
 }
 
 // appendPadded appends a number with zeros before it, so that it has at least so many digits.

@@ -197,16 +197,20 @@ func AppendDate(dst []byte, t time.Time) []byte {
 		dst = append(dst, '+')
 	}
 
-	dst = appendPadded(appendPadded(dst, uint64(year/100), 2), uint64(year%100), 2)
-	dst = appendPadded(append(dst, '-'), uint64(month), 2)
-	return appendPadded(append(dst, '-'), uint64(dayOfMonth), 2)
+	dst = appendTwoDigits(appendPadded(dst, uint64(year/100), 2), year%100)
+	dst = appendTwoDigits(append(dst, '-'), int(month))
+	return appendTwoDigits(append(dst, '-'), dayOfMonth)
+}
+
+func appendTwoDigits(dst []byte, n int) []byte {
+	return append(dst, byte('0'+n/10), byte('0'+n%10))
 }
 
 // AppendTimestamp appends a time without its zone, such as 2024-02-29T09:30:00.25.
 func AppendTimestamp(dst []byte, t time.Time) []byte {
 	hour, minute, second := t.Clock()
-	dst = appendPadded(append(AppendDate(dst, t), 'T'), uint64(hour), 2)
-	dst = appendPadded(append(dst, ':'), uint64(minute), 2)
-	dst = appendPadded(append(dst, ':'), uint64(second), 2)
+	dst = appendTwoDigits(append(AppendDate(dst, t), 'T'), hour)
+	dst = appendTwoDigits(append(dst, ':'), minute)
+	dst = appendTwoDigits(append(dst, ':'), second)
 	return appendFraction(dst, uint64(t.Nanosecond()))
 }
