@@ -8,7 +8,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
-	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 )
@@ -59,17 +58,17 @@ func newTranscoder(set *settings) *transcoder {
 	return &transcoder{set: set, keys: document.Keys{Chosen: set.KeyFields, Separator: set.KeySeparator[0]}}
 }
 
-// action returns what a record does to which document. Any error but errSkip means that the record is invalid.
-func (t *transcoder) action(r *connectapi.Record) (a action, err error) {
+// begin sets what a record does to which document. Any error but errSkip means that the record is invalid.
+func (t *transcoder) begin(a *action, r *connectapi.Record) (err error) {
 	s := t.set
 	if a.op, err = s.opOf(r); err != nil {
-		return a, err
+		return err
 	}
 
 	if r.Topic != t.topic || t.index == "" {
 		t.topic = strings.Clone(r.Topic)
 		if t.index, err = s.index(t.topic); err != nil {
-			return a, err
+			return err
 		}
 	}
 	a.index = t.index
@@ -88,17 +87,17 @@ func (t *transcoder) action(r *connectapi.Record) (a action, err error) {
 			t.checked = schema
 		}
 	}
-	return a, err
+	return err
 }
 
-// complete leaves the document of a change in t.document, and gives its action what follows from that. A delete needs no
+// complete leaves the document of a row in t.document, and gives its action what follows from that. A delete needs no
 // encoder. An error means that the record is invalid.
-func (t *transcoder) complete(a *action, c *table.Change, encoder *document.Encoder) (err error) {
-	s, r := t.set, c.Record
+func (t *transcoder) complete(a *action, r *connectapi.Record, row connectapi.Value, encoder *document.Encoder) (err error) {
+	s := t.set
 	routingField, versionField := s.RoutingField, s.VersionField
 
 	if t.document = t.document[:0]; a.op != cluster.OpDelete {
-		if t.document, err = encoder.Encode(t.document, c.Row); err != nil {
+		if t.document, err = encoder.Encode(t.document, row); err != nil {
 			return err
 		}
 		if len(encoder.Renamed) > 0 {
@@ -189,11 +188,17 @@ func versionInField(doc []byte, name string) (int64, error) {
 	return version, nil
 }
 
+// actionStarts has how the line of each operation begins.
+var actionStarts = func() (starts [cluster.OpCreate + 1]string) {
+	for op := range starts {
+		starts[op] = `{"` + cluster.Op(op).String() + `":{"_index":"`
+	}
+	return starts
+}()
+
 // append appends the lines of the action to the body of a bulk request (I4).
 func (a *action) append(dst []byte, document []byte, retryOnConflict int) []byte {
-	dst = append(dst, `{"`...)
-	dst = append(dst, a.op.String()...)
-	dst = append(dst, `":{"_index":"`...)
+	dst = append(dst, actionStarts[a.op]...)
 	dst = append(dst, a.index...) // checkIndexName allows no character that needs an escape
 	dst = append(dst, '"')
 	if a.id != "" {

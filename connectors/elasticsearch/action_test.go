@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/internal/shapetest"
 )
@@ -64,9 +63,10 @@ func linesOf(s *settings, r *connectapi.Record) (string, error) {
 }
 
 func (t *transcoder) appendLines(dst []byte, r *connectapi.Record, encoder *document.Encoder) ([]byte, error) {
-	a, err := t.action(r)
+	var a action
+	err := t.begin(&a, r)
 	if err == nil {
-		err = t.complete(&a, &table.Change{Record: r, Row: r.Value}, encoder)
+		err = t.complete(&a, r, r.Value, encoder)
 	}
 	if err != nil {
 		return dst, err

@@ -20,11 +20,19 @@ import (
 type keyChanges struct {
 	t     *task
 	notes map[indexTopic]notes.Key
+
+	// Most records have the index and the fields of the one before.
+	last       indexTopic
+	lastFields []notes.IDField
 }
 
 // check notes the fields of a record's id if they are new, and warns if the index has had others. An error ends the task.
 func (c *keyChanges) check(ctx context.Context, key indexTopic, fields []notes.IDField) error {
-	if len(fields) == 0 || c.t.set.writeOp == cluster.OpCreate || c.notes[key].Covers(fields) {
+	if len(fields) == 0 || c.t.set.writeOp == cluster.OpCreate || key == c.last && slices.Equal(fields, c.lastFields) {
+		return nil
+	}
+	if c.notes[key].Covers(fields) {
+		c.last, c.lastFields = key, append(c.lastFields[:0], fields...)
 		return nil
 	}
 
@@ -68,6 +76,7 @@ func (c *keyChanges) note(ctx context.Context, key indexTopic, fields []notes.ID
 // forget drops what is known of an index that was deleted or replaced.
 func (c *keyChanges) forget(index string) {
 	maps.DeleteFunc(c.notes, func(key indexTopic, _ notes.Key) bool { return key.index == index })
+	c.last = indexTopic{}
 	c.t.Status.Clear(codeKeyChanged, subjectOf(index, ""))
 }
 

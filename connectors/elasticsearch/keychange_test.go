@@ -137,7 +137,8 @@ func TestWhichChangesOfAKeysTypeAreShown(t *testing.T) {
 		var note notes.Key
 		var ids []string
 		for _, key := range []connectapi.Value{c.before, c.after} {
-			a, err := trans.action(&connectapi.Record{Topic: "t", Key: key, Value: jsonValue(`{}`)})
+			var a action
+			err := trans.begin(&a, &connectapi.Record{Topic: "t", Key: key, Value: jsonValue(`{}`)})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -222,8 +222,8 @@ func (t *task) Write(_ context.Context, c *table.Change) error {
 
 func (t *task) write(ctx context.Context, c *table.Change) error {
 	r := c.Record
-	a, err := t.transcoder.action(r)
-	if err != nil {
+	var a action
+	if err := t.transcoder.begin(&a, r); err != nil {
 		return t.invalid(r, err)
 	}
 
@@ -231,7 +231,7 @@ func (t *task) write(ctx context.Context, c *table.Change) error {
 	if err != nil {
 		return err
 	}
-	if err := t.transcoder.complete(&a, c, encoder); err != nil {
+	if err := t.transcoder.complete(&a, r, c.Row, encoder); err != nil {
 		return t.invalid(r, err)
 	}
 

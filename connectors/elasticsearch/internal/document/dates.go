@@ -3,6 +3,7 @@ package document
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -45,7 +46,22 @@ func (b *builder) dateWriter(t *table.Type, at place) table.AppendFunc {
 	case w.format != nil && w.format.epochUnit == 0:
 		w.limits.MinYear, w.limits.MaxYear = 1, 9999
 	}
+	if t.Unit > 0 && w.format == nil && w.limits.MaxYear == 0 {
+		return w.appendTicks
+	}
 	return w.append
+}
+
+// appendTicks is a faster append for the usual case: an integer, and a field that holds all finite dates.
+func (w *dateWriter) appendTicks(dst []byte, v connectapi.Value) ([]byte, error) {
+	switch n, size := binary.Varint(v.Encoded()); {
+	case size <= 0 || w.typ.IsInfinite(n):
+		return w.append(dst, v)
+	case w.typ.Kind == table.Instant:
+		return appendEpoch(dst, n, w.options.IsMapped), nil
+	default:
+		return w.appendUsual(dst, v, w.typ.TimeAt(n)), nil
+	}
 }
 
 func (w *dateWriter) append(dst []byte, v connectapi.Value) ([]byte, error) {

@@ -142,7 +142,8 @@ var longEscapes = strings.NewReplacer(`\\`, `\\`, `\b`, `\u0008`, `\f`, `\u000c`
 // withLongEscapes returns JSON without the escapes \b and \f. Elasticsearch stores the bytes of a document as they come,
 // and those of a value stay the same in all releases.
 func withLongEscapes(text []byte) []byte {
-	if bytes.Contains(text, []byte(`\b`)) || bytes.Contains(text, []byte(`\f`)) {
+	hasEscapes := bytes.IndexByte(text, '\\') >= 0
+	if hasEscapes && (bytes.Contains(text, []byte(`\b`)) || bytes.Contains(text, []byte(`\f`))) {
 		return append(text[:0], longEscapes.Replace(string(text))...)
 	}
 	return text

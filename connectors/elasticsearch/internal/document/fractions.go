@@ -49,6 +49,8 @@ func (f Fractions) add(path []byte, value gjson.Result, depth int) (isNew bool) 
 
 // hasFraction reports whether a value is a number with a fraction. Elasticsearch also takes one that is written as a string.
 func hasFraction(value gjson.Result) bool {
-	isNumber := value.Type == gjson.Number || value.Type == gjson.String && strings.Trim(value.Str, "-.0123456789") == ""
+	isNumber := value.Type == gjson.Number || value.Type == gjson.String && !strings.ContainsFunc(value.Str, isNoPartOfNumber)
 	return isNumber && value.Float() != math.Trunc(value.Float())
 }
+
+func isNoPartOfNumber(c rune) bool { return c != '-' && c != '.' && (c < '0' || c > '9') }

@@ -127,17 +127,27 @@ func (e *Encoder) renameMembers(document []byte) []byte {
 
 // mayNeedRenaming is a quick check for a name with a dot, or with one underscore at its beginning, anywhere in a document.
 func mayNeedRenaming(document []byte) bool {
-	for {
-		before, after, hasColon := bytes.Cut(document, []byte(":"))
-		if !hasColon {
-			return false
-		}
-		document = after
+	for _, sign := range []byte("._") {
+		for rest := document; ; {
+			i := bytes.IndexByte(rest, sign)
+			if i < 0 {
+				break
+			}
 
-		before, isName := bytes.CutSuffix(bytes.TrimRight(before, " "), []byte(`"`))
-		name := before[bytes.LastIndexByte(before, '"')+1:]
-		if isName && (bytes.IndexByte(name, '.') >= 0 || len(name) > 1 && name[0] == '_' && name[1] != '_') {
-			return true
+			at := len(document) - len(rest) + i // a document begins and ends with a brace
+			rest = rest[i+1:]
+			if sign == '_' && (document[at-1] != '"' || rest[0] == '_') {
+				continue
+			}
+
+			end := bytes.IndexByte(rest, '"')
+			if end < 0 {
+				break
+			}
+			if rest = rest[end+1:]; rest[0] == ':' || rest[0] <= ' ' { // that quote has ended a name
+				return true
+			}
 		}
 	}
+	return false
 }
