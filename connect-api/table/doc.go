@@ -12,7 +12,7 @@
 //
 // A sink whose guarantees depend on how it batches, as when it stores offsets with its data, implements [Writer] and
 // passes it to [Open]. It gets one [Change] at a time, and says with a [Hold] which of them are not durable yet. A Target
-// is run by such a Writer.
+// is run by such a Writer. Package lanes sends the changes of a Writer as concurrent requests, and holds their offsets.
 //
 // # Types
 //

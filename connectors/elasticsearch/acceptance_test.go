@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api"
+	"github.com/tidwall/gjson"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -31,6 +33,7 @@ func TestAcceptance(t *testing.T) {
 					}
 					return text(fmt.Sprint(i)), jsonValue(`{"n":%d}`, i)
 				},
+				Bad: func() (key, value connectapi.Value) { return text("bad"), jsonValue(`1`) },
 				Check: func(t *testing.T, n int) {
 					docs := documents(t, es, "acceptance")
 					for i := range n {
@@ -42,4 +45,38 @@ func TestAcceptance(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAcceptanceOfTables(t *testing.T) {
+	tier.In(t, tier.Full)
+	es := testenv.SharedElasticsearch(t)
+	bin, err := plugin()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	acceptance.Run(t, acceptance.Table{
+		Binary:    bin,
+		Connector: "elasticsearch",
+		Config:    map[string]string{"connection.url": es.URL, "behavior.on.null.values": "DELETE"},
+		Flattens:  true,
+		Rows: func(t *testing.T, topic string) (rows []acceptance.Row) {
+			do(t, es, "POST", "/"+topic+"/_refresh", "", 200)
+			_, reply, err := es.Do("GET", "/"+topic+"/_search?size=10000", "")
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			for _, source := range gjson.GetBytes(reply, "hits.hits.#._source").Array() { // it keeps all digits
+				row := acceptance.Row{}
+				for name, value := range source.Map() {
+					if value.Type != gjson.Null {
+						row[name] = value.String()
+					}
+				}
+				rows = append(rows, row)
+			}
+			return rows
+		},
+	})
 }

@@ -163,7 +163,8 @@ func (l *lane) deliverInHalves(ctx context.Context, c *chunk, pending []int, out
 			size += c.Items[i].Size()
 		}
 		if size = max(size/2, leastBulkBytes); l.t.queue.Shrink(size) {
-			l.t.log.Warn("Elasticsearch takes smaller requests only (its http.max_content_length): lower bulk.size.bytes", "bytes", size)
+			l.t.log.Warn("Elasticsearch takes smaller requests only (its http.max_content_length): lower bulk.size.bytes",
+				"bytes", size)
 		}
 	}
 

@@ -199,7 +199,8 @@ func (t *task) warnOfLoss(l *notes.Loss) {
 		return
 	}
 
-	advice, remedy := "Rebuild it from a snapshot, since its topic may have lost records to retention", connectapi.ActionRebuildFromSnapshot
+	advice := "Rebuild it from a snapshot, since its topic may have lost records to retention"
+	remedy := connectapi.ActionRebuildFromSnapshot
 	if t.set.writeOp == cluster.OpCreate {
 		advice, remedy = "To write what is left in the topic again, reset the connector's offsets", ""
 	} else if t.set.keepsEachChange() {

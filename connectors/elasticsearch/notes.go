@@ -62,7 +62,9 @@ func (t *task) putRestoredNotes(ctx context.Context, index string) error {
 	// An index that was replaced lacks the notes too. Then this forgets them.
 	t.indices.recheck(ctx, index, t.indices.stateOf(index))
 
-	return t.changeNotes(ctx, index, func(current cluster.Mappings) mapping.Mapping { return t.keptNotes.Restored(index, current.Newest) })
+	return t.changeNotes(ctx, index, func(current cluster.Mappings) mapping.Mapping {
+		return t.keptNotes.Restored(index, current.Newest)
+	})
 }
 
 // restoreAllNotes is for a task that is about to stop. It takes little time even if the server is away.

@@ -212,7 +212,7 @@ func (a reloader) swapIndices(ctx context.Context) error {
 
 	if len(actions) > 0 {
 		err = a.Call(ctx, "swapping the indices", func() esapi.Request {
-			return esapi.IndicesUpdateAliasesRequest{Body: cluster.JsonBody(map[string]any{"actions": actions})}
+			return esapi.IndicesUpdateAliasesRequest{Body: cluster.JSONBody(map[string]any{"actions": actions})}
 		}, nil)
 	}
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -123,6 +124,7 @@ func typeCases() map[string]typeCase {
 		"infinite_nanos":  {schema: named(i64, "time.NanoTimestamp"), value: int64(math.MaxInt64), source: `"2261-12-31T23:59:59.999999Z"`, code: distant},
 		"infinite_kafka":  {schema: kafka, value: infiniteMicros / 1000, source: `253402300799999`, code: distant},
 		"infinite_zoned":  {schema: zoned, value: "-infinity", source: first, code: distant},
+		"infinite_text":   {schema: zoned, value: "infinity", mapped: `{"type":"keyword"}`, source: `"infinity"`},
 		"infinite_iso":    {schema: isoDate, value: "-5877611-06-21Z", source: `"9999-12-31Z"`, code: distant},
 		"bc_date":         {schema: date, value: daysOf(-43), source: `-63524131200000`, indexed: "-63524131200000"},
 		"bc_zoned":        {schema: zoned, value: "-0043-01-01T00:00:00Z", source: `"-0043-01-01T00:00:00Z"`, indexed: "-63524131200000"},
@@ -246,6 +248,18 @@ func TestFieldsWhoseNamesAreRefusedGetOthers(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 		r.expectCondition(t, codeFieldRenamed, connectapi.Subject{Table: r.topic, Column: c.field})
+	}
+}
+
+func TestDottedNamesThatTheIndexTakesAreKept(t *testing.T) {
+	row := rowWithAll(t, "a", "price", int32(1), "price.net", int32(2)).value
+
+	for _, m := range []mapping.Mapping{{"dynamic": "false"}, {"subobjects": false}} {
+		got, err := document.NewEncoder(row.Schema(), document.Options{}, document.Target{Mapping: m}).Encode(nil, row)
+
+		if string(got) != `{"price":1,"price.net":2}` {
+			t.Errorf("%v: got %s, %v", m, got, err)
+		}
 	}
 }
 

@@ -192,7 +192,7 @@ func (l *lane) requestStored(ctx context.Context, items []*item) ([]storedReply,
 
 	var reply struct{ Docs []storedReply }
 	request := func() esapi.Request {
-		return esapi.MgetRequest{Body: cluster.JsonBody(map[string]any{"docs": addresses})}
+		return esapi.MgetRequest{Body: cluster.JSONBody(map[string]any{"docs": addresses})}
 	}
 	switch err := reader.Call(ctx, "reading documents for values that the source has left out", request, &reply); {
 	case cluster.HasStatus(err, http.StatusForbidden):

@@ -178,7 +178,7 @@ func (c serverCheck) checkPrivileges(ctx context.Context) []connectapi.Finding {
 		names = append(names, p.name)
 	}
 	question := map[string]any{"index": []any{map[string]any{"names": indices, "privileges": names}}}
-	status, reply, err := c.ask(ctx, esapi.SecurityHasPrivilegesRequest{Body: cluster.JsonBody(question)})
+	status, reply, err := c.ask(ctx, esapi.SecurityHasPrivilegesRequest{Body: cluster.JSONBody(question)})
 
 	var answer struct {
 		Index map[string]map[string]bool `json:"index"`

@@ -108,8 +108,8 @@ func (a *Admin) decode(doing string, status int, reply []byte, result any) error
 	return nil
 }
 
-// JsonBody returns a value as the body of a request.
-func JsonBody(value any) io.Reader {
+// JSONBody returns a value as the body of a request.
+func JSONBody(value any) io.Reader {
 	encoded, _ := json.Marshal(value) // only the default NaN fails, and the server then refuses the empty body
 	return bytes.NewReader(encoded)
 }

@@ -53,7 +53,8 @@ func (id Identity) IsRestoredFrom(earlier Identity) bool {
 
 // Identify returns what a name stands for. It asks the server once. It never fails or waits for a server that is away: documents don't depend on it.
 func (c *Client) Identify(ctx context.Context, index string) Identity {
-	status, reply, err := c.Do(ctx, min(c.ReadTimeout, identifyTimeout), MaxShortReply, esapi.IndicesGetSettingsRequest{
+	timeout := min(c.ReadTimeout, identifyTimeout)
+	status, reply, err := c.Do(ctx, timeout, MaxShortReply, esapi.IndicesGetSettingsRequest{
 		Index:        InPath(index),
 		Name:         []string{"index.creation_date", "index.uuid", "index.history.uuid"},
 		FlatSettings: esapi.BoolPtr(true),

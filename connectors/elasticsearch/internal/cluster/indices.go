@@ -74,7 +74,7 @@ func (a *Admin) readNewestMapping(ctx context.Context, index string) (byIndex ma
 // PutMapping adds to the current mapping of an index. Of several indices, it only changes the one that is written.
 func (a *Admin) PutMapping(ctx context.Context, index string, current Mappings, added mapping.Mapping) error {
 	return a.Call(ctx, "changing the mapping of index "+index, func() esapi.Request {
-		request := esapi.IndicesPutMappingRequest{Index: InPath(index), Body: JsonBody(added)}
+		request := esapi.IndicesPutMappingRequest{Index: InPath(index), Body: JSONBody(added)}
 		if len(current.ByIndex) > 1 {
 			request.WriteIndexOnly = esapi.BoolPtr(true)
 		}
@@ -103,7 +103,7 @@ func (a *Admin) ChangeNotes(ctx context.Context, index string, change func(curre
 // PutSetting changes a setting of the indices that match a name, also of hidden ones.
 func (a *Admin) PutSetting(ctx context.Context, index, setting string, value any) error {
 	return a.Call(ctx, "setting "+setting+" of index "+index, func() esapi.Request {
-		body := JsonBody(map[string]any{setting: value})
+		body := JSONBody(map[string]any{setting: value})
 		return esapi.IndicesPutSettingsRequest{Index: InPath(index), Body: body, ExpandWildcards: includingHidden}
 	}, nil)
 }
@@ -128,7 +128,7 @@ func (a *Admin) Refresh(ctx context.Context, name string) error {
 // CreateIndex creates an index with the settings and mappings in definition. It is no error if the index exists.
 func (a *Admin) CreateIndex(ctx context.Context, index string, definition Index) (isNew bool, err error) {
 	err = a.Call(ctx, "creating index "+index, func() esapi.Request {
-		return esapi.IndicesCreateRequest{Index: url.PathEscape(index), Body: JsonBody(definition)}
+		return esapi.IndicesCreateRequest{Index: url.PathEscape(index), Body: JSONBody(definition)}
 	}, nil)
 
 	if existsAlready(err) {

@@ -43,7 +43,10 @@ func (b *builder) dateWriter(t *table.Type, at place) table.AppendFunc {
 	switch {
 	case at.kind == "date_nanos":
 		w.limits.MinYear, w.limits.MaxYear = 1970, lastNano.Year()-1
-	case w.format != nil && w.format.epochUnit == 0:
+	case w.format == nil || w.format.epochUnit != 0:
+	case w.format.takesISO:
+		w.limits.MinYear, w.limits.MaxYear = 0, 9999
+	default:
 		w.limits.MinYear, w.limits.MaxYear = 1, 9999
 	}
 	if t.Unit > 0 && w.format == nil && w.limits.MaxYear == 0 {
@@ -66,7 +69,8 @@ func (w *dateWriter) appendTicks(dst []byte, v connectapi.Value) ([]byte, error)
 
 func (w *dateWriter) append(dst []byte, v connectapi.Value) ([]byte, error) {
 	isText := w.typ.IsText()
-	if isText && w.format == nil && w.limits.MaxYear == 0 && w.takesText(v.Encoded()) {
+	staysInfinite := isText && w.at.takesAnyText() && bytes.HasSuffix(v.Encoded(), []byte("infinity"))
+	if staysInfinite || isText && w.format == nil && w.limits.MaxYear == 0 && w.takesText(v.Encoded()) {
 		return jsonvalue.AppendString(dst, v.Encoded()), nil
 	}
 

@@ -34,11 +34,12 @@ type member struct {
 type namer struct {
 	types     map[string]string // of the index's fields, by their paths
 	takesDots bool              // the mapping has "subobjects": false
+	mayGrow   bool              // the mapping takes new fields
 	isMapped  bool              // the fields will be added to the mapping
 }
 
 func newNamer(m mapping.Mapping) *namer {
-	return &namer{types: mapping.Types(m), takesDots: fmt.Sprint(m["subobjects"]) == "false"}
+	return &namer{types: mapping.Types(m), takesDots: fmt.Sprint(m["subobjects"]) == "false", mayGrow: mapping.MayGrow(m)}
 }
 
 // namesOf returns the names in the document for the members of the object at a path. They differ from each other.
@@ -86,10 +87,11 @@ func (n *namer) hasWrongDot(path, name string, isObject map[string]bool) bool {
 
 		mapped := n.types[join(path, name[:i])]
 		takesMembers, isMember := isObject[name[:i]]
+		isLeaf := isMember && !takesMembers && n.mayGrow
 		if mapped != "" {
-			takesMembers = mapping.HasFields(mapped) || mapping.IsFlattened(mapped) || mapped == mapping.TypeNone
+			isLeaf = !mapping.HasFields(mapped) && !mapping.IsFlattened(mapped) && mapped != mapping.TypeNone
 		}
-		if isEmptyPart := i == 0 || name[i-1] == '.'; isEmptyPart || (isMember || mapped != "") && !takesMembers {
+		if isEmptyPart := i == 0 || name[i-1] == '.'; isEmptyPart || isLeaf {
 			return true
 		}
 	}

@@ -57,7 +57,7 @@ func (b *builder) within(object place, original, name string) place {
 	switch {
 	case at.field != nil:
 		at.kind = mapping.TypeOf(at.field)
-	case object.kind == mapping.TypeNone || mapping.IsFlattened(object.kind) || fmt.Sprint(object.field["dynamic"]) == "false":
+	case object.isOpaque() || fmt.Sprint(object.field["dynamic"]) == "false":
 		at.kind = mapping.TypeNone
 	default:
 		at.kind = b.target.Chosen.Of(b.target.Index, at.path)
@@ -71,6 +71,9 @@ func join(path, name string) string {
 	}
 	return path + "." + name
 }
+
+// isOpaque reports whether the members of an object get no fields of their own.
+func (at place) isOpaque() bool { return at.kind == mapping.TypeNone || mapping.IsFlattened(at.kind) }
 
 func (at place) isDate() bool { return at.kind == "date" || at.kind == "date_nanos" }
 
@@ -171,7 +174,7 @@ func (b *builder) adaptFields(fields []table.Field, object place) (adapted []map
 	}
 
 	for i, name := range b.names.namesOf(object.path, members) {
-		if b.isKey {
+		if object.isOpaque() {
 			name = fields[i].Name
 		}
 		at := b.within(object, fields[i].Name, name)
