@@ -17,7 +17,7 @@ func TestAcceptanceAsATable(t *testing.T) {
 	acceptance.Run(t, acceptance.Table{
 		Binary:    path,
 		Connector: "jdbc-sink",
-		Config:    db.config(replica + "truncate.enabled=true"),
+		Config:    db.config(keepsCopy + "truncate.enabled=true"),
 		Truncates: true,
 		Rows: func(t *testing.T, topic string) []acceptance.Row {
 			return acceptance.Query(t, db.DB.DB, "SELECT * FROM "+topic)

@@ -100,7 +100,7 @@ func TestBinaryRowsEqualTextRows(t *testing.T) {
 			write := func(otherType string) (result string, isBinary bool) {
 				db.exec("DROP TABLE IF EXISTS t",
 					fmt.Sprintf("CREATE TABLE t (id BIGINT PRIMARY KEY, v %s, other %s)", columnType, otherType))
-				r := db.start(replica + " insert.mode=" + mode + " db.timezone=" + zone)
+				r := db.start(keepsCopy + " insert.mode=" + mode + " db.timezone=" + zone)
 				defer r.task.Close(t.Context())
 
 				must(t, r.try(records...))
@@ -128,7 +128,7 @@ func TestBinaryAndTextRowsKeepTheirOrder(t *testing.T) {
 	schema := structOf("id", integer, "v", connectapi.NewTimestamp().MustBuild())
 	old, recent := time.Date(1000, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-	db.start(replica+" date.calendar.system=PROLEPTIC_GREGORIAN").write(
+	db.start(keepsCopy+" date.calendar.system=PROLEPTIC_GREGORIAN").write(
 		rowOf(schema, 1, old), rowOf(schema, 2, recent), rowOf(schema, 3, recent),
 		rowOf(schema, 1, recent), rowOf(schema, 2, old), tombstone(3))
 

@@ -5,10 +5,23 @@ import connectapi "github.com/penstockio/penstock/connect-api"
 var capabilities = &connectapi.Capabilities{
 	URLSchemes: []string{"mysql", "postgres", "postgresql", "sqlite"},
 
+	Endpoints: []connectapi.Endpoint{
+		serverEndpoint("postgres://user:password@localhost:5432/copy", "jdbc:postgresql://{host}:{port|5432}/{database}?{query}",
+			[]string{"postgres", "postgresql"}, "host", "database"),
+		serverEndpoint("mysql://user:password@localhost:3306/copy", "jdbc:mysql://{host}:{port|3306}/{database}?{query}",
+			[]string{"mysql", "mariadb"}, "host"),
+		{
+			Schemes:  []string{"sqlite"},
+			Example:  "sqlite:///var/lib/copy.db",
+			Needs:    []string{"path"},
+			Settings: map[string]string{"connection.url": "jdbc:sqlite:{path}?journal_mode=wal&synchronous=normal&{query}"},
+		},
+	},
+
 	AppendsOnly: "pk.mode!=record_key|record_value|record_header and " +
 		"primary.key.mode!=record_key|record_value|record_header",
 	NeedsOrder:    connectapi.Always,
-	StoresOffsets: "delivery.guarantee=exactly_once",
+	StoresOffsets: "delivery.guarantee=exactly_once or replica.enabled=true",
 
 	CopySettings: map[string]string{
 		"insert.mode":    "upsert",
@@ -25,4 +38,13 @@ var capabilities = &connectapi.Capabilities{
 			"a record again nor skips one. For that, also run DELETE FROM {offsets.table.name=penstock_offsets} WHERE " +
 			"connector = '{name}' there while the sink is stopped, and then move its offsets.",
 	}},
+}
+
+func serverEndpoint(example, url string, schemes []string, needs ...string) connectapi.Endpoint {
+	return connectapi.Endpoint{
+		Schemes:  schemes,
+		Example:  example,
+		Needs:    needs,
+		Settings: map[string]string{"connection.url": url, "connection.user": "{user}", "connection.password": "{password}"},
+	}
 }

@@ -12,6 +12,7 @@ import (
 // Most old names are those of Debezium's.
 type Config struct {
 	sqldb.Config
+	replicaConfig
 
 	// What a record does.
 	InsertMode  string   `connect:"insert.mode,default=insert,one_of=insert|upsert|update|multi,importance=high" doc:"Whether a row is inserted, replaces the one with its key, or only changes a row that exists. Aiven's multi is the same as insert."`

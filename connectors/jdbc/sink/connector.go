@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // The class names of the Java connectors. Some defaults depend on which of them a configuration has.
@@ -24,7 +25,7 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 		Doc: "Writes records as rows into PostgreSQL, MySQL, MariaDB or SQLite, " +
 			"and creates and extends their tables.",
 		Aliases:   []string{confluentClass, aivenClass, debeziumClass, shortClass},
-		Metrics:   metrics,
+		Metrics:   slices.Concat(metrics, replica.Metrics()),
 		OtherKeys: otherKeys,
 	},
 	Open:     open,

@@ -90,7 +90,7 @@ func TestExtremeValuesArriveOrAreReplacedWithACondition(t *testing.T) {
 			case sqldb.SQLite: // it can't let a column allow null later
 				want, schema = c.sqlite, schema.AsOptional()
 			}
-			r := db.start(replica + "table.name.format=" + name)
+			r := db.start(keepsCopy + "table.name.format=" + name)
 
 			r.write(rowOf(structOf("id", integer, "v", schema), 1, c.value))
 
@@ -105,7 +105,7 @@ func TestExtremeValuesArriveOrAreReplacedWithACondition(t *testing.T) {
 
 func TestColumnAllowsNullWhenThatOfTheSourceDoes(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		r.write(inEnvelope("c", rowOf(structOf("id", integer, "v", connectapi.StringSchema), 1, "a")))
 
 		r.writeWithFailures([]int{0}, row(2, nil)) // nothing says that it is the row of a table
@@ -119,7 +119,7 @@ func TestTimesBeyondADayAreKeptAsIntervals(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	schema := structOf("id", integer, "v", logical(connectapi.TypeInt64, "time.MicroTime"))
 
-	db.start(replica+"time.column.type=interval").write(rowOf(schema, 1, int64(91_800_000_000)), rowOf(schema, 2, int64(-1_000_000)))
+	db.start(keepsCopy+"time.column.type=interval").write(rowOf(schema, 1, int64(91_800_000_000)), rowOf(schema, 2, int64(-1_000_000)))
 
 	db.expect("SELECT v::text FROM t ORDER BY id", "25:30:00 -00:00:01")
 }
@@ -150,7 +150,7 @@ func TestValuesTakeTheFormOfTheirColumns(t *testing.T) {
 			}
 			db.exec("DROP TABLE IF EXISTS t", "CREATE TABLE t (id BIGINT PRIMARY KEY, v "+c.column+")")
 
-			db.start(replica).write(rowOf(structOf("id", integer, "v", c.schema), 1, c.value))
+			db.start(keepsCopy).write(rowOf(structOf("id", integer, "v", c.schema), 1, c.value))
 
 			if _, texts := db.column("t", "v"); texts[0] != c.want {
 				t.Errorf("%s: got %q, want %q", c.column, texts[0], c.want)
@@ -163,7 +163,7 @@ func TestFieldsWithCapitalsGetNoTwinsInATableMadeWithoutQuotes(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.exec("CREATE TABLE t (Id int PRIMARY KEY, FirstName text, CITY text)")
 
-	db.start(replica).write(rowOf(structOf("id", integer, "FirstName", optionalText, "CITY", optionalText), 1, "Ann", "Oslo"))
+	db.start(keepsCopy).write(rowOf(structOf("id", integer, "FirstName", optionalText, "CITY", optionalText), 1, "Ann", "Oslo"))
 
 	db.expect("SELECT * FROM t", "1,Ann,Oslo")
 }

@@ -164,8 +164,8 @@ func (db *database) config(pairs string) map[string]string {
 	return values
 }
 
-// replica has the keys that keep a copy of a table.
-const replica = "insert.mode=upsert pk.mode=record_key delete.enabled=true auto.create=true auto.evolve=true "
+// keepsCopy has the keys that keep a copy of a table.
+const keepsCopy = "insert.mode=upsert pk.mode=record_key delete.enabled=true auto.create=true auto.evolve=true "
 
 // record is a record of the topic t, unless it says otherwise.
 type record struct {

@@ -17,7 +17,7 @@ func TestDocumentsWithoutASchemaAreWrittenAsTheyAre(t *testing.T) {
 	}
 
 	onEach(t, func(t *testing.T, db *database) {
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		for _, document := range documents {
 			for _, record := range []record{jsonRow(document), inEvent(document)} {
 				r.write(record)
@@ -30,7 +30,7 @@ func TestDocumentsWithoutASchemaAreWrittenAsTheyAre(t *testing.T) {
 func TestRowThatOnlyResemblesAnEnvelopeKeepsItsDocuments(t *testing.T) {
 	db := newDatabase(t, sqldb.SQLite)
 
-	db.start(replica).write(jsonRecord(`{"id":1}`, `{"op":"c","source":{"b":[],"a":1.0}}`))
+	db.start(keepsCopy).write(jsonRecord(`{"id":1}`, `{"op":"c","source":{"b":[],"a":1.0}}`))
 
 	db.expect("SELECT op, source FROM t", `c,{"b":[],"a":1.0}`)
 }
@@ -65,7 +65,7 @@ func TestNumbersAndArraysWithoutASchemaFitTheirColumns(t *testing.T) {
 
 func TestArrayWithoutASchemaMayBeLeftOut(t *testing.T) {
 	db := newDatabase(t, sqldb.SQLite)
-	r := db.start(replica + "unavailable.value.placeholder=gone")
+	r := db.start(keepsCopy + "unavailable.value.placeholder=gone")
 
 	r.write(jsonRow(`[1]`), jsonRow(`["gone"]`), jsonRow(`[103,111,110,101]`))
 
@@ -76,7 +76,7 @@ func TestNullReplacesAValueWhoseColumnWasAddedAfterTheFirstNull(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		withNull, withValue := jsonRecord(`{"id":1}`, `{"n":1,"a":null}`), jsonRecord(`{"id":1}`, `{"n":1,"a":"x"}`)
 
-		db.start(replica).write(withNull, withValue, withNull)
+		db.start(keepsCopy).write(withNull, withValue, withNull)
 
 		db.expect("SELECT count(*) FROM t WHERE a IS NULL", "1")
 	})

@@ -138,7 +138,7 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 				tables[c.column] = fmt.Sprint("t", i)
 				db.exec("CREATE TABLE " + tables[c.column] + " (id BIGINT PRIMARY KEY, v " + c.column + ")")
 			}
-			r := db.start(replica)
+			r := db.start(keepsCopy)
 
 			must(t, r.try(inTopic(tables[c.column], c.record)))
 			must(t, r.task.Close(t.Context()))
@@ -166,7 +166,7 @@ func TestColumnThatIsWidenedGetsWholeValuesAtOnce(t *testing.T) {
 		if db.Dialect == sqldb.PostgreSQL {
 			alter, withTime = "ALTER TABLE t%d ALTER v TYPE %s", "TIMESTAMP"
 		}
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 
 		for i, c := range []struct {
 			narrow, wide string
@@ -195,7 +195,7 @@ func TestColumnThatIsWidenedGetsWholeValuesAtOnce(t *testing.T) {
 func TestColumnThatIsAlteredWhileABatchWaitsGetsValuesForItsNewType(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TIMESTAMP)")
-	r := db.start(replica + "db.timezone=Asia/Tokyo")
+	r := db.start(keepsCopy + "db.timezone=Asia/Tokyo")
 	r.write(rowWith(timestamp, midnight))
 	altering, err := db.Begin()
 	must(t, err)
@@ -220,7 +220,7 @@ func TestColumnThatIsNarrowedCutsNothing(t *testing.T) {
 			withTime, alter = "TIMESTAMP", "ALTER TABLE t ALTER v TYPE DATE"
 		}
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v " + withTime + ")")
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		r.write(rowWith(timestamp, midnight))
 
 		db.exec(alter)
@@ -250,7 +250,7 @@ func TestOldDatesFollowTheirCalendar(t *testing.T) {
 	} {
 		db := newDatabase(t, sqldb.SQLite)
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT)")
-		r := db.start(replica + c.keys)
+		r := db.start(keepsCopy + c.keys)
 
 		r.write(c.record)
 
@@ -301,7 +301,7 @@ func TestTriggerMayReplaceANull(t *testing.T) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TIMESTAMP NOT NULL)",
 			"CREATE TRIGGER fill BEFORE INSERT ON t FOR EACH ROW SET NEW.v = '2024-01-02'")
 
-		db.start(replica).write(row(1, nil))
+		db.start(keepsCopy).write(row(1, nil))
 
 		db.expect(allRows, "1,2024-01-02 00:00:00")
 	}, sqldb.MySQL, sqldb.MariaDB)

@@ -21,7 +21,7 @@ func TestDeletesFindKeysInAnyCharacterSet(t *testing.T) {
 				table := fmt.Sprint(charset, "_", i)
 				db.exec(fmt.Sprintf("CREATE TABLE %s (a varchar(20), b int, v int, PRIMARY KEY (%s)) CHARSET %s",
 					table, key, charset))
-				r := db.start(replica + "table.name.format=" + table + " pk.fields=" + key)
+				r := db.start(keepsCopy + "table.name.format=" + table + " pk.fields=" + key)
 				r.write(keyed(name, 1, `{"v":1}`), keyed(name+"s", 2, `{"v":2}`), keyed("other", 1, `{"v":3}`))
 
 				r.write(keyed(name, 1, ""), keyed(name+"s", 2, ""))
@@ -47,7 +47,7 @@ func TestManyDeletesLockNoOtherRows(t *testing.T) {
 		_, err = other.Exec("UPDATE t SET v = 3 WHERE a = 'Müller99' AND b = 99") // a scan would wait for it
 		must(t, err)
 
-		db.start(replica + "query.timeout.ms=20000").write(tombstones...)
+		db.start(keepsCopy + "query.timeout.ms=20000").write(tombstones...)
 
 		db.expect("SELECT COUNT(*) FROM t", fmt.Sprint(100*100-maxMySQLRows))
 	}, mySQLs...)
@@ -59,7 +59,7 @@ func TestAKeyThatItsCharacterSetLacksFailsAlone(t *testing.T) {
 			table := fmt.Sprint("t", i)
 			db.exec("CREATE TABLE "+table+" (a varchar(20), b int, v int, PRIMARY KEY ("+key+")) CHARSET latin1",
 				"INSERT INTO "+table+" VALUES ('x', 1, 1), ('y', 1, 2), ('???', 1, 3)")
-			r := db.start(replica + "table.name.format=" + table + " pk.fields=" + key)
+			r := db.start(keepsCopy + "table.name.format=" + table + " pk.fields=" + key)
 
 			r.writeWithFailures([]int{1}, keyed("x", 1, ""), keyed("Жук", 1, ""), keyed("y", 1, ""))
 
@@ -74,7 +74,7 @@ func TestVariablesOfTheSessionChangeNoRows(t *testing.T) {
 		if db.Dialect == sqldb.MariaDB {
 			variables += ",sql_mode='EMPTY_STRING_IS_NULL'"
 		}
-		r := db.start(replica + "truncate.enabled=true connection.sessionVariables=" + variables)
+		r := db.start(keepsCopy + "truncate.enabled=true connection.sessionVariables=" + variables)
 
 		r.write(row(1, "a"))
 		r.write(inEnvelope("t", record{}), row(2, ""), row(3, "c"))

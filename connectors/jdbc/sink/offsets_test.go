@@ -121,7 +121,7 @@ func TestBackupFromBeforeTheTopicWasCreatedAgainIsNoticed(t *testing.T) {
 func TestTablesThatHaveVanishedAreNoticed(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		const warning = "table t did not exist and was created"
-		running := db.start(replica)
+		running := db.start(keepsCopy)
 		running.write(row(1, "a"))
 		if running.activity != "" {
 			t.Errorf("the first table gives the activity %q", running.activity)
@@ -144,7 +144,7 @@ func TestTablesThatHaveVanishedAreNoticed(t *testing.T) {
 
 func TestVanishedTablesThatRecordsChooseAreNoticedAfterARestart(t *testing.T) {
 	db := newDatabase(t, sqldb.SQLite)
-	const keys = replica + "table.name.format=${topic}_${source.table}"
+	const keys = keepsCopy + "table.name.format=${topic}_${source.table}"
 	event, routed := inEnvelope("c", row(1, "a")), inEnvelope("c", row(2, "b"))
 	routed.topic, routed.origin = "routed", "t"
 	first := db.start(keys)
@@ -155,7 +155,7 @@ func TestVanishedTablesThatRecordsChooseAreNoticedAfterARestart(t *testing.T) {
 	restarted.assign(1)
 	restarted.write(event, routed)
 	db.exec("DROP TABLE routed_fruit")
-	withRouter := db.start(replica + "table.name.format=${topic}_fruit")
+	withRouter := db.start(keepsCopy + "table.name.format=${topic}_fruit")
 	withRouter.assign(3)
 	withRouter.write(routed)
 
@@ -308,7 +308,7 @@ func TestCommitWhoseAnswerIsLost(t *testing.T) {
 
 func TestLockedRowIsWaitedFor(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		r := db.start(replica + "max.retries=0")
+		r := db.start(keepsCopy + "max.retries=0")
 		r.write(row(1, "a"))
 		tx, err := db.Begin()
 		must(t, err)

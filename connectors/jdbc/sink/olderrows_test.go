@@ -33,7 +33,7 @@ func TestColumnThatMayHaveTakenOverANameIsReported(t *testing.T) {
 		{"price cents", "price", "column cents was dropped, or has taken over the name price"},
 		{"a b", "b a", "column a now comes after b"},
 	} {
-		r := newDatabase(t, sqldb.SQLite).start(replica)
+		r := newDatabase(t, sqldb.SQLite).start(keepsCopy)
 		r.write(numbers(1, c.before))
 		r.task.forgetTables()
 
@@ -44,7 +44,7 @@ func TestColumnThatMayHaveTakenOverANameIsReported(t *testing.T) {
 }
 
 func TestNameThatComesBackIsReported(t *testing.T) {
-	r := newDatabase(t, sqldb.SQLite).start(replica)
+	r := newDatabase(t, sqldb.SQLite).start(keepsCopy)
 	r.write(numbers(1, "price"), inEnvelope("c", row(2, "a")))
 	r.expectNoWarning()
 
@@ -54,7 +54,7 @@ func TestNameThatComesBackIsReported(t *testing.T) {
 }
 
 func TestOrdinaryChangesOfColumnsGiveNoWarning(t *testing.T) {
-	r := newDatabase(t, sqldb.SQLite).start(replica)
+	r := newDatabase(t, sqldb.SQLite).start(keepsCopy)
 	old, added, behind := numbers(1, "a"), numbers(2, "a b"), numbers(3, "a")
 	behind.partition = 1
 
@@ -73,8 +73,8 @@ var withConsent = structOf("id", integer, "v", optionalText,
 
 func TestDefaultForOlderRowsIsReported(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		db.start(replica).write(row(1, "a"))
-		r := db.start(replica)
+		db.start(keepsCopy).write(row(1, "a"))
+		r := db.start(keepsCopy)
 
 		r.write(rowOf(withConsent, 2, "b", false))
 
@@ -86,7 +86,7 @@ func TestDefaultForOlderRowsIsReported(t *testing.T) {
 func TestDefaultIsNotReportedForAnEmptyTable(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT)")
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 
 		r.write(tombstone(1), rowOf(withConsent, 2, "b", false))
 
@@ -98,7 +98,7 @@ func TestDefaultsAreReportedForRowsOfTheSameBatch(t *testing.T) {
 	wide := structOf("id", integer, "v", optionalText,
 		"n", connectapi.NewSchema(connectapi.TypeInt64).Default(int64(5)).MustBuild(),
 		"data", connectapi.NewSchema(connectapi.TypeBytes).Optional().Default([]byte{1}).MustBuild())
-	r := newDatabase(t, sqldb.SQLite).start(replica)
+	r := newDatabase(t, sqldb.SQLite).start(keepsCopy)
 
 	r.write(inEnvelope("c", row(1, "a")), inEnvelope("c", rowOf(wide, 2, "b", int64(5), nil)))
 

@@ -22,7 +22,7 @@ func TestForeignKeysSeeTheOrderOfRecords(t *testing.T) {
 		if db.Dialect == sqldb.SQLite {
 			db.keys["connection.url"] += "&foreign_keys=on"
 		}
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		r.write(row(1, nil), row(2, nil), row(3, "1"), row(4, "3"), inTopic("p", row(1, nil)))
 
 		r.write(row(3, "2"), tombstone(1))
@@ -46,7 +46,7 @@ func TestTriggersSeeEachRecordInItsOrder(t *testing.T) {
 			db.exec("CREATE TRIGGER note BEFORE INSERT ON t FOR EACH ROW BEGIN " + note + " END")
 		}
 
-		db.start(replica).write(row(2, "a"), row(1, "b"), row(2, "c"), tombstone(1))
+		db.start(keepsCopy).write(row(2, "a"), row(1, "b"), row(2, "c"), tombstone(1))
 
 		db.expect("SELECT v FROM seen", "abc")
 	})
@@ -83,7 +83,7 @@ func TestKeysThatTheDatabaseTakesForEqualKeepTheirOrder(t *testing.T) {
 			db.exec("CREATE EXTENSION IF NOT EXISTS citext SCHEMA public",
 				"CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)")
 		}
-		upserts, updates := db.start(replica+"pk.fields=id"), db.start(replica+"pk.fields=id insert.mode=update")
+		upserts, updates := db.start(keepsCopy+"pk.fields=id"), db.start(keepsCopy+"pk.fields=id insert.mode=update")
 
 		for i, c := range append(cases[db.Dialect], everywhere...) {
 			name := fmt.Sprint("t", i)
@@ -106,7 +106,7 @@ func TestKeysThatTheDatabaseTakesForEqualKeepTheirOrder(t *testing.T) {
 
 func TestUsualTableGetsFewStatements(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		r.write(row(1, "a"))
 
 		for _, record := range []record{row(1, "a"), tombstone(2), row(1, "b"), tombstone(3), row(4, "c")} {

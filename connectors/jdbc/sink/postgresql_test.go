@@ -20,7 +20,7 @@ func manyRows(first int, v string) (records []record) {
 
 func TestManyUpsertsReplaceTheRowsThatExist(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
-	r := db.start(replica)
+	r := db.start(keepsCopy)
 
 	r.write(manyRows(0, "a")...)
 	r.write(manyRows(99, "b")...)
@@ -37,7 +37,7 @@ func TestCopiedUpsertsReplaceARowThatIsInsertedMeanwhile(t *testing.T) {
 	_, err = other.ExecContext(t.Context(), "INSERT INTO t VALUES (50, 'other')")
 	must(t, err)
 
-	r, written := db.start(replica), make(chan error, 1)
+	r, written := db.start(keepsCopy), make(chan error, 1)
 	go func() { written <- r.try(manyRows(0, "ours")...) }()
 	testenv.Eventually(t, 20*time.Second, "COPY waits for the other transaction", func() bool {
 		return db.text("SELECT count(*) FROM pg_stat_activity "+
@@ -53,7 +53,7 @@ func TestManyUpsertsNeedAUniqueKey(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.exec("CREATE TABLE t (id BIGINT, v TEXT)")
 
-	err := db.start(replica).try(manyRows(0, "a")...)
+	err := db.start(keepsCopy).try(manyRows(0, "a")...)
 
 	expectText(t, err, "needs a primary key or a unique index")
 }
@@ -69,7 +69,7 @@ func TestMergedUpsertsReplaceARowThatIsChangedMeanwhile(t *testing.T) {
 		_, err = other.ExecContext(t.Context(), statement)
 		must(t, err)
 
-		r, written := db.start(replica), make(chan error, 1)
+		r, written := db.start(keepsCopy), make(chan error, 1)
 		go func() { written <- r.try(manyRows(0, "ours")...) }()
 		testenv.Eventually(t, 20*time.Second, "MERGE waits for the other transaction", func() bool {
 			return db.text("SELECT count(*) FROM pg_stat_activity "+
@@ -84,7 +84,7 @@ func TestMergedUpsertsReplaceARowThatIsChangedMeanwhile(t *testing.T) {
 
 func TestManyUpsertsLeaveATableThatInheritsAlone(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
-	r := db.start(replica)
+	r := db.start(keepsCopy)
 	r.write(manyRows(0, "a")...)
 	db.exec("CREATE TABLE child () INHERITS (t)", "INSERT INTO child VALUES (150, 'child')")
 
@@ -99,7 +99,7 @@ func TestManyUpsertsAreRefusedLikeFewIfTheyLackARequiredColumn(t *testing.T) {
 	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT, w TEXT NOT NULL)",
 		"INSERT INTO t SELECT id, 'old', 'w' FROM generate_series(0, 200) AS id")
 
-	must(t, db.start(replica).try(manyRows(0, "new")...))
+	must(t, db.start(keepsCopy).try(manyRows(0, "new")...))
 
 	db.expect("SELECT count(*) FROM t WHERE v = 'new'", "0")
 }
@@ -107,7 +107,7 @@ func TestManyUpsertsAreRefusedLikeFewIfTheyLackARequiredColumn(t *testing.T) {
 func TestManyUpsertsReadAnIntervalLikeFew(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v INTERVAL DAY)")
-	r := db.start(replica)
+	r := db.start(keepsCopy)
 
 	r.write(row(-1, "1"))
 	r.write(manyRows(0, "1")...)
@@ -121,7 +121,7 @@ func TestAlteredColumnIsNoticedWhateverTheDefaultIsolation(t *testing.T) {
 		"ALTER USER strict_user SET default_transaction_isolation = 'repeatable read'")
 	t.Cleanup(func() { _, _ = db.ExecContext(context.Background(), "DROP USER strict_user") })
 	amounts := structOf("id", integer, "amount", integer)
-	r := db.start(replica + "insert.mode=insert connection.user=strict_user")
+	r := db.start(keepsCopy + "insert.mode=insert connection.user=strict_user")
 	r.write(rowOf(amounts, 0, int64(1000)))
 	other, err := db.BeginTx(t.Context(), nil)
 	must(t, err)
@@ -146,7 +146,7 @@ func TestCommitsWaitForTheDiskAlsoIfTheDatabaseWouldNot(t *testing.T) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT, mode TEXT DEFAULT current_setting('synchronous_commit'))")
 		db.keys["connection.url"] += "&options=-c%20synchronous_commit%3D" + given
 
-		db.start(replica).write(row(1, "a"))
+		db.start(keepsCopy).write(row(1, "a"))
 
 		db.expect("SELECT mode FROM t", want)
 	}

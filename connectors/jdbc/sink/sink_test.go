@@ -74,7 +74,7 @@ func TestBatchesEndLikeSingleRecords(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Chaos)
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v VARCHAR(30) UNIQUE, n BIGINT)")
-		r := db.start(replica + "truncate.enabled=true")
+		r := db.start(keepsCopy + "truncate.enabled=true")
 		random := rand.New(rand.NewPCG(testenv.Seed(t), 1))
 		wide := structOf("id", integer, "v", optionalText, "n", integer)
 		type modelRow struct{ v, n string }
@@ -136,7 +136,7 @@ func TestOnlyTheBadRowsOfABatchFail(t *testing.T) {
 		}
 		records[0], records[1234], records[2999] = row(0, nil), row(1234, "too long"), row(2999, "7")
 
-		db.start(replica).writeWithFailures([]int{0, 1234, 2999}, records...)
+		db.start(keepsCopy).writeWithFailures([]int{0, 1234, 2999}, records...)
 
 		db.expect("SELECT count(*), min(id), max(id) FROM t", "2997,1,2998")
 		db.expect("SELECT id FROM t WHERE v = '7'", "7")
@@ -180,7 +180,7 @@ func TestDeferredConstraintFailsItsRecord(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v BIGINT REFERENCES t DEFERRABLE INITIALLY DEFERRED)")
 
-		db.start(replica).writeWithFailures([]int{1}, row(1, nil), row(2, "9"), row(3, "1"))
+		db.start(keepsCopy).writeWithFailures([]int{1}, row(1, nil), row(2, "9"), row(3, "1"))
 
 		db.expect(allRows, "1,NULL 3,1")
 	}, sqldb.PostgreSQL)
@@ -264,7 +264,7 @@ func TestBadInput(t *testing.T) {
 			t.Run(c.name, func(t *testing.T) {
 				db := &database{db.DB, t, db.keys}
 				db.exec(fmt.Sprintf("CREATE TABLE t%d (id BIGINT PRIMARY KEY, v %s)", i, c.column))
-				r := db.start(fmt.Sprintf("%s auto.evolve=false table.name.format=t%d", replica, i))
+				r := db.start(fmt.Sprintf("%s auto.evolve=false table.name.format=t%d", keepsCopy, i))
 				want, failures := "1 2 3", []int(nil)
 				if slices.Contains(strings.Fields(c.failsIn), db.Dialect.String()) {
 					want, failures = "1 3", []int{1}
@@ -292,7 +292,7 @@ func TestRowThatBreaksADeferredConstraintDoesNotKeepItsKeyFromAnother(t *testing
 
 func TestRowLargerThanAPacketFails(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 
 		r.writeWithFailures([]int{1}, row(1, strings.Repeat("a", 5<<20)), row(2, strings.Repeat("a", 17<<20)),
 			row(3, "c"))
@@ -310,7 +310,7 @@ func TestTableIsCreatedAndExtendedWithinABatch(t *testing.T) {
 		wide := structOf("id", integer, "v", optionalText, "n", integer, "d", withDefault, "f", flag, "a`\"?; b",
 			optionalText)
 
-		db.start(replica).write(tombstone(1), row(1, "a"), rowOf(wide, 2, "b", int64(7), "x", false, "y"), row(3, "c"))
+		db.start(keepsCopy).write(tombstone(1), row(1, "a"), rowOf(wide, 2, "b", int64(7), "x", false, "y"), row(3, "c"))
 
 		db.expect("SELECT id, n, d FROM t ORDER BY id", "1,NULL,"+odd+" 2,7,x 3,NULL,"+odd)
 		db.expect("SELECT id FROM t WHERE NOT f AND "+db.Dialect.Quote("a`\"?; b")+" = 'y'", "2")
@@ -322,7 +322,7 @@ func TestTasksCreateAndAlterATableTogether(t *testing.T) {
 		wide := structOf("id", integer, "v", optionalText, "n", integer)
 		var tasks sync.WaitGroup
 		for id := range 4 {
-			r := db.start(replica)
+			r := db.start(keepsCopy)
 			tasks.Go(func() {
 				err := r.try(row(id, "a"), rowOf(wide, id, "b", int64(id)))
 				for connectapi.KindOf(err) == connectapi.Transient && sqldb.Classify(err) == sqldb.Conflict {
@@ -342,7 +342,7 @@ func TestTasksCreateAndAlterATableTogether(t *testing.T) {
 func TestTableThatSomebodyAltersIsReadAgain(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v INT)")
-		r := db.start(replica + "auto.evolve=false")
+		r := db.start(keepsCopy + "auto.evolve=false")
 		r.write(row(1, "1"))
 
 		db.exec("DROP TABLE t", "CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT, n BIGINT)")
@@ -357,14 +357,14 @@ func TestTableThatSomebodyAltersIsReadAgain(t *testing.T) {
 
 func TestTableThatDoesNotFitTheConfigurationEndsTheTask(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		r := db.start(replica + "auto.create=false")
+		r := db.start(keepsCopy + "auto.create=false")
 		expectKind(t, r.try(row(1, "a")), connectapi.Config, "table t does not exist")
 
 		db.exec("CREATE TABLE t (id BIGINT, v TEXT)")
 		expectKind(t, r.try(row(1, "a")), connectapi.Config, "unique index on exactly (id)")
 
 		db.exec("CREATE UNIQUE INDEX i ON t (id)")
-		db.start(replica).write(row(1, "a"))
+		db.start(keepsCopy).write(row(1, "a"))
 	})
 }
 
@@ -373,7 +373,7 @@ func TestLeftOutValuesAreKept(t *testing.T) {
 		texts := connectapi.NewArray(connectapi.StringSchema).Optional().MustBuild()
 		schema := structOf("id", integer, "v", connectapi.StringSchema, "b", connectapi.OptionalBytesSchema, "a",
 			texts, "n", integer)
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		r.write(rowOf(schema, 1, "long", []byte("bytes"), []any{"x"}, int64(1)))
 		before := db.text("SELECT v, b, a FROM t")
 
@@ -407,7 +407,7 @@ func TestFieldsThatTheHeaderListsAreKept(t *testing.T) {
 			rowOf(schema, 2, "new", int64(8), int64(1)),
 			lacking(`["v"]`, rowOf(schema, 2, nil, int64(9), int64(2))),
 		}
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		r.write(rowOf(schema, 1, "long", int64(7), int64(1)))
 
 		for range 2 { // the second time is a replay
@@ -422,7 +422,7 @@ func TestFieldsThatTheHeaderListsAreKept(t *testing.T) {
 
 func TestRowWhoseKeyChangesGetsNoValuesOfAnotherRow(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		r.write(row(1, "first"), row(2, "second"))
 
 		r.write(tombstone(2), tombstone(1), lacking(`["v"]`, inEnvelope("c", row(2, nil))))
@@ -435,7 +435,7 @@ func TestRowWhoseKeyChangesGetsNoValuesOfAnotherRow(t *testing.T) {
 func TestRoundedDecimalGetsALastingWarning(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v DECIMAL(10,2))")
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 
 		if r.write(row(1, "1.2300")); r.activity != "" {
 			t.Errorf("got the activity %q", r.activity)
@@ -457,7 +457,7 @@ func TestKeysThatAreNearlyEqualStayApart(t *testing.T) {
 				value: row(0, fmt.Sprint(s, n, d)).value,
 			}
 		}
-		r := db.start(replica)
+		r := db.start(keepsCopy)
 		r.write(keyed("a", 0, 0), keyed("A", 0, 0), keyed("a", 1, 0), keyed("a", 0, 1), keyed("b", 0, 0),
 			keyed("b", 0, 1))
 
@@ -475,7 +475,7 @@ func TestNamesThatPostgreSQLWouldCutAreRefused(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	longest := strings.Repeat("ü", 31) + "a"
 	withField := func(name string) record { return rowOf(structOf("id", integer, name, integer), 1, int64(2)) }
-	r := db.start(replica)
+	r := db.start(keepsCopy)
 
 	r.writeWithFailures([]int{1}, inTopic(longest, withField(longest)), inTopic(longest, withField(longest+"b")))
 
@@ -486,9 +486,9 @@ func TestNamesThatPostgreSQLWouldCutAreRefused(t *testing.T) {
 
 func TestFieldWithAnotherCaseGetsItsOwnColumnIfTheRowHasBoth(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
-	db.start(replica).write(row(1, "a"))
+	db.start(keepsCopy).write(row(1, "a"))
 
-	db.start(replica).write(rowOf(structOf("id", integer, "v", optionalText, "V", optionalText), 1, "b", "c"))
+	db.start(keepsCopy).write(rowOf(structOf("id", integer, "v", optionalText, "V", optionalText), 1, "b", "c"))
 
 	db.expect(`SELECT v, "V" FROM t`, "b,c")
 }
@@ -496,7 +496,7 @@ func TestFieldWithAnotherCaseGetsItsOwnColumnIfTheRowHasBoth(t *testing.T) {
 func TestRecordsWithoutSchemas(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		const source = `"source":{"connector":"mysql","db":"shop","ts_ms":1}`
-		r := db.start(replica + "pk.fields=id")
+		r := db.start(keepsCopy + "pk.fields=id")
 
 		r.write(
 			jsonRecord(`1`, `{"v":"a","n":null,"list":[]}`),
@@ -522,7 +522,7 @@ func TestColumnsThatTheDatabaseFills(t *testing.T) {
 			" PRIMARY KEY, v INT GENERATED ALWAYS AS (n + 1) STORED, n INT)")
 		schema := structOf("id", integer, "v", integer, "n", integer)
 
-		db.start(replica).write(rowOf(schema, 0, int64(0), int64(1)), rowOf(schema, 7, int64(0), int64(2)))
+		db.start(keepsCopy).write(rowOf(schema, 0, int64(0), int64(1)), rowOf(schema, 7, int64(0), int64(2)))
 
 		db.expect(allRows, "0,2 7,3")
 	})
@@ -583,14 +583,14 @@ func TestDotsOfATopicNameASchemaUnderConfluentsClass(t *testing.T) {
 	r := row(1, "a")
 	r.topic = db.text("SELECT current_schema()") + ".t"
 
-	db.start(replica + "connector.class=" + confluentClass).write(r)
+	db.start(keepsCopy + "connector.class=" + confluentClass).write(r)
 
 	db.expect(allRows, "1,a")
 }
 
 func TestWhatIsSwitchedOffIsCountedInTheStatus(t *testing.T) {
 	db := newDatabase(t, sqldb.SQLite)
-	r := db.start(replica + "delete.enabled=false")
+	r := db.start(keepsCopy + "delete.enabled=false")
 
 	r.write(row(1, "a"), inEnvelope("d", tombstone(1)), tombstone(1), inEnvelope("t", record{}))
 
@@ -626,7 +626,7 @@ func TestTruncationThatCrossesAnotherPartitionGetsALastingWarning(t *testing.T) 
 		"after a newer row":   {[]record{at(30, 1, row(1, "a")), truncation}, true},
 		"before an older row": {[]record{at(5, 0, row(2, "b")), truncation, at(10, 1, row(1, "a"))}, true},
 	} {
-		r := newDatabase(t, sqldb.SQLite).start(replica + "truncate.enabled=true")
+		r := newDatabase(t, sqldb.SQLite).start(keepsCopy + "truncate.enabled=true")
 
 		r.write(c.records...)
 

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -72,6 +73,14 @@ type task struct {
 
 // open starts a task. It does not connect, so that a database that is away is waited for like at any other time.
 func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	if cfg.IsEnabled {
+		target, err := newReplicaTarget(cfg)
+		if err != nil {
+			return nil, err
+		}
+		return replica.Open(ctx, host, cfg.replicaConfig, target)
+	}
+
 	_, sinkTask, err := openTask(ctx, cfg, host)
 	return sinkTask, err
 }

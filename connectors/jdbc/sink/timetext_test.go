@@ -21,7 +21,7 @@ type cellCase struct {
 func (db *database) expectCells(keys, declaration string, cases ...cellCase) {
 	db.t.Helper()
 	db.exec("DROP TABLE IF EXISTS t", "CREATE TABLE t (id BIGINT PRIMARY KEY, v "+declaration+")")
-	r := db.start(replica + keys)
+	r := db.start(keepsCopy + keys)
 
 	for i, c := range cases {
 		clear(r.failed)

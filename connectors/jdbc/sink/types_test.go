@@ -168,7 +168,7 @@ func TestTypes(t *testing.T) {
 		cases := append(typeCases(), moreTypeCases()...)
 
 		for _, mode := range []string{"insert", "upsert"} {
-			db.start(replica + "insert.mode=" + mode + " table.name.format=by_" + mode).write(recordsOfTypes(cases)...)
+			db.start(keepsCopy + "insert.mode=" + mode + " table.name.format=by_" + mode).write(recordsOfTypes(cases)...)
 
 			var got []byte
 			for _, c := range cases {
@@ -249,7 +249,7 @@ func TestValuesForColumnsThatTheUserHasChosen(t *testing.T) {
 			schema := structOf("id", integer, "v", c.schema.MustBuild())
 
 			db.start("db.timezone=Asia/Tokyo").write(rowOf(schema, 1, c.value))
-			db.start("db.timezone=Asia/Tokyo " + replica).write(rowOf(schema, 2, c.value))
+			db.start("db.timezone=Asia/Tokyo " + keepsCopy).write(rowOf(schema, 2, c.value))
 
 			if _, cells := db.column("t", "v"); cells[0] != c.want || cells[1] != c.want {
 				t.Errorf("%s: got %q, want %q", c.column, cells, c.want)

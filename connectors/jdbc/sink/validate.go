@@ -25,6 +25,10 @@ func validate(ctx context.Context, cfg Config) error {
 	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
 	defer cancel()
 
+	if cfg.IsEnabled {
+		return validateReplicas(ctx, cfg)
+	}
+
 	s, settingsErr := newSettings(cfg)
 	s.shape = connectapi.ShapeOf(ctx)
 	findings := errors.Join(settingsErr, s.warnings(), idlekeys.Warnings[Config](cfg.Raw, s.keyConditions()))
@@ -42,6 +46,20 @@ func validate(ctx context.Context, cfg Config) error {
 		return errors.Join(findings, err)
 	}
 	return errors.Join(findings, s.checkTables(ctx, db), s.checkOffsets(ctx, db))
+}
+
+func validateReplicas(ctx context.Context, cfg Config) error {
+	target, err := newReplicaTarget(cfg)
+	if err != nil {
+		return err
+	}
+	db := target.db
+	defer func() { _ = db.Close() }()
+
+	if _, err := os.Stat(db.Database()); db.Dialect == sqldb.SQLite && errors.Is(err, os.ErrNotExist) {
+		return (&settings{Config: Config{Creates: true}}).checkNewFile(db.Database())
+	}
+	return errors.Join(db.Warnings(), db.Check(ctx))
 }
 
 func warning(key, text string) error {

@@ -74,7 +74,7 @@ func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 		"transforms=u transforms.u.type=UnwrapFromEnvelope":                         "warning at delete.enabled",
 		"column.naming.strategy=x.naming.DefaultColumnNamingStrategy":               "",
 	} {
-		got := db.findings(replica + keys)
+		got := db.findings(keepsCopy + keys)
 
 		if !strings.Contains(got, want) || want == "" && got != "" || strings.Contains(got, "canary") {
 			t.Errorf("%s: got %q, want %q", keys, got, want)
@@ -86,9 +86,9 @@ func TestValidateCreatesNoFile(t *testing.T) {
 	db := newDatabase(t, sqldb.SQLite)
 
 	expectText(t, db.findings(""), "error at connection.url: the file")
-	expectText(t, db.findings(replica+"connection.url=jdbc:sqlite:/missing/x.db"),
+	expectText(t, db.findings(keepsCopy+"connection.url=jdbc:sqlite:/missing/x.db"),
 		"the folder /missing does not exist")
-	if got := db.findings(replica); got != "" {
+	if got := db.findings(keepsCopy); got != "" {
 		t.Errorf("got %q", got)
 	}
 

@@ -1,0 +1,215 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
+)
+
+// replicaConfig is embedded beside another type with the name Config.
+type replicaConfig = replica.Config
+
+// replicaTarget keeps replicas in a database. docs/formats/replica-state.md describes its own tables.
+type replicaTarget struct {
+	db   *sqldb.DB
+	rows *task // only encodes and writes rows
+
+	layouts   map[sqldb.TableName]*replicaLayouts
+	collation string // see keyCollation; empty until it is needed
+}
+
+func newReplicaTarget(cfg Config) (*replicaTarget, error) {
+	db, err := sqldb.Open(cfg.Config)
+	if err != nil {
+		return nil, err
+	}
+	if !db.Dialect.IsProven() {
+		return nil, errors.Join(connectapi.ConfigErrorf("replica.enabled", "replicas in %s are not supported", db.Dialect), db.Close())
+	}
+	db.SetMaxOpenConns(1)
+	db.SetConnMaxIdleTime(maxIdleInTransaction / 2)
+
+	reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
+	rows := &task{Task: &table.Task{Reader: reader}, db: db, settings: &settings{Config: cfg}}
+	return &replicaTarget{db: db, rows: rows, layouts: map[sqldb.TableName]*replicaLayouts{}}, nil
+}
+
+func (r *replicaTarget) Close(context.Context) error { return r.db.Close() }
+
+func (r *replicaTarget) Traits() replica.Traits {
+	switch d := r.db.Dialect; {
+	case d == sqldb.PostgreSQL:
+		return replica.Traits{MaxNameBytes: 63, HasAtomicWrites: true, HasAtomicDDL: true}
+	case d.IsMySQL():
+		return replica.Traits{MaxNameBytes: 64, IgnoresCase: true, HasAtomicWrites: true}
+	}
+	return replica.Traits{IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true}
+}
+
+// TableName keeps the namespace in PostgreSQL, and in MySQL if the URL names no database.
+func (r *replicaTarget) TableName(source replica.Name) replica.Name {
+	d, name := r.db.Dialect, replica.Name{Namespace: r.allowedName(source.Namespace), Table: r.allowedName(source.Table)}
+	if d == sqldb.SQLite || d.IsMySQL() && r.db.Database() != "" {
+		name.Namespace = ""
+	}
+
+	if d == sqldb.PostgreSQL && strings.HasPrefix(name.Namespace, "pg_") {
+		name.Namespace = "s_" + name.Namespace
+	}
+	if lower := strings.ToLower(name.Table); strings.HasPrefix(lower, ownPrefix) || d == sqldb.SQLite && strings.HasPrefix(lower, "sqlite_") {
+		name.Table = "t_" + name.Table
+	}
+	return name
+}
+
+var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
+
+func (r *replicaTarget) ColumnName(source string) string {
+	if r.db.Dialect == sqldb.PostgreSQL && slices.Contains(systemColumns, source) {
+		return source + "_"
+	}
+	return r.allowedName(source)
+}
+
+// allowedName replaces what MySQL allows in no name: characters beyond the basic plane, and spaces at the end.
+func (r *replicaTarget) allowedName(name string) string {
+	if !r.db.Dialect.IsMySQL() {
+		return name
+	}
+
+	trimmed := strings.TrimRight(name, " ")
+	return strings.Map(func(c rune) rune {
+		if c > 0xffff {
+			return '_'
+		}
+		return c
+	}, trimmed) + strings.Repeat("_", len(name)-len(trimmed))
+}
+
+func (r *replicaTarget) ColumnType(c replica.Column) (string, table.Limits) {
+	d := r.db.Dialect
+	if c.Role == replica.RoleHash && d.IsMySQL() {
+		return "CHAR(32) CHARACTER SET ascii", table.Limits{}
+	}
+	return cells.ReplicaType(d, c.Type, c.IsKey), cells.ReplicaLimits(d)
+}
+
+// ownPrefix begins the names of the tables and indexes that the sink needs for itself.
+const ownPrefix = "_penstock_"
+
+func (r *replicaTarget) sqlName(name replica.Name) sqldb.TableName {
+	if r.db.Dialect.IsMySQL() {
+		return sqldb.TableName{Catalog: name.Namespace, Table: name.Table}
+	}
+	return sqldb.TableName{Schema: name.Namespace, Table: name.Table}
+}
+
+// ownName returns the name of a table of the sink's own that belongs to a replica.
+func (r *replicaTarget) ownName(purpose string, of replica.Name) sqldb.TableName {
+	return r.sqlName(replica.Name{Namespace: of.Namespace, Table: ownPrefix + purpose + "_" + of.Hash()})
+}
+
+func (r *replicaTarget) nameOf(t *replica.Table) sqldb.TableName {
+	if t.IsStaged {
+		return r.ownName("new", t.Name)
+	}
+	return r.sqlName(t.Name)
+}
+
+func (r *replicaTarget) quoted(t *replica.Table) string {
+	return r.db.Dialect.QuoteTable(r.nameOf(t))
+}
+
+// inTransaction runs a step, and says what its error means.
+func (r *replicaTarget) inTransaction(ctx context.Context, run func(*transaction) error) error {
+	conn, err := r.db.Conn(ctx)
+	if err != nil {
+		return r.explain(err)
+	}
+	defer func() { _ = conn.Close() }()
+
+	tx, err := conn.BeginTx(ctx, nil)
+	if err != nil {
+		return r.explain(err)
+	}
+	defer func() { _ = tx.Rollback() }()
+
+	// A table that another session has locked must not hold up the others.
+	switch d := r.db.Dialect; {
+	case d == sqldb.PostgreSQL:
+		_, err = tx.ExecContext(ctx, "SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = 0")
+	case d.IsMySQL():
+		_, err = tx.ExecContext(ctx, "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5")
+	}
+	if err == nil {
+		err = run(&transaction{Tx: tx, conn: conn})
+	}
+	if err == nil {
+		err = tx.Commit()
+	}
+	return r.explain(err)
+}
+
+// explain gives an error of the database the meaning that it has for a replica.
+func (r *replicaTarget) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	clear(r.layouts)
+
+	const dependentObjects, notSupported = "2BP01", "0A000"
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code == dependentObjects || e.Code == notSupported && e.Detail != "") {
+		return &replica.BlockedError{Err: fmt.Errorf("%s: %s. Drop that, and create it again when the table has changed", e.Message, e.Detail)}
+	}
+
+	switch class := sqldb.Classify(err); {
+	case r.db.Dialect == sqldb.SQLite && strings.Contains(err.Error(), "error in view"):
+		return &replica.BlockedError{Err: fmt.Errorf("%w. Drop the view, and create it again when the table has changed", err)}
+	case class == sqldb.Away, class == sqldb.Conflict && r.db.Dialect == sqldb.SQLite:
+		return connectapi.Retry(fmt.Errorf("%s is not available: %w", r.db, err), 0)
+	case class == sqldb.Conflict:
+		return &replica.BlockedError{Err: fmt.Errorf("another transaction in %s holds a lock on it: %w", r.db, err)}
+	case class == sqldb.Missing, class == sqldb.Exists:
+		return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
+	}
+	return err
+}
+
+// exec runs statements, and ends at the first error.
+func (tx *transaction) exec(ctx context.Context, statements ...string) error {
+	for _, statement := range statements {
+		if _, err := tx.ExecContext(ctx, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// texts returns the rows of a query whose columns are all text.
+func (tx *transaction) texts(ctx context.Context, query string, args ...any) (all [][]string, err error) {
+	rows, err := tx.QueryContext(ctx, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }()
+
+	names, err := rows.Columns()
+	for err == nil && rows.Next() {
+		row, targets := make([]string, len(names)), make([]any, len(names))
+		for i := range row {
+			targets[i] = &row[i]
+		}
+		all, err = append(all, row), rows.Scan(targets...)
+	}
+	return all, errors.Join(err, rows.Err())
+}

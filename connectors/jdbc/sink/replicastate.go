@@ -1,0 +1,135 @@
+package sink
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// states returns the table that has the states of the replicas in a namespace, in quotes.
+func (r *replicaTarget) states(of replica.Name) string {
+	return r.db.Dialect.QuoteTable(r.sqlName(replica.Name{Namespace: of.Namespace, Table: ownPrefix + "tables"}))
+}
+
+func (r *replicaTarget) Inspect(ctx context.Context, name replica.Name) (exists bool, state replica.State, err error) {
+	description, err := r.db.Describe(ctx, r.db, r.sqlName(name))
+	if err != nil {
+		return false, state, r.explain(err)
+	}
+
+	query := "SELECT revision, state FROM " + r.states(name) + " WHERE name = " + r.db.Dialect.Param(1)
+	err = r.db.QueryRowContext(ctx, query, name.Table).Scan(&state.Revision, &state.Data)
+	if errors.Is(err, sql.ErrNoRows) || sqldb.Classify(err) == sqldb.Missing || isUnknownDatabase(err, name) {
+		err = nil
+	}
+	return description != nil, state, r.explain(err)
+}
+
+func isUnknownDatabase(err error, name replica.Name) bool {
+	const unknownDatabase = 1049
+	e, ok := errors.AsType[*mysql.MySQLError](err)
+	return ok && e.Number == unknownDatabase && name.Namespace != ""
+}
+
+// prepareNamespace creates the namespace of a table and its table of states, unless they exist.
+func (r *replicaTarget) prepareNamespace(ctx context.Context, tx *transaction, name replica.Name) error {
+	d := r.db.Dialect
+	if name.Namespace != "" {
+		query := "SELECT schema_name FROM information_schema.schemata WHERE schema_name = " + d.Param(1)
+		found, err := tx.texts(ctx, query, name.Namespace)
+		if err == nil && len(found) == 0 { // IF NOT EXISTS would need the privilege even if it does
+			err = tx.exec(ctx, "CREATE SCHEMA IF NOT EXISTS "+d.Quote(name.Namespace))
+		}
+		if err != nil {
+			return fmt.Errorf("creating the schema %s: %w", name.Namespace, err)
+		}
+	}
+
+	columns := "(name TEXT PRIMARY KEY, revision BIGINT NOT NULL, state TEXT NOT NULL)"
+	if d == sqldb.SQLite {
+		columns = "(name TEXT COLLATE NOCASE PRIMARY KEY, revision INTEGER NOT NULL, state TEXT NOT NULL)"
+	} else if d.IsMySQL() {
+		columns = "(name VARBINARY(255) PRIMARY KEY, revision BIGINT NOT NULL, state LONGTEXT NOT NULL)" + mySQLTableOptions
+	}
+	return tx.exec(ctx, "CREATE TABLE IF NOT EXISTS "+r.states(name)+" "+columns)
+}
+
+const mySQLTableOptions = " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4"
+
+// storeState stores the state of a table, if that has the revision before. In a transaction it is the first statement, so its lock keeps
+// another task out.
+func (r *replicaTarget) storeState(ctx context.Context, tx *transaction, name replica.Name, s replica.State) error {
+	if s.Revision == 1 {
+		err := r.insertState(ctx, tx, name, s)
+		if sqldb.Classify(err) == sqldb.Constraint {
+			return replica.ErrConflict
+		}
+		return err
+	}
+
+	p := r.db.Dialect.Param
+	query := fmt.Sprintf("UPDATE %s SET revision = %s, state = %s WHERE name = %s AND revision = %s", r.states(name), p(1), p(2), p(3), p(4))
+	result, err := tx.ExecContext(ctx, query, s.Revision, string(s.Data), name.Table, s.Revision-1)
+	if sqldb.Classify(err) == sqldb.Missing {
+		return replica.ErrConflict
+	} else if err != nil {
+		return err
+	}
+
+	count, err := result.RowsAffected()
+	if err == nil && count == 0 {
+		return replica.ErrConflict
+	}
+	return err
+}
+
+func (r *replicaTarget) insertState(ctx context.Context, tx *transaction, name replica.Name, s replica.State) error {
+	p := r.db.Dialect.Param
+	query := fmt.Sprintf("INSERT INTO %s (name, revision, state) VALUES (%s, %s, %s)", r.states(name), p(1), p(2), p(3))
+	_, err := tx.ExecContext(ctx, query, name.Table, s.Revision, string(s.Data))
+	return err
+}
+
+func (r *replicaTarget) deleteState(ctx context.Context, tx *transaction, name replica.Name) error {
+	_, err := tx.ExecContext(ctx, "DELETE FROM "+r.states(name)+" WHERE name = "+r.db.Dialect.Param(1), name.Table)
+	return err
+}
+
+// checkRevision returns an error unless a table has the state before s.
+func (r *replicaTarget) checkRevision(ctx context.Context, tx *transaction, name replica.Name, s replica.State) error {
+	var revision int64
+	query := "SELECT revision FROM " + r.states(name) + " WHERE name = " + r.db.Dialect.Param(1)
+	if err := tx.QueryRowContext(ctx, query, name.Table).Scan(&revision); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return err
+	}
+	if revision != s.Revision-1 {
+		return replica.ErrConflict
+	}
+	return nil
+}
+
+// define runs statements that change the definition of a table, and stores its state. In MySQL each of them commits, so the state is last.
+func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*transaction) error) error {
+	clear(r.layouts)
+	return r.inTransaction(ctx, func(tx *transaction) error {
+		name := s.Table.Name
+		if s.State.Revision == 1 {
+			if err := r.prepareNamespace(ctx, tx, name); err != nil {
+				return err
+			}
+		}
+		if err := r.checkRevision(ctx, tx, name, s.State); err != nil {
+			return err
+		}
+		if err := run(tx); err != nil {
+			return err
+		}
+		return r.storeState(ctx, tx, name, s.State)
+	})
+}
