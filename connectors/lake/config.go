@@ -9,6 +9,7 @@ import (
 	_ "time/tzdata" // for containers without zone files
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
@@ -19,6 +20,7 @@ const Version = "1.0.0"
 // same meaning.
 type Config struct {
 	connectapi.RawConfig
+	replica.Config
 
 	Location  string              `connect:"location,importance=high,group=Store,example=file:///var/lib/lake,affects=connection" doc:"Where the files go: file:///folder or s3://bucket/prefix. Or set s3.bucket.name."`
 	Bucket    string              `connect:"s3.bucket.name,importance=high,group=Store,affects=connection" doc:"Bucket, instead of a location."`
@@ -115,6 +117,14 @@ func newSettings(c *Config, now func() time.Time) (settings, error) {
 
 // validate checks a configuration, and that files can be written to its location.
 func validate(ctx context.Context, c Config) error {
+	if c.IsEnabled {
+		folder, err := c.historyFolder()
+		if err != nil {
+			return err
+		}
+		return store.NewLocal(folder, "location").Check(ctx, store.CheckOptions{})
+	}
+
 	s, err := newSettings(&c, time.Now)
 	if err == nil {
 		err = c.warnings(s.formats, connectapi.ShapeOf(ctx))

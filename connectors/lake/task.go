@@ -2,9 +2,11 @@ package lake
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
@@ -18,10 +20,13 @@ var Sink = connectapi.Sink[Config]{
 			"with one folder for each topic.",
 		Aliases:   []string{"io.confluent.connect.s3.S3SinkConnector", "S3SinkConnector"},
 		OtherKeys: otherKeys,
-		Metrics:   declaredMetrics,
+		Metrics:   slices.Concat(declaredMetrics, replica.Metrics()),
 	},
 	Validate: validate,
 	Open: func(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+		if cfg.IsEnabled {
+			return openHistory(ctx, cfg, host)
+		}
 		_, sinkTask, err := open(ctx, cfg, host, time.Now)
 		return sinkTask, err
 	},

@@ -53,6 +53,16 @@ func ParquetLayouts(timesAreIntegers bool) *Layouts {
 	return &Layouts{timesAreIntegers: timesAreIntegers, complete: checkColumnNames}
 }
 
+// PlainParquetLayout returns the layout of Parquet files that have only the fields of a schema. Times of day are microseconds, which all
+// readers take.
+func PlainParquetLayout(s *connectapi.Schema) (*Layout, error) {
+	l, err := newLayout(s, true)
+	if err == nil {
+		l.lacksOrigin = true
+	}
+	return l, err
+}
+
 func checkColumnNames(l *Layout) error {
 	for _, c := range l.columns {
 		if slices.Contains(originColumns, c.name) {
@@ -65,6 +75,10 @@ func checkColumnNames(l *Layout) error {
 
 func parquetSchema(l *Layout) *parquet.Schema {
 	root := newGroup(l.columns)
+	if l.lacksOrigin {
+		return parquet.NewSchema("record", root)
+	}
+
 	root.fields = append(root.fields,
 		&groupField{parquet.Encoded(parquet.String(), &parquet.RLEDictionary), topicColumn},
 		&groupField{parquet.Encoded(parquet.Int(32), &parquet.RLEDictionary), partitionColumn},

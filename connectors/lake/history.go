@@ -1,0 +1,33 @@
+package lake
+
+import (
+	"context"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/lake/internal/history"
+)
+
+// historyFolder returns the folder for the histories of a table stream.
+func (c *Config) historyFolder() (string, error) {
+	l, err := c.location()
+	switch {
+	case err != nil:
+		return "", err
+	case l.folder == "":
+		return "", connectapi.ConfigErrorf(l.key, "with replica.enabled it must be a local folder. For a bucket, use an Iceberg target")
+	case c.Mode == replica.SoftDelete:
+		return "", connectapi.ConfigErrorf("replica.mode", "Parquet files can't be changed, so they always hold a history. "+
+			"Remove the mode, or use an Iceberg target")
+	}
+	return l.folder, nil
+}
+
+func openHistory(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	folder, err := cfg.historyFolder()
+	if err != nil {
+		return nil, err
+	}
+	cfg.Mode = replica.History
+	return replica.Open(ctx, host, cfg.Config, history.New(folder, Version))
+}

@@ -1,0 +1,131 @@
+package history
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+)
+
+const folderMode = 0o777 // the umask decides
+
+func dataPath(folder string, revision int64) string {
+	return filepath.Join(folder, fmt.Sprintf("%012d.parquet", revision))
+}
+
+func statePath(folder string, name replica.Name) string {
+	return filepath.Join(folder, "_penstock_"+name.Hash()+".json")
+}
+
+// storedState is the content of a state's file.
+type storedState struct {
+	Revision int64           `json:"revision"`
+	State    json.RawMessage `json:"state"`
+}
+
+func readState(folder string, name replica.Name) (replica.State, error) {
+	text, err := os.ReadFile(statePath(folder, name))
+	if errors.Is(err, os.ErrNotExist) {
+		return replica.State{}, nil
+	}
+
+	var stored storedState
+	if err == nil {
+		err = json.Unmarshal(text, &stored)
+	}
+	if err != nil {
+		return replica.State{}, fmt.Errorf("reading %s: %w", statePath(folder, name), err)
+	}
+	return replica.State{Revision: stored.Revision, Data: stored.State}, nil
+}
+
+func writeState(folder string, name replica.Name, s replica.State) error {
+	return publish(statePath(folder, name), func(out io.Writer) error {
+		return json.NewEncoder(out).Encode(storedState{s.Revision, s.Data})
+	})
+}
+
+// writeFile writes the file of a step.
+func (t *Target) writeFile(folder string, s *replica.Step, batches []*replica.Batch) error {
+	const rowsPerDrain = 4096
+	layout, err := encoding.PlainParquetLayout(s.Table.Schema)
+	if err != nil {
+		return err
+	}
+
+	return publish(dataPath(folder, s.State.Revision), func(out io.Writer) error {
+		encoder, record := encoding.NewParquet(out, layout, "snappy", t.version), &connectapi.Record{}
+		for _, b := range batches {
+			for i, row := range b.Rows {
+				if err := encoder.Stage(connectapi.NewValue(b.Schema, row), record); err != nil {
+					return table.Reject(err)
+				}
+				if i%rowsPerDrain == rowsPerDrain-1 {
+					if err := encoder.Drain(); err != nil {
+						return err
+					}
+				}
+			}
+		}
+		return encoder.Close(nil)
+	})
+}
+
+// publish writes a file durably. Readers see all of it or nothing.
+func publish(path string, write func(io.Writer) error) error {
+	unfinished := filepath.Join(filepath.Dir(path), ".unfinished")
+	file, err := os.Create(unfinished)
+	if err != nil {
+		return err
+	}
+
+	out := bufio.NewWriter(file)
+	if err := errors.Join(write(out), out.Flush(), file.Sync(), file.Close()); err != nil {
+		return errors.Join(err, os.Remove(unfinished))
+	}
+	if err := os.Rename(unfinished, path); err != nil {
+		return err
+	}
+	return syncFolder(filepath.Dir(path))
+}
+
+// moveFolder renames a folder. It replaces an empty one.
+func moveFolder(from, to string) error {
+	err := syscall.Rename(from, to)
+	switch {
+	case errors.Is(err, syscall.ENOTEMPTY), errors.Is(err, syscall.EEXIST):
+		return fmt.Errorf("%w, or somebody has created its folder", replica.ErrConflict)
+	case err != nil:
+		return fmt.Errorf("renaming %s to %s: %w", from, to, err)
+	}
+	return syncFolder(filepath.Dir(to))
+}
+
+func syncFolder(path string) error {
+	folder, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(folder.Sync(), folder.Close())
+}
+
+// lock keeps other tasks out of a folder.
+func lock(path string) (unlock func(), err error) {
+	folder, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return nil, errors.Join(fmt.Errorf("%w: %w", replica.ErrConflict, err), folder.Close())
+	}
+	return func() { _ = folder.Close() }, nil
+}

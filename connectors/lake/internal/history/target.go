@@ -1,0 +1,179 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// Target is a [replica.Target] for the mode history.
+type Target struct {
+	root, version string
+}
+
+// New returns the target for a folder. Its files name the connector's version.
+func New(root, version string) *Target { return &Target{root, version} }
+
+// Traits asks for large files.
+func (*Target) Traits() replica.Traits {
+	return replica.Traits{
+		MaxNameBytes: 255, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, BatchBytes: 64 << 20, Linger: 10 * time.Second,
+	}
+}
+
+// TableName returns names that are one folder each, and that readers take neither for a hidden one, a partition nor a pattern.
+func (*Target) TableName(source replica.Name) replica.Name {
+	folder := func(name string) string {
+		name = strings.Map(func(c rune) rune {
+			if unicode.IsControl(c) || strings.ContainsRune(`/\=*?[]{}:`, c) {
+				return '_'
+			}
+			return c
+		}, name)
+		if strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") {
+			return "t" + name
+		}
+		return name
+	}
+	return replica.Name{Namespace: folder(source.Namespace), Table: folder(source.Table)}
+}
+
+// ColumnName returns the name, since Parquet allows any.
+func (*Target) ColumnName(source string) string { return source }
+
+// ColumnType returns a text that differs if the types in the files do.
+func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
+	native := c.Type.String()
+	if c.Type.Unit == time.Nanosecond {
+		native += " of nanoseconds"
+	}
+	return native, table.Limits{OnlyFiniteDates: true}
+}
+
+func (t *Target) folder(name replica.Name) string {
+	return filepath.Join(t.root, name.Namespace, name.Table)
+}
+
+// Inspect takes an empty folder for none.
+func (t *Target) Inspect(_ context.Context, name replica.Name) (exists bool, state replica.State, err error) {
+	folder := t.folder(name)
+	if state, err = readState(folder, name); err != nil || state.Revision != 0 {
+		return true, state, err
+	}
+
+	entries, err := os.ReadDir(folder)
+	if errors.Is(err, os.ErrNotExist) {
+		err = nil
+	}
+	return len(entries) > 0, state, err
+}
+
+// Create makes the folder under another name, with a file that has the columns and no rows.
+func (t *Target) Create(_ context.Context, s *replica.Step) error {
+	folder := t.folder(s.Table.Name)
+	unfinished := filepath.Join(filepath.Dir(folder), ".new-"+s.Table.Name.Hash())
+	if err := errors.Join(os.RemoveAll(unfinished), os.MkdirAll(unfinished, folderMode)); err != nil {
+		return err
+	}
+	if err := t.writeFile(unfinished, s, nil); err != nil {
+		return err
+	}
+	if err := writeState(unfinished, s.Table.Name, s.State); err != nil {
+		return err
+	}
+	return moveFolder(unfinished, folder)
+}
+
+// Write writes one file, if there are rows.
+func (t *Target) Write(_ context.Context, s *replica.Step, batches []*replica.Batch) error {
+	return t.step(s.Table.Name, s, func(folder string) error {
+		if len(batches) == 0 {
+			return nil
+		}
+		return t.writeFile(folder, s, batches)
+	})
+}
+
+// Alter adds columns, with a file that has no rows.
+func (t *Target) Alter(_ context.Context, s *replica.Step) error {
+	return t.step(s.Table.Name, s, func(folder string) error {
+		for _, a := range s.Alterations() {
+			if a.From != nil {
+				return fmt.Errorf("%w: the files have column %s with another name or type", replica.ErrNeedsLoad, a.From.Name)
+			}
+		}
+		return t.writeFile(folder, s, nil)
+	})
+}
+
+// Rename moves the folder, which by then has a state for each name.
+func (t *Target) Rename(_ context.Context, s *replica.Step) error {
+	from, to := t.folder(s.From.Name), t.folder(s.Table.Name)
+	err := t.step(s.From.Name, s, func(string) error { return os.MkdirAll(filepath.Dir(to), folderMode) })
+	if err == nil {
+		err = moveFolder(from, to)
+	}
+	if err != nil {
+		return err
+	}
+	return os.Remove(statePath(to, s.From.Name))
+}
+
+// step checks the revision of a table, runs a change in its folder, and stores the state for the table of the step.
+func (t *Target) step(name replica.Name, s *replica.Step, change func(folder string) error) error {
+	folder := t.folder(name)
+	unlock, err := lock(folder)
+	if errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("%w, or somebody has removed its folder", replica.ErrConflict)
+	} else if err != nil {
+		return err
+	}
+	defer unlock()
+
+	switch stored, err := readState(folder, name); {
+	case err != nil:
+		return err
+	case stored.Revision != s.State.Revision-1:
+		return replica.ErrConflict
+	}
+
+	if err := os.Remove(dataPath(folder, s.State.Revision)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if err := change(folder); err != nil {
+		return err
+	}
+	return writeState(folder, s.Table.Name, s.State)
+}
+
+var errOnlyHistory = errors.New("files of Parquet can only be added to")
+
+// Stage is only called to adopt a folder, whose files could not be told from ours.
+func (t *Target) Stage(_ context.Context, s *replica.Step) error {
+	return &replica.BlockedError{Err: fmt.Errorf("the folder %s has other files, and can't be adopted. Move it away", t.folder(s.Table.Name))}
+}
+
+// Swap is not needed for a history.
+func (*Target) Swap(context.Context, *replica.Step) error { return errOnlyHistory }
+
+// Truncate is not needed for a history.
+func (*Target) Truncate(context.Context, *replica.Step) error { return errOnlyHistory }
+
+// Sweep is not needed for a history.
+func (*Target) Sweep(context.Context, *replica.Step, int64) error { return errOnlyHistory }
+
+// Find is not needed for a history.
+func (*Target) Find(context.Context, *replica.Table, map[string]int) (map[string][]int64, error) {
+	return nil, errOnlyHistory
+}
+
+// Close does nothing, since no file stays open.
+func (*Target) Close(context.Context) error { return nil }
