@@ -4,6 +4,15 @@ import connectapi "github.com/penstockio/penstock/connect-api"
 
 var capabilities = &connectapi.Capabilities{
 	URLSchemes: []string{"iceberg"},
+	Endpoints: []connectapi.Endpoint{{
+		Schemes: []string{"iceberg"},
+		Example: "iceberg:///var/lib/lake",
+		Settings: map[string]string{
+			"iceberg.catalog.type":               "folder",
+			"iceberg.catalog.warehouse":          "{path}",
+			"iceberg.control.commit.interval-ms": "10000",
+		},
+	}},
 
 	// With the name of Apache's class, the sink appends by default, as that does.
 	AppendsOnly: "iceberg.tables.write-mode=append or connector.class=*IcebergSinkConnector and " +

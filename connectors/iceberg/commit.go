@@ -88,7 +88,7 @@ func (c *commit) plan(ctx context.Context, t *tables.Table) (*tables.Change, err
 	}
 
 	if c.files == nil || c.fileEntries != len(c.buffer.entries) {
-		if c.files, err = c.writeFiles(t, c.buffer.spec, iceberg.EntryContentData, c.buffer.layout, c.newRows()); err != nil {
+		if c.files, err = c.tx.WriteRows(t, c.buffer.spec, iceberg.EntryContentData, c.buffer.layout, c.newRows()); err != nil {
 			return nil, err
 		}
 		c.fileEntries = len(c.buffer.entries)
@@ -141,41 +141,6 @@ func (c *commit) newRows() []rows.Row {
 	return all
 }
 
-// writeFiles writes one file for each partition that the rows have.
-func (c *commit) writeFiles(
-	t *tables.Table, specID int, content iceberg.ManifestEntryContent, layout *rows.Layout, all []rows.Row,
-) (files []iceberg.DataFile, err error) {
-	spec := t.Metadata().PartitionSpecByID(specID)
-	if spec == nil {
-		return nil, fmt.Errorf("the partition spec %d of table %s was removed, which is %w while it is written",
-			specID, t.Name, tables.ErrUnsupported)
-	}
-	partitioner, err := rows.NewPartitioner(layout, *spec)
-	if err != nil {
-		return nil, fmt.Errorf("the partitions of table %s are %w: %w", t.Name, tables.ErrUnsupported, err)
-	}
-
-	for _, group := range partitioner.Group(all) {
-		file, err := c.tx.Keep(t.Write(tables.NewFile{
-			Content:   content,
-			Partition: tables.Partition{Spec: spec.ID(), Values: partitioner.Values(group[0])},
-			Layout:    layout,
-			Rows: func(yield func(rows.Row, error) bool) {
-				for _, row := range group {
-					if !yield(row, nil) {
-						return
-					}
-				}
-			},
-		}))
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, file)
-	}
-	return files, nil
-}
-
 // planDeletes adds to a change what removes the rows that the buffer replaces or deletes.
 func (c *commit) planDeletes(ctx context.Context, t *tables.Table, change *tables.Change) (err error) {
 	switch {
@@ -221,7 +186,7 @@ func (c *commit) writeEqualityDeletes(ctx context.Context, t *tables.Table) (fil
 			}
 		}
 
-		written, err := c.writeFiles(t, id, iceberg.EntryContentEqDeletes, c.buffer.key.Layout, keys)
+		written, err := c.tx.WriteRows(t, id, iceberg.EntryContentEqDeletes, c.buffer.key.Layout, keys)
 		if err != nil {
 			return nil, err
 		}
@@ -233,9 +198,9 @@ func (c *commit) writeEqualityDeletes(ctx context.Context, t *tables.Table) (fil
 // partialRows has the entries that lack values, by where their older rows are.
 type partialRows map[*tables.File]map[uint32]*entry
 
-func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table) (files []iceberg.DataFile, err error) {
+func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table) ([]iceberg.DataFile, error) {
 	byFile, partial := map[*tables.File][]uint32{}, partialRows{}
-	err = c.findRows(ctx, t, func(key string, place keyindex.Place) {
+	err := c.findRows(ctx, t, func(key string, place keyindex.Place) {
 		byFile[place.File] = append(byFile[place.File], place.Position)
 
 		if e := &c.buffer.entries[c.buffer.byKey[key]]; e.leftOut != nil && !e.followsDelete {
@@ -251,25 +216,7 @@ func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table) (fil
 	if err := c.fillIn(ctx, t, partial); err != nil {
 		return nil, err
 	}
-
-	partitions, positions := map[string]tables.Partition{}, map[string]tables.Positions{}
-	for file, found := range byFile {
-		partition := tables.PartitionOf(file)
-		key := partition.Key()
-		if positions[key] == nil {
-			partitions[key], positions[key] = partition, tables.Positions{}
-		}
-		positions[key].In(file.FilePath()).AddMany(found)
-	}
-
-	for key, partition := range partitions {
-		file, err := c.tx.Keep(t.WritePositions(partition, positions[key]))
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, file)
-	}
-	return files, nil
+	return c.tx.WriteDeletes(t, byFile)
 }
 
 // findRows calls found for each row of the table that has a key of the buffer.

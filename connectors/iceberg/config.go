@@ -21,6 +21,7 @@ import (
 // Config has the keys of the connector. They are those of Apache Iceberg's sink where it has one with the meaning.
 type Config struct {
 	connectapi.RawConfig
+	replicaConfig
 
 	Warehouse    string              `connect:"iceberg.catalog.warehouse,importance=high,group=Catalog,example=/var/lib/warehouse,affects=connection" doc:"Where tables are stored: a folder, or s3://bucket/prefix. For a REST catalog, the name of the warehouse if it needs one."`
 	CatalogKind  string              `connect:"iceberg.catalog.type,one_of=sql|jdbc|rest|folder|hadoop,importance=high,group=Catalog,affects=connection" doc:"The kind of catalog. jdbc is another name for sql, and hadoop for folder. If it is not set: rest for an HTTP address in iceberg.catalog.uri, and otherwise sql."`

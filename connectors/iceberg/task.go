@@ -15,6 +15,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table/infer"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
@@ -36,7 +37,7 @@ var Sink = connectapi.Sink[Config]{
 			"IcebergSinkConnector",
 		},
 		OtherKeys: otherKeys,
-		Metrics:   metrics,
+		Metrics:   slices.Concat(metrics, replica.Metrics()),
 	},
 	Validate: validate,
 	Open:     open,
@@ -103,6 +104,9 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 	}
 	if err != nil {
 		return nil, classify(err)
+	}
+	if s.IsEnabled {
+		return openReplicas(ctx, s, catalog, host)
 	}
 
 	t := &task{

@@ -193,6 +193,11 @@ func (p planner) planRepeated(
 		}
 	}
 
+	return repeat(s, plans, parts...), nil
+}
+
+// repeat converts an array or a map, with a plan for each part of its elements.
+func repeat(s *connectapi.Schema, plans []field, parts ...*connectapi.Schema) convertFunc {
 	return func(dst []byte, v connectapi.Value) (_ []byte, err error) {
 		in := v.Reader()
 		for count := in.Block(s); count > 0; count = in.Block(s) {
@@ -208,7 +213,7 @@ func (p planner) planRepeated(
 			}
 		}
 		return dst, in.Err()
-	}, nil
+	}
 }
 
 func indexOfName(columns []iceberg.NestedField, name string, ignoreCase bool) int {

@@ -206,7 +206,7 @@ func (r Rules) Fits(column iceberg.Type, s *connectapi.Schema) bool {
 	}
 
 	wanted, err := primitiveTypeOf(s, r.TimesAsMicros)
-	return err == nil && (wanted.Equals(column) || canWiden(column, wanted) || canWiden(wanted, column))
+	return err == nil && (wanted.Equals(column) || CanWiden(column, wanted) || CanWiden(wanted, column))
 }
 
 // noteFilledColumns notes added columns that probably have values in the source's old rows.
@@ -280,7 +280,7 @@ func (e *evolver) widen(column iceberg.Type, s *connectapi.Schema) (_ iceberg.Ty
 	}
 	if isPrimitive(s) {
 		wanted, err := primitiveTypeOf(s, e.TimesAsMicros)
-		if err == nil && canWiden(column, wanted) {
+		if err == nil && CanWiden(column, wanted) {
 			return wanted, nil
 		}
 		return column, err

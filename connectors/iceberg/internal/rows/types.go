@@ -100,8 +100,8 @@ func decimalTypeOf(s *connectapi.Schema) (iceberg.Type, error) {
 	return iceberg.DecimalTypeOf(precision, scale), nil
 }
 
-// canWiden reports whether Iceberg lets a column of one type become a column of another.
-func canWiden(from, to iceberg.Type) bool {
+// CanWiden reports whether Iceberg lets a column of one type become a column of another.
+func CanWiden(from, to iceberg.Type) bool {
 	fromDecimal, isFromDecimal := from.(iceberg.DecimalType)
 	toDecimal, isToDecimal := to.(iceberg.DecimalType)
 	if isFromDecimal && isToDecimal {

@@ -32,6 +32,11 @@ type Change struct {
 	Rewrites *table.Snapshot
 
 	Properties map[string]string // are set in the table and in the summary of the snapshot
+
+	// These are for replicas, whose commits fail if either the main or the staging branch has moved.
+	TableProperties map[string]string // are set in the table, and Properties then only in the summary
+	Schema          *iceberg.Schema   // that of the branch from now on; nil: it stays
+	Publishes       bool              // the staging branch becomes the main one, with its schema
 }
 
 // NewSnapshotID returns a random id for a snapshot.
@@ -42,7 +47,7 @@ func NewSnapshotID() int64 {
 // Commit adds a snapshot to the branch. After an error the snapshot may be there, or may still come. [Attempt.IsRejected]
 // can rule that out.
 func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
-	w := &snapshotWriter{Table: t, change: change, attempt: &Attempt{base: t.HeadID(), snapshot: change.SnapshotID}}
+	w := &snapshotWriter{Table: t.withSchema(change.Schema), change: change, attempt: &Attempt{base: t.HeadID(), snapshot: change.SnapshotID}}
 	snapshot, err := w.write()
 	if err != nil {
 		t.Remove(w.attempt.Written...)
@@ -53,21 +58,24 @@ func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
 	if t.SnapshotByName(t.Branch) != nil {
 		expected = snapshot.ParentSnapshotID
 	}
-	updates := []table.Update{table.NewAddSnapshotUpdate(snapshot), t.moveBranch(snapshot.SnapshotID)}
-	if len(change.Properties) > 0 {
+	updates := []table.Update{table.NewAddSnapshotUpdate(snapshot), t.moveBranch(t.Branch, snapshot.SnapshotID)}
+	requirements := []table.Requirement{table.AssertRefSnapshotID(t.Branch, expected)}
+	if change.TableProperties != nil {
+		updates, requirements = t.replicaUpdates(change, snapshot)
+	} else if len(change.Properties) > 0 {
 		updates = append(updates, table.NewSetPropertiesUpdate(change.Properties))
 	}
 
-	if err := t.update(ctx, updates, table.AssertRefSnapshotID(t.Branch, expected)); err != nil {
+	if err := t.update(ctx, updates, requirements...); err != nil {
 		return w.attempt, fmt.Errorf("committing to table %s: %w", t.Name, err)
 	}
 	return w.attempt, nil
 }
 
-// moveBranch returns the update that moves the branch to a snapshot, and keeps its settings.
-func (t *Table) moveBranch(id int64) table.Update {
-	ref := maps.Collect(t.Metadata().Refs())[t.Branch]
-	return table.NewSetSnapshotRefUpdate(t.Branch, id, table.BranchRef,
+// moveBranch returns the update that moves a branch to a snapshot, and keeps its settings.
+func (t *Table) moveBranch(branch string, id int64) table.Update {
+	ref := maps.Collect(t.Metadata().Refs())[branch]
+	return table.NewSetSnapshotRefUpdate(branch, id, table.BranchRef,
 		valueOf(ref.MaxRefAgeMs), valueOf(ref.MaxSnapshotAgeMs), valueOf(ref.MinSnapshotsToKeep))
 }
 
@@ -266,7 +274,7 @@ func (w *snapshotWriter) summary() *table.Summary {
 		removed.add(f)
 	}
 
-	properties := w.inheritedProperties()
+	properties := w.InheritedProperties()
 	maps.Copy(properties, w.change.Properties)
 	for i, names := range countNames {
 		if added[i] > 0 {
@@ -295,9 +303,9 @@ func (w *snapshotWriter) summary() *table.Summary {
 // OffsetsPrefix begins the names of the properties that say which records a table has.
 const OffsetsPrefix = "penstock.offsets."
 
-// inheritedProperties returns the offsets in the summary of the newest snapshot that has any. Every new snapshot copies them.
+// InheritedProperties returns the offsets in the summary of the newest snapshot that has any. Every new snapshot copies them.
 // So after a rollback the sink finds the offsets in the head, even if all other snapshots have expired.
-func (t *Table) inheritedProperties() iceberg.Properties {
+func (t *Table) InheritedProperties() iceberg.Properties {
 	inherited := iceberg.Properties{}
 	for s := t.Head(); s != nil && len(inherited) == 0; s = t.SnapshotByID(valueOf(s.ParentSnapshotID)) {
 		for name, value := range valueOf(s.Summary).Properties {

@@ -30,6 +30,7 @@ type Table struct {
 	Name   string
 	Branch string
 
+	schema    *iceberg.Schema // nil: the table's current one
 	catalog   *Catalog
 	fs        iceio.WriteFileIO
 	locations table.LocationProvider
@@ -59,9 +60,10 @@ func (t *Table) Reload(ctx context.Context) (*Table, error) {
 	return t.catalog.Load(ctx, t.Name, t.Branch)
 }
 
-// Head returns the newest snapshot of the branch, or nil. A branch that does not exist yet begins at the main one.
+// Head returns the newest snapshot of the branch, or nil. A branch that does not exist yet begins at the main one,
+// except for [StagingBranch].
 func (t *Table) Head() *table.Snapshot {
-	if head := t.SnapshotByName(t.Branch); head != nil {
+	if head := t.SnapshotByName(t.Branch); head != nil || t.Branch == StagingBranch {
 		return head
 	}
 	return t.CurrentSnapshot()

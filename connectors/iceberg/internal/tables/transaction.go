@@ -2,11 +2,13 @@ package tables
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/apache/iceberg-go"
 
 	"github.com/penstockio/penstock/connect-api/backoff"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 )
 
 // maxAttempts bounds how often a commit is tried while others change the table.
@@ -41,6 +43,63 @@ func (tx *Transaction) Keep(f iceberg.DataFile, err error) (iceberg.DataFile, er
 		tx.written = append(tx.written, f)
 	}
 	return f, err
+}
+
+// WriteRows writes one file for each partition that the rows have.
+func (tx *Transaction) WriteRows(
+	t *Table, specID int, content iceberg.ManifestEntryContent, layout *rows.Layout, all []rows.Row,
+) (files []iceberg.DataFile, err error) {
+	spec := t.Metadata().PartitionSpecByID(specID)
+	if spec == nil {
+		return nil, fmt.Errorf("the partition spec %d of table %s was removed, which is %w while it is written",
+			specID, t.Name, ErrUnsupported)
+	}
+	partitioner, err := rows.NewPartitioner(layout, *spec)
+	if err != nil {
+		return nil, fmt.Errorf("the partitions of table %s are %w: %w", t.Name, ErrUnsupported, err)
+	}
+
+	for _, group := range partitioner.Group(all) {
+		file, err := tx.Keep(t.Write(NewFile{
+			Content:   content,
+			Partition: Partition{Spec: spec.ID(), Values: partitioner.Values(group[0])},
+			Layout:    layout,
+			Rows: func(yield func(rows.Row, error) bool) {
+				for _, row := range group {
+					if !yield(row, nil) {
+						return
+					}
+				}
+			},
+		}))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+	}
+	return files, nil
+}
+
+// WriteDeletes writes one file of position deletes for each partition that the data files have.
+func (tx *Transaction) WriteDeletes(t *Table, byFile map[*File][]uint32) (files []iceberg.DataFile, err error) {
+	partitions, positions := map[string]Partition{}, map[string]Positions{}
+	for file, found := range byFile {
+		partition := PartitionOf(file)
+		key := partition.Key()
+		if positions[key] == nil {
+			partitions[key], positions[key] = partition, Positions{}
+		}
+		positions[key].In(file.FilePath()).AddMany(found)
+	}
+
+	for key, partition := range partitions {
+		file, err := tx.Keep(t.WritePositions(partition, positions[key]))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+	}
+	return files, nil
 }
 
 // Commit commits what plan returns. If that fails and the table has changed, it asks for a new plan.

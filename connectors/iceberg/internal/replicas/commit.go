@@ -1,0 +1,149 @@
+package replicas
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	icebergtable "github.com/apache/iceberg-go/table"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+)
+
+const (
+	stateProperty = "penstock.replica"
+
+	// stampProperty is in the summary of each snapshot, and has the revision of its step. Compaction passes it on.
+	stampProperty = tables.OffsetsPrefix + "replica"
+)
+
+// stored is the value of stateProperty. Its revision is 0 in a table that a rename has not filled yet.
+type stored struct {
+	Revision int64           `json:"revision"`
+	Stamp    int64           `json:"stamp,omitempty"`    // that of the main branch
+	Snapshot int64           `json:"snapshot,omitempty"` // which the step has added
+	State    json.RawMessage `json:"state,omitempty"`
+}
+
+func (s stored) properties() map[string]string {
+	text, _ := json.Marshal(s) // the state is JSON
+	return map[string]string{stateProperty: string(text)}
+}
+
+func storedIn(t *tables.Table) (s stored, isOurs bool, err error) {
+	text, isOurs := t.Properties()[stateProperty]
+	if isOurs {
+		if err := json.Unmarshal([]byte(text), &s); err != nil {
+			return s, true, fmt.Errorf("the property %s of table %s is damaged: %w. Drop the table", stateProperty, t.Name, err)
+		}
+	}
+	return s, isOurs, nil
+}
+
+// Inspect reads the state from the table's properties.
+func (t *Target) Inspect(ctx context.Context, name replica.Name) (bool, replica.State, error) {
+	loaded, err := t.catalog.Load(ctx, name.String(), icebergtable.MainBranch)
+	if errors.Is(err, tables.ErrNoSuchTable) {
+		return false, replica.State{}, nil
+	} else if err != nil {
+		return false, replica.State{}, explain(err)
+	}
+
+	s, isOurs, err := storedIn(loaded)
+	return !isOurs || s.Revision > 0, replica.State{Revision: s.Revision, Data: s.State}, err
+}
+
+func (t *Target) load(ctx context.Context, of *replica.Table) (*tables.Table, error) {
+	branch := icebergtable.MainBranch
+	if of.IsStaged {
+		branch = tables.StagingBranch
+	}
+
+	loaded, err := t.catalog.Load(ctx, of.Name.String(), branch)
+	if errors.Is(err, tables.ErrNoSuchTable) {
+		err = fmt.Errorf("%w, or somebody has dropped it", replica.ErrConflict)
+	}
+	return loaded, explain(err)
+}
+
+// commit is one attempt to change a version of a table.
+type commit struct {
+	*Target
+	*tables.Change
+	table *tables.Table
+	tx    *tables.Transaction
+}
+
+// run commits a step to the branch of a table. plan is called again if a compaction has come between.
+func (t *Target) run(ctx context.Context, of *replica.Table, state replica.State, plan func(*commit) error) error {
+	return t.runAfter(ctx, of, state.Revision-1, state, plan)
+}
+
+func (t *Target) runAfter(ctx context.Context, of *replica.Table, revision int64, state replica.State, plan func(*commit) error) error {
+	loaded, err := t.load(ctx, of)
+	if err != nil {
+		return err
+	}
+
+	tx, snapshot, isMain := loaded.Begin(), tables.NewSnapshotID(), !of.IsStaged
+	defer tx.End()
+	err = tx.Commit(ctx, func(version *tables.Table) (*tables.Change, error) {
+		before, _, err := storedIn(version)
+		switch {
+		case err != nil, before.Snapshot == snapshot:
+			return nil, err
+		case before.Revision != revision:
+			return nil, replica.ErrConflict
+		case !of.IsStaged && isRolledBack(version, before) && t.isFirstLoss(version):
+			return nil, fmt.Errorf("%w: somebody has rolled it back", replica.ErrNeedsLoad)
+		}
+
+		c := &commit{Target: t, Change: &tables.Change{SnapshotID: snapshot}, table: version, tx: tx}
+		if err := plan(c); err != nil {
+			return nil, err
+		}
+
+		after := stored{Revision: state.Revision, Stamp: before.Stamp, Snapshot: snapshot, State: state.Data}
+		if isMain = isMain || c.Publishes; isMain {
+			after.Stamp = state.Revision
+		}
+		c.Properties, c.TableProperties = map[string]string{stampProperty: strconv.FormatInt(state.Revision, 10)}, after.properties()
+		return c.Change, nil
+	})
+
+	if err == nil && isMain {
+		t.options.OnCommit(loaded.Name)
+	}
+	return explain(err)
+}
+
+// isRolledBack reports whether the main branch lacks a step.
+func isRolledBack(version *tables.Table, s stored) bool {
+	stamp := version.InheritedProperties()[stampProperty]
+	return stamp != "" && stamp != strconv.FormatInt(s.Stamp, 10)
+}
+
+// isFirstLoss reports whether a loss of rows is yet to be reported. The step after that must succeed, since it stores that the table
+// needs a load.
+func (t *Target) isFirstLoss(version *tables.Table) bool {
+	isFirst := t.lastLoss != version.MetadataLocation()
+	t.lastLoss = version.MetadataLocation()
+	return isFirst
+}
+
+// removeAll plans to remove all files of the branch.
+func (c *commit) removeAll(ctx context.Context) error {
+	contents, err := c.contentsOf(ctx, c.table)
+	if err == nil {
+		c.Removed = contents.All()
+	}
+	return err
+}
+
+// Truncate removes all files in one snapshot.
+func (t *Target) Truncate(ctx context.Context, s *replica.Step) error {
+	return t.run(ctx, s.Table, s.State, func(c *commit) error { return c.removeAll(ctx) })
+}

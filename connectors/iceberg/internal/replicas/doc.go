@@ -1,0 +1,7 @@
+// Package replicas is the target that keeps replicas as Iceberg tables.
+//
+// Each step is one commit, which adds a snapshot and sets the table's property with the state. A load that replaces rows goes into a
+// branch with its own schema, which then becomes the main one. Rows are deleted by position, through package keyindex.
+//
+// Not every catalog can rename a table, and none moves its files. So a rename copies the rows into a new table, and drops the old one.
+package replicas

@@ -1,0 +1,194 @@
+package replicas
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+	icebergtable "github.com/apache/iceberg-go/table"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+)
+
+// columnsOf returns the columns of a table, and the ids of its key. earlier returns the column that one has been, if any. It keeps its id
+// if its values stay readable. New ids are above lastID.
+func columnsOf(
+	t *replica.Table, lastID int, earlier func(replica.Column) (iceberg.NestedField, bool),
+) (columns []iceberg.NestedField, identifiers []int) {
+	nextID := func() int { lastID++; return lastID }
+	for _, c := range t.Columns {
+		column, exists := earlier(c)
+		switch wanted := rows.ExactType(c.Type, func() int { return 0 }); {
+		case exists && hasSameForm(column.Type, wanted):
+		case exists && rows.CanWiden(column.Type, wanted):
+			column.Type = wanted
+		default:
+			column = iceberg.NestedField{ID: nextID(), Type: rows.ExactType(c.Type, nextID)}
+		}
+		column.Name, column.Required = c.Name, c.IsKey
+		columns = append(columns, column)
+	}
+
+	for _, i := range t.Key {
+		_, isNested := columns[i].Type.(iceberg.NestedType)
+		if isNested || columns[i].Type == iceberg.PrimitiveTypes.Float32 || columns[i].Type == iceberg.PrimitiveTypes.Float64 {
+			return columns, nil // Iceberg allows no such identifier
+		}
+		identifiers = append(identifiers, columns[i].ID)
+	}
+	return columns, identifiers
+}
+
+// hasSameForm reports whether two types differ at most in the ids of their nested fields.
+func hasSameForm(a, b iceberg.Type) bool {
+	nestedA, isNestedA := a.(iceberg.NestedType)
+	nestedB, isNestedB := b.(iceberg.NestedType)
+	if !isNestedA || !isNestedB {
+		return a.Equals(b)
+	}
+	return slices.EqualFunc(nestedA.Fields(), nestedB.Fields(), func(x, y iceberg.NestedField) bool {
+		return x.Name == y.Name && hasSameForm(x.Type, y.Type)
+	})
+}
+
+func columnNamed(schema *iceberg.Schema, name string) (iceberg.NestedField, bool) {
+	for _, column := range schema.Fields() { // FindFieldByName would take a dot for that of a path
+		if column.Name == name {
+			return column, true
+		}
+	}
+	return iceberg.NestedField{}, false
+}
+
+// layoutOf returns the layout for rows with the columns of a replica, in their order.
+func layoutOf(t *tables.Table, of *replica.Table) (*rows.Layout, error) {
+	var columns []iceberg.NestedField
+	for _, c := range of.Columns {
+		column, exists := columnNamed(t.Schema(), c.Name)
+		if !exists || !hasSameForm(column.Type, rows.ExactType(c.Type, func() int { return 0 })) {
+			return nil, fmt.Errorf("%w: somebody has altered its column %s", replica.ErrNeedsLoad, c.Name)
+		}
+		columns = append(columns, column)
+	}
+	return rows.NewLayout(iceberg.NewSchema(t.Schema().ID, columns...)), nil
+}
+
+// Create creates a table, and then gives it the state in a first snapshot.
+func (t *Target) Create(ctx context.Context, s *replica.Step) error {
+	if s.State.Revision != 1 {
+		return replica.ErrConflict
+	}
+	if err := t.createEmpty(ctx, s.Table); err != nil {
+		return explain(err)
+	}
+	return t.run(ctx, s.Table, s.State, func(*commit) error { return nil })
+}
+
+// createEmpty creates a table with the revision 0, which counts as none.
+func (t *Target) createEmpty(ctx context.Context, of *replica.Table) error {
+	name := of.Name.String()
+	switch left, err := t.catalog.Load(ctx, name, icebergtable.MainBranch); {
+	case errors.Is(err, tables.ErrNoSuchTable):
+	case err != nil:
+		return err
+	default:
+		if s, isOurs, err := storedIn(left); err != nil || !isOurs || s.Revision != 0 {
+			return errors.Join(replica.ErrConflict, err)
+		}
+		if err := t.catalog.Drop(ctx, name); err != nil {
+			return err
+		}
+	}
+
+	columns, identifiers := columnsOf(of, 0, func(replica.Column) (iceberg.NestedField, bool) { return iceberg.NestedField{}, false })
+	schema := iceberg.NewSchemaWithIdentifiers(0, identifiers, columns...)
+	fields, err := rows.ParsePartitionFields(t.options.PartitionBy(name))
+	if err != nil {
+		return err
+	}
+	spec, err := rows.NewPartitionSpec(schema, fields)
+	if err != nil {
+		return err
+	}
+
+	properties := stored{}.properties()
+	maps.Copy(properties, t.options.Properties)
+	return t.catalog.Create(ctx, name, schema, spec, properties)
+}
+
+// Stage empties the staging branch, and gives it the schema. Columns keep their ids where they can, so partitions and sort orders stay valid.
+func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
+	return t.run(ctx, s.Table, s.State, func(c *commit) error {
+		columns, identifiers := columnsOf(s.Table, c.table.Metadata().LastColumnID(), func(of replica.Column) (iceberg.NestedField, bool) {
+			return columnNamed(c.table.Table.Schema(), of.Name)
+		})
+		c.Schema = c.table.NewSchema(identifiers, columns)
+		return c.removeAll(ctx)
+	})
+}
+
+// Swap makes the staging branch the main one.
+func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
+	staged := *s.Table
+	staged.IsStaged = true
+	return t.run(ctx, &staged, s.State, func(c *commit) error {
+		if c.Publishes = true; c.table.Head() == nil {
+			return errNoStaging
+		}
+		return nil
+	})
+}
+
+var errNoStaging = fmt.Errorf("%w: somebody has removed its branch %s", replica.ErrNeedsLoad, tables.StagingBranch)
+
+// Alter changes the schema, if Iceberg can read the files with the new one.
+func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
+	return t.run(ctx, s.Table, s.State, func(c *commit) error {
+		lastID := c.table.Metadata().LastColumnID()
+		formerName := func(of replica.Column) (name string, existed bool) {
+			i := slices.IndexFunc(s.From.Columns, func(was replica.Column) bool { return was.ID == of.ID })
+			if i < 0 {
+				return "", false
+			}
+			return s.From.Columns[i].Name, true
+		}
+
+		columns, identifiers := columnsOf(s.Table, lastID, func(of replica.Column) (iceberg.NestedField, bool) {
+			name, existed := formerName(of)
+			column, exists := columnNamed(c.table.Schema(), name)
+			return column, existed && exists
+		})
+		for i, of := range s.Table.Columns {
+			if _, existed := formerName(of); existed && columns[i].ID > lastID {
+				return fmt.Errorf("%w: Iceberg can't give column %s the type %s", replica.ErrNeedsLoad, of.Name, of.Native)
+			}
+		}
+		c.Schema = c.table.NewSchema(identifiers, columns)
+		return nil
+	})
+}
+
+// Rename copies the table, and drops it.
+func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
+	from, err := t.load(ctx, s.From)
+	if err != nil {
+		return err
+	}
+	if before, _, err := storedIn(from); err != nil || before.Revision != s.State.Revision-1 {
+		return errors.Join(replica.ErrConflict, err)
+	}
+	if err := t.createEmpty(ctx, s.Table); err != nil {
+		return explain(err)
+	}
+
+	err = t.runAfter(ctx, s.Table, 0, s.State, func(c *commit) error { return c.copyTable(ctx, from, s) })
+	if err != nil {
+		return err
+	}
+	return explain(t.catalog.Drop(ctx, from.Name))
+}

@@ -1,0 +1,108 @@
+package replicas
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"regexp"
+	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+)
+
+// Options configure a [Target].
+type Options struct {
+	Namespace  string            // of all tables; empty: that of the source
+	Properties map[string]string // of new tables
+
+	IndexFolder, Connector string // see keyindex.Open
+
+	BatchBytes int
+	Linger     time.Duration
+
+	PartitionBy func(table string) string // see rows.ParsePartitionFields
+	OnCommit    func(table string)        // is called after each commit to a main branch
+	OnClose     func()
+}
+
+// Target is a [replica.Target]. It closes its catalog.
+type Target struct {
+	options  Options
+	catalog  *tables.Catalog
+	contents *simplelru.LRU[[2]string, *tables.Contents] // by table and branch
+	indexes  *keyindex.Store                             // nil until it is needed
+
+	lastLoss string // the location of the metadata for which isFirstLoss was called last
+}
+
+// New returns the target for a catalog.
+func New(catalog *tables.Catalog, options Options) *Target {
+	const maxCachedContents = 128
+	contents, _ := simplelru.NewLRU[[2]string, *tables.Contents](maxCachedContents, nil) // fails only for a size below 1
+	return &Target{options: options, catalog: catalog, contents: contents}
+}
+
+// Close closes the index and the catalog.
+func (t *Target) Close(context.Context) error {
+	t.options.OnClose()
+	return errors.Join(t.closeIndexes(), t.catalog.Close())
+}
+
+// Traits says that names ignore case, since they do in Spark.
+func (t *Target) Traits() replica.Traits {
+	return replica.Traits{
+		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true,
+		BatchBytes: t.options.BatchBytes, Linger: t.options.Linger,
+	}
+}
+
+var notInNames = regexp.MustCompile(`[^\w$-]`)
+
+// TableName returns a name that all catalogs and file systems take.
+func (t *Target) TableName(source replica.Name) replica.Name {
+	namespace := cmp.Or(t.options.Namespace, notInNames.ReplaceAllString(source.Namespace, "_"), "default")
+	return replica.Name{Namespace: namespace, Table: notInNames.ReplaceAllString(source.Table, "_")}
+}
+
+// ColumnName returns the name, since Iceberg allows any.
+func (*Target) ColumnName(source string) string { return source }
+
+// ColumnType returns the type that rows.ExactType chooses. Its years are those that microseconds can count.
+func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
+	const maxYear = 290_000
+	return rows.ExactType(c.Type, func() int { return 0 }).String(), table.Limits{OnlyFiniteDates: true, MinYear: -maxYear, MaxYear: maxYear}
+}
+
+// explain marks the errors that all tables would get.
+func explain(err error) error {
+	if connectapi.IsUnreachable(err) || errors.Is(err, context.DeadlineExceeded) {
+		return connectapi.Retry(err, 0)
+	}
+	return err
+}
+
+func (t *Target) contentsOf(ctx context.Context, of *tables.Table) (*tables.Contents, error) {
+	key := [2]string{of.Name, of.Branch}
+	earlier, _ := t.contents.Get(key)
+	contents, err := of.Contents(ctx, earlier)
+	if err == nil {
+		t.contents.Add(key, contents)
+	}
+	return contents, err
+}
+
+func (t *Target) closeIndexes() error {
+	if t.indexes == nil {
+		return nil
+	}
+
+	defer func() { t.indexes = nil }()
+	return t.indexes.Close()
+}

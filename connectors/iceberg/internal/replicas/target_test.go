@@ -1,0 +1,85 @@
+package replicas_test
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
+)
+
+var seeds = flag.Uint64("seeds", 1, "how many seeds the model runs with in each mode")
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The library's own scan reads the tables, before and after a compaction.
+func TestReplicasEqualTheirSources(t *testing.T) {
+	for seed := range *seeds {
+		for i, mode := range []string{replica.Mirror, replica.SoftDelete, replica.History} {
+			t.Run(fmt.Sprint(mode, seed), func(t *testing.T) {
+				t.Parallel()
+				kind := []string{tables.Folder, tables.SQL}[(int(seed)+i)%2]
+				options := tables.Options{Kind: kind, Name: "test", Properties: map[string]string{"warehouse": t.TempDir()}}
+				indexes := t.TempDir()
+				open := func(t *testing.T) *tables.Catalog {
+					catalog, err := tables.Open(t.Context(), options)
+					must(t, err)
+					return catalog
+				}
+
+				replicatest.Run(t, seed, replicatest.System{
+					Mode:  mode,
+					Steps: 100,
+					Open: func(t *testing.T) replica.Target {
+						return replicas.New(open(t), replicas.Options{
+							Properties: map[string]string{"format-version": "2"}, IndexFolder: indexes,
+							PartitionBy: func(string) string { return "" }, OnCommit: func(string) {}, OnClose: func() {},
+						})
+					},
+					Read: func(t *testing.T, name string) []replicatest.Row {
+						catalog := open(t)
+						defer catalog.Close()
+						loaded, err := catalog.Load(t.Context(), name, "main")
+						must(t, err)
+						rows := read(t, loaded)
+						_, err = upkeep.Run(t.Context(), loaded, upkeep.Options{MaxBytes: 1 << 30})
+						must(t, err)
+						return rows
+					},
+				})
+			})
+		}
+	}
+}
+
+func read(t *testing.T, table *tables.Table) (all []replicatest.Row) {
+	_, batches, err := table.Scan().ToArrowRecords(t.Context())
+	must(t, err)
+	for batch, err := range batches {
+		must(t, err)
+		for i := range int(batch.NumRows()) {
+			row := replicatest.Row{}
+			for c, column := range batch.Columns() {
+				if text, isText := column.(*array.String); isText && text.IsValid(i) {
+					row[batch.ColumnName(c)] = string([]byte(text.Value(i)))
+				} else if column.IsValid(i) {
+					row[batch.ColumnName(c)] = column.ValueStr(i)
+				}
+			}
+			all = append(all, row)
+		}
+		batch.Release()
+	}
+	return all
+}

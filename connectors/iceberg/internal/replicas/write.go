@@ -1,0 +1,189 @@
+package replicas
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+)
+
+// changes are the batches of a step, as rows with all columns.
+type changes struct {
+	added    []rows.Row
+	replaced map[string]*patch // the keys whose rows go; the patch is nil unless one takes values from them
+}
+
+// patch is a row that lacks some values.
+type patch struct {
+	index   int    // in added
+	isGiven []bool // by column
+}
+
+// Write adds data files, and deletes the rows that they replace.
+func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
+	return t.run(ctx, s.Table, s.State, func(c *commit) error {
+		switch {
+		case s.Table.IsStaged && c.table.Head() == nil && (len(batches) > 0 || t.isFirstLoss(c.table)):
+			return errNoStaging
+		case len(batches) == 0:
+			return nil
+		}
+
+		layout, err := layoutOf(c.table, s.Table)
+		if err != nil {
+			return err
+		}
+		key, err := keyOf(layout, s.Table)
+		if err != nil {
+			return err
+		}
+
+		ch := &changes{replaced: map[string]*patch{}}
+		for _, b := range batches {
+			if err := ch.add(s.Table, key, b); err != nil {
+				return table.Reject(err)
+			}
+		}
+		if err := c.deleteReplaced(ctx, layout, key, ch); err != nil {
+			return err
+		}
+		return c.addRows(layout, ch.added)
+	})
+}
+
+func keyOf(layout *rows.Layout, t *replica.Table) (*rows.Projection, error) {
+	var ids []int
+	for _, i := range t.Key {
+		ids = append(ids, layout.IDs()[i])
+	}
+	return layout.Project(ids)
+}
+
+func (ch *changes) add(t *replica.Table, key *rows.Projection, b *replica.Batch) (err error) {
+	converters, isGiven := make([]rows.AppendFunc, len(t.Columns)), make([]bool, len(t.Columns))
+	for i, c := range t.Columns {
+		if isGiven[i] = slices.ContainsFunc(b.Columns, func(given replica.Column) bool { return given.ID == c.ID }); isGiven[i] {
+			converters[i] = rows.ExactConverter(c.Name, c.Type)
+		}
+	}
+
+	const chunkBytes = 1 << 20
+	var memory, row rows.Row
+	for _, encoded := range b.Rows {
+		in := connectapi.NewReader(encoded)
+		row = row[:0]
+		for i, convert := range converters {
+			if convert == nil {
+				row = row.Append(nil)
+			} else if row, err = convert(row, in.Value(t.Columns[i].Type.Schema)); err != nil {
+				return err
+			}
+		}
+
+		switch b.Op {
+		case replica.Append:
+		case replica.Patch:
+			ch.replaced[string(key.Apply(nil, row))] = &patch{len(ch.added), isGiven}
+		default:
+			ch.replaced[string(key.Apply(nil, row))] = nil
+		}
+		if b.Op != replica.Delete {
+			if len(memory)+len(row) > cap(memory) {
+				memory = make(rows.Row, 0, max(min(chunkBytes, len(row)*len(b.Rows)), len(row)))
+			}
+			memory = append(memory, row...)
+			ch.added = append(ch.added, memory[len(memory)-len(row):])
+		}
+	}
+	return nil
+}
+
+// deleteReplaced plans to delete the rows with the keys of changes, and completes the patches from them.
+func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *rows.Projection, ch *changes) error {
+	if len(ch.replaced) == 0 {
+		return nil
+	}
+
+	deleted, patches := map[*tables.File][]uint32{}, map[*tables.File]map[uint32]*patch{}
+	err := c.findKeys(ctx, key, slices.Collect(maps.Keys(ch.replaced)), func(key string, at keyindex.Place) {
+		deleted[at.File] = append(deleted[at.File], at.Position)
+		if p := ch.replaced[key]; p != nil {
+			if patches[at.File] == nil {
+				patches[at.File] = map[uint32]*patch{}
+			}
+			patches[at.File][at.Position] = p
+		}
+	})
+	if err != nil {
+		return err
+	}
+
+	for file, byPosition := range patches {
+		err := c.table.Read(ctx, file, layout, func(position uint32, older rows.Row) error {
+			if p := byPosition[position]; p != nil {
+				ch.added[p.index] = p.complete(ch.added[p.index], older)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return c.deletePositions(deleted)
+}
+
+// complete returns a row with the values that it lacks from an older one.
+func (p *patch) complete(row, older rows.Row) (whole rows.Row) {
+	for _, isGiven := range p.isGiven {
+		var value, olderValue []byte
+		value, row = row.Next()
+		if olderValue, older = older.Next(); !isGiven {
+			value = olderValue
+		}
+		whole = whole.Append(value)
+	}
+	return whole
+}
+
+func (c *commit) findKeys(ctx context.Context, key *rows.Projection, keys []string, found func(string, keyindex.Place)) error {
+	contents, err := c.contentsOf(ctx, c.table)
+	if err != nil {
+		return err
+	}
+	if c.indexes == nil {
+		if c.indexes, err = keyindex.Open(c.options.IndexFolder, c.options.Connector); err != nil {
+			return fmt.Errorf("opening the index of keys: %w. Set iceberg.index.dir to a folder that can be written", err)
+		}
+	}
+
+	index, err := c.indexes.Follow(ctx, c.table, contents, key.Layout, func(int64) {})
+	if err == nil {
+		err = index.Find(keys, found)
+	}
+	if c.indexes.IsDamaged() {
+		err = errors.Join(errors.New("the index of keys is damaged, and will be built again"), err, c.closeIndexes())
+	}
+	return err
+}
+
+func (c *commit) deletePositions(byFile map[*tables.File][]uint32) error {
+	files, err := c.tx.WriteDeletes(c.table, byFile)
+	c.Added = append(c.Added, files...)
+	return err
+}
+
+func (c *commit) addRows(layout *rows.Layout, all []rows.Row) error {
+	files, err := c.tx.WriteRows(c.table, c.table.Metadata().DefaultPartitionSpec(), iceberg.EntryContentData, layout, all)
+	c.Added = append(c.Added, files...)
+	return err
+}

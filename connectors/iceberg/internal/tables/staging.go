@@ -1,0 +1,75 @@
+package tables
+
+import (
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+)
+
+// StagingBranch has the rows that are to replace those of the main branch. It begins empty, and has a schema of its own.
+const StagingBranch = "penstock-staging"
+
+// Schema returns the schema by which the branch is written.
+func (t *Table) Schema() *iceberg.Schema {
+	if t.schema != nil {
+		return t.schema
+	}
+
+	if head := t.Head(); t.Branch == StagingBranch && head != nil && head.SchemaID != nil {
+		for _, schema := range t.Metadata().Schemas() {
+			if schema.ID == *head.SchemaID {
+				return schema
+			}
+		}
+	}
+	return t.Table.Schema()
+}
+
+// NewSchema returns a schema for [Change.Schema]. If the table has had an equal one, it returns that, as the catalog would.
+func (t *Table) NewSchema(identifiers []int, columns []iceberg.NestedField) *iceberg.Schema {
+	schema := iceberg.NewSchemaWithIdentifiers(0, identifiers, columns...)
+	for _, earlier := range t.Metadata().Schemas() {
+		if earlier.Equals(schema) {
+			return earlier
+		}
+		schema.ID = max(schema.ID, earlier.ID+1)
+	}
+	return schema
+}
+
+// withSchema returns the table as it is written with a schema, unless that is nil.
+func (t *Table) withSchema(schema *iceberg.Schema) *Table {
+	if schema == nil {
+		return t
+	}
+	other := *t
+	other.schema = schema
+	return &other
+}
+
+// replicaUpdates returns what commits a snapshot of a replica.
+func (t *Table) replicaUpdates(change Change, snapshot *table.Snapshot) (updates []table.Update, requirements []table.Requirement) {
+	for _, branch := range []string{table.MainBranch, StagingBranch} {
+		var expected *int64
+		if head := t.SnapshotByName(branch); head != nil {
+			expected = &head.SnapshotID
+		}
+		requirements = append(requirements, table.AssertRefSnapshotID(branch, expected))
+	}
+	requirements = append(requirements,
+		table.AssertCurrentSchemaID(t.Table.Schema().ID), table.AssertLastAssignedFieldID(t.Metadata().LastColumnID()))
+
+	branch := t.Branch
+	if change.Schema != nil {
+		updates = append(updates, table.NewAddSchemaUpdate(change.Schema))
+	}
+	if change.Publishes {
+		branch, updates = table.MainBranch, append(updates, table.NewRemoveSnapshotRefUpdate(StagingBranch))
+	}
+	if branch == table.MainBranch && *snapshot.SchemaID != t.Table.Schema().ID {
+		updates = append(updates, table.NewSetCurrentSchemaUpdate(*snapshot.SchemaID))
+	}
+
+	return append(updates,
+		table.NewAddSnapshotUpdate(snapshot), t.moveBranch(branch, snapshot.SnapshotID), table.NewSetPropertiesUpdate(change.TableProperties),
+	), requirements
+}

@@ -1,0 +1,37 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"maps"
+
+	icebergtable "github.com/apache/iceberg-go/table"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+)
+
+// replicaConfig has a name that Config can embed.
+type replicaConfig = replica.Config
+
+// openReplicas returns the task for table streams.
+func openReplicas(ctx context.Context, s *settings, catalog *tables.Catalog, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	properties := maps.Clone(defaultProperties)
+	properties[icebergtable.MaxSnapshotAgeMsKey] = "3600000" // each commit writes the list of all snapshots, and commits are frequent
+	maps.Copy(properties, withPrefix(s.Raw, "iceberg.tables.auto-create-props."))
+
+	housekeeper := startHousekeeper(s, catalog, host.Log())
+	return replica.Open(ctx, host, s.replicaConfig, replicas.New(catalog, replicas.Options{
+		Namespace:   s.Namespace,
+		Properties:  properties,
+		IndexFolder: s.IndexFolder,
+		Connector:   s.connector,
+		BatchBytes:  int(s.BufferBytes / 2), // the rows are converted before they are written
+		Linger:      s.CommitInterval,
+		PartitionBy: func(table string) string { return cmp.Or(s.Raw["iceberg.table."+table+".partition-by"], s.Partitions) },
+		OnCommit:    func(table string) { housekeeper.notice(table, icebergtable.MainBranch) },
+		OnClose:     housekeeper.stop,
+	}))
+}
