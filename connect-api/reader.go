@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"math/bits"
 )
 
 // Reader reads the parts of an encoded value, one after the other. Only Decode and Text allocate memory.
@@ -289,12 +290,11 @@ func (r *Reader) Value(s *Schema) Value {
 	return Value{s, data}
 }
 
-// skipInt skips an integer. Only one of the greatest length can be too large, so it decodes no other.
+// skipInt skips an integer. Of up to eight bytes, it only looks for the first one without the bit that says that more follow.
 func (r *Reader) skipInt() {
-	rest := r.buf[r.off:]
-	for i := 0; r.err == nil && i < min(len(rest), binary.MaxVarintLen64-1); i++ {
-		if rest[i] < 0x80 {
-			r.off += i + 1
+	if rest := r.buf[r.off:]; r.err == nil && len(rest) >= 8 {
+		if ends := ^binary.LittleEndian.Uint64(rest) & 0x8080808080808080; ends != 0 {
+			r.off += bits.TrailingZeros64(ends)/8 + 1
 			return
 		}
 	}

@@ -73,10 +73,10 @@ func (t *transcoder) begin(a *action, r *connectapi.Record) (err error) {
 	}
 	a.index = t.index
 
-	t.keys.Reset()
 	switch o := &r.Original; {
-	case s.generatesIDs:
+	case s.generatesIDs: // no key is ever read
 	case s.ignoresKey(r):
+		t.keys.Reset()
 		a.id = o.Topic + "+" + strconv.Itoa(int(o.Partition)) + "+" + strconv.FormatInt(o.Offset, 10)
 	default:
 		a.id, err = t.keys.ID(r.Key)

@@ -281,12 +281,17 @@ func setOf(list []string) map[string]bool {
 	return set
 }
 
-// ignoresKey reports whether a record's id is made of its offset. Its topic counts before and after the transforms.
+// ignoresKey reports whether a record's id is made of its offset.
 func (s *settings) ignoresKey(r *connectapi.Record) bool {
-	return s.KeyIgnore || s.topicsWithoutKey[r.Topic] || s.topicsWithoutKey[r.Original.Topic]
+	return s.KeyIgnore || hasTopicOf(s.topicsWithoutKey, r)
 }
 
-// ignoresSchema reports whether a record's schema is left out of the mapping. Its topic counts as for ignoresKey.
+// ignoresSchema reports whether a record's schema is left out of the mapping.
 func (s *settings) ignoresSchema(r *connectapi.Record) bool {
-	return s.SchemaIgnore || s.topicsWithoutSchema[r.Topic] || s.topicsWithoutSchema[r.Original.Topic]
+	return s.SchemaIgnore || hasTopicOf(s.topicsWithoutSchema, r)
+}
+
+// hasTopicOf reports whether a set has the topic of a record, by its name before or after the transforms.
+func hasTopicOf(topics map[string]bool, r *connectapi.Record) bool {
+	return len(topics) > 0 && (topics[r.Topic] || topics[r.Original.Topic])
 }

@@ -24,12 +24,13 @@ import (
 // keepLeftOutValues makes an action keep the stored values of the fields that the source has left out of the current
 // document. An update leaves them alone. Before a document is replaced, its lane reads them.
 func (t *task) keepLeftOutValues(c *table.Change, a *action, encoder *document.Encoder) {
+	if len(c.Unavailable) == 0 && len(encoder.Unavailable) == 0 && !t.set.scanner.Finds(t.transcoder.document) {
+		return
+	}
+
 	names := slices.Concat(c.Unavailable, encoder.Unavailable)
 	for i, name := range names {
 		names[i] = strings.TrimPrefix(encoder.PathOf("after."+encoder.PathOf(name)), "after.")
-	}
-	if len(names) == 0 && !t.set.scanner.Finds(t.transcoder.document) {
-		return
 	}
 
 	doc := gjson.ParseBytes(t.transcoder.document)

@@ -63,7 +63,7 @@ func (w *dateWriter) appendTicks(dst []byte, v connectapi.Value) ([]byte, error)
 	case w.typ.Kind == table.Instant:
 		return appendEpoch(dst, n, w.options.IsMapped), nil
 	default:
-		return w.appendUsual(dst, v, w.typ.TimeAt(n)), nil
+		return w.appendISO(dst, w.typ.TimeAt(n)), nil
 	}
 }
 
@@ -116,18 +116,25 @@ func (w *dateWriter) holds(when time.Time) bool {
 	return w.limits.MinYear <= when.Year() && when.Year() <= w.limits.MaxYear
 }
 
-// appendUsual appends a time in a form that the default format takes. That is ISO 8601 with a year of four digits, or
-// milliseconds.
+// appendUsual appends a time in a form that the default format takes.
 func (w *dateWriter) appendUsual(dst []byte, v connectapi.Value, when time.Time) []byte {
-	const firstSecond, lastSecond = -62167219200, 253402300799 // of the years 0 and 9999
-	t := w.typ
-
-	switch {
+	switch t := w.typ; {
 	case t.IsText() && (w.takesText(v.Encoded()) || w.at.takesAnyText() || w.at.kind == "" && t.Kind != table.Instant):
 		return jsonvalue.AppendString(dst, v.Encoded())
-	case t.Kind == table.Instant && t.Unit > 0, when.Unix() < firstSecond, when.Unix() > lastSecond:
+	case t.Kind == table.Instant && t.Unit > 0:
 		return appendEpoch(dst, when.UnixMilli(), w.options.IsMapped)
-	case t.Kind == table.Date:
+	}
+	return w.appendISO(dst, when)
+}
+
+// appendISO appends a time as in ISO 8601. Elasticsearch reads only years of four digits, so others become milliseconds.
+func (w *dateWriter) appendISO(dst []byte, when time.Time) []byte {
+	const firstSecond, lastSecond = -62167219200, 253402300799 // of the years 0 and 9999
+
+	switch second := when.Unix(); {
+	case second < firstSecond || second > lastSecond:
+		return strconv.AppendInt(dst, when.UnixMilli(), 10)
+	case w.typ.Kind == table.Date:
 		return append(table.AppendDate(append(dst, '"'), when), '"')
 	}
 	return append(table.AppendTimestamp(append(dst, '"'), when), 'Z', '"')

@@ -63,18 +63,19 @@ func (k *Keys) Reset() { k.Fields, k.IDFields = k.Fields[:0], k.IDFields[:0] }
 func (k *Keys) ID(key connectapi.Value) (string, error) {
 	k.Reset()
 
-	switch id, err := k.keyText(key); {
+	id, err := k.keyText(key)
+	isOneNumber := len(k.IDFields) == 1 && k.IDFields[0].Form == notes.FormNumber
+	switch {
 	case err != nil:
 		return "", err
 	case id == "":
 		return "", errors.New("the key is empty, and a document's id cannot be")
 	case len(id) > maxIDBytes:
 		return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(id))), nil
-	case !utf8.ValidString(id):
+	case !isOneNumber && !utf8.ValidString(id):
 		return "", fmt.Errorf("the key %q is no UTF-8, which a document's id must be", id)
-	default:
-		return id, nil
 	}
+	return id, nil
 }
 
 func (k *Keys) keyText(key connectapi.Value) (string, error) {
