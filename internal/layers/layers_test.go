@@ -53,7 +53,7 @@ var within = map[string][]string{
 // everywhere lists packages that every other may import.
 var everywhere = []string{
 	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
-	"internal/legacy",
+	"internal/legacy", "internal/cellimits",
 }
 
 // outside lists folders that belong to no layer and may import anything.

@@ -1,17 +1,15 @@
 package expression
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"sync"
 
 	"cel.dev/cel-go/cel"
-	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
-	"cel.dev/cel-go/ext"
 
+	"github.com/penstockio/penstock/internal/cellimits"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -25,28 +23,16 @@ const (
 	JavaScript Language = "jsr223.graal.js"
 )
 
-// nullVariable replaces the literal null. It can have any type, so that CEL allows `condition ? 'topic' : null`.
-const nullVariable = "null"
-
 var environment = sync.OnceValues(func() (*cel.Env, error) {
 	schemaType := cel.MapType(cel.StringType, cel.DynType)
-	env, err := cel.NewEnv(
+	return cellimits.NewEnv(
 		cel.Variable("key", cel.DynType),
 		cel.Variable("value", cel.DynType),
 		cel.Variable("keySchema", schemaType),
 		cel.Variable("valueSchema", schemaType),
 		cel.Variable("topic", cel.StringType),
 		cel.Variable("header", cel.MapType(cel.StringType, cel.DynType)),
-		cel.Variable(nullVariable, cel.DynType),
-		cel.CrossTypeNumericComparisons(true),
-		cel.ParserExpressionSizeLimit(maxLength),
-		cel.ASTValidators(cel.ValidateRegexLiterals()),
-		ext.Strings(),
 	)
-	if err != nil {
-		return nil, err
-	}
-	return limitTextFunctions(env)
 })
 
 // Condition compiles an expression that is true or false.
@@ -115,10 +101,9 @@ func compile(language Language, text string, result *cel.Type) (*program, error)
 	if issues.Err() != nil {
 		return nil, firstIssue(issues)
 	}
-	if err := cmp.Or(checkCalls(parsed), checkPatterns(parsed), checkNesting(parsed), checkGrowth(parsed)); err != nil {
+	if err := cellimits.Prepare(parsed); err != nil {
 		return nil, err
 	}
-	replaceNulls(parsed)
 
 	checked, issues := env.Check(parsed)
 	if issues.Err() != nil {
@@ -128,8 +113,7 @@ func compile(language Language, text string, result *cel.Type) (*program, error)
 		return nil, wrongResultError(got, result)
 	}
 
-	compiled, err := env.Program(checked,
-		cel.CostLimit(maxCost), cel.CostTracking(costEstimator{}), cel.EvalOptions(cel.OptOptimize), limitMatches())
+	compiled, err := cellimits.Program(env, checked)
 	return &program{compiled: compiled, variables: variables{language: language}}, err
 }
 
@@ -141,14 +125,6 @@ func firstIssue(issues *cel.Issues) error {
 		message += "; the variables are key, value, keySchema, valueSchema, topic and header"
 	}
 	return fmt.Errorf("at column %d: %s", issue.Location.Column()+1, message)
-}
-
-func replaceNulls(parsed *cel.Ast) {
-	ast.PostOrderVisit(parsed.NativeRep().Expr(), ast.NewExprVisitor(func(e ast.Expr) {
-		if e.Kind() == ast.LiteralKind && e.AsLiteral() == types.NullValue {
-			e.SetKindCase(ast.NewExprFactory().NewIdent(e.ID(), nullVariable))
-		}
-	}))
 }
 
 func (p *program) evaluate(r *smt.Record) (ref.Val, error) {

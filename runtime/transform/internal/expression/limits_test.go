@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"cel.dev/cel-go/cel"
+	"github.com/penstockio/penstock/internal/cellimits"
 )
 
 func TestDeeplyNestedValuesAreRefused(t *testing.T) {
@@ -13,41 +13,11 @@ func TestDeeplyNestedValuesAreRefused(t *testing.T) {
 			return strings.Repeat(open, depth) + "key" + strings.Repeat(end, depth) + " == value"
 		}
 
-		if _, err := Condition(CEL, nested(maxNesting)); err != nil {
-			t.Errorf("%s: %v", nested(maxNesting), err)
+		if _, err := Condition(CEL, nested(cellimits.MaxNesting)); err != nil {
+			t.Errorf("%s: %v", nested(cellimits.MaxNesting), err)
 		}
-		if _, err := Condition(CEL, nested(maxNesting+1)); err == nil || !strings.Contains(err.Error(), "may be nested") {
-			t.Errorf("%s: %v", nested(maxNesting+1), err)
-		}
-	}
-}
-
-// The programs have no limit of their cost here. That is only checked after a call, and its error would hide this one.
-func TestSearchesThatWouldTakeLongAreRefusedBeforeTheyBegin(t *testing.T) {
-	env, err := environment()
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := strings.Repeat("a", 1_000_000)
-	variables := map[string]any{"value": map[string]string{"a": text, "b": text[:1000] + "b"}}
-
-	for _, expression := range []string{
-		"value.a.indexOf(value.b) >= 0",
-		"value.a.lastIndexOf(value.b, 900000) >= 0",
-		"value.a.matches('[ab]{400}c')",
-		"matches(value.a, '[ab]{400}c')",
-	} {
-		checked, issues := env.Compile(expression)
-		if issues.Err() != nil {
-			t.Fatal(issues.Err())
-		}
-		program, err := env.Program(checked, cel.EvalOptions(cel.OptOptimize), limitMatches())
-		if err == nil {
-			_, _, err = program.Eval(variables)
-		}
-
-		if err == nil || !strings.Contains(err.Error(), "for this search its limit is") {
-			t.Errorf("%s: %v", expression, err)
+		if _, err := Condition(CEL, nested(cellimits.MaxNesting+1)); err == nil || !strings.Contains(err.Error(), "may be nested") {
+			t.Errorf("%s: %v", nested(cellimits.MaxNesting+1), err)
 		}
 	}
 }

@@ -13,7 +13,13 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/cellimits"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
+)
+
+const (
+	maxReadBytes    = 64 << 20 // of the strings and JSON that one evaluation decodes
+	valuesPerHeader = 4        // since each is a map
 )
 
 // variables holds the parts of a record for an expression, under the names that they have in Debezium's scripts.
@@ -65,7 +71,7 @@ func (v *variables) ResolveName(name string) (any, bool) {
 		}
 		return headers, true
 	}
-	return types.NullValue, name == nullVariable
+	return types.NullValue, name == cellimits.NullVariable
 }
 
 func describeSchema(s *connectapi.Schema) any {

@@ -1,4 +1,4 @@
-package expression
+package cellimits
 
 import (
 	"errors"
@@ -19,21 +19,21 @@ import (
 	"github.com/penstockio/penstock/internal/regexpsize"
 )
 
+// MaxNesting is how deep lists, maps and types may be nested.
+const MaxNesting = 8
+
 const (
 	maxLength      = 20_000  // of an expression, in characters
 	maxCost        = 200_000 // of one evaluation: about one for each operation, or for ten characters that it handles
 	maxReplacement = 32      // bytes
 
-	maxReadBytes    = 64 << 20     // of the strings and JSON that one evaluation decodes
-	maxTextBytes    = 10 * maxCost // of an argument of textFunctions
-	valuesPerHeader = 4            // since each is a map
+	maxTextBytes = 10 * maxCost // of an argument of textFunctions
 
 	maxPatternInstructions = 2000 // of all regular expressions of an expression
 
 	// maxSearchSteps limits the length of a text times the size of what is searched in it.
 	maxSearchSteps = 100_000_000
 
-	maxNesting          = 8 // of lists, maps and types
 	maxLoops            = 3
 	maxComputedElements = 16 // of all lists and maps of an expression with loops
 )
@@ -184,8 +184,8 @@ func checkPatterns(parsed *cel.Ast) (err error) {
 
 // checkNesting refuses values whose types are nested deeply. The time for checking those grows with the cube of their depth.
 func checkNesting(parsed *cel.Ast) error {
-	if nesting(ast.NavigateAST(parsed.NativeRep())) > maxNesting {
-		return fmt.Errorf("lists, maps and calls of type may be nested %d deep at most", maxNesting)
+	if nesting(ast.NavigateAST(parsed.NativeRep())) > MaxNesting {
+		return fmt.Errorf("lists, maps and calls of type may be nested %d deep at most", MaxNesting)
 	}
 	return nil
 }
