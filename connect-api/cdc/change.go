@@ -20,6 +20,7 @@ type Change struct {
 	Operation     Operation
 	Before, After *Row   // nil if the operation has none
 	Source        []byte // the encoded source block
+	TableNumber   uint32 // see [Version.Number]
 
 	// IsBeforePartial says that Before has only the columns that identify the row in the log. LacksOldKey says that the
 	// key of events is not among them. An update may also come without Before.
@@ -46,8 +47,13 @@ func OperationOf(before, after *Row) Operation {
 // AddChange adds the records for a change, unless the configuration skips it. A delete is followed by a tombstone. An
 // update that changes the key becomes a delete and a create. The writer keeps no memory of c.
 func (w *Writer) AddChange(c *Change) {
-	w.addChange(c)
 	w.counts.count(c)
+	if w.replicator != nil {
+		w.replicator.out.addChange(c)
+		return
+	}
+
+	w.addChange(c)
 	if w.window != nil {
 		w.window.apply(c)
 	}

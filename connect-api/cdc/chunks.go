@@ -24,9 +24,20 @@ type plannedChunk struct {
 	rows     int64 // that were passed on
 }
 
+// rowWriter makes the records for the rows of a consistent snapshot.
+type rowWriter interface {
+	addRow(ctx context.Context, c *plannedChunk, t *Table, row *Row) error
+
+	// endChunk is called after the last row of each chunk.
+	endChunk(ctx context.Context, c *plannedChunk) error
+
+	// finish is called with the result of readChunks, and returns the first error.
+	finish(ctx context.Context, readErr error) error
+}
+
 // readChunks reads chunks in parallel, but passes their rows on as if they were read one after the other. So the
 // progress of a snapshot is a single bound. It stops at the first error in that order.
-func readChunks(ctx context.Context, chunks iter.Seq[*plannedChunk], readers int, w *snapshotWriter) error {
+func readChunks(ctx context.Context, chunks iter.Seq[*plannedChunk], readers int, w rowWriter) error {
 	flushCtx := ctx // the error of a reader must not keep earlier rows from being sent
 	group, ctx := errgroup.WithContext(ctx)
 	unread := make(chan *chunkPipe)
@@ -65,7 +76,9 @@ func readChunks(ctx context.Context, chunks iter.Seq[*plannedChunk], readers int
 			if err := pipe.drain(flushCtx, w); err != nil {
 				return err
 			}
-			w.endChunk(pipe.chunk)
+			if err := w.endChunk(flushCtx, pipe.chunk); err != nil {
+				return err
+			}
 		}
 		return nil
 	})
@@ -160,7 +173,7 @@ func (p *chunkPipe) send(ctx context.Context, b *block) error {
 	return nil
 }
 
-func (p *chunkPipe) drain(ctx context.Context, w *snapshotWriter) error {
+func (p *chunkPipe) drain(ctx context.Context, w rowWriter) error {
 	for b := range p.blocks {
 		data, ends := b.data, b.ends
 		for _, r := range b.runs {

@@ -54,6 +54,11 @@ type Config struct {
 	SignalTopic          string   `connect:"signal.kafka.topic,default=,importance=low" doc:"Topic for signals; default: <prefix>-signal."`
 	NotificationChannels []string `connect:"notification.enabled.channels,default=,importance=low" doc:"With sink, the progress of snapshots is sent to a topic. It is always logged."`
 	NotificationTopic    string   `connect:"notification.sink.topic.name,default=,importance=low" doc:"Topic for notifications."`
+
+	IsReplica     bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams, from which sinks keep replicas, in the place of events. Pipelines set it."`
+	ReplicaRules  string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables, with match, to, where, exclude, mask, add and key; default: all tables as they are."`
+	ReplicaSecret connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
+	MaxRowBytes   int                 `connect:"replica.max.row.bytes,default=15000000,min=1,max=60000000,group=Replica,importance=low" doc:"Size of a row above which its table fails. Keep it below what the topics accept, since a record that they refuse stops all tables."`
 }
 
 // OtherKeys describes Debezium's keys that are not fields of Config. A source declares them in [connectapi.Info].

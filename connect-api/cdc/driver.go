@@ -71,6 +71,9 @@ func NewDriver(host connectapi.SourceContext, s *Settings, db Database, o Option
 	}
 	d.out = newWriter(s, o, db)
 	d.signals = newSignalHandler(d)
+	if s.IsReplica {
+		d.out.replicator = newReplicator(d)
+	}
 	return d
 }
 
@@ -106,6 +109,12 @@ func (d *Driver) Close(context.Context) error {
 // run captures changes until ctx ends, or until there is an error that a new connection does not fix. It returns io.EOF
 // if all work is done.
 func (d *Driver) run(ctx context.Context) error {
+	if r := d.Replicator(); r == nil {
+		d.state.noteGap()
+	} else if err := r.open(ctx); err != nil && ctx.Err() == nil {
+		return err
+	}
+
 	delays := backoff.Backoff{Max: d.options.MaxRetryWait}
 
 	for failures := 0; ; failures++ {
@@ -162,6 +171,9 @@ func (d *Driver) connectAndCapture(ctx context.Context) error {
 		return err
 	}
 	defer d.db.Disconnect()
+	if r := d.Replicator(); r != nil {
+		r.barriers = barriers{}
+	}
 
 	for ctx.Err() == nil {
 		d.status.SetWaiting("")
@@ -194,6 +206,10 @@ func (d *Driver) connectAndCapture(ctx context.Context) error {
 // table's first event.
 func (d *Driver) UseTable(t *Table) {
 	const maxTopics = 100_000
+	if d.settings.IsReplica {
+		return
+	}
+
 	subject := connectapi.Subject{Table: t.name}
 
 	for _, text := range t.Warnings {

@@ -26,6 +26,8 @@ type Job struct {
 	Rows  int64  `json:"rows,omitempty"`
 
 	WasCut bool `json:"cut,omitempty"` // a chunk was interrupted after some of its rows were sent
+
+	Load Load `json:"load,omitzero"`
 }
 
 // HasBegun reports whether some rows are known to have been sent.

@@ -27,7 +27,8 @@ type progress struct {
 	rows    int64
 	total   int64 // an estimate
 
-	tables map[TableID]int64 // the estimated rows of the first ones
+	tables    map[TableID]int64 // the estimated rows of the first ones
+	estimates []int64           // the rows of each job
 }
 
 // maxDescribedTables is for how many tables the progress is reported. That is done with each batch.
@@ -35,6 +36,7 @@ const maxDescribedTables = 100
 
 // expect adds a job whose table has about so many rows.
 func (p *progress) expect(job Job, rows int64) {
+	p.estimates = append(p.estimates, rows)
 	p.total += max(rows-job.Rows, 0)
 	if p.tables == nil {
 		p.tables = map[TableID]int64{}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 )
 
 // TableID names a table. Its namespace is a database in MySQL and a schema in PostgreSQL.
@@ -35,9 +36,10 @@ type Settings struct {
 	includedTables   []Matcher // one for each pattern of table.include.list
 	keyRules         []keyRule
 	maskRules        []Mask
-	namespace        string // see NewSettings
-	omitsNamespace   bool   // in the names of topics
-	escapesTopics    bool   // characters that topics can't have become _uXXXX instead of _
+	rules            *rules.Set // nil without replica.enabled
+	namespace        string     // see NewSettings
+	omitsNamespace   bool       // in the names of topics
+	escapesTopics    bool       // characters that topics can't have become _uXXXX instead of _
 
 	problem atomic.Pointer[error] // see Err
 }
@@ -68,7 +70,7 @@ func NewSettings(cfg Config, namespace string) (*Settings, error) {
 	s.propagatesColumn = s.NewMatcher("column.propagate.source.type", cfg.PropagatedColumns)
 	s.propagatesType = s.NewMatcher("datatype.propagate.source.type", cfg.PropagatedTypes)
 
-	err := errors.Join(s.readKeyRules(), s.readMaskRules(), s.checkTopicNames(), s.checkSelects())
+	err := errors.Join(s.readKeyRules(), s.readMaskRules(), s.checkTopicNames(), s.checkSelects(), s.readRules())
 	return s, errors.Join(s.Err(), err)
 }
 
@@ -125,9 +127,9 @@ func (s *Settings) IsInFirstSnapshot(id TableID) bool {
 	return s.snapshotTables(id.String())
 }
 
-// Captures reports whether a table passes table.include.list and table.exclude.list.
+// Captures reports whether a table passes table.include.list and table.exclude.list, and matches one of replica.rules.
 func (s *Settings) Captures(id TableID) bool {
-	return s.tables(id.String())
+	return s.tables(id.String()) && (s.rules == nil || s.rules.Replicates(id.name()))
 }
 
 // ConnectorName returns the name of the connector, for the commands that messages suggest.

@@ -16,6 +16,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -48,6 +49,8 @@ type signalData struct {
 		Table  string `json:"data-collection"`
 		Filter string `json:"filter"`
 	} `json:"additional-conditions"`
+
+	Signal tablestream.Signal `json:"-"`
 }
 
 // isBlocking reports whether the signal asks for a snapshot during which the log is not read.
@@ -293,7 +296,7 @@ func (s *Settings) signalOfRecord(record *connectapi.Record) topicSignal {
 
 	if err := json.Unmarshal(record.Value.Encoded(), &signal.signal); err != nil {
 		signal.Err = fmt.Errorf("reading offset %d of the signal topic as JSON: %w", record.Offset, err)
-	} else if signal.Channel != "rest" && !slices.Contains(s.SignalChannels, "kafka") {
+	} else if signal.Channel != "rest" && signal.Type != tablestream.SignalType && !slices.Contains(s.SignalChannels, "kafka") {
 		signal.Err = errors.New("it comes from the signal topic, but signal.enabled.channels does not contain kafka")
 	}
 	return signal

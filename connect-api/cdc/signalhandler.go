@@ -11,6 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 // waitingSignals is how many signals of the topic are queued while the task is busy.
@@ -136,6 +137,7 @@ func (h *signalHandler) handle(signal signal, problem error) error {
 	}
 
 	switch {
+	case problem == nil && signal.Data.Signal.Action == tablestream.ActionBarrier: // they are frequent
 	case problem == nil:
 		h.status.signalAccepted(signal.ID)
 		h.status.log.Info("signal received", "id", signal.ID, "type", signal.Type, "tables", signal.Data.Tables,
@@ -149,6 +151,10 @@ func (h *signalHandler) handle(signal signal, problem error) error {
 }
 
 func (h *signalHandler) obey(signal *signal) (err error) {
+	if r := h.Replicator(); r != nil {
+		return r.obey(signal)
+	}
+
 	state := h.state
 	switch signal.Type {
 	case logMessage:

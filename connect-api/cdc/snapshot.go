@@ -14,8 +14,12 @@ import (
 )
 
 // FirstJobs returns the jobs for those of the tables that snapshot.include.collection.list has. They are ordered by size
-// if the user has asked for that, and else as table.include.list names them.
+// if the user has asked for that, and else as table.include.list names them. For table streams it returns the loads that are queued.
 func (d *Driver) FirstJobs(tables []TableID) (jobs Jobs, err error) {
+	if d.settings.IsReplica {
+		return d.state.ConsistentJobs, nil
+	}
+
 	s, rank := d.settings, map[TableID]int64{}
 	for _, id := range tables {
 		if !s.IsInFirstSnapshot(id) {
@@ -45,6 +49,11 @@ func (d *Driver) AnnounceSnapshot(jobs Jobs) {
 
 // AbandonSnapshots removes the consistent jobs and fails their signals, so that the stream goes on.
 func (d *Driver) AbandonSnapshots(reason error) {
+	if r := d.Replicator(); r != nil {
+		r.failLoads(d.state.ConsistentJobs, reason, "")
+		return
+	}
+
 	haveSameSignal := func(a, b Job) bool { return a.SignalID == b.SignalID }
 	for _, job := range slices.CompactFunc(d.state.ConsistentJobs, haveSameSignal) {
 		d.status.signalFailed(job.SignalID, reason)
@@ -107,6 +116,9 @@ func (d *Driver) readSnapshot(ctx context.Context, snapshot Snapshot) error {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	defer snapshot.Close()
+	if r := d.Replicator(); r != nil {
+		return r.readLoads(ctx, snapshot)
+	}
 	if !d.state.IsInFirstSnapshot() {
 		defer d.signals.allowInterruption(interrupt)()
 	}
@@ -135,7 +147,12 @@ func (d *Driver) readPlan(ctx context.Context, plan Plan) error {
 		return err
 	}
 
-	w := newSnapshotWriter(d, progress)
+	var w rowWriter
+	if r := d.Replicator(); r != nil {
+		w = r.newLoadWriter(progress)
+	} else {
+		w = newSnapshotWriter(d, progress)
+	}
 	return w.finish(ctx, readChunks(ctx, divideTables(jobs, plan.Tables), max(plan.Readers, 1), w))
 }
 

@@ -64,9 +64,9 @@ func (w *snapshotWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, 
 	return w.out.FlushIfFull(ctx)
 }
 
-// endChunk is called after the last row of each chunk.
-func (w *snapshotWriter) endChunk(c *plannedChunk) {
+func (w *snapshotWriter) endChunk(_ context.Context, c *plannedChunk) error {
 	w.ended = append(w.ended, c)
+	return nil
 }
 
 // finish is called with the result of readChunks. It sends the last row, and returns the first error.

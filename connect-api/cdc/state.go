@@ -23,6 +23,7 @@ type signalState struct {
 	Signals  signalCursor  `json:"signals"`
 	IsPaused bool          `json:"paused,omitzero"` // the incremental snapshot
 	Reloads  []reloadCount `json:"reloads,omitempty"`
+	Replica  replicaState  `json:"replica,omitzero"`
 }
 
 // NewSnapshotState returns the state of a connector that starts for the first time.
@@ -30,14 +31,27 @@ func NewSnapshotState() SnapshotState {
 	return SnapshotState{signalState: signalState{Signals: newSignalCursor()}}
 }
 
-// Cleared returns the state for a task that begins again with a first snapshot. Signals that were handled stay so.
+// Cleared returns the state for a task that begins again with a first snapshot. Signals that were handled stay so,
+// and table streams keep their state.
 func (s *SnapshotState) Cleared() SnapshotState {
-	return SnapshotState{signalState: signalState{Signals: s.Signals}}
+	cleared := SnapshotState{signalState: signalState{Signals: s.Signals, Replica: s.Replica}}
+	for _, job := range s.ConsistentJobs {
+		if job.Load.Topic != "" {
+			cleared.ConsistentJobs = append(cleared.ConsistentJobs, job)
+		}
+	}
+	return cleared
 }
 
 // NoteMoved is for an offset that a user has moved. It no longer tells the worker which tables were sent completely.
 func (s *SnapshotState) NoteMoved() {
 	s.Reloads = nil
+	s.noteGap()
+}
+
+// noteGap makes a task that has sent table streams load all tables when it sends them again.
+func (s *SnapshotState) noteGap() {
+	s.Replica.HasGap = s.Replica.Tables != ""
 }
 
 // IsInFirstSnapshot reports whether the first snapshot has begun and is not finished.

@@ -36,6 +36,11 @@ func (d *Driver) follow(ctx context.Context, s Stream) error {
 	}
 
 	return d.runStream(ctx, s, isSnapshotDue, func() error {
+		if r := d.Replicator(); r != nil {
+			if err := r.awaitEnd(ctx, s); err != nil {
+				return err
+			}
+		}
 		if isBusy, err := d.stepIncremental(ctx, s); isBusy || err != nil {
 			return err
 		}
@@ -54,6 +59,10 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 	d.timers = timers{}
 	defer d.RestartIncremental() // a fence belongs to its stream
 	maintainer, _ := s.(Maintainer)
+	replicator := d.Replicator()
+	if replicator != nil {
+		replicator.barriers.isReached = nil // so does an end
+	}
 
 	for ctx.Err() == nil {
 		if err := d.signals.handleTopic(); err != nil {
@@ -75,6 +84,11 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 				return err
 			}
 		}
+		if replicator != nil {
+			if err := replicator.maintain(ctx, now); err != nil {
+				return err
+			}
+		}
 		if err := d.doPeriodicWork(ctx, s, now); err != nil {
 			return err
 		}
@@ -91,6 +105,9 @@ func (d *Driver) readNext(ctx context.Context, s Stream) error {
 		} else if err := d.out.Flush(ctx); err != nil {
 			return err
 		}
+	}
+	if r := d.Replicator(); r != nil {
+		defer r.endTransaction()
 	}
 	return s.ReadNext(ctx, patience)
 }

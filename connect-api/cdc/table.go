@@ -266,18 +266,25 @@ func (s *Settings) schemaOf(t *Table, column *Column) *connectapi.Builder {
 		return schema
 	}
 
-	const prefix = "__debezium.source.column."
-	schema.Parameter(prefix+"type", column.TypeName)
+	withSourceType(schema, column)
+	if column.Comment != "" {
+		schema.Parameter(sourceColumnPrefix+"comment", column.Comment)
+	}
+	return schema.Parameter(sourceColumnPrefix+"name", column.Name)
+}
+
+const sourceColumnPrefix = "__debezium.source.column."
+
+// withSourceType adds the type that a column has in the database to its schema.
+func withSourceType(schema *connectapi.Builder, column *Column) *connectapi.Builder {
+	schema.Parameter(sourceColumnPrefix+"type", column.TypeName)
 	if column.Length >= 0 {
-		schema.Parameter(prefix+"length", strconv.Itoa(column.Length))
+		schema.Parameter(sourceColumnPrefix+"length", strconv.Itoa(column.Length))
 	}
 	if column.Scale >= 0 {
-		schema.Parameter(prefix+"scale", strconv.Itoa(column.Scale))
+		schema.Parameter(sourceColumnPrefix+"scale", strconv.Itoa(column.Scale))
 	}
-	if column.Comment != "" {
-		schema.Parameter(prefix+"comment", column.Comment)
-	}
-	return schema.Parameter(prefix+"name", column.Name)
+	return schema
 }
 
 // HasKey reports whether the table's events have keys.

@@ -26,6 +26,7 @@ type Writer struct {
 
 	splitsBeforeSkipping bool
 
+	replicator  *Replicator // nil without replica.enabled
 	current     *buffer
 	transaction transaction
 	counts      logCounts
@@ -113,6 +114,9 @@ func (w *Writer) Add(route *connectapi.Route, key, value []byte) {
 
 // Size returns the number of bytes that were added since the last flush.
 func (w *Writer) Size() int {
+	if w.replicator != nil {
+		return len(w.current.data) + w.replicator.out.pendingBytes
+	}
 	return len(w.current.data)
 }
 
@@ -129,6 +133,11 @@ func (w *Writer) isNearlyFull() bool {
 // Flush hands the records to the worker, together with the checkpoint of the [Log]. It waits while the worker takes none.
 // The driver flushes between transactions, and a stream must do so within one whenever the writer is full.
 func (w *Writer) Flush(ctx context.Context) error {
+	if r := w.replicator; r != nil {
+		r.settle()
+		r.store.write(r.tables)
+	}
+
 	err := w.flush(ctx, w.log.Checkpoint())
 	w.flushedAt = time.Now()
 	return err
@@ -139,6 +148,9 @@ func (w *Writer) flush(ctx context.Context, checkpoint Checkpoint) error {
 		return err
 	}
 
+	if w.replicator != nil {
+		w.replicator.out.sendAllPending()
+	}
 	w.current.checkpoint = checkpoint
 	select {
 	case w.flushed <- w.current:

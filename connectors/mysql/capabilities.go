@@ -1,6 +1,9 @@
 package mysql
 
-import connectapi "github.com/penstockio/penstock/connect-api"
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+)
 
 const historySetting = "schema.history.internal.kafka.topic|database.history.kafka.topic"
 
@@ -9,9 +12,24 @@ var historyTopicName = connectapi.Derived{"{" + historySetting + "}", "{topic.pr
 func capabilities() *connectapi.Capabilities {
 	c := connectapi.ChangeSourceCapabilities()
 	c.URLSchemes = []string{"mysql"}
+	c.Endpoints = []connectapi.Endpoint{{
+		Schemes: []string{"mysql", "mariadb"},
+		Example: "mysql://cdc:secret@localhost:3306/shop",
+		Needs:   []string{"host", "user"},
+		Settings: map[string]string{
+			"database.hostname":  "{host}",
+			"database.port":      "{port}",
+			"database.user":      "{user}",
+			"database.password":  "{password}",
+			"database.ssl.mode":  "{query.ssl-mode}",
+			"database.ssl.ca":    "{query.ssl-ca}",
+			"database.server.id": "{number}",
+			"replica.database":   "{database}",
+		},
+	}}
 	c.Changes.JMXName = connectapi.Derived{"mariadb if connector.class=*mariadb*", "mysql"}
 	c.Changes.HistoryTopic = historyTopicName
-	c.OwnTopics = append(c.OwnTopics, historyTopicName)
+	c.OwnTopics = append(c.OwnTopics, historyTopicName, cdc.ReplicaStateTopic)
 
 	c.Resources = append(c.Resources,
 		connectapi.Resource{

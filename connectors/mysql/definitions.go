@@ -28,6 +28,9 @@ type definitions struct {
 	// changed are the tables that have changed since that position. They are missing from tables.
 	changed []schema.TableID
 
+	// denied are the tables of table streams whose definitions the user may not read.
+	denied []schema.TableID
+
 	// isComplete means that the log has no schema change at all since that position.
 	isComplete bool
 }
@@ -65,6 +68,8 @@ func (t *task) readDefinitions(
 		case err == nil:
 			d.tables = append(d.tables, definition)
 		case server.IsMissing(err): // dropped just now
+		case server.IsDenied(err) && t.replicas != nil && t.settings.IsCaptured(id):
+			d.denied = append(d.denied, id)
 		case server.IsDenied(err) && t.settings.NeedsDefinition(id):
 			return d, fmt.Errorf("%w. Grants on columns are not enough. Run %s, or leave the table out",
 				err, t.conn.Grant("SELECT", server.QuoteTable(id)))
@@ -94,6 +99,7 @@ func (t *task) useDefinitions(ctx context.Context, d definitions) error {
 	t.tables.Catalog = d.catalog(t.conn.Dialect)
 	for _, id := range d.changed {
 		t.tables.NoteForgotten(id)
+		t.doubtReplica(id)
 	}
 	return t.history.BeginChain(ctx, t.tables.Catalog)
 }
@@ -111,6 +117,7 @@ func (t *task) correctDefinition(table *schema.Table) {
 		Changes:    []schema.Change{{Type: schema.Alter, ID: table.ID, Table: table}},
 		Ancestries: t.tables.FollowCorrection(known, table),
 	})
+	t.defineReplica(table, nil)
 }
 
 // loadCatalog reads the definitions at the offset from the history, unless the task has them.

@@ -19,6 +19,10 @@ const maxDueSnapshots = 10
 
 // askForSnapshot warns that consumers lack rows of a table, or have old ones, and that a snapshot is the whole remedy.
 func (t *task) askForSnapshot(definition *schema.Table, reason string) {
+	if t.replicas != nil {
+		return
+	}
+
 	id := definition.ID
 	table := id.String()
 	isListed := slices.Contains(t.offset.DueSnapshots, table)

@@ -11,7 +11,7 @@ import (
 // warnOfEarlierRun warns if a connector without an offset finds a schema history of its topic.prefix. Its topics then have
 // older rows, as when it was deleted and created under a new name, and a snapshot says nothing of those that are gone.
 func (t *task) warnOfEarlierRun(ctx context.Context) {
-	if !t.isNew || t.settings.SnapshotMode == "never" { // that mode reads the deletes from the log
+	if !t.isNew || t.replicas != nil || t.settings.SnapshotMode == "never" { // that mode reads the deletes from the log
 		return
 	}
 	t.isNew = false

@@ -21,6 +21,8 @@ type lostLogError struct {
 	time      time.Time
 	reason    string
 	connector string
+
+	isReplaced bool // the server may lack data that was read from it
 }
 
 func (e *lostLogError) Error() string {
@@ -32,13 +34,20 @@ func (e *lostLogError) Error() string {
 const deletedRowsAdvice = "Rows that were deleted meanwhile get no event, and stay in the sinks' targets until those " +
 	"are rebuilt (" + relational.RebuildAdvice + ")"
 
-func (t *task) lostLog(format string, args ...any) error {
+func (t *task) lostLog(format string, args ...any) *lostLogError {
 	return &lostLogError{
 		position:  t.offset.Position,
 		time:      time.Unix(t.offset.Seconds, 0),
 		reason:    fmt.Sprintf(format, args...),
 		connector: t.settings.ConnectorName(),
 	}
+}
+
+// replacedLog is lostLog for a server that looks restored or replaced.
+func (t *task) replacedLog(format string, args ...any) error {
+	lost := t.lostLog(format, args...)
+	lost.isReplaced = true
+	return lost
 }
 
 // logMatch says how the file and position of an offset relate to a server's log.
@@ -148,10 +157,10 @@ func (t *task) explainMismatch(match logMatch, files []binlog.Position) error {
 	case logPurged:
 		return t.lostLog("that file was purged, and the oldest is %s. %s", files[0].File, retentionAdvice)
 	case logOfOtherServer:
-		return t.lostLog("that is a position of server %s, but this is server %s, and there are no GTIDs to go by",
+		return t.replacedLog("that is a position of server %s, but this is server %s, and there are no GTIDs to go by",
 			t.offset.Server, t.conn.Identity)
 	}
-	return t.lostLog("the log, which now ends at %s, does not have the events that were read from it. It was reset, "+
+	return t.replacedLog("the log, which now ends at %s, does not have the events that were read from it. It was reset, "+
 		"restored from a backup or cut short by a crash, or it is that of another server", files[len(files)-1])
 }
 
@@ -297,7 +306,7 @@ func (t *task) missingTransactions(gtids string) error {
 			errReplicaBehind, t.conn.Identity, gtids)
 	}
 
-	return t.lostLog("transactions %s were read, but this server's log does not have them. It was restored from a backup, "+
+	return t.replacedLog("transactions %s were read, but this server's log does not have them. It was restored from a backup, "+
 		"or they are errant. If it is only a replica that is behind, the task goes on when it has caught up", gtids)
 }
 

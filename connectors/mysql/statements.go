@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -24,6 +25,7 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 		return fmt.Errorf("reading the statement at %s: %w", s.origin.position, err)
 	}
 
+	s.placeChange(index, 0)
 	isAboutTemporary := s.temporary.Observe(schema.SessionID{Server: e.ServerID, Thread: query.Thread}, query.Statement)
 	if isAboutTemporary || query.Kind == schema.Other {
 		if query.Kind == schema.RowChange || query.CopiesRows {
@@ -40,6 +42,12 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 
 	switch query.Kind {
 	case schema.Truncate:
+		if s.replicas != nil {
+			for _, id := range query.Tables {
+				s.replicateTruncate(query, id)
+			}
+			return nil
+		}
 		if query.UsesTemporaryTable && slices.ContainsFunc(query.Tables, s.settings.IsCaptured) {
 			s.log.Warn("a TRUNCATE is taken to be about a captured table, but may be about a temporary one of that name",
 				"tables", fmt.Sprint(query.Tables), "position", s.origin.position.String())
@@ -86,6 +94,8 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 	for _, id := range statement.Tables {
 		switch {
 		case s.isUndone(index, id) || s.settings.IsIgnoredBuiltin(id.Database):
+		case s.settings.IsCaptured(id) && s.replicas != nil:
+			s.skipReplicaRows(id, errors.New("a session logged a statement instead of rows (binlog_format)"))
 		case s.settings.IsCaptured(id):
 			return refuse("table " + id.String())
 		default:
@@ -136,7 +146,7 @@ func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
 			continue
 		}
 
-		if statement.DropsRows {
+		if statement.DropsRows && s.replicas == nil {
 			const text = "a statement such as DROP, TRUNCATE or EXCHANGE PARTITION may have removed or added rows. " +
 				"The server does not log them, so they get no events"
 			w := cdc.Warning{Subject: id.String(), Message: text}
@@ -188,15 +198,11 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 			s.tables.NoteForgotten(id)
 		}
 	}
-	for _, change := range record.Changes {
-		if change.PreviousID != (schema.TableID{}) {
-			from, to := schema.ToCDC(change.PreviousID), schema.ToCDC(change.ID)
-			s.offset.ConsistentJobs = s.offset.ConsistentJobs.FollowRename(from, to)
-			s.offset.IncrementalJobs = s.offset.IncrementalJobs.FollowRename(from, to)
-		}
-		s.reloadIfRewritten(query.Statement, before[change.ID], change)
+	if s.replicas != nil {
+		s.replicateStatement(query, before, record.Changes)
+	} else {
+		s.followWithJobs(query.Statement, before, record.Changes)
 	}
-	s.dropJobsOfWorkTables()
 
 	if !s.wasSentByDebezium() {
 		s.publishStatement(s.origin, query.Statement, record.Changes)
@@ -211,6 +217,19 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 		s.history.Add(record)
 	}
 	return record.Changes, nil
+}
+
+// followWithJobs adapts the jobs of snapshots to what a statement has done.
+func (s *sender) followWithJobs(statement *schema.Statement, before map[schema.TableID]*schema.Table, changes []schema.Change) {
+	for _, change := range changes {
+		if change.PreviousID != (schema.TableID{}) {
+			from, to := schema.ToCDC(change.PreviousID), schema.ToCDC(change.ID)
+			s.offset.ConsistentJobs = s.offset.ConsistentJobs.FollowRename(from, to)
+			s.offset.IncrementalJobs = s.offset.IncrementalJobs.FollowRename(from, to)
+		}
+		s.reloadIfRewritten(statement, before[change.ID], change)
+	}
+	s.dropJobsOfWorkTables()
 }
 
 func (s *sender) applyDefinition(ctx context.Context, query binlog.Query) (*schema.Record, error) {

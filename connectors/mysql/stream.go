@@ -56,8 +56,11 @@ type stream struct {
 
 // Follow implements [cdc.Log]. It leaves the log before a snapshot to NextSnapshot.
 func (t *task) Follow(ctx context.Context, run func(cdc.Stream) error) error {
-	if err := t.loadCatalog(ctx); err != nil || len(t.offset.ConsistentJobs) > 0 {
+	if err := t.loadCatalog(ctx); err != nil {
 		return err
+	}
+	if t.defineCatalog(); len(t.offset.ConsistentJobs) > 0 {
+		return nil
 	}
 
 	t.snapshotThreads = t.settings.SnapshotThreads
@@ -120,7 +123,7 @@ func (t *task) explainStreamError(err error) error {
 		return connectapi.ConfigError("database.server.id", fmt.Errorf(
 			"another replica has connected with database.server.id=%d: %s", t.replicaID, validation.OwnReplicaIDAdvice))
 	case isAboutLog && strings.Contains(err.Error(), "not in the master's binlog"):
-		return t.lostLog("%v", err)
+		return t.replacedLog("%v", err)
 	case isAboutLog && strings.Contains(err.Error(), "GTID_MODE"):
 		return fmt.Errorf("gtid_mode was changed before the log was read, and now the server refuses to send it: %w. "+
 			"Set gtid_mode to ON_PERMISSIVE or OFF_PERMISSIVE until the connector has caught up", err)

@@ -35,11 +35,14 @@ type task struct {
 	driver    *cdc.Driver
 	out       *cdc.Writer
 	status    *relational.Status
+	replicas  *cdc.Replicator // nil without replica.enabled
 
 	conn    *server.Conn // for all but the log and views; replaced after each failure
 	offset  offsets.Offset
 	tables  *captures.Tables
 	history *history.Topic
+
+	definedCatalog *schema.Catalog // see defineCatalog
 
 	schemaChanges   int64 // that were read from the log
 	retentionReadAt time.Time
@@ -99,6 +102,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Con
 		Counters:      []string{conditions.SkippedEvents, conditions.ReplacedValues, conditions.UnloggedChanges},
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
+	t.replicas, t.status.IsReplica = t.driver.Replicator(), s.IsReplica
 	t.tables = captures.NewTables(s, conn.Dialect, t.source.schema, t.driver, t.status)
 	t.history = history.New(s, t.out, &t.offset)
 	t.snapshotThreads = s.SnapshotThreads
@@ -120,7 +124,7 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 		t.forgetOffset()
 	case err != nil:
 		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.NewSnapshotAdvice())
-	case stored == "" && t.settings.RecoversHistory && t.settings.SnapshotMode != "configuration_based":
+	case stored == "" && t.settings.RecoversHistory && !t.settings.IsReplica && t.settings.SnapshotMode != "configuration_based":
 		return cdc.InvalidValue("snapshot.mode", t.settings.SnapshotMode, "the connector has no offset to recover from")
 	case t.offset.HasUnfinishedIncremental:
 		t.status.ShowDebeziumsSnapshot()
@@ -170,11 +174,13 @@ func (t *task) Classify(err error) cdc.Failure {
 }
 
 // Recover implements [cdc.Recoverer]. It begins a new snapshot after the log was lost, if the configuration allows that.
-func (t *task) Recover(_ context.Context, err error) error {
+func (t *task) Recover(ctx context.Context, err error) error {
 	lost, isLost := errors.AsType[*lostLogError](err)
 	isInSnapshot := t.offset.Position.File == "" || len(t.offset.ConsistentJobs) > 0
 
 	switch {
+	case isLost && t.replicas != nil:
+		return t.recoverReplicas(ctx, lost)
 	case isLost && t.settings.SnapshotsIfLogIsLost:
 		t.log.Warn("the log no longer has the changes after the offset, so a new snapshot is taken. "+
 			"Rows that were deleted in between get no event", "reason", lost.reason)

@@ -47,7 +47,8 @@ type sender struct {
 	sent       offsets.PartialTransaction // before a restart
 	wantsRows  bool
 	origin     origin
-	sourceData []byte // reused
+	place      cdc.Place // for table streams
+	sourceData []byte    // reused
 }
 
 func (s *stream) handleTransaction(ctx context.Context, t *binlog.Transaction) error {
@@ -93,6 +94,9 @@ func (s *stream) send(ctx context.Context, commit, content *binlog.Transaction) 
 		sourceData: s.sender.sourceData,
 	}
 	defer s.out.AbandonTransaction()
+	if s.replicas != nil {
+		s.sender.place = placeOf(s.conn.Identity, commit.Start)
+	}
 
 	each := func(index int, e *binlog.Event) error { return s.sender.handleEvent(ctx, index, e) }
 	if content.IsInMemory() {
@@ -123,6 +127,13 @@ func (s *stream) sentPartOf(t *binlog.Transaction) offsets.PartialTransaction {
 
 // skipOrFail handles changes that can't be read, as the configuration says.
 func (s *stream) skipOrFail(at binlog.Position, problem error) error {
+	if _, isLost := errors.AsType[*lostLogError](problem); s.replicas != nil && isLost {
+		return problem
+	} else if s.replicas != nil {
+		s.replicas.InvalidateAll(problem.Error())
+		return nil
+	}
+
 	key, mode := "event.processing.failure.handling.mode", s.settings.OnBadEvent
 	if errors.Is(problem, errUnknownSchema) {
 		key, mode = "inconsistent.schema.handling.mode", s.settings.OnUnknownSchema
@@ -212,6 +223,7 @@ func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
 	if !s.settings.IsCaptured(table.id) {
 		return nil
 	}
+	s.defineReplica(definition, nil)
 	if table.capture, err = s.tables.CaptureOf(definition); err != nil {
 		return err
 	}
@@ -221,8 +233,12 @@ func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
 
 func (s *sender) handleRows(ctx context.Context, index int, e *binlog.Event) error {
 	table := s.tableMaps[e.TableNumber()]
+	s.placeChange(index, 0)
 	if table == nil {
 		return s.skipOrFail(s.origin.position, errors.New("there are rows without a table map before them"))
+	}
+	if s.isLeftToLoad(table) {
+		return nil
 	}
 	if !table.isPrepared {
 		table.isPrepared, table.problem = true, s.prepare(ctx, table)
@@ -236,6 +252,9 @@ func (s *sender) handleRows(ctx context.Context, index int, e *binlog.Event) err
 	switch {
 	case err == nil || ctx.Err() != nil || server.IsTransient(err):
 		return err
+	case s.replicas != nil:
+		s.skipReplicaRows(table.id, err)
+		return nil
 	case connectapi.KindOf(err) == connectapi.Config: // no mode for failures makes up for the configuration
 		return err
 	case errors.Is(err, values.ErrIncompleteImage):
@@ -297,6 +316,7 @@ func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, tabl
 
 			MayBeUnfinished: s.sent.MayEndWithin(index, row),
 		}
+		s.placeChange(index, row)
 		s.out.AddChange(&change)
 
 		if row++; change.IsRepeated {

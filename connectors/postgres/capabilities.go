@@ -1,16 +1,40 @@
 package postgres
 
-import connectapi "github.com/penstockio/penstock/connect-api"
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+)
 
 func capabilities() *connectapi.Capabilities {
 	c := connectapi.ChangeSourceCapabilities()
 	c.URLSchemes = []string{"postgres", "postgresql"}
+	c.Endpoints = []connectapi.Endpoint{{
+		Schemes: c.URLSchemes,
+		Example: "postgres://cdc:secret@localhost:5432/shop",
+		Needs:   []string{"host", "user", "database"},
+		Settings: map[string]string{
+			"database.hostname":    "{host}",
+			"database.port":        "{port}",
+			"database.user":        "{user}",
+			"database.password":    "{password}",
+			"database.dbname":      "{database}",
+			"database.sslmode":     "{query.sslmode}",
+			"database.sslrootcert": "{query.sslrootcert}",
+			"database.sslcert":     "{query.sslcert}",
+			"database.sslkey":      "{query.sslkey}",
+			"slot.name":            "penstock_{id}_{pipeline}",
+			"publication.name":     "penstock_{id}_{pipeline}",
+			"replica.identity":     "{query.replica_identity}",
+		},
+	}}
+	c.OwnTopics = append(c.OwnTopics, cdc.ReplicaStateTopic)
 	c.Changes.JMXName = connectapi.Derived{"postgres"}
 
 	c.Resources = append(c.Resources, connectapi.Resource{
 		Kind:    "replication slot",
 		Setting: "slot.name",
 		Name: connectapi.Derived{
+			"{slot.name:identifier} if replica.enabled=true",
 			"{slot.name}",
 			"debezium if connector.class=*PostgresConnector",
 			"{topic.prefix|database.server.name:identifier}",

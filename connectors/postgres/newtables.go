@@ -37,13 +37,14 @@ func (t *task) syncTables() error {
 	mayAdd := func(table *server.Table) bool {
 		isReplacing := !slices.Contains(t.offset.Publications, t.settings.Publication) // the old one still has the table
 		wasSeen := offsets.HasMark(durableMarks, offsets.MarkOf(table.OID, !table.HasIdentity()))
-		return durable.HasLooked() && (isReplacing || c.Main.Covers(table) || !wasSeen)
+		return t.replicas != nil || durable.HasLooked() && (isReplacing || c.Main.Covers(table) || !wasSeen)
 	}
 
 	changed, err := c.Publish(t.conn, t.status, t.offset.Publications, mayAdd)
 	if t.conn.IsBroken() {
 		return err
 	}
+	t.hasPublishingFailed = err != nil
 	t.status.SetWarning(conditions.PublicationNotChanged, publications.RemedyFor(err),
 		errorText("changes of some tables are not sent: ", err))
 	if changed != c {
@@ -64,14 +65,23 @@ func errorText(prefix string, err error) string {
 
 func (t *task) showCoverage() {
 	c := t.coverage
+	if t.replicas != nil { // the tables have conditions of their own
+		t.showProblem(conditions.UpdatesRefused, c.DescribeRefusedUpdates())
+		return
+	}
+
 	t.insertOnly = publications.NameSome(c.InsertOnly())
 	for code, p := range map[string]publications.Problem{
 		conditions.TablesNotPublished:     c.DescribeUnpublished(),
 		conditions.OperationsNotPublished: c.DescribeMissingOperations(),
 		conditions.UpdatesRefused:         c.DescribeRefusedUpdates(),
 	} {
-		t.status.SetWarning(code, relational.Run(p.Statement), p.Text)
+		t.showProblem(code, p)
 	}
+}
+
+func (t *task) showProblem(code string, p publications.Problem) {
+	t.status.SetWarning(code, relational.Run(p.Statement), p.Text)
 }
 
 // noteTables stores in the offset which tables are streamed, and queues the snapshots of those that were not.
@@ -79,7 +89,9 @@ func (t *task) noteTables(c *publications.Coverage) (err error) {
 	t.warnOfDroppedTables(c)
 	t.warnIfOperationsWereMissing(c)
 	t.status.ShowWorkTables(c.WorkTables())
-	t.coverage = c
+	if t.coverage = c; t.replicas != nil {
+		return nil
+	}
 
 	before := t.offset.Tables
 	now, namesBefore := t.nextSeenTables(), before.Checksums()

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -17,6 +18,7 @@ import (
 type lostLogError struct {
 	reason, advice string
 	isSlotMissing  bool
+	isReplaced     bool // the server may lack data that was read from it
 }
 
 func (e *lostLogError) Error() string {
@@ -25,6 +27,13 @@ func (e *lostLogError) Error() string {
 
 func lostLog(s *config.Settings, format string, args ...any) *lostLogError {
 	return &lostLogError{reason: fmt.Sprintf(format, args...), advice: s.NewSnapshotAdvice()}
+}
+
+// replacedLog is lostLog for a server that looks restored or replaced.
+func replacedLog(s *config.Settings, format string, args ...any) *lostLogError {
+	lost := lostLog(s, format, args...)
+	lost.isReplaced = true
+	return lost
 }
 
 // fitOffset makes sure that the slot has all changes after the offset, and that they belong to those before it. Where the
@@ -41,7 +50,8 @@ func (t *task) fitOffset(ctx context.Context, r *server.Replication) (*server.Sl
 			"an earlier connector of this name, or the server is another one. If the offset is Debezium's, slot.name must be "+
 			"that of Debezium's slot", s.Slot, t.conn.Address(), o.Position)
 		lost.isSlotMissing = true
-		return nil, lost
+		lost.isReplaced, err = t.lacksSentLog(r)
+		return nil, cmp.Or[error](err, lost)
 	}
 	if slot.IsLost {
 		return nil, lostLog(s, "%s", slots.DescribeLoss(s.Slot, slot))
@@ -60,6 +70,21 @@ func (t *task) fitOffset(ctx context.Context, r *server.Replication) (*server.Sl
 	return slot, nil
 }
 
+// lacksSentLog reports whether a server without the slot is another one than that of the offset, or an earlier state of it.
+func (t *task) lacksSentLog(r *server.Replication) (bool, error) {
+	o := &t.offset
+	if t.replicas == nil || o.System != r.System {
+		return o.System != "", nil
+	}
+	if o.Timeline != r.Timeline {
+		fork, err := r.EndOfTimeline(o.Timeline)
+		return fork < o.Sent, err
+	}
+
+	end, err := t.conn.LogEnd()
+	return end < o.Position, err
+}
+
 func (t *task) fitSystem(r *server.Replication, slot *server.Slot) error {
 	o := &t.offset
 	if o.System == "" || o.System == r.System {
@@ -69,7 +94,7 @@ func (t *task) fitSystem(r *server.Replication, slot *server.Slot) error {
 	reason := fmt.Sprintf("the server at %s is another cluster (system identifier %s) than the one of the offset (%s)",
 		r.Address(), r.System, o.System)
 	if t.settings.OnMismatch != "trust_slot" {
-		lost := lostLog(t.settings, "%s", reason)
+		lost := replacedLog(t.settings, "%s", reason)
 		lost.advice = "check database.hostname. If pg_upgrade has made the cluster and kept the slot, start the connector once " +
 			"with offset.mismatch.strategy=trust_slot. Otherwise " + lost.advice
 		return lost
@@ -95,12 +120,12 @@ func (t *task) fitTimeline(r *server.Replication, slot *server.Slot) error {
 		return fmt.Errorf("the standby %s is still on timeline %d, and the offset on %d, so %w",
 			r.Address(), r.Timeline, o.Timeline, server.ErrNotYet)
 	case fork == 0:
-		return lostLog(t.settings, "the offset is on timeline %d, but the server at %s is on timeline %d, which does not come from "+
+		return replacedLog(t.settings, "the offset is on timeline %d, but the server at %s is on timeline %d, which does not come from "+
 			"it. Check that it is the present primary", o.Timeline, r.Address(), r.Timeline)
 	case o.IsStandby && slot.Confirmed > fork: // it was promoted while the task was reading from it
 		return nil
 	case o.Sent > fork:
-		return lostLog(t.settings, "the server at %s has left timeline %d at %s, but changes up to %s were sent. Consumers have "+
+		return replacedLog(t.settings, "the server at %s has left timeline %d at %s, but changes up to %s were sent. Consumers have "+
 			"changes that this server lacks. To prevent that at a failover, set synchronized_standby_slots on the primary",
 			r.Address(), o.Timeline, fork, o.Sent)
 	}
@@ -126,7 +151,7 @@ func (t *task) checkLogEnd(r *server.Replication, slot *server.Slot) error {
 		return fmt.Errorf("the standby %s has replayed its log up to %s, and the offset is at %s, so %w",
 			r.Address(), slot.LogEnd, position, server.ErrNotYet)
 	}
-	return lostLog(t.settings, "the log of the server at %s ends at %s, before the offset at %s. It was restored from a backup, "+
+	return replacedLog(t.settings, "the log of the server at %s ends at %s, before the offset at %s. It was restored from a backup, "+
 		"or is another server", r.Address(), slot.LogEnd, position)
 }
 
@@ -163,6 +188,9 @@ func (t *task) skipTo(position pgoutput.LSN, reason string) {
 	text := fmt.Sprintf("%s. As configured, the task goes on from %s, and changes may be missing", reason, position)
 	t.status.Count(skippedGaps, cdc.Warning{Subject: t.settings.Slot, Message: text})
 	t.status.ShowTaskLoss(relational.CodeChangesSkipped, relational.Rebuild, "%s", text)
+	if t.replicas != nil {
+		t.replicas.LoseLog(reason)
+	}
 	t.offset.Position = position
 	t.offset.ForgetLast()
 }

@@ -55,7 +55,9 @@ func (t *task) beginAt(v *view) error {
 	if err := t.noteTables(c); err != nil {
 		return err
 	}
-	t.planFirstSnapshot()
+	if t.replicas == nil {
+		t.planFirstSnapshot()
+	}
 	return nil
 }
 

@@ -56,7 +56,9 @@ func (t *task) openFirstView(ctx context.Context, readers int) (*view, error) {
 		return nil, err
 	}
 	always := func(*server.Table) bool { return true }
-	if t.coverage, err = t.coverage.Publish(t.conn, t.status, t.offset.Publications, always); err != nil {
+	t.coverage, err = t.coverage.Publish(t.conn, t.status, t.offset.Publications, always)
+	t.hasPublishingFailed = err != nil
+	if pausesTables := t.replicas != nil && t.coverage.Main != nil && !t.conn.IsBroken(); err != nil && !pausesTables {
 		return nil, err
 	}
 	t.showCoverage()

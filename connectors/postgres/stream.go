@@ -48,6 +48,11 @@ type stream struct {
 
 	areNamesChecked bool // against that survey
 	dropped         droppedTables
+
+	// These are for table streams.
+	look          *look // that the stream has yet to reach; nil if there is none
+	appliedLooks  int
+	lastDescribed uint32 // the OID in the last message, if that was a Relation message
 }
 
 // Follow implements [cdc.Log].
@@ -256,6 +261,9 @@ func (s *stream) Maintain(_ context.Context, now time.Time) error {
 			return err
 		}
 	}
+	if err := s.finishLook(now); err != nil {
+		return err
+	}
 	return s.checkSchemaNames()
 }
 
@@ -282,6 +290,9 @@ func (s *stream) surveyTables() (err error) {
 		s.status.Clear(conditions.SnapshotPostponed, connectapi.Subject{})
 	}
 	s.areNamesChecked = false
+	if s.replicas != nil && s.look == nil {
+		return s.beginLook()
+	}
 	return s.forgetDroppedColumns()
 }
 

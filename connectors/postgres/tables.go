@@ -32,6 +32,10 @@ type streamedTable struct {
 
 // describeTable notes the shape that the following changes of a table have.
 func (s *stream) describeTable(r *pgoutput.Relation) {
+	if s.replicas != nil {
+		s.notePartition(r)
+	}
+
 	id := shapes.IDOf(r)
 	table := &streamedTable{
 		Shape:      shapes.Shape{Relation: r},
@@ -135,39 +139,47 @@ func (s *stream) buildCapture(table *streamedTable) error {
 	return nil
 }
 
-// readDefinition reads what the catalog says of a table now. A commit is logged a moment before queries see it, so the
-// catalog may be older than the transaction, too.
-func (s *stream) readDefinition(ctx context.Context, table *streamedTable, xid uint32) (err error) {
+// readDefinition reads what the catalog says of a table now.
+func (s *stream) readDefinition(ctx context.Context, table *streamedTable, xid uint32) error {
+	isVisible, err := s.afterCommit(ctx, xid, func() error {
+		definitions, err := s.conn.Definitions(table.Relation.OID)
+		table.Definition = definitions[table.Relation.OID]
+		return err
+	})
+
+	table.retryAt = time.Time{}
+	if !isVisible {
+		table.retryAt = time.Now().Add(s.settings.CheckInterval)
+	}
+	return err
+}
+
+// afterCommit reads the catalog in a snapshot, and reports whether that has a transaction. A commit is logged a moment before
+// queries see it, so it waits a little for that.
+func (s *stream) afterCommit(ctx context.Context, xid uint32, read func() error) (isVisible bool, err error) {
 	const attempts, pause = 20, 5 * time.Millisecond
 
-	isVisible := false
 	for i := 0; !isVisible && i < attempts && (i == 0 || wait.Sleep(ctx, pause)); i++ {
 		err = s.conn.InSnapshot(func(v server.Visibility) error {
 			isVisible = v.Has(xid)
 			if isLastAttempt := i == attempts-1; !isVisible && !isLastAttempt {
 				return nil
 			}
-			definitions, err := s.conn.Definitions(table.Relation.OID)
-			table.Definition = definitions[table.Relation.OID]
-			return err
+			return read()
 		})
 		if err != nil {
-			return err
+			return false, err
 		}
 	}
-	s.counts.definitions++
 
-	table.retryAt = time.Time{}
-	if !isVisible {
-		table.retryAt = time.Now().Add(s.settings.CheckInterval)
-	}
-	return ctx.Err()
+	s.counts.definitions++
+	return isVisible, ctx.Err()
 }
 
 // readLabelsAgain gives a table a new capture after a value of an enum was not among its labels. It does not if the
 // catalog was read after the transaction, since the label was renamed then.
 func (s *stream) readLabelsAgain(table *streamedTable, tx pgoutput.Transaction) (isNew bool, err error) {
-	if tx.Commit < table.readEnd {
+	if tx.Commit < table.readEnd || s.replicas != nil { // the next look has the label
 		return false, nil
 	}
 	if table.readEnd, err = s.conn.LogEnd(); err != nil {
@@ -180,6 +192,10 @@ func (s *stream) readLabelsAgain(table *streamedTable, tx pgoutput.Transaction) 
 
 // captureFor is like NewCapture, and tells the user what is wrong with the table.
 func (t *task) captureFor(conn *server.Conn, sh shapes.Shape) (*captures.Capture, error) {
+	if t.replicas != nil {
+		return t.captureReplica(conn, sh)
+	}
+
 	rules, err := t.rulesFor(conn, sh)
 	if err != nil {
 		return nil, err

@@ -30,6 +30,7 @@ type task struct {
 	driver   *cdc.Driver
 	out      *cdc.Writer
 	status   *relational.Status
+	replicas *cdc.Replicator // nil without replica.enabled
 	monitor  *slots.Monitor
 	acks     slots.Acks
 
@@ -52,6 +53,11 @@ type task struct {
 	lossTimes     []time.Time // when the log was lost within the last hour
 
 	startedWithoutOffset bool // see warnIfSlotWasRead
+
+	// These are for table streams.
+	looked              map[uint32]lookedMark // by the OIDs of the tables
+	logName             logName
+	hasPublishingFailed bool
 
 	stopMonitor context.CancelFunc
 	monitoring  sync.WaitGroup
@@ -102,6 +108,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 		SplitsBeforeSkipping: true,
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
+	t.replicas, t.status.IsReplica, t.looked = t.driver.Replicator(), s.IsReplica, map[uint32]lookedMark{}
 	t.out.UseMessages(t.source.schema, s.BinaryMode.Schema())
 	t.factory = captures.NewFactory(s, t.source.schema, t.status)
 	t.monitor = slots.NewMonitor(s, t.status, &t.acks)
@@ -179,8 +186,9 @@ func (t *task) Disconnect() {
 
 // Classify implements [cdc.Database].
 func (t *task) Classify(err error) cdc.Failure {
+	bad, isBadValue := errors.AsType[*captures.ValueError](err)
 	switch {
-	case errors.Is(err, server.ErrTableChanged):
+	case errors.Is(err, server.ErrTableChanged), isBadValue && bad.NeedsJSON():
 		return cdc.Outdated
 	case server.Code(err) == server.CodeWrongState, server.Code(err) == server.CodeUndefinedObject:
 		return cdc.Unclear // the check of the slot may find out why
@@ -193,6 +201,10 @@ func (t *task) Classify(err error) cdc.Failure {
 // Recover implements [cdc.Recoverer]. It begins a new snapshot after the log was lost, if the configuration allows that.
 func (t *task) Recover(ctx context.Context, err error) error {
 	const maxPerHour = 3
+	if t.replicas != nil {
+		return t.recoverReplicas(ctx, err)
+	}
+
 	lost, isLost := errors.AsType[*lostLogError](err)
 	if !isLost {
 		return err

@@ -35,7 +35,8 @@ func (s *sender) completeRow(ctx context.Context, table *streamedTable, m *pgout
 	}
 
 	// Under a new key, no consumer has a value that it could keep.
-	if lacksValues && (s.settings.ToastMode == "fetch" || hasNewKey) {
+	needsWholeRow := lacksValues && s.replicas != nil && s.replicas.NeedsWholeRows(table.id, table.Relation.OID)
+	if lacksValues && (s.settings.ToastMode == "fetch" || hasNewKey || needsWholeRow) {
 		return s.fetchValues(ctx, table, m.New)
 	}
 	return nil

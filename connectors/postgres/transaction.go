@@ -92,7 +92,7 @@ func (s *sender) begin(m *pgoutput.Message) {
 }
 
 func (s *sender) commit(m *pgoutput.Message, wasSent bool) error {
-	s.isBusy = false
+	s.isBusy, s.lastDescribed = false, 0
 	if s.settings.SendsTransactions {
 		s.out.RenameTransaction(s.transactionID(m.LSN))
 	}
@@ -130,6 +130,10 @@ func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error
 		s.hasChanges, s.current.Commit, s.current.Micros = true, s.tx.Commit, s.tx.Micros
 	}
 	isRepeated := s.resumed.Covers(&s.current)
+	if s.replicas != nil {
+		s.lastDescribed = 0
+		s.replicas.At(s.placeOf(s.tx.Commit), s.changeIndex(), time.UnixMicro(s.tx.Micros))
+	}
 
 	if s.settings.SendsTransactions {
 		s.out.RenameTransaction(s.transactionID(m.LSN))
@@ -165,6 +169,9 @@ func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bo
 			return err
 		}
 	}
+	if s.replicas != nil {
+		return s.replicateRow(ctx, table, m, isRepeated)
+	}
 	if !table.isCaptured {
 		return nil
 	}
@@ -187,13 +194,13 @@ func textsOf(row pgoutput.Tuple) []string {
 }
 
 func (s *sender) addChange(table *streamedTable, change *cdc.Change) {
-	if len(s.offset.ConsistentJobs) > 0 && s.isLeftToSnapshot(table) {
+	if len(s.offset.ConsistentJobs) > 0 && s.replicas == nil && s.isLeftToSnapshot(table) {
 		return
 	}
 
 	s.origin.table = table.id
 	s.encodedSource = s.source.append(s.encodedSource[:0], &s.origin)
-	change.Source = s.encodedSource
+	change.Source, change.TableNumber = s.encodedSource, table.Relation.OID
 
 	s.incremental.observeChange(table)
 	s.out.AddChange(change)
@@ -256,7 +263,7 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 }
 
 func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
-	if !deleted.LacksOldKey || s.status.Has(conditions.DeleteWithoutKey, connectapi.Subject{Table: table.id.String()}) {
+	if !deleted.LacksOldKey || s.replicas != nil || s.status.Has(conditions.DeleteWithoutKey, connectapi.Subject{Table: table.id.String()}) {
 		return
 	}
 
@@ -316,10 +323,19 @@ func (s *sender) handleBadValue(table *streamedTable, index int, problem error) 
 }
 
 func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeated bool) error {
+	if isRepeated && s.replicas != nil {
+		return nil
+	}
+
 	var tables []*streamedTable
 	for _, oid := range m.OIDs {
 		table, err := s.tableOf(oid)
-		if err == nil && table.isCaptured {
+		if err == nil && s.replicas != nil {
+			var isSent bool
+			if isSent, err = s.prepareReplica(ctx, table); isSent {
+				tables = append(tables, table)
+			}
+		} else if err == nil && table.isCaptured {
 			tables = append(tables, table)
 			err = s.prepareCapture(ctx, table, s.tx)
 		}

@@ -52,6 +52,9 @@ const RebuildAdvice = "penstock connector reload SINK --from-snapshot %s"
 type Status struct {
 	*cdc.Status
 	Connector string // its name
+
+	// IsReplica hides the conditions about rows that consumers lack, since table streams make up for those by loads.
+	IsReplica bool
 }
 
 // ShowLoss reports that data is missing, wrong or exposed.
@@ -74,11 +77,18 @@ func (s *Status) ShowLoss(code string, subject connectapi.Subject, remedy connec
 
 // ShowTaskLoss is ShowLoss for the task as a whole.
 func (s *Status) ShowTaskLoss(code string, remedy connectapi.Remedy, format string, args ...any) {
+	if s.IsReplica {
+		return
+	}
 	s.ShowLoss(code, connectapi.Subject{}, remedy, fmt.Sprintf(format, args...))
 }
 
 // ShowWrongRows reports that consumers may have wrong rows of a table.
 func (s *Status) ShowWrongRows(code string, table cdc.TableID, remedy connectapi.Remedy, cause string) {
+	if s.IsReplica {
+		return
+	}
+
 	message := fmt.Sprintf("%s: %s. Consumers may have wrong rows", table, cause)
 	switch remedy.Action {
 	case connectapi.ActionResync:
@@ -92,6 +102,9 @@ func (s *Status) ShowWrongRows(code string, table cdc.TableID, remedy connectapi
 // ShowLossOfTables is ShowLoss for each of some tables, or if they are many, for the task. message gets their names.
 func (s *Status) ShowLossOfTables(code string, tables []string, remedy connectapi.Remedy, message func(string) string) {
 	const maxSingle = 10
+	if s.IsReplica {
+		return
+	}
 	if len(tables) <= maxSingle {
 		for _, table := range tables {
 			s.ShowLoss(code, connectapi.Subject{Table: table}, remedy, message(table))

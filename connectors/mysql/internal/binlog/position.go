@@ -56,3 +56,8 @@ type Fingerprint struct {
 	Start    uint64 `json:"start"` // 0: there is no fingerprint
 	Checksum uint32 `json:"crc"`
 }
+
+// SplitFile returns the two parts of the file's name, such as "binlog." and 12.
+func (p Position) SplitFile() (base string, number uint64) {
+	return baseName(p.File), fileNumber(p.File)
+}

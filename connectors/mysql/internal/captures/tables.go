@@ -101,7 +101,9 @@ func (t *Tables) Apply(statement *schema.Statement) (*schema.Record, error) {
 	var err error
 	record.Changes, err = t.Catalog.Apply(statement)
 	for _, change := range record.Changes {
-		t.warnOfUnloggedRows(statement, before[change.ID], change)
+		if !t.settings.IsReplica {
+			t.warnOfUnloggedRows(statement, before[change.ID], change)
+		}
 
 		t.dropCapture(change.ID)
 		t.dropCapture(change.PreviousID)

@@ -27,6 +27,7 @@ type Options struct {
 	RetryWait time.Duration `connect:"retriable.restart.connector.wait.ms,default=10000,min=1,importance=low" doc:"Longest pause before it connects again."`
 
 	DatabaseInclude   string `connect:"database.include.list,old_name=database.whitelist,default=,selects,importance=high,affects=rows" doc:"Regular expressions of databases to capture."`
+	Database          string `connect:"replica.database,default=,group=Replica,importance=low,affects=rows" doc:"The only database to capture, by its exact name; default: all."`
 	DatabaseExclude   string `connect:"database.exclude.list,old_name=database.blacklist,default=,selects,affects=rows" doc:"Regular expressions of databases not to capture."`
 	IgnoresBuiltin    bool   `connect:"table.ignore.builtin,default=true,importance=low,affects=rows" doc:"Whether the server's own tables are left out."`
 	GTIDSourceInclude string `connect:"gtid.source.includes,default=,selects,importance=low,affects=rows" doc:"Regular expressions of the server UUIDs, or of MariaDB's domain-server, whose transactions matter."`

@@ -30,9 +30,16 @@ type Settings struct {
 	converters  []values.Converter
 }
 
+// replicaDefaults are the defaults with which table streams lose nothing.
+var replicaDefaults = map[string]string{
+	"bigint.unsigned.handling.mode":                             "precise",
+	"include.schema.changes":                                    "false",
+	"schema.history.internal.store.only.captured.databases.ddl": "true",
+}
+
 // New checks a configuration.
 func New(raw map[string]string) (*Settings, error) {
-	cfg, modeErr := cdc.NormalizeModes[Config](raw)
+	cfg, modeErr := cdc.NormalizeModes[Config](cdc.WithReplicaDefaults(raw, replicaDefaults))
 	common, err := relational.NewSettings(cfg.Config, "database")
 	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err
@@ -50,6 +57,10 @@ func New(raw map[string]string) (*Settings, error) {
 		s.OnBadEvent = s.OnBadEventOldKey
 	}
 	s.expandSnapshotMode()
+	if s.IsReplica {
+		s.RecoversHistory = true // the tables that it can't tell are loaded
+		s.Connection.Host = strings.Trim(s.Connection.Host, "[]")
+	}
 
 	if err := s.Connection.ApplyDriverKeys(cfg.Raw); err != nil {
 		return nil, err
@@ -101,6 +112,7 @@ func (s *Settings) readConverters() error {
 func (s *Settings) ValueOptions(dialect schema.Dialect) *values.Options {
 	return &values.Options{
 		IsMariaDB:       dialect.IsMariaDB,
+		NullsZeroDates:  s.IsReplica,
 		Decimal:         s.Decimal,
 		BigintUnsigned:  s.BigintUnsigned,
 		TimePrecision:   s.TimePrecision,
@@ -125,7 +137,7 @@ func (s *Settings) IsIgnoredBuiltin(database string) bool {
 
 // CapturesDatabase reports whether tables of a database may be captured.
 func (s *Settings) CapturesDatabase(database string) bool {
-	return !s.IsIgnoredBuiltin(database) && s.databases(database)
+	return !s.IsIgnoredBuiltin(database) && s.databases(database) && (s.Database == "" || s.Database == database)
 }
 
 // IsCaptured reports whether the changes of a table are sent.

@@ -181,7 +181,12 @@ func (c *checker) checkLockPrivileges(captured []schema.TableID) {
 		databases = append(databases, id.Database)
 	}
 	isDenied := func(database string) bool { return !c.conn.MayLockTablesIn(database) }
-	if slices.ContainsFunc(slices.Compact(databases), isDenied) {
+	switch {
+	case !slices.ContainsFunc(slices.Compact(databases), isDenied):
+	case c.IsReplica:
+		c.refuse("database.user", "tables can't be loaded, because the user may not lock them for a moment. Run: %s",
+			c.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
+	default:
 		c.warn("database.user", "a snapshot will fail, because the user may not lock tables. "+
 			"Set snapshot.locking.mode=none, or run: %s", c.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
 	}
@@ -292,7 +297,11 @@ func (c *checker) checkTables() {
 	c.checkIncludeLists(ids)
 	c.checkTableExcludeList(ids)
 	c.checkDatabaseExcludeList(ids)
-	c.checkTopics(ids)
+	if c.IsReplica {
+		c.checkReplicas(ids)
+	} else {
+		c.checkTopics(ids)
+	}
 	c.checkLockPrivileges(ids)
 
 	logsCascades, err := c.conn.LogsCascades()
@@ -315,6 +324,28 @@ func (c *checker) checkTables() {
 	}
 	c.findings = append(c.findings, c.IdlePatterns(c.columns)...)
 	c.findings = append(c.findings, c.IdleTypePatterns(c.types)...)
+}
+
+// checkReplicas checks replica.database and replica.rules.
+func (c *checker) checkReplicas(captured []schema.TableID) {
+	if databases, err := c.conn.Databases(); c.succeeded(err) && c.Database != "" && databases[c.Database] == "" {
+		c.refuse("replica.database", "the server has no database %s. If the user can't see it, run: %s",
+			c.Database, c.conn.Grant("SELECT", server.QuoteName(c.Database)+".*"))
+		return
+	}
+
+	outlines := make([]cdc.Outline, len(captured))
+	deadline := time.Now().Add(tableCheckTime)
+	for i, id := range captured {
+		outlines[i].ID = schema.ToCDC(id)
+		if c.ReplicaRules == "" || time.Now().After(deadline) {
+			continue
+		}
+		if definition, err := c.conn.DefinitionOf(id); err == nil { // checkTable explains an error
+			outlines[i].Columns, outlines[i].Key = definition.Table.ColumnNames(), definition.Table.Key
+		}
+	}
+	c.succeeded(c.CheckRules(outlines))
 }
 
 // checkTopics warns if two tables have the same topic, where the keys of one would overwrite those of the other.
@@ -377,7 +408,7 @@ func (c *checker) checkDatabaseList(captured []schema.TableID) {
 
 // checkDecimals warns, for the first column of decimals, if no reader of the topic could tell them from text.
 func (c *checker) checkDecimals(id schema.TableID, column string) {
-	if !c.hasDecimals && c.SendsDecimalsAsBase64() {
+	if !c.hasDecimals && !c.IsReplica && c.SendsDecimalsAsBase64() {
 		c.hasDecimals = true
 		c.findings = append(c.findings, relational.DecimalsWarning(schema.ToCDC(id), column))
 	}
@@ -419,7 +450,7 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 	for _, text := range table.Events.Warnings {
 		c.warn("column.exclude.list", "%s", text)
 	}
-	if !table.Events.HasKey() {
+	if !table.Events.HasKey() && !c.IsReplica {
 		c.warn("message.key.columns", "table %s has no primary key, so its events have no key", id)
 	}
 	if c.ReadsRows && c.LockingMode != "extended" && !definition.Table.IsTransactional() {

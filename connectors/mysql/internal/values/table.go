@@ -17,6 +17,8 @@ import (
 type Options struct {
 	IsMariaDB bool
 
+	NullsZeroDates bool // also in a column that is NOT NULL, unless it is in the key
+
 	Decimal        string // decimal.handling.mode
 	BigintUnsigned string // bigint.unsigned.handling.mode
 	TimePrecision  string // time.precision.mode
@@ -103,6 +105,9 @@ func NewTable(t *schema.Table, selected []int, o *Options) (*Table, error) {
 			options:  &options,
 			modes:    modes,
 			isInKey:  slices.Contains(t.Key, t.Columns[index].Name),
+		}
+		if o.NullsZeroDates && !c.isInKey && slices.Contains([]string{"date", "datetime", "timestamp"}, c.Type) {
+			c.IsNullable = true
 		}
 		if err := c.prepare(); err != nil {
 			return nil, fmt.Errorf("mapping column %s: %w", c.fullName, err)

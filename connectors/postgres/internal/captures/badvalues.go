@@ -71,6 +71,18 @@ func (c *Capture) Widen(column int) (_ *Capture, err error) {
 	return &wide, nil
 }
 
+// ValueError is the error for a value that a table stream must not send as null.
+type ValueError struct {
+	Table  uint32
+	Column int64 // its number, if it needs JSON
+	err    error
+}
+
+func (e *ValueError) Error() string { return e.err.Error() }
+
+// NeedsJSON reports whether the value is an array that can be sent as JSON.
+func (e *ValueError) NeedsJSON() bool { return e.Column != 0 }
+
 // HandleBadValue applies event.converting.failure.handling.mode to the error of a codec.
 func (c *Capture) HandleBadValue(column *Column, err error) error {
 	const key = "event.converting.failure.handling.mode"
@@ -79,6 +91,10 @@ func (c *Capture) HandleBadValue(column *Column, err error) error {
 	switch {
 	case errors.Is(err, values.ErrUnknownLabel): // the value was appended
 		return nil
+	case c.settings.IsReplica && errors.Is(err, errTooLarge):
+		return &ValueError{Table: c.oid, err: fmt.Errorf("column %s has a value of more than 63 MiB", name)}
+	case c.settings.IsReplica && errors.Is(err, values.ErrDimensions) && column.details != nil:
+		return &ValueError{Table: c.oid, Column: column.details.Number, err: fmt.Errorf("reading column %s: %w", name, err)}
 	case errors.Is(err, values.ErrInfiniteDate), errors.Is(err, errTooLarge) && c.settings.OnBadValue == "fail":
 		return fmt.Errorf("reading column %s: %w", name, err)
 	case c.settings.OnBadValue == "fail":

@@ -45,6 +45,7 @@ type Capture struct {
 
 	LacksOldKey bool // the log does not have the key of events for the old row of a change
 
+	oid     uint32
 	widened *widenedCaptures
 	*captureContext
 }
@@ -117,7 +118,7 @@ func (c *Factory) NewCapture(conn *server.Conn, sh shapes.Shape, rules *relation
 		return nil, err
 	}
 
-	result := &Capture{Key: sh.Key(details), widened: &widenedCaptures{}, captureContext: c.captureContext}
+	result := &Capture{oid: r.OID, Key: sh.Key(details), widened: &widenedCaptures{}, captureContext: c.captureContext}
 	result.Rules = rules.Limit(c.sendableNames(r, result.Key))
 	selection := result.Rules.Select(result.Key)
 	result.Layout = fmt.Sprintf("%s %q", id, result.Key)
@@ -188,7 +189,7 @@ func (c *Factory) isJSONArray(r *pgoutput.Relation, index int) bool {
 func (c *Factory) columnOf(sh shapes.Shape, index int, details *server.Column) values.Column {
 	streamed := sh.Relation.Columns[index]
 	column := values.Column{Name: streamed.Name, Type: c.TypeOf(streamed.Type), Modifier: streamed.Modifier, IsNullable: true}
-	column.IsJSONArray = c.isJSONArray(sh.Relation, index)
+	column.IsJSONArray = c.isJSONArray(sh.Relation, index) || column.Type.IsArray() && slices.Contains(sh.JSONArrays, column.Name)
 
 	if details != nil {
 		column.IsNullable, column.Default = details.IsNullable, details.Default
@@ -199,7 +200,9 @@ func (c *Factory) columnOf(sh shapes.Shape, index int, details *server.Column) v
 	if streamed.IsInIdentity && sh.Relation.Identity != pgoutput.IdentityFull {
 		column.IsNullable = false
 	}
-	column.IsNullable = column.IsNullable || slices.Contains(sh.Nullable, column.Name)
+
+	// The catalog may be newer than a row, and a table stream has one schema for all rows.
+	column.IsNullable = column.IsNullable || slices.Contains(sh.Nullable, column.Name) || c.settings.IsReplica
 	return column
 }
 

@@ -54,6 +54,7 @@ type Options struct {
 	PublicationMode string `connect:"publication.autocreate.mode,default=filtered,suggest=filtered|all_tables|no_tables|disabled,affects=rows" doc:"What a missing publication is created for. With filtered, captured tables are also added later; to a publication of someone else only if this key is set."`
 	AllowsBreaking  bool   `connect:"publication.allow.breaking,default=false,importance=low" doc:"Whether all_tables is used although it makes updates and deletes fail on tables without a replica identity."`
 	IsViaRoot       bool   `connect:"publish.via.partition.root,default=false,affects=topics" doc:"Whether a new publication sends the changes of partitions under the name of the partitioned table."`
+	ReplicaIdentity string `connect:"replica.identity,default=manual,suggest=manual|auto,group=Replica,importance=low" doc:"With auto, a table stream gives REPLICA IDENTITY FULL to a table that has none. Otherwise it pauses the table."`
 	Identities      string `connect:"replica.identity.autoset.values,default=,importance=low" doc:"Replica identities that the connector sets, as table:FULL,table:INDEX name. A table is a regular expression."`
 
 	SnapshotMode      string        `connect:"snapshot.mode,default=initial,selects,suggest=initial|initial_only|no_data|when_needed|always|configuration_based|never" doc:"When the tables are read."`

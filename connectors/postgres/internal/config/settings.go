@@ -50,9 +50,20 @@ type IdentityRule struct {
 	Clause   string // of ALTER TABLE
 }
 
+// replicaDefaults are the defaults with which table streams lose nothing, and soon notice schema changes.
+var replicaDefaults = map[string]string{
+	"include.unknown.datatypes":  "true",
+	"text.fallback":              "true",
+	"interval.handling.mode":     "string",
+	"publish.via.partition.root": "true",
+	"skipped.operations":         "none",
+	"slot.stream.params":         "messages=false",
+	"slot.check.interval.ms":     "2000",
+}
+
 // New checks a configuration.
 func New(raw map[string]string) (*Settings, error) {
-	cfg, modeErr := cdc.NormalizeModes[Config](raw)
+	cfg, modeErr := cdc.NormalizeModes[Config](cdc.WithReplicaDefaults(raw, replicaDefaults))
 	common, err := relational.NewSettings(cfg.Config, "schema")
 	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err
@@ -71,6 +82,9 @@ func New(raw map[string]string) (*Settings, error) {
 	var targetErr, valuesErr error
 	s.Target, targetErr = server.NewTarget(cfg.ConnectionConfig, cmp.Or(s.Raw["name"], s.Prefix))
 	s.Values, valuesErr = values.NewOptions(cfg.ValueConfig)
+	if s.IsReplica && valuesErr == nil {
+		s.Values = s.Values.WithExactText()
+	}
 	s.BinaryMode, _ = types.ParseBinaryMode(cfg.Binary) // valuesErr has the same error
 
 	err = errors.Join(targetErr, valuesErr, s.readNames(), s.readStreamParams(), s.readIdentities())
@@ -92,6 +106,15 @@ func (s *Settings) expandSnapshotMode() {
 var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
 
 func (s *Settings) readNames() error {
+	if s.IsReplica { // the name may come from that of a pipeline
+		given := s.Slot
+		s.Slot = notInSlotName.ReplaceAllString(strings.ToLower(given), "_")
+		s.Slot = s.Slot[:min(len(s.Slot), server.MaxNameBytes)]
+		if s.Publication == given {
+			s.Publication = s.Slot
+		}
+	}
+
 	switch {
 	case s.Slot != "":
 	case strings.HasSuffix(strings.TrimSpace(s.Raw["connector.class"]), "PostgresConnector"): // it may take over from Debezium

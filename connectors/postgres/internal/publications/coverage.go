@@ -85,6 +85,11 @@ func (c *Coverage) Readable() []*server.Table {
 	})
 }
 
+// Wanted returns the tables under whose names rows are sent. Each row belongs to one of them.
+func (c *Coverage) Wanted() []*server.Table {
+	return c.TablesWhere(c.wants)
+}
+
 // TablesWhere returns the tables that match.
 func (c *Coverage) TablesWhere(matches func(*server.Table) bool) []*server.Table {
 	return slices.DeleteFunc(slices.Clone(c.Tables), func(t *server.Table) bool { return !matches(t) })
@@ -106,7 +111,7 @@ func (c *Coverage) Missing() (forMain, forInserts []*server.Table) {
 		case !isKeyedRoot && !c.wants(t) && !c.settings.IsSignalTable(t.ID):
 		case t.HasIdentity():
 			forMain = append(forMain, t)
-		case !c.Inserts.Covers(t):
+		case !c.Inserts.Covers(t) && !c.settings.IsReplica:
 			forInserts = append(forInserts, t)
 		}
 	}

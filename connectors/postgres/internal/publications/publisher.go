@@ -98,10 +98,13 @@ func (p *publisher) run(statement string) error {
 	return fmt.Errorf("running %.200s: %w", statement, err)
 }
 
-// IdentityChanges returns the statements for replica.identity.autoset.values.
+// IdentityChanges returns the statements for replica.identity.autoset.values and replica.identity.
 func (c *Coverage) IdentityChanges() (statements []string, tables []*server.Table) {
 	for _, t := range c.Tables {
 		i := slices.IndexFunc(c.settings.IdentityRules, func(r config.IdentityRule) bool { return r.Tables(t.ID.String()) })
+		if i < 0 && c.settings.ReplicaIdentity == "auto" && c.settings.IsReplica && t.IsOwned && c.needsFullIdentity(t) {
+			statements, tables = append(statements, FullIdentitySQL(t)), append(tables, t)
+		}
 		if i < 0 || !c.settings.IsCaptured(t.ID) {
 			continue
 		}
@@ -117,12 +120,13 @@ func (c *Coverage) IdentityChanges() (statements []string, tables []*server.Tabl
 
 func (p *publisher) setIdentities() error {
 	statements, _ := p.IdentityChanges()
+	var first error // one table must not hold up the others
 	for _, statement := range statements {
-		if err := p.run(statement); err != nil {
-			return connectapi.ConfigError("replica.identity.autoset.values", err)
+		if err := p.run(statement); err != nil && first == nil {
+			first = connectapi.ConfigError("replica.identity.autoset.values", err)
 		}
 	}
-	return nil
+	return first
 }
 
 // sendGeneratedColumns brings the connector's own publication up to date after an upgrade of the server.

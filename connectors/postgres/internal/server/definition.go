@@ -14,6 +14,7 @@ type Definition struct {
 	// Key is the primary key, or else the first unique index whose columns are all NOT NULL. These are indexes into Columns.
 	Key             []int
 	IdentityKey     []int // the primary key or the index that is the replica identity
+	ImmediateKey    []int // like Key, but never a deferrable one
 	HasPrimaryKey   bool
 	IsKeyDeferrable bool
 }
@@ -123,8 +124,12 @@ func (c *Conn) readKeys(definitions map[uint32]*Definition, oids string) error {
 			continue
 		}
 
+		isDeferrable := f.flag()
 		if d.Key == nil {
-			d.Key, d.HasPrimaryKey, d.IsKeyDeferrable = key, isPrimary, f.flag()
+			d.Key, d.HasPrimaryKey, d.IsKeyDeferrable = key, isPrimary, isDeferrable
+		}
+		if d.ImmediateKey == nil && !isDeferrable {
+			d.ImmediateKey = key
 		}
 		if isIdentity {
 			d.IdentityKey = key

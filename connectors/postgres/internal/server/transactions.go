@@ -141,7 +141,7 @@ func (c *Conn) OpenTransactions() ([]uint32, error) {
 func (c *Conn) WritersOf(t *Table) ([]uint32, error) {
 	return c.transactions(fmt.Sprintf(`virtualtransaction IN (SELECT virtualtransaction FROM locks
 		WHERE mode <> 'AccessShareLock' AND relation IN (%s) AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))`,
-		join(t.withPartitions(), func(t *Table) string { return formatOID(t.OID) })))
+		join(t.WithPartitions(), func(t *Table) string { return formatOID(t.OID) })))
 }
 
 func (c *Conn) transactions(condition string) (xids []uint32, err error) {
@@ -163,10 +163,11 @@ func (c *Conn) LockHolders(t *Table) string {
 	return text
 }
 
-func (t *Table) withPartitions() []*Table {
+// WithPartitions returns the table, and then its partitions at all levels.
+func (t *Table) WithPartitions() []*Table {
 	tables := []*Table{t}
 	for _, partition := range t.Partitions {
-		tables = append(tables, partition.withPartitions()...)
+		tables = append(tables, partition.WithPartitions()...)
 	}
 	return tables
 }

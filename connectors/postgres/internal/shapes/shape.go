@@ -14,6 +14,7 @@ type Shape struct {
 	Definition *server.Definition // from the catalog, so it may be newer; nil if the table is gone
 	LastKey    []string           // of the table's last capture
 	Nullable   []string           // columns in which a NULL was seen
+	JSONArrays []string           // columns that are sent as JSON, whatever the settings say
 }
 
 // IDOf returns the name of a relation.

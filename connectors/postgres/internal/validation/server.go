@@ -296,7 +296,7 @@ func (c *checker) checkPublication(slot *server.Slot) {
 			return
 		}
 	}
-	if c.PublicationMode != "all_tables" || p != nil {
+	if !c.IsReplica && (c.PublicationMode != "all_tables" || p != nil) {
 		if text := cov.DescribeUnpublished().Text; text != "" {
 			c.warn("table.include.list", "%s", text)
 		}

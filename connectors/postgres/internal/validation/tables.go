@@ -94,6 +94,9 @@ func (c *checker) checkTables() {
 			t.checkColumns(table, definition, facts[table.OID])
 		}
 	}
+	if c.IsReplica {
+		t.checkReplicas(definitions)
+	}
 	if isComplete && len(tables) > 0 {
 		c.findings = slices.Concat(c.findings, c.IdlePatterns(t.columns), c.IdleTypePatterns(t.types))
 	}
@@ -163,7 +166,7 @@ func (t *tableChecker) checkRights(table *server.Table, facts server.Facts) {
 	if facts.HasChildren {
 		t.warn("table.include.list", "the rows of the tables that inherit from %s are sent under their own names, if those are captured", table.ID)
 	}
-	if table.IsPartitioned && t.Streams {
+	if table.IsPartitioned && t.Streams && !t.IsReplica {
 		t.warn("publish.via.partition.root", "no events are sent when a partition of %s is attached, detached, dropped or truncated", table.ID)
 	}
 
@@ -204,6 +207,11 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 		return
 	}
 
+	if t.IsReplica {
+		t.checkTypes(c, relation, d)
+		return
+	}
+
 	t.checkNames(c.Events)
 	weakKey := captures.DescribeWeakKey(sh, c)
 	if weakKey != "" && t.Streams && t.admit("weak key") {
@@ -214,6 +222,27 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 		t.checkIdentity(table, c, d, facts)
 		t.checkMember(table, publication.Members[table.OID], d)
 	}
+}
+
+// checkReplicas checks replica.rules, and names the tables that a table stream would pause.
+func (t *tableChecker) checkReplicas(definitions map[uint32]*server.Definition) {
+	var outlines []cdc.Outline
+	for _, table := range t.coverage.Wanted() {
+		outline := cdc.Outline{ID: table.ID}
+		if d := definitions[table.OID]; d != nil {
+			for _, column := range d.Columns {
+				outline.Columns = append(outline.Columns, column.Name)
+			}
+			outline.Key = d.Names(d.ImmediateKey)
+		}
+		outlines = append(outlines, outline)
+
+		publication := t.coverage.PublicationOf(table, t.coverage.PublicationNames())
+		if problem := t.coverage.DescribeUnreplicable(table, publication); problem.Text != "" && !t.coverage.WillPublish(table) {
+			t.warn("replica.identity", "%s. Until then it is paused", problem.Text)
+		}
+	}
+	t.succeeded(t.CheckRules(outlines))
 }
 
 func (t *tableChecker) checkNames(events *cdc.Table) {
@@ -257,7 +286,7 @@ func (t *tableChecker) checkTypes(c *captures.Capture, r *pgoutput.Relation, d *
 	for _, column := range c.Columns {
 		described := column.Describe()
 		t.types = append(t.types, id.String()+"."+described.TypeName)
-		if strings.HasSuffix(described.Schema.Name(), "Decimal") && t.SendsDecimalsAsBase64() && t.counts["decimals"] == 0 {
+		if strings.HasSuffix(described.Schema.Name(), "Decimal") && !t.IsReplica && t.SendsDecimalsAsBase64() && t.counts["decimals"] == 0 {
 			t.counts["decimals"]++
 			t.findings = append(t.findings, relational.DecimalsWarning(id, column.Name))
 		}

@@ -106,9 +106,13 @@ func (o *Options) lossOf(c Column) string {
 
 	switch t.knownName() {
 	case "timetz":
-		return "offsets from UTC"
+		if !o.hasExactText {
+			return "offsets from UTC"
+		}
 	case "varbit":
-		return "leading zeros"
+		if !o.hasExactText {
+			return "leading zeros"
+		}
 	case "numeric":
 		if o.decimal == types.DecimalDouble && length > exactDigits {
 			return "digits after the 15th (decimal.handling.mode)"

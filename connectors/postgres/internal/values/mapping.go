@@ -78,6 +78,10 @@ func (o *Options) scalarMapping(t *Type, modifier int32) (_ mapping, isMapped bo
 	case "int4multirange", "int8multirange", "nummultirange", "datemultirange", "tsmultirange", "tstzmultirange",
 		"pg_lsn", "xid8", "tsquery", "jsonpath":
 		return o.textFallbackMapping()
+	case "timetz", "varbit":
+		if o.hasExactText {
+			return plain(connectapi.TypeString, appendText), true
+		}
 	}
 
 	if m := o.knownMapping(t, modifier); m.schema != nil {
@@ -175,6 +179,10 @@ func (o *Options) textFallbackMapping() (_ mapping, isMapped bool) {
 
 // unknownMapping sends the bytes of the text.
 func (o *Options) unknownMapping() mapping {
+	if o.hasExactText {
+		return plain(connectapi.TypeString, appendText)
+	}
+
 	encode := func(dst, text []byte) ([]byte, error) { return o.binary.Append(dst, text), nil }
 	return mapping{schema: o.binary.Schema(), encode: encode}
 }

@@ -50,6 +50,7 @@ type Options struct {
 	moneyDigits      int
 	includesUnknown  bool
 	fallsBackToText  bool
+	hasExactText     bool // see WithExactText
 	placeholder      []byte
 }
 
@@ -95,6 +96,13 @@ func NewOptions(cfg Config) (*Options, error) {
 		return nil, errors.Join(problems...)
 	}
 	return o, nil
+}
+
+// WithExactText returns options with which a type is sent as its text if it has no mapping, or one that loses something.
+func (o *Options) WithExactText() *Options {
+	exact := *o
+	exact.hasExactText = true
+	return &exact
 }
 
 func parseTimeMode(word string) (types.TimeMode, error) {

@@ -1,0 +1,187 @@
+package rules
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"hash"
+	"slices"
+
+	"cel.dev/cel-go/common/types"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Row is a row of a source table. It has the fields of the driver's.
+type Row struct {
+	Data        []byte
+	Ends        []int
+	Unavailable []int
+}
+
+func (r *Row) value(column int) []byte {
+	if column == 0 {
+		return r.Data[:r.Ends[0]]
+	}
+	return r.Data[r.Ends[column-1]:r.Ends[column]]
+}
+
+// Projection turns the rows of a source table into those of a replicated table. It is not safe for concurrent use.
+type Projection struct {
+	// Failures counts the rows on which an expression has failed, by its column. That of where has no name. The caller may
+	// clear it.
+	Failures map[string]int64
+
+	outputs []output
+	key     []int // indexes of outputs
+	where   *evaluator
+	mac     hash.Hash
+	text    []byte // reused
+}
+
+// output makes the values of one replicated column.
+type output struct {
+	tablestream.Column
+
+	constant []byte     // an encoded field; nil if the values come from the row
+	computed *evaluator // nil if they come from one column
+
+	source   int
+	from     *table.Type
+	isHashed bool
+	isText   bool // it gets the text of the value
+}
+
+func (o *output) readsColumn() bool {
+	return o.constant == nil && o.computed == nil
+}
+
+var null = connectapi.AppendNull(nil)
+
+// NeedsWholeRows reports whether an update can't be sent without the values that it has not changed.
+func (p *Projection) NeedsWholeRows() bool {
+	isComputed := func(o output) bool { return o.computed != nil }
+	return len(p.key) == 0 || p.where != nil || slices.ContainsFunc(p.outputs, isComputed)
+}
+
+// HasKey reports whether the replicated table has a key.
+func (p *Projection) HasKey() bool {
+	return len(p.key) > 0
+}
+
+// HasFilter reports whether some rows may not match.
+func (p *Projection) HasFilter() bool {
+	return p.where != nil
+}
+
+// Matches reports whether a row passes the filter. One on which that fails does not.
+func (p *Projection) Matches(row *Row) bool {
+	if p.where == nil {
+		return true
+	}
+
+	result, err := p.where.evaluate(row)
+	if err != nil || result.Type() != types.BoolType && result != types.NullValue {
+		p.Failures[""]++
+	}
+	return result == types.True
+}
+
+// HaveEqualKeys reports whether two rows have the same key.
+func (p *Projection) HaveEqualKeys(a, b *Row) bool {
+	for _, i := range p.key {
+		if o := &p.outputs[i]; o.readsColumn() && !bytes.Equal(a.value(o.source), b.value(o.source)) {
+			return false
+		}
+	}
+	return true
+}
+
+// LacksKey reports whether a value of a row's key is unavailable.
+func (p *Projection) LacksKey(row *Row) bool {
+	return len(row.Unavailable) > 0 && slices.ContainsFunc(p.key, func(i int) bool {
+		return p.outputs[i].readsColumn() && slices.Contains(row.Unavailable, p.outputs[i].source)
+	})
+}
+
+// AppendUnavailable appends the indexes of the replicated columns whose values a row lacks.
+func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
+	if len(row.Unavailable) == 0 {
+		return dst
+	}
+
+	for i := range p.outputs {
+		if o := &p.outputs[i]; o.readsColumn() && slices.Contains(row.Unavailable, o.source) {
+			dst = append(dst, i)
+		}
+	}
+	return dst
+}
+
+// AppendRow appends the replicated row as an encoded struct.
+func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
+	for i := 0; i < len(p.outputs) && err == nil; i++ {
+		dst, err = p.appendField(dst, &p.outputs[i], row)
+	}
+	return dst, err
+}
+
+// AppendKey appends the key of the replicated row as an encoded struct.
+func (p *Projection) AppendKey(dst []byte, row *Row) (_ []byte, err error) {
+	for i := 0; i < len(p.key) && err == nil; i++ {
+		dst, err = p.appendField(dst, &p.outputs[p.key[i]], row)
+	}
+	return dst, err
+}
+
+func (p *Projection) appendField(dst []byte, o *output, row *Row) (_ []byte, err error) {
+	switch {
+	case o.constant != nil:
+		return append(dst, o.constant...), nil
+	case o.computed != nil:
+		if dst, err = o.computed.appendResult(dst, o.Schema.Schema, row); err != nil {
+			p.Failures[o.Name]++
+		}
+		return dst, nil
+	}
+
+	field, isOptional := row.value(o.source), o.Schema.Optional()
+	if !o.isText && isOptional == o.from.Schema.Optional() {
+		return append(dst, field...), nil
+	}
+
+	reader := connectapi.NewReader(field)
+	if o.from.Schema.Optional() && !reader.Union() {
+		if !isOptional {
+			return dst, fmt.Errorf("a row has null, or a value that can't be sent, in the column %s of its key", o.Name)
+		}
+		return connectapi.AppendNull(dst), nil
+	}
+
+	if isOptional {
+		dst = connectapi.AppendNotNull(dst)
+	}
+	if !o.isText {
+		return append(dst, reader.Rest()...), nil
+	}
+	return p.appendText(dst, o, field)
+}
+
+// appendText appends the text of a field that is not null, or the hash of that.
+func (p *Projection) appendText(dst []byte, o *output, field []byte) (_ []byte, err error) {
+	reader := connectapi.NewReader(field)
+	if p.text, err = o.from.AppendText(p.text[:0], reader.Value(o.from.Schema)); err != nil {
+		return dst, fmt.Errorf("a value of column %s has no text", o.Name) // the error may quote it
+	}
+
+	if o.isHashed {
+		p.mac.Reset()
+		p.mac.Write(p.text)
+		sum := p.mac.Sum(p.text[:0])
+		p.text = hex.AppendEncode(sum, sum)
+		return connectapi.AppendBytes(dst, p.text[len(sum):]), nil
+	}
+	return connectapi.AppendBytes(dst, p.text), nil
+}

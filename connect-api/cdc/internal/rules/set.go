@@ -1,0 +1,216 @@
+package rules
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// hiding is what the rules do to a column. A higher one shows less.
+type hiding int
+
+const (
+	shown hiding = iota
+	hashed
+	nulled
+	excluded
+)
+
+var maskKinds = map[string]hiding{"hash": hashed, "null": nulled}
+
+// Set is the rules of a connector, in their order.
+type Set struct {
+	rules  []*rule
+	secret []byte
+}
+
+type rule struct {
+	tablestream.Rule
+	where *expression // nil: all rows
+	added map[string]*expression
+}
+
+// Parse compiles the value of replica.rules. Its errors name the rule.
+func Parse(text, secret string) (*Set, error) {
+	var given []tablestream.Rule
+	decoder := json.NewDecoder(strings.NewReader(cmp.Or(strings.TrimSpace(text), "[]")))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&given); err != nil {
+		return nil, fmt.Errorf(`reading the rules, which are a JSON array such as [{"match": "orders"}]: %w`, err)
+	}
+	if decoder.More() {
+		return nil, errors.New("reading the rules: there is more text after their array")
+	}
+	if len(given) == 0 {
+		given = []tablestream.Rule{{Match: "*"}}
+	}
+
+	s := &Set{secret: []byte(secret)}
+	var problems []error
+	for i, r := range given {
+		compiled := &rule{Rule: r, added: map[string]*expression{}}
+		if err := compiled.compile(secret != ""); err != nil {
+			problems = append(problems, fmt.Errorf("rule %d (match: %q): %w", i+1, r.Match, err))
+		}
+		s.rules = append(s.rules, compiled)
+	}
+	return s, errors.Join(problems...)
+}
+
+func (r *rule) compile(hasSecret bool) (err error) {
+	switch {
+	case r.Match == "":
+		return errors.New("it needs match, the name of a table or a pattern with * and ?")
+	case hasWildcard(r.To) || strings.HasPrefix(r.To, ".") || strings.HasSuffix(r.To, "."):
+		return fmt.Errorf("to is %q, but must be the name of one table", r.To)
+	case len(slices.Compact(slices.Sorted(slices.Values(r.Key)))) < len(r.Key):
+		return errors.New("key has a column twice")
+	}
+
+	for _, column := range slices.Sorted(maps.Keys(r.Mask)) {
+		switch kind := maskKinds[r.Mask[column]]; {
+		case kind == shown:
+			return fmt.Errorf(`the mask of column %s is %q, but must be "hash" or "null"`, column, r.Mask[column])
+		case kind == hashed && !hasSecret:
+			return fmt.Errorf("the mask of column %s needs a key for its hash: set %s", column, tablestream.SecretKey)
+		}
+	}
+
+	if r.Where != "" {
+		if r.where, err = compileCondition(r.Where); err != nil {
+			return fmt.Errorf("where: %w", err)
+		}
+	}
+	for _, column := range slices.Sorted(maps.Keys(r.Add)) {
+		if column == "" {
+			return errors.New("add: a column needs a name")
+		}
+		if r.added[column], err = compile(r.Add[column]); err != nil {
+			return fmt.Errorf("add: column %s: %w", column, err)
+		}
+	}
+	return nil
+}
+
+func hasWildcard(pattern string) bool {
+	return strings.ContainsAny(pattern, "*?")
+}
+
+// isCatchAll reports whether the rule says nothing of a table's own name.
+func (r *rule) isCatchAll() bool {
+	return strings.Trim(r.Match[strings.LastIndexByte(r.Match, '.')+1:], "*") == ""
+}
+
+// merges reports whether the rule can put several tables into one.
+func (r *rule) merges() bool {
+	return r.To != "" && hasWildcard(r.Match)
+}
+
+// hiddenNames returns the columns that the rule excludes or masks.
+func (r *rule) hiddenNames() []string {
+	return slices.Concat(r.Exclude, slices.Sorted(maps.Keys(r.Mask)))
+}
+
+// hidingOf ignores case, since MySQL does, and since that hides more.
+func (r *rule) hidingOf(column string) hiding {
+	if containsFold(r.Exclude, column) {
+		return excluded
+	}
+
+	most := shown
+	for name, kind := range r.Mask {
+		if strings.EqualFold(name, column) {
+			most = max(most, maskKinds[kind])
+		}
+	}
+	return most
+}
+
+func containsFold(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(name, other) })
+}
+
+// ruleFor returns the first rule that matches a table, or one without effect.
+func (s *Set) ruleFor(name tablestream.Name) *rule {
+	for _, r := range s.rules {
+		if tablestream.Matches(r.Match, name) {
+			return r
+		}
+	}
+	return noRule
+}
+
+var noRule = &rule{}
+
+// Replicates reports whether a rule matches a table.
+func (s *Set) Replicates(name tablestream.Name) bool {
+	return s.ruleFor(name) != noRule
+}
+
+// Merges reports whether a table is a shard, even while it is the only one.
+func (s *Set) Merges(name tablestream.Name) bool {
+	return s.ruleFor(name).merges()
+}
+
+// Target returns the name of the replicated table that the rows of a table go into.
+func (s *Set) Target(name tablestream.Name) tablestream.Name {
+	to := s.ruleFor(name).To
+	if namespace, table, isQualified := strings.Cut(to, "."); isQualified {
+		return tablestream.Name{Namespace: namespace, Table: table}
+	}
+	return tablestream.Name{Namespace: name.Namespace, Table: cmp.Or(to, name.Table)}
+}
+
+// Unmatched returns an error for each rule that matches none of some tables, and for each column of a rule that none of its
+// tables has or had. A table without columns may have any.
+func (s *Set) Unmatched(tables []*Table) (problems []error) {
+	for i, r := range s.rules {
+		matched := slices.DeleteFunc(slices.Clone(tables), func(t *Table) bool { return !tablestream.Matches(r.Match, t.Name) })
+		if len(matched) == 0 {
+			if r.Match != "*" {
+				problems = append(problems, fmt.Errorf("rule %d (match: %q) matches no table that the user can see", i+1, r.Match))
+			}
+			continue
+		}
+
+		for _, column := range r.namedColumns() {
+			mayHave := func(t *Table) bool {
+				return len(t.Columns) == 0 || t.find(column) >= 0 || containsFold(t.Dropped, column) && r.hidingOf(column) != shown
+			}
+			if !slices.ContainsFunc(matched, mayHave) {
+				problems = append(problems,
+					fmt.Errorf("rule %d (match: %q) names the column %s, which none of its tables has", i+1, r.Match, column))
+			}
+		}
+	}
+	return problems
+}
+
+func (r *rule) namedColumns() []string {
+	names := slices.Concat(r.hiddenNames(), r.Key)
+	if r.where != nil {
+		names = append(names, r.where.required...)
+	}
+	for _, e := range r.added {
+		names = append(names, e.required...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Check returns the problems of the rules with the tables that a database has now.
+func (s *Set) Check(tables []*Table) error {
+	problems := s.Unmatched(tables)
+	for _, t := range tables {
+		if _, err := s.keyOf(t); err != nil && len(problems) == 0 {
+			problems = append(problems, fmt.Errorf("the rule with match: %q: %w", s.ruleFor(t.Name).Match, err))
+		}
+	}
+	return errors.Join(problems...)
+}

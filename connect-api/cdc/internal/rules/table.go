@@ -1,0 +1,205 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Table is a table of the source, with the part of its past that rules depend on. It is stored as JSON.
+type Table struct {
+	Name        tablestream.Name   `json:"name"`
+	FormerNames []tablestream.Name `json:"former_names,omitempty"` // those that a rule hides columns of
+	Epoch       string             `json:"epoch"`
+	Columns     []Column           `json:"columns,omitempty"` // empty: they are not known yet
+	Key         []string           `json:"key,omitempty"`
+
+	// Reshapes counts the changes of columns that would give the table's rows other values in a merged table.
+	Reshapes int `json:"reshapes,omitempty"`
+
+	// These are names of hidden columns that the table no longer has. A lost one may be there under another name.
+	Dropped []string `json:"dropped,omitempty"`
+	Lost    []string `json:"lost,omitempty"`
+
+	MayBeCopy bool `json:"may_be_copy,omitempty"` // it is newer than the connector, and none of its rows was sent yet
+}
+
+// Column is a column of a [Table].
+type Column struct {
+	tablestream.Column
+	FormerNames []string `json:"former_names,omitempty"`
+}
+
+func (c *Column) names() []string {
+	return append([]string{c.Name}, c.FormerNames...)
+}
+
+// find returns the index of the column that has a name, or else had it, or -1.
+func (t *Table) find(name string) int {
+	for _, matches := range []func(Column) bool{
+		func(c Column) bool { return c.Name == name },
+		func(c Column) bool { return strings.EqualFold(c.Name, name) },
+		func(c Column) bool { return containsFold(c.FormerNames, name) },
+	} {
+		if i := slices.IndexFunc(t.Columns, matches); i >= 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+func addTo[T comparable](set []T, added ...T) []T {
+	for _, element := range added {
+		if !slices.Contains(set, element) {
+			set = append(slices.Clip(set), element)
+		}
+	}
+	return set
+}
+
+// rulesOf returns the rule for a table's name, and then those for its former names.
+func (s *Set) rulesOf(t *Table) []*rule {
+	found := []*rule{s.ruleFor(t.Name)}
+	for _, name := range t.FormerNames {
+		found = addTo(found, s.ruleFor(name))
+	}
+	return found
+}
+
+func (s *Set) hidingOf(t *Table, c *Column) (most hiding) {
+	for _, r := range s.rulesOf(t) {
+		for _, name := range c.names() {
+			most = max(most, r.hidingOf(name))
+		}
+	}
+	return most
+}
+
+// hiddenNamesOf returns the names under which a column is hidden.
+func (s *Set) hiddenNamesOf(t *Table, c *Column) []string {
+	return slices.DeleteFunc(c.names(), func(name string) bool {
+		return s.hidingOf(t, &Column{Column: tablestream.Column{Name: name}}) == shown
+	})
+}
+
+// Rename gives a table another name. The masks of the old one still apply.
+func (s *Set) Rename(t *Table, to tablestream.Name) {
+	if len(s.ruleFor(t.Name).hiddenNames()) > 0 {
+		t.FormerNames = addTo(t.FormerNames, t.Name)
+	}
+	t.Name = to
+}
+
+// Alter gives a table other columns. One with a known ID is the same column as before. isGuessed says that the IDs come from
+// the names, so that a column which seems to be dropped may have been renamed.
+func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
+	isReshaped := false
+	for i := range columns {
+		isNew := !slices.ContainsFunc(t.Columns, func(old Column) bool { return old.ID == columns[i].ID })
+		isReshaped = isReshaped || isNew && columns[i].IsBackfilled
+	}
+
+	for _, old := range t.Columns {
+		i := slices.IndexFunc(columns, func(c Column) bool { return c.ID == old.ID })
+		switch {
+		case i < 0 && isGuessed:
+			t.Lost = addTo(t.Lost, s.hiddenNamesOf(t, &old)...)
+		case i < 0:
+			t.Dropped = addTo(t.Dropped, s.hiddenNamesOf(t, &old)...)
+		default:
+			columns[i].IsBackfilled, columns[i].FormerNames = old.IsBackfilled, old.FormerNames
+			if columns[i].Name != old.Name {
+				columns[i].FormerNames = addTo(old.FormerNames, old.Name)
+			}
+		}
+		isReshaped = isReshaped || i < 0 || columns[i].Name != old.Name
+	}
+
+	if t.Columns = columns; isReshaped {
+		t.Reshapes++
+	}
+}
+
+// Succeed lets a table take over the masks of the one that had its name before.
+func (s *Set) Succeed(t, predecessor *Table) {
+	t.FormerNames = addTo(t.FormerNames, predecessor.FormerNames...)
+	t.Dropped, t.Lost = addTo(t.Dropped, predecessor.Dropped...), addTo(t.Lost, predecessor.Lost...)
+	t.MayBeCopy = t.MayBeCopy && predecessor.MayBeCopy
+	t.Columns = slices.Clone(t.Columns)
+	if len(t.Columns) == 0 { // Alter will compare them with its own
+		for _, old := range predecessor.Columns {
+			t.Lost = addTo(t.Lost, s.hiddenNamesOf(predecessor, &old)...)
+		}
+		return
+	}
+
+	for _, old := range predecessor.Columns {
+		if i := t.find(old.Name); i >= 0 {
+			t.Columns[i].FormerNames = addTo(t.Columns[i].FormerNames, old.FormerNames...)
+		} else {
+			t.Lost = addTo(t.Lost, s.hiddenNamesOf(predecessor, &old)...)
+		}
+	}
+}
+
+// Approve notes that a user has looked at a table, and wants it sent with the masks that it has.
+func (s *Set) Approve(t *Table) {
+	t.Dropped, t.Lost, t.MayBeCopy = addTo(t.Dropped, s.missingHidden(t)...), nil, false
+}
+
+// missingHidden returns the hidden columns that a table should have, but does not.
+func (s *Set) missingHidden(t *Table) (missing []string) {
+	for _, r := range s.rulesOf(t) {
+		for _, name := range r.hiddenNames() {
+			isExpected := containsFold(t.Lost, name) || !hasWildcard(r.Match) && !containsFold(t.Dropped, name)
+			if isExpected && t.find(name) < 0 {
+				missing = append(missing, name)
+			}
+		}
+	}
+	return missing
+}
+
+// checkMasks returns an error if a table may have hidden values in a column that no rule hides.
+func (s *Set) checkMasks(t *Table) error {
+	const advice = "Correct the rules, or if nothing has to be hidden, resume the table"
+	if missing := s.missingHidden(t); len(missing) > 0 {
+		return fmt.Errorf("table %s lacks the column %s, which a rule hides, and may have its values under another name. %s",
+			t.Name, missing[0], advice)
+	}
+	if !t.MayBeCopy || !s.ruleFor(t.Name).isCatchAll() {
+		return nil
+	}
+
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		hides := func(r *rule) bool { return r.hidingOf(c.Name) != shown }
+		if j := slices.IndexFunc(s.rules, hides); j >= 0 && s.hidingOf(t, c) == shown {
+			return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which the rule for %q hides. %s",
+				t.Name, c.Name, s.rules[j].Match, advice)
+		}
+	}
+	return nil
+}
+
+// keyOf returns the indexes of the columns in a table's key. After an error it returns none.
+func (s *Set) keyOf(t *Table) (key []int, err error) {
+	names := t.Key
+	if len(names) == 0 && len(t.Columns) > 0 {
+		names = s.ruleFor(t.Name).Key
+	}
+
+	for _, name := range names {
+		i := t.find(name)
+		switch {
+		case i < 0 || slices.Contains(key, i):
+			return nil, fmt.Errorf("table %s lacks the column %s, which its rule names as key. Correct the rule", t.Name, name)
+		case s.hidingOf(t, &t.Columns[i]) > hashed:
+			return nil, fmt.Errorf("column %s is in the key of table %s, so it can only be hashed. Correct the rule", name, t.Name)
+		}
+		key = append(key, i)
+	}
+	return key, nil
+}

@@ -1,0 +1,338 @@
+package cdc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// A load is a consistent job for each source table of a stream. Its jobs have the SignalID NewTableSignal if the source
+// knows that replicas are wrong without it. The changes before such a load are dropped.
+
+// askedLoadSignal is the SignalID of the other loads.
+const askedLoadSignal = "load"
+
+// Load is what a [Job] has if it belongs to the load of a table stream. Only the driver uses it.
+type Load struct {
+	Topic   string   `json:"topic"`
+	Targets []string `json:"targets,omitempty"`
+	Reason  string   `json:"reason,omitempty"`
+
+	// These are set when it begins.
+	Generation int64  `json:"generation,omitempty"`
+	Definition string `json:"definition,omitempty"` // its digest
+}
+
+// load is what a stream knows of its load.
+type load struct {
+	Load
+	isQueued   bool
+	isNeeded   bool // see askedLoadSignal
+	isRepeated bool // sinks may have had the table before
+	mayOverlap bool
+
+	rows, expectedRows int64
+}
+
+// Jobs returns a copy of the jobs of the loads that are queued.
+func (r *Replicator) Jobs() Jobs {
+	r.settle()
+	return slices.Clone(r.driver.state.ConsistentJobs)
+}
+
+// cancelLoad removes the jobs of a stream.
+func (r *Replicator) cancelLoad(s *tableStream) {
+	if s.load.isQueued {
+		jobs := &r.driver.state.ConsistentJobs
+		*jobs = slices.DeleteFunc(*jobs, func(job Job) bool { return job.Load.Topic == s.route.Topic })
+		s.load = load{}
+	}
+}
+
+// queueLoad has a stream loaded from its start. A load that is queued already is joined with it.
+func (r *Replicator) queueLoad(s *tableStream, l Load, signalID string) {
+	old := s.load
+	if old.isQueued {
+		if len(l.Targets) == 0 || len(old.Targets) == 0 {
+			l.Targets = nil
+		} else {
+			l.Targets = slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Targets, old.Targets))))
+		}
+		l.Reason = cmp.Or(old.Reason, l.Reason)
+	}
+	if old.isNeeded {
+		signalID = NewTableSignal
+	}
+	r.cancelLoad(s)
+
+	l = Load{Topic: s.route.Topic, Targets: l.Targets, Reason: fmt.Sprintf("%.200s", l.Reason)}
+	s.load = load{Load: l, isQueued: true, isNeeded: signalID == NewTableSignal, isRepeated: s.isSent}
+	if old.isQueued {
+		s.load.isRepeated = old.isRepeated
+	}
+
+	jobs := &r.driver.state.ConsistentJobs
+	for _, t := range s.members {
+		*jobs = append(*jobs, Job{Table: t.id(), TableNumber: t.Number, SignalID: signalID, Load: l})
+	}
+	r.board.isOutdated = true
+}
+
+// restartLoad makes the load of a stream begin again, if it has one.
+func (r *Replicator) restartLoad(s *tableStream) {
+	if s.load.isQueued {
+		r.queueLoad(s, s.load.Load, askedLoadSignal)
+	}
+}
+
+// hasJobsForMembers reports whether the jobs of a stream still have the names of its tables.
+func (r *Replicator) hasJobsForMembers(s *tableStream) bool {
+	return !slices.ContainsFunc(r.driver.state.ConsistentJobs, func(job Job) bool {
+		if job.Load.Topic != s.route.Topic {
+			return false
+		}
+		t := r.find(job.Table, job.TableNumber)
+		return t == nil || t.id() != job.Table
+	})
+}
+
+// askForLoad queues a load, unless the stream has no rows to send now.
+func (r *Replicator) askForLoad(s *tableStream, targets []string, reason string) {
+	if len(s.members) > 0 && s.obstacle.cause == "" {
+		r.queueLoad(s, Load{Targets: targets, Reason: reason}, askedLoadSignal)
+	}
+}
+
+// adoptJobs gives the streams the loads that the offset has. It removes all other jobs.
+func (r *Replicator) adoptJobs() {
+	state := r.driver.state
+	state.IncrementalJobs = nil
+	state.ConsistentJobs = slices.DeleteFunc(state.ConsistentJobs, func(job Job) bool {
+		s := r.streams[job.Load.Topic]
+		if s == nil || len(s.members) == 0 {
+			return true
+		}
+
+		s.load = load{Load: job.Load, isQueued: true, isNeeded: job.SignalID == NewTableSignal, rows: s.load.rows + job.Rows}
+		return false
+	})
+}
+
+// prepareLoads lets a snapshot define its tables, and restarts the loads that can't be resumed.
+func (r *Replicator) prepareLoads(snapshot Snapshot) error {
+	definer, ok := snapshot.(TableDefiner)
+	if !ok {
+		return errNoTableStreams
+	}
+	r.followPlace()
+	if err := definer.DefineTables(); err != nil {
+		return err
+	}
+	r.settle()
+	r.state.HasBegun = true
+
+	for _, s := range r.sortedStreams() {
+		lacksKey := slices.ContainsFunc(s.members, func(t *sourceTable) bool { return len(t.Key) == 0 })
+		if s.load.Generation != 0 && (lacksKey || s.load.Definition != s.digest) {
+			r.restartLoad(s)
+		}
+		s.load.mayOverlap = s.load.Generation != 0
+	}
+	return nil
+}
+
+var errNoTableStreams = errors.New("the connector can't send table streams; remove replica.enabled")
+
+// failLoads fails the streams of some jobs.
+func (r *Replicator) failLoads(jobs Jobs, cause error, statement string) {
+	for _, job := range slices.Clone(jobs) {
+		if s := r.streams[job.Load.Topic]; s != nil && s.load.isQueued {
+			r.fail(s, cause, statement)
+		}
+	}
+}
+
+// readLoads does the loads that are queued, from a snapshot.
+func (r *Replicator) readLoads(ctx context.Context, snapshot Snapshot) error {
+	if err := r.prepareLoads(snapshot); err != nil {
+		return err
+	}
+
+	d := r.driver
+	queued := slices.Clone(d.state.ConsistentJobs)
+	plan, err := snapshot.Plan(ctx)
+	if len(d.state.ConsistentJobs) != len(queued) { // no load may end without one of its tables
+		left := d.state.ConsistentJobs
+		d.state.ConsistentJobs = slices.Clone(queued)
+		missing := slices.DeleteFunc(queued, func(job Job) bool { return slices.ContainsFunc(left, job.IsSame) })
+		r.failLoads(missing, ErrTableGone, "")
+		return nil
+	}
+	if err == nil {
+		err = d.readPlan(ctx, plan)
+	}
+
+	if failed, ok := errors.AsType[*JobError](err); ok && d.endsOnlyJob(failed) {
+		r.failLoads(Jobs{failed.Job}, errors.New(failed.cause()), failed.Statement)
+		return d.out.Flush(ctx)
+	}
+	return err
+}
+
+// loadWriter makes the records of loads.
+type loadWriter struct {
+	*streamWriter
+	progress progress
+
+	job   *Job // whose rows are coming
+	table *sourceTable
+	row   []byte // reused
+}
+
+func (r *Replicator) newLoadWriter(p progress) *loadWriter {
+	for _, s := range r.streams {
+		if s.load.isQueued {
+			s.load.expectedRows = 0
+		}
+	}
+	for i, job := range r.driver.state.ConsistentJobs {
+		r.streams[job.Load.Topic].load.expectedRows += p.estimates[i]
+	}
+
+	w := &loadWriter{streamWriter: r.out, progress: p}
+	r.showTables()
+	w.report()
+	return w
+}
+
+// enter is called for each row and chunk. It begins the load that a job belongs to, unless that has begun.
+func (w *loadWriter) enter(job *Job) error {
+	if w.job == job {
+		return nil
+	}
+	t := w.find(job.Table, job.TableNumber)
+	if t == nil || t.stream == nil || t.projection == nil {
+		return errorOf(*job, ErrTableGone)
+	}
+	w.job, w.table = job, t
+
+	s := t.stream
+	l := &s.load
+	if l.Generation != 0 {
+		return nil
+	}
+
+	l.Generation, l.Definition, l.rows, s.isInvalid = w.nextTime(), s.digest, 0, false
+	for i, jobs := 0, w.driver.state.ConsistentJobs; i < len(jobs) && (i == 0 || s.isMerged); i++ {
+		if jobs[i].Load.Topic == l.Topic {
+			jobs[i].Load = l.Load
+		}
+	}
+
+	w.send(s, tablestream.Header{
+		Kind:         tablestream.LoadBegin,
+		Position:     w.position(describeSlot),
+		Reason:       l.Reason,
+		Generation:   l.Generation,
+		Targets:      l.Targets,
+		ExpectedRows: l.expectedRows,
+	}, nil)
+	return nil
+}
+
+func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row *Row) (err error) {
+	if err := w.enter(c.job); err != nil {
+		return err
+	}
+	if !w.table.fits(t) {
+		return errorOf(*c.job, errors.New("a row does not have the columns that the table was defined with"))
+	}
+
+	s, p := w.table.stream, w.table.projection
+	c.rows++
+	s.load.rows++
+	w.progress.rows++
+	if !p.Matches((*rules.Row)(row)) {
+		return nil
+	}
+
+	if w.row, err = p.AppendRow(w.row[:0], (*rules.Row)(row)); err == nil {
+		err = w.checkSize(&w.row)
+	}
+	if err != nil {
+		return errorOf(*c.job, err)
+	}
+
+	block := w.pendingFor(s, tablestream.Block, len(w.row))
+	if h := &block.header; h.Rows == 0 {
+		h.Position, h.Generation, h.MayOverlap = w.position(describeSlot), s.load.Generation, s.load.mayOverlap
+	}
+	block.header.Rows++
+	block.data = append(block.data, w.row...)
+	w.pendingBytes += len(w.row)
+
+	if w.driver.out.IsFull() {
+		w.report()
+	}
+	return w.driver.out.FlushIfFull(ctx)
+}
+
+func (w *loadWriter) endChunk(ctx context.Context, c *plannedChunk) error {
+	if err := w.enter(c.job); err != nil {
+		return err
+	}
+
+	jobs := &w.driver.state.ConsistentJobs
+	job := &(*jobs)[0]
+	job.UseOrder(c.job.Order)
+	job.After, job.Rows = c.Last, job.Rows+c.rows
+	if c.Last == nil {
+		*jobs = (*jobs)[1:]
+		s := w.table.stream
+		if !s.isMerged || !slices.ContainsFunc(*jobs, func(job Job) bool { return job.Load.Topic == s.route.Topic }) {
+			w.endLoad(s)
+		}
+	}
+
+	// An offset has all jobs, so it is not worth its cost after each small table.
+	const offsetInterval = 100 * time.Millisecond
+	if out := w.driver.out; c.Last != nil || out.IsFull() || time.Since(out.flushedAt) > offsetInterval {
+		w.report()
+		return out.Flush(ctx)
+	}
+	return nil
+}
+
+func (w *loadWriter) endLoad(s *tableStream) {
+	l := s.load
+	w.send(s, tablestream.Header{Kind: tablestream.LoadEnd, Position: w.position(describeSlot), Generation: l.Generation}, nil)
+	w.driver.status.log.Info("a table is loaded", "table", s.name.String(), "rows", l.rows, "reason", l.Reason)
+
+	s.load = load{rows: l.rows, expectedRows: l.rows}
+	if w.state.Barrier != 0 {
+		w.describeLater(s)
+	}
+}
+
+func (w *loadWriter) finish(ctx context.Context, readErr error) error {
+	if readErr != nil {
+		return readErr
+	}
+
+	w.report()
+	return w.driver.out.Flush(ctx)
+}
+
+func (w *loadWriter) report() {
+	d, metrics := w.driver, map[string]float64{}
+	d.status.report("snapshot: "+w.progress.describe(d.state.ConsistentJobs, metrics), d.db.Position(), metrics)
+
+	w.board.isOutdated = true
+	w.showTablesIfDue(time.Now())
+}

@@ -1,0 +1,159 @@
+package cdc
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// These are the codes of the conditions about a table stream, besides those of package tablestream.
+const (
+	CodeTablePaused      = "table-paused"      // no rows of a table are sent until a user has done something
+	CodeTableFailed      = "table-failed"      // a table can't be read, and is tried again with exponential backoff
+	CodeExpressionFailed = "expression-failed" // where or add has failed on some rows
+)
+
+// ReplicaStateTopic is the topic in which a source of table streams keeps the identities of its tables. It belongs in
+// [connectapi.Capabilities.OwnTopics].
+var ReplicaStateTopic = connectapi.Derived{"{topic.prefix|database.server.name}" + replicaStateSuffix + " if replica.enabled=true"}
+
+const replicaStateSuffix = ".replica-state"
+
+// Placer is a [Database] that can send table streams. Its streams must be [EndFinder]s, and its snapshots [TableDefiner]s.
+type Placer interface {
+	// Place returns the task's position, which is between two transactions.
+	Place() Place
+}
+
+// Place is a position in a log. That of a transaction is at or after the task's position before it, and before that after it.
+type Place struct {
+	// Log names the log, such as by its server. Places with different names can't be compared. It is empty while the task has
+	// no position.
+	Log string
+
+	File   uint32 // 0 if the log is not divided
+	Offset uint64 // below 2^63
+}
+
+// EndFinder is a [Stream] that can tell when it has caught up.
+type EndFinder interface {
+	// FindEnd asks the database where its log ends now. isReached reports whether the [Replicator] has been told of all
+	// changes and all definitions up to there. It is called between transactions.
+	FindEnd() (isReached func() (bool, error), err error)
+}
+
+// TableDefiner is a [Snapshot] that knows the definitions of its tables.
+type TableDefiner interface {
+	// DefineTables is called before Plan. It defines the captured tables as the snapshot has them, and drops the others.
+	DefineTables() error
+}
+
+// Version is a source table as it is from some place in the log on.
+type Version struct {
+	ID     TableID
+	Number uint32 // stays when the table is renamed; 0: tables are told apart by their names
+
+	// Table has the columns. It may be nil if there is a Problem.
+	Table *Table
+
+	Columns []ColumnVersion // one for each of Table
+	Key     []string        // columns that tell the rows apart, and that the log has for each old row
+
+	// IsRewritten says that rows may have changed since the last version, although the log has no changes for that.
+	IsRewritten bool
+
+	// IsGuessed says that the IDs of the columns were matched by their names, so that a rename looks like a drop.
+	IsGuessed bool
+
+	// Problem says why the log lacks changes of the table, and Statement what a user can run about it. The table is paused
+	// until it has a version without one.
+	Problem, Statement string
+
+	Note string // whatever else the source needs to make the next version; it is stored
+}
+
+// ColumnVersion identifies a column.
+type ColumnVersion struct {
+	ID           string // stays when the column is renamed, and is never given to another column of the table
+	Name         string
+	IsBackfilled bool // it is new, and older rows may have got a value other than null
+}
+
+func (id TableID) name() tablestream.Name {
+	return tablestream.Name{Namespace: id.Namespace, Table: id.Name}
+}
+
+// WithReplicaDefaults returns a configuration in which some keys have other defaults if replica.enabled is set.
+func WithReplicaDefaults(raw, defaults map[string]string) map[string]string {
+	if isEnabled, _ := strconv.ParseBool(strings.ToLower(strings.TrimSpace(raw[tablestream.EnabledKey]))); !isEnabled {
+		return raw
+	}
+
+	merged := maps.Clone(defaults)
+	maps.Copy(merged, raw)
+	return merged
+}
+
+// readRules compiles replica.rules. It refuses the keys that only apply to events, since they would hide nothing.
+func (s *Settings) readRules() error {
+	if !s.IsReplica {
+		if strings.TrimSpace(s.ReplicaRules) != "" {
+			return connectapi.ConfigError(tablestream.RulesKey, errors.New("replica.rules has no effect without replica.enabled=true"))
+		}
+		return nil
+	}
+
+	compiled, err := rules.Parse(s.ReplicaRules, string(s.ReplicaSecret))
+	if err != nil {
+		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s: %w", tablestream.RulesKey, err))
+	}
+	s.rules = compiled
+
+	keys := []string{"column.include.list", "column.exclude.list", "message.key.columns", "snapshot.include.collection.list", selectsKey}
+	keys = slices.DeleteFunc(keys, func(key string) bool { return strings.TrimSpace(s.Raw[key]) == "" })
+	for _, mask := range s.maskRules {
+		keys = append(keys, mask.key)
+	}
+	if len(keys) > 0 {
+		return connectapi.ConfigError(keys[0], fmt.Errorf("%s does not apply to table streams: use a rule of the pipeline, "+
+			"or %s", keys[0], tablestream.RulesKey))
+	}
+
+	if mode := strings.ToLower(strings.TrimSpace(s.Raw["snapshot.mode"])); mode != "" && mode != "initial" && mode != "when_needed" {
+		return InvalidValue("snapshot.mode", mode, "table streams load their tables whenever that is needed; remove the key")
+	}
+	return nil
+}
+
+// Outline has the names of a table's columns, and of those in its key.
+type Outline struct {
+	ID           TableID
+	Columns, Key []string // Columns is empty if they are not known
+}
+
+// CheckRules returns an error for each rule that matches none of the captured tables, or does not fit their columns.
+func (s *Settings) CheckRules(captured []Outline) error {
+	if s.rules == nil {
+		return nil
+	}
+
+	tables := make([]*rules.Table, len(captured))
+	for i, outline := range captured {
+		tables[i] = &rules.Table{Name: outline.ID.name(), Key: outline.Key}
+		for _, name := range outline.Columns {
+			tables[i].Columns = append(tables[i].Columns, rules.Column{Column: tablestream.Column{Name: name}})
+		}
+	}
+
+	if err := s.rules.Check(tables); err != nil {
+		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s: %w", tablestream.RulesKey, err))
+	}
+	return nil
+}

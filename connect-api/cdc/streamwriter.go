@@ -1,0 +1,319 @@
+package cdc
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// The position of a record is made of a [Place], and of a number that orders the records there:
+//
+//	in a transaction    era<<32 | file,  2*offset + 1,  8*index + slot
+//	between two         era<<32 | file,  2*offset,      microseconds since 1970
+//
+// The first kind is the same whenever the log is read. The second is later than all that an earlier task has sent there.
+
+// These are the slots of the records that one change of the log can lead to.
+const (
+	invalidSlot = iota + 1
+	dropSlot
+	describeSlot
+	deleteSlot // also of a truncate
+	insertSlot // also of an update
+
+	slotCount = 8
+)
+
+// maxSpareBuffers limits the memory for pending rows that is kept between two flushes.
+const maxSpareBuffers = 8
+
+// streamWriter makes the records of table streams.
+type streamWriter struct {
+	*Replicator
+
+	isInTransaction bool
+	at              tablestream.Position // of the present change, without its slot
+	millis          int64                // when that was committed
+	clock           int64                // see nextTime
+
+	withPending  []*tableStream
+	pendingBytes int
+	spare        [][]byte
+
+	// These keep their memory from one change to the next.
+	removed, added tablestream.Change
+}
+
+// pendingRows are the changes, or the rows of a load, that the next record of a stream will have.
+type pendingRows struct {
+	header tablestream.Header
+	data   []byte
+}
+
+// At says where in the log the following changes and versions are: in the transaction at a place, and at an index that grows
+// within it. Both must be the same whenever the log is read. Each change needs an index of its own, below 2^60.
+func (r *Replicator) At(place Place, index uint64, committed time.Time) {
+	r.settle()
+
+	w := r.out
+	w.isInTransaction, w.millis = true, committed.UnixMilli()
+	isOtherLog := w.enterLog(place)
+	w.at = tablestream.Position{w.fileOf(place), 2*place.Offset + 1, slotCount * index}
+	if isOtherLog {
+		r.invalidateKeyless()
+	}
+}
+
+// endTransaction is called when the source has returned from a transaction.
+func (r *Replicator) endTransaction() {
+	r.settle()
+	r.out.isInTransaction = false
+}
+
+// enterLog reports whether a place is in another log than the last one. Its positions are then after all earlier ones.
+func (w *streamWriter) enterLog(place Place) bool {
+	if place.Log == w.state.Log || place.Log == "" {
+		return false
+	}
+
+	isOther := w.state.Log != ""
+	w.state.Era, w.state.Log = w.state.Era+1, place.Log
+	return isOther
+}
+
+// invalidateKeyless is for changes that may come again under new positions. Only with a key does that do no harm.
+func (r *Replicator) invalidateKeyless() {
+	for _, t := range r.liveTables() {
+		if t.projection != nil && !t.projection.HasKey() {
+			r.invalidate(t, "the log of another server is read now, which may repeat changes of a table without a key")
+		}
+	}
+	r.settle()
+}
+
+func (w *streamWriter) fileOf(place Place) uint64 {
+	return uint64(w.state.Era)<<32 | uint64(place.File)
+}
+
+// position returns the position of a record that is sent now.
+func (w *streamWriter) position(slot uint64) tablestream.Position {
+	if w.isInTransaction {
+		return tablestream.Position{w.at[0], w.at[1], w.at[2] + slot}
+	}
+
+	place := w.driver.db.(Placer).Place()
+	return tablestream.Position{w.fileOf(place), 2 * place.Offset, uint64(w.nextTime())}
+}
+
+// followPlace notes the log that the task's position is in. It is called between transactions.
+func (r *Replicator) followPlace() {
+	if r.out.enterLog(r.driver.db.(Placer).Place()) {
+		r.invalidateKeyless()
+	}
+}
+
+// nextTime returns the time in microseconds, and never the same twice.
+func (w *streamWriter) nextTime() int64 {
+	w.clock = max(w.clock+1, time.Now().UnixMicro())
+	return w.clock
+}
+
+func (w *streamWriter) commitMillis() int64 {
+	if w.isInTransaction {
+		return w.millis
+	}
+	return time.Now().UnixMilli()
+}
+
+// send adds a record after the pending rows. Of a table that no sink knows, the first one is never Invalid or Drop.
+func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []byte) {
+	isAboutOldRows := header.Kind == tablestream.Invalid || header.Kind == tablestream.Drop
+	if s.definition == nil || isAboutOldRows && !s.isSent {
+		return
+	}
+	w.sendPending(s)
+
+	if header.Millis == 0 {
+		header.Millis = w.commitMillis()
+	}
+	encoded, b := tablestream.Record{Header: header, Definition: s.definition, Data: data}, w.driver.out.current
+	b.noteTime()
+	b.records = append(b.records, record{route: s.route, value: b.extend(encoded.Append(b.data))})
+	s.isSent = true
+}
+
+func (w *streamWriter) sendPending(s *tableStream) {
+	pending := s.pending
+	if pending.header.Kind == "" {
+		return
+	}
+
+	s.pending = pendingRows{}
+	w.pendingBytes -= len(pending.data)
+	w.send(s, pending.header, pending.data)
+	if len(w.spare) < maxSpareBuffers && cap(pending.data) <= 2*tablestream.BlockBytes {
+		w.spare = append(w.spare, pending.data[:0])
+	}
+}
+
+func (w *streamWriter) sendAllPending() {
+	for _, s := range w.withPending {
+		w.sendPending(s)
+	}
+	clear(w.withPending)
+	w.withPending = w.withPending[:0]
+}
+
+// pendingFor returns the pending rows of a stream, with room for so many more bytes. If there are none yet, the caller must
+// complete the header.
+func (w *streamWriter) pendingFor(s *tableStream, kind tablestream.Kind, size int) *pendingRows {
+	const changeOverhead = 64
+	p := &s.pending
+	if p.header.Kind != kind || len(p.data)+size+changeOverhead > tablestream.BlockBytes {
+		w.sendPending(s)
+	}
+
+	if p.header.Kind == "" {
+		p.header = tablestream.Header{Kind: kind, Millis: w.commitMillis()}
+		w.withPending = append(w.withPending, s)
+		if last := len(w.spare) - 1; last >= 0 {
+			p.data, w.spare = w.spare[last], w.spare[:last]
+		}
+	}
+	return p
+}
+
+// fits reports whether the rows of a table are encoded as those of a source table's last version.
+func (t *sourceTable) fits(table *Table) bool {
+	if t.checked == table {
+		return true
+	}
+
+	isAlike := func(a rules.Column, b Column) bool {
+		x, y := a.Schema, b.Schema
+		scale, _ := x.Parameter("scale")
+		otherScale, _ := y.Parameter("scale")
+		return a.Name == b.Name && x.Type() == y.Type() && x.Name() == y.Name() && x.Optional() == y.Optional() && scale == otherScale
+	}
+	if !slices.EqualFunc(t.Columns, table.columns, isAlike) {
+		return false
+	}
+	t.checked = table
+	return true
+}
+
+// addChange adds a change of the log to the stream of its table.
+func (w *streamWriter) addChange(c *Change) {
+	w.settle()
+	t := w.find(c.Table.ID, c.TableNumber)
+
+	switch {
+	case c.IsRepeated || t == nil || t.stream == nil || !t.stream.isFlowing():
+	case c.Operation == Truncate && t.stream.isMerged:
+		w.invalidate(t, fmt.Sprintf("the shard %s was truncated", t.Name))
+	case c.Operation == Truncate:
+		w.send(t.stream, tablestream.Header{Kind: tablestream.Truncate, Position: w.position(deleteSlot)}, nil)
+		w.restartLoad(t.stream)
+	case !t.fits(c.Table):
+		w.Doubt(t.id(), t.Number)
+	default:
+		if err := w.addRowChange(t, c); err != nil {
+			w.fail(t.stream, err, "")
+		}
+	}
+}
+
+func (w *streamWriter) addRowChange(t *sourceTable, c *Change) error {
+	p, before, after := t.projection, (*rules.Row)(c.Before), (*rules.Row)(c.After)
+	isBeforeWhole := before != nil && !c.IsBeforePartial && len(before.Unavailable) == 0
+	hasNewKey := c.Operation == Update && (!p.HasKey() || before != nil && !p.HaveEqualKeys(before, after))
+	if lacksValues(p, c, hasNewKey) {
+		w.invalidate(t, "the log lacks values of a changed row")
+		return nil
+	}
+
+	wasThere := c.Operation != Create && (!isBeforeWhole || p.Matches(before))
+	isThere := c.Operation != Delete && p.Matches(after)
+	removes := wasThere && (!isThere || hasNewKey)
+
+	var err error
+	if removes {
+		encode := p.AppendRow
+		if p.HasKey() {
+			encode = p.AppendKey
+		}
+		w.removed.Op = tablestream.Delete
+		w.removed.Row, err = encode(w.removed.Row[:0], cmp.Or(before, after))
+	}
+	if isThere && err == nil {
+		w.added.Op, w.added.Unavailable = tablestream.Update, p.AppendUnavailable(w.added.Unavailable[:0], after)
+		if c.Operation == Create || hasNewKey {
+			w.added.Op = tablestream.Insert
+		}
+		w.added.Row, err = p.AppendRow(w.added.Row[:0], after)
+	}
+	if err = cmp.Or(err, w.checkSize(&w.removed.Row), w.checkSize(&w.added.Row)); err != nil {
+		return err
+	}
+
+	if removes {
+		w.appendChange(t.stream, &w.removed, deleteSlot)
+	}
+	if isThere {
+		w.appendChange(t.stream, &w.added, insertSlot)
+	}
+	return nil
+}
+
+// lacksValues reports whether the log has left out values without which a replica can't follow a change.
+func lacksValues(p *rules.Projection, c *Change, hasNewKey bool) bool {
+	before, after := (*rules.Row)(c.Before), (*rules.Row)(c.After)
+	if after != nil && len(after.Unavailable) > 0 {
+		isNewRow := c.Operation == Create || hasNewKey
+		if p.NeedsWholeRows() || p.LacksKey(after) || isNewRow && len(p.AppendUnavailable(nil, after)) > 0 {
+			return true
+		}
+	}
+
+	switch {
+	case c.Operation == Create:
+		return false
+	case before == nil:
+		return !p.HasKey() || c.Operation == Delete
+	case !p.HasKey():
+		return c.IsBeforePartial || len(before.Unavailable) > 0
+	}
+	return p.LacksKey(before)
+}
+
+// checkSize returns an error if a row is too large for a record, and then lets go of its memory.
+func (w *streamWriter) checkSize(row *[]byte) error {
+	size := len(*row)
+	if size <= w.driver.settings.MaxRowBytes {
+		return nil
+	}
+
+	*row = nil
+	return fmt.Errorf("a row has %d bytes, and replica.max.row.bytes is %d. Exclude its large column, or raise that limit "+
+		"together with the topic's max.message.bytes", size, w.driver.settings.MaxRowBytes)
+}
+
+func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot uint64) {
+	c.Position = w.position(slot)
+	p := w.pendingFor(s, tablestream.Changes, len(c.Row))
+	size := len(p.data)
+	p.data = tablestream.AppendChange(p.data, c)
+	w.pendingBytes += len(p.data) - size
+}
+
+// NeedsWholeRows reports whether the source should fetch the values that the log has left out of an update. It must do so
+// in any case if the key has changed.
+func (r *Replicator) NeedsWholeRows(id TableID, number uint32) bool {
+	r.settle()
+	t := r.find(id, number)
+	return t != nil && t.projection != nil && t.projection.NeedsWholeRows()
+}

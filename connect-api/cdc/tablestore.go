@@ -1,0 +1,260 @@
+package cdc
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+const (
+	tableStoreVersion = 1
+
+	// storedColumnsPerRecord keeps a record well below Kafka's limit of 1 MB, unless it has a single table.
+	storedColumnsPerRecord = 500
+
+	// maxExtraRecords is how many more records than tables a chain may have before a new one begins.
+	maxExtraRecords = 1000
+)
+
+// tableStore keeps the source tables of a replicator in a compacted topic. docs/formats/table-stream.md describes it.
+//
+// Its records form chains. The key of each has its own id and that of the one before it, and the offset has the id of the
+// last one. So a task finds the tables exactly as they were at its offset. It deletes the records of all other chains.
+type tableStore struct {
+	driver *Driver
+	route  *connectapi.Route
+	length int // of the chain
+
+	changed map[int64]*sourceTable // since the last record, by their serials; nil for one that is removed
+}
+
+// storedTables is the value of a record.
+type storedTables struct {
+	Version int            `json:"version"`
+	Tables  []*sourceTable `json:"tables,omitempty"`
+	Removed []int64        `json:"removed,omitempty"`
+}
+
+func newTableStore(d *Driver) *tableStore {
+	return &tableStore{
+		driver:  d,
+		changed: map[int64]*sourceTable{},
+		route: &connectapi.Route{
+			Topic:       d.settings.Prefix + replicaStateSuffix,
+			Key:         connectapi.BytesSchema,
+			Value:       connectapi.OptionalBytesSchema,
+			Raw:         true,
+			TopicConfig: map[string]string{"partitions": "1", "cleanup.policy": "compact"},
+		},
+	}
+}
+
+func (s *tableStore) note(t *sourceTable)        { s.changed[t.Serial] = t }
+func (s *tableStore) noteRemoved(t *sourceTable) { s.changed[t.Serial] = nil }
+
+// write adds records for the tables that have changed, and moves the offset after them.
+func (s *tableStore) write(all map[int64]*sourceTable) {
+	if len(s.changed) == 0 {
+		return
+	}
+	if s.length > len(all)+maxExtraRecords {
+		s.changed, s.length, s.driver.state.Replica.Tables = maps.Clone(all), 0, ""
+	}
+
+	var next storedTables
+	columns := 0
+	for _, serial := range slices.Sorted(maps.Keys(s.changed)) {
+		t := s.changed[serial]
+		if t == nil {
+			next.Removed = append(next.Removed, serial)
+			continue
+		}
+
+		if columns += len(t.Columns) + 1; columns > storedColumnsPerRecord && len(next.Tables) > 0 {
+			s.add(next)
+			next, columns = storedTables{}, len(t.Columns)
+		}
+		next.Tables = append(next.Tables, t)
+	}
+	s.add(next)
+	clear(s.changed)
+}
+
+func (s *tableStore) add(stored storedTables) {
+	stored.Version = tableStoreVersion
+	value, _ := json.Marshal(stored) // strings, numbers and schemas always can be
+
+	last, id := &s.driver.state.Replica.Tables, rand.Text()[:16]
+	s.driver.out.Add(s.route, []byte(id+"<"+*last), value)
+	*last = id
+	s.length++
+}
+
+var errTablesLost = errors.New("lacks records")
+
+// read returns the tables at the offset.
+func (s *tableStore) read(ctx context.Context) (map[int64]*sourceTable, error) {
+	tables, last := map[int64]*sourceTable{}, s.driver.state.Replica.Tables
+	if last == "" {
+		return tables, nil
+	}
+
+	previous := map[string]string{}
+	err := s.visit(ctx, func(id, previousID string, value connectapi.Value) error {
+		if previous[id] = previousID; value.IsNull() {
+			delete(previous, id)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	chain := map[string]bool{}
+	for id := last; id != ""; {
+		previousID, exists := previous[id]
+		if !exists {
+			return nil, fmt.Errorf("topic %s %w", s.route.Topic, errTablesLost)
+		}
+		delete(previous, id)
+		chain[id], id = true, previousID
+	}
+	s.length = len(chain)
+
+	err = s.visit(ctx, func(id, _ string, value connectapi.Value) error {
+		if !chain[id] {
+			return nil
+		}
+		delete(chain, id) // a producer may have written it twice
+		return applyStored(tables, value.Encoded())
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	for id, previousID := range previous {
+		s.driver.out.Add(s.route, []byte(id+"<"+previousID), nil)
+	}
+	return tables, nil
+}
+
+func applyStored(tables map[int64]*sourceTable, value []byte) error {
+	var stored storedTables
+	if err := json.Unmarshal(value, &stored); err != nil {
+		return err
+	}
+	if stored.Version > tableStoreVersion {
+		return errors.New("a newer version of Penstock has written it; upgrade this one")
+	}
+
+	for _, t := range stored.Tables {
+		if t == nil {
+			return errors.New("a table is null")
+		}
+		tables[t.Serial] = t
+	}
+	for _, serial := range stored.Removed {
+		delete(tables, serial)
+	}
+	return nil
+}
+
+func (s *tableStore) visit(ctx context.Context, each func(id, previousID string, value connectapi.Value) error) error {
+	for record, err := range s.driver.status.host.ReadTopic(ctx, s.route.Topic, false) {
+		if err == nil {
+			id, previousID, _ := strings.Cut(string(record.Key.Encoded()), "<")
+			err = each(id, previousID, record.Value)
+		}
+		if err != nil {
+			return fmt.Errorf("reading the replicated tables from topic %s: %w", s.route.Topic, err)
+		}
+	}
+	return ctx.Err()
+}
+
+// open reads the tables at the offset, and applies the present rules to them.
+func (r *Replicator) open(ctx context.Context) error {
+	if _, ok := r.driver.db.(Placer); !ok {
+		return connectapi.ConfigError(tablestream.EnabledKey, errNoTableStreams)
+	}
+
+	tables, err := r.store.read(ctx)
+	if errors.Is(err, errTablesLost) {
+		r.driver.status.log.Warn("all tables are loaded again, since their identities are lost", "error", err)
+		r.state.Tables = ""
+	} else if err != nil {
+		return err
+	}
+
+	for _, serial := range slices.Sorted(maps.Keys(tables)) {
+		r.restore(tables[serial])
+	}
+	r.restoreStreams()
+	r.adoptJobs()
+
+	for _, t := range r.liveTables() {
+		if !r.rules.Replicates(t.Name) {
+			r.Drop(t.id(), t.Number)
+		} else if r.rules.Target(t.Name) != t.Stream {
+			r.touch(t)
+		}
+	}
+	if r.state.HasGap {
+		r.state.HasGap, r.state.Log = false, ""
+		r.reloadAll()
+	}
+
+	r.followPlace()
+	r.settle()
+	for _, s := range r.undescribed { // they are described when the task has caught up
+		s.isUndescribed = false
+	}
+	r.undescribed = nil
+	r.showTables()
+	return nil
+}
+
+func (r *Replicator) restore(t *sourceTable) {
+	r.tables[t.Serial], r.serial = t, t.Serial
+	if t.Number != 0 {
+		r.byNumber[t.Number] = t
+	}
+	if other := r.byName[t.id()]; other == nil || other.IsGone {
+		r.byName[t.id()] = t
+	}
+
+	if !t.IsGone {
+		t.stream = r.streamNamed(t.Stream)
+		t.stream.members = append(t.stream.members, t)
+		r.touchStream(t.stream)
+	}
+}
+
+// restoreStreams gives the streams their definitions, also those that are dropped.
+func (r *Replicator) restoreStreams() {
+	restore := func(s *tableStream) {
+		definition, _ := r.plan(s)
+		r.setDefinition(s, definition)
+		s.isSent = definition != nil
+	}
+
+	for _, s := range r.streams {
+		restore(s)
+	}
+	for _, t := range r.byName {
+		if t.IsGone && t.Stream.Table != "" && len(t.Columns) > 0 && r.streams[r.topicOf(t.Stream)] == nil {
+			s := r.streamNamed(t.Stream)
+			s.members = []*sourceTable{t}
+			restore(s)
+			s.members = nil
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package captures
+
+import (
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+)
+
+// Alteration is a statement that has altered or renamed a table.
+type Alteration struct {
+	Statement *schema.Statement
+	Before    *schema.Table
+}
+
+// NextVersion returns the version of the capture's table for a table stream. known is the last one, which has no columns if
+// the table is new. If no alteration explains the difference, columns are matched by their names.
+//
+// The IDs of columns are numbers. A version's note has the highest one so far, and the fingerprint of the definition.
+func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
+	table := c.Definition
+	lastText, knownPrint, _ := strings.Cut(known.Note, " ")
+	last, _ := strconv.Atoi(lastText)
+
+	v := cdc.Version{ID: known.ID, Table: c.Events, Key: c.Events.KeyNames}
+	if a == nil || a.Before == nil || fingerprint(a.Before) != knownPrint {
+		a, v.IsGuessed, v.IsRewritten = nil, true, fingerprint(table) != knownPrint
+	} else {
+		v.IsRewritten = a.rewritesAll(table)
+	}
+
+	var taken []string
+	for _, index := range c.Events.Columns {
+		now := table.Columns[index]
+		origin := a.originOf(now.Name)
+		i := slices.IndexFunc(known.Columns, func(old cdc.ColumnVersion) bool { return old.Name == origin })
+
+		column := cdc.ColumnVersion{Name: now.Name}
+		if i >= 0 && !slices.Contains(taken, origin) {
+			column.ID, taken = known.Columns[i].ID, append(taken, origin)
+			v.IsRewritten = v.IsRewritten || a != nil && !holdsSameValues(a.Before.Columns[a.Before.Column(origin)], now)
+		} else {
+			last++
+			column.ID = strconv.Itoa(last)
+			column.IsBackfilled = !now.IsNullable || now.Default.Kind != schema.NoDefault || now.IsGenerated || now.IsAutoIncrement
+		}
+		v.Columns = append(v.Columns, column)
+	}
+
+	// The key of a system-versioned table may have a hidden column.
+	if slices.ContainsFunc(v.Key, func(name string) bool { return table.Column(name) < 0 || table.Columns[table.Column(name)].IsHidden }) {
+		v.Key = nil
+	}
+	v.Note = fmt.Sprintf("%d %s", last, fingerprint(table))
+	return v
+}
+
+// fingerprint is the same for a definition from the log and one from the server, unless their rows are read differently.
+func fingerprint(t *schema.Table) string {
+	h := fnv.New64a()
+	for _, c := range t.Columns {
+		fmt.Fprintln(h, strconv.Quote(c.Name), c.Type, c.IsUnsigned, c.Charset, max(c.Scale, 0), len(c.Labels))
+	}
+	return strconv.FormatUint(h.Sum64(), 36)
+}
+
+// originOf returns the name that a column had before, or "" if it is new. The alteration may be nil.
+func (a *Alteration) originOf(column string) string {
+	if a == nil {
+		return column
+	}
+	if i := a.Before.Column(a.Statement.OldName(column)); i >= 0 && a.Statement.OldName(column) != "" {
+		return a.Before.Columns[i].Name
+	}
+
+	// With IF EXISTS or IF NOT EXISTS, a clause may have done nothing.
+	vacated := a.Statement.DroppedColumns()
+	for from := range a.Statement.RenamedColumns() {
+		vacated = append(vacated, from)
+	}
+	i := a.Before.Column(column)
+	if i < 0 || slices.ContainsFunc(vacated, func(name string) bool { return a.Before.Column(name) == i }) {
+		return ""
+	}
+	return a.Before.Columns[i].Name
+}
+
+// rewritesAll reports whether rows may have changed, whatever has become of their columns.
+func (a *Alteration) rewritesAll(after *schema.Table) bool {
+	isVersioned := func(t *schema.Table) bool {
+		return slices.ContainsFunc(t.Columns, func(c schema.Column) bool { return c.IsRowEnd })
+	}
+	hasOtherEngine := after.Engine != a.Before.Engine && after.Engine != "innodb"
+	return a.Statement.ComputesColumn() || hasOtherEngine || isVersioned(after) != isVersioned(a.Before)
+}
+
+var integerTypes = []string{"tinyint", "smallint", "mediumint", "int", "bigint"}
+
+// holdsSameValues reports whether a change of a column's definition is known to leave all its values as they are.
+func holdsSameValues(old, now schema.Column) bool {
+	if old.IsNullable && !now.IsNullable || now.IsAutoIncrement && !old.IsAutoIncrement {
+		return false
+	}
+
+	from, to := slices.Index(integerTypes, old.Type), slices.Index(integerTypes, now.Type)
+	switch {
+	case from >= 0 && to >= 0:
+		return old.IsUnsigned == now.IsUnsigned && to >= from || old.IsUnsigned && to > from
+	case old.Type == "decimal" && now.Type == "decimal":
+		keepsSign := old.IsUnsigned || !now.IsUnsigned
+		return keepsSign && now.Scale >= old.Scale && now.Length-now.Scale >= old.Length-old.Scale
+	case old.Type == "char" && now.Type == "varchar":
+		return now.Charset == old.Charset && now.Length >= old.Length
+	case old.Type == "varchar" && strings.HasSuffix(now.Type, "text") && now.Type != "tinytext":
+		return now.Charset == old.Charset && !now.IsJSON // no VARCHAR has more bytes than TEXT
+	case old.Type == "varbinary" && strings.HasSuffix(now.Type, "blob"):
+		return now.Type != "tinyblob"
+	}
+	return keepsValues(old, now)
+}

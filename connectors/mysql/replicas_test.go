@@ -1,0 +1,288 @@
+package mysql_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
+	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+)
+
+// replicas is a fixture whose connector sends table streams.
+type replicas struct {
+	*cdctest.Tables
+	*fixture
+}
+
+func (f *fixture) configureReplicas(rules string) {
+	f.Markers = nil
+	f.Config["replica.enabled"], f.Config["replica.rules"], f.Config["replica.secret"] = "true", rules, "key"
+}
+
+// replicate runs statements, starts the connector, and waits for the first load.
+func (f *fixture) replicate(rules string, statements ...string) replicas {
+	f.t.Helper()
+	f.session.Exec(statements...)
+	f.configureReplicas(rules)
+	f.Start()
+
+	r := replicas{cdctest.NewTables(f.Connector.Connector), f}
+	r.Sync()
+	return r
+}
+
+// apply runs statements, and waits until the replicas have their effects.
+func (r replicas) apply(statements ...string) {
+	r.t.Helper()
+	r.session.Exec(statements...)
+	r.Sync()
+}
+
+func (r replicas) wantEqual(tables ...string) {
+	r.t.Helper()
+	for _, table := range tables {
+		columns := r.session.Query("SELECT column_name FROM information_schema.columns WHERE table_schema = DATABASE() AND " +
+			"table_name = '" + table + "' ORDER BY ordinal_position")
+
+		var values []string
+		for _, column := range columns {
+			values = append(values, "IFNULL(CAST("+column[0]+" AS CHAR), 'NULL')")
+		}
+		r.WantResult(table, columns, r.session.Query("SELECT "+strings.Join(values, ",")+" FROM "+table))
+	}
+}
+
+func TestReplicasFollowSchemaChanges(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		r := f.replicate("",
+			"CREATE TABLE t (id int PRIMARY KEY, a varchar(9), b varchar(9), n int, d decimal(5,2), e enum('x','y'))",
+			"INSERT INTO t VALUES (1, 'a1', 'b1', 1, 1.5, 'x'), (2, 'a2', NULL, NULL, 2, 'y')", "SET sql_mode = ''")
+		loads := 1
+
+		for _, step := range []struct {
+			sql       string
+			needsLoad bool
+		}{
+			{"UPDATE t SET id = id + 10", false},
+			{"ALTER TABLE t ADD c int AFTER id", false},
+			{"ALTER TABLE t CHANGE a b varchar(9), CHANGE b a varchar(9)", false},
+			{"ALTER TABLE t DROP c, ADD c int", false},
+			{"ALTER TABLE t MODIFY n bigint, MODIFY d decimal(9,2), MODIFY b text, MODIFY e enum('x','y','z')", false},
+			{"ALTER TABLE t ADD INDEX (n), ALTER n SET DEFAULT 4", false},
+			{"ALTER TABLE t ADD f int DEFAULT 7", true},
+			{"ALTER TABLE t MODIFY b varchar(1)", true},
+			{"ALTER TABLE t MODIFY a varchar(9) NOT NULL", true},
+			{"ALTER TABLE t MODIFY e enum('y','w')", true},
+			{"ALTER TABLE t ADD g int AS (id * 2)", true},
+			{"ALTER TABLE t PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN (12), PARTITION q VALUES LESS THAN MAXVALUE)", false},
+			{"ALTER TABLE t DROP PARTITION p", true},
+			{"TRUNCATE t", false},
+			{"ALTER TABLE t DROP PRIMARY KEY", true},
+		} {
+			t.Log(step.sql)
+			r.apply(step.sql)
+			r.wantEqual("t")
+			r.apply("INSERT INTO t (id, a) SELECT IFNULL(MAX(id), 0) + 1, 'new' FROM t", "UPDATE t SET n = id")
+
+			if r.wantEqual("t"); step.needsLoad {
+				loads++
+			}
+			r.WantLoads("t", loads)
+		}
+	})
+}
+
+func TestReplicasFollowTables(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY, v int)", "INSERT INTO t VALUES (1, 1)", "CREATE TABLE vacant (id int)")
+		r.Want("vacant", "id")
+
+		r.apply("RENAME TABLE t TO u", "INSERT INTO u VALUES (2, 2)", "DROP TABLE vacant")
+		r.wantEqual("u")
+		r.WantLoads("u", 1)
+		if r.WantState("vacant", connectapi.TableDropped, ""); !r.Table("vacant").IsDropped || r.Table("t") != nil {
+			t.Error("the replicas of the dropped and the renamed table are still there")
+		}
+
+		r.apply("CREATE TABLE _u_gho (id int PRIMARY KEY, v int, w int)", "INSERT INTO _u_gho SELECT id, v, 5 FROM u",
+			"RENAME TABLE u TO _u_del, _u_gho TO u", "CREATE TABLE vacant SELECT 1 AS other")
+		r.wantEqual("u", "vacant")
+		if r.Table("_u_gho") != nil || r.Table("_u_del") != nil {
+			t.Error("a work table is replicated")
+		}
+
+		r.apply("RENAME TABLE u TO swap, vacant TO u, swap TO vacant", "UPDATE u SET other = 3")
+		r.wantEqual("u", "vacant")
+	})
+}
+
+func TestReplicasLoseNoValues(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		r := f.replicate("", "SET sql_mode = ''",
+			"CREATE TABLE t (id int PRIMARY KEY, h bigint unsigned, b boolean, z date NOT NULL, c time, s char(3) DEFAULT 'new')",
+			"INSERT INTO t VALUES (1, 18446744073709551615, 7, '0000-00-00', '25:30:00', NULL)")
+		r.apply("INSERT INTO t SELECT 2, h, b, z, c, s FROM t")
+
+		const values = ",18446744073709551615,7,NULL,25:30:00,NULL"
+		r.Want("t", "id,h,b,z,c,s", "1"+values, "2"+values)
+	})
+}
+
+func TestRulesShapeReplicas(t *testing.T) {
+	const rules = `[
+		{"match": "orders_*", "to": "orders", "where": "row.state != 'draft'"},
+		{"match": "people", "exclude": ["password"], "mask": {"note": "null"},
+			"add": {"domain": "row.email.split('@')[1]", "twice": "row.id + row.id"}},
+		{"match": "links", "key": ["a"]}]`
+
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		r := f.replicate(rules,
+			"CREATE TABLE orders_0 (id int PRIMARY KEY, state text)", "CREATE TABLE orders_1 LIKE orders_0",
+			"INSERT INTO orders_0 VALUES (1, 'paid'), (2, 'draft')", "INSERT INTO orders_1 VALUES (1, 'paid')",
+			"CREATE TABLE people (id int PRIMARY KEY, email text, password text, note text)",
+			"INSERT INTO people VALUES (1, 'a@b', 'secret', 'secret'), (2, 'none', 'secret', 'secret')",
+			"CREATE TABLE links (a int, b int)", "INSERT INTO links VALUES (1, 1)", "CREATE TABLE other (id int)")
+		r.Want("people", "id,email,note,domain,twice", "1,a@b,NULL,b,2", "2,none,NULL,NULL,4")
+		f.AwaitCondition(cdc.CodeExpressionFailed, connectapi.Subject{Table: f.database + ".people", Column: "domain"})
+
+		r.apply("UPDATE orders_0 SET state = IF(id = 1, 'draft', 'sent')", "ALTER TABLE orders_1 ADD n int, MODIFY id bigint",
+			"UPDATE orders_1 SET n = 5", "UPDATE links SET b = 2", "ALTER TABLE people CHANGE password pw text, CHANGE email mail text",
+			"UPDATE people SET mail = 'c@d', pw = 'secret2' WHERE id = 2")
+		r.Want("orders", "_shard,id,state,n", "orders_0,2,sent,NULL", "orders_1,1,paid,5")
+		r.Want("people", "id,mail,note,domain,twice", "1,a@b,NULL,b,2", "2,c@d,NULL,d,4")
+		r.Want("links", "a,b", "1,2")
+		r.WantLoads("orders", 1)
+		r.WantLoads("people", 1)
+
+		r.apply("TRUNCATE orders_0", "CREATE TABLE orders_2 LIKE orders_0", "INSERT INTO orders_2 VALUES (1, 'x')")
+		r.Want("orders", "_shard,id,state,n", "orders_1,1,paid,5", "orders_2,1,x,NULL")
+		r.apply("DROP TABLE orders_1")
+		r.Want("orders", "_shard,id,state", "orders_2,1,x")
+		r.WantNowhere("secret")
+
+		f.Config["replica.rules"] = `[{"match": "links", "where": "row.b == 1"}, {"match": "other"}, {"match": "absent"}]`
+		f.Restart()
+		r.Sync()
+		r.Want("links", "a,b")
+		r.Want("other", "id")
+		r.WantState("people", connectapi.TableDropped, "")
+		f.AwaitCondition(tablestream.CodeRuleUnmatched, connectapi.Subject{Setting: tablestream.RulesKey})
+	})
+}
+
+func TestMasksOfReplicasFailClosed(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		r := f.replicate(`[{"match": "people", "mask": {"email": "hash"}}, {"match": "*"}]`,
+			"CREATE TABLE people (id int PRIMARY KEY, email text)", "INSERT INTO people VALUES (1, 'secret')")
+		const hash = "1,25cf3c44c8f39313e8cbf7c23e22fe8b2ee8b288ee5206b0a6397583a1f7f0ef"
+		r.Want("people", "id,email", hash)
+
+		r.apply("CREATE TABLE backup SELECT * FROM people", "ALTER TABLE people CHANGE email mail text")
+		f.Restart()
+		r.apply("CREATE TABLE _people_gho (id int PRIMARY KEY, address text)", "INSERT INTO _people_gho SELECT * FROM people",
+			"RENAME TABLE people TO former, _people_gho TO people", "UPDATE people SET address = 'secret2'")
+		r.Want("former", "id,mail", hash)
+		r.WantState("backup", connectapi.TablePaused, "may be a copy")
+		paused := r.WantState("people", connectapi.TablePaused, "lacks the column email")
+		r.WantNowhere("secret")
+
+		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{paused.Topic}})
+		r.Sync()
+		r.wantEqual("people")
+		r.WantState("backup", connectapi.TablePaused, "may be a copy")
+	})
+}
+
+func TestBadRulesAreRefused(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
+	f.session.Exec("CREATE TABLE t (id int PRIMARY KEY, v int)")
+
+	for rules, want := range map[string]string{
+		`[{"match": "t", "where": "row.v >"}]`:     `rule 1 (match: "t"): where: at character`,
+		`[{"match": "t", "where": "'a'"}]`:         "must be true or false",
+		`[{"match": "t", "mask": {"v": "stars"}}]`: `must be "hash" or "null"`,
+		`[{"match": "t", "mask": {"id": "null"}}]`: "can only be hashed",
+		`[{"match": "t", "exclude": ["w"]}]`:       "names the column w",
+		`[{"match": "t", "add": {"x": "row.w"}}]`:  "names the column w",
+		`[{"match": "t"}, {"match": "u*"}]`:        `rule 2 (match: "u*") matches no table`,
+		`[{"mach": "t"}]`:                          `unknown field "mach"`,
+	} {
+		f.configureReplicas(rules)
+		findings, err := f.Validate()
+		if text := fmt.Sprint(findings, err); !strings.Contains(text, want) || !strings.Contains(text, tablestream.RulesKey) {
+			t.Errorf("%s: got %s, want %q", rules, text, want)
+		}
+	}
+}
+
+func TestOneReplicaFailsAlone(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		f.Config["replica.max.row.bytes"] = "1000"
+		r := f.replicate("", "CREATE TABLE a (id int PRIMARY KEY, v text)", "CREATE TABLE b LIKE a", "CREATE TABLE c LIKE a",
+			"INSERT INTO a VALUES (1, REPEAT('x', 2000))")
+
+		r.apply("INSERT INTO b VALUES (1, REPEAT('x', 2000))", "INSERT INTO c VALUES (1, 'small')")
+		r.wantEqual("c")
+		a := r.WantState("a", connectapi.TableFailed, "replica.max.row.bytes")
+		b := r.WantState("b", connectapi.TableFailed, "replica.max.row.bytes")
+
+		f.session.Exec("UPDATE a SET v = 'a'", "UPDATE b SET v = 'b'")
+		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{a.Topic, b.Topic}})
+		r.Sync()
+		r.apply("SET binlog_format = STATEMENT", "UPDATE c SET v = 'unlogged'", "SET binlog_format = ROW")
+		r.wantEqual("a", "b", "c")
+	})
+}
+
+func TestReplicasGetOverLostBinlog(t *testing.T) {
+	server := mysqltest.StartServer(t, mysqltest.Flavors[0])
+	f := newFixture(t, server)
+	r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY)", "CREATE TABLE u LIKE t", "INSERT INTO t VALUES (1), (2)")
+
+	f.Stop()
+	f.session.Exec("DELETE FROM t WHERE id = 1", "DROP TABLE u")
+	server.PurgeLog(t)
+	f.Start()
+	r.Sync()
+	r.wantEqual("t")
+	r.WantState("u", connectapi.TableDropped, "")
+
+	f.Stop()
+	f.session.Exec("DELETE FROM t")
+	server.ResetLog(t)
+	f.Start()
+	f.AwaitCondition(tablestream.CodeSourceReplaced, connectapi.Subject{})
+	r.Fold()
+	r.Want("t", "id", "2")
+
+	r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume})
+	r.Sync()
+	r.apply("INSERT INTO t VALUES (3)")
+	r.wantEqual("t")
+}
+
+func TestReplicasStayEqualThroughKills(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		random := rand.New(rand.NewPCG(1, 2))
+		f.Config["snapshot.chunk.size"] = "3"
+		r := f.replicate("", "CREATE TABLE keyed (id int PRIMARY KEY, v int)", "CREATE TABLE keyless (id int, v int)")
+		workload := cdctest.NewWorkload(random, "keyed", "keyless")
+
+		for round := range 12 {
+			f.session.Exec(workload.Next(15)...)
+			r.Kill(random, round)
+			f.session.Exec(workload.Next(5)...)
+			f.Start()
+
+			if round%3 == 2 {
+				r.Sync()
+				r.wantEqual(workload.Tables()...)
+			}
+		}
+	})
+}

@@ -1,0 +1,66 @@
+package publications
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+// withoutIdentity returns the table and those of its partitions that need REPLICA IDENTITY FULL, so that the WAL has the
+// old rows that a table stream needs.
+func withoutIdentity(t *server.Table) []*server.Table {
+	isNotFull := func(member *server.Table) bool { return member.Identity != pgoutput.IdentityFull }
+	isKeyless := t.Identity == pgoutput.IdentityFull && !t.HasPrimaryKey
+	if t.HasIdentity() && t.MismatchedPartition() == nil && (!isKeyless || t.FirstLeaf(isNotFull) == nil) {
+		return nil
+	}
+	return slices.DeleteFunc(t.WithPartitions(), func(member *server.Table) bool { return !isNotFull(member) })
+}
+
+func (c *Coverage) needsFullIdentity(t *server.Table) bool {
+	for root := range t.Lineage() {
+		if c.wants(root) && !root.IsUnlogged {
+			return slices.Contains(withoutIdentity(root), t)
+		}
+	}
+	return false
+}
+
+// WillPublish reports whether the connector is about to publish a table by itself.
+func (c *Coverage) WillPublish(t *server.Table) bool {
+	getsIdentity := t.HasIdentity() || c.settings.ReplicaIdentity == "auto" && len(withoutIdentity(t)) > 0
+	return c.MayAddTables() && t.IsOwned && !t.IsUnlogged && getsIdentity && !c.Main.Covers(t)
+}
+
+// DescribeUnreplicable returns why the WAL lacks changes that a table stream needs. p sends the table, or is nil.
+func (c *Coverage) DescribeUnreplicable(t *server.Table, p *server.Publication) Problem {
+	if unlogged := t.FirstLeaf(func(leaf *server.Table) bool { return leaf.IsUnlogged }); unlogged != nil {
+		statement := "ALTER TABLE " + server.QuoteTable(unlogged.ID) + " SET LOGGED"
+		return Problem{Text: fmt.Sprintf("table %s is unlogged. Leave it out, or run %s", unlogged.ID, statement), Statement: statement}
+	}
+
+	var statements []string
+	for _, member := range withoutIdentity(t) {
+		statements = append(statements, FullIdentitySQL(member))
+	}
+	statement := strings.Join(statements, "; ")
+
+	var text string
+	switch {
+	case statement != "":
+		text = fmt.Sprintf("table %s has no usable replica identity, so the WAL lacks its updates and deletes. Give it a primary "+
+			"key, or set replica_identity: auto, or run %.1000s", t.ID, statement)
+	case !t.HasIdentity():
+		text = fmt.Sprintf("table %s has no usable replica identity. %s", t.ID, c.IdentityAdvice(t))
+	case p == nil:
+		statement = AdditionOf(c.settings.Publication, []*server.Table{t})
+		text = fmt.Sprintf("table %s is not published. Unless the connector does so soon, let its owner run %s", t.ID, statement)
+	case !p.HasInserts || !p.HasUpdates || !p.HasDeletes || !p.HasTruncates:
+		statement = "ALTER PUBLICATION " + server.QuoteName(p.Name) + " SET (publish = 'insert, update, delete, truncate')"
+		text = fmt.Sprintf("publication %s leaves out some changes of table %s. Run %s", p.Name, t.ID, statement)
+	}
+	return Problem{Text: text, Statement: statement}
+}

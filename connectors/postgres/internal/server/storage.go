@@ -1,0 +1,99 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Storage is what the catalog says of how a table came to be. Two of them tell whether rows may have changed in between
+// without the WAL saying so.
+type Storage struct {
+	File       uint32 // changes when the table is rewritten or truncated; 0 for a partitioned one
+	LastColumn int64  // the highest number that a column has had
+	Indexes    string // the OIDs of its unique indexes
+
+	// These are for a partition.
+	Attachment string // changes when it is attached again
+	IsNative   bool   // it was created as a partition, so that all its rows came through its table
+
+	Columns map[int64]StoredColumn // by their numbers
+}
+
+// StoredColumn is a column of a [Storage].
+type StoredColumn struct {
+	Name       string
+	Writer     uint32 // the transaction that has last changed its definition
+	HasMissing bool   // it was added with a default, which older rows show without having it
+	Enum       uint32 // its type, or that of its elements, if that is an enum
+}
+
+// The row for ctid in pg_attribute is written with the table, and never again. Attaching a partition writes those of its
+// other columns.
+const storageQuery = `
+SELECT c.oid, c.relfilenode, c.relnatts,
+	(SELECT string_agg(indexrelid::text, ' ' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique AND indisvalid),
+	(SELECT min(xmin::text) FROM pg_inherits WHERE inhrelid = c.oid),
+	c.relispartition AND EXISTS (
+		SELECT FROM pg_attribute a JOIN pg_attribute ctid_row ON ctid_row.attrelid = a.attrelid AND ctid_row.attnum = -1
+		WHERE a.attrelid = c.oid AND a.attnum > 0 AND a.xmin = ctid_row.xmin AND a.cmin = ctid_row.cmin)
+FROM pg_class c WHERE c.oid IN (%s)`
+
+const storedColumnsQuery = `
+SELECT a.attrelid, a.attnum, a.attname, a.xmin, a.atthasmissing, CASE WHEN a.atttypid >= 16384 THEN (
+	WITH RECURSIVE chain(oid) AS (SELECT a.atttypid UNION SELECT greatest(typbasetype, typelem) FROM chain JOIN pg_type USING (oid))
+	SELECT min(oid::int8) FROM chain JOIN pg_type USING (oid) WHERE typtype = 'e') END
+FROM pg_attribute a WHERE a.attrelid IN (%s) AND a.attnum > 0 AND NOT a.attisdropped`
+
+// StorageOf returns the storage of tables by their OIDs. That of a table that does not exist is missing.
+func (c *Conn) StorageOf(oids ...uint32) (map[uint32]*Storage, error) {
+	storage := map[uint32]*Storage{}
+	for some := range slices.Chunk(oids, 1000) {
+		list := join(some, formatOID)
+		tables, err := c.Query(fmt.Sprintf(storageQuery, list))
+		if err != nil {
+			return nil, fmt.Errorf("reading the storage of tables: %w", err)
+		}
+		for _, row := range tables {
+			f := fields(row)
+			table := f.oid()
+			storage[table] = &Storage{
+				File:       f.oid(),
+				LastColumn: f.number(),
+				Indexes:    f.text(),
+				Attachment: f.text(),
+				IsNative:   f.flag(),
+				Columns:    map[int64]StoredColumn{},
+			}
+		}
+
+		columns, err := c.Query(fmt.Sprintf(storedColumnsQuery, list))
+		if err != nil {
+			return nil, fmt.Errorf("reading the storage of columns: %w", err)
+		}
+		for _, row := range columns {
+			f := fields(row)
+			if s, number := storage[f.oid()], f.number(); s != nil {
+				s.Columns[number] = StoredColumn{Name: f.text(), Writer: f.xid(), HasMissing: f.flag(), Enum: f.oid()}
+			}
+		}
+	}
+	return storage, nil
+}
+
+// Labels has the labels of all enums, by their types, and then by their own OIDs.
+type Labels map[uint32]map[uint32]string
+
+// Labels returns the labels of all enums.
+func (c *Conn) Labels() (Labels, error) {
+	rows, err := c.Query("SELECT enumtypid, oid, enumlabel FROM pg_enum")
+	labels := Labels{}
+	for _, row := range rows {
+		f := fields(row)
+		enum, label := f.oid(), f.oid()
+		if labels[enum] == nil {
+			labels[enum] = map[uint32]string{}
+		}
+		labels[enum][label] = f.text()
+	}
+	return labels, err
+}

@@ -1,0 +1,314 @@
+package versions
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+// Note is what is stored with a version, as JSON. docs/formats/table-stream.md describes it.
+type Note struct {
+	File       uint32           `json:"file,omitempty"`
+	Membership [2]uint32        `json:"membership"` // the OIDs of its publication, and of its place in that
+	LastColumn int64            `json:"last_column"`
+	Writers    map[int64]uint32 `json:"writers,omitempty"` // see [server.StoredColumn]
+	Indexes    string           `json:"indexes,omitempty"` // if the key is not the replica identity
+
+	Partitions map[uint32]string `json:"partitions,omitempty"` // their files and attachments; "" for one that no look has seen
+
+	// Labels is a hash of the labels of the table's enums, of which the one with the OID LastLabel is the newest.
+	Labels    uint64 `json:"labels,omitempty"`
+	LastLabel uint32 `json:"last_label,omitempty"`
+
+	JSONArrays []int64 `json:"json_arrays,omitempty"` // the columns in which an array had several dimensions
+}
+
+// NoteOf returns the note of a version. It is zero for a table that has none yet.
+func NoteOf(v cdc.Version) (n Note) {
+	_ = json.Unmarshal([]byte(v.Note), &n)
+	return n
+}
+
+func (n Note) String() string {
+	text, _ := json.Marshal(n) // strings and numbers always can be
+	return string(text)
+}
+
+// Catalog is what one look at the catalog has found of a table.
+type Catalog struct {
+	Table       *server.Table       // not needed for Settle
+	Publication *server.Publication // the same; nil if none sends the table
+	Labels      server.Labels       // the same
+	Definition  *server.Definition
+	Storage     *server.Storage
+	Partitions  map[uint32]*server.Storage // at all levels
+}
+
+// Fingerprint returns a number that changes whenever the table may have another version. It needs no Definition.
+func (c *Catalog) Fingerprint() uint64 {
+	h := fnv.New64a()
+	t := c.Table
+	fmt.Fprint(h, t.ID, t.Identity, t.IdentityIndex, *c.Storage, c.membership(), c.hashLabels(^uint32(0)))
+	fmt.Fprint(h, c.Publication != nil && c.Publication.HasGenerated)
+	for _, oid := range slices.Sorted(maps.Keys(c.Partitions)) {
+		fmt.Fprint(h, oid, *c.Partitions[oid])
+	}
+	return h.Sum64()
+}
+
+func (c *Catalog) membership() [2]uint32 {
+	if c.Publication == nil {
+		return [2]uint32{}
+	}
+	return [2]uint32{c.Publication.OID, c.Publication.AddedAs(c.Table)}
+}
+
+// labelsUpTo returns the labels of the table's enums whose OIDs are not above last.
+func (c *Catalog) labelsUpTo(last uint32) map[uint32]string {
+	labels := map[uint32]string{}
+	for _, column := range c.Storage.Columns {
+		maps.Copy(labels, c.Labels[column.Enum])
+	}
+	maps.DeleteFunc(labels, func(oid uint32, _ string) bool { return oid > last })
+	return labels
+}
+
+func (c *Catalog) hashLabels(last uint32) uint64 {
+	labels := c.labelsUpTo(last)
+	if len(labels) == 0 {
+		return 0
+	}
+
+	h := fnv.New64a()
+	fmt.Fprintf(h, "%#v", labels)
+	return h.Sum64()
+}
+
+// key returns the numbers of the columns in the key. With REPLICA IDENTITY FULL any key will do that always holds. Otherwise
+// the WAL has only the replica identity of an old row.
+func (c *Catalog) key(identity byte) (numbers []int64) {
+	d := c.Definition
+	key := d.ImmediateKey
+	isOutsideIdentity := func(column int) bool { return !slices.Contains(d.IdentityKey, column) }
+	if identity != pgoutput.IdentityFull && (!d.HasPrimaryKey || slices.ContainsFunc(key, isOutsideIdentity)) {
+		key = d.IdentityKey
+	}
+
+	for _, column := range key {
+		numbers = append(numbers, d.Columns[column].Number)
+	}
+	return numbers
+}
+
+func (c *Catalog) numberOf(name string) int64 {
+	i := slices.IndexFunc(c.Definition.Columns, func(column server.Column) bool { return column.Name == name })
+	return c.Definition.Columns[i].Number
+}
+
+// isBackfilled reports whether older rows may have got a value when a column was added.
+func (c *Catalog) isBackfilled(number int64, before Note) bool {
+	column, exists := c.Storage.Columns[number]
+	isNewlySent := number <= before.LastColumn
+	if !exists || column.HasMissing || isNewlySent || c.Storage.File != before.File {
+		return true
+	}
+	if c.Storage.File != 0 {
+		return false
+	}
+
+	for _, partition := range c.Partitions { // if one is rewritten, so is the table
+		for _, own := range partition.Columns {
+			if own.Name == column.Name && own.HasMissing {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func markOf(partition *server.Storage) string {
+	return fmt.Sprint(partition.File, " ", partition.Attachment)
+}
+
+// version returns the version for a relation whose columns have these numbers, and whether it has all columns of the key.
+func (c *Catalog) version(r *pgoutput.Relation, numbers []int64, known cdc.Version) (v cdc.Version, hasKey bool) {
+	before, knownNumbers := NoteOf(known), numbersOf(known)
+	v = cdc.Version{ID: cdc.TableID{Namespace: r.Schema, Name: r.Name}, Number: r.OID}
+	for i, number := range numbers {
+		v.Columns = append(v.Columns, cdc.ColumnVersion{
+			ID:           strconv.FormatInt(number, 10),
+			Name:         r.Columns[i].Name,
+			IsBackfilled: !slices.Contains(knownNumbers, number) && c.isBackfilled(number, before),
+		})
+	}
+
+	for _, number := range c.key(r.Identity) {
+		i := slices.Index(numbers, number)
+		if i < 0 || !r.Columns[i].IsInIdentity {
+			v.Key = nil
+			return v, false
+		}
+		v.Key = append(v.Key, r.Columns[i].Name)
+	}
+	return v, len(v.Key) > 0 || r.Identity == pgoutput.IdentityFull
+}
+
+func numbersOf(v cdc.Version) []int64 {
+	numbers := make([]int64, len(v.Columns))
+	for i, column := range v.Columns {
+		numbers[i], _ = strconv.ParseInt(column.ID, 10, 64)
+	}
+	return numbers
+}
+
+// Next returns the version that the table has in the catalog, without its Table. r is what the stream would say of it.
+func (c *Catalog) Next(r *pgoutput.Relation, known cdc.Version) cdc.Version {
+	var numbers []int64
+	for _, column := range r.Columns {
+		numbers = append(numbers, c.numberOf(column.Name))
+	}
+	v, hasKey := c.version(r, numbers, known)
+	if !hasKey && r.Identity != pgoutput.IdentityFull {
+		v.Problem = fmt.Sprintf("the WAL lacks a column of the key of table %s. Publish that column, or give the table another key", v.ID)
+	}
+
+	before := NoteOf(known)
+	now := c.note(before)
+	v.Note, v.IsRewritten = now.String(), c.isRewritten(before, now, numbersOf(known), numbers)
+	return v
+}
+
+func (c *Catalog) note(before Note) Note {
+	n := Note{
+		File:       c.Storage.File,
+		Membership: c.membership(),
+		LastColumn: c.Storage.LastColumn,
+		Writers:    map[int64]uint32{},
+		Partitions: map[uint32]string{},
+		JSONArrays: before.JSONArrays,
+	}
+	if c.Table.Identity == pgoutput.IdentityFull && len(c.Definition.ImmediateKey) > 0 {
+		n.Indexes = c.Storage.Indexes
+	}
+
+	for number, column := range c.Storage.Columns {
+		n.Writers[number] = column.Writer
+	}
+	for oid, partition := range c.Partitions {
+		n.Partitions[oid] = markOf(partition)
+	}
+	for oid := range c.labelsUpTo(^uint32(0)) {
+		n.LastLabel = max(n.LastLabel, oid)
+	}
+	n.Labels = c.hashLabels(n.LastLabel)
+	return n
+}
+
+// isRewritten is false only if the differences between two looks are known to be harmless.
+func (c *Catalog) isRewritten(before, now Note, knownNumbers, numbers []int64) bool {
+	// If the catalog was older than a change, that may have been sent under the ID of a dropped column with the same name.
+	hasLost := slices.ContainsFunc(knownNumbers, func(number int64) bool { return !slices.Contains(numbers, number) })
+	if hasLost && now.LastColumn > before.LastColumn {
+		return true
+	}
+
+	hasRenamedLabel := c.hashLabels(before.LastLabel) != before.Labels
+	if before.Membership != now.Membership || before.Indexes != now.Indexes || hasRenamedLabel {
+		return true
+	}
+	return before.File != now.File && !c.isOnlyMoved(before, now) || c.hasOtherPartitions(before)
+}
+
+// isOnlyMoved reports whether a table has a new file because of TRUNCATE, which is logged, or of something like VACUUM FULL.
+// To rewrite values, ALTER TABLE has to alter their column. And a member of a publication can't be unlogged for a while.
+func (c *Catalog) isOnlyMoved(before, now Note) bool {
+	for number, writer := range before.Writers {
+		if present, exists := now.Writers[number]; exists && present != writer {
+			return false
+		}
+	}
+	return c.Publication != nil && c.Publication.Members[c.Table.OID].OID != 0
+}
+
+// hasOtherPartitions reports whether a partition was attached, detached, dropped, truncated or rewritten.
+func (c *Catalog) hasOtherPartitions(before Note) bool {
+	for oid := range before.Partitions {
+		if c.Partitions[oid] == nil {
+			return true
+		}
+	}
+
+	for oid, partition := range c.Partitions {
+		isCreated := partition.IsNative && cmp.Or(partition.File, oid) == oid
+		if mark := before.Partitions[oid]; mark != markOf(partition) && (mark != "" || !isCreated) {
+			return true
+		}
+	}
+	return false
+}
+
+// Settle returns the version that a Relation message means, without its Table, and whether the catalog settles that. The
+// catalog is at least as new as the message. Its Definition is nil if the table is gone.
+func (c *Catalog) Settle(r *pgoutput.Relation, known cdc.Version) (_ cdc.Version, isSettled bool) {
+	hasKnownNames := slices.EqualFunc(r.Columns, known.Columns, func(a pgoutput.Column, b cdc.ColumnVersion) bool { return a.Name == b.Name })
+	if c.Definition == nil || c.Storage == nil {
+		known.ID = cdc.TableID{Namespace: r.Schema, Name: r.Name}
+		lacksKey := len(known.Key) == 0 && r.Identity != pgoutput.IdentityFull || slices.ContainsFunc(r.Columns,
+			func(column pgoutput.Column) bool {
+				return !column.IsInIdentity && slices.Contains(known.Key, column.Name)
+			})
+		return known, hasKnownNames && !lacksKey
+	}
+
+	note, numbers := NoteOf(known), numbersOf(known)
+	remaining := slices.DeleteFunc(slices.Clone(numbers), func(number int64) bool { return c.Storage.Columns[number].Name == "" })
+	added, areAllThere := c.addedSince(note.LastColumn)
+
+	switch extra := len(r.Columns) - len(numbers); {
+	case len(remaining) == len(numbers) && areAllThere && extra >= 0 && extra <= len(added):
+		numbers = append(numbers, added[:extra]...)
+	case c.Storage.LastColumn == note.LastColumn && len(r.Columns) == len(remaining):
+		numbers = remaining
+	case c.Storage.LastColumn == note.LastColumn && extra == 0:
+	default:
+		return known, false
+	}
+	if c.sendsOtherColumn(r, note, numbers) {
+		return known, false
+	}
+
+	v, hasKey := c.version(r, numbers, known)
+	for _, number := range numbers {
+		if number > note.LastColumn && note.Writers != nil {
+			note.LastColumn, note.Writers[number] = number, c.Storage.Columns[number].Writer
+		}
+	}
+	v.Note = note.String()
+	return v, hasKey
+}
+
+// addedSince returns the columns after a number that are not generated, and whether no such column is dropped or generated.
+func (c *Catalog) addedSince(last int64) (added []int64, areAllThere bool) {
+	for _, column := range c.Definition.Columns {
+		if column.Number > last && column.Generated == ' ' {
+			added = append(added, column.Number)
+		}
+	}
+	return added, int64(len(added)) == c.Storage.LastColumn-last
+}
+
+// sendsOtherColumn reports whether a relation may have an old column that was not sent before, as after DROP EXPRESSION.
+func (c *Catalog) sendsOtherColumn(r *pgoutput.Relation, note Note, numbers []int64) bool {
+	return slices.ContainsFunc(c.Definition.Columns, func(column server.Column) bool {
+		isNamed := slices.ContainsFunc(r.Columns, func(sent pgoutput.Column) bool { return sent.Name == column.Name })
+		return isNamed && column.Number <= note.LastColumn && !slices.Contains(numbers, column.Number)
+	})
+}
