@@ -179,6 +179,9 @@ func (c *Capabilities) Check() error {
 		rules = append(rules, s.SendsRows, s.NamesTopicsByTable, s.NeedsBlockingSnapshot, s.LacksDeletes, s.LacksTombstones)
 		values = append(values, s.TopicPrefix, s.HistoryTopic, s.SignalTopic, s.JMXName)
 	}
+	for _, e := range c.Endpoints {
+		errs = append(errs, e.check())
+	}
 	for _, r := range c.Resources {
 		values = append(values, r.Name, r.Server)
 		if r.Kind == "" || r.Setting == "" || r.Harm == "" {

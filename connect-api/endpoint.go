@@ -1,6 +1,10 @@
 package connectapi
 
-import "regexp"
+import (
+	"fmt"
+	"regexp"
+	"slices"
+)
 
 // Endpoint says which settings a connector gets when a pipeline names it by a URL.
 type Endpoint struct {
@@ -44,4 +48,32 @@ func (e Endpoint) Fill(part func(name string) string) map[string]string {
 		}
 	}
 	return settings
+}
+
+// Parts returns the names of the parts that the settings use, sorted.
+func (e Endpoint) Parts() (names []string) {
+	e.Fill(func(name string) string {
+		names = append(names, name)
+		return ""
+	})
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+var (
+	knownPart        = regexp.MustCompile(`^(?:host|port|user|password|path|database|query(?:\..+)?|pipeline|id|number)$`)
+	wellFormedScheme = regexp.MustCompile(`^[a-z][a-z0-9+.-]*$`)
+)
+
+func (e Endpoint) check() error {
+	isMalformed := func(scheme string) bool { return !wellFormedScheme.MatchString(scheme) }
+	if len(e.Schemes) == 0 || slices.ContainsFunc(e.Schemes, isMalformed) {
+		return fmt.Errorf("an endpoint needs schemes of URLs in lower case, not %.100q", e.Schemes)
+	}
+
+	for _, name := range append(e.Parts(), e.Needs...) {
+		if !knownPart.MatchString(name) {
+			return fmt.Errorf("the endpoint %s names the unknown part %.100q of a URL", e.Schemes[0], name)
+		}
+	}
+	return nil
 }

@@ -1,6 +1,12 @@
 package connectapi
 
-import "time"
+import (
+	"slices"
+	"time"
+)
+
+// MaxTables is how many tables a task may report. With more, it fails.
+const MaxTables = 20_000
 
 // TableState is what a replicated table is doing in one connector.
 type TableState string
@@ -39,8 +45,17 @@ type TableStatus struct {
 	Lag time.Duration
 }
 
+// SameTableStates reports whether two lists differ in nothing but rows and lag. A nil list differs from an empty one.
+func SameTableStates(a, b []TableStatus) bool {
+	return (a == nil) == (b == nil) && slices.EqualFunc(a, b, func(a, b TableStatus) bool {
+		a.Rows, a.ExpectedRows, a.Lag = b.Rows, b.ExpectedRows, b.Lag
+		return a == b
+	})
+}
+
 // SetTables shows the tables that the task replicates, in the place of the earlier ones. The status keeps the slice. A task
-// with many tables calls it a few times a second at most.
+// with many tables calls it a few times a second at most. An empty list says that there are no tables, and nil that they are
+// not known yet.
 func (s *Status) SetTables(tables []TableStatus) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -70,7 +70,7 @@ func exactlyOnceKeys() []connectapi.ConfigKey {
 
 // exactlyOnce returns how the tasks of a source write exactly once, or nil if the worker lets them write at least once.
 func (e *environment) exactlyOnce(cfg map[string]string) *source.ExactlyOnce {
-	if !e.cfg.ExactlyOnce {
+	if !e.cfg.ExactlyOnce || IsReplica(cfg) { // markers would leave gaps in the offsets of a table stream, whose sinks drop repeats
 		return nil
 	}
 

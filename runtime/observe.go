@@ -190,7 +190,7 @@ func (o *observer) currentWait(pluginWaitsFor string, now time.Time) waiting.Rea
 		if reason.For != "" && reason.Since.Before(since) {
 			since = reason.Since
 		}
-		reason = waiting.Reason{For: pluginWaitsFor, Since: since}
+		reason = waiting.Reason{For: pluginWaitsFor, Since: since, IsForServer: true}
 	}
 
 	isStuck := pluginWaitsFor != "" && now.Sub(o.pluginWaitingSince) >= minPluginWait && !o.progressAt.After(o.pluginWaitingSince)

@@ -23,6 +23,10 @@ type Callbacks struct {
 	// ResolveConditions is called when a task withdraws stored conditions.
 	ResolveConditions func(connector string, resolution connectapi.Resolution)
 
+	// Tables is called with the tables that a task replicates, when they change, and with nil tables when it has ended. It
+	// may be nil. It is called on a goroutine of the task, and must not block.
+	Tables func(TableReport)
+
 	// LastingWarning is called with the message of such a condition if StoreCondition is nil.
 	//
 	// Deprecated: Use StoreCondition.

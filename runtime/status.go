@@ -50,6 +50,8 @@ type Status struct {
 	// Of a running task that makes no progress:
 	WaitingFor   string
 	WaitingSince int64 // Unix ms
+
+	WaitsForServer bool // of the connector, and not for a part of Penstock
 }
 
 // statusReporter reports the states of a connector's work units when they change: to the runner's caller, the log and
@@ -75,6 +77,7 @@ func (s *statusReporter) setRunning(task int, a activity, waits waiting.Reason) 
 	status := Status{Task: task, State: Running, Activity: a.text, Warning: a.warning, Conditions: a.conditions}
 	if waits.For != "" {
 		status.WaitingFor, status.WaitingSince = waits.For, waits.Since.UnixMilli()
+		status.WaitsForServer = waits.IsForServer
 	}
 	s.report(status)
 }

@@ -243,6 +243,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	defer meter.Close()
 	o.onReport = meter.read
 
+	defer r.followTables(t, running, o.hideSecrets)()
 	stopObserving := o.start(ctx)
 	defer stopObserving()
 	return running.Run(ctx)
@@ -363,7 +364,7 @@ func (r *Runner) reportTaskFailure(t *task, err error) {
 // reportWaitForServer shows a task that could not be opened, because its server is away, like one that has lost its server
 // later: it runs, and waits.
 func (r *Runner) reportWaitForServer(t *task, err error) {
-	t.waits = waiting.Reason{For: policy.CutAtWord(err.Error(), maxActivityBytes), Since: time.Now()}
+	t.waits = waiting.Reason{For: policy.CutAtWord(err.Error(), maxActivityBytes), Since: time.Now(), IsForServer: true}
 	if since := r.statuses.reported[t.id].WaitingSince; since != 0 {
 		t.waits.Since = time.UnixMilli(since)
 	} else {

@@ -26,6 +26,7 @@ import (
 // runningTask is what *source.Task and *sink.Task have in common.
 type runningTask interface {
 	observable
+	TableReports() <-chan struct{}
 	Run(ctx context.Context) error
 }
 
@@ -258,7 +259,8 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		Account:    b.account,
 
 		Clients:           clients,
-		ConsumerOverrides: kafka.Overrides(b.connectorConfig, "consumer"),
+		ConsumerOverrides: consumerOverrides(b.connectorConfig),
+		ExpectsNewTopics:  IsReplica(b.connectorConfig),
 		Group:             b.rt.consumerGroup(b.connector, b.connectorConfig),
 		InstanceID:        b.rt.taskIDPrefix(b.connector) + b.taskLabel(),
 		SessionTimeout:    b.rt.cfg.SessionTimeout,

@@ -570,7 +570,7 @@ func (x Condition_Severity) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Condition_Severity.Descriptor instead.
 func (Condition_Severity) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{30, 0}
+	return file_connect_proto_rawDescGZIP(), []int{32, 0}
 }
 
 type DescribeRequest struct {
@@ -2639,8 +2639,10 @@ type Report struct {
 	Metrics    map[string]float64     `protobuf:"bytes,2,rep,name=metrics,proto3" json:"metrics,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	Activity   string                 `protobuf:"bytes,3,opt,name=activity,proto3" json:"activity,omitempty"` // what the task is doing, for people; each report repeats it
 	// These two are only sent if Open has takes_conditions. Each report repeats them.
-	Conditions    []*Condition  `protobuf:"bytes,4,rep,name=conditions,proto3" json:"conditions,omitempty"` // the oldest first
-	Resolved      []*Resolution `protobuf:"bytes,5,rep,name=resolved,proto3" json:"resolved,omitempty"`
+	Conditions []*Condition  `protobuf:"bytes,4,rep,name=conditions,proto3" json:"conditions,omitempty"` // the oldest first
+	Resolved   []*Resolution `protobuf:"bytes,5,rep,name=resolved,proto3" json:"resolved,omitempty"`
+	// The tables that the task replicates, under the same condition. Each report repeats them. Absent: it has listed none yet.
+	Tables        *TableList `protobuf:"bytes,6,opt,name=tables,proto3" json:"tables,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2710,6 +2712,174 @@ func (x *Report) GetResolved() []*Resolution {
 	return nil
 }
 
+func (x *Report) GetTables() *TableList {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+type TableList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tables        []*TableStatus         `protobuf:"bytes,1,rep,name=tables,proto3" json:"tables,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TableList) Reset() {
+	*x = TableList{}
+	mi := &file_connect_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TableList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TableList) ProtoMessage() {}
+
+func (x *TableList) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TableList.ProtoReflect.Descriptor instead.
+func (*TableList) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *TableList) GetTables() []*TableStatus {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+// TableStatus is what a task says about a table of a table stream.
+type TableStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Table         string                 `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`
+	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // loading, streaming, resyncing, paused, failed or dropped
+	Cause         string                 `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	NeedsLoad     bool                   `protobuf:"varint,5,opt,name=needs_load,json=needsLoad,proto3" json:"needs_load,omitempty"`
+	Barrier       int64                  `protobuf:"varint,6,opt,name=barrier,proto3" json:"barrier,omitempty"`
+	Approval      string                 `protobuf:"bytes,7,opt,name=approval,proto3" json:"approval,omitempty"`
+	Rows          int64                  `protobuf:"varint,8,opt,name=rows,proto3" json:"rows,omitempty"`
+	ExpectedRows  int64                  `protobuf:"varint,9,opt,name=expected_rows,json=expectedRows,proto3" json:"expected_rows,omitempty"`
+	LagMs         int64                  `protobuf:"varint,10,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TableStatus) Reset() {
+	*x = TableStatus{}
+	mi := &file_connect_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TableStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TableStatus) ProtoMessage() {}
+
+func (x *TableStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TableStatus.ProtoReflect.Descriptor instead.
+func (*TableStatus) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *TableStatus) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *TableStatus) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *TableStatus) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *TableStatus) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *TableStatus) GetNeedsLoad() bool {
+	if x != nil {
+		return x.NeedsLoad
+	}
+	return false
+}
+
+func (x *TableStatus) GetBarrier() int64 {
+	if x != nil {
+		return x.Barrier
+	}
+	return 0
+}
+
+func (x *TableStatus) GetApproval() string {
+	if x != nil {
+		return x.Approval
+	}
+	return ""
+}
+
+func (x *TableStatus) GetRows() int64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *TableStatus) GetExpectedRows() int64 {
+	if x != nil {
+		return x.ExpectedRows
+	}
+	return 0
+}
+
+func (x *TableStatus) GetLagMs() int64 {
+	if x != nil {
+		return x.LagMs
+	}
+	return 0
+}
+
 // Condition is something about a task that its operator should know. Code and subject identify it.
 type Condition struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2725,7 +2895,7 @@ type Condition struct {
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2737,7 +2907,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2750,7 +2920,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{30}
+	return file_connect_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Condition) GetCode() string {
@@ -2808,7 +2978,7 @@ type Subject struct {
 
 func (x *Subject) Reset() {
 	*x = Subject{}
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2820,7 +2990,7 @@ func (x *Subject) String() string {
 func (*Subject) ProtoMessage() {}
 
 func (x *Subject) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2833,7 +3003,7 @@ func (x *Subject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subject.ProtoReflect.Descriptor instead.
 func (*Subject) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{31}
+	return file_connect_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Subject) GetTopic() string {
@@ -2875,7 +3045,7 @@ type Remedy struct {
 
 func (x *Remedy) Reset() {
 	*x = Remedy{}
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2887,7 +3057,7 @@ func (x *Remedy) String() string {
 func (*Remedy) ProtoMessage() {}
 
 func (x *Remedy) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2900,7 +3070,7 @@ func (x *Remedy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Remedy.ProtoReflect.Descriptor instead.
 func (*Remedy) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{32}
+	return file_connect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Remedy) GetAction() string {
@@ -2936,7 +3106,7 @@ type Resolution struct {
 
 func (x *Resolution) Reset() {
 	*x = Resolution{}
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3118,7 @@ func (x *Resolution) String() string {
 func (*Resolution) ProtoMessage() {}
 
 func (x *Resolution) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3131,7 @@ func (x *Resolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolution.ProtoReflect.Descriptor instead.
 func (*Resolution) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{33}
+	return file_connect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Resolution) GetCode() string {
@@ -3007,7 +3177,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3019,7 +3189,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3032,7 +3202,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{34}
+	return file_connect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Open) GetConnector() string {
@@ -3146,7 +3316,7 @@ type ReadTopic struct {
 
 func (x *ReadTopic) Reset() {
 	*x = ReadTopic{}
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3158,7 +3328,7 @@ func (x *ReadTopic) String() string {
 func (*ReadTopic) ProtoMessage() {}
 
 func (x *ReadTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3171,7 +3341,7 @@ func (x *ReadTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTopic.ProtoReflect.Descriptor instead.
 func (*ReadTopic) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{35}
+	return file_connect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReadTopic) GetId() uint32 {
@@ -3214,7 +3384,7 @@ type TopicRecords struct {
 
 func (x *TopicRecords) Reset() {
 	*x = TopicRecords{}
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3226,7 +3396,7 @@ func (x *TopicRecords) String() string {
 func (*TopicRecords) ProtoMessage() {}
 
 func (x *TopicRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3239,7 +3409,7 @@ func (x *TopicRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicRecords.ProtoReflect.Descriptor instead.
 func (*TopicRecords) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{36}
+	return file_connect_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *TopicRecords) GetId() uint32 {
@@ -3278,7 +3448,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3290,7 +3460,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3303,7 +3473,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{37}
+	return file_connect_proto_rawDescGZIP(), []int{39}
 }
 
 type Flush struct {
@@ -3315,7 +3485,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3327,7 +3497,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3340,7 +3510,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{38}
+	return file_connect_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Flush) GetAll() bool {
@@ -3359,7 +3529,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3371,7 +3541,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3384,7 +3554,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{39}
+	return file_connect_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Ack) GetBatch() uint64 {
@@ -3408,7 +3578,7 @@ type Produced struct {
 
 func (x *Produced) Reset() {
 	*x = Produced{}
-	mi := &file_connect_proto_msgTypes[40]
+	mi := &file_connect_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3420,7 +3590,7 @@ func (x *Produced) String() string {
 func (*Produced) ProtoMessage() {}
 
 func (x *Produced) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[40]
+	mi := &file_connect_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3433,7 +3603,7 @@ func (x *Produced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Produced.ProtoReflect.Descriptor instead.
 func (*Produced) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{40}
+	return file_connect_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Produced) GetTopics() []string {
@@ -3490,7 +3660,7 @@ type ToSource struct {
 
 func (x *ToSource) Reset() {
 	*x = ToSource{}
-	mi := &file_connect_proto_msgTypes[41]
+	mi := &file_connect_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3502,7 +3672,7 @@ func (x *ToSource) String() string {
 func (*ToSource) ProtoMessage() {}
 
 func (x *ToSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[41]
+	mi := &file_connect_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3515,7 +3685,7 @@ func (x *ToSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSource.ProtoReflect.Descriptor instead.
 func (*ToSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{41}
+	return file_connect_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ToSource) GetMsg() isToSource_Msg {
@@ -3670,7 +3840,7 @@ type FromSource struct {
 
 func (x *FromSource) Reset() {
 	*x = FromSource{}
-	mi := &file_connect_proto_msgTypes[42]
+	mi := &file_connect_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3682,7 +3852,7 @@ func (x *FromSource) String() string {
 func (*FromSource) ProtoMessage() {}
 
 func (x *FromSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[42]
+	mi := &file_connect_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3695,7 +3865,7 @@ func (x *FromSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSource.ProtoReflect.Descriptor instead.
 func (*FromSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{42}
+	return file_connect_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FromSource) GetMsg() isFromSource_Msg {
@@ -3880,7 +4050,7 @@ type ToSink struct {
 
 func (x *ToSink) Reset() {
 	*x = ToSink{}
-	mi := &file_connect_proto_msgTypes[43]
+	mi := &file_connect_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3892,7 +4062,7 @@ func (x *ToSink) String() string {
 func (*ToSink) ProtoMessage() {}
 
 func (x *ToSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[43]
+	mi := &file_connect_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3905,7 +4075,7 @@ func (x *ToSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSink.ProtoReflect.Descriptor instead.
 func (*ToSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{43}
+	return file_connect_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ToSink) GetMsg() isToSink_Msg {
@@ -4093,7 +4263,7 @@ type FromSink struct {
 
 func (x *FromSink) Reset() {
 	*x = FromSink{}
-	mi := &file_connect_proto_msgTypes[44]
+	mi := &file_connect_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4105,7 +4275,7 @@ func (x *FromSink) String() string {
 func (*FromSink) ProtoMessage() {}
 
 func (x *FromSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[44]
+	mi := &file_connect_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4118,7 +4288,7 @@ func (x *FromSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSink.ProtoReflect.Descriptor instead.
 func (*FromSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{44}
+	return file_connect_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FromSink) GetMsg() isFromSink_Msg {
@@ -4336,7 +4506,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_connect_proto_msgTypes[45]
+	mi := &file_connect_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4348,7 +4518,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[45]
+	mi := &file_connect_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4361,7 +4531,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{45}
+	return file_connect_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Offsets) GetPartitions() []*PartitionOffset {
@@ -4381,7 +4551,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_connect_proto_msgTypes[46]
+	mi := &file_connect_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4393,7 +4563,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[46]
+	mi := &file_connect_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4406,7 +4576,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{46}
+	return file_connect_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Failed) GetRecord() *PartitionOffset {
@@ -4433,7 +4603,7 @@ type RecordShape_Markers struct {
 
 func (x *RecordShape_Markers) Reset() {
 	*x = RecordShape_Markers{}
-	mi := &file_connect_proto_msgTypes[48]
+	mi := &file_connect_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4445,7 +4615,7 @@ func (x *RecordShape_Markers) String() string {
 func (*RecordShape_Markers) ProtoMessage() {}
 
 func (x *RecordShape_Markers) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[48]
+	mi := &file_connect_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4485,7 +4655,7 @@ type RecordShape_Dropper struct {
 
 func (x *RecordShape_Dropper) Reset() {
 	*x = RecordShape_Dropper{}
-	mi := &file_connect_proto_msgTypes[49]
+	mi := &file_connect_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4497,7 +4667,7 @@ func (x *RecordShape_Dropper) String() string {
 func (*RecordShape_Dropper) ProtoMessage() {}
 
 func (x *RecordShape_Dropper) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[49]
+	mi := &file_connect_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4540,7 +4710,7 @@ type RecordShape_TopicRule struct {
 
 func (x *RecordShape_TopicRule) Reset() {
 	*x = RecordShape_TopicRule{}
-	mi := &file_connect_proto_msgTypes[50]
+	mi := &file_connect_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4552,7 +4722,7 @@ func (x *RecordShape_TopicRule) String() string {
 func (*RecordShape_TopicRule) ProtoMessage() {}
 
 func (x *RecordShape_TopicRule) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[50]
+	mi := &file_connect_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4879,7 +5049,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x04DATA\x10\x02\x12\r\n" +
 	"\tTRANSIENT\x10\x03\x12\x11\n" +
 	"\rNOT_CONNECTED\x10\x04\x12\x10\n" +
-	"\fEND_OF_INPUT\x10\x05\"\xc2\x02\n" +
+	"\fEND_OF_INPUT\x10\x05\"\xfa\x02\n" +
 	"\x06Report\x12\x1f\n" +
 	"\vwaiting_for\x18\x01 \x01(\tR\n" +
 	"waitingFor\x12B\n" +
@@ -4888,10 +5058,26 @@ const file_connect_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18\x04 \x03(\v2\x1e.penstock.connect.v1.ConditionR\n" +
 	"conditions\x12;\n" +
-	"\bresolved\x18\x05 \x03(\v2\x1f.penstock.connect.v1.ResolutionR\bresolved\x1a:\n" +
+	"\bresolved\x18\x05 \x03(\v2\x1f.penstock.connect.v1.ResolutionR\bresolved\x126\n" +
+	"\x06tables\x18\x06 \x01(\v2\x1e.penstock.connect.v1.TableListR\x06tables\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xbe\x02\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
+	"\tTableList\x128\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\x8a\x02\n" +
+	"\vTableStatus\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
+	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x1d\n" +
+	"\n" +
+	"needs_load\x18\x05 \x01(\bR\tneedsLoad\x12\x18\n" +
+	"\abarrier\x18\x06 \x01(\x03R\abarrier\x12\x1a\n" +
+	"\bapproval\x18\a \x01(\tR\bapproval\x12\x12\n" +
+	"\x04rows\x18\b \x01(\x03R\x04rows\x12#\n" +
+	"\rexpected_rows\x18\t \x01(\x03R\fexpectedRows\x12\x15\n" +
+	"\x06lag_ms\x18\n" +
+	" \x01(\x03R\x05lagMs\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +
@@ -5044,7 +5230,7 @@ func file_connect_proto_rawDescGZIP() []byte {
 }
 
 var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_connect_proto_goTypes = []any{
 	(Description_Kind)(0),         // 0: penstock.connect.v1.Description.Kind
 	(Metric_Kind)(0),              // 1: penstock.connect.v1.Metric.Kind
@@ -5086,30 +5272,32 @@ var file_connect_proto_goTypes = []any{
 	(*Shared)(nil),                // 37: penstock.connect.v1.Shared
 	(*Failure)(nil),               // 38: penstock.connect.v1.Failure
 	(*Report)(nil),                // 39: penstock.connect.v1.Report
-	(*Condition)(nil),             // 40: penstock.connect.v1.Condition
-	(*Subject)(nil),               // 41: penstock.connect.v1.Subject
-	(*Remedy)(nil),                // 42: penstock.connect.v1.Remedy
-	(*Resolution)(nil),            // 43: penstock.connect.v1.Resolution
-	(*Open)(nil),                  // 44: penstock.connect.v1.Open
-	(*ReadTopic)(nil),             // 45: penstock.connect.v1.ReadTopic
-	(*TopicRecords)(nil),          // 46: penstock.connect.v1.TopicRecords
-	(*Done)(nil),                  // 47: penstock.connect.v1.Done
-	(*Flush)(nil),                 // 48: penstock.connect.v1.Flush
-	(*Ack)(nil),                   // 49: penstock.connect.v1.Ack
-	(*Produced)(nil),              // 50: penstock.connect.v1.Produced
-	(*ToSource)(nil),              // 51: penstock.connect.v1.ToSource
-	(*FromSource)(nil),            // 52: penstock.connect.v1.FromSource
-	(*ToSink)(nil),                // 53: penstock.connect.v1.ToSink
-	(*FromSink)(nil),              // 54: penstock.connect.v1.FromSink
-	(*Offsets)(nil),               // 55: penstock.connect.v1.Offsets
-	(*Failed)(nil),                // 56: penstock.connect.v1.Failed
-	nil,                           // 57: penstock.connect.v1.Config.ValuesEntry
-	(*RecordShape_Markers)(nil),   // 58: penstock.connect.v1.RecordShape.Markers
-	(*RecordShape_Dropper)(nil),   // 59: penstock.connect.v1.RecordShape.Dropper
-	(*RecordShape_TopicRule)(nil), // 60: penstock.connect.v1.RecordShape.TopicRule
-	nil,                           // 61: penstock.connect.v1.Route.TopicConfigEntry
-	nil,                           // 62: penstock.connect.v1.Report.MetricsEntry
-	nil,                           // 63: penstock.connect.v1.Remedy.SettingsEntry
+	(*TableList)(nil),             // 40: penstock.connect.v1.TableList
+	(*TableStatus)(nil),           // 41: penstock.connect.v1.TableStatus
+	(*Condition)(nil),             // 42: penstock.connect.v1.Condition
+	(*Subject)(nil),               // 43: penstock.connect.v1.Subject
+	(*Remedy)(nil),                // 44: penstock.connect.v1.Remedy
+	(*Resolution)(nil),            // 45: penstock.connect.v1.Resolution
+	(*Open)(nil),                  // 46: penstock.connect.v1.Open
+	(*ReadTopic)(nil),             // 47: penstock.connect.v1.ReadTopic
+	(*TopicRecords)(nil),          // 48: penstock.connect.v1.TopicRecords
+	(*Done)(nil),                  // 49: penstock.connect.v1.Done
+	(*Flush)(nil),                 // 50: penstock.connect.v1.Flush
+	(*Ack)(nil),                   // 51: penstock.connect.v1.Ack
+	(*Produced)(nil),              // 52: penstock.connect.v1.Produced
+	(*ToSource)(nil),              // 53: penstock.connect.v1.ToSource
+	(*FromSource)(nil),            // 54: penstock.connect.v1.FromSource
+	(*ToSink)(nil),                // 55: penstock.connect.v1.ToSink
+	(*FromSink)(nil),              // 56: penstock.connect.v1.FromSink
+	(*Offsets)(nil),               // 57: penstock.connect.v1.Offsets
+	(*Failed)(nil),                // 58: penstock.connect.v1.Failed
+	nil,                           // 59: penstock.connect.v1.Config.ValuesEntry
+	(*RecordShape_Markers)(nil),   // 60: penstock.connect.v1.RecordShape.Markers
+	(*RecordShape_Dropper)(nil),   // 61: penstock.connect.v1.RecordShape.Dropper
+	(*RecordShape_TopicRule)(nil), // 62: penstock.connect.v1.RecordShape.TopicRule
+	nil,                           // 63: penstock.connect.v1.Route.TopicConfigEntry
+	nil,                           // 64: penstock.connect.v1.Report.MetricsEntry
+	nil,                           // 65: penstock.connect.v1.Remedy.SettingsEntry
 }
 var file_connect_proto_depIdxs = []int32{
 	12,  // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
@@ -5120,13 +5308,13 @@ var file_connect_proto_depIdxs = []int32{
 	1,   // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
 	2,   // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
 	3,   // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
-	57,  // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
+	59,  // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
 	17,  // 9: penstock.connect.v1.Config.shape:type_name -> penstock.connect.v1.RecordShape
 	4,   // 10: penstock.connect.v1.RecordShape.unwrapped:type_name -> penstock.connect.v1.RecordShape.Extent
-	58,  // 11: penstock.connect.v1.RecordShape.markers:type_name -> penstock.connect.v1.RecordShape.Markers
-	59,  // 12: penstock.connect.v1.RecordShape.tombstones_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
-	59,  // 13: penstock.connect.v1.RecordShape.deletes_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
-	60,  // 14: penstock.connect.v1.RecordShape.topics:type_name -> penstock.connect.v1.RecordShape.TopicRule
+	60,  // 11: penstock.connect.v1.RecordShape.markers:type_name -> penstock.connect.v1.RecordShape.Markers
+	61,  // 12: penstock.connect.v1.RecordShape.tombstones_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
+	61,  // 13: penstock.connect.v1.RecordShape.deletes_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
+	62,  // 14: penstock.connect.v1.RecordShape.topics:type_name -> penstock.connect.v1.RecordShape.TopicRule
 	19,  // 15: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
 	16,  // 16: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
 	16,  // 17: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
@@ -5142,92 +5330,94 @@ var file_connect_proto_depIdxs = []int32{
 	29,  // 27: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
 	29,  // 28: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
 	29,  // 29: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
-	61,  // 30: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
+	63,  // 30: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
 	34,  // 31: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
 	35,  // 32: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
 	7,   // 33: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
 	8,   // 34: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
-	62,  // 35: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
-	40,  // 36: penstock.connect.v1.Report.conditions:type_name -> penstock.connect.v1.Condition
-	43,  // 37: penstock.connect.v1.Report.resolved:type_name -> penstock.connect.v1.Resolution
-	41,  // 38: penstock.connect.v1.Condition.subject:type_name -> penstock.connect.v1.Subject
-	9,   // 39: penstock.connect.v1.Condition.severity:type_name -> penstock.connect.v1.Condition.Severity
-	42,  // 40: penstock.connect.v1.Condition.remedy:type_name -> penstock.connect.v1.Remedy
-	63,  // 41: penstock.connect.v1.Remedy.settings:type_name -> penstock.connect.v1.Remedy.SettingsEntry
-	41,  // 42: penstock.connect.v1.Resolution.subject:type_name -> penstock.connect.v1.Subject
-	16,  // 43: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
-	34,  // 44: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
-	37,  // 45: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
-	33,  // 46: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
-	38,  // 47: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
-	44,  // 48: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
-	36,  // 49: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
-	49,  // 50: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
-	47,  // 51: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
-	46,  // 52: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
-	29,  // 53: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
-	32,  // 54: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	50,  // 55: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
-	47,  // 56: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
-	29,  // 57: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	32,  // 58: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	33,  // 59: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	38,  // 60: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	39,  // 61: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	47,  // 62: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	45,  // 63: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	36,  // 64: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	47,  // 65: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
-	44,  // 66: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	55,  // 67: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	55,  // 68: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	55,  // 69: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
-	29,  // 70: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	32,  // 71: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	33,  // 72: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	48,  // 73: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	47,  // 74: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	47,  // 75: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
-	47,  // 76: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	36,  // 77: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	55,  // 78: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	56,  // 79: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	55,  // 80: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	47,  // 81: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	38,  // 82: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	39,  // 83: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	47,  // 84: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	55,  // 85: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	55,  // 86: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	47,  // 87: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	47,  // 88: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
-	35,  // 89: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	35,  // 90: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	38,  // 91: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	5,   // 92: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
-	10,  // 93: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	16,  // 94: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	20,  // 95: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	16,  // 96: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	23,  // 97: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	25,  // 98: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	27,  // 99: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
-	51,  // 100: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	53,  // 101: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	11,  // 102: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	18,  // 103: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	21,  // 104: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	22,  // 105: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	24,  // 106: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	26,  // 107: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	28,  // 108: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
-	52,  // 109: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	54,  // 110: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	102, // [102:111] is the sub-list for method output_type
-	93,  // [93:102] is the sub-list for method input_type
-	93,  // [93:93] is the sub-list for extension type_name
-	93,  // [93:93] is the sub-list for extension extendee
-	0,   // [0:93] is the sub-list for field type_name
+	64,  // 35: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
+	42,  // 36: penstock.connect.v1.Report.conditions:type_name -> penstock.connect.v1.Condition
+	45,  // 37: penstock.connect.v1.Report.resolved:type_name -> penstock.connect.v1.Resolution
+	40,  // 38: penstock.connect.v1.Report.tables:type_name -> penstock.connect.v1.TableList
+	41,  // 39: penstock.connect.v1.TableList.tables:type_name -> penstock.connect.v1.TableStatus
+	43,  // 40: penstock.connect.v1.Condition.subject:type_name -> penstock.connect.v1.Subject
+	9,   // 41: penstock.connect.v1.Condition.severity:type_name -> penstock.connect.v1.Condition.Severity
+	44,  // 42: penstock.connect.v1.Condition.remedy:type_name -> penstock.connect.v1.Remedy
+	65,  // 43: penstock.connect.v1.Remedy.settings:type_name -> penstock.connect.v1.Remedy.SettingsEntry
+	43,  // 44: penstock.connect.v1.Resolution.subject:type_name -> penstock.connect.v1.Subject
+	16,  // 45: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
+	34,  // 46: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
+	37,  // 47: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
+	33,  // 48: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
+	38,  // 49: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
+	46,  // 50: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
+	36,  // 51: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
+	51,  // 52: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
+	49,  // 53: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
+	48,  // 54: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
+	29,  // 55: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
+	32,  // 56: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
+	52,  // 57: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
+	49,  // 58: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	29,  // 59: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
+	32,  // 60: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	33,  // 61: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	38,  // 62: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	39,  // 63: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	49,  // 64: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	47,  // 65: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	36,  // 66: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	49,  // 67: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
+	46,  // 68: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	57,  // 69: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	57,  // 70: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	57,  // 71: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	29,  // 72: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
+	32,  // 73: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	33,  // 74: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	50,  // 75: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	49,  // 76: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	49,  // 77: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	49,  // 78: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	36,  // 79: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	57,  // 80: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	58,  // 81: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	57,  // 82: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	49,  // 83: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	38,  // 84: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	39,  // 85: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	49,  // 86: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	57,  // 87: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	57,  // 88: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	49,  // 89: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	49,  // 90: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	35,  // 91: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	35,  // 92: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	38,  // 93: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	5,   // 94: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
+	10,  // 95: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	16,  // 96: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	20,  // 97: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	16,  // 98: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	23,  // 99: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	25,  // 100: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	27,  // 101: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
+	53,  // 102: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	55,  // 103: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	11,  // 104: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	18,  // 105: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	21,  // 106: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	22,  // 107: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	24,  // 108: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	26,  // 109: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	28,  // 110: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
+	54,  // 111: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	56,  // 112: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	104, // [104:113] is the sub-list for method output_type
+	95,  // [95:104] is the sub-list for method input_type
+	95,  // [95:95] is the sub-list for extension type_name
+	95,  // [95:95] is the sub-list for extension extendee
+	0,   // [0:95] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -5239,7 +5429,7 @@ func file_connect_proto_init() {
 	file_connect_proto_msgTypes[19].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[22].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[24].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[41].OneofWrappers = []any{
+	file_connect_proto_msgTypes[43].OneofWrappers = []any{
 		(*ToSource_Open)(nil),
 		(*ToSource_Credit)(nil),
 		(*ToSource_Ack)(nil),
@@ -5249,7 +5439,7 @@ func file_connect_proto_init() {
 		(*ToSource_Route)(nil),
 		(*ToSource_Produced)(nil),
 	}
-	file_connect_proto_msgTypes[42].OneofWrappers = []any{
+	file_connect_proto_msgTypes[44].OneofWrappers = []any{
 		(*FromSource_Opened)(nil),
 		(*FromSource_Schema)(nil),
 		(*FromSource_Route)(nil),
@@ -5261,7 +5451,7 @@ func file_connect_proto_init() {
 		(*FromSource_Credit)(nil),
 		(*FromSource_WantsProduced)(nil),
 	}
-	file_connect_proto_msgTypes[43].OneofWrappers = []any{
+	file_connect_proto_msgTypes[45].OneofWrappers = []any{
 		(*ToSink_Open)(nil),
 		(*ToSink_Assign)(nil),
 		(*ToSink_Revoke)(nil),
@@ -5273,7 +5463,7 @@ func file_connect_proto_init() {
 		(*ToSink_Stop)(nil),
 		(*ToSink_FailedConfirmed)(nil),
 	}
-	file_connect_proto_msgTypes[44].OneofWrappers = []any{
+	file_connect_proto_msgTypes[46].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
 		(*FromSink_Credit)(nil),
 		(*FromSink_Durable)(nil),
@@ -5294,7 +5484,7 @@ func file_connect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_connect_proto_rawDesc), len(file_connect_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   54,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -45,6 +45,7 @@ type taskStream struct {
 
 	lastingReports    chan connectapi.StatusReport // see LastingReports
 	lastingActivities chan string
+	tableReports      chan struct{} // see TableReports
 
 	sending sync.Mutex // gRPC allows only one goroutine to send
 
@@ -66,6 +67,7 @@ func (s *taskStream) open(ctx context.Context, p *Process, method, name string, 
 	s.opened, s.ended = make(chan struct{}), make(chan struct{})
 	s.lastingReports = make(chan connectapi.StatusReport, maxLastingReports)
 	s.lastingActivities = make(chan string, maxLastingReports)
+	s.tableReports = make(chan struct{}, 1)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 
 	stream, err := p.conn.NewStream(s.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
@@ -204,6 +206,9 @@ func (s *taskStream) LastingReports() <-chan connectapi.StatusReport { return s.
 // Deprecated: Use LastingReports.
 func (s *taskStream) LastingActivities() <-chan string { return s.lastingActivities }
 
+// TableReports receives a value when Report has changed and has tables.
+func (s *taskStream) TableReports() <-chan struct{} { return s.tableReports }
+
 func (s *taskStream) setReport(m *connectpb.Report) error {
 	if err := checkReportedMetrics(m.GetMetrics()); err != nil {
 		return s.protocolError(err)
@@ -231,6 +236,9 @@ func (s *taskStream) setReport(m *connectpb.Report) error {
 		Status:     reported,
 		Activity:   activity,
 	})
+	if reported.Tables != nil {
+		offer(s.tableReports, struct{}{})
+	}
 	return nil
 }
 

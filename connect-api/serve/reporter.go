@@ -16,6 +16,13 @@ import (
 // reportInterval is the shortest time between two reports that give the same reason for waiting.
 const reportInterval = 500 * time.Millisecond
 
+// tableReportInterval takes its place when the state of a table has changed, for which the worker may wait. Each table adds
+// timePerTable, since a report has all of them.
+const (
+	tableReportInterval = 20 * time.Millisecond
+	timePerTable        = 50 * time.Microsecond
+)
+
 // reporter sends the worker what a task reports about itself. Of reports that follow each other closely, only the last
 // one is sent. A new reason for waiting, and a change of the conditions that the worker stores, are sent at once.
 //
@@ -30,6 +37,7 @@ type reporter struct {
 	status         connectapi.StatusReport
 	sentAt         time.Time
 	sentWaitingFor string      // of the last report that was sent
+	hasTableNews   bool        // that was not sent yet
 	isPending      bool        // there is a report that was not sent yet
 	timer          *time.Timer // sends the pending report; nil if it does not run
 	isClosed       bool
@@ -67,6 +75,10 @@ func (r *reporter) reportStatus(status connectapi.StatusReport) {
 
 	isUrgent := wire.ChangesStored(r.status, status) ||
 		wire.ChangesStored(legacy.ParseActivity(r.status.Activity), legacy.ParseActivity(status.Activity))
+	if !r.hasTableNews && !connectapi.SameTableStates(r.status.Tables, status.Tables) {
+		r.hasTableNews = true
+		r.stopTimer() // it may be set for later
+	}
 	r.status = status
 	r.sendSoon()
 	if isUrgent { // it must reach the worker before the offset that passes its cause
@@ -96,7 +108,12 @@ func (r *reporter) sendSoon() {
 	waitingFor := cmp.Or(r.retryReason, r.waitingFor)
 	r.isPending = true
 
-	delay := reportInterval - time.Since(r.sentAt)
+	interval := reportInterval
+	if r.hasTableNews {
+		interval = min(interval, tableReportInterval+time.Duration(len(r.status.Tables))*timePerTable)
+	}
+
+	delay := interval - time.Since(r.sentAt)
 	if waitingFor != r.sentWaitingFor || delay <= 0 {
 		r.sendPending()
 		return
@@ -110,12 +127,16 @@ func (r *reporter) sendSoon() {
 	}
 }
 
-// sendPending sends the pending report, if there is one. The caller holds the lock.
-func (r *reporter) sendPending() {
+func (r *reporter) stopTimer() {
 	if r.timer != nil {
 		r.timer.Stop()
 		r.timer = nil
 	}
+}
+
+// sendPending sends the pending report, if there is one. The caller holds the lock.
+func (r *reporter) sendPending() {
+	r.stopTimer()
 	if !r.isPending || r.isClosed {
 		return
 	}
@@ -127,6 +148,7 @@ func (r *reporter) sendPending() {
 	}
 	wire.EncodeStatus(report, r.status)
 	r.isPending, r.sentAt, r.sentWaitingFor = false, time.Now(), report.WaitingFor
+	r.hasTableNews = false
 	r.send(report)
 }
 
@@ -135,7 +157,5 @@ func (r *reporter) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.isClosed = true
-	if r.timer != nil {
-		r.timer.Stop()
-	}
+	r.stopTimer()
 }

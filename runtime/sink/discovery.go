@@ -25,6 +25,12 @@ const (
 	eagerDiscoveryInterval = 500 * time.Millisecond
 )
 
+// With Config.ExpectsNewTopics it looks this often during its first seconds, and then at half of eagerDiscoveryInterval.
+const (
+	firstDiscoveryTime     = 3 * time.Second
+	firstDiscoveryInterval = 50 * time.Millisecond
+)
+
 // missingTopicsDelay is how long after the start a missing topic becomes a warning.
 const missingTopicsDelay = 10 * time.Second
 
@@ -84,15 +90,20 @@ func (t *Task) followPattern(ctx context.Context, list *kafka.TopicList, pattern
 
 		// Looking at the shared list is cheap. So all tasks of a sink subscribe to a new topic at about the same time.
 		pause := eagerDiscoveryInterval
-		if err != nil && !t.isEager(start) {
+		switch {
+		case err != nil && !t.isEager(start):
 			pause = interval
+		case t.cfg.ExpectsNewTopics && time.Since(start) < firstDiscoveryTime:
+			pause = firstDiscoveryInterval
+		case t.cfg.ExpectsNewTopics:
+			pause /= 2
 		}
 		if !wait.Sleep(ctx, pause) {
 			return
 		}
 		since = time.Now().Add(-interval)
-		if t.sawDeletedTopic.Swap(false) || t.isEager(start) {
-			since = time.Now().Add(-eagerDiscoveryInterval)
+		if t.sawDeletedTopic.Swap(false) || t.isEager(start) || t.cfg.ExpectsNewTopics {
+			since = time.Now().Add(-pause)
 		}
 	}
 }

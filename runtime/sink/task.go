@@ -44,6 +44,9 @@ type Config struct {
 	// MayRead reports whether the task may read a topic. topics.regex leaves the others out. Nil allows all.
 	MayRead func(topic string) bool
 
+	// ExpectsNewTopics makes a task with topics.regex look for them several times a second, for as long as it runs.
+	ExpectsNewTopics bool
+
 	Transforms      *transform.Chain
 	KeyConverter    convert.Converter
 	ValueConverter  convert.Converter
@@ -243,6 +246,9 @@ func (t *Task) Report() host.Report { return t.stream.Report() }
 
 // LastingReports delivers each status of the plugin that changes which conditions are stored.
 func (t *Task) LastingReports() <-chan connectapi.StatusReport { return t.stream.LastingReports() }
+
+// TableReports receives a value when Report has changed and has tables.
+func (t *Task) TableReports() <-chan struct{} { return t.stream.TableReports() }
 
 // LastingActivities delivers the same reports as texts.
 //

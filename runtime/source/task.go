@@ -257,6 +257,9 @@ func (t *Task) Report() host.Report { return t.stream.Report() }
 // LastingReports delivers each status of the plugin that changes which conditions are stored.
 func (t *Task) LastingReports() <-chan connectapi.StatusReport { return t.stream.LastingReports() }
 
+// TableReports receives a value when Report has changed and has tables.
+func (t *Task) TableReports() <-chan struct{} { return t.stream.TableReports() }
+
 // LastingActivities delivers the same reports as texts.
 //
 // Deprecated: Use LastingReports.

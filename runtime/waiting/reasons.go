@@ -9,6 +9,8 @@ import (
 type Reason struct {
 	For   string
 	Since time.Time
+
+	IsForServer bool // the plugin waits for the connector's own system
 }
 
 // Reasons holds the waits of one task that have not ended. The zero value is ready to use, and safe for concurrent use.

@@ -85,6 +85,7 @@ func (s *scheduler) updateRunner(name string) {
 			Status:            s.statusWriter.put,
 			StoreCondition:    s.statusWriter.putCondition,
 			ResolveConditions: s.statusWriter.resolve,
+			Tables:            s.statusWriter.putTables,
 			TaskConfigs:       s.publisher.tasksGenerated,
 		})
 		s.runners.active[name] = runner

@@ -35,9 +35,10 @@ type statusWriter struct {
 	mu         sync.Mutex
 	isMember   bool
 	generation int32
-	queue      []statusWrite                  // in the order in which they were put first
-	states     map[statusWrite]*topics.Status // for each write in queue; nil deletes the state, or there is none to write
-	writing    string                         // the connector of the write in progress
+	queue      []statusWrite                       // in the order in which they were put first
+	states     map[statusWrite]*topics.Status      // for each write in queue; nil deletes the state, or there is none to write
+	tables     map[statusWrite]runtime.TableReport // the newest report, for each writeTables in queue
+	writing    string                              // the connector of the write in progress
 	wake       wait.Signal
 
 	writeTimeout time.Duration
@@ -64,6 +65,7 @@ const (
 	writeActiveTopic
 	writeCondition
 	resolveConditions
+	writeTables
 )
 
 // Times of writes.
@@ -81,6 +83,7 @@ func newStatusWriter(store *topics.Statuses, workerID string, lease func() error
 		lease:        lease,
 		log:          log,
 		states:       map[statusWrite]*topics.Status{},
+		tables:       map[statusWrite]runtime.TableReport{},
 		wake:         wait.NewSignal(),
 		writeTimeout: statusWriteTimeout,
 		closing:      closing,
@@ -106,6 +109,7 @@ func (w *statusWriter) lost() {
 func (w *statusWriter) clearLocked() {
 	w.queue = nil
 	clear(w.states)
+	clear(w.tables)
 }
 
 // put has a state written. Like all methods that put something into the queue, it never blocks.
@@ -124,6 +128,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		FailedRecord:    s.FailedRecord,
 		WaitingFor:      shortenForStatus(s.WaitingFor),
 		WaitingSince:    s.WaitingSince,
+		WaitsForServer:  s.WaitsForServer,
 		Activity:        s.Activity,
 		Warning:         s.Warning,
 		IsOutdated:      s.IsOutdated,
@@ -144,6 +149,39 @@ func (w *statusWriter) putActiveTopic(connector string, task int, topic topics.A
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.enqueueLocked(statusWrite{kind: writeActiveTopic, connector: connector, task: task, topic: topic}, nil)
+}
+
+// putTables has the tables of a task written.
+func (w *statusWriter) putTables(report runtime.TableReport) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if w.isMember {
+		write := statusWrite{kind: writeTables, connector: report.Connector, task: report.Task}
+		w.tables[write] = report
+		w.enqueueLocked(write, nil)
+	}
+}
+
+// writeNewestTables carries out a write of the kind writeTables.
+func (w *statusWriter) writeNewestTables(ctx context.Context, write statusWrite) error {
+	w.mu.Lock()
+	report, exists := w.tables[write]
+	author := topics.Author{WorkerID: w.workerID, Generation: w.generation}
+	w.mu.Unlock()
+	if !exists {
+		return nil
+	}
+	if err := w.store.PutTables(ctx, report, author); err != nil {
+		return err
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if _, isReplaced := w.states[write]; !isReplaced {
+		delete(w.tables, write)
+	}
+	return nil
 }
 
 // putCondition has a condition stored.
@@ -192,6 +230,7 @@ func (w *statusWriter) deleteConnector(connector string) {
 	for write := range w.states {
 		if isObsolete(write) {
 			delete(w.states, write)
+			delete(w.tables, write)
 		}
 	}
 	w.queue = slices.DeleteFunc(w.queue, isObsolete)
@@ -292,6 +331,8 @@ func (w *statusWriter) write(write statusWrite, status *topics.Status) error {
 	switch {
 	case write.kind == writeActiveTopic:
 		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic)
+	case write.kind == writeTables:
+		return w.writeNewestTables(ctx, write)
 	case write.kind == writeCondition:
 		return w.store.PutCondition(ctx, write.connector, write.task, status.TaskConditions()[0])
 	case write.kind == resolveConditions:

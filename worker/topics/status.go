@@ -52,6 +52,8 @@ type Status struct {
 	WaitingFor   string `json:"waiting_for,omitempty"`
 	WaitingSince int64  `json:"waiting_since_ms,omitempty"`
 
+	WaitsForServer bool `json:"waits_for_server,omitempty"` // of the connector
+
 	// For a running task: what it is doing.
 	Activity string `json:"activity,omitempty"`
 
@@ -84,6 +86,8 @@ type Statuses struct {
 	tasks        map[string]map[int]Status
 	activeTopics map[string]map[string]ActiveTopic     // by connector and name
 	conditions   map[string]map[string]StoredCondition // by connector and id
+	tables       map[string]map[int]*TableReport       // by connector and task
+	changed      chan struct{}                         // see Changed; nil if nobody waits
 	events       map[string][]Event                    // by connector
 
 	topicResets atomic.Uint64
@@ -99,6 +103,7 @@ func OpenStatuses(
 		tasks:        map[string]map[int]Status{},
 		activeTopics: map[string]map[string]ActiveTopic{},
 		conditions:   map[string]map[string]StoredCondition{},
+		tables:       map[string]map[int]*TableReport{},
 		events:       map[string][]Event{},
 	}
 	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: s.apply}, log)
@@ -165,6 +170,9 @@ func (s *Statuses) Names() []string {
 	for name := range s.conditions {
 		names[name] = true
 	}
+	for name := range s.tables {
+		names[name] = true
+	}
 	return slices.Collect(maps.Keys(names))
 }
 
@@ -200,6 +208,9 @@ func (s *Statuses) DeleteConnector(ctx context.Context, name string) error {
 	records := []table.Record{{Key: []byte(connectorStatusPrefix + name)}}
 	records = append(records, s.activeTopicTombstones(name)...)
 	records = append(records, s.conditionTombstones(name, func(StoredCondition) bool { return true })...)
+	for task := range s.TableReports(name) {
+		records = append(records, table.Record{Key: tablesKey(name, task)})
+	}
 	for _, task := range s.Tasks(name) {
 		records = append(records, table.Record{Key: taskStatusKey(name, task.ID)})
 	}
@@ -223,6 +234,12 @@ func (s *Statuses) apply(r *kgo.Record) {
 	}
 	if rest, ok := strings.CutPrefix(key, conditionPrefix); ok {
 		s.applyCondition(rest, r.Value)
+		return
+	}
+
+	defer s.notify()
+	if rest, ok := strings.CutPrefix(key, tablesPrefix); ok {
+		s.applyTables(rest, r.Value)
 		return
 	}
 

@@ -22,8 +22,10 @@ const (
 
 var wellFormedCode = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`)
 
-// EncodeStatus puts the conditions and resolutions of a status into a report.
+// EncodeStatus puts the conditions, resolutions and tables of a status into a report.
 func EncodeStatus(m *connectpb.Report, status connectapi.StatusReport) {
+	m.Tables = encodeTables(status.Tables)
+
 	for _, c := range status.Conditions[:min(len(status.Conditions), connectapi.MaxConditions)] {
 		c = bounded(c)
 		m.Conditions = append(m.Conditions, &connectpb.Condition{
@@ -86,7 +88,10 @@ func DecodeStatus(m *connectpb.Report) (connectapi.StatusReport, error) {
 			MessagePrefix: r.MessagePrefix,
 		}))
 	}
-	return status, nil
+
+	var err error
+	status.Tables, err = decodeTables(m.GetTables())
+	return status, err
 }
 
 // ChangesStored reports whether a status has the worker store or delete other conditions than the one before it. Such a

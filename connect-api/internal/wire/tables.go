@@ -1,0 +1,85 @@
+package wire
+
+import (
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/connectpb"
+)
+
+// Limits of the texts in a list of tables. With them, a report of connectapi.MaxTables fits into a message.
+const (
+	maxTableTextBytes = 256     // of a topic, a name and an approval
+	maxCausesBytes    = 1 << 20 // of all causes; further ones are cut to shortCauseBytes
+	shortCauseBytes   = 100
+)
+
+// encodeTables returns the message of a list. Of one that is too long it has enough for the worker to refuse it, since a
+// list that lacks tables must not pass for complete.
+func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
+	if tables == nil {
+		return nil
+	}
+
+	m, room := &connectpb.TableList{}, maxCausesBytes
+	for _, t := range tables[:min(len(tables), connectapi.MaxTables+1)] {
+		t = boundedTable(t, &room)
+		m.Tables = append(m.Tables, &connectpb.TableStatus{
+			Topic:        t.Topic,
+			Table:        t.Table,
+			State:        string(t.State),
+			Cause:        t.Cause,
+			NeedsLoad:    t.NeedsLoad,
+			Barrier:      t.Barrier,
+			Approval:     t.Approval,
+			Rows:         t.Rows,
+			ExpectedRows: t.ExpectedRows,
+			LagMs:        t.Lag.Milliseconds(),
+		})
+	}
+	return m
+}
+
+func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
+	if m == nil {
+		return nil, nil
+	}
+	if len(m.Tables) > connectapi.MaxTables {
+		return nil, fmt.Errorf("it replicates more than %d tables: divide them among several pipelines", connectapi.MaxTables)
+	}
+
+	tables, room := make([]connectapi.TableStatus, len(m.Tables)), maxCausesBytes
+	for i, t := range m.Tables {
+		tables[i] = boundedTable(connectapi.TableStatus{
+			Topic:        t.Topic,
+			Table:        t.Table,
+			State:        connectapi.TableState(t.State),
+			Cause:        t.Cause,
+			NeedsLoad:    t.NeedsLoad,
+			Barrier:      t.Barrier,
+			Approval:     t.Approval,
+			Rows:         t.Rows,
+			ExpectedRows: t.ExpectedRows,
+			Lag:          time.Duration(t.LagMs) * time.Millisecond,
+		}, &room)
+	}
+	return tables, nil
+}
+
+// boundedTable returns a status within the limits. It takes the bytes of its cause from room.
+func boundedTable(t connectapi.TableStatus, room *int) connectapi.TableStatus {
+	t.Topic, t.Table = prefixOf(t.Topic, maxTableTextBytes), prefixOf(t.Table, maxTableTextBytes)
+	t.Approval = prefixOf(t.Approval, maxTableTextBytes)
+	t.Cause = prefixOf(t.Cause, min(max(*room, shortCauseBytes), connectapi.MaxConditionBytes))
+	*room -= len(t.Cause)
+	t.Rows, t.ExpectedRows, t.Lag = max(t.Rows, 0), max(t.ExpectedRows, 0), max(t.Lag, 0)
+
+	switch t.State {
+	case connectapi.TableLoading, connectapi.TableStreaming, connectapi.TableResyncing,
+		connectapi.TablePaused, connectapi.TableFailed, connectapi.TableDropped:
+	default: // of a later release
+		t.State = connectapi.TableLoading
+	}
+	return t
+}
