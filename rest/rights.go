@@ -119,6 +119,17 @@ var rights = map[string]right{
 	"DELETE /api/v1/connectors/:name/reload":           {check: onConnector(access.AlterConfigs, noReload), change: "cancel-reload"},
 	"GET /api/v1/logs":                                 {check: mayReadLogs},
 
+	"GET /pipelines":                {check: filtered},
+	"POST /pipelines":               {check: mayApplyPipeline, change: "create-pipeline"},
+	"PUT /pipelines/:name":          {check: mayApplyPipeline, change: "apply-pipeline"},
+	"GET /pipelines/:name":          {check: onPipeline(access.Describe)},
+	"GET /pipelines/:name/status":   {check: onPipeline(access.Describe)},
+	"DELETE /pipelines/:name":       {check: onPipeline(access.Delete), change: "delete-pipeline"},
+	"POST /pipelines/:name/pause":   {check: onPipeline(access.Alter), change: "pause-pipeline"},
+	"POST /pipelines/:name/resume":  {check: onPipeline(access.Alter), change: "resume-pipeline"},
+	"POST /pipelines/:name/resync":  {check: onPipeline(access.Alter), change: "resync-pipeline"},
+	"POST /pipelines/:name/barrier": {check: onPipeline(access.Alter), change: "barrier"},
+
 	"GET /connector-plugins":                        {check: onCluster(access.Describe)},
 	"GET /connector-plugins/:class/config":          {check: mayDescribePlugin},
 	"PUT /connector-plugins/:class/config/validate": {check: mayValidate},

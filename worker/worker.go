@@ -260,6 +260,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		Offsets:      topics.offsets,
 		Runtime:      rt,
 		FencerClient: topics.fencer,
+		Admin:        topics.admin,
 		Secrets:      w.secrets,
 		AlwaysSeals:  w.cfg.KeyFile != "",
 		ShowsSecrets: w.cfg.ShowsSecrets,

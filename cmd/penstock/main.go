@@ -51,6 +51,7 @@ func rootCommand() *cobra.Command {
 		},
 	)
 	root.AddCommand(cli.Commands()...)
+	root.AddCommand(cli.PipelineCommands(localServer{})...)
 	return root
 }
 

@@ -165,6 +165,9 @@ func (n *node) brokerConfig() (broker.Config, error) {
 			return broker.Config{}, fmt.Errorf("broker.advertised.listeners: %w", err)
 		}
 	}
+	if n.settings.lacksBrokerListener {
+		listeners, advertised = nil, nil
+	}
 	brokerSettings := n.settings.withPrefix("broker.")
 	delete(brokerSettings, "listeners")
 	delete(brokerSettings, "advertised.listeners")
@@ -207,12 +210,15 @@ func (n *node) runMonitor(ctx context.Context) error {
 
 // runWorker runs a worker with its REST interface until ctx ends.
 func (n *node) runWorker(ctx context.Context) error {
-	advertised, err := n.advertisedListener()
-	if err != nil {
-		return err
+	n.restConfig.WorkerID = localWorkerID
+	if !n.settings.lacksRESTListener {
+		advertised, err := n.advertisedListener()
+		if err != nil {
+			return err
+		}
+		n.restConfig.WorkerID = advertisedAddress(n.settings.values, advertised.Addr())
+		n.restConfig.IsAdvertisedHTTPS = rest.IsHTTPS(advertised)
 	}
-	n.restConfig.WorkerID = advertisedAddress(n.settings.values, advertised.Addr())
-	n.restConfig.IsAdvertisedHTTPS = rest.IsHTTPS(advertised)
 
 	w, err := n.newWorker()
 	if err != nil {
@@ -228,6 +234,9 @@ func (n *node) runWorker(ctx context.Context) error {
 	n.log.Info("REST interface is listening",
 		"address", n.restAddress(), "plugin.path", n.settings.values["plugin.path"])
 	n.notifyReady()
+	if n.settings.onStarted != nil {
+		n.settings.onStarted()
+	}
 
 	// The worker runs on until the REST interface has stopped, so that calls in progress are answered.
 	workerCtx, stopWorker := context.WithCancel(context.WithoutCancel(ctx))
@@ -333,6 +342,9 @@ func (n *node) stopServer() error {
 }
 
 func (n *node) restAddress() string {
+	if len(n.restConfig.Listeners) == 0 {
+		return "only the local socket"
+	}
 	return protocolOf(n.restConfig.Listeners[0]) + "://" + n.restConfig.Listeners[0].Addr().String()
 }
 

@@ -40,9 +40,9 @@ func (n *node) readRESTConfig() (err error) {
 func (n *node) openListeners(p parts, listen func(addresses string) ([]net.Listener, error)) (err error) {
 	defaultAddress := ""
 	if p.worker {
-		defaultAddress = "127.0.0.1:8083"
+		defaultAddress = defaultRESTListener
 	}
-	if addresses := n.settings.get("listeners", defaultAddress); addresses != "" {
+	if addresses := n.settings.get("listeners", defaultAddress); addresses != "" && !n.settings.lacksRESTListener {
 		if n.restConfig.Listeners, err = listen(addresses); err != nil {
 			return err
 		}

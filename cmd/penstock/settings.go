@@ -27,11 +27,16 @@ type settings struct {
 	unreadVariables map[string]string
 
 	hasJoined bool // join was called, so this server runs only a worker
+
+	// These are for the server of penstock sync, which can do with its socket alone.
+	lacksRESTListener, lacksBrokerListener bool
+	onStarted                              func() // may be nil
 }
 
 const (
 	defaultShutdownTimeout = "30s"
 	defaultBrokerListeners = "127.0.0.1:9092"
+	defaultRESTListener    = "127.0.0.1:8083"
 	defaultDataDir         = "penstock-data"
 )
 

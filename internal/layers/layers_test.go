@@ -23,9 +23,11 @@ var allowed = map[string][]string{
 	"rest/api":              {"access"},
 	"connectors":            {"connect-api", "connectors/internal/relational"},
 	"runtime":               {"access", "connect-api"},
-	"worker":                {"access", "runtime", "rest/api", "connect-api"},
-	"rest":                  {"access", "worker", "runtime", "rest/api", "connect-api", "broker"},
-	"cmd/penstock":          {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api"},
+	"worker":                {"access", "runtime", "rest/api", "connect-api", "internal/pipelinefile"},
+	"rest":                  {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipelinefile"},
+	"cmd/penstock":          {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipelinefile"},
+
+	"internal/pipelinefile": {"runtime", "rest/api", "connect-api"},
 
 	// The driver and what is built on it know no connector.
 	"connect-api/cdc":                {"connect-api"},

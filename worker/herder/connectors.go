@@ -192,6 +192,10 @@ func (c *configurator) updateConfig(ctx context.Context, name string, edit func(
 func (c *configurator) replaceConfig(
 	ctx context.Context, name string, replace func(stored map[string]string) (map[string]string, error),
 ) (created bool, err error) {
+	if err := refuseIfInPipeline(ctx, c.configs, name); err != nil {
+		return false, err
+	}
+
 	for {
 		before, existed := c.configs.Get(name)
 		config, err := replace(before.Config)

@@ -66,6 +66,9 @@ func (c *controller) putTargetState(ctx context.Context, name string, target run
 	if _, exists := c.configs.Get(name); !exists {
 		return errs.Errorf(errs.NotFound, "Unknown connector %s", name)
 	}
+	if err := refuseIfInPipeline(ctx, c.configs, name); err != nil {
+		return err
+	}
 	if err := c.configs.PutTargetState(ctx, name, target); err != nil {
 		return err
 	}

@@ -22,6 +22,8 @@
 //   - configurator stores configurations, controller target states and restarts, and deleter deletes connectors.
 //   - offsetEditor changes offsets, signaler sends signals, and deadLetterQueues replays dead letters.
 //   - rebuilder builds the targets of sinks anew, with the help of the others.
+//   - pipelineEditor stores pipelines and makes their connectors match them. Its flowSet asks their sources for barriers and
+//     loads. Package worker/internal/pipeline makes the decisions.
 //
 // The parts share these:
 //

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/rest/api"
@@ -28,6 +29,7 @@ type Config struct {
 
 	Runtime      *runtime.Runtime
 	FencerClient *kgo.Client    // sends the requests that fence producers
+	Admin        *kadm.Client   // looks after the topics and groups of pipelines
 	Signing      peer.Signing   // of calls between workers
 	PeerTLS      peer.TLSConfig // of calls to other workers; nil: the system's authorities
 
@@ -74,6 +76,7 @@ type Herder struct {
 	signaler
 	deadLetterQueues
 	rebuilder
+	pipelineEditor
 
 	cfg Config
 	log *slog.Logger
@@ -102,6 +105,7 @@ func (h *Herder) Open(cfg Config) {
 	h.openReaders(cfg)
 	h.openAssignment(cfg, gate)
 	h.openWriters(cfg, gate)
+	h.openPipelines(cfg)
 }
 
 // Run decides what runs here until ctx ends. Then it stops everything and returns.
@@ -115,6 +119,7 @@ func (h *Herder) Run(ctx context.Context) {
 		h.statusWriter.run()
 	}()
 	go h.followReloads(h.loop.ctx) // like a call of a user, a step ends with the herder
+	go h.flows.run(h.loop.ctx)
 
 	h.loop.run()
 
@@ -166,7 +171,11 @@ func (h *Herder) Health(ctx context.Context) (started bool, err error) {
 // Collectors returns the metrics that follow from the internal topics. They are empty until the worker has joined its
 // group.
 func (h *Herder) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{groupCollector{h.membership, &h.statusReader}, infoCollector{&h.cfg, h.membership, &h.statusReader}}
+	return []prometheus.Collector{
+		groupCollector{h.membership, &h.statusReader},
+		infoCollector{&h.cfg, h.membership, &h.statusReader},
+		pipelineCollector{h.membership, &h.pipelineEditor},
+	}
 }
 
 // ServerInfo returns the versions of this worker and the id of its Kafka cluster.

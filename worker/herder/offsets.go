@@ -52,6 +52,9 @@ func (e *offsetEditor) EditOffsets(
 		return api.OffsetsResult{}, err
 	}
 
+	if err := refuseIfInPipeline(ctx, e.configs, name); err != nil && !options.DryRun {
+		return api.OffsetsResult{}, err
+	}
 	if !options.DryRun && e.catalog.isSourceOfReload(name) {
 		return api.OffsetsResult{}, errs.Errorf(errs.Invalid, "the reload of a sink depends on a snapshot of connector %s, which "+
 			"other offsets would end: wait for that reload, or cancel it", name)

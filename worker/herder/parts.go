@@ -1,6 +1,12 @@
 package herder
 
-import "golang.org/x/sync/semaphore"
+import (
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/penstockio/penstock/internal/wait"
+)
 
 // The functions here put the parts of a herder together. Each part gets only what its job needs.
 
@@ -166,5 +172,42 @@ func (h *Herder) openWriters(cfg Config, gate *taskGate) {
 		signaler:     &h.signaler,
 		status:       &h.statusReader,
 		reloads:      newReloadTracker(),
+	}
+}
+
+// openPipelines sets the parts that run pipelines with the help of the others.
+func (h *Herder) openPipelines(cfg Config) {
+	flows := &flowSet{
+		admin:            cfg.Admin,
+		hasBundledBroker: cfg.Info.BundledBroker != "",
+		configs:          cfg.Configs,
+		runtime:          cfg.Runtime,
+		statuses:         cfg.Statuses,
+		workerID:         cfg.WorkerID,
+		started:          time.Now().Truncate(time.Millisecond),
+		log:              h.log,
+		membership:       h.membership,
+		catalog:          &h.catalog,
+		controller:       &h.controller,
+		reconcile:        h.reconcile,
+		wake:             wait.NewSignal(),
+		flows:            map[string]*flow{},
+	}
+
+	h.pipelineEditor = pipelineEditor{
+		admin:        cfg.Admin,
+		configs:      cfg.Configs,
+		runtime:      cfg.Runtime,
+		statuses:     cfg.Statuses,
+		log:          h.log,
+		membership:   h.membership,
+		writeGate:    h.writeGate,
+		catalog:      &h.catalog,
+		configurator: &h.configurator,
+		controller:   &h.controller,
+		deleter:      &h.deleter,
+		offsets:      &h.offsetEditor,
+		status:       &h.statusReader,
+		flows:        flows,
 	}
 }

@@ -93,6 +93,9 @@ type rebuilder struct {
 
 // StartReload begins a reload of a sink. Only the leader can do that.
 func (b *rebuilder) StartReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error) {
+	if err := refuseIfInPipeline(ctx, b.configs, name); err != nil {
+		return api.ReloadInfo{}, err
+	}
 	if err := b.reloads.changing.Lock(ctx, name); err != nil {
 		return api.ReloadInfo{}, err
 	}

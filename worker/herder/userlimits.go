@@ -16,17 +16,22 @@ type UserLimits struct{ Connectors, Tasks int }
 // Each task has its own copy, and its own transforms.
 const configBytesPerTask = 10 << 10
 
-// checkUserLimits returns an error if a user would own too much with a configuration. Calls that come at the same time don't
+// checkUserLimits returns an error if a user would own too much with some configurations. Calls that come at the same time don't
 // see each other, but package rest lets only a few of one user pass at once.
-func (c *configurator) checkUserLimits(user string, config map[string]string) error {
-	if strings.Contains(config["tasks.max"], "${") {
-		return errs.Errorf(errs.Invalid, "configuration tasks.max: only a super user may use a reference here: write the number")
+func (c *configurator) checkUserLimits(user string, configs ...map[string]string) error {
+	connectors, tasks, bytes, isReplaced := len(configs), 0, 0, map[string]bool{}
+	for _, config := range configs {
+		if strings.Contains(config["tasks.max"], "${") {
+			return errs.Errorf(errs.Invalid, "configuration tasks.max: only a super user may use a reference here: write the number")
+		}
+		tasks += maxTasksOf(config)
+		bytes += taskConfigBytes(config)
+		isReplaced[config["name"]] = true
 	}
 
-	connectors, tasks, bytes := 1, maxTasksOf(config), taskConfigBytes(config)
 	for _, name := range c.configs.Names() {
 		other, _ := c.configs.Get(name)
-		if name != config["name"] && runtime.OwnerOf(other.Config).User == user {
+		if !isReplaced[name] && runtime.OwnerOf(other.Config).User == user {
 			connectors++
 			tasks += maxTasksOf(other.Config)
 			bytes += taskConfigBytes(other.Config)

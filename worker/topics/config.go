@@ -87,6 +87,8 @@ type Config struct {
 	needsFencing map[string]bool
 	stagedTasks  map[string]map[int]map[string]string
 
+	pipelines map[string]*Pipeline
+
 	sessionKey peer.Key
 	converters map[string]string // see LoadOrRecordConverters
 }
@@ -118,6 +120,7 @@ func newConfig(log *slog.Logger, listener ConfigListener) *Config {
 		log:          log,
 		listener:     listener,
 		connectors:   map[string]*Connector{},
+		pipelines:    map[string]*Pipeline{},
 		targets:      map[string]runtime.TargetState{},
 		fencedTasks:  map[string]int{},
 		needsFencing: map[string]bool{},

@@ -67,6 +67,9 @@ func (c *Config) applyToView(key string, value []byte, offset int64) *Change {
 		return c.applyFencing(name, value)
 	}
 
+	if name, ok := strings.CutPrefix(key, pipelinePrefix); ok {
+		c.applyPipeline(name, value)
+	}
 	if key == convertersKey && value != nil {
 		c.applyConverters(value)
 	}

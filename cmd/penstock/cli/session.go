@@ -60,6 +60,9 @@ type session struct {
 	transport      *workerTransport // of worker
 	brokers        brokers          // only in commands made by withBrokers
 
+	server     LocalServer // only in the commands for pipelines
+	ownsServer bool        // it runs in this process
+
 	passwordKeys map[string][]string // by connector class, as far as the worker was asked
 }
 

@@ -1,0 +1,211 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// How long something has to be wrong until a command that waits for a pipeline gives it up. All of it is retried meanwhile.
+const (
+	unreachablePatience = time.Minute
+	failedTaskPatience  = 20 * time.Second
+	failedTablePatience = 5 * time.Second
+	pausePatience       = time.Second
+
+	recoveryTime = 5 * time.Second // for which a connector must work until its earlier trouble is forgotten
+)
+
+// follow shows how a pipeline gets on, until isOver returns true or an error, or ctx ends. It returns the last status.
+func (s *session) follow(ctx context.Context, name string, isOver func(api.PipelineStatus) (bool, error)) (last api.PipelineStatus, _ error) {
+	shown := newProgress(s.stderr)
+	defer shown.close()
+
+	for began := time.Now(); ; {
+		asked := time.Now()
+		status, err := s.worker.PipelineStatus(ctx, name)
+		if err != nil {
+			return last, err
+		}
+		last = status
+		shown.update(status, time.Now())
+		if isOver, err := isOver(status); isOver || err != nil {
+			return last, err
+		}
+
+		// A short run should end soon after its work, and a long one with many tables should cost little.
+		pause := max(min(20*time.Millisecond+time.Since(began)/50, 250*time.Millisecond), min(5*time.Since(asked), 2*time.Second))
+		if !wait.Sleep(ctx, pause) {
+			return last, ctx.Err()
+		}
+	}
+}
+
+// catchUp waits until the targets of a pipeline have all that its source has committed so far. If some can't get that, it waits for
+// the others, and returns an error with exitFinding.
+func (s *session) catchUp(ctx context.Context, name string) (api.PipelineStatus, error) {
+	goal := newCatchUpGoal()
+	return s.follow(ctx, name, func(status api.PipelineStatus) (bool, error) {
+		// Before the source has listed its tables, a task with an earlier configuration could answer.
+		if goal.barrier == 0 && status.Source.HasListed && !status.IsPaused {
+			info, err := s.worker.SendBarrier(ctx, name)
+			goal.barrier = info.Barrier
+			return false, err
+		}
+
+		isOver, problems := goal.check(status, time.Now())
+		if !isOver || len(problems) == 0 {
+			return isOver, nil
+		}
+		const maxListed = 20
+		if more := len(problems) - maxListed; more > 0 {
+			problems = append(problems[:maxListed], fmt.Sprintf("and %d more; see penstock pipeline status", more))
+		}
+		return true, exitErrorf(exitFinding, "pipeline %s %w:\n%s", name, errNotCaughtUp, strings.Join(problems, "\n"))
+	})
+}
+
+var errNotCaughtUp = errors.New("has not caught up")
+
+// catchUpGoal decides when the wait for a barrier is over.
+type catchUpGoal struct {
+	barrier int64 // 0: none was sent yet
+
+	since     map[[2]string]time.Time // when something was first seen wrong, by connector or target, and topic or code
+	troubleAt map[string]time.Time    // when a connector was last seen in trouble
+}
+
+func newCatchUpGoal() *catchUpGoal {
+	return &catchUpGoal{since: map[[2]string]time.Time{}, troubleAt: map[string]time.Time{}}
+}
+
+// lasted notes that something is wrong, and returns since how long.
+func (g *catchUpGoal) lasted(owner, what string, now time.Time) time.Duration {
+	key := [2]string{owner, what}
+	if g.since[key].IsZero() {
+		g.since[key] = now
+	}
+	return now.Sub(g.since[key])
+}
+
+// check reports whether there is nothing left to wait for, and returns what has not caught up then.
+func (g *catchUpGoal) check(status api.PipelineStatus, now time.Time) (isOver bool, problems []string) {
+	if status.IsPaused {
+		return true, []string{"it is paused: run penstock pipeline resume " + status.Name}
+	}
+
+	isGivenUp := map[string]bool{}
+	for _, target := range status.Targets {
+		if problem := g.checkConnector(target, now); problem != "" {
+			isGivenUp[target.Name], problems = true, append(problems, "target "+target.Name+" "+problem)
+		}
+	}
+	if problem := g.checkConnector(status.Source, now); problem != "" {
+		return true, append([]string{"the source " + problem}, problems...)
+	}
+	if len(isGivenUp) == len(status.Targets) {
+		return true, problems
+	}
+	if g.barrier == 0 || !status.Source.HasListed {
+		return false, nil
+	}
+
+	isOver, isListed := g.hasSourceAnswered(status, now), false
+	for _, table := range status.Tables {
+		isListed = isListed || table.Source != nil
+		for _, target := range status.Targets {
+			state, isKept := table.Targets[target.Name]
+			if !isKept || isGivenUp[target.Name] {
+				continue
+			}
+			isSettled, problem := g.checkTable(table, target, state, now)
+			if isOver = isOver && isSettled; problem != "" {
+				problems = append(problems, problem)
+			}
+		}
+	}
+
+	// These are mistakes in the file, which only the running pipeline can see.
+	for _, connector := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+		for _, c := range connector.Conditions {
+			if c.Code == "pattern-unmatched" || c.Code == tablestream.CodeRuleUnmatched && (!isListed || c.Severity == "error") {
+				problems = append(problems, c.Message)
+			}
+		}
+	}
+	return isOver, problems
+}
+
+// hasSourceAnswered reports whether the source's list of tables is as new as the barrier. One in which no table can carry a
+// barrier counts after a while.
+func (g *catchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time) bool {
+	canAnswer := false
+	for _, table := range status.Tables {
+		if source := table.Source; source != nil {
+			if source.Barrier >= g.barrier {
+				return true
+			}
+			canAnswer = canAnswer || source.State != api.TablePaused && source.State != api.TableFailed
+		}
+	}
+	return !canAnswer && g.lasted(status.Source.Connector, "no tables", now) >= failedTablePatience
+}
+
+// checkConnector returns why a connector is given up, or "".
+func (g *catchUpGoal) checkConnector(c api.PipelineConnector, now time.Time) string {
+	isReplaced := func(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }
+	if at := slices.IndexFunc(c.Conditions, isReplaced); at >= 0 {
+		if g.lasted(c.Connector, tablestream.CodeSourceReplaced, now) >= failedTablePatience {
+			return "is paused: " + c.Conditions[at].Message
+		}
+		return ""
+	}
+
+	if c.State != api.Failed && !c.IsUnreachable {
+		if now.Sub(g.troubleAt[c.Connector]) >= recoveryTime {
+			delete(g.since, [2]string{c.Connector, ""})
+		}
+		return ""
+	}
+
+	g.troubleAt[c.Connector] = now
+	switch lasted := g.lasted(c.Connector, "", now); {
+	case c.State == api.Failed && lasted >= failedTaskPatience:
+		return "has failed: " + c.Problem
+	case lasted >= unreachablePatience:
+		return fmt.Sprintf("has been unreachable for %.0f s; %s", unreachablePatience.Seconds(), c.Problem)
+	}
+	return ""
+}
+
+// checkTable reports whether a table has caught up in a target or is given up, and returns the problem if it is the latter.
+func (g *catchUpGoal) checkTable(
+	table api.PipelineTable, target api.PipelineConnector, state api.TableState, now time.Time,
+) (isSettled bool, problem string) {
+	patience := pausePatience
+	switch {
+	case target.State == api.Failed || target.IsUnreachable: // its tables may fail with it, and it gets more time
+		return false, ""
+	case state.State == api.TableFailed:
+		patience = failedTablePatience
+	case state.State == api.TablePaused:
+	case table.Source == nil: // no barrier comes for it
+		return true, ""
+	default:
+		isCurrent := state.State == api.TableStreaming || state.State == api.TableDropped
+		return isCurrent && state.Barrier >= g.barrier, ""
+	}
+
+	if g.lasted(target.Name, table.Topic, now) < patience {
+		return false, ""
+	}
+	verb := map[string]string{api.TableFailed: "has failed", api.TablePaused: "is paused"}[state.State]
+	return true, fmt.Sprintf("table %s %s in target %s: %s", table.Name, verb, target.Name, state.Cause)
+}

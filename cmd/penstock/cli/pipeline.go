@@ -1,0 +1,223 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func (s *session) pipelineCommand() *cobra.Command {
+	command := parentCommand("pipeline", "Keep the tables of targets equal to those of a database, on a server",
+		s.pipelineApplyCommand(),
+		s.forPipelines(&cobra.Command{Use: "list", Short: "List the pipelines", Args: cobra.NoArgs}, s.listPipelines),
+		s.forPipelines(&cobra.Command{
+			Use:   "status [NAME]",
+			Short: "Show the state and the lag of each table",
+			Long:  "Shows the state and the lag of each table. The name may be left out if there is only one pipeline.",
+			Args:  cobra.MaximumNArgs(1),
+		}, s.showPipeline),
+		s.forPipelines(&cobra.Command{Use: "pause NAME", Short: "Pause a pipeline", Args: cobra.ExactArgs(1)},
+			func(ctx context.Context, args []string) error {
+				return s.printPipelineResult(s.worker.PausePipeline(ctx, args[0]))
+			}),
+		s.pipelineResumeCommand(),
+		s.pipelineResyncCommand(),
+		s.pipelineDeleteCommand(),
+	)
+	command.Long = `With --data-dir these commands use the socket of the penstock sync or the server that runs there. If none does, they start
+one for their own time, and apply, status, resume and resync let the pipeline catch up, as penstock sync --once does.`
+	return command
+}
+
+func (s *session) printPipelineResult(result api.PipelineResult, err error) error {
+	if err != nil {
+		return err
+	}
+	s.noteWarnings(result.Warnings)
+	return s.printOutcomes(outcome{result.Name, result.Result})
+}
+
+// catchUpIfOwn lets a pipeline catch up if this command has started its server, which would otherwise end before it has done
+// anything.
+func (s *session) catchUpIfOwn(ctx context.Context, name string) error {
+	if !s.ownsServer {
+		return nil
+	}
+	_, err := s.catchUp(ctx, name)
+	return err
+}
+
+// learnTables is catchUpIfOwn for a command that needs the states of the tables, whatever they are.
+func (s *session) learnTables(ctx context.Context, name string) error {
+	if err := s.catchUpIfOwn(ctx, name); !errors.Is(err, errNotCaughtUp) {
+		return err
+	}
+	return nil
+}
+
+func (s *session) pipelineApplyCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:     "apply -f FILE",
+		Short:   "Create or change a pipeline",
+		Long:    "Checks the source and the targets, and creates or changes a pipeline. The server resolves the references in the file.",
+		Example: "  penstock pipeline apply -f shop.yaml",
+		Args:    cobra.NoArgs,
+	}
+	path := command.Flags().StringP("file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
+	_ = command.MarkFlagRequired("file") // it exists
+
+	return s.forPipelines(command, func(ctx context.Context, _ []string) error {
+		file, err := s.readPipeline(ctx, *path)
+		if err != nil {
+			return err
+		}
+		if err := s.printPipelineResult(s.worker.ApplyPipeline(ctx, file)); err != nil {
+			return err
+		}
+		return s.catchUpIfOwn(ctx, file.Name)
+	})
+}
+
+func (s *session) listPipelines(ctx context.Context, _ []string) error {
+	statuses, err := s.worker.Pipelines(ctx)
+	if err != nil {
+		return err
+	}
+	return s.print(statuses, pipelinesTable(statuses...))
+}
+
+func pipelinesTable(statuses ...api.PipelineStatus) *table {
+	t := newTable("NAME", "STATE", "SOURCE", "TARGETS", "TABLES", "LAG")
+	for _, status := range statuses {
+		var targets []string
+		for _, target := range status.Targets {
+			targets = append(targets, target.Name)
+		}
+		t.add(status.Name, status.State, status.Source.URL, strings.Join(targets, ","), describeCounts(status), describeLag(status.LagMillis))
+	}
+	return t
+}
+
+func (s *session) showPipeline(ctx context.Context, args []string) error {
+	if len(args) == 0 {
+		all, err := s.worker.Pipelines(ctx)
+		if err != nil {
+			return err
+		}
+		if len(all) != 1 {
+			return s.print(all, pipelinesTable(all...))
+		}
+		args = []string{all[0].Name}
+	}
+
+	if err := s.learnTables(ctx, args[0]); err != nil {
+		return err
+	}
+	status, err := s.worker.PipelineStatus(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	return s.print(status, tablesTable(status))
+}
+
+func tablesTable(status api.PipelineStatus) *table {
+	t := newTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "CAUSE")
+	var notes []string
+	for _, r := range rowsOf(status) {
+		t.add(r.name, r.target, r.State, r.describeRows(), describeLag(r.LagMillis), summary(r.Cause))
+		if r.isHalted() && summary(r.Cause) != r.Cause {
+			notes = append(notes, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.Cause))
+		}
+		if r.NeedsApproval {
+			notes = append(notes, fmt.Sprintf("To approve the change of %s: penstock pipeline resume %s %s",
+				oneLine(r.name), status.Name, shellQuoted(oneLine(r.name))))
+		}
+	}
+
+	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+		if c.Problem != "" {
+			notes = append(notes, c.Name+": "+c.Problem)
+		}
+		for _, condition := range c.Conditions {
+			notes = append(notes, fmt.Sprintf("%s: %s (%s): %s", c.Name, condition.Severity, condition.Code, condition.Message))
+		}
+	}
+
+	state := fmt.Sprintf("Pipeline %s is %s: %s.", status.Name, status.State, cmp.Or(describeCounts(status), "no table is reported"))
+	t.footer = "\n" + strings.Join(append([]string{state}, notes...), "\n") + "\n"
+	return t
+}
+
+func (s *session) pipelineResumeCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "resume NAME [TABLE...]",
+		Short: "Resume a pipeline or its paused tables, and approve their schema changes",
+		Long: `Resumes a paused pipeline, and the paused tables that are named. That approves their schema changes, and answers their pauses
+in the source. Without tables it resumes all, unless the pipeline itself was paused: then only that pause ends.`,
+		Example: "  penstock pipeline resume shop\n  penstock pipeline resume shop orders",
+		Args:    cobra.MinimumNArgs(1),
+	}
+	var request api.PipelineRequest
+	command.Flags().StringSliceVar(&request.Targets, "target", nil, "approve changes only in these targets")
+	command.Flags().BoolVar(&request.AcceptsReplacedSource, "accept-replaced-source", false,
+		"go on with a source that looks restored or replaced, and replace the tables of all targets by its own")
+
+	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		request.Tables = args[1:]
+		return s.changeTables(ctx, args[0], request, s.worker.ResumePipeline)
+	})
+}
+
+func (s *session) pipelineResyncCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:     "resync NAME [TABLE...]",
+		Short:   "Load tables again, while readers see the old ones",
+		Example: "  penstock pipeline resync shop orders --target lake",
+		Args:    cobra.MinimumNArgs(1),
+	}
+	var request api.PipelineRequest
+	command.Flags().StringSliceVar(&request.Targets, "target", nil, "only in these targets")
+
+	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		request.Tables = args[1:]
+		return s.changeTables(ctx, args[0], request, s.worker.ResyncPipeline)
+	})
+}
+
+func (s *session) changeTables(
+	ctx context.Context, name string, request api.PipelineRequest,
+	change func(context.Context, string, api.PipelineRequest) (api.PipelineResult, error),
+) error {
+	if err := s.learnTables(ctx, name); err != nil {
+		return err
+	}
+	if err := s.printPipelineResult(change(ctx, name, request)); err != nil {
+		return err
+	}
+	return s.catchUpIfOwn(ctx, name)
+}
+
+func (s *session) pipelineDeleteCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "delete NAME",
+		Short: "Delete a pipeline with its connectors, offsets, topics and replication slot; the tables of its targets stay",
+		Args:  cobra.ExactArgs(1),
+	}
+	s.addYesFlag(command)
+
+	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		if _, err := s.worker.Pipeline(ctx, args[0]); err != nil {
+			return err
+		}
+		if err := s.confirm(ctx, "delete pipeline "+args[0]+", after which its targets no longer follow the source"); err != nil {
+			return err
+		}
+		return s.printPipelineResult(s.worker.DeletePipeline(ctx, args[0]))
+	})
+}

@@ -1,0 +1,230 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/mattn/go-isatty"
+	"github.com/vbauerster/mpb/v8"
+	"github.com/vbauerster/mpb/v8/decor"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+const (
+	maxBars = 15 // with more tables, those are shown that need attention or are loading
+
+	loadLineInterval = 10 * time.Second // between two lines about a load, without a terminal
+	maxLinesAtOnce   = 50
+)
+
+// progress shows how a pipeline gets on: with a bar for each table on a terminal, and else with a line for each change of a state.
+// Problems and conditions are lines in both cases.
+type progress struct {
+	out  io.Writer
+	bars *mpb.Progress // nil without a terminal
+
+	slots   []*bar
+	summary *bar
+
+	printed  map[string]string // the last line about each subject
+	loadLine time.Time
+}
+
+// bar is a line on a terminal. It shows different tables over time.
+type bar struct {
+	*mpb.Bar
+	name, detail atomic.Pointer[string]
+}
+
+const barSteps = 1000
+
+func newProgress(out io.Writer) *progress {
+	p := &progress{out: out, printed: map[string]string{}, loadLine: time.Now()}
+	if file, isFile := out.(*os.File); isFile && isatty.IsTerminal(file.Fd()) && os.Getenv("TERM") != "dumb" {
+		p.bars = mpb.New(mpb.WithOutput(out), mpb.WithWidth(24))
+		p.out = p.bars // it prints lines above the bars
+	}
+	return p
+}
+
+func (p *progress) close() {
+	if p.bars == nil {
+		return
+	}
+	for _, b := range append(p.slots, p.summary) {
+		if b != nil {
+			b.Abort(false) // it stays on the screen
+		}
+	}
+	p.bars.Wait()
+}
+
+// tableRow is a table in a target.
+type tableRow struct {
+	api.TableState
+	name, target string
+}
+
+func rowsOf(status api.PipelineStatus) (rows []tableRow) {
+	for _, table := range status.Tables {
+		for _, target := range slices.Sorted(maps.Keys(table.Targets)) {
+			rows = append(rows, tableRow{table.Targets[target], table.Name, target})
+		}
+	}
+	return rows
+}
+
+func (r tableRow) isLoading() bool {
+	return r.State == api.TableLoading || r.State == api.TableResyncing
+}
+
+func (r tableRow) isHalted() bool { return r.State == api.TableFailed || r.State == api.TablePaused }
+
+func (r tableRow) describeRows() string {
+	if r.isLoading() && r.ExpectedRows > r.Rows {
+		return fmt.Sprintf("%d of about %d", r.Rows, r.ExpectedRows)
+	}
+	return fmt.Sprint(r.Rows)
+}
+
+func describeLag(millis int64) string {
+	lag := time.Duration(millis) * time.Millisecond
+	if lag >= time.Second {
+		lag = lag.Round(100 * time.Millisecond)
+	}
+	return lag.String()
+}
+
+func describeCounts(status api.PipelineStatus) string {
+	var parts []string
+	for _, state := range slices.Sorted(maps.Keys(status.Counts)) {
+		parts = append(parts, fmt.Sprintf("%d %s", status.Counts[state], state))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (p *progress) update(status api.PipelineStatus, now time.Time) {
+	lines, rows := map[string]string{}, rowsOf(status)
+	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+		if c.Problem != "" {
+			lines["0 "+c.Name] = c.Name + ": " + c.Problem
+		}
+		for _, condition := range c.Conditions {
+			if condition.Severity != "info" {
+				lines["1 "+c.Name+" "+condition.Code] = c.Name + ": " + condition.Message
+			}
+		}
+	}
+
+	isLoadLineDue := p.bars == nil && now.Sub(p.loadLine) >= loadLineInterval
+	for _, r := range rows {
+		subject, line := "2 "+r.name+" "+r.target, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.State)
+		switch {
+		case r.isHalted() || r.State == api.TableResyncing && r.Cause != "" && p.bars == nil:
+			lines[subject] = line + ": " + r.Cause
+		case p.bars == nil && r.Table != "":
+			lines[subject] = line
+		}
+		if isLoadLineDue && r.isLoading() && r.Rows > 0 {
+			lines[subject+" rows"] = line + ", " + r.describeRows() + " rows"
+		}
+	}
+	if isLoadLineDue {
+		p.loadLine = now
+	}
+
+	p.printNew(lines, status)
+	if p.bars != nil {
+		p.updateBars(rows, status)
+	}
+}
+
+// printNew prints the lines that differ from the last ones about their subjects.
+func (p *progress) printNew(lines map[string]string, status api.PipelineStatus) {
+	var changed []string
+	for subject, line := range lines {
+		if line != p.printed[subject] {
+			changed = append(changed, subject)
+		}
+	}
+	slices.Sort(changed)
+	p.printed = lines
+
+	var text strings.Builder
+	for _, subject := range changed[:min(len(changed), maxLinesAtOnce)] {
+		text.WriteString(printable(lines[subject]) + "\n")
+	}
+	if more := len(changed) - maxLinesAtOnce; more > 0 {
+		fmt.Fprintf(&text, "and %d more; in all %s\n", more, describeCounts(status))
+	}
+	if text.Len() > 0 {
+		_, _ = io.WriteString(p.out, text.String()) // the work goes on without its progress
+	}
+}
+
+func (p *progress) updateBars(rows []tableRow, status api.PipelineStatus) {
+	if len(rows) > maxBars {
+		urgency := func(r tableRow) int {
+			return slices.Index([]bool{r.isHalted(), r.isLoading() && r.Rows > 0, r.isLoading(), true}, true)
+		}
+		slices.SortStableFunc(rows, func(a, b tableRow) int { return urgency(a) - urgency(b) })
+		rows = rows[:maxBars]
+	}
+
+	if p.summary == nil {
+		p.summary = p.addBar(mpb.NopStyle(), maxBars)
+	}
+	p.summary.show(status.Name+":", cmp.Or(describeCounts(status), "starting"), 0)
+	for len(p.slots) > len(rows) {
+		p.slots[len(p.slots)-1].Abort(true)
+		p.slots = p.slots[:len(p.slots)-1]
+	}
+
+	for i, r := range rows {
+		if i == len(p.slots) {
+			p.slots = append(p.slots, p.addBar(mpb.BarStyle(), i))
+		}
+
+		name, done := r.name, int64(barSteps)
+		if len(status.Targets) > 1 {
+			name += " → " + r.target
+		}
+		detail := fmt.Sprintf("%-9s lag %s", r.State, describeLag(r.LagMillis))
+		if r.isLoading() || r.isHalted() {
+			detail = fmt.Sprintf("%-9s %s rows", r.State, r.describeRows())
+			done = min(barSteps*r.Rows/max(r.ExpectedRows, r.Rows, 1), barSteps-1)
+		}
+		p.slots[i].show(oneLine(name), detail, done)
+	}
+}
+
+func (p *progress) addBar(style mpb.BarFillerBuilder, place int) *bar {
+	b := &bar{}
+	b.name.Store(new(""))
+	b.detail.Store(new(""))
+
+	// A bar that is made without a total does not end when it is full, so a resync can use it again.
+	b.Bar = p.bars.New(0, style, mpb.BarPriority(place),
+		mpb.PrependDecorators(decor.Any(func(decor.Statistics) string { return *b.name.Load() }, decor.WCSyncWidthR)),
+		mpb.AppendDecorators(decor.Any(func(decor.Statistics) string { return *b.detail.Load() })))
+	b.SetTotal(barSteps, false)
+	return b
+}
+
+func (b *bar) show(name, detail string, done int64) {
+	const maxName = 40
+	if runes := []rune(name); len(runes) > maxName {
+		name = "…" + string(runes[len(runes)-maxName+1:])
+	}
+	b.name.Store(&name)
+	b.detail.Store(&detail)
+	b.SetCurrent(done)
+}

@@ -1,0 +1,234 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+type syncOptions struct {
+	file     string
+	isOnce   bool
+	isToShow bool
+}
+
+func (s *session) syncCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "sync {SOURCE TARGET... | -f FILE}",
+		Short: "Keep the tables of targets equal to those of a database",
+		Long: `Runs a server with one pipeline in the foreground. It checks the source, loads all tables, and follows their changes.
+Run again with the same data directory, it resumes. A part of a URL may be ${env:VARIABLE} or ${file:PATH:KEY}.
+
+With --once it opens no TCP port, and exits 0 when every target has all that was committed before it started. It exits 1 if a
+table has failed or is paused, after it has finished the others, or if a server is unreachable for 60 s.`,
+		Example: `  penstock sync 'mysql://cdc:${env:DB_PASSWORD}@db:3306/shop' iceberg:///var/lake --data-dir ./state
+  penstock sync -f shop.yaml --data-dir ./state --once`,
+	}
+
+	var o syncOptions
+	flags := command.Flags()
+	flags.StringVarP(&o.file, "file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
+	flags.BoolVar(&o.isOnce, "once", false, "end when the targets have caught up")
+	flags.BoolVar(&o.isToShow, "print", false, "print the pipeline file, with references in place of passwords, and end")
+	flags.String("data-dir", "", "`folder` for the pipeline's state (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
+	s.server.AddFlags(command, true)
+
+	return s.local(command, func(ctx context.Context, args []string) error {
+		file, err := s.pipelineToSync(ctx, o.file, args)
+		if err != nil {
+			return err
+		}
+		if o.isToShow {
+			return s.printPipelineFile(file)
+		}
+
+		server, err := s.server.Prepare(command, !o.isOnce)
+		if err == nil {
+			err = s.withServer(ctx, server, func(ctx context.Context) error { return s.sync(ctx, server, file, o) })
+		}
+		switch isInterrupted := errors.Is(err, context.Canceled) && ctx.Err() != nil; {
+		case err == nil || isInterrupted && !o.isOnce:
+			return nil
+		case isInterrupted:
+			return exitErrorf(exitFinding, "it was interrupted before the targets had caught up: run it again to resume")
+		}
+		return exitErrorf(exitFinding, "%w", err)
+	})
+}
+
+func (s *session) pipelineToSync(ctx context.Context, path string, urls []string) (api.Pipeline, error) {
+	switch {
+	case path != "" && len(urls) == 0:
+		return s.readPipeline(ctx, path)
+	case path != "" || len(urls) < 2:
+		return api.Pipeline{}, usageErrorf("give either the URL of a source and those of one or more targets, or -f FILE")
+	}
+
+	source, err := pipelinefile.ParseURL(urls[0])
+	if err != nil {
+		return api.Pipeline{}, usageErrorf("the URL of the source: %v", err)
+	}
+	p := api.Pipeline{Name: nameFrom(source.Database(), "pipeline"), Source: api.PipelineSource{URL: urls[0]}}
+	p.Targets, err = nameTargets(urls[1:], nil)
+	return p, err
+}
+
+var notInName = regexp.MustCompile(`\$\{[^}]*\}|[^A-Za-z0-9_-]+`)
+
+// nameFrom returns a name for a pipeline or a target that is like a text.
+func nameFrom(text, fallback string) string {
+	name := strings.Trim(notInName.ReplaceAllString(text, "_"), "_-")
+	return cmp.Or(name[:min(len(name), pipelinefile.MaxNameBytes-2)], fallback)
+}
+
+// nameTargets names targets after the schemes of their URLs. One that a stored pipeline has keeps its name, since that marks the
+// tables which it owns.
+func nameTargets(urls []string, stored map[string]api.PipelineTarget) (map[string]api.PipelineTarget, error) {
+	targets, unnamed := map[string]api.PipelineTarget{}, []string{}
+	for i, text := range urls {
+		if _, err := pipelinefile.ParseURL(text); err != nil {
+			return nil, usageErrorf("the URL of target %d: %v", i+1, err)
+		}
+		if slices.Contains(urls[:i], text) {
+			return nil, usageErrorf("target %d is given twice", i+1)
+		}
+
+		names := pipelinefile.TargetNames(api.Pipeline{Targets: stored})
+		isSame := func(name string) bool {
+			return stored[name].URL == pipelinefile.MaskedURL(text) && targets[name].URL == ""
+		}
+		if at := slices.IndexFunc(names, isSame); at >= 0 {
+			targets[names[at]] = api.PipelineTarget{URL: text}
+		} else {
+			unnamed = append(unnamed, text)
+		}
+	}
+
+	for _, text := range unnamed {
+		scheme, _, _ := strings.Cut(strings.ToLower(text), "://")
+		scheme, _, _ = strings.Cut(scheme, "+")
+		first := nameFrom(scheme, "target")
+
+		name := first
+		for n := 2; targets[name].URL != "" || name == pipelinefile.SourceName; n++ {
+			name = first + strconv.Itoa(n)
+		}
+		targets[name] = api.PipelineTarget{URL: text}
+	}
+	return targets, nil
+}
+
+func (s *session) readPipeline(ctx context.Context, path string) (api.Pipeline, error) {
+	if strings.Contains(path, "://") {
+		return api.Pipeline{}, usageErrorf("-f takes a file, and no URL")
+	}
+	text, err := s.readFile(ctx, path)
+	if err != nil {
+		return api.Pipeline{}, usageErrorf("%v", err)
+	}
+
+	p, err := pipelinefile.Parse(text)
+	if err == nil {
+		err = pipelinefile.Check(p)
+	}
+	if err != nil {
+		return p, usageErrorf("%s: %v", path, err)
+	}
+	return p, nil
+}
+
+func (s *session) printPipelineFile(p api.Pipeline) error {
+	p, variables := pipelinefile.WithVariables(p)
+	if len(variables) > 0 {
+		s.notef("The file has no passwords. To use it, set these variables: %s", strings.Join(variables, ", "))
+	}
+	if s.format == tableFormat {
+		s.format = yamlFormat
+	}
+	return s.print(p, &table{rows: [][]string{{p.Name}}})
+}
+
+// sync applies a pipeline to the server of this process, and shows how it gets on.
+func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipeline, o syncOptions) error {
+	file, err := s.adjustToStored(ctx, file, o.file == "", server.DataDir)
+	if err != nil {
+		return err
+	}
+	result, err := s.worker.ApplyPipeline(ctx, file)
+	if err != nil {
+		return err
+	}
+	s.noteWarnings(result.Warnings)
+
+	var status api.PipelineStatus
+	if o.isOnce {
+		status, err = s.catchUp(ctx, file.Name)
+	} else {
+		if server.RESTAddress != "" {
+			s.notef("The console and the REST API are at %s.", server.RESTAddress)
+		}
+		status, err = s.follow(ctx, file.Name, func(api.PipelineStatus) (bool, error) { return false, nil })
+	}
+
+	if o.isOnce && err == nil && s.format == tableFormat {
+		err = s.printText(fmt.Sprintf("Pipeline %s has caught up: %s.\n", file.Name, cmp.Or(describeCounts(status), "there are no tables")))
+	} else if o.isOnce && s.format != tableFormat && status.Name != "" {
+		err = errors.Join(err, s.print(status, pipelinesTable(status)))
+	}
+	for _, r := range status.Resources {
+		s.notef("The %s %s stays in the source, which keeps its changes for the next run. To drop it: "+
+			"penstock pipeline delete %s --data-dir %s --yes", r.Kind, r.Name, file.Name, shellQuoted(server.DataDir))
+	}
+	return err
+}
+
+// adjustToStored returns the file to apply, given what the data directory has.
+func (s *session) adjustToStored(ctx context.Context, file api.Pipeline, isFromURLs bool, dataDir string) (api.Pipeline, error) {
+	all, err := s.worker.Pipelines(ctx)
+	if err != nil || len(all) == 0 {
+		return file, err
+	}
+	if !slices.ContainsFunc(all, func(p api.PipelineStatus) bool { return p.Name == file.Name }) {
+		return file, fmt.Errorf("the data directory has the pipeline %s, and this one is %s. Choose another --data-dir, or delete "+
+			"that with: penstock pipeline delete %[1]s --data-dir %[3]s", all[0].Name, file.Name, shellQuoted(dataDir))
+	}
+	if !isFromURLs {
+		return file, nil
+	}
+
+	// URLs alone would remove the rules, and so send the columns that they mask.
+	stored, err := s.worker.Pipeline(ctx, file.Name)
+	if err != nil {
+		return file, err
+	}
+	if len(stored.Tables) > 0 {
+		return file, fmt.Errorf("the pipeline %s in the data directory has rules for its tables, which URLs alone would remove: "+
+			"run penstock sync -f with its file", file.Name)
+	}
+
+	var urls []string
+	for _, name := range pipelinefile.TargetNames(file) {
+		urls = append(urls, file.Targets[name].URL)
+	}
+	file.Targets, err = nameTargets(urls, stored.Targets)
+	return file, err
+}
+
+var needsNoQuotes = regexp.MustCompile(`^[\w./:@+-]+$`)
+
+func shellQuoted(word string) string {
+	if needsNoQuotes.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

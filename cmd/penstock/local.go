@@ -1,0 +1,87 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/broker/disk"
+	"github.com/penstockio/penstock/cmd/penstock/cli"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/providers"
+)
+
+// localWorkerID is that of a worker without a listener.
+const localWorkerID = "localhost:0"
+
+// localServer is the server that penstock sync and penstock pipeline run in their own process.
+type localServer struct{}
+
+// AddFlags implements [cli.LocalServer].
+func (localServer) AddFlags(command *cobra.Command, canListen bool) {
+	flags := command.Flags()
+	flags.String("config", "", "configuration `file` of the server that this command starts, as for penstock server")
+	flags.String("plugin-path", "", "the only folders of plugins, comma separated (default: plugin.path, and the folder plugins next to this program)")
+	flags.String("log-level", "", "trace, debug, info, warn, error or off (default off)")
+	if canListen {
+		flags.String("rest-listen", "", "address of the REST API and the console (default "+defaultRESTListener+", if it is free)")
+		flags.String("broker-listen", "", "address of the broker (default "+defaultBrokerListeners+", if it is free)")
+	}
+}
+
+// Prepare implements [cli.LocalServer].
+func (localServer) Prepare(command *cobra.Command, listens bool) (cli.PreparedServer, error) {
+	file, _ := command.Flags().GetString("config") // AddFlags has defined it
+	s, err := loadSettings(file, os.Environ(), givenFlags(command), knownKeys())
+	if err != nil {
+		return cli.PreparedServer{}, err
+	}
+	s.values["log.level"] = s.get("log.level", "off") // the command itself says what goes wrong
+	s.addProvider("env", "EnvVarConfigProvider")
+	s.addProvider("file", "FileConfigProvider")
+
+	if !listens {
+		delete(s.values, "admin.listeners")
+	}
+	s.lacksRESTListener = !listens || s.values["listeners"] == "" && !isFree(defaultRESTListener)
+	s.lacksBrokerListener = !listens || s.values["broker.listeners"] == "" && !isFree(defaultBrokerListeners)
+
+	started := make(chan struct{})
+	s.onStarted = func() { close(started) }
+	prepared := cli.PreparedServer{DataDir: s.get("data-dir", defaultDataDir), Started: started}
+	if !s.lacksRESTListener {
+		prepared.RESTAddress, _, _ = strings.Cut(s.get("listeners", defaultRESTListener), ",")
+	}
+
+	prepared.Run = func(ctx context.Context) error {
+		err := runNode(ctx, s, serverParts)
+		if errors.Is(err, disk.ErrLocked) {
+			return fmt.Errorf("another process uses the data directory %s. Stop it, or choose another --data-dir. "+
+				"To see what it does: penstock pipeline list --data-dir %[1]s", prepared.DataDir)
+		}
+		return err
+	}
+	return prepared, nil
+}
+
+// addProvider configures a provider of secrets, unless there is one of that name.
+func (s *settings) addProvider(name, class string) {
+	names := kafka.SplitList(s.values[providers.KeyPrefix])
+	if !slices.Contains(names, name) {
+		classKey := providers.KeyPrefix + "." + name + ".class"
+		s.values[providers.KeyPrefix] = strings.Join(append(names, name), ",")
+		s.values[classKey] = cmp.Or(s.values[classKey], class)
+	}
+}
+
+func isFree(address string) bool {
+	listener, err := net.Listen("tcp", address)
+	return err == nil && listener.Close() == nil
+}

@@ -1,0 +1,108 @@
+package pipelinefile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// SourceName stands for the source among the names of targets.
+const SourceName = "source"
+
+// MaxNameBytes limits the name of a pipeline and of a target.
+const MaxNameBytes = 48
+
+const maxTargets = 32
+
+var wellFormedName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]*$`)
+
+// ConnectorName returns the name of the connector for a target, or for SourceName. Neither part has a dot, so no two are equal.
+func ConnectorName(pipeline, target string) string { return pipeline + "." + target }
+
+// TargetNames returns the names of the targets, sorted.
+func TargetNames(p api.Pipeline) []string { return slices.Sorted(maps.Keys(p.Targets)) }
+
+// Check returns all that is wrong with a pipeline, as far as that is known without its plugins.
+func Check(p api.Pipeline) error {
+	problems := []error{
+		checkName("name", p.Name),
+		checkURL("source.url", p.Source.URL),
+		checkChoice("schema_changes", p.SchemaChanges, "evolve", "keep_columns", "pause"),
+		checkChoice("topics", p.Topics, "debezium"),
+	}
+	if len(p.Targets) == 0 || len(p.Targets) > maxTargets {
+		problems = append(problems, fmt.Errorf("targets: a pipeline needs from 1 to %d, each with a name and a url", maxTargets))
+	}
+
+	for i, rule := range p.Tables {
+		if rule.Match == "" {
+			problems = append(problems, fmt.Errorf(`tables: rule %d needs "match", with the name of a table or a pattern`, i+1))
+		}
+		for _, column := range slices.Sorted(maps.Keys(rule.Mask)) {
+			if mask := rule.Mask[column]; mask != "hash" && mask != "null" {
+				problems = append(problems, fmt.Errorf("tables: the mask of column %.60q in rule %d must be hash or null", column, i+1))
+			}
+		}
+	}
+
+	for _, name := range TargetNames(p) {
+		if err := checkName("targets", name); err != nil {
+			return errors.Join(append(problems, err)...)
+		}
+		problems = append(problems, checkTarget(name, p.Targets[name]))
+	}
+	return errors.Join(problems...)
+}
+
+func checkTarget(name string, t api.PipelineTarget) error {
+	path := "targets." + name
+	problems := []error{checkURL(path+".url", t.URL), checkChoice(path+".mode", t.Mode, "mirror", "soft_delete", "history")}
+	if name == SourceName {
+		problems = append(problems, fmt.Errorf("%s: this name is reserved; choose another", path))
+	}
+	if t.Tasks < 0 {
+		problems = append(problems, fmt.Errorf("%s.tasks must be at least 1", path))
+	}
+
+	isMalformed := func(pattern string) bool { return strings.TrimSpace(pattern) == "" || strings.Contains(pattern, ",") }
+	if slices.ContainsFunc(slices.Concat(t.Tables, t.Adopt), isMalformed) {
+		problems = append(problems, fmt.Errorf("%s: a pattern in tables or adopt is empty or has a comma; "+
+			"write a list such as [a, b], and ? for a comma in a name", path))
+	}
+	return errors.Join(problems...)
+}
+
+func checkName(path, name string) error {
+	if len(name) > MaxNameBytes || !wellFormedName.MatchString(name) {
+		return fmt.Errorf("%s: a name has 1 to %d letters, digits, _ and -, and begins with a letter or a digit", path, MaxNameBytes)
+	}
+	return nil
+}
+
+func checkURL(path, text string) error {
+	if _, err := ParseURL(text); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
+func checkChoice(path, value string, choices ...string) error {
+	if value != "" && !slices.Contains(choices, value) {
+		return fmt.Errorf("%s must be %s, or be left out", path, strings.Join(choices, " or "))
+	}
+	return nil
+}
+
+// Equal reports whether two pipelines say the same. An empty list or mapping is the same as none.
+func Equal(a, b api.Pipeline) bool {
+	first, _ := json.Marshal(a) // texts and numbers always can be
+	second, _ := json.Marshal(b)
+	return bytes.Equal(first, second)
+}

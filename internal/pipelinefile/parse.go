@@ -1,0 +1,167 @@
+package pipelinefile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// MaxBytes limits a file, also after its aliases are expanded. The stored record has it about twice.
+const MaxBytes = 256 << 10
+
+var errTooLarge = fmt.Errorf("a pipeline may have %d KiB: use patterns, or divide it into several", MaxBytes>>10)
+
+// Parse reads a file in YAML or JSON. It checks keys and types; see [Check] for the values.
+func Parse(text []byte) (p api.Pipeline, err error) {
+	if len(text) > MaxBytes {
+		return p, errTooLarge
+	}
+
+	var document, next yaml.Node
+	documents := yaml.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte("\uFEFF"))))
+	switch err := documents.Decode(&document); {
+	case errors.Is(err, io.EOF):
+		return p, errors.New("it is empty: a pipeline needs a name, a source and targets")
+	case err != nil && strings.Contains(err.Error(), "anchor"): // it repeats the text, which may be a password
+		return p, errors.New("a value begins with * or &: put it in quotes")
+	case err != nil:
+		return p, fmt.Errorf("%s; a value with ${, * or a colon may need quotes", strings.TrimPrefix(err.Error(), "yaml: "))
+	}
+	if err := documents.Decode(&next); !errors.Is(err, io.EOF) && (err != nil || next.Content[0].Tag != "!!null") {
+		return p, errors.New("it has more than one document: give each pipeline a file of its own")
+	}
+
+	d := decoder{room: 2 * MaxBytes}
+	err = d.decode(document.Content[0], reflect.ValueOf(&p).Elem(), "")
+	return p, err
+}
+
+// decoder fills structs by the names that their fields have in JSON. Unlike the library's, it keeps numbers as they were written,
+// and its errors have no values.
+type decoder struct {
+	room int // bytes that may still be decoded
+}
+
+func errorAt(n *yaml.Node, format string, args ...any) error {
+	return fmt.Errorf("line %d: %s", n.Line, fmt.Sprintf(format, args...))
+}
+
+// decode sets v to a node. path is the keys that lead to it.
+func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) error {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	if d.room -= 1 + len(n.Value); d.room < 0 {
+		return errTooLarge
+	}
+
+	switch kind := v.Kind(); {
+	case n.Tag == "!!null" && (kind != reflect.String || !strings.HasPrefix(path, "tables.mask.")): // there it names a mask
+		return nil
+	case kind == reflect.Struct || kind == reflect.Map:
+		return d.decodeMapping(n, v, path)
+	case kind == reflect.Slice:
+		return d.decodeList(n, v, path)
+	case n.Kind != yaml.ScalarNode:
+		return errorAt(n, "%s must be a single value; one that begins with { or [ needs quotes", path)
+	case kind == reflect.String:
+		v.SetString(n.Value)
+		return nil
+	}
+
+	number, err := strconv.ParseInt(n.Value, 10, 32)
+	if err != nil {
+		return errorAt(n, "%s must be a whole number", path)
+	}
+	v.SetInt(number)
+	return nil
+}
+
+func (d *decoder) decodeList(n *yaml.Node, v reflect.Value, path string) error {
+	items := n.Content
+	switch isOfTexts := v.Type().Elem().Kind() == reflect.String; {
+	case n.Tag == "!!bool" && strings.HasSuffix(path, ".adopt"):
+		if strings.EqualFold(n.Value, "true") {
+			v.Set(reflect.ValueOf([]string{"*"}))
+		}
+		return nil
+	case n.Kind == yaml.ScalarNode && isOfTexts:
+		items = []*yaml.Node{n}
+	case n.Kind != yaml.SequenceNode:
+		return errorAt(n, "%s must be a list", path)
+	case len(items) == 0 && (path == "tables" || strings.HasSuffix(path, ".tables")):
+		return errorAt(n, "%s is an empty list: name some tables, or leave the key out to take all", path)
+	}
+
+	v.Set(reflect.MakeSlice(v.Type(), len(items), len(items)))
+	for i, item := range items {
+		if err := d.decode(item, v.Index(i), path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *decoder) decodeMapping(n *yaml.Node, v reflect.Value, path string) error {
+	where := path
+	if path == "" {
+		where = "the pipeline"
+	}
+
+	var known []string
+	if v.Kind() == reflect.Map {
+		v.Set(reflect.MakeMap(v.Type()))
+	} else {
+		for i := range v.NumField() {
+			name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
+			known = append(known, name)
+		}
+	}
+	if n.Kind != yaml.MappingNode && known != nil {
+		return errorAt(n, "%s must be a mapping with the keys %s", where, strings.Join(known, ", "))
+	}
+	if n.Kind != yaml.MappingNode {
+		return errorAt(n, "%s must be a mapping of names to values", where)
+	}
+
+	seen := map[string]bool{}
+	for pair := range slices.Chunk(n.Content, 2) {
+		key, name := pair[0], pair[0].Value
+		switch {
+		case strings.Contains(name, "://"):
+			return errorAt(key, "a key in %s looks like a URL: write url: before it, with a blank after the colon", where)
+		case seen[name]:
+			return errorAt(key, "%s has the key %.60q twice", where, name)
+		case known != nil && !slices.Contains(known, name):
+			nearest, _ := connectapi.Nearest(name, known)
+			return errorAt(key, "%s has the unknown key %.60q; did you mean %s? Its keys are %s",
+				where, name, nearest, strings.Join(known, ", "))
+		}
+		seen[name] = true
+		d.room -= len(name)
+
+		var value reflect.Value
+		if known == nil {
+			value = reflect.New(v.Type().Elem()).Elem()
+		} else {
+			value = v.Field(slices.Index(known, name))
+		}
+		if err := d.decode(pair[1], value, strings.TrimPrefix(path+"."+name, ".")); err != nil {
+			return err
+		}
+		if known == nil {
+			v.SetMapIndex(reflect.ValueOf(name), value)
+		}
+	}
+	return nil
+}

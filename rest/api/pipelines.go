@@ -1,0 +1,193 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+)
+
+// Pipeline is a pipeline file. It is the body of PUT /pipelines/{name}.
+type Pipeline struct {
+	Name          string                    `json:"name"`
+	Source        PipelineSource            `json:"source"`
+	Tables        []TableRule               `json:"tables,omitempty"` // none: all tables as they are
+	Targets       map[string]PipelineTarget `json:"targets"`
+	SchemaChanges string                    `json:"schema_changes,omitempty"` // evolve, keep_columns or pause
+	Topics        string                    `json:"topics,omitempty"`         // debezium: standard events are written too
+}
+
+// PipelineSource is the database that a pipeline reads.
+type PipelineSource struct {
+	URL             string            `json:"url"`
+	ReplicaIdentity string            `json:"replica_identity,omitempty"`
+	Config          map[string]string `json:"config,omitempty"` // settings of the connector
+}
+
+// TableRule says which tables a pipeline takes, and how. The first rule that matches a table counts.
+type TableRule struct {
+	Match   string            `json:"match"`
+	To      string            `json:"to,omitempty"`
+	Where   string            `json:"where,omitempty"`
+	Exclude []string          `json:"exclude,omitempty"`
+	Mask    map[string]string `json:"mask,omitempty"`
+	Add     map[string]string `json:"add,omitempty"`
+	Key     []string          `json:"key,omitempty"`
+}
+
+// PipelineTarget is a system in which a pipeline keeps replicas.
+type PipelineTarget struct {
+	URL    string            `json:"url"`
+	Mode   string            `json:"mode,omitempty"`   // mirror, soft_delete or history
+	Tables []string          `json:"tables,omitempty"` // patterns; none: all
+	Adopt  []string          `json:"adopt,omitempty"`  // patterns of the existing tables that it may replace
+	Tasks  int               `json:"tasks,omitempty"`
+	Config map[string]string `json:"config,omitempty"` // settings of the connector
+}
+
+// PipelineResult is the answer to a call that changes a pipeline.
+type PipelineResult struct {
+	Name     string   `json:"name"`
+	Result   string   `json:"result"` // such as created, updated or unchanged
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// The states of a table in a target. A pipeline has one of them too, or PipelineDeleting.
+const (
+	TableLoading   = "loading"
+	TableStreaming = "streaming"
+	TableResyncing = "resyncing"
+	TablePaused    = "paused"
+	TableFailed    = "failed"
+	TableDropped   = "dropped"
+
+	PipelineDeleting = "deleting"
+)
+
+// PipelineStatus is the answer to GET /pipelines/{name}/status. In the answer to GET /pipelines it has no Tables.
+type PipelineStatus struct {
+	Name     string `json:"name"`
+	State    string `json:"state"`            // the worst of its connectors and tables
+	IsPaused bool   `json:"paused,omitempty"` // by a user
+
+	Source  PipelineConnector   `json:"source"`
+	Targets []PipelineConnector `json:"targets"` // sorted by name
+
+	Counts    map[string]int `json:"counts"` // of the tables of all targets, by state
+	LagMillis int64          `json:"lag_ms"` // the highest of a table
+
+	Tables    []PipelineTable    `json:"tables,omitempty"` // sorted by name
+	Resources []PipelineResource `json:"resources,omitempty"`
+}
+
+// PipelineConnector is the status of the source or of a target.
+type PipelineConnector struct {
+	Name      string `json:"name"` // of the target, or "source"
+	Connector string `json:"connector"`
+	URL       string `json:"url"` // without secrets
+	State     State  `json:"state"`
+
+	HasListed     bool   `json:"listed"`                // it has reported its tables, with its present configuration
+	Problem       string `json:"problem,omitempty"`     // why it has failed, or what it waits for
+	IsUnreachable bool   `json:"unreachable,omitempty"` // it waits for its server
+
+	Conditions []ConditionGroup `json:"conditions,omitempty"`
+}
+
+// PipelineTable is the status of a table.
+type PipelineTable struct {
+	Name    string                `json:"name"`
+	Topic   string                `json:"topic"`
+	Source  *TableState           `json:"source,omitempty"` // nil: the source does not list it
+	Targets map[string]TableState `json:"targets"`          // those that keep it
+}
+
+// TableState is the status of a table in the source or in one target.
+type TableState struct {
+	State string `json:"state"`
+	Cause string `json:"cause,omitempty"`
+	Table string `json:"table,omitempty"` // its name there; empty: it was not reported yet
+
+	Rows         int64 `json:"rows"` // of the present or the last load
+	ExpectedRows int64 `json:"expected_rows,omitempty"`
+	LagMillis    int64 `json:"lag_ms"`
+
+	Barrier       int64 `json:"barrier,omitempty"`
+	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change
+}
+
+// PipelineResource is something that a pipeline keeps in its source until it is deleted, such as a replication slot.
+type PipelineResource struct {
+	Kind string `json:"kind"`
+	Name string `json:"name"`
+}
+
+// PipelineRequest is the body of the calls that resume a pipeline or resync it. It may be left out.
+type PipelineRequest struct {
+	Tables  []string `json:"tables,omitempty"`  // names or patterns; none: all
+	Targets []string `json:"targets,omitempty"` // none: all
+
+	// AcceptsReplacedSource resumes a source that looks restored or replaced. All tables are then loaded again.
+	AcceptsReplacedSource bool `json:"accept_replaced_source,omitempty"`
+}
+
+// BarrierInfo is the answer to POST /pipelines/{name}/barrier. A table that is streaming with this barrier or a later one has
+// all that was committed in the source before the call.
+type BarrierInfo struct {
+	Barrier int64 `json:"barrier"`
+}
+
+func pipelinePath(name string) string { return "/pipelines/" + url.PathEscape(name) }
+
+// Pipelines returns the statuses of all pipelines, without their tables.
+func (c *Client) Pipelines(ctx context.Context) (statuses []PipelineStatus, err error) {
+	err = c.do(ctx, http.MethodGet, "/pipelines", nil, &statuses)
+	return statuses, err
+}
+
+// Pipeline returns the file of a pipeline, with masks in place of its secrets.
+func (c *Client) Pipeline(ctx context.Context, name string) (p Pipeline, err error) {
+	err = c.do(ctx, http.MethodGet, pipelinePath(name), nil, &p)
+	return p, err
+}
+
+// ApplyPipeline creates or changes a pipeline.
+func (c *Client) ApplyPipeline(ctx context.Context, p Pipeline) (result PipelineResult, err error) {
+	err = c.do(ctx, http.MethodPut, pipelinePath(p.Name), p, &result)
+	return result, err
+}
+
+// PipelineStatus returns the status of a pipeline.
+func (c *Client) PipelineStatus(ctx context.Context, name string) (status PipelineStatus, err error) {
+	err = c.do(ctx, http.MethodGet, pipelinePath(name)+"/status", nil, &status)
+	return status, err
+}
+
+// PausePipeline pauses the connectors of a pipeline.
+func (c *Client) PausePipeline(ctx context.Context, name string) (result PipelineResult, err error) {
+	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/pause", nil, &result)
+	return result, err
+}
+
+// ResumePipeline resumes a pipeline and its paused tables.
+func (c *Client) ResumePipeline(ctx context.Context, name string, request PipelineRequest) (result PipelineResult, err error) {
+	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/resume", request, &result)
+	return result, err
+}
+
+// ResyncPipeline has tables loaded again. It does not wait for that.
+func (c *Client) ResyncPipeline(ctx context.Context, name string, request PipelineRequest) (result PipelineResult, err error) {
+	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/resync", request, &result)
+	return result, err
+}
+
+// SendBarrier sends a barrier through all tables of a pipeline.
+func (c *Client) SendBarrier(ctx context.Context, name string) (info BarrierInfo, err error) {
+	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/barrier", nil, &info)
+	return info, err
+}
+
+// DeletePipeline deletes a pipeline with its connectors, offsets and topics. The tables of its targets stay.
+func (c *Client) DeletePipeline(ctx context.Context, name string) (result PipelineResult, err error) {
+	err = c.do(ctx, http.MethodDelete, pipelinePath(name), nil, &result)
+	return result, err
+}

@@ -1,0 +1,182 @@
+package rest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/access"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// pipelineWorker is a [Worker] that runs pipelines. It checks the caller's ACLs on each of their connectors.
+type pipelineWorker interface {
+	Pipelines(ctx context.Context) []api.PipelineStatus
+	Pipeline(ctx context.Context, name string) (api.Pipeline, error)
+	PipelineStatus(ctx context.Context, name string) (api.PipelineStatus, error)
+
+	CreatePipeline(ctx context.Context, file api.Pipeline) (api.PipelineResult, error)
+	ApplyPipeline(ctx context.Context, file api.Pipeline) (api.PipelineResult, error)
+	PausePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
+	ResumePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
+	ResyncPipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
+	DeletePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
+	SendBarrier(ctx context.Context, name string) (api.BarrierInfo, error)
+}
+
+type pipelineHandler func(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error)
+
+// routePipelines adds the calls for pipelines. The leader answers all of them, since only it knows how their loads get on.
+func (s *Server) routePipelines(engine *gin.Engine) {
+	leader := func(repeats repetition, handle pipelineHandler) gin.HandlerFunc {
+		return respond(s.forward(s.toLeader, repeats, func(c *gin.Context) (response, error) {
+			worker, runsPipelines := s.worker.(pipelineWorker)
+			if !runsPipelines {
+				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
+			}
+			ctx, cancel := requestContext(c)
+			defer cancel()
+			return handle(ctx, worker, c)
+		}))
+	}
+
+	root := engine.Group("/pipelines", s.requireReady)
+	root.GET("", leader(repeatable, listPipelines))
+	root.POST("", leader(onlyOnce, applyPipeline))
+	root.GET("/:name", leader(repeatable, getOfPipeline(pipelineWorker.Pipeline)))
+	root.PUT("/:name", leader(repeatable, applyPipeline))
+	root.DELETE("/:name", leader(onlyOnce, changePipeline(pipelineWorker.DeletePipeline)))
+	root.GET("/:name/status", leader(repeatable, getOfPipeline(pipelineWorker.PipelineStatus)))
+	root.POST("/:name/pause", leader(repeatable, changePipeline(pipelineWorker.PausePipeline)))
+	root.POST("/:name/resume", leader(onlyOnce, changePipeline(pipelineWorker.ResumePipeline)))
+	root.POST("/:name/resync", leader(onlyOnce, changePipeline(pipelineWorker.ResyncPipeline)))
+	root.POST("/:name/barrier", leader(repeatable, getOfPipeline(pipelineWorker.SendBarrier)))
+}
+
+func listPipelines(ctx context.Context, worker pipelineWorker, _ *gin.Context) (response, error) {
+	return success(worker.Pipelines(ctx)), nil
+}
+
+func getOfPipeline[T any](get func(pipelineWorker, context.Context, string) (T, error)) pipelineHandler {
+	return func(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
+		result, err := get(worker, ctx, pathParam(c, "name"))
+		return success(result), err
+	}
+}
+
+func changePipeline(
+	do func(pipelineWorker, context.Context, string, api.PipelineRequest) (api.PipelineResult, error),
+) pipelineHandler {
+	return func(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
+		var request api.PipelineRequest
+		if c.Request.ContentLength != 0 {
+			if err := decodeBody(c, &request); err != nil {
+				return response{}, err
+			}
+		}
+		result, err := do(worker, ctx, pathParam(c, "name"), request)
+		return success(result), err
+	}
+}
+
+// applyPipeline answers PUT, and POST, which only creates.
+func applyPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
+	body, err := readBody(c)
+	if err != nil {
+		return response{}, err
+	}
+	file, err := parsePipeline(c, body)
+	if err != nil {
+		return response{}, err
+	}
+
+	apply := worker.ApplyPipeline
+	if c.Request.Method == http.MethodPost {
+		apply = worker.CreatePipeline
+	}
+	result, err := apply(ctx, file)
+	if result.Result == "created" {
+		return response{status: http.StatusCreated, body: result}, err
+	}
+	return success(result), err
+}
+
+// parsePipeline returns the file in the body of a call. Without a name, it has that in the path.
+func parsePipeline(c *gin.Context, body []byte) (api.Pipeline, error) {
+	if !json.Valid(bytes.TrimPrefix(body, byteOrderMark)) {
+		return api.Pipeline{}, api.Errorf(http.StatusBadRequest, "the body must be a pipeline as JSON; penstock pipeline apply takes YAML too")
+	}
+	file, err := pipelinefile.Parse(body)
+	if err != nil {
+		return file, api.Errorf(http.StatusBadRequest, "%v", err)
+	}
+
+	inPath := pathParam(c, "name")
+	if file.Name = cmp.Or(file.Name, inPath); inPath != "" && file.Name != inPath {
+		return file, api.Errorf(http.StatusBadRequest, "the name in the body differs from that in the path")
+	}
+	if err := pipelinefile.Check(file); err != nil {
+		return file, api.Errorf(http.StatusBadRequest, "%v", err)
+	}
+	return file, nil
+}
+
+// onPipeline needs an operation on the source of the pipeline in the path. The worker checks its other connectors.
+func onPipeline(op access.Operation) check {
+	return func(g *guardedCall) error {
+		name := pathParam(g.c, "name")
+		source := pipelinefile.ConnectorName(name, pipelinefile.SourceName)
+		g.resource = "pipeline:" + name
+
+		err := g.require(op, access.Connector, source)
+		if err != nil && !maySee(g.session, source) {
+			return api.Errorf(http.StatusNotFound, "Pipeline %.100s not found", name)
+		}
+		return err
+	}
+}
+
+// mayApplyPipeline needs the right to create or to configure the source. The worker checks which, and the other connectors.
+func mayApplyPipeline(g *guardedCall) error {
+	file, err := parsePipeline(g.c, g.body)
+	if err != nil {
+		return err
+	}
+	source := pipelinefile.ConnectorName(file.Name, pipelinefile.SourceName)
+	if !g.session.IsAllowed(access.AlterConfigs, access.Connector, source) {
+		if err := g.require(access.Create, access.Connector, source); err != nil {
+			return err
+		}
+	}
+
+	g.resource, g.isAboutConfigs, g.after = "pipeline:"+file.Name, true, auditedPipeline(file)
+	if worker, runsPipelines := g.server.worker.(pipelineWorker); runsPipelines && g.server.worker.Ready() {
+		if before, err := worker.Pipeline(g.c.Request.Context(), file.Name); err == nil {
+			g.before = auditedPipeline(before)
+		}
+	}
+	return nil
+}
+
+// auditedPipeline returns a pipeline for the audit log. It hides the values of all settings, since only the plugins know which
+// are secret.
+func auditedPipeline(file api.Pipeline) api.Pipeline {
+	file = pipelinefile.Masked(file, nil) // a copy
+	configs := []map[string]string{file.Source.Config}
+	for _, target := range file.Targets {
+		configs = append(configs, target.Config)
+	}
+
+	for _, config := range configs {
+		for key := range config {
+			config[key] = connectapi.Hidden
+		}
+	}
+	return file
+}

@@ -1,0 +1,174 @@
+package herder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+const (
+	maintenanceInterval = time.Second
+	pacingTimeout       = 20 * time.Second
+)
+
+// maintain reconciles a pipeline, restarts what has failed, and bounds its topics, until ctx ends. Connectors that a user has
+// written are left as they are.
+func (s *flowSet) maintain(ctx context.Context, f *flow) {
+	restarts := map[string]*restartSchedule{}
+	backoff := wait.Backoff{First: maintenanceInterval, Max: 30 * time.Second}
+
+	for pause := maintenanceInterval; wait.Sleep(ctx, pause); {
+		s.mu.Lock()
+		m := f.members
+		s.mu.Unlock()
+		p, exists := s.configs.Pipeline(m.pipeline)
+		if !exists {
+			continue
+		}
+
+		var err error
+		began := time.Now()
+		if !p.IsDeleting && !p.IsPaused {
+			err = errors.Join(s.restartFailed(ctx, p, restarts), s.pace(ctx, f, m))
+		}
+		pause = max(maintenanceInterval, min(10*time.Since(began), 10*time.Second))
+
+		if err = errors.Join(err, s.reconcile(ctx, m.pipeline)); err == nil {
+			backoff.Reset()
+		} else if pause = backoff.Next(); ctx.Err() == nil {
+			s.log.Warn("looking after a pipeline failed, trying again", "pipeline", m.pipeline, "error", err, "in", pause)
+		}
+	}
+}
+
+// restartSchedule is when a connector that the runtime has given up is restarted.
+type restartSchedule struct {
+	backoff wait.Backoff
+	last    time.Time
+	due     time.Time // zero: it has not failed
+}
+
+// restartFailed restarts the connectors and tasks that the runtime does not restart by itself. Nobody watches those of a pipeline.
+func (s *flowSet) restartFailed(ctx context.Context, p topics.Pipeline, schedules map[string]*restartSchedule) error {
+	const maxDelay = 5 * time.Minute
+	maps.DeleteFunc(schedules, func(name string, r *restartSchedule) bool {
+		return p.Connectors[name] == nil || r.due.IsZero() && time.Since(r.last) > 2*maxDelay
+	})
+
+	for name := range p.Connectors {
+		if schedules[name] == nil {
+			schedules[name] = &restartSchedule{backoff: wait.Backoff{First: time.Second, Max: maxDelay}}
+		}
+
+		switch r := schedules[name]; {
+		case !s.isGivenUp(name):
+			r.due = time.Time{}
+		case r.due.IsZero():
+			r.due = time.Now().Add(r.backoff.Next())
+		case time.Now().After(r.due):
+			const includeTasks, onlyFailed = true, true
+			if _, err := s.controller.RequestRestart(ctx, name, includeTasks, onlyFailed); err != nil {
+				return err
+			}
+			r.last, r.due = time.Now(), time.Time{}
+		}
+	}
+	return nil
+}
+
+func (s *flowSet) isGivenUp(name string) bool {
+	isGivenUp := func(status topics.Status) bool {
+		return status.State == string(runtime.Failed) && status.NextRestart == 0
+	}
+	status, _ := s.statuses.Connector(name)
+	return isGivenUp(status) || slices.ContainsFunc(s.statuses.Tasks(name), func(t topics.TaskStatus) bool { return isGivenUp(t.Status) })
+}
+
+// pace deletes the records that all targets have from the bundled broker, and decides whether the source has to wait. On a Kafka
+// cluster, retention bounds the topics.
+func (s *flowSet) pace(ctx context.Context, f *flow, m members) error {
+	if !s.hasBundledBroker {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, pacingTimeout)
+	defer cancel()
+
+	flow := s.observe(m)
+	backlogs, err := s.measureBacklogs(ctx, flow)
+	if err != nil {
+		return fmt.Errorf("measuring what its targets have left to read: %w", err)
+	}
+
+	s.mu.Lock()
+	pacing, deleteBefore := pipeline.Pace(f.pacing, flow, backlogs, time.Now())
+	f.pacing = pacing
+	s.mu.Unlock()
+	if len(deleteBefore) == 0 {
+		return nil
+	}
+
+	var offsets kadm.Offsets
+	for topic, offset := range deleteBefore {
+		offsets.AddOffset(topic, 0, offset, -1)
+	}
+	results, err := s.admin.DeleteRecords(ctx, offsets)
+	if err = errors.Join(err, results.Error()); err != nil {
+		return fmt.Errorf("deleting the records that its targets have: %w", err)
+	}
+	return nil
+}
+
+func (s *flowSet) measureBacklogs(ctx context.Context, flow pipeline.Flow) (pipeline.Backlogs, error) {
+	b := pipeline.Backlogs{Topics: map[string]pipeline.Topic{}, Committed: map[pipeline.Key]int64{}}
+	names := slices.Collect(maps.Keys(flow.Source.Tables))
+	if len(names) == 0 {
+		return b, nil
+	}
+
+	for _, target := range flow.Targets {
+		committed, err := s.admin.FetchOffsets(ctx, groupOf(target.Connector))
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return b, err
+		}
+		committed.Each(func(o kadm.OffsetResponse) {
+			if o.Err == nil && o.Partition == 0 {
+				b.Committed[pipeline.Key{Target: target.Name, Topic: o.Topic}] = max(o.At, 0)
+			}
+		})
+	}
+
+	var partitions kadm.TopicsSet
+	for _, name := range names {
+		partitions.Add(name, 0)
+	}
+	starts, startsErr := s.admin.ListStartOffsets(ctx, names...)
+	ends, endsErr := s.admin.ListEndOffsets(ctx, names...)
+	folders, foldersErr := s.admin.DescribeAllLogDirs(ctx, partitions)
+	if err := errors.Join(startsErr, endsErr, foldersErr); err != nil {
+		return b, err
+	}
+
+	sizes := map[string]int64{}
+	folders.Each(func(folder kadm.DescribedLogDir) {
+		folder.Topics.Each(func(p kadm.DescribedLogDirPartition) { sizes[p.Topic] += p.Size })
+	})
+	for _, name := range names {
+		start, hasStart := starts.Lookup(name, 0)
+		end, hasEnd := ends.Lookup(name, 0)
+		if hasStart && hasEnd && start.Err == nil && end.Err == nil { // a table that has sent nothing has no topic
+			b.Topics[name] = pipeline.Topic{Start: start.Offset, End: end.Offset, Bytes: sizes[name]}
+		}
+	}
+	return b, nil
+}

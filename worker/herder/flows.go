@@ -1,0 +1,339 @@
+package herder
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/sink"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// flowSet runs a controller for each source of table streams while this worker leads. A flow is such a source with its sinks:
+// those of a pipeline, or connectors that a user has written. Package pipeline makes the decisions.
+type flowSet struct {
+	admin            *kadm.Client
+	hasBundledBroker bool
+	configs          *topics.Config
+	runtime          *runtime.Runtime
+	statuses         *topics.Statuses
+	workerID         string
+	started          time.Time
+
+	log        *slog.Logger
+	membership *membership
+	catalog    *catalog
+	controller *controller
+	reconcile  func(ctx context.Context, pipeline string) error
+
+	wake wait.Signal // the flows may have changed
+
+	mu    sync.Mutex
+	flows map[string]*flow // by source
+}
+
+// members are the connectors of a flow.
+type members struct {
+	pipeline string // "" if a user has written them
+	source   string
+	sinks    []string
+}
+
+// flow is what the leader remembers of one.
+type flow struct {
+	stepping wait.Mutex // held from reading the state until its signals are sent
+
+	// These are protected by flowSet.mu.
+	members members
+	state   pipeline.State
+	pacing  pipeline.Pacing
+	stop    context.CancelFunc // nil: its controller does not run yet
+}
+
+const (
+	controlInterval = 250 * time.Millisecond // at least so often, since delays end without an event
+	signalTimeout   = 20 * time.Second
+)
+
+// run starts and stops controllers until ctx ends.
+func (s *flowSet) run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+
+	var wanted map[string]members
+	for offset := int64(-1); ; {
+		changed := s.statuses.Changed()
+		if now := s.configs.Offset(); !s.membership.leads() {
+			wanted, offset = nil, -1
+		} else if now != offset {
+			var isComplete bool
+			if wanted, isComplete = s.findFlows(); isComplete {
+				offset = now
+			}
+		}
+		s.update(ctx, wanted, &running)
+
+		select {
+		case <-changed:
+		case <-s.wake:
+		case <-time.After(2 * time.Second):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *flowSet) update(ctx context.Context, wanted map[string]members, running *sync.WaitGroup) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for source, f := range s.flows {
+		if _, isWanted := wanted[source]; !isWanted && f.stop != nil {
+			f.stop()
+			delete(s.flows, source)
+		}
+	}
+	for _, m := range wanted {
+		f := s.flowLocked(m)
+		if f.members = m; f.stop == nil {
+			flowCtx, stop := context.WithCancel(ctx)
+			f.stop = stop
+			running.Go(func() { s.control(flowCtx, f) })
+			running.Go(func() { s.maintain(flowCtx, f) })
+		}
+	}
+}
+
+func (s *flowSet) flowLocked(m members) *flow {
+	if s.flows[m.source] == nil {
+		s.flows[m.source] = &flow{members: m, stepping: wait.NewMutex()}
+	}
+	return s.flows[m.source]
+}
+
+func (s *flowSet) membersOf(p topics.Pipeline) members {
+	m := members{pipeline: p.File.Name, source: sourceOf(p.File.Name)}
+	for _, target := range pipelinefile.TargetNames(p.File) {
+		m.sinks = append(m.sinks, pipelinefile.ConnectorName(p.File.Name, target))
+	}
+	return m
+}
+
+// findFlows returns all flows by their sources. They are not complete while the plugin of a connector is unknown.
+func (s *flowSet) findFlows() (flows map[string]members, isComplete bool) {
+	flows, isComplete = map[string]members{}, true
+	for _, name := range s.configs.PipelineNames() {
+		if p, exists := s.configs.Pipeline(name); exists && p.Problem == nil {
+			flows[sourceOf(name)] = s.membersOf(p)
+		}
+	}
+
+	var written []string
+	s.configs.Each(func(name string, config map[string]string, _ int) {
+		if runtime.IsReplica(config) {
+			written = append(written, name)
+		}
+	})
+	written = slices.DeleteFunc(written, func(name string) bool { return s.configs.PipelineOf(name) != "" })
+	slices.Sort(written)
+
+	for _, name := range written {
+		source, _ := s.configs.Get(name)
+		isComplete = isComplete && s.catalog.typeOf(source.Config) != "unknown"
+		prefix := s.catalog.Capabilities(source.Config).TopicPrefix(source.Config)
+		if prefix == "" {
+			continue
+		}
+
+		// A sink makes its source load tables. So a user can't attach one to the source of somebody else.
+		anyTopic := tablestream.TopicOf(prefix, tablestream.Name{Namespace: "any", Table: "table"})
+		flows[name] = members{source: name, sinks: slices.DeleteFunc(slices.Clone(written), func(other string) bool {
+			connector, _ := s.configs.Get(other)
+			owner := runtime.OwnerOf(connector.Config).User
+			return owner != "" && owner != runtime.OwnerOf(source.Config).User || !sink.Guess(connector.Config)(anyTopic)
+		})}
+	}
+	return flows, isComplete
+}
+
+// observe returns what the connectors of a flow report now.
+func (s *flowSet) observe(m members) pipeline.Flow {
+	source, _ := s.configs.Get(m.source)
+	f := pipeline.Flow{Prefix: s.catalog.Capabilities(source.Config).TopicPrefix(source.Config), Source: s.observeSide(m.source, source)}
+
+	for _, name := range m.sinks {
+		connector, _ := s.configs.Get(name)
+		side := s.observeSide(name, connector)
+		side.Name = cmp.Or(connector.Config[pipeline.TargetKey], strings.TrimPrefix(name, m.pipeline+"."))
+		side.Patterns = kafka.SplitList(connector.Config[pipeline.TablesKey])
+		f.Targets = append(f.Targets, side)
+	}
+	return f
+}
+
+// observeSide leaves out the tables of tasks that have ended, or that have an earlier configuration.
+func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.Side {
+	side := pipeline.Side{Connector: name}
+	noteFailure := func(status topics.Status) {
+		if status.State == string(runtime.Failed) && side.Failure == "" {
+			trace := s.catalog.shownTrace(name, textOf(status.Trace), connector)
+			side.Failure, _, _ = strings.Cut(cmp.Or(trace, "it has failed"), "\nconnector "+name+", task ")
+		}
+	}
+	status, _ := s.statuses.Connector(name)
+	noteFailure(status)
+
+	reports, fingerprint := s.statuses.TableReports(name), runtime.Fingerprint(connector.Config)
+	for _, task := range s.statuses.Tasks(name) {
+		if task.ID >= len(connector.Tasks) {
+			continue
+		}
+		noteFailure(task.Status)
+		isRunning := task.State == string(runtime.Running)
+		side.IsRunning = side.IsRunning || isRunning
+
+		report := reports[task.ID]
+		if report == nil || report.Config != fingerprint || report.WorkerID != task.WorkerID {
+			continue
+		}
+		isOfKilledProcess := report.WorkerID == s.workerID && report.At.Before(s.started)
+		if isOfKilledProcess || !isRunning && task.State != string(runtime.Paused) {
+			continue
+		}
+
+		tables, err := report.Tables()
+		if err != nil {
+			side.Failure = cmp.Or(side.Failure, err.Error())
+			continue
+		}
+		if side.Tables == nil {
+			side.Tables = make(map[string]connectapi.TableStatus, len(tables))
+		}
+		for _, table := range tables {
+			if other, isShared := side.Tables[table.Topic]; !isShared || table.Barrier > other.Barrier { // it has just moved
+				side.Tables[table.Topic] = table
+			}
+		}
+	}
+	return side
+}
+
+func (s *flowSet) stateOf(source string) pipeline.State {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if f := s.flows[source]; f != nil {
+		return f.state
+	}
+	return pipeline.State{}
+}
+
+func (s *flowSet) isThrottled(source string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.flows[source] != nil && s.flows[source].pacing.IsThrottled
+}
+
+// control sends barriers and loads until ctx ends.
+func (s *flowSet) control(ctx context.Context, f *flow) {
+	backoff := wait.Backoff{First: time.Second, Max: 30 * time.Second}
+	for {
+		changed, began := s.statuses.Changed(), time.Now()
+		_, err := s.step(ctx, f, pipeline.Step)
+
+		took := time.Since(began)
+		pause := max(5*time.Millisecond, min(4*took, time.Second)) // with many tables, it must not keep a CPU busy
+		if err == nil {
+			backoff.Reset()
+		} else if pause = backoff.Next(); ctx.Err() == nil {
+			s.log.Warn("sending a signal to the source of a table stream failed, trying again", "error", err, "in", pause)
+		}
+		if !wait.Sleep(ctx, pause) {
+			return
+		}
+
+		select {
+		case <-changed:
+		case <-time.After(controlInterval + min(20*took, time.Second)):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+type decision func(pipeline.State, pipeline.Flow, time.Time) (pipeline.State, []tablestream.Signal)
+
+// step carries out a decision about a flow.
+func (s *flowSet) step(ctx context.Context, f *flow, decide decision) (pipeline.State, error) {
+	if err := f.stepping.Lock(ctx); err != nil {
+		return pipeline.State{}, err
+	}
+	defer f.stepping.Unlock()
+
+	s.mu.Lock()
+	m, before := f.members, f.state
+	s.mu.Unlock()
+	if p, _ := s.configs.Pipeline(m.pipeline); p.IsDeleting { // a signal would create its topic again
+		return before, nil
+	}
+
+	after, signals := decide(before, s.observe(m), time.Now())
+	source, _ := s.configs.Get(m.source)
+	if err := s.send(ctx, source.Config, signals...); err != nil {
+		return before, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f.state = after
+	return after, nil
+}
+
+func (s *flowSet) requestBarrier(ctx context.Context, m members) (int64, error) {
+	s.mu.Lock()
+	f := s.flowLocked(m)
+	s.mu.Unlock()
+
+	state, err := s.step(ctx, f, func(state pipeline.State, flow pipeline.Flow, now time.Time) (pipeline.State, []tablestream.Signal) {
+		state, signal := pipeline.Request(state, flow, now)
+		return state, []tablestream.Signal{signal}
+	})
+	return state.Barrier, err
+}
+
+// send writes signals for a source, in their order.
+func (s *flowSet) send(ctx context.Context, source map[string]string, signals ...tablestream.Signal) error {
+	ctx, cancel := context.WithTimeout(ctx, signalTimeout)
+	defer cancel()
+
+	for _, signal := range signals {
+		value, err := json.Marshal(map[string]any{"id": uuid.NewString(), "type": tablestream.SignalType, "data": signal, "channel": "rest"})
+		if err != nil {
+			return err
+		}
+		if err := s.runtime.WriteSignal(ctx, source, value); err != nil {
+			return err
+		}
+
+		if signal.Action == tablestream.ActionLoad {
+			s.log.Info("a load of tables was asked for", "connector", source["name"], "tables", len(signal.Topics),
+				"targets", signal.Targets, "reason", signal.Reason)
+		}
+	}
+	return nil
+}

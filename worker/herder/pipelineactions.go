@@ -1,0 +1,218 @@
+package herder
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/access"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// alter calls do with a pipeline that the caller may pause and signal, while nothing else changes it.
+func (e *pipelineEditor) alter(ctx context.Context, name string, do func(topics.Pipeline) error) error {
+	unlock, err := e.lock(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	p, err := e.find(ctx, name, access.Alter)
+	if err != nil {
+		return err
+	}
+	if p.IsDeleting {
+		return errs.Errorf(errs.Invalid, "Pipeline %s is being deleted", name)
+	}
+	return do(p)
+}
+
+// PausePipeline pauses the connectors of a pipeline.
+func (e *pipelineEditor) PausePipeline(ctx context.Context, name string, _ api.PipelineRequest) (api.PipelineResult, error) {
+	return api.PipelineResult{Name: name, Result: "paused"}, e.alter(ctx, name, func(before topics.Pipeline) error {
+		after := before
+		after.IsPaused = true
+		return e.storeAndFollow(ctx, before, after)
+	})
+}
+
+// storeAndFollow stores a pipeline, and gives its connectors their target states.
+func (e *pipelineEditor) storeAndFollow(ctx context.Context, before, after topics.Pipeline) error {
+	if err := e.store(ctx, before, after); err != nil {
+		return err
+	}
+	return e.setTargetStates(ctx, after)
+}
+
+// ResumePipeline ends the pause of a pipeline, and those of the tables that the request names. If it names none, and the
+// pipeline itself is not paused, it ends those of all tables. So nobody approves a change by only undoing a pause.
+func (e *pipelineEditor) ResumePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
+	result := api.PipelineResult{Name: name, Result: "resumed"}
+	err := e.alter(ctx, name, func(before topics.Pipeline) error {
+		after := before
+		after.IsPaused = false
+		if before.IsPaused && len(request.Tables) == 0 && !request.AcceptsReplacedSource {
+			return e.storeAndFollow(ctx, before, after)
+		}
+
+		flow := e.flows.observe(e.flows.membersOf(before))
+		if isReplaced := e.hasCondition(sourceOf(name), tablestream.CodeSourceReplaced); isReplaced || request.AcceptsReplacedSource {
+			if err := e.acceptSource(ctx, before, isReplaced, request); err != nil {
+				return err
+			}
+			return e.storeAndFollow(ctx, before, after)
+		}
+
+		tables, targets, err := selectIn(flow, request)
+		if err != nil {
+			return err
+		}
+		var paused []string
+		for _, table := range tables {
+			if table.State == connectapi.TablePaused {
+				paused = append(paused, table.Topic)
+			}
+		}
+		for topics := range slices.Chunk(paused, 1000) {
+			signal := tablestream.Signal{Action: tablestream.ActionResume, Topics: topics}
+			if err := e.flows.send(ctx, before.Connectors[sourceOf(name)], signal); err != nil {
+				return err
+			}
+		}
+
+		after.Connectors = maps.Clone(before.Connectors)
+		hasChanged := before.IsPaused
+		for _, target := range targets {
+			approvals, warnings := approvalsOf(target, tables)
+			result.Warnings = append(result.Warnings, warnings...)
+			if len(approvals) > 0 {
+				after.Connectors[target.Connector], hasChanged = withApprovals(before.Connectors[target.Connector], approvals), true
+			}
+		}
+		if hasChanged {
+			return e.storeAndFollow(ctx, before, after)
+		}
+		if len(paused) == 0 {
+			result.Result = "unchanged"
+		}
+		return nil
+	})
+	return result, err
+}
+
+func (e *pipelineEditor) hasCondition(connector, code string) bool {
+	status, _ := e.status.Status(connector)
+	return slices.ContainsFunc(status.Conditions, func(c api.ConditionGroup) bool { return c.Code == code })
+}
+
+// acceptSource lets a source go on that looks restored or replaced, if the user has said so.
+func (e *pipelineEditor) acceptSource(ctx context.Context, p topics.Pipeline, isReplaced bool, request api.PipelineRequest) error {
+	switch name := p.File.Name; {
+	case !isReplaced:
+		return errs.Errorf(errs.Invalid, "The source of pipeline %s does not look restored or replaced. "+
+			"To load all tables again, resync it", name)
+	case !request.AcceptsReplacedSource:
+		return errs.Errorf(errs.Invalid, "The source of pipeline %s looks restored or replaced, so its targets may have the last "+
+			"good copy of some rows. To replace them by what the source has now, add --accept-replaced-source "+
+			`("accept_replaced_source": true)`, name)
+	default:
+		return e.flows.send(ctx, p.Connectors[sourceOf(name)], tablestream.Signal{Action: tablestream.ActionResume})
+	}
+}
+
+// approvalsOf returns the schema changes at which a target has paused some tables, and warnings about its other pauses.
+func approvalsOf(target pipeline.Side, tables []connectapi.TableStatus) (approvals, warnings []string) {
+	for _, table := range tables {
+		switch sink := target.Tables[table.Topic]; {
+		case sink.State != connectapi.TablePaused:
+		case sink.Approval != "" && !strings.Contains(sink.Approval, "${"): // it becomes part of a configuration
+			approvals = append(approvals, sink.Approval)
+		default:
+			warnings = append(warnings, fmt.Sprintf("table %s goes on in target %s when this is fixed: %s",
+				table.Table, target.Name, sink.Cause))
+		}
+	}
+	return approvals, warnings
+}
+
+// withApprovals returns a configuration with further approvals. Of the earlier ones it keeps the last, which the sink may not
+// have carried out yet.
+func withApprovals(config map[string]string, approvals []string) map[string]string {
+	const maxEarlier = 100
+	earlier := slices.DeleteFunc(kafka.SplitList(config[pipeline.ApprovedKey]), func(a string) bool { return slices.Contains(approvals, a) })
+
+	config = maps.Clone(config)
+	config[pipeline.ApprovedKey] = strings.Join(append(earlier[max(0, len(earlier)-maxEarlier):], approvals...), ",")
+	return config
+}
+
+// selectIn returns the tables and the targets that a request names.
+func selectIn(flow pipeline.Flow, request api.PipelineRequest) ([]connectapi.TableStatus, []pipeline.Side, error) {
+	if flow.Source.Tables == nil && len(request.Tables) > 0 {
+		return nil, nil, errs.Errorf(errs.NotReady, "The source has not listed its tables: try again when it runs; see the pipeline's status")
+	}
+	tables, err := pipeline.Select(flow, request.Tables)
+	if err != nil {
+		return nil, nil, errs.Errorf(errs.Invalid, "%v", err)
+	}
+
+	for _, name := range request.Targets {
+		if !slices.ContainsFunc(flow.Targets, func(t pipeline.Side) bool { return t.Name == name }) {
+			return nil, nil, errs.Errorf(errs.Invalid, "The pipeline has no target %.100q", name)
+		}
+	}
+	return tables, slices.DeleteFunc(slices.Clone(flow.Targets), func(t pipeline.Side) bool {
+		return len(request.Targets) > 0 && !slices.Contains(request.Targets, t.Name)
+	}), nil
+}
+
+// ResyncPipeline has tables loaded again. It does not wait for that.
+func (e *pipelineEditor) ResyncPipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
+	result := api.PipelineResult{Name: name, Result: "resyncing"}
+	err := e.alter(ctx, name, func(p topics.Pipeline) error {
+		flow := e.flows.observe(e.flows.membersOf(p))
+		tables, targets, err := selectIn(flow, request)
+		if err != nil {
+			return err
+		}
+		if len(request.Tables) == 0 {
+			signal := tablestream.Signal{Action: tablestream.ActionLoad, Targets: request.Targets, Reason: pipeline.UserReason}
+			return e.flows.send(ctx, p.Connectors[sourceOf(name)], signal)
+		}
+
+		loads := map[string][]string{}
+		for _, table := range tables {
+			if table.State == connectapi.TablePaused || table.State == connectapi.TableDropped {
+				result.Warnings = append(result.Warnings, fmt.Sprintf("table %s is %s in the source, and is left out", table.Table, table.State))
+				continue
+			}
+			for _, target := range targets {
+				if flow.Keeps(target, table) {
+					loads[table.Topic] = append(loads[table.Topic], target.Name)
+				}
+			}
+		}
+		if len(loads) == 0 {
+			result.Result = "unchanged"
+		}
+		return e.flows.send(ctx, p.Connectors[sourceOf(name)], pipeline.LoadSignals(loads)...)
+	})
+	return result, err
+}
+
+// SendBarrier sends a barrier through all tables of a pipeline. The controller sends later ones until each table has one.
+func (e *pipelineEditor) SendBarrier(ctx context.Context, name string) (info api.BarrierInfo, err error) {
+	err = e.alter(ctx, name, func(p topics.Pipeline) (err error) {
+		info.Barrier, err = e.flows.requestBarrier(ctx, e.flows.membersOf(p))
+		return err
+	})
+	return info, err
+}

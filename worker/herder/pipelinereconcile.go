@@ -1,0 +1,254 @@
+package herder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/offsets"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// reconcile makes the connectors of a pipeline what its record says. That finishes what an earlier leader has begun, and undoes
+// what a worker has changed that knows no pipelines.
+func (e *pipelineEditor) reconcile(ctx context.Context, name string) error {
+	if p, _ := e.configs.Pipeline(name); e.isReconciled(p) {
+		return nil
+	}
+	unlock, err := e.lock(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	before, _ := e.configs.Pipeline(name)
+	if e.isReconciled(before) {
+		return nil
+	}
+	if before.IsDeleting {
+		warnings, err := e.finishDeletion(ctx, before)
+		e.logLeftovers(name, warnings)
+		return err
+	}
+
+	after := before
+	after.Retired = nil
+	for _, connector := range before.Retired {
+		warnings, err := e.removeConnector(ctx, connector)
+		if e.logLeftovers(name, warnings); err != nil {
+			return err
+		}
+	}
+	if len(before.Retired) > 0 || !e.hasConnectors(before) {
+		if err := e.store(ctx, before, after); err != nil {
+			return err
+		}
+	}
+	return e.setTargetStates(ctx, after)
+}
+
+func (e *pipelineEditor) logLeftovers(name string, warnings []string) {
+	for _, warning := range warnings {
+		e.log.Warn("a pipeline leaves something behind", "pipeline", name, "warning", warning)
+	}
+}
+
+func (e *pipelineEditor) isReconciled(p topics.Pipeline) bool {
+	hasWrongState := func(name string) bool { return e.wrongTargetState(p, name) != "" }
+	return !p.IsDeleting && len(p.Retired) == 0 && e.hasConnectors(p) && !slices.ContainsFunc(connectorsOf(p), hasWrongState)
+}
+
+func (e *pipelineEditor) hasConnectors(p topics.Pipeline) bool {
+	for name, config := range p.Connectors {
+		if present, _ := e.configs.Get(name); !maps.Equal(present.Config, config) {
+			return false
+		}
+	}
+	return true
+}
+
+// wrongTargetState returns the target state that a connector should have, or "" if it has it.
+func (e *pipelineEditor) wrongTargetState(p topics.Pipeline, name string) runtime.TargetState {
+	wanted := runtime.TargetStarted
+	if p.IsPaused || e.flows.isThrottled(name) {
+		wanted = runtime.TargetPaused
+	}
+	if present, _ := e.configs.Get(name); present.Target == wanted {
+		return ""
+	}
+	return wanted
+}
+
+func (e *pipelineEditor) setTargetStates(ctx context.Context, p topics.Pipeline) error {
+	ctx = context.WithValue(ctx, ownWork{}, true)
+	for _, name := range connectorsOf(p) {
+		var err error
+		switch e.wrongTargetState(p, name) {
+		case runtime.TargetPaused:
+			err = e.controller.Pause(ctx, name)
+		case runtime.TargetStarted:
+			err = e.controller.Resume(ctx, name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DeletePipeline deletes a pipeline with its connectors, their offsets, its topics and what it keeps in its source. It never
+// touches a target. If it is interrupted, the leader finishes it.
+func (e *pipelineEditor) DeletePipeline(ctx context.Context, name string, _ api.PipelineRequest) (api.PipelineResult, error) {
+	result := api.PipelineResult{Name: name, Result: "deleted"}
+	unlock, err := e.lock(ctx, name)
+	if err != nil {
+		return result, err
+	}
+	defer unlock()
+
+	before, err := e.find(ctx, name, access.Delete)
+	if err != nil {
+		return result, err
+	}
+	own, err := e.topicsOf(ctx, before)
+	if err != nil {
+		return result, err
+	}
+	if err := e.require(ctx, access.Delete, access.Topic, own...); err != nil {
+		return result, err
+	}
+
+	after := before
+	after.IsDeleting = true
+	if err := e.store(ctx, before, after); err != nil {
+		return result, err
+	}
+	result.Warnings, err = e.finishDeletion(e.membership.workerCtx, after) // it is not given up if the user goes away
+	return result, err
+}
+
+// finishDeletion removes all of a pipeline, and its record last. Each step can be repeated.
+func (e *pipelineEditor) finishDeletion(ctx context.Context, p topics.Pipeline) (warnings []string, err error) {
+	ctx = context.WithValue(ctx, ownWork{}, true)
+	connectors := slices.Concat(connectorsOf(p), p.Retired)
+	for _, name := range connectors { // all at once, which takes fewer rebalances
+		if err := e.controller.Stop(ctx, name); err != nil && errs.KindOf(err) != errs.NotFound {
+			return nil, err
+		}
+	}
+	for _, name := range connectors {
+		left, err := e.removeConnector(ctx, name)
+		if warnings = append(warnings, left...); err != nil {
+			return warnings, err
+		}
+	}
+
+	if err := e.deleteTopics(ctx, p); err != nil {
+		warnings = append(warnings, fmt.Sprintf("topics that begin with %s are left: %v", pipeline.Prefix(p.File.Name, p.ID), err))
+	}
+	err = e.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		return w.DeletePipeline(ctx, p.File.Name)
+	})
+	if err == nil {
+		e.log.Info("pipeline deleted", "pipeline", p.File.Name)
+	}
+	return warnings, err
+}
+
+// removeConnector deletes a connector with its offsets. What it can't remove from another system is a warning, since that system
+// may be gone for good.
+func (e *pipelineEditor) removeConnector(ctx context.Context, name string) (warnings []string, err error) {
+	const offsetsTimeout = 20 * time.Second
+	ctx = context.WithValue(ctx, ownWork{}, true)
+
+	stopped, exists := e.configs.Get(name)
+	if !exists {
+		return nil, nil
+	}
+	if !isStopped(stopped) {
+		if err := e.controller.Stop(ctx, name); err != nil {
+			return nil, err
+		}
+	}
+	waitCtx, cancel := context.WithTimeout(ctx, tasksEndTimeout)
+	defer cancel()
+	if _, err := e.controller.awaitTasksEnded(waitCtx, name); err != nil {
+		return nil, errs.Errorf(errs.Failed, "Not all workers have confirmed yet that the tasks of connector %s have ended. "+
+			"It is deleted when they have", name)
+	}
+
+	if e.runtime.MayNeedCleanup(ctx, stopped.Config) {
+		if err := e.deleter.cleanUp(ctx, name, stopped.Config); err != nil {
+			warnings = append(warnings, fmt.Sprintf("what connector %s has made in its source, such as a replication slot, "+
+				"may be left there: %v", name, err))
+		}
+	}
+
+	offsetsCtx, cancel := context.WithTimeout(ctx, offsetsTimeout)
+	defer cancel()
+	if err := e.deleteOffsets(offsetsCtx, name, stopped.Config); err != nil {
+		warnings = append(warnings, fmt.Sprintf("the offsets of connector %s are left: %v", name, err))
+	}
+	if ctx.Err() != nil { // the steps above were cut off
+		return nil, ctx.Err()
+	}
+	return warnings, e.deleter.deleteConnector(ctx, name)
+}
+
+// deleteOffsets deletes those that the worker keeps. The plugin of a sink is not asked, since its target must stay as it is.
+func (e *pipelineEditor) deleteOffsets(ctx context.Context, name string, config map[string]string) error {
+	if config["topics.regex"] == "" {
+		_, err := e.offsets.editStopped(ctx, runtime.OffsetsEdit{Connector: name, Config: config, Request: offsets.Request{To: offsets.Deleted}})
+		return err
+	}
+
+	if _, err := e.admin.DeleteGroup(ctx, groupOf(name)); !errors.Is(err, kerr.GroupIDNotFound) {
+		return err
+	}
+	return nil
+}
+
+func groupOf(sink string) string { return "connect-" + sink }
+
+// topicsOf returns the existing topics that only a pipeline uses.
+func (e *pipelineEditor) topicsOf(ctx context.Context, p topics.Pipeline) ([]string, error) {
+	existing, err := e.admin.ListTopics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing the topics of pipeline %s: %w", p.File.Name, err)
+	}
+
+	prefix, source := pipeline.Prefix(p.File.Name, p.ID), p.Connectors[sourceOf(p.File.Name)]
+	var declared []string
+	for _, topic := range e.catalog.Capabilities(source).OwnTopics {
+		declared = append(declared, topic.Of(source))
+	}
+	return slices.DeleteFunc(existing.Names(), func(topic string) bool {
+		isOwn := strings.HasPrefix(topic, prefix) || slices.Contains(declared, topic) && strings.Contains(topic, p.ID)
+		return !isOwn
+	}), nil
+}
+
+func (e *pipelineEditor) deleteTopics(ctx context.Context, p topics.Pipeline) error {
+	own, err := e.topicsOf(ctx, p)
+	if err != nil || len(own) == 0 {
+		return err
+	}
+	results, err := e.admin.DeleteTopics(ctx, own...)
+	for _, result := range results {
+		if err == nil && !errors.Is(result.Err, kerr.UnknownTopicOrPartition) {
+			err = result.Err
+		}
+	}
+	return err
+}

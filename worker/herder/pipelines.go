@@ -1,0 +1,333 @@
+package herder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/penstockio/penstock/access"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// pipelineEditor carries out what users ask of pipelines, on the leader. A user needs for a pipeline the ACLs that the same would
+// need for each of its connectors.
+type pipelineEditor struct {
+	admin    *kadm.Client
+	configs  *topics.Config
+	runtime  *runtime.Runtime
+	statuses *topics.Statuses
+
+	log          *slog.Logger
+	membership   *membership
+	writeGate    *writeGate
+	catalog      *catalog
+	configurator *configurator
+	controller   *controller
+	deleter      *deleter
+	offsets      *offsetEditor
+	status       *statusReader
+	flows        *flowSet
+
+	changing wait.Mutexes // by pipeline; held while its record or its connectors are changed
+}
+
+// ownWork marks the context in which the worker changes the connectors of a pipeline itself.
+type ownWork struct{}
+
+// refuseIfInPipeline returns an error if a user wants to change a connector of a pipeline, which would be undone.
+func refuseIfInPipeline(ctx context.Context, configs *topics.Config, connector string) error {
+	if name := configs.PipelineOf(connector); name != "" && ctx.Value(ownWork{}) == nil {
+		return errs.Errorf(errs.Invalid, "Connector %s belongs to pipeline %s. Change, pause or delete that instead, "+
+			"with penstock pipeline or /pipelines/%s", connector, name, name)
+	}
+	return nil
+}
+
+func sourceOf(name string) string { return pipelinefile.ConnectorName(name, pipelinefile.SourceName) }
+
+func connectorsOf(p topics.Pipeline) []string { return slices.Sorted(maps.Keys(p.Connectors)) }
+
+func pipelineNotFound(name string) error {
+	return errs.Errorf(errs.NotFound, "Pipeline %.100s not found", name)
+}
+
+// lock waits until nothing else changes a pipeline, and until this worker, which must lead, knows all that was written.
+func (e *pipelineEditor) lock(ctx context.Context, name string) (unlock func(), err error) {
+	if err := e.changing.Lock(ctx, name); err != nil {
+		return nil, err
+	}
+	if err := e.writeGate.writeAsLeader(ctx, func(context.Context, *topics.ConfigWriter) error { return nil }); err != nil {
+		e.changing.Unlock(name)
+		return nil, err
+	}
+	return func() { e.changing.Unlock(name) }, nil
+}
+
+// find returns a pipeline on all of whose connectors the caller may do an operation. One that the caller may not see does not
+// exist.
+func (e *pipelineEditor) find(ctx context.Context, name string, op access.Operation) (topics.Pipeline, error) {
+	p, exists := e.configs.Pipeline(name)
+	if !exists || !e.maySee(ctx, p) {
+		return p, pipelineNotFound(name)
+	}
+	if p.Problem != nil {
+		return p, errs.Errorf(errs.Failed, "%v", p.Problem)
+	}
+	return p, e.require(ctx, op, access.Connector, connectorsOf(p)...)
+}
+
+func (e *pipelineEditor) maySee(ctx context.Context, p topics.Pipeline) bool {
+	caller := e.catalog.limitedCaller(ctx)
+	isHidden := func(connector string) bool { return !caller.IsAllowed(access.Describe, access.Connector, connector) }
+	return caller == nil || !slices.ContainsFunc(append(connectorsOf(p), sourceOf(p.File.Name)), isHidden)
+}
+
+func (e *pipelineEditor) require(ctx context.Context, op access.Operation, t access.ResourceType, names ...string) error {
+	if caller := e.catalog.limitedCaller(ctx); caller != nil {
+		for _, name := range names {
+			if err := caller.Require(op, t, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// store writes a pipeline in the place of the one that the caller has read under its lock. Another leader may have changed
+// that since.
+func (e *pipelineEditor) store(ctx context.Context, before, after topics.Pipeline) error {
+	return e.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		if now, _ := e.configs.Pipeline(after.File.Name); !reflect.DeepEqual(now, before) {
+			return errs.Errorf(errs.Rebalancing, "pipeline %s was changed meanwhile", after.File.Name)
+		}
+		for name := range after.Connectors {
+			if _, exists := e.configs.Get(name); exists && e.configs.PipelineOf(name) == "" {
+				return errs.Errorf(errs.AlreadyExists, "Connector %s already exists, and the pipeline needs that name: "+
+					"delete it, or name the pipeline or its target otherwise", name)
+			}
+		}
+		defer e.flows.wake.Set()
+		return w.PutPipeline(ctx, after)
+	})
+}
+
+// Pipeline returns the file of a pipeline, without its secrets.
+func (e *pipelineEditor) Pipeline(ctx context.Context, name string) (api.Pipeline, error) {
+	p, err := e.find(ctx, name, access.Describe)
+	return p.File, err
+}
+
+// CreatePipeline is like ApplyPipeline, but refuses a name that is taken.
+func (e *pipelineEditor) CreatePipeline(ctx context.Context, file api.Pipeline) (api.PipelineResult, error) {
+	return e.apply(ctx, file, errs.Errorf(errs.AlreadyExists, "Pipeline %.100s already exists", file.Name))
+}
+
+// ApplyPipeline creates or changes a pipeline. It validates the connectors that are new or have changed, and stores all or nothing.
+func (e *pipelineEditor) ApplyPipeline(ctx context.Context, file api.Pipeline) (api.PipelineResult, error) {
+	return e.apply(ctx, file, nil)
+}
+
+// apply returns ifExists if the pipeline exists, unless that is nil.
+func (e *pipelineEditor) apply(ctx context.Context, file api.Pipeline, ifExists error) (api.PipelineResult, error) {
+	result := api.PipelineResult{Name: file.Name}
+	if err := pipelinefile.Check(file); err != nil {
+		return result, errs.Errorf(errs.Invalid, "%v", err)
+	}
+	unlock, err := e.lock(ctx, file.Name)
+	if err != nil {
+		return result, err
+	}
+	defer unlock()
+
+	before, exists := e.configs.Pipeline(file.Name)
+	if exists && ifExists != nil {
+		return result, ifExists
+	}
+	if err := e.checkChange(ctx, before, file); err != nil {
+		return result, err
+	}
+	after, err := e.compile(ctx, before, file)
+	if err != nil {
+		return result, err
+	}
+	if result.Warnings, err = e.validate(ctx, before, after); err != nil {
+		return result, err
+	}
+
+	switch {
+	case !exists:
+		result.Result = "created"
+	case reflect.DeepEqual(before.Connectors, after.Connectors) && pipelinefile.Equal(before.File, after.File):
+		result.Result = "unchanged"
+		return result, nil
+	default:
+		result.Result = "updated"
+	}
+
+	// A source that misses its signal topic looks for it again only after a while.
+	if !exists {
+		_, first := pipeline.Request(pipeline.State{}, pipeline.Flow{}, time.Now())
+		if err := e.flows.send(ctx, after.Connectors[sourceOf(file.Name)], first); err != nil {
+			return result, err
+		}
+	}
+	if err := e.store(ctx, before, after); err != nil {
+		return result, err
+	}
+	e.log.Info("pipeline "+result.Result, "pipeline", file.Name)
+	return result, nil
+}
+
+// checkChange returns an error unless the caller may replace a pipeline, which is the zero value if it is new, by a file.
+func (e *pipelineEditor) checkChange(ctx context.Context, before topics.Pipeline, file api.Pipeline) error {
+	problems := []error{e.require(ctx, access.AlterConfigs, access.Connector, connectorsOf(before)...)}
+	for _, name := range append(pipelinefile.TargetNames(file), pipelinefile.SourceName) {
+		if connector := pipelinefile.ConnectorName(file.Name, name); before.Connectors[connector] == nil {
+			problems = append(problems, e.require(ctx, access.Create, access.Connector, connector))
+		}
+	}
+	for name := range before.File.Targets {
+		if _, stays := file.Targets[name]; !stays {
+			problems = append(problems, e.require(ctx, access.Delete, access.Connector, pipelinefile.ConnectorName(file.Name, name)))
+		}
+	}
+	if err := errors.Join(problems...); err != nil {
+		return err
+	}
+
+	switch err := pipeline.CheckChange(before.File, file); {
+	case before.Problem != nil:
+		return errs.Errorf(errs.Failed, "%v", before.Problem)
+	case before.IsDeleting:
+		return errs.Errorf(errs.AlreadyExists, "Pipeline %s is being deleted: try again when it is gone", file.Name)
+	case err != nil:
+		return errs.Errorf(errs.Invalid, "%v", err)
+	}
+	return nil
+}
+
+// compile returns the record of a file, with the configurations in the form in which the caller may store them.
+func (e *pipelineEditor) compile(ctx context.Context, before topics.Pipeline, file api.Pipeline) (topics.Pipeline, error) {
+	in, err := e.inputFor(before, file)
+	if err != nil {
+		return before, err
+	}
+	configs, err := pipeline.Compile(in)
+	if errors.Is(err, pipeline.ErrUnknownScheme) { // right after the start, the plugins are still being described
+		scanCtx, cancel := context.WithTimeout(ctx, 30*time.Second)
+		defer cancel()
+		e.runtime.Plugins().Scan(scanCtx)
+		in.Classes = e.runtime.Plugins().All()
+		configs, err = pipeline.Compile(in)
+	}
+	if err != nil {
+		return before, errs.Errorf(errs.Invalid, "%v", err)
+	}
+
+	after := before
+	after.ID, after.Connectors = in.ID, map[string]map[string]string{}
+	after.File = pipelinefile.Masked(file, func(name string) *connectapi.ConfigDef { return e.runtime.KeysOf(configs[name]) })
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		connector := configs[name]["name"]
+		stored := before.Connectors[connector]
+		if stored != nil && name == pipelinefile.SourceName && stored["connector.class"] != configs[name]["connector.class"] {
+			return before, errs.Errorf(errs.Invalid, "source.url: a pipeline can't move to another kind of database: create a new one")
+		}
+		if after.Connectors[connector], err = e.configurator.configToStore(ctx, configs[name], stored); err != nil {
+			return before, err
+		}
+	}
+
+	after.Retired = slices.DeleteFunc(slices.Concat(before.Retired, connectorsOf(before)), func(connector string) bool {
+		return after.Connectors[connector] != nil
+	})
+	if caller := e.catalog.limitedCaller(ctx); caller != nil {
+		return after, e.configurator.checkUserLimits(caller.User, slices.Collect(maps.Values(after.Connectors))...)
+	}
+	return after, nil
+}
+
+// inputFor returns what a file is compiled with. The id, the secret and the approvals are those of the stored pipeline, if there is one.
+func (e *pipelineEditor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.Input, error) {
+	in := pipeline.Input{File: file, ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
+	if before.ID == "" {
+		in.ID, in.Secret = pipeline.NewID(), pipeline.NewSecret()
+		return in, nil
+	}
+
+	for name := range file.Targets {
+		in.Approved[name] = before.Connectors[pipelinefile.ConnectorName(file.Name, name)][pipeline.ApprovedKey]
+	}
+	source := sourceOf(file.Name)
+	sealed := map[string]string{tablestream.SecretKey: before.Connectors[source][tablestream.SecretKey]}
+	plain, err := e.catalog.secrets.Keyring.Unseal(source, sealed)
+	if err != nil {
+		return in, errs.Errorf(errs.Failed, "opening the secret of pipeline %s: %v", file.Name, err)
+	}
+	in.Secret = plain[tablestream.SecretKey]
+	return in, nil
+}
+
+// validate has the plugins check the configurations that have changed, all at once. Its error begins with the source's problems.
+func (e *pipelineEditor) validate(ctx context.Context, before, after topics.Pipeline) (warnings []string, err error) {
+	names := append([]string{pipelinefile.SourceName}, pipelinefile.TargetNames(after.File)...)
+	results, failures := make([]*runtime.Validation, len(names)), make([]error, len(names))
+
+	var validating sync.WaitGroup
+	places := make(chan struct{}, 4) // each is a process
+	for i, name := range names {
+		connector := pipelinefile.ConnectorName(after.File.Name, name)
+		config, stored := after.Connectors[connector], before.Connectors[connector]
+		if !maps.Equal(config, stored) {
+			places <- struct{}{}
+			validating.Go(func() {
+				defer func() { <-places }()
+				if results[i], failures[i] = e.configurator.examine(ctx, config, stored); failures[i] == nil {
+					failures[i] = e.configurator.checkSealed(config)
+				}
+			})
+		}
+	}
+	validating.Wait()
+	if err := errors.Join(failures...); err != nil {
+		return nil, err
+	}
+
+	var problems []string
+	for i, result := range results {
+		if result == nil {
+			continue
+		}
+		subject := "target " + names[i]
+		if i == 0 {
+			subject = "the source"
+		}
+		if found := result.Errors(); len(found) > 0 {
+			problems = append(problems, fmt.Sprintf("%s can't be used:\n%s", subject, strings.Join(found, "\n")))
+		}
+		for _, warning := range result.Warnings() {
+			warnings = append(warnings, subject+": "+warning)
+		}
+	}
+	if len(problems) > 0 {
+		return nil, errs.Errorf(errs.Invalid, "%s", strings.Join(problems, "\n"))
+	}
+	return warnings, nil
+}

@@ -1,0 +1,166 @@
+package herder
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// Pipelines returns the statuses of the pipelines that the caller may see, without their tables.
+func (e *pipelineEditor) Pipelines(ctx context.Context) []api.PipelineStatus {
+	statuses := []api.PipelineStatus{}
+	for _, name := range e.configs.PipelineNames() {
+		if p, exists := e.configs.Pipeline(name); exists && e.maySee(ctx, p) {
+			status := e.describePipeline(p)
+			status.Tables = nil
+			statuses = append(statuses, status)
+		}
+	}
+	return statuses
+}
+
+// PipelineStatus returns the status of a pipeline. Only the leader knows of loads that do not converge.
+func (e *pipelineEditor) PipelineStatus(ctx context.Context, name string) (api.PipelineStatus, error) {
+	p, err := e.find(ctx, name, access.Describe)
+	if err != nil {
+		return api.PipelineStatus{}, err
+	}
+	return e.describePipeline(p), nil
+}
+
+func (e *pipelineEditor) describePipeline(p topics.Pipeline) api.PipelineStatus {
+	status := api.PipelineStatus{Name: p.File.Name, IsPaused: p.IsPaused, Targets: []api.PipelineConnector{}}
+	flow := e.flows.observe(e.flows.membersOf(p))
+
+	status.Source = e.describeSide(flow.Source, p.File.Source.URL)
+	if p.Problem != nil {
+		status.Source.State, status.Source.Problem = api.Failed, p.Problem.Error()
+	}
+	if !p.IsPaused && e.flows.isThrottled(flow.Source.Connector) {
+		status.Source.Problem = "it waits for a target that has much left to read"
+	}
+	for _, target := range flow.Targets {
+		described := e.describeSide(target, p.File.Targets[target.Name].URL)
+		described.Conditions = append(described.Conditions, pipeline.Unmatched(flow, target)...)
+		status.Targets = append(status.Targets, described)
+	}
+
+	source := e.catalog.adviceConfig(flow.Source.Connector, p.Connectors[flow.Source.Connector])
+	for _, resource := range e.catalog.Capabilities(source).Resources {
+		if name := resource.Name.Of(source); resource.IsDeleted && name != "" {
+			status.Resources = append(status.Resources, api.PipelineResource{Kind: resource.Kind, Name: name})
+		}
+	}
+
+	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector))
+	pipeline.Summarize(&status)
+	if p.IsDeleting {
+		status.State = api.PipelineDeleting
+	}
+	return status
+}
+
+func (e *pipelineEditor) describeSide(side pipeline.Side, url string) api.PipelineConnector {
+	described := api.PipelineConnector{
+		Name:      cmp.Or(side.Name, pipelinefile.SourceName),
+		Connector: side.Connector,
+		URL:       url,
+		State:     api.Unassigned,
+		HasListed: side.Tables != nil,
+		Problem:   side.Failure,
+	}
+	info, err := e.status.Status(side.Connector)
+	if err != nil { // it has not started yet
+		return described
+	}
+
+	described.Conditions = info.Conditions
+	switch {
+	case side.Failure != "":
+		described.State = api.Failed
+	case side.IsRunning || info.Connector.State != api.Running:
+		described.State = info.Connector.State
+	}
+	for _, task := range info.Tasks {
+		stored, _ := e.statuses.Task(side.Connector, task.ID)
+		if task.WaitingFor != "" && !task.IsOutdated && stored.State == string(runtime.Running) {
+			described.Problem = cmp.Or(described.Problem, "it waits: "+strings.TrimSpace(task.WaitingFor))
+			described.IsUnreachable = described.IsUnreachable || stored.WaitsForServer
+		}
+	}
+	return described
+}
+
+var (
+	pipelineTables = prometheus.NewDesc("penstock_pipeline_tables",
+		"Tables of a pipeline in a target, by their state.", []string{"pipeline", "target", "state"}, nil)
+	pipelineLag = prometheus.NewDesc("penstock_pipeline_lag_seconds",
+		"The highest lag of a pipeline's tables in a target.", []string{"pipeline", "target"}, nil)
+	pipelineTableLag = prometheus.NewDesc("penstock_pipeline_table_lag_seconds",
+		"Lag of a table in a target. Of a pipeline with more than 1,000 tables, only the first by name are shown.",
+		[]string{"pipeline", "target", "table"}, nil)
+)
+
+const maxTablesInMetrics = 1000
+
+// pipelineCollector shows the tables of all pipelines, on the leader.
+type pipelineCollector struct {
+	membership *membership
+	pipelines  *pipelineEditor
+}
+
+// Describe implements [prometheus.Collector].
+func (pipelineCollector) Describe(descs chan<- *prometheus.Desc) {
+	descs <- pipelineTables
+	descs <- pipelineLag
+	descs <- pipelineTableLag
+}
+
+// Collect implements [prometheus.Collector].
+func (c pipelineCollector) Collect(values chan<- prometheus.Metric) {
+	if !c.membership.leads() {
+		return
+	}
+
+	for _, name := range c.pipelines.configs.PipelineNames() {
+		if p, exists := c.pipelines.configs.Pipeline(name); exists {
+			status := c.pipelines.describePipeline(p)
+			for _, target := range status.Targets {
+				collectTarget(values, status, target.Name)
+			}
+		}
+	}
+}
+
+func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, target string) {
+	counts, highestLag := map[string]int{}, 0.0
+	for i, table := range status.Tables {
+		state, isKept := table.Targets[target]
+		if !isKept {
+			continue
+		}
+
+		lag := float64(state.LagMillis) / 1000
+		counts[state.State]++
+		highestLag = max(highestLag, lag)
+		if isRepeated := i > 0 && status.Tables[i-1].Name == table.Name; i < maxTablesInMetrics && !isRepeated {
+			values <- prometheus.MustNewConstMetric(pipelineTableLag, prometheus.GaugeValue, lag, status.Name, target, table.Name)
+		}
+	}
+
+	values <- prometheus.MustNewConstMetric(pipelineLag, prometheus.GaugeValue, highestLag, status.Name, target)
+	for _, state := range []string{
+		api.TableLoading, api.TableStreaming, api.TableResyncing, api.TablePaused, api.TableFailed, api.TableDropped,
+	} {
+		values <- gauge(pipelineTables, counts[state], status.Name, target, state)
+	}
+}

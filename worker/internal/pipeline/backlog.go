@@ -1,0 +1,112 @@
+package pipeline
+
+import "time"
+
+const (
+	// MaxBacklogBytes is how much a target may have left to read before the source is paused. It is resumed at half of that.
+	MaxBacklogBytes = 2 << 30
+
+	// patience is how long a target that commits nothing may hold up the others.
+	patience = time.Minute
+)
+
+// Topic is what the broker has of a table.
+type Topic struct {
+	Start, End int64 // offsets
+	Bytes      int64
+}
+
+// Backlogs is what the broker has of a flow.
+type Backlogs struct {
+	Topics    map[string]Topic
+	Committed map[Key]int64
+}
+
+// Pacing is what the controller remembers of the backlogs of a flow. The zero value is ready to use.
+type Pacing struct {
+	IsThrottled bool // the source has to be paused
+
+	targets map[string]targetPace // never changed
+}
+
+type targetPace struct {
+	committed  int64     // the sum of its offsets
+	stuckSince time.Time // zero: it does not hold the source up
+	isDetached bool      // nothing waits for it, until it commits again
+}
+
+// Pace returns the next state, and for some topics the offset before which their records can be deleted. A target that then
+// misses records sees the gap, and asks for a load.
+func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore map[string]int64) {
+	limit := int64(MaxBacklogBytes)
+	if p.IsThrottled {
+		limit /= 2
+	}
+
+	next, isBehind, areAllBehind := Pacing{targets: map[string]targetPace{}}, map[string]bool{}, true
+	for _, target := range f.Targets {
+		pace := p.targets[target.Name]
+		bytes, committed := b.measure(f, target)
+		if committed != pace.committed {
+			pace = targetPace{committed: committed}
+		}
+
+		isBehind[target.Name] = bytes > limit
+		if !isBehind[target.Name] {
+			pace.stuckSince = time.Time{}
+		} else if pace.stuckSince.IsZero() {
+			pace.stuckSince = now
+		}
+		areAllBehind = areAllBehind && (isBehind[target.Name] || pace.isDetached)
+		next.targets[target.Name] = pace
+	}
+
+	for name, pace := range next.targets {
+		if isBehind[name] && !areAllBehind && now.Sub(pace.stuckSince) >= patience {
+			pace.isDetached = true
+			next.targets[name] = pace
+		}
+		next.IsThrottled = next.IsThrottled || isBehind[name] && !pace.isDetached
+	}
+	return next, next.deletions(f, b)
+}
+
+// measure returns about how many bytes a target has left to read, without its halted tables, and the sum of its offsets.
+func (b Backlogs) measure(f Flow, target Side) (bytes, committed int64) {
+	for name, table := range f.Source.Tables {
+		key := Key{target.Name, name}
+		committed += b.Committed[key]
+		if f.Keeps(target, table) && !isHalted(target.Tables[name]) {
+			bytes += b.unread(key)
+		}
+	}
+	return bytes, committed
+}
+
+func (b Backlogs) unread(key Key) int64 {
+	topic := b.Topics[key.Topic]
+	next := max(b.Committed[key], topic.Start)
+	if next >= topic.End {
+		return 0
+	}
+	return int64(float64(topic.Bytes) * float64(topic.End-next) / float64(topic.End-topic.Start))
+}
+
+func (p Pacing) deletions(f Flow, b Backlogs) map[string]int64 {
+	deleteBefore := map[string]int64{}
+	for name, table := range f.Source.Tables {
+		topic := b.Topics[name]
+		needed := topic.End
+		for _, target := range f.Targets {
+			key := Key{target.Name, name}
+			isGivenUp := p.targets[target.Name].isDetached || isHalted(target.Tables[name]) && b.unread(key) > MaxBacklogBytes
+			if f.Keeps(target, table) && !isGivenUp {
+				needed = min(needed, b.Committed[key])
+			}
+		}
+		if needed > topic.Start {
+			deleteBefore[name] = needed
+		}
+	}
+	return deleteBefore
+}

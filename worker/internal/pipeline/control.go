@@ -1,0 +1,216 @@
+package pipeline
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+const (
+	firstResendDelay = time.Second
+	maxResendDelay   = 30 * time.Second
+
+	firstLoadDelay = time.Second
+	maxLoadDelay   = 5 * time.Minute
+	quietTime      = 30 * time.Second // without a need, after which the next load of a table is not delayed
+
+	// MaxLoads is how many loads in a row may leave a table in need of another before it shows as failed.
+	MaxLoads = 5
+
+	maxSignalTopics = 1000
+	maxReasonBytes  = 500
+)
+
+// State is what the controller remembers of a flow. The zero value is ready to use.
+type State struct {
+	Barrier int64 // the last one that was sent
+
+	requested   int64 // a barrier for which a user waits
+	resendAt    time.Time
+	resendDelay time.Duration
+	tables      map[Key]tableState // never changed
+}
+
+// tableState is what the controller remembers of a table in a target.
+type tableState struct {
+	awaited int64 // the first barrier that was sent since the need for a load was known, or since the last load
+
+	loads     int // in a row, after none of which the table was seen without a need
+	loadDelay time.Duration
+	nextLoad  time.Time // the earliest
+	neededAt  time.Time // when it was last seen in need
+
+	hasFailed bool
+}
+
+// HasFailed reports whether the loads of a table do not converge. They go on, with backoff.
+func (s State) HasFailed(key Key) bool { return s.tables[key].hasFailed }
+
+// Request returns the signal for a barrier that a user waits for. Later steps see to it that it reaches all tables.
+func Request(s State, f Flow, now time.Time) (State, tablestream.Signal) {
+	s.resendDelay = 0
+	signal := s.sendBarrier(f, now)
+	s.requested = s.Barrier
+	return s, signal
+}
+
+// Step returns the next state, and the signals that the source has to get, in their order. If it can't be given them, the caller
+// keeps the earlier state.
+func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
+	if !f.Source.IsRunning {
+		return s, nil
+	}
+
+	p := plan{now: now, loads: map[string][]string{}, reasons: map[string]string{}, next: map[Key]tableState{}}
+	if f.Source.Tables == nil { // a source may list its tables only with a barrier
+		p.isUnanswered = true
+		maps.Copy(p.next, s.tables)
+	}
+	for topic, table := range f.Source.Tables {
+		p.isUnanswered = p.isUnanswered || table.Barrier < s.requested && !isHalted(table)
+		for _, target := range f.Targets {
+			key := Key{target.Name, topic}
+			if !f.Keeps(target, table) {
+				continue
+			}
+
+			state := s.tables[key]
+			if target.IsRunning && !isHalted(table) {
+				state = p.decide(key, state, table, target.Tables[topic], s.requested)
+			}
+			if state != (tableState{}) {
+				p.next[key] = state
+			}
+		}
+	}
+
+	signals := p.loadSignals()
+	if len(p.awaiting) > 0 {
+		s.resendDelay = 0
+	}
+	if len(p.awaiting) > 0 || p.isUnanswered && !now.Before(s.resendAt) {
+		signals = append(signals, s.sendBarrier(f, now))
+	} else if !p.isUnanswered {
+		s.resendDelay = 0
+	}
+
+	for _, key := range p.awaiting {
+		state := p.next[key]
+		state.awaited = s.Barrier
+		p.next[key] = state
+	}
+	s.tables = p.next
+	return s, signals
+}
+
+// plan is what one step finds.
+type plan struct {
+	now  time.Time
+	next map[Key]tableState
+
+	awaiting     []Key               // tables that need a new barrier
+	isUnanswered bool                // an earlier barrier has not got everywhere
+	loads        map[string][]string // targets, by topic
+	reasons      map[string]string   // by topic
+}
+
+// decide returns the next state of a table. sink is the zero value if the target has not reported it.
+func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus, requested int64) tableState {
+	switch isReported := sink.Topic != ""; {
+	case sink.State == connectapi.TablePaused:
+		return t
+
+	case isReported && (!sink.NeedsLoad || source.State == connectapi.TableDropped):
+		p.isUnanswered = p.isUnanswered || sink.Barrier < requested && !isHalted(sink)
+		if p.now.Sub(t.neededAt) >= quietTime {
+			return tableState{}
+		}
+		if sink.State == connectapi.TableFailed { // that says nothing about its last load
+			return t
+		}
+		return tableState{loadDelay: t.loadDelay, nextLoad: t.nextLoad, neededAt: t.neededAt}
+
+	case isReported:
+		t.neededAt = p.now
+	}
+
+	switch {
+	case t.awaited == 0:
+		p.awaiting = append(p.awaiting, key)
+	case sink.Barrier < t.awaited:
+		p.isUnanswered = true
+	case p.now.Before(t.nextLoad):
+		t.hasFailed = t.loads >= MaxLoads
+	default:
+		t.hasFailed = t.loads >= MaxLoads
+		t.loads++
+		t.loadDelay = min(max(2*t.loadDelay, firstLoadDelay), maxLoadDelay)
+		t.nextLoad = p.now.Add(t.loadDelay)
+
+		p.awaiting = append(p.awaiting, key)
+		p.loads[key.Topic] = append(p.loads[key.Topic], key.Target)
+		p.reasons[key.Topic] = cmp.Or(p.reasons[key.Topic], sink.Cause)
+	}
+	return t
+}
+
+// loadSignals returns one signal for all tables that the same targets need.
+func (p *plan) loadSignals() (signals []tablestream.Signal) {
+	topicsOf := map[string][]string{}
+	for _, topic := range slices.Sorted(maps.Keys(p.loads)) {
+		targets := fmt.Sprintf("%q", p.loads[topic])
+		topicsOf[targets] = append(topicsOf[targets], topic)
+	}
+
+	for _, targets := range slices.Sorted(maps.Keys(topicsOf)) {
+		for topics := range slices.Chunk(topicsOf[targets], maxSignalTopics) {
+			reason := p.reasons[topics[0]]
+			if reason == "" || slices.ContainsFunc(topics, func(topic string) bool { return p.reasons[topic] != reason }) {
+				reason = "a target needs all rows"
+			}
+			signals = append(signals, tablestream.Signal{
+				Action:  tablestream.ActionLoad,
+				Topics:  topics,
+				Targets: p.loads[topics[0]],
+				Reason:  strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], ""),
+			})
+		}
+	}
+	return signals
+}
+
+// UserReason is the reason of a load that a user asks for.
+const UserReason = "a user has asked for it"
+
+// LoadSignals returns the signals for loads that a user asks for. It has the targets by topic.
+func LoadSignals(targets map[string][]string) []tablestream.Signal {
+	p := plan{loads: targets, reasons: map[string]string{}}
+	for topic := range targets {
+		p.reasons[topic] = UserReason
+	}
+	return p.loadSignals()
+}
+
+func (s *State) sendBarrier(f Flow, now time.Time) tablestream.Signal {
+	s.Barrier = max(s.Barrier+1, now.UnixMilli())
+	for _, side := range append([]Side{f.Source}, f.Targets...) {
+		for _, table := range side.Tables {
+			if table.Barrier < maxBarrier {
+				s.Barrier = max(s.Barrier, table.Barrier+1)
+			}
+		}
+	}
+
+	s.resendDelay = min(max(2*s.resendDelay, firstResendDelay), maxResendDelay)
+	s.resendAt = now.Add(s.resendDelay)
+	return tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: s.Barrier}
+}
+
+// maxBarrier is above all that a clock can have given, and exact in any reader of JSON.
+const maxBarrier = 1 << 52

@@ -1,0 +1,17 @@
+// Package pipeline has the decisions about pipelines, as functions without effects. The herder carries them out.
+//
+//   - compile.go turns a pipeline file into the configurations of one source and of one sink for each target.
+//   - control.go decides which barriers and loads to ask of the source, from what the tasks report about their tables.
+//   - backlog.go decides which records to delete from the bundled broker, and when the source has to wait.
+//   - status.go joins the reports into what users see.
+//
+// The controller stores nothing. A new leader begins with an empty [State], and finds all that is to be done in the reports.
+//
+// # Invariants
+//
+//	I1  A target gets a load only if it still needs one after a barrier that was sent when that need was known. So a load that is
+//	    on its way is not asked for again.
+//	I2  Each load is followed by a barrier, and a barrier without an answer is followed by another. So no lost signal is final.
+//	I3  Barriers increase, also past those that an earlier leader with another clock has sent.
+//	I4  A table that is paused or failed never makes the source wait.
+package pipeline

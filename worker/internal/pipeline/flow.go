@@ -1,0 +1,65 @@
+package pipeline
+
+import (
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Flow is what a source and its sinks report at one moment.
+type Flow struct {
+	Prefix  string // of the topics
+	Source  Side
+	Targets []Side // sorted by name
+}
+
+// Side is the source or a target.
+type Side struct {
+	Name      string // of a target, by which loads are addressed
+	Connector string
+	Patterns  []string // of the tables that a target keeps; none: all
+
+	IsRunning bool                              // a task of it runs
+	Failure   string                            // why a task of it does not
+	Tables    map[string]connectapi.TableStatus // by topic; nil: no task has listed any
+}
+
+// Key names a table in a target.
+type Key struct{ Target, Topic string }
+
+// Keeps reports whether a target keeps a table that the source lists.
+func (f Flow) Keeps(target Side, table connectapi.TableStatus) bool {
+	if _, isReported := target.Tables[table.Topic]; isReported || len(target.Patterns) == 0 {
+		return true
+	}
+	name := f.NameOf(table)
+	return slices.ContainsFunc(target.Patterns, func(pattern string) bool { return tablestream.Matches(pattern, name) })
+}
+
+// NameOf returns the name that a table has in the stream. Its status has it as one text, in which either part may have dots, and
+// its topic tells where they are joined.
+func (f Flow) NameOf(table connectapi.TableStatus) tablestream.Name {
+	for i, c := range table.Table {
+		if c != '.' {
+			continue
+		}
+		name := tablestream.Name{Namespace: table.Table[:i], Table: table.Table[i+1:]}
+		if tablestream.TopicOf(f.Prefix, name) == table.Topic {
+			return name
+		}
+	}
+	if name := (tablestream.Name{Table: table.Table}); tablestream.TopicOf(f.Prefix, name) == table.Topic {
+		return name
+	}
+
+	namespace, rest, _ := strings.Cut(strings.TrimPrefix(table.Topic, f.Prefix+".table."), ".")
+	own, _, _ := strings.Cut(rest, ".")
+	return tablestream.Name{Namespace: namespace, Table: own}
+}
+
+// isHalted reports whether a table gets no records until something else happens.
+func isHalted(table connectapi.TableStatus) bool {
+	return table.State == connectapi.TablePaused || table.State == connectapi.TableFailed
+}

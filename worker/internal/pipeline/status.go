@@ -1,0 +1,160 @@
+package pipeline
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// Tables returns the state of each table in each target that keeps it, sorted by name.
+func Tables(f Flow, s State) []api.PipelineTable {
+	all := map[string]connectapi.TableStatus{}
+	for _, target := range f.Targets {
+		maps.Copy(all, target.Tables)
+	}
+	maps.Copy(all, f.Source.Tables)
+
+	tables := make([]api.PipelineTable, 0, len(all))
+	for topic, reported := range all {
+		table := api.PipelineTable{Name: f.NameOf(reported).String(), Topic: topic, Targets: map[string]api.TableState{}}
+		source, isListed := f.Source.Tables[topic]
+		if isListed {
+			table.Source = new(describe(source))
+		}
+
+		for _, target := range f.Targets {
+			if _, isReported := target.Tables[topic]; isReported || isListed && f.Keeps(target, source) {
+				table.Targets[target.Name] = describeInTarget(source, target, topic, s.HasFailed(Key{target.Name, topic}))
+			}
+		}
+		tables = append(tables, table)
+	}
+
+	slices.SortFunc(tables, func(a, b api.PipelineTable) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Topic, b.Topic))
+	})
+	return tables
+}
+
+func describe(t connectapi.TableStatus) api.TableState {
+	return api.TableState{
+		State:         string(t.State),
+		Cause:         t.Cause,
+		Table:         t.Table,
+		Rows:          t.Rows,
+		ExpectedRows:  t.ExpectedRows,
+		LagMillis:     t.Lag.Milliseconds(),
+		Barrier:       t.Barrier,
+		NeedsApproval: t.Approval != "" && t.State == connectapi.TablePaused,
+	}
+}
+
+// describeInTarget returns what a target reports of a table, unless the source or the controller knows better.
+func describeInTarget(source connectapi.TableStatus, target Side, topic string, hasFailed bool) api.TableState {
+	sink, isReported := target.Tables[topic]
+	state := describe(sink)
+	state.ExpectedRows = cmp.Or(state.ExpectedRows, source.ExpectedRows)
+
+	switch {
+	case isHalted(sink):
+	case isHalted(source):
+		state.State, state.Cause = string(source.State), source.Cause
+	case !isReported && target.Failure != "":
+		state.State, state.Cause = api.TableFailed, target.Failure
+	case !isReported && source.State == connectapi.TableDropped:
+		state.State = api.TableDropped
+	case !isReported:
+		state.State, state.Cause = api.TableLoading, "the target has not reported it yet"
+	case hasFailed && sink.NeedsLoad:
+		state.State = api.TableFailed
+		state.Cause = fmt.Sprintf("it still needs a load after %d in a row, and is tried again with backoff: %s", MaxLoads, sink.Cause)
+	case sink.NeedsLoad && sink.State == connectapi.TableStreaming:
+		state.State = api.TableResyncing
+	}
+	return state
+}
+
+// Summarize sets the state, the counts and the lag of a status from its connectors and tables.
+func Summarize(status *api.PipelineStatus) {
+	status.Counts = map[string]int{}
+	for _, table := range status.Tables {
+		for _, state := range table.Targets {
+			status.Counts[state.State]++
+			status.LagMillis = max(status.LagMillis, state.LagMillis)
+		}
+	}
+
+	isFailing := func(c api.PipelineConnector) bool { return c.State == api.Failed || c.IsUnreachable }
+	isReplaced := func(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }
+	switch counts := status.Counts; {
+	case status.IsPaused:
+		status.State = api.TablePaused
+	case counts[api.TableFailed] > 0 || isFailing(status.Source) || slices.ContainsFunc(status.Targets, isFailing):
+		status.State = api.TableFailed
+	case counts[api.TablePaused] > 0 || slices.ContainsFunc(status.Source.Conditions, isReplaced):
+		status.State = api.TablePaused
+	case counts[api.TableLoading] > 0 || !status.Source.HasListed:
+		status.State = api.TableLoading
+	case counts[api.TableResyncing] > 0:
+		status.State = api.TableResyncing
+	default:
+		status.State = api.TableStreaming
+	}
+}
+
+// CodePatternUnmatched is the code of the condition that Unmatched returns.
+const CodePatternUnmatched = "pattern-unmatched"
+
+// Unmatched returns a condition if one of a target's patterns matches no table of the source.
+func Unmatched(f Flow, target Side) []api.ConditionGroup {
+	if f.Source.Tables == nil || len(target.Patterns) == 0 {
+		return nil
+	}
+
+	unmatched := slices.Clone(target.Patterns)
+	for _, table := range f.Source.Tables {
+		name := f.NameOf(table)
+		unmatched = slices.DeleteFunc(unmatched, func(pattern string) bool { return tablestream.Matches(pattern, name) })
+	}
+	if len(unmatched) == 0 {
+		return nil
+	}
+	return []api.ConditionGroup{{
+		Code:     CodePatternUnmatched,
+		Severity: connectapi.SeverityWarning.String(),
+		Message: fmt.Sprintf("in targets.%s.tables, %.200q matches no table of the pipeline: correct or remove it",
+			target.Name, unmatched),
+	}}
+}
+
+// Select returns the tables of the source that some patterns match, or all if there are none. A pattern must match one.
+func Select(f Flow, patterns []string) (tables []connectapi.TableStatus, err error) {
+	isUsed, names := map[string]bool{}, []string{}
+	for _, topic := range slices.Sorted(maps.Keys(f.Source.Tables)) {
+		name, isSelected := f.NameOf(f.Source.Tables[topic]), len(patterns) == 0
+		for _, pattern := range patterns {
+			if tablestream.Matches(pattern, name) {
+				isUsed[pattern], isSelected = true, true
+			}
+		}
+		if names = append(names, name.Table); isSelected {
+			tables = append(tables, f.Source.Tables[topic])
+		}
+	}
+
+	for _, pattern := range patterns {
+		if !isUsed[pattern] {
+			hint := ""
+			if nearest, edits := connectapi.Nearest(pattern, names); nearest != "" && edits <= 3 {
+				hint = "; did you mean " + nearest + "?"
+			}
+			return nil, fmt.Errorf("%.100q matches no table of the pipeline%s", pattern, hint)
+		}
+	}
+	return tables, nil
+}
