@@ -90,4 +90,6 @@ type Config struct {
 	ReloadID    string `connect:"reload.id,default=,importance=low" doc:"Set by penstock connector reload: it ends the names of the new indices. Penstock's own key."`
 	ReloadForce bool   `connect:"reload.force,default=false,importance=low" doc:"Set by penstock connector reload --force. Penstock's own key."`
 	ReloadSkip  bool   `connect:"reload.skip.bad.records,default=false,importance=low" doc:"Set by penstock connector reload --skip-bad-records. Penstock's own key."`
+
+	replicaConfig
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // Version is the version of the connector.
@@ -22,7 +23,7 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 			"io.aiven.connect.elasticsearch.ElasticsearchSinkConnector",
 			"io.aiven.kafka.connect.opensearch.OpensearchSinkConnector",
 		},
-		Metrics: metrics,
+		Metrics: slices.Concat(metrics, replica.Metrics()),
 	},
 	Open:          open,
 	FinishRebuild: func(ctx context.Context, cfg Config, _ []connectapi.Position) error { return finishReload(ctx, cfg) },

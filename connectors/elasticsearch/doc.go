@@ -5,6 +5,7 @@
 //	internal/mapping   the mapping that a schema needs, and whether an index can hold it
 //	internal/notes     what the sink stores in the _meta of a mapping
 //	internal/cluster   requests, and what their responses mean
+//	internal/replicas  the target that takes the place of the task if replica.enabled is set
 //
 // # The way of a record
 //

@@ -79,6 +79,7 @@ func check(cfg Config, shape connectapi.RecordShape) (*settings, error) {
 	s.checkTargets(&p)
 	s.checkVersions(&p)
 	s.checkAcceptedLoss(&p)
+	s.checkReplicas(&p)
 
 	if inFlight := int64(s.BatchSize) * int64(s.InFlight); int64(s.Buffered) < inFlight {
 		p.add("max.buffered.records", "%d is less than batch.size x max.in.flight.requests = %d", s.Buffered, inFlight)

@@ -102,6 +102,9 @@ var (
 var tableOptions = table.Options{ReaderOptions: table.ReaderOptions{Raw: true}}
 
 func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	if cfg.IsEnabled {
+		return openReplicas(ctx, cfg, host)
+	}
 	return table.Open(ctx, host, tableOptions, func(base *table.Task) (table.Writer, error) { return newTask(ctx, cfg, base) })
 }
 

@@ -16,6 +16,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/replicas"
 )
 
 // checkTimeout limits how long one request of a validation may take.
@@ -37,6 +38,9 @@ func validate(ctx context.Context, cfg Config) ([]connectapi.Finding, error) {
 	var errs []error
 	for _, u := range set.urls {
 		findings, err := validateAt(ctx, set, u)
+		if err == nil && set.IsEnabled {
+			return findings, nil // the warnings are about records, and replicas have none
+		}
 		if err == nil {
 			return slices.Concat(findings, set.warnOfDuplicatesAndLoss(), set.warnOfMissingDeletes(),
 				set.warnOfUnknownNames(), idle), nil
@@ -145,6 +149,10 @@ type privilege struct {
 }
 
 func (s *settings) privileges() []privilege {
+	if s.IsEnabled {
+		return replicaPrivileges
+	}
+
 	write := privilege{"index", "to write documents", true}
 	if s.writeOp == cluster.OpCreate || s.generatesIDs {
 		write.name = "create_doc"
@@ -206,6 +214,10 @@ func (c serverCheck) checkPrivileges(ctx context.Context) []connectapi.Finding {
 
 // knownIndices returns the indices that the connector will use, as far as its configuration tells.
 func (s *settings) knownIndices() []string {
+	if s.IsEnabled {
+		return []string{replicas.StateIndex}
+	}
+
 	topics := s.topics()
 	if s.resourceByTopic != nil {
 		topics = slices.Collect(maps.Keys(s.resourceByTopic))

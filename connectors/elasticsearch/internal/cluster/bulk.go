@@ -45,6 +45,17 @@ func (c *Client) Bulk(ctx context.Context, timeout time.Duration, body []byte, i
 	})
 }
 
+// BulkToAlias sends a bulk request whose items name no index. They fail unless the alias exists.
+func (c *Client) BulkToAlias(ctx context.Context, alias string, body []byte, items int) (int, []byte, error) {
+	return c.Do(ctx, c.ReadTimeout, maxBulkReply(items, len(body)), esapi.BulkRequest{
+		Index:        InPath(alias)[0],
+		RequireAlias: esapi.BoolPtr(true),
+		Body:         bytes.NewReader(body),
+		FilterPath:   bulkReplyParts,
+		Header:       http.Header{"Content-Type": {"application/x-ndjson"}},
+	})
+}
+
 // Cause is the error of an answer or of an item in it.
 type Cause struct {
 	Type     string `json:"type"`

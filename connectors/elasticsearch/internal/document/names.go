@@ -21,6 +21,11 @@ var reservedNames = []string{
 // docCountName is a metadata field that a document may set, but that no mapping may have.
 const docCountName = "_doc_count"
 
+// IsReserved reports whether no mapping may have a field of a name at its top.
+func IsReserved(name string) bool {
+	return name == docCountName || slices.Contains(reservedNames, name)
+}
+
 // member is a member of an object.
 type member struct {
 	name     string

@@ -1,0 +1,167 @@
+package replicas
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+
+	"golang.org/x/sync/errgroup"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/backoff"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+)
+
+// bulk sends the operations that it gets in bounded requests. They are applied in any order.
+type bulk struct {
+	target   *Target
+	alias    string
+	ctx      context.Context // ends when a request has failed
+	requests *errgroup.Group
+	next     request
+}
+
+// request is the body of a bulk request.
+type request struct {
+	body []byte
+	ends []int // of its items
+}
+
+// copyItem appends an item of another request.
+func (r *request) copyItem(from *request, i int) {
+	start := 0
+	if i > 0 {
+		start = from.ends[i-1]
+	}
+	r.body = append(r.body, from.body[start:from.ends[i]]...)
+	r.ends = append(r.ends, len(r.body))
+}
+
+// bulk returns when the server has all operations that fill adds.
+func (t *Target) bulk(ctx context.Context, alias string, fill func(*bulk) error) error {
+	b := &bulk{target: t, alias: alias}
+	b.requests, b.ctx = errgroup.WithContext(ctx)
+	b.requests.SetLimit(t.options.InFlight)
+
+	err := fill(b)
+	if err == nil {
+		err = b.flush()
+	}
+	return cmp.Or(b.requests.Wait(), err)
+}
+
+// add adds an operation. An update has some fields of a document, and creates it if necessary.
+func (b *bulk) add(op cluster.Op, id, source []byte) error {
+	body := append(append(b.next.body, `{"`...), op.String()...)
+	body = append(jsonvalue.AppendString(append(body, `":{"_id":`...), id), "}}\n"...)
+	switch op {
+	case cluster.OpIndex:
+		body = append(append(body, source...), '\n')
+	case cluster.OpUpdate:
+		body = append(append(append(body, `{"doc_as_upsert":true,"doc":`...), source...), "}\n"...)
+	}
+	b.next = request{body, append(b.next.ends, len(body))}
+
+	if len(b.next.ends) < b.target.options.BulkItems && len(body) < b.target.options.BulkBytes {
+		return nil
+	}
+	return b.flush()
+}
+
+func (b *bulk) flush() error {
+	if err := b.ctx.Err(); err != nil || len(b.next.ends) == 0 {
+		return err
+	}
+
+	full := b.next
+	b.next = request{}
+	b.requests.Go(func() error { return b.deliver(&full) })
+	return nil
+}
+
+// deliver sends a request, and again those of its items for which the server was too busy.
+func (b *bulk) deliver(r *request) error {
+	client := b.target.client
+	var delays backoff.Backoff
+	for attempt := int32(0); ; attempt++ {
+		left, err := b.send(r)
+		switch {
+		case err != nil || len(left.ends) == 0:
+			return err
+		case attempt >= client.MaxRetries:
+			return connectapi.Retry(fmt.Errorf("writing to %s: Elasticsearch at %s is overloaded", b.alias, client.Hosts()), 0)
+		}
+
+		if err := client.Pause(b.ctx, &delays, false); err != nil {
+			return err
+		}
+		r = left
+	}
+}
+
+// send sends a request once, and returns the items for which the server was too busy.
+func (b *bulk) send(r *request) (*request, error) {
+	t, doing := b.target, "writing to "+b.alias
+	status, reply, err := t.client.BulkToAlias(b.ctx, b.alias, r.body, len(r.ends))
+	switch {
+	case err != nil:
+		return nil, t.unanswered(doing, err)
+	case status == http.StatusOK && bytes.HasPrefix(reply, []byte(`{"errors":false`)):
+		return &request{}, nil
+	case status == http.StatusOK:
+		return b.judgeItems(r, reply)
+	case status == http.StatusRequestEntityTooLarge:
+		return &request{}, b.deliverHalves(r)
+	case status == http.StatusTooManyRequests && cluster.ErrorOf(reply).Type != cluster.TypeBlocked:
+		return r, nil
+	}
+	return nil, t.refused(doing, status, cluster.ErrorOf(reply))
+}
+
+func (b *bulk) deliverHalves(r *request) error {
+	if len(r.ends) == 1 {
+		action, _, _ := bytes.Cut(r.body, []byte("\n"))
+		return table.Reject(fmt.Errorf("the request %s has %d bytes. Raise the server's http.max_content_length", action, len(r.body)))
+	}
+
+	var halves [2]request
+	for i := range r.ends {
+		halves[2*i/len(r.ends)].copyItem(r, i)
+	}
+	if err := b.deliver(&halves[0]); err != nil {
+		return err
+	}
+	return b.deliver(&halves[1])
+}
+
+// judgeItems returns the items for which the server was too busy, or the error of another.
+func (b *bulk) judgeItems(r *request, reply []byte) (*request, error) {
+	replies, err := cluster.ParseReply(reply, len(r.ends))
+	if err != nil {
+		return nil, err
+	}
+
+	left := &request{}
+	for i, item := range replies {
+		if item.Error == nil { // also a delete of a document that does not exist
+			continue
+		}
+
+		doing := fmt.Sprintf("writing document %q to %s", item.ID, b.alias)
+		switch verdict := cluster.JudgeItem(cluster.OpIndex, false, &item); {
+		case verdict == cluster.Wait:
+			left.copyItem(r, i)
+		case verdict == cluster.Refused:
+			return nil, table.Reject(b.target.describe(doing, item.Status, *item.Error))
+		case item.Status >= http.StatusInternalServerError: // a shard of this table is missing, and others may go on
+			return nil, b.target.describe(doing, item.Status, *item.Error)
+		default:
+			return nil, b.target.refused(doing, item.Status, *item.Error)
+		}
+	}
+	return left, nil
+}

@@ -1,0 +1,17 @@
+// Package replicas is the replica.Target for Elasticsearch and OpenSearch. It needs no scripts and no module of the server.
+//
+// For a table called orders a cluster has these:
+//
+//	orders                        an alias, which readers and writes use
+//	orders-replica-0123456789ab   its index. The digits are random, and the name stays when the table is renamed
+//	orders-replica-staging        a hidden alias, while a hidden index is filled that will take the place of that one
+//	penstock-replica-states       a hidden index with a document for each table, see docs/formats/replica-state.md
+//
+// # Invariants
+//
+//	I1  Documents are only written through aliases, so the server never creates an index in the place of a deleted one.
+//	I2  An index is created together with its alias, and deleted when it loses that. So none is left over after a kill.
+//	I3  The _source of a document has each value exactly, also after a partial update, for which the server parses it.
+//	I4  Mappings are not dynamic, and no value of a column can be refused by its field.
+//	I5  No name of a table contains "-replica-".
+package replicas

@@ -1,0 +1,193 @@
+package replicas
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/elastic/go-elasticsearch/v8/esapi"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+)
+
+const (
+	infix         = "-replica-" // see I5
+	suffixDigits  = 12
+	maxTableBytes = 255 - len(infix) - suffixDigits
+
+	hiddenSetting = "index.hidden"
+)
+
+var ownIndex = regexp.MustCompile(fmt.Sprintf("%s[0-9a-f]{%d}$", infix, suffixDigits))
+
+func newIndexName(table string) string {
+	var suffix [suffixDigits / 2]byte
+	_, _ = rand.Read(suffix[:]) // it never fails
+	return table + infix + hex.EncodeToString(suffix[:])
+}
+
+func stagingAlias(table string) string { return table + infix + "staging" }
+
+// aliasOf returns the alias through which the rows of a table are written.
+func aliasOf(table *replica.Table) string {
+	if table.IsStaged {
+		return stagingAlias(table.Name.Table)
+	}
+	return table.Name.Table
+}
+
+// indices are those that a name stands for, by their own names.
+type indices map[string]cluster.Index
+
+// own returns the name of the index that this package has created, or "".
+func (found indices) own() string {
+	for name := range found {
+		if ownIndex.MatchString(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+func (found indices) areForeign() bool { return len(found) > 0 && found.own() == "" }
+
+// resolve returns the indices of a name, without their mappings.
+func (t *Target) resolve(ctx context.Context, name string) (found indices, err error) {
+	err = t.call(ctx, "reading index "+name, esapi.IndicesGetRequest{
+		Index:        cluster.InPath(name),
+		FlatSettings: esapi.BoolPtr(true),
+		FilterPath:   []string{"*.aliases", "*.settings"},
+	}, &found)
+	if errors.Is(err, errNoIndex) {
+		return nil, nil
+	}
+	return found, err
+}
+
+// resolveOwn returns the index that this package has created for an alias.
+func (t *Target) resolveOwn(ctx context.Context, alias string) (string, error) {
+	found, err := t.resolve(ctx, alias)
+	if err == nil && found.own() == "" {
+		err = errNoIndex
+	}
+	return found.own(), err
+}
+
+func newSettings() map[string]any {
+	return map[string]any{"index.number_of_shards": 1, "index.auto_expand_replicas": "0-1"}
+}
+
+// inheritedSettings begin the names of the settings that an index passes on to its successor.
+var inheritedSettings = []string{
+	"index.number_of_shards", "index.number_of_replicas", "index.auto_expand_replicas", "index.refresh_interval",
+	"index.codec", "index.analysis.", "index.max_", "index.search.", "index.indexing.slowlog.",
+	"index.routing.allocation.include.", "index.routing.allocation.exclude.", "index.routing.allocation.require.",
+}
+
+// definitionOf returns an index for a table, with the settings of the one that it has now.
+func definitionOf(table *replica.Table, present indices) cluster.Index {
+	const maxFields = 10_000 // MySQL allows 4,096 columns, and some have two fields
+
+	settings := newSettings()
+	if len(present) > 0 {
+		clear(settings)
+		for name, value := range present[slices.Max(slices.Collect(maps.Keys(present)))].Settings {
+			if slices.ContainsFunc(inheritedSettings, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+				settings[name] = value
+			}
+		}
+	}
+	settings["index.mapping.total_fields.limit"] = maxFields
+	return cluster.Index{Mappings: mappingOf(table.Columns), Settings: settings}
+}
+
+func (t *Target) createIndex(ctx context.Context, index string, definition cluster.Index) error {
+	request := esapi.IndicesCreateRequest{Index: url.PathEscape(index), Body: cluster.JSONBody(definition)}
+	return t.call(ctx, "creating index "+index, request, nil)
+}
+
+// stage creates the staging index of a table, and returns the indices that the table has now.
+func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, error) {
+	name := table.Name.Table
+	if err := t.dropStaging(ctx, name); err != nil {
+		return nil, err
+	}
+	present, err := t.resolve(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+
+	definition := definitionOf(table, present)
+	definition.Settings[hiddenSetting] = true // searches with a wildcard must not find each document twice
+	definition.Aliases = map[string]map[string]any{stagingAlias(name): {"is_hidden": true}}
+	return present, t.createIndex(ctx, newIndexName(name), definition)
+}
+
+func (t *Target) dropStaging(ctx context.Context, table string) error {
+	found, err := t.resolve(ctx, stagingAlias(table))
+	if err != nil || found.own() == "" {
+		return err
+	}
+	return t.call(ctx, "deleting index "+found.own(), esapi.IndicesDeleteRequest{Index: cluster.InPath(found.own())}, nil)
+}
+
+// aliasAction is a part of a request that changes aliases at once.
+type aliasAction map[string]map[string]any
+
+func addAlias(index, alias string, properties map[string]any) aliasAction {
+	action := map[string]any{"index": index, "alias": alias}
+	maps.Copy(action, properties)
+	return aliasAction{"add": action}
+}
+
+func removeAlias(index, alias string) aliasAction {
+	return aliasAction{"remove": {"index": index, "alias": alias}}
+}
+
+func (t *Target) changeAliases(ctx context.Context, table string, actions ...aliasAction) error {
+	request := esapi.IndicesUpdateAliasesRequest{Body: cluster.JSONBody(map[string]any{"actions": actions})}
+	return t.call(ctx, "moving alias "+table, request, nil)
+}
+
+// swap gives the staging index all aliases of a table's index, and deletes that. An adopted alias only leaves its indices.
+func (t *Target) swap(ctx context.Context, table string) error {
+	staged, err := t.resolveOwn(ctx, stagingAlias(table))
+	if err != nil {
+		return err
+	}
+	if err := t.refresh(ctx, staged); err != nil {
+		return err
+	}
+	present, err := t.resolve(ctx, table)
+	if err != nil {
+		return err
+	}
+
+	aliases := map[string]map[string]any{table: nil}
+	actions := []aliasAction{removeAlias(staged, stagingAlias(table))}
+	for name, index := range present {
+		if name != table && name != present.own() {
+			actions = append(actions, removeAlias(name, table))
+			continue
+		}
+		maps.Copy(aliases, index.Aliases)
+		actions = append(actions, aliasAction{"remove_index": {"index": name}})
+	}
+	for alias, properties := range aliases {
+		actions = append(actions, addAlias(staged, alias, properties))
+	}
+	if err := t.changeAliases(ctx, table, actions...); err != nil {
+		return err
+	}
+
+	body := cluster.JSONBody(map[string]any{hiddenSetting: false})
+	return t.call(ctx, "showing index "+staged, esapi.IndicesPutSettingsRequest{Index: cluster.InPath(staged), Body: body}, nil)
+}

@@ -1,0 +1,99 @@
+package replicas
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"maps"
+	"time"
+
+	"github.com/elastic/go-elasticsearch/v8/esapi"
+
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+)
+
+const (
+	idsInPage  = 2000
+	scrollTime = 5 * time.Minute // how long the server waits for the request of the next page
+)
+
+// object is an object of JSON.
+type object = map[string]any
+
+func term(field string, value any) object { return object{"term": object{field: value}} }
+
+type hit struct {
+	ID     string                     `json:"_id"`
+	Source map[string]json.RawMessage `json:"_source"`
+}
+
+// page is the response to a search. That to a refresh has only its Shards.
+type page struct {
+	ScrollID string               `json:"_scroll_id"`
+	Shards   struct{ Failed int } `json:"_shards"`
+	Hits     struct {
+		Total struct{ Value int }
+		Hits  []hit
+	}
+}
+
+// callShards is like call, but it is an error if any shard has failed.
+func (t *Target) callShards(ctx context.Context, doing string, request esapi.Request) (p page, err error) {
+	if err = t.call(ctx, doing, request, &p); err == nil && p.Shards.Failed > 0 {
+		err = fmt.Errorf("%s: %d shards have failed. Check the health of the cluster", doing, p.Shards.Failed)
+	}
+	return p, err
+}
+
+func (t *Target) refresh(ctx context.Context, name string) error {
+	_, err := t.callShards(ctx, "refreshing index "+name, esapi.IndicesRefreshRequest{Index: cluster.InPath(name)})
+	return err
+}
+
+// search yields all documents that match, of those that were written before it. An error ends the sequence.
+func (t *Target) search(ctx context.Context, alias string, body object) iter.Seq2[hit, error] {
+	return func(yield func(hit, error) bool) {
+		if err := t.refresh(ctx, alias); err != nil {
+			yield(hit{}, err)
+			return
+		}
+
+		var scrollID string
+		defer func() { t.endScroll(ctx, scrollID) }()
+
+		unsorted := object{"sort": "_doc"}
+		maps.Copy(unsorted, body)
+		var request esapi.Request = esapi.SearchRequest{
+			Index:                     cluster.InPath(alias),
+			Body:                      cluster.JSONBody(unsorted),
+			Scroll:                    scrollTime,
+			AllowPartialSearchResults: esapi.BoolPtr(false),
+		}
+		for count := 0; ; {
+			p, err := t.callShards(ctx, "searching index "+alias, request)
+			if err != nil {
+				yield(hit{}, err)
+				return
+			}
+
+			scrollID = p.ScrollID
+			for _, h := range p.Hits.Hits {
+				if !yield(h, nil) {
+					return
+				}
+			}
+			if count += len(p.Hits.Hits); len(p.Hits.Hits) == 0 || count >= p.Hits.Total.Value {
+				return
+			}
+			request = esapi.ScrollRequest{Body: cluster.JSONBody(object{"scroll_id": scrollID}), Scroll: scrollTime}
+		}
+	}
+}
+
+// endScroll frees a search. If that fails, the server does so after scrollTime.
+func (t *Target) endScroll(ctx context.Context, id string) {
+	if id != "" {
+		_ = t.call(ctx, "ending a search", esapi.ClearScrollRequest{Body: cluster.JSONBody(object{"scroll_id": id})}, nil)
+	}
+}

@@ -1,0 +1,319 @@
+package replicas
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/elastic/go-elasticsearch/v8/esapi"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
+)
+
+// Options bound the bulk requests of a target.
+type Options struct {
+	BulkItems int
+	BulkBytes int // a request ends with the document that reaches it
+	InFlight  int
+}
+
+// Target keeps replicas in a cluster.
+type Target struct {
+	client  *cluster.Client
+	options Options
+}
+
+// New returns a target, which closes the client with itself.
+func New(client *cluster.Client, options Options) *Target {
+	return &Target{client: client, options: options}
+}
+
+// Traits says that nothing is atomic.
+func (*Target) Traits() replica.Traits { return replica.Traits{MaxNameBytes: maxTableBytes} }
+
+// TableName returns the name of a table's alias.
+func (*Target) TableName(source replica.Name) replica.Name {
+	name := strings.Map(func(r rune) rune {
+		if unicode.IsSpace(r) || unicode.IsControl(r) || strings.ContainsRune(`\/*?"<>|,#:+%`, r) {
+			return '_'
+		}
+		return unicode.ToLower(r)
+	}, source.Table)
+
+	name = strings.ReplaceAll(strings.TrimLeft(name, "-_."), infix, "-replica_")
+	return replica.Name{Table: cmp.Or(name, "table")}
+}
+
+// internalFields are those that some servers use beside the ones of [document.IsReserved].
+var internalFields = []string{
+	"_type", "_size", "_primary_term", "_tombstone", "_recovery_source", "_inference_fields", "__soft_deletes",
+}
+
+// ColumnName returns the name of a column's field. A dot would make it a member of an object.
+func (*Target) ColumnName(source string) string {
+	name := strings.ReplaceAll(source, ".", "_")
+	if strings.TrimSpace(name) == "" || document.IsReserved(name) || slices.Contains(internalFields, name) {
+		name += "_"
+	}
+	return name
+}
+
+// Inspect reports whether an alias or an index has a name, and returns the state for that.
+func (t *Target) Inspect(ctx context.Context, name replica.Name) (bool, replica.State, error) {
+	found, s, err := t.inspect(ctx, name.Table)
+	if err != nil {
+		return false, replica.State{}, err
+	}
+	return len(found) > 0, replica.State{Revision: s.Record.Revision, Data: s.Record.State}, nil
+}
+
+// step checks the stored state, makes a change, and stores the next state.
+func (t *Target) step(ctx context.Context, s *replica.Step, change func(*slot) error) error {
+	claimed, err := t.claim(ctx, s.Table.Name.Table, s.State)
+	if err != nil {
+		return err
+	}
+	if err := change(claimed); err != nil {
+		return err
+	}
+	return t.store(ctx, claimed, s.State)
+}
+
+// Create creates an index with the table's alias.
+func (t *Target) Create(ctx context.Context, s *replica.Step) error {
+	name := s.Table.Name.Table
+	err := t.step(ctx, s, func(claimed *slot) error {
+		claimed.Record.IsAdopting = false
+		return t.dropStaging(ctx, name)
+	})
+	if err != nil {
+		return err
+	}
+
+	definition := definitionOf(s.Table, nil)
+	definition.Aliases = map[string]map[string]any{name: {}}
+	return t.createIndex(ctx, newIndexName(name), definition)
+}
+
+// Stage creates a hidden index.
+func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
+	return t.step(ctx, s, func(claimed *slot) error {
+		present, err := t.stage(ctx, s.Table)
+		claimed.Record.IsAdopting = present.areForeign()
+		return err
+	})
+}
+
+// Swap moves the aliases to the staging index.
+func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
+	return t.step(ctx, s, func(claimed *slot) error {
+		claimed.Record.IsAdopting = false
+		return t.swap(ctx, s.Table.Name.Table)
+	})
+}
+
+// Write sends bulk requests, several at once since their rows have different keys.
+func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
+	return t.step(ctx, s, func(*slot) error {
+		return t.bulk(ctx, aliasOf(s.Table), func(b *bulk) error {
+			for _, batch := range batches {
+				if err := addBatch(b, s.Table, batch); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+}
+
+// Truncate replaces the index with an empty one.
+func (t *Target) Truncate(ctx context.Context, s *replica.Step) error {
+	return t.step(ctx, s, func(*slot) error {
+		return t.replace(ctx, s.Table, func(*bulk) error { return nil })
+	})
+}
+
+// replace gives a table a new index with the documents that fill adds.
+func (t *Target) replace(ctx context.Context, table *replica.Table, fill func(*bulk) error) error {
+	name := table.Name.Table
+	if _, err := t.resolveOwn(ctx, name); err != nil {
+		return err
+	}
+	if _, err := t.stage(ctx, table); err != nil {
+		return err
+	}
+	if err := t.bulk(ctx, stagingAlias(name), fill); err != nil {
+		return err
+	}
+	return t.swap(ctx, name)
+}
+
+// Alter adds fields. A mapping allows no other change, so for those a mirror is loaded again, and a table with past rows is copied.
+func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
+	name := s.Table.Name.Table
+	onlyAdds := !slices.ContainsFunc(s.Alterations(), func(a replica.Alteration) bool { return a.From != nil })
+	hasPastRows := s.Table.ColumnWith(replica.RoleOp) != nil || s.Table.ColumnWith(replica.RoleDeleted) != nil
+
+	return t.step(ctx, s, func(*slot) error {
+		switch {
+		case onlyAdds:
+			return t.addFields(ctx, s)
+		case hasPastRows:
+			return t.replace(ctx, s.Table, func(b *bulk) error { return t.copyRenamed(ctx, s, b) })
+		}
+		return fmt.Errorf("index %s can't rename, drop or convert a field: %w", name, replica.ErrNeedsLoad)
+	})
+}
+
+func (t *Target) addFields(ctx context.Context, s *replica.Step) error {
+	index, err := t.resolveOwn(ctx, s.Table.Name.Table)
+	if err != nil {
+		return err
+	}
+
+	var added []replica.Column
+	for _, a := range s.Alterations() {
+		added = append(added, *a.To)
+	}
+	request := esapi.IndicesPutMappingRequest{Index: cluster.InPath(index), Body: cluster.JSONBody(mappingOf(added))}
+	return t.call(ctx, "adding fields to index "+index, request, nil)
+}
+
+// copyRenamed adds the documents of a table to a bulk, with the names that their fields have after a step.
+func (t *Target) copyRenamed(ctx context.Context, s *replica.Step, b *bulk) error {
+	names := map[string]string{}
+	for _, from := range s.From.Columns {
+		if i := slices.IndexFunc(s.Table.Columns, func(c replica.Column) bool { return c.ID == from.ID }); i >= 0 {
+			names[from.Name] = s.Table.Columns[i].Name
+		}
+	}
+
+	const pageSize = 100 // whole documents may be large
+	for h, err := range t.search(ctx, s.From.Name.Table, object{"size": pageSize}) {
+		if err != nil {
+			return err
+		}
+
+		renamed := make(map[string]json.RawMessage, len(h.Source))
+		for from, value := range h.Source {
+			if to, isKept := names[from]; isKept {
+				renamed[to] = value
+			}
+		}
+		source, err := json.Marshal(renamed)
+		if err != nil {
+			return err
+		}
+		if err := b.add(cluster.OpIndex, []byte(h.ID), source); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Rename replaces the alias of a table. Its index keeps its name.
+func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
+	from, to := s.From.Name.Table, s.Table.Name.Table
+	former, err := t.claim(ctx, from, s.State)
+	if err != nil {
+		return err
+	}
+	index, err := t.resolveOwn(ctx, from)
+	if err != nil {
+		return err
+	}
+	next, err := t.readSlot(ctx, to)
+	if err != nil {
+		return err
+	}
+
+	next.Record.IsAdopting = false
+	if err := t.store(ctx, next, s.State); err != nil {
+		return err
+	}
+	if err := t.dropStaging(ctx, from); err != nil {
+		return err
+	}
+	if err := t.changeAliases(ctx, from, removeAlias(index, from), addAlias(index, to, nil)); err != nil {
+		return err
+	}
+	return t.remove(ctx, former)
+}
+
+// Sweep marks the documents of other generations as deleted.
+func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
+	deleted := s.Table.ColumnWith(replica.RoleDeleted).Name
+	mark, err := json.Marshal(object{deleted: true})
+	if err != nil {
+		return err
+	}
+	unmarked := object{"must_not": []object{term(deleted, true), term(s.Table.ColumnWith(replica.RoleGeneration).Name, generation)}}
+	request := object{"size": idsInPage, "_source": false, "query": object{"bool": unmarked}}
+
+	return t.step(ctx, s, func(*slot) error {
+		return t.bulk(ctx, aliasOf(s.Table), func(b *bulk) error {
+			for h, err := range t.search(ctx, b.alias, request) {
+				if err != nil {
+					return err
+				}
+				if err := b.add(cluster.OpUpdate, []byte(h.ID), mark); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+}
+
+// Find returns the keys of rows by their hashes.
+func (t *Target) Find(ctx context.Context, table *replica.Table, wanted map[string]int) (map[string][]int64, error) {
+	const hashesInQuery = 10_000 // index.max_terms_count is 65,536 by default
+
+	found := map[string][]int64{}
+	for some := range slices.Chunk(slices.Collect(maps.Keys(wanted)), hashesInQuery) {
+		missing := 0
+		for _, hash := range some {
+			missing += wanted[hash]
+		}
+
+		field := table.ColumnWith(replica.RoleHash).Name
+		query := object{"filter": object{"terms": object{field: some}}}
+		if deleted := table.ColumnWith(replica.RoleDeleted); deleted != nil {
+			query["must_not"] = term(deleted.Name, true)
+		}
+		request := object{"size": idsInPage, "_source": []string{field}, "query": object{"bool": query}}
+
+		for h, err := range t.search(ctx, aliasOf(table), request) {
+			if err != nil {
+				return nil, err
+			}
+			key, err := strconv.ParseInt(h.ID, 10, 64)
+			if err != nil {
+				return nil, fmt.Errorf("somebody has added the document %q: %w", h.ID, replica.ErrNeedsLoad)
+			}
+
+			if hash := strings.Trim(string(h.Source[field]), `"`); len(found[hash]) < wanted[hash] {
+				found[hash] = append(found[hash], key)
+				missing--
+			}
+			if missing == 0 {
+				break
+			}
+		}
+	}
+	return found, nil
+}
+
+// Close closes the client.
+func (t *Target) Close(context.Context) error {
+	t.client.Close()
+	return nil
+}
