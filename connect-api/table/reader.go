@@ -34,6 +34,9 @@ type ReaderOptions struct {
 	// Raw is for sinks that store values as they are. Each record is then a Tombstone or Plain, and JSON gets no schema.
 	Raw bool
 
+	// KeepsEnvelopes makes an envelope a row to append, whatever its operation is.
+	KeepsEnvelopes bool
+
 	// Placeholder is the source's unavailable.value.placeholder. If it is empty, only headers tell of such values.
 	Placeholder string
 }
@@ -103,6 +106,9 @@ func (r *Reader) Read(record *connectapi.Record) (*Change, error) {
 		c.Op = None
 		return c, nil
 	case Envelope:
+		if r.options.KeepsEnvelopes {
+			return c, nil
+		}
 		return c, r.readEnvelope(c)
 	}
 	return c, r.readRow(c)

@@ -50,6 +50,10 @@ type Options struct {
 	// they have to be passed again.
 	IsTransactional bool
 
+	// StopsAtFailure says that a failed record ends the task, even if the worker is too old to tell. No later record of its partition
+	// is then written, which a sink needs that stores offsets with its data.
+	StopsAtFailure bool
+
 	// IsolatesTables keeps the task running when a table fails with an [Error], or when a record does for which the worker would end
 	// the task. Only the partition of that record waits, with the condition [CodeTableSuspended].
 	IsolatesTables bool
@@ -96,7 +100,7 @@ func Open(
 		Meter:         NewMeter(host),
 		Reader:        NewReader(connectapi.ShapeOf(ctx), options.ReaderOptions),
 		options:       options,
-		endsAtFailure: connectapi.EndsAtFailure(host),
+		endsAtFailure: options.StopsAtFailure || connectapi.EndsAtFailure(host),
 		suspensions:   map[connectapi.TopicPartition]*suspension{},
 		stops:         connectapi.Offsets{},
 		replaced:      map[conditionKey]*connectapi.Condition{},
@@ -211,7 +215,8 @@ func (t *Task) writeRecords(ctx context.Context, records *connectapi.Records) er
 			tp, next = of, -1
 		}
 
-		if len(t.suspensions) == 0 || !t.suspensions[tp].isWaiting() {
+		isStopped := t.options.StopsAtFailure && t.isStoppedAt(record.Original)
+		if !isStopped && (len(t.suspensions) == 0 || !t.suspensions[tp].isWaiting()) {
 			if err := t.writeRecord(ctx, record); err != nil {
 				return err
 			}

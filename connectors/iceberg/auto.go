@@ -2,81 +2,14 @@ package iceberg
 
 import (
 	"hash/maphash"
-	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // With iceberg.tables.write-mode=auto, a record changes the row with its key if the table has id columns, or if the record is
 // a change event and says which row it means. Other records are appended. That may be the wrong guess, so the status warns
 // of any sign that their rows change (I8).
-
-// ExtractNewRecordState can add these fields. The second can also be a header.
-const (
-	deletedField   = "__deleted"
-	operationField = "__op"
-)
-
-const signOfTransform = "the connector has the transform ExtractNewRecordState"
-
-// signOfFlattening returns what shows that a row was a change event, or "".
-func (r *eventReader) signOfFlattening(key, value *connectapi.Schema) string {
-	hasTypeOfDebezium := func(f connectapi.Field) bool { return strings.HasPrefix(f.Schema.Name(), "io.debezium.") }
-
-	switch {
-	case r.unwrapsAll:
-		return signOfTransform
-	case value.FieldIndex(deletedField) >= 0:
-		return "they have the field " + deletedField
-	case value.FieldIndex(operationField) >= 0:
-		return "they have the field " + operationField
-	case strings.HasSuffix(value.Name(), ".Value"), isKeyOfDebezium(key):
-		return "their schemas have the names of Debezium's events"
-	case slices.ContainsFunc(value.Fields(), hasTypeOfDebezium):
-		return "they have Debezium's types"
-	}
-	return ""
-}
-
-func isKeyOfDebezium(key *connectapi.Schema) bool {
-	return key != nil && strings.HasSuffix(key.Name(), ".Key")
-}
-
-// identifiesRow reports whether the key of a flattened event is meant to identify its row.
-func identifiesRow(key, value *connectapi.Schema) bool {
-	table, hasNameOfDebezium := strings.CutSuffix(value.Name(), ".Value")
-	switch {
-	case key == nil:
-		return false
-	case key.Type() != connectapi.TypeStruct: // after ExtractField$Key
-		return hasNameOfDebezium
-	case hasNameOfDebezium && key.Name() == table+".Key":
-		return true
-	}
-
-	isMissing := func(f connectapi.Field) bool { return value.FieldIndex(f.Name) < 0 && !isUntyped(f) }
-	return len(key.Fields()) > 0 && !slices.ContainsFunc(key.Fields(), isMissing)
-}
-
-// signOfChange returns why a record that is appended may be a change event, or "".
-func (r *eventReader) signOfChange(record *connectapi.Record) string {
-	switch {
-	case r.last.sign != "":
-		return r.last.sign
-	case r.unwraps:
-		return signOfTransform
-	case record.Headers.Len() == 0:
-		return ""
-	}
-
-	for header := range record.Headers.All() {
-		if header.Name == operationField || strings.HasPrefix(header.Name, "__debezium.") {
-			return "they have the header " + header.Name
-		}
-	}
-	return ""
-}
 
 // guessesMode reports whether the records alone decide if they are appended to the table.
 func (w *writer) guessesMode() bool {
@@ -107,8 +40,8 @@ func (w *writer) isPlainTombstone(e *event) bool {
 	}
 
 	key := e.key.Schema()
-	isFlattened := w.task.events.unwrapsAll && key != nil && key.Type() == connectapi.TypeStruct
-	return e.key.IsNull() || len(w.idColumns) == 0 && !isFlattened && !isKeyOfDebezium(key)
+	isFlattened := w.task.settings.shape.Unwrapped == connectapi.AllRecords && key != nil && key.Type() == connectapi.TypeStruct
+	return e.key.IsNull() || len(w.idColumns) == 0 && !isFlattened && !table.IsDebeziumKey(key)
 }
 
 const chooseMode = "To keep one row for each key, set iceberg.tables.write-mode=upsert; unless the key is a struct, also name its " +
@@ -119,10 +52,10 @@ func (w *writer) noteIgnoredTombstone(e *event) {
 	switch s := w.task.status; {
 	case w.hasDeleteRecords:
 	case !e.key.IsNull():
-		s.warnOnce(w.name, wrongMode, "table %s keeps the rows that tombstones in topic %s delete, since its records are "+
+		s.warnOnce(w.name, codeChangesAppended, "table %s keeps the rows that tombstones in topic %s delete, since its records are "+
 			"appended. %s", w.name, e.origin.Topic, chooseMode)
 	case len(w.idColumns) > 0:
-		s.warnOnce(w.name, wrongMode, "table %s keeps the rows that tombstones in topic %s delete, since they have no key. Set "+
+		s.warnOnce(w.name, codeChangesAppended, "table %s keeps the rows that tombstones in topic %s delete, since they have no key. Set "+
 			"delete.tombstone.handling.mode=rewrite in ExtractNewRecordState, or message.key.columns in the source",
 			w.name, e.origin.Topic)
 	}
@@ -141,7 +74,7 @@ func (w *writer) noteChange(e *event) {
 		}
 	}
 	if hasRows {
-		w.task.status.warnOnce(w.name, wrongMode, "records of topic %s change rows of table %s by their key, but earlier ones "+
+		w.task.status.warnOnce(w.name, codeChangesAppended, "records of topic %s change rows of table %s by their key, but earlier ones "+
 			"were appended, so it may have old versions of rows. %s", e.origin.Topic, w.name, chooseMode)
 	}
 }
@@ -151,24 +84,24 @@ func (w *writer) noteAppend(e *event) {
 	const text = "the records of topic %s are appended to table %s, but %s. An update adds a second row, and a deleted row stays. %s"
 
 	s := w.task.status
-	if e.signOfChange != "" && w.ignoresIDColumns() && !s.hasWarned(w.name, wrongMode) {
-		s.warnOnce(w.name, wrongMode, text, e.origin.Topic, w.name, e.signOfChange, "Under Apache Iceberg's class name, id columns "+
+	if e.signOfChange != "" && w.ignoresIDColumns() && !s.hasWarned(w.name, codeChangesAppended) {
+		s.warnOnce(w.name, codeChangesAppended, text, e.origin.Topic, w.name, e.signOfChange, "Under Apache Iceberg's class name, id columns "+
 			"don't ask for upserts. "+chooseMode)
 	}
-	if !w.guessesMode() || s.hasWarned(w.name, wrongMode) {
+	if !w.guessesMode() || s.hasWarned(w.name, codeChangesAppended) {
 		return
 	}
 
 	switch {
 	case e.signOfChange != "":
-		s.warnOnce(w.name, wrongMode, text, e.origin.Topic, w.name, e.signOfChange, chooseMode)
+		s.warnOnce(w.name, codeChangesAppended, text, e.origin.Topic, w.name, e.signOfChange, chooseMode)
 	case w.lastKeyOf(e.origin.Topic) != "":
-		s.warnOnce(w.name, wrongMode, text, e.origin.Topic, w.name, "earlier ones have changed rows by their key", chooseMode)
+		s.warnOnce(w.name, codeChangesAppended, text, e.origin.Topic, w.name, "earlier ones have changed rows by their key", chooseMode)
 	case len(w.layout.Schema.IdentifierFieldIDs) > 0:
-		s.warnOnce(w.name, wrongMode, text, e.origin.Topic, w.name, "the table has identifier fields", chooseMode)
+		s.warnOnce(w.name, codeChangesAppended, text, e.origin.Topic, w.name, "the table has identifier fields", chooseMode)
 	case !e.key.IsNull() && w.task.recentKeys.isRepeated(w.name, e):
 		// It does not last, since keys also repeat among records that are no changes, such as the clicks of a user.
-		s.showOnce(w.name, repeatedKey, text, e.origin.Topic, w.name, "a key has come twice", chooseMode)
+		s.showOnce(w.name, codeRepeatedKey, text, e.origin.Topic, w.name, "a key has come twice", chooseMode)
 	}
 }
 
@@ -187,12 +120,12 @@ type recentKey struct {
 }
 
 // isRepeated notes the key of a record, and reports whether another recent record for the table had it.
-func (r *recentKeys) isRepeated(table string, e *event) bool {
+func (r *recentKeys) isRepeated(name string, e *event) bool {
 	if r.slots == nil {
 		r.seed, r.slots = maphash.MakeSeed(), make([]recentKey, recentKeySlots)
 	}
 
-	hash := maphash.Comparable(r.seed, [2]string{table, e.origin.Topic}) ^ maphash.Bytes(r.seed, e.key.Encoded())
+	hash := maphash.Comparable(r.seed, [2]string{name, e.origin.Topic}) ^ maphash.Bytes(r.seed, e.key.Encoded())
 	slot := &r.slots[hash%recentKeySlots]
 	isRepeated := slot.hash == hash && slot.offset != e.origin.Offset
 	*slot = recentKey{hash, e.origin.Offset}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 )
 
@@ -18,6 +19,7 @@ const (
 
 // buffer holds the changes to a table that wait for their commit.
 type buffer struct {
+	hold   *toolkit.Hold
 	layout *rows.Layout
 	key    *rows.Projection // nil: rows are only appended
 	spec   int              // the id of the partition spec
@@ -60,8 +62,9 @@ type span struct {
 	isRouted         bool  // a transform has given the records another topic
 }
 
-func newBuffer(s *shape) *buffer {
+func newBuffer(s *shape, hold *toolkit.Hold) *buffer {
 	return &buffer{
+		hold:   hold,
 		layout: s.layout,
 		key:    s.key,
 		spec:   s.spec,

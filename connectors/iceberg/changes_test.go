@@ -243,7 +243,7 @@ func TestColumnThatAnotherProgramHasRenamedGivesAWarning(t *testing.T) {
 	task := l.start()
 	task.commit(fruit.insert(2, "plum").at(0, 1, 0))
 
-	task.wantWarning(connectapi.LastingPrefix + olderRowsWarning(tableName) + ": column name was missing")
+	task.wantWarning(dataLoss + olderRowsWarning(tableName) + ": column name was missing")
 }
 
 func TestSnapshotOfRowsThatAreRoutedByAFieldGivesAWarning(t *testing.T) {

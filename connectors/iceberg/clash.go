@@ -32,7 +32,7 @@ func (w *writer) withRemedy(err error, t *tables.Table, e *event) error {
 			"unless it does so by itself", err, keys)
 	}
 
-	isFlattened := w.task.events.last.isFlattened && e.operation != appendRow
+	isFlattened := e.isFlattened && e.operation != appendRow
 	if e.envelope.IsNull() && !isFlattened {
 		return fmt.Errorf("%w. %s", err, w.remedyForRows(t, e, clash, rows.ColumnOf(err)))
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/apache/iceberg-go"
 
@@ -18,12 +19,12 @@ import (
 
 // commit commits the buffer. After an error it can be called again.
 func (w *writer) commit(ctx context.Context) error {
-	defer w.task.status.wait("the commit to table " + w.name)()
+	defer w.task.Meter.IfSlow(time.Second, func() string { return "the commit to table " + w.name })()
 
 	// The table would leave a failed record out if it came again, so it must be in the dead letter queue first. A record
 	// that ends the task is behind all that is committed here.
 	if w.task.settings.skipsFailures {
-		if err := w.task.host.AwaitFailures(); err != nil {
+		if err := w.task.Host.AwaitFailures(); err != nil {
 			return err
 		}
 	}
@@ -31,14 +32,14 @@ func (w *writer) commit(ctx context.Context) error {
 	w.task.receipts.check(ctx, w.name) // before the commit hides a gap
 	t, err := w.load(ctx)
 	if err != nil {
-		w.statistics.errors++
+		w.task.Meter.Add(w.name, errorsMetric, 1)
 		return err
 	}
 
 	c := &commit{writer: w, tx: t.Begin()}
 	defer c.tx.End()
 	if err := c.tx.Commit(ctx, func(t *tables.Table) (*tables.Change, error) { return c.plan(ctx, t) }); err != nil {
-		w.statistics.errors++
+		w.task.Meter.Add(w.name, errorsMetric, 1)
 		return err
 	}
 
@@ -49,7 +50,7 @@ func (w *writer) commit(ctx context.Context) error {
 	w.task.status.committed(w, c)
 	w.dropBuffer()
 	w.task.housekeeper.notice(w.name, w.branch)
-	w.task.host.RequestCommit()
+	w.task.Host.RequestCommit()
 	return nil
 }
 

@@ -125,7 +125,7 @@ func TestTheStatusWarnsOfUpsertsThatCannotBeRouted(t *testing.T) {
 	task.commit(jsonRecord(`{"id":1,"to":"x.a"}`))
 	task.wantWarning("will also stay in its old table")
 	task.commit(fruit.tombstone(1).at(0, 1, 0))
-	task.wantWarning(connectapi.LastingPrefix + "the tables keep rows that topic shop.fruit has deleted")
+	task.wantWarning(dataLoss + "the tables keep rows that topic shop.fruit has deleted")
 }
 
 func TestANameThatIsAlsoAPathFailsOnlyItsRecord(t *testing.T) {

@@ -189,7 +189,7 @@ func TestTableThatWasDroppedWhileNoTaskRanIsNoticedOnce(t *testing.T) {
 
 	task = l.resumeAt(2)
 	task.commit()
-	task.wantWarning(connectapi.LastingPrefix + "table x.a lacks its earlier rows")
+	task.wantWarning(dataLoss + "table x.a lacks its earlier rows")
 
 	task = l.resumeAt(2)
 	task.commit()
@@ -218,15 +218,15 @@ func TestSnapshotWithdrawsTheWarningOfADroppedTable(t *testing.T) {
 	l := newLake(t, nil)
 	l.start().commit(read(0, "true"))
 	must(t, os.RemoveAll(l.table(tableName).Location()))
-	lasting := connectapi.LastingPrefix + earlierRowsWarning(tableName)
+	lasting := dataLoss + earlierRowsWarning(tableName)
 
 	task := l.resumeAt(5)
 	task.commit(read(5, "true")) // the rest of a snapshot that has begun before
 	task.wantWarning(lasting)
 	task.commit(read(6, "incremental"))
 
-	task.wantWarning(connectapi.MendedPrefix + earlierRowsWarning(tableName))
-	if strings.Contains(task.worker.activity, connectapi.LastingPrefix) {
+	task.wantResolved("target-lost")
+	if strings.Contains(task.worker.activity, dataLoss) {
 		t.Errorf("the activity is still %q", task.worker.activity)
 	}
 }
@@ -241,12 +241,11 @@ func TestWarningOfAnEmptiedColumnLastsUntilASnapshot(t *testing.T) {
 	task.commit(event(0, "r", "first", "5"))
 
 	task.commit(event(1, "u", "false", `"large"`))
-	task.wantWarning(connectapi.LastingPrefix + olderRowsWarning(tableName) + ": column size was replaced by an empty one")
-	task.task.status.mendedAt = time.Time{} // the worker has seen what the first snapshot has withdrawn
+	task.wantWarning(dataLoss + olderRowsWarning(tableName) + ": column size was replaced by an empty one")
 	task.commit(event(2, "r", "incremental", `"large"`))
 
-	task.wantWarning(connectapi.MendedPrefix + olderRowsWarning(tableName))
-	if strings.Contains(task.worker.activity, connectapi.LastingPrefix) {
+	task.wantResolved("older-rows")
+	if strings.Contains(task.worker.activity, dataLoss) {
 		t.Errorf("the activity is still %q", task.worker.activity)
 	}
 }

@@ -25,9 +25,9 @@ func TestAFieldDeletesItsRowOnlyIfItWasAddedForThat(t *testing.T) {
 		return r
 	}
 	deleted, op := asJSON(`"__deleted":"true"`), asJSON(`"__op":"d"`)
-	table := newSource(1, "id", integer, deletedField, text)
+	table := newSource(1, "id", integer, "__deleted", text)
 	after := record{key: valueOf(table.key, 1), value: valueOf(table.row, 1, "true")}
-	required := structOf("fruit.Value", "id", integer, deletedField, text)
+	required := structOf("fruit.Value", "id", integer, "__deleted", text)
 	widened := record{key: after.key, value: valueOf(required, 1, "true")}
 
 	for name, c := range map[string]struct {

@@ -5,7 +5,7 @@
 // A record goes this way:
 //
 //  1. The task (task.go) finds its tables (route.go), and what it asks for: a new row, a changed one, a delete (event.go,
-//     auto.go, deletemark.go).
+//     auto.go). The toolkit connect-api/table reads the records, and reports offsets.
 //  2. The writer of each table (writer.go) makes it a row with a key (shape.go, key.go). For a schema that it has not
 //     seen, it first creates or alters the table (schema.go).
 //  3. The row waits in the table's buffer (buffer.go), where it replaces an earlier one with the same key.
@@ -24,6 +24,7 @@
 //	keyindex  where the row with a key is
 //	journal   which keys the last commits have changed, and when
 //	upkeep    compaction, expiry of snapshots, and orphans
+//	replicas  the target of pipelines, which needs none of the files in this package but replica.go
 //
 // # Invariants
 //
@@ -39,17 +40,7 @@
 //
 // # How change events are recognized
 //
-// With the write mode auto, a value is a Debezium envelope if it has a string op, a struct source, and either a struct
-// before or after, or connector, db and ts_ms in its source. A row is a flattened event if the connector has
-// ExtractNewRecordState without a predicate, or if the row has the field __deleted or __op; that also works without a
-// schema. It is one too if it has a Debezium type, a schema whose name ends in .Value, or a key whose schema's name ends
-// in .Key. Its key must be a struct of fields that the row has.
-//
-// The fields __deleted and __op mark a delete, unless no transform can have added them:
-//
-//   - The row is in an envelope, or the sink's ExtractField$Value has taken it out of one.
-//   - The sink has ExtractNewRecordState without a predicate, and that is not set to add the field.
-//   - The row still has the optional schema that it had in the envelope.
+// table.Reader says which records are envelopes or flattened events. With the write mode auto, all others are appended.
 //
 // Any of these signs causes the warning that appended rows seem to change:
 //

@@ -2,13 +2,13 @@ package iceberg
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	toolkit "github.com/penstockio/penstock/connect-api/table"
 )
 
 // A tombstone does not say which columns a table has, so it can't create one. But it can't be left out either: the row that
@@ -37,6 +37,20 @@ func (w *writer) keepEarlyDelete(e *event) {
 func (w *writer) setEarlyDeletes(deletes []earlyDelete) {
 	w.task.earlyDeletes += len(deletes) - len(w.earlyDeletes)
 	w.earlyDeletes = deletes
+
+	switch {
+	case len(deletes) == 0 && w.earlyHold != nil:
+		w.earlyHold.Release()
+		w.earlyHold = nil
+	case len(deletes) > 0:
+		if w.earlyHold == nil {
+			w.earlyHold = w.task.NewHold(w.name)
+			for _, d := range deletes {
+				w.earlyHold.Add(d.origin)
+			}
+		}
+		w.earlyHold.Add(deletes[len(deletes)-1].origin)
+	}
 }
 
 // writeEarlyDeletes puts the deletes into the buffer, now that the table exists.
@@ -46,7 +60,7 @@ func (w *writer) writeEarlyDeletes(ctx context.Context) error {
 
 	for i := range deletes {
 		// A key that does not fit the table deletes none of its rows.
-		if err := w.write(ctx, &deletes[i].event); err != nil && !errors.As(err, new(recordError)) {
+		if err := w.write(ctx, &deletes[i].event); err != nil && !toolkit.IsRejection(err) {
 			w.setEarlyDeletes(deletes[i:])
 			return err
 		}
@@ -73,7 +87,7 @@ func (w *writer) settleEarlyDeletes(ctx context.Context, isDue func(since time.T
 }
 
 func (w *writer) giveUpEarlyDeletes() {
-	w.task.status.warn("deletes for table %s were left out, since it does not exist yet. That matters only if partitions "+
+	w.task.status.warn(w.name, toolkit.CodeDeletesLost, "deletes for table %s were left out, since it does not exist yet. That matters only if partitions "+
 		"were added to the topic, and the deleted rows still come from another one. In that case: %s", w.name, startAgain)
 	w.setEarlyDeletes(nil)
 }

@@ -7,13 +7,16 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	iceio "github.com/apache/iceberg-go/io"
-
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
 // wantRetry checks that the commit fails with an error that the worker retries.
@@ -124,4 +127,23 @@ func TestUploadThatS3RefusesForAWhileIsRepeated(t *testing.T) {
 
 	task.commit()
 	l.wantRows("0", "1")
+}
+
+func TestTheClaimOfAKilledCommitDoesNotHoldUpTheNext(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+	task.commit(fruit.insert(1, "kiwi"))
+
+	folder := filepath.Dir(tables.LocalFolder(l.table(tableName).MetadataLocation()))
+	hint, err := os.ReadFile(filepath.Join(folder, "version-hint.text"))
+	must(t, err)
+	version, err := strconv.Atoi(strings.TrimSpace(string(hint)))
+	must(t, err)
+	claim, then := filepath.Join(folder, fmt.Sprintf("v%d.metadata.json.claim", version+1)), time.Now().Add(-3*time.Second)
+	must(t, os.WriteFile(claim, nil, 0o600))
+	must(t, os.Chtimes(claim, then, then))
+
+	task.commit(fruit.insert(2, "plum").at(0, 1, 0))
+
+	l.wantRows("1|kiwi", "2|plum")
 }

@@ -71,7 +71,7 @@ func (w *writer) checkGap(tp connectapi.TopicPartition, stored position, span *s
 	// A single offset may be a tombstone that an earlier version has left out without a note.
 	p := t.partitions[tp]
 	if p != nil && p.start > stored.Next+1 && stored.Next > 0 && stored.History == span.History {
-		t.status.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. They were skipped, "+
+		t.status.warn(w.name, codeRecordsLost, "table %s has nothing from the offsets %d to %d of topic %s, partition %d. They were skipped, "+
 			"or the topic's retention removed them before they were read, or the table was restored from a backup. %s",
 			w.name, stored.Next, p.start-1, tp.Topic, tp.Partition, t.settings.howToFillAgain(w.name))
 	}
@@ -82,6 +82,6 @@ func (w *writer) checkEmpty(table *tables.Table, tp connectapi.TopicPartition) {
 	t := w.task
 	p := t.partitions[tp]
 	if table.Head() == nil && !w.hasCreated && t.watchesGaps && !t.receipts.hasLost[w.name] && p != nil && p.start > 0 {
-		t.status.lacksEarlierRows(w.name, fmt.Sprintf("it was empty at offset %d of topic %s", p.start, tp.Topic))
+		t.status.lacksEarlierRows(w.name, tp.Topic, fmt.Sprintf("it was empty at offset %d of topic %s", p.start, tp.Topic))
 	}
 }

@@ -153,6 +153,7 @@ func (l *lake) wantColumns(want string) {
 type sinkTask struct {
 	testing.TB
 	*task
+	sink     connectapi.SinkTask
 	worker   worker
 	failures []error
 	isClosed bool
@@ -161,7 +162,18 @@ type sinkTask struct {
 // worker is what a task sees of its worker.
 type worker struct {
 	activity string
+	status   connectapi.StatusReport
 }
+
+func (w *worker) ReportStatus(r connectapi.StatusReport) {
+	w.status, w.activity = r, r.Activity
+	for _, c := range r.Conditions {
+		w.activity += "\n" + c.Severity.String() + ": " + c.Message
+	}
+}
+
+// What a condition begins with in a worker's activity.
+const dataLoss = "data-loss: "
 
 func (w *worker) Log() *slog.Logger                 { return slog.New(slog.DiscardHandler) }
 func (w *worker) Report(string, map[string]float64) {}
@@ -178,17 +190,24 @@ func (l *lake) start(more ...config) *sinkTask {
 		maps.Copy(values, m)
 	}
 
-	definition, err := Sink.Definition()
-	must(l, err)
-	tasks, err := definition.Tasks(l.Context(), values, 1)
-	must(l, err)
-
 	s := &sinkTask{TB: l.TB}
-	opened, err := definition.OpenSink(shapetest.Context(l.Context(), values), tasks[0], &s.worker)
+	var err error
+	s.task, s.sink, err = openTask(shapetest.Context(l.Context(), values), decode(l, values), &s.worker)
 	must(l, err)
-	s.task = opened.(*task)
 	l.Cleanup(s.crash)
 	return s
+}
+
+func (s *sinkTask) Commit(ctx context.Context, all bool) (connectapi.Offsets, error) {
+	return s.sink.(connectapi.Committer).Commit(ctx, all)
+}
+
+func (s *sinkTask) Assigned(ctx context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
+	return s.sink.(connectapi.Assigner).Assigned(ctx, committed)
+}
+
+func (s *sinkTask) Revoked(ctx context.Context, partitions []connectapi.TopicPartition, areLost bool) error {
+	return s.sink.(connectapi.Assigner).Revoked(ctx, partitions, areLost)
 }
 
 // resumeAt opens a task whose connector has committed an offset for the usual partition.
@@ -204,7 +223,7 @@ func (l *lake) resumeAt(offset int64, more ...config) *sinkTask {
 func (s *sinkTask) crash() {
 	if !s.isClosed {
 		s.isClosed = true
-		must(s, s.Close(context.Background()))
+		must(s, s.sink.Close(context.Background()))
 	}
 }
 
@@ -256,7 +275,7 @@ func (s *sinkTask) tryWrite(records ...record) error {
 	}
 
 	defer clear(batch.Encoded()) // so that it shows if the task keeps the batch's memory
-	return s.Write(s.Context(), connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory,
+	return s.sink.Write(s.Context(), connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory,
 		func(_ *connectapi.Record, err error) { s.failures = append(s.failures, err) }))
 }
 
@@ -289,9 +308,16 @@ func (s *sinkTask) commit(records ...record) connectapi.Offsets {
 	return offsets
 }
 
+func (s *sinkTask) wantResolved(code string) {
+	s.Helper()
+	if !slices.Contains(s.worker.status.Resolved, connectapi.Resolution{Code: code, Subject: connectapi.Subject{Table: tableName}}) {
+		s.Fatalf("the task has resolved %v, want %s", s.worker.status.Resolved, code)
+	}
+}
+
 func (s *sinkTask) wantWarning(words string) {
 	s.Helper()
-	if !strings.HasPrefix(s.worker.activity, connectapi.WarningPrefix) || !strings.Contains(s.worker.activity, words) {
+	if len(s.worker.status.Conditions) == 0 || !strings.Contains(s.worker.activity, words) {
 		s.Fatalf("the task's activity is %q, want a warning with %q", s.worker.activity, words)
 	}
 }

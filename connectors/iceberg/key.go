@@ -54,7 +54,7 @@ func (w *writer) notePartialKey(e *event) {
 		return slices.ContainsFunc(w.idColumns, func(column string) bool { return w.isSameName(column, name) })
 	})
 	if len(leftOut) > 0 && len(names)-len(leftOut) == len(w.idColumns) {
-		w.task.status.warnOnce(w.name, partialKey, "the id columns of table %s leave %.200s out of the key of topic %s, so rows that "+
+		w.task.status.warnOnce(w.name, codePartialKey, "the id columns of table %s leave %.200s out of the key of topic %s, so rows that "+
 			"differ only in that replace and delete each other. That is harmless if the rest is unique. Otherwise set "+
 			"iceberg.table.%[1]s.id-columns=%.200[4]s, and rebuild the table (penstock lake drop --help)",
 			w.name, strings.Join(leftOut, ", "), e.origin.Topic, strings.Join(names, ","))
@@ -220,13 +220,13 @@ var errStrayKey = errors.New("the record deletes the row with its key, but the k
 // columns which the source lets change without a delete.
 func (w *writer) noteChangingIDColumns(e *event) {
 	key := e.key.Schema()
-	if key == nil || key.Type() != connectapi.TypeStruct || w.task.status.hasWarned(w.name, changingIDColumn) {
+	if key == nil || key.Type() != connectapi.TypeStruct || w.task.status.hasWarned(w.name, codeChangingID) {
 		return
 	}
 
 	for _, column := range w.idColumns {
 		if !slices.ContainsFunc(key.Fields(), func(f connectapi.Field) bool { return w.isSameName(f.Name, column) }) {
-			w.task.status.showOnce(w.name, changingIDColumn, "table %s has a row twice if its id column %s changes, because that is "+
+			w.task.status.showOnce(w.name, codeChangingID, "table %s has a row twice if its id column %s changes, because that is "+
 				"not in the key of topic %s, and the records do not say what it was before. If it can change, name it in "+
 				"message.key.columns of the source, or send whole events with their field before", w.name, column, e.origin.Topic)
 			return

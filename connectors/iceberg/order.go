@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
@@ -76,7 +77,7 @@ func (w *writer) noteDroppedFields(s *shape, e *event) {
 		return
 	}
 
-	w.task.status.warnOnce(w.name, doubtfulOrder, "table %s has left out %.200s at offset %d of topic %s. The event's "+
+	w.task.status.warnOnce(w.name, toolkit.CodeOutOfOrder, "table %s has left out %.200s at offset %d of topic %s. The event's "+
 		"position in the database's log is before a change of the columns, but its time is after it. If the log was "+
 		"reset, wait a minute, and have the source load the table again (penstock connector snapshot)",
 		w.name, strings.Join(s.droppedFields, ", "), e.origin.Offset, e.origin.Topic)

@@ -20,7 +20,7 @@ import (
 
 func (s *sinkTask) wantNoWarning() {
 	s.Helper()
-	if strings.HasPrefix(s.worker.activity, connectapi.WarningPrefix) {
+	if len(s.worker.status.Conditions) > 0 {
 		s.Fatalf("the task has the activity %q, want no warning", s.worker.activity)
 	}
 }

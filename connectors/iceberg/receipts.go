@@ -93,7 +93,7 @@ func (r *receipts) save(table string, id uuid.UUID, p *progress) {
 	r.isOwn[table] = err == nil
 	if err != nil && !r.hasFailed {
 		r.hasFailed = true
-		r.task.host.Log().Warn("commits can't be noted in iceberg.index.dir, so a table that is restored from a backup "+
+		r.task.Host.Log().Warn("commits can't be noted in iceberg.index.dir, so a table that is restored from a backup "+
 			"while it gets no records may go unnoticed", "error", err)
 	}
 }
@@ -149,7 +149,7 @@ func (r *receipts) check(ctx context.Context, table string) {
 		if !present.covers(tp, had.Next-1, had.History) {
 			r.hasLost[table] = true
 			if wasDropped {
-				r.task.status.lacksEarlierRows(table, fmt.Sprintf("it was dropped after offset %d of topic %s", had.Next-1, tp.Topic))
+				r.task.status.lacksEarlierRows(table, tp.Topic, fmt.Sprintf("it was dropped after offset %d of topic %s", had.Next-1, tp.Topic))
 			} else {
 				r.task.status.lostRecords(table, tp, had.Next-1)
 			}

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/internal/javaregexp"
 )
@@ -103,11 +103,11 @@ func (r *router) namesAfterTopics() bool {
 }
 
 func (r *router) tableOfTopic(topic string) string {
-	namespace, table := "default", topic
+	namespace, name := "default", topic
 	if dot := strings.LastIndex(topic, "."); dot >= 0 {
-		namespace, table = strings.ReplaceAll(topic[:dot], ".", "_"), topic[dot+1:]
+		namespace, name = strings.ReplaceAll(topic[:dot], ".", "_"), topic[dot+1:]
 	}
-	return cmp.Or(r.namespace, namespace) + "." + table
+	return cmp.Or(r.namespace, namespace) + "." + name
 }
 
 // tablesByField returns the names of the tables that a field of the value names. They are valid until the next call.
@@ -139,7 +139,7 @@ func (r *router) tablesByField(value connectapi.Value, field []string) ([]string
 }
 
 // writeByField writes an event into the tables that iceberg.tables.route-field names.
-func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Value, now time.Time) error {
+func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Value) error {
 	if value.IsNull() {
 		t.noteTombstone(e)
 		return nil
@@ -148,19 +148,19 @@ func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Valu
 	r, field := t.settings.router, t.settings.router.field
 	isInRow := !e.envelope.IsNull() && field[0] == "after"
 	if isInRow && e.operation == truncateTable && !r.isDynamic { // its rows may be in any of the tables
-		return t.writeTo(ctx, r.tables, e, now)
+		return t.writeTo(ctx, r.tables, e)
 	}
 	if isInRow && e.operation == deleteRow {
 		value, field = e.row, field[1:]
 	}
 	names, err := r.tablesByField(value, field)
 	if err != nil {
-		return blame(err)
+		return table.Reject(err)
 	}
 
 	if isInRow && isPresentStruct(e.before) {
 		names = slices.Clone(names)
-		if err := t.deleteMovedRow(ctx, e, names, now); err != nil {
+		if err := t.deleteMovedRow(ctx, e, names); err != nil {
 			return err
 		}
 	} else if e.envelope.IsNull() && (e.operation == upsertRow || e.keyedOperation == upsertRow && t.settings.hasIDColumns) {
@@ -170,11 +170,11 @@ func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Valu
 	} else if isInRow && e.isRead && !t.hasSeenRoutedSnapshot {
 		t.noteRoutedSnapshot(e, field[1:])
 	}
-	return t.writeTo(ctx, names, e, now)
+	return t.writeTo(ctx, names, e)
 }
 
 // deleteMovedRow deletes the row of an update from the tables that it was in before, and does not stay in.
-func (t *task) deleteMovedRow(ctx context.Context, e *event, staysIn []string, now time.Time) error {
+func (t *task) deleteMovedRow(ctx context.Context, e *event, staysIn []string) error {
 	r := t.settings.router
 	wasIn, err := r.tablesByField(e.before, r.field[1:])
 	if err != nil {
@@ -184,7 +184,7 @@ func (t *task) deleteMovedRow(ctx context.Context, e *event, staysIn []string, n
 	deletion := *e
 	deletion.operation, deletion.row, deletion.before = deleteRow, e.before, connectapi.Value{}
 	left := slices.DeleteFunc(wasIn, func(name string) bool { return slices.Contains(staysIn, name) })
-	return t.writeTo(ctx, left, &deletion, now)
+	return t.writeTo(ctx, left, &deletion)
 }
 
 const routeByEnvelope = "Route change events with an envelope that has the field before " +
@@ -192,12 +192,8 @@ const routeByEnvelope = "Route change events with an envelope that has the field
 
 // noteTombstone warns if a tombstone, which has no field to be routed by, is all that tells of a delete.
 func (t *task) noteTombstone(e *event) {
-	form := t.events.last
-	followsDelete := form.envelope != nil || form.deleteMark == deletedField || t.settings.CDCField != ""
-
-	if !followsDelete && !t.hasWarnedOfTombstones {
-		t.hasWarnedOfTombstones = true
-		t.status.warn("the tables keep rows that topic %s has deleted, because a tombstone has no field %s that names its table. "+
+	if followsDelete := t.events.hasDeleteRecords || t.settings.CDCField != ""; !followsDelete {
+		t.status.warnOnce("", table.CodeDeletesLost, "the tables keep rows that topic %s has deleted, because a tombstone has no field %s that names its table. "+
 			"If that is intended, set iceberg.tables.write-mode=append. Otherwise: %s. Then: %s",
 			e.origin.Topic, t.settings.RouteField, routeByEnvelope, startAgain)
 	}
@@ -212,8 +208,8 @@ func (t *task) noteBlindUpsert(e *event, field []string) {
 	t.hasSeenBlindUpsert = true
 
 	if _, err := e.key.Field(field...); err != nil || e.key.IsNull() {
-		t.status.show(fmt.Sprintf("a row whose field %s changes will also stay in its old table, because the records do not "+
-			"say what the field was before. If it can change: %s", t.settings.RouteField, routeByEnvelope))
+		t.status.showOnce("", codeRowsMove, "a row whose field %s changes will also stay in its old table, because the records do not "+
+			"say what the field was before. If it can change: %s", t.settings.RouteField, routeByEnvelope)
 	}
 }
 
@@ -225,8 +221,8 @@ func (t *task) noteRoutedSnapshot(e *event, field []string) {
 	t.hasSeenRoutedSnapshot = true
 
 	if _, err := e.key.Field(field...); err != nil || e.key.IsNull() {
-		t.status.show(fmt.Sprintf("the source loads topic %s again. A row whose field %s has changed without an event also stays "+
-			"in its old table. If changes were skipped: %s", e.origin.Topic, t.settings.RouteField, startAgain))
+		t.status.showOnce("", table.CodeOlderRows, "the source loads topic %s again. A row whose field %s has changed without an event also stays "+
+			"in its old table. If changes were skipped: %s", e.origin.Topic, t.settings.RouteField, startAgain)
 	}
 }
 

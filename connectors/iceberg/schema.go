@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/changeevent"
+	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -33,17 +34,17 @@ func (w *writer) rules() rows.Rules {
 func (w *writer) create(ctx context.Context, e *event) error {
 	s := w.task.settings
 	if !s.createsTables {
-		return blame(errors.New("it does not exist. Create it, or set iceberg.tables.auto-create-enabled=true"))
+		return toolkit.Reject(errors.New("it does not exist. Create it, or set iceberg.tables.auto-create-enabled=true"))
 	}
 
 	schema, err := w.newSchema(e)
 	if err != nil {
-		return blame(err)
+		return toolkit.Reject(err)
 	}
 	fields, _ := rows.ParsePartitionFields(w.partitions) // checked with the configuration
 	spec, err := rows.NewPartitionSpec(schema, fields)
 	if err != nil {
-		return blame(err)
+		return toolkit.Reject(err)
 	}
 
 	properties := maps.Clone(defaultProperties)

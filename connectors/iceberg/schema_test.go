@@ -157,7 +157,6 @@ func TestValuesThatAColumnCannotHoldFailAlone(t *testing.T) {
 	task.write(s.insert(1, decimal("99.99"), 0, "", nil))
 
 	task.refuse(s.update(1, decimal("100.00"), 0, "", nil).at(0, 1, 0), "table shop.fruit", "column price", "100.00", "decimal(4, 2)")
-	task.refuse(s.update(1, nil, -1, "", nil).at(0, 2, 0), "column took", "time-type=micros")
 	task.refuse(s.update(1, nil, 0, "\xff", nil).at(0, 3, 0), "column note", "UTF-8")
 	task.refuse(s.update(1, nil, 0, "", "yesterday").at(0, 4, 0), "column at", "yesterday")
 	task.refuse(record{offset: 5, value: encode(text, "word")}, "HoistField")
@@ -167,6 +166,33 @@ func TestValuesThatAColumnCannotHoldFailAlone(t *testing.T) {
 	if got := offsets[connectapi.TopicPartition{Topic: topic}]; got != 6 {
 		t.Fatalf("the offset is %d, want 6", got)
 	}
+}
+
+func TestValuesBeyondTheLimitsOfIcebergAreReplaced(t *testing.T) {
+	l := newLake(t, config{"errors.tolerance": "none"})
+	s := newSource(1, "id", integer, "closes", named(connectapi.TypeInt64, "io.debezium.time.MicroTime").AsRequired(),
+		"until", named(connectapi.TypeInt64, "io.debezium.time.MicroTimestamp"), "at", named(connectapi.TypeString, "io.debezium.time.ZonedTimestamp"))
+	task := l.start()
+
+	task.commit(numbered(0,
+		s.insert(1, 0, 0, "2024-02-29T00:00:00Z"),
+		s.insert(2, int64(25*3600_000_000), int64(9223372036825200000), "-infinity"))...)
+
+	l.wantRows("1|00:00:00|1970-01-01 00:00:00|2024-02-29 00:00:00+00:00", "2|NULL|9999-12-31 23:59:59.999999|0001-01-01 00:00:00+00:00")
+	task.wantWarning(dataLoss + "column closes of shop.fruit holds no times that are negative or have 24 hours or more")
+	task.wantWarning("time-type=micros")
+	task.wantWarning(dataLoss + "column until of shop.fruit holds no infinite")
+}
+
+func TestDecimalsWithTheirOwnScalesAreText(t *testing.T) {
+	l := newLake(t, nil)
+	number := structOf("io.debezium.data.VariableScaleDecimal", "scale", integer, "value", connectapi.BytesSchema)
+	s := newSource(1, "id", integer, "n", number, "all", connectapi.NewArray(number).MustBuild())
+	first, second := map[string]any{"scale": 1, "value": []byte{11}}, map[string]any{"scale": 2, "value": []byte{0, 222}}
+
+	l.start().commit(s.insert(1, first, []any{first, second}))
+
+	l.wantRows("1|1.1|[1.1 2.22]")
 }
 
 func TestColumnsAreAddedAndWidened(t *testing.T) {

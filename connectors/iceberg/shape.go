@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -65,8 +66,8 @@ func (w *writer) shapeOf(ctx context.Context, e *event) (*shape, error) {
 	}
 
 	s, err := w.newShape(ctx, e)
-	if blamed, ok := errors.AsType[recordError](err); ok {
-		s = &shape{err: blamed.error, errTime: time.Now()}
+	if toolkit.IsRejection(err) {
+		s = &shape{err: err, errTime: time.Now()}
 	} else if err != nil {
 		return nil, err
 	}
@@ -129,7 +130,7 @@ func (w *writer) newShape(ctx context.Context, e *event) (*shape, error) {
 		a, err := w.planAlteration(t, e)
 		switch {
 		case err != nil:
-			return nil, blame(err)
+			return nil, toolkit.Reject(err)
 		case a.schema == nil && a.properties == nil:
 			return w.shapeOfRow(t, e, a.fields)
 		case w.buffer != nil:
@@ -159,20 +160,20 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 	}
 
 	if s.key, err = w.keyOf(t, e, fields); err != nil {
-		return nil, blame(err)
+		return nil, toolkit.Reject(err)
 	}
 	if s.key != nil && e.key.IsNull() && !e.envelope.IsNull() && len(w.idColumns) == 0 && w.lastKeyOf(e.origin.Topic) != "" {
-		return nil, blame(fmt.Errorf("the source's table no longer has its key (%s), so two rows could be taken for one. "+
+		return nil, toolkit.Reject(fmt.Errorf("the source's table no longer has its key (%s), so two rows could be taken for one. "+
 			"If columns still identify a row, name them in iceberg.tables.default-id-columns", w.lastKeyOf(e.origin.Topic)))
 	}
 
 	if s.key != nil { // also for an upsert: a row without its key would replace all others that have none
 		w.notePartialKey(e)
-		if e.envelope.IsNull() && w.task.events.last.sign != "" {
+		if e.envelope.IsNull() && e.signOfChange != "" {
 			w.noteChangingIDColumns(e)
 		}
 		if s.converter, err = w.structKeyConverter(s.key, e.row.Schema(), fields, nullsOf(e.key.Schema())); err != nil {
-			return nil, blame(err)
+			return nil, toolkit.Reject(err)
 		}
 		if s.converter.ParsesKey {
 			s.keyCheck = s.converter
@@ -184,7 +185,7 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 		if err == nil && len(s.converter.LeftOut) > 0 {
 			w.task.status.leftOut(w.name, s.converter.LeftOut, e)
 		}
-		return s, blame(w.withRemedy(err, t, e))
+		return s, toolkit.Reject(w.withRemedy(err, t, e))
 	}
 
 	// The row of a delete may have only some of its values, but the record's key is whole.
@@ -222,5 +223,5 @@ func (w *writer) shapeOfDelete(t *tables.Table, e *event) (_ *shape, err error) 
 	if err != nil && followsEnvelope {
 		return &shape{isIgnored: true}, nil
 	}
-	return s, blame(err)
+	return s, toolkit.Reject(err)
 }

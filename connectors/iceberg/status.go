@@ -2,12 +2,12 @@ package iceberg
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	toolkit "github.com/penstockio/penstock/connect-api/table"
 )
 
 var metrics = []connectapi.Metric{
@@ -22,124 +22,59 @@ var metrics = []connectapi.Metric{
 	{Name: "upkeep_errors", Help: "Runs of the upkeep that have failed.", Counter: true},
 }
 
-// statistics are the counters of one table.
-type statistics struct {
-	commits, rows, bytes, errors int64
-}
+const errorsMetric = "errors"
 
-func (s *statistics) add(other statistics) {
-	s.commits += other.commits
-	s.rows += other.rows
-	s.bytes += other.bytes
-	s.errors += other.errors
-}
-
-// values returns the metrics that each table has.
-func (s *statistics) values(commitLag time.Duration) map[string]float64 {
-	return map[string]float64{
-		"commits":            float64(s.commits),
-		"rows":               float64(s.rows),
-		"bytes":              float64(s.bytes),
-		"errors":             float64(s.errors),
-		"commit_lag_seconds": commitLag.Seconds(),
-	}
-}
-
-// warningTime is how long a warning stays in the status.
-const warningTime = 24 * time.Hour
+// The codes of the sink's own conditions. It also reports some of package table.
+const (
+	codeChangesAppended = "changes-appended"
+	codeRepeatedKey     = "repeated-key"
+	codeEmptyValue      = "empty-value"
+	codeNoKey           = "no-key"
+	codePartialKey      = "partial-key"
+	codeChangingID      = "changing-id-column"
+	codeRowsMove        = "rows-may-move"
+	codeRolledBack      = "rolled-back"
+	codeRecordsLost     = "records-lost"
+	codeUpkeepFailed    = "upkeep-failed"
+	codeIdleSetting     = "idle-setting"
+)
 
 // status tells users what a task does.
 type status struct {
 	task       *task
-	retired    statistics // of writers that are gone
-	skipped    int64
 	lastSkip   string // the table for which a record was left out, until the next commit
 	lastCommit string
-	warnings   []string
-	hasMore    bool // than are shown
-	warnedAt   time.Time
-	said       map[tableWarning]bool
-
-	isLoaded    map[string]bool // by table: the task has had events of a snapshot; see noteSnapshot
-	mended      []string        // the beginnings of warnings that the worker is to withdraw
-	mendedShown int             // how many of them the activity has
-	mendedAt    time.Time       // since when
-}
-
-// warningKind is a kind of warning that a task gives once for each table.
-type warningKind int
-
-const (
-	wrongMode warningKind = iota
-	repeatedKey
-	emptyValue
-	keylessChanges
-	recreatedTopic
-	partialKey
-	changingIDColumn
-	doubtfulOrder
-	rolledBack
-)
-
-type tableWarning struct {
-	table string
-	kind  warningKind
+	said       map[[2]string]bool // by table and code
+	isLoaded   map[string]bool    // by table: the task has had events of a snapshot; see noteSnapshot
 }
 
 // report sends the metrics and the activity to the worker.
 func (s *status) report() {
-	housekeeper := s.task.housekeeper
-	values := map[string]float64{
-		"buffered":      float64(s.task.bufferedBytes),
-		"skipped":       float64(s.skipped),
-		"compacted":     float64(housekeeper.compactedBytes.Load()),
-		"upkeep_errors": float64(housekeeper.failures.Load()),
+	t := s.task
+	t.Meter.Set("buffered", float64(t.bufferedBytes))
+	t.Meter.Set("compacted", float64(t.housekeeper.compactedBytes.Load()))
+	t.Meter.Set("upkeep_errors", float64(t.housekeeper.failures.Load()))
+	t.Meter.SetByTable("commit_lag_seconds", t.Lags())
+
+	var upkeepErr string
+	if err := t.housekeeper.lastError.Load(); err != nil {
+		upkeepErr = (*err).Error()
+	}
+	for code, message := range map[string]string{codeUpkeepFailed: upkeepErr, codeIdleSetting: t.named.warning(t.writers)} {
+		if message == "" {
+			t.Status.Clear(code, connectapi.Subject{})
+		} else {
+			s.set(connectapi.SeverityWarning, "", code, message)
+		}
 	}
 
-	total, maxLag := s.retired, time.Duration(0)
-	for name, w := range s.task.writers {
-		var lag time.Duration
-		if w.buffer != nil {
-			lag = time.Since(w.buffer.since)
-		}
-		for metric, value := range w.statistics.values(lag) {
-			values[connectapi.TargetMetric(metric, name)] = value
-		}
-		total.add(w.statistics)
-		maxLag = max(maxLag, lag)
-	}
-	maps.Copy(values, total.values(maxLag))
-	s.task.host.Report("", values)
-
-	switch upkeepErr, idleKeys := housekeeper.lastError.Load(), s.task.named.warning(s.task.writers); {
-	case time.Since(s.warnedAt) < warningTime:
-		s.reportWarnings()
-	case upkeepErr != nil:
-		s.setActivity(connectapi.WarningPrefix + (*upkeepErr).Error())
-	case idleKeys != "":
-		s.setActivity(connectapi.WarningPrefix + idleKeys)
+	switch {
 	case s.lastSkip != "":
-		s.setActivity(fmt.Sprintf("%d records were left out, because table %s is past their offsets, as after a crash "+
+		t.Status.SetActivity(fmt.Sprintf("%d records were left out, because table %s is past their offsets, as after a crash "+
 			"or a reset. Those that were skipped the first time stay out too: to get them, see penstock lake drop --help",
-			s.skipped, s.lastSkip))
+			t.Meter.Count("skipped"), s.lastSkip))
 	case s.lastCommit != "":
-		s.setActivity(fmt.Sprintf("%d rows were committed, the last %s", total.rows, s.lastCommit))
-	}
-}
-
-// wait shows what the task waits for, until the returned function is called. Most waits are too short to be shown.
-func (s *status) wait(what string) (end func()) {
-	shown := make(chan struct{})
-	timer := time.AfterFunc(time.Second, func() {
-		s.task.host.Report(what, nil)
-		close(shown)
-	})
-
-	return func() {
-		if !timer.Stop() {
-			<-shown
-			s.task.host.Report("", nil)
-		}
+		t.Status.SetActivity(fmt.Sprintf("%d rows were committed, the last %s", t.Meter.Count("rows"), s.lastCommit))
 	}
 }
 
@@ -147,64 +82,54 @@ func (s *status) wait(what string) (end func()) {
 func (s *status) indexing(table string, rowsLeft int64) {
 	const rowsWorthShowing = 2_000_000 // they take some seconds
 	if rowsLeft >= rowsWorthShowing {
-		s.setActivity(fmt.Sprintf("building the index of table %s: the keys of %d rows are left", table, rowsLeft))
+		s.task.Status.SetActivity(fmt.Sprintf("building the index of table %s: the keys of %d rows are left", table, rowsLeft))
 	}
 }
 
-// warn shows that a table lacks rows or has wrong ones. The worker keeps that until a user acknowledges it.
-func (s *status) warn(format string, args ...any) {
-	s.show(connectapi.LastingPrefix + fmt.Sprintf(format, args...))
+func (s *status) set(severity connectapi.Severity, table, code, message string) {
+	s.said[[2]string{table, code}] = true
+	s.task.Status.Set(connectapi.Condition{Code: code, Subject: connectapi.Subject{Table: table}, Severity: severity, Message: message})
 }
 
-func (s *status) hasWarned(table string, kind warningKind) bool {
-	return s.said[tableWarning{table, kind}]
+func (s *status) hasWarned(table, code string) bool {
+	return s.said[[2]string{table, code}]
 }
 
-// warnOnce is like warn, unless the task has given that kind of warning for the table.
-func (s *status) warnOnce(table string, kind warningKind, format string, args ...any) {
-	s.showOnce(table, kind, connectapi.LastingPrefix+format, args...)
+// warn shows that a table lacks rows or has wrong ones.
+func (s *status) warn(table, code, format string, args ...any) {
+	s.set(connectapi.SeverityDataLoss, table, code, fmt.Sprintf(format, args...))
 }
 
-// showOnce is like show, unless the task has given that kind of warning for the table.
-func (s *status) showOnce(table string, kind warningKind, format string, args ...any) {
-	if !s.hasWarned(table, kind) {
-		s.said[tableWarning{table, kind}] = true
-		s.show(fmt.Sprintf(format, args...))
+// warnOnce is like warn, unless the task has reported that code for the table.
+func (s *status) warnOnce(table, code, format string, args ...any) {
+	if !s.hasWarned(table, code) {
+		s.warn(table, code, format, args...)
 	}
 }
 
-// show adds a warning to the last few.
-func (s *status) show(warning string) {
-	const maxShown = 4
-
-	if time.Since(s.warnedAt) >= warningTime {
-		s.warnings, s.hasMore = nil, false
+// showOnce is like warnOnce, for what may be harmless.
+func (s *status) showOnce(table, code, format string, args ...any) {
+	if !s.hasWarned(table, code) {
+		s.set(connectapi.SeverityWarning, table, code, fmt.Sprintf(format, args...))
 	}
-	s.warnings = append(slices.DeleteFunc(s.warnings, func(old string) bool { return old == warning }), warning)
-	s.hasMore = s.hasMore || len(s.warnings) > maxShown
-	s.warnings, s.warnedAt = s.warnings[max(len(s.warnings)-maxShown, 0):], time.Now()
-
-	s.task.host.Log().Warn(strings.TrimPrefix(warning, connectapi.LastingPrefix))
-	s.reportWarnings()
 }
 
-func (s *status) reportWarnings() {
-	text := strings.Join(s.warnings, "\n")
-	if s.hasMore {
-		text += "\nthe log has more warnings"
-	}
-	s.setActivity(connectapi.WarningPrefix + text)
-}
-
-func (s *status) retire(w *writer) {
-	s.retired.add(w.statistics)
+// needsResync shows what a new snapshot of a topic repairs.
+func (s *status) needsResync(severity connectapi.Severity, table, topic, code, message string) {
+	s.task.Status.Set(connectapi.Condition{
+		Code:     code,
+		Subject:  connectapi.Subject{Topic: topic, Table: table},
+		Severity: severity,
+		Message:  message,
+		Remedy:   connectapi.Remedy{Action: connectapi.ActionResync},
+	})
 }
 
 // skip counts a record that a table has already. That is usual after a crash, but not what a reset of offsets is meant for.
 func (s *status) skip(w *writer, e *event) {
 	s.lastSkip = w.name
-	if s.skipped++; s.skipped == 1 {
-		s.task.host.Log().Info("records below a table's offsets are left out, even if they were skipped the first time; to write "+
+	if s.task.Meter.Add("", "skipped", 1); s.task.Meter.Count("skipped") == 1 {
+		s.task.Host.Log().Info("records below a table's offsets are left out, even if they were skipped the first time; to write "+
 			"them, drop the table (penstock lake drop)",
 			"table", w.name, "topic", e.origin.Topic, "partition", e.origin.Partition,
 			"from", e.origin.Offset, "until", w.progress.of(e.partition()).Next)
@@ -220,24 +145,23 @@ func (s *settings) howToFillAgain(table string) string {
 
 // created notes a new table. start is the offset at which the task has begun with the record's partition.
 func (s *status) created(table string, e *event, start int64) {
-	s.task.host.Log().Info("created a table", "table", table)
+	s.task.Host.Log().Info("created a table", "table", table)
 
 	hasOwnTopic := s.task.settings.RouteField == ""
 	if start > 0 && hasOwnTopic && !s.task.receipts.hasLost[table] {
-		s.lacksEarlierRows(table, fmt.Sprintf("it was created at offset %d of topic %s", e.origin.Offset, e.origin.Topic))
+		s.lacksEarlierRows(table, e.origin.Topic, fmt.Sprintf("it was created at offset %d of topic %s", e.origin.Offset, e.origin.Topic))
 	}
 }
 
 func earlierRowsWarning(table string) string { return "table " + table + " lacks its earlier rows" }
 
 // lacksEarlierRows warns of a table that begins in the middle of its topic. It has no wrong rows, so a snapshot mends it.
-func (s *status) lacksEarlierRows(table, reason string) {
-	if s.isLoaded[table] {
-		return
+func (s *status) lacksEarlierRows(table, topic, reason string) {
+	if !s.isLoaded[table] {
+		s.needsResync(connectapi.SeverityDataLoss, table, topic, toolkit.CodeTargetLost, fmt.Sprintf("%s: %s. Resync the table. If its "+
+			"source can't do that: stop the connector, drop the table if it exists (penstock lake drop %s %s), reset the offsets, and resume",
+			earlierRowsWarning(table), reason, s.task.settings.connector, table))
 	}
-	s.warn("%s: %s. Have the source load the table again (penstock connector snapshot). If it has done so and this warning "+
-		"stays, run penstock connector acknowledge %s. Without such a source: stop the connector, drop the table if it exists "+
-		"(penstock lake drop %[3]s %s), reset the offsets, and resume", earlierRowsWarning(table), reason, s.task.settings.connector, table)
 }
 
 // noteSnapshot withdraws the warnings that a snapshot mends, if an event shows that the source loads the table again. An earlier
@@ -248,13 +172,9 @@ func (s *status) noteSnapshot(table string, e *event) {
 	}
 
 	s.isLoaded[table] = true
-	s.mended = append(s.mended, earlierRowsWarning(table), olderRowsWarning(table))
-	s.warnings = slices.DeleteFunc(s.warnings, func(warning string) bool {
-		warning = strings.TrimPrefix(warning, connectapi.LastingPrefix)
-		return strings.HasPrefix(warning, earlierRowsWarning(table)) || strings.HasPrefix(warning, olderRowsWarning(table))
-	})
-	if len(s.warnings) == 0 {
-		s.warnedAt = time.Time{}
+	for code, text := range map[string]string{toolkit.CodeTargetLost: earlierRowsWarning(table), toolkit.CodeOlderRows: olderRowsWarning(table)} {
+		s.task.Status.Resolve(connectapi.Resolution{Code: code, Subject: connectapi.Subject{Table: table}})
+		s.task.Status.Resolve(connectapi.Resolution{MessagePrefix: text}) // as an earlier release has stored it
 	}
 }
 
@@ -266,47 +186,23 @@ func mayBeginSnapshot(e *event) bool {
 
 var snapshotMarkPath = []string{"source", "snapshot"}
 
-// setActivity reports an activity, together with the warnings that have just been withdrawn.
-func (s *status) setActivity(text string) {
-	const (
-		mendedTime = 5 * time.Second // the worker looks once a second
-		maxMended  = 50              // at a time
-	)
-	if s.mendedShown == 0 || time.Since(s.mendedAt) > mendedTime {
-		s.mended, s.mendedAt = s.mended[s.mendedShown:], time.Now()
-		s.mendedShown = min(len(s.mended), maxMended)
-	}
-	if s.mendedShown == 0 {
-		s.task.host.ReportActivity(text)
-		return
-	}
-
-	lines := connectapi.MendedPrefix + strings.Join(s.mended[:s.mendedShown], "\n"+connectapi.MendedPrefix)
-	if warnings, isWarning := strings.CutPrefix(text, connectapi.WarningPrefix); isWarning {
-		lines += "\n" + warnings
-	} else {
-		lines += connectapi.ActivitySeparator + text
-	}
-	s.task.host.ReportActivity(connectapi.WarningPrefix + lines)
-}
-
 // lostRecords warns that a table had the record at an offset, and no longer has it.
 func (s *status) lostRecords(table string, tp connectapi.TopicPartition, offset int64) {
-	s.warn("table %s has lost records, up to offset %d of topic %s, partition %d. It was probably restored from a backup. "+
+	s.warn(table, codeRecordsLost, "table %s has lost records, up to offset %d of topic %s, partition %d. It was probably restored from a backup. "+
 		"%s", table, offset, tp.Topic, tp.Partition, s.task.settings.howToFillAgain(table))
 }
 
 // checkRepeated warns if rows are appended from offsets that the table already has from another history of the topic.
 func (s *status) checkRepeated(table string, tp connectapi.TopicPartition, stored position, span *span) {
 	if stored.History != span.History && span.first < stored.Next {
-		s.warn("topic %s was restored from a backup or created again. If its source sends rows a second time, table %s has "+
+		s.warn(table, toolkit.CodeTopicRecreated, "topic %s was restored from a backup or created again. If its source sends rows a second time, table %s has "+
 			"them twice, since they are only appended", tp.Topic, table)
 	}
 }
 
 // leftOut warns of empty JSON values for which a table has no columns.
 func (s *status) leftOut(table string, paths []string, e *event) {
-	s.showOnce(table, emptyValue, "table %s has no column for %.200s, which is empty at offset %d of topic %s. Until a value tells "+
+	s.showOnce(table, codeEmptyValue, "table %s has no column for %.200s, which is empty at offset %d of topic %s. Until a value tells "+
 		"its type, such rows will have null instead of [] or {}. To keep those, add the column yourself, or give the records a schema",
 		table, strings.Join(paths, ", "), e.origin.Offset, e.origin.Topic)
 }
@@ -314,7 +210,7 @@ func (s *status) leftOut(table string, paths []string, e *event) {
 // checkRecreated warns if rows are changed by a topic that has replaced the one from which the table has its rows.
 func (s *status) checkRecreated(table string, tp connectapi.TopicPartition, stored position, span *span) {
 	if stored.History != "" && !connectapi.IsSameTopic(stored.History, span.History) {
-		s.warnOnce(table, recreatedTopic, "topic %s was deleted and created again. If the sink had not read all of it, table %s "+
+		s.warnOnce(table, toolkit.CodeTopicRecreated, "topic %s was deleted and created again. If the sink had not read all of it, table %s "+
 			"lacks those changes. In that case: %s", tp.Topic, table, startAgain)
 	}
 }
@@ -326,7 +222,7 @@ func olderRowsWarning(table string) string {
 // altered notes that a table was altered for an event.
 func (s *status) altered(table string, a alteration, e *event) {
 	if a.schema != nil {
-		s.task.host.Log().Info("changed the schema of a table", "table", table, "schema", a.schema.String())
+		s.task.Host.Log().Info("changed the schema of a table", "table", table, "schema", a.schema.String())
 	}
 	if len(a.doubts) == 0 {
 		return
@@ -339,32 +235,31 @@ func (s *status) altered(table string, a alteration, e *event) {
 
 	// If the source's own rows have changed, it loads the table again or has a lasting warning. It knows nothing of a column
 	// that the sink has emptied, or that has the values of another.
-	warning := fmt.Sprintf("%s: %s. Have the source load the table again (penstock connector snapshot), unless it does so by itself",
-		olderRowsWarning(table), strings.Join(a.doubts, "; "))
-	if a.hasDoubtfulNames {
-		warning += ". If no column has taken over the name of another, or this warning stays after the snapshot, " +
-			"run penstock connector acknowledge " + s.task.settings.connector
-	}
+	severity := connectapi.SeverityWarning
 	if a.emptiesColumn || a.hasDoubtfulNames {
-		warning = connectapi.LastingPrefix + warning
+		severity = connectapi.SeverityDataLoss
 	}
-	s.show(warning)
+	message := fmt.Sprintf("%s: %s. Resync the table, unless the source does so by itself", olderRowsWarning(table), strings.Join(a.doubts, "; "))
+	if a.hasDoubtfulNames {
+		message += ". If no column has taken over the name of another, acknowledge this"
+	}
+	s.needsResync(severity, table, e.origin.Topic, toolkit.CodeOlderRows, message)
 }
 
 func (s *status) committed(w *writer, c *commit) {
-	w.statistics.commits++
+	s.task.Meter.Add(w.name, "commits", 1)
 	for _, f := range c.files {
-		w.statistics.rows += f.Count()
-		w.statistics.bytes += f.FileSizeBytes()
+		s.task.Meter.Add(w.name, "rows", f.Count())
+		s.task.Meter.Add(w.name, "bytes", f.FileSizeBytes())
 	}
 	s.lastSkip = ""
 	s.lastCommit = fmt.Sprintf("to table %s at %s", w.name, time.Now().UTC().Format(time.RFC3339))
 
 	if slices.ContainsFunc(w.buffer.entries, func(e entry) bool { return e.leftOut != nil }) {
-		s.warn("table %s has the value %s, null or zero in rows for which it had no earlier value to keep. "+
+		s.warn(w.name, toolkit.CodeUnavailable, "table %s has the value %s, null or zero in rows for which it had no earlier value to keep. "+
 			"Have the source load the table again", w.name, s.task.settings.Placeholder)
 	}
 	if w.buffer.doubt != "" {
-		s.warn("table %s may have old values or deleted rows: %s. To be sure of its rows: %s", w.name, w.buffer.doubt, startAgain)
+		s.warn(w.name, toolkit.CodeOutOfOrder, "table %s may have old values or deleted rows: %s. To be sure of its rows: %s", w.name, w.buffer.doubt, startAgain)
 	}
 }

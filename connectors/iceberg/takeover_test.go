@@ -26,7 +26,7 @@ func (s source) insertInto(connector string, row ...any) record {
 
 func (s *sinkTask) wantLastingWarning(words string) {
 	s.Helper()
-	s.wantWarning(connectapi.LastingPrefix + olderRowsWarning(tableName))
+	s.wantWarning(dataLoss + olderRowsWarning(tableName))
 	s.wantWarning(words)
 }
 
@@ -118,7 +118,7 @@ func TestOrdinaryDropsAndRepeatedEventsGiveNoWarning(t *testing.T) {
 
 	task.write(numbered(0, old, added, old, added, dropped)...)
 
-	if strings.Contains(task.worker.activity, connectapi.LastingPrefix) {
+	if strings.Contains(task.worker.activity, dataLoss) {
 		t.Errorf("the task has the warning %q", task.worker.activity)
 	}
 }

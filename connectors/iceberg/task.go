@@ -16,7 +16,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/table/infer"
+	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -51,10 +51,10 @@ const (
 	maxIdleTime = 15 * time.Minute
 )
 
-// task writes the records of its partitions into their tables.
+// task is the sink's table.Writer. It writes the records of its partitions into their tables.
 type task struct {
+	*toolkit.Task
 	settings     *settings
-	host         connectapi.SinkContext
 	catalog      *tables.Catalog
 	housekeeper  *housekeeper
 	status       *status
@@ -69,20 +69,14 @@ type task struct {
 	earlyDeletes  int                                      // the number in all writers
 	contents      *simplelru.LRU[string, *tables.Contents] // by the name of the table
 	indexes       *keyindex.Store                          // nil until it is needed
-	timer         *time.Timer                              // asks for a commit when the oldest buffer is due
-	isTimerSet    bool
 
-	// isFailing is set when a record has failed for which the worker ends the task. No later record is taken, since a table
-	// that has one would leave the failed one out after the restart.
-	isFailing bool
-
-	hasWarnedOfTombstones, hasSeenBlindUpsert, hasSeenRoutedSnapshot bool // see route.go
-	recentKeys                                                       recentKeys
+	hasSeenBlindUpsert, hasSeenRoutedSnapshot bool // see route.go
+	recentKeys                                recentKeys
 
 	// These are used again for each record:
-	events                 eventReader
-	keyInferer, rowInferer infer.Converter
-	key, ownKey, row       rows.Row
+	events           eventReader
+	now              time.Time // when the present batch began
+	key, ownKey, row rows.Row
 
 	columns changeevent.ColumnWatcher // it outlives the writers of idle tables
 }
@@ -94,86 +88,84 @@ type partition struct {
 }
 
 func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	_, sinkTask, err := openTask(ctx, cfg, host)
+	return sinkTask, err
+}
+
+// openTask returns no *task for replicas.
+func openTask(ctx context.Context, cfg Config, host connectapi.SinkContext) (*task, connectapi.SinkTask, error) {
 	s, err := newSettings(cfg, connectapi.ShapeOf(ctx))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	catalog, err := tables.Open(ctx, s.catalog)
 	if connectapi.IsUnreachable(err) {
-		return nil, connectapi.NotConnectedError(err)
+		return nil, nil, connectapi.NotConnectedError(err)
 	}
 	if err != nil {
-		return nil, classify(err)
+		return nil, nil, classify(err)
 	}
 	if s.IsEnabled {
-		return openReplicas(ctx, s, catalog, host)
+		sinkTask, err := openReplicas(ctx, s, catalog, host)
+		return nil, sinkTask, err
 	}
 
 	t := &task{
 		settings:     s,
-		host:         host,
 		catalog:      catalog,
 		named:        newNamedTables(s),
 		placeholders: placeholdersOf(s.Placeholder),
 		watchesGaps:  !s.mayLeaveOut(),
 		partitions:   map[connectapi.TopicPartition]*partition{},
 		writers:      map[string]*writer{},
-		events:       eventReader{mode: s.Mode, possibleMarks: possibleMarks(s.shape.Markers)},
-		keyInferer:   infer.Converter{KeepsNulls: true},
-		rowInferer:   infer.Converter{KeepsEmpty: true},
-		timer:        time.AfterFunc(math.MaxInt64, host.RequestCommit),
+		events:       eventReader{mode: s.Mode},
 	}
-	t.events.unwraps = s.shape.Unwrapped != connectapi.NoRecords
-	t.events.unwrapsAll = s.shape.Unwrapped == connectapi.AllRecords
 	if s.CDCField != "" {
 		t.events.cdcField = strings.Split(s.CDCField, ".")
 	}
 	t.contents, _ = simplelru.NewLRU[string, *tables.Contents](maxCachedContents, nil) // fails only for a size below 1
-	t.status = &status{task: t, said: map[tableWarning]bool{}, isLoaded: map[string]bool{}}
+	t.status = &status{task: t, said: map[[2]string]bool{}, isLoaded: map[string]bool{}}
 	t.receipts = newReceipts(t)
 	t.housekeeper = startHousekeeper(s, catalog, host.Log())
-	return t, nil
+
+	options := toolkit.Options{StopsAtFailure: !s.skipsFailures, ReaderOptions: toolkit.ReaderOptions{
+		JSON: toolkit.NestedJSON, SkipsKeys: s.Mode == appendMode, KeepsEnvelopes: s.Mode == appendMode || s.CDCField != "",
+	}}
+	sinkTask, err := toolkit.Open(ctx, host, options, func(task *toolkit.Task) (toolkit.Writer, error) {
+		t.Task = task
+		return t, nil
+	})
+	return t, sinkTask, err
 }
 
 // classify marks an error as one that may pass, unless it is known to stay.
 func classify(err error) error {
 	var marked *connectapi.Error
-	if err == nil || errors.As(err, &marked) || tables.IsRefusal(err) {
+	_, isUnfit := errors.AsType[*toolkit.UnfitError](err)
+	if err == nil || isUnfit || toolkit.IsRejection(err) || errors.As(err, &marked) || tables.IsRefusal(err) {
 		return err
 	}
 	return connectapi.Retry(err, 0)
 }
 
-// Write puts the changes of records into the buffers of their tables. After an error it is called with the same records.
-func (t *task) Write(ctx context.Context, records *connectapi.Records) error {
-	if err := t.relieveMemory(ctx); err != nil {
-		return classify(err)
+// BeginBatch makes room for a batch.
+func (t *task) BeginBatch(ctx context.Context, _ *connectapi.Records) error {
+	t.now = time.Now()
+	return classify(t.relieveMemory(ctx))
+}
+
+// EndBatch does nothing, since buffers last longer than a batch.
+func (t *task) EndBatch(_ context.Context, err error) error { return err }
+
+// Write puts a change into the buffers of its tables.
+func (t *task) Write(ctx context.Context, c *toolkit.Change) error {
+	origin := c.Record.Original
+	p := t.partitionOf(origin)
+	err := t.write(ctx, c)
+	if err == nil {
+		p.position = position{origin.Offset + 1, origin.History}
 	}
-
-	now := time.Now()
-	for record := range records.All() {
-		p := t.partitionOf(record.Original)
-		if t.isFailing || p.covers(record.Original.Offset, record.Original.History) {
-			continue
-		}
-
-		err := t.write(ctx, record, now)
-		if blamed, ok := errors.AsType[recordError](err); ok {
-			record.Fail(connectapi.DataError(blamed.error))
-			t.isFailing = !t.settings.skipsFailures
-		} else if err != nil {
-			return classify(err)
-		}
-
-		if !t.isFailing {
-			p.position = position{record.Original.Offset + 1, record.Original.History}
-		}
-	}
-
-	if !t.isTimerSet {
-		t.setTimer()
-	}
-	return nil
+	return classify(err)
 }
 
 func (t *task) partitionOf(origin connectapi.Origin) *partition {
@@ -186,55 +178,40 @@ func (t *task) partitionOf(origin connectapi.Origin) *partition {
 	return p
 }
 
-func (t *task) write(ctx context.Context, record *connectapi.Record, now time.Time) error {
-	value, err := t.rowInferer.Convert(record.Value)
-	if err != nil {
-		return blame(err)
-	}
-	if s := value.Schema(); s != nil && s.Type() == connectapi.TypeStruct && len(s.Fields()) == 0 && infer.IsUntyped(s) {
-		value = connectapi.NewValue(s, []byte{}) // an object with only nulls has no bytes, but is not null itself
-	}
-
-	var key connectapi.Value
-	if t.settings.Mode != appendMode {
-		if key, err = t.keyInferer.Convert(record.Key); err != nil {
-			return blame(fmt.Errorf("the key: %w", err))
-		}
+func (t *task) write(ctx context.Context, c *toolkit.Change) error {
+	e, err := t.events.read(c)
+	switch {
+	case err != nil:
+		return toolkit.Reject(err)
+	case e.operation == nothing:
+		return t.leaveOut(ctx, c.Record.Topic, &e)
+	case t.settings.RouteField != "" && e.envelope.IsNull():
+		return t.writeByField(ctx, &e, e.row)
+	case t.settings.RouteField != "":
+		return t.writeByField(ctx, &e, e.envelope)
 	}
 
-	e, err := t.events.read(record, key, value)
+	names, err := t.settings.router.tablesOf(c.Record.Topic)
 	if err != nil {
-		return blame(err)
+		return toolkit.Reject(err)
 	}
-	if e.operation == nothing {
-		return t.leaveOut(ctx, record.Topic, &e)
-	}
-	if t.settings.RouteField != "" {
-		return t.writeByField(ctx, &e, value, now)
-	}
-
-	names, err := t.settings.router.tablesOf(record.Topic)
-	if err != nil {
-		return blame(err)
-	}
-	return t.writeTo(ctx, names, &e, now)
+	return t.writeTo(ctx, names, &e)
 }
 
-func (t *task) writeTo(ctx context.Context, names []string, e *event, now time.Time) error {
+func (t *task) writeTo(ctx context.Context, names []string, e *event) error {
 	var failures []error
 	for _, name := range names {
 		w := t.writerOf(name)
-		w.lastUse = now
+		w.lastUse = t.now
 
-		err := w.write(ctx, w.withIDColumns(e))
-		if blamed, ok := errors.AsType[recordError](err); ok {
-			w.statistics.errors++
-			failures = append(failures, fmt.Errorf("table %s: %w", name, blamed.error))
+		if err := w.write(ctx, w.withIDColumns(e)); toolkit.IsRejection(err) {
+			t.Meter.Add(name, errorsMetric, 1)
+			failures = append(failures, fmt.Errorf("table %s: %w", name, err))
 		} else if err != nil {
 			return err
 		}
 	}
-	return blame(errors.Join(failures...))
+	return errors.Join(failures...)
 }
 
 func (t *task) writerOf(name string) *writer {
@@ -271,8 +248,9 @@ func (t *task) relieveMemory(ctx context.Context) error {
 	return nil
 }
 
-// Commit commits the buffers that are due, or all, and returns what is durable (I1).
-func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error) {
+// Flush commits the buffers that are due, or all.
+func (t *task) Flush(ctx context.Context, all bool) error {
+	defer t.status.report()
 	due := time.Now().Add(-t.settings.CommitInterval)
 	isDue := func(since time.Time) bool { return all || !since.After(due) }
 
@@ -283,53 +261,17 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 		if err == nil && w.buffer != nil && isDue(w.buffer.since) {
 			err = w.commit(ctx)
 		}
-		if err != nil {
-			t.status.report()
-			return nil, classify(err)
-		}
 
-		if w.buffer == nil && len(w.earlyDeletes) == 0 && time.Since(w.lastUse) > maxIdleTime {
-			t.status.retire(w)
+		switch {
+		case err != nil:
+			return classify(err)
+		case w.buffer != nil:
+			t.FlushAt(w.buffer.since.Add(t.settings.CommitInterval))
+		case len(w.earlyDeletes) == 0 && time.Since(w.lastUse) > maxIdleTime:
 			delete(t.writers, name)
 		}
 	}
-
-	t.setTimer()
-	t.status.report()
-	return t.durableOffsets(), nil
-}
-
-func (t *task) durableOffsets() connectapi.Offsets {
-	offsets := connectapi.Offsets{}
-	for tp, p := range t.partitions {
-		if p.Next > 0 {
-			offsets[tp] = p.Next
-		}
-	}
-
-	for _, w := range t.waiting() {
-		for tp, span := range w.buffer.spans {
-			offsets[tp] = min(offsets[tp], span.first)
-		}
-	}
-	for _, w := range t.writers {
-		for _, d := range w.earlyDeletes {
-			offsets[d.partition()] = min(offsets[d.partition()], d.origin.Offset)
-		}
-	}
-	return offsets
-}
-
-// setTimer has the worker call Commit when the oldest buffer is due.
-func (t *task) setTimer() {
-	waiting := t.waiting()
-	if t.isTimerSet = len(waiting) > 0; !t.isTimerSet {
-		t.timer.Stop()
-		return
-	}
-
-	oldest := slices.MinFunc(waiting, func(a, b *writer) int { return a.buffer.since.Compare(b.buffer.since) })
-	t.timer.Reset(time.Until(oldest.buffer.since.Add(t.settings.CommitInterval)))
+	return nil
 }
 
 // Assigned lets partitions begin at their committed offsets, which are never ahead of a table.
@@ -394,7 +336,6 @@ func (t *task) closeIndexes() error {
 
 // Close drops the buffers. Their records were not reported as durable.
 func (t *task) Close(context.Context) error {
-	t.timer.Stop()
 	t.housekeeper.stop()
 	return errors.Join(t.closeIndexes(), t.catalog.Close())
 }

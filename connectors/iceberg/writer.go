@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -33,11 +35,11 @@ type writer struct {
 
 	strayKeys        map[string]bool // by topic; see checkKey
 	earlyDeletes     []earlyDelete
-	hasDeleteRecords bool // see event.marksDeletes; it is that of the last record that was no tombstone
+	earlyHold        *toolkit.Hold // of earlyDeletes; nil if there are none
+	hasDeleteRecords bool          // see event.marksDeletes; it is that of the last record that was no tombstone
 
 	hasCreated bool // this writer has created the table
 	lastUse    time.Time
-	statistics statistics
 }
 
 // write puts the change of a record into the buffer.
@@ -79,7 +81,22 @@ func (w *writer) write(ctx context.Context, e *event) error {
 		}
 		return w.write(ctx, e) // the commit may have found another schema
 	}
-	return blame(w.add(s, e))
+	return w.explain(w.add(s, e))
+}
+
+// explain returns the error for a record that can't be added. The toolkit replaces a value that is beyond the limits of its column.
+func (w *writer) explain(err error) error {
+	limits, isBeyond := rows.LimitsOf(err)
+	if !isBeyond {
+		return toolkit.Reject(err)
+	}
+
+	column, _, _ := strings.Cut(rows.ColumnOf(err), ".")
+	unfit := &toolkit.UnfitError{Table: w.name, Column: column, Limits: limits, Err: err}
+	if limits.OnlyTimesOfDay {
+		unfit.Advice = "To keep them, set iceberg.tables.time-type=micros, drop the table (penstock lake drop), and reset the offsets"
+	}
+	return unfit
 }
 
 // refuse returns the error of a record. If a clash of types ends the task, it first commits the records before. They have the
@@ -90,7 +107,7 @@ func (w *writer) refuse(ctx context.Context, cause error) error {
 			return err
 		}
 	}
-	return blame(cause)
+	return toolkit.Reject(cause)
 }
 
 // has reports whether the table or the buffer has a record already.
@@ -149,15 +166,17 @@ func (w *writer) add(s *shape, e *event) (err error) {
 
 	if e.operation == appendRow {
 		w.noteAppend(e)
-	} else if s.key == nil && e.isInsert && !t.status.hasWarned(w.name, keylessChanges) {
-		t.status.showOnce(w.name, keylessChanges, "table %s has no key, so it has rows twice if the source sends them again, as "+
+	} else if s.key == nil && e.isInsert && !t.status.hasWarned(w.name, codeNoKey) {
+		t.status.showOnce(w.name, codeNoKey, "table %s has no key, so it has rows twice if the source sends them again, as "+
 			"after a crash without exactly.once.source.support, or with a new snapshot. Give it one with "+
 			"iceberg.tables.default-id-columns, or message.key.columns in the source", w.name)
 	}
 
 	if w.buffer == nil {
-		w.buffer = newBuffer(s)
+		w.buffer = newBuffer(s, t.NewHold(w.name))
+		t.FlushAt(w.buffer.since.Add(t.settings.CommitInterval))
 	}
+	w.buffer.hold.Add(e.origin)
 	before := w.buffer.size
 	w.buffer.noteKey(s, e)
 	w.addToBuffer(s, e, lacks)
@@ -225,7 +244,7 @@ func (w *writer) follow(t *tables.Table) error {
 		return err
 	}
 	if stored.isRolledBack {
-		w.task.status.showOnce(w.name, rolledBack, "table %s was rolled back, and iceberg.tables.on-rollback is continue. It lacks "+
+		w.task.status.showOnce(w.name, codeRolledBack, "table %s was rolled back, and iceberg.tables.on-rollback is continue. It lacks "+
 			"the records that it has lost, unless the offsets were reset", w.name)
 	}
 	w.uuid, w.progress = t.Metadata().TableUUID(), stored
@@ -279,6 +298,7 @@ func (w *writer) dropCommitted(stored *progress) error {
 
 // dropBuffer forgets the buffer, after its commit or when nothing is left in it.
 func (w *writer) dropBuffer() {
+	w.buffer.hold.Release()
 	w.task.bufferedBytes -= w.buffer.size
 	w.buffer = nil
 }

@@ -26,6 +26,12 @@ func When(isIdle bool, reason string, keys ...string) Condition {
 	return Condition{isIdle, reason, keys}
 }
 
+// The keys of replicas have the same condition in all connectors, so none lists them.
+const (
+	replicaPrefix = "replica."
+	replicaSwitch = replicaPrefix + "enabled"
+)
+
 // Warnings returns a [connectapi.ConfigWarning] for each key that has no effect, with the first reason that holds. C is the
 // connector's configuration. A key that has its default is left alone, since forms write those out.
 func Warnings[C any](values map[string]string, conditions []Condition) error {
@@ -33,6 +39,15 @@ func Warnings[C any](values map[string]string, conditions []Condition) error {
 	if err != nil {
 		return err
 	}
+
+	isEnabled := strings.EqualFold(strings.TrimSpace(values[replicaSwitch]), "true")
+	ofReplicas := When(!isEnabled, "without "+replicaSwitch+"=true")
+	for _, key := range definition.Keys() {
+		if strings.HasPrefix(key.Name, replicaPrefix) {
+			ofReplicas.Keys = append(ofReplicas.Keys, key.Name)
+		}
+	}
+	conditions = append(slices.Clip(conditions), ofReplicas)
 
 	var warnings []error
 	hasWarning := map[string]bool{}
@@ -78,7 +93,7 @@ func Undecided[C any](conditions []Condition, always string) (names []string, er
 
 	for _, key := range definition.Keys() {
 		hasCondition := slices.ContainsFunc(conditions, func(c Condition) bool { return slices.Contains(c.Keys, key.Name) })
-		if hasCondition == slices.Contains(strings.Fields(always), key.Name) {
+		if hasCondition == slices.Contains(strings.Fields(always), key.Name) && !strings.HasPrefix(key.Name, replicaPrefix) {
 			names = append(names, key.Name)
 		}
 	}

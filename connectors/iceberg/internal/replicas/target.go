@@ -74,10 +74,9 @@ func (t *Target) TableName(source replica.Name) replica.Name {
 // ColumnName returns the name, since Iceberg allows any.
 func (*Target) ColumnName(source string) string { return source }
 
-// ColumnType returns the type that rows.ExactType chooses. Its years are those that microseconds can count.
+// ColumnType returns the type that rows.ExactType chooses.
 func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
-	const maxYear = 290_000
-	return rows.ExactType(c.Type, func() int { return 0 }).String(), table.Limits{OnlyFiniteDates: true, MinYear: -maxYear, MaxYear: maxYear}
+	return rows.ExactType(c.Type, func() int { return 0 }).String(), rows.DateLimits
 }
 
 // explain marks the errors that all tables would get.

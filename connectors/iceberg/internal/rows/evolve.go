@@ -200,7 +200,7 @@ func (e *evolver) isRenamed(
 
 // Fits reports whether a column holds all values of a schema, perhaps after it is widened.
 func (r Rules) Fits(column iceberg.Type, s *connectapi.Schema) bool {
-	if !isPrimitive(s) {
+	if !isPrimitive(s) || isVariableDecimal(s) && column.Type() == "struct" { // older tables have its fields
 		kinds := map[connectapi.Type]string{connectapi.TypeStruct: "struct", connectapi.TypeArray: "list", connectapi.TypeMap: "map"}
 		return column.Type() == kinds[s.Type()]
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 const microsPerDay = 24 * 60 * 60 * 1_000_000
@@ -26,6 +27,9 @@ func planPrimitive(column iceberg.Type, s *connectapi.Schema) convertFunc {
 	}
 	if isDecimal(s) {
 		return planDecimal(column, s)
+	}
+	if isVariableDecimal(s) {
+		return planVariableDecimal(column, table.TypeOf(s))
 	}
 
 	switch s.Type() {
@@ -51,6 +55,30 @@ func planPrimitive(column iceberg.Type, s *connectapi.Schema) convertFunc {
 	return nil
 }
 
+// DateLimits are the dates that microseconds can count.
+var DateLimits = table.Limits{OnlyFiniteDates: true, MinYear: -290_000, MaxYear: 290_000}
+
+// limitError is the error for a value that may be beyond the limits of its column.
+type limitError struct {
+	limits table.Limits
+	error
+}
+
+// LimitsOf returns the limits that a value was beyond, if that is what an error of a [Converter] says.
+func LimitsOf(err error) (limits table.Limits, isBeyond bool) {
+	if e, ok := errors.AsType[*limitError](err); ok {
+		return e.limits, true
+	}
+	return limits, false
+}
+
+func planVariableDecimal(column iceberg.Type, t *table.Type) convertFunc {
+	if column != types.String {
+		return nil
+	}
+	return t.AppendText
+}
+
 // planTime plans dates, times and timestamps that are numbers.
 func planTime(column iceberg.Type, logical logicalType) convertFunc {
 	isTimeAsMicros := logical.column == types.Time && column == types.Int64
@@ -60,15 +88,14 @@ func planTime(column iceberg.Type, logical logicalType) convertFunc {
 
 	return func(dst []byte, v connectapi.Value) ([]byte, error) {
 		n, err := v.Int64()
-		if n > math.MaxInt64/logical.factor || n < math.MinInt64/logical.factor {
-			return nil, fmt.Errorf("the time %d is too far away to be stored in microseconds", n)
+		if logical.IsInfinite(n) || n > math.MaxInt64/logical.factor || n < math.MinInt64/logical.factor {
+			return nil, &limitError{DateLimits, fmt.Errorf("the time %d is too far away to be stored in microseconds", n)}
 		}
 
 		n *= logical.factor
 		if column == types.Time && (n < 0 || n >= microsPerDay) {
-			return nil, fmt.Errorf("%s is not a time of day, which is all that Iceberg's time holds. "+
-				"Set iceberg.tables.time-type=micros, drop the table (penstock lake drop), and reset the offsets: "+
-				"new columns then store it as a number", time.Duration(n)*time.Microsecond)
+			err := fmt.Errorf("%s is not a time of day, which is all that Iceberg's time holds", time.Duration(n)*time.Microsecond)
+			return nil, &limitError{table.Limits{OnlyTimesOfDay: true}, err}
 		}
 		return appendInt(dst, n), err
 	}
@@ -188,7 +215,7 @@ func parseTime(layout string, toNumber func(time.Time) int64) convertFunc {
 		t, err := time.Parse(layout, string(v.Encoded()))
 		switch {
 		case err != nil:
-			return nil, fmt.Errorf("%.50q is not of the form %s", v.Encoded(), layout)
+			return nil, &limitError{table.Limits{MinYear: 0, MaxYear: 9999}, fmt.Errorf("%.50q is not of the form %s", v.Encoded(), layout)}
 		case t.Nanosecond()%1000 != 0:
 			return nil, fmt.Errorf("%.50q is finer than the microseconds of the column", v.Encoded())
 		}

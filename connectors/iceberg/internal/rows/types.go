@@ -3,10 +3,12 @@ package rows
 import (
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/table/infer"
 )
 
@@ -29,29 +31,34 @@ var plainTypes = map[connectapi.Type]iceberg.Type{
 
 // logicalType describes the values of a schema with a well-known name.
 type logicalType struct {
-	base   connectapi.Type
+	*table.Type
 	column iceberg.Type
 	factor int64 // from the unit of a number to that of the column
 }
 
-// logicalTypes are by the name of the schema. Those with nanoseconds are missing, and so become a long: version 2 of
-// Iceberg has no finer unit than microseconds.
-var logicalTypes = map[string]logicalType{
-	connectapi.DateName:               {connectapi.TypeInt32, types.Date, 1},
-	connectapi.TimeName:               {connectapi.TypeInt32, types.Time, 1000},
-	connectapi.TimestampName:          {connectapi.TypeInt64, types.TimestampTz, 1000},
-	"io.debezium.time.Date":           {connectapi.TypeInt32, types.Date, 1},
-	"io.debezium.time.Time":           {connectapi.TypeInt32, types.Time, 1000},
-	"io.debezium.time.MicroTime":      {connectapi.TypeInt64, types.Time, 1},
-	"io.debezium.time.Timestamp":      {connectapi.TypeInt64, types.Timestamp, 1000},
-	"io.debezium.time.MicroTimestamp": {connectapi.TypeInt64, types.Timestamp, 1},
-	"io.debezium.time.ZonedTimestamp": {connectapi.TypeString, types.TimestampTz, 0},
-	"io.debezium.data.Uuid":           {connectapi.TypeString, types.UUID, 0},
+// logicalTypeOf returns the type of the values that get a column of their own kind. Others, such as times in nanoseconds, get one for
+// their encoding: version 2 of Iceberg has no finer unit than microseconds.
+func logicalTypeOf(s *connectapi.Schema) (_ logicalType, ok bool) {
+	if !s.Type().Primitive() {
+		return logicalType{}, false
+	}
+
+	t := table.TypeOf(s)
+	column := map[table.Kind]iceberg.Type{
+		table.Date: types.Date, table.Time: types.Time, table.Timestamp: types.Timestamp, table.Instant: types.TimestampTz, table.UUID: types.UUID,
+	}[t.Kind]
+	switch {
+	case t.Kind == table.Date:
+		return logicalType{t, column, 1}, t.Unit > 0
+	case t.Kind == table.Instant && t.IsText(), t.Kind == table.UUID:
+		return logicalType{t, column, 0}, true
+	}
+	return logicalType{t, column, int64(t.Unit / time.Microsecond)}, column != nil && t.Unit >= time.Microsecond
 }
 
-func logicalTypeOf(s *connectapi.Schema) (t logicalType, ok bool) {
-	t, ok = logicalTypes[s.Name()]
-	return t, ok && t.base == s.Type()
+// isVariableDecimal reports whether the values of a schema are decimals that each have their own scale. New columns get them as text.
+func isVariableDecimal(s *connectapi.Schema) bool {
+	return s.Type() == connectapi.TypeStruct && !table.HasColumns(s) && table.TypeOf(s).Kind == table.Decimal
 }
 
 func isDecimal(s *connectapi.Schema) bool {
@@ -61,7 +68,7 @@ func isDecimal(s *connectapi.Schema) bool {
 // isPrimitive reports whether the values of a schema go into a single column. Parquet has no struct without fields, so
 // such a one is the text {}. An empty JSON object is different: it gets no column until its members are known.
 func isPrimitive(s *connectapi.Schema) bool {
-	return s.Type().Primitive() || s.Type() == connectapi.TypeStruct && len(s.Fields()) == 0 && !infer.IsUntyped(s)
+	return s.Type().Primitive() || isVariableDecimal(s) || s.Type() == connectapi.TypeStruct && len(s.Fields()) == 0 && !infer.IsUntyped(s)
 }
 
 // primitiveTypeOf returns the type of a new column for a primitive schema.

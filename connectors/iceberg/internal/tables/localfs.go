@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	iceio "github.com/apache/iceberg-go/io"
 )
@@ -56,6 +57,11 @@ func (fs syncedFS) WriteFile(name string, content []byte) error {
 
 // RenameNoReplace is how a catalog in a folder commits.
 func (fs syncedFS) RenameNoReplace(from, to string) error {
+	if strings.HasSuffix(to, claimSuffix) {
+		return fs.claim(from, to)
+	}
+
+	defer take(from)()
 	if err := fs.LocalFS.RenameNoReplace(from, to); err != nil {
 		return err
 	}
