@@ -35,6 +35,9 @@ func (t *replica) apply(ctx context.Context, r *tablestream.Record) error {
 	case tablestream.Changes:
 		return t.takeChanges(ctx, r)
 	case tablestream.Describe:
+		if order >= 0 && r.IsSettled && s.IsLoading {
+			s.needLoad("the source was restarted, and has not resumed the load")
+		}
 		if order >= 0 {
 			return t.follow(ctx, r)
 		}

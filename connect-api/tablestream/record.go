@@ -57,6 +57,10 @@ type Header struct {
 	Reason  string `json:"reason,omitempty"`   // of Invalid or LoadBegin, for users
 	MovedTo string `json:"moved_to,omitempty"` // of Drop: the topic of the name that the table has now, if it is replicated
 
+	// IsSettled says of a Describe that no load of the table is under way. A sink that is in one needs another: the source was
+	// killed before it had stored that load.
+	IsSettled bool `json:"settled,omitempty"`
+
 	// These are for loads.
 	Generation   int64    `json:"generation,omitempty"` // not 0
 	Targets      []string `json:"targets,omitempty"`    // of LoadBegin: those that must take it; empty: all
