@@ -86,6 +86,8 @@ func (r *Replicator) describeChanged(ctx context.Context) error {
 		header := tablestream.Header{Kind: tablestream.Describe, Position: r.out.position(describeSlot), Barrier: r.state.Barrier}
 		if len(s.members) == 0 {
 			header.Kind = tablestream.Drop
+		} else {
+			header.IsSettled = !s.load.isQueued
 		}
 		r.out.send(s, header, nil)
 		if err := r.driver.out.FlushIfFull(ctx); err != nil {

@@ -48,6 +48,20 @@
 //
 // Each event has a source block, which the source encodes. [SourceHead] has its common fields.
 //
+// # Table streams
+//
+// With replica.enabled the driver sends table streams (package tablestream) in the place of events. A source that can do so
+// declares [connectapi.Capabilities.Endpoints] and [ReplicaStateTopic], and checks [Settings.CheckRules] when it is validated. Its
+// database is a [Placer], its streams are [EndFinder]s, and its snapshots are [TableDefiner]s. It tells the [Replicator] this:
+//
+//	At                   where in the log each change or statement is
+//	Define, Rename, Drop the [Version] that each table has from there on
+//	Doubt, Invalidate    that a definition is not known, or that changes are missing
+//	LoseLog              that the log is gone, after AwaitAcceptance if the database looks restored
+//
+// Rows still go to [Writer.AddChange], and loads are consistent jobs. The replicator alone adds and removes those. It applies
+// the rules (internal/rules), and keeps what it knows of the tables in a topic (tablestore.go).
+//
 // # Offsets
 //
 // The source decides what a position is, and the driver what else a restart needs: the [Jobs] of snapshots with their

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -190,9 +190,10 @@ type loadWriter struct {
 	*streamWriter
 	progress progress
 
-	job   *Job // whose rows are coming
-	table *sourceTable
-	row   []byte // reused
+	job    *Job // whose rows are coming
+	table  *sourceTable
+	source []byte // the source block of its events; nil if none are sent
+	row    []byte // reused
 }
 
 func (r *Replicator) newLoadWriter(p progress) *loadWriter {
@@ -221,6 +222,9 @@ func (w *loadWriter) enter(job *Job) error {
 		return errorOf(*job, ErrTableGone)
 	}
 	w.job, w.table = job, t
+	if w.driver.settings.SendsEvents {
+		w.source = w.driver.db.SnapshotSource(job.Table, "true")
+	}
 
 	s := t.stream
 	l := &s.load
@@ -258,12 +262,15 @@ func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row 
 	c.rows++
 	s.load.rows++
 	w.progress.rows++
-	if !p.Matches((*rules.Row)(row)) {
+	if !p.Matches(row.forRules()) {
 		return nil
 	}
 
-	if w.row, err = p.AppendRow(w.row[:0], (*rules.Row)(row)); err == nil {
+	if w.row, err = p.AppendRow(w.row[:0], row.forRules()); err == nil {
 		err = w.checkSize(&w.row)
+	}
+	if err == nil && w.source != nil {
+		err = w.addEventWithRow(w.table, event{operation: Read, source: connectapi.NewValue(t.source, w.source)}, row, w.row)
 	}
 	if err != nil {
 		return errorOf(*c.job, err)

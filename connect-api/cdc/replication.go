@@ -132,6 +132,11 @@ func (s *Settings) readRules() error {
 	return nil
 }
 
+// IsNamedByRule reports whether one of replica.rules has the very name of a table.
+func (s *Settings) IsNamedByRule(id TableID) bool {
+	return s.rules != nil && s.rules.SpellsOut(id.name())
+}
+
 // Outline has the names of a table's columns, and of those in its key.
 type Outline struct {
 	ID           TableID

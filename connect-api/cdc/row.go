@@ -1,6 +1,10 @@
 package cdc
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
+)
 
 // Row holds the values of a table's row. Each is encoded with the schema of its column, as a field of a struct is.
 type Row struct {
@@ -27,4 +31,9 @@ func (r *Row) Value(column int) []byte {
 // clone returns a copy that shares no memory with the row.
 func (r *Row) clone() *Row {
 	return &Row{Data: slices.Clone(r.Data), Ends: slices.Clone(r.Ends), Unavailable: slices.Clone(r.Unavailable)}
+}
+
+// forRules returns the same row, which may be nil.
+func (r *Row) forRules() *rules.Row {
+	return (*rules.Row)(r)
 }

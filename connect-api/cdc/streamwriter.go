@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -46,6 +47,7 @@ type streamWriter struct {
 
 	// These keep their memory from one change to the next.
 	removed, added tablestream.Change
+	text           []byte
 }
 
 // pendingRows are the changes, or the rows of a load, that the next record of a stream will have.
@@ -218,6 +220,9 @@ func (w *streamWriter) addChange(c *Change) {
 	case c.Operation == Truncate:
 		w.send(t.stream, tablestream.Header{Kind: tablestream.Truncate, Position: w.position(deleteSlot)}, nil)
 		w.restartLoad(t.stream)
+		if w.driver.settings.SendsEvents {
+			_ = w.addEvent(t.stream, event{operation: Truncate, source: connectapi.NewValue(c.Table.source, c.Source)}) // it has no row
+		}
 	case !t.fits(c.Table):
 		w.Doubt(t.id(), t.Number)
 	default:
@@ -228,7 +233,7 @@ func (w *streamWriter) addChange(c *Change) {
 }
 
 func (w *streamWriter) addRowChange(t *sourceTable, c *Change) error {
-	p, before, after := t.projection, (*rules.Row)(c.Before), (*rules.Row)(c.After)
+	p, before, after := t.projection, c.Before.forRules(), c.After.forRules()
 	isBeforeWhole := before != nil && !c.IsBeforePartial && len(before.Unavailable) == 0
 	hasNewKey := c.Operation == Update && (!p.HasKey() || before != nil && !p.HaveEqualKeys(before, after))
 	if lacksValues(p, c, hasNewKey) {
@@ -266,12 +271,15 @@ func (w *streamWriter) addRowChange(t *sourceTable, c *Change) error {
 	if isThere {
 		w.appendChange(t.stream, &w.added, insertSlot)
 	}
+	if w.driver.settings.SendsEvents {
+		return w.addEventsFor(t, c, removes, isThere)
+	}
 	return nil
 }
 
 // lacksValues reports whether the log has left out values without which a replica can't follow a change.
 func lacksValues(p *rules.Projection, c *Change, hasNewKey bool) bool {
-	before, after := (*rules.Row)(c.Before), (*rules.Row)(c.After)
+	before, after := c.Before.forRules(), c.After.forRules()
 	if after != nil && len(after.Unavailable) > 0 {
 		isNewRow := c.Operation == Create || hasNewKey
 		if p.NeedsWholeRows() || p.LacksKey(after) || isNewRow && len(p.AppendUnavailable(nil, after)) > 0 {
@@ -315,5 +323,5 @@ func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot 
 func (r *Replicator) NeedsWholeRows(id TableID, number uint32) bool {
 	r.settle()
 	t := r.find(id, number)
-	return t != nil && t.projection != nil && t.projection.NeedsWholeRows()
+	return t != nil && t.projection != nil && (t.projection.NeedsWholeRows() || r.driver.settings.SendsEvents)
 }

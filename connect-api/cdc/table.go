@@ -137,6 +137,7 @@ type Table struct {
 
 	name       string // of ID
 	columns    []Column
+	source     *connectapi.Schema
 	fields     []field
 	isWholeRow bool // a row is a value as it is: no column is left out or masked
 	events     *connectapi.Route
@@ -161,6 +162,7 @@ func (s *Settings) NewTable(selection Selection, columns []Column, source *conne
 		Selection:  selection,
 		name:       selection.ID.String(),
 		columns:    slices.Clone(columns),
+		source:     source,
 		isWholeRow: len(selection.value) == len(columns),
 	}
 	topic := s.TopicOf(t.ID)
@@ -323,8 +325,12 @@ func (t *Table) appendUnavailableHeader(headers []header, row *Row) []header {
 		return headers
 	}
 
-	text, _ := json.Marshal(names) // strings always can be
-	return append(headers, header{"__penstock.unavailable", connectapi.NewValue(connectapi.StringSchema, text)})
+	return append(headers, unavailableHeader(names))
+}
+
+func unavailableHeader(fields []string) header {
+	text, _ := json.Marshal(fields) // strings always can be
+	return header{"__penstock.unavailable", connectapi.NewValue(connectapi.StringSchema, text)}
 }
 
 func (f field) append(dst, encoded []byte) []byte {

@@ -16,6 +16,7 @@ import (
 type tableStream struct {
 	name       tablestream.Name
 	route      *connectapi.Route
+	events     *connectapi.Route       // nil until replica.debezium.topics needs it
 	members    []*sourceTable          // in the order of their names; empty: it is dropped
 	definition *tablestream.Definition // nil until the columns are known
 	digest     string                  // of the definition

@@ -90,7 +90,7 @@ func (s *snapshot) DefineTables() error {
 	}
 	for _, id := range s.view.definitions.denied {
 		if _, isKnown := s.replicas.Known(schema.ToCDC(id), 0); !isKnown {
-			s.replicas.Doubt(schema.ToCDC(id), 0)
+			s.doubtReplica(id)
 		}
 	}
 
@@ -146,6 +146,8 @@ func (s *sender) replicateStatement(query binlog.Query, before map[schema.TableI
 
 	for _, id := range query.Tables {
 		switch table := s.tables.Catalog.Table(id); {
+		case table == nil && !query.HasFailed && dropTablePrefix.MatchString(query.Text):
+			s.replicas.Drop(schema.ToCDC(id), 0)
 		case table == nil && !isExplained[id]:
 			s.doubtReplica(id)
 		case table != nil && query.DropsRows:
@@ -173,7 +175,8 @@ func (s *sender) replicateTruncate(query binlog.Query, id schema.TableID) {
 		s.replicas.Invalidate(schema.ToCDC(definition.ID), 0, "the log does not settle whether a TRUNCATE has emptied the table")
 		return
 	}
-	s.out.AddChange(&cdc.Change{Table: capture.Events, Operation: cdc.Truncate})
+	s.origin.table = id
+	s.out.AddChange(&cdc.Change{Table: capture.Events, Operation: cdc.Truncate, Source: s.source.encode(s.origin)})
 }
 
 // isLeftToLoad reports whether the rows of a table need not be read from the log, since its replicas wait for a load.

@@ -3,6 +3,7 @@ package mysql_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -285,4 +286,64 @@ func TestReplicasStayEqualThroughKills(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestInterruptedLoadOfReplicaIsResumed(t *testing.T) {
+	for table, wantOverlap := range map[string]bool{"t (id int PRIMARY KEY, v int)": true, "t (id int, v int)": false} {
+		f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
+		f.Config["snapshot.chunk.size"] = "2"
+		f.replicate("", "CREATE TABLE "+table, "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3), (4, 4), (5, 5)")
+
+		// Only the records and offsets up to the first block are durable.
+		const beginAndBlock = 2
+		f.Stop()
+		f.CutAfter(beginAndBlock)
+		f.session.Exec("DELETE FROM t WHERE id IN (1, 4)", "UPDATE t SET id = id - 10 WHERE id = 5")
+		f.Start()
+		r := replicas{cdctest.NewTables(f.Connector.Connector), f}
+		r.Sync()
+
+		r.wantEqual("t")
+		overlaps := slices.ContainsFunc(f.Records(), func(record cdctest.Record) bool {
+			decoded, err := tablestream.Decode(record.Value.([]byte), nil)
+			return err == nil && decoded.MayOverlap
+		})
+		if overlaps != wantOverlap {
+			t.Errorf("%s: MayOverlap is %t", table, overlaps)
+		}
+	}
+}
+
+func TestReplicasFollowFailover(t *testing.T) {
+	primary := mysqltest.StartServer(t, mysqltest.Flavors[0])
+	standby := primary.StartReplica(t)
+	primary.Exec(t, "FLUSH BINARY LOGS", "FLUSH BINARY LOGS") // so that the standby has lower positions
+	f := newFixture(t, primary)
+	r := f.replicate("", "CREATE TABLE keyed (id int PRIMARY KEY)", "CREATE TABLE keyless (id int)")
+	r.apply("INSERT INTO keyed VALUES (1)", "INSERT INTO keyless VALUES (1)")
+	standby.AwaitReplication(t, primary)
+
+	f.Stop()
+	f.Config["database.port"], f.session = fmt.Sprint(standby.Port), standby.Session(t)
+	f.Start()
+	r.apply("USE "+f.database, "INSERT INTO keyed VALUES (2)", "INSERT INTO keyless VALUES (2)")
+
+	r.wantEqual("keyed", "keyless")
+	r.WantLoads("keyed", 1)
+}
+
+func TestReplicasAreLoadedWhenTheirStateIsLost(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
+	r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY)")
+
+	for i, topic := range []string{"test.replica-state", "test.schema-history"} {
+		column := fmt.Sprint("c", i)
+		f.Stop()
+		f.DeleteTopic(topic)
+		f.session.Exec("INSERT INTO t (id) SELECT COUNT(*) + 1 FROM t", "ALTER TABLE t ADD "+column+" int", "DROP TABLE IF EXISTS never")
+		f.session.Exec("UPDATE t SET " + column + " = id")
+		f.Start()
+		r.Sync()
+		r.wantEqual("t")
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -183,10 +184,10 @@ func TestReplicasKeepToastValues(t *testing.T) {
 func TestReplicasLoseNoValues(t *testing.T) {
 	r := replicate(t, nil, "CREATE TYPE pair AS (a int, b int)",
 		"CREATE TABLE t (id int PRIMARY KEY, n numeric, z timetz, b varbit, p pair, i int[], nan numeric(4,2) NOT NULL)",
-		"INSERT INTO t VALUES (1, 1.23, '10:00+02', '0010', '(1,2)', '{1}', 'NaN')")
+		"INSERT INTO t VALUES (1, 1.230, '10:00+02', '0010', '(1,2)', '{1}', 'NaN')")
 
 	r.apply("INSERT INTO t SELECT 2, n, z, b, p, '{{1,2},{3,4}}', nan FROM t")
-	r.Want("t", "id,n,z,b,p,i,nan", "1,1.23,10:00:00+02,0010,(1,2),[1],NULL", "2,1.23,10:00:00+02,0010,(1,2),[[1,2],[3,4]],NULL")
+	r.Want("t", "id,n,z,b,p,i,nan", "1,1.230,10:00:00+02,0010,(1,2),[1],NULL", "2,1.230,10:00:00+02,0010,(1,2),[[1,2],[3,4]],NULL")
 }
 
 func TestMasksOfReplicasFollowRenames(t *testing.T) {
@@ -269,3 +270,69 @@ func TestReplicasStayEqualThroughKills(t *testing.T) {
 		})
 	}
 }
+
+func TestReplicaThatMayNotBeReadFailsAlone(t *testing.T) {
+	c := connectorFor(t, settings{"replica.enabled": "true"})
+	user := "owner_" + c.Database.Name
+	c.Database.Exec("CREATE ROLE "+user+" LOGIN REPLICATION PASSWORD 'x'", "GRANT CREATE ON DATABASE "+c.Database.Name+" TO "+user,
+		"CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (LIKE a INCLUDING ALL)", "CREATE TABLE foreign_one (LIKE a INCLUDING ALL)",
+		"ALTER TABLE a OWNER TO "+user, "ALTER TABLE b OWNER TO "+user, "REVOKE SELECT ON a FROM "+user, "INSERT INTO a VALUES (1)")
+	c.Config["database.user"], c.Config["database.password"] = user, "x"
+	c.Start()
+	r := replicas{cdctest.NewTables(c.Connector), c, t}
+
+	r.apply("INSERT INTO b VALUES (1)")
+	r.wantEqual("b")
+	r.WantState("foreign_one", connectapi.TablePaused, "ADD TABLE")
+	failed := r.WantState("a", connectapi.TableFailed, "GRANT SELECT")
+
+	c.Database.Exec("GRANT SELECT ON a TO " + user)
+	r.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{failed.Topic}})
+	r.Sync()
+	r.wantEqual("a")
+}
+
+func TestDeletingReplicaSourceDropsSlotAndPublication(t *testing.T) {
+	r := replicate(t, nil, "CREATE TABLE t (id int PRIMARY KEY)")
+	r.c.Stop()
+	definition, err := postgres.Source.Definition()
+	must(t, err)
+
+	must(t, definition.Delete(t.Context(), r.c.Config, []connectapi.Position{{Partition: testPartition, Offset: r.c.Offset()}}))
+
+	const left = "SELECT (SELECT count(*) FROM pg_publication) + count(*) FROM pg_replication_slots WHERE database = current_database()"
+	if count := r.c.Database.Value(left); count != "0" {
+		t.Errorf("%s slots and publications are left", count)
+	}
+}
+
+func TestEventsBesideReplicasFollowTheRules(t *testing.T) {
+	r := replicate(t, settings{
+		"replica.debezium.topics": "true",
+		"replica.rules":           `[{"match": "t", "exclude": ["hidden"], "where": "row.n > 0.0"}]`,
+	}, "CREATE TABLE t (id int PRIMARY KEY, n numeric(4,2), hidden text)", "INSERT INTO t VALUES (1, 1.5, 'secret'), (2, 0, 'secret')")
+
+	r.apply("UPDATE t SET n = 2 WHERE id = 2", "UPDATE t SET id = 3 WHERE id = 1", "DELETE FROM t WHERE id = 2")
+
+	var events []string
+	for _, record := range r.c.Records() {
+		if value, _ := record.Value.([]byte); record.Topic == "test.public.t" {
+			events = append(events, fmt.Sprintf("%s %s", record.Key, sourceAndTime.ReplaceAll(value, nil)))
+		}
+	}
+	want := []string{
+		`{"id":1} {"before":null,"after":{"id":1,"n":1.50},"op":"r"}`,
+		`{"id":2} {"before":null,"after":{"id":2,"n":2.00},"op":"u"}`,
+		`{"id":1} {"before":{"id":1},"after":null,"op":"d"}`,
+		`{"id":1} `,
+		`{"id":3} {"before":null,"after":{"id":3,"n":1.50},"op":"c"}`,
+		`{"id":2} {"before":{"id":2},"after":null,"op":"d"}`,
+		`{"id":2} `,
+	}
+	if !slices.Equal(events, want) {
+		t.Errorf("the events are %#q, want %#q", events, want)
+	}
+	r.WantNowhere("secret")
+}
+
+var sourceAndTime = regexp.MustCompile(`,"source":\{[^}]*"table":"t"[^}]*\}|,"ts_ms":\d+`)

@@ -276,7 +276,7 @@ func (s *stream) surveyTables() (err error) {
 	if s.surveyedEnd, err = s.conn.LogEnd(); err != nil {
 		return err
 	}
-	countBefore := s.newTableCount
+	countBefore, started := s.newTableCount, time.Now()
 	if err := s.syncTables(); err != nil {
 		return err
 	}
@@ -291,7 +291,10 @@ func (s *stream) surveyTables() (err error) {
 	}
 	s.areNamesChecked = false
 	if s.replicas != nil && s.look == nil {
-		return s.beginLook()
+		const idleFactor = 10 // with many tables, the catalog must not take all of the task's time
+		err := s.beginLook()
+		s.surveyedAt = time.Now().Add(idleFactor * time.Since(started))
+		return err
 	}
 	return s.forgetDroppedColumns()
 }

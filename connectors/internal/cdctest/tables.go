@@ -113,6 +113,10 @@ func (r *Tables) hasReachedBarrier() bool {
 func (r *Tables) Fold() {
 	for records := r.connector.Records(); r.read < len(records); r.read++ {
 		record := records[r.read]
+		if !strings.Contains(record.Topic, ".table.") { // an event
+			continue
+		}
+
 		value, _ := record.Value.([]byte)
 		decoded, err := tablestream.Decode(value, nil)
 		if err == nil {
@@ -172,6 +176,9 @@ func (r *Tables) apply(topic string, record *tablestream.Record) error {
 		t.follow(d)
 		clear(t.current())
 	default:
+		if record.IsSettled && t.generation != 0 {
+			t.needsLoad, t.generation = true, 0
+		}
 		t.follow(d)
 	}
 	return nil

@@ -76,6 +76,14 @@ func (w *Workload) next(i int) string {
 	return fmt.Sprintf("INSERT INTO %s (id, %s) VALUES (%d, 1), (%d, 2), (%d, NULL)", table, column, 3*n, 3*n+1, 3*n+2)
 }
 
+// CutAfter keeps only so many records of a stopped task, and the positions that come no later.
+func (c *Connector) CutAfter(records int) {
+	c.update(func() {
+		c.records = c.records[:records]
+		c.positions = slices.DeleteFunc(c.positions, func(p Position) bool { return p.RecordsBefore > records })
+	})
+}
+
 // Kill lets the task catch up, in every other round with a load of all tables. Then it stops the task, and takes back some of what
 // that has sent since the last call, as if it had been killed there. Of the offsets it may take back more.
 func (r *Tables) Kill(random *rand.Rand, round int) {
@@ -95,13 +103,9 @@ func (r *Tables) Kill(random *rand.Rand, round int) {
 	}
 
 	c.Stop()
+	c.CutAfter(r.read + random.IntN(len(c.Records())-r.read+1))
 	c.update(func() {
-		c.records = c.records[:r.read+random.IntN(len(c.records)-r.read+1)]
-		durable := slices.IndexFunc(c.positions, func(p Position) bool { return p.RecordsBefore > len(c.records) })
-		if durable < 0 {
-			durable = len(c.positions)
-		}
-		r.committed = max(durable-random.IntN(4), r.committed)
+		r.committed = max(len(c.positions)-random.IntN(4), r.committed)
 		c.positions = c.positions[:r.committed]
 	})
 	r.Fold()

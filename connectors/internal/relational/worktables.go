@@ -93,7 +93,7 @@ func (s *Settings) SkipsWorkTable(id cdc.TableID) bool {
 }
 
 func (s *Settings) isUnnamedWorkTable(id cdc.TableID) bool {
-	return s.IsWorkTable(id) && !spellsOut(s.includedTables, id.Namespace, id.Name)
+	return s.IsWorkTable(id) && !spellsOut(s.includedTables, id.Namespace, id.Name) && !s.IsNamedByRule(id)
 }
 
 // spellsOut reports whether one of the patterns matches qualifier.name, and has no wildcard at either end of the name.

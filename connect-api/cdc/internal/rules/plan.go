@@ -195,6 +195,12 @@ func (p *Plan) merge(name tablestream.Name, tables []*Table) {
 			shard = tables[i].Name.Table
 		}
 		projection.fit(columns, key, shard)
+
+		for _, o := range projection.outputs {
+			if o.isText && o.readsColumn() { // a sink would not see that the texts of old rows are other ones now
+				p.identity = append(p.identity, o.Name, textForm(o.from))
+			}
+		}
 	}
 }
 

@@ -153,6 +153,12 @@ func (s *Set) Replicates(name tablestream.Name) bool {
 	return s.ruleFor(name) != noRule
 }
 
+// SpellsOut reports whether the rule for a table has its name, and no pattern.
+func (s *Set) SpellsOut(name tablestream.Name) bool {
+	r := s.ruleFor(name)
+	return r != noRule && !hasWildcard(r.Match)
+}
+
 // Merges reports whether a table is a shard, even while it is the only one.
 func (s *Set) Merges(name tablestream.Name) bool {
 	return s.ruleFor(name).merges()

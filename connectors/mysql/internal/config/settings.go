@@ -33,7 +33,6 @@ type Settings struct {
 // replicaDefaults are the defaults with which table streams lose nothing.
 var replicaDefaults = map[string]string{
 	"bigint.unsigned.handling.mode":                             "precise",
-	"include.schema.changes":                                    "false",
 	"schema.history.internal.store.only.captured.databases.ddl": "true",
 }
 
@@ -58,7 +57,8 @@ func New(raw map[string]string) (*Settings, error) {
 	}
 	s.expandSnapshotMode()
 	if s.IsReplica {
-		s.RecoversHistory = true // the tables that it can't tell are loaded
+		s.SendsQueries, s.SendsSchemaChanges = false, false // statements would show what the rules hide
+		s.RecoversHistory = true                            // the tables that it can't tell are loaded
 		s.Connection.Host = strings.Trim(s.Connection.Host, "[]")
 	}
 

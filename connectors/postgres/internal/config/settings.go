@@ -56,7 +56,6 @@ var replicaDefaults = map[string]string{
 	"text.fallback":              "true",
 	"interval.handling.mode":     "string",
 	"publish.via.partition.root": "true",
-	"skipped.operations":         "none",
 	"slot.stream.params":         "messages=false",
 	"slot.check.interval.ms":     "2000",
 }

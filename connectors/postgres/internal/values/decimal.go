@@ -81,7 +81,9 @@ func (o *Options) appendNumeric(dst, text []byte, scale int) ([]byte, error) {
 		}
 		return dst, nil
 	case scale == anyScale:
-		d.fraction = bytes.TrimRight(d.fraction, "0")
+		if !o.hasExactText {
+			d.fraction = bytes.TrimRight(d.fraction, "0")
+		}
 		return d.appendUnscaled(connectapi.AppendInt(dst, int64(len(d.fraction)))), nil
 	default:
 		return d.appendUnscaled(dst), nil

@@ -99,6 +99,7 @@ func NewOptions(cfg Config) (*Options, error) {
 }
 
 // WithExactText returns options with which a type is sent as its text if it has no mapping, or one that loses something.
+// A numeric without a scale keeps its trailing zeros.
 func (o *Options) WithExactText() *Options {
 	exact := *o
 	exact.hasExactText = true

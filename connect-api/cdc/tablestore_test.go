@@ -1,0 +1,34 @@
+package cdc
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestStoredTablesAreReadWhole(t *testing.T) {
+	stored, err := os.ReadFile("testdata/replica-state-v1.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	tables := map[int64]*sourceTable{1: {}}
+	if err := applyStored(tables, stored); err != nil || len(tables) != 1 {
+		t.Fatalf("got the tables %v: %v", tables, err)
+	}
+
+	var want bytes.Buffer
+	_ = json.Compact(&want, stored)
+	got, _ := json.Marshal(storedTables{Version: tableStoreVersion, Tables: []*sourceTable{tables[2]}, Removed: []int64{1}})
+	if string(got) != want.String() {
+		t.Errorf("it is written again as %s, want %s", got, &want)
+	}
+}
+
+func TestStoredTablesOfLaterVersionAreRefused(t *testing.T) {
+	if err := applyStored(nil, []byte(`{"version": 2}`)); err == nil || !strings.Contains(err.Error(), "newer version") {
+		t.Errorf("got %v", err)
+	}
+}
