@@ -23,6 +23,9 @@ var ErrNotFinite = errors.New("JSON has no NaN and no infinity")
 // AppendFunc appends a value that is not null.
 type AppendFunc func(dst []byte, v connectapi.Value) ([]byte, error)
 
+// AppendIntFunc appends a value that is encoded as the integer n.
+type AppendIntFunc func(dst []byte, n int64) ([]byte, error)
+
 // JSONOptions say how a [JSONEncoder] writes values.
 type JSONOptions struct {
 	DecimalsAsText bool // for readers that would make floats of them
@@ -32,6 +35,9 @@ type JSONOptions struct {
 	// Override returns how the values at a path are written, or nil for the usual way. The path has the names of fields with
 	// dots between them. The elements of an array have its path. Override may be nil.
 	Override func(path string, t *Type) AppendFunc
+
+	// OverrideInt is a faster Override for the types that are encoded as integers, and is asked first. It may be nil.
+	OverrideInt func(path string, t *Type) AppendIntFunc
 }
 
 // LikeJSONConverter is an Override that writes the parts of a value which need no decoding as Kafka Connect's JsonConverter does.
@@ -59,6 +65,7 @@ type jsonForm uint8
 
 const (
 	formCustom jsonForm = iota
+	formCustomInt
 	formInt
 	formFloat32
 	formFloat64
@@ -77,6 +84,7 @@ type jsonNode struct {
 	isOptional bool
 	schema     *connectapi.Schema
 	custom     AppendFunc
+	customInt  AppendIntFunc
 	key, elem  *jsonNode
 	fields     []jsonField
 }
@@ -107,8 +115,14 @@ var physicalForms = map[connectapi.Type]jsonForm{
 }
 
 func (o JSONOptions) nodeOf(path string, t *Type) *jsonNode {
-	n := &jsonNode{schema: t.Schema, isOptional: t.Schema.Optional(), custom: o.customFor(path, t)}
-	if n.custom != nil {
+	n := &jsonNode{schema: t.Schema, isOptional: t.Schema.Optional()}
+	if o.OverrideInt != nil && physicalForms[t.Schema.Type()] == formInt {
+		if n.customInt = o.OverrideInt(path, t); n.customInt != nil {
+			n.form = formCustomInt
+			return n
+		}
+	}
+	if n.custom = o.customFor(path, t); n.custom != nil {
 		return n
 	}
 
@@ -187,7 +201,9 @@ func (e *JSONEncoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 	default:
 		in := v.Reader()
 		dst = e.appendPresent(dst, n, &in)
-		if e.err = cmp.Or(in.Err(), e.err); e.err == nil && in.Len() > 0 {
+		if err := in.Err(); err != nil {
+			e.err = err
+		} else if e.err == nil && in.Len() > 0 {
 			e.err = fmt.Errorf("the value has %d bytes more than its schema says", in.Len())
 		}
 	}
@@ -206,10 +222,6 @@ func (e *JSONEncoder) append(dst []byte, n *jsonNode, in *connectapi.Reader) []b
 			return e.appendCustom(dst, n, v)
 		}
 	case n.isOptional && !in.Union():
-	case n.form == formInt: // the two most frequent forms save a call
-		return strconv.AppendInt(dst, in.Int(), 10)
-	case n.form == formString:
-		return jsonvalue.AppendString(dst, in.Bytes())
 	default:
 		return e.appendPresent(dst, n, in)
 	}
@@ -225,10 +237,23 @@ func (e *JSONEncoder) appendCustom(dst []byte, n *jsonNode, v connectapi.Value) 
 	return extended
 }
 
+func (e *JSONEncoder) appendCustomInt(dst []byte, n *jsonNode, value int64) []byte {
+	extended, err := n.customInt(dst, value)
+	if err != nil {
+		e.err = cmp.Or(e.err, err)
+		return dst
+	}
+	return extended
+}
+
 func (e *JSONEncoder) appendPresent(dst []byte, n *jsonNode, in *connectapi.Reader) []byte {
 	switch n.form {
 	case formInt:
 		return strconv.AppendInt(dst, in.Int(), 10)
+	case formCustomInt:
+		return e.appendCustomInt(dst, n, in.Int())
+	case formString:
+		return jsonvalue.AppendString(dst, in.Bytes())
 	case formFloat32:
 		return e.appendFloat(dst, float64(in.Float32()), 32)
 	case formFloat64:
@@ -238,14 +263,33 @@ func (e *JSONEncoder) appendPresent(dst []byte, n *jsonNode, in *connectapi.Read
 	case formBytes:
 		return appendBase64(dst, in.Bytes())
 	case formStruct:
-		dst = append(dst, '{')
-		for i := range n.fields {
-			field := &n.fields[i]
-			dst = e.append(append(dst, field.prefix...), field.node, in)
-		}
-		return append(dst, '}')
+		return e.appendFields(dst, n.fields, in)
 	}
 	return e.appendElements(dst, n, in)
+}
+
+// appendFields appends a struct. It does what append does for each field, but saves the most frequent forms two calls.
+func (e *JSONEncoder) appendFields(dst []byte, fields []jsonField, in *connectapi.Reader) []byte {
+	dst = append(dst, '{')
+	for i := range fields {
+		dst = append(dst, fields[i].prefix...)
+
+		switch n := fields[i].node; {
+		case n.form == formCustom:
+			dst = e.append(dst, n, in)
+		case n.isOptional && !in.Union():
+			dst = append(dst, "null"...)
+		case n.form == formInt:
+			dst = strconv.AppendInt(dst, in.Int(), 10)
+		case n.form == formString:
+			dst = jsonvalue.AppendString(dst, in.Bytes())
+		case n.form == formCustomInt:
+			dst = e.appendCustomInt(dst, n, in.Int())
+		default:
+			dst = e.appendPresent(dst, n, in)
+		}
+	}
+	return append(dst, '}')
 }
 
 // appendElements appends an array or a map.

@@ -197,9 +197,9 @@ func AppendDate(dst []byte, t time.Time) []byte {
 		dst = append(dst, '+')
 	}
 
-	dst = appendTwoDigits(appendPadded(dst, uint64(year/100), 2), year%100)
-	dst = appendTwoDigits(append(dst, '-'), int(month))
-	return appendTwoDigits(append(dst, '-'), dayOfMonth)
+	y, m, d := uint(year)%100, uint(month), uint(dayOfMonth)
+	dst = appendPadded(dst, uint64(year)/100, 2)
+	return append(dst, byte('0'+y/10), byte('0'+y%10), '-', byte('0'+m/10), byte('0'+m%10), '-', byte('0'+d/10), byte('0'+d%10))
 }
 
 func appendTwoDigits(dst []byte, n int) []byte {

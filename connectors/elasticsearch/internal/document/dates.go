@@ -3,7 +3,6 @@ package document
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -31,7 +30,8 @@ type dateWriter struct {
 	limits table.Limits
 }
 
-func (b *builder) dateWriter(t *table.Type, at place) table.AppendFunc {
+// addDateWriter chooses how the dates of a type are written.
+func (b *builder) addDateWriter(t *table.Type, at place) {
 	w := &dateWriter{Encoder: b.Encoder, typ: t, at: at, limits: table.Limits{OnlyFiniteDates: true}}
 	if b.isKey { // this type knows no infinities, so they stay the distant dates that the source sends
 		w.typ = &table.Type{Kind: t.Kind, Schema: t.Schema, Unit: t.Unit}
@@ -50,16 +50,17 @@ func (b *builder) dateWriter(t *table.Type, at place) table.AppendFunc {
 		w.limits.MinYear, w.limits.MaxYear = 1, 9999
 	}
 	if t.Unit > 0 && w.format == nil && w.limits.MaxYear == 0 {
-		return w.appendTicks
+		b.intWriters[t] = w.appendTicks
+	} else {
+		b.writers[t] = w.append
 	}
-	return w.append
 }
 
 // appendTicks is a faster append for the usual case: an integer, and a field that holds all finite dates.
-func (w *dateWriter) appendTicks(dst []byte, v connectapi.Value) ([]byte, error) {
-	switch n, size := binary.Varint(v.Encoded()); {
-	case size <= 0 || w.typ.IsInfinite(n):
-		return w.append(dst, v)
+func (w *dateWriter) appendTicks(dst []byte, n int64) ([]byte, error) {
+	switch {
+	case w.typ.IsInfinite(n):
+		return w.append(dst, connectapi.NewValue(w.typ.Schema, connectapi.AppendInt(nil, n)))
 	case w.typ.Kind == table.Instant:
 		return appendEpoch(dst, n, w.options.IsMapped), nil
 	default:

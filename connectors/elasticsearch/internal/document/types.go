@@ -23,14 +23,21 @@ const CodeNotAnObject = "not-an-object"
 // builder makes the types of a schema ready for an index.
 type builder struct {
 	*Encoder
-	target  Target
-	names   *namer
-	writers map[*table.Type]table.AppendFunc
-	isKey   bool // no value is replaced (I2)
+	target     Target
+	names      *namer
+	writers    map[*table.Type]table.AppendFunc
+	intWriters map[*table.Type]table.AppendIntFunc
+	isKey      bool // no value is replaced (I2)
 }
 
 func newBuilder(e *Encoder, target Target) *builder {
-	return &builder{Encoder: e, target: target, names: newNamer(target.Mapping), writers: map[*table.Type]table.AppendFunc{}}
+	return &builder{
+		Encoder:    e,
+		target:     target,
+		names:      newNamer(target.Mapping),
+		writers:    map[*table.Type]table.AppendFunc{},
+		intWriters: map[*table.Type]table.AppendIntFunc{},
+	}
 }
 
 // place is where a value is written.
@@ -88,6 +95,7 @@ func (b *builder) encoderOf(t *table.Type) *table.JSONEncoder {
 		DecimalsAsText: b.options.DecimalsAsText,
 		MapsAsEntries:  !b.options.CompactMaps,
 		Override:       func(_ string, t *table.Type) table.AppendFunc { return b.writers[t] },
+		OverrideInt:    func(_ string, t *table.Type) table.AppendIntFunc { return b.intWriters[t] },
 	})
 }
 
@@ -135,7 +143,7 @@ func (b *builder) adapt(t *table.Type, at place) mapping.Field {
 	case b.embedsJSON(t, at):
 		f.Wanted, b.writers[t] = "object", b.objectWriter(at)
 	case k.HasDate():
-		if b.writers[t] = b.dateWriter(t, at); t.IsText() && k != table.Instant {
+		if b.addDateWriter(t, at); t.IsText() && k != table.Instant {
 			f.Wanted = "text"
 		}
 	case k == table.Decimal && b.options.DecimalsAsText:
