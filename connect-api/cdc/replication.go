@@ -116,7 +116,9 @@ func (s *Settings) readRules() error {
 	}
 	s.rules = compiled
 
-	keys := []string{"column.include.list", "column.exclude.list", "message.key.columns", "snapshot.include.collection.list", selectsKey}
+	keys := []string{
+		"column.include.list", "column.exclude.list", "message.key.columns", "snapshot.include.collection.list", selectsKey,
+	}
 	keys = slices.DeleteFunc(keys, func(key string) bool { return strings.TrimSpace(s.Raw[key]) == "" })
 	for _, mask := range s.maskRules {
 		keys = append(keys, mask.key)

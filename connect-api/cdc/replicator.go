@@ -161,6 +161,14 @@ func (r *Replicator) Define(v Version) (isChanged bool) {
 		r.occupy(t, v.ID)
 	}
 
+	if t.MayBeCopy {
+		for _, other := range r.tables {
+			if other != t {
+				r.rules.NoteOriginal(&t.Table, &other.Table)
+			}
+		}
+	}
+
 	after, _ := json.Marshal(t)
 	if isChanged = isNew || !slices.Equal(before, after); isChanged {
 		r.touch(t)

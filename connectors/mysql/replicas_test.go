@@ -80,7 +80,8 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 			{"ALTER TABLE t MODIFY a varchar(9) NOT NULL", true},
 			{"ALTER TABLE t MODIFY e enum('y','w')", true},
 			{"ALTER TABLE t ADD g int AS (id * 2)", true},
-			{"ALTER TABLE t PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN (12), PARTITION q VALUES LESS THAN MAXVALUE)", false},
+			{"ALTER TABLE t PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN (12), " +
+				"PARTITION q VALUES LESS THAN MAXVALUE)", false},
 			{"ALTER TABLE t DROP PARTITION p", true},
 			{"TRUNCATE t", false},
 			{"ALTER TABLE t DROP PRIMARY KEY", true},
@@ -183,7 +184,9 @@ func TestMasksOfReplicasFailClosed(t *testing.T) {
 		const hash = "1,25cf3c44c8f39313e8cbf7c23e22fe8b2ee8b288ee5206b0a6397583a1f7f0ef"
 		r.Want("people", "id,email", hash)
 
-		r.apply("CREATE TABLE backup SELECT * FROM people", "ALTER TABLE people CHANGE email mail text")
+		r.apply("CREATE TABLE backup SELECT * FROM people", "ALTER TABLE people CHANGE email mail text",
+			"CREATE TABLE later SELECT * FROM people")
+		r.WantState("later", connectapi.TablePaused, "may be a copy")
 		f.Restart()
 		r.apply("CREATE TABLE _people_gho (id int PRIMARY KEY, address text)", "INSERT INTO _people_gho SELECT * FROM people",
 			"RENAME TABLE people TO former, _people_gho TO people", "UPDATE people SET address = 'secret2'")
@@ -340,7 +343,8 @@ func TestReplicasAreLoadedWhenTheirStateIsLost(t *testing.T) {
 		column := fmt.Sprint("c", i)
 		f.Stop()
 		f.DeleteTopic(topic)
-		f.session.Exec("INSERT INTO t (id) SELECT COUNT(*) + 1 FROM t", "ALTER TABLE t ADD "+column+" int", "DROP TABLE IF EXISTS never")
+		f.session.Exec("INSERT INTO t (id) SELECT COUNT(*) + 1 FROM t", "ALTER TABLE t ADD "+column+" int",
+			"DROP TABLE IF EXISTS never")
 		f.session.Exec("UPDATE t SET " + column + " = id")
 		f.Start()
 		r.Sync()

@@ -194,9 +194,9 @@ func TestMasksOfReplicasFollowRenames(t *testing.T) {
 	r := replicate(t, settings{"replica.rules": `[{"match": "people", "exclude": ["email"]}, {"match": "*"}]`},
 		"CREATE TABLE people (id int PRIMARY KEY, email text, a int)", "INSERT INTO people VALUES (1, 'secret', 1)")
 
-	r.applyWhileDown("ALTER TABLE people RENAME email TO mail", "ALTER TABLE people DROP a, ADD b int", "ALTER TABLE people RENAME TO users",
-		"INSERT INTO users VALUES (2, 'secret', 2)", "CREATE TABLE people (id int PRIMARY KEY, address text)",
-		"INSERT INTO people VALUES (1, 'secret')")
+	r.applyWhileDown("ALTER TABLE people RENAME email TO mail", "ALTER TABLE people DROP a, ADD b int",
+		"ALTER TABLE people RENAME TO users", "INSERT INTO users VALUES (2, 'secret', 2)",
+		"CREATE TABLE people (id int PRIMARY KEY, address text)", "INSERT INTO people VALUES (1, 'secret')")
 
 	r.Want("users", "id,b", "1,NULL", "2,2")
 	r.WantState("people", connectapi.TablePaused, "lacks the column email")
@@ -243,7 +243,8 @@ func TestEndpointGivesValidConfiguration(t *testing.T) {
 
 	c.Start()
 	cdctest.NewTables(c.Connector).Sync()
-	if got := c.Database.Value("SELECT string_agg(pubname || ' ' || tablename, ',') FROM pg_publication_tables"); got != "penstock_x1_my_shop t" {
+	got := c.Database.Value("SELECT string_agg(pubname || ' ' || tablename, ',') FROM pg_publication_tables")
+	if got != "penstock_x1_my_shop t" {
 		t.Errorf("the published tables are %q", got)
 	}
 }
@@ -275,7 +276,8 @@ func TestReplicaThatMayNotBeReadFailsAlone(t *testing.T) {
 	c := connectorFor(t, settings{"replica.enabled": "true"})
 	user := "owner_" + c.Database.Name
 	c.Database.Exec("CREATE ROLE "+user+" LOGIN REPLICATION PASSWORD 'x'", "GRANT CREATE ON DATABASE "+c.Database.Name+" TO "+user,
-		"CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (LIKE a INCLUDING ALL)", "CREATE TABLE foreign_one (LIKE a INCLUDING ALL)",
+		"CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (LIKE a INCLUDING ALL)",
+		"CREATE TABLE foreign_one (LIKE a INCLUDING ALL)",
 		"ALTER TABLE a OWNER TO "+user, "ALTER TABLE b OWNER TO "+user, "REVOKE SELECT ON a FROM "+user, "INSERT INTO a VALUES (1)")
 	c.Config["database.user"], c.Config["database.password"] = user, "x"
 	c.Start()

@@ -113,7 +113,8 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 	return conn.ReleaseLocks()
 }
 
-// hold locks the table against changes of its definition. It waits as long as that takes, and says so.
+// hold locks the table against changes of its definition. Except for a table stream, it waits as long as that takes, and
+// says so.
 func (s *viewScan) hold(conn *server.Conn) error {
 	for hasWaited := false; ; hasWaited = true {
 		err := s.chunker.Hold(conn, s.capture.Names())
@@ -126,6 +127,9 @@ func (s *viewScan) hold(conn *server.Conn) error {
 
 		if err := conn.ReleaseLocks(); err != nil {
 			return err
+		}
+		if s.task.replicas != nil { // all other tables are waiting too
+			return fmt.Errorf("%s has locked it for longer than snapshot.lock.timeout.ms", conn.LockHolders(s.table))
 		}
 		s.task.status.SetWaiting(fmt.Sprintf("a lock that %s has on table %s", conn.LockHolders(s.table), s.job.Table))
 	}

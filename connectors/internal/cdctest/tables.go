@@ -140,7 +140,8 @@ func (r *Tables) Table(name string) *Table {
 
 func (r *Tables) apply(topic string, record *tablestream.Record) error {
 	d, t := record.Definition, r.byTopic[topic]
-	if former := r.byTopic[d.FormerTopic]; former != nil && former.movedTo == topic && former.rows != nil && (t == nil || t.rows == nil) {
+	former, isFree := r.byTopic[d.FormerTopic], t == nil || t.rows == nil
+	if former != nil && former.movedTo == topic && former.rows != nil && isFree {
 		moved := *former
 		t, moved.movedTo, moved.IsDropped, former.rows = &moved, "", false, nil
 	}

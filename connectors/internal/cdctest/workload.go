@@ -95,9 +95,8 @@ func (r *Tables) Kill(random *rand.Rand, round int) {
 
 	r.barrier++
 	r.Signal(tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: r.barrier})
-	err := c.Await(func() bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(c.Statuses())), func(s connectapi.TableStatus) bool { return s.Barrier == r.barrier })
-	})
+	hasBarrier := func(s connectapi.TableStatus) bool { return s.Barrier == r.barrier }
+	err := c.Await(func() bool { return slices.ContainsFunc(slices.Collect(maps.Values(c.Statuses())), hasBarrier) })
 	if err != nil {
 		c.t.Fatalf("waiting for a barrier: %v; the tables are %+v", err, c.Statuses())
 	}

@@ -144,6 +144,19 @@ func (s *Set) Succeed(t, predecessor *Table) {
 	}
 }
 
+// NoteOriginal lets a new table know the former names of the hidden columns that it may have copied from another one.
+func (s *Set) NoteOriginal(t, original *Table) {
+	for i := range original.Columns {
+		old := &original.Columns[i]
+		if len(old.FormerNames) == 0 {
+			continue
+		}
+		if j := t.find(old.Name); j >= 0 {
+			t.Columns[j].FormerNames = addTo(t.Columns[j].FormerNames, s.hiddenNamesOf(original, old)...)
+		}
+	}
+}
+
 // Approve notes that a user has looked at a table, and wants it sent with the masks that it has.
 func (s *Set) Approve(t *Table) {
 	t.Dropped, t.Lost, t.MayBeCopy = addTo(t.Dropped, s.missingHidden(t)...), nil, false
@@ -175,7 +188,9 @@ func (s *Set) checkMasks(t *Table) error {
 
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		hides := func(r *rule) bool { return r.hidingOf(c.Name) != shown }
+		hides := func(r *rule) bool {
+			return slices.ContainsFunc(c.names(), func(name string) bool { return r.hidingOf(name) != shown })
+		}
 		if j := slices.IndexFunc(s.rules, hides); j >= 0 && s.hidingOf(t, c) == shown {
 			return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which the rule for %q hides. %s",
 				t.Name, c.Name, s.rules[j].Match, advice)

@@ -52,7 +52,8 @@ func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
 	}
 
 	// The key of a system-versioned table may have a hidden column.
-	if slices.ContainsFunc(v.Key, func(name string) bool { return table.Column(name) < 0 || table.Columns[table.Column(name)].IsHidden }) {
+	isHidden := func(name string) bool { return table.Column(name) < 0 || table.Columns[table.Column(name)].IsHidden }
+	if slices.ContainsFunc(v.Key, isHidden) {
 		v.Key = nil
 	}
 	v.Note = fmt.Sprintf("%d %s", last, fingerprint(table))

@@ -177,7 +177,8 @@ func (c *Catalog) Next(r *pgoutput.Relation, known cdc.Version) cdc.Version {
 	}
 	v, hasKey := c.version(r, numbers, known)
 	if !hasKey && r.Identity != pgoutput.IdentityFull {
-		v.Problem = fmt.Sprintf("the WAL lacks a column of the key of table %s. Publish that column, or give the table another key", v.ID)
+		v.Problem = fmt.Sprintf("the WAL lacks a column of the key of table %s. Publish that column, or give the "+
+			"table another key", v.ID)
 	}
 
 	before := NoteOf(known)
@@ -258,14 +259,14 @@ func (c *Catalog) hasOtherPartitions(before Note) bool {
 // Settle returns the version that a Relation message means, without its Table, and whether the catalog settles that. The
 // catalog is at least as new as the message. Its Definition is nil if the table is gone.
 func (c *Catalog) Settle(r *pgoutput.Relation, known cdc.Version) (_ cdc.Version, isSettled bool) {
-	hasKnownNames := slices.EqualFunc(r.Columns, known.Columns, func(a pgoutput.Column, b cdc.ColumnVersion) bool { return a.Name == b.Name })
 	if c.Definition == nil || c.Storage == nil {
 		known.ID = cdc.TableID{Namespace: r.Schema, Name: r.Name}
 		lacksKey := len(known.Key) == 0 && r.Identity != pgoutput.IdentityFull || slices.ContainsFunc(r.Columns,
 			func(column pgoutput.Column) bool {
 				return !column.IsInIdentity && slices.Contains(known.Key, column.Name)
 			})
-		return known, hasKnownNames && !lacksKey
+		haveSameName := func(a pgoutput.Column, b cdc.ColumnVersion) bool { return a.Name == b.Name }
+		return known, slices.EqualFunc(r.Columns, known.Columns, haveSameName) && !lacksKey
 	}
 
 	note, numbers := NoteOf(known), numbersOf(known)
