@@ -118,16 +118,14 @@ tools/bin/gofumpt: tools/go.mod
 bench: build deps ## measure, and print ratios against peers; it continues an unfinished run
 	@bench/run.sh $(SUITE_FLAGS)
 
-demo: build-core ## the main job, end to end: MySQL to a lake through the bundled broker
-	@tools/deps.sh demo
+demo: build-core build-iceberg ## the main job, end to end: penstock sync from MariaDB into Iceberg, through schema changes
+	@tools/deps.sh demo-iceberg
 	@$(SAME_FLAGS) $(GO) run ./examples/demo
 
-demo-search: build-core deps ## the demo with a real Elasticsearch beside the lake
+demo-search: build-core build-iceberg deps ## the demo with a real Elasticsearch beside the lake
 	@DEMO_SEARCH=1 $(SAME_FLAGS) $(GO) run ./examples/demo
 
-demo-iceberg: build ## the demo with Iceberg tables, which DuckDB compares with their source
-	@tools/deps.sh demo-iceberg
-	@DEMO_ICEBERG=1 $(SAME_FLAGS) $(GO) run ./examples/demo
+demo-iceberg: demo
 
 run: build-core java-libraries ## start the server and stay
 	bin/penstock server

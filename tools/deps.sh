@@ -181,6 +181,11 @@ need_packages() { # what checks the Debian package, the container image and the 
   install_conda helm kubernetes-helm=4.2.0
 }
 
+need_spark() {
+  install_jars spark
+  install_python pyspark pyspark==3.5.6
+}
+
 need_opensearch() { OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" bash "$parts/opensearch/start.sh" "$cache/opensearch" 0; }
 need_schemathesis() { install_python schemathesis schemathesis==4.32.5; }
 need_iceberg() { install_jars iceberg; }

@@ -37,7 +37,7 @@ func (n namer) tableNames(source tablestream.Name) []Name {
 }
 
 // nameColumns gives each column a name of its own. Those that have one keep it, then those get theirs that the target allows as
-// they are, and the rest get a similar one. A kept column gives way to all others.
+// they are, and the rest get a similar one. A kept column gives way to the first two.
 func (n namer) nameColumns(columns []shapeColumn) {
 	taken := map[string]bool{}
 	take := func(name string) bool {
@@ -59,9 +59,12 @@ func (n namer) nameColumns(columns []shapeColumn) {
 			columns[i].Name, isNamed[i] = c.Source, true
 		}
 	}
+	for i, c := range columns {
+		isNamed[i] = isNamed[i] || c.IsKept && take(c.Name)
+	}
 
 	for i, c := range columns {
-		if isNamed[i] || c.Name != "" && take(c.Name) {
+		if isNamed[i] {
 			continue
 		}
 		similar := n.target.ColumnName(c.Source)

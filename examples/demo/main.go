@@ -1,9 +1,10 @@
-// Command demo shows how Penstock moves the changes of a database into a data lake. It starts a MariaDB of its own and a
-// Penstock server, creates a MySQL source and a lake sink, changes some rows, and prints what arrived in the lake and how
-// long each step took. At the end it stops everything that it has started. `make demo` runs it.
+// Command demo shows how Penstock keeps Iceberg tables equal to those of a database. It starts a MariaDB of its own and runs
+// penstock sync, changes rows and columns, and compares the tables with DuckDB. In between it posts a MySQL source and a lake sink
+// to the same server, which write Debezium's events into Parquet files. At the end it prints how long each step took, and stops
+// everything that it has started. `make demo` runs it.
 //
-// With DEMO_SEARCH=1 it also starts Elasticsearch, and the changes arrive there as well. With ELASTICSEARCH_URL it uses
-// the Elasticsearch at that address. With DEMO_ICEBERG=1 it keeps Iceberg tables equal to those of the database.
+// With DEMO_SEARCH=1 it also starts Elasticsearch, and the events arrive there as well. With ELASTICSEARCH_URL it uses
+// the Elasticsearch at that address.
 package main
 
 import (
@@ -68,8 +69,9 @@ func (d *demo) run() error {
 
 	steps := []step{
 		{"start a MariaDB and fill the database of a shop", d.startDatabase},
-		{"start bin/penstock server", d.startServer},
-		{"POST the MySQL source and the sinks", d.createConnectors},
+		{"run penstock sync", d.startServer},
+		{"the Iceberg tables equal those of the database", d.compareIceberg},
+		{"POST connectors for a log of events in Parquet files", d.createConnectors},
 		{"snapshot: 1,006 rows arrive in the lake", func() error { return d.awaitLake(rowsAtStart) }},
 		{"change rows and see the changes arrive", d.changeRows},
 	}
@@ -77,15 +79,15 @@ func (d *demo) run() error {
 	d.search = os.Getenv("ELASTICSEARCH_URL")
 	startsSearch := d.search == "" && os.Getenv("DEMO_SEARCH") != ""
 	if startsSearch {
-		steps = slices.Insert(steps, 2, step{"start Elasticsearch", d.startElasticsearch})
+		steps = slices.Insert(steps, 3, step{"start Elasticsearch", d.startElasticsearch})
 	}
 	if startsSearch || d.search != "" {
 		steps = append(steps, step{"search the orders in Elasticsearch", d.awaitSearch})
 	}
 
-	if os.Getenv("DEMO_ICEBERG") != "" {
-		steps = append(steps, step{"query the Iceberg tables with DuckDB", d.compareIceberg})
-	}
+	steps = append(steps,
+		step{"alter the tables", func() error { return d.runScript("alter.sql") }},
+		step{"the Iceberg tables are equal again", d.compareIceberg})
 
 	for _, s := range steps {
 		if d.ctx.Err() != nil {
@@ -130,14 +132,14 @@ func (d *demo) startServer() error {
 	brokerAddress := "127.0.0.1:" + strconv.Itoa(testenv.FreePort())
 	d.client = &api.Client{Base: "http://" + restAddress}
 	args := []string{
-		"server",
+		"sync", fmt.Sprintf("mysql://penstock:penstock@127.0.0.1:%d/shop", d.db.Port), "iceberg://" + d.warehouse(),
 		"--data-dir", filepath.Join(work, "data"),
 		"--rest-listen", restAddress,
 		"--broker-listen", brokerAddress,
 	}
 
 	d.server = exec.Command(filepath.Join(testenv.Root(), "bin/penstock"), args...)
-	d.server.Stdout, d.server.Stderr = out, out
+	d.server.Stdout, d.server.Stderr = os.Stdout, out
 	d.server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	fmt.Println("bin/penstock", strings.Join(args, " "))
 	if err := d.server.Start(); err != nil {
@@ -166,9 +168,6 @@ func (d *demo) createConnectors() error {
 	if d.search != "" {
 		files = append(files, "search.json")
 	}
-	if os.Getenv("DEMO_ICEBERG") != "" {
-		files = append(files, "iceberg.json")
-	}
 
 	for _, f := range files {
 		b, err := os.ReadFile(filepath.Join(d.dir, f))
@@ -179,7 +178,6 @@ func (d *demo) createConnectors() error {
 		body := strings.NewReplacer(
 			"${DB_PORT}", strconv.Itoa(d.db.Port),
 			"${LAKE}", d.lake,
-			"${WAREHOUSE}", d.warehouse(),
 			"${ELASTICSEARCH_URL}", d.search,
 		).Replace(string(b))
 		fmt.Printf("curl -X POST %s/connectors -d '%s'\n", d.client.Base, strings.TrimSpace(body))
@@ -234,13 +232,19 @@ func printLastRows(rows []testenv.LakeRow) error {
 	return nil
 }
 
-func (d *demo) changeRows() error {
-	sql, err := os.ReadFile(filepath.Join(d.dir, "changes.sql"))
+// runScript prints a file of SQL, and runs it.
+func (d *demo) runScript(name string) error {
+	sql, err := os.ReadFile(filepath.Join(d.dir, name))
 	if err != nil {
 		return err
 	}
 	fmt.Print(string(sql))
-	if _, err := d.db.Query(string(sql)); err != nil {
+	_, err = d.db.Query(string(sql))
+	return err
+}
+
+func (d *demo) changeRows() error {
+	if err := d.runScript("changes.sql"); err != nil {
 		return err
 	}
 	return d.awaitLake(rowsAtStart + rowChanges)

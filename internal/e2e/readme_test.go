@@ -38,12 +38,16 @@ func commandsOf(t *testing.T, document string) (blocks []string) {
 }
 
 // withoutMake removes the blocks that call make, after it has checked that they name exactly these targets and that the
-// Makefile has them. CI runs make itself, and a test starts its own server in place of "make run".
+// Makefile has them. CI runs make itself, and a test starts its own server in place of "make run". It also removes penstock sync, which
+// the package pipelines runs.
 func withoutMake(t *testing.T, blocks []string, targets ...string) (others []string) {
 	t.Helper()
 	makefile := readFile(t, filepath.Join(testenv.Root(), "Makefile"))
 	var named []string
 	for _, block := range blocks {
+		if strings.HasPrefix(block, "bin/penstock sync ") {
+			continue
+		}
 		if !strings.HasPrefix(block, "make ") {
 			others = append(others, block)
 			continue
@@ -68,7 +72,7 @@ func withoutMake(t *testing.T, blocks []string, targets ...string) (others []str
 func TestREADME(t *testing.T) {
 	t.Parallel()
 	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/writing-connectors.md"))
-	blocks = withoutMake(t, blocks, "build", "run", "demo", "test")
+	blocks = withoutMake(t, blocks, "build", "demo", "run", "test")
 	s := server(t, "file")
 	bin, err := testenv.Build()
 	if err != nil {
@@ -142,7 +146,7 @@ func TestQuickstart(t *testing.T) {
 		"topic consume shop.shop.customers": "Ada",
 	}
 	local := strings.NewReplacer("bin/penstock ", "", "examples/", testenv.Root()+"/examples/")
-	for _, block := range withoutMake(t, commandsOf(t, "docs/quickstart.md"), "run", "demo") {
+	for _, block := range withoutMake(t, commandsOf(t, "docs/quickstart.md"), "build", "demo", "run") {
 		for line := range strings.SplitSeq(local.Replace(block), "\n") {
 			if text, exists := outputs[line]; exists {
 				sh.await(line, text)

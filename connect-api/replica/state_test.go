@@ -1,0 +1,111 @@
+package replica
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+var update = flag.Bool("update", false, "write the fixture of a new version")
+
+// plainTarget has only names and types.
+type plainTarget struct{ Target }
+
+func (plainTarget) ColumnName(name string) string { return strings.ReplaceAll(name, " ", "_") }
+
+func (p plainTarget) TableName(name Name) Name {
+	return Name{Table: strings.ToLower(p.ColumnName(name.Table))}
+}
+
+func (plainTarget) ColumnType(c Column) (string, table.Limits) {
+	return c.Type.String(), table.Limits{}
+}
+
+func newWriter(cfg Config) *writer {
+	return &writer{cfg: cfg, target: plainTarget{}, names: namer{plainTarget{}, Traits{MaxNameBytes: 16, IgnoresCase: true}}}
+}
+
+// define returns a table without a key. Each column is ID:NAME.
+func define(columns ...string) *tablestream.Definition {
+	d := &tablestream.Definition{Name: Name{Table: "t"}, Epoch: "e"}
+	for _, column := range columns {
+		id, name, _ := strings.Cut(column, ":")
+		d.Columns = append(d.Columns, tablestream.Column{ID: id, Name: name, Schema: tablestream.Schema{Schema: connectapi.Int32Schema}})
+	}
+	return d
+}
+
+func TestTheStateOfVersion1(t *testing.T) {
+	const path = "testdata/state-v1.json"
+	w := newWriter(Config{Mode: SoftDelete})
+	live := w.evolve(w.evolve(nil, define("1:a", "2:b")).next, define("2:c")).next
+	want := state{
+		Version: 1, Owner: "shop", FormerOwners: []string{"old"}, Mode: SoftDelete, Topic: "shop.table.db.t", History: "h", Offset: 7,
+		Position: tablestream.Position{1, 2, 3}, Barrier: 4, LastID: 5, Live: live, Staged: live, Generation: 6, IsLoading: true,
+		MayOverlap: true, HasLoaded: true, Rows: 8, ExpectedRows: 9, NeedsLoad: true, IsRejected: true, Cause: "why", IsDropped: true, MovedTo: "to",
+	}
+	wantText, _ := json.MarshalIndent(want, "", "  ")
+	if *update {
+		_ = os.WriteFile(path, wantText, 0o600)
+	}
+
+	stored, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := decodeState(stored)
+	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
+		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
+	}
+
+	l, err := w.newLayout(Name{Table: "t"}, got.Live, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	in := connectapi.NewReader(connectapi.AppendInt(nil, 3))
+	l.readRow(&in)
+	if hash := string(l.hash()); hash != "f3bdd041b8c39d80315df4f8ec681fd2" { // of the bytes 4, 2 and 6
+		t.Errorf("the hash of a row is %s", hash)
+	}
+
+	if _, err := decodeState([]byte(`{"version": 2}`)); err == nil || !strings.Contains(err.Error(), "Upgrade") {
+		t.Errorf("a later version gives %v", err)
+	}
+}
+
+func TestColumnsGetNamesOfTheirOwn(t *testing.T) {
+	w := newWriter(Config{Mode: Mirror, SchemaChanges: KeepColumns})
+	first := w.evolve(nil, define("1:a b", "2:a_b", "3:A_B", "4:_row_id", "5:a very long name, the first", "6:a very long name, the last")).next
+	second := w.evolve(first, define("1:a b", "7:a_b")).next
+
+	for s, want := range map[*shape]string{
+		first:  "a_b_2 a_b A_B_3 _row_id a_very_long_name a_very_long_na_2 _row_id_2 _row_hash",
+		second: "a_b_2 a_b a_b_4 A_B_3 _row_id a_very_long_name a_very_long_na_2 _row_id_2 _row_hash",
+	} {
+		var got []string
+		for _, c := range s.Columns {
+			got = append(got, c.Name)
+		}
+		if !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("got %v, want %s", got, want)
+		}
+	}
+}
+
+func TestATableWhoseNameMustChangeTakesNoOtherOnesName(t *testing.T) {
+	names := newWriter(Config{}).names
+	for source, count := range map[string]int{"Orders": 2, "order items": 1, "seventeen_letters": 1} {
+		got := names.tableNames(Name{Table: source})
+		if last := got[len(got)-1].Table; len(got) != count || len(last) > 16 || !strings.HasSuffix(last, Name{Table: source}.Hash()) {
+			t.Errorf("%s gets %v", source, got)
+		}
+	}
+}

@@ -1,0 +1,4 @@
+USE shop;
+ALTER TABLE customers ADD country CHAR(2) NOT NULL DEFAULT 'GB', RENAME COLUMN email TO mail;
+ALTER TABLE products MODIFY price DECIMAL(12,4) NOT NULL;
+ALTER TABLE orders DROP COLUMN product_id;

@@ -1,0 +1,43 @@
+package pipelines
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
+)
+
+func readFile(t *testing.T, path string) string {
+	text, err := os.ReadFile(filepath.Join(testenv.Root(), path))
+	must(t, err)
+	return string(text)
+}
+
+// The commands run with --once, and with the addresses of the test's own servers.
+func TestTheCommandsOfTheManual(t *testing.T) {
+	tier.In(t, tier.Full)
+	server, err := testenv.StartMariaDB()
+	must(t, err)
+	t.Cleanup(server.Stop)
+	db := newDatabaseAt(t, mariaDB, server.Port, "shop")
+	server.Exec(t, strings.Replace(readFile(t, "examples/demo/shop.sql"), "CREATE DATABASE shop;", "", 1))
+	address := strings.TrimPrefix(db.url, "mysql://root@")
+
+	for document, kind := range map[string]string{"README.md": iceberg, "docs/quickstart.md": postgres} {
+		command := regexp.MustCompile(`(?m)^    bin/penstock sync (\S+@)\S+ (\w+)://\S+$`).FindStringSubmatch(readFile(t, document))
+		if command == nil || command[2] != kind {
+			t.Fatalf("%s has the command %q, want one into %s", document, command, kind)
+		}
+
+		p := newPipeline(db, kind)
+		p.args[0] = command[1] + address
+		p.once()
+		db.exec("UPDATE customers SET name = CONCAT(name, '!')")
+		p.once()
+		expectEqual(db, p.targets...)
+	}
+}
