@@ -199,7 +199,8 @@ func (e *JSONEncoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 	case n.form == formBytes:
 		return appendBase64(dst, v.Encoded()), nil
 	default:
-		in := v.Reader()
+		var in connectapi.Reader
+		in.Reset(v.Encoded()) // v.Reader would copy the struct, which stalls the processor
 		dst = e.appendPresent(dst, n, &in)
 		if err := in.Err(); err != nil {
 			e.err = err
