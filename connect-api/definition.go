@@ -88,6 +88,9 @@ func (s Sink[Config]) Definition() (*Definition, error) {
 	if s.Open == nil {
 		return nil, fmt.Errorf("connector %s: Open is not set", s.Name)
 	}
+	if s.Capabilities != nil && s.Capabilities.CanRebuild != "" && s.FinishRebuild == nil {
+		return nil, fmt.Errorf("connector %s: it has the capability CanRebuild, but FinishRebuild is not set", s.Name)
+	}
 
 	d := &Definition{
 		Info:     s.Info,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"time"
 )
@@ -76,6 +77,21 @@ func TestWrappedErrorsKeepTheirKind(t *testing.T) {
 
 	if e := AsError(fmt.Errorf("opening: %w", ConfigError("k", cause))); e.Key != "k" || e.Error() != "opening: x" {
 		t.Errorf("got %+v", e)
+	}
+}
+
+func TestASinkThatCanRebuildNeedsFinishRebuild(t *testing.T) {
+	sink := Sink[sampleConfig]{
+		Info: Info{Name: "s", Capabilities: &Capabilities{CanRebuild: Always}},
+		Open: func(context.Context, sampleConfig, SinkContext) (SinkTask, error) { return nil, io.EOF },
+	}
+	if _, err := sink.Definition(); err == nil || !strings.Contains(err.Error(), "FinishRebuild is not set") {
+		t.Errorf("without FinishRebuild: %v", err)
+	}
+
+	sink.FinishRebuild = func(context.Context, sampleConfig, []Position) error { return nil }
+	if _, err := sink.Definition(); err != nil {
+		t.Errorf("with FinishRebuild: %v", err)
 	}
 }
 
