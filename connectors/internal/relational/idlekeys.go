@@ -61,12 +61,12 @@ func (s *Settings) WarnOfIdleValues() error {
 	return errors.Join(warnings...)
 }
 
-// SendsDecimalsAsBase64 reports whether readers of the topics can't tell decimals from text.
-func (s *Settings) SendsDecimalsAsBase64() bool {
+// SendsDecimalsAsBase64 reports whether readers of the topics can't tell decimals from text. The shape does not
+// have the converter's decimal.format, so a value that only the worker's configuration has is not seen.
+func (s *Settings) SendsDecimalsAsBase64(shape connectapi.RecordShape) bool {
 	has := func(key, value string) bool { return strings.EqualFold(strings.TrimSpace(s.Raw[key]), value) }
 	isPrecise := has("decimal.handling.mode", "") || has("decimal.handling.mode", "precise")
-	isBase64 := has("value.converter.schemas.enable", "false") && !has("value.converter.decimal.format", "numeric")
-	return isPrecise && isBase64 && strings.HasSuffix(s.Raw["value.converter"], "JsonConverter")
+	return isPrecise && shape.Schemaless && !has("value.converter.decimal.format", "numeric")
 }
 
 // DecimalsWarning is the warning for a column of decimals if SendsDecimalsAsBase64 holds.

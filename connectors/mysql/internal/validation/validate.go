@@ -28,7 +28,7 @@ const (
 	maxFindings = 50
 )
 
-// Validate checks a configuration against its server. It names each problem with what mends it.
+// Validate checks a configuration against its server. It names each problem with its remedy.
 func Validate(ctx context.Context, raw map[string]string) error {
 	s, err := config.New(raw)
 	if err != nil {
@@ -40,7 +40,7 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	}
 	defer conn.Close()
 
-	c := &checker{Settings: s, conn: conn}
+	c := &checker{Settings: s, conn: conn, shape: connectapi.ShapeOf(ctx)}
 	c.checkLogSettings()
 	c.checkLogPrivileges(ctx)
 	c.checkOperation()
@@ -87,6 +87,7 @@ func CheckReplicaID(s *config.Settings, conn *server.Conn) error {
 type checker struct {
 	*config.Settings
 	conn     *server.Conn
+	shape    connectapi.RecordShape
 	columns  map[cdc.TableID][]string // of the tables that were checked
 	types    []string                 // of those columns, as database.table.type
 	findings []error
@@ -408,7 +409,7 @@ func (c *checker) checkDatabaseList(captured []schema.TableID) {
 
 // checkDecimals warns, for the first column of decimals, if no reader of the topic could tell them from text.
 func (c *checker) checkDecimals(id schema.TableID, column string) {
-	if !c.hasDecimals && !c.IsReplica && c.SendsDecimalsAsBase64() {
+	if !c.hasDecimals && !c.IsReplica && c.SendsDecimalsAsBase64(c.shape) {
 		c.hasDecimals = true
 		c.findings = append(c.findings, relational.DecimalsWarning(schema.ToCDC(id), column))
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
 )
 
-// Validate checks a configuration against its server. It names each problem with what mends it, and changes nothing.
+// Validate checks a configuration against its server. It names each problem with its remedy, and changes nothing.
 func Validate(ctx context.Context, raw map[string]string) error {
 	s, err := config.New(raw)
 	if err != nil {
@@ -27,7 +27,7 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	}
 	defer conn.Close()
 
-	c := &checker{Settings: s, conn: conn}
+	c := &checker{Settings: s, conn: conn, shape: connectapi.ShapeOf(ctx)}
 	c.checkServer()
 	c.checkConnection()
 
@@ -82,6 +82,7 @@ func CheckServer(s *config.Settings, conn *server.Conn) error {
 type checker struct {
 	*config.Settings
 	conn      *server.Conn
+	shape     connectapi.RecordShape
 	coverage  *publications.Coverage
 	isRunning bool // this connector reads its slot
 	findings  []error

@@ -286,7 +286,8 @@ func (t *tableChecker) checkTypes(c *captures.Capture, r *pgoutput.Relation, d *
 	for _, column := range c.Columns {
 		described := column.Describe()
 		t.types = append(t.types, id.String()+"."+described.TypeName)
-		if strings.HasSuffix(described.Schema.Name(), "Decimal") && !t.IsReplica && t.SendsDecimalsAsBase64() && t.counts["decimals"] == 0 {
+		isDecimal := strings.HasSuffix(described.Schema.Name(), "Decimal")
+		if isDecimal && !t.IsReplica && t.SendsDecimalsAsBase64(t.shape) && t.counts["decimals"] == 0 {
 			t.counts["decimals"]++
 			t.findings = append(t.findings, relational.DecimalsWarning(id, column.Name))
 		}
