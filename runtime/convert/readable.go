@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
@@ -56,6 +57,11 @@ func NewReader(registry schemas.Registry, log *slog.Logger) *Reader {
 func (r *Reader) JSON(ctx context.Context, record *kgo.Record, kind Kind, data []byte) json.RawMessage {
 	if data == nil {
 		return json.RawMessage("null")
+	}
+	if tablestream.IsRecord(data) {
+		if text := tableStreamJSON(data, r.MaxSize); text != nil && len(text) <= 2*r.MaxSize {
+			return text
+		}
 	}
 	if len(data) <= r.MaxSize {
 		if text := r.text(ctx, record, kind, data); text != nil && len(text) <= r.MaxSize && utf8.Valid(text) {

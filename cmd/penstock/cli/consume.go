@@ -26,7 +26,8 @@ type consumption struct {
 func (s *session) consumeCommand() *cobra.Command {
 	command := s.commandForTopics("consume TOPIC", "Print the records of a topic as JSON", cobra.ExactArgs(1))
 	command.Long = `Prints every record of a topic as JSON, one line for each, whichever converter has written it:
-JSON, with and without its schema, Avro, JSON Schema, Protobuf, text, or other bytes, which are shown as base64.`
+JSON, with and without its schema, Avro, JSON Schema, Protobuf, text, or other bytes, which are shown as base64.
+A record of a pipeline is shown with its rows.`
 	command.Example = "  penstock topic consume orders --last 10\n  penstock topic consume orders --follow | jq .value.after"
 
 	c := consumption{readOptions: kafka.ReadOptions{SkipsOpenTransactions: true}}

@@ -1,0 +1,44 @@
+package convert
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+func TestRecordsOfATableStreamAreShownAsRows(t *testing.T) {
+	text := tablestream.Schema{Schema: connectapi.NewSchema(connectapi.TypeString).MustBuild()}
+	d := &tablestream.Definition{
+		Name:    tablestream.Name{Namespace: "db", Table: "t"},
+		Columns: []tablestream.Column{{ID: "1", Name: "id", Schema: text}, {ID: "2", Name: "v", Schema: text}},
+		Key:     []int{0},
+	}
+	if err := d.Seal(); err != nil {
+		t.Fatal(err)
+	}
+	key := connectapi.AppendBytes(nil, []byte("k"))
+	row := string(key) + string(connectapi.AppendBytes(nil, []byte("x")))
+	deletion := tablestream.AppendChange(nil, &tablestream.Change{Op: tablestream.Delete, Row: key})
+
+	for _, c := range []struct {
+		kind       tablestream.Kind
+		data, want string
+	}{
+		{tablestream.Describe, "", `{"kind":"describe","table":"db.t","columns":["id","v"],"key":["id"]}`},
+		{tablestream.Changes, string(deletion), `{"kind":"changes","table":"db.t","rows":[{"op":"delete","row":{"id":"k"}}]}`},
+		{tablestream.Block, strings.Repeat(row, 1000), `{"op":"read","row":{"id":"k","v":"x"}}],"omitted_rows":996}`},
+		{tablestream.Block, row[:3], `{"base64":`},
+	} {
+		reader := NewReader(nil, slog.New(slog.DiscardHandler))
+		reader.MaxSize = 200
+		record := tablestream.Record{Header: tablestream.Header{Kind: c.kind}, Definition: d, Data: []byte(c.data)}
+		if got := reader.JSON(t.Context(), &kgo.Record{}, Value, record.Append(nil)); !strings.Contains(string(got), c.want) {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+}
