@@ -103,6 +103,11 @@ func (l *pluginLister) PluginDetails(ctx context.Context) api.Page[api.PluginDet
 
 	for _, class := range l.runtime.Plugins().All() {
 		names, can := class.Names(), plugins.CapabilitiesOf(class, nil)
+		var examples []string
+		for _, endpoint := range can.Endpoints {
+			examples = append(examples, cmp.Or(endpoint.Example, endpoint.Schemes[0]+"://"))
+		}
+
 		page.Items = append(page.Items, api.PluginDetails{
 			Name:    class.Name,
 			Aliases: names[:len(names)-1],
@@ -113,6 +118,7 @@ func (l *pluginLister) PluginDetails(ctx context.Context) api.Page[api.PluginDet
 			Path:    class.Path,
 
 			URLSchemes:    can.URLSchemes,
+			PipelineURLs:  examples,
 			CopySettings:  can.CopySettings,
 			CopyNeedsRows: can.CopyNeedsRows,
 		})

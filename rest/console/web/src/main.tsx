@@ -16,6 +16,7 @@ import { GroupPage, GroupsPage } from './pages/groups';
 import { LoginPage } from './pages/login';
 import { NewConnectorPage } from './pages/newconnector';
 import { OverviewPage } from './pages/overview';
+import { NewPipelinePage, PipelinePage, PipelinesPage } from './pages/pipelines';
 import { PluginPage, PluginsPage } from './pages/plugins';
 import { SchemaPage, SchemasPage } from './pages/schemas';
 import { SecurityPage } from './pages/security';
@@ -37,6 +38,8 @@ const mayDescribe = () => mayOnCluster('describe');
 
 const sections: Record<string, Section> = {
   '': { text: 'Overview', page: () => <OverviewPage /> },
+  pipelines: { text: 'Pipelines', page: (name) => (name ? <PipelinePage name={name} /> : <PipelinesPage />) },
+  'new-pipeline': { page: () => <NewPipelinePage /> },
   connectors: {
     text: 'Connectors',
     page: (name, tab) => (name ? <ConnectorPage name={name} tab={tab} /> : <ConnectorsPage />),
@@ -86,7 +89,7 @@ function Console() {
 
   return (
     <>
-      <Menu current={section === 'new' ? 'connectors' : section} />
+      <Menu current={section === 'new' ? 'connectors' : section === 'new-pipeline' ? 'pipelines' : section} />
       <main ref={main} key={`${section}/${name}`} tabIndex={-1} class={outage && 'stale'}>
         {Object.hasOwn(sections, section) ? (
           sections[section].page(name, tab)

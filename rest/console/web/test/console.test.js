@@ -448,6 +448,55 @@ test('a snapshot shows its progress by table', async () => {
   await page.getByText('All tables').waitFor({ state: 'detached', timeout: 60_000 });
 });
 
+test('a pipeline is made from two URLs, shows its tables, and can be paused, resynced and deleted', async () => {
+  await database(
+    'source',
+    'CREATE DATABASE depot; CREATE TABLE depot.pallets (PRIMARY KEY (id)) SELECT seq id FROM shop.seq_1_to_7',
+  );
+  const row = page.getByRole('row', { name: /depot\.pallets/ });
+
+  await visit('pipelines');
+  await keyboard.button('New pipeline');
+  await keyboard.type('Source URL', `mysql://penstock:wrong@127.0.0.1:${process.env.SOURCE_PORT}/depot`);
+  await keyboard.type('Target URL', `postgres://postgres:secret@127.0.0.1:${process.env.TARGET_PORT}/postgres`);
+  await keyboard.button('Create');
+  await see(/denied/i);
+  assert.match(errors.splice(0).join(), /400/);
+  await inspect(page, 'pipeline-form');
+
+  await keyboard.type('Source URL', `mysql://penstock:penstock@127.0.0.1:${process.env.SOURCE_PORT}/depot`);
+  await keyboard.button('Create');
+  await health('Streaming');
+  await row.getByText('Streaming').waitFor();
+  await see('postgres://postgres:[hidden]@127.0.0.1');
+  await eventually(countIn('depot.pallets'), '7');
+  await inspect(page, 'pipeline');
+
+  await database('target', 'DELETE FROM depot.pallets');
+  await keyboard.button('Resync');
+  await keyboard.button('Resync');
+  await eventually(countIn('depot.pallets'), '7');
+
+  await keyboard.button('Pause');
+  await health('Paused');
+  await keyboard.button('Resume');
+  await health('Streaming');
+  await keyboard.link('Pipelines');
+  await see('Streaming: 1');
+  await inspect(page, 'pipelines');
+
+  await keyboard.link('depot');
+  await keyboard.button('Delete');
+  await keyboard.type('Type depot to confirm', 'depot');
+  await keyboard.button('Delete');
+  await see('There are no pipelines yet.');
+  assert.deepEqual(
+    errors.splice(0).filter((error) => !/404.*pipelines\/depot/.test(error)),
+    [],
+  ); // a poll during the deletion
+  assert.equal(await countIn('depot.pallets')(), '7');
+});
+
 test('data is marked as stale while the server does not answer', async () => {
   await visit('connectors');
   await see('drain');
@@ -464,7 +513,7 @@ test('each page is accessible in both themes and languages', async () => {
   const ofSink = ['', '/config', '/position', '/logs', '/history'].map((tab) => `connectors/${sink}${tab}`);
   const ofTopic = ['', '/partitions', '/settings', '/connectors'].map((tab) => `topics/shop.shop.orders${tab}`);
   const others = `connectors connectors/drain connectors/${encodeURIComponent(uglyName)} new new/elasticsearch topics groups
-    groups/connect-${sink} schemas schemas/shop.shop.orders-value plugins plugins/datagen workers alerts security audit`;
+    groups/connect-${sink} schemas schemas/shop.shop.orders-value plugins plugins/datagen pipelines new-pipeline workers alerts security audit`;
 
   for (const look of ['light', 'dark']) {
     for (const address of ['', ...ofSink, ...ofTopic, ...others.split(/\s+/)]) {

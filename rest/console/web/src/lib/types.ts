@@ -132,6 +132,7 @@ export interface Plugin {
   doc: string;
   java: boolean;
   path?: string;
+  pipeline_urls?: string[];
   copy_settings?: Config;
   copy_needs_rows?: boolean;
 }
