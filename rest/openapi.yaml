@@ -602,6 +602,131 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/Logs"}}}
 
+  /pipelines:
+    get:
+      operationId: listPipelines
+      summary: The statuses of all pipelines, without their tables
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/PipelineStatus"}}}}
+    post:
+      operationId: createPipeline
+      summary: Create a pipeline
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Pipeline"}}}
+      responses:
+        <<: *errors
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
+
+  /pipelines/{name}:
+    get:
+      operationId: getPipeline
+      summary: The file of a pipeline, with masks in place of its secrets
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Pipeline"}}}
+    put:
+      operationId: applyPipeline
+      summary: Create or change a pipeline
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Pipeline"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
+    delete:
+      operationId: deletePipeline
+      summary: Delete a pipeline with its connectors, offsets, topics and replication slot; the tables of its targets stay
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
+
+  /pipelines/{name}/status:
+    get:
+      operationId: getPipelineStatus
+      summary: The state, cause, rows and lag of each table in each target
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineStatus"}}}
+
+  /pipelines/{name}/pause:
+    post:
+      operationId: pausePipeline
+      summary: Pause a pipeline
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
+
+  /pipelines/{name}/resume:
+    post:
+      operationId: resumePipeline
+      summary: Resume a pipeline or its paused tables, and approve their schema changes
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: false
+        content: {application/json: {schema: {$ref: "#/components/schemas/PipelineRequest"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
+
+  /pipelines/{name}/resync:
+    post:
+      operationId: resyncPipeline
+      summary: Load tables again
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: false
+        content: {application/json: {schema: {$ref: "#/components/schemas/PipelineRequest"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
+
+  /pipelines/{name}/barrier:
+    post:
+      operationId: sendBarrier
+      summary: Send a barrier, by which the status shows which tables have all that was committed so far
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Barrier"}}}
+
   /connector-plugins:
     get:
       operationId: listPlugins
@@ -1153,6 +1278,7 @@ components:
     pageOffset: {name: offset, in: query, schema: {type: integer, minimum: 0}}
     pageLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
     name: {name: name, in: path, required: true, schema: {type: string, minLength: 1}, example: orders}
+    pipeline: {name: name, in: path, required: true, schema: {type: string, minLength: 1}, example: shop}
     task: {name: task, in: path, required: true, schema: {type: integer}, example: 0}
     class: {name: class, in: path, required: true, schema: {type: string, minLength: 1}, example: file-sink}
     logger: {name: logger, in: path, required: true, schema: {type: string, minLength: 1}, example: rest}
@@ -1367,6 +1493,131 @@ components:
         settings: {type: object, additionalProperties: {type: string}}
         statements: {type: array, items: {type: string}}
         resync: {$ref: "#/components/schemas/ResyncRequest"}
+
+    Pipeline:
+      type: object
+      required: [source, targets]
+      additionalProperties: false
+      properties:
+        name: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9_-]{0,47}$", description: It may be left out if the path has it}
+        source:
+          type: object
+          required: [url]
+          additionalProperties: false
+          properties:
+            url: {type: string, description: Its parts may be references to secrets}
+            replica_identity: {type: string}
+            config: {type: object, additionalProperties: {type: string}, description: Settings of the connector}
+        tables:
+          type: array
+          minItems: 1
+          description: The first rule that matches a table counts. Without rules, all tables are taken.
+          items:
+            type: object
+            required: [match]
+            additionalProperties: false
+            properties:
+              match: {type: string, description: "A name, or a pattern with * and ?"}
+              to: {type: string}
+              where: {type: string, description: An expression of CEL}
+              exclude: {type: array, items: {type: string}}
+              mask: {type: object, additionalProperties: {enum: [hash, "null"]}}
+              add: {type: object, additionalProperties: {type: string}}
+              key: {type: array, items: {type: string}}
+        targets:
+          type: object
+          minProperties: 1
+          additionalProperties:
+            type: object
+            required: [url]
+            additionalProperties: false
+            properties:
+              url: {type: string}
+              mode: {enum: [mirror, soft_delete, history]}
+              tables: {type: array, minItems: 1, items: {type: string}}
+              adopt: {type: [boolean, array], items: {type: string}, description: Existing tables that may be replaced}
+              tasks: {type: integer, minimum: 1}
+              config: {type: object, additionalProperties: {type: string}}
+        schema_changes: {enum: [evolve, keep_columns, pause]}
+        topics: {enum: [debezium]}
+
+    PipelineResult:
+      type: object
+      required: [name, result]
+      properties:
+        name: {type: string}
+        result: {enum: [created, updated, unchanged, paused, resumed, resyncing, deleted]}
+        warnings: {type: array, items: {type: string}}
+
+    PipelineRequest:
+      type: object
+      properties:
+        tables: {type: array, items: {type: string}, description: "Names or patterns; none: all"}
+        targets: {type: array, items: {type: string}, description: "None: all"}
+        accept_replaced_source: {type: boolean, description: "Resume a source that looks restored, and load all tables again"}
+
+    Barrier:
+      type: object
+      required: [barrier]
+      properties:
+        barrier: {type: integer}
+
+    PipelineStatus:
+      type: object
+      required: [name, state, source, targets, counts, lag_ms]
+      properties:
+        name: {type: string}
+        state: {enum: [loading, streaming, resyncing, paused, failed, deleting]}
+        paused: {type: boolean, description: By a user}
+        source: {$ref: "#/components/schemas/PipelineConnector"}
+        targets: {type: array, items: {$ref: "#/components/schemas/PipelineConnector"}}
+        counts: {type: object, additionalProperties: {type: integer}, description: "Tables of all targets, by state"}
+        lag_ms: {type: integer}
+        tables:
+          type: array
+          items:
+            type: object
+            required: [name, topic, targets]
+            properties:
+              name: {type: string}
+              topic: {type: string}
+              source: {$ref: "#/components/schemas/TableState"}
+              targets: {type: object, additionalProperties: {$ref: "#/components/schemas/TableState"}}
+        resources:
+          type: array
+          description: What it keeps in its source until it is deleted
+          items:
+            type: object
+            required: [kind, name]
+            properties:
+              kind: {type: string}
+              name: {type: string}
+
+    PipelineConnector:
+      type: object
+      required: [name, connector, url, state, listed]
+      properties:
+        name: {type: string}
+        connector: {type: string}
+        url: {type: string}
+        state: {enum: [RUNNING, PAUSED, STOPPED, FAILED, UNASSIGNED, RESTARTING]}
+        listed: {type: boolean, description: It has reported its tables with its present configuration}
+        problem: {type: string}
+        unreachable: {type: boolean}
+        conditions: {type: array, items: {$ref: "#/components/schemas/ConditionGroup"}}
+
+    TableState:
+      type: object
+      required: [state, rows, lag_ms]
+      properties:
+        state: {enum: [loading, streaming, resyncing, paused, failed, dropped]}
+        cause: {type: string}
+        table: {type: string, description: Its name there}
+        rows: {type: integer, description: Of the present or the last load}
+        expected_rows: {type: integer}
+        lag_ms: {type: integer}
+        barrier: {type: integer}
+        needs_approval: {type: boolean}
 
     ResyncRequest:
       type: object
@@ -1957,6 +2208,7 @@ components:
         doc: {type: string}
         java: {type: boolean}
         url_schemes: {type: array, items: {type: string}}
+        pipeline_urls: {type: array, items: {type: string}, description: Examples of the URLs by which a pipeline names it}
         copy_settings: {type: object, additionalProperties: {type: string}, description: With which a sink keeps a copy of tables}
         copy_needs_rows: {type: boolean, description: Change events must be unwrapped for that}
         path: {type: string}

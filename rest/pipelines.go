@@ -37,6 +37,9 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	leader := func(repeats repetition, handle pipelineHandler) gin.HandlerFunc {
 		return respond(s.forward(s.toLeader, repeats, func(c *gin.Context) (response, error) {
 			worker, runsPipelines := s.worker.(pipelineWorker)
+			if isList := c.Request.Method == http.MethodGet && c.Param("name") == ""; !runsPipelines && isList {
+				return success([]api.PipelineStatus{}), nil
+			}
 			if !runsPipelines {
 				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 			}
@@ -144,17 +147,21 @@ func onPipeline(op access.Operation) check {
 
 // mayApplyPipeline needs the right to create or to configure the source. The worker checks which, and the other connectors.
 func mayApplyPipeline(g *guardedCall) error {
-	file, err := parsePipeline(g.c, g.body)
-	if err != nil {
-		return err
-	}
-	source := pipelinefile.ConnectorName(file.Name, pipelinefile.SourceName)
+	var named struct{ Name string }
+	_ = json.Unmarshal(bytes.TrimPrefix(g.body, byteOrderMark), &named) // what is wrong is told to those who have the right
+	name := cmp.Or(pathParam(g.c, "name"), named.Name)
+
+	source := pipelinefile.ConnectorName(name, pipelinefile.SourceName)
 	if !g.session.IsAllowed(access.AlterConfigs, access.Connector, source) {
 		if err := g.require(access.Create, access.Connector, source); err != nil {
 			return err
 		}
 	}
 
+	file, err := parsePipeline(g.c, g.body) // it refuses a second name in another case
+	if err != nil {
+		return err
+	}
 	g.resource, g.isAboutConfigs, g.after = "pipeline:"+file.Name, true, auditedPipeline(file)
 	if worker, runsPipelines := g.server.worker.(pipelineWorker); runsPipelines && g.server.worker.Ready() {
 		if before, err := worker.Pipeline(g.c.Request.Context(), file.Name); err == nil {

@@ -348,6 +348,11 @@ func (val *validator) validateConvertersAndTopics(v *Validation, cfg map[string]
 			v.addError("topic.creation.groups", err.Error())
 		}
 		v.addErrors(val.invalidTopicSettings(cfg))
+
+		const partitionsKey = topicCreationPrefix + "default.partitions"
+		if IsReplica(cfg) && cfg[partitionsKey] != "" && !val.cfg.TopicCreation {
+			v.addError(partitionsKey, "a table stream needs topics with one partition: set topic.creation.enable=true in the worker")
+		}
 	}
 	return nil
 }

@@ -77,6 +77,13 @@ type Options struct {
 	// configuration names none either. Nil: those of Kafka Connect.
 	NewGroupConverters map[string]string
 
+	// AlwaysSeals has secrets sealed with the key in DataDir even while there are no users.
+	AlwaysSeals bool
+
+	// PipelinesReleased keeps the tasks of pipelines from starting until it is closed, so that a pipeline can be changed before it
+	// runs again. It may be nil.
+	PipelinesReleased <-chan struct{}
+
 	// LogLevelRequested is called when somebody asked every worker of the group to change the level of a logger. It
 	// may be nil.
 	LogLevelRequested func(logger, level string)
@@ -262,7 +269,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		FencerClient: topics.fencer,
 		Admin:        topics.admin,
 		Secrets:      w.secrets,
-		AlwaysSeals:  w.cfg.KeyFile != "",
+		AlwaysSeals:  w.cfg.KeyFile != "" || w.opts.AlwaysSeals,
 		ShowsSecrets: w.cfg.ShowsSecrets,
 		UserLimits:   herder.UserLimits{Connectors: w.cfg.MaxUserConnectors, Tasks: w.cfg.MaxUserTasks},
 		Signing:      w.cfg.InterWorkerCalls,
@@ -271,6 +278,8 @@ func (w *Worker) Run(ctx context.Context) error {
 		Lease:        member.Lease,
 		Rebalance:    member.Rejoin,
 		NodeCheck:    w.opts.NodeCheck,
+
+		PipelinesReleased: w.opts.PipelinesReleased,
 	})
 	w.mu.Lock()
 	w.member = member

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -46,6 +47,7 @@ func (localServer) Prepare(command *cobra.Command, listens bool) (cli.PreparedSe
 	s.values["log.level"] = s.get("log.level", "off") // the command itself says what goes wrong
 	s.addProvider("env", "EnvVarConfigProvider")
 	s.addProvider("file", "FileConfigProvider")
+	s.alwaysSeals = command.Name() == "sync" // the directory of a server may have other workers, which lack its key
 
 	if !listens {
 		delete(s.values, "admin.listeners")
@@ -53,9 +55,13 @@ func (localServer) Prepare(command *cobra.Command, listens bool) (cli.PreparedSe
 	s.lacksRESTListener = !listens || s.values["listeners"] == "" && !isFree(defaultRESTListener)
 	s.lacksBrokerListener = !listens || s.values["broker.listeners"] == "" && !isFree(defaultBrokerListeners)
 
-	started := make(chan struct{})
-	s.onStarted = func() { close(started) }
-	prepared := cli.PreparedServer{DataDir: s.get("data-dir", defaultDataDir), Started: started}
+	started, released := make(chan struct{}), make(chan struct{})
+	s.onStarted, s.pipelinesReleased = func() { close(started) }, released
+	prepared := cli.PreparedServer{
+		DataDir: s.get("data-dir", defaultDataDir),
+		Started: started,
+		Release: sync.OnceFunc(func() { close(released) }),
+	}
 	if !s.lacksRESTListener {
 		prepared.RESTAddress, _, _ = strings.Cut(s.get("listeners", defaultRESTListener), ",")
 	}

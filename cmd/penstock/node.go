@@ -277,6 +277,8 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		Log:               n.log,
 		Registry:          n.alerts.Registerer(),
 		LogLevelRequested: n.logLevelRequested,
+		PipelinesReleased: n.settings.pipelinesReleased,
+		AlwaysSeals:       n.settings.alwaysSeals,
 	}
 	if n.broker != nil {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()

@@ -30,7 +30,9 @@ type settings struct {
 
 	// These are for the server of penstock sync, which can do with its socket alone.
 	lacksRESTListener, lacksBrokerListener bool
-	onStarted                              func() // may be nil
+	onStarted                              func()          // may be nil
+	pipelinesReleased                      <-chan struct{} // see worker.Options
+	alwaysSeals                            bool
 }
 
 const (

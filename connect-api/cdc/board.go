@@ -28,7 +28,7 @@ func (r *Replicator) showTablesIfDue(now time.Time) {
 func (r *Replicator) showTables() {
 	r.board.isOutdated, r.board.shownAt = false, time.Now()
 
-	var tables []connectapi.TableStatus
+	tables := []connectapi.TableStatus{} // nil would say that they are not known
 	for _, s := range r.sortedStreams() {
 		tables = append(tables, r.statusOf(s))
 		for _, t := range s.members {

@@ -112,6 +112,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 	var page keypage.Page
 	for _, section := range [][2]string{
 		{"Connectors and tasks", "connector|task|plugin"},
+		{"Pipelines", "pipeline"},
 		{"Sources", "source"},
 		{"Sinks", "sink"},
 		{"Workers", "worker|group|user"},

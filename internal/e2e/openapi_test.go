@@ -27,7 +27,10 @@ type openAPI struct {
 }
 
 func loadOpenAPI(t *testing.T, s *testenv.Penstock) *openAPI {
-	served := call(t, s, "GET", "/openapi.json", "")
+	return openAPIIn(t, call(t, s, "GET", "/openapi.json", ""))
+}
+
+func openAPIIn(t *testing.T, served answer) *openAPI {
 	document := &openAPI{schemas: jsonschema.NewCompiler()}
 	served.into(t, document)
 

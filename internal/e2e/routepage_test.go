@@ -30,7 +30,7 @@ func TestPagesListTheRoutes(t *testing.T) {
 	}{{"Kafka Connect's API, health and metrics", false}, {"Penstock's own API", true}} {
 		page.AddTable(section.title, "route", "purpose")
 		for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
-			if strings.HasPrefix(path, "/api/") != section.isOwn {
+			if isOwn := strings.HasPrefix(path, "/api/") || strings.HasPrefix(path, "/pipelines"); isOwn != section.isOwn {
 				continue
 			}
 			for _, method := range slices.Sorted(maps.Keys(document.Paths[path])) {

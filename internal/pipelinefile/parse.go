@@ -2,10 +2,12 @@ package pipelinefile
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +30,7 @@ func Parse(text []byte) (p api.Pipeline, err error) {
 	}
 
 	var document, next yaml.Node
-	documents := yaml.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte("\uFEFF"))))
+	documents := yaml.NewDecoder(bytes.NewReader(asYAML(text)))
 	switch err := documents.Decode(&document); {
 	case errors.Is(err, io.EOF):
 		return p, errors.New("it is empty: a pipeline needs a name, a source and targets")
@@ -44,6 +46,20 @@ func Parse(text []byte) (p api.Pipeline, err error) {
 	d := decoder{room: 2 * MaxBytes}
 	err = d.decode(document.Content[0], reflect.ValueOf(&p).Elem(), "")
 	return p, err
+}
+
+var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// asYAML returns a file without a byte order mark, and without those escapes of JSON that the YAML library refuses.
+func asYAML(text []byte) []byte {
+	if text = bytes.TrimPrefix(text, []byte("\uFEFF")); !json.Valid(text) {
+		return text
+	}
+	return jsonString.ReplaceAllFunc(text, func(quoted []byte) []byte {
+		var value string
+		_ = json.Unmarshal(quoted, &value) // it is valid
+		return strconv.AppendQuote(nil, value)
+	})
 }
 
 // decoder fills structs by the names that their fields have in JSON. Unlike the library's, it keeps numbers as they were written,

@@ -39,6 +39,8 @@ type scheduler struct {
 
 	runners runnerSet
 	weights map[string]string // by connector: the weight of its tasks, as it was last configured
+
+	holdsPipelines bool // see Config.PipelinesReleased
 }
 
 // BeforeJoin is called before this worker joins a rebalance; see [group.Config] and [taskGate].

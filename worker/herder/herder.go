@@ -51,6 +51,8 @@ type Config struct {
 	// NodeCheck returns why the node does not work although the worker does, for example because of its
 	// broker. It may be nil.
 	NodeCheck func() error
+
+	PipelinesReleased <-chan struct{} // no task of a pipeline starts here until it is closed; nil: they start at once
 }
 
 // Herder decides what runs on this worker, and answers the requests of users. It only starts and stops its parts, whose
@@ -120,6 +122,7 @@ func (h *Herder) Run(ctx context.Context) {
 	}()
 	go h.followReloads(h.loop.ctx) // like a call of a user, a step ends with the herder
 	go h.flows.run(h.loop.ctx)
+	go h.releasePipelines(h.cfg.PipelinesReleased)
 
 	h.loop.run()
 

@@ -56,6 +56,8 @@ func (h *Herder) openAssignment(cfg Config, gate *taskGate) {
 		publisher:    &h.taskPublisher,
 		runners:      newRunnerSet(),
 		weights:      map[string]string{},
+
+		holdsPipelines: cfg.PipelinesReleased != nil,
 	}
 
 	h.taskPublisher = taskPublisher{

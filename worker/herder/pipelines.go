@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -181,18 +182,49 @@ func (e *pipelineEditor) apply(ctx context.Context, file api.Pipeline, ifExists 
 		result.Result = "updated"
 	}
 
-	// A source that misses its signal topic looks for it again only after a while.
-	if !exists {
+	if exists {
+		err = e.skipEarlierRecords(ctx, before, after)
+	} else { // a source that misses its signal topic looks for it again only after a while
 		_, first := pipeline.Request(pipeline.State{}, pipeline.Flow{}, time.Now())
-		if err := e.flows.send(ctx, after.Connectors[sourceOf(file.Name)], first); err != nil {
-			return result, err
-		}
+		err = e.flows.send(ctx, after.Connectors[sourceOf(file.Name)], first)
+	}
+	if err != nil {
+		return result, err
 	}
 	if err := e.store(ctx, before, after); err != nil {
 		return result, err
 	}
 	e.log.Info("pipeline "+result.Result, "pipeline", file.Name)
 	return result, nil
+}
+
+// skipEarlierRecords lets the targets that are added to a pipeline begin at the ends of its topics, so that they ask for loads.
+// The earlier records may have columns that the present rules hide.
+func (e *pipelineEditor) skipEarlierRecords(ctx context.Context, before, after topics.Pipeline) error {
+	added := slices.DeleteFunc(connectorsOf(after), func(name string) bool {
+		_, exists := e.configs.Get(name)
+		return exists
+	})
+	if len(added) == 0 {
+		return nil
+	}
+
+	own, err := e.topicsOf(ctx, before)
+	tables := regexp.MustCompile("^" + tablestream.TopicPattern(pipeline.Prefix(before.File.Name, before.ID)))
+	if own = slices.DeleteFunc(own, func(topic string) bool { return !tables.MatchString(topic) }); err != nil || len(own) == 0 {
+		return err
+	}
+	ends, err := e.admin.ListEndOffsets(ctx, own...)
+	if err = errors.Join(err, ends.Error()); err != nil {
+		return fmt.Errorf("finding where a new target begins to read: %w", err)
+	}
+
+	for _, name := range added {
+		if err := e.admin.CommitAllOffsets(ctx, groupOf(name), ends.Offsets()); err != nil {
+			return fmt.Errorf("storing where connector %s begins to read: %w", name, err)
+		}
+	}
+	return nil
 }
 
 // checkChange returns an error unless the caller may replace a pipeline, which is the zero value if it is new, by a file.
@@ -323,7 +355,7 @@ func (e *pipelineEditor) validate(ctx context.Context, before, after topics.Pipe
 			problems = append(problems, fmt.Sprintf("%s can't be used:\n%s", subject, strings.Join(found, "\n")))
 		}
 		for _, warning := range result.Warnings() {
-			warnings = append(warnings, subject+": "+warning)
+			warnings = append(warnings, names[i]+": "+warning)
 		}
 	}
 	if len(problems) > 0 {

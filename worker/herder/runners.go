@@ -121,6 +121,12 @@ func (s *scheduler) computeDesiredState(name string) runtime.DesiredState {
 	}
 
 	desired.RunConnector = s.units.hasConnector(name)
+
+	// A task with the earlier configuration of a pipeline could send a column that the present one hides.
+	if (s.holdsPipelines || awaitsNewTasks(connector)) && s.configs.PipelineOf(name) != "" {
+		return desired
+	}
+
 	mustWait := s.taskGate.holdsBack(connector)
 	for task, config := range connector.Tasks {
 		if !s.units.hasTask(name, task) || s.fencer.awaitsFencing(connector) {
@@ -129,6 +135,20 @@ func (s *scheduler) computeDesiredState(name string) runtime.DesiredState {
 		desired.Tasks[task] = runtime.TaskSpec{Connector: connector.AppliedConfig, Task: config, MustWait: mustWait}
 	}
 	return desired
+}
+
+// releasePipelines lets the tasks of pipelines start when a channel is closed. It may be nil.
+func (s *scheduler) releasePipelines(released <-chan struct{}) {
+	select {
+	case <-s.loop.ctx.Done():
+	case <-released:
+		s.loop.post(func() {
+			s.holdsPipelines = false
+			for _, name := range s.configs.Names() {
+				s.updateRunner(name)
+			}
+		})
+	}
 }
 
 // deleted stops what runs here of a deleted connector. The worker to which the connector itself was assigned also

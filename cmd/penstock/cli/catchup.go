@@ -25,6 +25,9 @@ const (
 
 // follow shows how a pipeline gets on, until isOver returns true or an error, or ctx ends. It returns the last status.
 func (s *session) follow(ctx context.Context, name string, isOver func(api.PipelineStatus) (bool, error)) (last api.PipelineStatus, _ error) {
+	if s.ownServer != nil {
+		s.ownServer.Release()
+	}
 	shown := newProgress(s.stderr)
 	defer shown.close()
 
@@ -35,6 +38,7 @@ func (s *session) follow(ctx context.Context, name string, isOver func(api.Pipel
 			return last, err
 		}
 		last = status
+		shown.warn(s.unnoted(warningsOf(status)))
 		shown.update(status, time.Now())
 		if isOver, err := isOver(status); isOver || err != nil {
 			return last, err

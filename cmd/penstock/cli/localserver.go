@@ -29,11 +29,14 @@ type PreparedServer struct {
 
 	Run     func(ctx context.Context) error // returns when the server has stopped
 	Started <-chan struct{}                 // closed when it holds its data directory and has opened its socket
+
+	// Release lets its pipelines run. Until then a command can change one without its earlier form having sent anything.
+	Release func()
 }
 
 // PipelineCommands returns the commands sync and pipeline, to be added to the root command.
 func PipelineCommands(server LocalServer) []*cobra.Command {
-	s := &session{format: tableFormat, timeout: defaultTimeout, server: server}
+	s := &session{format: tableFormat, timeout: defaultTimeout, server: server, noted: map[string]bool{}}
 	return []*cobra.Command{s.syncCommand(), s.pipelineCommand()}
 }
 
@@ -48,7 +51,7 @@ func (s *session) withServer(ctx context.Context, server PreparedServer, run fun
 		cancel()
 	}()
 
-	s.worker, s.ownsServer = newSocketClient(server.DataDir), true
+	s.worker, s.ownServer = newSocketClient(server.DataDir), &server
 	s.worker.HTTP.Timeout = s.timeout
 	defer func() {
 		s.worker.HTTP.CloseIdleConnections()

@@ -39,14 +39,33 @@ func (s *session) printPipelineResult(result api.PipelineResult, err error) erro
 	if err != nil {
 		return err
 	}
-	s.noteWarnings(result.Warnings)
+	s.noteOnce(result.Warnings)
 	return s.printOutcomes(outcome{result.Name, result.Result})
+}
+
+// noteOnce prints the warnings that were not printed yet. Those of a validation come again as conditions, and a condition is
+// missing for a moment when its task restarts.
+func (s *session) noteOnce(warnings []string) {
+	s.noteWarnings(s.unnoted(warnings))
+}
+
+func (s *session) unnoted(warnings []string) (fresh []string) {
+	const maxRemembered = 10_000
+	for _, warning := range warnings {
+		if len(s.noted) >= maxRemembered {
+			clear(s.noted)
+		}
+		if !s.noted[warning] {
+			s.noted[warning], fresh = true, append(fresh, warning)
+		}
+	}
+	return fresh
 }
 
 // catchUpIfOwn lets a pipeline catch up if this command has started its server, which would otherwise end before it has done
 // anything.
 func (s *session) catchUpIfOwn(ctx context.Context, name string) error {
-	if !s.ownsServer {
+	if s.ownServer == nil {
 		return nil
 	}
 	_, err := s.catchUp(ctx, name)

@@ -111,22 +111,35 @@ func describeCounts(status api.PipelineStatus) string {
 	return strings.Join(parts, ", ")
 }
 
+// warningsOf returns the messages of the conditions that need attention.
+func warningsOf(status api.PipelineStatus) (warnings []string) {
+	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+		for _, condition := range c.Conditions {
+			if condition.Severity != "info" {
+				warnings = append(warnings, c.Name+": "+condition.Message)
+			}
+		}
+	}
+	return warnings
+}
+
+func (p *progress) warn(warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(p.out, "Warning: "+printable(warning))
+	}
+}
+
 func (p *progress) update(status api.PipelineStatus, now time.Time) {
 	lines, rows := map[string]string{}, rowsOf(status)
 	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
 		if c.Problem != "" {
 			lines["0 "+c.Name] = c.Name + ": " + c.Problem
 		}
-		for _, condition := range c.Conditions {
-			if condition.Severity != "info" {
-				lines["1 "+c.Name+" "+condition.Code] = c.Name + ": " + condition.Message
-			}
-		}
 	}
 
 	isLoadLineDue := p.bars == nil && now.Sub(p.loadLine) >= loadLineInterval
 	for _, r := range rows {
-		subject, line := "2 "+r.name+" "+r.target, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.State)
+		subject, line := "1 "+r.name+" "+r.target, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.State)
 		switch {
 		case r.isHalted() || r.State == api.TableResyncing && r.Cause != "" && p.bars == nil:
 			lines[subject] = line + ": " + r.Cause

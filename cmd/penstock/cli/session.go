@@ -60,8 +60,9 @@ type session struct {
 	transport      *workerTransport // of worker
 	brokers        brokers          // only in commands made by withBrokers
 
-	server     LocalServer // only in the commands for pipelines
-	ownsServer bool        // it runs in this process
+	server    LocalServer     // only in the commands for pipelines
+	ownServer *PreparedServer // nil unless it runs in this process
+	noted     map[string]bool // the warnings about a pipeline that were printed
 
 	passwordKeys map[string][]string // by connector class, as far as the worker was asked
 }

@@ -168,7 +168,7 @@ func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipe
 	if err != nil {
 		return err
 	}
-	s.noteWarnings(result.Warnings)
+	s.noteOnce(result.Warnings)
 
 	var status api.PipelineStatus
 	if o.isOnce {

@@ -1,6 +1,9 @@
 package pipeline
 
-import "time"
+import (
+	"maps"
+	"time"
+)
 
 const (
 	// MaxBacklogBytes is how much a target may have left to read before the source is paused. It is resumed at half of that.
@@ -8,6 +11,10 @@ const (
 
 	// patience is how long a target that commits nothing may hold up the others.
 	patience = time.Minute
+
+	// Records of a topic below smallTopicBytes are deleted only at each sweepInterval, since a deletion is a write too.
+	smallTopicBytes = 1 << 20
+	sweepInterval   = time.Minute
 )
 
 // Topic is what the broker has of a table.
@@ -27,6 +34,7 @@ type Pacing struct {
 	IsThrottled bool // the source has to be paused
 
 	targets map[string]targetPace // never changed
+	sweepAt time.Time
 }
 
 type targetPace struct {
@@ -68,7 +76,15 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 		}
 		next.IsThrottled = next.IsThrottled || isBehind[name] && !pace.isDetached
 	}
-	return next, next.deletions(f, b)
+
+	deleteBefore = next.deletions(f, b)
+	if next.sweepAt = p.sweepAt; !now.Before(p.sweepAt) {
+		next.sweepAt = now.Add(sweepInterval)
+	}
+	if p.sweepAt.IsZero() || now.Before(p.sweepAt) {
+		maps.DeleteFunc(deleteBefore, func(topic string, _ int64) bool { return b.Topics[topic].Bytes < smallTopicBytes })
+	}
+	return next, deleteBefore
 }
 
 // measure returns about how many bytes a target has left to read, without its halted tables, and the sum of its offsets.

@@ -1,0 +1,148 @@
+package pipelinefile
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+const example = `name: shop
+source:
+  url: db://cdc:${env:DB_PASSWORD}@db:3306/shop
+  config: {pin: 0123, fast: yes}
+tables:
+  - match: "orders_*"
+    to: orders
+    where: row.status != "draft"
+  - match: customers
+    exclude: password_hash
+    mask: {email: hash, phone: null}
+targets:
+  lake: {url: "files:///var/lake", adopt: true, tasks: 2}
+  search: {url: "index+http://search:9200", tables: [orders], adopt: false}
+schema_changes: pause
+`
+
+func TestAFileReadsTheSameInEveryForm(t *testing.T) {
+	want := api.Pipeline{
+		Name:   "shop",
+		Source: api.PipelineSource{URL: "db://cdc:${env:DB_PASSWORD}@db:3306/shop", Config: map[string]string{"pin": "0123", "fast": "yes"}},
+		Tables: []api.TableRule{
+			{Match: "orders_*", To: "orders", Where: `row.status != "draft"`},
+			{Match: "customers", Exclude: []string{"password_hash"}, Mask: map[string]string{"email": "hash", "phone": "null"}},
+		},
+		Targets: map[string]api.PipelineTarget{
+			"lake":   {URL: "files:///var/lake", Adopt: []string{"*"}, Tasks: 2},
+			"search": {URL: "index+http://search:9200", Tables: []string{"orders"}},
+		},
+		SchemaChanges: "pause",
+	}
+	asJSON, _ := json.MarshalIndent(want, "", "\t")
+
+	for form, text := range map[string]string{
+		"plain":        example,
+		"BOM and CRLF": "\uFEFF" + strings.ReplaceAll(example, "\n", "\r\n"),
+		"with markers": "---\n" + example + "---\n",
+		"JSON":         string(asJSON),
+		"escaped JSON": strings.ReplaceAll(string(asJSON), "/", `\/`),
+	} {
+		got, err := Parse([]byte(text))
+		if diff := cmp.Diff(want, got); err != nil || diff != "" || Check(got) != nil {
+			t.Errorf("%s: %v, %v\n%s", form, err, Check(got), diff)
+		}
+	}
+}
+
+func TestMistakesAreNamedWithoutPasswords(t *testing.T) {
+	for _, c := range []struct{ old, replacement, want string }{
+		{"    where:", "    were:", `line 8: tables has the unknown key "were"; did you mean where?`},
+		{"tasks: 2", "task: 2", `line 13: targets.lake has the unknown key "task"; did you mean tasks?`},
+		{"tasks: 2", "tasks: hunter2", "line 13: targets.lake.tasks must be a whole number"},
+		{"name: shop", "name: shop\nname: other", `line 2: the pipeline has the key "name" twice`},
+		{"name: shop", "name: a.b", "name: a name has"},
+		{"  lake:", "  source:", "reserved"},
+		{"email: hash", "email: hunter2", "must be hash or null"},
+		{"tables: [orders]", "tables: []", "empty list"},
+		{"tables: [orders]", `tables: ["a,b"]`, "has a comma"},
+		{"pause\n", "pause\n---\nname: other", "more than one document"},
+		{"schema_changes: pause", "schema_changes: stop", "evolve or keep_columns or pause"},
+		{"pin: 0123", "pin: *hunter2", "quotes"},
+		{`{url: "files:///var/lake", adopt: true, tasks: 2}`, "db://u:hunter2@h/d", "line 13: targets.lake must be a mapping"},
+		{`url: "files:///var/lake"`, "db://u:hunter2@h/d", "looks like a URL"},
+		{"${env:DB_PASSWORD}", "hunter2/x", "%2F"},
+		{"${env:DB_PASSWORD}", "12/hunter2", "%2F"},
+		{"${env:DB_PASSWORD}", "a@b?hunter2", "%3F"},
+		{"${env:DB_PASSWORD}", "hunter2%", "%25"},
+		{":3306", ":99999", "port"},
+		{"db://cdc:${env:DB_PASSWORD}@db:3306/shop", "${env:URL}", "must begin with a scheme"},
+		{example, "", "empty"},
+	} {
+		p, err := Parse([]byte(strings.Replace(example, c.old, c.replacement, 1)))
+		if err == nil {
+			err = Check(p)
+		}
+		if text := fmt.Sprint(err); !strings.Contains(text, c.want) || strings.Contains(text, "hunter2") {
+			t.Errorf("%q gives %v, want %q", c.replacement, err, c.want)
+		}
+	}
+}
+
+func TestAliasesCanNotMultiplyAFile(t *testing.T) {
+	text := "tables:\n  - &rule {match: " + strings.Repeat("x", 10_000) + "}\n" + strings.Repeat("  - *rule\n", 1000)
+	if _, err := Parse([]byte(text)); err == nil {
+		t.Error("ten megabytes of rules were taken")
+	}
+}
+
+func TestURLsKeepTheirReferences(t *testing.T) {
+	for text, want := range map[string]URL{
+		"DB://u%40x:p%2Fs@s#@[::1]:5/d%20b?a=1%262&b=": {
+			Scheme: "db", User: "u@x", Password: "p/s@s#", Host: "[::1]", Port: "5", Path: "/d b",
+			Query: map[string]string{"a": "1&2", "b": ""}, RawQuery: "a=1%262&b=",
+		},
+		"db://u:${file:/run/a%b@c:key}@${env:HOST}:${env:PORT}/d": {
+			Scheme: "db", User: "u", Password: "${file:/run/a%b@c:key}", Host: "${env:HOST}", Port: "${env:PORT}", Path: "/d",
+		},
+		"files:///home/a@b/lake": {Scheme: "files", Path: "/home/a@b/lake"},
+	} {
+		got, err := ParseURL(text)
+		if diff := cmp.Diff(&want, got, cmpopts.IgnoreUnexported(URL{}), cmpopts.EquateEmpty()); err != nil || diff != "" {
+			t.Errorf("%s: %v\n%s", text, err, diff)
+		}
+	}
+}
+
+func TestSecretsAreHiddenOrBecomeVariables(t *testing.T) {
+	p := api.Pipeline{
+		Source: api.PipelineSource{URL: "db://u:hunter2@h/d?sslpassword=hunter2&sslmode=require"},
+		Targets: map[string]api.PipelineTarget{
+			"my-lake": {URL: "db://u:${env:X}@h/d?api_key=hunter2", Config: map[string]string{"s3.secret": "hunter2", "size": "1"}},
+		},
+	}
+
+	masked := Masked(p, nil)
+	printed, variables := WithVariables(p)
+
+	if got, want := masked.Source.URL, "db://u:[hidden]@h/d?sslpassword=[hidden]&sslmode=require"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if got, want := printed.Targets["my-lake"].URL, "db://u:${env:X}@h/d?api_key=${env:MY_LAKE_API_KEY}"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if want := []string{"DB_PASSWORD", "DB_SSLPASSWORD", "MY_LAKE_API_KEY", "MY_LAKE_S3_SECRET"}; !slices.Equal(variables, want) {
+		t.Errorf("the variables are %v, want %v", variables, want)
+	}
+	if text := fmt.Sprint(masked, printed, MaskedURL("db://u:hunter2/@h")); strings.Contains(text, "hunter2") {
+		t.Errorf("a password is left: %s", text)
+	}
+	if strings.Count(fmt.Sprint(p), "hunter2") != 4 {
+		t.Errorf("the original was changed: %v", p)
+	}
+}

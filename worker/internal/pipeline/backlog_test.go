@@ -1,0 +1,60 @@
+package pipeline
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+func TestOnlyRecordsThatAllTargetsHaveAreDeleted(t *testing.T) {
+	w, a, b, small := newWorld(t, "a", "b", "small"), topicOf("a"), topicOf("b"), topicOf("small")
+	backlogs := Backlogs{
+		Topics:    map[string]Topic{a: {End: 10, Bytes: 5 << 20}, b: {End: 10, Bytes: 5 << 20}, small: {End: 1, Bytes: 100}},
+		Committed: map[Key]int64{{"all", a}: 9, {"some", a}: 4, {"all", b}: 7, {"all", small}: 1},
+	}
+
+	pacing, first := Pace(Pacing{}, w.flow, backlogs, w.now)
+	_, later := Pace(pacing, w.flow, backlogs, w.now.Add(sweepInterval))
+
+	if !maps.Equal(first, map[string]int64{a: 4, b: 7}) || !maps.Equal(later, map[string]int64{a: 4, b: 7, small: 1}) || pacing.IsThrottled {
+		t.Errorf("it deletes %v, then %v, with %+v", first, later, pacing)
+	}
+}
+
+func TestSourceWaitsForASlowTargetButNotForAStuckOne(t *testing.T) {
+	w, a := newWorld(t, "a"), topicOf("a")
+	var pacing Pacing
+	expect := func(after time.Duration, fast, slow int64, isThrottled bool, deleted int64) {
+		t.Helper()
+		var got map[string]int64
+		w.now = w.now.Add(after)
+		pacing, got = Pace(pacing, w.flow, Backlogs{
+			Topics:    map[string]Topic{a: {End: 100, Bytes: 2 * MaxBacklogBytes}},
+			Committed: map[Key]int64{{"all", a}: fast, {"some", a}: slow},
+		}, w.now)
+		if pacing.IsThrottled != isThrottled || got[a] != deleted {
+			t.Errorf("at %d and %d it deletes %v, with %+v", fast, slow, got, pacing)
+		}
+	}
+
+	expect(0, 10, 10, true, 10)
+	expect(time.Hour, 10, 10, true, 10) // nobody is held up
+	expect(time.Second, 100, 20, true, 20)
+	expect(2*patience, 100, 60, true, 60) // it gets on
+	expect(patience, 100, 60, false, 100)
+	expect(time.Second, 100, 90, false, 90)
+}
+
+func TestAFailedTableHoldsUpNoOther(t *testing.T) {
+	w, b := newWorld(t, "b"), topicOf("b")
+	w.sink("all").Tables = map[string]connectapi.TableStatus{b: {Topic: b, State: connectapi.TableFailed}}
+
+	for bytes, want := range map[int64]int64{MaxBacklogBytes: 0, MaxBacklogBytes + 1: 100} {
+		pacing, got := Pace(Pacing{}, w.flow, Backlogs{Topics: map[string]Topic{b: {End: 100, Bytes: bytes}}}, w.now)
+		if pacing.IsThrottled || got[b] != want {
+			t.Errorf("with %d bytes it deletes %v, with %+v", bytes, got, pacing)
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package topics
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+)
+
+func TestPipelineRecordKeepsItsFormat(t *testing.T) {
+	want := &Pipeline{
+		Version: 1,
+		ID:      "abcdefghij",
+		File: api.Pipeline{
+			Name:    "shop",
+			Source:  api.PipelineSource{URL: "db://u:[hidden]@h/shop"},
+			Tables:  []api.TableRule{{Match: "*", Mask: map[string]string{"email": "hash"}}},
+			Targets: map[string]api.PipelineTarget{"lake": {URL: "files:///lake", Mode: "history"}},
+		},
+		Connectors: map[string]map[string]string{"shop.source": {"replica.secret": "s"}, "shop.lake": {"replica.target": "lake"}},
+		Retired:    []string{"shop.old"},
+		IsPaused:   true,
+		IsDeleting: true,
+	}
+
+	golden.Compare(t, "pipelines/pipeline-1.json", encodeJSON(want))
+	if got := decodePipeline("shop", encodeJSON(want)); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	if later := decodePipeline("shop", []byte(`{"version": 2, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
+		t.Errorf("a later version gives %+v", later)
+	}
+}
+
+func tablesIn(t *testing.T, value []byte) ([]connectapi.TableStatus, error) {
+	t.Helper()
+	report, err := decodeTableReport(value)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return report.Tables()
+}
+
+func TestTablesRecordKeepsItsFormat(t *testing.T) {
+	table := connectapi.TableStatus{
+		Topic: "p.table.db.t", Table: "db.t", State: connectapi.TablePaused, Cause: "why", NeedsLoad: true,
+		Barrier: 7, Approval: "a1", Rows: 1, ExpectedRows: 2, Lag: time.Second,
+	}
+	encode := func(count int) []byte {
+		report := runtime.TableReport{Config: runtime.Fingerprint(map[string]string{"a": "b"}), Tables: slices.Repeat([]connectapi.TableStatus{table}, count)}
+		return encodeTables(report, Author{"w:1", 3}, time.UnixMilli(1000))
+	}
+	golden.Compare(t, "pipelines/tables-1.json", encode(1))
+	if golden.IsUpdating() { // compressors change, so this file is only read
+		golden.Compare(t, "pipelines/tables-gzip-1.json", encode(100))
+	}
+
+	for file, count := range map[string]int{"tables-1.json": 1, "tables-gzip-1.json": 100} {
+		value, err := os.ReadFile("testdata/pipelines/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := tablesIn(t, value); err != nil || len(got) != count || got[count-1] != table {
+			t.Errorf("%s has %+v, %v", file, got, err)
+		}
+	}
+}
+
+func TestThousandsOfFailedTablesFitIntoARecord(t *testing.T) {
+	tables := make([]connectapi.TableStatus, 5000)
+	for i := range tables {
+		name := fmt.Sprint("tenant_", i, ".orders")
+		tables[i] = connectapi.TableStatus{Topic: "p.table." + name, Table: name, State: connectapi.TableFailed, Barrier: 1e12}
+		for range 10 {
+			tables[i].Cause += rand.Text()
+		}
+	}
+
+	value := encodeTables(runtime.TableReport{Tables: tables}, Author{}, time.Now())
+
+	if got, err := tablesIn(t, value); len(value) > 1e6 || err != nil || len(got) != len(tables) || got[0].Cause != tables[0].Cause[:100] {
+		t.Errorf("%d bytes have %d tables: %v", len(value), len(got), err)
+	}
+}
