@@ -242,6 +242,9 @@ func numberIn(s *connectapi.Schema, parameter string) int {
 	return n
 }
 
+// BeyondDayParameter is set in the schema of a Time whose values may be negative, or longer than a day. Debezium's events lack it.
+const BeyondDayParameter = "penstock.beyond.day"
+
 // SourceType returns the column's type in the source's database in upper case, such as "VARBIT", if the schema has it.
 func (t *Type) SourceType() string {
 	name, _ := t.Schema.Parameter("__debezium.source.column.type")

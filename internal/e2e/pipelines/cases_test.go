@@ -154,9 +154,10 @@ func TestValuesOfPostgreSQL(t *testing.T) {
 	expectReadable(db, p)
 
 	copied := openTarget(t, p.targets[slices.Index(allTargets, postgres)])
-	const exact = "SELECT concat_ws(';', period, f, u, closes, until, day, j, m, ids, days, ns, grid, ip, b, ok, r, x, pt) FROM t WHERE id = 2"
+	const exact = "SELECT concat_ws(';', period, f, u, closes, until, day, j, m, ids, days, ip, b, ok, r, x, pt) FROM t WHERE id = 2"
 	_, want := query(t, db.DB, exact)
 	expectRows(t, copied, exact, want[0]["concat_ws"])
+	expectRows(t, copied, "SELECT ns, grid FROM t WHERE id = 2", "[1.1, 2.22],[[1,2],[3,4]]")
 	expectRows(t, copied, `SELECT "select" FROM eu."order" UNION ALL SELECT "select" FROM us."order" ORDER BY 1`, "eu 1 eu 2 us 1")
 
 	file := openTarget(t, p.targets[slices.Index(allTargets, sqlite)])

@@ -113,6 +113,7 @@ func (s *Settings) ValueOptions(dialect schema.Dialect) *values.Options {
 	return &values.Options{
 		IsMariaDB:       dialect.IsMariaDB,
 		NullsZeroDates:  s.IsReplica,
+		MarksLongTimes:  s.IsReplica,
 		Decimal:         s.Decimal,
 		BigintUnsigned:  s.BigintUnsigned,
 		TimePrecision:   s.TimePrecision,

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/mysql/internal/charset"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -193,6 +194,9 @@ func (c *column) standardSchema() *connectapi.Builder {
 	case dateFamily:
 		return c.dateSchema()
 	case timeFamily:
+		if c.options.MarksLongTimes {
+			return c.modes.time.TimeSchema().Parameter(table.BeyondDayParameter, "true")
+		}
 		return c.modes.time.TimeSchema()
 	case binaryFamily:
 		return c.modes.binary.Schema()

@@ -18,6 +18,7 @@ type Options struct {
 	IsMariaDB bool
 
 	NullsZeroDates bool // also in a column that is NOT NULL, unless it is in the key
+	MarksLongTimes bool // the schema of a TIME says that it is not only a time of day
 
 	Decimal        string // decimal.handling.mode
 	BigintUnsigned string // bigint.unsigned.handling.mode

@@ -19,12 +19,13 @@ func ReplicaType(d sqldb.Dialect, t *table.Type, isKey bool) string {
 	const maxPostgreSQLDigits, maxMySQLDigits, maxMySQLScale = 1000, 65, 30
 	hasSize := t.HasScale && t.Precision > 0 && 0 <= t.Scale && t.Scale <= t.Precision
 	isPostgreSQL := d == sqldb.PostgreSQL
+	_, isBeyondDay := t.Schema.Parameter(table.BeyondDayParameter)
 
 	var native string
 	switch {
 	case isPostgreSQL && hasSize && t.Precision <= maxPostgreSQLDigits:
 		return fmt.Sprintf("NUMERIC(%d,%d)", t.Precision, t.Scale)
-	case isPostgreSQL && t.Kind == table.Interval:
+	case isPostgreSQL && (t.Kind == table.Interval || isBeyondDay):
 		return "INTERVAL"
 	case isPostgreSQL && t.Kind == table.Instant:
 		return "TIMESTAMPTZ"
@@ -32,11 +33,9 @@ func ReplicaType(d sqldb.Dialect, t *table.Type, isKey bool) string {
 		return "JSONB"
 	case d.IsMySQL() && hasSize && t.Precision <= maxMySQLDigits && t.Scale <= maxMySQLScale:
 		return fmt.Sprintf("DECIMAL(%d,%d)", t.Precision, t.Scale)
-	case d.IsMySQL() && t.Kind == table.Duration && t.SourceType() == "TIME":
-		return "TIME(6)"
 	case d.IsMySQL() && t.Kind == table.Decimal, d.IsMySQL() && isKey && (t.Kind == table.JSON || isDocument(t.Kind)):
 		native = "LONGTEXT"
-	case d == sqldb.SQLite && (t.Kind == table.Decimal && !hasSize || t.Kind == table.Duration && t.SourceType() == "TIME"):
+	case d == sqldb.SQLite && t.Kind == table.Decimal && !hasSize:
 		return "TEXT"
 	default:
 		native = NewType(d, NewField("", t.Schema), 0)
