@@ -8,9 +8,9 @@
 //
 // Each [Table] has a key, and all its other columns allow null. These columns are added to those of the source:
 //
-//	_row_id       no key in the source, or history: a number in the order of the rows, which is the key
+//	_row_number   no key in the source, or history: a number in the order of the rows, which is the key
 //	_row_hash     no key in the source, unless history: the same in equal rows, for [Target.Find]
-//	_deleted      soft_delete: whether the source no longer has the row
+//	_is_deleted   soft_delete: whether the source no longer has the row
 //	_generation   soft_delete: the last load before the row was written, for [Target.Sweep]
 //	_op           history: r (loaded), c (inserted), u (updated), d (deleted), or t (all earlier rows are gone)
 //	_ts           history: when the source committed or read it

@@ -237,7 +237,7 @@ func (m *memory) Sweep(_ context.Context, s *replica.Step, generation int64) err
 	return m.step(s, true, func(t *memoryTable) error {
 		for _, row := range t.rows {
 			if row["_generation"] != strconv.FormatInt(generation, 10) {
-				row["_deleted"] = "true"
+				row["_is_deleted"] = "true"
 			}
 		}
 		return nil
@@ -252,8 +252,8 @@ func (m *memory) Find(_ context.Context, of *replica.Table, wanted map[string]in
 
 	for _, key := range slices.Sorted(maps.Keys(t.rows)) {
 		row := t.rows[key]
-		if hash := row["_row_hash"]; len(found[hash]) < wanted[hash] && row["_deleted"] != "true" {
-			id, _ := strconv.ParseInt(row["_row_id"], 10, 64)
+		if hash := row["_row_hash"]; len(found[hash]) < wanted[hash] && row["_is_deleted"] != "true" {
+			id, _ := strconv.ParseInt(row["_row_number"], 10, 64)
 			found[hash] = append(found[hash], id)
 		}
 	}

@@ -83,12 +83,12 @@ func TestTheStateOfVersion1(t *testing.T) {
 
 func TestColumnsGetNamesOfTheirOwn(t *testing.T) {
 	w := newWriter(Config{Mode: Mirror, SchemaChanges: KeepColumns})
-	first := w.evolve(nil, define("1:a b", "2:a_b", "3:A_B", "4:_row_id", "5:a very long name, the first", "6:a very long name, the last")).next
+	first := w.evolve(nil, define("1:a b", "2:a_b", "3:A_B", "4:_row_number", "5:a very long name, the first", "6:a very long name, the last")).next
 	second := w.evolve(first, define("1:a b", "7:a_b")).next
 
 	for s, want := range map[*shape]string{
-		first:  "a_b_2 a_b A_B_3 _row_id a_very_long_name a_very_long_na_2 _row_id_2 _row_hash",
-		second: "a_b_2 a_b a_b_4 A_B_3 _row_id a_very_long_name a_very_long_na_2 _row_id_2 _row_hash",
+		first:  "a_b_2 a_b A_B_3 _row_number a_very_long_name a_very_long_na_2 _row_number_2 _row_hash",
+		second: "a_b_2 a_b a_b_4 A_B_3 _row_number a_very_long_name a_very_long_na_2 _row_number_2 _row_hash",
 	} {
 		var got []string
 		for _, c := range s.Columns {

@@ -12,9 +12,9 @@ type Role string
 
 // The roles. A column of the source has none.
 const (
-	RoleID          Role = "row_id"      // Int64
+	RoleID          Role = "row_number"  // Int64
 	RoleHash        Role = "row_hash"    // String of 32 hexadecimal digits. It should have an index
-	RoleDeleted     Role = "deleted"     // Bool
+	RoleDeleted     Role = "is_deleted"  // Bool
 	RoleGeneration  Role = "generation"  // Int64
 	RoleOp          Role = "op"          // String
 	RoleTime        Role = "ts"          // Instant

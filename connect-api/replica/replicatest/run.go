@@ -14,7 +14,7 @@ import (
 )
 
 // Row is a row as a client reads it, by the names of its columns in the target. A null has no entry. Numbers have digits and may
-// have a point, and a boolean is true, false, 1 or 0. Of the columns that replicas add, it needs _row_id, _op, _deleted and
+// have a point, and a boolean is true, false, 1 or 0. Of the columns that replicas add, it needs _row_number, _op, _is_deleted and
 // _unavailable, by these names.
 type Row map[string]string
 
@@ -70,7 +70,7 @@ func (w *worker) compare() {
 
 		var got, want []string
 		for _, row := range rows {
-			if row["_deleted"] != "true" && row["_deleted"] != "1" {
+			if row["_is_deleted"] != "true" && row["_is_deleted"] != "1" {
 				got = append(got, textOf(row, table.names(), w.system.Mode == replica.Mirror))
 			}
 		}
@@ -104,7 +104,7 @@ func textOf(row Row, columns []string, all bool) string {
 
 // fold returns the rows that a history leaves.
 func fold(history []Row, key, columns []string) (rows []Row) {
-	idOf := func(row Row) int { id, _ := strconv.Atoi(row["_row_id"]); return id }
+	idOf := func(row Row) int { id, _ := strconv.Atoi(row["_row_number"]); return id }
 	slices.SortFunc(history, func(a, b Row) int { return idOf(a) - idOf(b) })
 	identity := key
 	if len(key) == 0 {

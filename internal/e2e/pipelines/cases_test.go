@@ -90,13 +90,13 @@ func TestValuesOfMySQL(t *testing.T) {
 		CREATE TABLE t (id INT PRIMARY KEY, y YEAR, u INT UNSIGNED, h BIGINT UNSIGNED, flag TINYINT(1), state VARCHAR(9) DEFAULT 'new',
 			paid DATETIME DEFAULT CURRENT_TIMESTAMP, wide DECIMAL(65,20), raw VARBINARY(9), stamp TIMESTAMP(6) NULL);
 		CREATE TABLE others (id INT PRIMARY KEY, closes TIME, zero DATE NOT NULL, j JSON, b BIT(10), e ENUM('a', 'b'), s SET('a', 'b'),
-			place POINT, f FLOAT);
+			place POINT, f FLOAT, _pos INT);
 		CREATE TABLE subscription_renewal_reminder_history_of_the_billing_service_xyz (id INT PRIMARY KEY)`)
 	insert := func(id int) {
 		db.exec(fmt.Sprintf(`SET sql_mode = '';
 			INSERT INTO t VALUES (%d, 2020, 3400000000, 18446744073709551615, 7, NULL, NULL, 1234567890123456789012345678901234567890.5,
 				x'00ff', '2038-01-19 03:14:07.999999');
-			INSERT INTO others VALUES (%[1]d, '-838:59:59', '0000-00-00', '{"a": [1, "b"]}', 513, 'b', 'a,b', POINT(1, 2), 0.5)`, id))
+			INSERT INTO others VALUES (%[1]d, '-838:59:59', '0000-00-00', '{"a": [1, "b"]}', 513, 'b', 'a,b', POINT(1, 2), 0.5, 1)`, id))
 	}
 
 	insert(1)
@@ -110,7 +110,7 @@ func TestValuesOfMySQL(t *testing.T) {
 	for _, target := range p.targets {
 		target.expect(t, tables[2], want)
 	}
-	const duration = "-838:59:59|-3020399000000" // Parquet has microseconds
+	const duration = "-838:59:59|-838:59:59.000000|-3020399000000" // Parquet has microseconds
 	expectValues(p, tables[0], "closes", duration, duration)
 	expectValues(p, tables[0], "zero", "NULL", "NULL")
 	expectValues(p, tables[0], "s", "a,b", "a,b")
@@ -193,8 +193,8 @@ targets:
 	expectRows(t, mirror, "SELECT v, note, substr(_shard, -1) FROM orders ORDER BY v", "a1,n,0 a2,NULL,0 b1x,NULL,1")
 	expectRows(t, mirror, "SELECT name FROM pragma_table_info('customers')", "id email phone domain")
 	expectRows(t, mirror, "SELECT instr(email, '@'), length(email) > 16, phone, domain FROM customers", "0,1,NULL,example.com")
-	expectRows(t, soft, "SELECT v, _deleted FROM orders ORDER BY v", "a1,0 a2,0 b1x,0 b2,1 b3,1")
-	expectRows(t, history, "SELECT _op, id FROM customers ORDER BY _row_id", "r,1 r,2 d,2")
+	expectRows(t, soft, "SELECT v, _is_deleted FROM orders ORDER BY v", "a1,0 a2,0 b1x,0 b2,1 b3,1")
+	expectRows(t, history, "SELECT _op, id FROM customers ORDER BY _row_number", "r,1 r,2 d,2")
 	expectRows(t, history, "SELECT count(*) FROM sqlite_schema WHERE name = 'orders'", "0")
 }
 

@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"bytes"
+	"cmp"
 	"database/sql"
 	"encoding/base64"
 	"encoding/hex"
@@ -10,6 +11,7 @@ import (
 	"math/big"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,7 +51,7 @@ func newTarget(t *testing.T, kind string) *target {
 		folder := t.TempDir()
 		return &target{kind, "parquet://" + folder, "lake", func(table sourceTable) ([]string, []row) {
 			files := filepath.Join(folder, table.namespace, table.name, "*.parquet")
-			_, history := readDuckDB(t, table, "SELECT * FROM read_parquet('"+files+"', union_by_name = true) ORDER BY _row_id")
+			_, history := readDuckDB(t, table, "SELECT * FROM read_parquet('"+files+"', union_by_name = true) ORDER BY _row_number")
 			return nil, fold(table, history)
 		}}
 	case sqlite:
@@ -191,12 +193,18 @@ const (
 	floatKind
 	timeKind
 	bytesKind
+	pointKind
 )
+
+// wellKnownPoint finds a point in the hexadecimal digits of a geometry.
+var wellKnownPoint = regexp.MustCompile(`0101000000[0-9a-f]{32}`)
 
 func kindOf(c column) int {
 	switch name := c.dataType; {
 	case strings.HasSuffix(name, "int"), slices.Contains([]string{"integer", "decimal", "numeric", "year", "boolean"}, name):
 		return numberKind
+	case name == "geometry":
+		return pointKind
 	case strings.HasPrefix(name, "double"):
 		return floatKind
 	case strings.HasPrefix(name, "date"), strings.HasPrefix(name, "timestamp"):
@@ -214,6 +222,8 @@ func canonical(c column, text string) string {
 		if n, isNumber := new(big.Rat).SetString(strings.NewReplacer("true", "1", "false", "0").Replace(text)); isNumber {
 			return n.RatString()
 		}
+	case pointKind:
+		return cmp.Or(wellKnownPoint.FindString(text), wellKnownPoint.FindString(hex.EncodeToString([]byte(text))), text)
 	case floatKind:
 		if f, err := strconv.ParseFloat(text, 64); err == nil {
 			return fmt.Sprint(f)

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -71,8 +73,17 @@ func (t *Target) TableName(source replica.Name) replica.Name {
 	return replica.Name{Namespace: namespace, Table: notInNames.ReplaceAllString(source.Table, "_")}
 }
 
-// ColumnName returns the name, since Iceberg allows any.
-func (*Target) ColumnName(source string) string { return source }
+// metadataColumns are Iceberg's own. Spark reads no table that has such a column.
+var metadataColumns = strings.Fields(`_file _pos _deleted _spec_id _partition _row_id _last_updated_sequence_number
+	_change_type _change_ordinal _commit_snapshot_id`)
+
+// ColumnName returns the name, unless Iceberg has reserved it.
+func (*Target) ColumnName(source string) string {
+	if slices.Contains(metadataColumns, source) {
+		return source + "_"
+	}
+	return source
+}
 
 // ColumnType returns the type that rows.ExactType chooses.
 func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
