@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/internal/shards"
 )
 
 // operation is what a record asks of a table.
@@ -91,7 +92,7 @@ func (r *eventReader) read(c *table.Change) (e event, err error) {
 		e.operation = appendRow
 		e.keyedOperation, err = r.operationOfRow(c)
 	case !c.Envelope.IsNull():
-		if r.name = appendSourceTable(r.name[:0], c.Source); string(r.name) != r.lastTable {
+		if r.name = shards.AppendName(r.name[:0], c.Source); string(r.name) != r.lastTable {
 			r.lastTable = string(r.name)
 		}
 		e.operation, e.envelope, e.before, e.sourceTable = operations[c.Op], c.Envelope, c.Before, r.lastTable

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
@@ -20,27 +19,6 @@ var errMergedTruncation = errors.New("a table of the source was truncated, but t
 
 func sourceTableProperty(s *settings, branch string) string {
 	return propertyName("source-table", s.connector, branch)
-}
-
-// appendSourceTable appends the name of the table in the field source of an envelope, such as shop.orders.
-func appendSourceTable(name []byte, source connectapi.Value) []byte {
-	if !isPresentStruct(source) {
-		return name
-	}
-
-	for _, part := range [...]string{"db", "schema", "table"} {
-		i := source.Schema().FieldIndex(part)
-		if i < 0 {
-			continue
-		}
-		if field, err := source.FieldAt(i); err == nil && !field.IsNull() {
-			if len(name) > 0 {
-				name = append(name, '.')
-			}
-			name = append(name, field.Encoded()...)
-		}
-	}
-	return name
 }
 
 // isFromOtherTable reports whether an event comes from a table of the source that is not noted yet.

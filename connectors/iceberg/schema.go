@@ -211,7 +211,7 @@ func (w *writer) watchColumns(e *event) {
 		Schema:   e.row.Schema(),
 		Key:      e.key.Schema(),
 		Envelope: e.envelope,
-	})
+	}, []byte(e.sourceTable))
 	if len(doubts) == 0 {
 		return
 	}

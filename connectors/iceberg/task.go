@@ -14,12 +14,12 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/replica"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/internal/shards"
 )
 
 // Version is the version of the connector.
@@ -78,7 +78,9 @@ type task struct {
 	now              time.Time // when the present batch began
 	key, ownKey, row rows.Row
 
-	columns changeevent.ColumnWatcher // it outlives the writers of idle tables
+	columns shards.ColumnWatcher // it outlives the writers of idle tables
+
+	rowWithKey []byte // see withKeyFields
 }
 
 // partition is a topic partition of the task.
@@ -204,7 +206,7 @@ func (t *task) writeTo(ctx context.Context, names []string, e *event) error {
 		w := t.writerOf(name)
 		w.lastUse = t.now
 
-		if err := w.write(ctx, w.withIDColumns(e)); toolkit.IsRejection(err) {
+		if err := w.writeWithKey(ctx, w.withIDColumns(e)); toolkit.IsRejection(err) {
 			t.Meter.Add(name, errorsMetric, 1)
 			failures = append(failures, fmt.Errorf("table %s: %w", name, err))
 		} else if err != nil {

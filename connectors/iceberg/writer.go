@@ -33,6 +33,8 @@ type writer struct {
 	shapes map[shapeID]*shape
 	buffer *buffer // nil: nothing waits
 
+	addedFields map[keyAndRow]addedFields
+
 	strayKeys        map[string]bool // by topic; see checkKey
 	earlyDeletes     []earlyDelete
 	earlyHold        *toolkit.Hold // of earlyDeletes; nil if there are none
@@ -187,7 +189,8 @@ func (w *writer) add(s *shape, e *event) (err error) {
 
 var errNoKey = errors.New("the record changes or deletes a row, but has no key. " +
 	"Set iceberg.tables.default-id-columns, or message.key.columns in the source. A key must be a struct, " +
-	"so leave out the transform ExtractField$Key. To only add rows, set iceberg.tables.write-mode=append")
+	"so leave out the transform ExtractField$Key. To only add rows, set iceberg.tables.write-mode=append. " +
+	"A pipeline (docs/pipelines.md) copies tables without a key")
 
 // addToBuffer adds the row or the key that add has converted.
 func (w *writer) addToBuffer(s *shape, e *event, lacks *leftOut) {
