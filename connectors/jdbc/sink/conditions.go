@@ -16,6 +16,8 @@ const (
 	codeAmbiguousKey   = "key-without-zone"
 	codeCalendar       = "calendar-unknown"
 	codeOffsetsReused  = "offsets-reused"
+	codeNameShortened  = "table-name-shortened"
+	codeKeysMerged     = "keys-merged" // the worker has it too, for what transforms merge
 )
 
 // warn reports that data in a table may be missing or wrong. The column may be empty.

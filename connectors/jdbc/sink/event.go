@@ -53,12 +53,16 @@ type keyReader struct {
 	encodedKey []byte
 }
 
+var errNoKey = errors.New("the record has no key, which pk.mode=record_key needs. If its table has none, name columns in " +
+	"message.key.columns of the source, or leave the topic to a connector with pk.mode=none, which only inserts. " +
+	"A pipeline (docs/pipelines.md) copies tables without a key")
+
 // readKey sets the key of an event.
 func (r *keyReader) readKey(e *event) (err error) {
 	switch r.settings.KeyMode {
 	case recordKey:
 		if e.key = e.Key; e.key.IsNull() {
-			err = errors.New("the record has no key, which pk.mode=record_key needs")
+			err = errNoKey
 		}
 	case kafkaKey:
 		e.key, err = r.coordinatesOf(e.Record)

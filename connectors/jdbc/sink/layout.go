@@ -85,6 +85,7 @@ func (t *task) newLayout(ctx context.Context, target *knownTable, e *event) (*la
 		return nil, table.Reject(errNoFields)
 	}
 
+	t.checkMerging(target, l, e, fields[:countKeys(fields)])
 	l.shape, l.binaryEncoders = target.shapeOf(columns, countKeys(fields)), binaryEncodersOf(l)
 	if e.verb == upsert {
 		return l, t.checkUniqueKey(ctx, l.shape)

@@ -80,14 +80,15 @@ func (s *settings) tableText(topic string, source connectapi.Value) (text string
 	return text, err
 }
 
-// tableName returns the name that a text stands for in the database.
+// tableName returns the name that a text stands for in the database. It may be too long; see shortName.
 func (s *settings) tableName(d sqldb.Dialect, text string) (sqldb.TableName, error) {
 	name, err := d.ParseTableName(text)
 	if err != nil {
 		return name, connectapi.ConfigErrorf(tableFormatKey, "%w. Name the table without the topic's dots", err)
 	}
 
-	for _, part := range []*string{&name.Catalog, &name.Schema, &name.Table} {
+	name.Table = s.identifier(d, name.Table)
+	for _, part := range []*string{&name.Catalog, &name.Schema} {
 		*part = s.identifier(d, *part)
 		if err := checkLength(d, *part); err != nil {
 			return name, connectapi.ConfigErrorf(tableFormatKey,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/internal/shards"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
@@ -27,7 +28,8 @@ func (t *task) checkColumnNames(target *knownTable, e *event) {
 	}
 
 	row := changeevent.Row{Target: target.name.Table, Schema: e.row.Schema(), Key: e.Record.Key.Schema(), Envelope: e.Envelope}
-	if doubts := t.columns.Watch(e.Record.Original, row); len(doubts) > 0 {
+	t.source = shards.AppendName(t.source[:0], e.Source)
+	if doubts := t.columns.Watch(e.Record.Original, row, t.source); len(doubts) > 0 {
 		t.warnOfOlderRows(target, e, "", "in the source, "+strings.Join(doubts, "; "))
 	}
 }

@@ -35,6 +35,7 @@ type settings struct {
 	// These depend on the class name.
 	isDebezium             bool
 	keepsDots              bool // the dots in a topic's name separate catalog, schema and table
+	usesCutNames           bool // see shortName
 	isJulian               bool // see date.calendar.system
 	quotes                 bool
 	replacesNullsUnwrapped bool // nulls become defaults in rows without an envelope
@@ -68,6 +69,7 @@ func (s *settings) applyClass() {
 	class := strings.TrimSpace(s.Raw["connector.class"])
 	isLikeConfluent := class == confluentClass || class == aivenClass || class == shortClass
 	s.isDebezium, s.keepsDots = class == debeziumClass, isLikeConfluent
+	s.usesCutNames = isLikeConfluent
 
 	switch {
 	case s.isSet("quote.sql.identifiers"):

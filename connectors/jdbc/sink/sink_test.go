@@ -227,7 +227,7 @@ func TestBadInput(t *testing.T) {
 		failsIn      string // it is written in the other dialects
 		reason       string
 	}{
-		{"no key", "TEXT", record{value: row(2, "a").value}, everywhere, "has no key"},
+		{"no key", "TEXT", record{value: row(2, "a").value}, everywhere, "message.key.columns"},
 		{"null in the key", "TEXT", nullKey, everywhere, `"id" is null`},
 		{"key without fields", "TEXT", jsonRecord("2", `{"v":"a"}`), everywhere, "pk.fields must name one column"},
 		{
@@ -480,7 +480,8 @@ func TestNamesThatPostgreSQLWouldCutAreRefused(t *testing.T) {
 	r.writeWithFailures([]int{1}, inTopic(longest, withField(longest)), inTopic(longest, withField(longest+"b")))
 
 	expectText(t, r.failed[1], "PostgreSQL keeps only 63")
-	expectKind(t, r.try(inTopic(longest+"b", row(1, "a"))), connectapi.Config, "PostgreSQL keeps only 63")
+	inLongSchema := db.start(keepsCopy + "table.name.format=" + longest + "b.t")
+	expectKind(t, inLongSchema.try(row(1, "a")), connectapi.Config, "PostgreSQL keeps only 63")
 	expectText(t, db.findings(exactlyOnce+"offsets.table.name=b"+longest), "error at offsets.table.name")
 }
 

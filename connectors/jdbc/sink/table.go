@@ -100,6 +100,9 @@ func (t *task) tableOf(ctx context.Context, e *event) (*knownTable, error) {
 		return nil, table.Reject(err)
 	}
 	name, err := t.settings.tableName(t.db.Dialect, text)
+	if err == nil && isTooLong(t.db.Dialect, name) {
+		name, err = t.shorten(ctx, name)
+	}
 	if err != nil {
 		return nil, err
 	}

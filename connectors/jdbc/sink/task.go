@@ -9,9 +9,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/internal/shards"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -39,13 +39,16 @@ type task struct {
 	db        *sqldb.DB
 	keys      keyReader
 	offsets   *offsets
-	columns   changeevent.ColumnWatcher
+	columns   shards.ColumnWatcher
 	timelines map[sqldb.TableName]*timeline // only with truncate.enabled
 
 	// With these the task notices if a table is gone.
 	writtenTables map[sqldb.TableName]bool
 	firstTables   map[string]sqldb.TableName // by the topic that was consumed
 
+	firstTopics map[sqldb.TableName]string // see checkMerging
+
+	shortNames   map[sqldb.TableName]sqldb.TableName // by the name that is too long
 	tables       map[sqldb.TableName]*knownTable
 	tableOfTopic map[string]*knownTable
 	layouts      map[layoutKey]*layout
@@ -55,6 +58,7 @@ type task struct {
 	batch  batch
 	stream *stream            // writes the beginning of the batch; nil: none does
 	values []connectapi.Value // of the current event
+	source []byte             // the name of the current event's table in the source
 	buffer []byte             // of the current statement for PostgreSQL
 
 	call       *call // of the current batch of records
@@ -104,6 +108,7 @@ func openTask(ctx context.Context, cfg Config, host connectapi.SinkContext) (*ta
 		timelines:     map[sqldb.TableName]*timeline{},
 		writtenTables: map[sqldb.TableName]bool{},
 		firstTables:   map[string]sqldb.TableName{},
+		firstTopics:   map[sqldb.TableName]string{},
 		endsAtFailure: connectapi.EndsAtFailure(host),
 		offsets: &offsets{
 			db:        db,
@@ -252,6 +257,7 @@ func (t *task) resetBatch() {
 
 func (t *task) forgetTables() {
 	t.tables, t.tableOfTopic, t.layouts = map[sqldb.TableName]*knownTable{}, map[string]*knownTable{}, map[layoutKey]*layout{}
+	t.shortNames = map[sqldb.TableName]sqldb.TableName{}
 	t.cachedAt, t.cachedBytes = time.Now(), 0
 }
 

@@ -117,6 +117,9 @@ func (s *settings) checkTableOf(ctx context.Context, db *sqldb.DB, topic string)
 		return connectapi.ConfigError(tableFormatKey, err)
 	}
 	name, err := s.tableName(db.Dialect, text)
+	if err == nil && isTooLong(db.Dialect, name) {
+		name, err = s.shortName(ctx, db, name)
+	}
 	if err != nil {
 		return err
 	}
