@@ -268,7 +268,7 @@ func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 		"ALTER TABLE log REPLICA IDENTITY FULL":                                                 "public.log from now on earlier ones",
 		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')":                    "leaves out skipped.operations",
 
-		"CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); ALTER TABLE d REPLICA IDENTITY FULL": "public.d DEFERRABLE",
+		"CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); ALTER TABLE d REPLICA IDENTITY FULL": "public.d DEFERRABLE pipeline",
 		"CREATE TABLE b (id varbit PRIMARY KEY)":                                              "public.b leading zeros",
 		"CREATE TABLE z (id timetz PRIMARY KEY)":                                              "public.z offsets same key",
 	} {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -99,6 +100,9 @@ func TestColumnsWhoseMappingIsInexactAreNamed(t *testing.T) {
 		if got := c.AwaitCondition("inexact-type", columnOfT(column)); got.Severity != connectapi.SeverityInfo {
 			t.Errorf("the condition is %+v", got)
 		}
+	}
+	if got := c.AwaitCondition("inexact-type", columnOfT("i")); !strings.Contains(got.Message, "interval.handling.mode=string") {
+		t.Errorf("the condition does not name the setting: %s", got.Message)
 	}
 }
 

@@ -128,7 +128,7 @@ func (o *Options) lossOf(c Column) string {
 func (o *Options) roundingOf(c Column) string {
 	switch t, _ := c.Type.withoutDomains(c.Modifier); {
 	case t.knownName() == "interval" && !o.isIntervalString:
-		return "difference between a month and 30.4375 days (interval.handling.mode)"
+		return "difference between a month and 30.4375 days (interval.handling.mode=string keeps it)"
 	case t.knownName() == "money" && t.currencyDigits > o.moneyDigits:
 		return "last digits (money.fraction.digits)"
 	}
