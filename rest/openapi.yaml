@@ -655,6 +655,7 @@ paths:
       summary: Delete a pipeline with its connectors, offsets, topics and replication slot; the tables of its targets stay
       parameters:
         - $ref: "#/components/parameters/pipeline"
+        - {name: force, in: query, description: Even if the secrets of its source can't be read, schema: {type: boolean}}
       responses:
         <<: *errors
         "200":

@@ -77,7 +77,7 @@ func changePipeline(
 	do func(pipelineWorker, context.Context, string, api.PipelineRequest) (api.PipelineResult, error),
 ) pipelineHandler {
 	return func(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
-		var request api.PipelineRequest
+		request := api.PipelineRequest{IsForced: isQueryTrue(c, "force")}
 		if c.Request.ContentLength != 0 {
 			if err := decodeBody(c, &request); err != nil {
 				return response{}, err
@@ -113,7 +113,8 @@ func applyPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (
 // parsePipeline returns the file in the body of a call. Without a name, it has that in the path.
 func parsePipeline(c *gin.Context, body []byte) (api.Pipeline, error) {
 	if !json.Valid(bytes.TrimPrefix(body, byteOrderMark)) {
-		return api.Pipeline{}, api.Errorf(http.StatusBadRequest, "the body must be a pipeline as JSON; penstock pipeline apply takes YAML too")
+		return api.Pipeline{}, api.Errorf(http.StatusBadRequest,
+			"the body must be a pipeline as JSON; penstock pipeline apply takes YAML too")
 	}
 	file, err := pipelinefile.Parse(body)
 	if err != nil {

@@ -36,8 +36,7 @@ type TableReport struct {
 	Tables    []connectapi.TableStatus // nil: the task has ended
 }
 
-// Fingerprint returns a text that tells a stored configuration from others. Secrets in it can't be guessed from that, since it is
-// too short.
+// Fingerprint returns a text that tells a stored configuration from others.
 func Fingerprint(cfg map[string]string) string {
 	encoded, _ := json.Marshal(cfg) // texts always can be
 	sum := sha256.Sum256(encoded)

@@ -29,7 +29,8 @@ type localServer struct{}
 func (localServer) AddFlags(command *cobra.Command, canListen bool) {
 	flags := command.Flags()
 	flags.String("config", "", "configuration `file` of the server that this command starts, as for penstock server")
-	flags.String("plugin-path", "", "the only folders of plugins, comma separated (default: plugin.path, and the folder plugins next to this program)")
+	flags.String("plugin-path", "",
+		"the only folders of plugins, comma separated (default: plugin.path, and the folder plugins next to this program)")
 	flags.String("log-level", "", "trace, debug, info, warn, error or off (default off)")
 	if canListen {
 		flags.String("rest-listen", "", "address of the REST API and the console (default "+defaultRESTListener+", if it is free)")

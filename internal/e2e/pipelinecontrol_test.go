@@ -120,6 +120,11 @@ func TestSyncOnceResumesAndSaysWhatIsWrong(t *testing.T) {
 	sh.expect(0, sync, "2 streaming", "replication slot", "penstock pipeline delete shop")
 	shop.expect("a", "SELECT count(*) FROM orders", "2")
 
+	if err := os.Remove(sh.path("secrets")); err != nil {
+		t.Fatal(err)
+	}
+	sh.expect(4, "pipeline delete shop --yes"+in, "is not deleted, since its replication slot")
+
 	// The earlier rules must not send the new table, and a new target must not read the records from before the mask.
 	shop.exec("CREATE TABLE cards (id int PRIMARY KEY, pin text); INSERT INTO cards VALUES (1, '1234')")
 	shop.write(sh.path("shop.yaml"), strings.Replace(file, "pause", "evolve", 1)+`  b: {url: TARGET/b, mode: history}
@@ -186,7 +191,9 @@ func TestPipelineOnAServerKeepsToACLs(t *testing.T) {
 	allow := func(kind access.ResourceType, prefix string, operations ...access.Operation) {
 		var change api.RuleChange
 		for _, op := range operations {
-			change.Add = append(change.Add, access.Rule{Subject: "User:ada", Operation: op, Type: kind, Name: prefix, IsPrefix: true, From: access.Any})
+			change.Add = append(change.Add, access.Rule{
+				Subject: "User:ada", Operation: op, Type: kind, Name: prefix, IsPrefix: true, From: access.Any,
+			})
 		}
 		as("admin", 0, "PATCH", "/api/v1/access/rules", change, "")
 	}
@@ -240,7 +247,8 @@ func TestPipelineOnAServerKeepsToACLs(t *testing.T) {
 	as("ada", 200, "POST", "/pipelines/shop/resume", nil, "")
 	as("ada", 400, "POST", "/pipelines/shop/resume", api.PipelineRequest{AcceptsReplacedSource: true}, "does not look restored")
 	as("ada", 200, "POST", "/pipelines/shop/barrier", nil, "barrier")
-	shop.exec("INSERT INTO orders SELECT n, (SELECT string_agg(md5(random()::text), '') FROM generate_series(n, n + 50)) FROM generate_series(3, 2000) n")
+	shop.exec("INSERT INTO orders SELECT n, (SELECT string_agg(md5(random()::text), '') FROM generate_series(n, n + 50)) " +
+		"FROM generate_series(3, 2000) n")
 	shop.await("a", "SELECT count(*) FROM orders", "2000")
 
 	var status api.PipelineStatus
@@ -296,7 +304,8 @@ func TestWrittenConnectorsOfATableStreamGetTheirLoads(t *testing.T) {
 	shop.exec("ALTER TABLE orders ALTER note TYPE int USING 7; INSERT INTO orders VALUES (3, 7)")
 
 	shop.await("a", "SELECT sum(note) FROM orders", "21")
-	newShell(t, s.REST, s.Broker).expect(0, "topic consume "+shop.name+".table.public.users", `{"op":"read","row":{"id":1,"email":"ada@example.com"}}`)
+	newShell(t, s.REST, s.Broker).expect(0, "topic consume "+shop.name+".table.public.users",
+		`{"op":"read","row":{"id":1,"email":"ada@example.com"}}`)
 }
 
 func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
@@ -307,7 +316,8 @@ func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
 	for range 2 {
 		w := testenv.NewWorker(t, broker, []string{"postgres", "jdbc"})
 		w.Env = []string{
-			"PENSTOCK_EXACTLY_ONCE_SOURCE_SUPPORT=enabled", "PENSTOCK_CONSUMER_AUTO_OFFSET_RESET=latest", "PENSTOCK_SESSION_TIMEOUT_MS=6000",
+			"PENSTOCK_EXACTLY_ONCE_SOURCE_SUPPORT=enabled", "PENSTOCK_CONSUMER_AUTO_OFFSET_RESET=latest",
+			"PENSTOCK_SESSION_TIMEOUT_MS=6000",
 		}
 		w.Start(t)
 		workers = append(workers, w)
@@ -375,6 +385,7 @@ func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
 	testenv.Eventually(t, time.Minute, "its topics, groups and slot are gone", func() bool {
 		topics, topicsErr := admin.ListTopics(t.Context())
 		groups, groupsErr := admin.ListGroups(t.Context())
-		return topicsErr == nil && groupsErr == nil && !strings.Contains(fmt.Sprint(topics.Names(), groups.Groups()), "shop.") && shop.slots() == 0
+		return topicsErr == nil && groupsErr == nil && !strings.Contains(fmt.Sprint(topics.Names(), groups.Groups()), "shop.") &&
+			shop.slots() == 0
 	})
 }

@@ -128,6 +128,9 @@ type PipelineRequest struct {
 
 	// AcceptsReplacedSource resumes a source that looks restored or replaced. All tables are then loaded again.
 	AcceptsReplacedSource bool `json:"accept_replaced_source,omitempty"`
+
+	// IsForced deletes a pipeline even if the secrets of its source can't be read. It is the query parameter force.
+	IsForced bool `json:"-"`
 }
 
 // BarrierInfo is the answer to POST /pipelines/{name}/barrier. A table that is streaming with this barrier or a later one has
@@ -187,7 +190,11 @@ func (c *Client) SendBarrier(ctx context.Context, name string) (info BarrierInfo
 }
 
 // DeletePipeline deletes a pipeline with its connectors, offsets and topics. The tables of its targets stay.
-func (c *Client) DeletePipeline(ctx context.Context, name string) (result PipelineResult, err error) {
-	err = c.do(ctx, http.MethodDelete, pipelinePath(name), nil, &result)
+func (c *Client) DeletePipeline(ctx context.Context, name string, request PipelineRequest) (result PipelineResult, err error) {
+	path := pipelinePath(name)
+	if request.IsForced {
+		path += "?force=true"
+	}
+	err = c.do(ctx, http.MethodDelete, path, nil, &result)
 	return result, err
 }

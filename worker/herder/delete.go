@@ -38,16 +38,12 @@ type deleter struct {
 // A source first removes what it keeps in the other system. If that fails, it is deleted all the same, since that system
 // may be gone for good, and the result has a warning.
 func (d *deleter) Delete(ctx context.Context, name string, options api.DeleteOptions) (api.DeleteResult, error) {
-	if err := refuseIfInPipeline(ctx, d.configs, name); err != nil {
-		return api.DeleteResult{}, err
-	}
-
 	// Only a leader that may write is sure to know the connector.
 	var connector topics.Connector
 	var exists bool
 	err := d.writeGate.writeAsLeader(ctx, func(context.Context, *topics.ConfigWriter) error {
 		connector, exists = d.configs.Get(name)
-		return nil
+		return refuseIfInPipeline(ctx, d.configs, name)
 	})
 	if err != nil {
 		return api.DeleteResult{}, err

@@ -322,7 +322,8 @@ func (s *flowSet) send(ctx context.Context, source map[string]string, signals ..
 	defer cancel()
 
 	for _, signal := range signals {
-		value, err := json.Marshal(map[string]any{"id": uuid.NewString(), "type": tablestream.SignalType, "data": signal, "channel": "rest"})
+		record := map[string]any{"id": uuid.NewString(), "type": tablestream.SignalType, "data": signal, "channel": "rest"}
+		value, err := json.Marshal(record)
 		if err != nil {
 			return err
 		}

@@ -147,7 +147,8 @@ func approvalsOf(target pipeline.Side, tables []connectapi.TableStatus) (approva
 // have carried out yet.
 func withApprovals(config map[string]string, approvals []string) map[string]string {
 	const maxEarlier = 100
-	earlier := slices.DeleteFunc(kafka.SplitList(config[pipeline.ApprovedKey]), func(a string) bool { return slices.Contains(approvals, a) })
+	isRepeated := func(approval string) bool { return slices.Contains(approvals, approval) }
+	earlier := slices.DeleteFunc(kafka.SplitList(config[pipeline.ApprovedKey]), isRepeated)
 
 	config = maps.Clone(config)
 	config[pipeline.ApprovedKey] = strings.Join(append(earlier[max(0, len(earlier)-maxEarlier):], approvals...), ",")
@@ -157,7 +158,8 @@ func withApprovals(config map[string]string, approvals []string) map[string]stri
 // selectIn returns the tables and the targets that a request names.
 func selectIn(flow pipeline.Flow, request api.PipelineRequest) ([]connectapi.TableStatus, []pipeline.Side, error) {
 	if flow.Source.Tables == nil && len(request.Tables) > 0 {
-		return nil, nil, errs.Errorf(errs.NotReady, "The source has not listed its tables: try again when it runs; see the pipeline's status")
+		return nil, nil, errs.Errorf(errs.NotReady,
+			"The source has not listed its tables: try again when it runs; see the pipeline's status")
 	}
 	tables, err := pipeline.Select(flow, request.Tables)
 	if err != nil {
@@ -191,7 +193,8 @@ func (e *pipelineEditor) ResyncPipeline(ctx context.Context, name string, reques
 		loads := map[string][]string{}
 		for _, table := range tables {
 			if table.State == connectapi.TablePaused || table.State == connectapi.TableDropped {
-				result.Warnings = append(result.Warnings, fmt.Sprintf("table %s is %s in the source, and is left out", table.Table, table.State))
+				result.Warnings = append(result.Warnings,
+					fmt.Sprintf("table %s is %s in the source, and is left out", table.Table, table.State))
 				continue
 			}
 			for _, target := range targets {

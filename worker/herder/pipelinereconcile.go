@@ -109,7 +109,7 @@ func (e *pipelineEditor) setTargetStates(ctx context.Context, p topics.Pipeline)
 
 // DeletePipeline deletes a pipeline with its connectors, their offsets, its topics and what it keeps in its source. It never
 // touches a target. If it is interrupted, the leader finishes it.
-func (e *pipelineEditor) DeletePipeline(ctx context.Context, name string, _ api.PipelineRequest) (api.PipelineResult, error) {
+func (e *pipelineEditor) DeletePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: name, Result: "deleted"}
 	unlock, err := e.lock(ctx, name)
 	if err != nil {
@@ -127,6 +127,14 @@ func (e *pipelineEditor) DeletePipeline(ctx context.Context, name string, _ api.
 	}
 	if err := e.require(ctx, access.Delete, access.Topic, own...); err != nil {
 		return result, err
+	}
+
+	source := before.Connectors[sourceOf(name)]
+	if resources := e.resourcesOf(source); len(resources) > 0 && !request.IsForced {
+		if _, err := e.catalog.secrets.Resolve(sourceOf(name), source, e.runtime.KeysOf(source)); err != nil {
+			return result, errs.Errorf(errs.Invalid, "Pipeline %s is not deleted, since its %s %s would be left: %v. "+
+				"Provide that, or add --force (?force=true)", name, resources[0].Kind, resources[0].Name, err)
+		}
 	}
 
 	after := before
@@ -190,8 +198,11 @@ func (e *pipelineEditor) removeConnector(ctx context.Context, name string) (warn
 
 	if e.runtime.MayNeedCleanup(ctx, stopped.Config) {
 		if err := e.deleter.cleanUp(ctx, name, stopped.Config); err != nil {
-			warnings = append(warnings, fmt.Sprintf("what connector %s has made in its source, such as a replication slot, "+
-				"may be left there: %v", name, err))
+			left := "something"
+			if resources := e.resourcesOf(stopped.Config); len(resources) > 0 {
+				left = "the " + resources[0].Kind + " " + resources[0].Name
+			}
+			warnings = append(warnings, fmt.Sprintf("connector %s may have left %s in its source; drop it there: %v", name, left, err))
 		}
 	}
 
@@ -209,7 +220,8 @@ func (e *pipelineEditor) removeConnector(ctx context.Context, name string) (warn
 // deleteOffsets deletes those that the worker keeps. The plugin of a sink is not asked, since its target must stay as it is.
 func (e *pipelineEditor) deleteOffsets(ctx context.Context, name string, config map[string]string) error {
 	if config["topics.regex"] == "" {
-		_, err := e.offsets.editStopped(ctx, runtime.OffsetsEdit{Connector: name, Config: config, Request: offsets.Request{To: offsets.Deleted}})
+		edit := runtime.OffsetsEdit{Connector: name, Config: config, Request: offsets.Request{To: offsets.Deleted}}
+		_, err := e.offsets.editStopped(ctx, edit)
 		return err
 	}
 

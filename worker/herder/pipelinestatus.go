@@ -54,19 +54,24 @@ func (e *pipelineEditor) describePipeline(p topics.Pipeline) api.PipelineStatus 
 		status.Targets = append(status.Targets, described)
 	}
 
-	source := e.catalog.adviceConfig(flow.Source.Connector, p.Connectors[flow.Source.Connector])
-	for _, resource := range e.catalog.Capabilities(source).Resources {
-		if name := resource.Name.Of(source); resource.IsDeleted && name != "" {
-			status.Resources = append(status.Resources, api.PipelineResource{Kind: resource.Kind, Name: name})
-		}
-	}
-
+	status.Resources = e.resourcesOf(p.Connectors[flow.Source.Connector])
 	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector))
 	pipeline.Summarize(&status)
 	if p.IsDeleting {
 		status.State = api.PipelineDeleting
 	}
 	return status
+}
+
+// resourcesOf returns what a source keeps in its database until it is deleted.
+func (e *pipelineEditor) resourcesOf(source map[string]string) (resources []api.PipelineResource) {
+	shown := e.catalog.adviceConfig(source["name"], source)
+	for _, resource := range e.catalog.Capabilities(source).Resources {
+		if name := resource.Name.Of(shown); resource.IsDeleted && name != "" {
+			resources = append(resources, api.PipelineResource{Kind: resource.Kind, Name: name})
+		}
+	}
+	return resources
 }
 
 func (e *pipelineEditor) describeSide(side pipeline.Side, url string) api.PipelineConnector {

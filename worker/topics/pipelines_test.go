@@ -56,7 +56,8 @@ func TestTablesRecordKeepsItsFormat(t *testing.T) {
 		Barrier: 7, Approval: "a1", Rows: 1, ExpectedRows: 2, Lag: time.Second,
 	}
 	encode := func(count int) []byte {
-		report := runtime.TableReport{Config: runtime.Fingerprint(map[string]string{"a": "b"}), Tables: slices.Repeat([]connectapi.TableStatus{table}, count)}
+		report := runtime.TableReport{Config: runtime.Fingerprint(map[string]string{"a": "b"})}
+		report.Tables = slices.Repeat([]connectapi.TableStatus{table}, count)
 		return encodeTables(report, Author{"w:1", 3}, time.UnixMilli(1000))
 	}
 	golden.Compare(t, "pipelines/tables-1.json", encode(1))

@@ -23,25 +23,33 @@ const (
 	recoveryTime = 5 * time.Second // for which a connector must work until its earlier trouble is forgotten
 )
 
-// follow shows how a pipeline gets on, until isOver returns true or an error, or ctx ends. It returns the last status.
-func (s *session) follow(ctx context.Context, name string, isOver func(api.PipelineStatus) (bool, error)) (last api.PipelineStatus, _ error) {
+// follow shows how a pipeline gets on, until isOver returns true, or ctx ends. It returns the last status.
+func (s *session) follow(
+	ctx context.Context, name string, isOver func(api.PipelineStatus) (bool, error),
+) (last api.PipelineStatus, _ error) {
 	if s.ownServer != nil {
 		s.ownServer.Release()
 	}
 	shown := newProgress(s.stderr)
 	defer shown.close()
 
-	for began := time.Now(); ; {
+	for began, answered := time.Now(), time.Now(); ; {
 		asked := time.Now()
 		status, err := s.worker.PipelineStatus(ctx, name)
-		if err != nil {
-			return last, err
+		hasEnded := false
+		if err == nil {
+			last = status
+			shown.warn(s.unnoted(warningsOf(status)))
+			shown.update(status, time.Now())
+			hasEnded, err = isOver(status)
 		}
-		last = status
-		shown.warn(s.unnoted(warningsOf(status)))
-		shown.update(status, time.Now())
-		if isOver, err := isOver(status); isOver || err != nil {
+
+		// On a machine that has stalled, the worker has to join its group again. That must not end the pipeline.
+		switch {
+		case hasEnded || exitCodeOf(err) == exitNotFound || err != nil && asked.Sub(answered) > unreachablePatience:
 			return last, err
+		case err == nil:
+			answered = time.Now()
 		}
 
 		// A short run should end soon after its work, and a long one with many tables should cost little.
@@ -148,7 +156,7 @@ func (g *catchUpGoal) check(status api.PipelineStatus, now time.Time) (isOver bo
 }
 
 // hasSourceAnswered reports whether the source's list of tables is as new as the barrier. One in which no table can carry a
-// barrier counts after a while.
+// barrier counts when the source has run for a while without a problem.
 func (g *catchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time) bool {
 	canAnswer := false
 	for _, table := range status.Tables {
@@ -159,12 +167,20 @@ func (g *catchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time
 			canAnswer = canAnswer || source.State != api.TablePaused && source.State != api.TableFailed
 		}
 	}
-	return !canAnswer && g.lasted(status.Source.Connector, "no tables", now) >= failedTablePatience
+
+	const what = "no answer"
+	source := status.Source
+	if canAnswer || source.Problem != "" || slices.ContainsFunc(source.Conditions, isReplaced) {
+		delete(g.since, [2]string{source.Connector, what})
+		return false
+	}
+	return g.lasted(source.Connector, what, now) >= failedTablePatience
 }
+
+func isReplaced(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }
 
 // checkConnector returns why a connector is given up, or "".
 func (g *catchUpGoal) checkConnector(c api.PipelineConnector, now time.Time) string {
-	isReplaced := func(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }
 	if at := slices.IndexFunc(c.Conditions, isReplaced); at >= 0 {
 		if g.lasted(c.Connector, tablestream.CodeSourceReplaced, now) >= failedTablePatience {
 			return "is paused: " + c.Conditions[at].Message

@@ -38,6 +38,9 @@ func TestCatchingUpEndsWhenNothingIsLeftToWaitFor(t *testing.T) {
 		"a target that is away": {
 			func(s *api.PipelineStatus) { s.Targets[0].IsUnreachable = true }, time.Minute, "target x has been unreachable for 60 s",
 		},
+		"no tables from a source that is away": {func(s *api.PipelineStatus) {
+			s.Tables, s.Source.IsUnreachable, s.Source.Problem = nil, true, "it waits"
+		}, time.Minute, "the source has been unreachable"},
 		"a failed source": {func(s *api.PipelineStatus) {
 			s.Source.State, s.Source.HasListed = api.Failed, false
 		}, failedTaskPatience, "the source has failed"},

@@ -30,8 +30,9 @@ func (s *session) pipelineCommand() *cobra.Command {
 		s.pipelineResyncCommand(),
 		s.pipelineDeleteCommand(),
 	)
-	command.Long = `With --data-dir these commands use the socket of the penstock sync or the server that runs there. If none does, they start
-one for their own time, and apply, status, resume and resync let the pipeline catch up, as penstock sync --once does.`
+	command.Long = `With --data-dir these commands use the socket of the penstock sync or the server that runs there.
+If none does, they start one for their own time. Then apply, status, resume and resync let the pipeline catch up,
+as penstock sync --once does.`
 	return command
 }
 
@@ -118,7 +119,8 @@ func pipelinesTable(statuses ...api.PipelineStatus) *table {
 		for _, target := range status.Targets {
 			targets = append(targets, target.Name)
 		}
-		t.add(status.Name, status.State, status.Source.URL, strings.Join(targets, ","), describeCounts(status), describeLag(status.LagMillis))
+		t.add(status.Name, status.State, status.Source.URL, strings.Join(targets, ","),
+			describeCounts(status), describeLag(status.LagMillis))
 	}
 	return t
 }
@@ -228,6 +230,8 @@ func (s *session) pipelineDeleteCommand() *cobra.Command {
 		Short: "Delete a pipeline with its connectors, offsets, topics and replication slot; the tables of its targets stay",
 		Args:  cobra.ExactArgs(1),
 	}
+	var request api.PipelineRequest
+	command.Flags().BoolVar(&request.IsForced, "force", false, "even if the source's password is missing, so that its replication slot stays")
 	s.addYesFlag(command)
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
@@ -237,6 +241,6 @@ func (s *session) pipelineDeleteCommand() *cobra.Command {
 		if err := s.confirm(ctx, "delete pipeline "+args[0]+", after which its targets no longer follow the source"); err != nil {
 			return err
 		}
-		return s.printPipelineResult(s.worker.DeletePipeline(ctx, args[0]))
+		return s.printPipelineResult(s.worker.DeletePipeline(ctx, args[0], request))
 	})
 }

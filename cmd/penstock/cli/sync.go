@@ -178,6 +178,10 @@ func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipe
 			s.notef("The console and the REST API are at %s.", server.RESTAddress)
 		}
 		status, err = s.follow(ctx, file.Name, func(api.PipelineStatus) (bool, error) { return false, nil })
+		if exitCodeOf(err) == exitNotFound {
+			s.notef("Pipeline %s was deleted.", file.Name)
+			return nil
+		}
 	}
 
 	if o.isOnce && err == nil && s.format == tableFormat {

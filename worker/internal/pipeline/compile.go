@@ -215,7 +215,8 @@ func (in Input) findEndpoint(text, classType string) (endpoint, error) {
 		return endpoint{}, fmt.Errorf("%w, %.40s://, or any other: see plugin.path (--plugin-path)", ErrUnknownScheme, url.Scheme)
 	}
 	slices.Sort(schemes)
-	return endpoint{}, fmt.Errorf("%w, %.40s://. Here it can begin with %s://", ErrUnknownScheme, url.Scheme, strings.Join(schemes, "://, "))
+	return endpoint{}, fmt.Errorf("%w, %.40s://. Here it can begin with %s://",
+		ErrUnknownScheme, url.Scheme, strings.Join(schemes, "://, "))
 }
 
 // fill returns the settings for a URL. It refuses one that lacks a part, or has one that would be ignored.

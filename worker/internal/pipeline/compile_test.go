@@ -41,7 +41,10 @@ func compile(t *testing.T, text string) (map[string]map[string]string, error) {
 	sink.Capabilities = &connectapi.Capabilities{Endpoints: []connectapi.Endpoint{{
 		Schemes: []string{"files"}, Example: "files:///data", Needs: []string{"path"}, Settings: map[string]string{"folder": "{path}"},
 	}}}
-	return Compile(Input{File: p, ID: "id1", Secret: "s", Approved: map[string]string{"lake": "x"}, Classes: []*plugins.ConnectorClass{source, sink}})
+	return Compile(Input{
+		File: p, ID: "id1", Secret: "s", Approved: map[string]string{"lake": "x"},
+		Classes: []*plugins.ConnectorClass{source, sink},
+	})
 }
 
 func TestAFileBecomesASourceAndSinks(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 const (
 	firstResendDelay = time.Second
 	maxResendDelay   = 30 * time.Second
+	timePerTable     = 5 * time.Millisecond // that is added, since a barrier makes each table commit
 
 	firstLoadDelay = time.Second
 	maxLoadDelay   = 5 * time.Minute
@@ -32,6 +33,7 @@ type State struct {
 	Barrier int64 // the last one that was sent
 
 	requested   int64 // a barrier for which a user waits
+	unanswered  int   // how many answers to barriers were missing at the last step
 	resendAt    time.Time
 	resendDelay time.Duration
 	tables      map[Key]tableState // never changed
@@ -69,11 +71,13 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 
 	p := plan{now: now, loads: map[string][]string{}, reasons: map[string]string{}, next: map[Key]tableState{}}
 	if f.Source.Tables == nil { // a source may list its tables only with a barrier
-		p.isUnanswered = true
+		p.unanswered++
 		maps.Copy(p.next, s.tables)
 	}
 	for topic, table := range f.Source.Tables {
-		p.isUnanswered = p.isUnanswered || table.Barrier < s.requested && !isHalted(table)
+		if table.Barrier < s.requested && !isHalted(table) {
+			p.unanswered++
+		}
 		for _, target := range f.Targets {
 			key := Key{target.Name, topic}
 			if !f.Keeps(target, table) {
@@ -94,9 +98,13 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 	if len(p.awaiting) > 0 {
 		s.resendDelay = 0
 	}
-	if len(p.awaiting) > 0 || p.isUnanswered && !now.Before(s.resendAt) {
+	if p.unanswered < s.unanswered { // the barrier is on its way
+		s.postponeResend(f, now)
+	}
+	s.unanswered = p.unanswered + len(p.awaiting)
+	if len(p.awaiting) > 0 || p.unanswered > 0 && !now.Before(s.resendAt) {
 		signals = append(signals, s.sendBarrier(f, now))
-	} else if !p.isUnanswered {
+	} else if p.unanswered == 0 {
 		s.resendDelay = 0
 	}
 
@@ -114,10 +122,10 @@ type plan struct {
 	now  time.Time
 	next map[Key]tableState
 
-	awaiting     []Key               // tables that need a new barrier
-	isUnanswered bool                // an earlier barrier has not got everywhere
-	loads        map[string][]string // targets, by topic
-	reasons      map[string]string   // by topic
+	awaiting   []Key               // tables that need a new barrier
+	unanswered int                 // answers to earlier barriers that are missing
+	loads      map[string][]string // targets, by topic
+	reasons    map[string]string   // by topic
 }
 
 // decide returns the next state of a table. sink is the zero value if the target has not reported it.
@@ -127,7 +135,9 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		return t
 
 	case isReported && (!sink.NeedsLoad || source.State == connectapi.TableDropped):
-		p.isUnanswered = p.isUnanswered || sink.Barrier < requested && !isHalted(sink)
+		if sink.Barrier < requested && !isHalted(sink) {
+			p.unanswered++
+		}
 		if p.now.Sub(t.neededAt) >= quietTime {
 			return tableState{}
 		}
@@ -144,7 +154,7 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 	case t.awaited == 0:
 		p.awaiting = append(p.awaiting, key)
 	case sink.Barrier < t.awaited:
-		p.isUnanswered = true
+		p.unanswered++
 	case p.now.Before(t.nextLoad):
 		t.hasFailed = t.loads >= MaxLoads
 	default:
@@ -208,8 +218,12 @@ func (s *State) sendBarrier(f Flow, now time.Time) tablestream.Signal {
 	}
 
 	s.resendDelay = min(max(2*s.resendDelay, firstResendDelay), maxResendDelay)
-	s.resendAt = now.Add(s.resendDelay)
+	s.postponeResend(f, now)
 	return tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: s.Barrier}
+}
+
+func (s *State) postponeResend(f Flow, now time.Time) {
+	s.resendAt = now.Add(s.resendDelay + time.Duration(len(f.Source.Tables))*timePerTable)
 }
 
 // maxBarrier is above all that a clock can have given, and exact in any reader of JSON.
