@@ -77,8 +77,8 @@ func TestChangingReasonsOfAWaitAreReportedNowAndThen(t *testing.T) {
 
 	since := time.Unix(1_700_000_010, 0).UTC()
 	want := []waiting.Reason{
-		{For: "the server, attempt 1", Since: since},
-		{For: "the server, attempt 3", Since: since},
+		{For: "the server, attempt 1", Since: since, IsForServer: true},
+		{For: "the server, attempt 3", Since: since, IsForServer: true},
 		{},
 	}
 	if d := cmp.Diff(want, *reported); d != "" {
