@@ -24,6 +24,7 @@ type Endpoint struct {
 	//	{pipeline}                        the pipeline's name
 	//	{id}                              lower-case letters and digits that no other pipeline has
 	//	{number}                          the same as a number from 10,000 to 2^31
+	//	{site}                            like {id} for the worker group, for a name that users must know before the first start
 	//
 	// {PART|TEXT} stands for TEXT if the part is empty. A setting whose value is empty is left out. A part may be a reference to
 	// a secret, which the worker resolves later. A pipeline refuses a parameter of the query that no setting uses.

@@ -193,6 +193,8 @@ func TestMasksOfReplicasFailClosed(t *testing.T) {
 		r.Want("former", "id,mail", hash)
 		r.WantState("backup", connectapi.TablePaused, "may be a copy")
 		paused := r.WantState("people", connectapi.TablePaused, "lacks the column email")
+		r.apply("CREATE TABLE latest SELECT * FROM people")
+		r.WantState("latest", connectapi.TablePaused, "lacks the column email")
 		r.WantNowhere("secret")
 
 		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{paused.Topic}})
@@ -207,14 +209,15 @@ func TestBadRulesAreRefused(t *testing.T) {
 	f.session.Exec("CREATE TABLE t (id int PRIMARY KEY, v int)")
 
 	for rules, want := range map[string]string{
-		`[{"match": "t", "where": "row.v >"}]`:     `rule 1 (match: "t"): where: at character`,
-		`[{"match": "t", "where": "'a'"}]`:         "must be true or false",
-		`[{"match": "t", "mask": {"v": "stars"}}]`: `must be "hash" or "null"`,
-		`[{"match": "t", "mask": {"id": "null"}}]`: "can only be hashed",
-		`[{"match": "t", "exclude": ["w"]}]`:       "names the column w",
-		`[{"match": "t", "add": {"x": "row.w"}}]`:  "names the column w",
-		`[{"match": "t"}, {"match": "u*"}]`:        `rule 2 (match: "u*") matches no table`,
-		`[{"mach": "t"}]`:                          `unknown field "mach"`,
+		`[{"match": "t", "where": "row.v >"}]`:               `rule 1 (match: "t"): where: at character`,
+		`[{"match": "t", "where": "'a'"}]`:                   "must be true or false",
+		`[{"match": "t", "mask": {"v": "stars"}}]`:           `must be "hash" or "null"`,
+		`[{"match": "t", "mask": {"id": "null"}}]`:           "can only be hashed",
+		`[{"match": "t", "exclude": ["w"]}]`:                 "names the column w",
+		`[{"match": "t", "add": {"x": "row.w"}}]`:            "names the column w",
+		`[{"match": "t"}, {"match": "u*"}]`:                  `rule 2 (match: "u*") matches no table`,
+		`[{"match": "*"}, {"match": "t", "exclude": ["v"]}]`: "hides nothing",
+		`[{"mach": "t"}]`:                                    `unknown field "mach"`,
 	} {
 		f.configureReplicas(rules)
 		findings, err := f.Validate()

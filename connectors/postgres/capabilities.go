@@ -23,7 +23,7 @@ func capabilities() *connectapi.Capabilities {
 			"database.sslcert":     "{query.sslcert}",
 			"database.sslkey":      "{query.sslkey}",
 			"slot.name":            "penstock_{id}_{pipeline}",
-			"publication.name":     "penstock_{id}_{pipeline}",
+			"publication.name":     "penstock_{site}_{pipeline}",
 			"replica.identity":     "{query.replica_identity}",
 		},
 	}}

@@ -197,6 +197,8 @@ func (h *Herder) openPipelines(cfg Config) {
 	}
 
 	h.pipelineEditor = pipelineEditor{
+		clusterID:    cfg.Info.KafkaClusterID,
+		group:        cfg.Group,
 		admin:        cfg.Admin,
 		configs:      cfg.Configs,
 		runtime:      cfg.Runtime,

@@ -30,6 +30,8 @@ import (
 // pipelineEditor carries out what users ask of pipelines, on the leader. A user needs for a pipeline the ACLs that the same would
 // need for each of its connectors.
 type pipelineEditor struct {
+	clusterID, group string
+
 	admin    *kadm.Client
 	configs  *topics.Config
 	runtime  *runtime.Runtime
@@ -299,6 +301,7 @@ func (e *pipelineEditor) compile(ctx context.Context, before topics.Pipeline, fi
 // inputFor returns what a file is compiled with. The id, the secret and the approvals are those of the stored pipeline, if there is one.
 func (e *pipelineEditor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.Input, error) {
 	in := pipeline.Input{File: file, ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
+	in.Site = pipeline.SiteOf(e.clusterID, e.group)
 	if before.ID == "" {
 		in.ID, in.Secret = pipeline.NewID(), pipeline.NewSecret()
 		return in, nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -173,6 +174,10 @@ func (r *replicaTarget) explain(err error) error {
 	}
 
 	switch class := sqldb.Classify(err); {
+	case lacksPrivilege(err):
+		grant := r.grant()
+		remedy := connectapi.Remedy{Action: connectapi.ActionRunStatement, Statement: grant}
+		return &replica.BlockedError{Err: fmt.Errorf("%w. The user must own the table, or be able to create it: run %s", err, grant), Remedy: remedy}
 	case r.db.Dialect == sqldb.SQLite && strings.Contains(err.Error(), "error in view"):
 		return &replica.BlockedError{Err: fmt.Errorf("%w. Drop the view, and create it again when the table has changed", err)}
 	case class == sqldb.Away, class == sqldb.Conflict && r.db.Dialect == sqldb.SQLite:
@@ -183,6 +188,28 @@ func (r *replicaTarget) explain(err error) error {
 		return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
 	}
 	return err
+}
+
+func lacksPrivilege(err error) bool {
+	const insufficientPrivilege, databaseDenied, tableDenied = "42501", 1044, 1142
+	ofPostgreSQL, isOfPostgreSQL := errors.AsType[*pgconn.PgError](err)
+	ofMySQL, isOfMySQL := errors.AsType[*mysql.MySQLError](err)
+	return isOfPostgreSQL && ofPostgreSQL.Code == insufficientPrivilege ||
+		isOfMySQL && (ofMySQL.Number == databaseDenied || ofMySQL.Number == tableDenied)
+}
+
+// grant returns the statement that gives the user what replicas need.
+func (r *replicaTarget) grant() string {
+	d, database := r.db.Dialect, "*"
+	if r.db.Database() != "" {
+		database = d.Quote(r.db.Database())
+	}
+
+	user := d.Quote(r.rows.settings.User)
+	if d.IsMySQL() {
+		return "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP, INDEX ON " + database + ".* TO " + user
+	}
+	return "GRANT CREATE ON DATABASE " + database + " TO " + user + "; GRANT CREATE ON SCHEMA public TO " + user
 }
 
 // exec runs statements, and ends at the first error.

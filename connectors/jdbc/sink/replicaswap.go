@@ -17,6 +17,7 @@ type swap struct {
 	*replica.Step
 	tx           *transaction
 	live, staged string // in quotes
+	columns      int    // that the table has
 
 	// alterations are those of the step whose old columns exist.
 	alterations []replica.Alteration
@@ -33,7 +34,7 @@ func (r *replicaTarget) Swap(ctx context.Context, step *replica.Step) error {
 			return &replica.BlockedError{Err: fmt.Errorf("%s is a view, which can't be adopted. Drop it", present.name)}
 		}
 
-		s := swap{replicaTarget: r, Step: step, tx: tx}
+		s := swap{replicaTarget: r, Step: step, tx: tx, columns: len(present.columns)}
 		s.live, s.staged = r.quoted(step.Table), d.QuoteTable(r.ownName("new", step.Table.Name))
 		if step.From != nil {
 			isGone := func(a replica.Alteration) bool { return a.From == nil || present.columns[a.From.Name] == nil }
@@ -59,17 +60,20 @@ func (s swap) replaceRows(ctx context.Context) error {
 			statements = append(statements, alter+"DROP COLUMN "+quote(a.From.Name))
 		}
 	}
+	losesAllColumns := len(statements)-1 == s.columns
 	if err := s.tx.exec(ctx, append(statements, s.renameColumns(s.Table, s.alterations)...)...); err != nil {
 		return err
 	}
 
-	present, err := s.describe(ctx, s.tx, s.nameOf(s.Table))
-	if err != nil {
-		return err
-	}
 	staged, err := s.describe(ctx, s.tx, s.ownName("new", s.Table.Name))
 	if err != nil {
 		return err
+	}
+	present := &knownTable{description: &sqldb.Table{}}
+	if !losesAllColumns { // describe would take it for a missing table
+		if present, err = s.describe(ctx, s.tx, s.nameOf(s.Table)); err != nil {
+			return err
+		}
 	}
 	if statements, err = s.matchColumns(ctx, present, staged); err != nil {
 		return err

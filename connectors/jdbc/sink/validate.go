@@ -59,7 +59,10 @@ func validateReplicas(ctx context.Context, cfg Config) error {
 	if _, err := os.Stat(db.Database()); db.Dialect == sqldb.SQLite && errors.Is(err, os.ErrNotExist) {
 		return (&settings{Config: Config{Creates: true}}).checkNewFile(db.Database())
 	}
-	return errors.Join(db.Warnings(), db.Check(ctx))
+	if err = db.Check(ctx); lacksPrivilege(err) {
+		err = connectapi.ConfigErrorf(sqldb.URLKey, "%w. Create the database if it is missing, and run %s", err, target.grant())
+	}
+	return errors.Join(db.Warnings(), err)
 }
 
 func warning(key, text string) error {

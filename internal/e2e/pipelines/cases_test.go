@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -295,4 +296,30 @@ func TestARefusedRowFailsOnlyItsTableUntilItIsCorrected(t *testing.T) {
 	db.exec("UPDATE carts SET note = 'c' WHERE id = 3")
 	p.once()
 	expectEqual(db, p.targets...)
+}
+
+func TestThePrintedStatementsGiveUsersWhatTheyLack(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, user := newShop(t, postgres), newName()
+	db.exec("CREATE ROLE " + user + " LOGIN REPLICATION PASSWORD 'hunter2'; GRANT SELECT ON ALL TABLES IN SCHEMA public TO " + user)
+	p := newPipeline(db, postgres)
+	for i := range p.args {
+		p.args[i] = strings.Replace(p.args[i], "postgres:secret@", user+":hunter2@", 1)
+	}
+	runPrinted := func(in *sql.DB, pattern string) {
+		_, printed := p.tryOnce()
+		statement := regexp.MustCompile(pattern).FindString(printed)
+		if _, err := in.Exec(statement); err != nil || statement == "" {
+			t.Fatalf("the printed statement is %q: %v", statement, err)
+		}
+	}
+
+	runPrinted(db.DB, `CREATE PUBLICATION .*"( WITH \(.*\))?`)
+	runPrinted(openTarget(t, p.targets[0]), `GRANT CREATE .*"`)
+	p.once()
+
+	expectEqual(db, p.targets...)
+	if strings.Contains(p.output.String(), "hunter2") {
+		t.Error("the output has the password")
+	}
 }

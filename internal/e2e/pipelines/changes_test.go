@@ -84,6 +84,7 @@ var ordinaryChanges = []change{
 		`CREATE TABLE next (id INT PRIMARY KEY, size INT); INSERT INTO next SELECT id, 1 FROM baskets WHERE id > 5;
 			DROP TABLE baskets; ALTER TABLE next RENAME TO baskets`,
 	},
+	{"a table with none of its old columns", "DROP TABLE events; CREATE TABLE events (k INT PRIMARY KEY, z DATE); INSERT INTO events VALUES (1, NULL)", ""},
 	{
 		"another key",
 		"ALTER TABLE coupons DROP PRIMARY KEY, ADD PRIMARY KEY (v); UPDATE coupons SET code = 'z'",

@@ -3,6 +3,8 @@ package pipeline
 import (
 	"cmp"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,9 +50,16 @@ func Prefix(name, id string) string { return name + "." + id }
 type Input struct {
 	File     api.Pipeline // it has passed pipelinefile.Check
 	ID       string
+	Site     string // from SiteOf
 	Secret   string
 	Approved map[string]string // the values of ApprovedKey, by target
 	Classes  []*plugins.ConnectorClass
+}
+
+// SiteOf returns letters and digits for a worker group. Unlike the id of a pipeline, they are known before that is stored.
+func SiteOf(clusterID, group string) string {
+	sum := sha256.Sum256([]byte(clusterID + "\x00" + group))
+	return hex.EncodeToString(sum[:5])
 }
 
 // ErrUnknownScheme means that none of the classes takes a URL.
@@ -235,6 +244,7 @@ func (in Input) fill(e endpoint) (map[string]string, error) {
 		"query":    e.url.RawQuery,
 		"pipeline": in.File.Name,
 		"id":       in.ID,
+		"site":     in.Site,
 		"number":   strconv.Itoa(int(lowestNumber + hash.Sum32()%(highestNumber-lowestNumber))),
 	}
 	for name, value := range e.url.Query {

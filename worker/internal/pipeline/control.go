@@ -43,7 +43,7 @@ type State struct {
 type tableState struct {
 	awaited int64 // the first barrier that was sent since the need for a load was known, or since the last load
 
-	loads     int // in a row, after none of which the table was seen without a need
+	loads     int // in a row, after none of which the table was seen streaming
 	loadDelay time.Duration
 	nextLoad  time.Time // the earliest
 	neededAt  time.Time // when it was last seen in need
@@ -137,6 +137,10 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 	case isReported && (!sink.NeedsLoad || source.State == connectapi.TableDropped):
 		if sink.Barrier < requested && !isHalted(sink) {
 			p.unanswered++
+		}
+		isLoading := sink.State == connectapi.TableLoading || sink.State == connectapi.TableResyncing
+		if isLoading && t.loads > 0 { // the load may still fail
+			return tableState{loads: t.loads, loadDelay: t.loadDelay, nextLoad: t.nextLoad, neededAt: p.now}
 		}
 		if p.now.Sub(t.neededAt) >= quietTime {
 			return tableState{}

@@ -185,6 +185,12 @@ func (s *Set) Unmatched(tables []*Table) (problems []error) {
 			continue
 		}
 
+		appliesTo := func(t *Table) bool { return slices.Contains(s.rulesOf(t), r) }
+		if len(r.hiddenNames()) > 0 && !slices.ContainsFunc(matched, appliesTo) {
+			problems = append(problems, fmt.Errorf("rule %d (match: %q) hides nothing, since an earlier rule (match: %q) takes its table %s. "+
+				"Move it before that", i+1, r.Match, s.ruleFor(matched[0].Name).Match, matched[0].Name))
+		}
+
 		for _, column := range r.namedColumns() {
 			mayHave := func(t *Table) bool {
 				return len(t.Columns) == 0 || t.find(column) >= 0 || containsFold(t.Dropped, column) && r.hidingOf(column) != shown

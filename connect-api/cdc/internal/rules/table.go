@@ -145,7 +145,14 @@ func (s *Set) Succeed(t, predecessor *Table) {
 }
 
 // NoteOriginal lets a new table know the former names of the hidden columns that it may have copied from another one.
+// If the original has lost one, it may be in any of its columns, so a table with all of those gets its rules.
 func (s *Set) NoteOriginal(t, original *Table) {
+	isLacking := func(c Column) bool { return t.find(c.Name) < 0 }
+	if len(original.Lost) > 0 && len(original.Columns) > 0 && !slices.ContainsFunc(original.Columns, isLacking) {
+		t.FormerNames = addTo(addTo(t.FormerNames, original.Name), original.FormerNames...)
+		t.Lost = addTo(t.Lost, original.Lost...)
+	}
+
 	for i := range original.Columns {
 		old := &original.Columns[i]
 		if len(old.FormerNames) == 0 {
