@@ -227,6 +227,7 @@ func TestSakilaStaysEqual(t *testing.T) {
 	followChanges(db, p, sakilaChanges, 6)
 
 	migration := exec.Command(testenv.Program(t, "percona-toolkit", "pt-online-schema-change"), "--no-version-check", "--execute",
+		"--recursion-method=none",
 		"--alter", "ADD rating INT NOT NULL DEFAULT 4", "h=127.0.0.1,P="+port+",u=root,D=sakila,t=review")
 	if printed, err := migration.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, printed)
