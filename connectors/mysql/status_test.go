@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -42,8 +41,8 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 			})
 
 			got := f.Activity()
-			warning, activity, hasBoth := strings.Cut(got, connectapi.ActivitySeparator)
-			isShown := hasBoth && strings.HasPrefix(warning, connectapi.WarningPrefix) && strings.Contains(activity, "signal s")
+			warning, activity, hasBoth := strings.Cut(got, "\nactivity: ")
+			isShown := hasBoth && strings.HasPrefix(warning, "warning: ") && strings.Contains(activity, "signal s")
 			if isShown != (c.want != "") || !strings.Contains(warning, f.expand(c.want)) {
 				t.Errorf("the task reports %q, want the warning %q", got, c.want)
 			}
@@ -107,10 +106,10 @@ func TestStatusSaysHowToLoadATableThatWasAddedToTheList(t *testing.T) {
 	f.awaitLog(1, "incremental snapshot of a table is done")
 	f.Restart()
 	f.MustCatchUp()
-	f.awaitActivity(t, connectapi.MendedPrefix, false)
+	f.awaitActivity(t, "mended: ", false)
 
 	f.signal("execute-snapshot", `{"data-collections": ["$db.u"], "type": "blocking"}`)
-	f.awaitActivity(t, f.expand(connectapi.MendedPrefix+"table $db.u needs a snapshot"), true)
+	f.awaitActivity(t, f.expand("mended: table $db.u needs a snapshot"), true)
 }
 
 func TestStatusSaysHowToLoadATableThatTheUserCouldNotSee(t *testing.T) {

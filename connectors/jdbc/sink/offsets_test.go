@@ -55,7 +55,7 @@ func TestNewRecordsBelowTheStoredOffsetGetAWarning(t *testing.T) {
 	r.write(fresh)
 
 	expectText(t, r.activity, codeOffsetsReused, "below offset 2 of topic t", "If Kafka was restored")
-	if strings.Contains(afterRepeat, connectapi.WarningPrefix) {
+	if strings.Contains(afterRepeat, codeOffsetsReused) {
 		t.Errorf("a repeated record gives the activity %q", afterRepeat)
 	}
 }

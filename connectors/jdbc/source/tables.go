@@ -119,18 +119,18 @@ func selectTables(cfg Config, db *sqldb.DB, all []listedTable) (selected []sqldb
 var forbiddenInTopics = regexp.MustCompile(`[^a-zA-Z0-9._-]`)
 
 // topicOf returns the topic of a table, or that of the query if the name is empty.
-func (cfg Config) topicOf(table string) string {
-	return cfg.TopicPrefix + forbiddenInTopics.ReplaceAllString(table, "_")
+func (c Config) topicOf(table string) string {
+	return c.TopicPrefix + forbiddenInTopics.ReplaceAllString(table, "_")
 }
 
 // topicBefore returns the topic that a table's records have before the transforms. If those make a valid topic of the
 // table's own name, they get that name, since their patterns were written for it.
-func (cfg Config) topicBefore(transforms connectapi.RecordShape, table string) string {
-	plain := cfg.TopicPrefix + table
+func (c Config) topicBefore(transforms connectapi.RecordShape, table string) string {
+	plain := c.TopicPrefix + table
 	if routed, isKnown := topicrules.Route(transforms, plain); isKnown && !forbiddenInTopics.MatchString(routed) {
 		return plain
 	}
-	return cfg.topicOf(table)
+	return c.topicOf(table)
 }
 
 func checkTopicsDiffer(cfg Config, tables []sqldb.TableName) error {

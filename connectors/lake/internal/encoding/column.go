@@ -178,7 +178,7 @@ func (b *columnBuilder) makeLeaf(c *column) error {
 
 // makeLogical gives a leaf the logical type of Parquet for its kind, and reports whether there is one.
 func (b *columnBuilder) makeLogical(c *column) bool {
-	t, unit := c.typ, parquet.TimeUnit(parquet.Microsecond)
+	t, unit := c.typ, parquet.Microsecond
 	c.factor = max(int64(t.Unit/time.Microsecond), 1)
 	if t.Unit == time.Nanosecond {
 		unit = parquet.Nanosecond

@@ -63,8 +63,8 @@ func (x *historyIndex) add(id, previousID string, record *schema.Record) {
 	if fingerprint.Start == 0 {
 		return
 	}
-	after := offsets.Anchor{id, offsets.PositionOf(fields), fingerprint}
-	before := offsets.Anchor{previousID, offsets.PositionOf(fields), fingerprint}
+	after := offsets.Anchor{ID: id, Position: offsets.PositionOf(fields), Fingerprint: fingerprint}
+	before := offsets.Anchor{ID: previousID, Position: offsets.PositionOf(fields), Fingerprint: fingerprint}
 	before.Position.Pos = uint64(fields.Number("penstock_from"))
 
 	// There is no anchor between the records of one transaction, or between those with which a chain begins.
