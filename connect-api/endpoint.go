@@ -61,7 +61,7 @@ func (e Endpoint) Parts() (names []string) {
 }
 
 var (
-	knownPart        = regexp.MustCompile(`^(?:host|port|user|password|path|database|query(?:\..+)?|pipeline|id|number)$`)
+	knownPart        = regexp.MustCompile(`^(?:host|port|user|password|path|database|query(?:\..+)?|pipeline|id|number|site)$`)
 	wellFormedScheme = regexp.MustCompile(`^[a-z][a-z0-9+.-]*$`)
 )
 

@@ -271,6 +271,9 @@ func (e *pipelineEditor) compile(ctx context.Context, before topics.Pipeline, fi
 		in.Classes = e.runtime.Plugins().All()
 		configs, err = pipeline.Compile(in)
 	}
+	if errors.Is(err, pipeline.ErrUnknownScheme) && len(e.runtime.Plugins().Problems()) > 0 {
+		err = fmt.Errorf("%w. Some plugins could not be loaded, and the log says why (--log-level warn)", err)
+	}
 	if err != nil {
 		return before, errs.Errorf(errs.Invalid, "%v", err)
 	}
