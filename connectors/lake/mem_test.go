@@ -14,13 +14,13 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
-// heap is what is in use after a collection.
+// heap returns the bytes of the objects that a collection leaves. HeapInuse would count the gaps between them, which vary.
 func heap() int64 {
 	runtime.GC()
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return int64(m.HeapInuse)
+	return int64(m.HeapAlloc)
 }
 
 // Many open files take no more memory than is accounted for: rows of a wide event in one file each.
@@ -83,7 +83,9 @@ func TestTenThousandTopicsStayWithinTheBudget(t *testing.T) {
 		h.write(records...)
 
 		// Each topic also takes some hundred bytes for its offsets and metrics.
-		if used := heap() - before; h.task.memory > budget || used > int64(2*budget+topics*1024) {
+		used := heap() - before
+		t.Logf("%s: %d bytes are used", format, used)
+		if h.task.memory > budget || used > int64(2*budget+topics*1024) {
 			t.Errorf("%s: %d bytes are used, and %d accounted for", format, used, h.task.memory)
 		}
 		if offsets := h.commit(true); len(offsets) != topics || counter.rows != topics || h.task.memory != 0 {

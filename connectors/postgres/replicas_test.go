@@ -229,7 +229,7 @@ func TestReplicasGetOverLostSlot(t *testing.T) {
 
 func TestEndpointGivesValidConfiguration(t *testing.T) {
 	c := connectorFor(t, nil, "CREATE TABLE t (id int PRIMARY KEY)", "CREATE TABLE link (a int)")
-	parts := map[string]string{"id": "x1", "pipeline": "My-Shop", "host": "127.0.0.1", "port": c.Config["database.port"]}
+	parts := map[string]string{"id": "x1", "site": "s1", "pipeline": "My-Shop", "host": "127.0.0.1", "port": c.Config["database.port"]}
 	maps.Copy(c.Config, postgres.Source.Capabilities.Endpoints[0].Fill(func(name string) string { return parts[name] }))
 	c.Config["replica.enabled"] = "true"
 
@@ -244,7 +244,7 @@ func TestEndpointGivesValidConfiguration(t *testing.T) {
 	c.Start()
 	cdctest.NewTables(c.Connector).Sync()
 	got := c.Database.Value("SELECT string_agg(pubname || ' ' || tablename, ',') FROM pg_publication_tables")
-	if got != "penstock_x1_my_shop t" {
+	if got != "penstock_s1_my_shop t" {
 		t.Errorf("the published tables are %q", got)
 	}
 }

@@ -106,11 +106,12 @@ var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
 
 func (s *Settings) readNames() error {
 	if s.IsReplica { // the name may come from that of a pipeline
-		given := s.Slot
-		s.Slot = notInSlotName.ReplaceAllString(strings.ToLower(given), "_")
-		s.Slot = s.Slot[:min(len(s.Slot), server.MaxNameBytes)]
-		if s.Publication == given {
-			s.Publication = s.Slot
+		identifier := func(name string) string {
+			name = notInSlotName.ReplaceAllString(strings.ToLower(name), "_")
+			return name[:min(len(name), server.MaxNameBytes)]
+		}
+		if s.Slot = identifier(s.Slot); strings.HasPrefix(s.Publication, "penstock_") {
+			s.Publication = identifier(s.Publication)
 		}
 	}
 
