@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 )
 
+//tier:slowrace Compiling this module a second time takes minutes.
+
 var seeds = flag.Uint64("seeds", 1, "how many seeds the model runs with in each mode")
 
 func must(t *testing.T, err error) {
