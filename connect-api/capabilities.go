@@ -57,7 +57,7 @@ type Capabilities struct {
 	// CopySettings are the settings with which the sink keeps a copy of the tables whose changes it reads.
 	CopySettings map[string]string `json:"copy_settings,omitempty"`
 
-	// CopyNeedsRows says that for such a copy, change events have to be unwrapped.
+	// CopyNeedsRows is true if change events must be unwrapped to plain rows for the sink to keep such a copy.
 	CopyNeedsRows bool `json:"copy_needs_rows,omitempty"`
 }
 
@@ -102,7 +102,7 @@ type Resource struct {
 	// Harm is the warning. It follows "connector NAME has the same ". {} in it stands for the name of the resource.
 	Harm string `json:"harm"`
 
-	// IsDeleted says that [Source.Delete] removes the resource. It is not called while another connector has the same.
+	// IsDeleted is true if [Source.Delete] removes the resource. Delete is not called while another connector uses it.
 	IsDeleted bool `json:"deleted,omitempty"`
 }
 

@@ -135,7 +135,7 @@ func (r *Replicator) obey(signal *signal) error {
 	return nil
 }
 
-// obeySnapshot takes one of Debezium's signals for a load.
+// obeySnapshot handles one of Debezium's snapshot signals.
 func (r *Replicator) obeySnapshot(signal *signal) error {
 	var tables []TableID
 	for _, t := range r.liveTables() {
@@ -174,7 +174,7 @@ func (d *signalData) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*plain)(d))
 }
 
-// LoseLog says that the changes after the task's position can't be read. All tables are loaded again. The source must then
+// LoseLog reloads all tables, because the changes after the task's position can't be read. The source must then
 // forget its position, so that it is asked for a first snapshot.
 func (r *Replicator) LoseLog(reason string) {
 	r.driver.status.log.Warn("all tables are loaded again", "reason", reason)

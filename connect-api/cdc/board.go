@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// board says when the status of the tables is due.
+// board tracks when the status of the tables must next be published.
 type board struct {
 	isOutdated      bool
 	shownAt         time.Time

@@ -16,7 +16,7 @@ type Database interface {
 	Connect(ctx context.Context) error
 	Disconnect()
 
-	// Classify says whether the driver tries again after an error.
+	// Classify returns the kind of an error, which decides whether the driver retries.
 	Classify(err error) Failure
 
 	Catalog
@@ -61,7 +61,7 @@ type Snapshots interface {
 
 // Snapshot shows the tables as they are at the task's position.
 type Snapshot interface {
-	// Plan says how the consistent jobs are done. It may first change them, such as for tables that are gone. ctx lasts
+	// Plan returns how to run the consistent jobs. It may first change them, such as for tables that are gone. ctx lasts
 	// until Close, unless the task stops or a signal interrupts the snapshot.
 	Plan(ctx context.Context) (Plan, error)
 	Close()
@@ -189,7 +189,7 @@ type JobObserver interface {
 	JobDone(job Job)
 }
 
-// WaitError says that something can't be done now. The driver goes on with the stream, and tries again after the pause.
+// WaitError postpones a step that can't be done now. The driver keeps streaming, and retries it after the pause.
 type WaitError struct {
 	Reason string // for the task's status; may be empty
 	Pause  time.Duration

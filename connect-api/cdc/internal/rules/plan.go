@@ -16,16 +16,16 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// shardColumn tells the rows of merged tables apart.
+// shardColumn is the column of a merged table that names the shard a row came from.
 const shardColumn = "_shard"
 
-// Plan says how source tables become one replicated table.
+// Plan maps one or more source tables to one replicated table.
 type Plan struct {
 	Definition  *tablestream.Definition // not sealed; nil if the columns of a table are not known
 	Projections []*Projection           // one for each table
 	IsMerged    bool
 
-	// Problem says why no row may be sent, and what the user can do. The definition is then only good for its names.
+	// Problem, if set, is why no row may be sent, with the remedy. Only the names in Definition are valid then.
 	Problem error
 
 	identity []any // all that the epoch depends on
@@ -150,7 +150,7 @@ func (p *Projection) keyNames() (names []string) {
 	return names
 }
 
-// merge gives all projections the same columns, by their names, and the column with the shard's name.
+// merge aligns the columns of all projections by name, and adds the shard column.
 func (p *Plan) merge(name tablestream.Name, tables []*Table) {
 	keyNames := p.Projections[0].keyNames()
 	columns := []tablestream.Column{{ID: shardColumn, Name: shardColumn, Schema: tablestream.Schema{Schema: connectapi.StringSchema}}}
