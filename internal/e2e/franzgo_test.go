@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -19,8 +20,14 @@ import (
 func TestFranzGoOwn(t *testing.T) {
 	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
-	b := testenv.NewBroker(t)
+
+	// TestShareGroupETL expects every record to be accepted in the end, although its consumers release some and close with others
+	// that they have fetched. By chance that can happen to one record five times, which is the default limit of deliveries.
+	config := filepath.Join(t.TempDir(), "broker.properties")
+	write(t, config, "broker.group.share.delivery.count.limit=100\n")
+	b := testenv.NewBroker(t, "--config", config)
 	b.Start(t)
+
 	ctx, cancel := context.WithTimeout(context.Background(), 6*time.Minute)
 	defer cancel()
 	records := "5000"
@@ -29,7 +36,8 @@ func TestFranzGoOwn(t *testing.T) {
 	}
 	cmd := exec.CommandContext(ctx, "go", "test", "-trimpath", "-vet=off", "-count", "1", "-timeout", "5m", "-skip", "TestConsumeRegex$|TestConsumeRegexShareSkipsInternal|Fuzz", "github.com/twmb/franz-go/pkg/kgo")
 	cmd.Dir = testenv.Root()
-	cmd.Env = append(os.Environ(), "KGO_SEEDS="+b.Addr, "KGO_TEST_RF=1", "KGO_TEST_RECORDS="+cmp.Or(os.Getenv("KGO_TEST_RECORDS"), records))
+	cmd.Env = append(os.Environ(), "KGO_SEEDS="+b.Addr, "KGO_TEST_RF=1", "KGO_LOG_LEVEL=none",
+		"KGO_TEST_RECORDS="+cmp.Or(os.Getenv("KGO_TEST_RECORDS"), records))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("franz-go's tests: %v\n%s", err, tail(out, 20_000))
 	}
