@@ -23,4 +23,19 @@
 //
 // A call that changes something is refused if a browser sends it from a page of another origin, unless the worker's
 // configuration allows that. The size of headers and bodies and the time of each call are bounded.
+//
+// # Limits for tenants
+//
+// A tenant is a user who is not a super user. docs/multi-tenancy.md has the main limits, and these are the others.
+//
+//   - A configuration has 3,000 settings with names of 2,000 bytes, 10,000 lines of secrets, and 1,000 references with 4
+//     MiB of values. With an owner, it has 128 KiB of regular expressions.
+//   - A user who may not alter the cluster has these concurrent requests: 2 that read connectors, 2 that change them, 1
+//     that sends a schema or asks for a format, and 2 others. The rest wait, and get 503 after 30 seconds or beyond 256.
+//   - A request has 200 headers and query parameters. Workers forward 20,000 requests of a user to each other worker in two
+//     minutes, and fewer if many users do so.
+//   - A tenant's new schema above 2 KiB, with its references, is first parsed in a child process with 5 seconds of CPU and
+//     256 MiB. One is parsed at a time for a tenant, and two for all. A converter spends 5 more seconds of CPU on a schema
+//     at most.
+//   - A line in the log has 4 KiB for the error of a record, and 32 KiB for other texts.
 package rest

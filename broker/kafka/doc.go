@@ -64,4 +64,24 @@
 //     says for what.
 //  5. Arrays and bytes in responses are empty and not null, unless null has a meaning: librdkafka and Java's clients
 //     fail on null.
+//
+// # Limits for each user
+//
+// docs/multi-tenancy.md has the limits that settings control. These are fixed, or follow from those.
+//
+//   - Large responses share half of queued.max.request.bytes, and at least 16 MiB. One at a time may exceed half of that,
+//     up to twice that memory, or eight times for a super user. A request for more ends its connection.
+//   - A user may have one fetch for each CPU that copies a batch beyond the memory for responses. That is a batch above 2
+//     MiB, or above 64 KiB once the memory is used up. The same number applies to searches by time.
+//   - A group's name counts for each committed offset with what it has beyond 100 bytes. Its length times the number of
+//     offsets is at most 16 MiB.
+//   - A user's joins may cause 128 MiB of writes, and then 1 MiB a second, since a group is stored whole.
+//   - An open transaction has 16 groups. Open transactions have 500,000 partitions for one user and 1,750,000 for all, plus
+//     250,000 for super users. Adding to one writes what is new and up to 2 KiB more, which no quota counts.
+//   - Before authentication, a client may send a few requests of 64 KiB. The reasons in penstock_broker_refusals_total are
+//     login_request_size and login_requests.
+//   - A string in a request has 32,767 bytes, and a decoded request 64 MiB (request_undecodable).
+//   - A request or response that hardly moves ends its connection (read_timeout, write_timeout, slow_client).
+//   - The reasons for the configurable limits are connections, connections_per_address, connections_per_user,
+//     connection_rate, connection_rate_per_address, pending_logins, login_timeout, request_size and request_memory.
 package kafka

@@ -44,4 +44,43 @@
 // One lock guards all of a group. It is taken before that of the coordinator, and that one before the lock of a group's
 // ready list. The store's goroutine takes only the last two, so the holder of a group's lock may wait for the store.
 // Lists, metrics, retention and changes of topics need the lock of every group, so no request may hold one for long.
+//
+// # Differences from Kafka 4.3.1
+//
+// make clients sends the same random script to both, and the responses are the same except for these points:
+//
+//   - The response to a member's first heartbeat has its partitions, and every member gets all of them. So the first
+//     message comes within milliseconds, where Kafka takes a heartbeat interval.
+//   - share.partition.max.record.locks counts only messages that are held. In Kafka one slow message stops its partition
+//     2,000 offsets later.
+//   - To acknowledge a message that is already done is always INVALID_RECORD_STATE. Kafka ignores that below the start
+//     offset.
+//   - A fetch returns as soon as there is a message, whatever fetch.min.bytes says. One that carries acknowledgements does
+//     not wait at all.
+//   - Messages stay together until their last attempt, which each gets alone. Kafka begins to split them after half of the
+//     attempts.
+//   - The start offset is always exact, and partitions that were added to a topic count for the lag at once.
+//   - A reset to an offset outside the partition is refused. Kafka stores it.
+//   - A group has only the settings that kafka-configs --describe --all shows. Others, such as
+//     share.assignment.interval.ms, are refused.
+//   - BatchSize in a fetch is ignored, and malformed ranges of acknowledgements may get INVALID_REQUEST in place of
+//     INVALID_RECORD_STATE, or the reverse.
+//   - Members are not stored. After a restart of the broker they join again.
+//   - Settings have wider ranges, and there are no broker settings for their minimum and maximum.
+//   - There is no topic __share_group_state, and the requests between Kafka's brokers about it are not served.
+//   - All partitions of a group share one lock, so a group uses about one core of the broker.
+//
+// # Resets and lost records
+//
+// Below the offset of a reset, dead letters stay, and so do delayed and replayed messages that still wait. Those that are
+// due may stay, too. Partitions that are closed for reading are not reset. A forward reset skips delayed messages that the
+// group has not read yet. It drops other unfinished messages too, and the log warns of those that the group had read. After
+// a reset, retention.ms waits until the group has found its delayed messages again.
+//
+// If penstock log repair takes out a record that names delayed messages or dead letters, nobody knows which ones they were.
+// The group then gets nothing from that partition, and the partition keeps all its records. The broker's log and the
+// members' errors say so. penstock group reset sets the group to a time before the damage, and it goes on from there.
+//
+// A topic does not grow while a group that has subscribed to it, and has not fetched yet, has no room left in
+// group.share.memory.max.bytes. The error names the group.
 package sharegroup

@@ -64,4 +64,35 @@
 //	I4. A bulk body is lines of valid JSON: nothing in a record can put a line feed into it.
 //	I5. A task holds at most max.buffered.records and max.buffered.bytes, and one record more.
 //	I6. No secret stands in an error or in the log.
+//
+// # Limits of a reload
+//
+//   - An empty index, or one with less than half of the documents, needs --force. So does any smaller index from a topic
+//     that was recreated or restored, or from a snapshot if the sink ignores keys or deletes.
+//   - If the index was deleted under load, and Elasticsearch has guessed other types than the schema gives, the reload
+//     fails and names the entries for field.types. If a template only looks like a guess, list the field's current type.
+//   - A reload fails if the _meta of the index names another topic.
+//   - A reload from the topic fails for an index that was rebuilt from a snapshot, since the topic may still have truncated
+//     rows and dropped columns.
+//   - A reload from a snapshot is refused if another connector on these workers writes the topic. With a router or unusual
+//     topic names, the source sends all its tables.
+//   - If a transform other than RegexRouter renames topics, an index that gets no record stays as it is.
+//
+// # Losses that are noticed late or never
+//
+//   - The index is deleted under load. The task checks every 3 seconds, so Elasticsearch may recreate it first and guess
+//     the types.
+//   - A transform may filter records, or may send the records of one topic to several. An index that was lost before the
+//     task's first record is noticed only with that record. If topics are split, the record may just begin a new index, so
+//     the warning ends with the task.
+//   - Someone else recreates the index while the task is down, or Elasticsearch's disks are restored. The index looks
+//     complete.
+//
+// # Blind spots of the warnings
+//
+//   - The warning about order may miss partitions that were added before the sink's first read.
+//   - A switch to another topic goes unnoticed for an equal offset after a restart or rebalance.
+//   - In schemaless keys, only strings, numbers and booleans are told apart.
+//   - Validation names no missing index privileges with topics.regex, with a transform that may rename topics, or on
+//     OpenSearch.
 package elasticsearch

@@ -51,4 +51,36 @@
 //
 // Drops and renames of columns are followed only in envelopes, because only their position in the binlog or WAL tells a
 // new schema from an old event that is repeated.
+//
+// # Changes of a key in several partitions
+//
+// A new primary key moves rows to other partitions, and so may a new name or type of its column. A sink that has caught up
+// follows that. If it reads an older change after a newer one, also of a TRUNCATE, the task fails and says how to resync.
+//
+// Adding partitions moves rows too. Of two changes to a row in different partitions or topics, the one with the later
+// record timestamp wins, so timestamps must be write times and the clock must not go back. Records without one count in
+// read order. Each commit keeps its keys in a journal for iceberg.upkeep.orphan-age-ms. The status warns if the order is
+// unknown: the timestamps are equal, the newer record omits a value, the journal does not reach back far enough, or a
+// tombstone has waited a commit interval for its table.
+//
+// # Ambiguous schema changes
+//
+//   - A PostgreSQL column takes over a name, as by DROP price and RENAME cents TO price. This is followed if the name has
+//     moved past other columns, as from (id, price, n, cents) to (id, n, price) or (id, old, n, price). Nothing else may
+//     change, and neither column may be in the key, partition spec or sort order. Dropping both and adding price looks the
+//     same, so there is a lasting warning.
+//   - A column of schemaless records gets another type. iceberg.tables.on-type-change=replace acts at the first value that
+//     does not fit. A change that JSON does not show, as from DATE to DATETIME, goes unnoticed.
+//   - The binlog or WAL is reset within a minute of a change. New events can look old for the rest of that minute. A column
+//     that they bring back is omitted meanwhile, with a warning.
+//
+// # Rollbacks that go unnoticed
+//
+// After a restore or drop before the task's first record, or after 15 idle minutes, the task continues with a warning. If
+// it has moved to another machine, it notices only an empty table, or a gap of at least two records. A rollback goes
+// unnoticed if other programs expire the snapshots and replace all metadata files before the next commit. New tables keep
+// 20 of these files (write.metadata.previous-versions-max).
+//
+// Offsets that were moved forward get no warning if a route field, a transform or an ignored tombstone could explain the
+// gap. A gap from retention always gets one.
 package iceberg

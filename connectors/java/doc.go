@@ -24,4 +24,16 @@
 //	    connectors take that as an acknowledgement of all that they have returned.
 //	I6  A large poll comes in parts. A position between them never has the offset of a later record of the poll, and with
 //	    exactly once there is none, so that the poll stays in one transaction.
+//
+// # Differences in Kafka Connect's API
+//
+//   - Only tasks can read source offsets; SourceConnectorContext.offsetStorageReader throws. A task sees other tasks'
+//     offsets as of its start. An offset without a partition gets the partition {}.
+//   - A source task's commit is called only after new records, and not in a stop that discards read-ahead. RecordMetadata
+//     has no sizes.
+//   - The argument of preCommit lacks records that a transform dropped, and the metadata in its offsets is ignored.
+//   - The records of paused partitions are read, dropped and read again later, at about 1 MB a second while all are paused.
+//   - The future of an errant record completes at once. The record is in the dead letter queue before a later offset is
+//     committed.
+//   - alterOffsets is called only for sources, and not in a dry run. A sink keeps offsets that it stores elsewhere.
 package java

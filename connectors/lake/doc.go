@@ -56,4 +56,12 @@
 //	I6. When Write returns, nothing refers to the memory of its batch.
 //	I7. A file with values appears after its side files.
 //	I8. The slot of a record does not depend on other records. It depends on the clock only if the user partitions by it.
+//
+// # Projection and memory
+//
+// Projection never alters a value. A record begins a new file instead if an integer would be rounded, or a null would get
+// the default of a field that has become required. Schemas without version numbers, such as Debezium's, are projected only
+// if no field is lost and the missing ones may be null; those never get their default.
+//
+// All files of a task share buffer.bytes. An open Parquet file takes about 24 KB a column, and a gzip file 1 MB.
 package lake

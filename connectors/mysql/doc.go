@@ -52,4 +52,39 @@
 // An anchor is a position in the binlog for which the schema history has the definitions of tables. A shape is the columns
 // and the key that a table has at one position, and a capture turns the rows of one shape into events. A job is a table that
 // a snapshot has yet to read, and a chunk is a range of its keys.
+//
+// # Moved offsets
+//
+//   - The task searches the binlog for schema changes between the old and the new offset, which can take a while. It takes
+//     a table's definition from the schema history or the server, if the binlog shows that it is valid at the new offset.
+//   - Neither may have the definition, as between two ALTER TABLE that were never read, or before one that was read from
+//     another server. The task then stops at the table's first row, unless binlog_row_metadata=FULL. Move the offset past
+//     the change, or reset it.
+//   - Masks follow the renames that an offset moves over. If that part of the binlog is gone, or the offset moves back, the
+//     task compares only names: it stops if a hidden column is missing and a new one could be it, but misses a rename whose
+//     old name is reused. After reset, only renames that it has read count.
+//
+// # Tables that need a snapshot
+//
+// The warning snapshot-needed ends by itself when the whole table has been resynced. It appears for a table that was added
+// to the lists or made visible by a GRANT, and after an ALTER TABLE that changes values but no key. It has to be
+// acknowledged after an offset reset, if the table is no longer captured, or if it covers more than 10 tables or lists of
+// more than 2 KB.
+//
+// # Rare limits
+//
+// docs/connectors/mysql.md has the limits that most users can meet. These are the others.
+//
+//   - A search for a schema change or an XA transaction fails at a damaged file.
+//   - A snapshot computes virtual columns in the server's time zone, but in UTC if it has a condition or an override, or if
+//     the key has a TIMESTAMP. A replica may log null for them if its primary uses binlog_row_image=MINIMAL.
+//   - Equal rows without a key look alike in events, and so do keys that a mode rounds. An incremental snapshot may miss
+//     one if the other changes while their chunk is read, or in an XA transaction shortly before.
+//   - With NOBLOB, a snapshot may send a placeholder if a key changes while its chunk is read.
+//   - MariaDB's accounts that use the PAM dialog can't log in.
+//   - With MariaDB, include.query reads statements as UTF-8, since their character set is not logged.
+//   - On MySQL 8.0.33 and 5.7.20, an emoji in an ENUM or SET label may be streamed as "?", with a warning. On 8.0,
+//     binlog_row_metadata=FULL avoids that.
+//   - On MySQL 5.7.20, a snapshot writes the JSON number 1.0 as 1, labels that are not text differ between snapshot and
+//     stream, and sha256_password has failed.
 package mysql

@@ -48,4 +48,20 @@
 // A shape is the columns and the key that a table has at one position of the WAL, and a capture turns the rows of one shape
 // into events. A job is a table that a snapshot has yet to read. A fence is the position that the stream must reach before a
 // chunk is sent. To replay is to read the WAL before the offset again.
+//
+// # Rare limits
+//
+// docs/connectors/postgres.md has the limits that most users can meet. These are the others.
+//
+//   - A new table that is renamed, detached or dropped before the connector has seen it gets no warning, and may leave rows
+//     in a topic.
+//   - Before version 17, after a schema is renamed, changes can go to the old topic until the next poll, with a warning.
+//   - A domain or enum is dropped before its values are read. They may be sent as text.
+//   - A partition is a foreign table. It is in its root's snapshot, but has no changes.
+//   - Root and partition have different identity indexes. A key change is missed.
+//   - A row filter is lifted on a partition whose root is published too, or after the cluster's OIDs have wrapped around.
+//     No snapshot starts.
+//   - Messages are turned off while a transaction with one is half sent. The next change can be lost.
+//   - The server is restored from a disk copy. This goes unnoticed if only logical messages were sent since the copy. It
+//     also does if the copy is older than the last snapshot from an existing slot, and the WAL has grown past the offset.
 package postgres

@@ -117,7 +117,7 @@ func (r release) awaitKept(t *testing.T, file string, observe func(*testing.T) f
 func report(t *testing.T, file string, problems []string) {
 	t.Helper()
 	if len(problems) > 0 {
-		t.Errorf("this tree is not compatible with %s; see docs/compatibility.md:\n%s", file, strings.Join(problems, "\n"))
+		t.Errorf("this tree is not compatible with %s; see internal/compat/doc.go:\n%s", file, strings.Join(problems, "\n"))
 	}
 }
 

@@ -52,7 +52,7 @@ func forEachRelease(t *testing.T, file string, test func(*testing.T, release)) {
 	paths, err := filepath.Glob(filepath.Join(testdata, "*", file))
 	check(t, err)
 	if len(paths) == 0 {
-		t.Fatalf("no release has the baseline %s: see docs/compatibility.md", file)
+		t.Fatalf("no release has the baseline %s: see internal/compat/doc.go", file)
 	}
 	for _, path := range paths {
 		dir := filepath.Dir(path)

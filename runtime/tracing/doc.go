@@ -13,4 +13,16 @@
 //	I2  A task never waits for the collector. Spans that can't be sent in time are dropped.
 //	I3  A task keeps at most maxPending batches, with at most maxLinks contexts each.
 //	I4  The headers that a record has are never changed.
+//
+// # Attributes
+//
+//   - messaging.system is kafka, and messaging.operation.name and messaging.operation.type are send or process.
+//   - messaging.destination.name is the topic. messaging.batch.message_count counts its records, also those that have
+//     failed.
+//   - penstock.connector and penstock.task name the task.
+//   - penstock.outcome is durable, aborted, task_failed or unknown. It is unknown if the task has stopped first, or more
+//     than 1024 of its batches were waiting.
+//   - error.type is aborted, task_failed, or record_failed if a sink has skipped records.
+//   - A sink's span also has messaging.consumer.group.name, messaging.destination.partition.id, penstock.offset.first,
+//     penstock.offset.last and penstock.failed_count.
 package tracing

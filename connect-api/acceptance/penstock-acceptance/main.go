@@ -2,6 +2,16 @@
 // the place of a test's functions; docs/writing-connectors.md describes the file.
 //
 // It is not a command of penstock, because package testing takes over the flags and the exit of its process.
+//
+// # The file
+//
+// It has an entry for each connector, with these fields. In configurations and commands, $DIR is a new folder.
+//
+//   - connector and config are the class, and a valid configuration. Its data or its target must be empty at first.
+//   - produce is a source's shell command that adds a record for each line of its input. The line is the record's value.
+//   - read is a sink's shell command that prints the values in the target, one on each line.
+//   - wrong is optional. It is one setting with a value that the connector must refuse.
+//   - env is optional. It is a list of KEY=VALUE for the plugin.
 package main
 
 import (

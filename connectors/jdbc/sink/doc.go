@@ -28,4 +28,38 @@
 //	    then on its locks keep others from altering them.
 //
 // A shape is the set of columns that a statement writes, and a cell is a value in the form that the database reads.
+//
+// # Order and bulk loads
+//
+// The changes of a batch are sorted and collapsed by key. The sink keeps their order instead, which is slower, if a table
+// has a foreign key, a trigger or a rule, or is a view. It notices those within a minute; on MySQL and MariaDB, grant
+// TRIGGER so that it can. It also keeps the order if the database may treat different keys as equal, such as bob and Bob,
+// or 1.0 and 1.00.
+//
+// For 100 or more upserts into PostgreSQL, it uses COPY if all keys are new, and otherwise MERGE from version 15 on. That
+// needs a table without triggers and foreign keys whose primary key is the sink's key.
+//
+// # Names
+//
+// A field without an exact match goes into a column that differs only in case. In PostgreSQL, auto.evolve instead adds a
+// column if the row has both spellings. In PostgreSQL, a field whose name has more than 63 bytes fails its record.
+//
+// A table name that is too long (63 bytes in PostgreSQL, 64 characters in MySQL and MariaDB) is cut, and ends with _ and
+// the first eight hexadecimal digits of its SHA-256. Under Confluent's and Aiven's class names, an existing PostgreSQL
+// table named with just the first 63 bytes is used instead, also by several topics.
+//
+// Topics share a table if table.name.format or table.name.normalize makes their names equal, or in SQLite if they differ
+// only in case. Rows with equal keys then overwrite each other. A task that writes change events of two topics into one
+// table reports keys-merged, unless the key has a field that rows lack, such as the one from ByLogicalTableRouter. It does
+// not notice topics that another task reads, or that it read before a restart.
+//
+// # Missing tables and unwritten records
+//
+// A task warns if auto.create had to recreate a table for which there were earlier records. If a transform or
+// ${source.table} chooses the table, the task warns only for the first table of a topic that has an offset, which may
+// really be new.
+//
+// With exactly_once, records that a transform has dropped, or that failed before the sink, are read again at each start
+// until a later one is written. They may become dead letters twice. If retention has removed the stored offset, the task
+// warns.
 package sink

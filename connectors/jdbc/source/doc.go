@@ -36,4 +36,19 @@
 //
 // So there is usually no warning if the new ids overtake the offset between two checks. In MySQL, MariaDB and SQLite
 // there is also none if the application chooses the ids, and they begin no lower than before.
+//
+// # Transactions that a poll does not see
+//
+//   - In PostgreSQL: prepared transactions, and those that first write after more than 30 seconds.
+//   - In MySQL and MariaDB: a statement that waits long before it uses InnoDB, if its transaction then stays open.
+//   - In MariaDB: the time that a trigger or function spends before it uses InnoDB, and a transaction that has only called
+//     NEXTVAL.
+//
+// A poll also waits for every transaction of a PostgreSQL session with track_activities=off, and for XA transactions that
+// MySQL or MariaDB has recovered after a restart. Validation warns of a missing privilege, and in PostgreSQL of a standby,
+// a foreign table, a materialized view or a subscription, unless a view or query hides them.
+//
+// Each task runs SHOW ENGINE INNODB STATUS on MySQL and MariaDB at most once a second, which resets the averages in its
+// output. While that output is cut at 1 MB, as with thousands of sessions or innodb_status_output_locks, no rows are read,
+// and the status says so.
 package source
