@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
@@ -300,6 +303,49 @@ type converters struct {
 	key    convert.Converter
 	value  convert.Converter
 	header convert.HeaderConverter
+
+	inherited map[string]map[string]string // the worker's settings for the converters that the connector does not name
+}
+
+// conditions returns what the converters have found in records. It is safe for concurrent use.
+func (c converters) conditions() []connectapi.Condition {
+	return slices.Concat(c.conditionsOf(c.key, "key.converter"), c.conditionsOf(c.value, "value.converter"))
+}
+
+// conditionsOf completes the remedies of a converter: its settings only count where its class is named.
+func (c converters) conditionsOf(converter convert.Converter, key string) []connectapi.Condition {
+	conditions := convert.Conditions(converter, key)
+	inherited, isInherited := c.inherited[key]
+	if !isInherited {
+		return conditions
+	}
+
+	for i := range conditions {
+		settings := maps.Clone(inherited)
+		maps.Copy(settings, conditions[i].Remedy.Settings)
+		conditions[i].Remedy.Settings = settings
+		conditions[i].Message += ". Set it in the worker, or name " + key + " in the connector too"
+	}
+	return conditions
+}
+
+// inheritedSettings returns the worker's settings for each converter of keys or values that a connector does not name.
+func inheritedSettings(connector, worker map[string]string) map[string]map[string]string {
+	inherited := map[string]map[string]string{}
+	for _, key := range []string{"key.converter", "value.converter"} {
+		definition, err := convert.DefinitionIn(worker, key)
+		if connector[key] != "" || err != nil {
+			continue
+		}
+
+		inherited[key] = map[string]string{key: worker[key]}
+		for name, value := range keysUnder(worker, key+".") {
+			if _, isUsed := definition.Key(name); isUsed { // one that is left from another class may be a secret
+				inherited[key][key+"."+name] = value
+			}
+		}
+	}
+	return inherited
 }
 
 // after returns the pipeline of a source, in which the converters follow transforms.
@@ -337,7 +383,8 @@ func newConverters(connector, worker map[string]string, options convert.Options)
 	header, err := convert.NewHeader(class, options, config)
 	addProblem("header.converter", err)
 
-	return converters{key: key, value: value, header: header}, errors.Join(problems...)
+	inherited := inheritedSettings(connector, worker)
+	return converters{key: key, value: value, header: header, inherited: inherited}, errors.Join(problems...)
 }
 
 // unpacksPayload reports whether a transform names the member "payload". Its user then means to read JsonConverter's

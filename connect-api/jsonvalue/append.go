@@ -37,7 +37,8 @@ type formatState struct {
 	plans         map[*connectapi.Schema]*structPlan
 	plannedSize   int // of the schemas in plans
 	isLikeJackson bool
-	maxSize       int // 0: the constant maxSize
+	maxSize       int                    // 0: the constant maxSize
+	onDefault     func(connectapi.Field) // may be nil
 }
 
 // Remembering returns the same format with a memory for its plans of structs. The result is for writing or for reading, and not
@@ -52,6 +53,14 @@ func (f Format) Remembering() Format {
 func (f Format) LikeJackson() Format {
 	f = f.Remembering()
 	f.state.isLikeJackson = true
+	return f
+}
+
+// ReportingDefaults is like [Format.Remembering], but the result calls report with each optional field whose null it
+// replaces because of NullsToDefaults. It may leave out the call for a struct that repeats an earlier one.
+func (f Format) ReportingDefaults(report func(connectapi.Field)) Format {
+	f = f.Remembering()
+	f.state.onDefault = report
 	return f
 }
 
@@ -166,6 +175,9 @@ func (f Format) appendStruct(dst []byte, s *connectapi.Schema, r *connectapi.Rea
 
 	fields, remembers := s.Fields(), f.state != nil && plan.lastWritten.IsWorthIt()
 	for i := repeatedFields; i < len(fields); i++ {
+		if plan.reportsDefaults && isNullableWithDefault(fields[i]) && isNullNext(*r) {
+			f.state.onDefault(fields[i])
+		}
 		if dst, err = f.appendPart(append(dst, plan.prefixes[i]...), fields[i].Schema, r); err != nil {
 			return dst, fmt.Errorf("field %s: %w", fields[i].Name, err)
 		}
@@ -179,6 +191,9 @@ func (f Format) appendStruct(dst []byte, s *connectapi.Schema, r *connectapi.Rea
 	}
 	return append(dst, '}'), r.Err()
 }
+
+// isNullNext reports whether the optional value that a reader has next is null.
+func isNullNext(r connectapi.Reader) bool { return !r.Union() }
 
 func (f Format) appendArray(dst []byte, s *connectapi.Schema, r *connectapi.Reader) ([]byte, error) {
 	dst = append(dst, '[')

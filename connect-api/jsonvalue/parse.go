@@ -167,6 +167,9 @@ func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err erro
 			p.pos = start
 			return p.unorderedStruct(dst[:encodedStart], s)
 		}
+		if plan.reportsDefaults {
+			p.reportDefault(fields[i])
+		}
 		if dst, err = p.part(dst, fields[i].Schema); err != nil {
 			return dst, fmt.Errorf("field %s: %w", fields[i].Name, err)
 		}
@@ -178,6 +181,13 @@ func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err erro
 	}
 	plan.lastRead.Remember(p.src[start:p.pos], dst[encodedStart:])
 	return dst, nil
+}
+
+// reportDefault reports a field whose value comes next, if that is a null which its default will replace.
+func (p *Parser) reportDefault(f connectapi.Field) {
+	if p.skipSpace(); isNullableWithDefault(f) && bytes.HasPrefix(p.src[p.pos:], []byte("null")) {
+		p.Format.state.onDefault(f)
+	}
 }
 
 // unorderedStruct reads a struct whose members are in any order. It ignores members that are no fields. Fields without a
@@ -210,11 +220,15 @@ func (p *Parser) unorderedStruct(dst []byte, s *connectapi.Schema) (_ []byte, er
 	}
 	end := p.pos
 
+	reportsDefaults := p.Format.state != nil && p.Format.plan(s).reportsDefaults
 	for i := range fields {
 		p.pos = p.valueStarts[first+i]
 		if p.pos < 0 {
 			dst, err = p.null(dst, fields[i].Schema)
 		} else {
+			if reportsDefaults {
+				p.reportDefault(fields[i])
+			}
 			dst, err = p.part(dst, fields[i].Schema)
 		}
 		if err != nil {

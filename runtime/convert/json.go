@@ -15,6 +15,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/runtime/internal/nulls"
 )
 
 var decimalFormatKey = connectapi.ConfigKey{
@@ -67,7 +68,7 @@ var jsonDefinition = mustDefine(
 	},
 	decimalFormatKey,
 	connectapi.ConfigKey{
-		Name:       "replace.null.with.default",
+		Name:       nulls.Setting,
 		Type:       connectapi.BooleanConfig,
 		Default:    new("true"),
 		Importance: connectapi.Low,
@@ -101,6 +102,7 @@ type jsonConverter struct {
 	hasSchemas bool
 	content    *connectapi.Schema // of schema.content, or nil
 	format     jsonvalue.Format
+	nulls      nulls.Watch
 
 	passesEnvelopes bool // as plain JSON, if hasSchemas is false
 	maxKept         int  // see keptBufferSize
@@ -120,6 +122,18 @@ func RepeatsSchemas(c Converter) bool {
 	return ok && j.hasSchemas
 }
 
+// Conditions returns what a converter has found in records. key is the setting that names its class, such as value.converter.
+// It is safe for concurrent use.
+func Conditions(c Converter, key string) []connectapi.Condition {
+	switch c := c.(type) {
+	case *jsonConverter:
+		return c.nulls.Conditions(key)
+	case binaryDataConverter:
+		return Conditions(c.delegate, key+"."+delegateKey)
+	}
+	return nil
+}
+
 // IsPlainJSON reports whether the converter that [New] makes of a class and its keys handles JSON without schemas.
 func IsPlainJSON(class string, cfg map[string]string) bool {
 	fullName, _ := Resolve(class)
@@ -133,7 +147,7 @@ const maxPlannedSchemas = 10_000
 func newJSON(options Options, cfg map[string]any) (Converter, error) {
 	format := jsonvalue.Format{
 		NumericDecimals: strings.EqualFold(cfg["decimal.format"].(string), "NUMERIC"),
-		NullsToDefaults: cfg["replace.null.with.default"].(bool),
+		NullsToDefaults: cfg[nulls.Setting].(bool),
 	}
 	content, err := schemaContent(cfg)
 	if err != nil {
@@ -145,9 +159,7 @@ func newJSON(options Options, cfg map[string]any) (Converter, error) {
 		kind:       options.Kind,
 		hasSchemas: cfg["schemas.enable"].(bool),
 		content:    content,
-		format:     format.LikeJackson(),
 		prefixes:   newLastUsed[*connectapi.Schema, []byte](cacheSize, options.Account),
-		parser:     jsonvalue.Parser{Format: format.Remembering()},
 		schemas:    newLastUsed[string, *connectapi.Schema](cacheSize, options.Account),
 
 		passesEnvelopes: cfg["envelopes.pass"].(bool) || options.Kind == Key, // many sinks do not use their keys
@@ -156,8 +168,12 @@ func newJSON(options Options, cfg map[string]any) (Converter, error) {
 	if !c.hasSchemas {
 		c.prefixes.limit = maxPlannedSchemas
 	}
-	c.prefixes.onEmpty = func() { c.format = format.LikeJackson() }
-	c.schemas.onEmpty = func() { c.envelopes, c.parser = nil, jsonvalue.Parser{Format: format.Remembering()} }
+
+	resetWriter := func() { c.format = format.LikeJackson().ReportingDefaults(c.nulls.Note) }
+	resetParser := func() { c.envelopes, c.parser = nil, jsonvalue.Parser{Format: format.ReportingDefaults(c.nulls.Note)} }
+	resetWriter()
+	resetParser()
+	c.prefixes.onEmpty, c.schemas.onEmpty = resetWriter, resetParser
 	return c, nil
 }
 
@@ -180,7 +196,7 @@ func schemaContent(cfg map[string]any) (*connectapi.Schema, error) {
 	return parseSchema([]byte(text))
 }
 
-func (c *jsonConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.Value) ([]byte, error) {
+func (c *jsonConverter) Encode(_ context.Context, record *kgo.Record, v connectapi.Value) ([]byte, error) {
 	if v.IsNull() && v.Schema() == nil {
 		return nil, nil // a tombstone
 	}
@@ -198,6 +214,12 @@ func (c *jsonConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.Va
 	encoded, err := c.appendPayload(encoded, v)
 	if err != nil {
 		return nil, fmt.Errorf("writing a value as JSON: %w", err)
+	}
+	if v.IsNull() && c.format.NullsToDefaults && v.Schema().HasDefault() {
+		c.nulls.Note(connectapi.Field{Schema: v.Schema()})
+	}
+	if record != nil {
+		c.nulls.EndRecord(record.Topic)
 	}
 	if c.hasSchemas {
 		encoded = append(encoded, '}')
@@ -239,6 +261,14 @@ func (c *jsonConverter) prefix(s *connectapi.Schema) ([]byte, error) {
 }
 
 func (c *jsonConverter) Decode(_ context.Context, record *kgo.Record, data []byte) (connectapi.Value, error) {
+	v, err := c.decode(record, data)
+	if record != nil {
+		c.nulls.EndRecord(record.Topic)
+	}
+	return v, err
+}
+
+func (c *jsonConverter) decode(record *kgo.Record, data []byte) (connectapi.Value, error) {
 	if data == nil {
 		return connectapi.Value{}, nil
 	}
@@ -363,6 +393,9 @@ func (c *jsonConverter) decodePayload(s *connectapi.Schema, payload []byte) (con
 	}
 	if decoded != nil {
 		c.decoded = reusable(decoded, c.maxKept)
+		if s.HasDefault() && s.Optional() && isNull(payload) {
+			c.nulls.Note(connectapi.Field{Schema: s})
+		}
 	}
 	return connectapi.NewValue(s, decoded), nil
 }

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/runtime/internal/nulls"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -37,6 +38,7 @@ type step struct {
 	selection selection
 	bypassed  func(*Record) // is told of the records that the predicate keeps away; may be nil
 	watches   []*topicWatch
+	nulls     *nulls.Watch
 }
 
 // Empty reports whether the chain has no transforms.
@@ -77,6 +79,7 @@ func (c *Chain) Conditions() []connectapi.Condition {
 			found.Message = "transforms." + s.alias + "." + found.Message
 			add("transforms."+s.alias, found)
 		}
+		conditions = append(conditions, s.nulls.Conditions("transforms."+s.alias)...)
 	}
 	return conditions
 }
@@ -118,8 +121,9 @@ func (c *Chain) Apply(ctx context.Context, r *Record) (keep bool, err error) {
 			}
 		}
 
-		oldHeaders := len(r.Headers)
+		topic, oldHeaders := r.Topic, len(r.Headers)
 		keep, err := s.transform.Apply(r)
+		s.nulls.EndRecord(topic)
 		if err == nil {
 			err = checkSize(r, firstSize)
 		}

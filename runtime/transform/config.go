@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/budget"
+	"github.com/penstockio/penstock/runtime/internal/nulls"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -62,7 +63,7 @@ func readChain(ctx context.Context, cfg map[string]string, account *budget.Accou
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("predicate %s was not checked: %w", alias, context.Cause(ctx))
 		}
-		r.predicates[alias] = configure(r, predicates(), alias)
+		r.predicates[alias] = configure(r, predicates(), alias, nil)
 	}
 
 	chain := &Chain{}
@@ -70,7 +71,8 @@ func readChain(ctx context.Context, cfg map[string]string, account *budget.Accou
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("transform %s was not checked: %w", alias, context.Cause(ctx))
 		}
-		s := step{alias: alias, transform: configure(r, transforms(), alias), watches: r.topicWatches(alias)}
+		s := step{alias: alias, nulls: &nulls.Watch{}}
+		s.transform, s.watches = configure(r, transforms(), alias, s.nulls), r.topicWatches(alias)
 		s.predicate, s.isNegated = r.predicateOf(alias)
 		s.selection = r.selectionOf(alias, s.isNegated)
 		if t, isInterested := s.transform.(interface{ Bypassed(*Record) }); isInterested {
@@ -125,7 +127,7 @@ func (r *configReader) aliases(key string) []string {
 }
 
 // configure returns the transform or the predicate with an alias, or notes what is wrong with it.
-func configure[T any](r *configReader, c catalog[T], alias string) (instance T) {
+func configure[T any](r *configReader, c catalog[T], alias string, watch *nulls.Watch) (instance T) {
 	prefix := c.listKey + "." + alias + "."
 	if r.value(prefix+"plugin.version") != "" {
 		r.refuse(prefix+"plugin.version", c.listKey+" are built in and have no versions to choose from; remove this key")
@@ -146,7 +148,7 @@ func configure[T any](r *configReader, c catalog[T], alias string) (instance T) 
 		}
 	}
 
-	instance, err := class.New(keys, r.account)
+	instance, err := class.New(keys, smt.Task{Account: r.account, Nulls: watch})
 	findings, otherErr := connectapi.FindingsOf(err)
 	for _, finding := range findings {
 		for _, text := range finding.Errors {

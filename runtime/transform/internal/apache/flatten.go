@@ -17,18 +17,20 @@ var errTooLargeToFlatten = fmt.Errorf("the value is nested deeper than %d, or it
 
 type flattenConfig struct {
 	Delimiter string `connect:"delimiter,default=." doc:"What stands between the joined names."`
+	smt.NullConfig
 	smt.Charged
 }
 
 type flatten struct {
 	part      smt.Part
 	delimiter string
+	nulls     smt.NullConfig
 	schemas   *smt.Cache[*connectapi.Schema, *connectapi.Schema]
 	buffer    smt.Buffer
 }
 
 func newFlatten(part smt.Part, cfg flattenConfig) (smt.Transform, error) {
-	t := &flatten{part: part, delimiter: cfg.Delimiter}
+	t := &flatten{part: part, delimiter: cfg.Delimiter, nulls: cfg.NullConfig}
 	t.schemas = smt.NewCache(cfg.Account, t.flatSchema)
 	return t, nil
 }
@@ -52,7 +54,7 @@ func (t *flatten) Apply(r *smt.Record) (bool, error) {
 		return false, err
 	}
 	reader := v.Reader()
-	data := appendFlat(t.buffer.Take(), &reader, v.Schema(), v.Schema().Optional())
+	data := t.appendFlat(t.buffer.Take(), &reader, v.Schema(), v.Schema().Optional())
 	*v = connectapi.NewValue(s, t.buffer.Keep(data))
 	return true, reader.Err()
 }
@@ -70,14 +72,14 @@ func (t *flatten) flatSchema(s *connectapi.Schema) (*connectapi.Schema, error) {
 }
 
 // appendFlat reads a struct and appends its fields and those below it. All fields below an optional struct are optional.
-func appendFlat(dst []byte, r *connectapi.Reader, s *connectapi.Schema, isOptional bool) []byte {
+func (t *flatten) appendFlat(dst []byte, r *connectapi.Reader, s *connectapi.Schema, isOptional bool) []byte {
 	for _, f := range s.Fields() {
 		isFieldOptional := isOptional || f.Schema.Optional()
 		switch {
 		case f.Schema.Optional() && !r.Union():
-			dst = appendFlatDefault(dst, f.Schema)
+			dst = t.appendNull(dst, f)
 		case f.Schema.Type() == connectapi.TypeStruct:
-			dst = appendFlat(dst, r, f.Schema, isFieldOptional)
+			dst = t.appendFlat(dst, r, f.Schema, isFieldOptional)
 		default:
 			if isFieldOptional {
 				dst = connectapi.AppendNotNull(dst)
@@ -90,13 +92,14 @@ func appendFlat(dst []byte, r *connectapi.Reader, s *connectapi.Schema, isOption
 	return dst
 }
 
-// appendFlatDefault appends what stands for the null of an optional schema.
-func appendFlatDefault(dst []byte, s *connectapi.Schema) []byte {
-	if !s.HasDefault() || s.Type() == connectapi.TypeStruct {
-		return appendFlatNulls(dst, s)
+// appendNull appends what stands for an optional field that is null.
+func (t *flatten) appendNull(dst []byte, f connectapi.Field) []byte {
+	if !f.Schema.HasDefault() || f.Schema.Type() == connectapi.TypeStruct {
+		return appendFlatNulls(dst, f.Schema)
 	}
 
-	dst, _ = connectapi.AppendNested(dst, connectapi.NewValue(s, s.EncodedDefault())) // it only fails for null
+	v := t.nulls.Replace(f.Name, connectapi.NewValue(f.Schema, nil))
+	dst, _ = connectapi.AppendNested(dst, v) // it only fails for a null that is not optional
 	return dst
 }
 

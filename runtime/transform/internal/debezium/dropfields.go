@@ -34,15 +34,16 @@ type dropping struct {
 func (d dropping) MemorySize() int { return d.schema.MemorySize() + len(d.dropped) }
 
 // newFieldDropper returns nil if no header is configured.
-func newFieldDropper(cfg dropFieldsConfig) *fieldDropper {
+func newFieldDropper(cfg dropFieldsConfig, nulls smt.NullConfig) *fieldDropper {
 	if cfg.DropHeader == "" {
 		return nil
 	}
-	return &fieldDropper{cfg: cfg, plans: smt.NewCache(cfg.Account, dropping.plan)}
+	plan := func(d dropping) (*smt.Plan, error) { return d.plan(nulls) }
+	return &fieldDropper{cfg: cfg, plans: smt.NewCache(cfg.Account, plan)}
 }
 
-func (d dropping) plan() (*smt.Plan, error) {
-	p := smt.NewPlanner(d.schema, smt.NullConfig{ReplacesNulls: true})
+func (d dropping) plan(nulls smt.NullConfig) (*smt.Plan, error) {
+	p := smt.NewPlanner(d.schema, nulls)
 	for i, f := range p.Fields() {
 		if d.dropped[i] == 0 {
 			p.Copy(f)

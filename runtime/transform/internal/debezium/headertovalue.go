@@ -14,6 +14,7 @@ type headerToValueConfig struct {
 	Headers   []string `connect:"headers,required" doc:"Names of the headers."`
 	Fields    []string `connect:"fields,required" doc:"A field for each header. It may be a path such as source.trace."`
 	Operation string   `connect:"operation,required,suggest=move|copy" doc:"Whether the headers are removed or stay."`
+	smt.NullConfig
 	smt.Charged
 }
 
@@ -45,11 +46,11 @@ func newHeaderToValue(cfg headerToValueConfig) (smt.Transform, error) {
 	if len(cfg.Fields) > maxMovedHeaders {
 		return nil, smt.Invalid("fields", cfg.Fields[0]+",…", fmt.Sprintf("it may have %d names at most", maxMovedHeaders))
 	}
-	return &headerToValue{cfg: cfg, plans: smt.NewCache(cfg.Account, assignment.plan)}, nil
+	return &headerToValue{cfg: cfg, plans: smt.NewCache(cfg.Account, cfg.plan)}, nil
 }
 
-func (a assignment) plan() (*smt.Plan, error) {
-	p := smt.NewPlanner(a.parent, smt.NullConfig{ReplacesNulls: true})
+func (c headerToValueConfig) plan(a assignment) (*smt.Plan, error) {
+	p := smt.NewPlanner(a.parent, c.NullConfig)
 	p.KeepOptional()
 	for _, f := range p.Fields() {
 		if f.Name == a.name {
@@ -100,7 +101,7 @@ func (t *headerToValue) set(parent connectapi.Value, path string, v connectapi.V
 	if isNested {
 		child := emptyStruct
 		if parent.Schema().FieldIndex(name) >= 0 {
-			if child, err = smt.Field(parent, name); err != nil {
+			if child, err = t.cfg.Field(parent, name); err != nil {
 				return parent, err
 			}
 		}

@@ -36,6 +36,7 @@ type outboxConfig struct {
 	Regex           string `connect:"route.topic.regex,default=(?<routedByValue>.*),format=regex" doc:"Regular expression for its value."`
 	Replacement     string `connect:"route.topic.replacement,default=outbox.event.${routedByValue}" doc:"The topic if the expression matches."`
 	MakesTombstones bool   `connect:"route.tombstone.on.empty.payload,default=false" doc:"Whether a payload that is null or empty becomes a tombstone."`
+	smt.NullConfig
 	smt.Charged
 }
 
@@ -156,13 +157,13 @@ func (t *outbox) makeMessage(r *smt.Record, row connectapi.Value) error {
 			t.cfg.RouteBy, len(route), smt.MaxTopicBytes)
 	}
 
-	id, err := smt.Field(row, t.cfg.ID)
+	id, err := t.cfg.Field(row, t.cfg.ID)
 	if err != nil {
 		return fmt.Errorf("table.field.event.id: %w", err)
 	}
 	r.AddHeader("id", id)
 
-	if r.Key, err = smt.Field(row, t.cfg.Key); err != nil {
+	if r.Key, err = t.cfg.Field(row, t.cfg.Key); err != nil {
 		return fmt.Errorf("table.field.event.key: %w", err)
 	}
 	if r.Millis, err = t.timestamp(r.Value, row); err != nil {
@@ -185,7 +186,7 @@ func (t *outbox) makeMessage(r *smt.Record, row connectapi.Value) error {
 func (t *outbox) timestamp(event, row connectapi.Value) (millis int64, err error) {
 	var column connectapi.Value
 	if t.cfg.Timestamp != "" {
-		if column, err = smt.Field(row, t.cfg.Timestamp); err != nil {
+		if column, err = t.cfg.Field(row, t.cfg.Timestamp); err != nil {
 			return 0, err
 		}
 	}
@@ -213,7 +214,7 @@ func (t *outbox) applicable(placements []placement, row *connectapi.Schema) []pl
 // placeColumns sets the additional headers and the partition.
 func (t *outbox) placeColumns(r *smt.Record, row connectapi.Value) error {
 	for _, p := range t.applicable(t.headers, row.Schema()) {
-		v, err := smt.Field(row, p.column)
+		v, err := t.cfg.Field(row, p.column)
 		if err != nil {
 			return err
 		}
@@ -235,7 +236,7 @@ func (t *outbox) placeColumns(r *smt.Record, row connectapi.Value) error {
 }
 
 func (t *outbox) value(row connectapi.Value, route string) (connectapi.Value, error) {
-	payload, err := smt.Field(row, t.cfg.Payload)
+	payload, err := t.cfg.Field(row, t.cfg.Payload)
 	if err != nil {
 		return payload, fmt.Errorf("table.field.event.payload: %w", err)
 	}
@@ -289,7 +290,7 @@ func (t *outbox) wrap(payload, row connectapi.Value, route string) (connectapi.V
 		return payload, err
 	}
 	for _, p := range t.applicable(t.envelope, row.Schema()) {
-		column, err := smt.Field(row, p.column)
+		column, err := t.cfg.Field(row, p.column)
 		if err != nil {
 			return payload, err
 		}

@@ -13,11 +13,13 @@ type timezoneConfig struct {
 	Zone    string   `connect:"converted.timezone,required" doc:"A name such as Europe/Berlin, or an offset such as +02:00."`
 	Include []string `connect:"include.list" doc:"The only times to convert: source:TABLE or topic:TOPIC, each perhaps followed by :FIELD."`
 	Exclude []string `connect:"exclude.list" doc:"Times not to convert, in the same form."`
+	smt.NullConfig
 	smt.Charged
 }
 
 type timezoneConverter struct {
 	zone        zone
+	nulls       smt.NullConfig
 	isInclusive bool // the rules are those of include.list
 	rules       map[ruleKey]*timezoneRule
 	plans       *smt.Cache[ruledSchema, *smt.Plan]
@@ -47,7 +49,7 @@ func newTimezoneConverter(cfg timezoneConfig) (smt.Transform, error) {
 		return nil, smt.Invalid("converted.timezone", cfg.Zone, "it must be like Europe/Berlin or like +02:00")
 	}
 
-	t := &timezoneConverter{zone: z, isInclusive: len(cfg.Include) > 0, rules: map[ruleKey]*timezoneRule{}}
+	t := &timezoneConverter{zone: z, nulls: cfg.NullConfig, isInclusive: len(cfg.Include) > 0, rules: map[ruleKey]*timezoneRule{}}
 	t.plans = smt.NewCache(cfg.Account, t.planEvent)
 	if !t.isInclusive {
 		return t, t.addRules("exclude.list", cfg.Exclude)
@@ -158,12 +160,12 @@ func (t *timezoneConverter) planEvent(event ruledSchema) (*smt.Plan, error) {
 }
 
 func (t *timezoneConverter) planStruct(parent connectapi.Field, rule *timezoneRule) (*smt.Plan, error) {
-	p := smt.NewPlanner(parent.Schema, smt.NullConfig{})
+	p := smt.NewPlanner(parent.Schema, t.nulls)
 	for _, f := range p.Fields() {
 		conversion := t.zone.conversion(parent.Name, f)
 		isConverted := conversion != nil && rule.names(parent.Name, f.Name) == t.isInclusive
 
-		p.ReplacesNulls = isConverted
+		p.ReplacesNulls = isConverted && t.nulls.ReplacesNulls
 		if isConverted {
 			p.Convert(f, f.Schema, conversion)
 		} else {

@@ -13,13 +13,13 @@ import (
 )
 
 type unwrapConfig struct {
-	Mode          string   `connect:"delete.tombstone.handling.mode,default=tombstone,suggest=drop|tombstone|rewrite|rewrite-with-tombstone|delete-to-tombstone" doc:"What a delete becomes: nothing; null with the schema of the row; the old row with __deleted; that and the tombstone; or null without a schema."`
-	RouteBy       string   `connect:"route.by.field,default=,importance=low" doc:"Field of the row whose value becomes the topic."`
-	Fields        []string `connect:"add.fields,default=" doc:"Fields of the event to add to the row, such as op, table or source.ts_ms:time."`
-	FieldsPrefix  string   `connect:"add.fields.prefix,default=__,importance=low" doc:"Prefix of the added fields."`
-	Headers       []string `connect:"add.headers,default=" doc:"Fields of the event to add as headers."`
-	HeadersPrefix string   `connect:"add.headers.prefix,default=__,importance=low" doc:"Prefix of the added headers."`
-	ReplacesNulls bool     `connect:"replace.null.with.default,default=true" doc:"Whether a field that is null gets the default of its schema in the rewrite modes."`
+	Mode           string   `connect:"delete.tombstone.handling.mode,default=tombstone,suggest=drop|tombstone|rewrite|rewrite-with-tombstone|delete-to-tombstone" doc:"What a delete becomes: nothing; null with the schema of the row; the old row with __deleted; that and the tombstone; or null without a schema."`
+	RouteBy        string   `connect:"route.by.field,default=,importance=low" doc:"Field of the row whose value becomes the topic."`
+	Fields         []string `connect:"add.fields,default=" doc:"Fields of the event to add to the row, such as op, table or source.ts_ms:time."`
+	FieldsPrefix   string   `connect:"add.fields.prefix,default=__,importance=low" doc:"Prefix of the added fields."`
+	Headers        []string `connect:"add.headers,default=" doc:"Fields of the event to add as headers."`
+	HeadersPrefix  string   `connect:"add.headers.prefix,default=__,importance=low" doc:"Prefix of the added headers."`
+	smt.NullConfig          // for the rewrite modes, and for dropped fields
 	dropFieldsConfig
 
 	OldMode         string `connect:"delete.handling.mode,suggest=drop|rewrite|none,importance=low" doc:"What a delete becomes, as in Debezium 2. delete.tombstone.handling.mode overrides it."`
@@ -132,7 +132,7 @@ func newOldUnwrap(cfg unwrapConfig) (smt.Transform, error) {
 }
 
 func newUnwrap(cfg unwrapConfig) (_ smt.Transform, err error) {
-	t := &unwrap{cfg: cfg, dropper: newFieldDropper(cfg.dropFieldsConfig)}
+	t := &unwrap{cfg: cfg, dropper: newFieldDropper(cfg.dropFieldsConfig, cfg.NullConfig)}
 	t.onDelete, t.keepsTombstones = cfg.deletes()
 	t.layouts = smt.NewCache(cfg.Account, t.newLayout)
 

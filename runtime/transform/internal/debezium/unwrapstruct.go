@@ -61,9 +61,10 @@ func (t *unwrap) newLayout(s *connectapi.Schema) (*eventLayout, error) {
 	for _, at := range slices.Concat(l.fields, l.headers) {
 		l.needed = max(l.needed, at.outer+1)
 	}
-	l.plans = smt.NewCache(t.cfg.Account, func(row *connectapi.Schema) (*smt.Plan, error) {
-		return l.plan(row, smt.NullConfig{ReplacesNulls: l.hasDeletedField && t.cfg.ReplacesNulls})
-	})
+
+	nulls := t.cfg.NullConfig
+	nulls.ReplacesNulls = nulls.ReplacesNulls && l.hasDeletedField
+	l.plans = smt.NewCache(t.cfg.Account, func(row *connectapi.Schema) (*smt.Plan, error) { return l.plan(row, nulls) })
 	return l, nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/budget"
+	"github.com/penstockio/penstock/runtime/internal/nulls"
 )
 
 // Class is a kind of [Transform] or [Predicate].
@@ -16,7 +17,13 @@ type Class[T any] struct {
 	Name       string // in Java, with the package
 	Doc        string
 	Definition *connectapi.ConfigDef
-	New        func(cfg map[string]string, account *budget.Account) (T, error)
+	New        func(cfg map[string]string, task Task) (T, error)
+}
+
+// Task is what an instance of a class gets from the task that it runs in.
+type Task struct {
+	Account *budget.Account // see [Charged]
+	Nulls   *nulls.Watch    // see [NullConfig]
 }
 
 // Define returns a class whose keys are the fields of Config, see [connectapi.ConfigOf]. It panics if their tags are wrong.
@@ -33,14 +40,17 @@ func Define[Config, T any](name string, create func(Config) (T, error), doc stri
 		Name:       name,
 		Doc:        doc,
 		Definition: definition,
-		New: func(values map[string]string, account *budget.Account) (instance T, err error) {
+		New: func(values map[string]string, task Task) (instance T, err error) {
 			values, valuesErr := normalize(definition, values)
 			cfg, err := connectapi.DecodeConfig[Config](definition, values)
 			if err := errors.Join(valuesErr, err); err != nil {
 				return instance, err
 			}
 			if charged, ok := any(&cfg).(interface{ setAccount(*budget.Account) }); ok {
-				charged.setAccount(account)
+				charged.setAccount(task.Account)
+			}
+			if watched, ok := any(&cfg).(interface{ setWatch(*nulls.Watch) }); ok {
+				watched.setWatch(task.Nulls)
 			}
 			return create(cfg)
 		},
@@ -88,7 +98,21 @@ func Invalid(key string, value any, reason string) error {
 // Empty returns the error for a key that must not be empty.
 func Empty(key string) error { return Invalid(key, "", "it must not be empty") }
 
-// NullConfig is a key that many classes have.
+// NullConfig is the key of the classes that put defaults in the place of nulls.
 type NullConfig struct {
 	ReplacesNulls bool `connect:"replace.null.with.default,default=true" doc:"Whether a field that is null gets the default of its schema."`
+
+	watch *nulls.Watch // [Define] fills it in; it may be nil
+}
+
+func (c *NullConfig) setWatch(w *nulls.Watch) { c.watch = w }
+
+// Replace returns the default of a field that is null, and reports that, unless nulls are kept. It returns other values as
+// they are.
+func (c NullConfig) Replace(name string, v connectapi.Value) connectapi.Value {
+	if s := v.Schema(); c.ReplacesNulls && v.IsNull() && s != nil && s.HasDefault() {
+		c.watch.Note(connectapi.Field{Name: name, Schema: s})
+		return connectapi.NewValue(s, s.EncodedDefault())
+	}
+	return v
 }

@@ -61,13 +61,14 @@ func (c NullConfig) Field(v connectapi.Value, name string) (connectapi.Value, er
 	}
 
 	field, err := v.FieldAt(index)
-	if field.IsNull() && c.ReplacesNulls && !v.IsNull() {
-		field = OrDefault(field)
+	if field.IsNull() && !v.IsNull() {
+		field = c.Replace(name, field)
 	}
 	return field, err
 }
 
-// Field is [NullConfig.Field] with defaults in place of nulls, like Struct.get in Java.
+// Field is [NullConfig.Field] with defaults in place of nulls, like Struct.get in Java. It reports none of them, so it is
+// for fields that are only read, and not written into the record.
 func Field(v connectapi.Value, name string) (connectapi.Value, error) {
 	return NullConfig{ReplacesNulls: true}.Field(v, name)
 }
@@ -81,14 +82,6 @@ func member(v connectapi.Value, name string) (connectapi.Value, error) {
 	}
 	found, _ := LookupMember(v, name)
 	return found, nil
-}
-
-// OrDefault returns a value, or the default of its schema if it is null.
-func OrDefault(v connectapi.Value) connectapi.Value {
-	if s := v.Schema(); v.IsNull() && s != nil {
-		return connectapi.NewValue(s, s.EncodedDefault())
-	}
-	return v
 }
 
 // Basics gives a new schema the name, version, documentation and parameters of another one. As in Kafka Connect, it

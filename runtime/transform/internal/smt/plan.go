@@ -31,9 +31,9 @@ type step struct {
 	first, end int // the indexes of the fields that are read
 
 	// The rest is for convertField and addField.
-	target       connectapi.Field
-	convert      Conversion // nil: the value stays as it is
-	replacesNull bool
+	target  connectapi.Field
+	convert Conversion // nil: the value stays as it is
+	nulls   NullConfig
 }
 
 // Planner makes a [Plan]. Each call adds a field to the new struct. The fields of the old one must be named in their
@@ -84,11 +84,11 @@ func (p *Planner) Convert(f connectapi.Field, to *connectapi.Schema, convert Con
 	p.advanceTo(f)
 	p.Schema.Field(f.Name, to)
 	p.steps = append(p.steps, step{
-		action:       convertField,
-		first:        f.Index,
-		target:       connectapi.Field{Name: f.Name, Schema: to},
-		convert:      convert,
-		replacesNull: p.ReplacesNulls,
+		action:  convertField,
+		first:   f.Index,
+		target:  connectapi.Field{Name: f.Name, Schema: to},
+		convert: convert,
+		nulls:   p.NullConfig,
 	})
 }
 
@@ -184,8 +184,8 @@ func (p *Plan) append(dst []byte, v connectapi.Value, added [][]byte) (_ []byte,
 }
 
 func (p *Plan) appendConverted(dst []byte, s *step, v connectapi.Value, from int) ([]byte, error) {
-	if s.replacesNull {
-		v = OrDefault(v)
+	if v.IsNull() {
+		v = s.nulls.Replace(p.from.Fields()[s.first].Name, v)
 	}
 
 	data := v.Encoded()
