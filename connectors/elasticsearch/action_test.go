@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/action"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/internal/shapetest"
 )
@@ -38,13 +40,13 @@ func golden(t *testing.T, name, have string) {
 }
 
 // settingsOf is a checked configuration.
-func settingsOf(t testing.TB, values map[string]string) *settings {
+func settingsOf(t testing.TB, values map[string]string) *config.Settings {
 	t.Helper()
 	all := map[string]string{"connection.url": "http://127.0.0.1:9200"}
 	for k, v := range values {
 		all[k] = v
 	}
-	s, err := check(configOf(t, all), shapetest.Of(all))
+	s, err := config.Check(configOf(t, all), shapetest.Of(all))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,31 +54,31 @@ func settingsOf(t testing.TB, values map[string]string) *settings {
 }
 
 // encoderOf returns the encoder of a schema for a new index.
-func encoderOf(s *settings, schema *connectapi.Schema) *document.Encoder {
-	return document.NewEncoder(schema, s.documents, document.Target{})
+func encoderOf(s *config.Settings, schema *connectapi.Schema) *document.Encoder {
+	return document.NewEncoder(schema, s.Documents, document.Target{})
 }
 
 // linesOf returns what a record becomes in a bulk body.
-func linesOf(s *settings, r *connectapi.Record) (string, error) {
-	lines, err := newTranscoder(s).appendLines(nil, r, encoderOf(s, r.Value.Schema()))
+func linesOf(s *config.Settings, r *connectapi.Record) (string, error) {
+	lines, err := appendLines(action.NewTranscoder(s), nil, r, encoderOf(s, r.Value.Schema()))
 	return string(lines), err
 }
 
-func (t *transcoder) appendLines(dst []byte, r *connectapi.Record, encoder *document.Encoder) ([]byte, error) {
-	var a action
-	err := t.begin(&a, r)
+func appendLines(t *action.Transcoder, dst []byte, r *connectapi.Record, encoder *document.Encoder) ([]byte, error) {
+	var a action.Action
+	err := t.Begin(&a, r)
 	if err == nil {
-		err = t.complete(&a, r, r.Value, encoder)
+		err = t.Complete(&a, r, r.Value, encoder)
 	}
 	if err != nil {
 		return dst, err
 	}
-	return a.append(dst, t.document, 5), nil
+	return a.Append(dst, t.Document, 5), nil
 }
 
 // documentOf returns the document of a value for a new index.
-func documentOf(s *settings, v connectapi.Value) ([]byte, error) {
-	if err := s.documents.Check(v.Schema()); err != nil {
+func documentOf(s *config.Settings, v connectapi.Value) ([]byte, error) {
+	if err := s.Documents.Check(v.Schema()); err != nil {
 		return nil, err
 	}
 	return encoderOf(s, v.Schema()).Encode(nil, v)
@@ -200,8 +202,8 @@ func TestIndexNames(t *testing.T) {
 		{"${topic}", "___", ""},
 		{"${topic}", strings.Repeat("é", 200), strings.Repeat("é", 127)},
 	} {
-		s := &settings{Config: Config{IndexName: c.format}}
-		got, err := s.index(c.topic)
+		s := &config.Settings{Config: Config{IndexName: c.format}}
+		got, err := s.Index(c.topic)
 		if got != c.want || (err == nil) != (c.want != "") {
 			t.Errorf("%s of %q: %q, %v; want %q", c.format, c.topic, got, err, c.want)
 		}

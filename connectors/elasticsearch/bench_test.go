@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/action"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -93,10 +94,10 @@ func BenchmarkDocuments(b *testing.B) {
 						recs = append(recs, benchRecord(b, total+i))
 					}
 					var body []byte
-					tr, encoder := newTranscoder(set), encoderOf(set, benchSchema)
+					tr, encoder := action.NewTranscoder(set), encoderOf(set, benchSchema)
 					for got := range r.records(b, recs...).All() {
 						var err error
-						if body, err = tr.appendLines(body, got, encoder); err != nil {
+						if body, err = appendLines(tr, body, got, encoder); err != nil {
 							b.Fatal(err)
 						}
 					}
@@ -123,14 +124,14 @@ func BenchmarkTranscode(b *testing.B) {
 	}
 	rs := r.records(b, recs...)
 	set := settingsOf(b, nil)
-	tr, encoder := newTranscoder(set), encoderOf(set, benchSchema)
+	tr, encoder := action.NewTranscoder(set), encoderOf(set, benchSchema)
 	var lines []byte
 	b.ReportAllocs()
 	b.ResetTimer()
 	for n := 0; n < b.N; {
 		for got := range rs.All() {
 			var err error
-			if lines, err = tr.appendLines(lines[:0], got, encoder); err != nil {
+			if lines, err = appendLines(tr, lines[:0], got, encoder); err != nil {
 				b.Fatal(err)
 			}
 			n++

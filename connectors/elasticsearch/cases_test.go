@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -24,7 +25,7 @@ func TestVersionConflictsAreNeverSilent(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	cases := []struct {
 		name      string
-		config    map[string]string
+		settings  map[string]string
 		topic     string
 		partition int32
 		offset    int64
@@ -34,13 +35,13 @@ func TestVersionConflictsAreNeverSilent(t *testing.T) {
 		{name: "partition", topic: "c055", partition: 1, stays: 1},
 		{name: "topic", topic: "other", stays: 1},
 		{name: "replay", topic: "c055", offset: 9, stays: 1},
-		{name: "upsert", config: map[string]string{"write.method": "upsert"}, topic: "c055", partition: 1, stays: 2},
-		{name: "no key", config: map[string]string{"key.ignore": "true"}, topic: "c055", partition: 1, id: "c055+1+0", stays: 2},
+		{name: "upsert", settings: map[string]string{"write.method": "upsert"}, topic: "c055", partition: 1, stays: 2},
+		{name: "no key", settings: map[string]string{"key.ignore": "true"}, topic: "c055", partition: 1, id: "c055+1+0", stays: 2},
 	}
 	for _, c := range cases {
-		config := map[string]string{"index.name.format": ix}
-		maps.Copy(config, c.config)
-		r := newRun(t, "c055", es.URL, config)
+		settings := map[string]string{"index.name.format": ix}
+		maps.Copy(settings, c.settings)
+		r := newRun(t, "c055", es.URL, settings)
 
 		r.offset, r.history = 9, "of c055"
 		r.write(t, rec{key: text(c.name), value: jsonValue(`{"v":1}`)})
@@ -67,7 +68,7 @@ func TestVersionConflictsAreNeverSilent(t *testing.T) {
 func (r *run) awaitIdle(t *testing.T) {
 	t.Helper()
 	testenv.Eventually(t, time.Minute, "all records are done", r.isIdle)
-	r.report()
+	r.sender.Report()
 }
 
 // TestTopicsWhoseNamesNoIndexMayHave holds case C057.
@@ -76,10 +77,10 @@ func TestTopicsWhoseNamesNoIndexMayHave(t *testing.T) {
 	longest := strings.Repeat("L", 249)
 
 	for topic, ix := range map[string]string{"Orders.EU": "orders.eu", "_hidden": "hidden", longest: strings.ToLower(longest)} {
-		config := map[string]string{"connection.url": es.URL, "topics": topic, "behavior.on.null.values": "DELETE"}
-		inserts := newRun(t, topic, es.URL, config)
-		config["write.method"] = "UPSERT"
-		updates := newRun(t, topic, es.URL, config)
+		settings := map[string]string{"connection.url": es.URL, "topics": topic, "behavior.on.null.values": "DELETE"}
+		inserts := newRun(t, topic, es.URL, settings)
+		settings["write.method"] = "UPSERT"
+		updates := newRun(t, topic, es.URL, settings)
 
 		inserts.write(t, rec{key: text("a"), value: jsonValue(`{"m":1}`)}, rec{key: text("b"), value: jsonValue(`{}`)}, rec{key: text("b")})
 		inserts.flush(t)
@@ -89,7 +90,7 @@ func TestTopicsWhoseNamesNoIndexMayHave(t *testing.T) {
 		if docs := fmt.Sprint(documents(t, es, ix)); docs != "map[a:map[m:1 n:2]]" {
 			t.Errorf("index %s has %s", ix, docs)
 		}
-		if errs := findingsOf(t, config); len(errs) > 0 {
+		if errs := findingsOf(t, settings); len(errs) > 0 {
 			t.Errorf("topic %s: %v", topic, errs)
 		}
 		do(t, es, "DELETE", "/"+ix, "", 200)
@@ -121,7 +122,7 @@ func TestIgnoredDocumentsGoByTheirStatus(t *testing.T) {
 		}
 		f := newFake(t, func(int) fault { return fault{item: answer} })
 		r := newRun(t, "x", f.URL, map[string]string{
-			onMalformedKey:           "ignore",
+			config.OnMalformedKey:    "ignore",
 			"errors.tolerance":       tolerance,
 			"max.retries":            "1",
 			"max.in.flight.requests": "1",

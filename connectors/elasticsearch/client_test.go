@@ -33,7 +33,7 @@ func TestOfManyLargeMappingsOnlyTheNewestIsRead(t *testing.T) {
 	}))
 	defer server.Close()
 
-	current, err := newRun(t, "logs", server.URL, nil).admin.ReadMapping(t.Context(), "logs")
+	current, err := newRun(t, "logs", server.URL, nil).env.Admin.ReadMapping(t.Context(), "logs")
 
 	if err != nil || len(current.ByIndex) != 2 || mapping.FindField(mapping.Properties(current.Newest), "n") == nil {
 		t.Errorf("got %v, %v", current, err)

@@ -6,10 +6,18 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/delivery"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/reload"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 )
 
 // Version is the version of the connector.
-const Version = "1.0.0"
+const Version = config.Version
+
+// Config is the configuration of the connector. docs/connectors/elasticsearch.md lists its settings.
+type Config = config.Config
 
 // Sink is the connector elasticsearch.
 var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
@@ -23,10 +31,10 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 			"io.aiven.connect.elasticsearch.ElasticsearchSinkConnector",
 			"io.aiven.kafka.connect.opensearch.OpensearchSinkConnector",
 		},
-		Metrics: slices.Concat(metrics, replica.Metrics()),
+		Metrics: slices.Concat(delivery.Metrics, replica.Metrics()),
 	},
 	Open:          open,
-	FinishRebuild: func(ctx context.Context, cfg Config, _ []connectapi.Position) error { return finishReload(ctx, cfg) },
+	FinishRebuild: finishReload,
 }}
 
 // connector adds what [connectapi.Sink] has no place for: keys outside of Config, and warnings.
@@ -38,19 +46,32 @@ func (c connector) Definition() (*connectapi.Definition, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := defineOther(d.Config); err != nil {
+	if err := validation.DefineOther(d.Config); err != nil {
 		return nil, err
 	}
 
 	d.Validate = func(ctx context.Context, values map[string]string) ([]connectapi.Finding, error) {
-		findings := slices.Concat(findOther(values), warnOfIndexMap(values), warnOfBypassedQueue(values))
-		cfg, err := connectapi.DecodeConfig[Config](d.Config, values)
-		if err != nil {
-			return findings, nil //nolint:nilerr // it is among the findings of the definition
-		}
-
-		more, err := validate(ctx, cfg)
-		return append(findings, more...), err
+		return validation.Validate(ctx, d.Config, values)
 	}
 	return d, nil
+}
+
+func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	set, err := config.Check(cfg, connectapi.ShapeOf(ctx))
+	if err != nil {
+		return nil, err
+	}
+
+	if set.IsEnabled {
+		return openReplicas(ctx, set, host)
+	}
+	return table.Open(ctx, host, tableOptions, func(base *table.Task) (table.Writer, error) { return newTask(set, base) })
+}
+
+func finishReload(ctx context.Context, cfg Config, _ []connectapi.Position) error {
+	set, err := config.Check(cfg, connectapi.ShapeOf(ctx))
+	if err != nil {
+		return err
+	}
+	return reload.Finish(ctx, set)
 }

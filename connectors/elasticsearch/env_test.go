@@ -17,6 +17,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/internal/shapetest"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -176,16 +177,19 @@ func newRun(t testing.TB, topic, url string, values map[string]string) *run {
 	h := &testHost{failed: map[int64]error{}}
 	r := &run{host: h, catalog: connectapi.NewCatalog(), dir: connectapi.NewDirectory(), topic: topic}
 
-	var err error
+	set, err := config.Check(configOf(t, all), shapetest.Of(all))
+	if err != nil {
+		t.Fatal(err)
+	}
 	ctx := shapetest.Context(t.Context(), all)
 	r.sink, err = table.Open(ctx, h, tableOptions, func(base *table.Task) (_ table.Writer, err error) {
-		r.task, err = newTask(ctx, configOf(t, all), base)
+		r.task, err = newTask(set, base)
 		return r.task, err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.client.LongBackoff, r.mendedTime = 20*time.Millisecond, 0
+	r.env.Client.LongBackoff, r.mendedTime = 20*time.Millisecond, 0
 	r.batch = connectapi.NewBatch(r.catalog)
 	t.Cleanup(r.close)
 	return r

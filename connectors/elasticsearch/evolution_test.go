@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -49,14 +50,14 @@ func TestChangedTypeFailsTheRecordAndItsRemedyWorks(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			ix := index(t)
-			load := func(config map[string]string) map[int64]error {
-				r := newRun(t, ix, es.URL, config)
+			load := func(settings map[string]string) map[int64]error {
+				r := newRun(t, ix, es.URL, settings)
 				r.write(t, rowWith(t, "old", c.field, connectapi.Int32Schema, int32(2)), rowWith(t, "new", c.field, c.schema, c.value))
 				r.flush(t)
 				return r.host.failures()
 			}
 
-			failed := load(map[string]string{onMalformedKey: "IGNORE", dropInvalidKey: "true"})
+			failed := load(map[string]string{config.OnMalformedKey: "IGNORE", config.DropInvalidKey: "true"})
 			if len(failed) != 1 || failed[1] == nil || len(documents(t, es, ix)) != 1 {
 				t.Fatalf("only the second record should fail: %v", failed)
 			}
@@ -64,7 +65,7 @@ func TestChangedTypeFailsTheRecordAndItsRemedyWorks(t *testing.T) {
 
 			entry := regexp.MustCompile(`Add (\S+) to the connector's key field.types`).FindStringSubmatch(failed[1].Error())[1]
 			do(t, es, "DELETE", "/"+ix, "", 200)
-			failed = load(map[string]string{fieldTypesKey: entry})
+			failed = load(map[string]string{config.FieldTypesKey: entry})
 
 			if len(failed) > 0 {
 				t.Fatalf("failed with %s: %v", entry, failed)
@@ -188,19 +189,10 @@ func TestReloadFromASnapshotGivesAFieldItsNewType(t *testing.T) {
 	loader.flush(t)
 	mustFinishReload(t, reload)
 
-	types := fieldTypes(t, es, ix+loader.set.reloadSuffix())
+	types := fieldTypes(t, es, ix+loader.env.Set.ReloadSuffix())
 	if mapping.TypeOf(mapping.FindField(types, "at")) != "long" || len(documents(t, es, ix)) != 1 {
 		t.Errorf("the index has the types %v; failed: %v", types, loader.host.failures())
 	}
-}
-
-func TestAChosenIntegerTypeCutsOffNoFractions(t *testing.T) {
-	set := settingsOf(t, map[string]string{fieldTypesKey: "f:long"})
-	fields := rowOf(t, connectapi.NewDecimal(2).MustBuild())
-
-	mismatches := mapping.FindMismatches(fields, "items", mapping.Mapping{"f": mapping.OfType("long")}, set.chosenTypes)
-
-	contains(t, set.mismatchError("items", mismatches, set.chosenTypes).Error(), "Add items:f:double")
 }
 
 func TestTimestampsOfFourDigitsAreNoYears(t *testing.T) {
@@ -231,7 +223,7 @@ func TestTaskThatHasStoodStillSendsNothing(t *testing.T) {
 	sink := newRun(t, ix, es.URL, map[string]string{"linger.ms": "60000"})
 	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, "outdated"))
 
-	sink.lastPulse.Add(-time.Hour.Milliseconds())
+	sink.sender.LastPulse.Add(-time.Hour.Milliseconds())
 	_, err := sink.Commit(t.Context(), true)
 
 	if docs := documents(t, es, ix); err == nil || !strings.Contains(err.Error(), "has stood still") || len(docs) > 0 {

@@ -7,7 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/shapetest"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -17,7 +17,7 @@ func TestDroppedRecordsAreLoggedWithTheirOrigin(t *testing.T) {
 	es := testenv.SharedElasticsearch(t)
 	for mode, level := range map[string]string{"warn": "WARN", "ignore": "INFO"} {
 		ix := index(t)
-		r := newRun(t, ix, es.URL, map[string]string{onMalformedKey: mode, dropInvalidKey: "true"})
+		r := newRun(t, ix, es.URL, map[string]string{config.OnMalformedKey: mode, config.DropInvalidKey: "true"})
 
 		r.write(t, rec{key: text("a"), value: jsonValue(`{"":1}`)}, rec{key: text("b"), value: jsonValue(`1`)})
 		r.flush(t)
@@ -25,7 +25,7 @@ func TestDroppedRecordsAreLoggedWithTheirOrigin(t *testing.T) {
 		contains(t, r.host.text.String(),
 			level+` msg="dropped a record (behavior.on.malformed.documents)" topic=`+ix+" partition=0 offset=0",
 			`WARN msg="dropped a record (drop.invalid.message)" topic=`+ix+" partition=0 offset=1")
-		for _, setting := range []string{onMalformedKey, dropInvalidKey} {
+		for _, setting := range []string{config.OnMalformedKey, config.DropInvalidKey} {
 			r.expectDataLoss(t, table.CodeRecordsDropped, connectapi.Subject{Topic: ix, Setting: setting}, connectapi.ActionRebuild)
 		}
 		if failed := r.host.failures(); len(failed) > 0 {
@@ -45,35 +45,11 @@ func TestValidationWarnsOfAQueueThatMissesDroppedRecords(t *testing.T) {
 			"connection.url":                    testenv.SharedElasticsearch(t).URL,
 			"errors.tolerance":                  tolerance,
 			"errors.deadletterqueue.topic.name": "failed",
-			onMalformedKey:                      "WARN",
-			dropInvalidKey:                      "true",
+			config.OnMalformedKey:               "WARN",
+			config.DropInvalidKey:               "true",
 		})
 		if err != nil || strings.Count(fmt.Sprint(findings), "dead letter queue") != want {
 			t.Errorf("%s: got %v, %v; want %d warnings of the queue", tolerance, findings, err, want)
-		}
-	}
-}
-
-func TestValidationWarnsOfDeletesThatCanNotHappen(t *testing.T) {
-	const unwrap = "transforms=u transforms.u.type=io.debezium.transforms.ExtractNewRecordState "
-	for more, warns := range map[string]bool{
-		"key.ignore=true": true,
-		unwrap:            false,
-		unwrap + "transforms.u.drop.tombstones=true":                   true,
-		unwrap + "transforms.u.drop.tombstones=false":                  false,
-		unwrap + "transforms.u.delete.handling.mode=rewrite":           true,
-		unwrap + "transforms.u.delete.handling.mode=none":              false,
-		unwrap + "transforms.u.delete.tombstone.handling.mode=rewrite": true,
-	} {
-		values := map[string]string{"connection.url": "http://127.0.0.1:1", "behavior.on.null.values": "DELETE"}
-		for pair := range strings.FieldsSeq(more) {
-			key, value, _ := strings.Cut(pair, "=")
-			values[key] = value
-		}
-
-		set, err := check(configOf(t, values), shapetest.Of(values))
-		if err != nil || (set.warnOfMissingDeletes() != nil) != warns {
-			t.Errorf("%s: want a warning: %v (%v)", more, warns, err)
 		}
 	}
 }

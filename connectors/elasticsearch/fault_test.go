@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -350,7 +351,7 @@ func TestStatusNamesAServerThatDoesNotAnswer(t *testing.T) {
 			f.serve(w, r)
 		})
 		r := newRun(t, "x", f.URL, map[string]string{"read.timeout.ms": "3600000"})
-		r.slowAfter = 10 * time.Millisecond
+		r.env.SlowAfter = 10 * time.Millisecond
 		records, written := r.records(t, rec{key: text("a"), value: jsonValue(`{}`)}), make(chan error, 1)
 
 		go func() { written <- r.Write(t.Context(), records) }()
@@ -396,8 +397,8 @@ func TestMemoryIsBounded(t *testing.T) {
 			}
 		}
 	}()
-	testenv.Eventually(t, time.Minute, "the budget is used", func() bool { _, b := r.queue.Held(); return b > 900_000 })
-	if n, b := r.queue.Held(); b > 1<<20 {
+	testenv.Eventually(t, time.Minute, "the budget is used", func() bool { _, b := r.sender.Queue.Held(); return b > 900_000 })
+	if n, b := r.sender.Queue.Held(); b > 1<<20 {
 		t.Fatalf("%d records of %d bytes held", n, b)
 	}
 	select {
@@ -444,8 +445,8 @@ func TestStormOf429IsWaitedOut(t *testing.T) {
 			t.Errorf("document %d is %s", i%ids, got)
 		}
 	}
-	if allowed, failed := r.requestLimit.Limit(), r.host.failures(); allowed != 8 || len(failed) > 0 {
-		t.Errorf("%d requests at once are allowed; failed: %v", allowed, failed)
+	if allowed, failed := r.host.value("requests_allowed"), r.host.failures(); allowed != 8 || len(failed) > 0 {
+		t.Errorf("%v requests at once are allowed; failed: %v", allowed, failed)
 	}
 }
 
@@ -484,8 +485,8 @@ func TestTaskThatLostItsPartitionChangesNothing(t *testing.T) {
 		}
 		f.serve(w, r)
 	})
-	config := map[string]string{"behavior.on.null.values": "DELETE", "max.in.flight.requests": "1", "batch.size": "2", "linger.ms": "3600000"}
-	old, next := newRun(t, "x", f.URL, config), newRun(t, "x", f.URL, config)
+	settings := map[string]string{"behavior.on.null.values": "DELETE", "max.in.flight.requests": "1", "batch.size": "2", "linger.ms": "3600000"}
+	old, next := newRun(t, "x", f.URL, settings), newRun(t, "x", f.URL, settings)
 	records := []rec{
 		{key: text("kept"), value: jsonValue(`{"n":1}`)},
 		{key: text("gone"), value: jsonValue(`{"n":1}`)},
@@ -538,8 +539,8 @@ func TestStalledServerKeepsTheHeapSmall(t *testing.T) {
 
 	grown := heap() - before
 	t.Logf("%d records were taken, and the heap grew by %d MB", taken.Load(), grown>>20)
-	if taken.Load()*50_000 > r.set.BufferBytes || grown > 2*r.set.BufferBytes {
-		t.Errorf("that is too much for a budget of %d MB", r.set.BufferBytes>>20)
+	if taken.Load()*50_000 > r.env.Set.BufferBytes || grown > 2*r.env.Set.BufferBytes {
+		t.Errorf("that is too much for a budget of %d MB", r.env.Set.BufferBytes>>20)
 	}
 }
 
@@ -608,7 +609,7 @@ func TestCommitOfAllGivesUpWhileTheServerIsAway(t *testing.T) {
 
 // The worker then lets a connector be changed during an outage.
 func TestValidationTellsThatAServerIsAway(t *testing.T) {
-	findings, err := validate(t.Context(), configOf(t, map[string]string{"connection.url": "http://127.0.0.1:1"}))
+	findings, err := validation.Check(t.Context(), configOf(t, map[string]string{"connection.url": "http://127.0.0.1:1"}))
 
 	if err != nil || len(findings) != 1 || !findings[0].IsUnreachable {
 		t.Errorf("the findings do not say that the server is away: %+v, %v", findings, err)

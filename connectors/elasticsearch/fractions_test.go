@@ -2,6 +2,8 @@ package elasticsearch
 
 import (
 	"testing"
+
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 )
 
 func TestFractionsWithoutASchemaAreNoticedInAFieldOfIntegers(t *testing.T) {
@@ -21,7 +23,7 @@ func TestFractionsWithoutASchemaAreNoticedInAFieldOfIntegers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			ix := index(t)
-			r := newRun(t, ix, es.URL, map[string]string{fieldTypesKey: c.chosen})
+			r := newRun(t, ix, es.URL, map[string]string{config.FieldTypesKey: c.chosen})
 
 			// The first document has not been sent when the second one comes, so only the watch can see the type.
 			r.write(t, rec{key: text("a"), value: jsonValue("%s", c.first)}, rec{key: text("a"), value: jsonValue("%s", c.second)})

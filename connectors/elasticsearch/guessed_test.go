@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 )
 
 func ticket(t *testing.T) rec {
@@ -30,20 +31,20 @@ func TestReloadDoesNotCopyGuessedTypes(t *testing.T) {
 			if isNoticed {
 				sink.checkWatched(ix)
 			}
-			config := reloadConfig(es.URL, ix, "guessed")
-			refused := newRun(t, ix, es.URL, config)
+			settings := reloadConfig(es.URL, ix, "guessed")
+			refused := newRun(t, ix, es.URL, settings)
 
 			err := refused.Write(t.Context(), refused.records(t, ticket(t)))
 
 			entries := ix + ":note:text," + ix + ":price:double"
 			contains(t, fmt.Sprint(err), "guessed that note is date, price is float", "add "+entries+" to field.types")
 
-			config[fieldTypesKey] = entries
-			mended := newRun(t, ix, es.URL, config)
+			settings[config.FieldTypesKey] = entries
+			mended := newRun(t, ix, es.URL, settings)
 			mended.write(t, ticket(t))
 			mended.flush(t)
-			mustFinishReload(t, config)
-			contains(t, fmt.Sprint(fieldTypes(t, es, ix+mended.set.reloadSuffix())), "type:text", "price:map[type:double]")
+			mustFinishReload(t, settings)
+			contains(t, fmt.Sprint(fieldTypes(t, es, ix+mended.env.Set.ReloadSuffix())), "type:text", "price:map[type:double]")
 		})
 	}
 }
@@ -59,5 +60,5 @@ func TestReloadKeepsTheTypesOfAnIndexThatWasNeverLost(t *testing.T) {
 	loader := newRun(t, ix, es.URL, reloadConfig(es.URL, ix, "kept"))
 	loader.write(t, ticket(t))
 
-	contains(t, fmt.Sprint(fieldTypes(t, es, ix+loader.set.reloadSuffix())), "note:map[type:date]")
+	contains(t, fmt.Sprint(fieldTypes(t, es, ix+loader.env.Set.ReloadSuffix())), "note:map[type:date]")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/notes"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -112,7 +113,7 @@ func TestRestoredTopicWithoutKeysGivesAWarning(t *testing.T) {
 		r.flush(t)
 	}
 
-	r.expectDataLoss(t, codeTopicRestored, subjectOf(ix, ix), connectapi.ActionRebuild)
+	r.expectDataLoss(t, conditions.TopicRestored, conditions.SubjectOf(ix, ix), connectapi.ActionRebuild)
 }
 
 func TestTheHistoriesOfARestoredTopicAreNumberedByTheirAge(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 	"github.com/penstockio/penstock/internal/shapetest"
 )
 
@@ -32,29 +32,11 @@ func TestKeysThatOthersMakeIdleGetAWarning(t *testing.T) {
 				values[name] = value
 			}
 
-			findings, err := validate(shapetest.Context(t.Context(), values), configOf(t, values))
+			findings, err := validation.Check(shapetest.Context(t.Context(), values), configOf(t, values))
 
 			if got := fmt.Sprint(findings); err != nil || strings.Contains(got, key+" has no effect") != want {
 				t.Errorf("%s: got %s (%v), want a warning: %v", pairs, got, err, want)
 			}
 		}
-	}
-}
-
-func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
-	// Some of these are refused where they would have no effect.
-	// Deletes that never happen have warnOfMissingDeletes.
-	const always = `
-		connection.url connection.username connection.password connection.api.key connection.bearer.token
-		connection.compression connection.timeout.ms read.timeout.ms max.connection.idle.time.ms proxy.host proxy.username
-		proxy.password elastic.security.protocol batch.size unavailable.value.placeholder
-		max.in.flight.requests max.buffered.records max.buffered.bytes
-		max.retries retry.backoff.ms routing.field write.method schema.ignore field.types behavior.on.null.values
-		data.stream.type external.resource.usage topic.to.external.resource.mapping index.loss.accepted.until reload.id`
-
-	undecided, err := idlekeys.Undecided[Config](new(settings).keyConditions(), always)
-
-	if err != nil || len(undecided) > 0 {
-		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)
 	}
 }

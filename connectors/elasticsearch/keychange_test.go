@@ -10,6 +10,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/action"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/notes"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -41,9 +43,9 @@ func (r *run) checkNoWarning(t *testing.T) {
 func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	start := func(history string, more map[string]string) *run {
-		config := map[string]string{"name": ix}
-		maps.Copy(config, more)
-		r := newRun(t, ix, es.URL, config)
+		settings := map[string]string{"name": ix}
+		maps.Copy(settings, more)
+		r := newRun(t, ix, es.URL, settings)
 		r.history = history
 		return r
 	}
@@ -55,7 +57,7 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	after := start("second", nil) // noting a history must keep the note of the key
 	after.writeWithKey(t, "id", "r")
 	contains(t, after.warning(), "from (id) to (id, r)", "from a snapshot")
-	after.expectCondition(t, codeKeyChanged, subjectOf(ix, ix))
+	after.expectCondition(t, conditions.KeyChanged, conditions.SubjectOf(ix, ix))
 	contains(t, after.host.text.String(), "from (id) to (id, r)")
 	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "first:0", "second:1")
 
@@ -70,7 +72,7 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	}
 
 	namesake := start("second", map[string]string{"topics": "", "topics.regex": "other.*"})
-	namesake.recallWarnings()
+	namesake.indices.RecallWarnings(t.Context(), 0)
 	namesake.checkNoWarning(t)
 
 	reload := reloadConfig(es.URL, ix, "keys")
@@ -79,7 +81,7 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	mustFinishReload(t, reload)
 
 	rebuilt := start("second", nil)
-	rebuilt.recallWarnings()
+	rebuilt.indices.RecallWarnings(t.Context(), 0)
 	rebuilt.writeWithKey(t, "id", "r")
 	rebuilt.checkNoWarning(t)
 }
@@ -95,7 +97,7 @@ func TestOnlyKeyFieldsThatMakeTheIDCountAsAChange(t *testing.T) {
 
 	contains(t, all.warning(), "from (id) to (id, r)")
 	contains(t, chosen.warning(), "key.fields leaves r out of the key of topic")
-	chosen.expectDataLoss(t, codePartialKey, subjectOf(chosen.topic, chosen.topic), connectapi.ActionRebuild)
+	chosen.expectDataLoss(t, conditions.PartialKey, conditions.SubjectOf(chosen.topic, chosen.topic), connectapi.ActionRebuild)
 	if shown := chosen.host.activity.String(); strings.Contains(shown, "from (id)") {
 		t.Errorf("the status shows a change of the key: %s", shown)
 	}
@@ -133,16 +135,16 @@ func TestWhichChangesOfAKeysTypeAreShown(t *testing.T) {
 		{jsonValue(`{"id":"007"}`), jsonValue(`{"id":7}`), "(id as string) to (id as number)"},
 		{jsonValue(`7`), jsonValue(`{"id":7,"r":1}`), "(the key) to (id, r)"},
 	} {
-		trans := newTranscoder(settingsOf(t, nil))
+		trans := action.NewTranscoder(settingsOf(t, nil))
 		var note notes.Key
 		var ids []string
 		for _, key := range []connectapi.Value{c.before, c.after} {
-			var a action
-			err := trans.begin(&a, &connectapi.Record{Topic: "t", Key: key, Value: jsonValue(`{}`)})
+			var a action.Action
+			err := trans.Begin(&a, &connectapi.Record{Topic: "t", Key: key, Value: jsonValue(`{}`)})
 			if err != nil {
 				t.Fatal(err)
 			}
-			ids, note.Fields = append(ids, a.id), append(note.Fields, slices.Clone(trans.keys.IDFields))
+			ids, note.Fields = append(ids, a.ID), append(note.Fields, slices.Clone(trans.Keys.IDFields))
 		}
 
 		isChanged := ids[0] != ids[1]

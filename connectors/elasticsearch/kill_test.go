@@ -16,6 +16,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -209,11 +210,11 @@ func TestRecordsBeforeAFailingOneAreCommitted(t *testing.T) {
 				}
 			}
 			tp := connectapi.TopicPartition{Topic: index(t)}
-			config := map[string]string{"connection.url": es.URL, "linger.ms": "200", fieldTypesKey: "n:long"}
+			settings := map[string]string{"connection.url": es.URL, "linger.ms": "200", config.FieldTypesKey: "n:long"}
 			p, err := host.Start(ctx, host.Options{Path: bin, Log: slog.New(slog.DiscardHandler)})
 			must(err)
 			defer p.Kill()
-			s, err := p.OpenSink(ctx, host.SinkOptions{Connector: "elasticsearch", Config: config, EndsAtFailure: true})
+			s, err := p.OpenSink(ctx, host.SinkOptions{Connector: "elasticsearch", Config: settings, EndsAtFailure: true})
 			must(err)
 			defer s.Close()
 			must(s.Assign(connectapi.Offsets{tp: 0}))

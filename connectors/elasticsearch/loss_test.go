@@ -9,6 +9,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -16,9 +18,9 @@ import (
 // resume starts a task of a connector that has the name of its topic, at a committed offset.
 func resume(t *testing.T, topic string, committed int64, more map[string]string) *run {
 	t.Helper()
-	config := map[string]string{"name": topic, "topics": topic}
-	maps.Copy(config, more)
-	r := newRun(t, topic, realServer(t).URL, config)
+	settings := map[string]string{"name": topic, "topics": topic}
+	maps.Copy(settings, more)
+	r := newRun(t, topic, realServer(t).URL, settings)
 	r.offset, r.history, r.watchPause = committed, "first", 10*time.Millisecond
 
 	if _, err := r.Assigned(t.Context(), connectapi.Offsets{r.tp(): committed}); err != nil {
@@ -44,7 +46,7 @@ func (r *run) watchUntilWarned(t *testing.T, topic, text string) {
 // checkNothingIsLost does at once what a task does in the background, and expects no warning.
 func (r *run) checkNothingIsLost(t *testing.T) {
 	t.Helper()
-	r.recallWarnings()
+	r.indices.RecallWarnings(t.Context(), 0)
 	for _, topic := range r.watchedTopics() {
 		r.checkWatched(topic)
 	}
@@ -60,7 +62,7 @@ func TestLossIsShownUntilTheIndexIsRebuilt(t *testing.T) {
 
 	do(t, es, "DELETE", "/"+ix, "", 200)
 	idle.awaitWarning(t, ix+" was deleted: earlier documents are missing. Rebuild it")
-	lost := idle.expectCondition(t, table.CodeTargetLost, connectapi.Subject{Table: ix, Setting: acceptedLossKey})
+	lost := idle.expectCondition(t, table.CodeTargetLost, connectapi.Subject{Table: ix, Setting: config.AcceptedLossKey})
 	if lost.Remedy.Action != connectapi.ActionRebuildFromSnapshot {
 		t.Errorf("the remedy is %v", lost.Remedy)
 	}
@@ -72,8 +74,8 @@ func TestLossIsShownUntilTheIndexIsRebuilt(t *testing.T) {
 	restarted.writeRow(t, 2)
 	restarted.close()
 
-	for _, config := range []map[string]string{nil, {"topics": "", "topics.regex": ix}} {
-		later := resume(t, ix, 2, config)
+	for _, settings := range []map[string]string{nil, {"topics": "", "topics.regex": ix}} {
+		later := resume(t, ix, 2, settings)
 		later.awaitWarning(t, "earlier documents are missing. Rebuild it")
 		later.close()
 	}
@@ -95,11 +97,11 @@ func TestAcceptedLossIsNotShownButALaterOneIs(t *testing.T) {
 	first.close()
 
 	second := resume(t, ix, 6, nil)
-	second.awaitWarning(t, acceptedLossKey)
+	second.awaitWarning(t, config.AcceptedLossKey)
 	second.close()
-	until := regexp.MustCompile(acceptedLossKey + `=(\S+)`).FindStringSubmatch(second.warning())[1]
+	until := regexp.MustCompile(config.AcceptedLossKey + `=(\S+)`).FindStringSubmatch(second.warning())[1]
 
-	accepting := resume(t, ix, 6, map[string]string{acceptedLossKey: until})
+	accepting := resume(t, ix, 6, map[string]string{config.AcceptedLossKey: until})
 	accepting.writeRow(t, 2)
 	accepting.checkNothingIsLost(t)
 
@@ -109,7 +111,7 @@ func TestAcceptedLossIsNotShownButALaterOneIs(t *testing.T) {
 
 func TestLossBehindARegexRouterIsNoted(t *testing.T) {
 	ix := index(t)
-	config := map[string]string{
+	settings := map[string]string{
 		"transforms":                   "some,route",
 		"transforms.some.type":         "io.debezium.transforms.Filter", // so no index is expected before a record comes
 		"transforms.some.condition":    "true",
@@ -117,26 +119,26 @@ func TestLossBehindARegexRouterIsNoted(t *testing.T) {
 		"transforms.route.regex":       ".+",
 		"transforms.route.replacement": "$0-routed",
 	}
-	r := resume(t, ix, 5, config)
+	r := resume(t, ix, 5, settings)
 	r.routed = ix + "-routed"
 	r.checkNothingIsLost(t) // no index has the name of the topic, and none should
 
 	r.writeRow(t, 1)
 	r.close()
 
-	resume(t, ix, 6, config).awaitWarning(t, r.routed+" did not exist")
+	resume(t, ix, 6, settings).awaitWarning(t, r.routed+" did not exist")
 }
 
 func TestIndicesThatComeAndGoByTheDayAreNoLoss(t *testing.T) {
 	es, ix := realServer(t), index(t)
-	config := map[string]string{"transforms": "daily", "transforms.daily.type": "TimestampRouter"}
-	monday := resume(t, ix, 5, config)
+	settings := map[string]string{"transforms": "daily", "transforms.daily.type": "TimestampRouter"}
+	monday := resume(t, ix, 5, settings)
 	monday.routed = ix + "-monday"
 	monday.writeRow(t, 1)
 	contains(t, monday.warning(), "unless they belong to another index")
 	monday.close()
 
-	r := resume(t, ix, 6, config)
+	r := resume(t, ix, 6, settings)
 	for _, day := range []string{"-monday", "-tuesday"} {
 		r.routed = ix + day
 		r.writeRow(t, 1)
@@ -146,7 +148,7 @@ func TestIndicesThatComeAndGoByTheDayAreNoLoss(t *testing.T) {
 	r.checkNothingIsLost(t)
 
 	do(t, es, "DELETE", "/"+ix+"-tuesday", "", 200) // the next task would not know its name
-	r.expectDataLoss(t, table.CodeTargetLost, subjectOf(ix+"-tuesday", ""), connectapi.ActionRebuild)
+	r.expectDataLoss(t, table.CodeTargetLost, conditions.SubjectOf(ix+"-tuesday", ""), connectapi.ActionRebuild)
 }
 
 func TestIndexOfARevokedTopicIsNotWatched(t *testing.T) {

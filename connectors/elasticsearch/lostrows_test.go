@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -32,7 +33,7 @@ func TestStatusWarnsOfMarkedRowsWithoutTombstones(t *testing.T) {
 	deleted := run("delete", row("a", "true"), row("a", "true"), rec{key: text("a")}, row("b", "false"))
 	keptOnPurpose := run("ignore", row("a", "true"), row("b", "false"))
 
-	kept.expectDataLoss(t, table.CodeDeletesLost, subjectOf(kept.topic, kept.topic), "")
+	kept.expectDataLoss(t, table.CodeDeletesLost, conditions.SubjectOf(kept.topic, kept.topic), "")
 	deleted.checkNoWarning(t)
 	keptOnPurpose.checkNoWarning(t)
 }
@@ -43,5 +44,5 @@ func TestKeyFieldsHaveNoEffectOnAKeyOfOneValue(t *testing.T) {
 	r.write(t, rec{key: text("a"), value: jsonValue(`{"mail":"b"}`)})
 	r.flush(t)
 
-	r.expectCondition(t, codeSettingUnused, connectapi.Subject{Topic: r.topic, Setting: "key.fields"})
+	r.expectCondition(t, conditions.SettingUnused, connectapi.Subject{Topic: r.topic, Setting: "key.fields"})
 }

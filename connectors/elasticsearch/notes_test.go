@@ -18,7 +18,7 @@ func TestNotesAreRestoredAfterAnOlderMetaWasPutBack(t *testing.T) {
 	es, index := testenv.SharedElasticsearch(t), strings.ToLower(t.Name())
 	r := newRun(t, index, es.URL, map[string]string{"write.method": "UPSERT"})
 	read := func() mapping.Mapping {
-		current, err := r.admin.ReadMapping(t.Context(), index)
+		current, err := r.env.Admin.ReadMapping(t.Context(), index)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,7 +32,7 @@ func TestNotesAreRestoredAfterAnOlderMetaWasPutBack(t *testing.T) {
 	want := notes.All(read())
 
 	// This is what a late update of the mapping does. The note of another task beside it must stay.
-	put := &cluster.Admin{Client: r.client}
+	put := &cluster.Admin{Client: r.env.Client}
 	if err := put.PutMapping(t.Context(), index, cluster.Mappings{}, mapping.Mapping{"_meta": notes.With(older, notes.KindSnapshot, true)["_meta"]}); err != nil {
 		t.Fatal(err)
 	}

@@ -48,8 +48,8 @@ func TestOpenSearch(t *testing.T) {
 
 	// The slim distribution of Elasticsearch lacks the API for this.
 	t.Run("new-data-stream", func(t *testing.T) {
-		config := map[string]string{"data.stream.type": "METRICS", "data.stream.dataset": "shop", "key.ignore": "true"}
-		r := newRun(t, "new", server.URL, config)
+		settings := map[string]string{"data.stream.type": "METRICS", "data.stream.dataset": "shop", "key.ignore": "true"}
+		r := newRun(t, "new", server.URL, settings)
 		err := r.Write(t.Context(), r.records(t, rec{value: jsonValue(`{}`)}))
 		if err == nil {
 			t.Fatal("a data stream without a template was written")
@@ -57,7 +57,7 @@ func TestOpenSearch(t *testing.T) {
 		contains(t, err.Error(), "metrics-shop-new", "index template")
 
 		do(t, server, "PUT", "/_index_template/metrics", `{"index_patterns":["metrics-*"],"data_stream":{}}`, 200)
-		newRun(t, "new", server.URL, config).writeRow(t, 1)
+		newRun(t, "new", server.URL, settings).writeRow(t, 1)
 
 		do(t, server, "GET", "/_data_stream/metrics-shop-new", "", 200)
 	})

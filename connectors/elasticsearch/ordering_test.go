@@ -7,11 +7,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-// delivery is a record of the document k. With isNewTask, another task gets it than the record before.
-type delivery struct {
+// arrival is a record of the document k. With isNewTask, another task gets it than the record before.
+type arrival struct {
 	partition      int32
 	offset, millis int64
 	isNewTask      bool
@@ -29,7 +30,7 @@ func TestTheStatusWarnsIfTheBrokerGoesBackToAnEarlierHistory(t *testing.T) {
 		r.flush(t)
 	}
 
-	testenv.Eventually(t, quietTime, "the task warns", func() bool {
+	testenv.Eventually(t, 10*time.Second, "the task warns", func() bool {
 		r.checkConflicts()
 		return strings.Contains(r.host.activity.String(), "index "+topic+" keeps old")
 	})
@@ -39,17 +40,17 @@ func TestTheStatusWarnsIfAnOlderRecordWins(t *testing.T) {
 	es := testenv.SharedElasticsearch(t)
 	for name, c := range map[string]struct {
 		method  string
-		changes []delivery
+		changes []arrival
 		warns   bool
 	}{
-		"newer record has a lower offset":  {"INSERT", []delivery{{0, 9, 1, false}, {1, 0, 2, false}}, true},
-		"the same after a restart":         {"INSERT", []delivery{{0, 9, 1, false}, {1, 0, 2, true}}, true},
-		"older record is read last":        {"INSERT", []delivery{{1, 0, 2, false}, {0, 9, 1, false}}, true},
-		"the same without versions":        {"UPSERT", []delivery{{1, 0, 2, false}, {0, 9, 1, false}}, true},
-		"newer record has a higher offset": {"INSERT", []delivery{{0, 3, 1, false}, {1, 9, 2, false}}, false},
-		"newer record is written last":     {"UPSERT", []delivery{{0, 9, 1, false}, {1, 0, 2, false}}, false},
+		"newer record has a lower offset":  {"INSERT", []arrival{{0, 9, 1, false}, {1, 0, 2, false}}, true},
+		"the same after a restart":         {"INSERT", []arrival{{0, 9, 1, false}, {1, 0, 2, true}}, true},
+		"older record is read last":        {"INSERT", []arrival{{1, 0, 2, false}, {0, 9, 1, false}}, true},
+		"the same without versions":        {"UPSERT", []arrival{{1, 0, 2, false}, {0, 9, 1, false}}, true},
+		"newer record has a higher offset": {"INSERT", []arrival{{0, 3, 1, false}, {1, 9, 2, false}}, false},
+		"newer record is written last":     {"UPSERT", []arrival{{0, 9, 1, false}, {1, 0, 2, false}}, false},
 		"records are sent again": {
-			"INSERT", []delivery{{0, 1, 1, false}, {0, 2, 2, false}, {0, 1, 1, true}, {0, 2, 2, false}}, false,
+			"INSERT", []arrival{{0, 1, 1, false}, {0, 2, 2, false}, {0, 1, 1, true}, {0, 2, 2, false}}, false,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -66,14 +67,14 @@ func TestTheStatusWarnsIfAnOlderRecordWins(t *testing.T) {
 				r.flush(t)
 			}
 
-			testenv.Eventually(t, quietTime, "the task holds nothing", func() bool {
-				held, _ := r.queue.Held()
+			testenv.Eventually(t, 10*time.Second, "the task holds nothing", func() bool {
+				held, _ := r.sender.Queue.Held()
 				return held == 0
 			})
 			r.checkConflicts()
 
 			if c.warns {
-				r.expectDataLoss(t, table.CodeOutOfOrder, subjectOf(topic, ""), connectapi.ActionRebuildFromSnapshot)
+				r.expectDataLoss(t, table.CodeOutOfOrder, conditions.SubjectOf(topic, ""), connectapi.ActionRebuildFromSnapshot)
 			} else {
 				r.checkNoWarning(t)
 			}
@@ -148,7 +149,7 @@ func TestAChangeThatIsLostToAnEditIsReported(t *testing.T) {
 	do(t, es, "POST", "/"+ix+"/_update/a", `{"doc":{"tag":1}}`, 200)
 	write()
 
-	r.expectDataLoss(t, codeChangeMissed, subjectOf(ix, ""), connectapi.ActionRebuild)
+	r.expectDataLoss(t, conditions.ChangeMissed, conditions.SubjectOf(ix, ""), connectapi.ActionRebuild)
 }
 
 func TestANewChangeThatLosesToAnotherPartitionIsReportedAtOnce(t *testing.T) {
@@ -164,5 +165,5 @@ func TestANewChangeThatLosesToAnotherPartitionIsReportedAtOnce(t *testing.T) {
 	r.write(t, rec{key: text("a"), value: jsonValue(`{}`)})
 	r.flush(t)
 
-	r.expectCondition(t, table.CodeOutOfOrder, subjectOf(ix, ""))
+	r.expectCondition(t, table.CodeOutOfOrder, conditions.SubjectOf(ix, ""))
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 )
 
 // reloadConfig returns the configuration of the connector that does a reload.
@@ -14,9 +15,9 @@ func reloadConfig(url, topic, id string) map[string]string {
 	return map[string]string{"connection.url": url, "topics": topic, "reload.id": id + "-" + topic[len(topic)-6:]}
 }
 
-func mustFinishReload(t *testing.T, config map[string]string) {
+func mustFinishReload(t *testing.T, settings map[string]string) {
 	t.Helper()
-	if err := finishReload(t.Context(), configOf(t, config)); err != nil {
+	if err := finishReload(t.Context(), configOf(t, settings), nil); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -31,17 +32,17 @@ func TestReloadReplacesAnIndexInOneStep(t *testing.T) {
 
 	served := "old"
 	for _, id := range []string{"first", "second"} {
-		config := reloadConfig(es.URL, ix, id)
-		config[fieldTypesKey] = ix + ":qty:double"
-		r := newRun(t, ix, es.URL, config)
+		settings := reloadConfig(es.URL, ix, id)
+		settings[config.FieldTypesKey] = ix + ":qty:double"
+		r := newRun(t, ix, es.URL, settings)
 		r.write(t, rowWith(t, id, "qty", connectapi.Float64Schema, 2.75))
 		r.flush(t)
 		if docs := documents(t, es, ix+"*"); len(docs) != 1 || docs[served] == nil {
 			t.Fatalf("before the swap, a search finds %v", docs)
 		}
 
-		mustFinishReload(t, config)
-		mustFinishReload(t, config)
+		mustFinishReload(t, settings)
+		mustFinishReload(t, settings)
 
 		served = id
 		for _, name := range []string{ix, "also-" + ix, ix + "-reload-*"} {
@@ -57,10 +58,10 @@ func TestReloadKeepsAnIndexThatAUserHasPutBehindTheAlias(t *testing.T) {
 	es, alias := realServer(t), index(t)
 	do(t, es, "PUT", "/"+alias+"-v1", `{"aliases":{"`+alias+`":{"is_write_index":true}}}`, 200)
 	do(t, es, "PUT", "/"+alias+"/_doc/old", `{}`, 201)
-	config := reloadConfig(es.URL, alias, "own")
+	settings := reloadConfig(es.URL, alias, "own")
 
-	newRun(t, alias, es.URL, config).writeRow(t, 1)
-	mustFinishReload(t, config)
+	newRun(t, alias, es.URL, settings).writeRow(t, 1)
+	mustFinishReload(t, settings)
 
 	if docs := documents(t, es, alias); len(docs) != 1 || docs["a"] == nil || len(documents(t, es, alias+"-v1")) != 1 {
 		t.Errorf("the alias has %v, or the old index is gone", docs)
@@ -114,8 +115,8 @@ func TestReloadDropsRecordsOnlyIfAskedTo(t *testing.T) {
 		r := newRun(t, "orders", refusing.URL, map[string]string{
 			"reload.id":               "1",
 			"reload.skip.bad.records": maySkip,
-			onMalformedKey:            "warn",
-			dropInvalidKey:            "true",
+			config.OnMalformedKey:     "warn",
+			config.DropInvalidKey:     "true",
 		})
 
 		r.write(t, rec{key: text("refused"), value: jsonValue(`{}`)}, rec{value: jsonValue(`{"key":"missing"}`)})
@@ -131,21 +132,21 @@ func TestReloadPutsAnEmptyIndexInPlaceOnlyByForce(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"settings":{"refresh_interval":-1}}`, 200)
 	do(t, es, "PUT", "/"+ix+"/_doc/old", `{"qty":"many"}`, 201)
-	config := reloadConfig(es.URL, ix, "empty")
-	config["reload.skip.bad.records"], config[onMalformedKey], config[fieldTypesKey] = "true", "warn", "qty:integer"
-	r := newRun(t, ix, es.URL, config)
+	settings := reloadConfig(es.URL, ix, "empty")
+	settings["reload.skip.bad.records"], settings[config.OnMalformedKey], settings[config.FieldTypesKey] = "true", "warn", "qty:integer"
+	r := newRun(t, ix, es.URL, settings)
 	r.write(t, rowWith(t, "old", "qty", connectapi.StringSchema, "many"))
 	r.flush(t)
 
-	err := finishReload(t.Context(), configOf(t, config))
+	err := finishReload(t.Context(), configOf(t, settings), nil)
 
 	contains(t, fmt.Sprint(err), "is empty", "has 1 document(s)", "force")
 	if docs := documents(t, es, ix); len(docs) != 1 {
 		t.Fatalf("the old index has %v", docs)
 	}
 
-	config["reload.force"] = "true"
-	mustFinishReload(t, config)
+	settings["reload.force"] = "true"
+	mustFinishReload(t, settings)
 
 	if docs := documents(t, es, ix); len(docs) != 0 {
 		t.Errorf("after the swap, the index has %v", docs)
@@ -155,11 +156,11 @@ func TestReloadPutsAnEmptyIndexInPlaceOnlyByForce(t *testing.T) {
 func TestReloadOfAnEmptyTableDoesNotLeaveTheOldDocuments(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix+"/_doc/old", `{}`, 201)
-	config := reloadConfig(es.URL, ix, "truncated")
+	settings := reloadConfig(es.URL, ix, "truncated")
 
-	contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, config))), "is empty", "force")
-	config["reload.force"] = "true"
-	mustFinishReload(t, config)
+	contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, settings), nil)), "is empty", "force")
+	settings["reload.force"] = "true"
+	mustFinishReload(t, settings)
 
 	if docs := documents(t, es, ix); len(docs) != 0 {
 		t.Errorf("after the swap, the index has %v", docs)
@@ -171,19 +172,19 @@ func TestReloadDoesNotPutAnIndexInPlaceThatWasDeletedMeanwhile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			es, ix := realServer(t), index(t)
 			first, second := rec{key: text("a"), value: jsonValue(`{}`)}, rec{key: text("b"), value: jsonValue(`{}`)}
-			config := reloadConfig(es.URL, ix, "lost")
-			sink, loader := newRun(t, ix, es.URL, nil), newRun(t, ix, es.URL, config)
+			settings := reloadConfig(es.URL, ix, "lost")
+			sink, loader := newRun(t, ix, es.URL, nil), newRun(t, ix, es.URL, settings)
 			for _, r := range []*run{sink, loader} {
 				r.write(t, first)
 				r.flush(t)
 			}
 
-			do(t, es, "DELETE", "/"+ix+loader.set.reloadSuffix(), "", 200)
-			loader.indices.lastWrite, loader.indices.roundStart = lastCheck, lastCheck
+			do(t, es, "DELETE", "/"+ix+loader.env.Set.ReloadSuffix(), "", 200)
+			loader.indices.LastWrite, loader.indices.RoundStart = lastCheck, lastCheck
 			loader.write(t, second)
 			loader.flush(t)
 
-			contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, config))), "was deleted or replaced")
+			contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, settings), nil)), "was deleted or replaced")
 		})
 	}
 }
@@ -192,15 +193,15 @@ func TestReloadOfAMissingIndexFollowsItsTemplate(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	template := `{"index_patterns":["` + ix + `"],"template":{"mappings":{"properties":{"sku":{"type":"keyword"}}}}}`
 	do(t, es, "PUT", "/_index_template/"+ix, template, 200)
-	config := reloadConfig(es.URL, ix, "template")
-	loader := newRun(t, ix, es.URL, config)
+	settings := reloadConfig(es.URL, ix, "template")
+	loader := newRun(t, ix, es.URL, settings)
 
 	loader.write(t, rec{key: text("a"), value: jsonValue(`{"sku":"AB-1"}`)})
 	loader.flush(t)
-	mustFinishReload(t, config)
+	mustFinishReload(t, settings)
 
 	if countHits(t, es, ix, `{"term":{"sku":"AB-1"}}`) != 1 {
-		t.Errorf("the index has the types %v", fieldTypes(t, es, ix+loader.set.reloadSuffix()))
+		t.Errorf("the index has the types %v", fieldTypes(t, es, ix+loader.env.Set.ReloadSuffix()))
 	}
 }
 
@@ -209,33 +210,10 @@ func TestReloadDoesNotDropMostDocuments(t *testing.T) {
 	for id := range 4 {
 		do(t, es, "PUT", fmt.Sprint("/", ix, "/_doc/", id), `{}`, 201)
 	}
-	config := reloadConfig(es.URL, ix, "few")
-	newRun(t, ix, es.URL, config).writeRow(t, 1)
+	settings := reloadConfig(es.URL, ix, "few")
+	newRun(t, ix, es.URL, settings).writeRow(t, 1)
 
-	contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, config))), "only 1 of the 4 documents")
-}
-
-func TestASnapshotOnlyShrinksAnIndexThatMirrorsItsTable(t *testing.T) {
-	const onNullKey = "behavior.on.null.values"
-
-	for _, c := range []struct {
-		config   map[string]string
-		newCount int64
-		want     string
-	}{
-		{map[string]string{onNullKey: "delete"}, 60, ""},
-		{map[string]string{onNullKey: "delete"}, 40, "less than half"},
-		{map[string]string{onNullKey: "delete", connectapi.RebuildLacksDeletesKey: "true"}, 99, "archive"},
-		{map[string]string{onNullKey: "ignore"}, 99, "archive"},
-		{map[string]string{"key.ignore": "true"}, 99, "history"},
-		{map[string]string{onNullKey: "delete", "topics": "a", "topic.key.ignore": "a"}, 99, "history"},
-	} {
-		err := settingsOf(t, c.config).checkSnapshotLosesNothing("orders", 100, c.newCount)
-
-		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
-			t.Errorf("%v with %d documents: got %v, want %q", c.config, c.newCount, err, c.want)
-		}
-	}
+	contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, settings), nil)), "only 1 of the 4 documents")
 }
 
 func TestASnapshotDoesNotReplaceAHistory(t *testing.T) {
@@ -243,11 +221,11 @@ func TestASnapshotDoesNotReplaceAHistory(t *testing.T) {
 	for id := range 2 {
 		do(t, es, "PUT", fmt.Sprint("/", ix, "/_doc/", id), `{}`, 201)
 	}
-	config := reloadConfig(es.URL, ix, "history")
-	config["key.ignore"], config[connectapi.RebuildSourceKey] = "true", "source"
-	newRun(t, ix, es.URL, config).writeRow(t, 1)
+	settings := reloadConfig(es.URL, ix, "history")
+	settings["key.ignore"], settings[connectapi.RebuildSourceKey] = "true", "source"
+	newRun(t, ix, es.URL, settings).writeRow(t, 1)
 
-	err := finishReload(t.Context(), configOf(t, config))
+	err := finishReload(t.Context(), configOf(t, settings), nil)
 
 	contains(t, fmt.Sprint(err), "only 1 of the 2 documents")
 	if docs := documents(t, es, ix); len(docs) != 2 {
@@ -259,22 +237,22 @@ func TestASnapshotDoesNotReplaceAHistory(t *testing.T) {
 func TestReloadFromARecreatedTopicDoesNotShrinkTheIndex(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	first, second := rec{key: text("a"), value: jsonValue(`{}`)}, rec{key: text("b"), value: jsonValue(`{}`)}
-	config := reloadConfig(es.URL, ix, "recreated")
+	settings := reloadConfig(es.URL, ix, "recreated")
 	for _, step := range []struct {
-		history string
-		config  map[string]string
-		records []rec
+		history  string
+		settings map[string]string
+		records  []rec
 	}{
 		{"before", map[string]string{"write.method": "UPSERT"}, []rec{first, second}},
-		{"after", config, []rec{first}},
+		{"after", settings, []rec{first}},
 	} {
-		r := newRun(t, ix, es.URL, step.config)
+		r := newRun(t, ix, es.URL, step.settings)
 		r.history = step.history
 		r.write(t, step.records...)
 		r.flush(t)
 	}
 
-	err := finishReload(t.Context(), configOf(t, config))
+	err := finishReload(t.Context(), configOf(t, settings), nil)
 
 	contains(t, fmt.Sprint(err), "only 1 of the 2 documents", "created again")
 	if docs := documents(t, es, ix); len(docs) != 2 {
@@ -287,9 +265,9 @@ func TestReloadEndsTheDefaultsThatEarlierVersionsHaveMapped(t *testing.T) {
 	do(t, es, "PUT", "/"+ix, `{"mappings":{"properties":{
 		"after": {"properties": {"ours": {"type": "integer", "null_value": 5, "meta": {"penstock": "from schema"}}}},
 		"theirs": {"type": "integer", "null_value": 6}}}}`, 200)
-	config := reloadConfig(es.URL, ix, "nulls")
+	settings := reloadConfig(es.URL, ix, "nulls")
 
-	mustFinishReload(t, config)
+	mustFinishReload(t, settings)
 
 	got := fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200))
 	if strings.Contains(got, "null_value:5") || !strings.Contains(got, "null_value:6") {

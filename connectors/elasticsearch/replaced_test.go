@@ -8,6 +8,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/indices"
 )
 
 // writeRow writes the document "a", with a field whose type Elasticsearch would not guess.
@@ -20,7 +22,7 @@ func (r *run) writeRow(t *testing.T, n int8) {
 
 func (r *run) writeRowAfterPause(t *testing.T, n int8) {
 	t.Helper()
-	r.indices.lastWrite = time.Now().Add(-recheckAfterPause)
+	r.indices.LastWrite = time.Now().Add(-indices.RecheckAfterPause)
 	r.writeRow(t, n)
 }
 
@@ -47,9 +49,9 @@ func TestIndexThatIsDeletedUnderLoadKeepsItsHistory(t *testing.T) {
 	future := time.Now().Add(time.Hour)
 
 	do(t, es, "DELETE", "/"+ix, "", 200)
-	r.indices.lastWrite, r.indices.roundStart = future, future
+	r.indices.LastWrite, r.indices.RoundStart = future, future
 	r.writeRow(t, 2) // Elasticsearch creates the index
-	r.indices.lastWrite, r.indices.roundStart = future, time.Now().Add(-recheckInterval)
+	r.indices.LastWrite, r.indices.RoundStart = future, time.Now().Add(-indices.RecheckInterval)
 	r.writeRow(t, 3)
 
 	contains(t, r.host.activity.String(), ix+" was replaced", "guessed")
@@ -83,20 +85,8 @@ func TestRolloverIsReportedIfRecordsHaveKeys(t *testing.T) {
 	keyless.writeRow(t, 1)
 
 	contains(t, keyed.warning(), "stands for several indices")
-	keyed.expectCondition(t, codeSeveralIndices, subjectOf(alias, ""))
+	keyed.expectCondition(t, conditions.SeveralIndices, conditions.SubjectOf(alias, ""))
 	keyless.checkNoWarning(t)
-}
-
-func TestSettingsThatLeaveOldDocumentsGetAWarning(t *testing.T) {
-	for want, config := range map[string]map[string]string{
-		"an index for each period": {"transforms": "t", "transforms.t.type": "TimestampRouter"},
-		"no task can warn": {
-			"write.method": "UPSERT", "value.converter.schemas.enable": "false",
-			"transforms": "t", "transforms.t.type": "ExtractNewRecordState",
-		},
-	} {
-		contains(t, fmt.Sprint(settingsOf(t, config).warnOfDuplicatesAndLoss()), want)
-	}
 }
 
 func TestARecreatedTopicIsReportedButARestoredOneIsNot(t *testing.T) {
@@ -109,7 +99,7 @@ func TestARecreatedTopicIsReportedButARestoredOneIsNot(t *testing.T) {
 
 	r.history = "second"
 	r.writeRow(t, 1)
-	r.expectDataLoss(t, table.CodeTopicRecreated, subjectOf(r.topic, r.topic), connectapi.ActionRebuildFromSnapshot)
+	r.expectDataLoss(t, table.CodeTopicRecreated, conditions.SubjectOf(r.topic, r.topic), connectapi.ActionRebuildFromSnapshot)
 }
 
 func TestTopicsThatDifferOnlyInCaseAreReported(t *testing.T) {
@@ -121,7 +111,7 @@ func TestTopicsThatDifferOnlyInCaseAreReported(t *testing.T) {
 	upper.writeRow(t, 1)
 
 	contains(t, upper.warning(), "both go to index "+ix)
-	upper.expectCondition(t, codeIndexShared, subjectOf(ix, ""))
+	upper.expectCondition(t, conditions.IndexShared, conditions.SubjectOf(ix, ""))
 }
 
 func TestIndexThatIsMissingAfterARestartIsReported(t *testing.T) {

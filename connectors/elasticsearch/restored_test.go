@@ -3,6 +3,7 @@ package elasticsearch
 import (
 	"testing"
 
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/indices"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -36,10 +37,10 @@ func TestRestoredIndexIsNoticed(t *testing.T) {
 			do(t, es, "POST", snapshot+"/_restore?wait_for_completion=true", "{}", 200)
 
 			if c.isRunning {
-				r.awaitWarning(t, wasRestored)
+				r.awaitWarning(t, indices.WasRestored)
 				r.close()
 			}
-			resume(t, ix, 2, nil).awaitWarning(t, wasRestored)
+			resume(t, ix, 2, nil).awaitWarning(t, indices.WasRestored)
 		})
 	}
 }
@@ -60,8 +61,8 @@ func TestRestoreThatAnotherTaskHasNotedIsShown(t *testing.T) {
 	for _, task := range []string{"that writes the note", "that finds the note"} {
 		t.Log("the task", task)
 		r := newRun(t, ix, es.URL, map[string]string{"name": ix, "topics": ix})
-		r.indices.expectIndexOf(ix)
-		r.watchUntilWarned(t, ix, wasRestored)
+		r.indices.ExpectIndexOf(ix)
+		r.watchUntilWarned(t, ix, indices.WasRestored)
 	}
 }
 

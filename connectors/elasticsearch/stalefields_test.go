@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -46,7 +47,7 @@ func TestTheStatusWarnsIfUpsertsKeepAColumnThatIsGone(t *testing.T) {
 
 func TestOlderRecordsThatLackAnAddedColumnGetNoWarning(t *testing.T) {
 	es, ix := realServer(t), index(t)
-	warningAfter := func(at delivery, columns ...string) string {
+	warningAfter := func(at arrival, columns ...string) string {
 		r := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
 		r.partition, r.offset, r.millis = at.partition, at.offset, at.millis
 		builder, values := connectapi.NewStruct("shop.users.Value"), map[string]any{}
@@ -57,9 +58,9 @@ func TestOlderRecordsThatLackAnAddedColumnGetNoWarning(t *testing.T) {
 		r.flush(t)
 		return r.warning()
 	}
-	warningAfter(delivery{partition: 0, offset: 5, millis: 20}, "name", "added")
+	warningAfter(arrival{partition: 0, offset: 5, millis: 20}, "name", "added")
 
-	for name, at := range map[string]delivery{
+	for name, at := range map[string]arrival{
 		"a partition that is behind": {partition: 1, offset: 9, millis: 10},
 		"the same millisecond":       {partition: 2, offset: 9, millis: 20},
 		"a replay":                   {partition: 0, offset: 4, millis: 10},
@@ -68,7 +69,7 @@ func TestOlderRecordsThatLackAnAddedColumnGetNoWarning(t *testing.T) {
 			t.Errorf("%s gets the warning %q", name, warning)
 		}
 	}
-	contains(t, warningAfter(delivery{partition: 1, offset: 10, millis: 30}, "name"), "keeps the old values of added")
+	contains(t, warningAfter(arrival{partition: 1, offset: 10, millis: 30}, "name"), "keeps the old values of added")
 }
 
 func TestUpsertsWithoutASchemaCountAsRowsUntilAMemberComesBack(t *testing.T) {
@@ -105,7 +106,7 @@ func TestALoaderReportsStaleFieldsOnlyIfAColumnGoesMeanwhile(t *testing.T) {
 	}
 	sink := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
 	write(sink, `{"a":1,"b":1}`, `{"a":1}`)
-	sink.expectDataLoss(t, codeStaleFields, subjectOf(ix, ix), connectapi.ActionRebuildFromSnapshot)
+	sink.expectDataLoss(t, conditions.StaleFields, conditions.SubjectOf(ix, ix), connectapi.ActionRebuildFromSnapshot)
 	reload := reloadConfig(es.URL, ix, "stale")
 	reload["write.method"], reload[connectapi.RebuildSourceKey] = "UPSERT", "shop"
 	loader := newRun(t, ix, es.URL, reload)
@@ -114,7 +115,7 @@ func TestALoaderReportsStaleFieldsOnlyIfAColumnGoesMeanwhile(t *testing.T) {
 	loader.checkNoWarning(t)
 
 	write(loader, `{}`)
-	loader.expectCondition(t, codeStaleFields, subjectOf(ix, ix))
+	loader.expectCondition(t, conditions.StaleFields, conditions.SubjectOf(ix, ix))
 }
 
 func TestTheMendedNoteOfAnEarlierReleaseIsPassedOnOnce(t *testing.T) {
@@ -124,7 +125,7 @@ func TestTheMendedNoteOfAnEarlierReleaseIsPassedOnOnce(t *testing.T) {
 		`{"mappings":{"_meta":{"owner":"somebody","penstock":{"mended":{"connector":"search","warnings":[%q]}}}}}`, beginning), 200)
 	resolvedAtStart := func(name string) []connectapi.Resolution {
 		r := newRun(t, ix, es.URL, map[string]string{"name": name, "topics": ix})
-		r.recallWarnings()
+		r.indices.RecallWarnings(t.Context(), 0)
 		return r.host.status.Resolved
 	}
 
@@ -160,7 +161,7 @@ func TestTheStatusWarnsIfUpsertsMergeAMap(t *testing.T) {
 			if doc := fmt.Sprint(do(t, es, "GET", "/"+ix+"/_source/k", "", 200)); strings.Contains(doc, "apples") != c.keeps {
 				t.Errorf("the document is %s", doc)
 			}
-			if r.Status.Has(codeMapsMerged, subjectOf(ix, ix)) != c.keeps {
+			if r.Status.Has(conditions.MapsMerged, conditions.SubjectOf(ix, ix)) != c.keeps {
 				t.Errorf("the task reports %q", r.warning())
 			}
 		})

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -20,7 +21,7 @@ func TestDataStreamTakesEachRecordOnce(t *testing.T) {
 	stream := "logs-shop-" + topic
 	do(t, es, "PUT", "/_index_template/"+topic, `{"index_patterns":["`+stream+`"],"data_stream":{},"priority":500}`, 200)
 	do(t, es, "PUT", "/"+stream+"/_create/first", `{"@timestamp":1}`, 201)
-	config := map[string]string{
+	settings := map[string]string{
 		"data.stream.type":            "LOGS",
 		"data.stream.dataset":         "Shop",
 		"data.stream.timestamp.field": "missing,event.at",
@@ -29,7 +30,7 @@ func TestDataStreamTakesEachRecordOnce(t *testing.T) {
 
 	var r *run
 	for range 2 {
-		r = newRun(t, topic, es.URL, config)
+		r = newRun(t, topic, es.URL, settings)
 		r.write(t,
 			rec{value: jsonValue(`{"missing":null,"event":{"at":"2020-01-02"}}`)},
 			rec{value: jsonValue(`{"@timestamp":"2021-01-02"}`)},
@@ -52,24 +53,24 @@ func TestDataStreamTakesEachRecordOnce(t *testing.T) {
 
 func TestExternalResourcesAreNeverCreated(t *testing.T) {
 	es, alias := realServer(t), index(t)
-	config := map[string]string{
+	settings := map[string]string{
 		"connection.url":          es.URL,
 		"external.resource.usage": "alias_index",
-		resourceMappingKey:        "orders:" + alias,
+		config.ResourceMappingKey: "orders:" + alias,
 	}
 
-	contains(t, findingsOf(t, config)[resourceMappingKey], "no index, alias or data stream "+alias)
-	early := newRun(t, "orders", es.URL, config)
+	contains(t, findingsOf(t, settings)[config.ResourceMappingKey], "no index, alias or data stream "+alias)
+	early := newRun(t, "orders", es.URL, settings)
 	if err := early.Write(t.Context(), early.records(t, rec{key: text("a"), value: jsonValue(`{}`)})); err == nil {
 		t.Fatal("a missing alias was written")
 	}
 
 	do(t, es, "PUT", "/"+alias+"-1", `{"aliases":{"`+alias+`":{}}}`, 200)
 	do(t, es, "PUT", "/"+alias+"-2", `{"aliases":{"`+alias+`":{"is_write_index":true}}}`, 200)
-	r := newRun(t, "orders", es.URL, config)
+	r := newRun(t, "orders", es.URL, settings)
 	r.writeRow(t, 1)
 
-	if errs := findingsOf(t, config); len(errs) > 0 || len(documents(t, es, alias+"-2")) != 1 {
+	if errs := findingsOf(t, settings); len(errs) > 0 || len(documents(t, es, alias+"-2")) != 1 {
 		t.Errorf("the document is missing, or there are errors: %v", errs)
 	}
 	if fields := fieldTypes(t, es, alias+"-1"); len(fields) > 0 {
@@ -80,15 +81,15 @@ func TestExternalResourcesAreNeverCreated(t *testing.T) {
 func TestVersionsDecideWhichRecordStays(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	cases := map[string]struct {
-		config map[string]string
-		stays  string
+		settings map[string]string
+		stays    string
 	}{
 		"field":  {map[string]string{"external.version.field": "source.lsn"}, "first"},
 		"header": {map[string]string{"external.version.header": "v", "external.version.type": "EXTERNAL_GTE"}, "same"},
 		"none":   {map[string]string{"external.version.type": "NONE"}, "older"},
 	}
 	for id, c := range cases {
-		r := newRun(t, ix, es.URL, c.config)
+		r := newRun(t, ix, es.URL, c.settings)
 		write := func(name, version string) {
 			value := jsonValue(`{"name":%q,"source":{"lsn":%s}}`, name, version)
 			r.write(t, rec{key: text(id), value: value, headers: map[string]string{"v": version}})
@@ -167,15 +168,15 @@ func TestRequestsGoThroughTheProxy(t *testing.T) {
 		forward.ServeHTTP(w, r)
 	}))
 	defer proxy.Close()
-	config := map[string]string{
+	settings := map[string]string{
 		"connection.url": "http://search.invalid:9200",
 		"proxy.host":     "127.0.0.1",
 		"proxy.port":     strings.TrimPrefix(proxy.URL, "http://127.0.0.1:"),
 	}
 
-	contains(t, findingsOf(t, config)["proxy.username"], "proxy refuses")
-	maps.Copy(config, map[string]string{"proxy.username": "user", "proxy.password": "secret"})
-	newRun(t, ix, "", config).writeRow(t, 1)
+	contains(t, findingsOf(t, settings)["proxy.username"], "proxy refuses")
+	maps.Copy(settings, map[string]string{"proxy.username": "user", "proxy.password": "secret"})
+	newRun(t, ix, "", settings).writeRow(t, 1)
 
 	if docs := documents(t, es, ix); len(docs) != 1 {
 		t.Errorf("documents: %v", docs)

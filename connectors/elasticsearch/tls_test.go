@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 )
 
 func TestTLS(t *testing.T) {
@@ -88,19 +89,19 @@ func TestJavaStoresAuthenticateBothSides(t *testing.T) {
 	defer server.Close()
 
 	for _, format := range []string{"jks", "p12"} {
-		config := map[string]string{
-			"connection.url":                  strings.Replace(server.URL, "127.0.0.1", "localhost", 1),
-			sslPrefix + "truststore.location": stores + "truststore." + format,
-			sslPrefix + "truststore.password": "storepass",
-			sslPrefix + "keystore.location":   stores + "keystore." + format,
-			sslPrefix + "keystore.password":   "storepass",
-			sslPrefix + "key.password":        "keypass",
+		settings := map[string]string{
+			"connection.url":                         strings.Replace(server.URL, "127.0.0.1", "localhost", 1),
+			config.SSLPrefix + "truststore.location": stores + "truststore." + format,
+			config.SSLPrefix + "truststore.password": "storepass",
+			config.SSLPrefix + "keystore.location":   stores + "keystore." + format,
+			config.SSLPrefix + "keystore.password":   "storepass",
+			config.SSLPrefix + "key.password":        "keypass",
 		}
-		if errs := findingsOf(t, config); len(errs) > 0 {
+		if errs := findingsOf(t, settings); len(errs) > 0 {
 			t.Errorf("%s: %v", format, errs)
 		}
 
-		config[sslPrefix+"keystore.password"] = "mistyped"
-		contains(t, findingsOf(t, config)[sslPrefix+"keystore.password"], "password is wrong")
+		settings[config.SSLPrefix+"keystore.password"] = "mistyped"
+		contains(t, findingsOf(t, settings)[config.SSLPrefix+"keystore.password"], "password is wrong")
 	}
 }

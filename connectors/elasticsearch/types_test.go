@@ -15,6 +15,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 	"github.com/penstockio/penstock/internal/tier"
@@ -207,7 +210,7 @@ func TestAJSONColumnIsSearchableByItsMembers(t *testing.T) {
 	es, schema := realServer(t), named(connectapi.TypeString, "data.Json")
 
 	for _, chosen := range []string{"object", "flattened"} {
-		r := newRun(t, index(t), es.URL, map[string]string{fieldTypesKey: "doc:" + chosen})
+		r := newRun(t, index(t), es.URL, map[string]string{config.FieldTypesKey: "doc:" + chosen})
 
 		r.write(t, rowWith(t, "a", "doc", schema, value), rowWith(t, "a", "doc", schema, placeholder))
 
@@ -247,7 +250,7 @@ func TestFieldsWhoseNamesAreRefusedGetOthers(t *testing.T) {
 		if got := r.sourceOf(t, "a"); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
-		r.expectCondition(t, codeFieldRenamed, connectapi.Subject{Table: r.topic, Column: c.field})
+		r.expectCondition(t, conditions.FieldRenamed, connectapi.Subject{Table: r.topic, Column: c.field})
 	}
 }
 
@@ -278,7 +281,7 @@ func TestAWideTableRaisesTheLimitOfFields(t *testing.T) {
 
 func TestALimitOfFieldsThatStaysIsNamed(t *testing.T) {
 	es, ix := realServer(t), index(t)
-	do(t, es, "PUT", "/"+ix, `{"settings":{"`+fieldLimitSetting+`":1}}`, 200)
+	do(t, es, "PUT", "/"+ix, `{"settings":{"`+cluster.FieldLimitSetting+`":1}}`, 200)
 	target, _ := url.Parse(es.URL)
 	withoutManage := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/_settings") {
@@ -294,7 +297,7 @@ func TestALimitOfFieldsThatStaysIsNamed(t *testing.T) {
 	r.flush(t)
 
 	for offset := range int64(2) {
-		contains(t, fmt.Sprint(r.host.failures()[offset]), "raise the setting "+fieldLimitSetting)
+		contains(t, fmt.Sprint(r.host.failures()[offset]), "raise the setting "+cluster.FieldLimitSetting)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 )
 
@@ -25,7 +26,7 @@ func TestStatusWarnsOfValuesThatTheSourceHasLeftOut(t *testing.T) {
 		sink.write(t, rowWith(t, "a", "body", schema, value))
 		sink.flush(t)
 
-		sink.expectDataLoss(t, table.CodeUnavailable, subjectOf(sink.topic, ""), connectapi.ActionRebuildFromSnapshot)
+		sink.expectDataLoss(t, table.CodeUnavailable, conditions.SubjectOf(sink.topic, ""), connectapi.ActionRebuildFromSnapshot)
 	}
 }
 
@@ -44,7 +45,7 @@ func TestUpsertKeepsValuesThatTheSourceHasLeftOut(t *testing.T) {
 
 	sink.write(t, rowWith(t, "new", "body", connectapi.StringSchema, placeholder))
 	sink.flush(t)
-	sink.expectDataLoss(t, table.CodeUnavailable, subjectOf(sink.topic, ""), connectapi.ActionRebuildFromSnapshot)
+	sink.expectDataLoss(t, table.CodeUnavailable, conditions.SubjectOf(sink.topic, ""), connectapi.ActionRebuildFromSnapshot)
 }
 
 func TestPlaceholdersAreRemovedFromObjectsButNotFromLongerArrays(t *testing.T) {

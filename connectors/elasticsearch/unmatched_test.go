@@ -7,22 +7,26 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/checks"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 )
 
 func TestFieldTypesCountWithoutASchemaAndByTheOriginalTopic(t *testing.T) {
 	es := realServer(t)
 	withSchema := rowWith(t, "a", "qty", connectapi.Int32Schema, int32(2))
 	for name, test := range map[string]struct {
-		config map[string]string
-		record rec
+		settings map[string]string
+		record   rec
 	}{
-		"topic":     {map[string]string{fieldTypesKey: "h.hr.emp:qty:double"}, withSchema},
-		"ignored":   {map[string]string{fieldTypesKey: "qty:double", "schema.ignore": "true"}, withSchema},
-		"no-schema": {map[string]string{fieldTypesKey: "a.qty:double"}, rec{key: text("a"), value: jsonValue(`{"a":{"qty":2}}`)}},
+		"topic":     {map[string]string{config.FieldTypesKey: "h.hr.emp:qty:double"}, withSchema},
+		"ignored":   {map[string]string{config.FieldTypesKey: "qty:double", "schema.ignore": "true"}, withSchema},
+		"no-schema": {map[string]string{config.FieldTypesKey: "a.qty:double"}, rec{key: text("a"), value: jsonValue(`{"a":{"qty":2}}`)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			test.config["topics"], test.config["behavior.on.null.values"] = "h.hr.emp", "delete"
-			r := newRun(t, "h.hr.emp", es.URL, test.config)
+			test.settings["topics"], test.settings["behavior.on.null.values"] = "h.hr.emp", "delete"
+			r := newRun(t, "h.hr.emp", es.URL, test.settings)
 			r.routed = index(t)
 
 			r.write(t, rec{key: text("deleted")}, test.record)
@@ -37,12 +41,12 @@ func TestFieldTypesCountWithoutASchemaAndByTheOriginalTopic(t *testing.T) {
 func TestChosenTypeThatTheIndexRefusesFailsNoRecordWithoutASchema(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"mappings":{"properties":{"a":{"type":"long"}}}}`, 200)
-	r := newRun(t, ix, es.URL, map[string]string{fieldTypesKey: "a.b:double"})
+	r := newRun(t, ix, es.URL, map[string]string{config.FieldTypesKey: "a.b:double"})
 
 	r.write(t, rec{key: text("a"), value: jsonValue(`{"a":1}`)})
 	r.flush(t)
 
-	r.expectCondition(t, codeSettingUnused, connectapi.Subject{Table: ix, Setting: fieldTypesKey})
+	r.expectCondition(t, conditions.SettingUnused, connectapi.Subject{Table: ix, Setting: config.FieldTypesKey})
 	if failed := r.host.failures(); len(failed) > 0 {
 		t.Errorf("these records have failed: %v", failed)
 	}
@@ -51,18 +55,18 @@ func TestChosenTypeThatTheIndexRefusesFailsNoRecordWithoutASchema(t *testing.T) 
 func TestChosenTypeOfAnExistingFieldWaitsForAReload(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"mappings":{"properties":{"n":{"type":"long"}}}}`, 200)
-	config := reloadConfig(es.URL, "h.hr.emp", ix[len(ix)-5:])
-	config[fieldTypesKey] = "h.hr.emp:n:double"
-	sink := newRun(t, "h.hr.emp", es.URL, map[string]string{fieldTypesKey: config[fieldTypesKey]})
-	loader := newRun(t, "h.hr.emp", es.URL, config)
+	settings := reloadConfig(es.URL, "h.hr.emp", ix[len(ix)-5:])
+	settings[config.FieldTypesKey] = "h.hr.emp:n:double"
+	sink := newRun(t, "h.hr.emp", es.URL, map[string]string{config.FieldTypesKey: settings[config.FieldTypesKey]})
+	loader := newRun(t, "h.hr.emp", es.URL, settings)
 	sink.routed, loader.routed = ix, ix
 
 	sink.writeRow(t, 1)
 	loader.writeRow(t, 1)
-	mustFinishReload(t, config)
+	mustFinishReload(t, settings)
 
 	contains(t, sink.warning(), "chooses double for field n", "as long")
-	sink.expectCondition(t, codeFieldTypeDiffers, connectapi.Subject{Table: ix, Column: "n"})
+	sink.expectCondition(t, conditions.FieldTypeDiffers, connectapi.Subject{Table: ix, Column: "n"})
 	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "n:map[type:double]")
 }
 
@@ -89,9 +93,9 @@ func TestTopicListsTakeTheOriginalAndTheRoutedName(t *testing.T) {
 
 func TestEntriesThatMatchNothingAreShownUntilTheyDo(t *testing.T) {
 	r := newRun(t, "emp", newFake(t, nil).URL, map[string]string{
-		"topics":           "emp,idle",
-		fieldTypesKey:      "emp:qty:double,epm:n:long",
-		"topic.key.ignore": "epm",
+		"topics":             "emp,idle",
+		config.FieldTypesKey: "emp:qty:double,epm:n:long",
+		"topic.key.ignore":   "epm",
 	})
 
 	r.writeRow(t, 1)
@@ -100,7 +104,7 @@ func TestEntriesThatMatchNothingAreShownUntilTheyDo(t *testing.T) {
 		t.Errorf("a task warns too early of an entry that may be for the idle topic: %s", r.host.text.String())
 	}
 
-	r.unmatched.firstAt = time.Now().Add(-unmatchedLogDelay)
+	r.unmatched.FirstAt = time.Now().Add(-checks.UnmatchedLogDelay)
 	r.flush(t)
 	contains(t, r.host.text.String(), "epm:n:long of field.types", "epm of topic.key.ignore")
 
@@ -114,14 +118,14 @@ func TestEntriesThatMatchNothingAreShownUntilTheyDo(t *testing.T) {
 }
 
 func TestValidationWarnsOfEntriesForUnknownTopics(t *testing.T) {
-	config := map[string]string{
+	settings := map[string]string{
 		"connection.url":      newFake(t, nil).URL,
 		"topics":              "Emp",
-		fieldTypesKey:         "Emp:a:long,emp:b:long,c:long,epm:d:long",
+		config.FieldTypesKey:  "Emp:a:long,emp:b:long,c:long,epm:d:long",
 		"topic.schema.ignore": "Emp,other",
 	}
 
-	findings, err := validate(t.Context(), configOf(t, config))
+	findings, err := validation.Check(t.Context(), configOf(t, settings))
 
 	if err != nil || len(findings) != 2 {
 		t.Fatalf("findings %v, error %v", findings, err)
@@ -130,25 +134,25 @@ func TestValidationWarnsOfEntriesForUnknownTopics(t *testing.T) {
 }
 
 func TestIndexMapWithTheNameBeforeATransformIsShown(t *testing.T) {
-	r := newRun(t, "emp", newFake(t, nil).URL, map[string]string{"topics": "emp", indexMapKey: "emp:people"})
+	r := newRun(t, "emp", newFake(t, nil).URL, map[string]string{"topics": "emp", config.IndexMapKey: "emp:people"})
 	r.routed = "renamed"
 
 	r.writeRow(t, 1)
 
-	r.expectCondition(t, codeSettingUnused, connectapi.Subject{Topic: "emp", Setting: indexMapKey})
+	r.expectCondition(t, conditions.SettingUnused, connectapi.Subject{Topic: "emp", Setting: config.IndexMapKey})
 }
 
 func TestKeysThatNeedAnotherOneGetAWarning(t *testing.T) {
-	config := map[string]string{
+	settings := map[string]string{
 		"connection.url":              realServer(t).URL,
 		"proxy.port":                  "3128",
 		"data.stream.namespace":       "prod",
 		"data.stream.timestamp.field": "at",
 	}
 
-	_, findings := validation(t, config)
+	_, findings := validated(t, settings)
 
-	for key := range config {
+	for key := range settings {
 		if key != "connection.url" {
 			contains(t, findings[key], "no effect without")
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 )
 
 func TestValidationDoesNotReadALongAnswer(t *testing.T) {
@@ -15,7 +16,7 @@ func TestValidationDoesNotReadALongAnswer(t *testing.T) {
 	}))
 	defer server.Close()
 
-	findings, err := validate(t.Context(), configOf(t, map[string]string{"connection.url": server.URL}))
+	findings, err := validation.Check(t.Context(), configOf(t, map[string]string{"connection.url": server.URL}))
 
 	contains(t, fmt.Sprint(findings, err), fmt.Sprint("larger than ", cluster.MaxShortReply))
 }

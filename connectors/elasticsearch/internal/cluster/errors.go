@@ -143,3 +143,17 @@ func (c *Client) Hosts() string {
 	}
 	return strings.Join(hosts, ", ")
 }
+
+// FieldLimitSetting is the setting of an index that limits the number of its fields.
+const FieldLimitSetting = "index.mapping.total_fields.limit"
+
+// IsAboutFieldLimit reports whether the text of an error says that an index would get too many fields.
+func IsAboutFieldLimit(text string) bool { return strings.Contains(text, "Limit of total fields") }
+
+// FieldLimitAdvice returns what follows the text of an error if that is about too many fields, or "".
+func FieldLimitAdvice(text string) string {
+	if !IsAboutFieldLimit(text) {
+		return ""
+	}
+	return "; raise the setting " + FieldLimitSetting + " of the index"
+}

@@ -51,7 +51,8 @@ func (id Identity) IsRestoredFrom(earlier Identity) bool {
 	return id.Created() != "" && id.Created() == earlier.Created() && id.OfIndex() != earlier.OfIndex()
 }
 
-// Identify returns what a name stands for. It asks the server once. It never fails or waits for a server that is away: documents don't depend on it.
+// Identify returns what a name stands for. It asks the server once. It never fails or waits for a server that is
+// away: documents don't depend on it.
 func (c *Client) Identify(ctx context.Context, index string) Identity {
 	timeout := min(c.ReadTimeout, identifyTimeout)
 	status, reply, err := c.Do(ctx, timeout, MaxShortReply, esapi.IndicesGetSettingsRequest{
