@@ -9,6 +9,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/files"
+	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 )
 
 // order is a row of ten columns, and envelope the change event around it.
@@ -196,8 +198,8 @@ func writeAll(b *testing.B, data [][]byte, dir *connectapi.Directory, codec stri
 	b.StopTimer()
 	defer b.StartTimer()
 	path := filepath.Join(folder, "t/partition=0/t+0+0000000000.parquet")
-	e, err := lookUp(context.Background(), h.task.store, "t/partition=0/"+filepath.Base(path), parquetFormat)
-	if err != nil || e == nil || len(e.offsets) != benchRows {
+	e, err := files.LookUp(context.Background(), h.task.store, "t/partition=0/"+filepath.Base(path), formats.Parquet)
+	if err != nil || e == nil || len(e.Offsets) != benchRows {
 		b.Fatalf("%+v %v", e, err)
 	}
 }

@@ -4,23 +4,27 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+
+	"github.com/penstockio/penstock/connectors/lake/internal/files"
+	"github.com/penstockio/penstock/connectors/lake/internal/rows"
 )
 
 // addFile opens a file for a row in a slot that has none.
-func (t *task) addFile(s *slot, r *row) {
-	s.file = newFile(s, t.formats, r.layouts, t.store)
-	s.file.connector = fmt.Sprintf("%.100s", t.cfg.Raw["name"]) // a label has little room
+func (t *task) addFile(s *slot, r *rows.Row) {
+	connector := fmt.Sprintf("%.100s", t.cfg.Raw["name"]) // a label has little room
+	origin := files.Contents{Origin: s.partition.tp, History: s.key.History, Connector: connector}
+	s.file = &file{File: files.New(t.store, origin, t.formats, r.Layouts), slot: s}
 
 	t.openFiles++
 	s.partition.openFiles++
 	t.active[s.partition] = true
 	t.account(s.file)
-	t.showTarget(s.key.topic)
+	t.showTarget(s.key.Topic)
 }
 
 // removeFile forgets an open file, whether it was published or not.
 func (t *task) removeFile(f *file) {
-	if err := f.discard(); err != nil {
+	if err := f.Discard(); err != nil {
 		t.Host.Log().Warn("removing an unfinished file", "error", err)
 	}
 	t.account(f)
@@ -47,7 +51,7 @@ func (t *task) changeFile(f *file, write func() error) error {
 
 // account updates the task's memory with what a file takes now.
 func (t *task) account(f *file) {
-	fixed, buffered := f.measureMemory()
+	fixed, buffered := f.MeasureMemory()
 	t.memory += fixed + buffered - f.memory
 	f.memory = fixed + buffered
 }
@@ -67,7 +71,7 @@ func (t *task) makeRoomForFile(ctx context.Context) error {
 func (t *task) keepBudget(ctx context.Context) (err error) {
 	for t.memory > t.cfg.BufferBytes && err == nil {
 		if f := t.fileToSpill(); f != nil {
-			err = t.changeFile(f, f.spill)
+			err = t.changeFile(f, f.Spill)
 		} else {
 			err = t.endFiles(ctx, t.longestWaiting())
 		}
@@ -84,7 +88,7 @@ func (t *task) fileToSpill() (best *file) {
 			if s.file == nil {
 				continue
 			}
-			if fixed, buffered := s.file.measureMemory(); buffered > max(fixed, bestBuffered) {
+			if fixed, buffered := s.file.MeasureMemory(); buffered > max(fixed, bestBuffered) {
 				best, bestBuffered = s.file, buffered
 			}
 		}

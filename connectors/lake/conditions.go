@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/lake/internal/files"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
@@ -12,7 +13,6 @@ import (
 const (
 	codeDuplicates     = "duplicate-records"
 	codeSharedLocation = "location-shared"
-	codeMixedTypes     = "mixed-types"
 )
 
 func dataLoss(code string, subject connectapi.Subject, format string, args ...any) connectapi.Condition {
@@ -52,39 +52,25 @@ func (t *task) warnOfLostFolder(local *store.Local, what string) {
 }
 
 // warnOfOtherConnector warns if a file that stands for records of this connector was written by another one.
-func (t *task) warnOfOtherConnector(own, other contents) {
-	if other.connector == "" || other.connector == own.connector {
+func (t *task) warnOfOtherConnector(own, other files.Contents) {
+	if other.Connector == "" || other.Connector == own.Connector {
 		return
 	}
 
-	t.Status.Set(dataLoss(codeSharedLocation, connectapi.Subject{Topic: own.origin.Topic},
+	t.Status.Set(dataLoss(codeSharedLocation, connectapi.Subject{Topic: own.Origin.Topic},
 		"connector %s has written records of topic %s to the same location, so this connector leaves them out, even if it has "+
 			"other transforms. That is harmless if it replaces that connector. Otherwise give each its own location, and reset the offsets",
-		other.connector, own.origin.Topic))
+		other.Connector, own.Origin.Topic))
 }
 
 // warnOfDuplicates warns if other files may have the data of one that was just published.
 func (t *task) warnOfDuplicates(f *file) {
-	switch subject := (connectapi.Subject{Topic: f.origin.Topic}); {
-	case f.name.uniqueTag != "":
+	switch subject := (connectapi.Subject{Topic: f.Origin.Topic}); {
+	case f.Name.UniqueTag != "":
 		t.Status.Set(dataLoss(codeDuplicates, subject, "the name of file %s was taken by another file, which may have some of its "+
-			"records too. That happens after a copy without extended attributes, or with a second writer", f.pathOf(f.parts[0])))
-	case f.repeatsOffsets:
+			"records too. That happens after a copy without extended attributes, or with a second writer", f.Path()))
+	case f.RepeatsOffsets:
 		t.Status.Set(dataLoss(table.CodeTopicRecreated, subject, "topic %s was restored from a backup or created again, and the files "+
-			"already have other records with its offsets. Whatever its source sends a second time is there twice", f.origin.Topic))
-	}
-}
-
-// warnOfChangedType warns of the first record of each topic that does not fit the columns of the earlier ones.
-func (m *rowMaker) warnOfChangedType(origin connectapi.Origin) {
-	if subject := (connectapi.Subject{Topic: origin.Topic}); !m.status.Has(codeMixedTypes, subject) {
-		m.status.Set(connectapi.Condition{
-			Code:     codeMixedTypes,
-			Subject:  subject,
-			Severity: connectapi.SeverityWarning,
-			Message: fmt.Sprintf("the JSON at offset %d of %s-%d does not fit the columns of other records, so the files have different "+
-				"columns. If that happens often, give the records a schema or set infer.columns=false",
-				origin.Offset, origin.Topic, origin.Partition),
-		})
+			"already have other records with its offsets. Whatever its source sends a second time is there twice", f.Origin.Topic))
 	}
 }

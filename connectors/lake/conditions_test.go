@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/connectors/lake/internal/rows"
 )
 
 func (h *harness) wantInStatus(texts ...string) {
@@ -24,7 +26,7 @@ func TestTheWarningOfAChangedTypeNamesEachTopic(t *testing.T) {
 		}
 	}
 
-	h.wantInStatus(codeMixedTypes+": the JSON at offset 1 of t0-0", "offset 1 of t10-0 does not fit")
+	h.wantInStatus(rows.CodeMixedTypes+": the JSON at offset 1 of t0-0", "offset 1 of t10-0 does not fit")
 }
 
 func TestTheStatusWarnsIfAnotherConnectorHasWrittenTheRecords(t *testing.T) {

@@ -66,8 +66,8 @@ type harness struct {
 	failed []string // offset: error
 }
 
-// config is the configuration of keys and values over a local folder, with the defaults.
-func config(t testing.TB, kv ...string) Config {
+// configOf is the configuration of keys and values over a local folder, with the defaults.
+func configOf(t testing.TB, kv ...string) Config {
 	t.Helper()
 	values := map[string]string{"errors.tolerance": "all"}
 	for i := 0; i < len(kv); i += 2 {
@@ -89,7 +89,7 @@ var start = time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 func newHarness(t testing.TB, kv ...string) *harness {
 	t.Helper()
 	h := &harness{t: t, host: &fakeHost{}, clock: start}
-	cfg := config(t, kv...)
+	cfg := configOf(t, kv...)
 	h.host.endsAtFailure = cfg.Raw["errors.tolerance"] != "all"
 	task, sink, err := open(t.Context(), cfg, h.host, func() time.Time { return h.clock })
 	if err != nil {

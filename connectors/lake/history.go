@@ -5,26 +5,27 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/history"
 )
 
 // historyFolder returns the folder for the histories of a table stream.
-func (c *Config) historyFolder() (string, error) {
-	l, err := c.location()
+func historyFolder(c *config.Settings) (string, error) {
+	l, err := c.Destination()
 	switch {
 	case err != nil:
 		return "", err
-	case l.folder == "":
-		return "", connectapi.ConfigErrorf(l.key, "with replica.enabled it must be a local folder. For a bucket, use an Iceberg target")
+	case l.Folder == "":
+		return "", connectapi.ConfigErrorf(l.Key, "with replica.enabled it must be a local folder. For a bucket, use an Iceberg target")
 	case c.Mode == replica.SoftDelete:
 		return "", connectapi.ConfigErrorf("replica.mode", "Parquet files can't be changed, so they always hold a history. "+
 			"Remove the mode, or use an Iceberg target")
 	}
-	return l.folder, nil
+	return l.Folder, nil
 }
 
 func openHistory(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	folder, err := cfg.historyFolder()
+	folder, err := historyFolder(&config.Settings{Config: cfg})
 	if err != nil {
 		return nil, err
 	}

@@ -2,14 +2,17 @@ package lake
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/url"
 	"runtime"
+	"strconv"
 	"testing"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/files"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -61,9 +64,9 @@ func (s *countingStore) List(context.Context, string, string, func(string)) erro
 
 func (s *countingStore) Publish(_ context.Context, _ string, label string) error {
 	values, err := url.ParseQuery(label)
-	c, _ := parseContents(values.Get)
-	s.rows += c.rows
-	return err
+	count, countErr := strconv.Atoi(values.Get(files.MetaRows))
+	s.rows += count
+	return errors.Join(err, countErr)
 }
 
 func TestTenThousandTopicsStayWithinTheBudget(t *testing.T) {

@@ -46,8 +46,8 @@ func (t *task) setGauges() {
 	lags := map[string]float64{}
 	for p := range t.active {
 		for _, s := range p.slots {
-			if s.file != nil && s.file.rows > 0 {
-				lags[s.key.topic] = max(lags[s.key.topic], t.reportedAt.Sub(s.file.firstRowAt).Seconds())
+			if s.file != nil && s.file.Rows > 0 {
+				lags[s.key.Topic] = max(lags[s.key.Topic], t.reportedAt.Sub(s.file.FirstRowAt).Seconds())
 			}
 		}
 	}

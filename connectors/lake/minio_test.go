@@ -16,6 +16,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
+	"github.com/penstockio/penstock/connectors/lake/internal/s3"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -63,7 +64,7 @@ const countOffsets = "SELECT count(*), count(DISTINCT __offset) FROM 'DIR/**/*.p
 func TestMinIOValidation(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	b := newRealBucket(t)
-	check := func(kv ...string) error { return validate(t.Context(), config(t, b.config(kv...)...)) }
+	check := func(kv ...string) error { return validate(t.Context(), configOf(t, b.config(kv...)...)) }
 
 	for _, region := range []string{"eu-central-1", ""} {
 		if err := check("s3.region", region); err != nil {
@@ -76,8 +77,8 @@ func TestMinIOValidation(t *testing.T) {
 	wantKeyError(t, check("s3.ssea.name", "AES256"), "s3.ssea.name", "KMS") // this server has no keys
 
 	wantNames(t, b.files(t))
-	client := b.harness(t).task.store.(*s3Store).client
-	for upload := range client.ListIncompleteUploads(t.Context(), "lake-bucket", "raw/zone/"+checkObject, true) {
+	client := b.harness(t).task.store.(*s3.Store).Client
+	for upload := range client.ListIncompleteUploads(t.Context(), "lake-bucket", "raw/zone/"+s3.CheckObject, true) {
 		t.Errorf("validation has left %+v", upload)
 	}
 }
@@ -108,14 +109,14 @@ func TestMinIOAssumesARole(t *testing.T) {
 	h.commit(true)
 
 	checkStrs(t, b.files(t), 5)
-	if session, err := h.task.store.(*s3Store).credentials.GetWithContext(nil); err != nil || session.SessionToken == "" {
+	if session, err := h.task.store.(*s3.Store).Credentials.GetWithContext(nil); err != nil || session.SessionToken == "" {
 		t.Errorf("the task has no session: %v", err)
 	}
-	if err := validate(t.Context(), config(t, b.config(role...)...)); err != nil {
+	if err := validate(t.Context(), configOf(t, b.config(role...)...)); err != nil {
 		t.Error(err)
 	}
 	wrong := b.config(append(role, "aws.secret.access.key", "wrong")...)
-	wantKeyError(t, validate(t.Context(), config(t, wrong...)), "aws.sts.role.arn", "own credentials")
+	wantKeyError(t, validate(t.Context(), configOf(t, wrong...)), "aws.sts.role.arn", "own credentials")
 	wantKeyError(t, newHarness(t, wrong...).tryWrite(strs(5, 6)...), "aws.sts.role.arn", "own credentials")
 }
 
@@ -138,7 +139,7 @@ func TestMinIOKeepsTheFirstObjectOfAName(t *testing.T) {
 		dir := b.files(t)
 		wantNames(t, dir, fmt.Sprintf("%s-%010d.parquet", name, rows), name+".parquet")
 		wantRows(t, dir, "SELECT count(*) FROM 'DIR/"+name+".parquet'", fmt.Sprint(rows))
-		info, err := first.task.store.(*s3Store).client.StatObject(t.Context(), "lake-bucket", name+".parquet", minio.StatObjectOptions{})
+		info, err := first.task.store.(*s3.Store).Client.StatObject(t.Context(), "lake-bucket", name+".parquet", minio.StatObjectOptions{})
 		if err != nil || strings.Contains(info.ETag, "-") {
 			t.Errorf("the ETag %q is that of an upload in parts: %v", info.ETag, err)
 		}

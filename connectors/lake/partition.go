@@ -7,7 +7,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/connectors/lake/internal/files"
+	"github.com/penstockio/penstock/connectors/lake/internal/rows"
 )
 
 // partition is what a task knows about one topic partition. All its files end together.
@@ -16,12 +17,13 @@ type partition struct {
 	next int64       // the offset after the last record that was taken
 	hold *table.Hold // of the records that may come again after a crash; nil: there are none
 
-	slots     map[slotKey]*slot
+	slots     map[rows.SlotKey]*slot
 	lastSlot  *slot // saves a lookup, since most records go where the one before them went
 	openFiles int
 	isEnding  bool // publishing has begun, so no row may be added
 
-	laterStarts map[string][]int64 // by the part of a name before its offset; see findLaterStarts
+	listings files.Listings
+	schemas  rows.Schemas
 
 	// These count from the time when the files last ended.
 	records         int
@@ -29,31 +31,22 @@ type partition struct {
 	firstRecordTime time.Time // as timestamp.extractor tells it
 	firstWriteAt    time.Time // by the clock
 	lastWriteAt     time.Time
-
-	versions       map[schemaFamily]*connectapi.Schema // that are written at present; see rowMaker.project
-	shapes         map[string]infer.Shape              // of the values without a schema, by topic
-	sampledRecords int                                 // see task.learnColumns
-}
-
-// slotKey is what the records of one file have in common. It depends on nothing but the record and the configuration, so
-// a record that comes again finds the same slot (I8).
-type slotKey struct {
-	topic   string // as transforms have left it
-	folder  string // below that of the topic
-	history string // of the topic from which the record was consumed
-
-	// These are set only for formats with columns.
-	valueSchema uint64 // a fingerprint; 0 if the columns are inferred, or the value is projected
-	schemaName  string // of a value that is projected
-	keySchema   uint64 // a fingerprint, if keys are written
 }
 
 // slot stands for a series of files, of which at most one is open.
 type slot struct {
-	key       slotKey
+	key       rows.SlotKey
 	partition *partition
 	file      *file // may be nil
-	replays   replays
+	replays   files.Replays
+}
+
+// file is the open file of a slot.
+type file struct {
+	*files.File
+	slot      *slot
+	isInBatch bool  // it is in the task's batchFiles
+	memory    int64 // as the task has last accounted for it
 }
 
 func newPartition(tp connectapi.TopicPartition, offset int64) *partition {
@@ -61,13 +54,13 @@ func newPartition(tp connectapi.TopicPartition, offset int64) *partition {
 }
 
 // slot returns the slot of a key. It makes one if there is none.
-func (p *partition) slot(key slotKey) *slot {
+func (p *partition) slot(key rows.SlotKey) *slot {
 	if p.lastSlot != nil && p.lastSlot.key == key {
 		return p.lastSlot
 	}
 
 	if p.slots == nil {
-		p.slots = map[slotKey]*slot{}
+		p.slots = map[rows.SlotKey]*slot{}
 	}
 	if p.slots[key] == nil {
 		p.slots[key] = &slot{key: key, partition: p}
@@ -78,14 +71,14 @@ func (p *partition) slot(key slotKey) *slot {
 
 // files returns the open files, ordered by their first offsets.
 func (p *partition) files() []*file {
-	var files []*file
+	var open []*file
 	for _, s := range p.slots {
 		if s.file != nil {
-			files = append(files, s.file)
+			open = append(open, s.file)
 		}
 	}
-	slices.SortFunc(files, func(a, b *file) int { return cmp.Compare(a.first, b.first) })
-	return files
+	slices.SortFunc(open, func(a, b *file) int { return cmp.Compare(a.First, b.First) })
+	return open
 }
 
 // count counts a record towards the end of the files.
@@ -108,7 +101,7 @@ func (p *partition) release() {
 	}
 
 	for key, s := range p.slots {
-		if !s.replays.arePending(p.next) {
+		if !s.replays.ArePending(p.next) {
 			delete(p.slots, key)
 		}
 	}

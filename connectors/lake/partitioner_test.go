@@ -7,7 +7,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/joda"
+	"github.com/penstockio/penstock/connectors/lake/internal/paths"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -42,8 +44,8 @@ func TestTimeFolders(t *testing.T) {
 		if c.format != "" {
 			kv = append(kv, "path.format", c.format, "partition.duration.ms", c.span)
 		}
-		cfg := config(t, kv...)
-		p, err := newPartitioner(&cfg, time.Now)
+		cfg := configOf(t, kv...)
+		p, err := paths.NewPartitioner(&config.Settings{Config: cfg}, time.Now)
 		if err != nil {
 			t.Fatalf("%+v: %v", c, err)
 		}
@@ -51,7 +53,7 @@ func TestTimeFolders(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := p.folder(&connectapi.Record{Time: at})
+		got, err := p.Folder(&connectapi.Record{Time: at})
 		if err != nil || got != c.want {
 			t.Errorf("%s in %s of %s: %q, %v, want %q", c.class, c.zone, c.at, got, err, c.want)
 		}
@@ -199,7 +201,7 @@ func FuzzEscape(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		name := folderName(s)
+		name := paths.FolderName(s)
 		if strings.ContainsAny(name, "/\\\x00=") || name == "" || name == "." || name == ".." || strings.HasPrefix(name, ".") {
 			t.Fatalf("%q becomes %q", s, name)
 		}

@@ -126,7 +126,7 @@ func TestRefusedRoleFailsTheTaskAndABusySTSIsWaitedFor(t *testing.T) {
 	if connectapi.KindOf(busyErr) != connectapi.Transient {
 		t.Errorf("a busy STS gives %v", busyErr)
 	}
-	for _, err := range []error{refusedErr, validate(t.Context(), config(t, settings...))} {
+	for _, err := range []error{refusedErr, validate(t.Context(), configOf(t, settings...))} {
 		wantKeyError(t, err, "s3.credentials.provider.sts.role.arn", testRole, "AccessDenied", "trusts")
 	}
 }
@@ -144,27 +144,9 @@ func wantKeyError(t *testing.T, err error, key string, texts ...string) {
 	}
 }
 
-func TestWhichSTSIsAsked(t *testing.T) {
-	for _, c := range []struct{ endpoint, store, region, want string }{
-		{"", "", "", "https://sts.amazonaws.com us-east-1"},
-		{"", "", "eu-west-3", "https://sts.eu-west-3.amazonaws.com eu-west-3"},
-		{"", "", "cn-north-1", "https://sts.cn-north-1.amazonaws.com.cn cn-north-1"},
-		{"", "https://s3.eu-west-3.amazonaws.com", "eu-west-3", "https://sts.eu-west-3.amazonaws.com eu-west-3"},
-		{"", "http://minio:9000", "", "http://minio:9000 us-east-1"},
-		{"https://sts.amazonaws.com/", "", "eu-west-3", "https://sts.amazonaws.com us-east-1"},
-		{"https://sts.example", "http://minio:9000", "north", "https://sts.example north"},
-	} {
-		cfg := config(t, "aws.sts.config.endpoint", c.endpoint, "store.url", c.store, "s3.region", c.region)
-
-		if address, region := cfg.sts(); address+" "+region != c.want {
-			t.Errorf("%+v: got %s %s", c, address, region)
-		}
-	}
-}
-
 func TestWrongKeysOfARoleAreNamed(t *testing.T) {
 	check := func(kv ...string) error {
-		return validate(t.Context(), config(t, append([]string{"location", "s3://bucket", "aws.sts.role.arn", testRole}, kv...)...))
+		return validate(t.Context(), configOf(t, append([]string{"location", "s3://bucket", "aws.sts.role.arn", testRole}, kv...)...))
 	}
 
 	wantKeyError(t, check("aws.sts.config.endpoint", "sts"), "aws.sts.config.endpoint", "is not http(s)://host:port")

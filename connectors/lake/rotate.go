@@ -10,7 +10,7 @@ import (
 func (t *task) endFiles(ctx context.Context, p *partition) error {
 	p.isEnding = true
 	for _, f := range p.files() {
-		if f.rows > 0 {
+		if f.Rows > 0 {
 			if err := t.publish(ctx, f); err != nil {
 				return err
 			}
@@ -27,26 +27,26 @@ func (t *task) endFiles(ctx context.Context, p *partition) error {
 }
 
 func (t *task) publish(ctx context.Context, f *file) error {
-	if err := t.changeFile(f, f.close); err != nil {
+	if err := t.changeFile(f, f.Close); err != nil {
 		return err
 	}
 
-	topic := f.slot.key.topic
-	if err := f.publish(ctx, t.store); err != nil {
+	topic := f.slot.key.Topic
+	if err := f.Publish(ctx); err != nil {
 		t.Meter.Add(topic, publishErrorsMetric, 1)
 		return err
 	}
-	t.warnOfOtherConnector(f.contents, f.found)
+	t.warnOfOtherConnector(f.Contents, f.Found)
 	t.warnOfDuplicates(f)
-	t.Meter.Add(topic, filesMetric, int64(len(f.parts)))
-	t.Meter.Add(topic, rowsMetric, int64(f.rows))
-	t.Meter.Add(topic, bytesMetric, f.size())
+	t.Meter.Add(topic, filesMetric, int64(len(t.formats)))
+	t.Meter.Add(topic, rowsMetric, int64(f.Rows))
+	t.Meter.Add(topic, bytesMetric, f.Size())
 	return nil
 }
 
 // isFull reports whether the files of a partition must end because of the records that they have.
 func (t *task) isFull(p *partition) bool {
-	return p.records >= t.cfg.maxRecords() || p.bytes >= t.cfg.RotateBytes
+	return p.records >= t.cfg.RecordsPerFile() || p.bytes >= t.cfg.RotateBytes
 }
 
 // endAll ends the files of all partitions.
@@ -83,7 +83,7 @@ func (t *task) endWhere(ctx context.Context, mustEnd func(p *partition) bool) er
 // dueTime returns when the clock ends the open files of a partition, or the zero time if it never does.
 func (t *task) dueTime(p *partition) (due time.Time) {
 	if t.cfg.RotateSchedule > 0 {
-		due = nextBoundary(p.firstWriteAt, t.cfg.RotateSchedule, t.partitioner.zone)
+		due = nextBoundary(p.firstWriteAt, t.cfg.RotateSchedule, t.partitioner.Zone)
 	}
 	if t.cfg.RotateIdle > 0 {
 		due = earlier(due, p.lastWriteAt.Add(t.cfg.RotateIdle))

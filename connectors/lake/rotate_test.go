@@ -138,7 +138,7 @@ func TestRotatesWhenIdle(t *testing.T) {
 // The clock's rotation needs no record and no commit interval: the task asks for a commit.
 func TestClockAsksForCommit(t *testing.T) {
 	h := &fakeHost{}
-	task, sink, err := open(t.Context(), config(t, "location", t.TempDir(), "rotate.idle.ms", "20", "rotate.schedule.interval.ms", "-1"), h, time.Now)
+	task, sink, err := open(t.Context(), configOf(t, "location", t.TempDir(), "rotate.idle.ms", "20", "rotate.schedule.interval.ms", "-1"), h, time.Now)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/s3"
 )
 
 // bucket is an S3 server in process with one bucket.
@@ -73,14 +74,14 @@ func (b *bucket) harness(t *testing.T, kv ...string) *harness {
 func (b *bucket) download(t *testing.T, h *harness) string {
 	t.Helper()
 	dir := t.TempDir()
-	s := h.task.store.(*s3Store)
+	s := h.task.store.(*s3.Store)
 	ctx := context.Background()
-	for o := range s.client.ListObjectsIter(ctx, "lake-bucket", minio.ListObjectsOptions{Recursive: true}) {
+	for o := range s.Client.ListObjectsIter(ctx, "lake-bucket", minio.ListObjectsOptions{Recursive: true}) {
 		if o.Err != nil {
 			t.Fatal(o.Err)
 		}
 		to := filepath.Join(dir, filepath.FromSlash(o.Key))
-		if err := s.client.FGetObject(ctx, "lake-bucket", o.Key, to, minio.GetObjectOptions{}); err != nil {
+		if err := s.Client.FGetObject(ctx, "lake-bucket", o.Key, to, minio.GetObjectOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -89,7 +90,7 @@ func (b *bucket) download(t *testing.T, h *harness) string {
 
 func TestS3(t *testing.T) {
 	b := newBucket(t)
-	if err := validate(context.Background(), config(t, b.config()...)); err != nil {
+	if err := validate(context.Background(), configOf(t, b.config()...)); err != nil {
 		t.Fatal(err)
 	}
 	h := b.harness(t, "flush.size", "4", "partitioner.class", "DailyPartitioner")
@@ -204,7 +205,7 @@ func TestS3Validate(t *testing.T) {
 			}
 			return c.status != 0
 		})
-		found, err := connectapi.FindingsOf(validate(context.Background(), config(t, c.kv...)))
+		found, err := connectapi.FindingsOf(validate(context.Background(), configOf(t, c.kv...)))
 		if err != nil || len(found) != 1 || found[0].Key != c.key {
 			t.Errorf("%s: %+v %v, want key %s", c.name, found, err, c.key)
 		}
@@ -287,7 +288,7 @@ func TestObjectsGetEncryptionACLAndTags(t *testing.T) {
 
 func TestValidationChecksTheRightToWrite(t *testing.T) {
 	b := newBucket(t)
-	cfg := config(t, b.config("s3.ssea.name", "AES256")...)
+	cfg := configOf(t, b.config("s3.ssea.name", "AES256")...)
 	b.set(func(w http.ResponseWriter, r *http.Request) bool { // as a policy that demands encryption
 		isDenied := r.Method == http.MethodPost && r.Header.Get("X-Amz-Server-Side-Encryption") == ""
 		if isDenied {
@@ -297,7 +298,7 @@ func TestValidationChecksTheRightToWrite(t *testing.T) {
 	})
 
 	allowedErr := validate(t.Context(), cfg)
-	deniedErr := validate(t.Context(), config(t, b.config()...))
+	deniedErr := validate(t.Context(), configOf(t, b.config()...))
 
 	if allowedErr != nil {
 		t.Error(allowedErr)
@@ -392,7 +393,7 @@ func TestValidationTellsWhatAStoreHasNotImplemented(t *testing.T) {
 			}
 			return isRefused(r)
 		})
-		return validate(t.Context(), config(t, b.config("s3.object.tagging", "true")...))
+		return validate(t.Context(), configOf(t, b.config("s3.object.tagging", "true")...))
 	}
 
 	partsErr := validateIfRefusing(func(r *http.Request) bool { return r.URL.Query().Has("uploads") })

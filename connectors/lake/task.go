@@ -2,43 +2,23 @@ package lake
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/lake/internal/config"
+	"github.com/penstockio/penstock/connectors/lake/internal/paths"
+	"github.com/penstockio/penstock/connectors/lake/internal/rows"
+	"github.com/penstockio/penstock/connectors/lake/internal/s3"
 )
-
-// Sink is the connector lake.
-var Sink = connectapi.Sink[Config]{
-	Info: connectapi.Info{
-		Name:         "lake",
-		Version:      Version,
-		Capabilities: capabilities,
-		Doc: "Writes records into files of Parquet, Avro, JSON, CSV or bytes in a local folder or an S3-compatible store, " +
-			"with one folder for each topic.",
-		Aliases:   []string{"io.confluent.connect.s3.S3SinkConnector", "S3SinkConnector"},
-		OtherKeys: otherKeys,
-		Metrics:   slices.Concat(declaredMetrics, replica.Metrics()),
-	},
-	Validate: validate,
-	Open: func(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-		if cfg.IsEnabled {
-			return openHistory(ctx, cfg, host)
-		}
-		_, sinkTask, err := open(ctx, cfg, host, time.Now)
-		return sinkTask, err
-	},
-}
 
 // task is the sink's table.Writer. It writes the files of its topic partitions.
 type task struct {
 	*table.Task
-	settings
-	cfg  *Config
+	setup
+	cfg  *config.Settings
 	now  func() time.Time
-	rows *rowMaker
+	rows *rows.Maker
 
 	partitions    map[connectapi.TopicPartition]*partition
 	lastPartition *partition // saves a lookup, since most records follow one of the same partition
@@ -58,23 +38,24 @@ type task struct {
 func open(
 	ctx context.Context, cfg Config, host connectapi.SinkContext, now func() time.Time,
 ) (*task, connectapi.SinkTask, error) {
-	s, err := newSettings(&cfg, now)
+	c := &config.Settings{Config: cfg}
+	s, err := newSetup(c, now)
 	if err != nil {
 		return nil, nil, err
 	}
 
 	t := &task{
-		settings:   s,
-		cfg:        &cfg,
+		setup:      s,
+		cfg:        c,
 		now:        now,
 		partitions: map[connectapi.TopicPartition]*partition{},
 		active:     map[*partition]bool{},
 	}
 	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}}
 	sinkTask, err := table.Open(ctx, host, options, func(toolkit *table.Task) (table.Writer, error) {
-		t.Task, t.rows = toolkit, newRowMaker(&cfg, s, toolkit.Status)
-		if bucket, isS3 := s.store.(*s3Store); isS3 {
-			bucket.reportStallsTo(t.Meter.NewWait().Set)
+		t.Task, t.rows = toolkit, rows.NewMaker(c, s.formats, s.partitioner, toolkit.Status)
+		if bucket, isS3 := s.store.(*s3.Store); isS3 {
+			bucket.ReportStallsTo(t.Meter.NewWait().Set)
 		}
 		t.watchFolder()
 		return t, nil
@@ -90,7 +71,7 @@ func (t *task) Assigned(_ context.Context, offsets connectapi.Offsets) (connecta
 	for tp, offset := range offsets {
 		t.removePartition(tp)
 		t.partitions[tp] = newPartition(tp, offset)
-		tempPrefixes[tempPrefix(tp)] = true
+		tempPrefixes[paths.TempPrefix(tp)] = true
 	}
 	return nil, t.store.RemoveUnfinished(tempPrefixes)
 }

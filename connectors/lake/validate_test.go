@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/internal/shapetest"
 )
 
@@ -45,6 +44,9 @@ func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
 		"format.output.type=jsonl s3.compression.level=9":                                 nil,
 		"format.output.type=jsonl s3.compression.type=gzip":                               {"s3.compression.type"},
 		"format.output.type=jsonl file.name.timestamp.source=event":                       {"file.name.timestamp.source"},
+		"format.output.type=jsonl format.class=ParquetFormat":                             {"format.class"},
+		"timestamp.extractor=WallclockTimestampExtractor":                                 nil,
+		"keys.format.class=io.confluent.connect.s3.format.avro.AvroFormat":                nil,
 		"s3.ssea.name=AES256":                                                             {"s3.ssea.name"},
 		"s3.region=eu-west-1":                                                             {"s3.region"},
 	} {
@@ -52,7 +54,7 @@ func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
 		for setting := range strings.FieldsSeq(settings) {
 			pairs = append(pairs, strings.SplitN(setting, "=", 2)...)
 		}
-		cfg := config(t, pairs...)
+		cfg := configOf(t, pairs...)
 
 		findings, err := connectapi.FindingsOf(validate(shapetest.Context(t.Context(), cfg.Raw), cfg))
 
@@ -66,25 +68,5 @@ func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: got warnings for %q and the error %v, want warnings for %q", settings, got, err, want)
 		}
-	}
-}
-
-func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
-	// Some of these are refused where they would have no effect.
-	// The secrets and the other name of the role share the warning of the key that they go with.
-	const always = `
-		location s3.bucket.name aws.secret.access.key topics.dir buffer.bytes partitioner.max.open.files partitioner.class
-		store.kafka.keys store.kafka.headers directory.delim s3.credentials.provider.sts.role.arn
-		aws.s3.bucket.name s3.credentials.provider.secret_access_key file.name.template file.max.records format.output.type
-		unavailable.value.placeholder`
-	var dependent idlekeys.Condition
-	for _, key := range new(Config).dependentKeys([]*format{{}}, connectapi.RecordShape{}) {
-		dependent.Keys = append(dependent.Keys, key.name)
-	}
-
-	undecided, err := idlekeys.Undecided[Config]([]idlekeys.Condition{dependent}, always)
-
-	if err != nil || len(undecided) > 0 {
-		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)
 	}
 }

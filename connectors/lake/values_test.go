@@ -241,7 +241,7 @@ func TestValidate(t *testing.T) {
 		{[]string{"location", "s3://bucket/x", "store.url", "http://127.0.0.1:1", "aws.access.key.id", "a", "aws.secret.access.key", "s3cr3t"}, "store.url", "127.0.0.1:1"},
 	} {
 		ctx, cancel := context.WithCancel(context.Background())
-		err := validate(ctx, config(t, c.kv...))
+		err := validate(ctx, configOf(t, c.kv...))
 		cancel()
 		found, rest := connectapi.FindingsOf(err)
 		if rest != nil || c.key == "" && len(found) > 0 || c.key != "" && (len(found) != 1 || found[0].Key != c.key || !strings.Contains(found[0].Errors[0], c.want)) {

@@ -1,0 +1,127 @@
+package lake
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/lake/internal/config"
+	"github.com/penstockio/penstock/connectors/lake/internal/formats"
+	"github.com/penstockio/penstock/connectors/lake/internal/paths"
+	"github.com/penstockio/penstock/connectors/lake/internal/s3"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
+	"github.com/penstockio/penstock/connectors/lake/internal/validation"
+)
+
+// Version is the connector's version.
+const Version = config.Version
+
+// Config is the configuration of the connector. docs/connectors/lake.md lists its settings.
+type Config = config.Config
+
+// RoleConfig has the settings with which Aiven's and Confluent's S3 sinks assume a role.
+type RoleConfig = config.RoleConfig
+
+// AivenConfig has the settings of Aiven's S3 sink.
+type AivenConfig = config.AivenConfig
+
+// Sink is the connector lake.
+var Sink = connectapi.Sink[Config]{
+	Info: connectapi.Info{
+		Name:         "lake",
+		Version:      Version,
+		Capabilities: capabilities,
+		Doc: "Writes records into files of Parquet, Avro, JSON, CSV or bytes in a local folder or an S3-compatible store, " +
+			"with one folder for each topic.",
+		Aliases:   []string{"io.confluent.connect.s3.S3SinkConnector", "S3SinkConnector"},
+		OtherKeys: config.OtherKeys,
+		Metrics:   slices.Concat(declaredMetrics, replica.Metrics()),
+	},
+	Validate: validate,
+	Open: func(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+		if cfg.IsEnabled {
+			return openHistory(ctx, cfg, host)
+		}
+		_, sinkTask, err := open(ctx, cfg, host, time.Now)
+		return sinkTask, err
+	},
+}
+
+var capabilities = &connectapi.Capabilities{
+	URLSchemes: []string{"parquet"},
+	Endpoints: []connectapi.Endpoint{{
+		Schemes:  []string{"parquet"},
+		Example:  "parquet:///var/lib/history",
+		Needs:    []string{"path"},
+		Settings: map[string]string{"location": "{path}"},
+	}},
+
+	AppendsOnly:   connectapi.Always,
+	StoresOffsets: "replica.enabled=true",
+}
+
+// setup is what a task makes of a configuration before it writes anything.
+type setup struct {
+	formats     []*formats.Format // of the values, and then of the side files
+	partitioner *paths.Partitioner
+	namer       *paths.Namer
+	store       store.Store
+}
+
+// newSetup returns the setup of a configuration, or all that is wrong with it. It connects to nothing. If only
+// other keys are wrong, the result still has the store.
+func newSetup(c *config.Settings, now func() time.Time) (setup, error) {
+	var s setup
+	var formatsErr, namerErr, partitionerErr, storeErr error
+
+	s.formats, formatsErr = formats.New(c)
+	s.namer, namerErr = paths.NewNamer(c)
+	s.partitioner, partitionerErr = paths.NewPartitioner(c, now)
+	s.store, storeErr = openStore(c)
+	return s, errors.Join(storeErr, c.CheckAivenKeys(), formatsErr, namerErr, partitionerErr)
+}
+
+// validate checks a configuration, and that files can be written to its location.
+func validate(ctx context.Context, cfg Config) error {
+	c := &config.Settings{Config: cfg}
+	if c.IsEnabled {
+		folder, err := historyFolder(c)
+		if err != nil {
+			return err
+		}
+		return store.NewLocal(folder, "location").Check(ctx, store.CheckOptions{})
+	}
+
+	s, err := newSetup(c, time.Now)
+	if err == nil {
+		err = validation.Warnings(c, s.formats, connectapi.ShapeOf(ctx))
+	}
+	if s.store == nil {
+		return err
+	}
+
+	needsLabels := len(s.formats) > 0 && s.formats[0].Name != formats.Parquet
+	return errors.Join(err, s.store.Check(ctx, store.CheckOptions{NeedsLabels: needsLabels}))
+}
+
+func openStore(c *config.Settings) (store.Store, error) {
+	l, err := c.Destination()
+	if err != nil {
+		return nil, err
+	}
+	if err := c.CheckCredentials(); err != nil {
+		return nil, err
+	}
+
+	if l.Folder != "" {
+		return store.NewLocal(l.Folder, l.Key), nil
+	}
+	s, err := s3.New(c, l)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}

@@ -1,0 +1,308 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/connectors/lake/internal/config"
+	"github.com/penstockio/penstock/connectors/lake/internal/files"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
+)
+
+const (
+	checkTimeout = 10 * time.Second
+
+	// labelHeader has the label of an object.
+	labelHeader = "X-Amz-Meta-Penstock-Contents"
+
+	// CheckObject is the name for which validation begins an upload. No such object is ever made.
+	CheckObject = ".penstock-check"
+)
+
+// Store keeps the lake in a bucket. A file is written on the local disk, and then put with one conditional request. So
+// an object is there whole or not at all, and is never replaced.
+type Store struct {
+	Client      *minio.Client
+	Credentials *credentials.Credentials
+	Stalls      *httpclient.StallWatch
+
+	cfg        *config.Settings
+	location   config.Destination
+	encryption encrypt.ServerSide // may be nil
+}
+
+// objectName returns the name of the object for a path.
+func (s *Store) objectName(path string) string {
+	if s.location.Prefix == "" {
+		return path
+	}
+	return s.location.Prefix + "/" + path
+}
+
+// Check implements [store.Store].
+func (s *Store) Check(ctx context.Context, _ store.CheckOptions) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+
+	if err := s.checkBucket(ctx); err != nil {
+		return err
+	}
+	return s.checkRightToWrite(ctx)
+}
+
+func (s *Store) checkBucket(ctx context.Context) error {
+	bucket, host := s.location.Bucket, s.Client.EndpointURL().Host
+
+	exists, err := s.Client.BucketExists(ctx, bucket)
+	if err != nil {
+		return connectapi.ConfigErrorf(s.keyAtFault(err), "asking %s for bucket %s: %w", host, bucket, err)
+	}
+	if !exists {
+		return connectapi.ConfigErrorf(s.location.Key, "there is no bucket %s at %s", bucket, host)
+	}
+	return nil
+}
+
+// checkRightToWrite begins an upload in parts and aborts it. That needs the same right as putting an object, and the store
+// checks the same headers. But it leaves no object, triggers no notification, and needs no right to delete.
+func (s *Store) checkRightToWrite(ctx context.Context) error {
+	client, name := minio.Core{Client: s.Client}, s.objectName(CheckObject)
+
+	id, err := client.NewMultipartUpload(ctx, s.location.Bucket, name, s.putOptions(CheckObject, files.Contents{}.Label()))
+	if minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented {
+		return s.checkHeadersAreImplemented(ctx, err)
+	}
+	if err != nil {
+		return connectapi.ConfigErrorf(s.keyAtFault(err),
+			"writing %s into bucket %s: %w; the connector needs s3:PutObject, "+
+				"and the bucket must allow its encryption, ACL and tags", name, s.location.Bucket, err)
+	}
+
+	_ = client.AbortMultipartUpload(ctx, s.location.Bucket, name, id) // an upload without parts takes no space
+	return nil
+}
+
+// checkHeadersAreImplemented finds out what a store has refused as not implemented. If that is the upload in parts, it
+// does not matter: the files are not uploaded in parts.
+func (s *Store) checkHeadersAreImplemented(ctx context.Context, refusal error) error {
+	client, name := minio.Core{Client: s.Client}, s.objectName(CheckObject)
+
+	id, err := client.NewMultipartUpload(ctx, s.location.Bucket, name, minio.PutObjectOptions{})
+	if err != nil {
+		return nil //nolint:nilerr // it says nothing about the headers
+	}
+	_ = client.AbortMultipartUpload(ctx, s.location.Bucket, name, id)
+
+	key := s.location.Key
+	switch {
+	case s.encryption != nil:
+		key = "s3.ssea.name"
+	case s.cfg.ACL != "":
+		key = "s3.acl.canned"
+	case s.cfg.TagsObjects:
+		key = "s3.object.tagging"
+	}
+	return connectapi.ConfigErrorf(key,
+		"bucket %s does not take the encryption, ACL or tags: %w; set the store up for them, or remove their keys",
+		s.location.Bucket, refusal)
+}
+
+// keyAtFault returns the key of the configuration that most likely has caused an error of a request.
+func (s *Store) keyAtFault(err error) string {
+	if refused, isOfRole := errors.AsType[*roleError](err); isOfRole {
+		return refused.key
+	}
+
+	switch minio.ToErrorResponse(err).StatusCode {
+	case http.StatusForbidden, http.StatusUnauthorized:
+		if key, arn := s.cfg.Role(); arn != "" {
+			return key
+		}
+		return "aws.access.key.id"
+	case http.StatusBadRequest, http.StatusMovedPermanently:
+		return s.location.Key
+	}
+	key, _ := s.cfg.Endpoint()
+	return key
+}
+
+// classify turns the error of a request into fs.ErrExist or fs.ErrNotExist, or marks it as retriable if it may go away.
+func (s *Store) classify(err error) error {
+	if errors.Is(err, context.Canceled) {
+		return err
+	}
+	if refused, isOfRole := errors.AsType[*roleError](err); isOfRole && refused.isFinal {
+		return connectapi.ConfigError(refused.key, err)
+	}
+
+	answer, _ := errors.AsType[minio.ErrorResponse](err)
+	switch status := answer.StatusCode; {
+	case status == http.StatusPreconditionFailed || answer.Code == "PreconditionFailed":
+		return fs.ErrExist
+	case answer.Code == "NoSuchKey":
+		return fs.ErrNotExist
+	case status == http.StatusNotImplemented:
+		return fmt.Errorf("%w (if the store has no conditional writes, set enable.conditional.writes=false)", err)
+	case status == 0, // no answer came
+		status == http.StatusTooManyRequests,
+		status == http.StatusRequestTimeout,
+		answer.Code == "RequestTimeout", // S3 gives it the status 400
+		status == http.StatusConflict,
+		status >= http.StatusInternalServerError:
+		return connectapi.Retry(err, 0)
+	case answer.Code == "ExpiredToken":
+		s.Credentials.Expire() // by our clock, the session may not be over yet
+		return connectapi.Retry(err, 0)
+	case status == http.StatusForbidden, status == http.StatusUnauthorized:
+		key := s.keyAtFault(answer)
+		return connectapi.ConfigErrorf(key,
+			"%w; check %s, and that it may do s3:PutObject, s3:GetObject and s3:ListBucket", err, key)
+	}
+	return err
+}
+
+// Create begins a local file without a name, so that a killed task leaves nothing behind.
+func (s *Store) Create(string) (store.Upload, error) {
+	f, err := os.CreateTemp("", "penstock-lake-*")
+	if err != nil {
+		return nil, fmt.Errorf("beginning a file to upload: %w", err)
+	}
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, errors.Join(fmt.Errorf("hiding a file to upload: %w", err), f.Close())
+	}
+	return &upload{store: s, file: f}, nil
+}
+
+// RemoveUnfinished implements [store.Store].
+func (s *Store) RemoveUnfinished(map[string]bool) error { return nil }
+
+// Open implements [store.Store].
+func (s *Store) Open(ctx context.Context, path string) (store.File, error) {
+	options := minio.GetObjectOptions{ServerSideEncryption: s.encryption} // only a customer's key is sent
+	found, err := s.Client.GetObject(ctx, s.location.Bucket, s.objectName(path), options)
+	if err != nil {
+		return nil, s.classify(err)
+	}
+
+	info, err := found.Stat()
+	if err != nil {
+		return nil, errors.Join(s.classify(err), found.Close())
+	}
+	return &object{Object: found, store: s, info: info}, nil
+}
+
+// List implements [store.Store].
+func (s *Store) List(ctx context.Context, prefix, after string, each func(path string)) error {
+	options := minio.ListObjectsOptions{Prefix: s.objectName(prefix)}
+	if after != "" {
+		options.StartAfter = s.objectName(after)
+	}
+
+	for found := range s.Client.ListObjectsIter(ctx, s.location.Bucket, options) {
+		if found.Err != nil {
+			return s.classify(found.Err)
+		}
+		each(strings.TrimPrefix(found.Key, s.objectName("")))
+	}
+	return ctx.Err() // the client ends a canceled listing without an error
+}
+
+// putOptions returns the headers of an object.
+func (s *Store) putOptions(path, label string) minio.PutObjectOptions {
+	options := minio.PutObjectOptions{
+		DisableMultipart:     true,
+		ServerSideEncryption: s.encryption,
+		UserMetadata:         map[string]string{labelHeader: label},
+	}
+
+	if strings.HasSuffix(path, ".parquet") {
+		options.ContentType = "application/vnd.apache.parquet"
+	}
+	if s.cfg.ACL != "" {
+		options.UserMetadata["X-Amz-Acl"] = s.cfg.ACL
+	}
+	if s.cfg.TagsObjects {
+		values, _ := url.ParseQuery(label) // it is our own
+		options.UserTags = map[string]string{
+			"startOffset": values.Get(files.MetaFirst),
+			"endOffset":   values.Get(files.MetaLast),
+			"recordCount": values.Get(files.MetaRows),
+		}
+	}
+	return options
+}
+
+type object struct {
+	*minio.Object
+	store *Store
+	info  minio.ObjectInfo
+}
+
+func (o *object) Size() int64   { return o.info.Size }
+func (o *object) Label() string { return o.info.Metadata.Get(labelHeader) }
+
+func (o *object) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := o.Object.ReadAt(b, offset)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = o.store.classify(err)
+	}
+	return n, err
+}
+
+type upload struct {
+	store *Store
+	file  *os.File
+	size  int64
+}
+
+func (u *upload) Write(b []byte) (int, error) {
+	n, err := u.file.Write(b)
+	u.size += int64(n)
+	return n, err
+}
+
+func (u *upload) Publish(ctx context.Context, path string, label string) error {
+	s := u.store
+	options := s.putOptions(path, label)
+	if s.cfg.ConditionalWrites {
+		options.SetMatchETagExcept("*")
+	} else if err := s.checkIsFree(ctx, path); err != nil {
+		return err
+	}
+
+	body := io.NewSectionReader(u.file, 0, u.size)
+	if _, err := s.Client.PutObject(ctx, s.location.Bucket, s.objectName(path), body, u.size, options); err != nil {
+		return fmt.Errorf("putting object %s into bucket %s: %w", s.objectName(path), s.location.Bucket, s.classify(err))
+	}
+	return nil
+}
+
+// checkIsFree returns fs.ErrExist if there is an object for a path.
+func (s *Store) checkIsFree(ctx context.Context, path string) error {
+	found, err := s.Open(ctx, path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("looking for object %s: %w", s.objectName(path), err)
+	}
+	return errors.Join(fs.ErrExist, found.Close())
+}
+
+func (u *upload) Discard() error {
+	return u.file.Close()
+}

@@ -1,0 +1,2 @@
+// Package validation warns of the settings that have no effect because of others.
+package validation
