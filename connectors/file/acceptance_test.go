@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 )
@@ -41,6 +42,9 @@ func TestSinkAcceptance(t *testing.T) {
 		Config:    map[string]string{"file": path},
 		Wrong:     map[string]string{"file": ""},
 		WrongKey:  "file",
+		Bad: func() (key, value connectapi.Value) {
+			return key, connectapi.NewValue(nil, []byte(`"a JSON string without an end`))
+		},
 		Check: func(t *testing.T, n int) {
 			text, err := os.ReadFile(path)
 			if err != nil {

@@ -162,7 +162,7 @@ func TestPageListsTheKeys(t *testing.T) {
 
 func TestAcceptance(t *testing.T) {
 	tier.In(t, tier.Full)
-	l := newLake(t, config{"iceberg.catalog.type": "sql"})
+	l := newLake(t, config{"iceberg.catalog.type": "sql", "errors.tolerance": "none"})
 	wrong := maps.Clone(l.config)
 	wrong["iceberg.tables"] = "nameless"
 
@@ -174,6 +174,9 @@ func TestAcceptance(t *testing.T) {
 		WrongKey:  "iceberg.tables",
 		Record: func(i int) (key, value connectapi.Value) {
 			return connectapi.Value{}, jsonRecord(fmt.Sprintf(`{"n":%d}`, i)).value
+		},
+		Bad: func() (key, value connectapi.Value) {
+			return connectapi.Value{}, jsonRecord(`{"n":["no number"]}`).value
 		},
 		Check: func(t *testing.T, n int) {
 			result, err := testenv.DuckDB(fmt.Sprintf("SELECT count(*), count(DISTINCT n) FROM iceberg_scan('%s') WHERE n < %d",

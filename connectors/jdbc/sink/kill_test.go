@@ -170,6 +170,7 @@ func TestAcceptance(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		path, err := buildPlugin()
 		must(t, err)
+		db.exec("CREATE TABLE acceptance (record_value TEXT NOT NULL CHECK (record_value <> 'bad'))")
 
 		acceptance.Run(t, acceptance.Sink{
 			Binary:    path,
@@ -177,6 +178,9 @@ func TestAcceptance(t *testing.T) {
 			Config:    db.config(exactlyOnce),
 			Wrong:     db.config(exactlyOnce + "insert.mode=upsert"),
 			WrongKey:  "pk.mode",
+			Bad: func() (key, value connectapi.Value) { // only the server knows that it is bad
+				return key, connectapi.NewValue(connectapi.StringSchema, []byte("bad"))
+			},
 			Check: func(t *testing.T, n int) {
 				(&database{db.DB, t, nil}).expect("SELECT count(*), count(DISTINCT record_value) FROM acceptance",
 					fmt.Sprint(n, ",", n))
