@@ -167,3 +167,19 @@ func TestFieldsWithCapitalsGetNoTwinsInATableMadeWithoutQuotes(t *testing.T) {
 
 	db.expect("SELECT * FROM t", "1,Ann,Oslo")
 }
+
+func TestIntervalsKeepTheirMonths(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	interval := connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.time.Interval").Optional().MustBuild()
+	schema := structOf("id", integer, "v", interval, "list", connectapi.NewArray(interval).MustBuild())
+	db.exec("CREATE TABLE old (id BIGINT PRIMARY KEY, v TEXT, list TEXT[])")
+	const mixed = "P1Y-2M3DT-4H-5M-6.5S"
+	r := rowOf(schema, 1, "P0Y1M0DT0H0M0S", []any{mixed})
+	forOld := r
+	forOld.topic = "old"
+
+	db.start(keepsCopy).write(r, forOld)
+
+	db.expect("SELECT pg_typeof(v)::text, v::text, list[1]::text FROM t", "interval,1 mon,10 mons 3 days -04:05:06.5")
+	db.expect("SELECT v, list[1] FROM old", "P0Y1M0DT0H0M0S,"+mixed)
+}

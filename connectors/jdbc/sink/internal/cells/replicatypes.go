@@ -25,7 +25,7 @@ func ReplicaType(d sqldb.Dialect, t *table.Type, isKey bool) string {
 	switch {
 	case isPostgreSQL && hasSize && t.Precision <= maxPostgreSQLDigits:
 		return fmt.Sprintf("NUMERIC(%d,%d)", t.Precision, t.Scale)
-	case isPostgreSQL && (t.Kind == table.Interval || isBeyondDay):
+	case isPostgreSQL && isBeyondDay:
 		return "INTERVAL"
 	case isPostgreSQL && t.Kind == table.Instant:
 		return "TIMESTAMPTZ"

@@ -51,6 +51,11 @@ func (f Field) isStructured() bool {
 // without a zone.
 func (f Field) hasZonedText() bool { return f.Kind == table.Instant && f.Unit == 0 }
 
+// isInterval reports whether the values are texts with months, days and a time. PostgreSQL reads them as they are.
+func (f Field) isInterval() bool {
+	return f.Kind == table.String && table.TypeOf(f.Schema).Kind == table.Interval
+}
+
 // isBitVarying reports whether the values may have fewer bits than the field's length.
 func (f Field) isBitVarying() bool { return f.SourceType() == "VARBIT" }
 
@@ -109,7 +114,7 @@ func usualTypes(d sqldb.Dialect, f Field) nativeTypes {
 		return pointTypes
 	case f.Kind == table.Instant && !f.hasZonedText():
 		return newTypes[table.Timestamp]
-	case f.Kind == table.Time && f.TimesAsInterval && d == sqldb.PostgreSQL:
+	case d == sqldb.PostgreSQL && (f.isInterval() || f.Kind == table.Time && f.TimesAsInterval):
 		return newTypes[table.Duration]
 	}
 
