@@ -85,6 +85,13 @@ func EndsAtFailure(t SinkContext) bool {
 	return isKnown && policy.EndsAtFailure()
 }
 
+// Withholder is a [SinkContext] that lets a task give up on one partition, and go on with the others.
+type Withholder interface {
+	// Withhold keeps the committed offset of a record's partition from passing that record, whatever the task reports as durable.
+	// That lasts until the partition is assigned again. It has no effect unless [EndsAtFailure] reports true.
+	Withhold(origin Origin)
+}
+
 // Clone returns a copy that has its own memory.
 func (r *Record) Clone() *Record {
 	clone := *r

@@ -97,6 +97,26 @@ func (f *failures) excludeRest(batch *connectapi.Records) {
 	}
 }
 
+// withhold is like exclude, for a record that has not failed.
+func (f *failures) withhold(origin connectapi.Origin) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.exclude(origin)
+}
+
+// release forgets what was withheld of partitions that are read again. The limits of a task that is ending stay.
+func (f *failures) release(partitions connectapi.Offsets) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.isEnding() {
+		return
+	}
+
+	for tp := range partitions {
+		delete(f.limits, tp)
+	}
+}
+
 // isEnding reports whether a record has failed for which the worker will end the task.
 func (f *failures) isEnding() bool {
 	return f.endTask && f.hasAny.Load()

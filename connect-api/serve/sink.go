@@ -159,6 +159,11 @@ func (t *sinkTask) EndsAtFailure() bool {
 	return t.options.EndsAtFailure
 }
 
+// Withhold keeps the durable offset of a partition from passing a record.
+func (t *sinkTask) Withhold(origin connectapi.Origin) {
+	t.failures.withhold(origin)
+}
+
 // handleMessages runs the message loop until the task ends, or the process should end. In the second case the
 // loop may still wait for a message of the worker, which is why it has a goroutine of its own. It ends with
 // the stream.
@@ -379,6 +384,7 @@ func (t *sinkTask) commit(all bool) (connectapi.Offsets, error) {
 
 // assign adds partitions. An Assigner may choose other offsets to begin at.
 func (t *sinkTask) assign(offsets connectapi.Offsets) error {
+	t.failures.release(offsets)
 	start := maps.Clone(offsets)
 	if assigner, ok := t.task.(connectapi.Assigner); ok {
 		var chosen connectapi.Offsets

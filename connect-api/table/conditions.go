@@ -18,7 +18,7 @@ const (
 	CodeNotTimeOfDay   = "not-time-of-day"
 	CodeTooManyDigits  = "too-many-digits"
 
-	CodeTableSuspended = "table-suspended"   // it makes no progress, see [Options.IsolatesTables]
+	CodeTableSuspended = "table-suspended"   // it makes no progress, see [Options.IsolatesTables] and [Task.SuspendKeyless]
 	CodeTargetLost     = "target-lost"       // it was dropped, emptied or restored, and lacks earlier rows
 	CodeOlderRows      = "older-rows"        // after a schema change, they may differ from the source
 	CodeUnavailable    = "value-unavailable" // the source has left out a value, and the target had none to keep

@@ -26,7 +26,8 @@
 //
 // An error marked with [Reject] is that of one record, and errors.tolerance decides what happens. After
 // connectapi.Retry the toolkit goes on where it has stopped. Any other error fails the task. With [Options.IsolatesTables]
-// a record or a table that fails only suspends its own partition, which is tried again with exponential backoff.
+// a record or a table that fails only suspends its own partition, which is tried again with exponential backoff. Without
+// that option, [Task.SuspendKeyless] does the same for a table without a key, but does not try again.
 //
 // # Invariants
 //

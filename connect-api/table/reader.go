@@ -114,6 +114,12 @@ func (r *Reader) Read(record *connectapi.Record) (*Change, error) {
 	return c, r.readRow(c)
 }
 
+// isChangeEvent reports whether a record seems to come from a table of a database, whatever the options of the reader are.
+func (r *Reader) isChangeEvent(record *connectapi.Record) bool {
+	c, err := NewReader(r.shape, ReaderOptions{}).Read(record)
+	return err == nil && (c.Form == Envelope || c.Sign != "" || r.shape.Unwrapped == connectapi.AllRecords)
+}
+
 // inferSchemas gives schemas to the key and the row of a change, if they are JSON.
 func (r *Reader) inferSchemas(c *Change) (err error) {
 	c.IsInferred = !c.Row.IsNull() && c.Row.Schema() == nil

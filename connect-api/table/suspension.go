@@ -16,6 +16,7 @@ const (
 	waiting  suspensionPhase = iota // its records are ignored until retryAt
 	seeking                         // the worker was asked for them again
 	retrying                        // they are written again, and the offset has not passed the failure yet
+	parked                          // they are ignored until it is assigned again, since another attempt would fail too
 )
 
 // suspension is a partition whose records wait in their topic, because one of them could not be written.
@@ -30,6 +31,12 @@ type suspension struct {
 // isWaiting reports whether the partition's records are ignored. The suspension may be nil.
 func (s *suspension) isWaiting() bool {
 	return s != nil && s.phase != retrying
+}
+
+// ignores reports whether a record of the partition is not passed to the writer. The suspension may be nil. Those before a parked
+// one are passed, since a transactional writer gets its batch again after an error.
+func (s *suspension) ignores(offset int64) bool {
+	return s.isWaiting() && (s.phase != parked || offset >= s.from)
 }
 
 // isIsolated reports whether an error suspends a table, and does not end the task.
@@ -50,6 +57,33 @@ func (t *Task) Abandon(h *Hold, err error) error {
 	}
 	h.Release()
 	return nil
+}
+
+// SuspendKeyless is for a record that the writer refuses because it has no key. One table without a key must not stop all others of
+// its database. So if the record is a change event and would end the task, only its partition waits, with the condition
+// [CodeTableSuspended], until the task is restarted.
+//
+// SuspendKeyless reports whether that is so. [Writer.Write] then takes nothing of the record, and returns nil.
+func (t *Task) SuspendKeyless(record *connectapi.Record, cause error) bool {
+	withholder, canWithhold := t.Host.(connectapi.Withholder)
+	if !canWithhold || !connectapi.EndsAtFailure(t.Host) || !t.Reader.isChangeEvent(record) {
+		return false
+	}
+
+	origin := record.Original
+	tp, subject := partitionOf(origin), connectapi.Subject{Topic: origin.Topic}
+	withholder.Withhold(origin)
+	t.endSuspension(tp)
+	t.suspensions[tp] = &suspension{phase: parked, from: origin.Offset, subject: subject}
+
+	t.Status.Set(connectapi.Condition{
+		Code:     CodeTableSuspended,
+		Subject:  subject,
+		Severity: connectapi.SeverityError,
+		Message: fmt.Sprintf("partition %d of topic %s waits at offset %d until the connector is reconfigured or restarted, "+
+			"while other topics go on: %v", tp.Partition, tp.Topic, origin.Offset, cause),
+	})
+	return true
 }
 
 // suspend makes a partition wait at an offset.
@@ -113,6 +147,9 @@ func (t *Task) resume(tp connectapi.TopicPartition, offset int64) bool {
 	s := t.suspensions[tp]
 	switch {
 	case s == nil:
+		return false
+	case s.phase == parked:
+		t.endSuspension(tp)
 		return false
 	case s.phase == seeking:
 		s.phase, t.ledger.next[tp] = retrying, offset

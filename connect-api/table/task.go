@@ -216,7 +216,7 @@ func (t *Task) writeRecords(ctx context.Context, records *connectapi.Records) er
 		}
 
 		isStopped := t.options.StopsAtFailure && t.isStoppedAt(record.Original)
-		if !isStopped && (len(t.suspensions) == 0 || !t.suspensions[tp].isWaiting()) {
+		if !isStopped && (len(t.suspensions) == 0 || !t.suspensions[tp].ignores(record.Original.Offset)) {
 			if err := t.writeRecord(ctx, record); err != nil {
 				return err
 			}

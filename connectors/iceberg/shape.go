@@ -148,6 +148,8 @@ func (w *writer) newShape(ctx context.Context, e *event) (*shape, error) {
 	return nil, errors.Join(fmt.Errorf("table %s is altered by others again and again", w.name), alterErr)
 }
 
+var errKeyDropped = errors.New("the source's table no longer has its key")
+
 // shapeOfRow returns the shape of a record with a row, whose fields have these names in the table.
 func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field) (_ *shape, err error) {
 	s := &shape{layout: w.layout, spec: w.spec, fields: fields}
@@ -163,8 +165,8 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 		return nil, toolkit.Reject(err)
 	}
 	if s.key != nil && e.key.IsNull() && !e.envelope.IsNull() && len(w.idColumns) == 0 && w.lastKeyOf(e.origin.Topic) != "" {
-		return nil, toolkit.Reject(fmt.Errorf("the source's table no longer has its key (%s), so two rows could be taken for one. "+
-			"If columns still identify a row, name them in iceberg.tables.default-id-columns", w.lastKeyOf(e.origin.Topic)))
+		return nil, toolkit.Reject(fmt.Errorf("%w (%s), so two rows could be taken for one. "+
+			"If columns still identify a row, name them in iceberg.tables.default-id-columns", errKeyDropped, w.lastKeyOf(e.origin.Topic)))
 	}
 
 	if s.key != nil { // also for an upsert: a row without its key would replace all others that have none

@@ -167,6 +167,11 @@ func (t *task) Write(ctx context.Context, c *toolkit.Change) error {
 	if err == nil {
 		p.position = position{origin.Offset + 1, origin.History}
 	}
+
+	lacksKey := errors.Is(err, errNoKey) || errors.Is(err, errKeyDropped)
+	if lacksKey && t.SuspendKeyless(c.Record, err) {
+		return nil
+	}
 	return classify(err)
 }
 

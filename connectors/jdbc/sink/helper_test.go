@@ -264,6 +264,7 @@ type run struct {
 	metrics       map[string]float64
 	conditions    []connectapi.Condition
 	endsAtFailure bool
+	withheld      []connectapi.Origin
 	isIntolerant  bool // a failed record ends the task, and the worker does not say so
 }
 
@@ -290,6 +291,8 @@ func (r *run) Report(_ string, metrics map[string]float64) {
 }
 
 func (r *run) Seek(connectapi.Offsets) {}
+
+func (r *run) Withhold(o connectapi.Origin) { r.withheld = append(r.withheld, o) }
 
 func (r *run) AwaitFailures() error {
 	if r.isIntolerant && len(r.failed) > 0 {

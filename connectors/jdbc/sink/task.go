@@ -208,8 +208,8 @@ func (t *task) Write(_ context.Context, c *table.Change) error {
 
 // EndBatch commits the rest of the records, and says what an error means for the task.
 func (t *task) EndBatch(_ context.Context, err error) error {
-	if admitted := t.offsets.admitted; t.isUnadded && t.endsAtFailure { // the toolkit has failed the last record
-		t.offsets.admitted = admitted[:len(admitted)-1]
+	if t.endsAtFailure { // the toolkit may have failed the last record
+		t.withdrawUnadded()
 	}
 	if err == nil {
 		err = t.commitBatch(t.call.ctx)
@@ -232,6 +232,13 @@ func (t *task) EndBatch(_ context.Context, err error) error {
 	}
 	t.freshStarts = 0
 	return t.endCall(t.call, err)
+}
+
+// withdrawUnadded keeps the stored offset from passing the current record, if that is not in the batch.
+func (t *task) withdrawUnadded() {
+	if admitted := t.offsets.admitted; t.isUnadded {
+		t.offsets.admitted, t.isUnadded = admitted[:len(admitted)-1], false
+	}
 }
 
 func (t *task) commitBatch(ctx context.Context) error {
@@ -269,6 +276,13 @@ func (t *task) add(ctx context.Context, from *table.Change) error {
 		t.batch.removeLast()
 		t.isRefitted = true
 		return unfit
+	}
+
+	// After an earlier failure the task ends anyway.
+	if errors.Is(c.err, errNoKey) && t.stoppingChange() == c && t.SuspendKeyless(from.Record, c.err) {
+		t.batch.removeLast()
+		t.withdrawUnadded()
+		return nil
 	}
 
 	t.batch.seen, t.isUnadded = t.batch.seen+1, false

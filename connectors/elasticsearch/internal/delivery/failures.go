@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/action"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 )
 
 // Invalid deals with a record that has no action. It returns the error for the toolkit.
@@ -22,6 +23,11 @@ func (d *Sender) Invalid(r *connectapi.Record, err error) error {
 	}
 	if d.env.Set.DropInvalid && !config.WorkerSkipsFailures(d.env.Set.Raw) {
 		d.logDropped(slog.LevelWarn, config.DropInvalidKey, r.Original, err)
+		return nil
+	}
+
+	isReload := d.env.Set.ReloadID != "" // it must end, and would wait for the partition
+	if errors.Is(err, document.ErrNoKey) && !isReload && d.base.SuspendKeyless(r, err) {
 		return nil
 	}
 	return table.Reject(err)

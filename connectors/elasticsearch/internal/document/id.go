@@ -22,6 +22,10 @@ const maxIDBytes = 512
 
 const keyAdvice = "choose other fields with key.fields, or set key.ignore=true"
 
+// ErrNoKey means that the key of a record is null.
+var ErrNoKey = errors.New("there is no key to make the document's id of; to use topic+partition+offset, " +
+	"name the topic in topic.key.ignore, or set key.ignore=true for all")
+
 // Keys makes the ids of documents from the keys of records. It is not safe for concurrent use.
 type Keys struct {
 	Chosen    []string // the fields of a key that make the id; none stands for all
@@ -80,8 +84,7 @@ func (k *Keys) ID(key connectapi.Value) (string, error) {
 
 func (k *Keys) keyText(key connectapi.Value) (string, error) {
 	if key.IsNull() {
-		return "", errors.New("there is no key to make the document's id of; to use topic+partition+offset, " +
-			"name the topic in topic.key.ignore, or set key.ignore=true for all")
+		return "", ErrNoKey
 	}
 	schema := key.Schema()
 	if schema == nil {
