@@ -38,6 +38,11 @@ type Origin struct {
 	History   string // empty if the cluster has no topic ids (Kafka before 3.1)
 }
 
+// TopicPartition returns the partition that the record was consumed from.
+func (o Origin) TopicPartition() TopicPartition {
+	return TopicPartition{Topic: o.Topic, Partition: o.Partition}
+}
+
 // IsSameTopic reports whether two values of [Origin.History] belong to one topic, which may have been restored from a backup
 // in between. It returns false if the topic was deleted and created again.
 func IsSameTopic(history, other string) bool {

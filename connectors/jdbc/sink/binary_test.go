@@ -105,7 +105,7 @@ func TestBinaryRowsEqualTextRows(t *testing.T) {
 
 				must(t, r.try(records...))
 				for _, l := range r.task.layouts {
-					isBinary = l.shape.binary != nil
+					isBinary = l.Shape.Binary != nil
 				}
 				return db.text("SELECT id, v::text FROM t ORDER BY id") + "\n" + r.activity, isBinary
 			}

@@ -7,25 +7,14 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-)
-
-// verb is what a record asks of a table.
-type verb uint8
-
-const (
-	nothing verb = iota
-	insert
-	upsert
-	update
-	patch // an upsert with values that the source has left out
-	remove
-	truncate
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
 // event is a change as the settings interpret it. It is valid until the next record is read.
 type event struct {
 	*table.Change
-	verb verb
+	verb statements.Verb
 	key  connectapi.Value // null if the row has no key, or has it in its own fields
 	row  connectapi.Value // null unless the row is written
 }
@@ -34,11 +23,11 @@ type event struct {
 func (s *settings) eventOf(c *table.Change) event {
 	switch {
 	case c.Op == table.None:
-		return event{Change: c, verb: nothing}
+		return event{Change: c, verb: statements.Nothing}
 	case c.Op == table.Truncate:
-		return event{Change: c, verb: truncate}
+		return event{Change: c, verb: statements.Truncate}
 	case c.Row.IsNull(), c.Op == table.Delete && c.Form == table.Envelope:
-		return event{Change: c, verb: remove}
+		return event{Change: c, verb: statements.Remove}
 	}
 	return event{Change: c, verb: s.verb, row: c.Row}
 }
@@ -142,4 +131,16 @@ func appendValues(dst []connectapi.Value, v connectapi.Value, hasColumns bool) (
 		dst = append(dst, in.Value(f.Schema))
 	}
 	return dst, in.Err()
+}
+
+// isKeyedByRow reports whether an event is a change event whose row has all fields of its key. One that was added to the key, as by
+// InsertField or ByLogicalTableRouter, may tell the rows of several topics apart.
+func (e *event) isKeyedByRow(key []cells.Field) bool {
+	isChangeEvent := e.Form == table.Envelope || e.Form == table.Flattened || e.hasSourceColumns()
+	if !isChangeEvent || e.row.IsNull() || !table.HasColumns(e.row.Schema()) || len(key) == 0 {
+		return false
+	}
+
+	isAdded := func(f cells.Field) bool { return f.NameInRecord != "" && e.row.Schema().FieldIndex(f.NameInRecord) < 0 }
+	return !slices.ContainsFunc(key, isAdded)
 }

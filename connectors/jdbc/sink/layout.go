@@ -8,21 +8,23 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/naming"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
 // layoutKey has everything that a layout depends on.
 type layoutKey struct {
-	table    *knownTable
+	table    *catalog.Table
 	topic    string
 	key, row *connectapi.Schema // nil: the event has none
 }
 
-// layout says which values of an event go into which columns.
-type layout struct {
-	encoders       []*cells.Encoder      // one for each column of the shape
-	binaryEncoders []cells.BinaryEncoder // the same for PostgreSQL's binary format; nil: it can't be used
-	shape          *shape
+// eventLayout says which values of an event go into which columns.
+type eventLayout struct {
+	batches.Layout
 
 	// optionalForRequired has the encoders of optional fields whose columns the sink may alter to allow null.
 	optionalForRequired []*cells.Encoder
@@ -33,7 +35,7 @@ type layout struct {
 
 // layoutOf returns the layout of an event. For a new one it creates or alters the table, if that is necessary and
 // allowed.
-func (t *task) layoutOf(ctx context.Context, target *knownTable, e *event) (*layout, error) {
+func (t *task) layoutOf(ctx context.Context, target *catalog.Table, e *event) (*eventLayout, error) {
 	key := layoutKey{target, e.Record.Topic, e.key.Schema(), e.row.Schema()}
 	if l, ok := t.layouts[key]; ok {
 		return l, l.err
@@ -41,17 +43,17 @@ func (t *task) layoutOf(ctx context.Context, target *knownTable, e *event) (*lay
 
 	l, err := t.newLayout(ctx, target, e)
 	if table.IsRejection(err) {
-		l = &layout{err: err}
+		l = &eventLayout{err: err}
 	} else if err != nil {
 		return nil, err
 	}
 
 	t.layouts[key] = l
-	t.cachedBytes += key.key.MemorySize() + key.row.MemorySize() + 500*len(l.encoders) + 500
+	t.cachedBytes += key.key.MemorySize() + key.row.MemorySize() + 500*len(l.Encoders) + 500
 	return l, err
 }
 
-func (t *task) newLayout(ctx context.Context, target *knownTable, e *event) (*layout, error) {
+func (t *task) newLayout(ctx context.Context, target *catalog.Table, e *event) (*eventLayout, error) {
 	fields, err := t.fieldsOf(e)
 	if err != nil {
 		return nil, table.Reject(err)
@@ -60,73 +62,42 @@ func (t *task) newLayout(ctx context.Context, target *knownTable, e *event) (*la
 		return nil, err
 	}
 
-	l := &layout{keyHasColumns: table.HasColumns(e.key.Schema()), rowHasColumns: table.HasColumns(e.row.Schema())}
+	l := &eventLayout{keyHasColumns: table.HasColumns(e.key.Schema()), rowHasColumns: table.HasColumns(e.row.Schema())}
 	var columns []*cells.Column
+	var encoders []*cells.Encoder
 	for _, f := range fields {
 		c := t.columnOf(target, f, fields)
 		switch {
 		case c == nil && !f.IsKey: // its type is not known, since it is null
 			continue
 		case c == nil:
-			return nil, table.Reject(fmt.Errorf("table %s has no column for the key field %q", target.name, f.Name))
+			return nil, table.Reject(fmt.Errorf("table %s has no column for the key field %q", target.Name, f.Name))
 		case c.IsGenerated && !f.IsKey:
 			continue
 		case slices.Contains(columns, c):
 			return nil, table.Reject(fmt.Errorf("two fields belong into column %s of table %s; rename one",
-				c.Name, target.name))
+				c.Name, target.Name))
 		}
-		t.warnOfRepeatedHour(target, f, c)
-		columns, l.encoders = append(columns, c), append(l.encoders, cells.NewEncoder(t.db, f, c))
+		target.WarnOfRepeatedHour(t.db, t.Status, f, c)
+		columns, encoders = append(columns, c), append(encoders, cells.NewEncoder(t.db, f, c))
 		if t.settings.Evolves && !f.IsKey && f.Schema.Optional() && !c.IsNullable && !c.IsAutoIncrement {
-			l.optionalForRequired = append(l.optionalForRequired, l.encoders[len(l.encoders)-1])
+			l.optionalForRequired = append(l.optionalForRequired, encoders[len(encoders)-1])
 		}
 	}
 	if len(columns) == 0 {
-		return nil, table.Reject(errNoFields)
+		return nil, table.Reject(batches.ErrNoFields)
 	}
 
-	t.checkMerging(target, l, e, fields[:countKeys(fields)])
-	l.shape, l.binaryEncoders = target.shapeOf(columns, countKeys(fields)), binaryEncodersOf(l)
-	if e.verb == upsert {
-		return l, t.checkUniqueKey(ctx, l.shape)
+	key := fields[:cells.CountKeys(fields)]
+	if e.isKeyedByRow(key) {
+		t.watcher.CheckMerging(target, e.Record.Topic)
+	}
+	l.Layout = batches.NewLayout(target, encoders, len(key))
+	if e.verb == statements.Upsert {
+		return l, l.Shape.CheckUniqueKey(ctx, t.db)
 	}
 	return l, nil
 }
-
-// binaryEncodersOf returns an encoder for each column of a layout, or nil if one of them needs text.
-func binaryEncodersOf(l *layout) (all []cells.BinaryEncoder) {
-	for _, e := range l.encoders {
-		encode := e.BinaryEncoder()
-		if encode == nil {
-			return nil
-		}
-		all = append(all, encode)
-	}
-	return all
-}
-
-// fieldNameAt returns the name of a field in an event, which may not be that of its column, or "" for a value without fields.
-func (l *layout) fieldNameAt(e *event, index int) string {
-	switch {
-	case e.key.IsNull():
-	case !l.keyHasColumns && index == 0:
-		return ""
-	case !l.keyHasColumns:
-		index--
-	case index < len(e.key.Schema().Fields()):
-		return e.key.Schema().Fields()[index].Name
-	default:
-		index -= len(e.key.Schema().Fields())
-	}
-
-	if !l.rowHasColumns {
-		return ""
-	}
-	return e.row.Schema().Fields()[index].Name
-}
-
-var errNoFields = errors.New("the record has no field to write; check its value, " +
-	"fields.whitelist and field.exclude.list")
 
 // fieldsOf returns the fields of an event that have columns. Those of the key are first.
 func (t *task) fieldsOf(e *event) ([]cells.Field, error) {
@@ -173,8 +144,8 @@ func (t *task) fieldsOf(e *event) ([]cells.Field, error) {
 		if original, ok := f.Schema.Parameter("__debezium.source.column.name"); ok && s.isDebezium {
 			f.Name = original
 		}
-		f.Name = s.identifier(t.db.Dialect, f.Name)
-		if err := checkLength(t.db.Dialect, f.Name); err != nil {
+		f.Name = s.names.Identifier(t.db.Dialect, f.Name)
+		if err := naming.CheckLength(t.db.Dialect, f.Name); err != nil {
 			return nil, fmt.Errorf("%w. Rename the field with the transform ReplaceField, or leave it out", err)
 		}
 	}
@@ -187,14 +158,15 @@ func listFields(schema *connectapi.Schema, name string, first int, isInferred bo
 	if schema == nil {
 		return nil
 	}
-	all := []connectapi.Field{{Name: name, Schema: schema}}
-	if table.HasColumns(schema) {
-		all = schema.Fields()
+	if !table.HasColumns(schema) {
+		f := cells.NewField(name, schema)
+		f.Index, f.IsInferred = first, isInferred
+		return []cells.Field{f}
 	}
 
-	for i, part := range all {
+	for i, part := range schema.Fields() {
 		f := cells.NewField(part.Name, part.Schema)
-		f.Index, f.IsInferred = first+i, isInferred
+		f.NameInRecord, f.Index, f.IsInferred = part.Name, first+i, isInferred
 		fields = append(fields, f)
 	}
 	return fields
@@ -223,20 +195,26 @@ func (s *settings) chooseKey(candidates []cells.Field) (key []cells.Field, err e
 
 	for i := range key {
 		if key[i].Kind == table.Untyped {
-			return nil, nullKeyError(key[i].Name)
+			return nil, batches.NullKeyError(key[i].Name)
 		}
 		key[i].IsKey = true
 	}
 	return key, nil
 }
 
-func nullKeyError(name string) error {
-	return fmt.Errorf("the key field %q is null", name)
+// readValues sets the values of the task to those of the key and the row of an event.
+func (t *task) readValues(l *eventLayout, e *event) (err error) {
+	if t.values, err = appendValues(t.values[:0], e.key, l.keyHasColumns); err == nil {
+		t.values, err = appendValues(t.values, e.row, l.rowHasColumns)
+	}
+	return err
 }
 
-func countKeys(fields []cells.Field) (n int) {
-	for n < len(fields) && fields[n].IsKey {
-		n++
+// replaceNulls puts the defaults of their fields in the place of those values of the task that are null.
+func (t *task) replaceNulls(l *eventLayout) {
+	for _, e := range l.Encoders {
+		if f := e.Field(); t.values[f.Index].IsNull() {
+			t.values[f.Index] = connectapi.NewValue(f.Schema, f.Schema.EncodedDefault())
+		}
 	}
-	return n
 }

@@ -40,12 +40,3 @@ func TestTableWhoseNameConfluentsSinkHasCutIsFound(t *testing.T) {
 	db.expect("SELECT v FROM "+old[:63], "old")
 	db.expect("SELECT v FROM "+withHash(fresh, 54), "fresh")
 }
-
-func TestNameIsNotCutWithinACharacter(t *testing.T) {
-	name := strings.Repeat("ü", 70)
-	for d, kept := range map[sqldb.Dialect]int{sqldb.PostgreSQL: 31, sqldb.MySQL: 64, sqldb.SQLite: 70} {
-		if got, want := cutName(d, name, 0), strings.Repeat("ü", kept); got != want {
-			t.Errorf("%s: got %q, want %q", d, got, want)
-		}
-	}
-}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
 // These count the records that are left out.
@@ -24,12 +25,13 @@ var metrics = []connectapi.Metric{
 }
 
 // count adds a batch that is committed to the metrics, and shows what the task has left out so far.
-func (t *task) count(b *batch) {
+func (t *task) count() {
+	b := t.batch
 	var written, deleted int64
-	for i := range b.changes {
-		switch c := &b.changes[i]; {
-		case c.err != nil:
-		case c.verb == remove || c.verb == truncate:
+	for i := range b.Changes {
+		switch c := &b.Changes[i]; {
+		case c.Err != nil:
+		case c.Verb == statements.Remove || c.Verb == statements.Truncate:
 			deleted++
 		default:
 			written++
@@ -37,20 +39,21 @@ func (t *task) count(b *batch) {
 	}
 	t.Meter.Add("", "written", written)
 	t.Meter.Add("", "deleted", deleted)
-	t.Meter.Add("", "transactions", int64(min(len(b.changes), 1)))
+	t.Meter.Add("", "transactions", int64(min(len(b.Changes), 1)))
 
+	t.skipped[repeatedMetric] = t.offsets.Repeated
 	var parts []string
 	for _, skipped := range []struct{ metric, text string }{
 		{skippedDeletesMetric, "tombstones and delete events, since delete.enabled is false"},
 		{skippedTruncationsMetric, "truncate events, since truncate.enabled is false"},
 		{repeatedMetric, "records that the table of offsets counts as written"},
 	} {
-		t.Meter.Add("", skipped.metric, b.skipped[skipped.metric])
+		t.Meter.Add("", skipped.metric, t.skipped[skipped.metric])
 		if n := t.Meter.Count(skipped.metric); n > 0 {
 			parts = append(parts, fmt.Sprintf("left out %d %s", n, skipped.text))
 		}
 	}
-	if t.recovered += b.recovered; t.recovered > 0 {
+	if t.recovered += t.offsets.Recovered; t.recovered > 0 {
 		parts = append(parts, fmt.Sprintf("went back for %d records that Kafka counts as written, "+
 			"but the table of offsets does not", t.recovered))
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 )
 
 var mySQLs = []sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}
@@ -38,7 +39,7 @@ func TestManyDeletesLockNoOtherRows(t *testing.T) {
 			`INSERT INTO t WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 99)
 			SELECT CONCAT('Müller', x.i), y.i, 0 FROM n x, n y`, "ANALYZE TABLE t")
 		var tombstones []record
-		for i := range maxMySQLRows {
+		for i := range batches.MaxMySQLRows {
 			tombstones = append(tombstones, keyed(fmt.Sprint("Müller", i%50), i/50, ""))
 		}
 		other, err := db.Begin()
@@ -49,7 +50,7 @@ func TestManyDeletesLockNoOtherRows(t *testing.T) {
 
 		db.start(keepsCopy + "query.timeout.ms=20000").write(tombstones...)
 
-		db.expect("SELECT COUNT(*) FROM t", fmt.Sprint(100*100-maxMySQLRows))
+		db.expect("SELECT COUNT(*) FROM t", fmt.Sprint(100*100-batches.MaxMySQLRows))
 	}, mySQLs...)
 }
 

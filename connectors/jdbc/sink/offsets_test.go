@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
 )
 
 const exactlyOnce = "auto.create=true delivery.guarantee=exactly_once "
@@ -54,8 +55,8 @@ func TestNewRecordsBelowTheStoredOffsetGetAWarning(t *testing.T) {
 	fresh.millis = time.Now().Add(time.Second).UnixMilli()
 	r.write(fresh)
 
-	expectText(t, r.activity, codeOffsetsReused, "below offset 2 of topic t", "If Kafka was restored")
-	if strings.Contains(afterRepeat, codeOffsetsReused) {
+	expectText(t, r.activity, offsets.CodeOffsetsReused, "below offset 2 of topic t", "If Kafka was restored")
+	if strings.Contains(afterRepeat, offsets.CodeOffsetsReused) {
 		t.Errorf("a repeated record gives the activity %q", afterRepeat)
 	}
 }

@@ -115,7 +115,7 @@ func TestUsualTableGetsFewStatements(t *testing.T) {
 			must(t, r.task.add(t.Context(), change))
 		}
 
-		if steps := r.task.batch.plan(db.Dialect, r.task.batch.writableFrom(0)); len(steps) != 2 {
+		if steps := r.task.batch.Plan(db.Dialect, r.task.batch.WritableFrom(0)); len(steps) != 2 {
 			t.Errorf("got %d steps, want one that deletes and one that upserts", len(steps))
 		}
 	})

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
 // manyRows returns enough records for upsertMany.
 func manyRows(first int, v string) (records []record) {
-	for i := range minCopiedUpserts {
+	for i := range batches.MinCopiedUpserts {
 		records = append(records, row(first+i, v))
 	}
 	return records

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
@@ -23,10 +24,13 @@ type replicaConfig = replica.Config
 // replicaTarget keeps replicas in a database. docs/formats/replica-state.md describes its own tables.
 type replicaTarget struct {
 	db   *sqldb.DB
-	rows *task // only encodes and writes rows
+	user string
+
+	batch  *batches.Batch     // only encodes and writes rows
+	values []connectapi.Value // of the current row
 
 	layouts   map[sqldb.TableName]*replicaLayouts
-	collation string // see keyCollation; empty until it is needed
+	collation string // see KeyCollation; empty until it is needed
 }
 
 func newReplicaTarget(cfg Config) (*replicaTarget, error) {
@@ -38,11 +42,11 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 		return nil, errors.Join(connectapi.ConfigErrorf("replica.enabled", "replicas in %s are not supported", db.Dialect), db.Close())
 	}
 	db.SetMaxOpenConns(1)
-	db.SetConnMaxIdleTime(maxIdleInTransaction / 2)
+	db.SetConnMaxIdleTime(batches.MaxIdleInTransaction / 2)
 
 	reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
-	rows := &task{Task: &table.Task{Reader: reader}, db: db, settings: &settings{Config: cfg}}
-	return &replicaTarget{db: db, rows: rows, layouts: map[sqldb.TableName]*replicaLayouts{}}, nil
+	batch := batches.New(db, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})
+	return &replicaTarget{db: db, user: cfg.User, batch: batch, layouts: map[sqldb.TableName]*replicaLayouts{}}, nil
 }
 
 func (r *replicaTarget) Close(context.Context) error { return r.db.Close() }
@@ -132,7 +136,7 @@ func (r *replicaTarget) quoted(t *replica.Table) string {
 }
 
 // inTransaction runs a step, and says what its error means.
-func (r *replicaTarget) inTransaction(ctx context.Context, run func(*transaction) error) error {
+func (r *replicaTarget) inTransaction(ctx context.Context, run func(*batches.Transaction) error) error {
 	conn, err := r.db.Conn(ctx)
 	if err != nil {
 		return r.explain(err)
@@ -153,7 +157,7 @@ func (r *replicaTarget) inTransaction(ctx context.Context, run func(*transaction
 		_, err = tx.ExecContext(ctx, "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5")
 	}
 	if err == nil {
-		err = run(&transaction{Tx: tx, conn: conn})
+		err = run(&batches.Transaction{Tx: tx, Conn: conn})
 	}
 	if err == nil {
 		err = tx.Commit()
@@ -205,38 +209,9 @@ func (r *replicaTarget) grant() string {
 		database = d.Quote(r.db.Database())
 	}
 
-	user := d.Quote(r.rows.settings.User)
+	user := d.Quote(r.user)
 	if d.IsMySQL() {
 		return "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP, INDEX ON " + database + ".* TO " + user
 	}
 	return "GRANT CREATE ON DATABASE " + database + " TO " + user + "; GRANT CREATE ON SCHEMA public TO " + user
-}
-
-// exec runs statements, and ends at the first error.
-func (tx *transaction) exec(ctx context.Context, statements ...string) error {
-	for _, statement := range statements {
-		if _, err := tx.ExecContext(ctx, statement); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// texts returns the rows of a query whose columns are all text.
-func (tx *transaction) texts(ctx context.Context, query string, args ...any) (all [][]string, err error) {
-	rows, err := tx.QueryContext(ctx, query, args...)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = rows.Close() }()
-
-	names, err := rows.Columns()
-	for err == nil && rows.Next() {
-		row, targets := make([]string, len(names)), make([]any, len(names))
-		for i := range row {
-			targets[i] = &row[i]
-		}
-		all, err = append(all, row), rows.Scan(targets...)
-	}
-	return all, errors.Join(err, rows.Err())
 }

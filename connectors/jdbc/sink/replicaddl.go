@@ -9,13 +9,15 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
 // readCollation is called before a transaction that defines columns.
 func (r *replicaTarget) readCollation(ctx context.Context) (err error) {
 	if r.collation == "" {
-		r.collation, err = keyCollation(ctx, r.db)
+		r.collation, err = catalog.KeyCollation(ctx, r.db)
 	}
 	return r.explain(err)
 }
@@ -86,14 +88,14 @@ func (r *replicaTarget) Create(ctx context.Context, s *replica.Step) error {
 	if err := r.readCollation(ctx); err != nil {
 		return err
 	}
-	return r.inTransaction(ctx, func(tx *transaction) error {
+	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.prepareNamespace(ctx, tx, s.Table.Name); err != nil {
 			return err
 		}
 		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
 			return err
 		}
-		return tx.exec(ctx, r.createTable(s.Table)...)
+		return tx.ExecAll(ctx, r.createTable(s.Table)...)
 	})
 }
 
@@ -101,8 +103,8 @@ func (r *replicaTarget) Stage(ctx context.Context, s *replica.Step) error {
 	if err := r.readCollation(ctx); err != nil {
 		return err
 	}
-	return r.define(ctx, s, func(tx *transaction) error {
-		return tx.exec(ctx, slices.Insert(r.createTable(s.Table), 0, "DROP TABLE IF EXISTS "+r.quoted(s.Table))...)
+	return r.define(ctx, s, func(tx *batches.Transaction) error {
+		return tx.ExecAll(ctx, slices.Insert(r.createTable(s.Table), 0, "DROP TABLE IF EXISTS "+r.quoted(s.Table))...)
 	})
 }
 
@@ -112,9 +114,9 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 	}
 
 	d, alterations := r.db.Dialect, s.Alterations()
-	return r.define(ctx, s, func(tx *transaction) error {
+	return r.define(ctx, s, func(tx *batches.Transaction) error {
 		if d.IsMySQL() {
-			return tx.exec(ctx, r.alterMySQL(s.Table, alterations))
+			return tx.ExecAll(ctx, r.alterMySQL(s.Table, alterations))
 		}
 
 		alter := "ALTER TABLE " + r.quoted(s.Table) + " "
@@ -132,7 +134,7 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 				others = append(others, alter+"ALTER COLUMN "+name+" TYPE "+a.To.Native+" USING "+name+"::"+a.To.Native)
 			}
 		}
-		return tx.exec(ctx, slices.Concat(drops, r.renameColumns(s.Table, alterations), others)...)
+		return tx.ExecAll(ctx, slices.Concat(drops, r.renameColumns(s.Table, alterations), others)...)
 	})
 }
 
@@ -183,13 +185,13 @@ func (r *replicaTarget) Rename(ctx context.Context, s *replica.Step) error {
 	}
 
 	clear(r.layouts)
-	return r.inTransaction(ctx, func(tx *transaction) error {
+	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		for _, step := range []func() error{
 			func() error { return r.prepareNamespace(ctx, tx, to) },
 			func() error { return r.checkRevision(ctx, tx, from, s.State) },
 			func() error { return r.deleteState(ctx, tx, to) },
 			func() error { return r.insertState(ctx, tx, to, s.State) },
-			func() error { return tx.exec(ctx, statements...) },
+			func() error { return tx.ExecAll(ctx, statements...) },
 		} {
 			if err := step(); err != nil {
 				return err

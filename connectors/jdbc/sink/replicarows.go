@@ -11,25 +11,33 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
 // replicaLayouts are the layouts of the batches of one table.
 type replicaLayouts struct {
 	of       *replica.Table
-	table    *knownTable
-	bySchema map[*connectapi.Schema]*layout
+	table    *catalog.Table
+	bySchema map[*connectapi.Schema]*batches.Layout
 }
 
 // Each column outside the key allows null, so an upsert of some columns is a patch.
-var replicaVerbs = map[replica.Op]verb{replica.Append: insert, replica.Upsert: upsert, replica.Patch: upsert, replica.Delete: remove}
+var replicaVerbs = map[replica.Op]statements.Verb{
+	replica.Append: statements.Insert,
+	replica.Upsert: statements.Upsert,
+	replica.Patch:  statements.Upsert,
+	replica.Delete: statements.Remove,
+}
 
-func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
-	return r.inTransaction(ctx, func(tx *transaction) error {
+func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
+	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
 			return err
 		}
-		for _, b := range batches {
+		for _, b := range all {
 			l, err := r.layoutOf(ctx, tx, s.Table, b)
 			if err != nil {
 				return err
@@ -45,7 +53,7 @@ func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, batches []*r
 	})
 }
 
-func (r *replicaTarget) layoutOf(ctx context.Context, tx *transaction, t *replica.Table, b *replica.Batch) (*layout, error) {
+func (r *replicaTarget) layoutOf(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) (*batches.Layout, error) {
 	const maxLayouts = 256
 	name := r.nameOf(t)
 	known := r.layouts[name]
@@ -54,7 +62,7 @@ func (r *replicaTarget) layoutOf(ctx context.Context, tx *transaction, t *replic
 		if err != nil {
 			return nil, err
 		}
-		known = &replicaLayouts{of: t, table: target, bySchema: map[*connectapi.Schema]*layout{}}
+		known = &replicaLayouts{of: t, table: target, bySchema: map[*connectapi.Schema]*batches.Layout{}}
 		r.layouts[name] = known
 	}
 	if l := known.bySchema[b.Schema]; l != nil {
@@ -71,21 +79,20 @@ func (r *replicaTarget) layoutOf(ctx context.Context, tx *transaction, t *replic
 		}
 	}
 
-	l := &layout{}
-	var columns []*cells.Column
+	var encoders []*cells.Encoder
 	for _, f := range slices.Concat(key, others) {
-		c := known.table.columns[f.Name]
+		c := known.table.Columns[f.Name]
 		if c == nil {
 			return nil, fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, f.Name)
 		}
-		columns, l.encoders = append(columns, c), append(l.encoders, cells.NewEncoder(r.db, f, c))
+		encoders = append(encoders, cells.NewEncoder(r.db, f, c))
 	}
-	l.shape, l.binaryEncoders = known.table.shapeOf(columns, len(key)), binaryEncodersOf(l)
+	l := new(batches.NewLayout(known.table, encoders, len(key)))
 	known.bySchema[b.Schema] = l
 	return l, nil
 }
 
-func (r *replicaTarget) describe(ctx context.Context, tx *transaction, name sqldb.TableName) (*knownTable, error) {
+func (r *replicaTarget) describe(ctx context.Context, tx *batches.Transaction, name sqldb.TableName) (*catalog.Table, error) {
 	description, err := r.db.Describe(ctx, tx, name)
 	if err != nil {
 		return nil, err
@@ -95,41 +102,37 @@ func (r *replicaTarget) describe(ctx context.Context, tx *transaction, name sqld
 	}
 
 	d := r.db.Dialect
-	target := &knownTable{
-		name: name, description: description, columns: map[string]*cells.Column{}, shapes: map[string]*shape{}, allowsCopy: d == sqldb.PostgreSQL,
-	}
-	for _, c := range description.Columns {
-		target.columns[c.Name] = cells.NewColumn(d, c)
-	}
+	target := catalog.NewTable(name)
+	target.SetDescription(d, description)
+	target.AllowsCopy = d == sqldb.PostgreSQL
 	if d.IsMySQL() {
-		err = tx.QueryRowContext(ctx, "SELECT @@max_allowed_packet - 1024").Scan(&target.maxRowBytes)
+		err = tx.QueryRowContext(ctx, "SELECT @@max_allowed_packet - 1024").Scan(&target.MaxRowBytes)
 	}
 	return target, err
 }
 
 // writeSome writes as many rows as one batch of cells takes, and returns the rest.
-func (r *replicaTarget) writeSome(ctx context.Context, tx *transaction, l *layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
-	t := r.rows
-	t.batch.reset()
-	for ; len(rows) > 0 && len(t.batch.data) < maxBatchBytes; rows = rows[1:] {
+func (r *replicaTarget) writeSome(ctx context.Context, tx *batches.Transaction, l *batches.Layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
+	r.batch.Reset()
+	for ; len(rows) > 0 && !r.batch.IsFull(); rows = rows[1:] {
 		var err error
-		if t.values, err = appendValues(t.values[:0], connectapi.NewValue(b.Schema, rows[0]), true); err != nil {
+		if r.values, err = appendValues(r.values[:0], connectapi.NewValue(b.Schema, rows[0]), true); err != nil {
 			return nil, err
 		}
 
-		t.batch.changes = append(t.batch.changes, change{statement: statement{replicaVerbs[b.Op], l.shape}})
-		c := &t.batch.changes[len(t.batch.changes)-1]
-		if err := t.encode(c, l, &event{Change: &table.Change{}}); err != nil {
+		r.batch.Changes = append(r.batch.Changes, batches.Change{Statement: statements.Statement{Verb: replicaVerbs[b.Op], Shape: l.Shape}})
+		c := &r.batch.Changes[len(r.batch.Changes)-1]
+		if err := r.batch.Encode(c, l, r.values, nil); err != nil {
 			return nil, table.Reject(err)
 		}
 	}
 
-	byShape := map[*shape][]*change{} // some rows may need text where the others are binary
-	for _, c := range t.batch.writableFrom(0) {
-		byShape[c.shape] = append(byShape[c.shape], c)
+	byShape := map[*catalog.Shape][]*batches.Change{} // some rows may need text where the others are binary
+	for _, c := range r.batch.WritableFrom(0) {
+		byShape[c.Shape] = append(byShape[c.Shape], c)
 	}
 	for _, changes := range byShape {
-		if _, err := t.run(ctx, tx, changes[0].statement, changes); err != nil {
+		if _, err := r.batch.Run(ctx, tx, changes[0].Statement, changes); err != nil {
 			return nil, err
 		}
 	}
@@ -137,22 +140,22 @@ func (r *replicaTarget) writeSome(ctx context.Context, tx *transaction, l *layou
 }
 
 func (r *replicaTarget) Truncate(ctx context.Context, s *replica.Step) error {
-	return r.define(ctx, s, func(tx *transaction) error {
+	return r.define(ctx, s, func(tx *batches.Transaction) error {
 		if r.db.Dialect == sqldb.SQLite {
-			return tx.exec(ctx, "DELETE FROM "+r.quoted(s.Table))
+			return tx.ExecAll(ctx, "DELETE FROM "+r.quoted(s.Table))
 		}
-		return tx.exec(ctx, "TRUNCATE "+r.quoted(s.Table))
+		return tx.ExecAll(ctx, "TRUNCATE "+r.quoted(s.Table))
 	})
 }
 
 func (r *replicaTarget) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	quote := r.db.Dialect.Quote
 	deleted, of := quote(s.Table.ColumnWith(replica.RoleDeleted).Name), quote(s.Table.ColumnWith(replica.RoleGeneration).Name)
-	return r.inTransaction(ctx, func(tx *transaction) error {
+	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
 			return err
 		}
-		return tx.exec(ctx, fmt.Sprintf("UPDATE %s SET %s = TRUE WHERE %s <> %d AND NOT %[2]s", r.quoted(s.Table), deleted, of, generation))
+		return tx.ExecAll(ctx, fmt.Sprintf("UPDATE %s SET %s = TRUE WHERE %s <> %d AND NOT %[2]s", r.quoted(s.Table), deleted, of, generation))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 )
 
 // states returns the table that has the states of the replicas in a namespace, in quotes.
@@ -38,13 +39,13 @@ func isUnknownDatabase(err error, name replica.Name) bool {
 }
 
 // prepareNamespace creates the namespace of a table and its table of states, unless they exist.
-func (r *replicaTarget) prepareNamespace(ctx context.Context, tx *transaction, name replica.Name) error {
+func (r *replicaTarget) prepareNamespace(ctx context.Context, tx *batches.Transaction, name replica.Name) error {
 	d := r.db.Dialect
 	if name.Namespace != "" {
 		query := "SELECT schema_name FROM information_schema.schemata WHERE schema_name = " + d.Param(1)
-		found, err := tx.texts(ctx, query, name.Namespace)
+		found, err := sqldb.Texts(ctx, tx, query, name.Namespace)
 		if err == nil && len(found) == 0 { // IF NOT EXISTS would need the privilege even if it does
-			err = tx.exec(ctx, "CREATE SCHEMA IF NOT EXISTS "+d.Quote(name.Namespace))
+			err = tx.ExecAll(ctx, "CREATE SCHEMA IF NOT EXISTS "+d.Quote(name.Namespace))
 		}
 		if err != nil {
 			return fmt.Errorf("creating the schema %s: %w", name.Namespace, err)
@@ -57,14 +58,14 @@ func (r *replicaTarget) prepareNamespace(ctx context.Context, tx *transaction, n
 	} else if d.IsMySQL() {
 		columns = "(name VARBINARY(255) PRIMARY KEY, revision BIGINT NOT NULL, state LONGTEXT NOT NULL)" + mySQLTableOptions
 	}
-	return tx.exec(ctx, "CREATE TABLE IF NOT EXISTS "+r.states(name)+" "+columns)
+	return tx.ExecAll(ctx, "CREATE TABLE IF NOT EXISTS "+r.states(name)+" "+columns)
 }
 
 const mySQLTableOptions = " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4"
 
 // storeState stores the state of a table, if that has the revision before. In a transaction it is the first statement, so its lock keeps
 // another task out.
-func (r *replicaTarget) storeState(ctx context.Context, tx *transaction, name replica.Name, s replica.State) error {
+func (r *replicaTarget) storeState(ctx context.Context, tx *batches.Transaction, name replica.Name, s replica.State) error {
 	if s.Revision == 1 {
 		err := r.insertState(ctx, tx, name, s)
 		if sqldb.Classify(err) == sqldb.Constraint {
@@ -89,20 +90,20 @@ func (r *replicaTarget) storeState(ctx context.Context, tx *transaction, name re
 	return err
 }
 
-func (r *replicaTarget) insertState(ctx context.Context, tx *transaction, name replica.Name, s replica.State) error {
+func (r *replicaTarget) insertState(ctx context.Context, tx *batches.Transaction, name replica.Name, s replica.State) error {
 	p := r.db.Dialect.Param
 	query := fmt.Sprintf("INSERT INTO %s (name, revision, state) VALUES (%s, %s, %s)", r.states(name), p(1), p(2), p(3))
 	_, err := tx.ExecContext(ctx, query, name.Table, s.Revision, string(s.Data))
 	return err
 }
 
-func (r *replicaTarget) deleteState(ctx context.Context, tx *transaction, name replica.Name) error {
+func (r *replicaTarget) deleteState(ctx context.Context, tx *batches.Transaction, name replica.Name) error {
 	_, err := tx.ExecContext(ctx, "DELETE FROM "+r.states(name)+" WHERE name = "+r.db.Dialect.Param(1), name.Table)
 	return err
 }
 
 // checkRevision returns an error unless a table has the state before s.
-func (r *replicaTarget) checkRevision(ctx context.Context, tx *transaction, name replica.Name, s replica.State) error {
+func (r *replicaTarget) checkRevision(ctx context.Context, tx *batches.Transaction, name replica.Name, s replica.State) error {
 	var revision int64
 	query := "SELECT revision FROM " + r.states(name) + " WHERE name = " + r.db.Dialect.Param(1)
 	if err := tx.QueryRowContext(ctx, query, name.Table).Scan(&revision); err != nil && !errors.Is(err, sql.ErrNoRows) {
@@ -115,9 +116,9 @@ func (r *replicaTarget) checkRevision(ctx context.Context, tx *transaction, name
 }
 
 // define runs statements that change the definition of a table, and stores its state. In MySQL each of them commits, so the state is last.
-func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*transaction) error) error {
+func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*batches.Transaction) error) error {
 	clear(r.layouts)
-	return r.inTransaction(ctx, func(tx *transaction) error {
+	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		name := s.Table.Name
 		if s.State.Revision == 1 {
 			if err := r.prepareNamespace(ctx, tx, name); err != nil {

@@ -9,13 +9,15 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 )
 
 // swap is the replacement of a table by its staging table.
 type swap struct {
 	*replicaTarget
 	*replica.Step
-	tx           *transaction
+	tx           *batches.Transaction
 	live, staged string // in quotes
 	columns      int    // that the table has
 
@@ -24,20 +26,20 @@ type swap struct {
 }
 
 func (r *replicaTarget) Swap(ctx context.Context, step *replica.Step) error {
-	return r.define(ctx, step, func(tx *transaction) error {
+	return r.define(ctx, step, func(tx *batches.Transaction) error {
 		d := r.db.Dialect
 		present, err := r.describe(ctx, tx, r.nameOf(step.Table))
 		if err != nil {
 			return err
 		}
-		if present.description.IsView {
-			return &replica.BlockedError{Err: fmt.Errorf("%s is a view, which can't be adopted. Drop it", present.name)}
+		if present.Description.IsView {
+			return &replica.BlockedError{Err: fmt.Errorf("%s is a view, which can't be adopted. Drop it", present.Name)}
 		}
 
-		s := swap{replicaTarget: r, Step: step, tx: tx, columns: len(present.columns)}
+		s := swap{replicaTarget: r, Step: step, tx: tx, columns: len(present.Columns)}
 		s.live, s.staged = r.quoted(step.Table), d.QuoteTable(r.ownName("new", step.Table.Name))
 		if step.From != nil {
-			isGone := func(a replica.Alteration) bool { return a.From == nil || present.columns[a.From.Name] == nil }
+			isGone := func(a replica.Alteration) bool { return a.From == nil || present.Columns[a.From.Name] == nil }
 			s.alterations = slices.DeleteFunc(step.Alterations(), isGone)
 		}
 
@@ -61,7 +63,7 @@ func (s swap) replaceRows(ctx context.Context) error {
 		}
 	}
 	losesAllColumns := len(statements)-1 == s.columns
-	if err := s.tx.exec(ctx, append(statements, s.renameColumns(s.Table, s.alterations)...)...); err != nil {
+	if err := s.tx.ExecAll(ctx, append(statements, s.renameColumns(s.Table, s.alterations)...)...); err != nil {
 		return err
 	}
 
@@ -69,7 +71,7 @@ func (s swap) replaceRows(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	present := &knownTable{description: &sqldb.Table{}}
+	present := &catalog.Table{Description: &sqldb.Table{}}
 	if !losesAllColumns { // describe would take it for a missing table
 		if present, err = s.describe(ctx, s.tx, s.nameOf(s.Table)); err != nil {
 			return err
@@ -85,16 +87,16 @@ func (s swap) replaceRows(ctx context.Context) error {
 	}
 	list := strings.Join(names, ", ")
 	copyRows := "INSERT INTO " + s.live + " (" + list + ") OVERRIDING SYSTEM VALUE SELECT " + list + " FROM " + s.staged
-	return s.tx.exec(ctx, append(statements, copyRows, "DROP TABLE "+s.staged)...)
+	return s.tx.ExecAll(ctx, append(statements, copyRows, "DROP TABLE "+s.staged)...)
 }
 
 // matchColumns returns the statements that give an empty table of PostgreSQL the columns and the key of another. Columns that a user has
 // added stay, and allow null.
-func (s swap) matchColumns(ctx context.Context, present, staged *knownTable) (statements []string, err error) {
+func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table) (statements []string, err error) {
 	quote, alter := s.db.Dialect.Quote, "ALTER TABLE "+s.live+" "
-	hasOtherKey := !slices.Equal(present.description.Key, staged.description.Key)
+	hasOtherKey := !slices.Equal(present.Description.Key, staged.Description.Key)
 	if hasOtherKey {
-		constraints, err := s.tx.texts(ctx, "SELECT conname FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p'", s.live)
+		constraints, err := sqldb.Texts(ctx, s.tx, "SELECT conname FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p'", s.live)
 		if err != nil {
 			return nil, err
 		}
@@ -103,19 +105,19 @@ func (s swap) matchColumns(ctx context.Context, present, staged *knownTable) (st
 		}
 	}
 
-	for _, c := range present.description.Columns {
-		if !c.IsNullable && !c.IsAutoIncrement && !slices.Contains(staged.description.Key, c.Name) {
+	for _, c := range present.Description.Columns {
+		if !c.IsNullable && !c.IsAutoIncrement && !slices.Contains(staged.Description.Key, c.Name) {
 			statements = append(statements, alter+"ALTER COLUMN "+quote(c.Name)+" DROP NOT NULL")
 		}
 	}
 	for _, c := range s.Table.Columns {
-		switch was := present.columns[c.Name]; {
+		switch was := present.Columns[c.Name]; {
 		case was == nil:
 			statements = append(statements, alter+"ADD COLUMN "+quote(c.Name)+" "+c.Native)
 			if c.Role == replica.RoleHash {
 				statements = append(statements, s.createHashIndex(s.Table))
 			}
-		case was.Declaration != staged.columns[c.Name].Declaration:
+		case was.Declaration != staged.Columns[c.Name].Declaration:
 			statements = append(statements, alter+"ALTER COLUMN "+quote(c.Name)+" TYPE "+c.Native+" USING NULL")
 		}
 	}
@@ -136,7 +138,7 @@ ORDER BY index_name, seq_in_index`
 // renameInMySQL gives the staging table the indexes that a user has made, and then the name. Grants and views go by names there.
 func (s swap) renameInMySQL(ctx context.Context) error {
 	d := s.db.Dialect
-	parts, err := s.tx.texts(ctx, mySQLIndexesQuery, s.Table.Name.Namespace, s.Table.Name.Table)
+	parts, err := sqldb.Texts(ctx, s.tx, mySQLIndexesQuery, s.Table.Name.Namespace, s.Table.Name.Table)
 	if err != nil {
 		return err
 	}
@@ -160,13 +162,13 @@ func (s swap) renameInMySQL(ctx context.Context) error {
 	}
 
 	old := d.QuoteTable(s.ownName("old", s.Table.Name))
-	return s.tx.exec(ctx, "DROP TABLE IF EXISTS "+old, "RENAME TABLE "+s.live+" TO "+old+", "+s.staged+" TO "+s.live, "DROP TABLE "+old)
+	return s.tx.ExecAll(ctx, "DROP TABLE IF EXISTS "+old, "RENAME TABLE "+s.live+" TO "+old+", "+s.staged+" TO "+s.live, "DROP TABLE "+old)
 }
 
 // restore runs the statements that create a user's objects again. Those that need a column which has gone, or changed, go with it.
 func (s swap) restore(ctx context.Context, statements []string) error {
 	for _, statement := range statements {
-		err := s.tx.exec(ctx, statement)
+		err := s.tx.ExecAll(ctx, statement)
 		if class := sqldb.Classify(err); class == sqldb.Away || class == sqldb.Conflict || ctx.Err() != nil {
 			return err
 		}
@@ -192,16 +194,16 @@ func (s swap) renameInSQLite(ctx context.Context) error {
 			}
 		}
 	}
-	if err := s.tx.exec(ctx, s.renameColumns(s.Table, append(freeNames, s.alterations...))...); err != nil { // in those objects too
+	if err := s.tx.ExecAll(ctx, s.renameColumns(s.Table, append(freeNames, s.alterations...))...); err != nil { // in those objects too
 		return err
 	}
 
-	objects, err := s.tx.texts(ctx, sqliteObjectsQuery, s.Table.Name.Table)
+	objects, err := sqldb.Texts(ctx, s.tx, sqliteObjectsQuery, s.Table.Name.Table)
 	if err != nil {
 		return err
 	}
-	err = s.tx.exec(ctx, "DROP TABLE "+s.live, "PRAGMA legacy_alter_table = ON", "ALTER TABLE "+s.staged+" RENAME TO "+s.live)
-	if offErr := s.tx.exec(ctx, "PRAGMA legacy_alter_table = OFF"); err != nil || offErr != nil {
+	err = s.tx.ExecAll(ctx, "DROP TABLE "+s.live, "PRAGMA legacy_alter_table = ON", "ALTER TABLE "+s.staged+" RENAME TO "+s.live)
+	if offErr := s.tx.ExecAll(ctx, "PRAGMA legacy_alter_table = OFF"); err != nil || offErr != nil {
 		return errors.Join(err, offErr)
 	}
 	return s.restore(ctx, slices.Concat(objects...))

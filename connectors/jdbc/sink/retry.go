@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
 )
 
 // slowAfter is when the status begins to say that the task waits for a response.
@@ -55,7 +56,7 @@ func (t *task) endCall(c *call, err error) error {
 
 // explain says what an error of the database means for the task.
 func (t *task) explain(err error) error {
-	_, isFenced := errors.AsType[*fencedError](err)
+	_, isFenced := errors.AsType[*offsets.FencedError](err)
 	if _, isDecided := errors.AsType[*connectapi.Error](err); isDecided || isFenced {
 		return err
 	}

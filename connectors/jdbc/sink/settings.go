@@ -8,6 +8,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/naming"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
 // The values of pk.mode.
@@ -20,24 +22,26 @@ const (
 )
 
 // verbs has the values of insert.mode.
-var verbs = map[string]verb{"insert": insert, "multi": insert, "upsert": upsert, "update": update}
+var verbs = map[string]statements.Verb{
+	"insert": statements.Insert,
+	"multi":  statements.Insert,
+	"upsert": statements.Upsert,
+	"update": statements.Update,
+}
 
 // settings is a configuration with what follows from its keys.
 type settings struct {
 	Config
 	shape connectapi.RecordShape // only set in a validation
 
-	verb          verb // for a row that is not deleted
+	verb          statements.Verb // for a row that is not deleted
 	isExactlyOnce bool
-	tableOfTopic  map[string]string
+	names         naming.Rules
 	timestampUnit time.Duration
 
 	// These depend on the class name.
 	isDebezium             bool
-	keepsDots              bool // the dots in a topic's name separate catalog, schema and table
-	usesCutNames           bool // see shortName
 	isJulian               bool // see date.calendar.system
-	quotes                 bool
 	replacesNullsUnwrapped bool // nulls become defaults in rows without an envelope
 }
 
@@ -46,6 +50,7 @@ func newSettings(cfg Config) (*settings, error) {
 	s := &settings{
 		Config:        cfg,
 		verb:          verbs[cfg.InsertMode],
+		names:         naming.Rules{Format: cfg.TableFormat, Normalizes: cfg.Normalizes},
 		isExactlyOnce: cfg.Guarantee == "exactly_once",
 	}
 	s.timestampUnit = map[string]time.Duration{
@@ -58,9 +63,9 @@ func newSettings(cfg Config) (*settings, error) {
 		s.KeyFields = []string{"__connect_topic", "__connect_partition", "__connect_offset"}
 	}
 	s.applyClass()
-	mapErr := s.readTableMap()
+	mapErr := s.names.ReadTableMap(cfg.TableMap)
 
-	return s, errors.Join(mapErr, s.checkKey(), s.checkTableFormat(), s.checkQuoting(), s.checkStrategies(),
+	return s, errors.Join(mapErr, s.checkKey(), s.names.CheckFormat(), s.checkQuoting(), s.checkStrategies(),
 		s.checkEvolution("auto.create", cfg.Creates), s.checkEvolution("auto.evolve", cfg.Evolves))
 }
 
@@ -68,16 +73,16 @@ func newSettings(cfg Config) (*settings, error) {
 func (s *settings) applyClass() {
 	class := strings.TrimSpace(s.Raw["connector.class"])
 	isLikeConfluent := class == confluentClass || class == aivenClass || class == shortClass
-	s.isDebezium, s.keepsDots = class == debeziumClass, isLikeConfluent
-	s.usesCutNames = isLikeConfluent
+	s.isDebezium = class == debeziumClass
+	s.names.KeepsDots, s.names.UsesCutNames = isLikeConfluent, isLikeConfluent
 
 	switch {
 	case s.isSet("quote.sql.identifiers"):
-		s.quotes = s.Quoting == "always"
+		s.names.Quotes = s.Quoting == "always"
 	case s.isSet("quote.identifiers", "sql.quote.identifiers"):
-		s.quotes = s.QuotesNames
+		s.names.Quotes = s.QuotesNames
 	default:
-		s.quotes = !s.isDebezium
+		s.names.Quotes = !s.isDebezium
 	}
 
 	s.isJulian = s.Calendar == "LEGACY" || isLikeConfluent && !s.isSet("date.calendar.system")
@@ -90,7 +95,7 @@ func (s *settings) isSet(keys ...string) bool {
 }
 
 func (s *settings) checkQuoting() error {
-	if s.isSet("quote.identifiers", "sql.quote.identifiers") && s.QuotesNames != s.quotes {
+	if s.isSet("quote.identifiers", "sql.quote.identifiers") && s.QuotesNames != s.names.Quotes {
 		return connectapi.ConfigErrorf("quote.identifiers",
 			"it contradicts quote.sql.identifiers=%s; remove one of them", s.Quoting)
 	}
@@ -107,7 +112,7 @@ func (s *settings) checkEvolution(key string, value bool) error {
 
 func (s *settings) checkKey() error {
 	var problems []error
-	if s.verb != insert && s.KeyMode == noKey {
+	if s.verb != statements.Insert && s.KeyMode == noKey {
 		problems = append(problems, connectapi.ConfigErrorf("pk.mode",
 			"insert.mode=%s needs a key to find a row by; set pk.mode, for example to record_key", s.InsertMode))
 	}

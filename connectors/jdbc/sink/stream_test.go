@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 )
 
 // The table has no key, so it would take any record twice.
 func TestStreamedInsertsAreWrittenOnce(t *testing.T) {
 	t.Parallel()
-	const count, odd = 5*rowsPerPiece + 7, 3*rowsPerPiece + 1
+	const count, odd = 5*batches.RowsPerPiece + 7, 3*batches.RowsPerPiece + 1
 	inTopic := func(topic string, r record) record { r.topic = topic; return r }
 
 	for name, c := range map[string]struct {

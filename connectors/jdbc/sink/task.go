@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -13,6 +11,11 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/internal/shards"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/watch"
 )
 
 const (
@@ -22,49 +25,36 @@ const (
 	// maxCachedBytes bounds what a task knows about tables and schemas.
 	maxCachedBytes = 16 << 20
 
-	// maxWrittenTables bounds the names of tables that a task remembers.
-	maxWrittenTables = 10_000
-
 	// maxFreshStarts is how often Write begins again at once, after it has learnt that its knowledge was outdated.
 	maxFreshStarts = 3
 )
 
-// errOutdated means that a table is not as the task knows it.
-var errOutdated = errors.New("a table was altered meanwhile")
-
 // task is the sink's table.Writer. It writes each batch of records in one transaction or more.
 type task struct {
 	*table.Task
-	settings  *settings
-	db        *sqldb.DB
-	keys      keyReader
-	offsets   *offsets
-	columns   shards.ColumnWatcher
-	timelines map[sqldb.TableName]*timeline // only with truncate.enabled
-
-	// With these the task notices if a table is gone.
-	writtenTables map[sqldb.TableName]bool
-	firstTables   map[string]sqldb.TableName // by the topic that was consumed
-
-	firstTopics map[sqldb.TableName]string // see checkMerging
+	settings *settings
+	db       *sqldb.DB
+	keys     keyReader
+	batch    *batches.Batch
+	offsets  *offsets.Store
+	watcher  *watch.Watcher
+	columns  shards.ColumnWatcher
 
 	shortNames   map[sqldb.TableName]sqldb.TableName // by the name that is too long
-	tables       map[sqldb.TableName]*knownTable
-	tableOfTopic map[string]*knownTable
-	layouts      map[layoutKey]*layout
+	tables       map[sqldb.TableName]*catalog.Table
+	tableOfTopic map[string]*catalog.Table
+	layouts      map[layoutKey]*eventLayout
 	cachedAt     time.Time
 	cachedBytes  int
 
-	batch  batch
-	stream *stream            // writes the beginning of the batch; nil: none does
-	values []connectapi.Value // of the current event
-	source []byte             // the name of the current event's table in the source
-	buffer []byte             // of the current statement for PostgreSQL
+	values     []connectapi.Value // of the current event
+	source     []byte             // the name of the current event's table in the source
+	isRefitted bool               // the toolkit has replaced values of the current record
 
-	call       *call // of the current batch of records
-	isUnadded  bool  // exactly_once has admitted the current record, and it is not in the batch
-	isRefitted bool  // the toolkit has replaced values of the current record
-	recovered  int   // see batch
+	call      *call            // of the current batch of records
+	seen      int              // the records since the last transaction, including those that ask for nothing
+	skipped   map[string]int64 // those of them that were left out, by their metric
+	recovered int64            // the records that exactly_once has gone back for
 
 	endsAtFailure bool
 	hasStopped    bool // a record has failed for which the worker ends the task
@@ -99,72 +89,62 @@ func openTask(ctx context.Context, cfg Config, host connectapi.SinkContext) (*ta
 		return nil, nil, err
 	}
 	db.SetMaxOpenConns(1)
-	db.SetConnMaxIdleTime(maxIdleInTransaction / 2) // before MySQL closes it
+	db.SetConnMaxIdleTime(batches.MaxIdleInTransaction / 2) // before MySQL closes it
+
+	offsetTable, err := offsets.TableName(db.Dialect, s.OffsetTable)
+	if err != nil {
+		return nil, nil, errors.Join(err, db.Close())
+	}
 
 	t := &task{
 		settings:      s,
 		db:            db,
 		keys:          keyReader{settings: s},
-		timelines:     map[sqldb.TableName]*timeline{},
-		writtenTables: map[sqldb.TableName]bool{},
-		firstTables:   map[string]sqldb.TableName{},
-		firstTopics:   map[sqldb.TableName]string{},
+		skipped:       map[string]int64{},
 		endsAtFailure: connectapi.EndsAtFailure(host),
-		offsets: &offsets{
-			db:        db,
-			connector: cfg.Raw["name"],
-			claims:    map[connectapi.TopicPartition]claim{},
-			committed: connectapi.Offsets{},
-			pending:   map[connectapi.TopicPartition]position{},
-		},
 	}
-	if t.offsets.table, err = s.offsetTableName(db.Dialect); err != nil {
-		return nil, nil, errors.Join(err, db.Close())
-	}
-
 	options := table.Options{
 		ReaderOptions:   table.ReaderOptions{SkipsKeys: s.KeyMode != recordKey, Placeholder: s.Placeholder},
 		IsTransactional: true,
 	}
 	sinkTask, err := table.Open(ctx, host, options, func(toolkit *table.Task) (table.Writer, error) {
-		t.Task = toolkit
+		t.Task, t.watcher = toolkit, watch.New(toolkit.Status)
+		t.batch = batches.New(db, batches.Options{
+			Reader:          t.Reader,
+			Status:          t.Status,
+			HidesValues:     s.HidesValues,
+			InsertsIdentity: s.InsertsIdentity,
+			EndsAtFailure:   t.endsAtFailure,
+			Streams:         !s.isExactlyOnce, // its transactions must begin with the offsets
+		})
+		t.offsets = offsets.NewStore(offsets.Options{
+			DB:        db,
+			Table:     offsetTable,
+			Connector: cfg.Raw["name"],
+			Status:    t.Status,
+			Log:       host.Log(),
+			Transact:  t.batch.Transact,
+		})
 		return t, nil
 	})
 	return t, sinkTask, err
 }
 
-// Assigned claims partitions for exactly_once. One whose stored offset is below the committed one begins there, since
-// the database may have lost records. None begins after its committed offset: only a record tells whether the stored
-// one belongs to the topic as it is now.
+// Assigned claims partitions for exactly_once.
 func (t *task) Assigned(ctx context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
-	maps.Copy(t.offsets.committed, committed)
+	t.offsets.Assign(committed)
 	if !t.settings.isExactlyOnce || len(committed) == 0 {
 		return nil, nil
 	}
-	call := t.beginCall(ctx)
-	if err := t.endCall(call, t.claimPartitions(call.ctx, committed)); err != nil {
-		return nil, err
-	}
 
-	// Without a stored offset, the connector may have worked without exactly_once so far.
-	starts := connectapi.Offsets{}
-	for tp, offset := range committed {
-		if stored := t.offsets.claims[tp].stored.next; 0 < stored && stored < offset {
-			starts[tp] = stored
-			t.Host.Log().Info("a partition begins at the offset in the table of offsets, which is below the "+
-				"committed one; to skip records, delete its row there", "table", t.offsets.table.String(),
-				"topic", tp.Topic, "partition", tp.Partition, "stored", stored, "committed", offset)
-		}
-	}
-	return starts, nil
+	call := t.beginCall(ctx)
+	starts, err := t.offsets.Claim(call.ctx, committed)
+	return starts, t.endCall(call, err)
 }
 
 // Revoked forgets partitions.
 func (t *task) Revoked(_ context.Context, partitions []connectapi.TopicPartition, _ bool) error {
-	for _, tp := range partitions {
-		delete(t.offsets.claims, tp)
-		delete(t.offsets.committed, tp)
-	}
+	t.offsets.Revoke(partitions)
 	return nil
 }
 
@@ -181,10 +161,7 @@ func (t *task) Admit(record *connectapi.Record) (bool, error) {
 	if t.hasStopped || !t.settings.isExactlyOnce {
 		return !t.hasStopped, nil
 	}
-
-	isAdmitted, err := t.admit(record)
-	t.isUnadded = isAdmitted
-	return isAdmitted, err
+	return t.offsets.Admit(record)
 }
 
 // Write adds a change to the batch, and commits that when it is full.
@@ -194,9 +171,9 @@ func (t *task) Write(_ context.Context, c *table.Change) error {
 		return err
 	}
 
-	isFull := t.batch.seen >= int(t.settings.BatchSize) || len(t.batch.data) >= maxBatchBytes
+	isFull := t.seen >= int(t.settings.BatchSize) || t.batch.IsFull()
 	if !isFull && t.cachedBytes <= maxCachedBytes {
-		t.streamChanges(ctx)
+		t.batch.StreamChanges(ctx)
 		return nil
 	}
 	if err := t.commitBatch(ctx); err != nil {
@@ -209,19 +186,19 @@ func (t *task) Write(_ context.Context, c *table.Change) error {
 // EndBatch commits the rest of the records, and says what an error means for the task.
 func (t *task) EndBatch(_ context.Context, err error) error {
 	if t.endsAtFailure { // the toolkit may have failed the last record
-		t.withdrawUnadded()
+		t.offsets.Withdraw()
 	}
 	if err == nil {
 		err = t.commitBatch(t.call.ctx)
 	}
-	t.abandonStream()
+	t.batch.AbandonStream()
 
 	canStartAgain := false
 	switch {
-	case errors.Is(err, errOffsetsDiffer):
-		reloadErr := t.reloadOffsets(t.call.ctx)
+	case errors.Is(err, offsets.ErrChanged):
+		reloadErr := t.offsets.Reload(t.call.ctx)
 		canStartAgain, err = reloadErr == nil, cmp.Or(reloadErr, err)
-	case errors.Is(err, errOutdated) || sqldb.Classify(err) == sqldb.Missing:
+	case errors.Is(err, catalog.ErrOutdated) || sqldb.Classify(err) == sqldb.Missing:
 		canStartAgain = true
 		t.forgetTables()
 	}
@@ -234,73 +211,72 @@ func (t *task) EndBatch(_ context.Context, err error) error {
 	return t.endCall(t.call, err)
 }
 
-// withdrawUnadded keeps the stored offset from passing the current record, if that is not in the batch.
-func (t *task) withdrawUnadded() {
-	if admitted := t.offsets.admitted; t.isUnadded {
-		t.offsets.admitted, t.isUnadded = admitted[:len(admitted)-1], false
-	}
-}
-
 func (t *task) commitBatch(ctx context.Context) error {
 	if err := t.writeBatch(ctx); err != nil {
 		return err
 	}
 
-	t.count(&t.batch)
-	t.warnOfRounding()
-	t.checkTruncations()
-	t.noteWrittenTables()
+	t.count()
+	t.batch.WarnOfRounding()
+	t.watcher.NoteWrittenTables(t.batch)
+	if t.settings.Truncates {
+		t.watcher.CheckTruncations(t.batch)
+	}
 	t.resetBatch()
 	return nil
 }
 
 func (t *task) resetBatch() {
-	t.batch.reset()
-	t.offsets.admitted, t.isUnadded = t.offsets.admitted[:0], false
+	t.batch.Reset()
+	t.offsets.BeginBatch()
+	t.seen = 0
+	clear(t.skipped)
 	if time.Since(t.cachedAt) > maxCacheAge || t.cachedBytes > maxCachedBytes {
 		t.forgetTables()
 	}
 }
 
 func (t *task) forgetTables() {
-	t.tables, t.tableOfTopic, t.layouts = map[sqldb.TableName]*knownTable{}, map[string]*knownTable{}, map[layoutKey]*layout{}
+	t.tables, t.tableOfTopic = map[sqldb.TableName]*catalog.Table{}, map[string]*catalog.Table{}
+	t.layouts = map[layoutKey]*eventLayout{}
 	t.shortNames = map[sqldb.TableName]sqldb.TableName{}
 	t.cachedAt, t.cachedBytes = time.Now(), 0
 }
 
 // add adds a change to the batch, if it asks for anything. A record that can't be written fails only with the batch (I3).
 func (t *task) add(ctx context.Context, from *table.Change) error {
-	c := t.batch.add(from.Record)
-	c.err = t.fill(ctx, c, t.settings.eventOf(from))
-	if unfit, isUnfit := errors.AsType[*table.UnfitError](c.err); isUnfit {
-		t.batch.removeLast()
+	c := t.batch.Add(from.Record)
+	c.Err = t.fill(ctx, c, t.settings.eventOf(from))
+	if unfit, isUnfit := errors.AsType[*table.UnfitError](c.Err); isUnfit {
+		t.batch.RemoveLast()
 		t.isRefitted = true
 		return unfit
 	}
 
 	// After an earlier failure the task ends anyway.
-	if errors.Is(c.err, errNoKey) && t.stoppingChange() == c && t.SuspendKeyless(from.Record, c.err) {
-		t.batch.removeLast()
-		t.withdrawUnadded()
+	if errors.Is(c.Err, errNoKey) && t.batch.StoppingChange() == c && t.SuspendKeyless(from.Record, c.Err) {
+		t.batch.RemoveLast()
+		t.offsets.Withdraw()
 		return nil
 	}
 
-	t.batch.seen, t.isUnadded = t.batch.seen+1, false
+	t.seen++
+	t.offsets.Keep()
 	switch {
-	case c.err != nil && !table.IsRejection(c.err):
-		return c.err
-	case c.err != nil:
-		t.abandonStream()
-	case c.verb == nothing:
-		t.batch.removeLast()
-	case t.mayStream(c):
-		t.batch.copyable++
+	case c.Err != nil && !table.IsRejection(c.Err):
+		return c.Err
+	case c.Err != nil:
+		t.batch.AbandonStream()
+	case c.Verb == statements.Nothing:
+		t.batch.RemoveLast()
+	default:
+		t.batch.MarkCopyable(c)
 	}
 	return nil
 }
 
 // fill sets what the event of a change asks for.
-func (t *task) fill(ctx context.Context, c *change, e event) error {
+func (t *task) fill(ctx context.Context, c *batches.Change, e event) error {
 	if t.skips(&e) {
 		return nil
 	}
@@ -309,14 +285,14 @@ func (t *task) fill(ctx context.Context, c *change, e event) error {
 	if err != nil {
 		return err
 	}
-	if e.row.IsNull() && target.description == nil { // unless another task has created it, there is nothing to delete
-		if err := t.describe(ctx, target); err != nil || target.description == nil {
+	if e.row.IsNull() && target.Description == nil { // unless another task has created it, there is nothing to delete
+		if err := t.describe(ctx, target); err != nil || target.Description == nil {
 			return err
 		}
 	}
 
-	c.statement = statement{e.verb, target.whole}
-	if e.verb == truncate {
+	c.Statement = statements.Statement{Verb: e.verb, Shape: target.Whole}
+	if e.verb == statements.Truncate {
 		return nil
 	}
 	if err := t.keys.readKey(&e); err != nil {
@@ -324,16 +300,19 @@ func (t *task) fill(ctx context.Context, c *change, e event) error {
 	}
 	t.checkColumnNames(target, &e)
 
-	wasMissing := target.description == nil
+	wasMissing := target.Description == nil
 	l, err := t.layoutOf(ctx, target, &e)
 	if err != nil {
 		return err
 	}
-	if _, isKnown := t.firstTables[e.Record.Original.Topic]; !isKnown {
-		t.firstTables[e.Record.Original.Topic] = target.name
-	}
+	origin := e.Record.Original
+	t.watcher.NoteTable(target, origin.Topic)
 	if wasMissing {
-		t.checkCreatedTable(target, e.Record)
+		t.watcher.CheckCreatedTable(target, watch.Creation{
+			Topic:       origin.Topic,
+			WasRead:     t.offsets.WasRead(origin.TopicPartition()),
+			HasOneTable: e.Record.Topic == origin.Topic && !t.settings.names.NeedsSource(e.Record.Topic),
+		})
 	}
 
 	if err := t.readValues(l, &e); err != nil {
@@ -342,65 +321,26 @@ func (t *task) fill(ctx context.Context, c *change, e event) error {
 	if err := t.allowNulls(ctx, target, l, &e); err != nil {
 		return err
 	}
-	return table.Reject(t.encode(c, l, &e))
-}
-
-// allowNulls alters the required columns for which an event has a null: one that the source's column allows now, or one that stands
-// for a value which the column can't hold. Any other is for the database to refuse, or for a trigger to replace.
-func (t *task) allowNulls(ctx context.Context, target *knownTable, l *layout, e *event) error {
-	for _, encoder := range l.optionalForRequired {
-		f, c := encoder.Field(), encoder.Column()
-		if !t.values[f.Index].IsNull() || c.IsNullable || slices.Contains(e.Unavailable, f.Name) {
-			continue
-		}
-		if t.isRefitted || e.hasSourceColumns() && !target.isLinked {
-			if err := t.allowNull(ctx, target, *f, c); err != nil {
-				return err
-			}
-		}
+	if s := t.settings; s.ReplacesNulls || s.replacesNullsUnwrapped && e.Source.IsNull() {
+		t.replaceNulls(l)
 	}
-	return nil
-}
-
-// checkCreatedTable warns if records before this one were meant for the table that was created for it. If a transform
-// or the record chooses the table, that is only likely, and only while its topic has gone to no other table.
-func (t *task) checkCreatedTable(target *knownTable, record *connectapi.Record) {
-	origin := record.Original
-	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
-	hasOneTable := record.Topic == origin.Topic && !t.settings.needsSource(record.Topic)
-	hasOffset := t.offsets.committed[tp] > 0 || t.offsets.claims[tp].stored.next > 0
-
-	switch {
-	case t.writtenTables[target.name], hasOffset && hasOneTable:
-		t.warnOfLostTable(target, origin.Topic, "written or skipped records for it before")
-	case hasOffset && t.firstTables[origin.Topic] == target.name:
-		t.warnOfLostTable(target, origin.Topic, "read topic "+origin.Topic+" before. If earlier records went to this table, it lacks them")
-	}
-}
-
-// noteWrittenTables is called for a batch that is committed.
-func (t *task) noteWrittenTables() {
-	for _, target := range t.batch.tables() {
-		if target.description != nil && len(t.writtenTables) < maxWrittenTables {
-			t.writtenTables[target.name] = true
-		}
-	}
+	return table.Reject(t.batch.Encode(c, &l.Layout, t.values, e.Unavailable))
 }
 
 // skips reports whether an event is left out, and counts it if the user should know.
 func (t *task) skips(e *event) bool {
 	switch {
-	case e.verb == remove && !t.settings.Deletes:
-		t.batch.skipped[skippedDeletesMetric]++
+	case e.verb == statements.Remove && !t.settings.Deletes:
+		t.skipped[skippedDeletesMetric]++
 		return true
-	case e.verb == truncate && !t.settings.Truncates:
-		t.batch.skipped[skippedTruncationsMetric]++
+	case e.verb == statements.Truncate && !t.settings.Truncates:
+		t.skipped[skippedTruncationsMetric]++
 		return true
 	}
 
 	// A tombstone can't name its table then. The delete event before it has done the work.
-	isUnplaced := e.verb == remove && e.Source.IsNull() && t.settings.needsSource(e.Record.Topic)
-	return e.verb == nothing || isUnplaced
+	isUnplaced := e.verb == statements.Remove && e.Source.IsNull() && t.settings.names.NeedsSource(e.Record.Topic)
+	return e.verb == statements.Nothing || isUnplaced
 }
 
 // Close closes the connection.

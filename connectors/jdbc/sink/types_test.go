@@ -11,7 +11,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 	"github.com/penstockio/penstock/internal/golden"
 )
 
@@ -268,29 +271,33 @@ func TestStatements(t *testing.T) {
 			fields = append(fields, cells.NewField(c.name, c.schema.Optional().MustBuild()))
 		}
 
-		target := &knownTable{name: sqldb.TableName{Table: "t"}, description: &sqldb.Table{}, shapes: map[string]*shape{}}
+		target := catalog.NewTable(sqldb.TableName{Table: "t"})
+		target.SetDescription(d, &sqldb.Table{})
 		var columns []*cells.Column
 		for _, f := range append(fields[:3:3], cells.NewField("at", connectapi.NewTimestamp().MustBuild())) {
 			columns = append(columns, cells.Declare(d, f.Name, cells.NewType(d, f, 2)))
 		}
-		whole := target.shapeOf(columns, 2)
+		whole := target.ShapeOf(columns, 2)
 
 		lines := []string{
-			strings.ReplaceAll(createTable(db, target.name, fields, "utf8mb4_0900_bin"), ", ", ",\n\t"),
-			addColumn(db, target.name, cells.NewField("n", integer)),
-			addColumn(db, target.name, cells.NewField("s",
+			strings.ReplaceAll(catalog.CreateTable(db, target.Name, fields, "utf8mb4_0900_bin"), ", ", ",\n\t"),
+			catalog.AddColumn(db, target.Name, cells.NewField("n", integer)),
+			catalog.AddColumn(db, target.Name, cells.NewField("s",
 				connectapi.NewSchema(connectapi.TypeString).Default(`it's \`).MustBuild())),
 		}
-		for _, s := range []statement{
-			{insert, whole}, {upsert, whole}, {upsert, whole.keyShape}, {update, whole}, {update, whole.keyShape}, {
-				remove,
-				whole.keyShape,
-			}, {truncate, whole},
+		for _, s := range []statements.Statement{
+			{Verb: statements.Insert, Shape: whole},
+			{Verb: statements.Upsert, Shape: whole},
+			{Verb: statements.Upsert, Shape: whole.KeyShape},
+			{Verb: statements.Update, Shape: whole},
+			{Verb: statements.Update, Shape: whole.KeyShape},
+			{Verb: statements.Remove, Shape: whole.KeyShape},
+			{Verb: statements.Truncate, Shape: whole},
 		} {
-			lines = append(lines, s.sql(d, 1))
+			lines = append(lines, s.SQL(d, 1))
 		}
-		set, undo, _ := savepointStatements(d)
-		lines = append(lines, set, undo, (&offsets{db: db, table: target.name}).sql("DELETE FROM TABLE"+ofPartition))
+		set, undo, _ := statements.Savepoint(d)
+		lines = append(lines, set, undo, offsets.NewStore(offsets.Options{DB: db, Table: target.Name}).SQL("DELETE FROM TABLE"+offsets.OfPartition))
 
 		name := strings.ToLower(strings.ReplaceAll(d.String(), " ", ""))
 		golden.Compare(t, "statements-"+name+".sql", []byte(strings.Join(lines, "\n\n")+"\n"))

@@ -11,6 +11,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/naming"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
 const (
@@ -72,7 +75,7 @@ func warning(key, text string) error {
 // warnings returns what is allowed, but may surprise.
 func (s *settings) warnings() error {
 	var warnings []error
-	if s.verb == insert && !s.isExactlyOnce {
+	if s.verb == statements.Insert && !s.isExactlyOnce {
 		warnings = append(warnings, warning("insert.mode", "the guarantee is at least once: after a crash, "+
 			"some records are inserted again, or fail for their key. Use upsert, or delivery.guarantee=exactly_once"))
 	}
@@ -97,9 +100,8 @@ func (s *settings) checkNewFile(path string) error {
 
 // checkTables checks the tables whose names follow from the configuration.
 func (s *settings) checkTables(ctx context.Context, db *sqldb.DB) error {
-	isFixed := !variable.MatchString(s.TableFormat) && len(s.tableOfTopic) == 0
 	topics := strings.Split(s.Raw["topics"], ",")
-	if isFixed {
+	if s.names.IsFixed() {
 		topics = []string{"any"}
 	} else if s.shape.MayRename() {
 		return nil
@@ -107,7 +109,7 @@ func (s *settings) checkTables(ctx context.Context, db *sqldb.DB) error {
 
 	var problems []error
 	for _, topic := range topics[:min(len(topics), maxCheckedTopics)] {
-		if topic = strings.TrimSpace(topic); topic != "" && !s.needsSource(topic) && ctx.Err() == nil {
+		if topic = strings.TrimSpace(topic); topic != "" && !s.names.NeedsSource(topic) && ctx.Err() == nil {
 			problems = append(problems, s.checkTableOf(ctx, db, topic))
 		}
 	}
@@ -115,18 +117,18 @@ func (s *settings) checkTables(ctx context.Context, db *sqldb.DB) error {
 }
 
 func (s *settings) checkTableOf(ctx context.Context, db *sqldb.DB, topic string) error {
-	text, err := s.tableText(topic, connectapi.Value{})
+	text, err := s.names.TableText(topic, connectapi.Value{})
 	if err != nil {
-		return connectapi.ConfigError(tableFormatKey, err)
+		return connectapi.ConfigError(naming.FormatKey, err)
 	}
-	name, err := s.tableName(db.Dialect, text)
-	if err == nil && isTooLong(db.Dialect, name) {
-		name, err = s.shortName(ctx, db, name)
+	name, err := s.names.TableName(db.Dialect, text)
+	if err == nil && naming.IsTooLong(db.Dialect, name) {
+		name, err = s.names.ShortName(ctx, db, name)
 	}
 	if err != nil {
 		return err
 	}
-	description, err := describeAt(ctx, db, name, tableFormatKey)
+	description, err := describeAt(ctx, db, name, naming.FormatKey)
 	if err != nil {
 		return err
 	}
@@ -135,7 +137,7 @@ func (s *settings) checkTableOf(ctx context.Context, db *sqldb.DB, topic string)
 	}
 
 	for _, keyField := range s.KeyFields {
-		if description.Column(s.identifier(db.Dialect, keyField)) == nil {
+		if description.Column(s.names.Identifier(db.Dialect, keyField)) == nil {
 			return connectapi.ConfigErrorf("pk.fields", "table %s has no column %s", name, keyField)
 		}
 	}
@@ -143,16 +145,16 @@ func (s *settings) checkTableOf(ctx context.Context, db *sqldb.DB, topic string)
 }
 
 func (s *settings) checkOffsets(ctx context.Context, db *sqldb.DB) error {
-	name, err := s.offsetTableName(db.Dialect)
+	name, err := offsets.TableName(db.Dialect, s.OffsetTable)
 	if err != nil || !s.isExactlyOnce {
 		return err
 	}
 
-	description, err := describeAt(ctx, db, name, offsetTableKey)
+	description, err := describeAt(ctx, db, name, offsets.TableKey)
 	if err != nil || description == nil {
 		return err
 	}
-	return checkOffsetTable(description)
+	return offsets.CheckTable(description)
 }
 
 // describeAt describes a table, and reports a problem at the key that names it.

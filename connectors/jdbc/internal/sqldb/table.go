@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -219,3 +220,22 @@ LEFT JOIN all_cons_columns k
 	ON k.owner = p.owner AND k.constraint_name = p.constraint_name AND k.column_name = c.column_name
 WHERE c.owner = NVL(:1, SYS_CONTEXT('USERENV', 'CURRENT_SCHEMA')) AND c.table_name = :2 AND c.hidden_column = 'NO'
 ORDER BY c.column_id`
+
+// Texts returns the rows of a query whose columns are all text.
+func Texts(ctx context.Context, q Querier, query string, args ...any) (all [][]string, err error) {
+	rows, err := q.QueryContext(ctx, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }()
+
+	names, err := rows.Columns()
+	for err == nil && rows.Next() {
+		row, targets := make([]string, len(names)), make([]any, len(names))
+		for i := range row {
+			targets[i] = &row[i]
+		}
+		all, err = append(all, row), rows.Scan(targets...)
+	}
+	return all, errors.Join(err, rows.Err())
+}

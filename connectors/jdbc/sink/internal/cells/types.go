@@ -12,9 +12,10 @@ import (
 // Field is a part of a record that has a column.
 type Field struct {
 	*table.Type
-	Name  string // of the column
-	IsKey bool
-	Index int // among the values of the key and the row
+	Name         string // of the column
+	NameInRecord string // empty for a key or a value without fields
+	IsKey        bool
+	Index        int // among the values of the key and the row
 
 	IsInferred bool // the record has no schema
 
@@ -33,6 +34,14 @@ func NewField(name string, schema *connectapi.Schema) Field {
 		t = table.PhysicalTypeOf(schema)
 	}
 	return Field{Type: t, Name: name}
+}
+
+// CountKeys returns how many of the first fields are those of the key.
+func CountKeys(fields []Field) (n int) {
+	for n < len(fields) && fields[n].IsKey {
+		n++
+	}
+	return n
 }
 
 // AsInstant makes the integers or strings of a field points in time.

@@ -1,8 +1,9 @@
-package sink
+package catalog
 
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -16,8 +17,8 @@ const keyCollationQuery = `
 SELECT COALESCE(MAX(collation_name), 'utf8mb4_bin') FROM information_schema.collations
 WHERE collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`
 
-// keyCollation returns the collation under which MySQL compares the bytes of strings, and "" for other databases.
-func keyCollation(ctx context.Context, db *sqldb.DB) (collation string, err error) {
+// KeyCollation returns the collation under which MySQL compares the bytes of strings, and "" for other databases.
+func KeyCollation(ctx context.Context, db *sqldb.DB) (collation string, err error) {
 	if !db.Dialect.IsMySQL() {
 		return "", nil
 	}
@@ -27,13 +28,13 @@ func keyCollation(ctx context.Context, db *sqldb.DB) (collation string, err erro
 	return collation, nil
 }
 
-// createTable returns the statement that creates a table for the fields. The collation is that of keyCollation.
-func createTable(db *sqldb.DB, name sqldb.TableName, fields []cells.Field, collation string) string {
-	d, keys := db.Dialect, countKeys(fields)
+// CreateTable returns the statement that creates a table for the fields. The collation is that of KeyCollation.
+func CreateTable(db *sqldb.DB, name sqldb.TableName, fields []cells.Field, collation string) string {
+	d, keys := db.Dialect, cells.CountKeys(fields)
 
 	var parts, key []string
 	for _, f := range fields {
-		definition, _ := defineColumn(db, f, keys)
+		definition, _ := DefineColumn(db, f, keys)
 		if strings.HasSuffix(definition, cells.KeyCharacterSet) {
 			definition += " COLLATE " + collation
 		}
@@ -55,9 +56,9 @@ func createTable(db *sqldb.DB, name sqldb.TableName, fields []cells.Field, colla
 	return statement
 }
 
-// addColumn returns the statement that adds a column. It allows null unless a default gives the older rows a value.
-func addColumn(db *sqldb.DB, name sqldb.TableName, f cells.Field) string {
-	definition, hasDefault := defineColumn(db, f, 0)
+// AddColumn returns the statement that adds a column. It allows null unless a default gives the older rows a value.
+func AddColumn(db *sqldb.DB, name sqldb.TableName, f cells.Field) string {
+	definition, hasDefault := DefineColumn(db, f, 0)
 	if hasDefault && !f.Schema.Optional() {
 		definition += " NOT NULL"
 	}
@@ -67,8 +68,24 @@ func addColumn(db *sqldb.DB, name sqldb.TableName, f cells.Field) string {
 	return fmt.Sprintf("ALTER TABLE %s ADD %s", db.Dialect.QuoteTable(name), definition)
 }
 
-// defineColumn returns the name, the type and the default of a new column.
-func defineColumn(db *sqldb.DB, f cells.Field, keyColumns int) (definition string, hasDefault bool) {
+// DropNotNull returns the statement that lets a column allow null, or "" if there is none. In MySQL it repeats the whole definition,
+// so it is only made for a column that has the type which the sink would create. SQLite can't alter a column.
+func DropNotNull(db *sqldb.DB, name sqldb.TableName, f cells.Field, c *cells.Column) string {
+	d := db.Dialect
+	alter := "ALTER TABLE " + d.QuoteTable(name)
+	switch own := cells.Declare(d, c.Name, cells.NewType(d, f, 0)); {
+	case d == sqldb.PostgreSQL:
+		return alter + " ALTER " + d.Quote(c.Name) + " DROP NOT NULL"
+	case d.IsMySQL() && own.Type == c.Type && own.Scale == c.Scale && (own.Size == c.Size || own.Size < 0):
+		f.Name = c.Name
+		definition, _ := DefineColumn(db, f, 0)
+		return alter + " MODIFY " + definition + " NULL"
+	}
+	return ""
+}
+
+// DefineColumn returns the name, the type and the default of a new column.
+func DefineColumn(db *sqldb.DB, f cells.Field, keyColumns int) (definition string, hasDefault bool) {
 	declaration := cells.NewType(db.Dialect, f, keyColumns)
 	definition = db.Dialect.Quote(f.Name) + " " + declaration
 
@@ -86,6 +103,8 @@ func defineColumn(db *sqldb.DB, f cells.Field, keyColumns int) (definition strin
 	return definition + " DEFAULT " + literal(db.Dialect, c, string(cell)), true
 }
 
+var unusualCharacter = regexp.MustCompile(`[^a-zA-Z0-9_]`)
+
 // literal returns a cell as a constant. Its meaning does not depend on how the session treats backslashes.
 func literal(d sqldb.Dialect, c *cells.Column, cell string) string {
 	quoted := "'" + strings.ReplaceAll(cell, "'", "''") + "'"
@@ -94,7 +113,7 @@ func literal(d sqldb.Dialect, c *cells.Column, cell string) string {
 	switch {
 	case d == sqldb.PostgreSQL && hasBackslash:
 		return "E" + strings.ReplaceAll(quoted, `\`, `\\`)
-	case d.IsMySQL() && c.Kind == table.String && unusual.MatchString(cell):
+	case d.IsMySQL() && c.Kind == table.String && unusualCharacter.MatchString(cell):
 		return fmt.Sprintf("(CONVERT(X'%x' USING utf8mb4))", cell)
 	case d.IsMySQL() && c.Kind == table.String: // a column of text can only have an expression
 		return "(" + quoted + ")"

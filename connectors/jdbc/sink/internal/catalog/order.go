@@ -1,8 +1,7 @@
-package sink
+package catalog
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -32,12 +31,12 @@ SELECT EXISTS (SELECT 1 FROM sqlite_schema
 OR EXISTS (SELECT 1 FROM sqlite_schema s, pragma_foreign_key_list(s.name) k
 	WHERE s.type = 'table' AND (s.name = ?1 COLLATE NOCASE OR k."table" = ?1 COLLATE NOCASE))`
 
-// isLinked reports whether a change of one row of a table may affect other rows, or depend on them.
-func (t *task) isLinked(ctx context.Context, target *knownTable) (isLinked bool, err error) {
+// hasLinks reports whether a change of one row of a table may affect other rows, or depend on them.
+func (t *Table) hasLinks(ctx context.Context, db *sqldb.DB) (isLinked bool, err error) {
 	var query string
 	var args []any
-	switch d, name := t.db.Dialect, target.name; {
-	case target.description.IsView || !d.IsProven():
+	switch d, name := db.Dialect, t.Name; {
+	case t.Description.IsView || !d.IsProven():
 		return true, nil
 	case d == sqldb.PostgreSQL:
 		query, args = isLinkedInPostgreSQL, []any{d.QuoteTable(name)}
@@ -47,7 +46,7 @@ func (t *task) isLinked(ctx context.Context, target *knownTable) (isLinked bool,
 		query, args = isLinkedInSQLite, []any{name.Table}
 	}
 
-	err = t.db.QueryRowContext(ctx, query, args...).Scan(&isLinked)
+	err = db.QueryRowContext(ctx, query, args...).Scan(&isLinked)
 	return isLinked, err
 }
 
@@ -64,43 +63,23 @@ WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ?
 	AND data_type = 'varchar' AND collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`
 
 // markExactTexts marks the columns of a table whose texts are only equal if their bytes are.
-func (t *task) markExactTexts(ctx context.Context, target *knownTable) error {
+func (t *Table) markExactTexts(ctx context.Context, db *sqldb.DB) error {
 	var query string
 	var args []any
-	switch d := t.db.Dialect; {
+	switch d := db.Dialect; {
 	case d == sqldb.PostgreSQL:
-		query, args = exactTextsOfPostgreSQL, []any{d.QuoteTable(target.name)}
+		query, args = exactTextsOfPostgreSQL, []any{d.QuoteTable(t.Name)}
 	case d.IsMySQL():
-		query, args = exactTextsOfMySQL, []any{target.name.Catalog, target.name.Table}
+		query, args = exactTextsOfMySQL, []any{t.Name.Catalog, t.Name.Table}
 	default:
 		return nil
 	}
 
-	rows, err := t.db.QueryContext(ctx, query, args...)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = rows.Close() }()
-
-	for rows.Next() {
-		var name string
-		if err := rows.Scan(&name); err != nil {
-			return err
-		}
-		if c := target.columns[name]; c != nil {
+	rows, err := sqldb.Texts(ctx, db, query, args...)
+	for _, row := range rows {
+		if c := t.Columns[row[0]]; c != nil {
 			c.IsExactText = true
 		}
 	}
-	return rows.Err()
-}
-
-// describeOrder reads what a plan needs to know about a table that exists.
-func (t *task) describeOrder(ctx context.Context, target *knownTable) (err error) {
-	if target.isLinked, err = t.isLinked(ctx, target); err != nil {
-		return fmt.Errorf("reading the foreign keys and triggers of table %s: %w", target.name, err)
-	}
-	if err := t.markExactTexts(ctx, target); err != nil {
-		return fmt.Errorf("reading the collations of table %s: %w", target.name, err)
-	}
-	return nil
+	return err
 }

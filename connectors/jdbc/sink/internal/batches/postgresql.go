@@ -1,4 +1,4 @@
-package sink
+package batches
 
 import (
 	"bytes"
@@ -16,19 +16,11 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
-// shortcutsQuery asks whether COPY does what INSERT would. It does not for views, rules and the security of rows, and it
-// reads "1" as a day where the column is an INTERVAL DAY. The query also asks whether MERGE INTO ONLY can be used.
-const shortcutsQuery = `
-SELECT COALESCE(bool_and(relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity AND NOT EXISTS (
-		SELECT FROM pg_attribute WHERE attrelid = pg_class.oid AND format_type(atttypid, atttypmod) LIKE 'interval %')),
-		false),
-	COALESCE(bool_and(relkind = 'r'), false) AND current_setting('server_version_num')::int >= 150000
-FROM pg_class WHERE oid = to_regclass($1)`
-
-// minCopiedUpserts is the number of rows from which it pays to ask whether their keys are new.
-const minCopiedUpserts = 100
+// MinCopiedUpserts is the number of rows from which it pays to ask whether their keys are new.
+const MinCopiedUpserts = 100
 
 // upsertsPerQuestion is how many statements are not copied after one of them has had a key that exists.
 const upsertsPerQuestion = 8
@@ -36,54 +28,44 @@ const upsertsPerQuestion = 8
 // upsertMany copies the rows if none of their keys is in the table, as during a snapshot. That takes the server half the
 // time of an upsert. Otherwise it merges them, which saves a tenth. If somebody else inserts one of the keys meanwhile,
 // the error is that of a record, and the next attempt upserts.
-func (t *task) upsertMany(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
-	if s.table.unaskedUpserts == 0 {
-		existing, err := t.runWithArrays(ctx, tx, s.findKeySQL(), s.keyShape.columns, rows)
+func (b *Batch) upsertMany(ctx context.Context, tx *Transaction, s statements.Statement, rows []*Change) (int64, error) {
+	if s.Table.UnaskedUpserts == 0 {
+		existing, err := b.runWithArrays(ctx, tx, s.FindKeySQL(), s.KeyShape.Columns, rows)
 		if err != nil {
 			return 0, err
 		}
 		if existing == 0 {
-			return t.runCopy(ctx, tx, s, rows)
+			return b.runCopy(ctx, tx, s, rows)
 		}
-		s.table.unaskedUpserts = upsertsPerQuestion
+		s.Table.UnaskedUpserts = upsertsPerQuestion
 	}
 
-	s.table.unaskedUpserts--
-	if s.table.allowsMerge && s.hasRequiredColumns() {
-		return t.runWithArrays(ctx, tx, s.mergeSQL(), s.columns, rows)
+	s.Table.UnaskedUpserts--
+	if s.Table.AllowsMerge && s.HasRequiredColumns() {
+		return b.runWithArrays(ctx, tx, s.MergeSQL(), s.Columns, rows)
 	}
-	return t.runWithArrays(ctx, tx, s.sql(sqldb.PostgreSQL, len(rows)), s.columns, rows)
-}
-
-// hasRequiredColumns reports whether a row of the shape can be inserted. An upsert refuses any other, but MERGE would
-// take it if its key exists.
-func (s *shape) hasRequiredColumns() bool {
-	return !slices.ContainsFunc(s.table.description.Columns, func(c sqldb.Column) bool {
-		isRequired := !c.IsNullable && !c.HasDefault && !c.IsAutoIncrement && !c.IsGenerated
-		return isRequired && !slices.Contains(s.columns, s.table.columns[c.Name])
-	})
+	return b.runWithArrays(ctx, tx, s.SQL(sqldb.PostgreSQL, len(rows)), s.Columns, rows)
 }
 
 // mayCopyUpserts reports whether COPY does what an upsert would, provided that all keys are new.
-func mayCopyUpserts(s statement, rows []*change) bool {
-	return s.table.allowsCopy && !s.table.isLinked && len(rows) >= minCopiedUpserts &&
-		hasSameNames(namesOf(s.keyShape.columns), s.table.description.Key) &&
-		!slices.ContainsFunc(rows, func(c *change) bool { return c.hasLooseKey })
+func mayCopyUpserts(s statements.Statement, rows []*Change) bool {
+	return s.Table.AllowsCopy && !s.Table.IsLinked && len(rows) >= MinCopiedUpserts && s.HasPrimaryKey() &&
+		!slices.ContainsFunc(rows, func(c *Change) bool { return c.hasLooseKey })
 }
 
 // runWithArrays sends the first columns of the rows to PostgreSQL, each as one array. It returns the number of rows
 // that the statement has found.
-func (t *task) runWithArrays(
-	ctx context.Context, tx *transaction, sql string, columns []*cells.Column, rows []*change,
+func (b *Batch) runWithArrays(
+	ctx context.Context, tx *Transaction, sql string, columns []*cells.Column, rows []*Change,
 ) (int64, error) {
 	arrays, types := make([][]byte, len(columns)), make([]uint32, len(columns))
-	buffer := t.buffer[:0]
+	buffer := b.buffer[:0]
 	for i, c := range columns {
 		start := len(buffer)
-		buffer, types[i] = t.batch.appendArray(buffer, c, rows, i)
+		buffer, types[i] = b.appendArray(buffer, c, rows, i)
 		arrays[i] = buffer[start:]
 	}
-	t.keepBuffer(buffer)
+	b.keepBuffer(buffer)
 
 	var found int64
 	err := tx.withPostgreSQL(func(server *pgconn.PgConn) error {
@@ -96,8 +78,8 @@ func (t *task) runWithArrays(
 }
 
 // appendArray appends one column of the rows as an array, and returns its type.
-func (b *batch) appendArray(dst []byte, c *cells.Column, rows []*change, index int) (_ []byte, oid uint32) {
-	element := cells.ArrayType(c, rows[0].isBinary)
+func (b *Batch) appendArray(dst []byte, c *cells.Column, rows []*Change, index int) (_ []byte, oid uint32) {
+	element := cells.ArrayType(c, rows[0].IsBinary)
 
 	const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
 	for _, n := range [...]uint32{dimensions, mayHaveNulls, element.OID, uint32(len(rows)), firstIndex} {
@@ -114,34 +96,34 @@ func (b *batch) appendArray(dst []byte, c *cells.Column, rows []*change, index i
 }
 
 // runCopy inserts rows with COPY.
-func (t *task) runCopy(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
-	buffer := t.buffer[:0]
+func (b *Batch) runCopy(ctx context.Context, tx *Transaction, s statements.Statement, rows []*Change) (int64, error) {
+	buffer := b.buffer[:0]
 	for _, row := range rows {
-		if s.isBinary {
-			buffer = append(buffer, t.batch.binaryRow(row)...)
+		if s.IsBinary {
+			buffer = append(buffer, b.binaryRow(row)...)
 		} else {
-			buffer = t.batch.appendTextRow(buffer, row)
+			buffer = b.appendTextRow(buffer, row)
 		}
 	}
-	t.keepBuffer(buffer)
+	b.keepBuffer(buffer)
 
 	return int64(len(rows)), tx.copyRows(ctx, s, bytes.NewReader(buffer))
 }
 
 // copyRows runs COPY with rows in the format of the statement's shape.
-func (tx *transaction) copyRows(ctx context.Context, s statement, rows io.Reader) error {
-	if s.isBinary {
+func (tx *Transaction) copyRows(ctx context.Context, s statements.Statement, rows io.Reader) error {
+	if s.IsBinary {
 		const signature, noFlags, noExtension = "PGCOPY\n\xff\r\n\x00", "\x00\x00\x00\x00", "\x00\x00\x00\x00"
 		rows = io.MultiReader(strings.NewReader(signature+noFlags+noExtension), rows, strings.NewReader("\xff\xff"))
 	}
 	return tx.withPostgreSQL(func(server *pgconn.PgConn) error {
-		_, err := server.CopyFrom(ctx, rows, s.copySQL())
+		_, err := server.CopyFrom(ctx, rows, s.CopySQL())
 		return err
 	})
 }
 
-func (b *batch) appendTextRow(dst []byte, row *change) []byte {
-	for i, c := range row.columns {
+func (b *Batch) appendTextRow(dst []byte, row *Change) []byte {
+	for i, c := range row.Columns {
 		switch value, isNull := b.value(row, i); {
 		case isNull:
 			dst = append(dst, `\N`...)
@@ -170,13 +152,13 @@ func appendEscaped(dst, text []byte) []byte {
 }
 
 // keepBuffer keeps a buffer for the next statement, unless it is unusually large.
-func (t *task) keepBuffer(buffer []byte) {
+func (b *Batch) keepBuffer(buffer []byte) {
 	if cap(buffer) <= 2*maxBatchBytes {
-		t.buffer = buffer
+		b.buffer = buffer
 	}
 }
 
 // withPostgreSQL calls use with the driver's connection, which takes parameters as they are encoded.
-func (tx *transaction) withPostgreSQL(use func(*pgconn.PgConn) error) error {
-	return tx.conn.Raw(func(conn any) error { return use(conn.(*stdlib.Conn).Conn().PgConn()) })
+func (tx *Transaction) withPostgreSQL(use func(*pgconn.PgConn) error) error {
+	return tx.Conn.Raw(func(conn any) error { return use(conn.(*stdlib.Conn).Conn().PgConn()) })
 }

@@ -1,0 +1,93 @@
+package watch
+
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
+)
+
+// maxWatchedTables bounds the tables that a watcher remembers for each of its checks.
+const maxWatchedTables = 10_000
+
+const codeKeysMerged = "keys-merged" // the worker has it too, for what transforms merge
+
+// Watcher compares what a task writes with what it has written before.
+type Watcher struct {
+	status *connectapi.Status
+
+	timelines   map[sqldb.TableName]*timeline
+	firstTopics map[sqldb.TableName]string // see CheckMerging
+
+	// With these it notices if a table is gone.
+	writtenTables map[sqldb.TableName]bool
+	firstTables   map[string]sqldb.TableName // by the topic that was consumed
+}
+
+// New returns a watcher that reports to a status.
+func New(status *connectapi.Status) *Watcher {
+	return &Watcher{
+		status:        status,
+		timelines:     map[sqldb.TableName]*timeline{},
+		firstTopics:   map[sqldb.TableName]string{},
+		writtenTables: map[sqldb.TableName]bool{},
+		firstTables:   map[string]sqldb.TableName{},
+	}
+}
+
+// CheckMerging is called for change events whose key does not tell their topic. It warns if the table gets those of a second one.
+// Topics that a transform merges are one topic here; the worker warns of those.
+func (w *Watcher) CheckMerging(target *catalog.Table, topic string) {
+	switch other, isKnown := w.firstTopics[target.Name]; {
+	case !isKnown && len(w.firstTopics) < maxWatchedTables:
+		w.firstTopics[target.Name] = topic
+	case isKnown && other != topic:
+		w.status.Set(target.DataLoss(codeKeysMerged, "",
+			"the rows of topics %s and %s go into table %s, where rows with equal keys overwrite "+
+				"and delete each other. If keys never repeat, acknowledge this. Otherwise keep the tables apart with "+
+				"table.name.format or topics.to.tables.mapping, or add the topic to the key with InsertField$Key and topic.field. "+
+				"Then drop the table, and refill it", min(other, topic), max(other, topic), target.Name))
+	}
+}
+
+// NoteTable notes that a record of a topic, as it was consumed, goes into a table.
+func (w *Watcher) NoteTable(target *catalog.Table, topic string) {
+	if _, isKnown := w.firstTables[topic]; !isKnown {
+		w.firstTables[topic] = target.Name
+	}
+}
+
+// NoteWrittenTables is called for a batch that is committed.
+func (w *Watcher) NoteWrittenTables(b *batches.Batch) {
+	for _, target := range b.Tables() {
+		if target.Description != nil && len(w.writtenTables) < maxWatchedTables {
+			w.writtenTables[target.Name] = true
+		}
+	}
+}
+
+// Creation is the record for which a table was created.
+type Creation struct {
+	Topic       string // that it was consumed from
+	WasRead     bool   // the connector has read earlier records of its partition
+	HasOneTable bool   // neither a transform nor the record has chosen the table
+}
+
+// CheckCreatedTable warns if earlier records were meant for a table that was just created. If a transform or the record chooses
+// the table, that is only likely, and only while its topic has gone to no other table.
+func (w *Watcher) CheckCreatedTable(target *catalog.Table, c Creation) {
+	var before string
+	switch {
+	case w.writtenTables[target.Name], c.WasRead && c.HasOneTable:
+		before = "written or skipped records for it before"
+	case c.WasRead && w.firstTables[c.Topic] == target.Name:
+		before = "read topic " + c.Topic + " before. If earlier records went to this table, it lacks them"
+	default:
+		return
+	}
+
+	w.status.Set(target.NeedsResync(table.CodeTargetLost, c.Topic,
+		"table %s did not exist and was created, although the connector had %s. Resync it, or reset the offsets",
+		target.Name, before))
+}
