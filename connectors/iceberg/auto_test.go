@@ -40,7 +40,7 @@ func asJSON(more string) rowMaker {
 // wantWaitingRows checks how many rows the next commit adds. That is much quicker than to read the table.
 func (s *sinkTask) wantWaitingRows(want int) {
 	s.Helper()
-	if got := len((&commit{writer: s.writers[tableName]}).newRows()); got != want {
+	if got := len(s.Writers[tableName].Buffer.NewRows()); got != want {
 		s.Fatalf("%d rows wait for their commit, want %d", got, want)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -28,7 +29,7 @@ import (
 // changeAndRead writes changes, and reads the table with pyiceberg's own client for the catalog.
 func (l *lake) changeAndRead(properties config) {
 	l.Helper()
-	must(l, validate(l.Context(), decode(l, l.config)))
+	must(l, settings.Validate(l.Context(), decode(l, l.config)))
 	task := l.start()
 	task.commit(numbered(0, fruit.insert(1, "kiwi"), fruit.insert(2, "plum"))...)
 	task.commit(newSource(1, "id", integer, "name", text, "n", integer).update(1, "fig", 5).at(0, 2, 0))

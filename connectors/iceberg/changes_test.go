@@ -10,6 +10,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
 )
 
 func forBothDeleteModes(t *testing.T, test func(l *lake)) {
@@ -243,7 +244,7 @@ func TestColumnThatAnotherProgramHasRenamedGivesAWarning(t *testing.T) {
 	task := l.start()
 	task.commit(fruit.insert(2, "plum").at(0, 1, 0))
 
-	task.wantWarning(dataLoss + olderRowsWarning(tableName) + ": column name was missing")
+	task.wantWarning(dataLoss + status.OlderRowsWarning(tableName) + ": column name was missing")
 }
 
 func TestSnapshotOfRowsThatAreRoutedByAFieldGivesAWarning(t *testing.T) {

@@ -9,6 +9,9 @@ import (
 	"math"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/housekeeping"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 )
@@ -38,7 +41,7 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 	if err != nil {
 		return err
 	}
-	catalog, err := tables.Open(ctx, s.catalog)
+	catalog, err := tables.Open(ctx, s.Catalog)
 	if err != nil {
 		return err
 	}
@@ -62,10 +65,11 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 
 	infos := make([]TableInfo, len(names))
 	for i, name := range names {
-		t, err := catalog.Load(ctx, name, s.ofTable(name).branch)
+		t, err := catalog.Load(ctx, name, s.OfTable(name).Branch)
 		if err == nil && command == "upkeep" {
 			var result upkeep.Result
-			if result, err = runUpkeep(ctx, t, s, upkeep.Options{MaxBytes: math.MaxInt64, OrphanAge: s.OrphanAge}); err == nil {
+			options := upkeep.Options{MaxBytes: math.MaxInt64, OrphanAge: s.OrphanAge}
+			if result, err = housekeeping.RunUpkeep(ctx, t, s, options); err == nil {
 				infos[i].Upkeep = result.String()
 				t, err = t.Reload(ctx)
 			}
@@ -81,11 +85,11 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 }
 
 // dropTable drops a table that the connector has written, or that is still empty.
-func dropTable(ctx context.Context, catalog *tables.Catalog, s *settings, name string) error {
+func dropTable(ctx context.Context, catalog *tables.Catalog, s *settings.Settings, name string) error {
 	if err := tables.CheckName(name); err != nil {
 		return err
 	}
-	t, err := catalog.Load(ctx, name, s.ofTable(name).branch)
+	t, err := catalog.Load(ctx, name, s.OfTable(name).Branch)
 	if err != nil {
 		return err
 	}
@@ -93,14 +97,14 @@ func dropTable(ctx context.Context, catalog *tables.Catalog, s *settings, name s
 	switch {
 	case t.Branch != "main":
 		return fmt.Errorf("connector %s writes only the branch %s of table %s. Drop the branch or the table with a query engine",
-			s.connector, t.Branch, name)
-	case len(t.Metadata().Snapshots()) > 0 && t.Properties()[propertyName("offsets", s.connector, t.Branch)] == "":
-		return fmt.Errorf("connector %s has not written table %s. penstock lake tables %[1]s lists its tables", s.connector, name)
+			s.Connector, t.Branch, name)
+	case len(t.Metadata().Snapshots()) > 0 && t.Properties()[progress.PropertyName("offsets", s.Connector, t.Branch)] == "":
+		return fmt.Errorf("connector %s has not written table %s. penstock lake tables %[1]s lists its tables", s.Connector, name)
 	}
 	return catalog.Drop(ctx, name)
 }
 
-func readSettings(in io.Reader) (*settings, error) {
+func readSettings(in io.Reader) (*settings.Settings, error) {
 	var values map[string]string
 	if err := json.NewDecoder(in).Decode(&values); err != nil {
 		return nil, fmt.Errorf("reading the configuration: %w", err)
@@ -114,13 +118,13 @@ func readSettings(in io.Reader) (*settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newSettings(cfg, connectapi.RecordShape{})
+	return settings.New(cfg, connectapi.RecordShape{})
 }
 
 // writtenTables returns the names of the tables that have offsets of the connector. It also returns the tables that
 // can't be opened. These are no error, since the catalog may have tables of others.
 func writtenTables(
-	ctx context.Context, catalog *tables.Catalog, s *settings,
+	ctx context.Context, catalog *tables.Catalog, s *settings.Settings,
 ) (written []string, refused []TableInfo, err error) {
 	names := s.Tables
 	if len(names) == 0 {
@@ -131,7 +135,7 @@ func writtenTables(
 
 	var misplaced error
 	for _, name := range names {
-		t, err := catalog.Load(ctx, name, s.ofTable(name).branch)
+		t, err := catalog.Load(ctx, name, s.OfTable(name).Branch)
 		if errors.Is(err, tables.ErrMisplaced) {
 			misplaced = err
 		}
@@ -142,7 +146,7 @@ func writtenTables(
 		case errors.Is(err, tables.ErrNoSuchTable):
 		case err != nil:
 			return nil, nil, err
-		case t.Properties()[propertyName("offsets", s.connector, t.Branch)] != "":
+		case t.Properties()[progress.PropertyName("offsets", s.Connector, t.Branch)] != "":
 			written = append(written, name)
 		}
 	}

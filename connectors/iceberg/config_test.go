@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/shapetest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -21,7 +22,7 @@ import (
 // wantFinding checks that the validation blames a key.
 func wantFinding(t *testing.T, values config, key, words string) {
 	t.Helper()
-	err := validate(t.Context(), decode(t, values))
+	err := settings.Validate(t.Context(), decode(t, values))
 
 	wantError(t, err, words)
 	if blamed, ok := errors.AsType[*connectapi.Error](err); !ok || blamed.Key != key {
@@ -193,7 +194,7 @@ func TestTablesThatCouldNotBeWrittenAreNotCreated(t *testing.T) {
 	for version, isRefused := range map[string]bool{"1": true, "2": false, "3": true} {
 		values := config{key: version, "topics": topic, "iceberg.catalog.warehouse": t.TempDir(), "iceberg.index.dir": t.TempDir()}
 
-		if err := validate(t.Context(), decode(t, values)); (err != nil) != isRefused {
+		if err := settings.Validate(t.Context(), decode(t, values)); (err != nil) != isRefused {
 			t.Errorf("version %s: %v", version, err)
 		}
 	}
@@ -215,7 +216,7 @@ func TestKeysWithoutEffectGetAWarning(t *testing.T) {
 		maps.Copy(values, config{"topics": topic, "iceberg.table.shop.fruit.id-columns": "id"})
 		maps.Copy(values, config{"iceberg.catalog.warehouse": t.TempDir(), "iceberg.index.dir": t.TempDir()})
 
-		findings, err := connectapi.FindingsOf(validate(shapetest.Context(t.Context(), values), decode(t, values)))
+		findings, err := connectapi.FindingsOf(settings.Validate(shapetest.Context(t.Context(), values), decode(t, values)))
 
 		if err != nil || len(findings) != 1 || findings[0].Key != key || len(findings[0].Warnings) != 1 {
 			t.Errorf("want a warning for %s, got %+v, %v", key, findings, err)
@@ -239,9 +240,9 @@ func TestWhichAccessKeysAreIdle(t *testing.T) {
 		for key := range strings.FieldsSeq(c.keys) {
 			values["iceberg.catalog."+key] = "http://x"
 		}
-		s := must1(newSettings(decode(t, values), shapetest.Of(values)))
+		s := must1(settings.New(decode(t, values), shapetest.Of(values)))
 
-		idle := slices.DeleteFunc(strings.Fields(c.keys), func(key string) bool { return s.whyIdle("iceberg.catalog."+key) == "" })
+		idle := slices.DeleteFunc(strings.Fields(c.keys), func(key string) bool { return s.WhyIdle("iceberg.catalog."+key) == "" })
 
 		if strings.Join(idle, " ") != c.idle {
 			t.Errorf("%+v: these are idle: %v", c, idle)

@@ -10,6 +10,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/writers"
 )
 
 // failCommit writes records whose commit must fail with an error that has the words.
@@ -200,7 +204,7 @@ func TestTableThatWasDroppedWhileItGotNoRecordsIsNoticed(t *testing.T) {
 	l := newLake(t, nil)
 	task := l.resumeAt(-1)
 	task.commit(numbers(0, 2)...)
-	task.writers[tableName].lastUse = time.Now().Add(-2 * maxIdleTime)
+	task.Writers[tableName].LastUse = time.Now().Add(-2 * writers.MaxIdleTime)
 	task.commit()
 	must(t, os.RemoveAll(l.table(tableName).Location()))
 
@@ -218,7 +222,7 @@ func TestSnapshotWithdrawsTheWarningOfADroppedTable(t *testing.T) {
 	l := newLake(t, nil)
 	l.start().commit(read(0, "true"))
 	must(t, os.RemoveAll(l.table(tableName).Location()))
-	lasting := dataLoss + earlierRowsWarning(tableName)
+	lasting := dataLoss + status.EarlierRowsWarning(tableName)
 
 	task := l.resumeAt(5)
 	task.commit(read(5, "true")) // the rest of a snapshot that has begun before
@@ -241,7 +245,7 @@ func TestWarningOfAnEmptiedColumnLastsUntilASnapshot(t *testing.T) {
 	task.commit(event(0, "r", "first", "5"))
 
 	task.commit(event(1, "u", "false", `"large"`))
-	task.wantWarning(dataLoss + olderRowsWarning(tableName) + ": column size was replaced by an empty one")
+	task.wantWarning(dataLoss + status.OlderRowsWarning(tableName) + ": column size was replaced by an empty one")
 	task.commit(event(2, "r", "incremental", `"large"`))
 
 	task.wantResolved("older-rows")
@@ -251,12 +255,12 @@ func TestWarningOfAnEmptiedColumnLastsUntilASnapshot(t *testing.T) {
 }
 
 func TestColumnIsAddedAfterTheClockWasSetBack(t *testing.T) {
-	source := sourceSchema{Topic: topic, Since: logPlace{Time: 1700000000000 + 120_000, File: "log.000001", Position: -1}}
+	source := schemas.SourceSchema{Topic: topic, Since: events.LogPlace{Time: 1700000000000 + 120_000, File: "log.000001", Position: -1}}
 	r := fruit.insert(1, "kiwi")
 
-	got := source.orderOf(&event{envelope: r.value, isWholeSchema: true, origin: connectapi.Origin{Topic: topic}})
+	got := source.OrderOf(&events.Event{Envelope: r.value, IsWholeSchema: true, Origin: connectapi.Origin{Topic: topic}})
 
-	if got != unknownOrder {
+	if got != schemas.UnknownOrder {
 		t.Errorf("an older time at a later position has the order %d", got)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 )
 
 // withTransform returns a configuration with one transform. keys are pairs such as add.fields=op.
@@ -33,23 +35,23 @@ func TestAFieldDeletesItsRowOnlyIfItWasAddedForThat(t *testing.T) {
 	for name, c := range map[string]struct {
 		config config
 		record record
-		want   operation
+		want   events.Operation
 	}{
-		"envelope":                  {nil, table.insert(1, "true"), upsertRow},
-		"source only unwraps":       {nil, after, upsertRow},
-		"source rewrites":           {nil, widened, deleteRow},
-		"source rewrites JSON":      {nil, deleted, deleteRow},
-		"sink only unwraps":         {withTransform(class), deleted, upsertRow},
-		"sink adds another field":   {withTransform(class, "add.fields=table"), widened, upsertRow},
-		"sink takes the field":      {withTransform("ExtractField$Value", "field=after"), deleted, upsertRow},
-		"sink rewrites":             {withTransform(class, rewrite+"-with-tombstone"), deleted, deleteRow},
-		"sink rewrites, old key":    {withTransform(class, "delete.handling.mode=rewrite"), widened, deleteRow},
-		"sink unwraps some":         {withTransform(class, "predicate=p"), deleted, deleteRow},
-		"column __op":               {withTransform(class), op, upsertRow},
-		"column __op, other prefix": {withTransform(class, "add.fields=op", "add.fields.prefix="), op, upsertRow},
-		"added __op":                {withTransform(class, "add.fields=table, op"), op, deleteRow},
+		"envelope":                  {nil, table.insert(1, "true"), events.UpsertRow},
+		"source only unwraps":       {nil, after, events.UpsertRow},
+		"source rewrites":           {nil, widened, events.DeleteRow},
+		"source rewrites JSON":      {nil, deleted, events.DeleteRow},
+		"sink only unwraps":         {withTransform(class), deleted, events.UpsertRow},
+		"sink adds another field":   {withTransform(class, "add.fields=table"), widened, events.UpsertRow},
+		"sink takes the field":      {withTransform("ExtractField$Value", "field=after"), deleted, events.UpsertRow},
+		"sink rewrites":             {withTransform(class, rewrite+"-with-tombstone"), deleted, events.DeleteRow},
+		"sink rewrites, old key":    {withTransform(class, "delete.handling.mode=rewrite"), widened, events.DeleteRow},
+		"sink unwraps some":         {withTransform(class, "predicate=p"), deleted, events.DeleteRow},
+		"column __op":               {withTransform(class), op, events.UpsertRow},
+		"column __op, other prefix": {withTransform(class, "add.fields=op", "add.fields.prefix="), op, events.UpsertRow},
+		"added __op":                {withTransform(class, "add.fields=table, op"), op, events.DeleteRow},
 		"column beside added __op": {
-			withTransform(class, "add.fields=op"), asJSON(`"__deleted":"true","__op":"c"`), upsertRow,
+			withTransform(class, "add.fields=op"), asJSON(`"__deleted":"true","__op":"c"`), events.UpsertRow,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -57,8 +59,8 @@ func TestAFieldDeletesItsRowOnlyIfItWasAddedForThat(t *testing.T) {
 
 			task.write(c.record)
 
-			b := task.writers[tableName].buffer
-			if isKept := b != nil && b.entries[0].row != nil; isKept != (c.want == upsertRow) {
+			b := task.Writers[tableName].Buffer
+			if isKept := b != nil && b.Entries[0].Row != nil; isKept != (c.want == events.UpsertRow) {
 				t.Errorf("the row is kept: %t", isKept)
 			}
 		})

@@ -4,27 +4,34 @@
 //
 // A record goes this way:
 //
-//  1. The task (task.go) finds its tables (route.go), and what it asks for: a new row, a changed one, a delete (event.go,
-//     auto.go). The toolkit connect-api/table reads the records, and reports offsets.
-//  2. The writer of each table (writer.go) makes it a row with a key (shape.go, key.go). For a schema that it has not
-//     seen, it first creates or alters the table (schema.go).
-//  3. The row waits in the table's buffer (buffer.go), where it replaces an earlier one with the same key.
-//  4. When the interval is over or memory is short, the writer commits the buffer (commit.go). It writes the rows into data
-//     files, and deletes the rows that had their keys.
-//  5. Now and then another goroutine compacts the table (housekeeper.go).
+//  1. The toolkit connect-api/table reads it, and later reports its offset. The task (task.go) finds what it asks for, and its
+//     tables (route.go).
+//  2. The writer of each table makes it a row with a key. For a schema that it has not seen, it first creates or alters the table.
+//  3. The row waits in the table's buffer, where it replaces an earlier one with the same key.
+//  4. When the interval is over or memory is short, the writer commits the buffer.
+//  5. Now and then another goroutine compacts the table.
 //
-// There is no coordinator. Each commit stores in the table how far it has got in each topic partition (progress.go), and
+// There is no coordinator. Each commit stores in the table how far it has got in each topic partition, and
 // succeeds only if nobody else has committed since that was read. Records below the stored offsets are left out. That covers
 // replays after a crash, tasks that have lost their partitions without knowing it, and commits whose answer was lost.
 //
 // The packages under internal are these:
 //
-//	rows      rows in memory, their types, and Parquet
-//	tables    catalogs, files and snapshots
-//	keyindex  where the row with a key is
-//	journal   which keys the last commits have changed, and when
-//	upkeep    compaction, expiry of snapshots, and orphans
-//	replicas  the target of pipelines, which needs none of the files in this package but replica.go
+//	settings      the configuration and its validation
+//	events        what a record asks of a table
+//	writers       from events to commits
+//	schemas       how tables are created and altered
+//	buffers       the changes that wait
+//	progress      which records a table has
+//	receipts      which records it had
+//	status        conditions and activity
+//	rows          rows in memory, their types, and Parquet
+//	tables        catalogs, files and snapshots
+//	keyindex      where the row with a key is
+//	journal       which keys the last commits have changed, and when
+//	upkeep        compaction, expiry of snapshots, and orphans
+//	housekeeping  when the upkeep runs
+//	replicas      the target of pipelines, which replica.go opens
 //
 // # Invariants
 //
@@ -32,25 +39,11 @@
 //	I2. A record changes a table at most once, and in the same snapshot as the offsets that cover it.
 //	I3. All rows of a buffer have one layout and one key. It is committed before either changes.
 //	I4. A column is dropped or renamed only if records had it, and only for an event that is later in the
-//	    database's log (order.go), and only if all events come from one table (merged.go).
+//	    database's log, and only if all events come from one table.
 //	I5. Buffers take at most iceberg.buffer.bytes, and one batch more.
-//	I6. A buffer is not committed if a truncation or another key shows that its records have been overtaken (crossing.go).
-//	I7. Of two changes to a key in different partitions or topics, the one with the later time counts (overtaking.go).
-//	I8. If the sink has guessed that records are to be appended, it warns of any sign that they change rows (auto.go).
-//
-// # How change events are recognized
-//
-// table.Reader says which records are envelopes or flattened events. With the write mode auto, all others are appended.
-//
-// Any of these signs causes the warning that appended rows seem to change:
-//
-//   - flattened events without a usable key, as from a table without a primary key;
-//   - ExtractNewRecordState with a predicate, the header __op, or a header that begins with "__debezium.";
-//   - a tombstone, identifier fields in the table, or other records of the topic that change rows by their key;
-//   - a repeated key. A task remembers 65,536 recent keys, so it can miss rare updates.
-//
-// Drops and renames of columns are followed only in envelopes, because only their position in the binlog or WAL tells a
-// new schema from an old event that is repeated.
+//	I6. A buffer is not committed if a truncation or another key shows that its records have been overtaken.
+//	I7. Of two changes to a key in different partitions or topics, the one with the later time counts.
+//	I8. If the sink has guessed that records are to be appended, it warns of any sign that they change rows.
 //
 // # Changes of a key in several partitions
 //

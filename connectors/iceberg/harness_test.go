@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/internal/shapetest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -52,9 +53,9 @@ func newLake(t testing.TB, more config) *lake {
 
 // reopened returns the lake with the catalog that its configuration names now.
 func (l *lake) reopened() *lake {
-	s, err := newSettings(decode(l, l.config), shapetest.Of(l.config))
+	s, err := settings.New(decode(l, l.config), shapetest.Of(l.config))
 	must(l, err)
-	catalog, err := tables.Open(l.Context(), s.catalog)
+	catalog, err := tables.Open(l.Context(), s.Catalog)
 	must(l, err)
 
 	l.Cleanup(func() { catalog.Close() })
@@ -135,7 +136,7 @@ func (l *lake) storage() config {
 	if l.config["iceberg.catalog.s3.endpoint"] == "" {
 		return nil
 	}
-	return withPrefix(l.config, "iceberg.catalog.")
+	return settings.WithPrefix(l.config, "iceberg.catalog.")
 }
 
 func (l *lake) wantColumns(want string) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/internal/shapetest"
 )
@@ -30,7 +31,7 @@ func TestKeysThatOthersMakeIdleGetAWarning(t *testing.T) {
 				values[name] = value
 			}
 
-			findings, err := connectapi.FindingsOf(must1(newSettings(decode(t, values), shapetest.Of(values))).warnOfIdleKeys())
+			findings, err := connectapi.FindingsOf(must1(settings.New(decode(t, values), shapetest.Of(values))).WarnOfIdleKeys())
 
 			if got := fmt.Sprint(findings); err != nil || strings.Contains(got, key+" has no effect") != want {
 				t.Errorf("%s: got %s (%v), want a warning: %v", pairs, got, err, want)
@@ -48,15 +49,15 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		iceberg.tables.upsert-mode-enabled iceberg.tables.cdc-field iceberg.index.dir iceberg.tables.auto-create-enabled
 		iceberg.tables.evolve-schema-enabled iceberg.tables.schema-case-insensitive iceberg.control.commit.interval-ms
 		iceberg.buffer.bytes iceberg.tables.on-rollback iceberg.upkeep.interval-ms iceberg.upkeep.orphan-age-ms`
-	s := must1(newSettings(decode(t, config{"iceberg.catalog.warehouse": "/w", "iceberg.index.dir": "/i"}), connectapi.RecordShape{}))
+	s := must1(settings.New(decode(t, config{"iceberg.catalog.warehouse": "/w", "iceberg.index.dir": "/i"}), connectapi.RecordShape{}))
 	var access idlekeys.Condition
 	for _, key := range must1(connectapi.ConfigOf[Config]()).Keys() {
-		if s.whyIdle(key.Name) != "" {
+		if s.WhyIdle(key.Name) != "" {
 			access.Keys = append(access.Keys, key.Name)
 		}
 	}
 
-	undecided, err := idlekeys.Undecided[Config](append(s.keyConditions(), access), always)
+	undecided, err := idlekeys.Undecided[Config](append(s.KeyConditions(), access), always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)

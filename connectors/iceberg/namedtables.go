@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/writers"
 )
 
 // namedTables notices keys such as iceberg.table.NAME.partition-by whose table does not exist. Validation can't tell that if
@@ -19,34 +20,24 @@ type namedTables struct {
 	checkedAt time.Time
 }
 
-func newNamedTables(s *settings) namedTables {
-	var names []string
-	for key := range s.Raw {
-		if match := keyOfTable.FindStringSubmatch(key); match != nil {
-			names = append(names, match[1])
-		}
-	}
-	return namedTables{missing: slices.Compact(slices.Sorted(slices.Values(names)))}
-}
-
 // check forgets the tables that this task or another one has written. It asks the catalog only now and then.
 func (n *namedTables) check(ctx context.Context, t *task) {
 	const interval = 30 * time.Second
 
-	n.missing = slices.DeleteFunc(n.missing, func(name string) bool { return t.writers[name] != nil })
-	if len(t.writers) == 0 || time.Since(n.checkedAt) < interval {
+	n.missing = slices.DeleteFunc(n.missing, func(name string) bool { return t.Writers[name] != nil })
+	if len(t.Writers) == 0 || time.Since(n.checkedAt) < interval {
 		return
 	}
 
 	n.checkedAt = time.Now()
 	n.missing = slices.DeleteFunc(n.missing, func(name string) bool {
-		_, err := t.catalog.Load(ctx, name, "main")
+		_, err := t.Catalog.Load(ctx, name, "main")
 		return !errors.Is(err, tables.ErrNoSuchTable)
 	})
 }
 
 // warning returns "" unless records have come, and a named table is missing.
-func (n *namedTables) warning(written map[string]*writer) string {
+func (n *namedTables) warning(written map[string]*writers.Writer) string {
 	if len(n.missing) == 0 || len(written) == 0 {
 		return ""
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -281,7 +282,7 @@ func (l *lake) writeRandomly(partition int32, seed uint64) map[int]string {
 			committed = int(task.commitAtLast()[connectapi.TopicPartition{Topic: topic, Partition: partition}])
 		}
 
-		now := must1(readProgress(l.table(tableName), task.settings)).Topics[topic][partition].Next
+		now := must1(progress.Read(l.table(tableName), task.Settings)).Topics[topic][partition].Next
 		if now < max(stored, int64(committed)) {
 			l.Errorf("the table has the offset %d of partition %d, after it had %d and %d was reported", now, partition, stored, committed)
 		}
@@ -313,8 +314,8 @@ func TestBuffersStayWithinTheirBudget(t *testing.T) {
 
 	for offset := range int64(100) {
 		task.write(record{topic: fmt.Sprint("t", offset%3), offset: offset, value: value})
-		if task.bufferedBytes > budget+51_000 {
-			t.Fatalf("%d bytes are buffered", task.bufferedBytes)
+		if task.BufferedBytes > budget+51_000 {
+			t.Fatalf("%d bytes are buffered", task.BufferedBytes)
 		}
 	}
 	task.commit()
@@ -323,8 +324,8 @@ func TestBuffersStayWithinTheirBudget(t *testing.T) {
 	for i := range 3 {
 		rows += l.table(fmt.Sprint("default.t", i)).Total("total-records")
 	}
-	if rows != 100 || task.bufferedBytes != 0 {
-		t.Fatalf("the tables have %d rows, and %d bytes are buffered; want 100 and 0", rows, task.bufferedBytes)
+	if rows != 100 || task.BufferedBytes != 0 {
+		t.Fatalf("the tables have %d rows, and %d bytes are buffered; want 100 and 0", rows, task.BufferedBytes)
 	}
 }
 

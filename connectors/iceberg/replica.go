@@ -9,29 +9,29 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/housekeeping"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
-// replicaConfig has a name that Config can embed.
-type replicaConfig = replica.Config
-
 // openReplicas returns the task for table streams.
-func openReplicas(ctx context.Context, s *settings, catalog *tables.Catalog, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	properties := maps.Clone(defaultProperties)
+func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Catalog, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	properties := maps.Clone(schemas.DefaultProperties)
 	properties[icebergtable.MaxSnapshotAgeMsKey] = "3600000" // each commit writes the list of all snapshots, and commits are frequent
-	maps.Copy(properties, withPrefix(s.Raw, "iceberg.tables.auto-create-props."))
+	maps.Copy(properties, settings.WithPrefix(s.Raw, "iceberg.tables.auto-create-props."))
 
-	housekeeper := startHousekeeper(s, catalog, host.Log())
-	return replica.Open(ctx, host, s.replicaConfig, replicas.New(catalog, replicas.Options{
+	housekeeper := housekeeping.Start(s, catalog, host.Log())
+	return replica.Open(ctx, host, s.ReplicaConfig, replicas.New(catalog, replicas.Options{
 		Namespace:   s.Namespace,
 		Properties:  properties,
 		IndexFolder: s.IndexFolder,
-		Connector:   s.connector,
+		Connector:   s.Connector,
 		BatchBytes:  int(s.BufferBytes / 2), // the rows are converted before they are written
 		Linger:      s.CommitInterval,
 		PartitionBy: func(table string) string { return cmp.Or(s.Raw["iceberg.table."+table+".partition-by"], s.Partitions) },
-		OnCommit:    func(table string) { housekeeper.notice(table, icebergtable.MainBranch) },
-		OnClose:     housekeeper.stop,
+		OnCommit:    func(table string) { housekeeper.Notice(table, icebergtable.MainBranch) },
+		OnClose:     housekeeper.Stop,
 	}))
 }

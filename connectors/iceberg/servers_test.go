@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/apache/iceberg-go"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -37,7 +39,7 @@ func TestMinIO(t *testing.T) {
 	t.Run("tasks and zombies", func(t *testing.T) { start(t).compareWithModel() })
 	t.Run("a wrong secret", func(t *testing.T) {
 		l := start(t)
-		must(t, validate(t.Context(), decode(t, l.config)))
+		must(t, settings.Validate(t.Context(), decode(t, l.config)))
 		l.config["iceberg.catalog.s3.secret-access-key"] = "hunter2"
 		wantFinding(t, l.config, "iceberg.catalog.warehouse", "SignatureDoesNotMatch")
 	})

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
 )
 
 // withIntegers returns a source with the key id, and with optional integers of these names.
@@ -26,7 +27,7 @@ func (s source) insertInto(connector string, row ...any) record {
 
 func (s *sinkTask) wantLastingWarning(words string) {
 	s.Helper()
-	s.wantWarning(dataLoss + olderRowsWarning(tableName))
+	s.wantWarning(dataLoss + status.OlderRowsWarning(tableName))
 	s.wantWarning(words)
 }
 
