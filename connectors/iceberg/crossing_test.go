@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -130,6 +131,28 @@ func TestSourceThatHasLostItsKeyReplacesNoRow(t *testing.T) {
 	task.commit(fruit.insert(1, "kiwi"))
 
 	task.refuse(newSource(0, "id", integer, "name", text).insert(1, "plum").at(0, 1, 0), "no longer has its key (id int32)")
+}
+
+func TestSourceThatHasLostItsKeyStopsNoOtherTable(t *testing.T) {
+	const other = "shop.other"
+	l := newLake(t, config{"errors.tolerance": "none"})
+	task := l.start()
+	task.worker.endsAtFailure = true
+	keyless := newSource(0, "id", integer, "name", text)
+
+	durable := task.commit(
+		fruit.insert(1, "kiwi"),
+		keyless.insert(1, "plum").at(0, 1, 0),
+		fruit.insert(2, "fig").at(0, 2, 0),
+		fruit.insert(3, "pear").in(other),
+	)
+
+	l.wantRows("1|kiwi")
+	l.wantRowsIn(other, "3|pear")
+	task.wantWarning("topic shop.fruit waits at offset 1")
+	if want := (connectapi.Offsets{{Topic: topic}: 1, {Topic: other}: 1}); !maps.Equal(durable, want) {
+		t.Errorf("the durable offsets are %v, want %v", durable, want)
+	}
 }
 
 func TestFlattenedEventsWithAnExtractedKeyAreNotAppended(t *testing.T) {

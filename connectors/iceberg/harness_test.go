@@ -164,6 +164,8 @@ type sinkTask struct {
 type worker struct {
 	activity string
 	status   connectapi.StatusReport
+
+	endsAtFailure bool
 }
 
 func (w *worker) ReportStatus(r connectapi.StatusReport) {
@@ -182,6 +184,8 @@ func (w *worker) ReportActivity(text string)        { w.activity = text }
 func (w *worker) Seek(connectapi.Offsets)           {}
 func (w *worker) AwaitFailures() error              { return nil }
 func (w *worker) RequestCommit()                    {}
+func (w *worker) EndsAtFailure() bool               { return w.endsAtFailure }
+func (w *worker) Withhold(connectapi.Origin)        {}
 
 // start opens a task. Its configuration may differ from the lake's.
 func (l *lake) start(more ...config) *sinkTask {
