@@ -77,7 +77,7 @@ func (f *failures) note(origin connectapi.Origin, cause *connectapi.Error) {
 
 // exclude keeps the durable offset from passing a record. The caller holds the lock.
 func (f *failures) exclude(origin connectapi.Origin) {
-	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
+	tp := origin.TopicPartition()
 	if limit, hasLimit := f.limits[tp]; !hasLimit || origin.Offset < limit {
 		f.limits[tp] = origin.Offset
 	}

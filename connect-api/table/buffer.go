@@ -61,7 +61,7 @@ func (b *buffer) recordAt(index int) *connectapi.Record {
 
 // drop removes the entries of partitions.
 func (b *buffer) drop(partitions []connectapi.TopicPartition) {
-	isGone := func(e entry) bool { return slices.Contains(partitions, partitionOf(e.origin)) }
+	isGone := func(e entry) bool { return slices.Contains(partitions, e.origin.TopicPartition()) }
 	waiting := slices.DeleteFunc(b.entries[b.applied:], isGone)
 	b.entries = b.entries[:b.applied+len(waiting)]
 }

@@ -78,11 +78,7 @@ type Change struct {
 
 // Partition returns the topic partition that the record was consumed from.
 func (c *Change) Partition() connectapi.TopicPartition {
-	return partitionOf(c.Record.Original)
-}
-
-func partitionOf(o connectapi.Origin) connectapi.TopicPartition {
-	return connectapi.TopicPartition{Topic: o.Topic, Partition: o.Partition}
+	return c.Record.Original.TopicPartition()
 }
 
 // HasSourceColumns reports whether the fields of Row are all the columns of a table in a database.

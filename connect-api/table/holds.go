@@ -33,7 +33,7 @@ func (t *Task) NewHold(table string) *Hold {
 
 // Add adds the record of a change. It may only be called from [Writer.Write].
 func (h *Hold) Add(origin connectapi.Origin) {
-	tp := partitionOf(origin)
+	tp := origin.TopicPartition()
 	if h.hasLast && tp == h.last {
 		return
 	}

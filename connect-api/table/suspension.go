@@ -71,7 +71,7 @@ func (t *Task) SuspendKeyless(record *connectapi.Record, cause error) bool {
 	}
 
 	origin := record.Original
-	tp, subject := partitionOf(origin), connectapi.Subject{Topic: origin.Topic}
+	tp, subject := origin.TopicPartition(), connectapi.Subject{Topic: origin.Topic}
 	withholder.Withhold(origin)
 	t.endSuspension(tp)
 	t.suspensions[tp] = &suspension{phase: parked, from: origin.Offset, subject: subject}

@@ -138,11 +138,11 @@ func (t *Task) Checkpoint() {
 // be called from the writer's methods; other goroutines use connectapi.Record.Fail.
 func (t *Task) Fail(record *connectapi.Record, err error) {
 	if t.options.IsolatesTables && t.endsAtFailure {
-		t.suspend(partitionOf(record.Original), record.Original.Offset, err)
+		t.suspend(record.Original.TopicPartition(), record.Original.Offset, err)
 		return
 	}
 
-	if tp := partitionOf(record.Original); t.endsAtFailure && !t.isStoppedAt(record.Original) {
+	if tp := record.Original.TopicPartition(); t.endsAtFailure && !t.isStoppedAt(record.Original) {
 		t.stops[tp] = record.Original.Offset
 	}
 	if rejected, isRejection := err.(rejection); isRejection {
@@ -157,7 +157,7 @@ func (t *Task) isStoppedAt(o connectapi.Origin) bool {
 		return false
 	}
 
-	tp := partitionOf(o)
+	tp := o.TopicPartition()
 	stop, hasStop := t.stops[tp]
 	s := t.suspensions[tp]
 	return hasStop && o.Offset >= stop || s.isWaiting() && o.Offset >= s.from
@@ -210,7 +210,7 @@ func (t *Task) writeRecords(ctx context.Context, records *connectapi.Records) er
 		if t.current++; t.current <= t.done {
 			continue
 		}
-		if of := partitionOf(record.Original); of != tp {
+		if of := record.Original.TopicPartition(); of != tp {
 			noteNext()
 			tp, next = of, -1
 		}
@@ -249,7 +249,7 @@ func (t *Task) writeRecord(ctx context.Context, record *connectapi.Record) error
 	case IsRejection(err):
 		t.Fail(record, err)
 	case t.isIsolated(err):
-		t.suspend(partitionOf(record.Original), record.Original.Offset, err)
+		t.suspend(record.Original.TopicPartition(), record.Original.Offset, err)
 	default:
 		return err
 	}

@@ -100,7 +100,7 @@ func (s *sinkTask) Write(_ context.Context, records *connectapi.Records) error {
 		} else {
 			s.buffer = append(s.buffer, '\n')
 		}
-		s.next[connectapi.TopicPartition{Topic: r.Original.Topic, Partition: r.Original.Partition}] = r.Original.Offset + 1
+		s.next[r.Original.TopicPartition()] = r.Original.Offset + 1
 
 		if len(s.buffer) >= writeSize {
 			if err := s.writeBuffer(); err != nil {

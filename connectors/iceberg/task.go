@@ -22,6 +22,12 @@ type task struct {
 	hasSeenBlindUpsert, hasSeenRoutedSnapshot bool // see route.go
 }
 
+var (
+	_ toolkit.Flusher     = (*task)(nil)
+	_ toolkit.BatchWriter = (*task)(nil)
+	_ connectapi.Assigner = (*task)(nil)
+)
+
 func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
 	_, sinkTask, err := openTask(ctx, cfg, host)
 	return sinkTask, err

@@ -24,7 +24,7 @@ type Form struct {
 	Layout    *rows.Layout
 	Spec      int              // the id of the partition spec
 	Key       *rows.Projection // nil: the records have none
-	RecordKey string           // see DescribeKey; empty for records that are appended, or whose key does not tell its types
+	RecordKey string           // see events.DescribeKey; empty for records that are appended, or whose key does not tell its types
 }
 
 // Buffer holds the changes to a table that wait for their commit.
@@ -40,7 +40,7 @@ type Buffer struct {
 	Spans      map[connectapi.TopicPartition]*Span
 
 	truncationTime int64             // in milliseconds
-	KeyOfTopic     map[string]string // see DescribeKey; a topic whose records have no key is missing
+	KeyOfTopic     map[string]string // see events.DescribeKey; a topic whose records have no key is missing
 	lastForm       *Form             // of the last record
 
 	Doubt string // why the order of some changes is not known; see overtaking.go

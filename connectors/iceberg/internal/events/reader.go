@@ -25,7 +25,7 @@ type Reader struct {
 	lastTable string // of the source; it is kept so that a record needs no allocation
 	name      []byte
 
-	HasDeleteRecords bool // see event.MarksDeletes; it is that of the last record that was no tombstone
+	HasDeleteRecords bool // see Event.MarksDeletes; it is that of the last record that was no tombstone
 }
 
 // NewReader returns a reader for a write mode. cdcField is the path of iceberg.tables.cdc-field, or empty.

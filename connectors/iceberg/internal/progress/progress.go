@@ -39,7 +39,7 @@ type Progress struct {
 	// These are by topic:
 	Keys        map[string]TurningPoint `json:"keys,omitempty"`
 	Truncations map[string]TurningPoint `json:"truncations,omitempty"`
-	StrayKeys   map[string]bool         `json:"strayKeys,omitempty"` // see checkKey
+	StrayKeys   map[string]bool         `json:"strayKeys,omitempty"` // the keys of its records are not the id columns of their rows
 
 	Journal journal.Link `json:"journal,omitzero"`
 
@@ -103,7 +103,7 @@ func (p *Progress) Set(tp connectapi.TopicPartition, to Position) {
 type TurningPoint struct {
 	Partition int32  `json:"partition"`
 	Time      int64  `json:"time"`          // of the record, in milliseconds
-	Key       string `json:"key,omitempty"` // see DescribeKey
+	Key       string `json:"key,omitempty"` // see events.DescribeKey
 }
 
 // IsOvertaking reports whether the record has overtaken those of a partition that begin at a time.

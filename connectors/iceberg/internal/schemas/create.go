@@ -84,8 +84,8 @@ func (p *Planner) newSchema(e *events.Event) (*iceberg.Schema, error) {
 // checkPaths returns an error if two columns have the same path, as a.b and the field b of a have. No catalog takes those.
 func checkPaths(columns []iceberg.NestedField) error {
 	if _, err := iceberg.IndexByName(iceberg.NewSchema(0, columns...)); err != nil {
-		return fmt.Errorf("a name with a dot is also the path of a nested field (%w). "+
-			"Rename one with the transform ReplaceField", err)
+		return fmt.Errorf("a name with a dot is also the path of a nested field (%w). Rename one with the transform "+
+			"ReplaceField", err)
 	}
 	return nil
 }

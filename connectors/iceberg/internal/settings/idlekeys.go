@@ -132,8 +132,8 @@ func (s *Settings) WhyIdle(key string) string {
 
 	switch {
 	case keyOfS3.MatchString(key) && !isREST && tables.LocalFolder(s.Warehouse) != "":
-		return fmt.Sprintf("on tables in the local folder %s; for S3, "+
-			"set iceberg.catalog.warehouse to an address that begins with s3://",
+		return fmt.Sprintf("on tables in the local folder %s; for S3, set iceberg.catalog.warehouse to an address that "+
+			"begins with s3://",
 			s.Warehouse)
 	case keyOfPostgreSQL.MatchString(key) && !isPostgreSQL:
 		return "unless iceberg.catalog.uri is the address of a PostgreSQL"

@@ -133,8 +133,8 @@ func (r *router) TablesByField(value connectapi.Value, field []string) ([]string
 		}
 	}
 	if len(r.found) == 0 {
-		return nil, fmt.Errorf("no route-regex matches %.100q. Add a table for it, "+
-			"or drop such records with the transform Filter", text)
+		return nil, fmt.Errorf("no route-regex matches %.100q. Add a table for it, or drop such records with the "+
+			"transform Filter", text)
 	}
 	return r.found, nil
 }

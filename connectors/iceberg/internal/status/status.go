@@ -141,6 +141,6 @@ func (s *Status) LeftOut(table string, paths []string, e *events.Event) {
 // LostRecords warns that a table had the record at an offset, and no longer has it.
 func (s *Status) LostRecords(table string, tp connectapi.TopicPartition, offset int64) {
 	s.Warn(table, CodeRecordsLost,
-		"table %s has lost records, up to offset %d of topic %s, partition %d. "+
-			"It was probably restored from a backup. %s", table, offset, tp.Topic, tp.Partition, s.settings.HowToFillAgain(table))
+		"table %s has lost records, up to offset %d of topic %s, partition %d. It was probably restored from a backup. %s",
+		table, offset, tp.Topic, tp.Partition, s.settings.HowToFillAgain(table))
 }

@@ -46,9 +46,8 @@ func (w *Writer) isPlainTombstone(e *events.Event) bool {
 	return e.Key.IsNull() || len(w.IDColumns) == 0 && !isFlattened && !table.IsDebeziumKey(key)
 }
 
-const chooseMode = "To keep one row for each key, set iceberg.tables.write-mode=upsert; unless the key is a struct, " +
-	"also name its " +
-	"columns in iceberg.tables.default-id-columns. To keep all records, set iceberg.tables.write-mode=append"
+const chooseMode = "To keep one row for each key, set iceberg.tables.write-mode=upsert; unless the key is a struct, also " +
+	"name its columns in iceberg.tables.default-id-columns. To keep all records, set iceberg.tables.write-mode=append"
 
 // noteIgnoredTombstone warns that a tombstone deletes nothing, unless a record before it has done that.
 func (w *Writer) noteIgnoredTombstone(e *events.Event) {
@@ -56,8 +55,8 @@ func (w *Writer) noteIgnoredTombstone(e *events.Event) {
 	case w.hasDeleteRecords:
 	case !e.Key.IsNull():
 		s.WarnOnce(w.Name, status.CodeChangesAppended,
-			"table %s keeps the rows that tombstones in topic %s delete, since its records are "+
-				"appended. %s", w.Name, e.Origin.Topic, chooseMode)
+			"table %s keeps the rows that tombstones in topic %s delete, since its records are appended. %s",
+			w.Name, e.Origin.Topic, chooseMode)
 	case len(w.IDColumns) > 0:
 		s.WarnOnce(w.Name, status.CodeChangesAppended,
 			"table %s keeps the rows that tombstones in topic %s delete, since they have no key. Set "+
@@ -75,8 +74,8 @@ func (w *Writer) noteChange(e *events.Event) {
 	isOfTopic := func(tp connectapi.TopicPartition) bool { return tp.Topic == e.Origin.Topic }
 	if len(w.progress.Topics[e.Origin.Topic]) > 0 || w.Buffer.HasPartition(isOfTopic) {
 		w.set.Conditions.WarnOnce(w.Name, status.CodeChangesAppended,
-			"records of topic %s change rows of table %s by their key, but earlier ones "+
-				"were appended, so it may have old versions of rows. %s", e.Origin.Topic, w.Name, chooseMode)
+			"records of topic %s change rows of table %s by their key, but earlier ones were appended, so it may have old "+
+				"versions of rows. %s", e.Origin.Topic, w.Name, chooseMode)
 	}
 }
 
@@ -88,8 +87,7 @@ func (w *Writer) noteAppend(e *events.Event) {
 	s := w.set.Conditions
 	if e.SignOfChange != "" && w.ignoresIDColumns() && !s.HasWarned(w.Name, status.CodeChangesAppended) {
 		s.WarnOnce(w.Name, status.CodeChangesAppended, text, e.Origin.Topic, w.Name, e.SignOfChange,
-			"Under Apache Iceberg's class name, id columns "+
-				"don't ask for upserts. "+chooseMode)
+			"Under Apache Iceberg's class name, id columns don't ask for upserts. "+chooseMode)
 	}
 	if !w.guessesMode() || s.HasWarned(w.Name, status.CodeChangesAppended) {
 		return

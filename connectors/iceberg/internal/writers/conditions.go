@@ -30,9 +30,9 @@ func (w *Writer) checkNameClash(p *progress.Progress) error {
 		i := slices.IndexFunc(topics, func(other string) bool { return other != tp.Topic && router.TableOfTopic(other) == w.Name })
 		if i >= 0 && !s.IsRouted {
 			return connectapi.ConfigErrorf("iceberg.tables.namespace",
-				"the topics %s and %s both lead to table %s, where their rows would "+
-					"replace each other. Leave the key out, or rename one with the transform RegexRouter. To merge them, "+
-					"name the table in iceberg.tables", topics[i], tp.Topic, w.Name)
+				"the topics %s and %s both lead to table %s, where their rows would replace each other. Leave the key "+
+					"out, or rename one with the transform RegexRouter. To merge them, name the table in iceberg.tables",
+				topics[i], tp.Topic, w.Name)
 		}
 	}
 	return nil
@@ -66,8 +66,8 @@ func (w *Writer) checkRepeated(tp connectapi.TopicPartition, stored progress.Pos
 func (w *Writer) checkRecreated(tp connectapi.TopicPartition, stored progress.Position, span *buffers.Span) {
 	if stored.History != "" && !connectapi.IsSameTopic(stored.History, span.History) {
 		w.set.Conditions.WarnOnce(w.Name, toolkit.CodeTopicRecreated,
-			"topic %s was deleted and created again. If the sink had not read all of it, table %s "+
-				"lacks those changes. In that case: %s", tp.Topic, w.Name, settings.StartAgain)
+			"topic %s was deleted and created again. If the sink had not read all of it, table %s lacks those changes. In "+
+				"that case: %s", tp.Topic, w.Name, settings.StartAgain)
 	}
 }
 

@@ -29,8 +29,8 @@ func (w *Writer) notePartialKey(e *events.Event) {
 	})
 	if len(leftOut) > 0 && len(names)-len(leftOut) == len(w.IDColumns) {
 		w.set.Conditions.WarnOnce(w.Name, status.CodePartialKey,
-			"the id columns of table %s leave %.200s out of the key of topic %s, so rows that "+
-				"differ only in that replace and delete each other. That is harmless if the rest is unique. Otherwise set "+
+			"the id columns of table %s leave %.200s out of the key of topic %s, so rows that differ only in that replace "+
+				"and delete each other. That is harmless if the rest is unique. Otherwise set "+
 				"iceberg.table.%[1]s.id-columns=%.200[4]s, and rebuild the table (penstock lake drop --help)",
 			w.Name, strings.Join(leftOut, ", "), e.Origin.Topic, strings.Join(names, ","))
 	}
@@ -108,10 +108,10 @@ func (w *Writer) checkKey(s *shape, e *events.Event) error {
 		return nil
 	}
 
-	return fmt.Errorf("the row has other values in %s than the record's key, as after a mask or a cast, "+
-		"so rows could replace each "+
-		"other and deletes would miss them. Change the key in the same way, or choose another key with message.key.columns in the "+
-		"source. If the row's values still identify it, name these columns in iceberg.tables.default-id-columns",
+	return fmt.Errorf("the row has other values in %s than the record's key, as after a mask or a cast, so rows could "+
+		"replace each other and deletes would miss them. Change the key in the same way, or choose another key with "+
+		"message.key.columns in the source. If the row's values still identify it, name these columns in "+
+		"iceberg.tables.default-id-columns",
 		strings.Join(s.Key.Names(), ", "))
 }
 
@@ -134,9 +134,9 @@ func (w *Writer) noteChangingIDColumns(e *events.Event) {
 	for _, column := range w.IDColumns {
 		if !slices.ContainsFunc(key.Fields(), func(f connectapi.Field) bool { return w.IsSameName(f.Name, column) }) {
 			w.set.Conditions.ShowOnce(w.Name, status.CodeChangingID,
-				"table %s has a row twice if its id column %s changes, because that is "+
-					"not in the key of topic %s, and the records do not say what it was before. If it can change, name it in "+
-					"message.key.columns of the source, or send whole events with their field before", w.Name, column, e.Origin.Topic)
+				"table %s has a row twice if its id column %s changes, because that is not in the key of topic %s, and "+
+					"the records do not say what it was before. If it can change, name it in message.key.columns of the "+
+					"source, or send whole events with their field before", w.Name, column, e.Origin.Topic)
 			return
 		}
 	}

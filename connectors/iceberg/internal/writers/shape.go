@@ -201,8 +201,8 @@ func (w *Writer) shapeOfRow(t *tables.Table, e *events.Event, fields []connectap
 		return nil, toolkit.Reject(err)
 	}
 	if s.Key != nil && e.Key.IsNull() && !e.Envelope.IsNull() && len(w.IDColumns) == 0 && w.lastKeyOf(e.Origin.Topic) != "" {
-		return nil, toolkit.Reject(fmt.Errorf("%w (%s), so two rows could be taken for one. "+
-			"If columns still identify a row, name them in iceberg.tables.default-id-columns",
+		return nil, toolkit.Reject(fmt.Errorf("%w (%s), so two rows could be taken for one. If columns still identify a "+
+			"row, name them in iceberg.tables.default-id-columns",
 			errKeyDropped, w.lastKeyOf(e.Origin.Topic)))
 	}
 

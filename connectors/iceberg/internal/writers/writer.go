@@ -40,7 +40,7 @@ type Writer struct {
 	strayKeys        map[string]bool // by topic; see checkKey
 	earlyDeletes     []earlyDelete
 	earlyHold        *toolkit.Hold // of earlyDeletes; nil if there are none
-	hasDeleteRecords bool          // see event.MarksDeletes; it is that of the last record that was no tombstone
+	hasDeleteRecords bool          // see Event.MarksDeletes; it is that of the last record that was no tombstone
 
 	hasCreated bool // this writer has created the table
 	LastUse    time.Time
@@ -174,9 +174,9 @@ func (w *Writer) add(s *shape, e *events.Event) (err error) {
 		w.noteAppend(e)
 	} else if s.Key == nil && e.IsInsert && !t.Conditions.HasWarned(w.Name, status.CodeNoKey) {
 		t.Conditions.ShowOnce(w.Name, status.CodeNoKey,
-			"table %s has no key, so it has rows twice if the source sends them again, as "+
-				"after a crash without exactly.once.source.support, or with a new snapshot. Give it one with "+
-				"iceberg.tables.default-id-columns, or message.key.columns in the source", w.Name)
+			"table %s has no key, so it has rows twice if the source sends them again, as after a crash without "+
+				"exactly.once.source.support, or with a new snapshot. Give it one with iceberg.tables.default-id-columns, "+
+				"or message.key.columns in the source", w.Name)
 	}
 
 	if w.Buffer == nil {
@@ -253,8 +253,8 @@ func (w *Writer) follow(t *tables.Table) error {
 	}
 	if stored.IsRolledBack {
 		w.set.Conditions.ShowOnce(w.Name, status.CodeRolledBack,
-			"table %s was rolled back, and iceberg.tables.on-rollback is continue. It lacks "+
-				"the records that it has lost, unless the offsets were reset", w.Name)
+			"table %s was rolled back, and iceberg.tables.on-rollback is continue. It lacks the records that it has lost, "+
+				"unless the offsets were reset", w.Name)
 	}
 	w.uuid, w.progress = t.Metadata().TableUUID(), stored
 	w.hasGaps = t.Properties()[w.gapsProperty()] != ""

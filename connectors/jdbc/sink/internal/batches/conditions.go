@@ -21,8 +21,8 @@ func (b *Batch) warnOfCalendar(target *catalog.Table, e *cells.Encoder) {
 		assumed = "LEGACY"
 	}
 	b.Status.Set(target.DataLoss(codeCalendar, e.Column().Name,
-		"column %s of table %s gets dates before 1582, which are some days off unless "+
-			"their source has the calendar %s. Set date.calendar.system as in the source", e.Column().Name, target.Name, assumed))
+		"column %s of table %s gets dates before 1582, which are some days off unless their source has the calendar %s. "+
+			"Set date.calendar.system as in the source", e.Column().Name, target.Name, assumed))
 }
 
 // WarnOfRounding is called for a batch that is committed.
@@ -34,8 +34,8 @@ func (b *Batch) WarnOfRounding() {
 			if c.Err == nil && c.Verb != statements.Remove && !warned[column] {
 				warned[column] = true
 				b.Status.Set(c.Table.DataLoss(table.CodeValueRounded, column.Name,
-					"column %s of table %s has the type %s, and rounds numbers "+
-						"with more digits. Give it a wider type, and write the records again",
+					"column %s of table %s has the type %s, and rounds numbers with more digits. Give it a wider type, "+
+						"and write the records again",
 					column.Name, c.Table.Name, column.Declaration))
 			}
 		}

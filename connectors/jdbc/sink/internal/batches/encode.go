@@ -177,8 +177,7 @@ func (b *Batch) encodeBinary(c *Change, l *Layout, values []connectapi.Value) bo
 const nullLength = math.MaxUint32
 
 // ErrNoFields is the error of a record that has nothing for any column.
-var ErrNoFields = errors.New("the record has no field to write; check its value, " +
-	"fields.whitelist and field.exclude.list")
+var ErrNoFields = errors.New("the record has no field to write; check its value, fields.whitelist and field.exclude.list")
 
 // NullKeyError returns the error of a record whose key has a null.
 func NullKeyError(name string) error {

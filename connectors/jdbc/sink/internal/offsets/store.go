@@ -120,8 +120,8 @@ func (o *Store) Claim(ctx context.Context, committed connectapi.Offsets) (connec
 	for tp, offset := range committed {
 		if stored := claims[tp].stored.next; 0 < stored && stored < offset {
 			starts[tp] = stored
-			o.Log.Info("a partition begins at the offset in the table of offsets, which is below the "+
-				"committed one; to skip records, delete its row there", "table", o.Table.String(),
+			o.Log.Info("a partition begins at the offset in the table of offsets, which is below the committed one; to "+
+				"skip records, delete its row there", "table", o.Table.String(),
 				"topic", tp.Topic, "partition", tp.Partition, "stored", stored, "committed", offset)
 		}
 	}

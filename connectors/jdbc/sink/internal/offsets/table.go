@@ -115,8 +115,7 @@ func (o *Store) lock(ctx context.Context, tx *batches.Transaction, tp connectapi
 		return c, err
 	}
 
-	statement = o.SQL("INSERT INTO TABLE (connector, topic, topic_partition, epoch, next_offset) " +
-		"VALUES (?, ?, ?, 1, 0)")
+	statement = o.SQL("INSERT INTO TABLE (connector, topic, topic_partition, epoch, next_offset) VALUES (?, ?, ?, 1, 0)")
 	_, err = tx.ExecContext(ctx, statement, o.Connector, tp.Topic, tp.Partition)
 	return claim{epoch: 1}, err
 }

@@ -170,7 +170,7 @@ func (w *sqlWriter) onConflict() string {
 }
 
 // onDuplicateKey returns the clause for MySQL. That would also update a row with another key, if it has the same value
-// in any unique index. So for such a row the first assignment runs a subquery that fails; see isGuardError.
+// in any unique index. So for such a row the first assignment runs a subquery that fails, which package batches recognizes.
 func (w *sqlWriter) onDuplicateKey() string {
 	first := w.dialect.Quote(w.Columns[0].Name)
 	clause := fmt.Sprintf(" ON DUPLICATE KEY UPDATE %s = IF(%s, %[1]s, (SELECT %[1]s UNION ALL SELECT %[1]s))",

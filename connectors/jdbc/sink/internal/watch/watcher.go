@@ -44,10 +44,10 @@ func (w *Watcher) CheckMerging(target *catalog.Table, topic string) {
 		w.firstTopics[target.Name] = topic
 	case isKnown && other != topic:
 		w.status.Set(target.DataLoss(codeKeysMerged, "",
-			"the rows of topics %s and %s go into table %s, where rows with equal keys overwrite "+
-				"and delete each other. If keys never repeat, acknowledge this. Otherwise keep the tables apart with "+
-				"table.name.format or topics.to.tables.mapping, or add the topic to the key with InsertField$Key and topic.field. "+
-				"Then drop the table, and refill it", min(other, topic), max(other, topic), target.Name))
+			"the rows of topics %s and %s go into table %s, where rows with equal keys overwrite and delete each other. "+
+				"If keys never repeat, acknowledge this. Otherwise keep the tables apart with table.name.format or "+
+				"topics.to.tables.mapping, or add the topic to the key with InsertField$Key and topic.field. Then drop "+
+				"the table, and refill it", min(other, topic), max(other, topic), target.Name))
 	}
 }
 
