@@ -29,20 +29,20 @@ func (p *Planner) WithRemedy(err error, t *tables.Table, e *events.Event) error 
 				keys += " and iceberg.tables.on-type-change=replace"
 			}
 		}
-		return fmt.Errorf("%p. Set %s. Then have the source load the table again (penstock connector snapshot), "+
+		return fmt.Errorf("%w. Set %s. Then have the source load the table again (penstock connector snapshot), "+
 			"unless it does so by itself", err, keys)
 	}
 
 	isFlattened := e.IsFlattened && e.Operation != events.AppendRow
 	if e.Envelope.IsNull() && !isFlattened {
-		return fmt.Errorf("%p. %s", err, p.remedyForRows(t, e, clash, rows.ColumnOf(err)))
+		return fmt.Errorf("%w. %s", err, p.remedyForRows(t, e, clash, rows.ColumnOf(err)))
 	}
 
 	why := "a column of the key or of the partitions, one within a struct, one that several topics fill, or for an old event"
 	if e.Envelope.IsNull() {
 		why = "a column for events without their envelope"
 	}
-	return fmt.Errorf("%p. iceberg.tables.on-type-change can't replace %s. %s", err, why, s.HowToStartAgain(p.Name, e.Origin.Topic))
+	return fmt.Errorf("%w. iceberg.tables.on-type-change can't replace %s. %s", err, why, s.HowToStartAgain(p.Name, e.Origin.Topic))
 }
 
 // remedyForRows returns the remedy for a clash in records that no source can be asked to send again.
