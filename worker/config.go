@@ -54,6 +54,10 @@ type Config struct {
 	MaxUserConnectors, MaxUserTasks int
 	MaxUserMemory                   int64 // bytes
 
+	// These bound the backlogs of pipelines on the bundled broker. With zero bytes, the defaults of both apply.
+	MaxBacklogBytes int64
+	MaxBacklogWait  time.Duration
+
 	// Properties has all keys that were given, and the classes of the default converters. Kafka clients and converters
 	// read their settings from it.
 	Properties map[string]string
@@ -149,6 +153,9 @@ func ParseConfig(properties map[string]string) (Config, error) {
 			Algorithm:    values.SignatureAlgorithm,
 			Accepted:     values.AcceptedAlgorithms,
 		},
+
+		MaxBacklogBytes: values.MaxBacklogBytes,
+		MaxBacklogWait:  values.MaxBacklogWait.duration(),
 
 		KeyFile:               values.KeyFile,
 		SecretRefreshInterval: values.SecretRefreshInterval.duration(),

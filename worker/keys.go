@@ -54,7 +54,8 @@ func Keys() []connectapi.ConfigKey {
 }
 
 // configValues declares the worker's own keys, and holds their values. The keys of providers, of the REST interface and of
-// security are only checked here; other packages read them.
+// security are only checked here; other packages read them. The comments of the fields are their descriptions in
+// docs/keys.md.
 type configValues struct {
 	// Brokers to connect to first, as host:port.
 	Bootstrap []string `connect:"bootstrap.servers,default=127.0.0.1:9092"`
@@ -186,13 +187,13 @@ type configValues struct {
 	// created when the registry is first used. Keys adds the default.
 	SchemaTopic string `connect:"schema.storage.topic"`
 
-	// Its replication factor; -1: the broker's default.
+	// Replication factor of that topic; -1: the broker's default.
 	SchemaReplication int16 `connect:"schema.storage.replication.factor,default=3,min=-1"`
 
-	// Topic of users and rules (one partition, compacted). A penstock broker always has the default. Keys adds the default.
+	// Topic of users and ACLs (one partition, compacted). A penstock broker always has the default. Keys adds the default.
 	AccessTopic string `connect:"access.storage.topic"`
 
-	// Its replication factor; -1: the broker's default.
+	// Replication factor of that topic; -1: the broker's default.
 	AccessReplication int16 `connect:"access.storage.replication.factor,default=3,min=-1"`
 
 	// Time without a heartbeat after which a worker is removed from the group.
@@ -222,7 +223,7 @@ type configValues struct {
 	// Accepted for compatibility; all values mean the same.
 	Protocol string `connect:"connect.protocol,default=sessioned,one_of=sessioned|compatible|eager"`
 
-	// Whether source connectors' topic.creation.* keys take effect.
+	// Whether source connectors' topic.creation.* settings take effect.
 	TopicCreation bool `connect:"topic.creation.enable,default=true"`
 
 	// Whether workers note which topics a connector uses (GET /connectors/{c}/topics).
@@ -262,13 +263,20 @@ type configValues struct {
 	// 0: a quarter of the memory of the machine or the container.
 	MaxUserMemory int64 `connect:"max.memory.per.user,default=0,min=0"`
 
+	// Bytes that a target of a pipeline may have left to read on the bundled broker. Beyond that, the source is paused until
+	// half of them are left.
+	MaxBacklogBytes int64 `connect:"pipeline.backlog.max.bytes,default=2147483648,min=2097152"`
+
+	// Time for which such a target may hold up the others while it commits nothing. Then they go on, and it is resynced later.
+	MaxBacklogWait millis `connect:"pipeline.backlog.max.wait.ms,default=60000,min=0"`
+
 	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.
 	ShowsSecrets bool `connect:"rest.secrets.plain,default=false"`
 
 	// With sampled, records of sources that have no trace context get that of their batch, if tracing is on.
 	TracingRecords string `connect:"tracing.records,default=none,one_of=none|sampled"`
 
-	// Algorithm of the key that signs calls between workers. Keys adds the default.
+	// Algorithm of the key that signs requests between workers. Keys adds the default.
 	KeyAlgorithm string `connect:"inter.worker.key.generation.algorithm"`
 
 	// Size of that key in bits; 0: the size that suits its algorithm.
@@ -277,10 +285,10 @@ type configValues struct {
 	// Time after which the leader makes another key for signing; 0: never.
 	KeyTTL millis `connect:"inter.worker.key.ttl.ms,default=3600000,min=0"`
 
-	// Algorithm with which this worker signs calls to other workers. Keys adds the default.
+	// Algorithm with which this worker signs requests to other workers. Keys adds the default.
 	SignatureAlgorithm string `connect:"inter.worker.signature.algorithm"`
 
-	// Algorithms with which other workers may sign their calls to this one. Keys adds the default.
+	// Algorithms with which other workers may sign their requests to this one. Keys adds the default.
 	AcceptedAlgorithms []string `connect:"inter.worker.verification.algorithms"`
 }
 

@@ -280,6 +280,8 @@ func (w *Worker) Run(ctx context.Context) error {
 		NodeCheck:    w.opts.NodeCheck,
 
 		PipelinesReleased: w.opts.PipelinesReleased,
+		MaxBacklogBytes:   w.cfg.MaxBacklogBytes,
+		MaxBacklogWait:    w.cfg.MaxBacklogWait,
 	})
 	w.mu.Lock()
 	w.member = member
@@ -381,7 +383,7 @@ func (w *Worker) Health(ctx context.Context) (started bool, err error) {
 
 	started, err = w.Herder.Health(ctx)
 	if took := member.OverdueRebalance(); err == nil && took > 0 {
-		err = fmt.Errorf("group %s has been rebalancing for %v, longer than rebalance.timeout.ms: a member does not answer, "+
+		err = fmt.Errorf("group %s has been rebalancing for %v, longer than rebalance.timeout.ms: a member does not respond, "+
 			"and until it is removed after its own session timeout, connectors and tasks that are new do not start",
 			w.cfg.Group, took.Round(time.Second))
 	}

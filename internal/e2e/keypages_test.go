@@ -1,8 +1,11 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/internal/keypage"
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -31,7 +35,7 @@ func TestPagesListTheKeysOfConnectors(t *testing.T) {
 
 func TestPagesListTheKeysOfTheFramework(t *testing.T) {
 	var page keypage.Page
-	page.AddKeys("Workers", worker.Keys())
+	page.AddKeys("Workers", describedWorkerKeys(t))
 	page.AddTable("Settings of Kafka Connect's workers that have no effect", "setting, or its prefix", "why")
 	ignored := worker.ReasonsForIgnoring()
 	for _, key := range slices.Sorted(maps.Keys(ignored)) {
@@ -65,6 +69,25 @@ func TestPagesListTheKeysOfTheFramework(t *testing.T) {
 	}
 
 	page.Compare(t, "keys.md", updatePages)
+}
+
+var commentedSetting = regexp.MustCompile(`((?:\t// .*\n)+)\t.*connect:"([^,"]+)`)
+
+// describedWorkerKeys returns the settings of a worker. Those without a description get the comment of their field.
+func describedWorkerKeys(t *testing.T) []connectapi.ConfigKey {
+	comments := map[string]string{}
+	for _, match := range commentedSetting.FindAllStringSubmatch(readFile(t, filepath.Join(testenv.Root(), "worker/keys.go")), -1) {
+		comment := strings.Join(strings.Fields(strings.ReplaceAll(match[1], "\t//", "")), " ")
+		comments[match[2]] = strings.NewReplacer(" Keys adds the default.", "", "*", `\*`, "<", `\<`).Replace(comment)
+	}
+
+	keys := worker.Keys()
+	for i, key := range keys {
+		if keys[i].Doc = cmp.Or(key.Doc, comments[key.Name]); keys[i].Doc == "" {
+			t.Errorf("the setting %s has no description", key.Name)
+		}
+	}
+	return keys
 }
 
 func keysWithout(keys, others []connectapi.ConfigKey) []connectapi.ConfigKey {

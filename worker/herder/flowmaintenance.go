@@ -130,7 +130,7 @@ func (s *flowSet) pace(ctx context.Context, f *flow, m members) error {
 }
 
 func (s *flowSet) measureBacklogs(ctx context.Context, flow pipeline.Flow) (pipeline.Backlogs, error) {
-	b := pipeline.Backlogs{Topics: map[string]pipeline.Topic{}, Committed: map[pipeline.Key]int64{}}
+	b := pipeline.Backlogs{Limits: s.backlogLimits, Topics: map[string]pipeline.Topic{}, Committed: map[pipeline.Key]int64{}}
 	names := slices.Collect(maps.Keys(flow.Source.Tables))
 	if len(names) == 0 {
 		return b, nil
@@ -148,27 +148,32 @@ func (s *flowSet) measureBacklogs(ctx context.Context, flow pipeline.Flow) (pipe
 		})
 	}
 
-	var partitions kadm.TopicsSet
-	for _, name := range names {
-		partitions.Add(name, 0)
-	}
 	starts, startsErr := s.admin.ListStartOffsets(ctx, names...)
 	ends, endsErr := s.admin.ListEndOffsets(ctx, names...)
-	folders, foldersErr := s.admin.DescribeAllLogDirs(ctx, partitions)
-	if err := errors.Join(startsErr, endsErr, foldersErr); err != nil {
+	if err := errors.Join(startsErr, endsErr); err != nil {
 		return b, err
 	}
 
-	sizes := map[string]int64{}
-	folders.Each(func(folder kadm.DescribedLogDir) {
-		folder.Topics.Each(func(p kadm.DescribedLogDirPartition) { sizes[p.Topic] += p.Size })
-	})
+	var partitions kadm.TopicsSet
 	for _, name := range names {
 		start, hasStart := starts.Lookup(name, 0)
 		end, hasEnd := ends.Lookup(name, 0)
 		if hasStart && hasEnd && start.Err == nil && end.Err == nil { // a table that has sent nothing has no topic
-			b.Topics[name] = pipeline.Topic{Start: start.Offset, End: end.Offset, Bytes: sizes[name]}
+			b.Topics[name] = pipeline.Topic{Start: start.Offset, End: end.Offset}
+			partitions.Add(name, 0)
 		}
 	}
-	return b, nil
+	if len(partitions) == 0 {
+		return b, nil
+	}
+
+	folders, err := s.admin.DescribeAllLogDirs(ctx, partitions) // it fails if a topic is missing
+	folders.Each(func(folder kadm.DescribedLogDir) {
+		folder.Topics.Each(func(p kadm.DescribedLogDirPartition) {
+			topic := b.Topics[p.Topic]
+			topic.Bytes += p.Size
+			b.Topics[p.Topic] = topic
+		})
+	})
+	return b, err
 }

@@ -29,6 +29,7 @@ import (
 type flowSet struct {
 	admin            *kadm.Client
 	hasBundledBroker bool
+	backlogLimits    pipeline.Limits
 	configs          *topics.Config
 	runtime          *runtime.Runtime
 	statuses         *topics.Statuses

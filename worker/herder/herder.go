@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -53,6 +54,10 @@ type Config struct {
 	NodeCheck func() error
 
 	PipelinesReleased <-chan struct{} // no task of a pipeline starts here until it is closed; nil: they start at once
+
+	// These bound the backlogs of pipelines on the bundled broker. With zero bytes, the defaults of both apply.
+	MaxBacklogBytes int64
+	MaxBacklogWait  time.Duration
 }
 
 // Herder decides what runs on this worker, and answers the requests of users. It only starts and stops its parts, whose
@@ -167,7 +172,7 @@ func (h *Herder) Health(ctx context.Context) (started bool, err error) {
 	case <-h.loop.ended:
 		return true, errStopping
 	case <-ctx.Done():
-		return true, errors.New("the worker hangs: the goroutine that decides what runs here did not answer in time")
+		return true, errors.New("the worker hangs: the goroutine that decides what runs here did not respond in time")
 	}
 }
 

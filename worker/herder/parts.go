@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
 
 // The functions here put the parts of a herder together. Each part gets only what its job needs.
@@ -182,6 +183,7 @@ func (h *Herder) openPipelines(cfg Config) {
 	flows := &flowSet{
 		admin:            cfg.Admin,
 		hasBundledBroker: cfg.Info.BundledBroker != "",
+		backlogLimits:    pipeline.Limits{Bytes: cfg.MaxBacklogBytes, Wait: cfg.MaxBacklogWait},
 		configs:          cfg.Configs,
 		runtime:          cfg.Runtime,
 		statuses:         cfg.Statuses,

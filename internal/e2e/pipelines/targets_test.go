@@ -65,10 +65,13 @@ func newTarget(t *testing.T, kind string) *target {
 	case elasticsearch:
 		return newSearchTarget(t)
 	}
+	return targetIn(newDatabase(t, kind))
+}
 
-	db := newDatabase(t, kind)
-	return &target{kind, db.url, "jdbc", func(table sourceTable) ([]string, []row) {
-		return query(t, db.DB, "SELECT * FROM "+db.either("", db.quote(table.namespace)+".")+db.quote(table.name))
+// targetIn returns a target whose tables are in a MySQL or PostgreSQL database.
+func targetIn(db *database) *target {
+	return &target{db.kind, db.url, "jdbc", func(table sourceTable) ([]string, []row) {
+		return query(db.t, db.DB, "SELECT * FROM "+db.either("", db.quote(table.namespace)+".")+db.quote(table.name))
 	}}
 }
 

@@ -6,16 +6,20 @@ import (
 )
 
 const (
-	// MaxBacklogBytes is how much a target may have left to read before the source is paused. It is resumed at half of that.
+	// These are the default [Limits].
 	MaxBacklogBytes = 2 << 30
-
-	// patience is how long a target that commits nothing may hold up the others.
-	patience = time.Minute
+	patience        = time.Minute
 
 	// Records of a topic below smallTopicBytes are deleted only at each sweepInterval, since a deletion is a write too.
 	smallTopicBytes = 1 << 20
 	sweepInterval   = time.Minute
 )
+
+// Limits bound the backlogs of a flow. Without Bytes, the defaults apply.
+type Limits struct {
+	Bytes int64         // that a target may have left to read before the source is paused. It is resumed at half of that
+	Wait  time.Duration // for which a target that commits nothing may hold up the others
+}
 
 // Topic is what the broker has of a table.
 type Topic struct {
@@ -25,6 +29,7 @@ type Topic struct {
 
 // Backlogs is what the broker has of a flow.
 type Backlogs struct {
+	Limits    Limits
 	Topics    map[string]Topic
 	Committed map[Key]int64
 }
@@ -46,7 +51,10 @@ type targetPace struct {
 // Pace returns the next state, and for some topics the offset before which their records can be deleted. A target that then
 // misses records sees the gap, and asks for a load.
 func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore map[string]int64) {
-	limit := int64(MaxBacklogBytes)
+	if b.Limits.Bytes == 0 {
+		b.Limits = Limits{Bytes: MaxBacklogBytes, Wait: patience}
+	}
+	limit := b.Limits.Bytes
 	if p.IsThrottled {
 		limit /= 2
 	}
@@ -70,7 +78,7 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 	}
 
 	for name, pace := range next.targets {
-		if isBehind[name] && !areAllBehind && now.Sub(pace.stuckSince) >= patience {
+		if isBehind[name] && !areAllBehind && now.Sub(pace.stuckSince) >= b.Limits.Wait {
 			pace.isDetached = true
 			next.targets[name] = pace
 		}
@@ -115,7 +123,7 @@ func (p Pacing) deletions(f Flow, b Backlogs) map[string]int64 {
 		needed := topic.End
 		for _, target := range f.Targets {
 			key := Key{target.Name, name}
-			isGivenUp := p.targets[target.Name].isDetached || isHalted(target.Tables[name]) && b.unread(key) > MaxBacklogBytes
+			isGivenUp := p.targets[target.Name].isDetached || isHalted(target.Tables[name]) && b.unread(key) > b.Limits.Bytes
 			if f.Keeps(target, table) && !isGivenUp {
 				needed = min(needed, b.Committed[key])
 			}
