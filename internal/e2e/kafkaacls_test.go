@@ -1,9 +1,11 @@
 package e2e
 
 import (
+	"fmt"
 	"maps"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // documentedACL is a row of the table in docs/kafka-acls.md.
@@ -172,7 +175,7 @@ func (k *strictKafka) newWorker(t *testing.T) *testenv.Penstock {
 		lines = append(lines, key+"="+value)
 	}
 
-	w := testenv.NewWorker(t, k.addr, []string{"file", "mysql"})
+	w := testenv.NewWorker(t, k.addr, []string{"file", "jdbc", "mysql"})
 	file := filepath.Join(w.Dir, "worker.properties")
 	write(t, file, strings.Join(lines, "\n"))
 	w.Args = append(w.Args, "--config", file)
@@ -205,6 +208,7 @@ func TestWorkerRunsWithTheDocumentedACLs(t *testing.T) {
 	t.Run("sources", func(t *testing.T) { runSourcesOnStrictKafka(t, k, w) })
 	t.Run("sink", func(t *testing.T) { runSinkOnStrictKafka(t, k, w) })
 	t.Run("MySQL", func(t *testing.T) { runMySQLOnStrictKafka(t, k, w) })
+	t.Run("pipeline", func(t *testing.T) { runPipelineOnStrictKafka(t, k, w) })
 	t.Run("users", func(t *testing.T) { createUserOnStrictKafka(t, k, w) })
 
 	for _, acl := range k.documented {
@@ -298,6 +302,44 @@ func runMySQLOnStrictKafka(t *testing.T, k *strictKafka, w *testenv.Penstock) {
 	db.Exec(t, "INSERT INTO strict.t VALUES (2)")
 	k.awaitRecords(t, "db.strict.t", 3)
 	expect(t, w, "DELETE /connectors/db", 204)
+}
+
+func runPipelineOnStrictKafka(t *testing.T, k *strictKafka, w *testenv.Penstock) {
+	db, copies := testenv.SharedMariaDB(t), &shopToCopy{t: t, folder: t.TempDir()}
+	db.Exec(t, "CREATE OR REPLACE DATABASE piped; CREATE TABLE piped.t (id INT PRIMARY KEY); INSERT INTO piped.t VALUES (1)")
+	file := api.Pipeline{
+		Name:    "shop",
+		Source:  api.PipelineSource{URL: fmt.Sprintf("mysql://root@127.0.0.1:%d/piped", db.Port)},
+		Targets: map[string]api.PipelineTarget{"a": {URL: copies.target("a")}},
+		Topics:  "debezium",
+	}
+	names := config{"group.id": strictWorker["group.id"], "pipeline": file.Name}
+	k.grant(t, "a pipeline", names)
+
+	if _, err := w.Client().ApplyPipeline(t.Context(), file); err != nil {
+		t.Fatal(err)
+	}
+	copies.await("a", "SELECT count(*) FROM t", "1")
+
+	// A restarted source reads its own topics. The new column and the new target each need a load.
+	expect(t, w, "POST /connectors/shop.source/tasks/0/restart", 204)
+	db.Exec(t, "ALTER TABLE piped.t ADD n INT DEFAULT 5; INSERT INTO piped.t VALUES (2, 7)")
+	file.Targets["b"] = api.PipelineTarget{URL: copies.target("b")}
+	if _, err := w.Client().ApplyPipeline(t.Context(), file); err != nil {
+		t.Fatal(err)
+	}
+	copies.await("a", "SELECT sum(n) FROM t", "12")
+	copies.await("b", "SELECT sum(n) FROM t", "12")
+
+	k.grant(t, "deleting a pipeline", names)
+	if result, err := w.Client().DeletePipeline(t.Context(), file.Name, api.PipelineRequest{}); err != nil || len(result.Warnings) > 0 {
+		t.Fatalf("deleting the pipeline: %v, with the warnings %q", err, result.Warnings)
+	}
+	testenv.Eventually(t, time.Minute, "its topics and groups are gone", func() bool {
+		admin := kadm.NewClient(k.admin)
+		left := slices.Concat(must(admin.ListTopics(t.Context())).Names(), must(admin.ListGroups(t.Context())).Groups())
+		return !slices.ContainsFunc(left, func(name string) bool { return strings.Contains(name, "shop.") })
+	})
 }
 
 func createUserOnStrictKafka(t *testing.T, k *strictKafka, w *testenv.Penstock) {
