@@ -68,7 +68,7 @@ func (c *Changes) commit(ctx context.Context) error {
 	}
 	s.mu.RUnlock()
 	if log == nil {
-		return errors.New("users and rules can't be changed yet: the server is still starting")
+		return errors.New("users and ACLs can't be changed yet: the server is still starting")
 	}
 
 	if err := s.cfg.Audit.Write(c.events...); err != nil { // I2
@@ -117,7 +117,7 @@ func (c *Changes) AddRule(rule Rule) error {
 
 	total, ofSubject := c.store.countRules(rule.Subject)
 	if total+c.added.rules >= maxRules || ofSubject+c.newRules[rule.Subject] >= maxRulesPerSubject {
-		return invalidf("there can be %d rules, and %d for one subject: use prefixes and roles", maxRules, maxRulesPerSubject)
+		return invalidf("there can be %d ACLs, and %d for one subject: use prefixes and roles", maxRules, maxRulesPerSubject)
 	}
 
 	c.rules[id] = &rule

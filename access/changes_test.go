@@ -278,7 +278,7 @@ func TestLintNamesRulesThatDoMoreOrLessThanTheySeemTo(t *testing.T) {
 	}))
 
 	findings := strings.Join(store.Lint(), "\n")
-	for _, want := range []string{"read topic:orders) has no effect", "includes the dead letters", "User:anne has rules"} {
+	for _, want := range []string{"read topic:orders) has no effect", "includes the dead letters", "User:anne has ACLs"} {
 		if !strings.Contains(findings, want) {
 			t.Errorf("%q is not among\n%s", want, findings)
 		}

@@ -43,7 +43,7 @@ func (s *Session) Explain(op Operation, t ResourceType, name string) Decision {
 	case r.ended != nil:
 		d.Reason = r.ended.Error()
 	case t == Topic && name == s.store.cfg.Topic:
-		d.Reason = "this topic holds the users and rules: only super users may use it, and nobody may alter or delete it"
+		d.Reason = "this topic holds the users and ACLs: only super users may use it, and nobody may alter or delete it"
 	case r.isOpen:
 		d.Reason = "the server has no users, so everybody may do everything"
 	case r.isSuper:
@@ -51,17 +51,17 @@ func (s *Session) Explain(op Operation, t ResourceType, name string) Decision {
 	case problem != nil:
 		d.Reason = problem.Error()
 	case denial >= 0:
-		d.Rule, d.Reason = &d.Matching[denial], "a rule denies it, which wins over any that allows it"
+		d.Rule, d.Reason = &d.Matching[denial], "an ACL denies it, which wins over any that allows it"
 	case len(d.Matching) > 0 && !d.IsAllowed:
-		d.Reason = "it belongs to the workers, so only a rule with its exact name allows that"
+		d.Reason = "it belongs to the workers, so only an ACL with its exact name allows that"
 	case len(d.Matching) > 0:
-		d.Rule, d.Reason = &d.Matching[0], "a rule allows it, and none denies it"
+		d.Rule, d.Reason = &d.Matching[0], "an ACL allows it, and none denies it"
 	case r.allowsByDefault:
-		d.Reason = "a connector that a super user has made may do whatever no rule denies, until a rule allows it something"
+		d.Reason = "a connector that a super user has made may do whatever no ACL denies, until an ACL allows it something"
 	case len(fromElsewhere) > 0:
-		d.Reason = "no rule allows it from this address, but one does from " + slices.MinFunc(fromElsewhere, compareRules).From
+		d.Reason = "no ACL allows it from this address, but one does from " + slices.MinFunc(fromElsewhere, compareRules).From
 	default:
-		d.Reason = "no rule allows it"
+		d.Reason = "no ACL allows it"
 	}
 	return d
 }
@@ -87,11 +87,11 @@ func (s *Store) Lint() []string {
 	denials := indexDenials(rules)
 	for _, rule := range rules {
 		if finding := lintRule(rule, denials[rule.Subject], denials[UserPrefix+Any]); finding != "" {
-			findings = append(findings, fmt.Sprintf("rule %s (%s) %s", rule.ID(), rule, finding))
+			findings = append(findings, fmt.Sprintf("ACL %s (%s) %s", rule.ID(), rule, finding))
 		}
 		if !known[rule.Subject] && !strings.HasPrefix(rule.Subject, ConnectorPrefix) {
 			known[rule.Subject] = true
-			findings = append(findings, rule.Subject+" has rules, but is no stored user or role of one: they apply only to "+
+			findings = append(findings, rule.Subject+" has ACLs, but is no stored user or role of one: they apply only to "+
 				"certificates and tokens")
 		}
 	}
@@ -128,13 +128,13 @@ func lintRule(rule Rule, ownDenials, denialsForAll *ruleIndex) string {
 
 	switch {
 	case v.denied.has(rule.Operation):
-		return "has no effect, because another rule denies all of it"
+		return "has no effect, because another ACL denies all of it"
 	case rule.Subject == UserPrefix+Any || rule.Subject == UserPrefix+Anonymous:
 		return "also applies to Kafka clients that have not logged in"
 	case rule.Type == Topic && rule.isForAnyName():
 		return "includes the dead letters of all connectors, and the topics of workers that this server does not know"
 	case rule.Type == Cluster && rule.operations().has(Alter):
-		return "allows to change rules, and so to get any other right"
+		return "allows to change ACLs, and so to get any other permission"
 	}
 	return ""
 }

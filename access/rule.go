@@ -197,7 +197,7 @@ func (r Rule) Check() error {
 
 	operations := r.Type.Operations()
 	if operations == nil {
-		return invalidf("a rule needs a type of resources, such as topic")
+		return invalidf("an ACL needs a type of resources, such as topic")
 	}
 	if r.Operation != All && !slices.Contains(operations, r.Operation) {
 		return invalidf("a %s has no operation %s; it has %v", r.Type, r.Operation, operations)

@@ -43,7 +43,7 @@ func (u *User) check() error {
 		return err
 	}
 	if u.Name == Any || u.Name == Anonymous {
-		return invalidf("no user can have the name %s: in rules it stands for others", u.Name)
+		return invalidf("no user can have the name %s: in ACLs it stands for others", u.Name)
 	}
 
 	if len(u.Roles) > maxRoles {

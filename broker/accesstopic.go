@@ -108,7 +108,7 @@ func (t *accessTopic) catchUp(ctx context.Context) error {
 	for {
 		records, next, err := t.read(ctx, q)
 		if err != nil {
-			return fmt.Errorf("reading users and rules from topic %s at offset %d: %w", t.access.Topic(), t.next, err)
+			return fmt.Errorf("reading users and ACLs from topic %s at offset %d: %w", t.access.Topic(), t.next, err)
 		}
 		if next == t.next {
 			return nil

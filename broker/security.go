@@ -211,7 +211,7 @@ func (b *Broker) startAccess(ctx context.Context) error {
 	b.access.SetLog(t)
 	if !b.access.IsOpen() { // because of super.users, perhaps: workers have to find the topic
 		if _, err := t.create(ctx); err != nil {
-			b.log.Error("the topic for users and rules could not be created", "error", err)
+			b.log.Error("the topic for users and ACLs could not be created", "error", err)
 		}
 	}
 
@@ -241,7 +241,7 @@ func (b *Broker) checkOpenListeners() error {
 		return nil
 	}
 	if b.wantsAuthorizer {
-		return fmt.Errorf("broker.%s asks for access rules, but nobody could make them: %s", authorizerName, access.FirstUserAdvice)
+		return fmt.Errorf("broker.%s asks for ACLs, but nobody could make them: %s", authorizerName, access.FirstUserAdvice)
 	}
 
 	for _, l := range b.listeners {

@@ -91,7 +91,7 @@ var brokerKeys = []Key{
 		Default: "600000",
 		min:     1000,
 		max:     math.MaxInt32,
-		Doc:     "A connection is closed when its client has sent nothing for this long and waits for no answer.",
+		Doc:     "A connection is closed when its client has sent nothing for this long and waits for no response.",
 	},
 	{
 		Name:    defaultReplicationFactor,
@@ -107,7 +107,7 @@ var brokerKeys = []Key{
 		Default: "57671680",
 		min:     1024,
 		max:     1 << 30,
-		Doc:     "Largest answer to one Fetch; the first batch is sent even if it is larger.",
+		Doc:     "Largest response to one Fetch; the first batch is sent even if it is larger.",
 	},
 	{
 		Name:    initialRebalanceDelayMs,
@@ -305,7 +305,7 @@ var brokerKeys = []Key{
 		Default: "100",
 		min:     0,
 		max:     math.MaxInt32,
-		Doc:     "How long the answer to a failed login is held back.",
+		Doc:     "How long the response to a failed login is held back.",
 	},
 	{
 		Name:    maxReauthMs,

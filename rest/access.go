@@ -137,7 +137,7 @@ func (s *Server) changeRules(c *gin.Context) (response, error) {
 		return response{}, err
 	}
 	if len(change.Add)+len(change.Remove) == 0 {
-		return response{}, api.Errorf(http.StatusBadRequest, `the request needs rules in "add" or "remove"`)
+		return response{}, api.Errorf(http.StatusBadRequest, `the request needs ACLs in "add" or "remove"`)
 	}
 
 	err := s.changeAccess(c, func(changes *access.Changes) error {
@@ -202,7 +202,7 @@ func (s *Server) importAccess(c *gin.Context) (response, error) {
 			api.AccessExportVersion, export.Version)
 	}
 	if len(export.Users)+len(export.Rules)+len(export.Quotas) == 0 {
-		return response{}, api.Errorf(http.StatusBadRequest, "the export has no users, rules or quotas")
+		return response{}, api.Errorf(http.StatusBadRequest, "the export has no users, ACLs or quotas")
 	}
 
 	// The store needs an enabled super user at all times, so those come first.

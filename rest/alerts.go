@@ -142,7 +142,7 @@ func (s *Server) findAlert(c *gin.Context, caller *access.Session) (alert api.Al
 	return alert, "", errNoSuchAlert
 }
 
-var errNoSuchAlert = api.Errorf(http.StatusNotFound, "No alert with this id is firing, or its worker does not answer")
+var errNoSuchAlert = api.Errorf(http.StatusNotFound, "No alert with this id is firing, or its worker does not respond")
 
 // maySilence needs the right to operate the alert's connector. An alert of a node needs that to configure the cluster.
 func maySilence(g *guardedCall) error {

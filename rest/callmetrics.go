@@ -19,11 +19,11 @@ func newCallMetrics(registry prometheus.Registerer) *callMetrics {
 	m := &callMetrics{
 		answers: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "penstock_rest_calls_total",
-			Help: "Calls of the REST interface, by their route and the status of the answer.",
+			Help: "Requests to the REST interface, by their route and the status of the response.",
 		}, []string{"route", "code"}),
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "penstock_rest_call_seconds",
-			Help:    "Time to answer a call.",
+			Help:    "Time to serve a request.",
 			Buckets: []float64{.005, .025, .1, .5, 2.5, 10},
 		}, []string{"route"}),
 	}

@@ -163,7 +163,7 @@ func (s *Server) getSession(c *gin.Context) (response, error) {
 func (s *Server) beginSession(c *gin.Context) (response, error) {
 	session := sessionOf(c)
 	if c.GetHeader("Authorization") == "" || session.User == access.Anonymous || session.IsLocal() {
-		return response{}, api.Errorf(http.StatusBadRequest, "this call needs a password or a token, and a server with users")
+		return response{}, api.Errorf(http.StatusBadRequest, "this request needs a password or a token, and a server with users")
 	}
 
 	identity := session.Identity

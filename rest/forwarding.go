@@ -150,7 +150,7 @@ func (f *forwardedCall) answerUser(ctx context.Context) (response, error) {
 		if !wait.Sleep(ctx, forwardRetryWait) {
 			if f.mayBeDone {
 				return response{}, api.Errorf(http.StatusInternalServerError,
-					"No worker answered; the operation may still take effect: %v", retry)
+					"No worker responded; the operation may still take effect: %v", retry)
 			}
 			return response{}, rebalancingError(retry)
 		}
@@ -218,11 +218,11 @@ func (f *forwardedCall) askWorker(ctx context.Context, workerURL string) (respon
 	defer answer.Body.Close()
 	body, err := io.ReadAll(http.MaxBytesReader(nil, answer.Body, maxBodySize))
 	if err != nil {
-		return response{}, f.noAnswer(ctx, err, "Reading the answer of "+workerURL+" failed")
+		return response{}, f.noAnswer(ctx, err, "Reading the response of "+workerURL+" failed")
 	}
 
 	if asksForRetry(answer.StatusCode, body) {
-		return response{}, retryError{fmt.Errorf("%s answered: %s", workerURL, body)}
+		return response{}, retryError{fmt.Errorf("%s responded: %s", workerURL, body)}
 	}
 	if answer.StatusCode >= 300 {
 		apiError := api.Errorf(answer.StatusCode, "%s", body)
@@ -253,7 +253,7 @@ func (f *forwardedCall) newRequest(ctx context.Context, workerURL string) (*http
 	case "true":
 		query.Set(forwardParameter, "false")
 	default:
-		return nil, errors.New("the call was forwarded twice already")
+		return nil, errors.New("the request was forwarded twice already")
 	}
 
 	address := strings.TrimSuffix(workerURL, "/") + f.c.Request.URL.EscapedPath() + "?" + query.Encode()
@@ -275,7 +275,7 @@ func (f *forwardedCall) noAnswer(ctx context.Context, err error, failure string)
 	mayRepeat := f.repeats == repeatable && (f.isFromUser || f.isIdempotent())
 	if mayRepeat && ctx.Err() == nil {
 		f.mayBeDone = true
-		return retryError{fmt.Errorf("the answer was lost: %s: %w", failure, err)}
+		return retryError{fmt.Errorf("the response was lost: %s: %w", failure, err)}
 	}
 	return api.Errorf(http.StatusInternalServerError, "%s; the operation may still take effect: %v", failure, err)
 }

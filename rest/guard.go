@@ -36,7 +36,7 @@ type guardedCall struct {
 }
 
 var errAccessUnknown = api.Errorf(http.StatusServiceUnavailable,
-	"Worker is still starting up: it has not read the users and rules yet; GET /health tells how far it is.")
+	"Worker is still starting up: it has not read the users and ACLs yet; GET /health tells how far it is.")
 
 // guard returns the step that comes before the handler of each call. It is the only place where callers log in and where the
 // rights in the table are checked. It also audits changes, except those of users and rules, which their store audits.
@@ -202,7 +202,7 @@ func (g *guardedCall) serve() {
 	}
 	c.Next()
 	if status := c.Writer.Status(); status >= http.StatusBadRequest { // the message might repeat a secret
-		g.session.RecordFailure(g.right.change, g.resource, "the call was answered with status "+strconv.Itoa(status))
+		g.session.RecordFailure(g.right.change, g.resource, "the request got the status "+strconv.Itoa(status))
 	}
 }
 

@@ -288,7 +288,7 @@ func TestNothingButHealthIsServedUntilTheUsersAreKnown(t *testing.T) {
 	s := New(cfg, &fakeWorker{isReady: true, isStarted: true})
 
 	for _, path := range []string{"/", "/connectors", "/metrics", "/admin/loggers", "/api/v1/access/users"} {
-		expectAnswer(t, s, requestAs("", "GET "+path, ""), 503, "users and rules")
+		expectAnswer(t, s, requestAs("", "GET "+path, ""), 503, "users and ACLs")
 	}
 	expectAnswer(t, s, requestAs("", "GET /health/live", ""), 200, "")
 }

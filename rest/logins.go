@@ -57,7 +57,7 @@ type Security struct {
 
 var (
 	errNoLogin = api.Errorf(http.StatusUnauthorized,
-		"This call needs a login: send a user and a password (basic), a token (bearer), or a client certificate.")
+		"This request needs a login: send a user and a password (basic), a token (bearer), or a client certificate.")
 	errSessionEnded = api.Errorf(http.StatusForbidden, "The login is no longer valid. The operation may still take effect.")
 )
 
@@ -154,7 +154,7 @@ func (g *guardedCall) trustWorker() error {
 	s, r := g.server, g.c.Request
 	isForwarded := func(prefix string) bool { return strings.HasPrefix(g.c.FullPath(), prefix) }
 	if !slices.ContainsFunc(forwardedPaths, isForwarded) {
-		return g.refuseWorker(errs.Errorf(errs.Forbidden, "Workers do not forward this call"))
+		return g.refuseWorker(errs.Errorf(errs.Forbidden, "Workers do not forward this request"))
 	}
 	if err := s.checkReady(g.c); err != nil {
 		return err
@@ -173,7 +173,7 @@ func (g *guardedCall) trustWorker() error {
 	}
 
 	if claim.User == access.Anonymous && !s.accepts(NoLogin) {
-		return g.refuseWorker(errs.Errorf(errs.Forbidden, "This call needs a login, but the worker that forwarded it asked for none"))
+		return g.refuseWorker(errs.Errorf(errs.Forbidden, "This request needs a login, but the worker that forwarded it asked for none"))
 	}
 	if err := g.session.Ended(); err != nil {
 		return g.refuseWorker(errs.Errorf(errs.Forbidden, "%v", login.ErrFailed))

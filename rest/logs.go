@@ -32,7 +32,7 @@ func parseLogCursor(text string) (logCursor, error) {
 
 	encoded, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || json.Unmarshal(encoded, &cursor) != nil || cursor == nil {
-		return nil, api.Errorf(http.StatusBadRequest, "cursor must be that of an earlier answer, not %.50q", text)
+		return nil, api.Errorf(http.StatusBadRequest, "cursor must be that of an earlier response, not %.50q", text)
 	}
 	return cursor, nil
 }

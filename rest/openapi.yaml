@@ -316,7 +316,7 @@ paths:
   /connectors/{name}/signals:
     post:
       operationId: sendSignal
-      summary: Send a signal, such as to load a table again
+      summary: Send a signal, such as to resync a table
       parameters:
         - $ref: "#/components/parameters/name"
       requestBody:
@@ -704,7 +704,7 @@ paths:
   /pipelines/{name}/resync:
     post:
       operationId: resyncPipeline
-      summary: Load tables again
+      summary: Resync tables
       parameters:
         - $ref: "#/components/parameters/pipeline"
       requestBody:
@@ -1140,7 +1140,7 @@ paths:
   /api/v1/topics/{topic}/search:
     post:
       operationId: searchTopic
-      summary: One step of a search for records. Call it again with the cursor until there is none
+      summary: One step of a search for records. Repeat it with the cursor until there is none
       parameters:
         - $ref: "#/components/parameters/topic"
       requestBody:

@@ -59,14 +59,14 @@ func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
 			stopReading(r)
 			w.Header().Set("Connection", "close")
 			writeError(w, http.StatusRequestHeaderFieldsTooLarge,
-				"the call has more than 200 headers and query parameters: send fewer")
+				"the request has more than 200 headers and query parameters: send fewer")
 			return
 		}
 
 		if !s.isOwnHost(e, r.Host) {
 			s.countRefusal(badHost)
 			writeError(w, http.StatusMisdirectedRequest,
-				"this interface does not answer to the host name "+r.Host+": add it to rest.allowed.hosts, or use an address")
+				"this interface does not serve the host name "+r.Host+": add it to rest.allowed.hosts, or use an address")
 			return
 		}
 

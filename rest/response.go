@@ -81,7 +81,7 @@ func writeJSON(c *gin.Context, status int, v any) {
 
 	defer release()
 	if err != nil {
-		status, body = http.StatusInternalServerError, []byte(`{"error_code":500,"message":"encoding the answer failed"}`)
+		status, body = http.StatusInternalServerError, []byte(`{"error_code":500,"message":"encoding the response failed"}`)
 	}
 	writeReserved(c, status, "application/json", body, fits)
 }
@@ -96,7 +96,7 @@ func writeBody(c *gin.Context, status int, contentType string, body []byte) {
 func writeReserved(c *gin.Context, status int, contentType string, body []byte, fits bool) {
 	if !fits {
 		if share, isLimited := bodies.share(sessionOf(c)); isLimited && int64(len(body)) > share {
-			writeError(c.Writer, http.StatusForbidden, fmt.Sprintf("the answer has more than %d MiB, which only a user "+
+			writeError(c.Writer, http.StatusForbidden, fmt.Sprintf("the response has more than %d MiB, which only a user "+
 				"who may alter the cluster gets: ask for less", share>>20))
 			return
 		}

@@ -214,7 +214,7 @@ func rightOf(method, route string) right {
 	if route == "" {
 		return right{check: anybody}
 	}
-	return right{check: func(*guardedCall) error { return errors.New("this call has no row in the table of rights") }}
+	return right{check: func(*guardedCall) error { return errors.New("this request has no row in the table of permissions") }}
 }
 
 func anybody(*guardedCall) error { return nil }

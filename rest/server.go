@@ -345,7 +345,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	for _, e := range s.endpoints {
 		err := e.Shutdown(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
-			s.log.Warn("calls of the REST interface did not end in time and are cut off")
+			s.log.Warn("requests to the REST interface did not end in time and are cut off")
 			err = e.Close()
 		}
 		errs = append(errs, err)

@@ -47,7 +47,7 @@ func TestStatusesAndBodies(t *testing.T) {
 		{"POST /connectors", `{"name":"x","config":{},"Name":"y"}`, 400, `both \"Name\" and \"name\"`},
 		{"PATCH /connectors/new/config", ` null`, 400, "the request's body is null"},
 		{"POST /connectors", `{"name":"x","config":{},"later":1}`, 400, `unknown field`},
-		{"POST /connectors", `{"name":"x","config":{"k":{"nested":1}}}`, 400, `configuration key \"k\"`},
+		{"POST /connectors", `{"name":"x","config":{"k":{"nested":1}}}`, 400, `setting \"k\"`},
 		{"POST /connectors", `[]`, 400, `wrong shape: expected a JSON object with \"name\" and \"config\", found an array`},
 		{"POST /connectors", `{"name":[1]}`, 400, `\"name\": a value must be a string`},
 		{"POST /connectors", `{"name":"a","config":[]}`, 400, `\"config\" must be an object, found an array`},

@@ -94,7 +94,7 @@ func (g *guardedCall) countCall() (end func(), err error) {
 		g.server.countRefusal(tooManyUserCalls)
 		g.c.Header("Retry-After", "5")
 		err = api.Errorf(http.StatusServiceUnavailable,
-			"%s has %d calls that run or wait; make fewer at a time", g.session.Principal(), maxOpenUserCalls)
+			"%s has %d requests that run or wait; make fewer at a time", g.session.Principal(), maxOpenUserCalls)
 	}
 
 	return func() {
@@ -142,7 +142,7 @@ func (g *guardedCall) awaitTurn() (end func(), err error) {
 		if turns.Acquire(ctx, 1) != nil {
 			g.c.Header("Retry-After", "5")
 			return nil, api.Errorf(http.StatusServiceUnavailable,
-				"The call has waited in vain for other calls of %s; make fewer at a time", g.session.Principal())
+				"The request has waited in vain for other requests of %s; make fewer at a time", g.session.Principal())
 		}
 	}
 

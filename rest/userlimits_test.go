@@ -138,6 +138,6 @@ func TestCallsThatHoldMuchMemoryAreRefused(t *testing.T) {
 	if !s.userLimits.of("shop").calls.TryAcquire(maxOpenUserCalls) {
 		t.Fatal("a call that has ended still counts")
 	}
-	expectAnswer(t, s, requestAs("shop", "GET /", ""), http.StatusServiceUnavailable, "calls that run or wait")
+	expectAnswer(t, s, requestAs("shop", "GET /", ""), http.StatusServiceUnavailable, "requests that run or wait")
 	expectAnswer(t, s, requestAs("admin", "GET /", ""), http.StatusOK, "")
 }

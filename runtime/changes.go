@@ -62,7 +62,7 @@ func (val *validator) AddChange(v *Validation, change Change) {
 	if keys := changed[connectapi.AffectsCreation]; len(keys) > 0 && len(change.Topics) > 0 {
 		existing := "Topics that exist stay as they are: see penstock topic alter"
 		if v.Class.Sink {
-			existing = "Tables that exist stay as they are: change them with their own tools, or build them anew"
+			existing = "Tables that exist stay as they are: change them with their own tools, or rebuild them"
 		}
 		v.addWarning(keys[0], ChangeWarningPrefix+strings.Join(keys, ", ")+" only applies to what is created later. "+existing)
 	}
@@ -131,7 +131,7 @@ func (val *validator) AddStoredOffsets(ctx context.Context, v *Validation, cfg m
 
 	item := v.item("name")
 	item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("an earlier connector with the name %s has left offsets, so "+
-		"this one goes on from there. To begin anew, run penstock connector offsets reset %[1]s", name))
+		"this one goes on from there. To start over, run penstock connector offsets reset %[1]s", name))
 }
 
 // effectsOnRecords lists the effects that concern records, the gravest first.
@@ -141,9 +141,9 @@ var effectsOnRecords = []connectapi.Effect{
 
 // explainForSink returns what the change of a sink leaves behind, and what to do about it.
 func (c Change) explainForSink(effect connectapi.Effect, can *connectapi.Capabilities) string {
-	rebuild := "To write everything anew, stop the sink, empty its target, and run penstock connector offsets reset " + c.After["name"]
+	rebuild := "To write everything again, stop the sink, empty its target, and run penstock connector offsets reset " + c.After["name"]
 	if can.CanRebuild.Holds(c.After) {
-		rebuild = "To write everything anew, run penstock connector reload " + c.After["name"]
+		rebuild = "To write everything again, run penstock connector reload " + c.After["name"]
 	}
 
 	switch effect {

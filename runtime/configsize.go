@@ -71,7 +71,7 @@ func checkKeysAndReferences(cfg map[string]string) error {
 	references := 0
 	for key, value := range cfg {
 		if len(key) > maxKeyBytes {
-			return fmt.Errorf("%w: the key that begins with %.20q has more than %d bytes", ErrTooLarge, key, maxKeyBytes)
+			return fmt.Errorf("%w: the setting that begins with %.20q has more than %d bytes", ErrTooLarge, key, maxKeyBytes)
 		}
 		references += strings.Count(value, "${")
 	}

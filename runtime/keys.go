@@ -248,7 +248,7 @@ func versionKeys() []connectapi.ConfigKey {
 
 func refuseConverterVersion(value any) error {
 	if version, _ := value.(string); version != "" {
-		return errors.New("converters are built in and have no versions to choose from; remove this key")
+		return errors.New("converters are built in and have no versions to choose from; remove this setting")
 	}
 	return nil
 }

@@ -97,7 +97,7 @@ func (e *environment) checkClientSetting(key, value string) error {
 
 	switch {
 	case strings.HasPrefix(cmp.Or(setting, key), providers.KeyPrefix):
-		return errors.New("only the worker's configuration defines providers: move this key there")
+		return errors.New("only the worker's configuration defines providers: move this setting there")
 	case value == "":
 		return nil
 	case setting == kafka.JAASKey:

@@ -123,7 +123,7 @@ func (r *Runner) handleProcessFailure(err error) {
 	r.connector.answerWaiters(err)
 
 	desired := r.desiredState()
-	trace := fmt.Sprintf("%v\nThe plugin is started again in %v.", r.logFilter.Hide(err.Error()), delay)
+	trace := fmt.Sprintf("%v\nThe plugin is restarted in %v.", r.logFilter.Hide(err.Error()), delay)
 	if desired.RunConnector {
 		r.statuses.setFailed(ConnectorUnit, trace, p.retry)
 	}

@@ -81,7 +81,7 @@ func refuseReload(class *plugins.ConnectorClass, cfg map[string]string) error {
 
 	advice := strings.Join(can.AdviceOn(connectapi.OnRefusedRebuild, cfg), ". ")
 	return connectapi.ConfigError(connectorClassKey,
-		errors.New(refusal+". "+cmp.Or(advice, "To write everything anew, empty the target and reset the offsets")))
+		errors.New(refusal+". "+cmp.Or(advice, "To write everything again, empty the target and reset the offsets")))
 }
 
 // SetLoaderSkipping says in a loader's configuration whether it may skip the records that its sink would skip. If not, it

@@ -103,7 +103,7 @@ func (c *connectorRights) check(wanted right) error {
 
 	lack := fmt.Sprintf("connector %s lacks the right %s on %s %s", c.connector, wanted.op, wanted.resource, wanted.name)
 	if rule := c.session.Explain(wanted.op, wanted.resource, wanted.name).Rule; rule != nil {
-		return &deniedError{fmt.Sprintf("%s, because the rule %s denies it: %s", lack, rule.ID(), rule)}
+		return &deniedError{fmt.Sprintf("%s, because the ACL %s denies it: %s", lack, rule.ID(), rule)}
 	}
 
 	subject := "--connector " + shellWord(strings.TrimPrefix(c.session.Principal(), access.ConnectorPrefix))

@@ -147,7 +147,7 @@ func TestDeadPluginProcessIsReportedAndStartedAgain(t *testing.T) {
 	if took := time.Since(killed); took > 2*time.Second {
 		t.Errorf("it took %v until the task was reported as failed", took)
 	}
-	if trace := r.status(0).Trace; !strings.Contains(trace, "signal: killed") || !strings.Contains(trace, "started again in 1s") {
+	if trace := r.status(0).Trace; !strings.Contains(trace, "signal: killed") || !strings.Contains(trace, "restarted in 1s") {
 		t.Errorf("the reported reason is %q", trace)
 	}
 

@@ -27,7 +27,7 @@ func RestartKeys() []connectapi.ConfigKey {
 			Default: new("20"),
 			Min:     new(0.0),
 			Display: "Most Automatic Restarts",
-			Doc: "How often a failed task is started again by itself, counted anew after a minute of running; 0: never. " +
+			Doc: "How often a failed task is restarted by itself; 0: never. A minute of running resets the count. " +
 				"A record that cannot be handled is not tried again, and a server that cannot be reached is tried without limit.",
 		},
 		{
@@ -119,18 +119,18 @@ func (r *Runner) planRestart(t *task, err error) string {
 
 	switch {
 	case isPermanent(err):
-		return "It is not started again by itself: that would end the same way. Mend the cause, then restart the task."
+		return "It is not restarted by itself: that would end the same way. Fix the cause, then restart the task."
 	case policy.maxAttempts == 0:
-		return "It is not started again by itself (" + restartAttemptsKey + "=0)."
+		return "It is not restarted by itself (" + restartAttemptsKey + "=0)."
 	case isUnreachable(err):
 		retry.outages++
-		return fmt.Sprintf("It is started again in %v, and so on until it works.", retry.plan(0))
+		return fmt.Sprintf("It is restarted in %v, and so on until it works.", retry.plan(0))
 	case retry.attempts-retry.outages >= policy.maxAttempts:
-		return fmt.Sprintf("It is not started again by itself any more, after %d times (%s).", policy.maxAttempts, restartAttemptsKey)
+		return fmt.Sprintf("It is not restarted by itself any more, after %d times (%s).", policy.maxAttempts, restartAttemptsKey)
 	}
 
 	delay := retry.plan(connectapi.AsError(err).RetryAfter)
-	return fmt.Sprintf("It is started again in %v (automatic restart %d of %d).",
+	return fmt.Sprintf("It is restarted in %v (automatic restart %d of %d).",
 		delay, retry.attempts-retry.outages, policy.maxAttempts)
 }
 

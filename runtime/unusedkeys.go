@@ -132,7 +132,7 @@ func whyIdle(name string, cfg map[string]string, class *plugins.ConnectorClass) 
 	case name == policy.LogContentKey && policy.Is(cfg[name], "true") && !policy.LogsFailures(cfg):
 		return "records that fail are not logged without errors.log.enable=true"
 	case name == "predicates" && !usesPredicates(cfg):
-		return "no transform names one with its key predicate"
+		return "no transform names one with its setting predicate"
 	case strings.HasPrefix(name, "producer.override.") && class.Sink && policy.Is(cfg[policy.DeadLetterTopicKey], ""):
 		return "a sink has a producer only for a dead letter queue; it reads with the settings of consumer.override"
 	case name == "producer.override.enable.idempotence" && policy.Is(cfg[name], "true") &&
@@ -169,7 +169,7 @@ func idleConverterKey(name string, cfg map[string]string) (UnusedKey, bool) {
 		}
 
 		if cfg[converter] == "" {
-			text := fmt.Sprintf("%s has no effect: without %s, the worker's converter and its keys are used", name, converter)
+			text := fmt.Sprintf("%s has no effect: without %s, the worker's converter and its settings are used", name, converter)
 			return UnusedKey{Name: name, Text: text}, true
 		}
 		if key == "schemas.enable" && !strings.HasSuffix(strings.TrimSpace(cfg[converter]), "JsonConverter") {
@@ -352,7 +352,7 @@ var fixedSettings = map[string]string{
 	"group.protocol":                "sinks use the classic protocol",
 	"retries":                       "records are sent again until delivery.timeout.ms has passed",
 	"max.block.ms":                  "a source waits for as long as its broker is away",
-	"retry.backoff.ms":              "the pauses between attempts grow by themselves",
+	"retry.backoff.ms":              "attempts have an exponential backoff",
 	"key.serializer":                "the converters make the bytes",
 	"value.serializer":              "the converters make the bytes",
 	"group.instance.id":             "each task has its own",

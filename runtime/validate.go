@@ -134,7 +134,7 @@ func (val *validator) Validate(ctx context.Context, cfg map[string]string) (*Val
 	v.addUnresolved(resolveErr)
 	for _, key := range secretLists {
 		v.addError(key, fmt.Sprintf("configuration %s must hold the names themselves and no reference: "+
-			"they become parts of other keys, which are shown", key))
+			"they become parts of other settings, which are shown", key))
 	}
 	v.hideValues(resolved, providers.Mask(cfg, class.Config))
 	return v, nil
@@ -374,7 +374,7 @@ func (v *Validation) warnOfUnusableRegistries(ctx context.Context, cfg map[strin
 		if err != nil {
 			item := v.item(key)
 			item.Value.Warnings = append(item.Value.Warnings,
-				fmt.Sprintf("%v. Mend that, or remove %s to use the registry that is part of Penstock", err, key))
+				fmt.Sprintf("%v. Fix that, or remove %s to use the registry that is part of Penstock", err, key))
 		}
 	}
 }

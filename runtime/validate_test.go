@@ -57,8 +57,8 @@ func TestValidateWarnsOfARegistryThatCannotBeUsed(t *testing.T) {
 	const sink = "name=out connector.class=file-sink topics=t file=/dev/null value.converter=io.confluent.connect.avro.AvroConverter "
 
 	for url, want := range map[string]string{
-		"http://127.0.0.1:1": "connection refused. Mend that, or remove value.converter.schema",
-		"http://a:hunter2@" + registry.Listener.Addr().String(): "answered 401",
+		"http://127.0.0.1:1": "connection refused. Fix that, or remove value.converter.schema",
+		"http://a:hunter2@" + registry.Listener.Addr().String(): "responded with 401",
 		"http://a:right@" + registry.Listener.Addr().String():   "",
 	} {
 		v, err := r.Validate(t.Context(), configOf(sink+"value.converter.schema.registry.url="+url))

@@ -101,7 +101,7 @@ func (w *Worker) isAccessTopicVisible(ctx context.Context, admin *kadm.Client) b
 		if err == nil || isHidden {
 			return !isHidden
 		}
-		w.log.Debug("looking for the topic of users and rules failed, trying again", "error", err)
+		w.log.Debug("looking for the topic of users and ACLs failed, trying again", "error", err)
 		if !wait.Sleep(ctx, accessSearchInterval) {
 			return false
 		}
@@ -122,7 +122,7 @@ func (w *Worker) awaitAccessTopic(ctx context.Context, admin *kadm.Client) {
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		w.log.Error("the REST interface answers no calls until the users and rules are read, trying again", "error", err)
+		w.log.Error("the REST interface serves no requests until the users and ACLs are read, trying again", "error", err)
 		if !wait.Sleep(ctx, accessSearchInterval) {
 			return
 		}
@@ -139,7 +139,7 @@ func (w *Worker) openAccessTopic(ctx context.Context) error {
 	}
 	t, err := table.Open(ctx, w.clients, spec, w.logger("worker.topics"))
 	if err != nil {
-		return fmt.Errorf("reading the users and rules (access.storage.topic=%s; on a penstock broker the worker has to log in as "+
+		return fmt.Errorf("reading the users and ACLs (access.storage.topic=%s; on a penstock broker the worker has to log in as "+
 			"a super user for that): %w", spec.Topic.Name, err)
 	}
 	w.accessTable.Store(t)
@@ -166,7 +166,7 @@ func (w *Worker) openAccessTopic(ctx context.Context) error {
 // accessProblem returns why the users and rules are not what their topic says, or why changes can't be audited.
 func (w *Worker) accessProblem() error {
 	if !w.KnowsAccess() {
-		return fmt.Errorf("the users and rules in topic %s have not been read yet", w.opts.Access.Topic())
+		return fmt.Errorf("the users and ACLs in topic %s have not been read yet", w.opts.Access.Topic())
 	}
 	if t := w.accessTable.Load(); t != nil {
 		return errors.Join(t.Problem(), w.opts.Access.Problem(), w.opts.Access.Audit().Problem())

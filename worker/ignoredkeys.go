@@ -24,7 +24,7 @@ var ignoredKeys = map[string]string{
 	"schema.storage.cleanup.policy":    "internal topics are compacted",
 	"schema.storage.partitions":        "the schema topic has one partition",
 	"plugin.discovery":                 "plugins are executables; each says what it is",
-	"access.storage.partitions":        "the topic of users and rules has one partition",
+	"access.storage.partitions":        "the topic of users and ACLs has one partition",
 	"access.storage.cleanup.policy":    "internal topics are compacted",
 	"metrics.":                         "/metrics is always there",
 	"internal.key.converter":           "internal topics are always JSON without schemas, as since Kafka 3.0",

@@ -177,7 +177,7 @@ func (s *keySet) open() (io.ReadCloser, error) {
 	}
 	if response.StatusCode != http.StatusOK {
 		response.Body.Close()
-		return nil, fmt.Errorf("%s answered %s", s.address.Redacted(), response.Status)
+		return nil, fmt.Errorf("%s responded with %s", s.address.Redacted(), response.Status)
 	}
 	return response.Body, nil
 }

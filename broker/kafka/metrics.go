@@ -82,7 +82,7 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 	}, func() float64 { return float64(s.fetchBudget.inUse()) })
 	requestMemory := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "penstock_broker_request_memory_bytes",
-		Help: "Bytes of memory that unanswered requests take, without the first 32 KiB of each connection.",
+		Help: "Bytes of memory that pending requests take, without the first 32 KiB of each connection.",
 	}, func() float64 { return float64(s.requestBudget.inUse()) })
 	panics := prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "penstock_broker_request_panics_total",

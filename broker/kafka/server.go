@@ -252,7 +252,7 @@ func (s *Server) Drain(ctx context.Context) error {
 	}
 	s.mu.Unlock()
 	<-done
-	return fmt.Errorf("draining connections: %d were closed before their requests were answered: %w",
+	return fmt.Errorf("draining connections: %d were closed before their requests were served: %w",
 		remaining, context.Cause(ctx))
 }
 

@@ -93,7 +93,7 @@ func awaitPlace(ctx context.Context, places chan<- struct{}) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-timeout.C:
-		return fmt.Errorf("waited %s for other requests to be answered: send fewer at once", maxTurnWait)
+		return fmt.Errorf("waited %s for other requests to be served: send fewer at once", maxTurnWait)
 	}
 }
 

@@ -95,7 +95,7 @@ func (p *partition) findOutdatedTimes() (*record, error) {
 
 // removeOrphan removes the rest of a group whose own record was lost, and with that its name.
 func (c *Coordinator) removeOrphan(number uint64, id PartitionID) error {
-	c.log.Error("a repair of the broker's log took out a share group. Its members would begin anew, so set it back with "+
+	c.log.Error("a repair of the broker's log took out a share group. Its members would start over, so set it back with "+
 		"`penstock group reset` before they start", "topic", c.topicName(id.Topic))
 	orphan := group{coordinator: c, number: number}
 	return orphan.appendAndWait(&record{isCleared: true})

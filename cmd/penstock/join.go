@@ -65,5 +65,5 @@ func (s *settings) checkBootstrapServers(p parts, log *slog.Logger) error {
 	}
 
 	return fmt.Errorf("bootstrap.servers=%s (from %s): penstock server uses the broker inside it, and would write nothing "+
-		"to that cluster. Run penstock worker with this configuration, or remove the key", servers, s.origins["bootstrap.servers"])
+		"to that cluster. Run penstock worker with this configuration, or remove the setting", servers, s.origins["bootstrap.servers"])
 }

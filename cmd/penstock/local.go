@@ -33,7 +33,8 @@ func (localServer) AddFlags(command *cobra.Command, canListen bool) {
 		"the only folders of plugins, comma separated (default: plugin.path, and the folder plugins next to this program)")
 	flags.String("log-level", "", "trace, debug, info, warn, error or off (default off)")
 	if canListen {
-		flags.String("rest-listen", "", "address of the REST API and the console (default "+defaultRESTListener+", if it is free)")
+		flags.String("rest-listen", "",
+			"address of the REST API and the console (default "+defaultRESTListener+", if it is free)")
 		flags.String("broker-listen", "", "address of the broker (default "+defaultBrokerListeners+", if it is free)")
 	}
 }

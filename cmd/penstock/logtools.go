@@ -176,7 +176,7 @@ func restoredCommand(dataDir *string) *cobra.Command {
 		Short: "Tell consumers that the data went back to an earlier state",
 		Long: `After a backup was restored, new records get offsets that lost records had before. ` +
 			`The broker notices by itself when
-its files were copied, but not when a snapshot of the whole disk or of a virtual machine was restored. Call this then,
+its files were copied, but not when a snapshot of the whole disk or of a virtual machine was restored. Run this then,
 before the broker is started. It raises the leader epoch, by which consumers and sinks distinguish the new records from
 the lost ones.`,
 		Args: cobra.NoArgs,

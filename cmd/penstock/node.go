@@ -53,7 +53,7 @@ func newNode(s *settings, p parts) (*node, error) {
 		return nil, err
 	}
 	for _, problem := range s.findUnknown(knownKeys()) {
-		log.Warn("unknown configuration key", "key", problem)
+		log.Warn("unknown setting", "key", problem)
 	}
 	for name, ours := range s.unreadVariables {
 		log.Warn("an environment variable of Kafka Connect's is not read", "variable", name, "use", ours)

@@ -65,10 +65,10 @@ func (n *node) openListeners(p parts, listen func(addresses string) ([]net.Liste
 func (s *settings) checkProtections(p parts) error {
 	switch classes := strings.TrimSpace(s.values["rest.extension.classes"]); {
 	case strings.Contains(classes, "BasicAuthSecurityRestExtension"):
-		return fmt.Errorf("rest.extension.classes=%s: Java classes can't be loaded, and basic logins are built in. Replace the key by "+
+		return fmt.Errorf("rest.extension.classes=%s: Java classes can't be loaded, and basic logins are built in. Replace the setting by "+
 			"rest.authentication=basic, %s, and create the others with penstock user create", classes, access.FirstUserAdvice)
 	case classes != "":
-		return fmt.Errorf("rest.extension.classes=%s: Java classes can't be loaded. Remove the key. If the class is to authenticate "+
+		return fmt.Errorf("rest.extension.classes=%s: Java classes can't be loaded. Remove the setting. If the class is to authenticate "+
 			"callers, use rest.authentication; see docs/security.md", classes)
 	}
 

@@ -107,7 +107,7 @@ func stopConnectors(ctx context.Context, b *broker.Broker, s *settings, log *slo
 
 func (r *restoreTool) report(out io.Writer, restored broker.Restored, stopped []string) {
 	fmt.Fprintf(out, "%s now holds cluster %s as of %s.\n", r.dataDir, restored.ClusterID, restored.Time.Format(time.RFC3339))
-	fmt.Fprintln(out, "Users, passwords and rules are those of that time, too: repeat later changes.")
+	fmt.Fprintln(out, "Users, passwords and ACLs are those of that time, too: repeat later changes.")
 
 	if topics := restored.ExpiredTopics; len(topics) > 0 {
 		fmt.Fprintf(out, "The backup is older than the retention.ms of these topics, so the server deletes their records "+

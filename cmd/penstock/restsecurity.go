@@ -58,10 +58,10 @@ func (n *node) readRESTSecurity() (err error) {
 		return err
 	}
 	if cfg.Security.Names, err = login.NewNameMapping(n.settings.withPrefix(httpsPrefix)); err != nil {
-		return fmt.Errorf("reading the keys that begin with %s: %w", httpsPrefix, err)
+		return fmt.Errorf("reading the settings that begin with %s: %w", httpsPrefix, err)
 	}
 	if cfg.Security.Tokens, err = login.NewTokens(n.settings.tokenSettings(), cfg.Log); err != nil {
-		return fmt.Errorf("reading the keys that begin with rest.sasl.oauthbearer. or broker.sasl.oauthbearer.: %w", err)
+		return fmt.Errorf("reading the settings that begin with rest.sasl.oauthbearer. or broker.sasl.oauthbearer.: %w", err)
 	}
 	return n.checkLoginMethods()
 }
@@ -125,7 +125,7 @@ func (n *node) readTLS() (err error) {
 		n.log.Warn("there are keys for https, but their listeners serve plain HTTP: write them as https://host:port")
 	}
 	if cfg.PeerTLS, err = peerTLS(settings, cfg.TLS); err != nil {
-		return fmt.Errorf("reading the keys that begin with %s: %w", httpsPrefix, err)
+		return fmt.Errorf("reading the settings that begin with %s: %w", httpsPrefix, err)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (n *node) openAccess(p parts) error {
 	}
 	topic := s.get("access.storage.topic", access.DefaultTopic)
 	if p.broker && topic != access.DefaultTopic {
-		return fmt.Errorf("access.storage.topic=%s: a penstock broker keeps its users in %s. Remove the key", topic, access.DefaultTopic)
+		return fmt.Errorf("access.storage.topic=%s: a penstock broker keeps its users in %s. Remove the setting", topic, access.DefaultTopic)
 	}
 
 	recordsAllows, allowsErr := s.getBool("audit.allows")

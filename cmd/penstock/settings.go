@@ -311,7 +311,7 @@ func (s *settings) findUnknown(knownKeys []string) []string {
 			continue
 		}
 
-		problem := fmt.Sprintf("%s (from %s) is not a known key", key, s.origins[key])
+		problem := fmt.Sprintf("%s (from %s) is not a known setting", key, s.origins[key])
 		nearest, edits := connectapi.Nearest(key, knownKeys)
 		isTypo := edits <= len(key)/3
 		if converter, _, isOfConverter := strings.Cut(key, ".converter."); isOfConverter {

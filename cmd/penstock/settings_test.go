@@ -91,15 +91,15 @@ func TestEnvironmentVariablesNameKeys(t *testing.T) {
 
 func TestUnknownKeysAreReportedWithTheNearestKnownOne(t *testing.T) {
 	for key, want := range map[string][]string{
-		"grup.id":           {"grup.id (from a flag) is not a known key; did you mean group.id?"},
-		"plugin.pth":        {"plugin.pth (from a flag) is not a known key; did you mean plugin.path?"},
-		"unknown.key":       {"unknown.key (from a flag) is not a known key"},
-		"x":                 {"x (from a flag) is not a known key"},
+		"grup.id":           {"grup.id (from a flag) is not a known setting; did you mean group.id?"},
+		"plugin.pth":        {"plugin.pth (from a flag) is not a known setting; did you mean plugin.path?"},
+		"unknown.key":       {"unknown.key (from a flag) is not a known setting"},
+		"x":                 {"x (from a flag) is not a known setting"},
 		"producer.anything": nil,
 
 		"schema.storage.segment.bytes":        nil,
 		"value.converter.schemas.enable":      nil,
-		"value.converter.schema.regsitry.url": {"value.converter.schema.regsitry.url (from a flag) is not a known key; did you mean value.converter.schema.registry.url?"},
+		"value.converter.schema.regsitry.url": {"value.converter.schema.regsitry.url (from a flag) is not a known setting; did you mean value.converter.schema.registry.url?"},
 		"group.id":                            nil,
 	} {
 		s, err := loadSettings("", nil, map[string]string{key: "1"}, knownKeys())

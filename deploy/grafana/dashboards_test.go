@@ -71,7 +71,7 @@ var dashboards = []dashboard{
 			show("CPU", "percentunit", byNode, rate("process_cpu_seconds_total"),
 				query{byNode + " plugins", sum("instance", rate("penstock_plugin_cpu_seconds_total"))}),
 			show("Rebalances in 10 minutes", "none", byNode, "increase(penstock_worker_rebalance_seconds_count[10m])"),
-			show("Calls of the REST interface", "reqps", "{{code}}", sum("code", rate("penstock_rest_calls_total"))),
+			show("Requests to the REST interface", "reqps", "{{code}}", sum("code", rate("penstock_rest_calls_total"))),
 		},
 	},
 	{

@@ -8,7 +8,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "A node does not answer"
+          summary: "A node does not respond"
           description: "Prometheus can't scrape {{ $labels.instance }}."
           advice: "See whether the process runs, and read its log. The rule covers jobs with penstock in their names."
       - alert: PenstockStorageFails
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: "A connector has failed"
           description: "Connector {{ $labels.connector }} has failed."
-          advice: "Its status has the reason. Mend that, and restart the connector."
+          advice: "Its status has the reason. Fix that, and restart the connector."
       - alert: PenstockTaskFailed
         expr: 'penstock_task_state{state="FAILED",task!=""}'
         for: 5m
@@ -82,7 +82,7 @@ groups:
         annotations:
           summary: "A task has failed"
           description: "Task {{ $labels.task }} of connector {{ $labels.connector }} has failed."
-          advice: "Its status has the reason. Mend that, and restart the task."
+          advice: "Its status has the reason. Fix that, and restart the task."
       - alert: PenstockTaskFlapping
         expr: '(round(increase(penstock_task_failures_total[30m])) > 3) and penstock_task_failures_total'
         for: 0s
@@ -118,7 +118,7 @@ groups:
         annotations:
           summary: "A sink can't commit its offsets"
           description: "Task {{ $labels.task }} of connector {{ $labels.connector }} can't commit, so it would write records again after a restart."
-          advice: "The connector's log has the broker's answer."
+          advice: "The connector's log has the broker's response."
       - alert: PenstockDeadLetters
         expr: '(time() - penstock_task_last_skip_timestamp_seconds{outcome="dead_letter"}) < 3600'
         for: 0s
@@ -127,7 +127,7 @@ groups:
         annotations:
           summary: "Records went to a dead letter queue in the last hour"
           description: "Task {{ $labels.task }} of connector {{ $labels.connector }} has put records into its dead letter queue."
-          advice: "See why with penstock dlq list, mend the cause, and replay them."
+          advice: "See why with penstock dlq list, fix the cause, and replay them."
       - alert: PenstockShareGroupDeadLetters
         expr: 'penstock_broker_group_dead_letters > 0'
         for: 0s
@@ -136,7 +136,7 @@ groups:
         annotations:
           summary: "A share group has dead letters"
           description: "Share group {{ $labels.group }} has given up messages, which expire unless they are replayed."
-          advice: "See them with penstock dlq list --group, mend the cause, and replay or discard them."
+          advice: "See them with penstock dlq list --group, fix the cause, and replay or discard them."
       - alert: PenstockRecordsDropped
         expr: '(time() - penstock_task_last_skip_timestamp_seconds{outcome="dropped"}) < 3600'
         for: 0s
@@ -154,7 +154,7 @@ groups:
         annotations:
           summary: "A connector has a lasting warning"
           description: "Connector {{ $labels.connector }} warns that data may be missing or wrong."
-          advice: "Its status says what has happened, and how to mend it. The alert ends when you acknowledge the warning."
+          advice: "Its status says what has happened, and how to fix it. The alert ends when you acknowledge the warning."
       - alert: PenstockSourceDisconnected
         expr: 'penstock_plugin_report{metric="connected",target=""} == 0'
         for: 3m

@@ -65,7 +65,7 @@ func TestAServerGetsUsersAndATenantWorksThroughASecondWorker(t *testing.T) {
 	sh.withInput(passwordOf("admin")).expect(4, "user create admin --super --url "+first.REST, "On its machine")
 	sh.withInput(passwordOf("admin")).expect(0, "user create admin --super", "created")
 	sh.expect(0, "acl add --allow --user shop --topic shop.* --op read,write", "allow User:shop write topic:shop.*")
-	sh.expect(1, "acl test --user shop --op write --topic orders", "denied - no rule allows it")
+	sh.expect(1, "acl test --user shop --op write --topic orders", "denied - no ACL allows it")
 	sh.expect(0, "acl test --user shop --op write --topic shop.orders -o json", `"allowed": true`)
 
 	sh.expect(4, "connector list --url "+first.REST, "needs a login", "--user")

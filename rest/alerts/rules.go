@@ -54,7 +54,7 @@ var rules = []*rule{
 		severity: api.Critical,
 		when:     metric("up", matches("job", ".*penstock.*")).equals(0),
 		lasting:  3 * time.Minute,
-		summary:  "A node does not answer",
+		summary:  "A node does not respond",
 		message:  "Prometheus can't scrape {instance}.",
 		advice:   "See whether the process runs, and read its log. The rule covers jobs with penstock in their names.",
 
@@ -124,7 +124,7 @@ var rules = []*rule{
 		lasting:  5 * time.Minute,
 		summary:  "A connector has failed",
 		message:  "Connector {connector} has failed.",
-		advice:   "Its status has the reason. Mend that, and restart the connector.",
+		advice:   "Its status has the reason. Fix that, and restart the connector.",
 	},
 	{
 		name:     "PenstockTaskFailed",
@@ -133,7 +133,7 @@ var rules = []*rule{
 		lasting:  5 * time.Minute,
 		summary:  "A task has failed",
 		message:  "Task {task} of connector {connector} has failed.",
-		advice:   "Its status has the reason. Mend that, and restart the task.",
+		advice:   "Its status has the reason. Fix that, and restart the task.",
 	},
 	{
 		name:     "PenstockTaskFlapping",
@@ -169,7 +169,7 @@ var rules = []*rule{
 		lasting:  5 * time.Minute,
 		summary:  "A sink can't commit its offsets",
 		message:  "Task {task} of connector {connector} can't commit, so it would write records again after a restart.",
-		advice:   "The connector's log has the broker's answer.",
+		advice:   "The connector's log has the broker's response.",
 	},
 	{
 		name:     "PenstockDeadLetters",
@@ -177,7 +177,7 @@ var rules = []*rule{
 		when:     skippedLately("dead_letter"),
 		summary:  "Records went to a dead letter queue in the last hour",
 		message:  "Task {task} of connector {connector} has put records into its dead letter queue.",
-		advice:   "See why with penstock dlq list, mend the cause, and replay them.",
+		advice:   "See why with penstock dlq list, fix the cause, and replay them.",
 	},
 	{
 		name:     "PenstockShareGroupDeadLetters",
@@ -185,7 +185,7 @@ var rules = []*rule{
 		when:     metric("penstock_broker_group_dead_letters").above(0),
 		summary:  "A share group has dead letters",
 		message:  "Share group {group} has given up messages, which expire unless they are replayed.",
-		advice:   "See them with penstock dlq list --group, mend the cause, and replay or discard them.",
+		advice:   "See them with penstock dlq list --group, fix the cause, and replay or discard them.",
 	},
 	{
 		name:     "PenstockRecordsDropped",
@@ -202,7 +202,7 @@ var rules = []*rule{
 		lasting:  5 * time.Minute,
 		summary:  "A connector has a lasting warning",
 		message:  "Connector {connector} warns that data may be missing or wrong.",
-		advice:   "Its status says what has happened, and how to mend it. The alert ends when you acknowledge the warning.",
+		advice:   "Its status says what has happened, and how to fix it. The alert ends when you acknowledge the warning.",
 	},
 	{
 		name:     "PenstockSourceDisconnected",

@@ -158,7 +158,7 @@ func (w *webhook) post(ctx context.Context, news notification) error {
 	defer answer.Body.Close()
 
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("the answer has the status %d", answer.StatusCode)
+		return fmt.Errorf("the response has the status %d", answer.StatusCode)
 	}
 	return nil
 }

@@ -178,13 +178,13 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerSize))
 	if err != nil {
-		return fmt.Errorf("reading the answer to %s %s: %w", method, path, err)
+		return fmt.Errorf("reading the response to %s %s: %w", method, path, err)
 	}
 
 	if response.StatusCode >= 300 {
 		apiError := &Error{ErrorCode: response.StatusCode}
 		if json.Unmarshal(body, apiError) != nil || apiError.Message == "" {
-			apiError.Message = fmt.Sprintf("%s %s answered %s: %.300s", method, path, response.Status, body)
+			apiError.Message = fmt.Sprintf("%s %s responded with %s: %.300s", method, path, response.Status, body)
 		}
 		return apiError
 	}
@@ -192,7 +192,7 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 		return nil
 	}
 	if err := json.Unmarshal(body, out); err != nil {
-		return fmt.Errorf("decoding the answer to %s %s: %w", method, path, err)
+		return fmt.Errorf("decoding the response to %s %s: %w", method, path, err)
 	}
 	return nil
 }

@@ -234,7 +234,7 @@ func decodeFlatObject(b []byte) (map[string]*string, error) {
 	for key, rawValue := range raw {
 		value, err := decodeScalar(rawValue)
 		if err != nil {
-			return nil, fmt.Errorf("configuration key %q: %w", key, err)
+			return nil, fmt.Errorf("setting %q: %w", key, err)
 		}
 		values[key] = value
 	}

@@ -29,7 +29,7 @@ var binaryDataDefinition = mustDefine(connectapi.ConfigKey{
 	Name:       delegateKey,
 	Type:       connectapi.StringConfig,
 	Importance: connectapi.Low,
-	Doc:        "Converter for values that are not bytes, such as heartbeats. Its keys follow this one after a dot.",
+	Doc:        "Converter for values that are not bytes, such as heartbeats. Its settings follow this one after a dot.",
 })
 
 // DefinitionIn returns the keys of the converter that a key of a configuration names, such as value.converter. Unlike
@@ -87,7 +87,7 @@ func (c binaryDataConverter) Encode(ctx context.Context, record *kgo.Record, v c
 	case s != nil && s.Type() == connectapi.TypeBytes && s.Name() != connectapi.DecimalName:
 		return v.Encoded(), nil
 	case c.delegate == nil:
-		return nil, connectapi.DataError(fmt.Errorf("BinaryDataConverter converts only bytes; set its key %s "+
+		return nil, connectapi.DataError(fmt.Errorf("BinaryDataConverter converts only bytes; set its setting %s "+
 			"to a converter for %s", delegateKey, describeSchema(s)))
 	}
 	return c.delegate.Encode(ctx, record, v)

@@ -171,7 +171,7 @@ func (r *Reader) decode(ctx context.Context, key readerKey, record *kgo.Record, 
 // warn logs the first error of each schema.
 func (r *Reader) warn(record *kgo.Record, id schemaUse, err error) {
 	if IsRegistryUnavailable(err) {
-		r.log.Warn("records with the id of a schema are shown as they are: the registry does not answer", "error", err)
+		r.log.Warn("records with the id of a schema are shown as they are: the registry does not respond", "error", err)
 		r.registry = nil
 		return
 	}

@@ -187,7 +187,7 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 
 // register returns an encoder for a schema, which it registers if it is new.
 func (c *registeredConverter) register(ctx context.Context, key encoderKey) (*registeredEncoder, error) {
-	defer waiting.Begin(ctx, "the schema registry to answer")()
+	defer waiting.Begin(ctx, "the schema registry to respond")()
 
 	subject, err := c.subject(key.topic, c.kind, key.schema)
 	if err != nil {
@@ -213,7 +213,7 @@ func (c *registeredConverter) register(ctx context.Context, key encoderKey) (*re
 		e.version, err = c.registry.Lookup(ctx, subject, schema, c.options.Normalize)
 	}
 	if err == nil && (e.version.ID < 1 || e.version.ID > math.MaxInt32) {
-		err = fmt.Errorf("the answer has the impossible id %d: is schema.registry.url that of a schema registry?", e.version.ID)
+		err = fmt.Errorf("the response has the impossible id %d: is schema.registry.url that of a schema registry?", e.version.ID)
 	}
 	if err == nil && e.version.HasDomainRules() {
 		err = errDomainRules
@@ -248,7 +248,7 @@ func (c *registeredConverter) formatAfterLatest(ctx context.Context, subject str
 		return nil, err
 	}
 	if latest.Version < 1 {
-		return nil, fmt.Errorf("the answer has the impossible version %d: "+
+		return nil, fmt.Errorf("the response has the impossible version %d: "+
 			"is schema.registry.url that of a schema registry?", latest.Version)
 	}
 
@@ -373,7 +373,7 @@ const descriptorFactor = 20
 
 // newDecoder returns a decoder for the schema with an id, and about how many bytes of memory it keeps.
 func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id schemaID) (decoder, int, error) {
-	defer waiting.Begin(ctx, "the schema registry to answer")()
+	defer waiting.Begin(ctx, "the schema registry to respond")()
 
 	fail := func(err error) (decoder, int, error) {
 		return nil, 0, registryError(fmt.Errorf("finding schema %s for a %s of topic %s: %w", id, c.kind, topic, err))

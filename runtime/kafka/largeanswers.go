@@ -16,7 +16,7 @@ import (
 // same moment, so it must not even be read without room. It can't wait in the connection either, where it would hold the
 // memory that the broker has for everybody's answers. So the connection is ended, and the next one is made when there is room.
 
-var errNoRoomForAnswer = errors.New("the memory of the connector's owner has no room for a large answer now")
+var errNoRoomForAnswer = errors.New("the memory of the connector's owner has no room for a large response now")
 
 // isLarge reports whether an answer is larger than one that keeps to the limits of its fetch, with a usual batch too many.
 func (m *fetchMeter) isLarge(bytes int) bool {

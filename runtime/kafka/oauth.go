@@ -136,7 +136,7 @@ func (s *tokenSource) fetch(ctx context.Context) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("it answers with the status %d: check the client's id, secret and scope", response.StatusCode)
+		return fmt.Errorf("it responds with the status %d: check the client's id, secret and scope", response.StatusCode)
 	}
 
 	var answer struct {
@@ -144,7 +144,7 @@ func (s *tokenSource) fetch(ctx context.Context) error {
 		Seconds json.Number `json:"expires_in"`
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxTokenBytes)).Decode(&answer); err != nil || answer.Token == "" {
-		return errors.New("its answer has no access_token")
+		return errors.New("its response has no access_token")
 	}
 
 	// A session ends with its token, so a new one should begin with a token that has much of its life left.

@@ -36,7 +36,7 @@ func Keys() []connectapi.ConfigKey {
 			Min:     new(0.0),
 			Width:   connectapi.MediumWidth,
 			Display: "Maximum Delay Between Retries for Errors",
-			Doc:     "Longest pause (ms) between two attempts; pauses double from 100 ms. Less than 100 counts as 100.",
+			Doc:     "Longest backoff (ms) between two attempts; it doubles from 100 ms. Less than 100 counts as 100.",
 		},
 		{
 			Name:    "errors.tolerance",

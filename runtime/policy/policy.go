@@ -64,7 +64,7 @@ type Policy struct {
 func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task string) *Policy {
 	advice := "To see which: penstock connector logs " + connector
 	if !Is(cfg[DeadLetterTopicKey], "") {
-		advice = "See penstock dlq list " + connector + ", mend the cause, and replay them"
+		advice = "See penstock dlq list " + connector + ", fix the cause, and replay them"
 	}
 
 	return &Policy{

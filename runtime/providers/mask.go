@@ -175,7 +175,7 @@ func Unmask(given, stored map[string]string, keys *connectapi.ConfigDef) (_ map[
 
 		if strings.Contains(key, connectapi.Hidden) {
 			if key = storedNames[key]; key == "" {
-				return nil, false, fmt.Errorf("configuration %s: no salt is stored for this key: send the salt itself", givenKey)
+				return nil, false, fmt.Errorf("configuration %s: no salt is stored for this setting: send the salt itself", givenKey)
 			}
 			hasKept = true
 		}

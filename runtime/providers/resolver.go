@@ -128,7 +128,7 @@ func (r Resolver) checkOwner(ref Reference, file string) error {
 
 	for _, rule := range r.owner.Denials(access.Read, access.Secret) {
 		if isDeniedFile(file, rule) {
-			return fmt.Errorf("the rule %s denies the file that %s leads to: %w", rule.ID(), file, access.ErrDenied)
+			return fmt.Errorf("the ACL %s denies the file that %s leads to: %w", rule.ID(), file, access.ErrDenied)
 		}
 	}
 	return nil

@@ -313,7 +313,7 @@ func (v *vaultProvider) call(ctx context.Context, apiPath string, body map[strin
 		return fmt.Errorf("Vault at %s, asked for %s: %w", v.address, apiPath, err)
 	}
 	if json.NewDecoder(io.LimitReader(response.Body, maxFileSize)).Decode(answer) != nil {
-		return fmt.Errorf("Vault at %s, asked for %s: the answer is not the expected JSON of at most %d bytes",
+		return fmt.Errorf("Vault at %s, asked for %s: the response is not the expected JSON of at most %d bytes",
 			v.address, apiPath, maxFileSize)
 	}
 	return nil
@@ -334,5 +334,5 @@ func vaultStatusError(status int) error {
 	case http.StatusTemporaryRedirect:
 		return errors.New("it redirects to another server (307): set address to the active one, or to its load balancer")
 	}
-	return fmt.Errorf("it answers with the status %d", status)
+	return fmt.Errorf("it responds with the status %d", status)
 }

@@ -46,7 +46,7 @@ func (t *Task) checkTombstones(ctx context.Context, positions map[connectapi.Top
 			if isAssigned && first.Err == nil && p.hasUnreadBefore(first.Offset) {
 				t.noteMissedRecords("tombstones-expired", topic.Name, connectapi.ActionRebuild, fmt.Sprintf(
 					"the sink is further behind in the compacted topic %s than its delete.retention.ms, %d. Tombstones may have been "+
-						"removed before it has read them, so the target may keep deleted rows. To be sure, build the target anew",
+						"removed before it has read them, so the target may keep deleted rows. To be sure, rebuild the target",
 					topic.Name, retention))
 				return
 			}

@@ -295,7 +295,7 @@ func produceError(record *kgo.Record, err error) error {
 
 	case errors.Is(err, kerr.PolicyViolation):
 		return fmt.Errorf("producing to partition %d of topic %s, which may be closed for writing (%s). When the task has "+
-			"started again, it uses the open partitions for records that name none: %w",
+			"restarted, it uses the open partitions for records that name none: %w",
 			record.Partition, record.Topic, kafka.WritePartitionsSetting, err)
 
 	case errors.Is(err, kerr.MessageTooLarge):

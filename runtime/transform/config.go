@@ -130,7 +130,7 @@ func (r *configReader) aliases(key string) []string {
 func configure[T any](r *configReader, c catalog[T], alias string, watch *nulls.Watch) (instance T) {
 	prefix := c.listKey + "." + alias + "."
 	if r.value(prefix+"plugin.version") != "" {
-		r.refuse(prefix+"plugin.version", c.listKey+" are built in and have no versions to choose from; remove this key")
+		r.refuse(prefix+"plugin.version", c.listKey+" are built in and have no versions to choose from; remove this setting")
 	}
 
 	name := r.value(prefix + "type")
@@ -170,13 +170,13 @@ func (r *configReader) predicateOf(alias string) (predicate smt.Predicate, isNeg
 
 	switch {
 	case hasKey && name == "":
-		r.refuse(predicateKey, "it is empty; remove the key if the transform is meant for all records")
+		r.refuse(predicateKey, "it is empty; remove the setting if the transform is meant for all records")
 	case negate != "" && negate != "true" && negate != "false":
 		r.refuse(negateKey, "Expected value to be either true or false")
 	case name == "" && negate == "true":
 		r.refuse(negateKey, "there is no "+predicateKey+" to negate")
 	case name != "" && !isKnown:
-		r.refuse(predicateKey, "no predicate of this name in the key predicates")
+		r.refuse(predicateKey, "no predicate of this name in the setting predicates")
 	}
 	return predicate, negate == "true"
 }

@@ -118,7 +118,7 @@ func TestProblemsComeUnderTheirKeys(t *testing.T) {
 		{"RegexRouter; regex=a; replacement=$1", "transforms.t0.replacement", "no group 1"},
 		{"Filter; condition=true", "transforms.t0.condition", "io.debezium.transforms.Filter"},
 		{"Filter; predicate=", "transforms.t0.predicate", "it is empty"},
-		{"Filter; plugin.version=4.3.1", "transforms.t0.plugin.version", "remove this key"},
+		{"Filter; plugin.version=4.3.1", "transforms.t0.plugin.version", "remove this setting"},
 		{"Filter; negate=true", "transforms.t0.negate", "no transforms.t0.predicate"},
 		{"Filter; negate=yes if RecordIsTombstone", "transforms.t0.negate", "true or false"},
 		{"Filter; predicate=other", "transforms.t0.predicate", "no predicate of this name"},

@@ -77,7 +77,7 @@ func withAdmin[T any](ctx context.Context, b *Browser, use func(*kadm.Client) (T
 // withClient calls use with a client, when it is the call's turn.
 func withClient[T any](ctx context.Context, b *Browser, use func(*kgo.Client) (T, error)) (result T, err error) {
 	if err := b.calls.Acquire(ctx, 1); err != nil {
-		return result, fmt.Errorf("waiting for other calls about topics and groups: %w", err)
+		return result, fmt.Errorf("waiting for other requests about topics and groups: %w", err)
 	}
 	defer b.calls.Release(1)
 

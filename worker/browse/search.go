@@ -47,7 +47,7 @@ type cursor struct {
 func parseCursor(text string) (c cursor, err error) {
 	encoded, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || json.Unmarshal(encoded, &c) != nil || len(c.Left) > maxPartitions || c.Window < 1 {
-		return c, errs.Errorf(errs.Invalid, `"cursor" must be that of an earlier answer`)
+		return c, errs.Errorf(errs.Invalid, `"cursor" must be that of an earlier response`)
 	}
 	return c, nil
 }

@@ -138,7 +138,7 @@ func (a *assigner) warnOfSharedURLs(members map[string]metadataMessage) {
 	for url, ids := range sharedURLs {
 		slices.Sort(ids)
 		if !slices.Equal(ids, a.sharedURLs[url]) {
-			a.log.Warn("workers of this group are advertised at the same address, so calls for one of them reach another: "+
+			a.log.Warn("workers of this group are advertised at the same address, so requests for one of them reach another: "+
 				"give each its own rest.advertised.host.name and rest.advertised.port", "url", url, "members", ids)
 		}
 	}

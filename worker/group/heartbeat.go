@@ -11,7 +11,7 @@ import (
 )
 
 // errLeaseExpired means that the coordinator has not answered for a session timeout.
-var errLeaseExpired = errors.New("the group coordinator did not answer for a session timeout")
+var errLeaseExpired = errors.New("the group coordinator did not respond for a session timeout")
 
 // sendHeartbeats sends heartbeats until ctx ends. It puts an error into generationEnded when an answer ends the
 // present generation, and when the lease has expired.

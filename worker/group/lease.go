@@ -164,6 +164,6 @@ func (m *Member) Lease() error {
 	if m.lease.remaining() > 0 {
 		return nil
 	}
-	return fmt.Errorf("this worker is no member of group %s, or the group's coordinator has not answered it for the "+
+	return fmt.Errorf("this worker is no member of group %s, or the group's coordinator has not responded to it for the "+
 		"session timeout of %v: another worker may have its work", m.cfg.Group, m.cfg.SessionTimeout)
 }

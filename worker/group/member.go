@@ -421,7 +421,7 @@ func (m *Member) checkMembership(ctx context.Context, err error) {
 		return
 	}
 	if m.hasAssignment && m.lease.remaining() <= 0 {
-		m.lose(ctx, fmt.Errorf("no answer from the group coordinator for %v: %w", m.cfg.SessionTimeout, err))
+		m.lose(ctx, fmt.Errorf("no response from the group coordinator for %v: %w", m.cfg.SessionTimeout, err))
 	}
 }
 
@@ -457,7 +457,7 @@ func (m *Member) leave() {
 		timeout = 500 * time.Millisecond
 
 	case silence > max(2*time.Second, 2*m.cfg.HeartbeatInterval):
-		m.log.Warn("the group coordinator does not answer, so this worker cannot leave its group; "+
+		m.log.Warn("the group coordinator does not respond, so this worker cannot leave its group; "+
 			"it will be removed after its session timeout",
 			"group", m.cfg.Group, "session", m.cfg.SessionTimeout)
 		return

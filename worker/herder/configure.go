@@ -34,7 +34,7 @@ func (c *configurator) configToStore(ctx context.Context, given, stored map[stri
 	name, caller := given["name"], c.catalog.limitedCaller(ctx)
 	owner, removesOwner := given[runtime.OwnerKey]
 	if removesOwner && (owner != "" || caller != nil) {
-		return nil, errs.Errorf(errs.Invalid, "configuration %s: only a worker sets this key: remove it", runtime.OwnerKey)
+		return nil, errs.Errorf(errs.Invalid, "configuration %s: only a worker sets this setting: remove it", runtime.OwnerKey)
 	}
 	class, err := c.runtime.ClassOf(ctx, given)
 	if err != nil {
@@ -107,7 +107,7 @@ func checkBrokers(caller *access.Session, changed []string, config map[string]st
 		}
 		if err := caller.Require(access.Alter, access.Cluster, access.ClusterName); err != nil {
 			return fmt.Errorf("configuration %s: only a user who may alter the cluster names other brokers; "+
-				"remove the key, or ask such a user to set it: %w", key, err)
+				"remove the setting, or ask such a user to set it: %w", key, err)
 		}
 	}
 	return nil
@@ -136,7 +136,7 @@ var harmlessKey = regexp.MustCompile(`^(?:tasks\.(?:max|weight)|topics(?:\.regex
 func checkChanges(changed []string, hasKeptSecrets bool) error {
 	for _, key := range changed {
 		if runtime.IsWorkersReloadKey(key) {
-			return fmt.Errorf("%w: configuration %s: only a reload sets this key", access.ErrDenied, key)
+			return fmt.Errorf("%w: configuration %s: only a reload sets this setting", access.ErrDenied, key)
 		}
 		if hasKeptSecrets && !harmlessKey.MatchString(key) {
 			return fmt.Errorf("%w: a change of %s could send the connector's stored secrets elsewhere: send all of them "+

@@ -42,7 +42,7 @@ func (q *deadLetterQueues) withDeadLetters(ctx context.Context, name string, use
 	}
 
 	if err := q.queueReaders.Acquire(ctx, 1); err != nil {
-		return fmt.Errorf("waiting for other calls that read dead letters: %w", err)
+		return fmt.Errorf("waiting for other requests that read dead letters: %w", err)
 	}
 	defer q.queueReaders.Release(1)
 	return blameRequest(q.runtime.WithDeadLetters(ctx, name, connector.Config, use))

@@ -72,7 +72,7 @@ func (d *deleter) cleanUpAndDelete(ctx context.Context, name string) (result api
 
 	return result, d.deleteIf(ctx, name, func(context.Context, string) error {
 		if now, _ := d.configs.Get(name); !isStopped(now) || now.TasksOffset != stopped.TasksOffset {
-			return errs.Errorf(errs.Failed, "Connector %s is not deleted, because another call has changed it meanwhile. "+
+			return errs.Errorf(errs.Failed, "Connector %s is not deleted, because another request has changed it meanwhile. "+
 				"What it had made in its source may be removed already: see its status, or delete it again", name)
 		}
 		return nil

@@ -118,7 +118,7 @@ func (e *pipelineEditor) acceptSource(ctx context.Context, p topics.Pipeline, is
 	switch name := p.File.Name; {
 	case !isReplaced:
 		return errs.Errorf(errs.Invalid, "The source of pipeline %s does not look restored or replaced. "+
-			"To load all tables again, resync it", name)
+			"To send all tables again, resync it", name)
 	case !request.AcceptsReplacedSource:
 		return errs.Errorf(errs.Invalid, "The source of pipeline %s looks restored or replaced, so its targets may have the last "+
 			"good copy of some rows. To replace them by what the source has now, add --accept-replaced-source "+

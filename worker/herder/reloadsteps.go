@@ -288,7 +288,7 @@ func (r reload) explainFailure(trace string) string {
 		return firstLine(trace)
 	}
 
-	return fmt.Sprintf("%s. A reload skips no record, so nothing was replaced. Cancel it, mend the configuration of %s, "+
+	return fmt.Sprintf("%s. A reload skips no record, so nothing was replaced. Cancel it, fix the configuration of %s, "+
 		"and reload again. To do without the records that %[2]s skips or drops, reload with --skip-bad-records "+
 		"(skip_bad_records)", strings.TrimSuffix(firstLine(reason), "."), r.sink)
 }

@@ -28,13 +28,13 @@ func (e *offsetEditor) rereadWarnings(ctx context.Context, sink string, config m
 	can, shown := e.catalog.Capabilities(config), e.catalog.adviceConfig(sink, config)
 	isChangeSource := can.TopicPrefix(config) != ""
 	if isChangeSource && slices.ContainsFunc(changes, func(c offsets.Change) bool { return c.Old != "" && c.New == "" }) {
-		warnings = append(warnings, "the source begins anew. Rows that were deleted after its old offset get no event, and "+
+		warnings = append(warnings, "the source starts over. Rows that were deleted after its old offset get no event, and "+
 			"stay in the sinks' targets until those are rebuilt.")
 	}
 	isMoved := func(c offsets.Change) bool { return c.New != "" && c.New != c.Old }
 	if isChangeSource && slices.ContainsFunc(changes, isMoved) {
 		warnings = append(warnings, "if the new offset is ahead of the old one, the changes between them are never sent. The "+
-			"sinks' targets then have old rows until their tables are loaded again, and deleted rows until they are rebuilt.")
+			"sinks' targets then have old rows until their tables are resynced, and deleted rows until they are rebuilt.")
 	}
 	warnings = append(warnings, offsetsAdvice(can, shown)...)
 	if isIncomplete {

@@ -270,7 +270,7 @@ func (g *writeGate) recoverFromFailure(err error, term int) {
 	go func() {
 		err := g.writeAsLeader(g.workerCtx, func(context.Context, *topics.ConfigWriter) error { return nil })
 		if err != nil {
-			g.log.Debug("taking the right to write configurations anew failed; the next write tries again",
+			g.log.Debug("taking the right to write configurations again failed; the next write tries again",
 				"error", err)
 		}
 	}()

@@ -103,7 +103,7 @@ func responseError(response *http.Response) error {
 
 	var answer api.Error
 	if json.Unmarshal(body, &answer) != nil || answer.Message == "" {
-		answer.Message = fmt.Sprintf("it answered %s: %.300s", response.Status, body)
+		answer.Message = fmt.Sprintf("it responded with %s: %.300s", response.Status, body)
 	}
 	if response.StatusCode == http.StatusNotFound {
 		return errs.Errorf(errs.NotFound, "%s", answer.Message)

@@ -134,7 +134,7 @@ func (v *Verifier) Verify(k Key, request *http.Request, now time.Time) (Claim, e
 	case now.Sub(signedAt).Abs() > maxClockSkew:
 		return Claim{}, refusal("is too old, or the clocks of the workers differ by more than a minute")
 	case signedAt.Before(v.startedAt): // an earlier process may have answered it
-		return Claim{}, errs.Errorf(errs.NotReady, "The call was signed before this worker started")
+		return Claim{}, errs.Errorf(errs.NotReady, "The request was signed before this worker started")
 	}
 	return claim, v.remember(claim, now)
 }
@@ -159,7 +159,7 @@ func (v *Verifier) remember(claim Claim, now time.Time) error {
 		share = fewNonces
 	}
 	if len(v.nonces) >= maxNonces || v.byUser[user] >= share {
-		return errs.Errorf(errs.NotReady, "This worker gets too many calls from other workers for %.300s", claim.User)
+		return errs.Errorf(errs.NotReady, "This worker gets too many requests from other workers for %.300s", claim.User)
 	}
 
 	v.nonces[claim.Nonce] = acceptedCall{user, now.Add(2 * maxClockSkew)}

@@ -110,7 +110,7 @@ func (s Signing) Verify(k Key, signed SignedBody) error {
 	given, algorithm := signed.Signature, signed.Algorithm
 	switch {
 	case given == "" || algorithm == "":
-		return errs.Errorf(errs.Invalid, "This call is for workers of the group alone and must be signed")
+		return errs.Errorf(errs.Invalid, "This request is for workers of the group alone and must be signed")
 	case !slices.Contains(s.Accepted, algorithm):
 		return errs.Errorf(errs.Invalid, "This worker does not accept the signature algorithm %s, only %s",
 			algorithm, strings.Join(s.Accepted, ", "))
@@ -120,7 +120,7 @@ func (s Signing) Verify(k Key, signed SignedBody) error {
 
 	decoded, err := base64.StdEncoding.DecodeString(given)
 	if err != nil || !hmac.Equal(decoded, signature(algorithm, k, signed.Body)) {
-		return errs.Errorf(errs.Forbidden, "The call's signature does not hold: it was made with another session key")
+		return errs.Errorf(errs.Forbidden, "The request's signature does not hold: it was made with another session key")
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func (t ActiveTopic) lossAfter(before ActiveTopic) (_ connectapi.Condition, mayL
 		c.Code = "partitions-added"
 		c.Message = "topic " + t.Name + " has got more partitions, which moves keys. An older change of a key can now win over a newer " +
 			"one, so the target may have old values and deleted rows. Restart the topic's source, so that it uses the new " +
-			"partitions, and build the target anew with penstock connector reload --from-snapshot, or by emptying it " +
+			"partitions, and rebuild the target with penstock connector reload --from-snapshot, or by emptying it " +
 			"before a new snapshot"
 	}
 	return c, c.Code != ""

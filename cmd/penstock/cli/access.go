@@ -84,7 +84,7 @@ func (s *session) lintAccess(ctx context.Context, _ []string) error {
 	if err := s.print(findings, t); err != nil || len(findings) == 0 {
 		return err
 	}
-	return exitErrorf(exitFinding, "some users or rules need a look")
+	return exitErrorf(exitFinding, "some users or ACLs need a look")
 }
 
 func (s *session) auditCommand() *cobra.Command {

@@ -251,7 +251,7 @@ func (s *session) removeRulesCommand() *cobra.Command {
 
 	return s.administrative(command, func(ctx context.Context, ids []string) error {
 		if len(ids)+len(f.subjects())+len(f.resources()) == 0 {
-			return usageErrorf("name the ids of the rules, or whom or what they are for")
+			return usageErrorf("name the ids of the ACLs, or whom or what they are for")
 		}
 		rules, err := s.selectRules(ctx, f)
 		if err != nil {
@@ -260,13 +260,13 @@ func (s *session) removeRulesCommand() *cobra.Command {
 
 		rules = slices.DeleteFunc(rules, func(rule access.Rule) bool { return isLeftOut(ids, rule.ID()) })
 		if len(rules) < max(len(slices.Compact(slices.Sorted(slices.Values(ids)))), 1) {
-			return exitErrorf(exitNotFound, "there is no such rule, so nothing was changed: see penstock acl list")
+			return exitErrorf(exitNotFound, "there is no such ACL, so nothing was changed: see penstock acl list")
 		}
 
 		if !s.isConfirmed {
 			_, _ = fmt.Fprint(s.stderr, printable(ruleTable(rules).String()))
 		}
-		if err := s.confirm(ctx, "remove these rules"); err != nil {
+		if err := s.confirm(ctx, "remove these ACLs"); err != nil {
 			return err
 		}
 		if err := s.worker.ChangeRules(ctx, api.RuleChange{Remove: rules}); err != nil {
@@ -342,7 +342,7 @@ func decisionTable(decision access.Decision) *table {
 	t := newTable("RESULT", "RULE", "REASON")
 	t.add(result, rule, decision.Reason)
 	if len(decision.Matching) > 0 {
-		t.footer = "\nThe rules that apply:\n" + ruleTable(decision.Matching).String()
+		t.footer = "\nThe ACLs that apply:\n" + ruleTable(decision.Matching).String()
 	}
 	return t
 }

@@ -160,7 +160,7 @@ func (s *session) explainPingError(err error, login brokerLogin) error {
 			advice += ": " + loginAdvice
 		}
 	}
-	return exitErrorf(exitUnreachable, "no broker answers at %s: %w: %s", s.target.Brokers, err, advice)
+	return exitErrorf(exitUnreachable, "no broker responds at %s: %w: %s", s.target.Brokers, err, advice)
 }
 
 func readKafkaConfig(path string) (map[string]string, error) {

@@ -60,8 +60,8 @@ func (s *session) follow(
 	}
 }
 
-// catchUp waits until the targets of a pipeline have all that its source has committed so far. If some can't get that, it waits for
-// the others, and returns an error with exitFinding.
+// catchUp waits until the targets of a pipeline have all that its source has committed so far. If some can't get that,
+// it waits for the others, and returns an error with exitFinding.
 func (s *session) catchUp(ctx context.Context, name string) (api.PipelineStatus, error) {
 	goal := newCatchUpGoal()
 	return s.follow(ctx, name, func(status api.PipelineStatus) (bool, error) {
@@ -168,7 +168,7 @@ func (g *catchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time
 		}
 	}
 
-	const what = "no answer"
+	const what = "no response"
 	source := status.Source
 	if canAnswer || source.Problem != "" || slices.ContainsFunc(source.Conditions, isReplaced) {
 		delete(g.since, [2]string{source.Connector, what})

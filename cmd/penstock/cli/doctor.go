@@ -170,7 +170,7 @@ func (d *doctor) readMetrics(ctx context.Context) (map[string]float64, error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the answer is %s", response.Status)
+		return nil, fmt.Errorf("the response is %s", response.Status)
 	}
 
 	metrics := map[string]float64{}

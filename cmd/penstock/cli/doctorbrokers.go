@@ -134,7 +134,7 @@ func (d *doctor) checkSinkOffsets(ctx context.Context, sink *api.ConnectorInfo) 
 	for _, p := range group.Partitions {
 		if missed := p.logStart - int64(p.Committed); p.Committed >= 0 && missed > 0 {
 			d.report(subject, severityFail, "%d records of %s, partition %d, were removed before %s stored them: "+
-				"raise the topic's retention, and load the data again", missed, p.Topic, p.Partition, sink.Name)
+				"raise the topic's retention, and resync the data", missed, p.Topic, p.Partition, sink.Name)
 			return
 		}
 	}

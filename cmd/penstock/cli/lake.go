@@ -223,7 +223,7 @@ func runLakePlugin(ctx context.Context, plugin string, config map[string]string,
 
 	var tables []lakeTable
 	if err := json.Unmarshal(output, &tables); err != nil {
-		return nil, fmt.Errorf("reading the answer of %s: %w", plugin, err)
+		return nil, fmt.Errorf("reading the response of %s: %w", plugin, err)
 	}
 	return tables, nil
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// LocalServer is a server that a command can run in its own process. The command talks to it through its socket, like to any other.
+// LocalServer is a server that a command can run in its own process. The command talks to it through its socket,
+// as to any other.
 type LocalServer interface {
 	// AddFlags adds the flags that configure it, except for --data-dir.
 	AddFlags(command *cobra.Command, canListen bool)
@@ -93,8 +94,9 @@ func (s *session) awaitHealth(ctx context.Context) error {
 // forPipelines makes run the action of a command that talks to a server, or to the socket in a data directory. If nothing runs
 // there, it starts a server for the time of the command.
 func (s *session) forPipelines(command *cobra.Command, run action) *cobra.Command {
-	given := command.Flags().String("data-dir", "", "data `folder` of penstock sync or of a server; if none runs there, this command "+
-		"starts one (default: $"+dataDirVariable+" or ./"+defaultDataDir+", if one runs there)")
+	given := command.Flags().String("data-dir", "",
+		"data `folder` of penstock sync or of a server; if none runs there, this command "+
+			"starts one (default: $"+dataDirVariable+" or ./"+defaultDataDir+", if one runs there)")
 	s.addServerFlags(command)
 	s.server.AddFlags(command, false)
 

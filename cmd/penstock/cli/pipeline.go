@@ -30,6 +30,7 @@ func (s *session) pipelineCommand() *cobra.Command {
 		s.pipelineResyncCommand(),
 		s.pipelineDeleteCommand(),
 	)
+
 	command.Long = `With --data-dir these commands use the socket of the penstock sync or the server that runs there.
 If none does, they start one for their own time. Then apply, status, resume and resync let the pipeline catch up,
 as penstock sync --once does.`
@@ -83,9 +84,10 @@ func (s *session) learnTables(ctx context.Context, name string) error {
 
 func (s *session) pipelineApplyCommand() *cobra.Command {
 	command := &cobra.Command{
-		Use:     "apply -f FILE",
-		Short:   "Create or change a pipeline",
-		Long:    "Checks the source and the targets, and creates or changes a pipeline. The server resolves the references in the file.",
+		Use:   "apply -f FILE",
+		Short: "Create or change a pipeline",
+		Long: `Checks the source and the targets, and creates or changes a pipeline.
+The server resolves the references in the file.`,
 		Example: "  penstock pipeline apply -f shop.yaml",
 		Args:    cobra.NoArgs,
 	}
@@ -170,7 +172,8 @@ func tablesTable(status api.PipelineStatus) *table {
 		}
 	}
 
-	state := fmt.Sprintf("Pipeline %s is %s: %s.", status.Name, status.State, cmp.Or(describeCounts(status), "no table is reported"))
+	counts := cmp.Or(describeCounts(status), "no table is reported")
+	state := fmt.Sprintf("Pipeline %s is %s: %s.", status.Name, status.State, counts)
 	t.footer = "\n" + strings.Join(append([]string{state}, notes...), "\n") + "\n"
 	return t
 }
@@ -179,8 +182,9 @@ func (s *session) pipelineResumeCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "resume NAME [TABLE...]",
 		Short: "Resume a pipeline or its paused tables, and approve their schema changes",
-		Long: `Resumes a paused pipeline, and the paused tables that are named. That approves their schema changes, and answers their pauses
-in the source. Without tables it resumes all, unless the pipeline itself was paused: then only that pause ends.`,
+		Long: `Resumes a paused pipeline, and the paused tables that are named. That approves their schema changes,
+and ends their pauses in the source. Without tables it resumes all, unless the pipeline itself was paused: then only
+that pause ends.`,
 		Example: "  penstock pipeline resume shop\n  penstock pipeline resume shop orders",
 		Args:    cobra.MinimumNArgs(1),
 	}
@@ -198,7 +202,7 @@ in the source. Without tables it resumes all, unless the pipeline itself was pau
 func (s *session) pipelineResyncCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "resync NAME [TABLE...]",
-		Short:   "Load tables again, while readers see the old ones",
+		Short:   "Resync tables, while readers see the old ones",
 		Example: "  penstock pipeline resync shop orders --target lake",
 		Args:    cobra.MinimumNArgs(1),
 	}
@@ -231,7 +235,8 @@ func (s *session) pipelineDeleteCommand() *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 	}
 	var request api.PipelineRequest
-	command.Flags().BoolVar(&request.IsForced, "force", false, "even if the source's password is missing, so that its replication slot stays")
+	command.Flags().BoolVar(&request.IsForced, "force", false,
+		"even if the source's password is missing, so that its replication slot stays")
 	s.addYesFlag(command)
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {

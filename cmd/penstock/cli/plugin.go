@@ -73,7 +73,7 @@ func (s *session) describePluginCommand() *cobra.Command {
 				return s.print(key, t)
 			}
 		}
-		return exitErrorf(exitNotFound, "class %s has no key %s: leave the key out to see all", args[0], args[1])
+		return exitErrorf(exitNotFound, "class %s has no setting %s: leave the setting out to see all", args[0], args[1])
 	})
 }
 

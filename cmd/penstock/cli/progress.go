@@ -25,8 +25,8 @@ const (
 	maxLinesAtOnce   = 50
 )
 
-// progress shows how a pipeline gets on: with a bar for each table on a terminal, and else with a line for each change of a state.
-// Problems and conditions are lines in both cases.
+// progress shows how a pipeline gets on: with a bar for each table on a terminal, and else with a line for each
+// change of a state. Problems and conditions are lines in both cases.
 type progress struct {
 	out  io.Writer
 	bars *mpb.Progress // nil without a terminal

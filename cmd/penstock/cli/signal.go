@@ -26,7 +26,7 @@ func (s *session) awaitSignal(ctx context.Context, connector, id string, limit t
 		}
 
 		if time.Now().After(deadline) {
-			return exitErrorf(exitTimedOut, "signal %s is stored, but %s has not answered within %v. It takes signals while "+
+			return exitErrorf(exitTimedOut, "signal %s is stored, but %s has not responded within %v. It takes signals while "+
 				"it streams, so do not send this one again; see penstock connector status %[2]s --watch", id, connector, limit)
 		}
 	}

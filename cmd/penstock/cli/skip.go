@@ -59,7 +59,7 @@ They leave out these records and no others.`
 			return err
 		}
 
-		s.notef("%s now has them in %s. The key must stay until the sink has passed them.", name, policy.SkipRecordsKey)
+		s.notef("%s now has them in %s. The setting must stay until the sink has passed them.", name, policy.SkipRecordsKey)
 		if err := s.printOutcomes(outcome{name, fmt.Sprintf("restarts without %d record(s)", len(records))}); err != nil {
 			return err
 		}

@@ -75,7 +75,7 @@ func newSocketClient(dataDir string) *api.Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		conn, err := localsocket.Dial(ctx, dataDir)
 		if err != nil {
-			return nil, exitErrorf(exitUnreachable, "%s does not answer: %w: start the server, and run this as the owner of the folder",
+			return nil, exitErrorf(exitUnreachable, "%s does not respond: %w: start the server, and run this as the owner of the folder",
 				localsocket.Path(dataDir), err)
 		}
 		return conn, nil

@@ -87,7 +87,7 @@ func (s *session) watch(ctx context.Context, poll func() error) error {
 				return err
 			}
 			if !wasAway {
-				s.notef("the worker at %s does not answer; waiting for it", s.worker.Base)
+				s.notef("the worker at %s does not respond; waiting for it", s.worker.Base)
 			}
 		}
 		wasAway = err != nil

@@ -26,8 +26,9 @@ func (s *session) syncCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "sync {SOURCE TARGET... | -f FILE}",
 		Short: "Keep the tables of targets equal to those of a database",
-		Long: `Runs a server with one pipeline in the foreground. It checks the source, loads all tables, and follows their changes.
-Run again with the same data directory, it resumes. A part of a URL may be ${env:VARIABLE} or ${file:PATH:KEY}.
+		Long: `Runs a server with one pipeline in the foreground. It checks the source, loads all tables, and follows
+their changes. Run again with the same data directory, it resumes. A part of a URL may be ${env:VARIABLE} or
+${file:PATH:KEY}.
 
 With --once it opens no TCP port, and exits 0 when every target has all that was committed before it started. It exits 1 if a
 table has failed or is paused, after it has finished the others, or if a server is unreachable for 60 s.`,
@@ -185,10 +186,12 @@ func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipe
 	}
 
 	if o.isOnce && err == nil && s.format == tableFormat {
-		err = s.printText(fmt.Sprintf("Pipeline %s has caught up: %s.\n", file.Name, cmp.Or(describeCounts(status), "there are no tables")))
+		counts := cmp.Or(describeCounts(status), "there are no tables")
+		err = s.printText(fmt.Sprintf("Pipeline %s has caught up: %s.\n", file.Name, counts))
 	} else if o.isOnce && s.format != tableFormat && status.Name != "" {
 		err = errors.Join(err, s.print(status, pipelinesTable(status)))
 	}
+
 	for _, r := range status.Resources {
 		s.notef("The %s %s stays in the source, which keeps its changes for the next run. To drop it: "+
 			"penstock pipeline delete %s --data-dir %s --yes", r.Kind, r.Name, file.Name, shellQuoted(server.DataDir))
@@ -203,8 +206,9 @@ func (s *session) adjustToStored(ctx context.Context, file api.Pipeline, isFromU
 		return file, err
 	}
 	if !slices.ContainsFunc(all, func(p api.PipelineStatus) bool { return p.Name == file.Name }) {
-		return file, fmt.Errorf("the data directory has the pipeline %s, and this one is %s. Choose another --data-dir, or delete "+
-			"that with: penstock pipeline delete %[1]s --data-dir %[3]s", all[0].Name, file.Name, shellQuoted(dataDir))
+		return file, fmt.Errorf("the data directory has the pipeline %s, and this one is %s. "+
+			"Choose another --data-dir, or delete that with: penstock pipeline delete %[1]s --data-dir %[3]s",
+			all[0].Name, file.Name, shellQuoted(dataDir))
 	}
 	if !isFromURLs {
 		return file, nil

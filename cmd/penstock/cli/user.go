@@ -199,8 +199,8 @@ func (s *session) deleteUserCommand() *cobra.Command {
 		if err := s.worker.DeleteUser(ctx, args[0]); err != nil {
 			return err
 		}
-		s.notef("the user's rules stay. So a certificate or a token with its name can still log in, and its connectors " +
-			"go on, and get the new values of their secrets. To end that, remove the rules")
+		s.notef("the user's ACLs stay. So a certificate or a token with its name can still log in, and its connectors " +
+			"go on, and get the new values of their secrets. To end that, remove the ACLs")
 		return s.printOutcomes(outcome{args[0], "deleted"})
 	})
 }

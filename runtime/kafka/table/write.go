@@ -86,7 +86,7 @@ func (t *Table) writeError(ctx context.Context, records []Record, err error) err
 		err = fmt.Errorf("%w: %w", err, cause)
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("writing %d records to topic %s: no answer from the broker (bootstrap.servers=%s): %w",
+		return fmt.Errorf("writing %d records to topic %s: no response from the broker (bootstrap.servers=%s): %w",
 			len(records), t.topic, strings.Join(t.brokers, ","), err)
 	}
 	return fmt.Errorf("writing %d records to topic %s: %w", len(records), t.topic, err)

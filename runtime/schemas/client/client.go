@@ -222,7 +222,7 @@ func (c *Client) ByVersion(ctx context.Context, subject string, version int) (sc
 // checkFound is like translateError, but also fails if the answer has no schema, or is too large.
 func (c *Client) checkFound(found sr.SubjectSchema, err error) error {
 	if err == nil && found.Schema.Schema == "" {
-		return fmt.Errorf("the answer of %s has no schema: is it a schema registry?", c.urls)
+		return fmt.Errorf("the response of %s has no schema: is it a schema registry?", c.urls)
 	}
 	return cmp.Or(c.translateError(err), c.checkSize(found))
 }
@@ -241,7 +241,7 @@ func (c *Client) translateError(err error) error {
 	}
 
 	if errors.As(err, new(*http.MaxBytesError)) {
-		return fmt.Errorf("the answer of the schema registry at %s is longer than %d MB", c.urls, maxAnswerSize>>20)
+		return fmt.Errorf("the response of the schema registry at %s is longer than %d MB", c.urls, maxAnswerSize>>20)
 	}
 
 	var answer *sr.ResponseError
@@ -256,7 +256,7 @@ func (c *Client) translateError(err error) error {
 	code := schemas.Code(answer.ErrorCode)
 	switch {
 	case answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden:
-		return schemas.Errorf(schemas.AccessDenied, "the schema registry at %s answered %d: %.4000s (a login is only sent "+
+		return schemas.Errorf(schemas.AccessDenied, "the schema registry at %s responded with %d: %.4000s (a login is only sent "+
 			"with basic.auth.credentials.source=USER_INFO and basic.auth.user.info, with bearer.auth.token, or in the URL)",
 			c.urls, answer.StatusCode, answer.Message)
 	case answer.StatusCode == http.StatusConflict: // newer registries have another error code for it
@@ -266,7 +266,7 @@ func (c *Client) translateError(err error) error {
 	case code == 0:
 		code = schemas.Code(answer.StatusCode * 100)
 	}
-	return schemas.Errorf(code, "the schema registry at %s answered %d: %.4000s", c.urls, answer.StatusCode, answer.Message)
+	return schemas.Errorf(code, "the schema registry at %s responded with %d: %.4000s", c.urls, answer.StatusCode, answer.Message)
 }
 
 func toWire(s schemas.Schema) sr.Schema {

@@ -33,7 +33,7 @@ func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 		return nil, err
 	}
 	if countValues(body) > maxAnswerValues {
-		return nil, fmt.Errorf("its answer has more than %d values", maxAnswerValues)
+		return nil, fmt.Errorf("its response has more than %d values", maxAnswerValues)
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	return response, nil
@@ -66,10 +66,10 @@ func (c *Client) checkSize(answer sr.SubjectSchema) error {
 	switch {
 	case len(answer.Schema.Schema) > schemas.MaxTextSize:
 		return schemas.Errorf(schemas.SchemaTooLarge,
-			"the schema registry at %s answered with a schema of more than %d MB", c.urls, schemas.MaxTextSize>>20)
+			"the schema registry at %s responded with a schema of more than %d MB", c.urls, schemas.MaxTextSize>>20)
 	case longestName > schemas.MaxNameSize:
 		return schemas.Errorf(schemas.SchemaTooLarge,
-			"the schema registry at %s answered with a name of more than %d bytes", c.urls, schemas.MaxNameSize)
+			"the schema registry at %s responded with a name of more than %d bytes", c.urls, schemas.MaxNameSize)
 	}
 	return nil
 }

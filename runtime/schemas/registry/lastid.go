@@ -58,7 +58,7 @@ func (r *Registry) storeLastID(ctx context.Context, subject subjectName, id int)
 	defer cancel()
 	if err := r.lastIDs.Raise(ctx, id); err != nil {
 		return schemas.Errorf(schemas.StoreFailed,
-			"The schema is registered, but repeat the call: storing its id: %v", err)
+			"The schema is registered, but repeat the request: storing its id: %v", err)
 	}
 	return nil
 }

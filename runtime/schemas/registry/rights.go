@@ -55,7 +55,7 @@ type limitedRegistry struct {
 
 func (l *limitedRegistry) requireWrite(subject string) error {
 	if err := l.rights.RequireWrite(TopicOf(subject)); err != nil {
-		return schemas.Errorf(schemas.AccessDenied, "subject %s has the rules of topic %s: %v", subject, TopicOf(subject), err)
+		return schemas.Errorf(schemas.AccessDenied, "subject %s has the ACLs of topic %s: %v", subject, TopicOf(subject), err)
 	}
 	return nil
 }

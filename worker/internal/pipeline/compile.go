@@ -112,7 +112,7 @@ func (in Input) compileSource() (map[string]string, error) {
 	if in.File.Topics == "debezium" {
 		if _, exists := e.class.Config.Key(debeziumTopicsKey); !exists {
 			return nil, fmt.Errorf("topics: the plugin %s can't write Debezium's events beside a table stream, since it has no "+
-				"setting %s. Remove the key, and create a connector for those events", e.class.Name, debeziumTopicsKey)
+				"setting %s. Remove the setting, and create a connector for those events", e.class.Name, debeziumTopicsKey)
 		}
 		fixed[debeziumTopicsKey] = "true"
 	}

@@ -25,7 +25,7 @@ type outboxConfig struct {
 
 	Placements     []string `connect:"table.fields.additional.placement" doc:"More columns, as COLUMN:PLACE or COLUMN:PLACE:NAME. The places are header, partition and envelope, which is a struct around the payload."`
 	OnMissing      string   `connect:"table.field.additional.missing,default=error,suggest=error|ignore,importance=low" doc:"What happens if the table lacks such a column."`
-	FailsOnMissing bool     `connect:"table.fields.additional.error.on.missing,default=true,importance=low" doc:"The older form of that key: false stands for ignore."`
+	FailsOnMissing bool     `connect:"table.fields.additional.error.on.missing,default=true,importance=low" doc:"The older form of that setting: false stands for ignore."`
 	OnUpdate       string   `connect:"table.op.invalid.behavior,default=warn,suggest=warn|error|fatal" doc:"Whether an update of the table is dropped and logged at that level, or is an error."`
 
 	ExpandsJSON bool   `connect:"table.expand.json.payload,default=false" doc:"Whether a payload that is JSON becomes a struct."`

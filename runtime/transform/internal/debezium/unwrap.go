@@ -121,10 +121,10 @@ type eventReader interface {
 // newOldUnwrap returns the transform UnwrapFromEnvelope, which has the defaults of Debezium 0.9.
 func newOldUnwrap(cfg unwrapConfig) (smt.Transform, error) {
 	if value, isSet := cfg.Raw["drop.deletes"]; isSet {
-		return nil, smt.Invalid("drop.deletes", value, "this key is gone; use delete.handling.mode")
+		return nil, smt.Invalid("drop.deletes", value, "this setting is gone; use delete.handling.mode")
 	}
 	if value, isSet := cfg.Raw["operation.header"]; isSet {
-		return nil, smt.Invalid("operation.header", value, "this key is gone; use add.headers=op")
+		return nil, smt.Invalid("operation.header", value, "this setting is gone; use add.headers=op")
 	}
 
 	cfg.OldMode = cmp.Or(cfg.OldMode, "drop")
@@ -232,7 +232,7 @@ func (t *unwrap) applyToEvent(r *smt.Record, event eventReader, before, after co
 		r.Value, err = event.widen(after, notDeletedMark)
 	case before.IsNull():
 		t.Log(slog.LevelWarn, "dropped an event without a row, such as a TRUNCATE, so the target may keep rows that are gone. "+
-			"Load the table again into an empty target", "topic", r.Topic)
+			"Resync the table into an empty target", "topic", r.Topic)
 		return false, nil
 	case t.onDelete == dropDelete:
 		t.hasDroppedDelete.Store(true)
