@@ -110,3 +110,45 @@ func TestAnswersAndStatusesSayWhatAConfigurationLeavesBehind(t *testing.T) {
 		t.Errorf("a connector that is created again has the warnings %q (%v)", warnings, err)
 	}
 }
+
+func TestATaskReportsNullsThatBecomeDefaults(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
+	s := server(t, "file")
+	produce(t, s, value("rows", `{"schema":{"type":"struct","fields":[{"field":"secret","type":"string"},`+
+		`{"field":"state","type":"string","optional":true,"default":"new"}]},"payload":{"secret":"s","state":null}}`))
+	const ofConverter, ofTransform = "value.converter.replace.null.with.default", "transforms.drop.replace.null.with.default"
+
+	for name, c := range map[string]struct {
+		settings config
+		reported string
+	}{
+		"converter": {config{}, ofConverter},
+		"transform": {config{ofConverter: "false"}, ofTransform},
+		"neither":   {config{ofConverter: "false", ofTransform: "false"}, ""},
+	} {
+		out := filepath.Join(s.Dir, name+".txt")
+		sink := fileSink(out, "rows")
+		maps.Copy(sink, c.settings)
+		maps.Copy(sink, config{
+			"value.converter":         "JsonConverter",
+			"transforms":              "drop",
+			"transforms.drop.type":    "ReplaceField$Value",
+			"transforms.drop.exclude": "secret",
+		})
+		s.Create(t, name, sink)
+
+		testenv.Eventually(t, time.Minute, name+" has written the row", func() bool { return readFile(t, out) != "" })
+		if text := readFile(t, out); strings.Contains(text, "new") != (c.reported != "") {
+			t.Errorf("%s has written %s", name, text)
+		}
+		if c.reported == "" {
+			continue
+		}
+		testenv.Eventually(t, time.Minute, name+" reports the column", func() bool {
+			status, err := s.Client().Status(t.Context(), name)
+			return err == nil && len(status.Tasks) == 1 &&
+				strings.Contains(status.Tasks[0].Warning, "column state of topic rows. To keep NULL, set "+c.reported+"=false")
+		})
+	}
+}
