@@ -46,7 +46,7 @@ func settingsOf(t testing.TB, values map[string]string) *config.Settings {
 	for k, v := range values {
 		all[k] = v
 	}
-	s, err := config.Check(configOf(t, all), shapetest.Of(all))
+	s, err := config.Check(config.Config(configOf(t, all)), shapetest.Of(all))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func TestIndexNames(t *testing.T) {
 		{"${topic}", "___", ""},
 		{"${topic}", strings.Repeat("é", 200), strings.Repeat("é", 127)},
 	} {
-		s := &config.Settings{Config: Config{IndexName: c.format}}
+		s := &config.Settings{Config: config.Config{IndexName: c.format}}
 		got, err := s.Index(c.topic)
 		if got != c.want || (err == nil) != (c.want != "") {
 			t.Errorf("%s of %q: %q, %v; want %q", c.format, c.topic, got, err, c.want)

@@ -17,7 +17,7 @@ import (
 const Version = config.Version
 
 // Config is the configuration of the connector. docs/connectors/elasticsearch.md lists its settings.
-type Config = config.Config
+type Config config.Config
 
 // Sink is the connector elasticsearch.
 var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
@@ -57,7 +57,7 @@ func (c connector) Definition() (*connectapi.Definition, error) {
 }
 
 func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	set, err := config.Check(cfg, connectapi.ShapeOf(ctx))
+	set, err := config.Check(config.Config(cfg), connectapi.ShapeOf(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 }
 
 func finishReload(ctx context.Context, cfg Config, _ []connectapi.Position) error {
-	set, err := config.Check(cfg, connectapi.ShapeOf(ctx))
+	set, err := config.Check(config.Config(cfg), connectapi.ShapeOf(ctx))
 	if err != nil {
 		return err
 	}

@@ -177,7 +177,7 @@ func newRun(t testing.TB, topic, url string, values map[string]string) *run {
 	h := &testHost{failed: map[int64]error{}}
 	r := &run{host: h, catalog: connectapi.NewCatalog(), dir: connectapi.NewDirectory(), topic: topic}
 
-	set, err := config.Check(configOf(t, all), shapetest.Of(all))
+	set, err := config.Check(config.Config(configOf(t, all)), shapetest.Of(all))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -609,7 +610,7 @@ func TestCommitOfAllGivesUpWhileTheServerIsAway(t *testing.T) {
 
 // The worker then lets a connector be changed during an outage.
 func TestValidationTellsThatAServerIsAway(t *testing.T) {
-	findings, err := validation.Check(t.Context(), configOf(t, map[string]string{"connection.url": "http://127.0.0.1:1"}))
+	findings, err := validation.Check(t.Context(), config.Config(configOf(t, map[string]string{"connection.url": "http://127.0.0.1:1"})))
 
 	if err != nil || len(findings) != 1 || !findings[0].IsUnreachable {
 		t.Errorf("the findings do not say that the server is away: %+v, %v", findings, err)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 	"github.com/penstockio/penstock/internal/shapetest"
 )
@@ -32,7 +33,7 @@ func TestKeysThatOthersMakeIdleGetAWarning(t *testing.T) {
 				values[name] = value
 			}
 
-			findings, err := validation.Check(shapetest.Context(t.Context(), values), configOf(t, values))
+			findings, err := validation.Check(shapetest.Context(t.Context(), values), config.Config(configOf(t, values)))
 
 			if got := fmt.Sprint(findings); err != nil || strings.Contains(got, key+" has no effect") != want {
 				t.Errorf("%s: got %s (%v), want a warning: %v", pairs, got, err, want)

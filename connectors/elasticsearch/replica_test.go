@@ -12,7 +12,7 @@ func TestEndpointGivesValidSettings(t *testing.T) {
 	values := endpoint("https").Fill(func(name string) string { return parts[name] })
 	values["replica.enabled"] = "true"
 
-	set, err := config.Check(configOf(t, values), connectapi.RecordShape{})
+	set, err := config.Check(config.Config(configOf(t, values)), connectapi.RecordShape{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func TestEndpointGivesValidSettings(t *testing.T) {
 	}
 
 	values["index.name.format"] = "x-${topic}"
-	if _, err = config.Check(configOf(t, values), connectapi.RecordShape{}); err == nil {
+	if _, err = config.Check(config.Config(configOf(t, values)), connectapi.RecordShape{}); err == nil {
 		t.Fatal("a setting without effect was accepted")
 	}
 	contains(t, err.Error(), "index.name.format", "replica.enabled")

@@ -125,7 +125,7 @@ func TestValidationWarnsOfEntriesForUnknownTopics(t *testing.T) {
 		"topic.schema.ignore": "Emp,other",
 	}
 
-	findings, err := validation.Check(t.Context(), configOf(t, settings))
+	findings, err := validation.Check(t.Context(), config.Config(configOf(t, settings)))
 
 	if err != nil || len(findings) != 2 {
 		t.Fatalf("findings %v, error %v", findings, err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 )
 
@@ -16,7 +17,7 @@ func TestValidationDoesNotReadALongAnswer(t *testing.T) {
 	}))
 	defer server.Close()
 
-	findings, err := validation.Check(t.Context(), configOf(t, map[string]string{"connection.url": server.URL}))
+	findings, err := validation.Check(t.Context(), config.Config(configOf(t, map[string]string{"connection.url": server.URL})))
 
 	contains(t, fmt.Sprint(findings, err), fmt.Sprint("larger than ", cluster.MaxShortReply))
 }

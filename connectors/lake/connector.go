@@ -16,18 +16,6 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/validation"
 )
 
-// Version is the connector's version.
-const Version = config.Version
-
-// Config is the configuration of the connector. docs/connectors/lake.md lists its settings.
-type Config = config.Config
-
-// RoleConfig has the settings with which Aiven's and Confluent's S3 sinks assume a role.
-type RoleConfig = config.RoleConfig
-
-// AivenConfig has the settings of Aiven's S3 sink.
-type AivenConfig = config.AivenConfig
-
 // Sink is the connector lake.
 var Sink = connectapi.Sink[Config]{
 	Info: connectapi.Info{
@@ -86,18 +74,18 @@ func newSetup(c *config.Settings, now func() time.Time) (setup, error) {
 
 // validate checks a configuration, and that files can be written to its location.
 func validate(ctx context.Context, cfg Config) error {
-	c := &config.Settings{Config: cfg}
-	if c.IsEnabled {
-		folder, err := historyFolder(c)
+	if cfg.IsEnabled {
+		folder, err := historyFolder(cfg)
 		if err != nil {
 			return err
 		}
 		return store.NewLocal(folder, "location").Check(ctx, store.CheckOptions{})
 	}
 
+	c := config.Of(cfg)
 	s, err := newSetup(c, time.Now)
 	if err == nil {
-		err = validation.Warnings(c, s.formats, connectapi.ShapeOf(ctx))
+		err = validation.Warnings[Config](c, s.formats, connectapi.ShapeOf(ctx))
 	}
 	if s.store == nil {
 		return err

@@ -21,7 +21,7 @@
 //	formats     the kinds of files that the settings ask for
 //	encoding    Parquet, Avro, CSV and lines
 //	store, s3   a local folder, and a bucket
-//	config      the settings
+//	config      what the settings mean together
 //	validation  warnings about them
 //	history     the target that takes the place of the task if replica.enabled is set
 //

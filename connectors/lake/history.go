@@ -10,8 +10,8 @@ import (
 )
 
 // historyFolder returns the folder for the histories of a table stream.
-func historyFolder(c *config.Settings) (string, error) {
-	l, err := c.Destination()
+func historyFolder(c Config) (string, error) {
+	l, err := config.Of(c).Destination()
 	switch {
 	case err != nil:
 		return "", err
@@ -25,7 +25,7 @@ func historyFolder(c *config.Settings) (string, error) {
 }
 
 func openHistory(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	folder, err := historyFolder(&config.Settings{Config: cfg})
+	folder, err := historyFolder(cfg)
 	if err != nil {
 		return nil, err
 	}

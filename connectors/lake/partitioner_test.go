@@ -45,7 +45,7 @@ func TestTimeFolders(t *testing.T) {
 			kv = append(kv, "path.format", c.format, "partition.duration.ms", c.span)
 		}
 		cfg := configOf(t, kv...)
-		p, err := paths.NewPartitioner(&config.Settings{Config: cfg}, time.Now)
+		p, err := paths.NewPartitioner(config.Of(cfg), time.Now)
 		if err != nil {
 			t.Fatalf("%+v: %v", c, err)
 		}

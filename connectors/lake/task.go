@@ -38,7 +38,7 @@ type task struct {
 func open(
 	ctx context.Context, cfg Config, host connectapi.SinkContext, now func() time.Time,
 ) (*task, connectapi.SinkTask, error) {
-	c := &config.Settings{Config: cfg}
+	c := config.Of(cfg)
 	s, err := newSetup(c, now)
 	if err != nil {
 		return nil, nil, err

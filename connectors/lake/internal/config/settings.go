@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -11,8 +12,64 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// Settings is a configuration with the methods that interpret it. They are not those of Config, which is public.
-type Settings struct{ Config }
+// Version is the connector's version.
+const Version = "1.0.0"
+
+// Settings has the values of lake.Config, where they are documented. That type is public and has to stay in the top package,
+// which those below can't import.
+type Settings struct {
+	Raw map[string]string
+
+	// The store.
+	Location, Bucket, Region, StoreURL, TopicsDir string
+	AccessKey, Encryption, KMSKey, ACL            string
+	SecretKey, CustomerKey                        connectapi.Password
+	PathStyle, TagsObjects, ConditionalWrites     bool
+
+	// The role.
+	RoleARN, RoleSession, STSEndpoint   string
+	ConfluentRoleARN, ConfluentSession  string
+	RoleExternalID, ConfluentExternalID connectapi.Password
+	RoleSeconds                         int
+
+	// Rotation.
+	FlushSize, MaxOpenFiles                    int
+	RotateBytes, BufferBytes                   int64
+	RotateInterval, RotateSchedule, RotateIdle time.Duration
+
+	// Partitioning.
+	Partitioner, PathFormat, Locale     string
+	Timezone, Extractor, TimestampField string
+	PartitionFields                     []string
+	PartitionSpan                       time.Duration
+
+	// Formats and names.
+	Format, KeysFormat, HeadersFormat                              string
+	ParquetCodec, AvroCodec, Compression                           string
+	Decimals, TimeType, Compatibility, NullValues, Placeholder     string
+	BytesExtension, BytesSeparator, FileDelimiter, FolderDelimiter string
+	InfersColumns, StoresKeys, StoresHeaders                       bool
+	CompressionLevel, OffsetDigits                                 int
+
+	// Aiven's settings.
+	AivenBucket, AivenRegion, AivenEndpoint, AivenAccessKey      string
+	NameTemplate, NamePrefix, OldPrefix, NameTimezone, NameClock string
+	OutputType, ValueEncoding, FileCompression                   string
+	AivenSecretKey                                               connectapi.Password
+	OutputFields                                                 []string
+	HasEnvelope                                                  bool
+	MaxRecords                                                   int
+}
+
+// Of returns the settings of a lake.Config, whose fields it copies by their names. It panics if one is missing there.
+func Of(cfg any) *Settings {
+	c := &Settings{}
+	from, to := reflect.ValueOf(cfg), reflect.ValueOf(c).Elem()
+	for i := range to.NumField() {
+		to.Field(i).Set(from.FieldByName(to.Type().Field(i).Name))
+	}
+	return c
+}
 
 // IsSet reports whether the user has given a value for a key.
 func (c *Settings) IsSet(key string) bool {

@@ -13,9 +13,10 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
 )
 
-// Warnings returns a [connectapi.ConfigWarning] for each setting that the user has changed, but that has no effect.
-func Warnings(c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) error {
-	warnings := idlekeys.Warnings[config.Config](c.Raw, idleKeys(c, all, shape))
+// Warnings returns a [connectapi.ConfigWarning] for each setting that the user has changed, but that has no effect. C
+// is the struct that defines the settings.
+func Warnings[C any](c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) error {
+	warnings := idlekeys.Warnings[C](c.Raw, IdleKeys(c, all, shape))
 
 	// Only the default gets here. It is not refused, because forms send defaults.
 	if c.IsAiven() && c.IsSet("format.class") {
@@ -25,8 +26,8 @@ func Warnings(c *config.Settings, all []*formats.Format, shape connectapi.Record
 	return warnings
 }
 
-// idleKeys lists the keys whose effect depends on others.
-func idleKeys(c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) []idlekeys.Condition {
+// IdleKeys lists the keys whose effect depends on others.
+func IdleKeys(c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) []idlekeys.Condition {
 	return slices.Concat(partitioningKeys(c), rotationKeys(c), formatKeys(c, all, shape), storeKeys(c), aivenKeys(c))
 }
 

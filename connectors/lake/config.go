@@ -1,14 +1,15 @@
-package config
+package lake
 
 import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/lake/internal/config"
 )
 
 // Version is the connector's version.
-const Version = "1.0.0"
+const Version = config.Version
 
 // Config is the configuration of the connector. Its keys are those of Confluent's S3 sink, where that has one with the
 // same meaning.
