@@ -110,11 +110,11 @@ func readSettings(in io.Reader) (*settings.Settings, error) {
 		return nil, fmt.Errorf("reading the configuration: %w", err)
 	}
 
-	definition, err := connectapi.ConfigOf[Config]()
+	definition, err := connectapi.ConfigOf[settings.Config]()
 	if err != nil {
 		return nil, err
 	}
-	cfg, err := connectapi.DecodeConfig[Config](definition, values)
+	cfg, err := connectapi.DecodeConfig[settings.Config](definition, values)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"context"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -25,9 +26,13 @@ var Sink = connectapi.Sink[Config]{
 		OtherKeys: settings.OtherKeys,
 		Metrics:   slices.Concat(metrics, replica.Metrics()),
 	},
-	Validate: settings.Validate,
+	Validate: validate,
 	Open:     open,
 }
 
 // Config has the keys of the connector. They are those of Apache Iceberg's sink where it has one with the meaning.
-type Config = settings.Config
+type Config settings.Config
+
+func validate(ctx context.Context, cfg Config) error {
+	return settings.Validate(ctx, settings.Config(cfg))
+}

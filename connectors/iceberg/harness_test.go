@@ -78,11 +78,11 @@ func wantError(t testing.TB, err error, words ...string) {
 	}
 }
 
-func decode(t testing.TB, values config) Config {
+func decode(t testing.TB, values config) settings.Config {
 	t.Helper()
-	definition, err := connectapi.ConfigOf[Config]()
+	definition, err := connectapi.ConfigOf[settings.Config]()
 	must(t, err)
-	cfg, err := connectapi.DecodeConfig[Config](definition, values)
+	cfg, err := connectapi.DecodeConfig[settings.Config](definition, values)
 	must(t, err)
 	return cfg
 }

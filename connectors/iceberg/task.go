@@ -29,12 +29,12 @@ var (
 )
 
 func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	_, sinkTask, err := openTask(ctx, cfg, host)
+	_, sinkTask, err := openTask(ctx, settings.Config(cfg), host)
 	return sinkTask, err
 }
 
 // openTask returns no *task for replicas.
-func openTask(ctx context.Context, cfg Config, host connectapi.SinkContext) (*task, connectapi.SinkTask, error) {
+func openTask(ctx context.Context, cfg settings.Config, host connectapi.SinkContext) (*task, connectapi.SinkTask, error) {
 	s, err := settings.New(cfg, connectapi.ShapeOf(ctx))
 	if err != nil {
 		return nil, nil, err
