@@ -28,7 +28,11 @@ func (r *Replicator) showTablesIfDue(now time.Time) {
 func (r *Replicator) showTables() {
 	r.board.isOutdated, r.board.shownAt = false, time.Now()
 
-	tables := []connectapi.TableStatus{} // nil would say that they are not known
+	// An empty list says that there are no tables. That is known only when the task has caught up.
+	var tables []connectapi.TableStatus
+	if r.barriers.isCaughtUp {
+		tables = []connectapi.TableStatus{}
+	}
 	for _, s := range r.sortedStreams() {
 		tables = append(tables, r.statusOf(s))
 		for _, t := range s.members {

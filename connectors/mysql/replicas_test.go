@@ -99,6 +99,17 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 	})
 }
 
+// A command that waits for all tables would take an empty list for success.
+func TestReplicasAreNotListedBeforeTheyAreKnown(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY)")
+
+		if _, isListed := r.Statuses()["t"]; !isListed || r.HasListedNoTables() {
+			t.Errorf("the tables are %v, and an empty list was shown: %t", r.Statuses(), r.HasListedNoTables())
+		}
+	})
+}
+
 func TestReplicasFollowTables(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY, v int)", "INSERT INTO t VALUES (1, 1)", "CREATE TABLE vacant (id int)")

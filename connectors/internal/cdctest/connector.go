@@ -72,6 +72,8 @@ type Connector struct {
 	reports   []Report
 	status    connectapi.StatusReport
 
+	hasListedNone bool
+
 	isWithholdingAcks bool
 }
 

@@ -57,6 +57,13 @@ func (r *Tables) Signal(signal tablestream.Signal) {
 	r.connector.Signal(tablestream.SignalType, string(data))
 }
 
+// HasListedNoTables reports whether a task has ever said that its database has no tables.
+func (c *Connector) HasListedNoTables() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.hasListedNone
+}
+
 // Statuses returns what the task last said of its tables, by their own names.
 func (c *Connector) Statuses() map[string]connectapi.TableStatus {
 	c.mu.Lock()

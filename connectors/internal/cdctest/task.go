@@ -183,7 +183,10 @@ func (s *sourceContext) ReportActivity(text string) {
 
 func (s *sourceContext) ReportStatus(report connectapi.StatusReport) {
 	c := s.connector
-	c.update(func() { c.status = report })
+	c.update(func() {
+		c.status = report
+		c.hasListedNone = c.hasListedNone || report.Tables != nil && len(report.Tables) == 0
+	})
 }
 
 func (c *Connector) logger() *slog.Logger {
