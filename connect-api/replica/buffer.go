@@ -18,6 +18,10 @@ type buffer struct {
 	byKey   map[string]int
 	others  []int // the columns that are not part of the key
 
+	spool                     Spool // has earlier rows whose keys are new; nil if there are none. There are no entries beside it
+	spooledRows, spooledBytes int
+	isSpoolRefused            bool
+
 	// These are for a table whose rows are found by their hashes.
 	inserted    map[string][]int64
 	unfound     map[string]int // how many older rows are to be deleted
@@ -38,6 +42,11 @@ func newBuffer(l *layout) *buffer {
 
 func (b *buffer) size() int {
 	return len(b.data) + 32*len(b.loaded) + entryOverhead*(len(b.entries)+len(b.unfound))
+}
+
+// hasLoadedRows reports whether rows wait that can't be found by their keys. The buffer may be nil.
+func (b *buffer) hasLoadedRows() bool {
+	return b != nil && (len(b.loaded) > 0 || b.spool != nil)
 }
 
 // addLoaded takes the row at the end of data as one that no other has the key of. The buffer must have no entries.
@@ -117,6 +126,7 @@ func (b *buffer) batches() ([]*Batch, error) {
 			return nil, err
 		}
 		from := 0
+		batch.Rows = make([][]byte, 0, len(b.loaded))
 		for _, to := range b.loaded {
 			batch.Rows, from = append(batch.Rows, b.data[from:to]), to
 		}

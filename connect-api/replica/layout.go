@@ -15,23 +15,27 @@ type layout struct {
 	*Table
 	shape   *shape
 	fitters []*table.Fitter
-	roles   map[Role]int
-	byID    []int // the indexes of the source's columns, in the order of their ids
+	whole   *table.RowFitter // for the source's columns
+	byID    []int            // the indexes of the source's columns, in the order of their ids
 
-	// values has a value for each column, and is the row that is being encoded.
-	values []connectapi.Value
-	hashed []byte
+	// The row that is being encoded has its first columns in head, and a value for each of the others.
+	head        []byte
+	headColumns int
+	values      []connectapi.Value
+	integers    [][]byte // the memory of some values
+	op          [1]byte  // the same
+	hashed      []byte
 
 	parts map[string]*Batch // without rows, by the columns that they lack
 }
 
 func (w *writer) newLayout(name Name, s *shape, isStaged bool) (*layout, error) {
 	l := &layout{
-		Table:  &Table{Name: name, Key: s.key(), IsStaged: isStaged},
-		shape:  s,
-		roles:  map[Role]int{},
-		values: make([]connectapi.Value, len(s.Columns)),
-		parts:  map[string]*Batch{},
+		Table:    &Table{Name: name, Key: s.key(), IsStaged: isStaged},
+		shape:    s,
+		integers: make([][]byte, len(s.Columns)),
+		values:   make([]connectapi.Value, len(s.Columns)),
+		parts:    map[string]*Batch{},
 	}
 
 	for i, stored := range s.Columns {
@@ -43,18 +47,20 @@ func (w *writer) newLayout(name Name, s *shape, isStaged bool) (*layout, error) 
 		}
 
 		c.Type = table.TypeOf(fitter.Schema)
-		l.Columns, l.fitters, l.roles[c.Role] = append(l.Columns, c), append(l.fitters, fitter), i
+		l.Columns, l.fitters = append(l.Columns, c), append(l.fitters, fitter)
 		if stored.isOfSource() {
 			l.byID = append(l.byID, i)
 		}
 	}
 	slices.SortFunc(l.byID, func(a, b int) int { return s.Columns[a].ID - s.Columns[b].ID })
 
-	whole, err := l.part(nil)
+	l.whole = table.NewRowFitter(l.fitters[:len(l.byID)])
+
+	all, err := l.part(nil)
 	if err != nil {
 		return nil, err
 	}
-	l.Schema = whole.Schema
+	l.Schema = all.Schema
 	return l, nil
 }
 
@@ -96,17 +102,36 @@ func (l *layout) allBut(roles ...Role) (indexes []int) {
 	return indexes
 }
 
+// clearRow begins a row in which all is null.
+func (l *layout) clearRow() {
+	l.head, l.headColumns = l.head[:0], 0
+	clear(l.values)
+}
+
+// copyRow is like readRow, but faster. It may leave the source's columns out of values.
+func (l *layout) copyRow(in *connectapi.Reader) {
+	if len(l.shape.SourceKey) > 0 { // other rows are hashed
+		if head, rest, isUsual := l.whole.Append(l.head[:0], in.Rest()); isUsual {
+			l.head, l.headColumns = head, len(l.byID)
+			clear(l.values[l.headColumns:])
+			in.Advance(in.Len() - len(rest))
+			return
+		}
+	}
+	l.readRow(in)
+}
+
 // readRow begins a row with the values of the source's columns.
 func (l *layout) readRow(in *connectapi.Reader) {
+	l.clearRow()
 	for i := range l.byID {
 		l.values[i] = in.Value(l.shape.Columns[i].Schema.Schema)
 	}
-	clear(l.values[len(l.byID):])
 }
 
 // readKey begins a row with the values of the source's key.
 func (l *layout) readKey(in *connectapi.Reader) {
-	clear(l.values)
+	l.clearRow()
 	for _, i := range l.shape.SourceKey {
 		l.values[i] = in.Value(l.shape.Columns[i].Schema.Schema)
 	}
@@ -114,9 +139,26 @@ func (l *layout) readKey(in *connectapi.Reader) {
 
 // set sets the row's column with a role, if there is one.
 func (l *layout) set(role Role, encoded []byte) {
-	if i, exists := l.roles[role]; exists {
-		l.values[i] = connectapi.NewValue(roleSchemas[role], encoded)
+	if i := l.indexOf(role); i != none {
+		l.values[i] = connectapi.NewValue(l.shape.Columns[i].Schema.Schema, encoded)
 	}
+}
+
+// setInt is like set for an integer.
+func (l *layout) setInt(role Role, n int64) {
+	if i := l.indexOf(role); i != none {
+		l.integers[i] = connectapi.AppendInt(l.integers[i][:0], n)
+		l.values[i] = connectapi.NewValue(l.shape.Columns[i].Schema.Schema, l.integers[i])
+	}
+}
+
+func (l *layout) indexOf(role Role) int {
+	for i := len(l.Columns) - 1; i >= len(l.byID); i-- {
+		if l.Columns[i].Role == role {
+			return i
+		}
+	}
+	return none
 }
 
 // hash returns the row's value for the column with RoleHash. It stays when a column is renamed, moved, or added with null.
@@ -134,10 +176,11 @@ func (l *layout) hash() []byte {
 
 // appendRow appends the row, and passes on a condition for each value that it replaces.
 func (l *layout) appendRow(dst []byte, replaced func(connectapi.Condition)) ([]byte, error) {
-	for i, fitter := range l.fitters {
+	dst = append(dst, l.head...)
+	for i := l.headColumns; i < len(l.fitters); i++ {
 		var conditions []connectapi.Condition
 		var err error
-		if dst, conditions, err = fitter.Append(dst, l.values[i]); err != nil {
+		if dst, conditions, err = l.fitters[i].Append(dst, l.values[i]); err != nil {
 			return dst, fmt.Errorf("column %s: %w", l.Columns[i].Name, err)
 		}
 		for _, c := range conditions {
@@ -176,5 +219,5 @@ func (l *layout) appendWithout(dst, row []byte, missing []int) []byte {
 	})
 }
 
-// none is the index of no row.
+// none is the index of no row or column.
 const none = -1

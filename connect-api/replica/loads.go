@@ -68,8 +68,14 @@ func (t *replica) endLoad(ctx context.Context, r *tablestream.Record) error {
 	if err := t.follow(ctx, r); err != nil {
 		return err
 	}
-	if err := t.flushRows(ctx); err != nil || !t.state.IsLoading {
-		return err
+	// The last rows of a small first load can wait for the barrier that follows, which saves a commit for each table.
+	if s := &t.state; s.Staged != nil || s.MayOverlap || t.buffer != nil && t.buffer.spool != nil {
+		if err := t.flushRows(ctx); err != nil {
+			return err
+		}
+	}
+	if !t.state.IsLoading {
+		return nil
 	}
 
 	before, next := t.state, t.state

@@ -87,7 +87,7 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record) error 
 		return nil // its definition may be outdated
 	}
 
-	if t.state.Mode != History && t.buffer != nil && len(t.buffer.loaded) > 0 { // a change may name one of those rows
+	if t.state.Mode != History && t.buffer.hasLoadedRows() { // a change may name one of those rows
 		if err := t.flush(ctx); err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func (t *replica) takeBlock(ctx context.Context, r *tablestream.Record) error {
 		return nil
 	}
 
-	if r.MayOverlap && t.state.Mode != History && t.buffer != nil && len(t.buffer.loaded) > 0 {
+	if r.MayOverlap && t.state.Mode != History && t.buffer.hasLoadedRows() {
 		if err := t.flush(ctx); err != nil {
 			return err
 		}
@@ -152,6 +152,6 @@ func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
 }
 
 func (t *replica) addTruncation(r *tablestream.Record) error {
-	clear(t.layout.values)
+	t.layout.clearRow()
 	return t.addEvent(truncated, r.Millis, nil)
 }

@@ -110,6 +110,9 @@ func (t *replica) begin(topic string) {
 	t.stored, t.layout, t.fitted = t.state, nil, nil
 }
 
+// maxSpareBytes bounds the memory of a buffer that is kept for the next one.
+const maxSpareBytes = 24 << 20
+
 // unknownOffset is that of a table of which no record was read.
 const unknownOffset = -1
 
@@ -220,6 +223,8 @@ func (t *replica) writeBuffer(ctx context.Context) error {
 		return nil
 	case t.buffer == nil:
 		return t.write(ctx, t.state, nil)
+	case t.buffer.spool != nil:
+		return t.commitSpool(ctx)
 	}
 
 	if err := t.findRows(ctx); err != nil {
@@ -259,6 +264,16 @@ func (t *replica) giveUpRows(cause error) {
 }
 
 func (t *replica) dropBuffer() {
+	if b := t.buffer; b != nil {
+		if b.spool != nil {
+			b.spool.Close()
+			t.spools--
+		}
+		if cap(b.data) > cap(t.spareData) && cap(b.data) <= maxSpareBytes {
+			t.spareData = b.data[:0]
+		}
+	}
+
 	t.bufferedBytes -= t.counted
 	t.buffer, t.counted = nil, 0
 }
@@ -267,12 +282,18 @@ func (t *replica) dropBuffer() {
 func (t *replica) fill(r *tablestream.Record, add func(*tablestream.Record) error) {
 	if t.buffer == nil {
 		t.buffer, t.oldest = newBuffer(t.layout), r.Time()
+		if len(r.Data) >= tablestream.BlockBytes/4 { // more is likely to follow
+			t.buffer.data, t.spareData = t.spareData, nil
+		}
 	}
 	if err := add(r); err != nil {
 		t.giveUpRows(err)
 		return
 	}
+	t.countBuffer()
+}
 
+func (t *replica) countBuffer() {
 	size := t.buffer.size()
 	t.bufferedBytes, t.counted = t.bufferedBytes+size-t.counted, size
 }

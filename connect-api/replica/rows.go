@@ -19,7 +19,7 @@ func (t *replica) addBlock(r *tablestream.Record) error {
 	l := t.layout
 	mayOverlap := (r.MayOverlap || t.state.MayOverlap) && len(l.shape.SourceKey) > 0
 	for in := connectapi.NewReader(r.Data); in.Len() > 0; t.state.Rows++ {
-		if l.readRow(&in); in.Err() != nil {
+		if l.copyRow(&in); in.Err() != nil {
 			return in.Err()
 		}
 
@@ -61,10 +61,13 @@ func (t *replica) addChanges(r *tablestream.Record) error {
 func (t *replica) addChange(c *tablestream.Change, millis int64) error {
 	l, in := t.layout, connectapi.NewReader(c.Row)
 	hasKey, isDelete := len(l.shape.SourceKey) > 0, c.Op == tablestream.Delete
-	if hasKey && isDelete {
+	switch {
+	case hasKey && isDelete:
 		l.readKey(&in)
-	} else {
+	case len(c.Unavailable) > 0:
 		l.readRow(&in)
+	default:
+		l.copyRow(&in)
 	}
 	if in.Err() != nil {
 		return in.Err()
@@ -98,7 +101,7 @@ func (t *replica) identify() (hash []byte) {
 
 	t.state.LastID++
 	hash = t.layout.hash()
-	t.layout.set(RoleID, connectapi.AppendInt(nil, t.state.LastID))
+	t.layout.setInt(RoleID, t.state.LastID)
 	t.layout.set(RoleHash, hash)
 	return hash
 }
@@ -108,7 +111,7 @@ func (t *replica) encode(isDeleted bool) (err error) {
 	l := t.layout
 	if t.state.Mode == SoftDelete {
 		l.set(RoleDeleted, connectapi.AppendBool(nil, isDeleted))
-		l.set(RoleGeneration, connectapi.AppendInt(nil, t.state.Generation))
+		l.setInt(RoleGeneration, t.state.Generation)
 	}
 	t.buffer.data, err = l.appendRow(t.buffer.data, t.countReplaced)
 	return err
@@ -154,9 +157,10 @@ func (t *replica) addDelete() error {
 func (t *replica) addEvent(op tablestream.Op, millis int64, unavailable []int) error {
 	l := t.layout
 	t.state.LastID++
-	l.set(RoleID, connectapi.AppendInt(nil, t.state.LastID))
-	l.set(RoleOp, []byte{byte(op)})
-	l.set(RoleTime, connectapi.AppendInt(nil, millis))
+	l.setInt(RoleID, t.state.LastID)
+	l.op[0] = byte(op)
+	l.set(RoleOp, l.op[:])
+	l.setInt(RoleTime, millis)
 
 	if len(unavailable) > 0 {
 		var names []string
@@ -183,8 +187,8 @@ func (t *replica) deleteEqualRow() error {
 }
 
 func (t *replica) deleteByID(id int64) error {
-	clear(t.layout.values)
-	t.layout.set(RoleID, connectapi.AppendInt(nil, id))
+	t.layout.clearRow()
+	t.layout.setInt(RoleID, id)
 	return t.addDelete()
 }
 

@@ -40,6 +40,14 @@ func (w *writer) noteStatusChange() {
 	w.task.FlushAt(time.Now().Add(delay))
 }
 
+// reportIfDue shows the progress of long work on many tables. Without that, the leader would take its barrier for lost.
+func (w *writer) reportIfDue() {
+	const interval = 500 * time.Millisecond
+	if w.hasFreshStatus && time.Since(w.reportedAt) >= interval {
+		w.report()
+	}
+}
+
 // report shows the tables and the replaced values. It comes before each commit of offsets.
 func (w *writer) report() {
 	for _, c := range w.replaced {
@@ -59,7 +67,7 @@ func (w *writer) report() {
 	}
 	slices.SortFunc(tables, func(a, b connectapi.TableStatus) int { return strings.Compare(a.Topic, b.Topic) })
 	w.task.Status.SetTables(tables)
-	w.hasFreshStatus = false
+	w.hasFreshStatus, w.reportedAt = false, time.Now()
 }
 
 func (t *topic) status(name string) connectapi.TableStatus {
@@ -84,13 +92,16 @@ func (t *topic) status(name string) connectapi.TableStatus {
 	return status
 }
 
-// describe says what is stored of a table.
+// describe says what is stored of a table. The rows in a spool count as progress.
 func (t *replica) describe(status *connectapi.TableStatus) {
 	s := &t.stored
 	status.Table, status.Barrier, status.Cause = t.name.String(), s.Barrier, s.Cause
 	status.Rows, status.ExpectedRows, status.NeedsLoad = s.Rows, s.ExpectedRows, s.NeedsLoad && !s.IsDropped
 	if status.Lag = t.lag; t.buffer != nil {
 		status.Lag = max(time.Since(t.oldest), 0)
+		if t.state.IsLoading {
+			status.Rows += int64(t.buffer.spooledRows)
+		}
 	}
 
 	switch {

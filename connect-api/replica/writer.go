@@ -40,9 +40,12 @@ type writer struct {
 
 	topics        map[string]*topic
 	bufferedBytes int
+	spools        int    // that are open
+	spareData     []byte // for the next buffer
 
 	replaced       map[conditionKey]*connectapi.Condition // since the last report
 	hasFreshStatus bool
+	reportedAt     time.Time
 }
 
 // topic is what lasts of a table while its topic is assigned.
@@ -80,6 +83,7 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	if t.isIgnored {
 		return nil
 	}
+	defer w.reportIfDue()
 
 	if t.hold == nil {
 		t.hold = w.task.NewHold(r.Definition.Name.String())
@@ -88,6 +92,11 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	t.last = origin.Offset
 	if err := w.take(ctx, t, origin, r); err != nil {
 		return w.fail(t, err)
+	}
+	if isFull, err := t.replica.spoolRows(ctx); err != nil {
+		return w.fail(t, err)
+	} else if isFull {
+		return w.flush(ctx, t)
 	}
 
 	// The record is taken, so it is a repeat if an error of the connection has it passed again.
@@ -117,13 +126,15 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 	return t.replica.take(ctx, origin, r)
 }
 
-// schedule flushes a table after a record that somebody waits for, and otherwise says when that is due.
+// schedule says when a table is to be flushed, or does it.
 func (w *writer) schedule(ctx context.Context, t *topic, r *tablestream.Record) error {
 	const lingersInLoad = 20
 	linger := w.names.traits.Linger
 	switch {
-	case !t.replica.isDirty, r.Barrier != 0, r.Kind == tablestream.Drop:
+	case !t.replica.isDirty, r.Kind == tablestream.Drop:
 		return w.flush(ctx, t)
+	case r.Barrier != 0: // one commit after this batch of records answers all its barriers
+		linger = 0
 	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
 		linger *= lingersInLoad
 	}
@@ -208,6 +219,7 @@ func (w *writer) Flush(ctx context.Context, all bool) error {
 			if err := w.flush(ctx, t); err != nil {
 				return err
 			}
+			w.reportIfDue()
 		}
 	}
 	return nil
@@ -246,5 +258,8 @@ func (w *writer) remove(name string) {
 
 // Close closes the target. The rows that wait were not reported as durable.
 func (w *writer) Close(ctx context.Context) error {
+	for _, t := range w.topics {
+		t.forget()
+	}
 	return w.target.Close(ctx)
 }

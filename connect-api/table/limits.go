@@ -148,8 +148,9 @@ func (l Limits) replacementOfTime(t *Type, v connectapi.Value) (*excess, []byte)
 		return invalidDate, nil
 	}
 
-	isInfinite := at.Equal(Infinity) || at.Equal(NegativeInfinity)
-	isDistant := l.MaxYear != 0 && (at.Year() < l.MinYear || at.Year() > l.MaxYear)
+	year := at.Year()
+	isInfinite := year == infiniteYear || year == -infiniteYear
+	isDistant := l.MaxYear != 0 && (year < l.MinYear || year > l.MaxYear)
 	if isBeyond := isDistant || isInfinite && l.OnlyFiniteDates; err != nil || !isBeyond {
 		return nil, nil
 	}
@@ -163,7 +164,7 @@ func (l Limits) replacementOfTime(t *Type, v connectapi.Value) (*excess, []byte)
 	}
 
 	nearest := time.Date(first, time.January, 1, 0, 0, 0, 0, time.UTC)
-	if at.Year() > first {
+	if year > first {
 		nearest = time.Date(last+1, time.January, 1, 0, 0, 0, 0, time.UTC).Add(-time.Microsecond)
 	}
 	return distantDate, t.encodeTime(nearest)

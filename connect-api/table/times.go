@@ -66,6 +66,9 @@ func (t *Type) Time(v connectapi.Value) (time.Time, error) {
 
 	read := structuredTime
 	if t.IsText() {
+		if at, ok := parseUsualTimestamp(v.Encoded()); ok {
+			return at, nil
+		}
 		read = t.timeInText
 	}
 	switch at, err := read(v); {

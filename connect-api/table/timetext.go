@@ -24,7 +24,10 @@ var (
 // ParseTimestamp reads a date or a timestamp whose year comes first, in the forms of ISO 8601 and of SQL, or an infinity. It
 // returns it in UTC. It refuses other texts, since the order of their day and month would be a guess.
 func ParseTimestamp(text string) (t time.Time, hasZone bool, err error) {
-	if t, err := time.Parse(time.RFC3339Nano, text); err == nil { // the usual form, for which the pattern is too slow
+	if t, ok := parseUsualTimestamp(text); ok {
+		return t, true, nil
+	}
+	if t, err := time.Parse(time.RFC3339Nano, text); err == nil { // the pattern is much slower
 		return t.UTC(), true, nil
 	}
 
@@ -51,6 +54,36 @@ func ParseTimestamp(text string) (t time.Time, hasZone bool, err error) {
 		return time.Time{}, false, ErrInvalidDate
 	}
 	return t.Add(-offsetOf(zone)), zone != "", nil
+}
+
+// parseUsualTimestamp reads the form in which sources send an instant, such as 2024-01-31T10:00:00.25Z.
+func parseUsualTimestamp[Text string | []byte](text Text) (_ time.Time, ok bool) {
+	const whole = len("2024-01-31T10:00:00")
+	if len(text) <= whole || len(text) > whole+len(".123456789Z") || text[len(text)-1] != 'Z' {
+		return time.Time{}, false
+	}
+	ok = text[4] == '-' && text[7] == '-' && text[10] == 'T' && text[13] == ':' && text[16] == ':'
+	pair := func(at int) int {
+		tens, ones := text[at]-'0', text[at+1]-'0'
+		ok = ok && tens <= 9 && ones <= 9
+		return int(tens)*10 + int(ones)
+	}
+	year, month, dayOfMonth, hour, minute, second := pair(0)*100+pair(2), pair(5), pair(8), pair(11), pair(14), pair(17)
+
+	nanos := 0
+	if fraction := text[whole : len(text)-1]; len(fraction) > 0 {
+		ok = ok && fraction[0] == '.' && len(fraction) > 1
+		for i, weight := 1, 100_000_000; i < len(fraction); i, weight = i+1, weight/10 {
+			ok = ok && fraction[i]-'0' <= 9
+			nanos += int(fraction[i]-'0') * weight
+		}
+	}
+	if !ok || month < 1 || month > 12 || dayOfMonth < 1 || hour > 23 || minute > 59 || second > 59 {
+		return time.Time{}, false
+	}
+
+	t := time.Date(year, time.Month(month), dayOfMonth, hour, minute, second, nanos, time.UTC)
+	return t, dayOfMonth <= 28 || t.Day() == dayOfMonth
 }
 
 // ParseTimeOfDay reads a time such as 10:00 or 10:00:00.5+02:00. Like MySQL's, it may be negative or have more than 24 hours. The

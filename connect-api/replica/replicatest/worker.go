@@ -204,6 +204,41 @@ func (f *faultyTarget) call(name string, run func() error) error {
 	return connectapi.Retry(errFault, 0)
 }
 
+// Traits makes batches so small that the model's few rows go through spools, if the target has any.
+func (f *faultyTarget) Traits() replica.Traits {
+	traits := f.Target.Traits()
+	if _, canSpool := f.Target.(replica.Spooler); canSpool {
+		traits.BatchBytes = 2048
+	}
+	return traits
+}
+
+func (f *faultyTarget) OpenSpool(ctx context.Context, t *replica.Table) (replica.Spool, error) {
+	spooler, canSpool := f.Target.(replica.Spooler)
+	if !canSpool {
+		return nil, nil
+	}
+
+	spool, err := spooler.OpenSpool(ctx, t)
+	if spool == nil || err != nil {
+		return nil, err
+	}
+	return faultySpool{spool, f}, nil
+}
+
+type faultySpool struct {
+	replica.Spool
+	target *faultyTarget
+}
+
+func (f faultySpool) Add(b *replica.Batch) error {
+	return f.target.call("Add", func() error { return f.Spool.Add(b) })
+}
+
+func (f faultySpool) Commit(ctx context.Context, s *replica.Step) error {
+	return f.target.call("Commit", func() error { return f.Spool.Commit(ctx, s) })
+}
+
 func (f *faultyTarget) Create(ctx context.Context, s *replica.Step) error {
 	return f.call("Create", func() error { return f.Target.Create(ctx, s) })
 }

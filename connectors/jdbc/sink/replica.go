@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -54,7 +55,7 @@ func (r *replicaTarget) Close(context.Context) error { return r.db.Close() }
 func (r *replicaTarget) Traits() replica.Traits {
 	switch d := r.db.Dialect; {
 	case d == sqldb.PostgreSQL:
-		return replica.Traits{MaxNameBytes: 63, HasAtomicWrites: true, HasAtomicDDL: true}
+		return replica.Traits{MaxNameBytes: 63, HasAtomicWrites: true, HasAtomicDDL: true, Linger: 20 * time.Millisecond}
 	case d.IsMySQL():
 		return replica.Traits{MaxNameBytes: 64, IgnoresCase: true, HasAtomicWrites: true}
 	}

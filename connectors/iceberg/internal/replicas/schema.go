@@ -78,19 +78,16 @@ func layoutOf(t *tables.Table, of *replica.Table) (*rows.Layout, error) {
 	return rows.NewLayout(iceberg.NewSchema(t.Schema().ID, columns...)), nil
 }
 
-// Create creates a table, and then gives it the state in a first snapshot.
+// Create creates a table that has the state, and no snapshot yet.
 func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 	if s.State.Revision != 1 {
 		return replica.ErrConflict
 	}
-	if err := t.createEmpty(ctx, s.Table); err != nil {
-		return explain(err)
-	}
-	return t.run(ctx, s.Table, s.State, func(*commit) error { return nil })
+	return explain(t.create(ctx, s.Table, stored{Revision: s.State.Revision, State: s.State.Data}))
 }
 
-// createEmpty creates a table with the revision 0, which counts as none.
-func (t *Target) createEmpty(ctx context.Context, of *replica.Table) error {
+// create creates an empty table. It replaces one with the revision 0, which counts as none.
+func (t *Target) create(ctx context.Context, of *replica.Table, state stored) error {
 	name := of.Name.String()
 	switch left, err := t.catalog.Load(ctx, name, icebergtable.MainBranch); {
 	case errors.Is(err, tables.ErrNoSuchTable):
@@ -116,9 +113,12 @@ func (t *Target) createEmpty(ctx context.Context, of *replica.Table) error {
 		return err
 	}
 
-	properties := stored{}.properties()
+	properties := state.properties()
 	maps.Copy(properties, t.options.Properties)
-	return t.catalog.Create(ctx, name, schema, spec, properties)
+	if err = t.catalog.CreateNew(ctx, name, schema, spec, properties); errors.Is(err, tables.ErrTableExists) {
+		return replica.ErrConflict
+	}
+	return err
 }
 
 // Stage empties the staging branch, and gives it the schema. Columns keep their ids where they can, so partitions and sort orders stay valid.
@@ -182,7 +182,7 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 	if before, _, err := storedIn(from); err != nil || before.Revision != s.State.Revision-1 {
 		return errors.Join(replica.ErrConflict, err)
 	}
-	if err := t.createEmpty(ctx, s.Table); err != nil {
+	if err := t.create(ctx, s.Table, stored{}); err != nil {
 		return explain(err)
 	}
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
@@ -69,25 +68,38 @@ func keyOf(layout *rows.Layout, t *replica.Table) (*rows.Projection, error) {
 	return layout.Project(ids)
 }
 
-func (ch *changes) add(t *replica.Table, key *rows.Projection, b *replica.Batch) (err error) {
-	converters, isGiven := make([]rows.AppendFunc, len(t.Columns)), make([]bool, len(t.Columns))
-	for i, c := range t.Columns {
-		if isGiven[i] = slices.ContainsFunc(b.Columns, func(given replica.Column) bool { return given.ID == c.ID }); isGiven[i] {
-			converters[i] = rows.ExactConverter(c.Name, c.Type)
+// converterOf returns the converter that makes rows with some columns from those of a batch.
+func converterOf(columns []replica.Column, b *replica.Batch) *rows.RowConverter {
+	converter := &rows.RowConverter{}
+	for i, isGiven := range givenIn(b, columns) {
+		if isGiven {
+			converter.Add(columns[i].Name, columns[i].Type)
+		} else {
+			converter.AddMissing()
 		}
 	}
+	return converter
+}
 
+// givenIn reports for each of a table's columns whether a batch has it.
+func givenIn(b *replica.Batch, columns []replica.Column) []bool {
+	isGiven, given := make([]bool, len(columns)), b.Columns
+	for i, c := range columns {
+		if isGiven[i] = len(given) > 0 && given[0].ID == c.ID; isGiven[i] {
+			given = given[1:]
+		}
+	}
+	return isGiven
+}
+
+func (ch *changes) add(t *replica.Table, key *rows.Projection, b *replica.Batch) (err error) {
 	const chunkBytes = 1 << 20
+	converter, isGiven := converterOf(t.Columns, b), givenIn(b, t.Columns)
+
 	var memory, row rows.Row
 	for _, encoded := range b.Rows {
-		in := connectapi.NewReader(encoded)
-		row = row[:0]
-		for i, convert := range converters {
-			if convert == nil {
-				row = row.Append(nil)
-			} else if row, err = convert(row, in.Value(t.Columns[i].Type.Schema)); err != nil {
-				return err
-			}
+		if row, err = converter.Append(row[:0], encoded); err != nil {
+			return err
 		}
 
 		switch b.Op {

@@ -189,8 +189,21 @@ func (c *Catalog) Load(ctx context.Context, name, branch string) (*Table, error)
 	return newTable(ctx, c, loaded, branch)
 }
 
-// Create creates a table, and its namespace if needed. It is no error if the table exists.
+// ErrTableExists is wrapped by the error of [Catalog.CreateNew] for a table that exists.
+var ErrTableExists = catalog.ErrTableAlreadyExists
+
+// Create is like CreateNew, but it is no error if the table exists.
 func (c *Catalog) Create(
+	ctx context.Context, name string, schema *iceberg.Schema, spec iceberg.PartitionSpec, properties map[string]string,
+) error {
+	if err := c.CreateNew(ctx, name, schema, spec, properties); !errors.Is(err, ErrTableExists) {
+		return err
+	}
+	return nil
+}
+
+// CreateNew creates a table, and its namespace if needed.
+func (c *Catalog) CreateNew(
 	ctx context.Context, name string, schema *iceberg.Schema, spec iceberg.PartitionSpec, properties map[string]string,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
@@ -207,7 +220,7 @@ func (c *Catalog) Create(
 	}
 
 	_, err := c.catalog.CreateTable(ctx, id, schema, catalog.WithPartitionSpec(&spec), catalog.WithProperties(properties))
-	if err != nil && !errors.Is(err, catalog.ErrTableAlreadyExists) {
+	if err != nil {
 		return fmt.Errorf("creating table %s: %w", name, errors.Join(err, namespaceErr))
 	}
 	return nil

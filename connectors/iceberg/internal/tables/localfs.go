@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	iofs "io/fs"
@@ -28,11 +29,27 @@ type syncedFS struct {
 }
 
 func (fs syncedFS) Create(name string) (iceio.FileWriter, error) {
+	if err := fs.MkdirAll(filepath.Dir(LocalFolder(name))); err != nil {
+		return nil, err
+	}
 	file, err := fs.LocalFS.Create(name)
 	if err != nil {
 		return nil, err
 	}
 	return syncedFile{file.(*os.File)}, nil
+}
+
+// MkdirAll makes the folders that it creates durable.
+func (fs syncedFS) MkdirAll(name string) error {
+	path := cmp.Or(LocalFolder(name), name)
+	if _, err := os.Stat(path); !errors.Is(err, iofs.ErrNotExist) {
+		return fs.LocalFS.MkdirAll(path)
+	}
+
+	if err := errors.Join(fs.MkdirAll(filepath.Dir(path)), fs.LocalFS.MkdirAll(path)); err != nil {
+		return err
+	}
+	return syncFolder(filepath.Dir(path))
 }
 
 // WalkDir leaves out the files that another program removes meanwhile.
@@ -76,10 +93,7 @@ func (f syncedFile) Close() error {
 	if err := errors.Join(f.Sync(), f.File.Close()); err != nil {
 		return err
 	}
-
-	// The folder may be new, too.
-	folder := filepath.Dir(f.Name())
-	return errors.Join(syncFolder(folder), syncFolder(filepath.Dir(folder)))
+	return syncFolder(filepath.Dir(f.Name()))
 }
 
 func syncFolder(path string) error {

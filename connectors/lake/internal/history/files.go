@@ -10,13 +10,13 @@ import (
 	"path/filepath"
 	"syscall"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 )
 
-const folderMode = 0o777 // the umask decides
+const (
+	folderMode     = 0o777 // the umask decides
+	unfinishedName = ".unfinished"
+)
 
 func dataPath(folder string, revision int64) string {
 	return filepath.Join(folder, fmt.Sprintf("%012d.parquet", revision))
@@ -54,35 +54,9 @@ func writeState(folder string, name replica.Name, s replica.State) error {
 	})
 }
 
-// writeFile writes the file of a step.
-func (t *Target) writeFile(folder string, s *replica.Step, batches []*replica.Batch) error {
-	const rowsPerDrain = 4096
-	layout, err := encoding.PlainParquetLayout(s.Table.Schema)
-	if err != nil {
-		return err
-	}
-
-	return publish(dataPath(folder, s.State.Revision), func(out io.Writer) error {
-		encoder, record := encoding.NewParquet(out, layout, "snappy", t.version), &connectapi.Record{}
-		for _, b := range batches {
-			for i, row := range b.Rows {
-				if err := encoder.Stage(connectapi.NewValue(b.Schema, row), record); err != nil {
-					return table.Reject(err)
-				}
-				if i%rowsPerDrain == rowsPerDrain-1 {
-					if err := encoder.Drain(); err != nil {
-						return err
-					}
-				}
-			}
-		}
-		return encoder.Close(nil)
-	})
-}
-
 // publish writes a file durably. Readers see all of it or nothing.
 func publish(path string, write func(io.Writer) error) error {
-	unfinished := filepath.Join(filepath.Dir(path), ".unfinished")
+	unfinished := filepath.Join(filepath.Dir(path), unfinishedName)
 	file, err := os.Create(unfinished)
 	if err != nil {
 		return err

@@ -1,0 +1,102 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// Spooler is a [Target] that can write new rows ahead of their commit. A load then gives large files, and takes little memory.
+// It must have atomic writes.
+type Spooler interface {
+	// OpenSpool returns an empty spool for a table, or nil if that can't have one. Nothing else is done to the table until the
+	// spool is committed or closed.
+	OpenSpool(ctx context.Context, t *Table) (Spool, error)
+}
+
+// Spool holds rows that readers don't see yet.
+type Spool interface {
+	// Add takes a batch with [Append]. After an error the spool is closed.
+	Add(b *Batch) error
+
+	// Commit is like [Target.Write] with all batches so far, and is repeated after the same errors.
+	Commit(ctx context.Context, s *Step) error
+
+	// Close discards the rows, unless they may have been committed.
+	Close()
+}
+
+// A task has a few spools at most, and these sizes of rows follow from Traits.BatchBytes.
+const (
+	maxSpools       = 2
+	batchesPerSpool = 3  // all spools together hold so many. Their records must fit into the backlog that a broker keeps
+	piecesPerBatch  = 32 // rows go into a spool in such pieces
+)
+
+// spoolRows moves the rows in a table's buffer into a spool, if they are worth it. It reports whether they should be committed.
+func (t *replica) spoolRows(ctx context.Context) (isFull bool, err error) {
+	b, batchBytes := t.buffer, t.names.traits.BatchBytes
+	if b == nil || len(b.entries) > 0 || len(b.unfound) > 0 || len(b.data) < batchBytes/piecesPerBatch {
+		return false, nil
+	}
+
+	if b.spool == nil {
+		spooler, canSpool := t.target.(Spooler)
+		if !canSpool || b.isSpoolRefused || t.spools >= maxSpools {
+			return false, nil
+		}
+		if b.spool, err = spooler.OpenSpool(ctx, t.layout.Table); b.spool == nil || err != nil {
+			b.spool, b.isSpoolRefused = nil, true // the write of the buffer will meet the error again
+			return false, nil
+		}
+		t.spools++
+	}
+
+	if err := t.drainIntoSpool(); table.IsRejection(err) {
+		t.giveUpRows(err)
+		return true, nil
+	} else if err != nil {
+		return false, err
+	}
+
+	if t.state.IsLoading { // it goes on as long as rows keep coming
+		t.due = time.Now().Add(t.names.traits.Linger)
+		t.task.FlushAt(t.due)
+	}
+	t.noteStatusChange()
+	return b.spooledBytes*t.spools >= batchesPerSpool*batchBytes, nil
+}
+
+// drainIntoSpool empties the buffer. Its errors are not those of a connection, since the rows must be read again.
+func (t *replica) drainIntoSpool() error {
+	b := t.buffer
+	batches, err := b.batches()
+	if len(batches) == 0 || err != nil {
+		return err
+	}
+	if err := b.spool.Add(batches[0]); table.IsRejection(err) {
+		return err
+	} else if err != nil {
+		return errors.New(err.Error())
+	}
+
+	b.spooledRows, b.spooledBytes = b.spooledRows+len(b.loaded), b.spooledBytes+len(b.data)
+	b.data, b.loaded = b.data[:0], b.loaded[:0]
+	t.countBuffer()
+	return nil
+}
+
+// commitSpool stores the spool, the buffer and the state.
+func (t *replica) commitSpool(ctx context.Context) error {
+	if err := t.drainIntoSpool(); err != nil {
+		return err
+	}
+	if err := t.store(ctx, t.state, Step{Table: t.layout.Table}, t.buffer.spool.Commit); err != nil {
+		return err
+	}
+
+	t.task.Meter.Add(t.name.String(), rowsMetric, int64(t.buffer.spooledRows))
+	return nil
+}

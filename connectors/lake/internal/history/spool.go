@@ -1,0 +1,114 @@
+package history
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+)
+
+// spoolPattern is for the name of a data file until it is complete. Readers skip files that begin with a dot.
+const spoolPattern = ".spool-*"
+
+// spool is a data file that is being written.
+type spool struct {
+	target  *Target
+	file    *os.File
+	out     *bufio.Writer
+	encoder encoding.Encoder
+}
+
+// OpenSpool begins a data file. It removes those that earlier tasks have not finished.
+func (t *Target) OpenSpool(_ context.Context, of *replica.Table) (replica.Spool, error) {
+	folder := t.folder(of.Name)
+	entries, _ := os.ReadDir(folder) // if the folder can't be read, it can't be written either
+	for _, entry := range entries {
+		if isLeft, _ := filepath.Match(spoolPattern, entry.Name()); isLeft {
+			_ = os.Remove(filepath.Join(folder, entry.Name())) // it does no harm if it stays
+		}
+	}
+
+	s, err := t.openSpool(filepath.Join(folder, ".spool-"+rand.Text()), of)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (t *Target) openSpool(path string, of *replica.Table) (*spool, error) {
+	layout, err := encoding.PlainParquetLayout(of.Schema)
+	if err != nil {
+		return nil, err
+	}
+	file, err := os.Create(path)
+	if err != nil {
+		return nil, err
+	}
+
+	out := bufio.NewWriter(file)
+	return &spool{target: t, file: file, out: out, encoder: encoding.NewParquet(out, layout, "snappy", t.version)}, nil
+}
+
+func (s *spool) Add(b *replica.Batch) error {
+	const rowsPerDrain, rowGroupBytes = 1024, 32 << 20
+	record := &connectapi.Record{}
+	for rows := range slices.Chunk(b.Rows, rowsPerDrain) {
+		for _, row := range rows {
+			if err := s.encoder.Stage(connectapi.NewValue(b.Schema, row), record); err != nil {
+				return table.Reject(err)
+			}
+		}
+		if err := s.encoder.Drain(); err != nil {
+			return err
+		}
+	}
+
+	if _, buffered := s.encoder.Memory(); buffered >= rowGroupBytes {
+		return s.encoder.Spill()
+	}
+	return nil
+}
+
+func (s *spool) Commit(_ context.Context, step *replica.Step) error {
+	return s.target.step(step.Table.Name, step, func(folder string) error { return s.publish(dataPath(folder, step.State.Revision)) })
+}
+
+// publish completes the file, and gives it its name durably.
+func (s *spool) publish(path string) error {
+	if err := errors.Join(s.encoder.Close(nil), s.out.Flush(), s.file.Sync()); err != nil {
+		return err
+	}
+	if err := os.Rename(s.file.Name(), path); err != nil {
+		return err
+	}
+	return syncFolder(filepath.Dir(path))
+}
+
+// Close finds nothing to remove after publish, which has also made the file durable.
+func (s *spool) Close() {
+	_, _ = s.file.Close(), os.Remove(s.file.Name())
+}
+
+// writeFile writes the file of a step. The caller has locked the folder.
+func (t *Target) writeFile(folder string, step *replica.Step, batches []*replica.Batch) error {
+	s, err := t.openSpool(filepath.Join(folder, unfinishedName), step.Table)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+
+	for _, b := range batches {
+		if err := s.Add(b); err != nil {
+			return err
+		}
+	}
+	return s.publish(dataPath(folder, step.State.Revision))
+}
