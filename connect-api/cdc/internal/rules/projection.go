@@ -39,6 +39,8 @@ type Projection struct {
 	where   *evaluator
 	mac     hash.Hash
 	text    []byte // reused
+
+	isChecked, isCopy bool // see copiesColumns; the outputs are complete before the first row
 }
 
 // output makes the values of one replicated column.
@@ -56,6 +58,11 @@ type output struct {
 
 func (o *output) readsColumn() bool {
 	return o.constant == nil && o.computed == nil
+}
+
+// isUnchanged reports whether the fields of a column that is read keep their bytes.
+func (o *output) isUnchanged() bool {
+	return !o.isText && o.Schema.Optional() == o.from.Schema.Optional()
 }
 
 var null = connectapi.AppendNull(nil)
@@ -122,10 +129,27 @@ func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
 
 // AppendRow appends the replicated row as an encoded struct.
 func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
+	if !p.isChecked {
+		p.isChecked, p.isCopy = true, p.copiesColumns()
+	}
+	if p.isCopy && len(p.outputs) > 0 {
+		return append(dst, row.Data[:row.Ends[len(p.outputs)-1]]...), nil
+	}
+
 	for i := 0; i < len(p.outputs) && err == nil; i++ {
 		dst, err = p.appendField(dst, &p.outputs[i], row)
 	}
 	return dst, err
+}
+
+// copiesColumns reports whether the replicated row consists of the source's first fields, as they are.
+func (p *Projection) copiesColumns() bool {
+	for i := range p.outputs {
+		if o := &p.outputs[i]; !o.readsColumn() || o.source != i || !o.isUnchanged() {
+			return false
+		}
+	}
+	return true
 }
 
 // AppendKey appends the key of the replicated row as an encoded struct.
@@ -148,7 +172,7 @@ func (p *Projection) appendField(dst []byte, o *output, row *Row) (_ []byte, err
 	}
 
 	field, isOptional := row.value(o.source), o.Schema.Optional()
-	if !o.isText && isOptional == o.from.Schema.Optional() {
+	if o.isUnchanged() {
 		return append(dst, field...), nil
 	}
 
