@@ -43,6 +43,10 @@ type Config struct {
 
 	BackupDirs []string // the folders in which backups may be made
 
+	// IsSmall suits a broker whose records are deleted soon after they are written, as those of a pipeline are. It takes less
+	// disk space and memory, and gives space back sooner. The setting has no effect on what is stored.
+	IsSmall bool
+
 	rebuildIndex bool    // throw the index away and build it again
 	isInspected  bool    // a tool only looks at the broker's state
 	disk         disk.FS // for tests; nil: the operating system's file system
@@ -189,7 +193,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 }
 
 func storeOptions(cfg Config, values settings) store.Options {
-	return store.Options{
+	options := store.Options{
 		Directory: datadir.Options{
 			Disk:            cfg.disk,
 			IndexFS:         cfg.indexFS,
@@ -209,6 +213,18 @@ func storeOptions(cfg Config, values settings) store.Options {
 		},
 		RebuildIndex: cfg.rebuildIndex,
 	}
+
+	if cfg.IsSmall {
+		d := &options.Directory
+		d.MaxFileBytes, d.MemTableBytes, d.CacheBytes = 16<<20, 2<<20, 8<<20
+		if _, isSet := cfg.Settings[tailBytes]; !isSet {
+			d.TailBytes = 4 << 20
+		}
+		if _, isSet := cfg.Settings[cleanerBackoffMs]; !isSet {
+			options.Maintenance.CompactionInterval = 2 * time.Second
+		}
+	}
+	return options
 }
 
 // addCoordinators creates the parts that keep topics, consumer groups and transactions.

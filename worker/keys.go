@@ -265,7 +265,7 @@ type configValues struct {
 
 	// Bytes that a target of a pipeline may have left to read on the bundled broker. Beyond that, the source is paused until
 	// half of them are left.
-	MaxBacklogBytes int64 `connect:"pipeline.backlog.max.bytes,default=2147483648,min=2097152"`
+	MaxBacklogBytes int64 `connect:"pipeline.backlog.max.bytes,default=536870912,min=2097152"`
 
 	// Time for which such a target may hold up the others while it commits nothing. Then they go on, and it is resynced later.
 	MaxBacklogWait millis `connect:"pipeline.backlog.max.wait.ms,default=60000,min=0"`

@@ -49,7 +49,7 @@ func (localServer) Prepare(command *cobra.Command, listens bool) (cli.PreparedSe
 	s.values["log.level"] = s.get("log.level", "off") // the command itself says what goes wrong
 	s.addProvider("env", "EnvVarConfigProvider")
 	s.addProvider("file", "FileConfigProvider")
-	s.alwaysSeals = command.Name() == "sync" // the directory of a server may have other workers, which lack its key
+	s.isForOnePipeline = command.Name() == "sync"
 
 	if !listens {
 		delete(s.values, "admin.listeners")

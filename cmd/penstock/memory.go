@@ -13,6 +13,9 @@ const (
 	// grow. It is not a hard limit.
 	memoryLimit = 512 << 20
 
+	// smallMemoryLimit is the same for the server of penstock sync.
+	smallMemoryLimit = 80 << 20
+
 	// minGCPercent lets the heap grow by less than half before it is collected, where Go's default would let
 	// it double. Most of the heap are large buffers without pointers, which cost a collection next to
 	// nothing.
@@ -30,23 +33,23 @@ const (
 )
 
 // tuneMemory sets the parameters of the garbage collector, unless the user has set them.
-func tuneMemory(p parts) {
+func tuneMemory(p parts, limit int64) {
 	hasOwnLimit := os.Getenv("GOMEMLIMIT") != ""
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(minGCPercent)
 		if p.worker {
-			adjustAfterEachCollection(&collectionSentinel{isLimitFixed: hasOwnLimit})
+			adjustAfterEachCollection(&collectionSentinel{leastLimit: limit, isLimitFixed: hasOwnLimit})
 		}
 	}
 	if !hasOwnLimit {
-		debug.SetMemoryLimit(memoryLimit)
+		debug.SetMemoryLimit(limit)
 	}
 }
 
 // adjustAfterEachCollection makes the process set its GC percentage and its limit anew after each garbage collection.
 // They depend on how much of the heap is in use then.
 func adjustAfterEachCollection(s *collectionSentinel) {
-	s.percent, s.limit = minGCPercent, memoryLimit
+	s.percent, s.limit = minGCPercent, s.leastLimit
 	s.heap = []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	runtime.SetFinalizer(s, (*collectionSentinel).collected)
 }
@@ -54,10 +57,10 @@ func adjustAfterEachCollection(s *collectionSentinel) {
 // collectionSentinel is an object that nothing refers to. So the next garbage collection calls its finalizer, which is the
 // method collected. That sets the finalizer again, for the collection after that.
 type collectionSentinel struct {
-	percent      int
-	limit        int64
-	isLimitFixed bool
-	heap         []metrics.Sample
+	percent           int
+	limit, leastLimit int64
+	isLimitFixed      bool
+	heap              []metrics.Sample
 }
 
 func (s *collectionSentinel) collected() {
@@ -66,7 +69,7 @@ func (s *collectionSentinel) collected() {
 		s.percent = percent
 		debug.SetGCPercent(percent)
 	}
-	if limit := limitFor(s.heap[0].Value.Uint64()); limit != s.limit && !s.isLimitFixed {
+	if limit := limitFor(s.heap[0].Value.Uint64(), s.leastLimit); limit != s.limit && !s.isLimitFixed {
 		s.limit = limit
 		debug.SetMemoryLimit(limit)
 	}
@@ -75,9 +78,10 @@ func (s *collectionSentinel) collected() {
 
 // limitFor returns the memory limit for a heap. It stays well above what is in use. Otherwise one user's large connectors
 // would keep the collector running all the time, and slow everybody down.
-func limitFor(liveBytes uint64) int64 {
-	const step = 128 << 20
-	return max(memoryLimit, int64(liveBytes*3/2/step+1)*step)
+func limitFor(liveBytes uint64, least int64) int64 {
+	const besideHeap = 32 << 20 // stacks, and what the runtime keeps for itself
+	step := least / 4
+	return max(least, ((int64(liveBytes)*3/2+besideHeap)/step+1)*step)
 }
 
 // gcPercent returns the percentage by which a heap may grow: the most that one of the constants above allows. It

@@ -42,7 +42,7 @@ func TestEachCollectionSetsThePercentage(t *testing.T) {
 		debug.SetMemoryLimit(limitBefore)
 	})
 	t.Setenv("GOGC", "")
-	tuneMemory(workerParts)
+	tuneMemory(workerParts, memoryLimit)
 
 	for _, size := range []int{0, 64 << 20, 0} {
 		inUse := make([]byte, size)
@@ -69,7 +69,7 @@ func TestMemoryLimitThatTheUserHasTurnedOffStaysOff(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "off")
 	t.Setenv("GOGC", "100")
 
-	tuneMemory(brokerParts)
+	tuneMemory(brokerParts, memoryLimit)
 
 	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
 		t.Errorf("the limit is %d bytes", limit)
@@ -83,7 +83,7 @@ func currentGCPercent() int {
 }
 
 func TestTheLimitFollowsOnlyALargeHeap(t *testing.T) {
-	if small, large := limitFor(300<<20), limitFor(2<<30); small != memoryLimit || large < 3<<30 {
+	if small, large := limitFor(300<<20, memoryLimit), limitFor(2<<30, memoryLimit); small != memoryLimit || large < 3<<30 {
 		t.Errorf("the limits are %d and %d bytes", small, large)
 	}
 }

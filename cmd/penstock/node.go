@@ -96,7 +96,11 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 		return err
 	}
 	slog.SetDefault(n.log)
-	tuneMemory(p)
+	if s.isForOnePipeline {
+		tuneMemory(p, smallMemoryLimit)
+	} else {
+		tuneMemory(p, memoryLimit)
+	}
 	if p.worker {
 		relaxTimers()
 	}
@@ -179,6 +183,7 @@ func (n *node) brokerConfig() (broker.Config, error) {
 		AdvertisedListeners: advertised,
 		Settings:            brokerSettings,
 		Security:            n.security,
+		IsSmall:             n.settings.isForOnePipeline,
 		BackupDirs:          kafka.SplitList(n.settings.values["broker.backup.dirs"]),
 	}, nil
 }
@@ -278,7 +283,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		Registry:          n.alerts.Registerer(),
 		LogLevelRequested: n.logLevelRequested,
 		PipelinesReleased: n.settings.pipelinesReleased,
-		AlwaysSeals:       n.settings.alwaysSeals,
+		AlwaysSeals:       n.settings.isForOnePipeline, // the directory of a server may have other workers, which lack its key,
 	}
 	if n.broker != nil {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()

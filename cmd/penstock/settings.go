@@ -32,7 +32,7 @@ type settings struct {
 	lacksRESTListener, lacksBrokerListener bool
 	onStarted                              func()          // may be nil
 	pipelinesReleased                      <-chan struct{} // see worker.Options
-	alwaysSeals                            bool
+	isForOnePipeline                       bool
 }
 
 const (

@@ -138,7 +138,7 @@ func (d *Dir) segmentFileBytes() (int64, error) {
 		d.logger.Info("log segments are smaller than configured, to fit the disk",
 			"log.segment.bytes", d.options.SegmentBytes, "used", size, "disk", total)
 	}
-	return size, nil
+	return min(size, d.options.MaxFileBytes), nil
 }
 
 // Options returns the options that the directory was opened with, defaults filled in.

@@ -18,6 +18,9 @@ type Options struct {
 	// of more than a quarter of it, so it must be at least four times MaxMessageBytes. The default is 256 MiB.
 	SegmentBytes int64
 
+	// MaxFileBytes bounds the file size of segments without bounding that of batches; default: SegmentBytes.
+	MaxFileBytes int64
+
 	TailBytes     int64 // memory for the newest part of the log; default 16 MiB
 	ZeroFillAfter int64 // bytes written since the start after which zeros are written ahead; -1: never; default 1 MiB
 	ZeroFillAhead int64 // how far ahead of the log's end zeros are written; default 8 MiB
@@ -61,6 +64,7 @@ func (o *Options) setDefaults() {
 	setDefault(&o.MaxMessageBytes, 16<<20)
 
 	setDefault(&o.SegmentBytes, 256<<20)
+	setDefault(&o.MaxFileBytes, o.SegmentBytes)
 	setDefault(&o.TailBytes, 16<<20)
 	setDefault(&o.ZeroFillAfter, 1<<20)
 	setDefault(&o.ZeroFillAhead, 8<<20)

@@ -7,7 +7,7 @@ import (
 
 const (
 	// These are the default [Limits].
-	MaxBacklogBytes = 2 << 30
+	MaxBacklogBytes = 512 << 20
 	patience        = time.Minute
 
 	// Records of a topic below smallTopicBytes are deleted only at each sweepInterval, since a deletion is a write too.
