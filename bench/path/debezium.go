@@ -124,8 +124,8 @@ func debeziumSection(db database, rows int, peers ...string) error {
 	return nil
 }
 
-// startContestant starts a server, and for Kafka Connect a worker beside it. jars is the folder with the Java connector.
-func startContestant(name, jars string) (c *contestant, stop func(), err error) {
+// startContestant starts a server, and for Kafka Connect a worker beside it. jars are the folders of Java connectors.
+func startContestant(name string, jars ...string) (c *contestant, stop func(), err error) {
 	s, err := startServer("mysql", "postgres", "java")
 	if err != nil {
 		return nil, nil, err
@@ -147,7 +147,7 @@ func startContestant(name, jars string) (c *contestant, stop func(), err error) 
 
 	switch name {
 	case javaHost:
-		err = s.addJavaPlugin(jars)
+		err = s.addJavaPlugin(jars[0])
 	case kafkaConnect: // the server's own worker stays idle
 		java, err = c.startJava(s.dir, jars)
 		c.pids = func() []int { return []int{java.Process.Pid, c.serverPID} }
@@ -191,10 +191,12 @@ func (p phase) String() string {
 	return fmt.Sprintf("%10.0f rows/s %5.1f µs", p.rowsPerSecond, p.cpuPerRow.Seconds()*1e6)
 }
 
-func (c *contestant) startJava(dir, jars string) (*exec.Cmd, error) {
+func (c *contestant) startJava(dir string, jars []string) (*exec.Cmd, error) {
 	plugins := filepath.Join(dir, "java-plugins")
-	if err := os.CopyFS(filepath.Join(plugins, "jars"), os.DirFS(jars)); err != nil {
-		return nil, err
+	for i, folder := range jars {
+		if err := os.CopyFS(filepath.Join(plugins, strconv.Itoa(i)), os.DirFS(folder)); err != nil {
+			return nil, err
+		}
 	}
 
 	port := strconv.Itoa(testenv.FreePort())
@@ -251,7 +253,7 @@ func (c *contestant) createConnector() error {
 	return c.create(config)
 }
 
-// create creates the connector source. It tries until the worker has started.
+// create creates the connector source.
 func (c *contestant) create(config map[string]string) error {
 	config = maps.Clone(config)
 	if c.name == javaHost {
@@ -262,8 +264,13 @@ func (c *contestant) create(config map[string]string) error {
 		config[converter+".schemas.enable"] = "false"
 	}
 
+	return c.createWhenReady(api.CreateRequest{Name: "source", Config: config})
+}
+
+// createWhenReady tries to create a connector until the worker has started.
+func (c *contestant) createWhenReady(request api.CreateRequest) error {
 	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
-		_, err := c.rest.Create(context.Background(), api.CreateRequest{Name: "source", Config: config})
+		_, err := c.rest.Create(context.Background(), request)
 		if err == nil || time.Now().After(deadline) {
 			return err
 		}

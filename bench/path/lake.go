@@ -137,16 +137,25 @@ after = resource.getrusage(resource.RUSAGE_SELF)
 print(table.num_rows, time.time() - start, after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime)
 `
 
-func connectorx(mysql *testenv.MySQL, rows int) (result, error) {
+// pythonWithConnectorx returns the interpreter of the tests, after it has installed connectorx there.
+func pythonWithConnectorx() (string, error) {
 	python, err := testenv.Python("pyarrow")
 	if err != nil {
-		return result{}, err
+		return "", err
 	}
 	if _, err := testenv.Python("connectorx"); err != nil {
 		install := exec.Command(python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "connectorx==0.4.6")
 		if out, err := install.CombinedOutput(); err != nil {
-			return result{}, fmt.Errorf("installing connectorx: %w: %s", err, out)
+			return "", fmt.Errorf("installing connectorx: %w: %s", err, out)
 		}
+	}
+	return python, nil
+}
+
+func connectorx(mysql *testenv.MySQL, rows int) (result, error) {
+	python, err := pythonWithConnectorx()
+	if err != nil {
+		return result{}, err
 	}
 
 	command := exec.Command(python, "-c", readWithConnectorx,

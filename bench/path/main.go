@@ -5,6 +5,8 @@
 // CPU is that of the server (worker and broker) together with the sink's plugin. The source's plugin has a column of
 // its own.
 //
+// The sections whose names begin with sync- measure penstock sync as a whole, beside a peer; see syncSections.
+//
 // Two sections measure the Iceberg sink: its speed, and how fast a table can be queried while it is updated for an hour.
 //
 // The section debezium compares the MySQL connector with Debezium, in the Java host and on Kafka Connect. The section java
@@ -26,7 +28,7 @@ var minutes = flag.Int("minutes", 60, "how long the section upkeep runs")
 func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")
 	only := flag.String("only", "", "only this section: lake, search, iceberg, debezium, postgres or java; "+
-		"capture and postgres-capture leave Debezium out, and upkeep runs only if it is named")
+		"capture and postgres-capture leave Debezium out, and upkeep and the sections of pipelines (sync-…) run only if named")
 	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
 	rounds := flag.Int("rounds", 5, "rounds (at most 3 for search), of which the median by CPU is shown")
 	flag.Parse()
@@ -43,6 +45,10 @@ func main() {
 }
 
 func run(rows, rounds int, only string) error {
+	if section := syncSections[only]; section != nil {
+		return section(rows, rounds)
+	}
+
 	if only == "" || only == "java" {
 		if err := javaSection(3 * rows); err != nil || only == "java" {
 			return err
@@ -58,14 +64,11 @@ func run(rows, rounds int, only string) error {
 		}
 	}
 
-	mysql, err := testenv.StartMySQL(testenv.FullSizeMySQL...)
+	mysql, err := startMySQLWithOrders(rows)
 	if err != nil {
 		return err
 	}
 	defer mysql.Stop()
-	if err := createTable(mysql, rows); err != nil {
-		return err
-	}
 
 	if only == "" || only == "lake" {
 		if err := lakeSection(mysql, rows, rounds); err != nil {

@@ -12,14 +12,25 @@ import (
 
 // postgresSection is debeziumSection for PostgreSQL, with the same table.
 func postgresSection(rows int, peers ...string) error {
-	server, err := testenv.StartDefaultPostgres("shared_buffers=512MB", "max_wal_size=4GB")
+	server, err := startPostgres()
 	if err != nil {
 		return err
 	}
 	defer server.Stop()
 
-	db := postgresDatabase(server)
-	err = db.exec(
+	if err := createPostgresTable(server, rows); err != nil {
+		return err
+	}
+	return debeziumSection(postgresDatabase(server), rows, peers...)
+}
+
+func startPostgres() (*testenv.Postgres, error) {
+	return testenv.StartDefaultPostgres("shared_buffers=512MB", "max_wal_size=4GB")
+}
+
+// createPostgresTable is createTable for PostgreSQL.
+func createPostgresTable(server *testenv.Postgres, rows int) error {
+	return postgresDatabase(server).exec(
 		"create schema shop",
 		`create table shop.orders (id int primary key, customer int not null, status varchar(20) not null,
 			amount decimal(10,2) not null, note varchar(60), created timestamp(0) not null, updated timestamptz(0),
@@ -32,10 +43,6 @@ func postgresSection(rows int, peers ...string) error {
 		"vacuum analyze shop.orders",
 		"checkpoint",
 	)
-	if err != nil {
-		return err
-	}
-	return debeziumSection(db, rows, peers...)
 }
 
 func postgresDatabase(server *testenv.Postgres) database {

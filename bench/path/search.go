@@ -13,17 +13,27 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-func searchSection(mysql *testenv.MySQL, rows, rounds int) error {
+// startWarmElasticsearch starts a server and indexes some rows, since Java is slow at first. The caller has to stop it.
+func startWarmElasticsearch(rows int) (*testenv.Elasticsearch, error) {
 	// The options for tests turn off Java's optimizing compiler, so that it starts sooner. No user runs it like that.
 	elasticsearch, err := testenv.StartElasticsearch("", "ES_JAVA_OPTS=-Xms2g -Xmx2g")
+	if err != nil {
+		return nil, err
+	}
+
+	if _, err := bulkLoop(elasticsearch, "warm-up", rows); err != nil {
+		elasticsearch.Stop()
+		return nil, err
+	}
+	return elasticsearch, nil
+}
+
+func searchSection(mysql *testenv.MySQL, rows, rounds int) error {
+	elasticsearch, err := startWarmElasticsearch(rows / 4)
 	if err != nil {
 		return err
 	}
 	defer elasticsearch.Stop()
-
-	if _, err := bulkLoop(elasticsearch, "warm-up", rows/4); err != nil { // Java is slow at first
-		return err
-	}
 
 	printHead(fmt.Sprintf("%d rows from MySQL into Elasticsearch (its own CPU is not counted), median of %d rounds",
 		rows, rounds))

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/penstockio/penstock/bench/process"
+	"github.com/penstockio/penstock/bench/stats"
+)
+
+// cost is what a command has taken, together with the processes that it has started.
+type cost struct {
+	seconds, cpuSeconds float64
+	residentMB          float64 // the peak of the sum
+	diskMB              float64 // the peak of its data directory
+}
+
+// measureCommand runs a command from its start to its exit, and returns its output. dataDir may be empty.
+func measureCommand(command *exec.Cmd, dataDir string) (c cost, output []byte, err error) {
+	var stdout, stderr bytes.Buffer
+	command.Stdout, command.Stderr = &stdout, &stderr
+	syscall.Sync() // or it would wait for the writes of the command before it
+
+	began := time.Now()
+	if err := command.Start(); err != nil {
+		return c, nil, err
+	}
+	ended := make(chan error)
+	go func() { ended <- command.Wait() }()
+
+	samples := time.NewTicker(50 * time.Millisecond)
+	defer samples.Stop()
+	for {
+		select {
+		case <-samples.C:
+			c.residentMB = max(c.residentMB, residentMBOfTree(command.Process.Pid))
+			c.diskMB = max(c.diskMB, allocatedMB(dataDir))
+
+		case err := <-ended:
+			if err != nil {
+				return c, nil, fmt.Errorf("%s: %w: %s", filepath.Base(command.Path), err, stderr.Bytes()[max(0, stderr.Len()-2000):])
+			}
+			state := command.ProcessState // its times include those of the children that it has waited for
+			c.seconds, c.cpuSeconds = time.Since(began).Seconds(), (state.UserTime() + state.SystemTime()).Seconds()
+			return c, stdout.Bytes(), nil
+		}
+	}
+}
+
+func residentMBOfTree(root int) (total float64) {
+	for _, pid := range append(descendants(root), root) {
+		mb, _ := process.ResidentMB(pid) // 0 if it has just ended
+		total += mb
+	}
+	return total
+}
+
+// allocatedMB returns the disk space of the files in a folder. Those that vanish meanwhile do not count.
+func allocatedMB(folder string) (total float64) {
+	_ = filepath.WalkDir(folder, func(path string, _ fs.DirEntry, _ error) error {
+		var stat syscall.Stat_t
+		if syscall.Lstat(path, &stat) == nil {
+			total += float64(stat.Blocks) * 512 / (1 << 20)
+		}
+		return nil
+	})
+	return total
+}
+
+// arm is one way to do the work of a comparison.
+type arm struct {
+	name string
+	run  func() (cost, error)
+}
+
+// comparison is work that we and a peer do in alternating rounds.
+type comparison struct {
+	title      string
+	count      int
+	unit       string // of count, in the singular
+	ours, peer arm
+}
+
+// run prints the median of each figure, and the ratios.
+func (c comparison) run(rounds int) error {
+	fmt.Printf("\n%s, median of %d rounds\n", c.title, rounds)
+	arms := []arm{c.ours, c.peer}
+	costs := make([][]cost, len(arms))
+	for range rounds {
+		for i, a := range arms {
+			measured, err := a.run()
+			if err != nil {
+				return fmt.Errorf("%s: %s: %w", c.title, a.name, err)
+			}
+			costs[i] = append(costs[i], measured)
+		}
+	}
+
+	ours, theirs := medianCost(costs[0]), medianCost(costs[1])
+	ours.print(c.ours.name, c.count, c.unit)
+	theirs.print(c.peer.name, c.count, c.unit)
+	fmt.Printf("  ours divided by theirs: rate %.2f, CPU %.2f\n", theirs.seconds/ours.seconds, ours.cpuSeconds/theirs.cpuSeconds)
+	return nil
+}
+
+func medianCost(costs []cost) cost {
+	median := func(figure func(cost) float64) float64 {
+		var values []float64
+		for _, c := range costs {
+			values = append(values, figure(c))
+		}
+		return stats.Median(values)
+	}
+
+	return cost{
+		seconds:    median(func(c cost) float64 { return c.seconds }),
+		cpuSeconds: median(func(c cost) float64 { return c.cpuSeconds }),
+		residentMB: median(func(c cost) float64 { return c.residentMB }),
+		diskMB:     median(func(c cost) float64 { return c.diskMB }),
+	}
+}
+
+func (c cost) print(name string, count int, unit string) {
+	fmt.Printf("  %-28s %6.1f s %9.0f %ss/s %9.2f µs of CPU a %[4]s", name, c.seconds, float64(count)/c.seconds, unit,
+		c.cpuSeconds*1e6/float64(count))
+	if c.residentMB > 0 {
+		fmt.Printf(" %5.0f MB", c.residentMB)
+	}
+	if c.diskMB > 0 {
+		fmt.Printf(" %5.0f MB on disk", c.diskMB)
+	}
+	fmt.Println()
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// syncSections measure pipelines with their default settings. Each gets the number of rows and of rounds.
+var syncSections = map[string]func(rows, rounds int) error{
+	"sync-mysql":    loadFromMySQL,
+	"sync-postgres": loadFromPostgres,
+	"sync-search":   loadIntoSearch,
+	"sync-tables":   loadManyTables,
+	"sync-changes":  changesSection,
+	"sync-scale":    scaleSection,
+}
+
+// syncRun is the data directory of a pipeline, with a folder for the targets that are files.
+type syncRun struct {
+	program, dir string
+}
+
+func newSyncRun() (syncRun, error) {
+	bin, err := testenv.Build("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch")
+	return syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}, err
+}
+
+func (r syncRun) dataDir() string { return filepath.Join(r.dir, "data") }
+
+// urlOf returns the URL of a target in the run's folder.
+func (r syncRun) urlOf(scheme string) string { return scheme + "://" + filepath.Join(r.dir, "lake") }
+
+func (r syncRun) command(args ...string) *exec.Cmd {
+	return exec.Command(r.program, append(args, "--data-dir", r.dataDir())...)
+}
+
+func (r syncRun) once(source, target string) (cost, error) {
+	c, _, err := measureCommand(r.command("sync", source, target, "--once"), r.dataDir())
+	return c, err
+}
+
+// remove deletes the pipeline, with its replication slot, and the files.
+func (r syncRun) remove(pipeline string) error {
+	_, _, err := measureCommand(r.command("pipeline", "delete", pipeline, "--yes"), "")
+	return errors.Join(err, os.RemoveAll(r.dir))
+}
+
+// source is a database whose tables are in a schema of their own.
+type source struct {
+	url      string
+	pipeline string   // the name that penstock sync takes from the URL
+	tables   []string // with their schema
+	rows     int      // of all tables
+}
+
+func mysqlSource(mysql *testenv.MySQL, database string, rows int, tables ...string) source {
+	return source{fmt.Sprintf("mysql://root@127.0.0.1:%d/%s", mysql.Port, database), database, tables, rows}
+}
+
+func postgresSource(server *testenv.Postgres, rows int) source {
+	return source{server.URL("postgres"), "postgres", []string{"shop.orders"}, rows}
+}
+
+// loadIntoLake returns the arm that loads a source into Iceberg or Parquet, and counts the rows in the files.
+func (s source) loadIntoLake(scheme string) arm {
+	return arm{"penstock sync --once", func() (cost, error) {
+		run, err := newSyncRun()
+		if err != nil {
+			return cost{}, err
+		}
+
+		c, err := run.once(s.url, run.urlOf(scheme))
+		if err == nil {
+			err = checkRowsInFiles(filepath.Join(run.dir, "lake"), s.rows)
+		}
+		return c, errors.Join(err, run.remove(s.pipeline))
+	}}
+}
+
+func checkRowsInFiles(folder string, rows int) error {
+	result, err := testenv.DuckDB(fmt.Sprintf("SELECT sum(num_rows) FROM parquet_file_metadata('%s/**/*.parquet')", folder))
+	if err == nil && result.Rows[0][0] != strconv.Itoa(rows) {
+		err = fmt.Errorf("the files have %s rows instead of %d", result.Rows[0][0], rows)
+	}
+	return err
+}
+
+// loadWithPython returns the arm that does the same with connectorx.
+func (s source) loadWithPython(scheme string, partitions int) arm {
+	writers := map[string]string{"iceberg": "pyiceberg", "parquet": "pyarrow"}
+	return arm{"connectorx with " + writers[scheme], func() (cost, error) {
+		python, err := pythonWithConnectorx()
+		if err != nil {
+			return cost{}, err
+		}
+
+		folder := testenv.TempDir("pscx")
+		args := []string{filepath.Join(testenv.Root(), "bench/path/testdata/load.py"), s.url, scheme, folder, strconv.Itoa(partitions)}
+		c, output, err := measureCommand(exec.Command(python, append(args, s.tables...)...), "")
+		if err != nil {
+			return c, err
+		}
+
+		var rows int
+		if _, err := fmt.Sscan(string(output), &rows, &c.seconds, &c.cpuSeconds); err != nil || rows != s.rows {
+			return c, fmt.Errorf("it has printed %q for %d rows", output, s.rows)
+		}
+		return c, os.RemoveAll(folder)
+	}}
+}

@@ -1,0 +1,46 @@
+"""Copies tables with connectorx, and prints the rows, the seconds and the CPU seconds. The imports do not count.
+
+usage: load.py URL iceberg|parquet FOLDER PARTITIONS TABLE...
+"""
+
+import resource
+import sys
+import time
+
+import connectorx
+import pyarrow
+import pyarrow.parquet
+import pyiceberg.io.pyarrow  # noqa: F401  pyiceberg would import it during the first write
+from pyiceberg.catalog.sql import SqlCatalog
+
+
+def cpu_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_SELF)
+    return usage.ru_utime + usage.ru_stime
+
+
+def read(url: str, table: str, partitions: int) -> pyarrow.Table:
+    query = f"select * from {table}"
+    if partitions == 1:
+        return connectorx.read_sql(url, query, return_type="arrow")
+    return connectorx.read_sql(url, query, return_type="arrow", partition_on="id", partition_num=partitions)
+
+
+def main(url: str, target: str, folder: str, partitions: str, *tables: str) -> None:
+    began, cpu_before, count = time.time(), cpu_seconds(), 0
+    if target == "iceberg":
+        catalog = SqlCatalog("peer", uri=f"sqlite:///{folder}/catalog.db", warehouse=f"file://{folder}")
+        catalog.create_namespace(tables[0].split(".")[0])
+
+    for table in tables:
+        rows = read(url, table, int(partitions))
+        count += rows.num_rows
+        if target == "iceberg":
+            catalog.create_table(table, rows.schema).append(rows)
+        else:
+            pyarrow.parquet.write_table(rows, f"{folder}/{table}.parquet")
+
+    print(count, time.time() - began, cpu_seconds() - cpu_before)
+
+
+main(*sys.argv[1:])
