@@ -389,3 +389,46 @@ func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
 			shop.slots() == 0
 	})
 }
+
+func TestThreeWorkersOnKafkaShareTheTablesOfAPipeline(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
+	const tables = 12
+	shop, broker := newShopToCopy(t), testenv.StartKafka(t)
+	for i := range tables - 2 {
+		shop.exec(fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY); INSERT INTO t%[1]d SELECT generate_series(1, 1000)", i))
+	}
+	var worker *testenv.Penstock
+	for range 3 {
+		worker = testenv.NewWorker(t, broker, []string{"postgres", "jdbc"})
+		worker.Start(t)
+	}
+
+	sh := newShell(t, worker.REST, broker)
+	shop.write(sh.path("shop.yaml"), "name: shop\nsource: {url: SOURCE}\ntargets:\n  a: {url: TARGET/a, tasks: 6}\n")
+	sh.expect(0, "pipeline apply -f shop.yaml", "created")
+
+	admin := kadm.NewClient(client(t, worker))
+	testenv.CatchesUp(t, 2*time.Minute, "each task has two tables, and each worker has tasks", func() (string, bool) {
+		groups, _ := admin.DescribeGroups(t.Context(), "connect-shop.a")
+		var shares []int
+		for _, member := range groups["connect-shop.a"].Members {
+			if assigned, ok := member.Assigned.AsConsumer(); ok {
+				shares = append(shares, len(assigned.Topics))
+			}
+		}
+
+		sink, _ := worker.Client().Status(t.Context(), "shop.a")
+		busy := map[string]bool{}
+		for _, task := range sink.Tasks {
+			busy[task.WorkerID] = true
+		}
+
+		status, _ := worker.Client().PipelineStatus(t.Context(), "shop")
+		isShared := slices.Equal(shares, slices.Repeat([]int{2}, 6)) && len(busy) == 3
+		return fmt.Sprint(shares, busy, status.Counts), isShared && status.Counts[api.TableStreaming] == tables
+	})
+	for i := range tables - 2 {
+		shop.expect("a", fmt.Sprintf("SELECT count(*) FROM t%d", i), "1000")
+	}
+}
