@@ -177,7 +177,7 @@ func (d *signalData) UnmarshalJSON(text []byte) error {
 // LoseLog reloads all tables, because the changes after the task's position can't be read. The source must then
 // forget its position, so that it is asked for a first snapshot.
 func (r *Replicator) LoseLog(reason string) {
-	r.driver.status.log.Warn("all tables are loaded again", "reason", reason)
+	r.driver.status.log.Warn("all tables are resynced", "reason", reason)
 	r.endTransaction()
 	r.state.Log = ""
 	r.endReplacement()
@@ -198,7 +198,7 @@ func (r *Replicator) reloadAll() {
 func (r *Replicator) AwaitAcceptance(ctx context.Context, reason string) (bool, error) {
 	const patience = 5 * time.Second
 	r.replacement = fmt.Sprintf("the database looks restored or replaced: %.1000s. If it is the right one, resume the "+
-		"pipeline, and all tables are loaded from it again", reason)
+		"pipeline, and all tables are resynced from it", reason)
 	r.driver.status.Set(connectapi.Condition{
 		Code:     tablestream.CodeSourceReplaced,
 		Severity: connectapi.SeverityError,

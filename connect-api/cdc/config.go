@@ -76,9 +76,9 @@ var OtherKeys = []connectapi.OtherKey{
 	},
 	{
 		Pattern: `sanitize\.field\.names`,
-		Refused: "this key is gone from Debezium, too; use field.name.adjustment.mode, with avro for true",
+		Refused: "this setting is gone from Debezium, too; use field.name.adjustment.mode, with avro for true",
 	},
-	{Pattern: `transaction\.topic`, Refused: "this key is gone from Debezium, too; use topic.transaction"},
+	{Pattern: `transaction\.topic`, Refused: "this setting is gone from Debezium, too; use topic.transaction"},
 	{Pattern: `post\.processors|snapshot\..*custom\.name`, Refused: "Java classes can't run in this connector"},
 
 	{Pattern: `compression\.type`, Ignored: "use producer.override.compression.type"},

@@ -13,12 +13,12 @@ var Metrics = slices.Concat(progressMetrics, streamMetrics)
 // streamMetrics say how a task gets on with the log. The alerts know connected and captured_until by these names.
 var streamMetrics = []connectapi.Metric{
 	{Name: "seconds_behind_source", Unit: "seconds", Help: "Age of the last transaction; 0 when all was read."},
-	{Name: "bytes_behind_source", Unit: "bytes", Help: "Size of the log that was not read yet."},
+	{Name: "bytes_behind_source", Unit: "bytes", Help: "Size of the binlog or WAL that was not read yet."},
 	{Name: "connected", Help: "1 while the task reads from the server, and 0 while it connects again."},
 	{Name: "disconnects", Counter: true, Help: "Times that reading was interrupted."},
 	{Name: "captured_until", Unit: "seconds", Help: "Up to when the server's changes were read. Unix time."},
 	{Name: "last_change_time", Unit: "seconds", Help: "When a change of a captured row was last read. Unix time."},
-	{Name: "creates", Counter: true, Help: "Inserted rows of captured tables that were read from the log."},
+	{Name: "creates", Counter: true, Help: "Inserted rows of captured tables that were read from the binlog or WAL."},
 	{Name: "updates", Counter: true, Help: "Updated rows."},
 	{Name: "deletes", Counter: true, Help: "Deleted rows."},
 	{Name: "transactions", Counter: true, Help: "Committed transactions that the server has sent."},

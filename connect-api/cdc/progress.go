@@ -12,8 +12,8 @@ var progressMetrics = []connectapi.Metric{
 	{Name: "snapshot_rows", Help: "Rows that the current or last snapshot has read."},
 	{Name: "snapshot_total_rows", Help: "Rows that it has to read, by the server's estimate."},
 	{Name: "snapshot_progress", Help: "How much of it is done, from 0 to 1."},
-	{Name: "snapshot_rows_per_second", Help: "Its average speed."},
-	{Name: "snapshot_seconds_left", Unit: "seconds", Help: "Time until it ends at that speed."},
+	{Name: "snapshot_rows_per_second", Help: "Its average throughput."},
+	{Name: "snapshot_seconds_left", Unit: "seconds", Help: "Time until it ends at that throughput."},
 	{Name: "snapshot_tables_left", Help: "Tables that it has yet to read or to finish."},
 	{Name: "snapshot_table_progress", Help: "How much of one table is done, from 0 to 1."},
 }

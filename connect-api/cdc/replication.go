@@ -129,7 +129,7 @@ func (s *Settings) readRules() error {
 	}
 
 	if mode := strings.ToLower(strings.TrimSpace(s.Raw["snapshot.mode"])); mode != "" && mode != "initial" && mode != "when_needed" {
-		return InvalidValue("snapshot.mode", mode, "table streams load their tables whenever that is needed; remove the key")
+		return InvalidValue("snapshot.mode", mode, "table streams load their tables whenever that is needed; remove the setting")
 	}
 	return nil
 }

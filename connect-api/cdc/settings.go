@@ -117,7 +117,7 @@ func (s *Settings) NewFilter(includeKey, excludeKey string) Filter {
 	}
 
 	if exclude != "" {
-		s.fail(excludeKey, fmt.Errorf("this key and %s exclude each other: set one", includeKey))
+		s.fail(excludeKey, fmt.Errorf("this setting and %s exclude each other: set one", includeKey))
 	}
 	return Filter(s.NewMatcher(includeKey, include))
 }
@@ -165,7 +165,7 @@ func (s *Settings) SelectFor(id TableID) string {
 func (s *Settings) checkSelects() error {
 	for _, table := range s.SnapshotSelects {
 		if key := selectsKey + "." + table; s.Raw[key] == "" {
-			return InvalidValue(selectsKey, table, "its SELECT is missing; put it into the key "+key)
+			return InvalidValue(selectsKey, table, "its SELECT is missing; put it into the setting "+key)
 		}
 	}
 

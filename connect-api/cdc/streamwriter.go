@@ -91,7 +91,7 @@ func (w *streamWriter) enterLog(place Place) bool {
 func (r *Replicator) invalidateKeyless() {
 	for _, t := range r.liveTables() {
 		if t.projection != nil && !t.projection.HasKey() {
-			r.invalidate(t, "the log of another server is read now, which may repeat changes of a table without a key")
+			r.invalidate(t, "the binlog or WAL of another server is read now, which may repeat changes of a table without a key")
 		}
 	}
 	r.settle()
@@ -237,7 +237,7 @@ func (w *streamWriter) addRowChange(t *sourceTable, c *Change) error {
 	isBeforeWhole := before != nil && !c.IsBeforePartial && len(before.Unavailable) == 0
 	hasNewKey := c.Operation == Update && (!p.HasKey() || before != nil && !p.HaveEqualKeys(before, after))
 	if lacksValues(p, c, hasNewKey) {
-		w.invalidate(t, "the log lacks values of a changed row")
+		w.invalidate(t, "the binlog or WAL lacks values of a changed row")
 		return nil
 	}
 

@@ -188,7 +188,7 @@ func (r *Replicator) open(ctx context.Context) error {
 
 	tables, err := r.store.read(ctx)
 	if errors.Is(err, errTablesLost) {
-		r.driver.status.log.Warn("all tables are loaded again, since their identities are lost", "error", err)
+		r.driver.status.log.Warn("all tables are resynced, since their identities are lost", "error", err)
 		r.state.Tables = ""
 	} else if err != nil {
 		return err

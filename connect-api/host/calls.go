@@ -44,7 +44,7 @@ func callPlugin[Reply any](
 	ctx context.Context, p *Process, purpose string, call func(context.Context) (Reply, error),
 ) (Reply, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, p.opts.CallTimeout,
-		fmt.Errorf("no answer within %v: %w", p.opts.CallTimeout, context.DeadlineExceeded))
+		fmt.Errorf("no response within %v: %w", p.opts.CallTimeout, context.DeadlineExceeded))
 	defer cancel()
 
 	reply, err := call(ctx)
@@ -60,7 +60,7 @@ func callPlugin[Reply any](
 
 	err = p.explain(ctx, err)
 	if status.Code(err) == codes.Internal { // also used when the headers of the answer are too large
-		err = fmt.Errorf("its answer cannot be read, perhaps the text of an error above %d bytes: %w", maxHeaderBytes, err)
+		err = fmt.Errorf("its response cannot be read, perhaps the text of an error above %d bytes: %w", maxHeaderBytes, err)
 	}
 	return reply, fmt.Errorf("asking plugin %s for %s: %w", p.opts.Path, purpose, err)
 }

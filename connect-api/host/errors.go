@@ -41,7 +41,7 @@ func (e *StartError) Error() string {
 	case NotExecutable:
 		fmt.Fprintf(&b, "it cannot be run: %v", e.Err)
 	case ExitedAtOnce:
-		fmt.Fprintf(&b, "it ended before its server answered (%s)", e.Status)
+		fmt.Fprintf(&b, "it ended before its server responded (%s)", e.Status)
 	case PrintedFirst:
 		fmt.Fprintf(&b, "it printed %q on stdout before the handshake; a plugin must keep stdout to the handshake", e.Printed)
 	case WrongVersion:
@@ -50,7 +50,7 @@ func (e *StartError) Error() string {
 	case NoHandshake:
 		fmt.Fprintf(&b, "no handshake within %v", e.Timeout)
 	case NotReachable:
-		fmt.Fprintf(&b, "its server does not answer: %v", e.Err)
+		fmt.Fprintf(&b, "its server does not respond: %v", e.Err)
 	case NotSupported:
 		fmt.Fprintf(&b, "it is a plugin, but not one of gRPC: it said %q", e.Printed)
 	}

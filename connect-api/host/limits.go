@@ -73,7 +73,7 @@ func checkDescriptions(m *connectpb.Descriptions) error {
 
 func checkDescription(d *connectpb.Description) error {
 	if n := len(d.Config); n > maxConfigKeys {
-		return fmt.Errorf("it has %d configuration keys, where at most %d are allowed", n, maxConfigKeys)
+		return fmt.Errorf("it has %d settings, where at most %d are allowed", n, maxConfigKeys)
 	}
 	if n := len(d.OtherKeys); n > maxConfigKeys {
 		return fmt.Errorf("it has %d patterns of other keys, where at most %d are allowed", n, maxConfigKeys)

@@ -265,7 +265,7 @@ func (p *Process) Err() error {
 	}
 	exit := &ExitError{Path: p.opts.Path, Status: p.exitStatus, Stderr: p.Stderr()}
 	if p.isUnresponsive.Load() {
-		exit.Status = fmt.Sprintf("it had not answered for %v and was killed", p.opts.AnswerTimeout)
+		exit.Status = fmt.Sprintf("it had not responded for %v and was killed", p.opts.AnswerTimeout)
 	}
 	if reason := p.killedFor.Load(); reason != nil {
 		exit.Status = *reason

@@ -96,7 +96,7 @@ func TestStartErrorsSayWhatIsWrong(t *testing.T) {
 			name:       "no server",
 			path:       writeScript(t, "echo '1|1|unix|/tmp/nothing-listens-here|grpc|'; sleep 300"),
 			wantReason: host.NotReachable,
-			wantTexts:  []string{"does not answer"},
+			wantTexts:  []string{"does not respond"},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -278,7 +278,7 @@ func TestProcessThatDoesNotAnswerIsKilled(t *testing.T) {
 	_, err := s.Recv(contextFor(t, time.Minute))
 
 	var exit *host.ExitError
-	if !errors.As(err, &exit) || !strings.Contains(exit.Status, "had not answered for 2s") {
+	if !errors.As(err, &exit) || !strings.Contains(exit.Status, "had not responded for 2s") {
 		t.Errorf("the task has failed with %v", err)
 	}
 	if err := healthy.Err(); err != nil {

@@ -87,7 +87,7 @@ func (s *taskStream) open(ctx context.Context, p *Process, method, name string, 
 func (s *taskStream) waitUntilOpened(ctx context.Context) error {
 	timeout := s.process.opts.CallTimeout
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
-		fmt.Errorf("no answer within %v: %w", timeout, context.DeadlineExceeded))
+		fmt.Errorf("no response within %v: %w", timeout, context.DeadlineExceeded))
 	defer cancel()
 
 	select {

@@ -68,7 +68,7 @@ func (s *state) isFollowing() bool {
 
 func decodeState(data []byte) (s state, err error) {
 	if err := json.Unmarshal(data, &s); err != nil {
-		return s, fmt.Errorf("its stored state is damaged: %w. Drop the table, and it is loaded again", err)
+		return s, fmt.Errorf("its stored state is damaged: %w. Drop the table, and it is resynced", err)
 	}
 	if s.Version != stateVersion {
 		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, stateVersion)

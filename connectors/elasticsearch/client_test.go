@@ -17,7 +17,7 @@ func TestALongAnswerSplitsTheRequestAndThenFailsTheTask(t *testing.T) {
 
 	r.write(t, rec{key: text("a"), value: jsonValue(`{}`)}, rec{key: text("b"), value: jsonValue(`{}`)})
 
-	contains(t, r.flushErr(t).Error(), "sending 1 documents", "the answer is too long")
+	contains(t, r.flushErr(t).Error(), "sending 1 documents", "the response is too long")
 }
 
 func TestOfManyLargeMappingsOnlyTheNewestIsRead(t *testing.T) {

@@ -358,7 +358,7 @@ func TestStatusNamesAServerThatDoesNotAnswer(t *testing.T) {
 		go func() { written <- r.Write(t.Context(), records) }()
 
 		testenv.Eventually(t, 30*time.Second, "the status has "+doing, func() bool { return strings.Contains(r.host.waits(), doing) })
-		contains(t, r.host.waits(), f.Listener.Addr().String(), "has not answered")
+		contains(t, r.host.waits(), f.Listener.Addr().String(), "has not responded")
 
 		answer()
 		if err := <-written; err != nil {
@@ -536,7 +536,7 @@ func TestStalledServerKeepsTheHeapSmall(t *testing.T) {
 			taken.Add(1)
 		}
 	}()
-	testenv.Eventually(t, time.Minute, "the task waits", func() bool { return strings.Contains(r.host.waits(), "has not answered") })
+	testenv.Eventually(t, time.Minute, "the task waits", func() bool { return strings.Contains(r.host.waits(), "has not responded") })
 
 	grown := heap() - before
 	t.Logf("%d records were taken, and the heap grew by %d MB", taken.Load(), grown>>20)

@@ -14,7 +14,7 @@ var metrics = []connectapi.Metric{
 	{Name: "buffered", Unit: "bytes", Help: "Memory of the rows that wait."},
 	{Name: "skipped", Help: "Records that were left out because their table has them already.", Counter: true},
 	{Name: "compacted", Unit: "bytes", Help: "Bytes that compactions have written.", Counter: true},
-	{Name: "upkeep_errors", Help: "Runs of the upkeep that have failed.", Counter: true},
+	{Name: "upkeep_errors", Help: "Runs of table maintenance that have failed.", Counter: true},
 }
 
 // report sends the metrics and the activity to the worker.

@@ -138,7 +138,7 @@ func (c *connector) watch(ctx context.Context, cfg map[string]string, changed fu
 		}
 
 		if !errors.Is(err, errUnused) {
-			logger.Error("the Java connector has failed, and is started again", "error", err.Error())
+			logger.Error("the Java connector has failed, and is restarted", "error", err.Error())
 		}
 		return err
 	}

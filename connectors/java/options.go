@@ -31,7 +31,7 @@ func Connectors(ctx context.Context, args []string) ([]connectapi.Connector, err
 	flags.StringVar(&o.jars, "jars", "", "the folder with the jars of a connector")
 	flags.StringVar(&o.java, "java", "java", "the Java executable")
 	flags.StringVar(&o.libraries, "libraries", "", "the folder with Kafka's jars")
-	flags.StringVar(&o.heap, "heap", "256m", "the heap of connectors without the key "+heapKey)
+	flags.StringVar(&o.heap, "heap", "256m", "the heap of connectors without the setting "+heapKey)
 	flags.StringVar(&o.source, "source", "", "the source connector to run")
 	flags.StringVar(&o.sink, "sink", "", "the sink connector to run")
 	flags.Func("jvm-arg", "another argument of Java; it may be repeated", func(arg string) error {

@@ -402,5 +402,5 @@ func TestValidationTellsWhatAStoreHasNotImplemented(t *testing.T) {
 	if partsErr != nil {
 		t.Errorf("a store without uploads in parts is refused: %v", partsErr)
 	}
-	wantKeyError(t, tagsErr, "s3.object.tagging", "remove their keys")
+	wantKeyError(t, tagsErr, "s3.object.tagging", "remove their settings")
 }

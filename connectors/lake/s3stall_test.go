@@ -48,7 +48,7 @@ func TestStoreThatHangsIsNamedAndTriedAgain(t *testing.T) {
 			close(reports)
 			isNamed, last := false, ""
 			for last = range reports {
-				isNamed = isNamed || strings.HasPrefix(last, "the store to answer PUT 127.0.0.1")
+				isNamed = isNamed || strings.HasPrefix(last, "the store to respond to PUT 127.0.0.1")
 			}
 			if !isNamed || last != "" {
 				t.Errorf("the wait was shown: %v; the last report is %q", isNamed, last)

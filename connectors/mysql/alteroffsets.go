@@ -78,7 +78,7 @@ func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) err
 		return fmt.Errorf("it does not read the partition %s; use %s, which has its topic.prefix", to.Partition, s.Partition())
 	}
 	if s.SnapshotMode == "always" || !s.Streams {
-		return fmt.Errorf("with snapshot.mode=%s the log is not read from an offset; set it to initial first", s.SnapshotMode)
+		return fmt.Errorf("with snapshot.mode=%s the binlog is not read from an offset; set it to initial first", s.SnapshotMode)
 	}
 
 	fields, err := to.Offset.Fields()
@@ -128,7 +128,7 @@ func checkAgainstLog(ctx context.Context, s *config.Settings, conn *server.Conn,
 	}
 
 	if o.GTIDs != nil && (boundary.GTIDs == nil || !o.GTIDs.Equal(boundary.GTIDs)) {
-		return fmt.Errorf("gtids is %q, but at %s the log has reached %q. To go by file and pos, leave gtids out",
+		return fmt.Errorf("gtids is %q, but at %s the binlog has reached %q. To go by file and pos, leave gtids out",
 			o.GTIDs, o.Position, boundary.GTIDs)
 	}
 	if o.Fingerprint.Start == 0 {
@@ -165,7 +165,7 @@ func requireBoundary(ctx context.Context, s *config.Settings, conn *server.Conn,
 	}
 	if p.Pos > files[i].Pos {
 		return b, fmt.Errorf("%s is beyond the end of the file, which is at %d. "+
-			"For the end of the log, use `penstock connector offsets set %s --to latest`", p, files[i].Pos, s.ConnectorName())
+			"For the end of the binlog, use `penstock connector offsets set %s --to latest`", p, files[i].Pos, s.ConnectorName())
 	}
 
 	b, err = conn.BoundaryAt(ctx, p)

@@ -11,7 +11,7 @@ import (
 )
 
 // errDamaged makes the task connect again, because it may get past the damage.
-var errDamaged = errors.New("a part of the log could not be read")
+var errDamaged = errors.New("a part of the binlog could not be read")
 
 // handleDamage is called when the log after the offset cannot be read. It always returns an error.
 //
@@ -28,7 +28,7 @@ func (t *task) handleDamage(ctx context.Context, cause error) error {
 	if err != nil {
 		return err
 	}
-	lost := t.lostLog("a file of the log is damaged or was deleted (%v)", cause)
+	lost := t.lostLog("a file of the binlog is damaged or was deleted (%v)", cause)
 	next := slices.IndexFunc(files, func(end binlog.Position) bool {
 		exists := end.Pos > 0
 		return exists && t.conn.Order.IsBefore(t.offset.Position, binlog.Position{File: end.File})
@@ -45,8 +45,8 @@ func (t *task) handleDamage(ctx context.Context, cause error) error {
 		return lost
 	}
 
-	t.log.Warn("a damaged part of the log is skipped, since the GTIDs show no transaction in it. Without sync_binlog=1, "+
-		"a crash can keep committed changes out of the log", "from", t.offset.Position.String(), "to", start.Position.String())
+	t.log.Warn("a damaged part of the binlog is skipped, since the GTIDs show no transaction in it. Without sync_binlog=1, "+
+		"a crash can keep committed changes out of the binlog", "from", t.offset.Position.String(), "to", start.Position.String())
 	if err := t.offset.PlaceAt(start, t.conn); err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ var Source = connectapi.Source[Config]{
 		Name:         "mysql",
 		Version:      Version,
 		Capabilities: capabilities(),
-		Doc:          "Captures row changes of MySQL and MariaDB: a snapshot, then the binary log.",
+		Doc:          "Captures row changes of MySQL and MariaDB: a snapshot, then the binlog.",
 		Aliases:      []string{"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
 		Metrics:      slices.Concat(cdc.Metrics, ownMetrics),
 		OtherKeys:    slices.Concat(cdc.OtherKeys, config.OtherKeys),

@@ -182,7 +182,7 @@ func (t *task) recoverCatalog(ctx context.Context) error {
 }
 
 var (
-	errChangedLater  = errors.New("a statement in the log has changed the table since")
+	errChangedLater  = errors.New("a statement in the binlog has changed the table since")
 	errUnknownSchema = errors.New("is not known")
 )
 
@@ -205,7 +205,7 @@ func (s *stream) presentDefinition(ctx context.Context, id schema.TableID, at bi
 }
 
 func (s *stream) effectAfter(ctx context.Context, id schema.TableID, at binlog.Position) (server.Effect, error) {
-	s.status.SetWaiting(fmt.Sprintf("a search of the log for changes of table %s", id))
+	s.status.SetWaiting(fmt.Sprintf("a search of the binlog for changes of table %s", id))
 	defer s.status.SetWaiting("")
 
 	return s.lookahead.EffectAfter(ctx, id, at)
@@ -242,14 +242,14 @@ func (s *sender) definitionFor(
 		table, isComplete = schema.FromTableMap(m, charsetOf, known)
 		if !isComplete || s.conn.Dialect.IsMariaDB && isAmbiguous(table, known) {
 			return nil, fmt.Errorf("the schema of table %s %w. The schema history %s. The server's present one "+
-				"can't be used: %s. The log describes most tables if binlog_row_metadata is FULL. "+
+				"can't be used: %s. The binlog describes most tables if binlog_row_metadata is FULL. "+
 				"The table can be left out with table.exclude.list, or the offset can be set after its last change",
 				id, errUnknownSchema, historyProblem, err.Error())
 		}
 	}
 
 	if !table.IsSequence {
-		s.log.Warn("the definition of a table was taken from the server or from the log", "table", id.String(),
+		s.log.Warn("the definition of a table was taken from the server or from the binlog", "table", id.String(),
 			"reason", "the schema history "+historyProblem)
 	}
 	s.replaceDefinition(table)

@@ -110,7 +110,7 @@ func (s *stream) findCorrection(id schema.TableID) (*schema.Table, error) {
 }
 
 func (s *stream) applyCorrection(table *schema.Table) {
-	s.log.Warn("the server has another definition of a table than the log has led to, and it is used from here on",
+	s.log.Warn("the server has another definition of a table than the binlog has led to, and it is used from here on",
 		"table", table.ID.String(), "position", s.offset.Position.String())
 	s.replaceDefinition(table)
 	clear(s.tableMaps)

@@ -13,8 +13,8 @@ var ownMetrics = []connectapi.Metric{
 	{Name: conditions.SkippedEvents, Counter: true, Help: "Events that could not be read, and were left out as configured."},
 	{Name: conditions.ReplacedValues, Counter: true, Help: "Values that could not be sent as they are, such as zero dates."},
 	{Name: conditions.UnloggedChanges, Counter: true, Help: "Statements that may have changed rows without logging them."},
-	{Name: "log_retention_seconds", Unit: "seconds", Help: "How long the server keeps its log; 0: it does not say."},
-	{Name: "schema_changes", Counter: true, Help: "Statements in the log that have changed definitions."},
+	{Name: "log_retention_seconds", Unit: "seconds", Help: "How long the server keeps its binlog; 0: it does not say."},
+	{Name: "schema_changes", Counter: true, Help: "Statements in the binlog that have changed definitions."},
 }
 
 // retentionInterval is how often the server is asked how long it keeps its log.

@@ -172,7 +172,7 @@ func (s *sender) replicateTruncate(query binlog.Query, id schema.TableID) {
 
 	capture, err := s.tables.CaptureOf(definition)
 	if err != nil || query.UsesTemporaryTable || query.HasFailed {
-		s.replicas.Invalidate(schema.ToCDC(definition.ID), 0, "the log does not settle whether a TRUNCATE has emptied the table")
+		s.replicas.Invalidate(schema.ToCDC(definition.ID), 0, "the binlog does not settle whether a TRUNCATE has emptied the table")
 		return
 	}
 	s.origin.table = id

@@ -26,7 +26,7 @@ type lostLogError struct {
 }
 
 func (e *lostLogError) Error() string {
-	return fmt.Sprintf("the log cannot be followed from %s, where the connector stood at %s: %s. "+
+	return fmt.Sprintf("the binlog cannot be followed from %s, where the connector stood at %s: %s. "+
 		"Take a new snapshot with `penstock connector offsets reset %s`; snapshot.mode=when_needed does so by itself. %s",
 		e.position, e.time.UTC().Format(time.RFC3339), e.reason, e.connector, fmt.Sprintf(deletedRowsAdvice, e.connector))
 }
@@ -160,7 +160,7 @@ func (t *task) explainMismatch(match logMatch, files []binlog.Position) error {
 		return t.replacedLog("that is a position of server %s, but this is server %s, and there are no GTIDs to go by",
 			t.offset.Server, t.conn.Identity)
 	}
-	return t.replacedLog("the log, which now ends at %s, does not have the events that were read from it. It was reset, "+
+	return t.replacedLog("the binlog, which now ends at %s, does not have the events that were read from it. It was reset, "+
 		"restored from a backup or cut short by a crash, or it is that of another server", files[len(files)-1])
 }
 
@@ -306,7 +306,7 @@ func (t *task) missingTransactions(gtids string) error {
 			errReplicaBehind, t.conn.Identity, gtids)
 	}
 
-	return t.replacedLog("transactions %s were read, but this server's log does not have them. It was restored from a backup, "+
+	return t.replacedLog("transactions %s were read, but this server's binlog does not have them. It was restored from a backup, "+
 		"or they are errant. If it is only a replica that is behind, the task goes on when it has caught up", gtids)
 }
 

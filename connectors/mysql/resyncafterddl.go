@@ -62,7 +62,7 @@ func (s *sender) warnIfRewritten(statement *schema.Statement, before *schema.Tab
 		return
 	}
 
-	text := "ALTER TABLE may have changed its values, and the log has no events for that"
+	text := "ALTER TABLE may have changed its values, and the binlog has no events for that"
 	if captures.KeepsRows(statement, before, change.Table) {
 		dropped := s.droppedColumns(before, change.Table)
 		if len(dropped) == 0 {
@@ -92,7 +92,7 @@ func (s *sender) droppedColumns(before, after *schema.Table) (names []string) {
 // warnIfMergeTable is called when rows of a table are changed. Those of a MERGE table belong to other tables.
 func (t *task) warnIfMergeTable(id schema.TableID) {
 	if known := t.tables.Catalog.Table(id); known != nil && (known.Engine == "merge" || known.Engine == "mrg_myisam") {
-		const text = "rows were changed through a MERGE table. The log does not say in which of its tables"
+		const text = "rows were changed through a MERGE table. The binlog does not say in which of its tables"
 		t.status.Count(conditions.UnloggedChanges, cdc.Warning{Subject: id.String(), Message: text})
 	}
 }

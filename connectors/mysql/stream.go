@@ -92,7 +92,7 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 
 	request.ServerID, request.Name = t.replicaID, t.settings.ReplicaName()
 	request.Heartbeat, request.Timeout = serverHeartbeat, t.settings.KeepAlive
-	t.log.Info("following the log", "position", t.offset.Position.String(), "gtids", t.offset.GTIDText(),
+	t.log.Info("following the binlog", "position", t.offset.Position.String(), "gtids", t.offset.GTIDText(),
 		"by_gtids", request.After != nil, "server", t.conn.Identity, "replica_id", fmt.Sprint(t.replicaID))
 
 	err = t.conn.ReadLog(ctx, request, func(reader *binlog.Reader) error {
@@ -125,10 +125,10 @@ func (t *task) explainStreamError(err error) error {
 	case isAboutLog && strings.Contains(err.Error(), "not in the master's binlog"):
 		return t.replacedLog("%v", err)
 	case isAboutLog && strings.Contains(err.Error(), "GTID_MODE"):
-		return fmt.Errorf("gtid_mode was changed before the log was read, and now the server refuses to send it: %w. "+
+		return fmt.Errorf("gtid_mode was changed before the binlog was read, and now the server refuses to send it: %w. "+
 			"Set gtid_mode to ON_PERMISSIVE or OFF_PERMISSIVE until the connector has caught up", err)
 	case isAboutLog:
-		return fmt.Errorf("the server cannot send its log after %s: %w. If that lasts, %s",
+		return fmt.Errorf("the server cannot send its binlog after %s: %w. If that lasts, %s",
 			t.offset.Position, err, t.settings.NewSnapshotAdvice())
 	}
 	return err
@@ -185,7 +185,7 @@ func (s *stream) advanceOffset(step binlog.Step) error {
 	isSkipping := o.Server == s.conn.Identity && s.conn.Order.IsBefore(step.Resume, o.Position)
 	if step.Resume.File != "" && !isSkipping {
 		if o.Server != "" && o.Server != s.conn.Identity {
-			s.log.Warn("the log of another server is followed now", "before", o.Server, "now", s.conn.Identity)
+			s.log.Warn("the binlog of another server is followed now", "before", o.Server, "now", s.conn.Identity)
 			o.Partial = offsets.PartialTransaction{} // it may have divided the transaction into other events
 		}
 		o.Position, o.Fingerprint, o.Server = step.Resume, step.Fingerprint, s.conn.Identity

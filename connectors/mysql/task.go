@@ -182,10 +182,10 @@ func (t *task) Recover(ctx context.Context, err error) error {
 	case isLost && t.replicas != nil:
 		return t.recoverReplicas(ctx, lost)
 	case isLost && t.settings.SnapshotsIfLogIsLost:
-		t.log.Warn("the log no longer has the changes after the offset, so a new snapshot is taken. "+
+		t.log.Warn("the binlog no longer has the changes after the offset, so a new snapshot is taken. "+
 			"Rows that were deleted in between get no event", "reason", lost.reason)
 		t.status.ShowTaskLoss(relational.CodeLogLost, relational.Rebuild,
-			"the log after %s was lost, so a new snapshot was taken. "+deletedRowsAdvice, lost.position, lost.connector)
+			"the binlog after %s was lost, so a new snapshot was taken. "+deletedRowsAdvice, lost.position, lost.connector)
 		t.forgetOffset()
 		return nil
 

@@ -140,7 +140,7 @@ func (s *stream) skipOrFail(at binlog.Position, problem error) error {
 	}
 
 	if mode == "fail" {
-		return fmt.Errorf("reading the log at %s: %w. To go on without these changes, set %s=warn. Otherwise %s",
+		return fmt.Errorf("reading the binlog at %s: %w. To go on without these changes, set %s=warn. Otherwise %s",
 			at, problem, key, s.settings.NewSnapshotAdvice())
 	}
 	w := cdc.Warning{Subject: problem.Error(), Message: "changes are left out (" + key + ")"}

@@ -87,12 +87,12 @@ func (s *sender) verify(ctx context.Context, known *schema.Table, fits func(*sch
 		return known, err
 	}
 
-	s.log.Warn("the server has another definition of a table than the log has led to, and it is used from here on. "+
-		"If the table was altered without the log after this position, the events up to then are wrong: "+
+	s.log.Warn("the server has another definition of a table than the binlog has led to, and it is used from here on. "+
+		"If the table was altered without the binlog after this position, the events up to then are wrong: "+
 		"take a new snapshot of it", "table", known.ID.String(), "position", s.origin.position.String(),
 		"history", known.String(), "server", present.Table.String())
 	s.status.ShowWrongRows(conditions.DefinitionDiffers, schema.ToCDC(known.ID), relational.Resync,
-		"it was altered without the log, so some events may have values under wrong names")
+		"it was altered without the binlog, so some events may have values under wrong names")
 	s.replaceDefinition(present.Table)
 	return present.Table, nil
 }

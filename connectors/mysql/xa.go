@@ -54,7 +54,7 @@ func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (
 		return t, nil
 	}
 
-	s.status.SetWaiting("a search of the log for the rows of XA transaction " + commit.XID)
+	s.status.SetWaiting("a search of the binlog for the rows of XA transaction " + commit.XID)
 	defer s.status.SetWaiting("")
 	files, err := s.conn.LogFiles()
 	if err != nil {

@@ -94,7 +94,7 @@ func checkAgainstSlot(s *config.Settings, conn *server.Conn, o *offsets.Offset) 
 	case slot.IsLost:
 		return fmt.Errorf("%s. To go on, %s", slots.DescribeLoss(s.Slot, slot), s.NewSnapshotAdvice())
 	case o.Position > slot.LogEnd:
-		return fmt.Errorf("the offset is at %s (%d), but the server's log ends at %s (%d)",
+		return fmt.Errorf("the offset is at %s (%d), but the server's WAL ends at %s (%d)",
 			o.Position, int64(o.Position), slot.LogEnd, int64(slot.LogEnd))
 	case o.Position < slot.Confirmed && !o.LacksCommit && !acceptsGapAfter(s, o):
 		return fmt.Errorf("the offset is at %s (%d), but slot %s has nothing before %s (%d), and a slot can't go back. "+

@@ -49,7 +49,7 @@ func deleteConnector(ctx context.Context, cfg Config, committed []connectapi.Pos
 }
 
 func slotLeftError(s *config.Settings, reason error) error {
-	return fmt.Errorf("slot %s was not dropped: %w. As long as it exists, the server at %s keeps its log for it, which fills the "+
+	return fmt.Errorf("slot %s was not dropped: %w. As long as it exists, the server at %s keeps its WAL for it, which fills the "+
 		"disk. If nobody needs it, run %s there", s.Slot, reason, s.Target.Address(), server.DropSlotSQL(s.Slot))
 }
 

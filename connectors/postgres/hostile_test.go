@@ -81,7 +81,7 @@ func TestAnswerOfTheServerIsBounded(t *testing.T) {
 
 	c.Start()
 
-	wantError(t, c.Await(func() bool { return false }), "has answered with more than 256 MiB")
+	wantError(t, c.Await(func() bool { return false }), "has responded with more than 256 MiB")
 }
 
 func TestHugeLogicalMessageDoesNotStopTheTask(t *testing.T) {

@@ -14,13 +14,13 @@ const (
 var ownMetrics = []connectapi.Metric{
 	{Name: captures.ReplacedValues, Counter: true, Help: "Values that could not be sent as they are, such as NaN as a decimal."},
 	{Name: skippedGaps, Counter: true, Help: "Times that the task went on from a slot that did not fit its offset."},
-	{Name: "unavailable_values", Counter: true, Help: "Large values that the log had left out, and that were not sent."},
-	{Name: "fetched_values", Counter: true, Help: "Large values that the log had left out, and that were read from the table."},
+	{Name: "unavailable_values", Counter: true, Help: "Unchanged TOAST values that were not sent."},
+	{Name: "fetched_values", Counter: true, Help: "Unchanged TOAST values that were read from the table."},
 	{Name: "definitions_read", Counter: true, Help: "Times that the stream needed the definition of a table."},
 	{Name: "chunks_read_again", Counter: true, Help: "Chunks of incremental snapshots that had to be read again."},
 
-	{Name: "slot_retained_bytes", Unit: "bytes", Help: "Size of the log that the server keeps for the slot."},
-	{Name: "slot_unconfirmed_bytes", Unit: "bytes", Help: "Size of the log after the slot's confirmed position."},
+	{Name: "slot_retained_bytes", Unit: "bytes", Help: "Size of the WAL that the server keeps for the slot."},
+	{Name: "slot_unconfirmed_bytes", Unit: "bytes", Help: "Size of the WAL after the slot's confirmed position."},
 	{Name: "slot_safe_bytes", Unit: "bytes", Help: "Log that may still be written before the slot is lost; -1 without a limit."},
 	{Name: "slot_seconds_left", Unit: "seconds", Help: "Time until then if it goes on like this; -1 if the slot keeps up."},
 	{Name: "slot_catalog_xmin_age", Help: "Transactions since the oldest one whose catalog the slot keeps from VACUUM."},

@@ -73,6 +73,6 @@ func (s *stream) checkPartial(m *pgoutput.Message) error {
 }
 
 func (s *stream) logDiffers(how string, tx pgoutput.Transaction) error {
-	return replacedLog(s.settings, "the log of the server at %s %s (%d at %s). The server was restored from a backup, so consumers "+
+	return replacedLog(s.settings, "the WAL of the server at %s %s (%d at %s). The server was restored from a backup, so consumers "+
 		"have other rows than it has", s.conn.Address(), how, tx.XID, tx.Commit)
 }

@@ -148,10 +148,10 @@ func (t *task) checkLogEnd(r *server.Replication, slot *server.Slot) error {
 	case position <= slot.LogEnd:
 		return nil
 	case r.IsStandby:
-		return fmt.Errorf("the standby %s has replayed its log up to %s, and the offset is at %s, so %w",
+		return fmt.Errorf("the standby %s has replayed its WAL up to %s, and the offset is at %s, so %w",
 			r.Address(), slot.LogEnd, position, server.ErrNotYet)
 	}
-	return replacedLog(t.settings, "the log of the server at %s ends at %s, before the offset at %s. It was restored from a backup, "+
+	return replacedLog(t.settings, "the WAL of the server at %s ends at %s, before the offset at %s. It was restored from a backup, "+
 		"or is another server", r.Address(), slot.LogEnd, position)
 }
 
@@ -166,7 +166,7 @@ func (t *task) fitPosition(slot *server.Slot) error {
 	}
 
 	reason := fmt.Sprintf("slot %s is at %s, ahead of the offset at %s, so the changes in between can't be read. The slot was "+
-		"created anew, or someone else has read or advanced it", s.Slot, slot.Confirmed, o.Position)
+		"recreated, or someone else has read or advanced it", s.Slot, slot.Confirmed, o.Position)
 	if acceptsGapAfter(s, o) {
 		t.skipTo(slot.Confirmed, reason)
 		return nil

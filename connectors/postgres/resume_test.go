@@ -111,7 +111,7 @@ func TestOffsetBeyondTheLogIsRefused(t *testing.T) {
 	c.Stop()
 	far := connectapi.NewOffset("lsn", int64(1)<<50)
 
-	wantError(t, c.AlterOffset(testPartition, far), "log ends")
+	wantError(t, c.AlterOffset(testPartition, far), "WAL ends")
 	c.Commit(testPartition, far)
 	c.Start()
 

@@ -45,7 +45,7 @@ func (t *task) openFirstView(ctx context.Context, readers int) (*view, error) {
 		return nil, err
 	}
 	if slot != nil && slot.IsLost {
-		t.log.Warn("the slot is created anew", "reason", slots.DescribeLoss(s.Slot, slot))
+		t.log.Warn("the slot is recreated", "reason", slots.DescribeLoss(s.Slot, slot))
 		if err := t.conn.DropSlot(s.Slot); err != nil {
 			return nil, err
 		}

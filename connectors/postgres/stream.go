@@ -184,7 +184,7 @@ func (t *task) explainStreamError(err error) error {
 		t.status.ShowTaskLoss(conditions.PublicationDropped, relational.Rebuild, "publication %s was dropped, or the server was "+
 			"restored from a backup. Its tables are read again, so their rows come twice. After a restore, %s",
 			inserts, t.settings.NewSnapshotAdvice())
-		return fmt.Errorf("publication %s was dropped, so its tables are read anew, and %w", inserts, server.ErrNotYet)
+		return fmt.Errorf("publication %s was dropped, so its tables are read again, and %w", inserts, server.ErrNotYet)
 
 	case pgoutput.IsPublicationMissing(err):
 		return lostLog(t.settings, "publication %s did not exist when a change after %s was made, so slot %s can't send that. "+

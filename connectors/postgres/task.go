@@ -218,7 +218,7 @@ func (t *task) Recover(ctx context.Context, err error) error {
 		return lost
 	case len(t.lossTimes) >= maxPerHour:
 		return fmt.Errorf("%s. That has happened %d times within an hour, so no further snapshot is taken by itself. "+
-			"Mend the cause, and restart the connector", lost.reason, maxPerHour+1)
+			"Fix the cause, and restart the connector", lost.reason, maxPerHour+1)
 	}
 	t.lossTimes = append(t.lossTimes, time.Now())
 

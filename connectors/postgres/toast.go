@@ -69,7 +69,7 @@ func (s *sender) fetchValues(ctx context.Context, table *streamedTable, row pgou
 		}
 	}
 	if err != nil && !s.conn.IsBroken() && !errors.Is(err, server.ErrTableChanged) { // the server's text may quote the key, which may be masked
-		s.warnOfFetch(table, "the server has answered with the code "+server.Code(err))
+		s.warnOfFetch(table, "the server has responded with the code "+server.Code(err))
 		return nil
 	}
 	return err
@@ -111,7 +111,7 @@ func (s *sender) lookupFor(table *streamedTable, row pgoutput.Tuple) (lookup ser
 
 func (s *sender) warnOfFetch(table *streamedTable, reason string) {
 	s.status.ShowWrongRows(conditions.ToastNotFetched, table.id, relational.Resync,
-		"a large value could not be fetched, since "+reason)
+		"an unchanged TOAST value could not be fetched, since "+reason)
 }
 
 // visibility says whether queries see the transaction that is being sent.

@@ -269,7 +269,7 @@ func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
 
 	remedy := relational.Run(publications.FullIdentitySQL(&server.Table{ID: table.id}))
 	s.status.ShowWrongRows(conditions.DeleteWithoutKey, table.id, remedy,
-		"a delete is sent without a key, since the log lacks the columns of message.key.columns; "+
+		"a delete is sent without a key, since the WAL lacks the columns of message.key.columns; "+
 			"give the table REPLICA IDENTITY FULL")
 }
 

@@ -172,7 +172,7 @@ groups:
         annotations:
           summary: "A source is behind by three quarters of the time for which its database keeps the log"
           description: "The database may soon delete a part of its log that connector {{ $labels.connector }} has not read."
-          advice: "Let the database keep its log for longer, now. Then find out why the connector is behind."
+          advice: "Let the database keep its binlog for longer, now. Then find out why the connector is behind."
       - alert: PenstockSlotInDanger
         expr: '(penstock_plugin_report{metric="slot_seconds_left",target=""} > -1) < 3600'
         for: 1m

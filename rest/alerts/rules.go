@@ -221,7 +221,7 @@ var rules = []*rule{
 		lasting: time.Minute,
 		summary: "A source is behind by three quarters of the time for which its database keeps the log",
 		message: "The database may soon delete a part of its log that connector {connector} has not read.",
-		advice:  "Let the database keep its log for longer, now. Then find out why the connector is behind.",
+		advice:  "Let the database keep its binlog for longer, now. Then find out why the connector is behind.",
 	},
 	{
 		name:     "PenstockSlotInDanger",

@@ -45,7 +45,7 @@ func (s *Settings) WarnOfIdleValues() error {
 	}
 
 	if tasks, _ := strconv.Atoi(strings.TrimSpace(s.Raw["tasks.max"])); tasks > 1 {
-		warn("tasks.max", "tasks.max=%d has no effect: one task reads the log, and snapshot.max.threads speeds up snapshots", tasks)
+		warn("tasks.max", "tasks.max=%d has no effect: one task reads the binlog or WAL, and snapshot.max.threads speeds up snapshots", tasks)
 	}
 
 	for _, channel := range s.SignalChannels {

@@ -19,35 +19,35 @@ type Config struct {
 	KeyMode     string   `connect:"pk.mode,old_name=primary.key.mode,default=none,one_of=none|kafka|record_key|record_value|record_header,importance=high,affects=keys" doc:"Where the key of a row comes from. With kafka it is the record's topic, partition and offset."`
 	KeyFields   []string `connect:"pk.fields,old_name=primary.key.fields,default=,affects=keys" doc:"The fields or headers that make the key; without any, all do. For a record key that is no struct, and for pk.mode=kafka, the names of the columns."`
 	Deletes     bool     `connect:"delete.enabled,default=false,importance=high" doc:"Whether tombstones and delete events delete the row with their key. It needs pk.mode=record_key."`
-	Truncates   bool     `connect:"truncate.enabled,default=false" doc:"Whether truncate events empty the table. Debezium's key."`
-	Placeholder string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low" doc:"What the source sends for a value that its database has not logged. The column then keeps its value. Penstock's own key."`
-	Guarantee   string   `connect:"delivery.guarantee,default=at_least_once,one_of=at_least_once|exactly_once" doc:"With exactly_once, offsets are stored in the transaction that writes the rows, and no record is written twice. Penstock's own key."`
-	OffsetTable string   `connect:"offsets.table.name,default=penstock_offsets,importance=low" doc:"Table for the offsets of exactly_once. It is created if it is missing, and connectors can share it. Penstock's own key."`
+	Truncates   bool     `connect:"truncate.enabled,default=false" doc:"Whether truncate events empty the table. Debezium's setting."`
+	Placeholder string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low" doc:"What the source sends for a value that its database has not logged. The column then keeps its value. Penstock's own setting."`
+	Guarantee   string   `connect:"delivery.guarantee,default=at_least_once,one_of=at_least_once|exactly_once" doc:"With exactly_once, offsets are stored in the transaction that writes the rows, and no record is written twice. Penstock's own setting."`
+	OffsetTable string   `connect:"offsets.table.name,default=penstock_offsets,importance=low" doc:"Table for the offsets of exactly_once. It is created if it is missing, and connectors can share it. Penstock's own setting."`
 
 	// Tables.
 	TableFormat string   `connect:"table.name.format,old_name=collection.name.format,default=${topic},affects=topics" doc:"Name of the table, with dots after a catalog and a schema. ${topic} stands for the topic, and ${source.table} and the like for a field of an envelope's source."`
-	TableMap    []string `connect:"topics.to.tables.mapping,default=,importance=low,affects=topics" doc:"Pairs topic:table for topics whose table is not named by table.name.format. Aiven's key."`
-	Normalizes  bool     `connect:"table.name.normalize,default=false,importance=low,affects=topics" doc:"Whether all characters of a table's name but ASCII letters and digits become underscores. Aiven's key."`
+	TableMap    []string `connect:"topics.to.tables.mapping,default=,importance=low,affects=topics" doc:"Pairs topic:table for topics whose table is not named by table.name.format. Aiven's setting."`
+	Normalizes  bool     `connect:"table.name.normalize,default=false,importance=low,affects=topics" doc:"Whether all characters of a table's name but ASCII letters and digits become underscores. Aiven's setting."`
 	Quoting     string   `connect:"quote.sql.identifiers,default=always,one_of=always|never,importance=low" doc:"With never, names get the case that the database gives to names without quotes. That is the default under Debezium's class name."`
-	QuotesNames bool     `connect:"quote.identifiers,old_name=sql.quote.identifiers,default=false,importance=low" doc:"If it is set, true stands for quote.sql.identifiers=always, and false for never. Debezium's key; the old name is Aiven's."`
+	QuotesNames bool     `connect:"quote.identifiers,old_name=sql.quote.identifiers,default=false,importance=low" doc:"If it is set, true stands for quote.sql.identifiers=always, and false for never. Debezium's setting; the old name is Aiven's."`
 	Creates     bool     `connect:"auto.create,default=false,importance=high" doc:"Whether a table that is missing is created."`
 	Evolves     bool     `connect:"auto.evolve,default=false,importance=high" doc:"Whether a column that is missing is added."`
-	Evolution   string   `connect:"schema.evolution,default=none,one_of=none|basic,importance=low" doc:"basic sets both auto.create and auto.evolve, and none neither. A value of those that contradicts it is refused. Debezium's key."`
+	Evolution   string   `connect:"schema.evolution,default=none,one_of=none|basic,importance=low" doc:"basic sets both auto.create and auto.evolve, and none neither. A value of those that contradicts it is refused. Debezium's setting."`
 
 	// Columns.
 	Included        []string `connect:"fields.whitelist,old_name=field.include.list,default=,selects,affects=columns" doc:"The fields of the value that are written, each as field or topic:field; without any, all are. Those of the key always are."`
-	Excluded        []string `connect:"field.exclude.list,default=,selects,affects=columns" doc:"The fields of the value that are not written, each as field or topic:field. Debezium's key."`
+	Excluded        []string `connect:"field.exclude.list,default=,selects,affects=columns" doc:"The fields of the value that are not written, each as field or topic:field. Debezium's setting."`
 	ValueColumn     string   `connect:"string.output.value.column.name,default=record_value,importance=low" doc:"Column for a value that has no fields, such as a string."`
 	ReplacesNulls   bool     `connect:"replace.null.with.default,default=false,importance=low,affects=values" doc:"Whether a null becomes the default of its field. It is true by default under the class names of Confluent and Aiven, except in an envelope."`
 	Calendar        string   `connect:"date.calendar.system,default=PROLEPTIC_GREGORIAN,one_of=LEGACY|PROLEPTIC_GREGORIAN,importance=low,affects=values" doc:"LEGACY writes dates before 15 October 1582 as Julian ones, except in an envelope. It must be the same as in the JDBC source. Under the class names of Confluent and Aiven the default is LEGACY."`
-	InsertsIdentity bool     `connect:"dialect.sqlserver.identity.insert,default=false,importance=low" doc:"Whether SQL Server takes the values of a column that it would count itself. Debezium's key."`
-	TimeType        string   `connect:"time.column.type,default=time,one_of=time|interval,importance=low,affects=creation" doc:"Type of new PostgreSQL columns for times. Only interval holds those of MySQL that are negative or beyond 24:00:00. Penstock's own key."`
+	InsertsIdentity bool     `connect:"dialect.sqlserver.identity.insert,default=false,importance=low" doc:"Whether SQL Server takes the values of a column that it would count itself. Debezium's setting."`
+	TimeType        string   `connect:"time.column.type,default=time,one_of=time|interval,importance=low,affects=creation" doc:"Type of new PostgreSQL columns for times. Only interval holds those of MySQL that are negative or beyond 24:00:00. Penstock's own setting."`
 	TimestampFields []string `connect:"timestamp.fields.list,default=,importance=low,affects=values" doc:"Fields whose integers or strings are timestamps."`
 	TimestampUnit   string   `connect:"timestamp.precision.mode,default=microseconds,one_of=milliseconds|microseconds|nanoseconds,importance=low,affects=values" doc:"Unit of the integers in timestamp.fields.list."`
 
 	// Transactions.
 	BatchSize   int32         `connect:"batch.size,default=3000,min=0" doc:"Most records of a transaction."`
-	Timeout     time.Duration `connect:"query.timeout.ms,default=300000,min=1,importance=low" doc:"How long the database may take for a batch of records before it is tried again (ms). Penstock's own key."`
+	Timeout     time.Duration `connect:"query.timeout.ms,default=300000,min=1,importance=low" doc:"How long the database may take for a batch of records before it is tried again (ms). Penstock's own setting."`
 	MaxRetries  int32         `connect:"max.retries,old_name=flush.max.retries,default=10,min=0,importance=low" doc:"How often a batch is tried again after an error whose meaning is not known. A database that is away or busy is waited for without limit."`
 	Backoff     time.Duration `connect:"retry.backoff.ms,old_name=flush.retry.delay.ms,default=3000,min=0,importance=low" doc:"Pause before such an attempt (ms)."`
 	HidesValues bool          `connect:"trim.sensitive.log,default=false,importance=low" doc:"Whether the error of a record leaves out the words of the database, which may repeat a value."`

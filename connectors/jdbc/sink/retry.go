@@ -26,7 +26,7 @@ func (t *task) beginCall(ctx context.Context) *call {
 	limited, cancel := context.WithTimeout(ctx, t.settings.Timeout)
 	start := time.Now()
 	endWait := t.Meter.IfSlow(slowAfter, func() string {
-		return fmt.Sprintf("%s to answer, since %s", t.db, start.UTC().Format(time.RFC3339))
+		return fmt.Sprintf("%s to respond, since %s", t.db, start.UTC().Format(time.RFC3339))
 	})
 
 	return &call{outer: ctx, ctx: limited, start: start, end: func() {
@@ -46,7 +46,7 @@ func (t *task) endCall(c *call, err error) error {
 	case c.outer.Err() != nil:
 		return err
 	case c.ctx.Err() != nil:
-		err = fmt.Errorf("no answer within query.timeout.ms: %w", c.ctx.Err())
+		err = fmt.Errorf("no response within query.timeout.ms: %w", c.ctx.Err())
 	}
 	if t.failingSince.IsZero() {
 		t.failingSince = c.start

@@ -24,7 +24,7 @@ type look struct {
 func (r *reader) checkHistory(ctx context.Context, s *session) (err error) {
 	now := &look{from: r.at}
 	if err := r.identify(ctx, s, now); err != nil {
-		return fmt.Errorf("looking whether the table was created anew: %w", err)
+		return fmt.Errorf("looking whether the table was recreated: %w", err)
 	}
 	if !r.at.isSet(r.cfg) || r.isAtInitial {
 		r.tableID = now.tableID
@@ -46,7 +46,7 @@ func (r *reader) checkHistory(ctx context.Context, s *session) (err error) {
 	isAnother := r.tableID != 0 && now.tableID != 0 && now.tableID != r.tableID
 	switch {
 	case isAnother && !r.at.isBefore(now.oldest):
-		r.warnOfUnreadRows("was created anew, and has rows that lie before")
+		r.warnOfUnreadRows("was recreated, and has rows that lie before")
 	case now.hasCounterGoneBack(), last != nil && now.hasRowsBehind(last, r.cfg):
 		r.warnOfUnreadRows("has new rows that lie before")
 	case last != nil && now.mayBeRefilled(last):

@@ -526,7 +526,7 @@ func TestATableThatWasCreatedAnewIsNoticedOnce(t *testing.T) {
 		third := db.start(second.committed, "mode=incrementing")
 		third.expect()
 
-		checkContains(t, second.activity, "table public.events was created anew")
+		checkContains(t, second.activity, "table public.events was recreated")
 		if strings.Contains(third.activity, "warning: ") {
 			t.Errorf("the status is still %q", third.activity)
 		}

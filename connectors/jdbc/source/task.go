@@ -221,7 +221,7 @@ func hideQuery(cfg Config, err error) error {
 	if cfg.MaskedQuery == "" || err == nil || isOurs {
 		return err
 	}
-	return errors.New("the database has refused it; its answer is not shown for query.masked, so try it there")
+	return errors.New("the database has refused it; its response is not shown for query.masked, so try it there")
 }
 
 // report shows the state of all readers in the status, and the rows of one in the metrics.

@@ -307,7 +307,7 @@ func warnOfLateCommits(ctx context.Context, s *session, cfg Config) error {
 
 	text := fmt.Sprintf("mode=%s loses a row that is committed after a newer one was read, and open transactions are "+
 		"not waited for: %s. Or set %s to more than the longest transaction takes. A connector that reads "+
-		"the database's log, such as mysql or Debezium's, loses none, and also sees deletes", cfg.Mode, reason, key)
+		"the binlog or WAL, such as mysql or Debezium's, loses none, and also sees deletes", cfg.Mode, reason, key)
 	return &connectapi.ConfigWarning{Key: "mode", Text: text}
 }
 

@@ -94,16 +94,16 @@ func ParseReply(reply []byte, n int) ([]ItemReply, error) {
 		} `json:"items"`
 	}
 	if err := json.Unmarshal(reply, &r); err != nil {
-		return nil, fmt.Errorf("reading the answer to a bulk request: %w", err)
+		return nil, fmt.Errorf("reading the response to a bulk request: %w", err)
 	}
 	if r.Errors == nil || len(r.Items) != n {
-		return nil, fmt.Errorf("the answer to a bulk request has %d items where %d were sent", len(r.Items), n)
+		return nil, fmt.Errorf("the response to a bulk request has %d items where %d were sent", len(r.Items), n)
 	}
 	out := make([]ItemReply, n)
 	for i := range r.Items {
 		it := cmp.Or(r.Items[i].Index, r.Items[i].Update, r.Items[i].Delete, r.Items[i].Create)
 		if it == nil || it.Status == 0 {
-			return nil, fmt.Errorf("item %d of the answer to a bulk request has no status", i)
+			return nil, fmt.Errorf("item %d of the response to a bulk request has no status", i)
 		}
 		out[i] = *it
 	}

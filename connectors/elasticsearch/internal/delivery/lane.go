@@ -209,7 +209,7 @@ func (l *lane) judgeReply(c *action.Chunk, pending []int, reply []byte) outcome 
 		err = checkIDs(c, pending, items)
 	}
 	if err != nil { // some items may be applied: those with an id are safe to send again (I1), and others are doubled
-		reason := fmt.Sprintf("the answer of Elasticsearch at %s makes no sense: %v", l.env.Client.Hosts(), err)
+		reason := fmt.Sprintf("the response of Elasticsearch at %s makes no sense: %v", l.env.Client.Hosts(), err)
 		return outcome{verdict: cluster.Again, reason: reason}
 	}
 	return outcome{verdict: cluster.Done, items: items}

@@ -205,7 +205,7 @@ func (l *lane) requestStored(ctx context.Context, items []*action.Item) ([]store
 	case err != nil:
 		return nil, err
 	case len(reply.Docs) != len(items):
-		return nil, fmt.Errorf("reading %d documents at %s: the answer has %d", len(items), l.env.Client.Hosts(), len(reply.Docs))
+		return nil, fmt.Errorf("reading %d documents at %s: the response has %d", len(items), l.env.Client.Hosts(), len(reply.Docs))
 	}
 	return reply.Docs, nil
 }

@@ -64,7 +64,7 @@ func (e *Env) NewAdmin() *cluster.Admin {
 		OnWait: func(reason string) { wait.Set(logIfFirst(reason)) },
 		OnAttempt: func(doing string) func() { // read.timeout.ms may be minutes
 			return e.Meter.IfSlow(e.SlowAfter, func() string {
-				return logIfFirst(fmt.Sprintf("Elasticsearch at %s, which has not answered for more than %v (%s)",
+				return logIfFirst(fmt.Sprintf("Elasticsearch at %s, which has not responded for more than %v (%s)",
 					e.Client.Hosts(), e.SlowAfter, doing))
 			})
 		},

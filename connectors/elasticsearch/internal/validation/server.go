@@ -82,7 +82,7 @@ func (c serverCheck) checkProduct(ctx context.Context) error {
 		return c.client.Refusal(status, answer)
 	case status != http.StatusOK || json.Unmarshal(reply, &info) != nil || !info.isKnown():
 		return connectapi.ConfigError("connection.url", fmt.Errorf(
-			"%s answers, but is no Elasticsearch and no OpenSearch (%s): check host, port and path", c.client.Hosts(), answer))
+			"%s responds, but is no Elasticsearch and no OpenSearch (%s): check host, port and path", c.client.Hosts(), answer))
 	case c.set.WriteOp == cluster.OpCreate && !info.hasDataStreams():
 		return connectapi.ConfigError("data.stream.type",
 			fmt.Errorf("data streams need Elasticsearch 7.9 or later, and this is %s", info.Version.Number))

@@ -122,7 +122,7 @@ func warnOfIndexMap(values map[string]string) []connectapi.Finding {
 		return nil
 	}
 
-	const text = "this key names indices here, while recent versions of Confluent's connector ignore it; " +
+	const text = "this setting names indices here, while recent versions of Confluent's connector ignore it; " +
 		"remove it if your indices are named after their topics"
 	return warn(config.IndexMapKey, text)
 }

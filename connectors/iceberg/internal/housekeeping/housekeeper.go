@@ -94,10 +94,10 @@ func (h *Housekeeper) run(ctx context.Context) {
 				return
 			}
 			if err != nil {
-				h.log.Warn("the upkeep of a table has failed, and is tried again after its next commit",
+				h.log.Warn("table maintenance has failed, and is tried again after its next commit",
 					"table", table, "error", err)
 				h.Failures.Add(1)
-				lastError = new(fmt.Errorf("the upkeep of table %s has failed: %w", table, err))
+				lastError = new(fmt.Errorf("the maintenance of table %s has failed: %w", table, err))
 			}
 		}
 		h.lastError.Store(lastError)
@@ -118,7 +118,7 @@ func (h *Housekeeper) keep(ctx context.Context, table, branch string) error {
 	result, err := RunUpkeep(ctx, t, h.settings, options)
 	h.CompactedBytes.Add(result.WrittenBytes)
 	if result != (upkeep.Result{}) {
-		h.log.Info("did the upkeep of a table", "table", table, "result", result.String())
+		h.log.Info("maintained a table", "table", table, "result", result.String())
 	}
 	return err
 }

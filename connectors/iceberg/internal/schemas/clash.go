@@ -29,7 +29,7 @@ func (p *Planner) WithRemedy(err error, t *tables.Table, e *events.Event) error 
 				keys += " and iceberg.tables.on-type-change=replace"
 			}
 		}
-		return fmt.Errorf("%w. Set %s. Then have the source load the table again (penstock connector snapshot), "+
+		return fmt.Errorf("%w. Set %s. Then resync the table (penstock connector snapshot), "+
 			"unless it does so by itself", err, keys)
 	}
 

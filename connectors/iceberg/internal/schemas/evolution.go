@@ -151,7 +151,7 @@ func (p *Planner) evolvedSchema(
 	if i := slices.IndexFunc(key, func(id int) bool { return id > t.Metadata().LastColumnID() }); i >= 0 && hasRows {
 		name, _ := schema.FindColumnName(key[i])
 		return nil, fmt.Errorf("the key has the new column %s, by which the rows in the table can't be found. "+
-			"Drop the table (penstock lake drop), and load it again", name)
+			"Drop the table (penstock lake drop), and resync it", name)
 	}
 
 	isSameKey := slices.Equal(key, slices.Sorted(slices.Values(identifiers)))

@@ -51,7 +51,7 @@ func (s *Settings) checkURI(kind string) error {
 	case kind == tables.REST && uri.Scheme != "http" && uri.Scheme != "https":
 		return connectapi.ConfigErrorf(key, "a REST catalog needs an address such as https://host:8181")
 	case kind == tables.Folder && s.CatalogURI != "":
-		return connectapi.ConfigErrorf(key, "a catalog in a folder has no address: leave the key out")
+		return connectapi.ConfigErrorf(key, "a catalog in a folder has no address: leave the setting out")
 	case kind != tables.SQL:
 	case s.CatalogURI == "" && strings.HasPrefix(s.Warehouse, "s3"):
 		return connectapi.ConfigErrorf(key,

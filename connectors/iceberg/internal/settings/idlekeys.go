@@ -54,7 +54,7 @@ func (s *Settings) KeyConditions() []idlekeys.Condition {
 		when(s.isSetForEachTable("id-columns"), overridden, all+"default-id-columns"),
 		when(s.isSetForEachTable("partition-by"), overridden, all+"default-partition-by"),
 
-		when(s.UpkeepInterval <= 0, "while iceberg.upkeep.interval-ms turns the upkeep off", "iceberg.upkeep.max-bytes"),
+		when(s.UpkeepInterval <= 0, "while iceberg.upkeep.interval-ms turns table maintenance off", "iceberg.upkeep.max-bytes"),
 		when(s.CatalogKind != "", "beside iceberg.catalog.type", "iceberg.catalog.catalog-impl"),
 		when(s.Catalog.Kind != tables.SQL, "with a "+s.Catalog.Kind+" catalog", "iceberg.catalog"),
 		when(s.Catalog.Kind == tables.REST && !signs, "without "+rest+"sigv4-enabled=true",
@@ -94,7 +94,7 @@ func (s *Settings) WarnOfIdleKeys() error {
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
 		match := keyOfTable.FindStringSubmatch(key)
 		if match != nil && tablesOfTopics != nil && !slices.Contains(tablesOfTopics, match[1]) {
-			text := fmt.Sprintf("none of the topics leads to table %s, so this key has no effect unless a transform renames one",
+			text := fmt.Sprintf("none of the topics leads to table %s, so this setting has no effect unless a transform renames one",
 				match[1])
 			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
 		}
@@ -119,7 +119,7 @@ func (s *Settings) warnOfIdleAccessKeys() error {
 	var warnings []error
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
 		if reason := s.WhyIdle(key); reason != "" && strings.TrimSpace(s.Raw[key]) != "" {
-			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: "this key has no effect " + reason})
+			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: "this setting has no effect " + reason})
 		}
 	}
 	return errors.Join(warnings...)

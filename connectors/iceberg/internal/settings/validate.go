@@ -23,7 +23,7 @@ func Validate(ctx context.Context, cfg Config) error {
 
 	const versionKey = "iceberg.tables.auto-create-props.format-version"
 	if version := strings.TrimSpace(s.Raw[versionKey]); version != "" && version != "2" && s.CreatesTables {
-		return connectapi.ConfigError(versionKey, errors.New("this sink only writes tables of version 2: remove the key"))
+		return connectapi.ConfigError(versionKey, errors.New("this sink only writes tables of version 2: remove the setting"))
 	}
 	return errors.Join(s.checkAccess(ctx), s.WarnOfIdleKeys(), s.warnOfIdleAccessKeys())
 }

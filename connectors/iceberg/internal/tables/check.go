@@ -36,7 +36,7 @@ func (t *Table) CheckStorage() error {
 }
 
 func probe(storage iceio.WriteFileIO, path string) error {
-	if err := storage.WriteFile(path, []byte("This file tests the rights of a connector.\n")); err != nil {
+	if err := storage.WriteFile(path, []byte("This file tests the privileges of a connector.\n")); err != nil {
 		return fmt.Errorf("writing a test file (in S3 that needs s3:PutObject): %w", err)
 	}
 

@@ -30,7 +30,7 @@ func (w *Writer) checkNameClash(p *progress.Progress) error {
 		i := slices.IndexFunc(topics, func(other string) bool { return other != tp.Topic && router.TableOfTopic(other) == w.Name })
 		if i >= 0 && !s.IsRouted {
 			return connectapi.ConfigErrorf("iceberg.tables.namespace",
-				"the topics %s and %s both lead to table %s, where their rows would replace each other. Leave the key "+
+				"the topics %s and %s both lead to table %s, where their rows would replace each other. Leave the setting "+
 					"out, or rename one with the transform RegexRouter. To merge them, name the table in iceberg.tables",
 				topics[i], tp.Topic, w.Name)
 		}
@@ -76,7 +76,7 @@ func (w *Writer) warnOfDoubts() {
 	if w.Buffer.LacksValues() {
 		w.set.Conditions.Warn(w.Name, toolkit.CodeUnavailable,
 			"table %s has the value %s, null or zero in rows for which it had no earlier value to keep. "+
-				"Have the source load the table again", w.Name, w.Settings.Placeholder)
+				"Resync the table", w.Name, w.Settings.Placeholder)
 	}
 	if w.Buffer.Doubt != "" {
 		w.set.Conditions.Warn(w.Name, toolkit.CodeOutOfOrder,
@@ -118,7 +118,7 @@ func (w *Writer) noteDroppedFields(s *shape, e *events.Event) {
 	}
 
 	w.set.Conditions.WarnOnce(w.Name, toolkit.CodeOutOfOrder, "table %s has left out %.200s at offset %d of topic %s. The event's "+
-		"position in the database's log is before a change of the columns, but its time is after it. If the log was "+
-		"reset, wait a minute, and have the source load the table again (penstock connector snapshot)",
+		"position in the binlog or WAL is before a change of the columns, but its time is after it. If the log was "+
+		"reset, wait a minute, and resync the table (penstock connector snapshot)",
 		w.Name, strings.Join(s.droppedFields, ", "), e.Origin.Offset, e.Origin.Topic)
 }

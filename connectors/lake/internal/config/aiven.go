@@ -41,7 +41,7 @@ func (c *Settings) CheckAivenKeys() error {
 	var errs []error
 	refuseIf := func(isChanged bool, key string) {
 		if isChanged {
-			errs = append(errs, connectapi.ConfigErrorf(key, "can't be used with the keys of Aiven's S3 sink: "+
+			errs = append(errs, connectapi.ConfigErrorf(key, "can't be used with the settings of Aiven's S3 sink: "+
 				"use format.output.type and file.name.template, or s3.bucket.name without them"))
 		}
 	}

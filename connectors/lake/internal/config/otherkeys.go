@@ -6,7 +6,7 @@ import connectapi "github.com/penstockio/penstock/connect-api"
 var OtherKeys = []connectapi.OtherKey{
 	{
 		Pattern: `s3\.credentials\.provider\.sts\..+|aws\.sts\..+`,
-		Refused: "only one role is assumed, as aws.sts.role.arn and the keys beside it describe",
+		Refused: "only one role is assumed, as aws.sts.role.arn and the settings beside it describe",
 	},
 	{
 		Pattern: `s3\.credentials\.provider\.class|aws\.credentials\.provider`,

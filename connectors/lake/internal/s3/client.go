@@ -49,7 +49,7 @@ func New(c *config.Settings, l config.Destination) (*Store, error) {
 func (s *Store) ReportStallsTo(report func(waitingFor string)) {
 	s.Stalls.Report = func(request string) {
 		if request != "" {
-			request = "the store to answer " + request
+			request = "the store to respond to " + request
 		}
 		report(request)
 	}

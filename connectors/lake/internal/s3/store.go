@@ -117,7 +117,7 @@ func (s *Store) checkHeadersAreImplemented(ctx context.Context, refusal error) e
 		key = "s3.object.tagging"
 	}
 	return connectapi.ConfigErrorf(key,
-		"bucket %s does not take the encryption, ACL or tags: %w; set the store up for them, or remove their keys",
+		"bucket %s does not take the encryption, ACL or tags: %w; set the store up for them, or remove their settings",
 		s.location.Bucket, refusal)
 }
 

@@ -98,5 +98,5 @@ func (r *packetReader) take(size int) ([]byte, error) {
 }
 
 func brokenConnection(err error) error {
-	return fmt.Errorf("reading the log: %w: %w", mysql.ErrBadConn, err)
+	return fmt.Errorf("reading the binlog: %w: %w", mysql.ErrBadConn, err)
 }

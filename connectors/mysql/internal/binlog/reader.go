@@ -56,7 +56,7 @@ type Reader struct {
 // reader by closing it.
 func NewReader(conn *client.Conn, request Request) (*Reader, error) {
 	if err := request.send(conn); err != nil {
-		return nil, fmt.Errorf("asking for the log: %w", err)
+		return nil, fmt.Errorf("asking for the binlog: %w", err)
 	}
 
 	r := &Reader{

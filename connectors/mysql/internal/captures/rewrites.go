@@ -17,7 +17,7 @@ func (t *Tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.
 			return
 		}
 
-		w := cdc.Warning{Subject: id.String(), Message: effect + "; the log has no events for its rows"}
+		w := cdc.Warning{Subject: id.String(), Message: effect + "; the binlog has no events for its rows"}
 		t.status.Count(conditions.UnloggedChanges, w)
 		if isBeyondReload {
 			t.status.ShowWrongRows(code, schema.ToCDC(id), relational.Rebuild, w.Message)

@@ -22,7 +22,7 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 			based+"snapshot.data", based+"start.stream", based+"snapshot.on.schema.error", based+"snapshot.on.data.error"),
 		when(!s.ReadsRows, mode+", whose first snapshot reads no rows",
 			"snapshot.include.collection.list", "snapshot.tables.order.by.row.count"),
-		when(!s.Streams, mode+", which does not follow the log",
+		when(!s.Streams, mode+", which does not follow the binlog",
 			"streaming.delay.ms", "skip.messages.without.change", "tombstones.on.delete", "include.query",
 			"reload.after.schema.change", "incremental.snapshot.chunk.size", "read.only", "connect.keep.alive.interval.ms",
 			"gtid.source.filter.dml.events", "inconsistent.schema.handling.mode", "unavailable.value.placeholder",

@@ -22,7 +22,7 @@ type Config struct {
 // Options contains the keys that concern neither connections nor other databases.
 type Options struct {
 	ServerID  int64         `connect:"database.server.id,default=0,min=0,max=4294967295" doc:"Id of the connector among the server's replicas; 0: a random one."`
-	KeepAlive time.Duration `connect:"connect.keep.alive.interval.ms,default=60000,min=1000,importance=low" doc:"Silence after which the connection to the log counts as broken."`
+	KeepAlive time.Duration `connect:"connect.keep.alive.interval.ms,default=60000,min=1000,importance=low" doc:"Silence after which the connection to the binlog counts as broken."`
 	Retries   int           `connect:"errors.max.retries,default=-1,min=-1,importance=low" doc:"How often in a row the task connects again before it fails; -1: without end."`
 	RetryWait time.Duration `connect:"retriable.restart.connector.wait.ms,default=10000,min=1,importance=low" doc:"Longest pause before it connects again."`
 
@@ -44,7 +44,7 @@ type Options struct {
 	ReloadsTables string `connect:"reload.after.schema.change,one_of=true|false" doc:"Whether a table is sent again, by an incremental snapshot, after a schema change that alters its rows without events. If it is not set: true for the class mysql if the first snapshot has the table, and false for Debezium's class names. An outbox is never sent again."`
 
 	ReadsRows            bool `connect:"snapshot.mode.configuration.based.snapshot.data,default=false,importance=low" doc:"With configuration_based: whether the first snapshot reads rows."`
-	Streams              bool `connect:"snapshot.mode.configuration.based.start.stream,default=false,importance=low" doc:"With configuration_based: whether the log is followed."`
+	Streams              bool `connect:"snapshot.mode.configuration.based.start.stream,default=false,importance=low" doc:"With configuration_based: whether the binlog is followed."`
 	RecoversHistory      bool `connect:"snapshot.mode.configuration.based.snapshot.on.schema.error,default=false,importance=low" doc:"With configuration_based: whether a lost schema history is made again."`
 	SnapshotsIfLogIsLost bool `connect:"snapshot.mode.configuration.based.snapshot.on.data.error,default=false,importance=low" doc:"With configuration_based: whether a lost log leads to a new snapshot."`
 
@@ -58,7 +58,7 @@ type Options struct {
 	Converters     []string `connect:"converters,default=,importance=low,affects=values" doc:"Names of converters. The key <name>.type has the class of one that comes with Debezium."`
 
 	OnBadValue       string `connect:"event.converting.failure.handling.mode,default=warn,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its mode can't hold fails the task, or becomes null."`
-	OnBadEvent       string `connect:"event.processing.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Whether changes that can't be read from the log fail the task, or are left out."`
+	OnBadEvent       string `connect:"event.processing.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Whether changes that can't be read from the binlog fail the task, or are left out."`
 	OnBadEventOldKey string `connect:"event.deserialization.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Older name of event.processing.failure.handling.mode."`
 	OnUnknownSchema  string `connect:"inconsistent.schema.handling.mode,default=fail,suggest=fail|warn|skip,importance=low" doc:"Whether rows whose table's definition is not known fail the task, or are left out."`
 

@@ -10,7 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/packet"
 )
 
-var errMalformed = errors.New("the server did not answer as MySQL does: a packet is malformed")
+var errMalformed = errors.New("the server did not respond as MySQL does: a packet is malformed")
 
 // Guard calls a function that uses go-mysql, and returns an error if it panics.
 func Guard[T any](call func() (T, error)) (_ T, err error) {

@@ -19,7 +19,7 @@ func (t *Table) Check(m *replication.TableMapEvent, charsetOf func(collation uin
 	columns := readTableMap(m, charsetOf)
 	if len(columns) < len(t.Columns) || !t.explainsHiddenColumns(columns[len(t.Columns):]) {
 		least, _ := t.countHiddenColumns()
-		return fmt.Errorf("the binary log has %d columns, but the definition has %d",
+		return fmt.Errorf("the binlog has %d columns, but the definition has %d",
 			len(columns), len(t.Columns)+least)
 	}
 
@@ -30,7 +30,7 @@ func (t *Table) Check(m *replication.TableMapEvent, charsetOf func(collation uin
 
 	for i := range t.Columns {
 		if err := compare(&columns[i], &t.Columns[i]); err != nil {
-			return fmt.Errorf("column %d is defined as %s, but in the binary log %w",
+			return fmt.Errorf("column %d is defined as %s, but in the binlog %w",
 				i+1, t.Columns[i].describe(), err)
 		}
 	}

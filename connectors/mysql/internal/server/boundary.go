@@ -69,7 +69,7 @@ func (c *Conn) findBoundary(ctx context.Context, file string, isTooFar func(binl
 		err = fmt.Errorf("%w: the server has stopped sending", mysql.ErrBadConn)
 	}
 	if err != nil {
-		return b, fmt.Errorf("searching the log after %s: %w", b.Position, err)
+		return b, fmt.Errorf("searching the binlog after %s: %w", b.Position, err)
 	}
 
 	if c.Dialect.IsMariaDB {
@@ -121,7 +121,7 @@ func (c *Conn) fileAtTime(ctx context.Context, at time.Time) (string, error) {
 		return "", err
 	}
 	if at.Before(oldest) {
-		return "", fmt.Errorf("the log does not reach back to %s: its oldest file, %s, begins at %s. "+
+		return "", fmt.Errorf("the binlog does not reach back to %s: its oldest file, %s, begins at %s. "+
 			"Choose a later time, or reset the offsets for a new snapshot",
 			at.UTC().Format(time.RFC3339), files[0].File, oldest.UTC().Format(time.RFC3339))
 	}

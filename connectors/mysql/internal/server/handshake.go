@@ -66,7 +66,7 @@ func (c *limitedConn) isOverLimit() bool {
 
 // explain returns the limit that has made the handshake fail, or else its error.
 func (c *limitedConn) explain(err error) error {
-	const notMySQL = "the server did not answer as MySQL does"
+	const notMySQL = "the server did not respond as MySQL does"
 	switch {
 	case c.isOverdue.Load():
 		return fmt.Errorf("%s: it sent %d bytes in %s, and the handshake is not over", notMySQL, c.received, c.timeLimit)

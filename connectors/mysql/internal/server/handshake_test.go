@@ -49,7 +49,7 @@ func wantNotMySQL(t *testing.T, cfg *Config, reason string) {
 	if !IsTransient(err) {
 		t.Error("a server that is silent may be starting, so the task must try again")
 	}
-	for _, part := range []string{cfg.Address(), "did not answer as MySQL does", reason, "database.hostname", "database.port"} {
+	for _, part := range []string{cfg.Address(), "did not respond as MySQL does", reason, "database.hostname", "database.port"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("the error lacks %q: %v", part, err)
 		}

@@ -51,7 +51,7 @@ func (c *Conn) logStatus() ([]string, error) {
 		err = errors.New("binary logging is off")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading the server's log position: %w", err)
+		return nil, fmt.Errorf("reading the server's binlog position: %w", err)
 	}
 	return rows[0], nil
 }
@@ -63,7 +63,7 @@ func (c *Conn) LogFiles() ([]binlog.Position, error) {
 		err = errors.New("there are none")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("listing the server's log files: %w", err)
+		return nil, fmt.Errorf("listing the server's binlog files: %w", err)
 	}
 
 	files := make([]binlog.Position, len(rows))
@@ -135,7 +135,7 @@ func (c *Conn) BeginView() (binlog.Position, error) {
 		}
 	}
 	if err == nil && p.File == "" {
-		err = errors.New("the server does not tell the log position of a snapshot (binlog_snapshot_file)")
+		err = errors.New("the server does not tell the binlog position of a snapshot (binlog_snapshot_file)")
 	}
 	return p, err
 }
@@ -148,7 +148,7 @@ var ownerPattern = regexp.MustCompile(`#\d+`)
 // server can't tell, which is so for MySQL without GTIDs.
 func (c *Conn) AwaitLoggedCommits() (bool, error) {
 	const limit = 10 * time.Second
-	tooLong := mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT, "a transaction in the log is not committed after "+limit.String())
+	tooLong := mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT, "a transaction in the binlog is not committed after "+limit.String())
 
 	if c.Dialect.IsMariaDB {
 		end, err := c.LogEnd()
@@ -289,7 +289,7 @@ func (c *Conn) scanLogWhile(ctx context.Context, from, to binlog.Position, each 
 		for scanner := binlog.NewScanner(r, parser); !scanner.HasReached(to); {
 			step, err := scanner.Next()
 			if err == io.EOF {
-				return fmt.Errorf("%w: the server has stopped sending its log before %s", mysql.ErrBadConn, to)
+				return fmt.Errorf("%w: the server has stopped sending its binlog before %s", mysql.ErrBadConn, to)
 			}
 			if err != nil {
 				return err

@@ -67,7 +67,7 @@ func CheckLoggedDatabases(s *config.Settings, conn *server.Conn) error {
 }
 
 // OwnReplicaIDAdvice ends the errors about database.server.id.
-const OwnReplicaIDAdvice = "choose an id of its own for each connector and replica, or leave the key out"
+const OwnReplicaIDAdvice = "choose an id of its own for each connector and replica, or leave the setting out"
 
 // CheckReplicaID returns an error if another replica uses the connector's id. The server would disconnect that one.
 func CheckReplicaID(s *config.Settings, conn *server.Conn) error {
@@ -149,15 +149,15 @@ func (c *checker) checkLogSettings() {
 func (c *checker) checkLogPrivileges(ctx context.Context) {
 	end, err := c.conn.LogEnd()
 	if server.IsDenied(err) {
-		c.refuse("database.user", "the user may not read the server's log position. Run: %s",
+		c.refuse("database.user", "the user may not read the server's binlog position. Run: %s",
 			c.conn.Grant("REPLICATION CLIENT", "*.*"))
 	}
 
 	_, err = c.conn.FingerprintAt(ctx, binlog.Position{File: end.File, Pos: binlog.FirstEvent})
 	if server.IsDenied(err) {
-		c.refuse("database.user", "the user may not read the log. Run: %s", c.conn.Grant("REPLICATION SLAVE", "*.*"))
+		c.refuse("database.user", "the user may not read the binlog. Run: %s", c.conn.Grant("REPLICATION SLAVE", "*.*"))
 	} else if err != nil {
-		c.refuse("database.user", "reading the log over a second connection: %w", err)
+		c.refuse("database.user", "reading the binlog over a second connection: %w", err)
 	}
 }
 
@@ -198,7 +198,7 @@ func (c *checker) checkOperation() {
 	const key, day = "database.hostname", 24 * 60 * 60
 
 	if seconds, _ := strconv.Atoi(c.variable("binlog_expire_logs_seconds")); seconds > 0 && seconds < day {
-		c.warn(key, "the server keeps its log for only %d seconds, so a longer outage needs a new snapshot. "+
+		c.warn(key, "the server keeps its binlog for only %d seconds, so a longer outage needs a new snapshot. "+
 			"Run: SET GLOBAL binlog_expire_logs_seconds=%d", seconds, 7*day)
 	}
 	if usesGTIDs, err := c.conn.UsesGTIDs(); c.succeeded(err) && !usesGTIDs {
@@ -242,7 +242,7 @@ func (c *checker) checkGTIDSources() {
 	isReplica, _ := c.conn.IsReplica() // on MariaDB the user may lack the privilege
 	if !isReplica || !slices.ContainsFunc(logged, c.GTIDSources) {
 		c.warn(key, "%s leaves out all changes that are made on this server, whose GTIDs have the source %s. "+
-			"Unless that is meant, change or remove the key", key, own)
+			"Unless that is meant, change or remove the setting", key, own)
 	}
 }
 

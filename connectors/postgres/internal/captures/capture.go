@@ -215,7 +215,7 @@ func DescribeWeakKey(sh shapes.Shape, c *Capture) string {
 
 	for _, i := range d.IdentityKey {
 		if column := d.Columns[i]; column.Generated != ' ' && !slices.Contains(c.Key, column.Name) {
-			return fmt.Sprintf("the key of table %s has the generated column %s, which the log lacks, so different rows may get the "+
+			return fmt.Sprintf("the key of table %s has the generated column %s, which the WAL lacks, so different rows may get the "+
 				"same key. Give the table another key, or publish that column (PostgreSQL 18)", c.Events.ID, column.Name)
 		}
 	}
@@ -231,7 +231,7 @@ func DescribeWeakKey(sh shapes.Shape, c *Capture) string {
 	isKeyUnknown := len(c.Key) == 0 && len(d.Key) > 0 && sh.Relation.Identity == pgoutput.IdentityFull
 	if isKeyUnknown && slices.Contains(sh.Details(), nil) {
 		return fmt.Sprintf("some changes of table %s are sent without a key, since columns were dropped and renamed before they "+
-			"were read. Load the table again", c.Events.ID)
+			"were read. Resync the table", c.Events.ID)
 	}
 
 	if d.IsKeyDeferrable && slices.Equal(c.Key, d.Names(d.Key)) {

@@ -41,7 +41,7 @@ type Options struct {
 	DropsOnStop     bool          `connect:"slot.drop.on.stop,default=false,importance=low" doc:"Whether the slot is dropped whenever the task stops. Changes until its next start are lost, so use it only in tests."`
 	IsFailoverSlot  bool          `connect:"slot.failover,default=false" doc:"Whether standbys keep a copy of the slot, so that the connector can go on after a promotion. Needs PostgreSQL 17."`
 	StreamParams    string        `connect:"slot.stream.params,default=,importance=low,affects=rows" doc:"Options of pgoutput, as name=value;name=value: origin (any or none) and messages (true or false)."`
-	WarnBytes       int64         `connect:"slot.retained.warn.bytes,default=0,min=0,importance=low" doc:"Size of the log that the slot may keep before there is a warning; 0: half of max_slot_wal_keep_size, or 10 GiB without that."`
+	WarnBytes       int64         `connect:"slot.retained.warn.bytes,default=0,min=0,importance=low" doc:"Size of the WAL that the slot may keep before there is a warning; 0: half of max_slot_wal_keep_size, or 10 GiB without that."`
 	CheckInterval   time.Duration `connect:"slot.check.interval.ms,default=10000,min=10,importance=low" doc:"How often the slot is checked, and new tables are looked for."`
 	ConfirmInterval time.Duration `connect:"slot.confirm.interval.ms,default=1000,min=10,importance=low" doc:"How often the offset moves while the captured tables are quiet."`
 	StatusInterval  time.Duration `connect:"status.update.interval.ms,default=10000,min=100,importance=low" doc:"Longest time between two signs of life to the server. It is never more than a third of wal_sender_timeout."`
@@ -51,14 +51,14 @@ type Options struct {
 	XminInterval    time.Duration `connect:"xmin.fetch.interval.ms,default=0,min=0,importance=low" doc:"If it is not 0, events have the slot's catalog_xmin as of its last check."`
 
 	Publication     string `connect:"publication.name,default=dbz_publication,affects=rows" doc:"Publication that has the tables. Those without a replica identity go into <this>_insert, which has no updates and deletes."`
-	PublicationMode string `connect:"publication.autocreate.mode,default=filtered,suggest=filtered|all_tables|no_tables|disabled,affects=rows" doc:"What a missing publication is created for. With filtered, captured tables are also added later; to a publication of someone else only if this key is set."`
+	PublicationMode string `connect:"publication.autocreate.mode,default=filtered,suggest=filtered|all_tables|no_tables|disabled,affects=rows" doc:"What a missing publication is created for. With filtered, captured tables are also added later; to a publication of someone else only if this setting is set."`
 	AllowsBreaking  bool   `connect:"publication.allow.breaking,default=false,importance=low" doc:"Whether all_tables is used although it makes updates and deletes fail on tables without a replica identity."`
 	IsViaRoot       bool   `connect:"publish.via.partition.root,default=false,affects=topics" doc:"Whether a new publication sends the changes of partitions under the name of the partitioned table."`
 	ReplicaIdentity string `connect:"replica.identity,default=manual,suggest=manual|auto,group=Replica,importance=low" doc:"With auto, a table stream gives REPLICA IDENTITY FULL to a table that has none. Otherwise it pauses the table."`
 	Identities      string `connect:"replica.identity.autoset.values,default=,importance=low" doc:"Replica identities that the connector sets, as table:FULL,table:INDEX name. A table is a regular expression."`
 
 	SnapshotMode      string        `connect:"snapshot.mode,default=initial,selects,suggest=initial|initial_only|no_data|when_needed|always|configuration_based|never" doc:"When the tables are read."`
-	IsConcurrent      bool          `connect:"snapshot.concurrent,default=false" doc:"Whether the first snapshot reads tables with a key incrementally, while changes are sent. It is slower, but the server need not keep its log meanwhile."`
+	IsConcurrent      bool          `connect:"snapshot.concurrent,default=false" doc:"Whether the first snapshot reads tables with a key incrementally, while changes are sent. It is slower, but the server need not keep its WAL meanwhile."`
 	NewTables         string        `connect:"snapshot.new.tables,default=auto,suggest=auto|off" doc:"Whether a table that is captured or published later is read, so that its earlier rows are sent too."`
 	LockingMode       string        `connect:"snapshot.locking.mode,default=none,suggest=none|shared,importance=low" doc:"Whether a snapshot keeps others from altering a table only while it reads a chunk of it, or from start to end. Writers never wait."`
 	LockTimeout       time.Duration `connect:"snapshot.lock.timeout.ms,default=10000,min=0,importance=low" doc:"How long a snapshot waits for a lock before it says so and tries again."`
@@ -68,7 +68,7 @@ type Options struct {
 	Streams              bool `connect:"snapshot.mode.configuration.based.start.stream,default=false,importance=low" doc:"With configuration_based: whether the slot is read."`
 	SnapshotsIfLogIsLost bool `connect:"snapshot.mode.configuration.based.snapshot.on.data.error,default=false,importance=low" doc:"With configuration_based: whether a lost slot leads to a new snapshot."`
 
-	ToastMode      string `connect:"toast.mode,default=placeholder,suggest=placeholder|fetch|omit,affects=values" doc:"What is sent for a large value that an update has not changed: the placeholder, the value that the table has now, or null. If the key has changed, it is always the table's value."`
+	ToastMode      string `connect:"toast.mode,default=placeholder,suggest=placeholder|fetch|omit,affects=values" doc:"What is sent for an unchanged TOAST value: the placeholder, the value that the table has now, or null. If the key has changed, it is always the table's value."`
 	OnBadValue     string `connect:"event.converting.failure.handling.mode,default=warn,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its mode can't hold fails the task, or becomes null."`
 	SendsComments  bool   `connect:"include.schema.comments,default=false,importance=low" doc:"Whether comments of columns are sent."`
 	TransactionIDs string `connect:"transaction.id.style,default=event,suggest=event|commit,importance=low" doc:"Whether the id of a transaction has the position of each event, as in Debezium, or that of its commit, which is the same for all its events."`
@@ -87,13 +87,13 @@ var OtherKeys = []connectapi.OtherKey{
 	{
 		Pattern: `schema\.history\..*|database\.history.*|include\.schema\.changes|` +
 			`snapshot\.mode\.configuration\.based\.snapshot\.(schema|on\.schema\.error)`,
-		Ignored: "PostgreSQL's log has no schema changes, and no history of them is needed",
+		Ignored: "PostgreSQL's WAL has no schema changes, and no history of them is needed",
 	},
 	{
 		Pattern: `read\.only|incremental\.snapshot\.watermarking\.strategy`,
 		Ignored: "incremental snapshots never write to the database",
 	},
-	{Pattern: `snapshot\.isolation\.mode`, Ignored: "a snapshot always sees the tables at one position of the log"},
+	{Pattern: `snapshot\.isolation\.mode`, Ignored: "a snapshot always sees the tables at one position of the WAL"},
 	{Pattern: `slot\.(max\.retries|retry\.delay\.ms)`, Ignored: "errors.max.retries limits how often a slot is tried"},
 	{Pattern: `lsn\.flush\.timeout\.(ms|action)`, Ignored: "nothing waits while the slot is confirmed"},
 	{Pattern: `event\.processing\.failure\.handling\.mode`, Ignored: "no change is ever left out"},

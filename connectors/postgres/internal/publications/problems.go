@@ -77,7 +77,7 @@ func (c *Coverage) DescribeUnpublished() Problem {
 			"(publish_via_partition_root = true)", NameSome(roots), server.QuoteName(c.settings.Publication)))
 	}
 	if roots := c.mismatchedRoots(); len(roots) > 0 {
-		texts = append(texts, fmt.Sprintf("deletes and changes of keys are incomplete for %s, since the log has other columns of "+
+		texts = append(texts, fmt.Sprintf("deletes and changes of keys are incomplete for %s, since the WAL has other columns of "+
 			"old rows than the partitioned table names. Give it and its partitions, such as %s, the same key and replica identity",
 			NameSome(roots), roots[0].MismatchedPartition().ID))
 	}

@@ -179,7 +179,7 @@ func (c *Coverage) CheckCreation() error {
 	case s.PublicationMode == "all_tables" && !s.AllowsBreaking && len(withoutIdentity) > 0:
 		return connectapi.ConfigError("publication.autocreate.mode", fmt.Errorf("with a publication for all tables, the server "+
 			"would refuse each UPDATE and DELETE on these, which have no replica identity: %s. Use filtered, or set "+
-			"publication.allow.breaking=true, or mend each. %s", NameSome(withoutIdentity), c.IdentityAdvice(withoutIdentity[0])))
+			"publication.allow.breaking=true, or fix each. %s", NameSome(withoutIdentity), c.IdentityAdvice(withoutIdentity[0])))
 	}
 	return nil
 }

@@ -258,7 +258,7 @@ func (c *Conn) query(sql string) ([][]string, error) {
 	defer cancel()
 	rows, err := c.queryWithin(ctx, sql)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("%s has not answered within database.query.timeout.ms: %w", c.host, err)
+		err = fmt.Errorf("%s has not responded within database.query.timeout.ms: %w", c.host, err)
 	}
 	return rows, err
 }
@@ -281,7 +281,7 @@ func (c *Conn) queryWithin(ctx context.Context, sql string) (rows [][]string, er
 			if size += valueOverhead; size > maxAnswerBytes {
 				c.Abort()
 				_ = results.Close()
-				return nil, fmt.Errorf("%s has answered with more than %d MiB", c.host, maxAnswerBytes>>20)
+				return nil, fmt.Errorf("%s has responded with more than %d MiB", c.host, maxAnswerBytes>>20)
 			}
 			rows = append(rows, row)
 		}

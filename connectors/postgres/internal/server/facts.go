@@ -26,7 +26,7 @@ func (c *Conn) FactsOf(oids []uint32) (map[uint32]Facts, error) {
 	for some := range slices.Chunk(oids, 1000) {
 		rows, err := c.Query(fmt.Sprintf(factsQuery, join(some, formatOID)))
 		if err != nil {
-			return nil, fmt.Errorf("reading the rights on tables: %w", err)
+			return nil, fmt.Errorf("reading the privileges on tables: %w", err)
 		}
 
 		for _, row := range rows {

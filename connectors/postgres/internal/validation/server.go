@@ -143,7 +143,7 @@ func (c *checker) checkServer() {
 	isVersion := fmt.Sprintf("%s is PostgreSQL %d", theServer, c.conn.Version)
 
 	if level := c.setting("wal_level"); level != "logical" && level != "" {
-		c.refuse("database.hostname", "%s has wal_level=%s, so its log has no rows. Run ALTER SYSTEM SET wal_level = logical, and "+
+		c.refuse("database.hostname", "%s has wal_level=%s, so its WAL has no rows. Run ALTER SYSTEM SET wal_level = logical, and "+
 			"restart it (Amazon RDS: rds.logical_replication=1; Cloud SQL: cloudsql.logical_decoding=on)", theServer, level)
 	}
 	if c.conn.IsStandby && c.conn.Version < 16 {
@@ -245,7 +245,7 @@ func (c *checker) checkLimits() {
 
 	switch megabytes := number(c.setting("max_slot_wal_keep_size")); {
 	case megabytes < 0:
-		c.warn(key, "while the connector is stopped or has failed, the server keeps all its log for slot %s, until its disk is full. "+
+		c.warn(key, "while the connector is stopped or has failed, the server keeps all its WAL for slot %s, until its disk is full. "+
 			"To set a limit, run ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf()", c.Slot)
 	case megabytes < 1024:
 		c.warn(key, "with max_slot_wal_keep_size=%dMB, slot %s is lost as soon as the connector falls behind by that much. "+
@@ -313,7 +313,7 @@ func (c *checker) checkPublication(slot *server.Slot) {
 		c.warn(key, "%s", text)
 	}
 	if p.IsViaRoot != c.IsViaRoot && c.IsSet("publish.via.partition.root") {
-		c.warn("publish.via.partition.root", "the key has no effect, since publication %s exists. Run ALTER PUBLICATION %s SET "+
+		c.warn("publish.via.partition.root", "the setting has no effect, since publication %s exists. Run ALTER PUBLICATION %s SET "+
 			"(publish_via_partition_root = %t)", p.Name, server.QuoteName(p.Name), c.IsViaRoot)
 	}
 }

@@ -145,7 +145,7 @@ func (c *checker) checkForeignTables() {
 		}
 	}
 	if len(named) > 0 {
-		c.warn("table.include.list", "nothing is sent of %s: the log has no changes of views and foreign tables",
+		c.warn("table.include.list", "nothing is sent of %s: the WAL has no changes of views and foreign tables",
 			publications.NameSome(named))
 	}
 }
@@ -276,7 +276,7 @@ func (t *tableChecker) checkTypes(c *captures.Capture, r *pgoutput.Relation, d *
 			t.warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
 				"include.unknown.datatypes=true", id, column.Name, t.factory.TypeOf(column.Type).Name)
 		case column.Generated == 'v':
-			t.warn("table.include.list", "column %s.%s is left out, since the log has no virtual columns", id, column.Name)
+			t.warn("table.include.list", "column %s.%s is left out, since the WAL has no virtual columns", id, column.Name)
 		case column.Generated == 's':
 			t.warn("table.include.list", "column %s.%s is left out, since it is generated. From PostgreSQL 18 on, it is sent after "+
 				"%s", id, column.Name, publications.GeneratedColumnsSQL(t.Publication))
@@ -316,13 +316,13 @@ func (t *tableChecker) checkIdentity(table *server.Table, c *captures.Capture, d
 		t.warn("message.key.columns", "table %s has no primary key, so its events have no key", table.ID)
 	case table.Identity == pgoutput.IdentityFull:
 	case c.LacksOldKey:
-		t.warn("message.key.columns", "deletes of table %s have no key, since the log lacks those columns, and an update of them "+
+		t.warn("message.key.columns", "deletes of table %s have no key, since the WAL lacks those columns, and an update of them "+
 			"leaves the row under its old key. Run %s", table.ID, makeFull)
 	case d.HasPrimaryKey && !slices.Equal(c.Key, d.Names(d.Key)):
-		t.warn(key, "the events of table %s have the key (%s), since the log lacks the primary key of a deleted row. For that one, run "+
+		t.warn(key, "the events of table %s have the key (%s), since the WAL lacks the primary key of a deleted row. For that one, run "+
 			"ALTER TABLE %s REPLICA IDENTITY DEFAULT", table.ID, strings.Join(c.Key, ", "), server.QuoteTable(table.ID))
 	case t.ToastMode == "placeholder" && facts.HasLargeValues:
-		t.warn("toast.mode", "table %s has large values, and an update that keeps one has a placeholder for it. Penstock's sinks know "+
+		t.warn("toast.mode", "table %s has TOAST values, and an update that keeps one has a placeholder for it. Penstock's sinks know "+
 			"that. For other consumers set toast.mode=fetch, or run %s, which makes the server log each old row", table.ID, makeFull)
 	}
 }

@@ -23,7 +23,7 @@ type Config struct {
 	IncludesUnknown bool   `connect:"include.unknown.datatypes,default=false,importance=low,affects=values" doc:"Whether columns of types that have no mapping are sent as the bytes of their text. Otherwise they are left out."`
 	FallsBackToText bool   `connect:"text.fallback,default=false,importance=low,affects=values" doc:"Whether some types that Debezium leaves out are sent as strings: multiranges, pg_lsn, xid8, tsquery, jsonpath, and the elements of arrays of bit, interval, money, name, point and xml."`
 	DateInfinity    string `connect:"date.infinity.mode,default=debezium,suggest=debezium|null|fail,importance=low,affects=values" doc:"Whether an infinite date or timestamp is sent as Debezium sends it, becomes null, or fails the task."`
-	Placeholder     string `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low,affects=values" doc:"What stands for a large value that an update has not changed, and that is therefore not in the log. After the prefix hex: it is read as hexadecimal bytes."`
+	Placeholder     string `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low,affects=values" doc:"What stands for an unchanged TOAST value, which is not in the WAL. After the prefix hex: it is read as hexadecimal bytes."`
 	JSONArrays      string `connect:"array.json.columns,default=,importance=low,affects=values" doc:"Regular expressions of the array columns that are sent as JSON text, which can have several dimensions. A column is named schema.table.column."`
 }
 
