@@ -15,6 +15,7 @@ type Fitter struct {
 	typ       *Type
 	limits    Limits
 	isLimited bool
+	isRelaxed bool // parts of its values may be optional only in Schema, so all are encoded again
 	names     UnfitError
 }
 
@@ -27,13 +28,15 @@ func (l Limits) NewFitter(table, column string, t *Type, isKey bool) (*Fitter, e
 
 	schema, err := builder.BuildWithDefault(nil)
 	names := UnfitError{Table: table, Column: column}
-	return &Fitter{Schema: schema, typ: t, limits: l, isLimited: t.Contains(l.concerns), names: names}, err
+	f := &Fitter{Schema: schema, typ: t, limits: l, isLimited: t.Contains(l.concerns), names: names}
+	f.isRelaxed = (t.Kind == Array || t.Kind == Map || t.Kind == Struct) && t.Contains(l.mayNull)
+	return f, err
 }
 
 // Append appends a value as a field of a struct. It returns a condition for each kind of replacement that it has made.
 func (f *Fitter) Append(dst []byte, v connectapi.Value) ([]byte, []connectapi.Condition, error) {
 	var conditions []connectapi.Condition
-	if f.isLimited && f.limits.AreExceededBy(f.typ, v) {
+	if f.isRelaxed || f.isLimited && f.limits.AreExceededBy(f.typ, v) {
 		w := rewriter{limits: f.limits, column: f.names.Column}
 		if v = w.value(f.names.Column, f.typ, f.Schema, v); w.err != nil {
 			return dst, nil, w.err

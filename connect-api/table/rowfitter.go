@@ -94,7 +94,7 @@ func (f *Fitter) usualIntegers() (lowest, highest int64) {
 }
 
 // Append appends the struct at the start of data, and returns what follows it there. It reports false, and its other results
-// mean nothing, if the row is malformed, has null in its key, or has a value that must be replaced.
+// mean nothing, if the row is malformed, has null in its key, or has a value that must be replaced or encoded again.
 func (r *RowFitter) Append(dst, data []byte) (_, rest []byte, isUsual bool) {
 	copied, at := 0, 0 // the bytes of data between these are yet to be appended
 	for i := range r.fields {
@@ -154,6 +154,9 @@ func (c *fieldCopy) sizeIfUsual(data []byte) int {
 		}
 
 	default:
+		if c.fitter.isRelaxed {
+			return -1
+		}
 		in := connectapi.NewReader(data)
 		if in.SkipPresent(c.fitter.typ.Schema); in.Err() != nil {
 			return -1

@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -59,7 +60,7 @@ func TestRowFitterAgreesWithTheFittersOfItsColumns(t *testing.T) {
 			var err error
 			want, conditions, err = f.Append(want, v)
 			row, _ = connectapi.AppendNested(row, v)
-			fitters, isUsual = append(fitters, f), isUsual && err == nil && conditions == nil
+			fitters, isUsual = append(fitters, f), isUsual && err == nil && conditions == nil && (!f.isRelaxed || value == nil)
 		}
 
 		fitter := NewRowFitter(fitters)
@@ -77,6 +78,23 @@ func TestRowFitterAgreesWithTheFittersOfItsColumns(t *testing.T) {
 	}
 	if usualRows < 1000 {
 		t.Errorf("only %d rows were usual", usualRows)
+	}
+}
+
+func TestFitterGivesVectorsTheOptionalElementsOfItsSchema(t *testing.T) {
+	vector := connectapi.NewArray(connectapi.Float32Schema).MustBuild()
+	v, encodeErr := connectapi.Encode(vector, []any{float32(1), float32(2)})
+	f, fitterErr := Limits{OnlyFiniteNumbers: true}.NewFitter("t", "c", TypeOf(vector), false)
+	if encodeErr != nil || fitterErr != nil {
+		t.Fatal(encodeErr, fitterErr)
+	}
+
+	field, conditions, err := f.Append(nil, v)
+
+	in := connectapi.NewReader(field)
+	got, decodeErr := in.Value(f.Schema).Decode()
+	if err != nil || decodeErr != nil || conditions != nil || fmt.Sprint(got) != "[1 2]" {
+		t.Errorf("got %v with %v (%v, %v), want [1 2]", got, conditions, err, decodeErr)
 	}
 }
 
