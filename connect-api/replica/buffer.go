@@ -20,6 +20,7 @@ type buffer struct {
 
 	spool                     Spool // has earlier rows whose keys are new; nil if there are none. There are no entries beside it
 	spooledRows, spooledBytes int
+	isSealed                  bool // a commit of the spool has failed, and must be repeated before anything is added
 	isSpoolRefused            bool
 
 	// These are for a table whose rows are found by their hashes.

@@ -266,3 +266,31 @@ func (m *memory) read(_ *testing.T, name string) (rows []replicatest.Row) {
 	}
 	return rows
 }
+
+// spoolingMemory is a memory with spools. It must have atomic writes.
+type spoolingMemory struct{ *memory }
+
+func (m spoolingMemory) OpenSpool(context.Context, *replica.Table) (replica.Spool, error) {
+	return &memorySpool{target: m.memory}, nil
+}
+
+type memorySpool struct {
+	target  *memory
+	batches []*replica.Batch
+}
+
+func (s *memorySpool) Add(_ context.Context, b *replica.Batch) error {
+	kept := *b
+	kept.Rows = nil
+	for _, row := range b.Rows {
+		kept.Rows = append(kept.Rows, slices.Clone(row))
+	}
+	s.batches = append(s.batches, &kept)
+	return nil
+}
+
+func (s *memorySpool) Commit(ctx context.Context, step *replica.Step) error {
+	return s.target.Write(ctx, step, s.batches)
+}
+
+func (*memorySpool) Close() {}

@@ -31,3 +31,15 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicasWithSpoolsEqualTheirSources(t *testing.T) {
+	for _, mode := range []string{replica.Mirror, replica.SoftDelete, replica.History} {
+		for seed := range *seeds {
+			t.Run(fmt.Sprint(mode, "/", seed), func(t *testing.T) {
+				m := newMemory(true)
+				open := func(*testing.T) replica.Target { return spoolingMemory{m} }
+				replicatest.Run(t, seed, replicatest.System{Open: open, Read: m.read, Mode: mode})
+			})
+		}
+	}
+}

@@ -19,20 +19,23 @@ type Spooler interface {
 // Spool holds rows that readers don't see yet.
 type Spool interface {
 	// Add takes a batch with [Append]. After an error the spool is closed.
-	Add(b *Batch) error
+	Add(ctx context.Context, b *Batch) error
 
-	// Commit is like [Target.Write] with all batches so far, and is repeated after the same errors.
+	// Commit is like [Target.Write] with all batches so far, and is repeated after the same errors. No Add follows it.
 	Commit(ctx context.Context, s *Step) error
 
 	// Close discards the rows, unless they may have been committed.
 	Close()
 }
 
-// A task has a few spools at most, and these sizes of rows follow from Traits.BatchBytes.
 const (
-	maxSpools       = 2
-	batchesPerSpool = 3  // all spools together hold so many. Their records must fit into the backlog that a broker keeps
-	piecesPerBatch  = 32 // rows go into a spool in such pieces
+	maxSpools = 2 // of a task
+
+	// A task's spools hold the rows of some batches, but no more than fits well into the backlog that a broker keeps.
+	batchesInSpools = 3
+	maxSpooledBytes = 192 << 20
+
+	piecesPerBatch = 32 // rows go into a spool in such parts of Traits.BatchBytes
 )
 
 // spoolRows moves the rows in a table's buffer into a spool, if they are worth it. It reports whether they should be committed.
@@ -54,29 +57,29 @@ func (t *replica) spoolRows(ctx context.Context) (isFull bool, err error) {
 		t.spools++
 	}
 
-	if err := t.drainIntoSpool(); table.IsRejection(err) {
+	if err := t.drainIntoSpool(ctx); table.IsRejection(err) {
 		t.giveUpRows(err)
 		return true, nil
 	} else if err != nil {
 		return false, err
 	}
 
-	if t.state.IsLoading { // it goes on as long as rows keep coming
+	if t.state.IsLoading && t.state.Barrier == t.stored.Barrier { // it goes on while rows keep coming, and nobody waits
 		t.due = time.Now().Add(t.names.traits.Linger)
 		t.task.FlushAt(t.due)
 	}
 	t.noteStatusChange()
-	return b.spooledBytes*t.spools >= batchesPerSpool*batchBytes, nil
+	return b.spooledBytes*t.spools >= min(batchesInSpools*batchBytes, maxSpooledBytes), nil
 }
 
 // drainIntoSpool empties the buffer. Its errors are not those of a connection, since the rows must be read again.
-func (t *replica) drainIntoSpool() error {
+func (t *replica) drainIntoSpool(ctx context.Context) error {
 	b := t.buffer
 	batches, err := b.batches()
 	if len(batches) == 0 || err != nil {
 		return err
 	}
-	if err := b.spool.Add(batches[0]); table.IsRejection(err) {
+	if err := b.spool.Add(ctx, batches[0]); table.IsRejection(err) {
 		return err
 	} else if err != nil {
 		return errors.New(err.Error())
@@ -90,9 +93,10 @@ func (t *replica) drainIntoSpool() error {
 
 // commitSpool stores the spool, the buffer and the state.
 func (t *replica) commitSpool(ctx context.Context) error {
-	if err := t.drainIntoSpool(); err != nil {
+	if err := t.drainIntoSpool(ctx); err != nil {
 		return err
 	}
+	t.buffer.isSealed = true
 	if err := t.store(ctx, t.state, Step{Table: t.layout.Table}, t.buffer.spool.Commit); err != nil {
 		return err
 	}

@@ -85,6 +85,12 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	}
 	defer w.reportIfDue()
 
+	if t.replica != nil && t.replica.buffer != nil && t.replica.buffer.isSealed {
+		if err := w.flush(ctx, t); err != nil {
+			return err
+		}
+	}
+
 	if t.hold == nil {
 		t.hold = w.task.NewHold(r.Definition.Name.String())
 	}

@@ -204,11 +204,11 @@ func (f *faultyTarget) call(name string, run func() error) error {
 	return connectapi.Retry(errFault, 0)
 }
 
-// Traits makes batches so small that the model's few rows go through spools, if the target has any.
+// Traits often makes batches so small that the model's few rows go through spools, if the target has any.
 func (f *faultyTarget) Traits() replica.Traits {
 	traits := f.Target.Traits()
 	if _, canSpool := f.Target.(replica.Spooler); canSpool {
-		traits.BatchBytes = 2048
+		traits.BatchBytes = []int{16, 64, 1024, traits.BatchBytes}[f.w.random.IntN(4)]
 	}
 	return traits
 }
@@ -223,19 +223,28 @@ func (f *faultyTarget) OpenSpool(ctx context.Context, t *replica.Table) (replica
 	if spool == nil || err != nil {
 		return nil, err
 	}
-	return faultySpool{spool, f}, nil
+	return &faultySpool{Spool: spool, target: f}, nil
 }
 
 type faultySpool struct {
 	replica.Spool
-	target *faultyTarget
+	target   *faultyTarget
+	isSealed bool
 }
 
-func (f faultySpool) Add(b *replica.Batch) error {
-	return f.target.call("Add", func() error { return f.Spool.Add(b) })
+func (f *faultySpool) Add(ctx context.Context, b *replica.Batch) error {
+	if f.isSealed {
+		f.target.w.t.Error("rows are added to a spool after its commit")
+	}
+	return f.target.call("Add", func() error { return f.Spool.Add(ctx, b) })
 }
 
-func (f faultySpool) Commit(ctx context.Context, s *replica.Step) error {
+// Commit fails more often than other calls, since it is rare.
+func (f *faultySpool) Commit(ctx context.Context, s *replica.Step) error {
+	isFirst := !f.isSealed
+	if f.isSealed = true; isFirst && f.target.w.hasFaults && f.target.w.random.IntN(3) == 0 {
+		return connectapi.Retry(errFault, 0)
+	}
 	return f.target.call("Commit", func() error { return f.Spool.Commit(ctx, s) })
 }
 

@@ -52,7 +52,7 @@ func hasSameForm(a, b iceberg.Type) bool {
 		return a.Equals(b)
 	}
 	return slices.EqualFunc(nestedA.Fields(), nestedB.Fields(), func(x, y iceberg.NestedField) bool {
-		return x.Name == y.Name && hasSameForm(x.Type, y.Type)
+		return x.Name == y.Name && x.Required == y.Required && hasSameForm(x.Type, y.Type)
 	})
 }
 

@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // spool is a data file that another goroutine writes while rows are added.
@@ -20,6 +22,7 @@ type spool struct {
 	target *Target
 	table  *tables.Table
 	layout *rows.Layout
+	ctx    context.Context // of the file; it ends with Close
 	cancel context.CancelFunc
 
 	full, free chan *rows.Pack
@@ -35,7 +38,14 @@ type spool struct {
 // OpenSpool begins a data file, unless the table has partitions.
 func (t *Target) OpenSpool(ctx context.Context, of *replica.Table) (replica.Spool, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s := &spool{target: t, cancel: cancel, full: make(chan *rows.Pack), free: make(chan *rows.Pack, 2), written: make(chan struct{})}
+	s := &spool{
+		target:  t,
+		ctx:     ctx,
+		cancel:  cancel,
+		full:    make(chan *rows.Pack),
+		free:    make(chan *rows.Pack, 2),
+		written: make(chan struct{}),
+	}
 	s.endRows = sync.OnceFunc(func() { close(s.full) })
 
 	var err error
@@ -68,14 +78,19 @@ func (s *spool) rows(yield func(rows.Row, error) bool) {
 		}
 		s.free <- pack
 	}
+	if err := s.ctx.Err(); err != nil {
+		yield(nil, err)
+	}
 }
 
-func (s *spool) Add(b *replica.Batch) error {
+func (s *spool) Add(ctx context.Context, b *replica.Batch) error {
 	var pack *rows.Pack
 	select {
 	case pack = <-s.free:
 	case <-s.written:
-		return s.err
+		return cmp.Or(s.err, errSpoolEnded)
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 
 	pack.Reset()
@@ -90,13 +105,22 @@ func (s *spool) Add(b *replica.Batch) error {
 	case s.full <- pack:
 		return nil
 	case <-s.written:
-		return s.err
+		return cmp.Or(s.err, errSpoolEnded)
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
+var errSpoolEnded = errors.New("the data file takes no more rows")
+
 func (s *spool) Commit(ctx context.Context, step *replica.Step) error {
 	s.endRows()
-	if <-s.written; s.err != nil {
+	select {
+	case <-s.written:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if s.err != nil {
 		return errors.New(s.err.Error()) // another call could not help, whatever the cause is
 	}
 
@@ -119,6 +143,9 @@ func (s *spool) Commit(ctx context.Context, step *replica.Step) error {
 
 func (s *spool) Close() {
 	defer s.cancel()
+	if !wait.IsClosed(s.written) { // the upload is abandoned
+		s.cancel()
+	}
 	s.endRows()
 	if <-s.written; s.err == nil && !s.mayBeCommitted {
 		s.table.Remove(s.file.FilePath())

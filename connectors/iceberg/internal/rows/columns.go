@@ -67,6 +67,7 @@ func (n *node) add(value []byte, at levels) {
 	case value == nil, n.listDepth > 0 && len(value) == 0:
 		for _, l := range n.leaves {
 			l.addLevels(at)
+			l.lacksValue = l.lacksValue || value == nil && !n.isOptional
 		}
 	case n.listDepth == 0:
 		addFields(n.children, value, at)
@@ -83,6 +84,7 @@ type leaf struct {
 	length                   int // of a value with a fixed one
 	isOptional, isRepeated   bool
 	definitions, repetitions []int16
+	lacksValue               bool // a required field has null, which no levels can say
 
 	// Its type uses one of these.
 	booleans []bool
@@ -144,6 +146,10 @@ type arrays struct {
 
 // drain passes the values to the writer of their column.
 func (l *leaf) drain(column file.ColumnChunkWriter, a *arrays) (err error) {
+	if l.lacksValue {
+		return fmt.Errorf("a row has null in the required field %s, or in one around it", column.Descr().Path())
+	}
+
 	switch w := column.(type) {
 	case *file.BooleanColumnChunkWriter:
 		_, err = w.WriteBatch(l.booleans, l.definitions, l.repetitions)

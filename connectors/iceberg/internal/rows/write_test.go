@@ -2,9 +2,11 @@ package rows
 
 import (
 	"bytes"
+	"io"
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -153,5 +155,17 @@ func TestShortcutsGiveTheRowsOfExactConverters(t *testing.T) {
 				t.Errorf("%v of %s gives %x (%v), want %x (%v)", value, schema, got, err, want, wantErr)
 			}
 		}
+	}
+}
+
+func TestNullInARequiredFieldIsRefused(t *testing.T) {
+	list := &iceberg.ListType{ElementID: 2, Element: types.String, ElementRequired: true}
+	layout := NewLayout(iceberg.NewSchema(0, iceberg.NestedField{ID: 1, Name: "tags", Type: list}))
+	row := Row{}.Append(Row{}.Append([]byte("a")).Append(nil))
+
+	_, err := Write(io.Discard, layout, Codecs["zstd"], func(yield func(Row, error) bool) { yield(row, nil) })
+
+	if err == nil || !strings.Contains(err.Error(), "tags") {
+		t.Errorf("got %v, want an error that names the column", err)
 	}
 }

@@ -57,7 +57,7 @@ func (t *Target) openSpool(path string, of *replica.Table) (*spool, error) {
 	return &spool{target: t, file: file, out: out, encoder: encoding.NewParquet(out, layout, "snappy", t.version)}, nil
 }
 
-func (s *spool) Add(b *replica.Batch) error {
+func (s *spool) Add(_ context.Context, b *replica.Batch) error {
 	const rowsPerDrain, rowGroupBytes = 1024, 32 << 20
 	record := &connectapi.Record{}
 	for rows := range slices.Chunk(b.Rows, rowsPerDrain) {
@@ -106,7 +106,7 @@ func (t *Target) writeFile(folder string, step *replica.Step, batches []*replica
 	defer s.Close()
 
 	for _, b := range batches {
-		if err := s.Add(b); err != nil {
+		if err := s.Add(context.Background(), b); err != nil {
 			return err
 		}
 	}
