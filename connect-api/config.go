@@ -179,13 +179,13 @@ func NewConfigDef(keys ...ConfigKey) (*ConfigDef, error) {
 // valid value.
 func (d *ConfigDef) Define(k ConfigKey) error {
 	if k.Name == "" {
-		return fmt.Errorf("defining a configuration key: it has no name")
+		return fmt.Errorf("defining a setting: it has no name")
 	}
 	if _, isDefined := d.index[k.Name]; isDefined {
 		return fmt.Errorf("Configuration %s is defined twice.", k.Name) // Kafka's words
 	}
 	if k.OldName != "" && k.Type == PasswordConfig {
-		return fmt.Errorf("configuration key %s is a password, which would not be hidden under its old name", k.Name)
+		return fmt.Errorf("setting %s is a password, which would not be hidden under its old name", k.Name)
 	}
 	if k.Required && k.Default != nil {
 		return fmt.Errorf("defining %s: a required key has no default", k.Name)

@@ -24,6 +24,7 @@ func EncodeDescription(d *connectapi.Definition) *connectpb.Description {
 	if d.OpenSink != nil {
 		m.Kind = connectpb.Description_SINK
 	}
+
 	if d.Capabilities != nil {
 		encoded, _ := json.Marshal(d.Capabilities) // it has only texts and booleans
 		m.Capabilities = string(encoded)
