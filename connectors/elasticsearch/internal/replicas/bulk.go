@@ -17,10 +17,13 @@ import (
 )
 
 // bulk sends the operations that it gets in bounded requests. They are applied in any order.
+//
+// A failure stops new requests, but those in flight finish. The server could apply a canceled one after newer writes.
 type bulk struct {
 	target   *Target
 	alias    string
-	ctx      context.Context // ends when a request has failed
+	ctx      context.Context // of the requests
+	sending  context.Context // ends when a request has failed
 	requests *errgroup.Group
 	next     request
 }
@@ -43,8 +46,8 @@ func (r *request) copyItem(from *request, i int) {
 
 // bulk returns when the server has all operations that fill adds.
 func (t *Target) bulk(ctx context.Context, alias string, fill func(*bulk) error) error {
-	b := &bulk{target: t, alias: alias}
-	b.requests, b.ctx = errgroup.WithContext(ctx)
+	b := &bulk{target: t, alias: alias, ctx: ctx}
+	b.requests, b.sending = errgroup.WithContext(ctx)
 	b.requests.SetLimit(t.options.InFlight)
 
 	err := fill(b)
@@ -73,7 +76,7 @@ func (b *bulk) add(op cluster.Op, id, source []byte) error {
 }
 
 func (b *bulk) flush() error {
-	if err := b.ctx.Err(); err != nil || len(b.next.ends) == 0 {
+	if err := b.sending.Err(); err != nil || len(b.next.ends) == 0 {
 		return err
 	}
 
@@ -88,6 +91,10 @@ func (b *bulk) deliver(r *request) error {
 	client := b.target.client
 	var delays backoff.Backoff
 	for attempt := int32(0); ; attempt++ {
+		if err := b.sending.Err(); err != nil {
+			return err
+		}
+
 		left, err := b.send(r)
 		switch {
 		case err != nil || len(left.ends) == 0:
@@ -96,7 +103,7 @@ func (b *bulk) deliver(r *request) error {
 			return connectapi.Retry(fmt.Errorf("writing to %s: Elasticsearch at %s is overloaded", b.alias, client.Hosts()), 0)
 		}
 
-		if err := client.Pause(b.ctx, &delays, false); err != nil {
+		if err := client.Pause(b.sending, &delays, false); err != nil {
 			return err
 		}
 		r = left

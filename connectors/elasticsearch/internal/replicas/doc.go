@@ -3,9 +3,9 @@
 // For a table called orders a cluster has these:
 //
 //	orders                        an alias, which readers and writes use
-//	orders-replica-0123456789ab   its index. The digits are random, and the name stays when the table is renamed
-//	orders-replica-staging        a hidden alias, while a hidden index is filled that will take the place of that one
-//	penstock-replica-states       a hidden index with a document for each table, see docs/formats/replica-state.md
+//	orders_replica.0123456789ab   its index. The digits are random, and the name stays when the table is renamed
+//	orders_replica.staging        a hidden alias, while a hidden index is filled that will take the place of that one
+//	penstock_replica.states       a hidden index with a document for each table, see docs/formats/replica-state.md
 //
 // # Invariants
 //
@@ -13,5 +13,6 @@
 //	I2  An index is created together with its alias, and deleted when it loses that. So none is left over after a kill.
 //	I3  The _source of a document has each value exactly, also after a partial update, for which the server parses it.
 //	I4  Mappings are not dynamic, and no value of a column can be refused by its field.
-//	I5  No name of a table contains "-replica-".
+//	I5  No name of a table contains "_replica.".
+//	I6  The _meta of an index lists the columns that its documents have. So an Alter can be repeated after an interruption.
 package replicas

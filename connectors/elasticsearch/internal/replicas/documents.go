@@ -52,8 +52,18 @@ var nativeTypes = map[table.Kind]string{
 	table.XML:     "text",
 }
 
-// mappingOf returns the mapping for columns. A value that its field can't index is only in the _source (I4).
+// mappingOf returns the mapping of a new index. It overrides an index template that disables the _source (I3).
 func mappingOf(columns []replica.Column) mapping.Mapping {
+	return mapping.Mapping{
+		"dynamic":    false,
+		"_source":    object{"enabled": true},
+		"_meta":      metaOf(columns),
+		"properties": fieldsOf(columns),
+	}
+}
+
+// fieldsOf returns the fields for columns. A value that its field can't index is only in the _source (I4).
+func fieldsOf(columns []replica.Column) object {
 	const maxKeyword = 8191 // characters of four bytes within Lucene's limit
 
 	properties := map[string]any{}
@@ -70,7 +80,7 @@ func mappingOf(columns []replica.Column) mapping.Mapping {
 		}
 		properties[c.Name] = field
 	}
-	return mapping.Mapping{"dynamic": false, "properties": properties}
+	return properties
 }
 
 // writerOf returns how the values of a type are written, or nil for the usual way. In a partial update the server would round a

@@ -19,14 +19,15 @@ import (
 )
 
 const (
-	infix         = "-replica-" // see I5
+	// infix (I5) has no hyphen, since the built-in templates for logs-*-* and metrics-*-* allow only data streams.
+	infix         = "_replica."
 	suffixDigits  = 12
 	maxTableBytes = 255 - len(infix) - suffixDigits
 
 	hiddenSetting = "index.hidden"
 )
 
-var ownIndex = regexp.MustCompile(fmt.Sprintf("%s[0-9a-f]{%d}$", infix, suffixDigits))
+var ownIndex = regexp.MustCompile(fmt.Sprintf("%s[0-9a-f]{%d}$", regexp.QuoteMeta(infix), suffixDigits))
 
 func newIndexName(table string) string {
 	var suffix [suffixDigits / 2]byte
@@ -187,7 +188,11 @@ func (t *Target) swap(ctx context.Context, table string) error {
 	if err := t.changeAliases(ctx, table, actions...); err != nil {
 		return err
 	}
+	return t.show(ctx, staged)
+}
 
+// show lets searches with a wildcard find an index.
+func (t *Target) show(ctx context.Context, index string) error {
 	body := cluster.JSONBody(map[string]any{hiddenSetting: false})
-	return t.call(ctx, "showing index "+staged, esapi.IndicesPutSettingsRequest{Index: cluster.InPath(staged), Body: body}, nil)
+	return t.call(ctx, "showing index "+index, esapi.IndicesPutSettingsRequest{Index: cluster.InPath(index), Body: body}, nil)
 }

@@ -65,6 +65,9 @@ func (t *Target) refused(doing string, status int, cause cluster.Cause) error {
 	case strings.Contains(cause.Reason, "shards open"):
 		return &replica.BlockedError{Err: fmt.Errorf("%w. Each table needs an index, and another during a resync. "+
 			"Raise cluster.max_shards_per_node, add a node, or delete indices", err)}
+	case strings.Contains(cause.Reason, "creates data streams only"):
+		return &replica.BlockedError{Err: fmt.Errorf("%w. A table can't be a data stream. "+
+			`Give it another name with "to" in its rule, or narrow the template's index_patterns`, err)}
 	case cause.Type == cluster.TypeNoIndex:
 		return fmt.Errorf("%s: %w", doing, errNoIndex)
 	case cause.Type == "resource_already_exists_exception":

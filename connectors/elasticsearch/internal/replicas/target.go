@@ -48,7 +48,7 @@ func (*Target) TableName(source replica.Name) replica.Name {
 		return unicode.ToLower(r)
 	}, source.Table)
 
-	name = strings.ReplaceAll(strings.TrimLeft(name, "-_."), infix, "-replica_")
+	name = strings.ReplaceAll(strings.TrimLeft(name, "-_."), infix, "_replica-")
 	return replica.Name{Table: cmp.Or(name, "table")}
 }
 
@@ -159,31 +159,40 @@ func (t *Target) replace(ctx context.Context, table *replica.Table, fill func(*b
 // Alter adds fields. A mapping allows no other change, so for those a mirror is loaded again, and a table with past rows is copied.
 func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 	name := s.Table.Name.Table
-	onlyAdds := !slices.ContainsFunc(s.Alterations(), func(a replica.Alteration) bool { return a.From != nil })
 	hasPastRows := s.Table.ColumnWith(replica.RoleOp) != nil || s.Table.ColumnWith(replica.RoleDeleted) != nil
 
 	return t.step(ctx, s, func(*slot) error {
+		index, err := t.resolveOwn(ctx, name)
+		if err != nil {
+			return err
+		}
+		rest, err := t.remainderOf(ctx, s, index)
+		if err != nil {
+			return err
+		}
+
+		onlyAdds := !slices.ContainsFunc(rest.Alterations(), func(a replica.Alteration) bool { return a.From != nil })
 		switch {
 		case onlyAdds:
-			return t.addFields(ctx, s)
+			if err := t.addFields(ctx, rest, index); err != nil {
+				return err
+			}
+			return t.show(ctx, index) // an interrupted swap may have left it hidden
 		case hasPastRows:
-			return t.replace(ctx, s.Table, func(b *bulk) error { return t.copyRenamed(ctx, s, b) })
+			return t.replace(ctx, s.Table, func(b *bulk) error { return t.copyRenamed(ctx, rest, b) })
 		}
 		return fmt.Errorf("index %s can't rename, drop or convert a field: %w", name, replica.ErrNeedsLoad)
 	})
 }
 
-func (t *Target) addFields(ctx context.Context, s *replica.Step) error {
-	index, err := t.resolveOwn(ctx, s.Table.Name.Table)
-	if err != nil {
-		return err
-	}
-
+func (t *Target) addFields(ctx context.Context, s *replica.Step, index string) error {
 	var added []replica.Column
 	for _, a := range s.Alterations() {
 		added = append(added, *a.To)
 	}
-	request := esapi.IndicesPutMappingRequest{Index: cluster.InPath(index), Body: cluster.JSONBody(mappingOf(added))}
+
+	body := object{"_meta": metaOf(s.Table.Columns), "properties": fieldsOf(added)}
+	request := esapi.IndicesPutMappingRequest{Index: cluster.InPath(index), Body: cluster.JSONBody(body)}
 	return t.call(ctx, "adding fields to index "+index, request, nil)
 }
 

@@ -408,7 +408,7 @@ func TestStoredStateOfVersion1IsReadAndFences(t *testing.T) {
 	const stored = `{"version":1,"revision":7,"state":{"a":1}}`
 	f := newFixture(t, "fenced", connectapi.StringSchema)
 	must(t, f.Create(t.Context(), f.next()))
-	ask(t, "PUT", "/penstock-replica-states/_doc/fenced", stored)
+	ask(t, "PUT", "/penstock_replica.states/_doc/fenced", stored)
 
 	if err := f.write(replica.Upsert, []any{"1"}); !errors.Is(err, replica.ErrConflict) {
 		t.Errorf("got %v, want a conflict", err)
@@ -420,7 +420,7 @@ func TestStoredStateOfVersion1IsReadAndFences(t *testing.T) {
 
 	f.revision = 7
 	must(t, f.write(replica.Upsert, []any{"1"}))
-	if got := string(ask(t, "GET", "/penstock-replica-states/_source/fenced", "")); got != strings.Replace(stored, "7", "8", 1) {
+	if got := string(ask(t, "GET", "/penstock_replica.states/_source/fenced", "")); got != strings.Replace(stored, "7", "8", 1) {
 		t.Errorf("the stored state is %s", got)
 	}
 }
@@ -483,4 +483,155 @@ func TestBusyServerBehindAPathPrefixGetsAllRows(t *testing.T) {
 	if err := f.write(replica.Upsert, []any{"5"}); connectapi.KindOf(err) != connectapi.Transient {
 		t.Errorf("got %v from a server that is away, want a retry", err)
 	}
+}
+
+// alter changes the columns of the table in a step that begins at from.
+func (f *fixture) alter(from replica.Table, change func(columns []replica.Column) []replica.Column) {
+	f.t.Helper()
+	f.table.Columns = change(slices.Clone(from.Columns))
+	step := f.next()
+	step.From = &from
+	must(f.t, f.Alter(f.t.Context(), step))
+}
+
+// renaming returns a change that gives new names to the columns after the key and the deletion mark.
+func renaming(names ...string) func([]replica.Column) []replica.Column {
+	return func(columns []replica.Column) []replica.Column {
+		for i, name := range names {
+			columns[2+i].Name = name
+		}
+		return columns
+	}
+}
+
+// newSoftDeleted creates a table with past rows, and writes one whose column c2 is "two".
+func newSoftDeleted(t *testing.T, name string) *fixture {
+	f := newFixture(t, name, connectapi.StringSchema, connectapi.BooleanSchema, connectapi.StringSchema)
+	f.table.Columns[1].Role = replica.RoleDeleted
+	must(t, f.Create(t.Context(), f.next()))
+	must(t, f.write(replica.Append, []any{"1", true, "two"}))
+	return f
+}
+
+func expectRow(t *testing.T, name, query string, want replicatest.Row) {
+	t.Helper()
+	if got := read(t, name, query)["1"]; !maps.Equal(got, want) {
+		t.Fatalf("%s has the row %v, want %v", name, got, want)
+	}
+}
+
+func TestRepeatedAlterKeepsPastRows(t *testing.T) {
+	tier.In(t, tier.Full)
+	f := newSoftDeleted(t, "repeated")
+	f.alter(f.table, func(columns []replica.Column) []replica.Column {
+		return append(columns, replica.Column{ID: "3", Name: "c3", Type: columns[2].Type, Native: "text"})
+	})
+	must(t, f.write(replica.Upsert, []any{"1", true, "two", "three four"}))
+	stored := f.table // each step begins here, as if the state of the one before had not been stored
+	f.alter(stored, renaming("c3", "c2"))
+	index, err := f.resolveOwn(t.Context(), "repeated")
+	must(t, err)
+	ask(t, "PUT", "/"+index+"/_settings", `{"index.hidden":true}`) // as it is right after the aliases have moved
+
+	f.alter(stored, renaming("c3", "c2"))
+	expectRow(t, "repeated", "", replicatest.Row{"c0": "1", "c1": "true", "c3": "two", "c2": "three four"})
+	expectIDs(t, index+"*", "1") // it is visible, and was not copied again
+
+	f.alter(stored, renaming("a", "b")) // the source has changed again in the meantime
+	want := replicatest.Row{"c0": "1", "c1": "true", "a": "two", "b": "three four"}
+	expectRow(t, "repeated", "", want)
+
+	f.alter(f.table, func(columns []replica.Column) []replica.Column { // the same names still need a copy
+		columns[3].Native = "keyword"
+		return columns
+	})
+	expectRow(t, "repeated", `{"query":{"term":{"b":"three four"}}}`, want)
+}
+
+func TestBuiltInTemplatesDoNotMatchIndices(t *testing.T) {
+	tier.In(t, tier.Full)
+	// The test server may lack the built-in templates. This one has their patterns.
+	ask(t, "PUT", "/_index_template/built-in", `{"index_patterns":["logs-*-*","metrics-*-*"],"data_stream":{},"priority":99}`)
+	defer ask(t, "DELETE", "/_index_template/built-in", "")
+
+	for _, name := range []string{"logs", "metrics", "logs-app"} {
+		f := newFixture(t, name, connectapi.StringSchema)
+		must(t, f.Create(t.Context(), f.next()))
+		f.stageRow("1")
+		must(t, f.Swap(t.Context(), f.next()))
+
+		expectIDs(t, name, "1")
+	}
+}
+
+func TestTemplateForDataStreamsIsAnObstacle(t *testing.T) {
+	tier.In(t, tier.Full)
+	ask(t, "PUT", "/_index_template/streamed", `{"index_patterns":["streamed*"],"data_stream":{}}`)
+	f := newFixture(t, "streamed", connectapi.StringSchema)
+
+	err := f.Create(t.Context(), f.next())
+
+	if _, isBlocked := errors.AsType[*replica.BlockedError](err); !isBlocked || !strings.Contains(err.Error(), `"to"`) {
+		t.Errorf("got %v, want an obstacle with its remedy", err)
+	}
+}
+
+func TestTemplateCannotDisableTheSource(t *testing.T) {
+	tier.In(t, tier.Full)
+	ask(t, "PUT", "/_index_template/sourceless",
+		`{"index_patterns":["sourceless*"],"template":{"mappings":{"_source":{"enabled":false}}}}`)
+	f := newSoftDeleted(t, "sourceless")
+
+	f.alter(f.table, renaming("a"))
+
+	expectRow(t, "sourceless", "", replicatest.Row{"c0": "1", "c1": "true", "a": "two"})
+}
+
+func TestFailedBulkRequestLetsThoseInFlightFinish(t *testing.T) {
+	tier.In(t, tier.Full)
+	behind, err := url.Parse(server(t).URL)
+	must(t, err)
+	var bulks atomic.Int32
+	var isAnswered atomic.Bool
+	forward := httputil.NewSingleHostReverseProxy(behind)
+	forward.ModifyResponse = func(*http.Response) error {
+		isAnswered.Store(true)
+		return nil
+	}
+	arrived, released := make(chan struct{}), make(chan struct{})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch bulks.Add(1) {
+		case 1:
+			close(arrived)
+			<-released
+		case 2:
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	f := newFixture(t, "inflight", connectapi.StringSchema)
+	must(t, f.Create(t.Context(), f.next()))
+	target := connect(t, proxy.URL)
+	target.options.BulkItems = 1
+
+	err = target.bulk(t.Context(), "inflight", func(b *bulk) error {
+		defer close(released)
+		must(t, b.add(cluster.OpIndex, []byte("slow"), []byte("{}")))
+		<-arrived
+		must(t, b.add(cluster.OpIndex, []byte("failed"), []byte("{}")))
+		return b.add(cluster.OpIndex, []byte("late"), []byte("{}")) // it waits for the place of the failed one
+	})
+
+	if !isAnswered.Load() {
+		t.Error("the write has ended before the server answered its first request")
+	}
+	if connectapi.KindOf(err) != connectapi.Transient {
+		t.Errorf("got %v, want a retry", err)
+	}
+	if n := bulks.Load(); n != 2 {
+		t.Errorf("%d requests were sent, want none after the second", n)
+	}
+	expectIDs(t, "inflight", "slow")
 }

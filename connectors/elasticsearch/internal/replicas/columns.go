@@ -1,0 +1,53 @@
+package replicas
+
+import (
+	"context"
+
+	"github.com/elastic/go-elasticsearch/v8/esapi"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+)
+
+// meta is the _meta of an index's mapping (I6), see docs/formats/replica-state.md.
+type meta struct {
+	Columns []metaColumn `json:"penstock_columns"`
+}
+
+type metaColumn struct {
+	ID     string `json:"id"`
+	Name   string `json:"name"`
+	Native string `json:"native"`
+}
+
+func metaOf(columns []replica.Column) meta {
+	var m meta
+	for _, c := range columns {
+		m.Columns = append(m.Columns, metaColumn{ID: c.ID, Name: c.Name, Native: c.Native})
+	}
+	return m
+}
+
+// remainderOf returns the part of an Alter that an index still lacks. That is less than the step if an earlier attempt was
+// interrupted before it stored the state. It is the whole step if somebody has replaced the _meta.
+func (t *Target) remainderOf(ctx context.Context, s *replica.Step, index string) (*replica.Step, error) {
+	var found map[string]struct {
+		Mappings struct {
+			Meta meta `json:"_meta"`
+		}
+	}
+	request := esapi.IndicesGetMappingRequest{Index: cluster.InPath(index), FilterPath: []string{"*.mappings._meta"}}
+	if err := t.call(ctx, "reading the columns of index "+index, request, &found); err != nil {
+		return nil, err
+	}
+	columns := found[index].Mappings.Meta.Columns
+	if len(columns) == 0 {
+		return s, nil
+	}
+
+	from := &replica.Table{Name: s.From.Name}
+	for _, c := range columns {
+		from.Columns = append(from.Columns, replica.Column{ID: c.ID, Name: c.Name, Native: c.Native})
+	}
+	return &replica.Step{Table: s.Table, From: from, State: s.State}, nil
+}
