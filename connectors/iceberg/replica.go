@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"os"
+	"runtime/debug"
 
 	icebergtable "github.com/apache/iceberg-go/table"
 
@@ -18,6 +20,11 @@ import (
 
 // openReplicas returns the task for table streams.
 func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Catalog, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	// Most of the heap are buffers without pointers, so it need not double between collections. The process runs no other connector.
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(40)
+	}
+
 	properties := maps.Clone(schemas.DefaultProperties)
 	properties[icebergtable.MaxSnapshotAgeMsKey] = "3600000" // each commit writes the list of all snapshots, and commits are frequent
 	maps.Copy(properties, settings.WithPrefix(s.Raw, "iceberg.tables.auto-create-props."))

@@ -58,7 +58,7 @@ func (t *Target) openSpool(path string, of *replica.Table) (*spool, error) {
 }
 
 func (s *spool) Add(_ context.Context, b *replica.Batch) error {
-	const rowsPerDrain, rowGroupBytes = 1024, 32 << 20
+	const rowsPerDrain, rowGroupBytes = 256, 32 << 20
 	record := &connectapi.Record{}
 	for rows := range slices.Chunk(b.Rows, rowsPerDrain) {
 		for _, row := range rows {
