@@ -126,6 +126,7 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 	if origin.Offset == 0 && d.FormerTopic != "" && !t.replica.exists && t.replica.state.Offset == unknownOffset {
 		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
 		if err := t.replica.takeOver(ctx, origin, d, time.Since(t.waitsFrom) < renamePatience); err != nil {
+			t.replica = nil // the table may have got its new name all the same
 			return err
 		}
 	}
