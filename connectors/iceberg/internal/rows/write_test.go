@@ -16,6 +16,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
+//tier:slowrace Compiling this module a second time takes minutes.
+
 type generator struct {
 	*rand.Rand
 	lastID int
