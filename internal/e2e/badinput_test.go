@@ -328,7 +328,7 @@ func TestPluginKilled(t *testing.T) {
 		})
 		failure := states[slices.IndexFunc(states, isFailure)]
 		text, took := string(failure.Value), failure.Timestamp.Sub(killed)
-		if !strings.Contains(text, "signal: killed") || !strings.Contains(text, "again") || took > 2*time.Second {
+		if !strings.Contains(text, "signal: killed") || !strings.Contains(text, "is restarted") || took > 2*time.Second {
 			t.Errorf("after %v, %s is %s", took, key, text)
 		}
 	}

@@ -67,12 +67,13 @@ func TestBrokerRestartsUnderWorkers(t *testing.T) {
 		b.Kill()
 		time.Sleep(away)
 		b.Start(t)
-		isWithinSession := time.Since(killedAt) < session/2 // on a busy machine even a restart without a pause takes longer
 		for _, w := range ws {
 			testenv.Eventually(t, 60*time.Second, "the worker is in its group", w.Healthy)
 			want(t, w, 201, "PUT", fmt.Sprintf("/connectors/after-%s-%v/config", workerID(w), away), sinkOf(1, filepath.Join(w.Dir, "out")))
 		}
-		if !isWithinSession {
+
+		// Each worker has now reached the broker. On a busy machine that takes long even after a restart without a pause.
+		if isWithinSession := time.Since(killedAt) < session/2; !isWithinSession {
 			for _, w := range ws {
 				testenv.Eventually(t, 60*time.Second, "each task runs where it was", func() bool {
 					return fmt.Sprint(moved(t, w, "some", tasks, ws...)) == fmt.Sprint(home)
