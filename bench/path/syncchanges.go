@@ -201,7 +201,8 @@ func (b *changesBench) catchUpWithDebezium() (cost, error) {
 		return cost{}, err
 	}
 
-	c := cost{seconds: time.Since(began).Seconds(), cpuSeconds: (b.debezium.sample() - cpu).Seconds(), residentMB: b.debezium.residentMB}
+	took, used := time.Since(began), b.debezium.sample()-cpu
+	c := cost{seconds: took.Seconds(), cpuSeconds: used.Seconds(), residentMB: b.debezium.residentMB}
 	return c, b.pauseDebezium()
 }
 

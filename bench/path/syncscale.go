@@ -54,7 +54,13 @@ func scaleSection(rows, _ int) error {
 
 // wideRows returns a query for rows whose columns take turns in their types.
 func wideRows(rows, columns int) string {
-	forms := []string{"i %% (50000 + %d)", "'note %d for ' || i", "timestamp '2026-01-01' + (i + %d) * interval '1 s'", "i / (%d + 0.5)::float8"}
+	forms := []string{
+		"i %% (50000 + %d)",
+		"'note %d for ' || i",
+		"timestamp '2026-01-01' + (i + %d) * interval '1 s'",
+		"i / (%d + 0.5)::float8",
+	}
+
 	list := []string{"i id"}
 	for n := 1; n < columns; n++ {
 		list = append(list, fmt.Sprintf(forms[n%len(forms)]+" as c%[1]d", n))

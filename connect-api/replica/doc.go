@@ -19,7 +19,8 @@
 // # Loads
 //
 // The first load of a table writes into the table. In the mode mirror a later one writes into a staging table, which then takes its
-// place. In the other modes it writes into the table too, so that past rows stay. A target that writes files should be a [Spooler].
+// place. In the other modes it writes into the table too, so that past rows stay.
+// A target that writes files should be a [Spooler].
 //
 // # Invariants
 //

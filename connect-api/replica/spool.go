@@ -18,7 +18,7 @@ type Spooler interface {
 
 // Spool holds rows that readers don't see yet.
 type Spool interface {
-	// Add takes a batch with [Append]. After an error the spool is closed.
+	// Add writes the rows of a batch whose Op is [Append]. If it fails, the caller closes the spool.
 	Add(ctx context.Context, b *Batch) error
 
 	// Commit is like [Target.Write] with all batches so far, and is repeated after the same errors. No Add follows it.

@@ -92,7 +92,7 @@ func (t *topic) status(name string) connectapi.TableStatus {
 	return status
 }
 
-// describe says what is stored of a table. The rows in a spool count as progress.
+// describe fills in a status from the table's stored state. It also counts spooled rows, so that a load shows progress.
 func (t *replica) describe(status *connectapi.TableStatus) {
 	s := &t.stored
 	status.Table, status.Barrier, status.Cause = t.name.String(), s.Barrier, s.Cause

@@ -133,7 +133,7 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 	return t.replica.take(ctx, origin, r)
 }
 
-// schedule says when a table is to be flushed, or does it.
+// schedule sets the time at which a table is flushed. It flushes at once after a drop, or if there is nothing to store.
 func (w *writer) schedule(ctx context.Context, t *topic, r *tablestream.Record) error {
 	const lingersInLoad = 20
 	linger := w.names.traits.Linger

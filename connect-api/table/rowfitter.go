@@ -14,7 +14,7 @@ type RowFitter struct {
 	fields []fieldCopy
 }
 
-// fieldCopy says how the field of a column is checked and copied.
+// fieldCopy is the plan for checking and copying the field of one column.
 type fieldCopy struct {
 	form                 fieldForm
 	isOptional, getsMark bool // before and after
