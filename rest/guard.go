@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/peer"
@@ -150,6 +151,7 @@ func (g *guardedCall) readBody() (release func(), err error) {
 
 	// Without a login, a body is only hashed until it is known to be signed by a worker. Parsing it takes much more memory.
 	if g.isLoggedIn || !s.needsLogin() {
+		g.body = textfile.Decode(g.body) // here, so that all checks see what the handler sees
 		if reason, err := checkJSONLimits(g.body); err != nil {
 			s.countRefusal(reason)
 			return release, err

@@ -32,7 +32,6 @@ func (l *jsonLevel) setValue(token json.Token) bool {
 // checkJSONLimits returns an error if a body is nested too deeply, or has two values for a key in one object. A proxy or a reviewer may
 // take another of the two values than this server. reason is for the metric. Malformed JSON is left to the call's handler.
 func checkJSONLimits(body []byte) (reason string, err error) {
-	body = bytes.TrimPrefix(body, byteOrderMark)
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()
 

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -112,7 +111,7 @@ func applyPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (
 
 // parsePipeline returns the file in the body of a call. Without a name, it has that in the path.
 func parsePipeline(c *gin.Context, body []byte) (api.Pipeline, error) {
-	if !json.Valid(bytes.TrimPrefix(body, byteOrderMark)) {
+	if !json.Valid(body) {
 		return api.Pipeline{}, api.Errorf(http.StatusBadRequest,
 			"the body must be a pipeline as JSON; penstock pipeline apply takes YAML too")
 	}
@@ -149,7 +148,7 @@ func onPipeline(op access.Operation) check {
 // mayApplyPipeline needs the right to create or to configure the source. The worker checks which, and the other connectors.
 func mayApplyPipeline(g *guardedCall) error {
 	var named struct{ Name string }
-	_ = json.Unmarshal(bytes.TrimPrefix(g.body, byteOrderMark), &named) // what is wrong is told to those who have the right
+	_ = json.Unmarshal(g.body, &named) // what is wrong is told to those who have the right
 	name := cmp.Or(pathParam(g.c, "name"), named.Name)
 
 	source := pipelinefile.ConnectorName(name, pipelinefile.SourceName)

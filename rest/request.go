@@ -12,15 +12,12 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
-
-// byteOrderMark begins the files that some editors on Windows write.
-var byteOrderMark = []byte("\uFEFF")
 
 // pathParam returns a parameter of the path. gin leaves it escaped if the request has a RawPath, as with an escaped
 // slash.
@@ -96,7 +93,6 @@ func decodeBody(c *gin.Context, v any) error {
 	if err != nil {
 		return err
 	}
-	body = bytes.TrimPrefix(body, byteOrderMark)
 	if len(bytes.TrimSpace(body)) == 0 {
 		return api.Errorf(http.StatusBadRequest, "the request has no body: send a JSON object")
 	}
@@ -138,20 +134,12 @@ func checkMembersDiffer(body []byte, v any) error {
 	return nil
 }
 
-// checkUTF8 refuses a body in another encoding. The decoder of JSON would replace its characters without a word.
+// checkUTF8 refuses a body in another encoding.
 func checkUTF8(body []byte) error {
-	if utf8.Valid(body) {
-		return nil
+	if err := textfile.CheckUTF8(body); err != nil {
+		return api.Errorf(http.StatusBadRequest, "reading the request's body: %v", err)
 	}
-
-	offset := 0
-	for {
-		char, size := utf8.DecodeRune(body[offset:])
-		if char == utf8.RuneError && size <= 1 {
-			return api.Errorf(http.StatusBadRequest, "the body is not in UTF-8 at %s: convert it", position(body, int64(offset)))
-		}
-		offset += size
-	}
+	return nil
 }
 
 // describeJSONError returns the answer to a body that could not be decoded into v. offset is where the

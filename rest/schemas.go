@@ -12,6 +12,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
@@ -193,6 +194,7 @@ func readSchema(c *gin.Context) (schemaRequest, schemas.Schema, error) {
 	if request.Type == "" {
 		request.Type = schemas.Avro
 	}
+	request.Schema = string(textfile.UTF8.ToUTF8([]byte(request.Schema))) // clients put a whole file into the string
 	if request.Schema == "" {
 		return request, schemas.Schema{}, schemas.Errorf(schemas.InvalidSchema, `Empty schema: the request needs "schema"`)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/internal/textfile/textfiletest"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/client"
@@ -207,4 +208,35 @@ func TestUsersSeeTheContextsInWhichTheyMayRead(t *testing.T) {
 
 	expectAnswer(t, s, requestAs("shop", "GET /contexts", ""), 200, `[".",".both"]`)
 	expectAnswer(t, s, requestAs("admin", "GET /contexts", ""), 200, `[".",".both",".hidden"]`)
+}
+
+func TestSchemasAreTakenHoweverTheyWereSavedAndUpToTheirLimits(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	schemas := registry.New(clients, kafka.TopicSpec{Name: registry.DefaultTopic, Replication: 1}, slog.New(slog.DiscardHandler))
+	t.Cleanup(schemas.Close)
+	config := newConfig(t)
+	config.Schemas = schemas
+	handler := New(config, &fakeWorker{isReady: true, isStarted: true}).endpoints[0].Handler
+	check := func(subject, body string, status int, want string) {
+		t.Helper()
+		answer := call(handler, "POST", "/subjects/"+subject+"/versions", body)
+		if answer.Code != status || !strings.Contains(answer.Body.String(), want) {
+			t.Errorf("%.60q: got %d %s, want %d with %s", body, answer.Code, answer.Body, status, want)
+		}
+	}
+	long := func(size int) string {
+		return `{"schema":"{\"type\":\"record\",\"name\":\"A\",\"doc\":\"` + strings.Repeat("x", size) + `\",\"fields\":[]}"}`
+	}
+	deep := func(depth int) string {
+		return `{"schemaType":"PROTOBUF","schema":"syntax='proto3';` + strings.Repeat("message A{", depth) + strings.Repeat("}", depth) + `"}`
+	}
+
+	for _, body := range textfiletest.Forms(`{"schema":"\"string\""}` + "\n") {
+		check("s", body, 200, `"id":1`)
+	}
+	check("s", `{"schema":"\ufeff\"string\"\r\n"}`, 200, `"id":1`)
+	check("long", long(999_000), 200, `"id":2`)
+	check("longer", long(1_010_000), 422, "at most 1000000")
+	check("deep", deep(31), 200, `"id":3`)
+	check("deeper", deep(32), 422, "less than 32")
 }

@@ -15,6 +15,9 @@ const (
 	maxKeys    = 3000
 	maxSecrets = 10_000 // each line of a secret counts, since it is hidden by itself
 
+	// Of all values together, which are searched for secrets. Kafka's default limit for a record is half of this.
+	maxValueBytes = 2 << 20
+
 	maxKeyBytes   = 2000   // also of the connector's name, which is hashed with each secret
 	maxReferences = 10_000 // or whatever looks like one; the text between two is sealed by itself
 
@@ -68,12 +71,16 @@ func checkKeysAndReferences(cfg map[string]string) error {
 		return fmt.Errorf("%w: its name has %d bytes", ErrTooLarge, len(cfg["name"]))
 	}
 
-	references := 0
+	references, valueBytes := 0, 0
 	for key, value := range cfg {
 		if len(key) > maxKeyBytes {
 			return fmt.Errorf("%w: the setting that begins with %.20q has more than %d bytes", ErrTooLarge, key, maxKeyBytes)
 		}
 		references += strings.Count(value, "${")
+		valueBytes += len(value)
+	}
+	if valueBytes > maxValueBytes {
+		return fmt.Errorf("%w: its values have %d bytes, and at most %d are allowed", ErrTooLarge, valueBytes, maxValueBytes)
 	}
 	if references > maxReferences {
 		return fmt.Errorf("%w: it has ${ more than %d times", ErrTooLarge, maxReferences)

@@ -19,6 +19,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 const (
@@ -149,8 +150,12 @@ func (s *keySet) fetch() (keys []jose.JSONWebKey, err error) {
 	}
 	defer body.Close()
 
+	content, err := io.ReadAll(io.LimitReader(body, maxKeySetBytes))
+	if err != nil {
+		return nil, err
+	}
 	var document struct{ Keys []json.RawMessage }
-	if err := json.NewDecoder(io.LimitReader(body, maxKeySetBytes)).Decode(&document); err != nil {
+	if err := json.Unmarshal(textfile.Decode(content), &document); err != nil {
 		return nil, fmt.Errorf("it is no JSON Web Key Set of up to %d bytes: %w", maxKeySetBytes, err)
 	}
 	for _, encoded := range document.Keys[:min(len(document.Keys), maxKeys)] {

@@ -3,6 +3,7 @@ package login
 import (
 	"encoding/base64"
 	"log/slog"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/textfile/textfiletest"
 )
 
 func newTokens(t *testing.T, settings map[string]string) *Tokens {
@@ -117,6 +119,16 @@ func TestUnsafeSettingsForTokensAreRefused(t *testing.T) {
 
 		if _, err := NewTokens(settings, nil); err == nil || !strings.Contains(err.Error(), key) {
 			t.Errorf("%s=%s: %v", key, value, err)
+		}
+	}
+}
+
+func TestAFileOfKeysIsReadHoweverItWasSaved(t *testing.T) {
+	const keys = `{"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}` + "\n"
+	for form, path := range textfiletest.Files(t, "keys.json", keys) {
+		set := keySet{address: &url.URL{Scheme: "file", Path: path}}
+		if got, err := set.fetch(); err != nil || len(got) != 1 {
+			t.Errorf("%s: got %v, %v", form, got, err)
 		}
 	}
 }

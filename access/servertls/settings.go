@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 const (
@@ -146,7 +146,7 @@ func readRevoked(path string) (map[serial]bool, error) {
 	if path == "" {
 		return nil, nil
 	}
-	content, err := os.ReadFile(path)
+	content, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

@@ -100,7 +100,7 @@ var nodeFlags = []nodeFlag{
 func nodeCommand(use, short string, p parts) *cobra.Command {
 	command := &cobra.Command{Use: use, Short: short}
 	command.Args = func(command *cobra.Command, args []string) error {
-		if len(args) == 1 && strings.HasSuffix(args[0], ".properties") { // as for Kafka's scripts
+		if len(args) == 1 && strings.HasSuffix(strings.ToLower(args[0]), ".properties") { // as for Kafka's scripts
 			return fmt.Errorf("a file with properties is given as --config %s", args[0])
 		}
 		return cobra.NoArgs(command, args)

@@ -52,6 +52,9 @@ func newNode(s *settings, p parts) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, warning := range s.warnings {
+		log.Warn(warning)
+	}
 	for _, problem := range s.findUnknown(knownKeys()) {
 		log.Warn("unknown setting", "key", problem)
 	}

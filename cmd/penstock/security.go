@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -78,11 +78,10 @@ func (s *settings) readBootstrapPassword() (string, error) {
 		return "", errors.New("bootstrap.user and bootstrap.password.file need each other: " + access.FirstUserAdvice)
 	}
 
-	content, err := os.ReadFile(file)
+	password, err := textfile.ReadSecret(file)
 	if err != nil { // the value is not repeated: it may be the password itself
 		return "", fmt.Errorf("bootstrap.password.file (from %s) can't be read: %w", s.origins["bootstrap.password.file"], errors.Unwrap(err))
 	}
-	password := strings.TrimRight(string(content), "\r\n")
 	if password == "" {
 		return "", fmt.Errorf("bootstrap.password.file=%s is empty: write the password of %s into it", file, user)
 	}

@@ -3,13 +3,9 @@ package main
 import (
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-
-	"gopkg.in/yaml.v3"
 
 	"github.com/penstockio/penstock/cmd/penstock/cli"
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -22,6 +18,9 @@ import (
 type settings struct {
 	values  map[string]string
 	origins map[string]string // where each value comes from, for errors
+
+	blanks   map[string]string // by key, the blanks that were dropped from the end of its value in the file
+	warnings []string          // about the file
 
 	// unreadVariables has the environment variables that would configure an image of Kafka Connect, each with our name for it.
 	unreadVariables map[string]string
@@ -60,14 +59,13 @@ func loadSettings(file string, environment []string, flags map[string]string, kn
 	delete(fromEnvironment, "config") // it tells where the settings are, and is none itself
 
 	if file != "" {
-		fromFile, err := readConfigFile(file)
-		if err != nil {
+		if err := s.readFile(file); err != nil {
 			return nil, err
 		}
-		s.merge(fromFile, file)
 	}
 	s.merge(fromEnvironment, "the environment")
 	s.merge(flags, flagOrigin)
+	s.keepBlanksOfPaths()
 	s.findUnreadVariables(environment, knownKeys)
 	return s, nil
 }
@@ -94,6 +92,7 @@ func (s *settings) findUnreadVariables(environment, knownKeys []string) {
 func (s *settings) merge(values map[string]string, origin string) {
 	for key, value := range values {
 		s.values[key], s.origins[key] = value, origin
+		delete(s.blanks, key)
 	}
 }
 
@@ -147,6 +146,7 @@ func (s *settings) resolveReferences() (*providers.Resolved, error) {
 		return nil, fmt.Errorf("reading the configuration: %w", err)
 	}
 	s.values = resolved.Values
+	s.keepBlanksOfPaths()
 	return resolved, nil
 }
 
@@ -177,80 +177,6 @@ func parseEnvironment(environment, knownKeys []string) map[string]string {
 
 func envName(key string) string {
 	return envPrefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))
-}
-
-func readConfigFile(file string) (map[string]string, error) {
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("reading the configuration: %w", err)
-	}
-
-	switch extension := filepath.Ext(file); extension {
-	case ".properties":
-		values, err := providers.ParseProperties(string(content))
-		if err != nil {
-			return nil, fmt.Errorf("reading the configuration %s, %w", file, err)
-		}
-		return values, nil
-	case ".yaml", ".yml":
-		values, err := parseYAML(content)
-		if err != nil {
-			return nil, fmt.Errorf("reading the configuration %s: %w", file, err)
-		}
-		return values, nil
-	default:
-		return nil, fmt.Errorf("reading the configuration %s: its name must end in .properties or .yaml, not %q",
-			file, extension)
-	}
-}
-
-func parseYAML(content []byte) (map[string]string, error) {
-	var document yaml.Node
-	if err := yaml.Unmarshal(content, &document); err != nil {
-		return nil, err
-	}
-	keepAsText(&document)
-
-	var tree map[string]any
-	if err := document.Decode(&tree); err != nil {
-		return nil, err
-	}
-	values := map[string]string{}
-	flatten("", tree, values)
-	return values, nil
-}
-
-// keepAsText marks all numbers and dates in a YAML node as strings, so that they stay as they were written. Otherwise
-// the password 012345 would be read as an octal number, and become 5349.
-func keepAsText(n *yaml.Node) {
-	switch n.Tag {
-	case "!!int", "!!float", "!!timestamp":
-		n.Tag = "!!str"
-	}
-	for _, child := range n.Content {
-		keepAsText(child)
-	}
-}
-
-// flatten adds a YAML value to values. The keys of nested maps are joined by dots, and the elements of lists
-// by commas.
-func flatten(key string, value any, values map[string]string) {
-	switch v := value.(type) {
-	case map[string]any:
-		for name, element := range v {
-			flatten(strings.TrimPrefix(key+"."+name, "."), element, values)
-		}
-	case []any:
-		elements := make([]string, len(v))
-		for i, element := range v {
-			elements[i] = fmt.Sprint(element)
-		}
-		values[key] = strings.Join(elements, ",")
-	case nil:
-		values[key] = ""
-	default:
-		values[key] = fmt.Sprint(v)
-	}
 }
 
 // openPrefixes are the beginnings of keys of which there is no complete list, such as those of Kafka clients.

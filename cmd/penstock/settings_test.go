@@ -160,9 +160,8 @@ func TestYAMLValuesStayAsTheyWereWritten(t *testing.T) {
 		"group.id: 2026-01-02":      {"group.id": "2026-01-02"},
 		"a: &x [1.10, 12e3]\nb: *x": {"a": "1.10,12e3", "b": "1.10,12e3"},
 	} {
-		got, err := readConfigFile(writeFile(t, "x.yaml", content))
-		if d := cmp.Diff(want, got); err != nil || d != "" {
-			t.Errorf("%q: %v %s", content, err, d)
+		if d := cmp.Diff(want, mustLoad(t, "x.yaml", content).values); d != "" {
+			t.Errorf("%q: %s", content, d)
 		}
 	}
 }

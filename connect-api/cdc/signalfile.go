@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"syscall"
+
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 const maxSignalFileBytes = 1 << 20
@@ -39,7 +41,7 @@ func (s *Settings) takeFileSignals() ([]signal, error) {
 		return nil, err
 	}
 
-	signals, err := parseSignalLines(content)
+	signals, err := parseSignalLines(textfile.Decode(content))
 	if len(signals) == 0 {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 // sampleSize is how many bytes at the start of a file, and how many before an offset in it, are compared to find out
@@ -132,27 +133,45 @@ func (p *filePosition) isIn(f *os.File) (bool, error) {
 	return ok && sampleHash(head) == p.head && sampleHash(tail) == p.tail, err
 }
 
-// endOfLastLine returns the offset after the last newline of a file, or 0 if it has none.
-func endOfLastLine(ctx context.Context, path string) (int64, error) {
+// endOfLastLine returns the offset after the last line end of a file, or 0 if it has none. fallback is the encoding of a
+// file whose start shows none.
+func endOfLastLine(ctx context.Context, path string, fallback *textfile.Encoding) (int64, error) {
 	f, err := openIfExists(path)
 	if f == nil {
 		return 0, err
 	}
 	defer f.Close()
+
+	head, err := io.ReadAll(io.LimitReader(f, textfile.HeadSize))
+	if err != nil {
+		return 0, fmt.Errorf("reading file %s: %w", path, err)
+	}
+	encoding := fallback.Detect(head)
+	if end, err := endOfLastUnit(ctx, f, encoding.LF); end > 0 || err != nil {
+		return end, err
+	}
+	return endOfLastUnit(ctx, f, encoding.CR)
+}
+
+// endOfLastUnit returns the offset after the last occurrence of a code unit in a file, or 0 if there is none.
+func endOfLastUnit(ctx context.Context, f *os.File, unit []byte) (int64, error) {
 	end, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
 		return 0, err
 	}
+	end -= end % int64(len(unit))
 
 	buffer := make([]byte, 64<<10)
 	for end > 0 && ctx.Err() == nil {
 		start := max(end-int64(len(buffer)), 0)
 		block := buffer[:end-start]
 		if _, err := f.ReadAt(block, start); err != nil {
-			return 0, fmt.Errorf("reading file %s: %w", path, err)
+			return 0, fmt.Errorf("reading file %s: %w", f.Name(), err)
 		}
-		if i := bytes.LastIndexByte(block, '\n'); i >= 0 {
-			return start + int64(i) + 1, nil
+		for ; len(block) > 0; block = block[:len(block)-len(unit)] {
+			if bytes.HasSuffix(block, unit) {
+				return start + int64(len(block)), nil
+			}
 		}
 		end = start
 	}

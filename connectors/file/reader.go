@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 const (
@@ -27,6 +28,7 @@ type lineReader struct {
 	path       string
 	maxLine    int
 	rotateWait time.Duration
+	fallback   *textfile.Encoding // of a file whose start shows no encoding
 	log        *slog.Logger
 	warn       func(code, text string) // tells users that lines may be lost or doubled
 
@@ -37,19 +39,22 @@ type lineReader struct {
 	modTime time.Time // the file's modification time before it was last read
 	isCopy  bool      // it is a copy of a file that was then truncated; its last line may go on in the next file
 
+	encoding       *textfile.Encoding
+	hasInvalidText bool // users were warned of that
+
 	// buffer[next:] was read and not returned. Before that it has at least the last sampleSize bytes before the offset,
 	// or all if there are fewer.
 	buffer    []byte
 	next      int
-	searched  int    // bytes from next on that have no newline
+	searched  int    // bytes from next on that have no line end
 	validText []byte // holds a line that had to be made valid UTF-8
 
 	// A line that begins at the end of a copy and goes on in the next file:
 	carried       int          // bytes from next on that are of the copy
 	beforeCarried filePosition // the end of the last returned line, in the copy; valid while carried is not 0
 
-	// lastLine is the last line of a rotated file that does not end with a newline. It is the next line to return; nil if
-	// there is none.
+	// lastLine is the last line of a rotated file that does not end with a newline, in UTF-8. It is the next line to
+	// return; nil if there is none.
 	lastLine []byte
 
 	resumeAt *filePosition  // while no file is open: where reading goes on; nil: at the start of the file at path
@@ -59,18 +64,25 @@ type lineReader struct {
 	isBeingRotated bool // files were being renamed when they were last looked at
 }
 
-func newLineReader(cfg SourceConfig, resumeAt *filePosition, task connectapi.TaskContext) *lineReader {
+func newLineReader(cfg SourceConfig, resumeAt *filePosition, task connectapi.TaskContext) (*lineReader, error) {
+	encoding, err := cfg.encoding()
+	if err != nil {
+		return nil, err
+	}
+
 	status := connectapi.NewStatus(task)
 	return &lineReader{
 		path:       cfg.File,
 		maxLine:    int(cfg.MaxLine),
 		rotateWait: cfg.RotateWait,
+		fallback:   encoding,
 		log:        task.Log(),
 		warn: func(code, text string) {
 			status.Set(connectapi.Condition{Code: code, Severity: connectapi.SeverityDataLoss, Message: text})
 		},
+		encoding: encoding,
 		resumeAt: resumeAt,
-	}
+	}, nil
 }
 
 func (r *lineReader) close() error {
@@ -138,42 +150,60 @@ func (r *lineReader) takeLine() (line []byte, ok bool, err error) {
 	if r.lastLine != nil {
 		line := r.lastLine
 		r.lastLine = nil
-		return r.toText(line), true, nil
+		return r.makeValid(line), true, nil
 	}
 
-	unread := r.buffer[r.next:]
-	end := bytes.IndexByte(unread[r.searched:], '\n')
-	isWhole := end >= 0
-	if isWhole {
-		end += r.searched
-	} else {
-		end = len(unread)
+	if r.file != nil && r.offset < textfile.HeadSize && r.carried == 0 {
+		r.encoding = r.fallback.Detect(r.buffer[r.next-len(r.head):])
 	}
-	if end > r.maxLine {
+	r.skipRestOfUnit()
+
+	unread := r.buffer[r.next:]
+	line, size := r.encoding.CutLine(r.buffer[:r.next], unread, max(r.searched, r.carried))
+	if len(line) > r.maxLine || size == 0 && len(unread) > r.maxLine {
 		return nil, false, connectapi.DataError(
 			fmt.Errorf("file %s: the line at byte %d is longer than line.max.bytes=%d", r.fileName(), r.offset, r.maxLine))
 	}
-	if !isWhole {
-		r.searched = end
+	if size == 0 {
+		r.searched = len(unread)
 		return nil, false, nil
 	}
-	line = unread[:end]
 
-	sizeInFile := end + 1 - r.carried
-	r.next += end + 1
+	r.advance(size)
+	if line == nil { // it was the rest of a line end
+		return r.takeLine()
+	}
+	return r.makeValid(r.encoding.ToUTF8(line)), true, nil
+}
+
+// skipRestOfUnit moves an offset that is within a code unit to its end. Kafka Connect's source and earlier versions store
+// such offsets for UTF-16, since they take the byte 0x0A for a line end.
+func (r *lineReader) skipRestOfUnit() {
+	for r.offset%int64(len(r.encoding.LF)) != 0 && r.next < len(r.buffer) {
+		r.advance(1)
+	}
+}
+
+// advance counts the next bytes of the buffer as returned.
+func (r *lineReader) advance(size int) {
+	sizeInFile := size - r.carried
+	r.next += size
 	r.offset += int64(sizeInFile)
 	r.searched, r.carried = 0, 0
 	if missing := sampleSize - len(r.head); missing > 0 {
 		r.head = append(r.head, r.buffer[r.next-sizeInFile:][:min(sizeInFile, missing)]...)
 	}
-	return r.toText(line), true, nil
 }
 
-// toText removes a carriage return from the end of a line, and replaces each byte that is not valid UTF-8 by U+FFFD.
-func (r *lineReader) toText(line []byte) []byte {
-	line = bytes.TrimSuffix(line, []byte{'\r'})
+// makeValid replaces each byte that is not valid UTF-8 by U+FFFD. It warns of that once for each file.
+func (r *lineReader) makeValid(line []byte) []byte {
 	if utf8.Valid(line) {
 		return line
+	}
+	if !r.hasInvalidText {
+		r.hasInvalidText = true
+		r.warn(codeInvalidText, fmt.Sprintf("file %s is not in UTF-8, so characters are replaced by U+FFFD: set file.encoding, "+
+			"such as to windows-1252, and reset the offsets to read it again", r.fileName()))
 	}
 
 	r.validText = r.validText[:0]

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -132,7 +133,7 @@ func (r *lineReader) goOnIn(f *os.File) error {
 // startNext closes the open file, and goes on at the start of the next one. If the open file does not end with a newline,
 // the rest is its last line (I2). But if the file is a copy, that line may go on in the next file.
 func (r *lineReader) startNext(next *os.File, open fs.FileInfo) error {
-	isCopy := r.isCopy
+	isCopy, encoding := r.isCopy, r.encoding
 	rest := slices.Clone(r.buffer[r.next:])
 	end, err := r.leaveFile()
 	if err != nil {
@@ -149,11 +150,12 @@ func (r *lineReader) startNext(next *os.File, open fs.FileInfo) error {
 	}
 
 	switch {
-	case len(rest) == 0:
+	case len(encoding.ToUTF8(rest)) == 0:
 	case isCopy:
 		r.buffer, r.carried, r.beforeCarried = rest, len(rest), end
+		r.encoding = encoding
 	default:
-		r.lastLine = rest
+		r.lastLine = encoding.ToUTF8(bytes.TrimSuffix(rest, encoding.CR))
 	}
 	return nil
 }

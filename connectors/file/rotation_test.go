@@ -40,7 +40,10 @@ func (f *follower) start() {
 		}
 		resumeAt = &position
 	}
-	f.reader = newLineReader(f.cfg, resumeAt, &statusContext{})
+	var err error
+	if f.reader, err = newLineReader(f.cfg, resumeAt, &statusContext{}); err != nil {
+		f.t.Fatal(err)
+	}
 }
 
 func (f *follower) restart() {

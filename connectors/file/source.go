@@ -8,6 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 // Version is the version of both connectors.
@@ -21,6 +22,16 @@ type SourceConfig struct {
 	MaxLine int32  `connect:"line.max.bytes,default=16777216,min=1024,importance=low" doc:"Longest line, in bytes. A longer one fails the task."`
 
 	RotateWait time.Duration `connect:"rotate.wait.ms,default=1000,min=0,importance=low" doc:"How long (ms) a renamed file must have had no new lines before the next file is read. Programs go on writing to a renamed file until they open the new one."`
+
+	Encoding string `connect:"file.encoding,default=UTF-8,suggest=UTF-8|windows-1252|ISO-8859-15|UTF-16LE|Shift_JIS,affects=values" doc:"Encoding of a file without a byte order mark, by its IANA name, such as windows-1252."`
+}
+
+func (c SourceConfig) encoding() (*textfile.Encoding, error) {
+	encoding, err := textfile.Lookup(c.Encoding)
+	if err != nil {
+		return nil, connectapi.ConfigError("file.encoding", err)
+	}
+	return encoding, nil
 }
 
 // Source is the connector file-source.
@@ -45,7 +56,8 @@ var Source = connectapi.Source[SourceConfig]{
 }
 
 func validateSource(_ context.Context, cfg SourceConfig) error {
-	return errors.Join(checkNotEmpty("file", cfg.File), checkNotEmpty("topic", cfg.Topic))
+	_, err := cfg.encoding()
+	return errors.Join(checkNotEmpty("file", cfg.File), checkNotEmpty("topic", cfg.Topic), err)
 }
 
 // checkNotEmpty returns the error that Kafka Connect has for an empty value.
@@ -93,7 +105,11 @@ func offsetsAt(ctx context.Context, cfg SourceConfig, at time.Time) ([]connectap
 		return nil, errors.New("the lines of a file have no times: use earliest, latest or a position in bytes")
 	}
 
-	end, err := endOfLastLine(ctx, cfg.File)
+	encoding, err := cfg.encoding()
+	if err != nil {
+		return nil, err
+	}
+	end, err := endOfLastLine(ctx, cfg.File, encoding)
 	return []connectapi.Position{{
 		Partition: connectapi.NewPartition(filenameField, cfg.File),
 		Offset:    connectapi.NewOffset(positionField, end),
@@ -124,12 +140,16 @@ func openSource(cfg SourceConfig, ctx connectapi.SourceContext) (*sourceTask, er
 		resumeAt = &position
 	}
 
+	reader, err := newLineReader(cfg, resumeAt, ctx)
+	if err != nil {
+		return nil, err
+	}
 	return &sourceTask{
 		ctx:       ctx,
 		route:     connectapi.NewRoute(cfg.Topic, nil, connectapi.StringSchema),
 		partition: partition,
 		maxLines:  int(cfg.Batch),
-		reader:    newLineReader(cfg, resumeAt, ctx),
+		reader:    reader,
 		watcher:   newWatcher(cfg.File),
 	}, nil
 }

@@ -51,10 +51,13 @@ func TestSourceWarnsOfAFileThatIsShorterThanItsOffset(t *testing.T) {
 	if err := os.WriteFile(path, []byte("line\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	reader := newLineReader(SourceConfig{File: path}, &filePosition{offset: 9, isOffsetOnly: true}, status)
+	reader, err := newLineReader(SourceConfig{File: path}, &filePosition{offset: 9, isOffsetOnly: true}, status)
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer reader.close()
 
-	_, err := reader.open()
+	_, err = reader.open()
 
 	if err != nil || !strings.HasPrefix(status.activity, "warning: lasting: ") {
 		t.Errorf("the activity is %q (%v)", status.activity, err)

@@ -255,3 +255,20 @@ func TestARecordIsInAllPartsOrInNone(t *testing.T) {
 	h.wantFailures("0: ", "2: ")
 	wantContents(t, dir, "n,parity\n1,odd\n", "value\nk1\n")
 }
+
+func TestCSVEscapesFormulasIfItIsToldTo(t *testing.T) {
+	for escapes, want := range map[string]string{
+		"false": "=a,b\n=1+1,-1\n @x,-2\n-1.5,3\n\"-1+\"\"x\"\"\",4\na=b,5\n",
+		"true":  "\"'=a\",b\n\"'=1+1\",-1\n\"' @x\",-2\n-1.5,3\n\"'-1+\"\"x\"\"\",4\na=b,5\n",
+	} {
+		dir := t.TempDir()
+		h := newHarness(t, "location", dir, "format.class", "CsvFormat", "csv.escape.formulas", escapes)
+
+		h.write(schemaless(0, `{"=a":"=1+1","b":-1}`, `{"=a":" @x","b":-2}`, `{"=a":"-1.5","b":3}`,
+			`{"=a":"-1+\"x\"","b":4}`, `{"=a":"a=b","b":5}`)...)
+		h.commit(true)
+
+		h.wantFailures()
+		wantContents(t, dir, want)
+	}
+}

@@ -16,6 +16,8 @@ import (
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 // maxStoreBytes limits a file of certificates. All public authorities together take about 200 KB.
@@ -100,7 +102,8 @@ func (s Store) readAsPEM(p purpose) (_ []byte, err error) {
 	return s.convertPKCS12(content)
 }
 
-// ReadFile returns the content of a small regular file. Use it for files that a configuration names.
+// ReadFile returns the content of a small regular file. Use it for files that a configuration names. Text is
+// decoded by [textfile.Decode].
 func ReadFile(path string) ([]byte, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a named pipe must not wait
 	if err != nil {
@@ -116,7 +119,7 @@ func ReadFile(path string) ([]byte, error) {
 	if len(content) > maxStoreBytes {
 		return nil, fmt.Errorf("it is larger than %d bytes", maxStoreBytes)
 	}
-	return content, err
+	return textfile.Decode(content), err
 }
 
 // convertJKS returns as PEM the first key of a key store with its chain, or the certificates of a trust store.

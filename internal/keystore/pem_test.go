@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/textfile/textfiletest"
 )
 
 func pemWithKey(t *testing.T, name string) string {
@@ -42,4 +44,12 @@ func TestOnlyTheFirstKeyIsDecrypted(t *testing.T) {
 	_, err := Store{PEM: pemWithKey(t, "aes256") + damaged, KeyPassword: "keypass"}.ReadCertificate()
 
 	must(t, err)
+}
+
+func TestPEMIsReadHoweverItWasSaved(t *testing.T) {
+	for form, path := range textfiletest.Files(t, "store.pem", pemWithKey(t, "aes256")) {
+		if _, err := (Store{Path: path, KeyPassword: "keypass"}).ReadCertificate(); err != nil {
+			t.Errorf("%s: %v", form, err)
+		}
+	}
 }

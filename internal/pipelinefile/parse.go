@@ -1,20 +1,21 @@
 package pipelinefile
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/textfile/yamlfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -29,30 +30,28 @@ func Parse(text []byte) (p api.Pipeline, err error) {
 		return p, errTooLarge
 	}
 
-	var document, next yaml.Node
-	documents := yaml.NewDecoder(bytes.NewReader(asYAML(text)))
-	switch err := documents.Decode(&document); {
-	case errors.Is(err, io.EOF):
-		return p, errors.New("it is empty: a pipeline needs a name, a source and targets")
-	case err != nil && strings.Contains(err.Error(), "anchor"): // it repeats the text, which may be a password
-		return p, errors.New("a value begins with * or &: put it in quotes")
+	file, err := yamlfile.Parse(asYAML(textfile.Decode(text)))
+	switch {
 	case err != nil:
-		return p, fmt.Errorf("%s; a value with ${, * or a colon may need quotes", strings.TrimPrefix(err.Error(), "yaml: "))
-	}
-	if err := documents.Decode(&next); !errors.Is(err, io.EOF) && (err != nil || next.Content[0].Tag != "!!null") {
+		return p, err
+	case len(file.Warnings) > 0:
+		return p, errors.New(file.Warnings[0])
+	case len(file.Documents) == 0:
+		return p, errors.New("it is empty: a pipeline needs a name, a source and targets")
+	case len(file.Documents) > 1:
 		return p, errors.New("it has more than one document: give each pipeline a file of its own")
 	}
 
 	d := decoder{room: 2 * MaxBytes}
-	err = d.decode(document.Content[0], reflect.ValueOf(&p).Elem(), "")
+	err = d.decode(file.Documents[0], reflect.ValueOf(&p).Elem(), "")
 	return p, err
 }
 
 var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
-// asYAML returns a file without a byte order mark, and without those escapes of JSON that the YAML library refuses.
+// asYAML returns a file without those escapes of JSON that the YAML library refuses.
 func asYAML(text []byte) []byte {
-	if text = bytes.TrimPrefix(text, []byte("\uFEFF")); !json.Valid(text) {
+	if !json.Valid(text) || !utf8.Valid(text) {
 		return text
 	}
 	return jsonString.ReplaceAllFunc(text, func(quoted []byte) []byte {

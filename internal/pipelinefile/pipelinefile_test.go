@@ -3,6 +3,7 @@ package pipelinefile
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/penstockio/penstock/internal/textfile/textfiletest"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -46,13 +48,14 @@ func TestAFileReadsTheSameInEveryForm(t *testing.T) {
 	}
 	asJSON, _ := json.MarshalIndent(want, "", "\t")
 
-	for form, text := range map[string]string{
-		"plain":        example,
+	forms := textfiletest.Forms(example)
+	maps.Copy(forms, map[string]string{
 		"BOM and CRLF": "\uFEFF" + strings.ReplaceAll(example, "\n", "\r\n"),
 		"with markers": "---\n" + example + "---\n",
 		"JSON":         string(asJSON),
 		"escaped JSON": strings.ReplaceAll(string(asJSON), "/", `\/`),
-	} {
+	})
+	for form, text := range forms {
 		got, err := Parse([]byte(text))
 		if diff := cmp.Diff(want, got); err != nil || diff != "" || Check(got) != nil {
 			t.Errorf("%s: %v, %v\n%s", form, err, Check(got), diff)
@@ -74,6 +77,10 @@ func TestMistakesAreNamedWithoutPasswords(t *testing.T) {
 		{"pause\n", "pause\n---\nname: other", "more than one document"},
 		{"schema_changes: pause", "schema_changes: stop", "evolve or keep_columns or pause"},
 		{"pin: 0123", "pin: *hunter2", "quotes"},
+		{"pin: 0123", "pin: !hunter2", "quotes"},
+		{"pin: 0123", "pin: &hunter2", "quotes"},
+		{"name: shop", "name: #hunter2", "quotes"},
+		{"name: shop", "name: sh\xf6p", "not in UTF-8"},
 		{`{url: "files:///var/lake", adopt: true, tasks: 2}`, "db://u:hunter2@h/d", "line 13: targets.lake must be a mapping"},
 		{`url: "files:///var/lake"`, "db://u:hunter2@h/d", "looks like a URL"},
 		{"${env:DB_PASSWORD}", "hunter2/x", "%2F"},

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 // Kafka's settings for OAUTHBEARER. The last three may also be options of the login module.
@@ -110,7 +111,7 @@ func (s *tokenSource) readFile() error {
 	defer file.Close()
 
 	content, err := io.ReadAll(io.LimitReader(file, maxTokenBytes))
-	s.token = strings.TrimSpace(string(content))
+	s.token = strings.TrimSpace(string(textfile.Decode(content)))
 	return err
 }
 

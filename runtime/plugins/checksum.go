@@ -9,10 +9,15 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 // checksumSuffix follows the name of a plugin in that of its checksum file, which holds what sha256sum prints.
 const checksumSuffix = ".sha256"
+
+// maxChecksumBytes is how much of a checksum file is read. It has room for the digits in any encoding.
+const maxChecksumBytes = 512
 
 // verifyChecksum returns an error if a plugin has a checksum file that does not match it.
 func verifyChecksum(path string) error {
@@ -24,7 +29,7 @@ func verifyChecksum(path string) error {
 		return fmt.Errorf("reading the plugin's checksum: %w", err)
 	}
 	defer file.Close()
-	want, err := io.ReadAll(io.LimitReader(file, 2*sha256.Size))
+	content, err := io.ReadAll(io.LimitReader(file, maxChecksumBytes))
 	if err != nil {
 		return fmt.Errorf("reading the plugin's checksum: %w", err)
 	}
@@ -33,7 +38,7 @@ func verifyChecksum(path string) error {
 	if err != nil {
 		return fmt.Errorf("computing the plugin's checksum: %w", err)
 	}
-	if !strings.EqualFold(got, string(want)) {
+	if !strings.HasPrefix(strings.ToLower(string(textfile.Decode(content))), got) {
 		return fmt.Errorf("the plugin is not started: its SHA-256 checksum is %s, but %s does not begin with that; "+
 			"install both files again", got, file.Name())
 	}

@@ -121,9 +121,10 @@ func (r *Registry) All() []*ConnectorClass {
 
 // allVersions returns the classes that a selector names, whatever their versions, in the order of All.
 func (r *Registry) allVersions(wanted Selector) []*ConnectorClass {
-	own := ownName(wanted.Class)
+	name := strings.TrimSpace(wanted.Class)
+	own := ownName(name)
 	return r.classesWhere(func(c *ConnectorClass) bool {
-		return wanted.allowsPlugin(c) && (c.isNamed(wanted.Class) || !c.IsJava && c.Name == own)
+		return wanted.allowsPlugin(c) && (c.isNamed(name) || !c.IsJava && c.Name == own)
 	})
 }
 

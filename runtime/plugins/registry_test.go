@@ -181,3 +181,16 @@ func TestOtherProgramsInAFolderOfJavaAreNotStarted(t *testing.T) {
 		}
 	}
 }
+
+func TestSpacesAroundTheClassAreIgnored(t *testing.T) {
+	dir := t.TempDir()
+	installPlugin(t, dir, "connectors/file/plugin")
+	registry := newRegistry(t, dir)
+	defer registry.Close()
+
+	class, err := registry.Find(t.Context(), SelectorOf(map[string]string{"connector.class": "FileStreamSource "}))
+
+	if err != nil || class.Name != "file-source" {
+		t.Errorf("got %v, %v", class, err)
+	}
+}

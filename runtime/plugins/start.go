@@ -16,6 +16,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 // socketPrefix begins the names of folders for sockets. The process id of the worker follows. It is short because the
@@ -105,7 +106,7 @@ func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logge
 }
 
 func readLaunchSettings(file string) (settings launchSettings, err error) {
-	content, err := os.ReadFile(file)
+	content, err := textfile.ReadFile(file)
 	if errors.Is(err, os.ErrNotExist) {
 		return settings, nil
 	}

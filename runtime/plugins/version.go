@@ -31,7 +31,7 @@ type Selector struct {
 // SelectorOf returns the selector in a connector's configuration.
 func SelectorOf(cfg map[string]string) Selector {
 	plugin := strings.ToLower(strings.TrimSpace(cfg[PluginKey]))
-	return Selector{Class: cfg["connector.class"], Versions: cfg[VersionKey], Plugin: plugin}
+	return Selector{Class: strings.TrimSpace(cfg["connector.class"]), Versions: cfg[VersionKey], Plugin: plugin}
 }
 
 // AnyVersion returns the selector without its versions.

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 // maxFileSize bounds the files that are read.
@@ -55,7 +57,7 @@ func (a allowedPaths) contain(path string) bool {
 	return false
 }
 
-// read returns the content of a file that may be read.
+// read returns the text of a file that may be read.
 func (a allowedPaths) read(path string) (string, error) {
 	if path == "" {
 		return "", errors.New("it names no path: write ${provider:path:key}")
@@ -87,7 +89,7 @@ func (a allowedPaths) read(path string) (string, error) {
 	if len(content) > maxFileSize {
 		return "", fmt.Errorf("%s has more than the %d bytes that are read", path, maxFileSize)
 	}
-	return string(content), err
+	return string(textfile.Decode(content)), err
 }
 
 // realPath returns an absolute path without links.

@@ -33,7 +33,10 @@ var embeddedSecret = regexp.MustCompile(`(?i)://[^/:@\s]*:([^/\s]+)@` +
 
 // EmbeddedSecrets returns the passwords that are part of a configuration value, such as that in a URL.
 func EmbeddedSecrets(value string) (secrets []string) {
-	for _, match := range embeddedSecret.FindAllStringSubmatch(value, -1) {
+	if !mayEmbedSecret(value) {
+		return nil
+	}
+	for _, match := range findSubmatches(embeddedSecret, value) {
 		secrets = append(secrets, strings.Join(match[1:], ""))
 	}
 	return secrets

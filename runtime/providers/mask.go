@@ -58,11 +58,15 @@ func hasSecretName(key string, keys *connectapi.ConfigDef) bool {
 
 // findSecretParts returns the submatches of all secrets that are a part of a value.
 func findSecretParts(value string) [][]string {
+	if !mayEmbedSecret(value) {
+		return nil
+	}
+
 	var parts [][]string
 	for _, pattern := range []*regexp.Regexp{
 		userInfo, secretParameter, queryPassword, listedPassword, quotedPassword, bracedPassword, oraclePassword,
 	} {
-		parts = append(parts, pattern.FindAllStringSubmatch(value, -1)...)
+		parts = append(parts, findSubmatches(pattern, value)...)
 	}
 	return parts
 }

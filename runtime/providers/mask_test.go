@@ -2,6 +2,9 @@ package providers
 
 import (
 	"maps"
+	"reflect"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -146,5 +149,48 @@ func TestUnclosedPasswordsTakeLinearTime(t *testing.T) {
 		if masked := Mask(map[string]string{"x": strings.Repeat(text, 10_000)}, nil); masked["x"] != "[hidden]" {
 			t.Errorf("%s is shown", text)
 		}
+	}
+}
+
+func TestValuesWithoutSecretsAreNotSearchedWithPatterns(t *testing.T) {
+	for _, value := range []string{strings.Repeat("x", 1_000_000), `{"name":"key","doc":"the password, see http://a/b"}`} {
+		if mayEmbedSecret(value) {
+			t.Errorf("%.60s would be searched", value)
+		}
+	}
+}
+
+func TestNoValueThatAPatternMatchesIsSkipped(t *testing.T) {
+	patterns := []*regexp.Regexp{
+		userInfo, secretParameter, queryPassword, listedPassword, quotedPassword, bracedPassword, oraclePassword, embeddedSecret,
+	}
+	starts := []string{
+		"a://u", "a://u@", "JDBC:oracle:thin:u/", "?a.Password", ";xPWD", "passwd", "secret", "TOKEN", "sig", "signature",
+		"api_key", "privateKey", "Authorization",
+	}
+	for _, start := range starts {
+		for _, separator := range []string{"", "=", ":", " \t\r\n\f= ", `":`, `" : `, `"=`} {
+			for _, end := range []string{"x", "x@h", `"x"`, "{x}"} {
+				value := start + separator + end
+				isMatched := slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(value) })
+				if isMatched && !mayEmbedSecret(value) {
+					t.Errorf("the secret in %q is not found", value)
+				}
+			}
+		}
+	}
+}
+
+func TestALongValueIsSearchedOnce(t *testing.T) {
+	value := strings.Repeat("x", minRememberedBytes) + " password='abc' token=def"
+	want := embeddedSecret.FindAllStringSubmatch(value, -1)
+
+	for range 2 {
+		if got := findSubmatches(embeddedSecret, value); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	if first, second := findBounds(embeddedSecret, value), findBounds(embeddedSecret, value); &first[0] != &second[0] {
+		t.Error("it was searched again")
 	}
 }

@@ -7,10 +7,14 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
-// ParseProperties reads a file in Java's properties format. It is in UTF-8 or, if that is not valid, in ISO-8859-1, as
-// Java writes it:
+// ParseProperties reads a file in Java's properties format. It is in UTF-8 or UTF-16, or else in Windows-1252, which has
+// all printable characters of ISO-8859-1, as Java writes it:
 //
 //   - Lines that begin with # or ! are comments.
 //   - Key and value are separated by =, by a colon or by blanks.
@@ -19,13 +23,35 @@ import (
 //
 // If a key comes twice, the later line wins.
 func ParseProperties(text string) (map[string]string, error) {
-	if !utf8.ValidString(text) {
-		text = decodeLatin1(text)
+	return parseProperties(text, func(_, value string) string { return value })
+}
+
+// ParseSettings is [ParseProperties] for a configuration. It drops blanks at the end of a value, which editors do not
+// show, unless they are escaped or the value is a secret.
+func ParseSettings(text string) (map[string]string, error) {
+	return parseProperties(text, func(key, value string) string {
+		trimmed := strings.TrimRight(value, blanks)
+		if isContinued(trimmed) && trimmed != value { // the backslash escapes the first blank
+			trimmed = value[:len(trimmed)+1]
+		}
+
+		isReferenceOrSwitch := shownReference.FindString(trimmed) == trimmed || trimmed == "true" || trimmed == "false"
+		if hasSecretName(key, nil) && !isReferenceOrSwitch {
+			return value
+		}
+		return trimmed
+	})
+}
+
+// parseProperties passes each value through trim before it resolves its escapes.
+func parseProperties(text string, trim func(key, value string) string) (map[string]string, error) {
+	decoded := textfile.Decode([]byte(text))
+	if !utf8.Valid(decoded) {
+		decoded, _ = charmap.Windows1252.NewDecoder().Bytes(decoded) // it takes every byte
 	}
 
 	properties := map[string]string{}
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
-	lines := strings.Split(text, "\n")
+	lines := strings.Split(string(decoded), "\n")
 	for n := 0; n < len(lines); n++ {
 		firstLine := n + 1
 		line := trimBlanks(lines[n])
@@ -43,7 +69,7 @@ func ParseProperties(text string) (map[string]string, error) {
 
 		key, value := splitLine(line)
 		key, keyErr := unescape(key)
-		value, valueErr := unescape(value)
+		value, valueErr := unescape(trim(key, value))
 		if err := errors.Join(keyErr, valueErr); err != nil {
 			return nil, fmt.Errorf("line %d: %w", firstLine, err)
 		}
@@ -52,16 +78,10 @@ func ParseProperties(text string) (map[string]string, error) {
 	return properties, nil
 }
 
-func decodeLatin1(text string) string {
-	runes := make([]rune, len(text))
-	for i := range len(text) {
-		runes[i] = rune(text[i])
-	}
-	return string(runes)
-}
+const blanks = " \t\f"
 
 // trimBlanks removes the blanks at the beginning.
-func trimBlanks(s string) string { return strings.TrimLeft(s, " \t\f") }
+func trimBlanks(s string) string { return strings.TrimLeft(s, blanks) }
 
 // isContinued reports whether a line ends with an odd number of backslashes. In an even number each second one is
 // escaped.

@@ -1,10 +1,13 @@
 package providers
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/penstockio/penstock/internal/textfile/textfiletest"
 )
 
 func TestParseProperties(t *testing.T) {
@@ -21,7 +24,8 @@ func TestParseProperties(t *testing.T) {
 		{"continued lines", "long = one,\\\n   two\\\\\\\n three", map[string]string{"long": "one,two\\three"}},
 		{"the same key twice", "a.b=x\na.b=y", map[string]string{"a.b": "y"}},
 		{"a backslash at the end", "end=z\\", map[string]string{"end": "z"}},
-		{"a byte order mark belongs to the key, as in Java", "\ufeffx=1", map[string]string{"\ufeffx": "1"}},
+		{"a byte order mark", "\ufeffx=1", map[string]string{"x": "1"}},
+		{"Windows-1252", "x=\x80", map[string]string{"x": "€"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := ParseProperties(c.text)
@@ -55,6 +59,7 @@ func FuzzParseProperties(f *testing.F) {
 		}
 
 		var b strings.Builder
+		b.WriteString("# so that no key is taken for a byte order mark\n")
 		for key, value := range properties {
 			b.WriteString(escapeAll(key) + "=" + escapeAll(value) + "\n")
 		}
@@ -95,6 +100,28 @@ func TestPropertiesAreReadInUTF8AndInLatin1(t *testing.T) {
 	for _, text := range []string{"city=Köln", "city=K\xf6ln"} {
 		if got, err := ParseProperties(text); err != nil || got["city"] != "Köln" {
 			t.Errorf("%q was read as %q (%v)", text, got, err)
+		}
+	}
+}
+
+func TestOnlySecretsAndEscapesKeepBlanksAtTheEndOfASetting(t *testing.T) {
+	got, err := ParseSettings("a=x y \t\nb=x\\  \nc=x\\\\ \na.password=x \nb.password=${env:X} \na.password.file=x \n")
+
+	want := map[string]string{"a": "x y", "b": "x ", "c": `x\`, "a.password": "x ", "b.password": "${env:X}", "a.password.file": "x"}
+	if d := cmp.Diff(want, got); err != nil || d != "" {
+		t.Errorf("%v %s", err, d)
+	}
+}
+
+func TestSecretsAreReadHoweverTheyWereSaved(t *testing.T) {
+	const text = "password=äbc \nuser=a\n"
+	for form, file := range textfiletest.Files(t, "secrets", text) {
+		resolved, err := newProviderOfEachKind(t).Resolve(map[string]string{
+			"one": "${file:" + file + ":password}",
+			"all": "${dir:" + filepath.Dir(file) + ":secrets}",
+		})
+		if err != nil || resolved.Values["one"] != "äbc " || resolved.Values["all"] != text {
+			t.Errorf("%s: got %q, %v", form, resolved.Values, err)
 		}
 	}
 }

@@ -1,13 +1,14 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -45,20 +46,16 @@ func (s *session) exportAccess(ctx context.Context, _ []string) error {
 }
 
 func (s *session) importAccess(ctx context.Context, args []string) error {
-	input := s.stdin
-	if args[0] == "-" {
-		input = interruptible(ctx, input)
-	} else {
-		file, err := os.Open(args[0])
-		if err != nil {
-			return usageErrorf("%w", err)
-		}
-		defer file.Close()
-		input = file
+	text, err := s.readFile(ctx, args[0])
+	if err == nil {
+		err = textfile.CheckUTF8(text)
+	}
+	if err != nil {
+		return usageErrorf("reading the export: %w", err)
 	}
 
 	var export api.AccessExport
-	decoder := json.NewDecoder(input)
+	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields() // a misspelled "deny" would allow
 	if err := decoder.Decode(&export); err != nil {
 		return usageErrorf("%s is not what penstock access export prints: %w", args[0], err)

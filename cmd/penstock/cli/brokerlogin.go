@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -98,7 +98,7 @@ func addCertificates(settings map[string]string, t target) error {
 	if t.KeyFile != "" { // a key store is one file, so two are given by their content
 		delete(files, keystore.KeystoreKey)
 		for key, path := range map[string]string{keystore.ChainKey: t.CertFile, keystore.PrivateKeyKey: t.KeyFile} {
-			content, err := os.ReadFile(path)
+			content, err := textfile.ReadFile(path)
 			if err != nil {
 				return usageErrorf("reading the --cert-file and its --key-file: %w", err)
 			}

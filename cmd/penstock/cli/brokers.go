@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -164,11 +164,11 @@ func (s *session) explainPingError(err error, login brokerLogin) error {
 }
 
 func readKafkaConfig(path string) (map[string]string, error) {
-	content, err := os.ReadFile(path)
+	content, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return providers.ParseProperties(string(content))
+	return providers.ParseSettings(string(content))
 }
 
 // topic returns the partitions of a topic, or an error if it does not exist.

@@ -6,16 +6,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/textfile/yamlfile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -34,37 +34,39 @@ type definition struct {
 	fromEnvironment map[string][]string // by key, the values that have replaced ${ENV:…}
 }
 
-// parseDefinitions returns the connectors in a file, of which there must be at least one. Its errors contain no values.
-func parseDefinitions(path string, content []byte) (definitions []definition, err error) {
-	content = bytes.TrimPrefix(content, []byte("\ufeff"))
+// parseDefinitions returns the connectors in the text of a file, of which there must be at least one. Its warnings and errors
+// contain no values.
+func parseDefinitions(path string, text []byte) (definitions []definition, warnings []string, err error) {
 	switch extension := strings.ToLower(filepath.Ext(path)); {
 	case extension == ".properties":
 		definitions = make([]definition, 1)
-		definitions[0].Config, err = providers.ParseProperties(string(content))
-	case !utf8.Valid(content): // the JSON decoder would replace characters in silence
-		err = errors.New("it is not in UTF-8: convert it, as with iconv")
-	case extension == ".json" || json.Valid(content):
-		definitions, err = parseJSON(content)
+		definitions[0].Config, err = providers.ParseSettings(string(text))
+		warnings = textfile.WarnOfQuotes(definitions[0].Config)
+	case extension == ".json" || json.Valid(text):
+		definitions, err = parseJSON(text)
 	default:
-		definitions, err = parseYAML(content)
+		definitions, warnings, err = parseYAML(text)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if len(definitions) == 0 {
-		return nil, errors.New("it describes no connector")
+		return nil, nil, errors.New("it describes no connector")
 	}
 
 	for i := range definitions {
 		if err := definitions[i].complete(); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	return definitions, nil
+	return definitions, warnings, nil
 }
 
 // parseJSON parses JSON as YAML. It encodes it again first, since the YAML parser does not know all of JSON's escapes.
 func parseJSON(content []byte) ([]definition, error) {
+	if err := textfile.CheckUTF8(content); err != nil {
+		return nil, err
+	}
 	var value any
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(content, &value)); ok {
 		return nil, fmt.Errorf("line %d: %w", 1+bytes.Count(content[:syntax.Offset], []byte("\n")), syntax)
@@ -79,35 +81,31 @@ func parseJSON(content []byte) ([]definition, error) {
 	if err := newJSONEncoder(&encoded).Encode(value); err != nil {
 		return nil, err
 	}
-	return parseYAML(encoded.Bytes())
+	definitions, _, err := parseYAML(encoded.Bytes()) // JSON has nothing to warn of
+	return definitions, err
 }
 
 // parseYAML parses documents that each hold a connector, or a list of them.
-func parseYAML(content []byte) (definitions []definition, err error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(content))
-	for {
-		var document yaml.Node
-		switch err := decoder.Decode(&document); {
-		case err == io.EOF:
-			return definitions, nil
-		case err != nil && strings.Contains(err.Error(), "unknown anchor"): // the error would repeat the value
-			return nil, errors.New("a value begins with * and names no anchor: put it in quotes")
-		case err != nil:
-			return nil, err
-		}
+func parseYAML(content []byte) (definitions []definition, warnings []string, err error) {
+	file, err := yamlfile.Parse(content)
+	if err != nil {
+		return nil, nil, err
+	}
 
-		nodes := document.Content
-		if root := nodes[0]; root.Kind == yaml.SequenceNode || root.Tag == "!!null" {
+	for _, root := range file.Documents {
+		nodes := []*yaml.Node{root}
+		if root.Kind == yaml.SequenceNode {
 			nodes = root.Content
 		}
 		for _, node := range nodes {
 			d, err := decodeDefinition(node)
 			if err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 			definitions = append(definitions, d)
 		}
 	}
+	return definitions, file.Warnings, nil
 }
 
 // decodeDefinition decodes the body of POST /connectors, the answer to GET /connectors/{name}, or a bare configuration.
@@ -169,7 +167,7 @@ func decodeConfig(node *yaml.Node) (api.Config, error) {
 // decodeText returns a value as it is written, so that 1.10 and 007 stay what they are.
 func decodeText(key string, node *yaml.Node) (string, error) {
 	node = cmp.Or(node.Alias, node)
-	if node.Kind != yaml.ScalarNode || !strings.HasPrefix(node.ShortTag(), "!!") {
+	if node.Kind != yaml.ScalarNode {
 		return "", fmt.Errorf("the value of %s must be a string, number or boolean: put it in quotes", key)
 	}
 	if node.ShortTag() == "!!null" {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -20,7 +21,7 @@ func TestEveryFileFormatGivesTheSameConnector(t *testing.T) {
 		"merged.yaml":  "name: 7\nconfig:\n  <<: {version: 1.10}\n  connector.class: c\n  file: /a/$${ENV:X}${env:Y}\n---\n",
 		"a.properties": "name=7\nconnector.class=c\nversion=1.10\nfile=/a/$${ENV:X}${env:Y}",
 	} {
-		got, err := parseDefinitions(path, []byte(content))
+		got, _, err := parseDefinitions(path, textfile.Decode([]byte(content)))
 		if err != nil || len(got) != 1 || got[0].Name != "7" || !maps.Equal(got[0].Config, want) {
 			t.Errorf("%s: got %v, %v", path, got, err)
 		}
@@ -44,7 +45,7 @@ func TestErrorsInFilesAreExplainedWithoutValues(t *testing.T) {
 		start + "password: [hunter2]":      "quotes",
 		start + "password: ${ENV:NOT_SET}": "variable NOT_SET",
 	} {
-		_, err := parseDefinitions("a.yaml", []byte(content))
+		_, _, err := parseDefinitions("a.yaml", []byte(content))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: got %v, want an error with %q", content, err, want)
 		}
@@ -61,7 +62,7 @@ func TestExportedYAMLIsReadAsItWas(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		got, err := parseDefinitions("a.yaml", exported.Bytes())
+		got, _, err := parseDefinitions("a.yaml", exported.Bytes())
 		if err != nil || !maps.Equal(got[0].Config, config) {
 			t.Errorf("%q: got %q, %v", value, got, err)
 		}

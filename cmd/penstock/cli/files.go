@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 const (
@@ -57,9 +59,12 @@ func (s *session) readDefinitions(ctx context.Context, paths []string) (all []de
 		if err != nil {
 			return nil, err
 		}
-		definitions, err := parseDefinitions(file, content)
+		definitions, warnings, err := parseDefinitions(file, content)
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", file, err)
+		}
+		for _, warning := range warnings {
+			s.notef("warning: %s: %s", file, warning)
 		}
 
 		for _, d := range definitions {
@@ -108,7 +113,7 @@ func findDefinitionFiles(folder string) (files []string, err error) {
 	return files, nil
 }
 
-// readFile returns the content of a file, or of stdin.
+// readFile returns the text of a file, or of stdin.
 func (s *session) readFile(ctx context.Context, path string) ([]byte, error) {
 	in := s.stdin
 	if path != stdinPath {
@@ -124,5 +129,5 @@ func (s *session) readFile(ctx context.Context, path string) ([]byte, error) {
 	if len(content) > maxFileSize {
 		return nil, fmt.Errorf("%s is larger than %d MB", path, maxFileSize>>20)
 	}
-	return content, err
+	return textfile.Decode(content), err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -99,11 +100,11 @@ func readCredentials(t target) (c credentials, err error) {
 
 // readSecretFile returns the line in a file. Its error does not repeat the path, which may be the secret itself.
 func readSecretFile(flag, path string) (string, error) {
-	content, err := os.ReadFile(path)
+	secret, err := textfile.ReadSecret(path)
 	if err != nil {
 		return "", usageErrorf("reading the %s: %w", flag, errors.Unwrap(err))
 	}
-	return strings.TrimRight(string(content), "\r\n"), nil
+	return secret, nil
 }
 
 // readTLS returns the configuration for an https URL, or nil if the default will do.
@@ -114,7 +115,7 @@ func readTLS(t target) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 
 	if t.CAFile != "" {
-		content, err := os.ReadFile(t.CAFile)
+		content, err := textfile.ReadFile(t.CAFile)
 		if err != nil {
 			return nil, usageErrorf("reading the --ca-file: %w", err)
 		}
@@ -125,13 +126,22 @@ func readTLS(t target) (*tls.Config, error) {
 	}
 
 	if t.CertFile != "" {
-		certificate, err := tls.LoadX509KeyPair(t.CertFile, cmp.Or(t.KeyFile, t.CertFile))
+		certificate, err := readKeyPair(t.CertFile, cmp.Or(t.KeyFile, t.CertFile))
 		if err != nil {
 			return nil, usageErrorf("reading the --cert-file and its --key-file: %w", err)
 		}
 		config.Certificates = []tls.Certificate{certificate}
 	}
 	return config, nil
+}
+
+func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	chain, chainErr := textfile.ReadFile(certFile)
+	key, keyErr := textfile.ReadFile(keyFile)
+	if err := cmp.Or(chainErr, keyErr); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(chain, key)
 }
 
 // deniedByBroker are the errors of a client that lacks a right.

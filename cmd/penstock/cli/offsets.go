@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -84,8 +85,11 @@ func (s *session) setOffsetsCommand() *cobra.Command {
 
 func (s *session) readOffsets(ctx context.Context, path string) ([]api.OffsetInfo, error) {
 	content, err := s.readFile(ctx, path)
+	if err == nil {
+		err = textfile.CheckUTF8(content)
+	}
 	if err != nil {
-		return nil, usageErrorf("%w", err)
+		return nil, usageErrorf("reading the offsets: %w", err)
 	}
 
 	var info api.OffsetsInfo

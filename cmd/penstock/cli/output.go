@@ -181,10 +181,12 @@ func (w terminalWriter) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// printable escapes what could control a terminal (I2). It does so as JSON does, so JSON keeps its meaning.
+// printable escapes what could control a terminal or reorder its text (I2). It does so as JSON does, so JSON keeps its
+// meaning.
 func printable(text string) string {
 	isUnsafe := func(r rune) bool {
-		return unicode.IsControl(r) && r != '\n' && r != '\t' || r == unicode.ReplacementChar
+		isControl := unicode.IsControl(r) && r != '\n' && r != '\t'
+		return isControl || r == unicode.ReplacementChar || unicode.Is(unicode.Bidi_Control, r)
 	}
 	if !strings.ContainsFunc(text, isUnsafe) {
 		return text

@@ -30,3 +30,9 @@ func TestACellStaysOnItsLineAndCannotControlTheTerminal(t *testing.T) {
 		t.Errorf("got %q, want it to end with %q", got, want)
 	}
 }
+
+func TestControlsOfTheDirectionOfTextAreEscaped(t *testing.T) {
+	if got, want := printable("\u202eabc\u2066 שלום"), `\u202eabc\u2066 שלום`; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -7,17 +7,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -31,10 +34,11 @@ type production struct {
 	keySeparator string
 	headers      []kgo.RecordHeader
 	emptyIsNull  bool
+	encoding     *textfile.Encoding // nil: the input is no text
 }
 
 func (s *session) produceCommand() *cobra.Command {
-	command := s.commandForTopics("produce TOPIC", "Write each line of stdin to a topic, as it is", cobra.ExactArgs(1))
+	command := s.commandForTopics("produce TOPIC", "Write each line of stdin to a topic", cobra.ExactArgs(1))
 	command.Example = `  echo '7={"id": 7}' | penstock topic produce orders --key-separator =`
 
 	var p production
@@ -43,11 +47,18 @@ func (s *session) produceCommand() *cobra.Command {
 	flags.StringVar(&p.keySeparator, "key-separator", "", "what ends the key in each line (default: records have no key)")
 	flags.BoolVar(&p.emptyIsNull, "tombstones", false, "write an empty value as null")
 	headers := flags.StringArray("header", nil, "a header of every record as `key=value`; may be repeated")
+	encoding := flags.String("encoding", "UTF-8",
+		"`name` of the input's encoding if it has no byte order mark, such as windows-1252; binary: write the bytes as they are")
 	deliverAt := flags.String("deliver-at", "",
 		"when share groups of the bundled broker get the records: a `time` such as 2026-11-29T10:00, or +90m")
 
-	return s.withBrokers(command, func(ctx context.Context, args []string) error {
+	return s.withBrokers(command, func(ctx context.Context, args []string) (err error) {
 		p.topic = args[0]
+		if *encoding != "binary" {
+			if p.encoding, err = textfile.Lookup(*encoding); err != nil {
+				return usageErrorf("--encoding: %w", err)
+			}
+		}
 		if *deliverAt != "" {
 			at, ok := parseLaterTime(*deliverAt)
 			if !ok {
@@ -101,9 +112,16 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 	defer fail(nil)
 	var written atomic.Int64
 
-	lines := bufio.NewScanner(interruptible(reading, s.stdin))
+	lines := scanLines(interruptible(reading, s.stdin), p.encoding)
 	lines.Buffer(nil, maxSize)
+	checksText := p.encoding != nil
 	for number := 1; lines.Scan() && reading.Err() == nil; number++ {
+		if checksText && !utf8.Valid(lines.Bytes()) {
+			s.notef("warning: line %d is not in UTF-8, and is written as it is: set --encoding, such as to windows-1252 or binary",
+				number)
+			checksText = false
+		}
+
 		record, ok := p.record(lines.Bytes())
 		if !ok {
 			fail(usageErrorf("line %d does not contain the --key-separator %q", number, p.keySeparator))
@@ -134,6 +152,13 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 	defer cancel()
 	err = producer.Flush(flushing)
 	return written.Load(), cmp.Or(context.Cause(reading), lines.Err(), err)
+}
+
+func scanLines(input io.Reader, encoding *textfile.Encoding) *bufio.Scanner {
+	if encoding == nil {
+		return bufio.NewScanner(input)
+	}
+	return textfile.NewScanner(input, encoding)
 }
 
 // maxRecordSize returns the max.message.bytes of a topic, within the limits of the producer.

@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 const (
@@ -107,7 +109,7 @@ func readContexts() (*contextFile, error) {
 	if err != nil {
 		return file, nil // a user without a home, as in a container, has no contexts
 	}
-	content, err := os.ReadFile(path)
+	content, err := textfile.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("reading the contexts: %w", err)
 	}

@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -78,13 +77,12 @@ func (s *session) readNewPassword(ctx context.Context, user, file string) (passw
 	case isFile && term.IsTerminal(int(terminal.Fd())):
 		password, err = s.askForPassword(ctx, int(terminal.Fd()), user)
 	default:
-		line := bufio.NewReader(io.LimitReader(interruptible(ctx, s.stdin), 2*access.MaxPasswordBytes))
-		if password, err = line.ReadString('\n'); errors.Is(err, io.EOF) {
-			err = nil
-		}
+		lines := textfile.NewScanner(interruptible(ctx, s.stdin), textfile.UTF8)
+		lines.Scan()
+		password, err = lines.Text(), lines.Err()
 	}
 
-	if password = strings.TrimRight(password, "\r\n"); err == nil && password == "" {
+	if err == nil && password == "" {
 		return "", usageErrorf("the password is empty: type it, write it to stdin, or give a --new-password-file")
 	}
 	return password, err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/penstockio/penstock/connect-api/acceptance"
+	"github.com/penstockio/penstock/internal/textfile"
 )
 
 const commandTimeout = time.Minute
@@ -33,13 +35,12 @@ type suite struct {
 }
 
 func readSuites(path string) (suites []suite, err error) {
-	file, err := os.Open(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
 
-	decoder := yaml.NewDecoder(file)
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&suites); err != nil && err != io.EOF {
 		return nil, err

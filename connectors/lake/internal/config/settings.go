@@ -48,7 +48,7 @@ type Settings struct {
 	ParquetCodec, AvroCodec, Compression                           string
 	Decimals, TimeType, Compatibility, NullValues, Placeholder     string
 	BytesExtension, BytesSeparator, FileDelimiter, FolderDelimiter string
-	InfersColumns, StoresKeys, StoresHeaders                       bool
+	InfersColumns, EscapesFormulas, StoresKeys, StoresHeaders      bool
 	CompressionLevel, OffsetDigits                                 int
 
 	// Aiven's settings.

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/base64"
 	"io"
+	"regexp"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -14,26 +16,36 @@ import (
 // NewCSV returns an encoder for the format of RFC 4180, with the names of the columns in the first line. A null is nothing, and an
 // empty string is "".
 func NewCSV(out io.Writer, l *Layout) Encoder {
-	line := &csvLine{layout: l, documents: map[*column]*table.JSONEncoder{}}
-	return NewLines(out, LineSyntax{AppendLine: line.append, Start: csvHeader(l), Between: "\n", End: "\n"})
+	return (&csvLine{layout: l}).newEncoder(out)
 }
 
-func csvHeader(l *Layout) string {
-	var header []byte
-	for i, c := range l.columns {
-		if i > 0 {
-			header = append(header, ',')
-		}
-		header = appendCSVText(header, []byte(c.name))
-	}
-	return string(header) + "\n"
+// NewCSVWithoutFormulas is like [NewCSV], but puts an apostrophe before each cell that a spreadsheet would run as a formula.
+func NewCSVWithoutFormulas(out io.Writer, l *Layout) Encoder {
+	return (&csvLine{layout: l, escapesFormulas: true}).newEncoder(out)
 }
 
 // csvLine writes the values of one layout.
 type csvLine struct {
-	layout    *Layout
-	documents map[*column]*table.JSONEncoder
-	text      []byte // of the present cell
+	layout          *Layout
+	escapesFormulas bool
+	documents       map[*column]*table.JSONEncoder
+	text            []byte // of the present cell
+}
+
+func (l *csvLine) newEncoder(out io.Writer) Encoder {
+	l.documents = map[*column]*table.JSONEncoder{}
+	return NewLines(out, LineSyntax{AppendLine: l.append, Start: l.header(), Between: "\n", End: "\n"})
+}
+
+func (l *csvLine) header() string {
+	var header []byte
+	for i, c := range l.layout.columns {
+		if i > 0 {
+			header = append(header, ',')
+		}
+		header = l.appendText(header, []byte(c.name))
+	}
+	return string(header) + "\n"
 }
 
 func (l *csvLine) append(dst []byte, v connectapi.Value, _ *connectapi.Record) (_ []byte, err error) {
@@ -64,7 +76,7 @@ func (l *csvLine) appendCell(dst []byte, c *column, v connectapi.Value) (_ []byt
 	if !utf8.Valid(l.text) {
 		return nil, c.utf8Error(l.text)
 	}
-	return appendCSVText(dst, l.text), nil
+	return l.appendText(dst, l.text), nil
 }
 
 // appendCellText appends a value that is not null. Dates and times follow ISO 8601, bytes are in base64, and arrays, maps
@@ -90,13 +102,17 @@ func (l *csvLine) appendCellText(dst []byte, c *column, v connectapi.Value) ([]b
 	return c.appendText(dst, v)
 }
 
-// appendCSVText appends the text of a cell, in quotes if it needs them.
-func appendCSVText(dst, text []byte) []byte {
-	if len(text) > 0 && !bytes.ContainsAny(text, ",\"\r\n") {
+// appendText appends the text of a cell, in quotes if it needs them.
+func (l *csvLine) appendText(dst, text []byte) []byte {
+	isEscaped := l.escapesFormulas && isFormula(text)
+	if len(text) > 0 && !isEscaped && !bytes.ContainsAny(text, ",\"\r\n") {
 		return append(dst, text...)
 	}
 
 	dst = append(dst, '"')
+	if isEscaped {
+		dst = append(dst, '\'')
+	}
 	for _, c := range text {
 		if c == '"' {
 			dst = append(dst, '"')
@@ -104,4 +120,12 @@ func appendCSVText(dst, text []byte) []byte {
 		dst = append(dst, c)
 	}
 	return append(dst, '"')
+}
+
+var negativeNumber = regexp.MustCompile(`^-[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?$`)
+
+// isFormula reports whether a spreadsheet could take a cell for a formula. Some also take the signs of full width.
+func isFormula(text []byte) bool {
+	first, _ := utf8.DecodeRune(bytes.TrimLeft(text, " \t\r\n"))
+	return strings.ContainsRune("=+-@＝＋－＠", first) && !negativeNumber.Match(text)
 }

@@ -94,6 +94,9 @@ func newFormat(c *config.Settings, key, className string) (*Format, error) {
 		return newAvroFormat(c), nil
 	case CSV:
 		f = &Format{Name: CSV, Extension: ".csv", Layouts: &encoding.Layouts{}, NewEncoder: encoding.NewCSV}
+		if c.EscapesFormulas {
+			f.NewEncoder = encoding.NewCSVWithoutFormulas
+		}
 	case JSON:
 		f = newLineFormat(JSON, ".json", encoding.LineSyntax{AppendLine: newJSONLine(c).append, Between: "\n", End: "\n"})
 	case Bytes:

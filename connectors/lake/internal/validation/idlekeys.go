@@ -97,6 +97,7 @@ func formatKeys(c *config.Settings, all []*formats.Format, shape connectapi.Reco
 			"s3.compression.type"),
 		without(compresses(all, "gzip"), "s3.compression.type=gzip", "s3.compression.level"),
 		without(writes(all, formats.JSON), "format.class=JsonFormat", "json.decimal.format"),
+		without(writes(all, formats.CSV), "format.class=CsvFormat", "csv.escape.formulas"),
 		without(writes(ofConfluent, formats.Parquet), "format.class=ParquetFormat", "parquet.codec"),
 		without(writes(all, formats.Avro), "format.class=AvroFormat", "avro.codec"),
 		without(writes(all, formats.Parquet, formats.Avro), "format.class=ParquetFormat or AvroFormat", "time.type"),

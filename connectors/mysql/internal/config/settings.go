@@ -185,7 +185,7 @@ func (s *Settings) WritableSignalTable() (id schema.TableID, ok bool) {
 // ConnectorKind returns what events call the connector: mysql or mariadb. The class that the user has named comes
 // before the flavor of the server.
 func (s *Settings) ConnectorKind(flavor string) string {
-	switch class := s.Raw["connector.class"]; {
+	switch class := strings.TrimSpace(s.Raw["connector.class"]); {
 	case strings.HasSuffix(class, "MariaDbConnector"):
 		return "mariadb"
 	case strings.HasSuffix(class, "MySqlConnector"):

@@ -1,0 +1,110 @@
+package textfile
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"golang.org/x/text/encoding/unicode/utf32"
+
+	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+)
+
+// In UTF-16 the bytes of 上 and of ਅĀਅ include those of a line feed.
+const sample = "one \n\n Müller 上 ਅĀਅ 😀\n"
+
+func TestEveryFormOfAFileGivesTheSameText(t *testing.T) {
+	forms := textfiletest.Forms(sample)
+	forms["two marks"] = "\uFEFF\uFEFF" + sample
+	for _, order := range []utf32.Endianness{utf32.BigEndian, utf32.LittleEndian} {
+		forms[fmt.Sprint("UTF-32 ", order)], _ = utf32.UTF32(order, utf32.UseBOM).NewEncoder().String(sample)
+	}
+
+	for form, content := range forms {
+		if got := string(Decode([]byte(content))); got != sample {
+			t.Errorf("%s: got %q", form, got)
+		}
+	}
+}
+
+func TestBinaryContentIsNotChanged(t *testing.T) {
+	for _, content := range []string{"\x30\x82\x00\r\n", "\xfe\xed\xfe\xed\x00\r", "\xff\xfe\x00\x00\x00\x00\x00\x00", "\uFEFFa\x00b\x00"} {
+		if got := string(Decode([]byte(content))); got != content {
+			t.Errorf("%q became %q", content, got)
+		}
+	}
+}
+
+func TestASecretKeepsItsSpaces(t *testing.T) {
+	for form, path := range textfiletest.Files(t, "password", " pä ss \n") {
+		if got, err := ReadSecret(path); got != " pä ss " || err != nil {
+			t.Errorf("%s: got %q, %v", form, got, err)
+		}
+	}
+}
+
+func TestTextInAnotherEncodingIsLocated(t *testing.T) {
+	if err := CheckUTF8([]byte("ä\uFFFD\nä=M\xfcller")); err == nil || !strings.Contains(err.Error(), "line 2, column 4") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func scanAll(t *testing.T, stream io.Reader, e *Encoding) (lines []string) {
+	t.Helper()
+	scanner := NewScanner(stream, e)
+	for scanner.Scan() {
+		lines = append(lines, scanner.Text())
+	}
+	if err := scanner.Err(); err != nil {
+		t.Fatal(err)
+	}
+	return lines
+}
+
+func TestEveryFormOfAStreamGivesTheSameLines(t *testing.T) {
+	want := strings.Split(strings.TrimSuffix(sample, "\n"), "\n")
+	for _, text := range []string{sample, strings.TrimSuffix(sample, "\n")} {
+		for form, content := range textfiletest.Forms(text) {
+			for _, stream := range []io.Reader{strings.NewReader(content), iotest.OneByteReader(strings.NewReader(content))} {
+				if got := scanAll(t, stream, UTF8); !slices.Equal(got, want) {
+					t.Errorf("%s, %T: got %q", form, stream, got)
+				}
+			}
+		}
+	}
+}
+
+func TestLinesOfUnusualStreams(t *testing.T) {
+	for _, c := range []struct {
+		encoding, content string
+		want              []string
+	}{
+		{"", "10%\r20%\nb\rc", []string{"10%\r20%", "b\rc"}},
+		{"", "\uFEFF", nil},
+		{"", "\uFEFFa\n\uFEFFb\n", []string{"a", "b"}}, // two files, joined by cat
+		{"", "M\xfcller\n\x00\x01\x00\x02", []string{"M\xfcller", "\x00\x01\x00\x02"}},
+		{"Windows-1252", "M\xfcller \x80\r\n", []string{"Müller €"}},
+		{"windows-1252", "\uFEFFMüller\n", []string{"Müller"}},
+		{"Shift_JIS", "\x93\xfa\n", []string{"日"}},
+		{"UTF-16LE", "\x0a\x4e\n\x00", []string{"上"}},
+	} {
+		e, err := Lookup(c.encoding)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := scanAll(t, strings.NewReader(c.content), e); !slices.Equal(got, c.want) {
+			t.Errorf("%q: got %q, want %q", c.content, got, c.want)
+		}
+	}
+}
+
+func TestAnUnknownEncodingIsRefused(t *testing.T) {
+	for _, name := range []string{"ansi", "UTF-7"} {
+		if _, err := Lookup(name); err == nil || !strings.Contains(err.Error(), "windows-1252") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
