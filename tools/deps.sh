@@ -57,14 +57,27 @@ unpack_package() { # unpack_package PACKAGE puts a package into the cache, since
   rm -r "$folder"
 }
 
-install_conda() { # install_conda COMMAND PACKAGE, for programs that Debian lacks
-  [ ! -x "$cache/$1/bin/$1" ] || return 0
+install_conda() { # install_conda COMMAND PACKAGE [FOLDER], for programs that Debian lacks
+  local folder=$cache/${3:-$1}
+  [ ! -x "$folder/bin/$1" ] || return 0
   if ! has micromamba; then
-    echo "please install micromamba, which gets $1 from conda-forge, or put the program at $cache/$1/bin/$1" >&2
+    echo "please install micromamba, which gets $1 from conda-forge, or put the program at $folder/bin/$1" >&2
     exit 1
   fi
-  echo "installing $2 into $cache/$1"
-  micromamba create -q -y -p "$cache/$1" -c conda-forge "$2"
+  echo "installing $2 into $folder"
+  micromamba create -q -y -p "$folder" -c conda-forge "$2"
+}
+
+install_from_suite() { # install_from_suite FOLDER SUITE 'PACKAGE...' PROGRAM..., for versions that this Debian lacks
+  local folder=$cache/$1 suite=$2 packages=$3
+  shift 3
+  [ ! -e "$folder/.ok" ] || return 0
+
+  echo "fetching $packages into $folder"
+  source "$parts/debian.sh"
+  unpack_suite "$folder" "$suite" $packages
+  wrap_programs "$folder" "${@/#/$folder/}"
+  touch "$folder/.ok"
 }
 
 install_python() { # install_python FOLDER REQUIREMENT... installs into a virtual environment in the cache
@@ -149,6 +162,23 @@ need_postgres_versions() { # beside the system's own
   bash "$parts/postgres/fetch.sh" "$cache/postgres/18" sid 18
 }
 
+need_mysql_5_7() { install_conda mysqld mysql=5.7.20 mysql-5.7; }
+need_mysql_8_0() { install_conda mysqld mysql-server=8.0.33 mysql-8.0; }
+need_mysql_8_4() { install_conda mysqld mysql-server=8.4.2 mysql-8.4; }
+need_postgres_13() { install_conda initdb postgresql=13 postgres/13; }
+need_postgres_14() { install_conda initdb postgresql=14 postgres/14; }
+need_postgres_15() { [ -x /usr/lib/postgresql/15/bin/initdb ] || install_conda initdb postgresql=15 postgres/15; }
+need_postgres_16() { install_conda initdb postgresql=16 postgres/16; }
+need_postgres_17() { need_postgres_versions; }
+need_postgres_18() { need_postgres_versions; }
+
+need_mariadb_11() {
+  install_from_suite mariadb-11 trixie 'mariadb-server-core mariadb-client-core' \
+    usr/sbin/mariadbd usr/bin/{mariadb,my_print_defaults,resolveip}
+}
+
+need_pgbouncer() { install_from_suite pgbouncer trixie pgbouncer usr/sbin/pgbouncer; } # replication needs 1.23
+
 need_pg_repack() { # for the system's newest PostgreSQL
   need_postgres
   local servers=(/usr/lib/postgresql/*/bin/initdb)
@@ -193,6 +223,7 @@ need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
 need_vault() { install_conda vault vault=2.0.1; }
 
 name=${1:-}
+name=${name//./-} # as in mysql-8.4
 if ! declare -F "need_${name//-/_}" > /dev/null; then
   echo "usage: $0 $(declare -F | sed -n 's/.* need_//p' | tr _ - | paste -sd '|' -)" >&2
   exit 2

@@ -38,7 +38,7 @@ func SharedMariaDB(t testing.TB) *MariaDB {
 func StartMariaDB(args ...string) (*MariaDB, error) {
 	dir := TempDir("psmaria")
 	s := &MariaDB{Port: FreePort(), Dir: dir, Socket: filepath.Join(dir, "s.sock"), args: args}
-	install, err := Lookup("mariadb-install-db")
+	install, err := mariaDBProgram("bin/mariadb-install-db")
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +51,10 @@ func StartMariaDB(args ...string) (*MariaDB, error) {
 		"--no-defaults", "--user=" + currentUser(), "--auth-root-authentication-method=normal",
 		"--skip-test-db", "--skip-name-resolve", "--force", smallRedoLog,
 	}
+	if base := os.Getenv(mariaDBVariable); base != "" {
+		initArgs = append(initArgs, "--basedir="+base)
+		s.args = append([]string{"--basedir=" + base}, args...)
+	}
 	err = createDataDir(dir, fmt.Sprint(installed.ModTime().Unix(), initArgs), func(dirArgs []string) *exec.Cmd {
 		return exec.Command(install, slices.Concat(initArgs, dirArgs)...)
 	})
@@ -58,6 +62,17 @@ func StartMariaDB(args ...string) (*MariaDB, error) {
 		return nil, fmt.Errorf("initialising MariaDB: %w", err)
 	}
 	return s, s.Start()
+}
+
+// mariaDBVariable may name the folder usr of another version.
+const mariaDBVariable = "PENSTOCK_MARIADB"
+
+// mariaDBProgram returns the path of a program, which is given relative to the folder usr.
+func mariaDBProgram(name string) (string, error) {
+	if base := os.Getenv(mariaDBVariable); base != "" {
+		return filepath.Join(base, name), nil
+	}
+	return Lookup(filepath.Base(name))
 }
 
 func currentUser() string {
@@ -72,7 +87,7 @@ func (s *MariaDB) Start() error { return s.StartWith() }
 
 // StartWith is like Start, with more arguments for this one time.
 func (s *MariaDB) StartWith(more ...string) error {
-	bin, err := Lookup("mariadbd")
+	bin, err := mariaDBProgram("sbin/mariadbd")
 	if err != nil {
 		return err
 	}

@@ -20,13 +20,14 @@ type MySQL struct {
 	Port int
 	Dir  string // contains the data directory, which is called data
 
+	program string // empty: the default version
 	args    []string
 	process *process
 }
 
 // smallMySQL contains the arguments that make a server start fast and use little memory.
 var smallMySQL = []string{
-	"--innodb-buffer-pool-size=32M", "--innodb-log-buffer-size=4M", "--innodb-redo-log-capacity=16M",
+	"--innodb-buffer-pool-size=32M", "--innodb-log-buffer-size=4M", "--loose-innodb-redo-log-capacity=16M",
 	"--innodb-doublewrite=OFF", "--innodb-flush-method=nosync", "--performance-schema=OFF",
 }
 
@@ -46,11 +47,38 @@ func SharedMySQL(t testing.TB) *MySQL {
 
 // StartMySQL starts a new server with a uuid of its own. args are added to its command line. At first use it downloads
 // MySQL, which takes some seconds. The caller has to stop it.
+//
+// PENSTOCK_MYSQLD may name the program of another version.
 func StartMySQL(args ...string) (*MySQL, error) {
-	s := &MySQL{Port: FreePort(), Dir: TempDir("psmysql"), args: args}
-	version, err := mysqld("--version").CombinedOutput()
+	return startMySQL(os.Getenv("PENSTOCK_MYSQLD"), args)
+}
+
+// StartMySQLVersion starts a server of the version 5.7, 8.0 or 8.4, which is stopped when the test ends.
+func StartMySQLVersion(t testing.TB, version string, args ...string) *MySQL {
+	t.Helper()
+	Need(t, "mysql-"+version)
+	s, err := startMySQL(filepath.Join(Cache(), "mysql-"+version, "bin", "mysqld"), args)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Kill)
+	return s
+}
+
+// laterDefaults makes MySQL 5.7 behave as later versions do by default.
+var laterDefaults = []string{
+	"--log-bin=binlog", "--log-slave-updates", "--character-set-server=utf8mb4", "--max-allowed-packet=64M",
+	"--explicit-defaults-for-timestamp",
+}
+
+func startMySQL(program string, args []string) (*MySQL, error) {
+	s := &MySQL{Port: FreePort(), Dir: TempDir("psmysql"), program: program, args: args}
+	version, err := s.mysqld("--version").CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("installing MySQL: %w\n%s", err, version)
+	}
+	if strings.Contains(string(version), "Ver 5.7.") {
+		s.args = slices.Concat(laterDefaults, args)
 	}
 
 	initArgs := append([]string{"--initialize-insecure"}, smallMySQL...)
@@ -60,7 +88,7 @@ func StartMySQL(args ...string) (*MySQL, error) {
 		}
 	}
 	err = createDataDir(s.Dir, fmt.Sprint(string(version), initArgs), func(dirArgs []string) *exec.Cmd {
-		return mysqld(slices.Concat(initArgs, dirArgs)...)
+		return s.mysqld(slices.Concat(initArgs, dirArgs)...)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("initialising MySQL: %w", err)
@@ -72,14 +100,30 @@ func StartMySQL(args ...string) (*MySQL, error) {
 	return s, s.Start()
 }
 
-// mysqld returns a command that runs the server. PENSTOCK_MYSQLD may name the program of another version.
-func mysqld(args ...string) *exec.Cmd {
-	if program := os.Getenv("PENSTOCK_MYSQLD"); program != "" {
-		return exec.Command(program, append([]string{"--no-defaults", "--user=" + strconv.Itoa(os.Getuid())}, args...)...)
+// mysqld returns a command that runs the server.
+func (s *MySQL) mysqld(args ...string) *exec.Cmd {
+	if s.program != "" {
+		return exec.Command(s.program, append([]string{"--no-defaults", "--user=" + strconv.Itoa(os.Getuid())}, args...)...)
 	}
 
 	script := filepath.Join(Root(), "internal/testenv/parts/mysql/mysqld.sh")
 	return exec.Command("bash", append([]string{script, filepath.Join(Cache(), "mysql")}, args...)...)
+}
+
+// RSAServerCertificate returns the arguments that give MySQL or MariaDB a self-signed certificate with an RSA key.
+func RSAServerCertificate(t testing.TB) []string {
+	t.Helper()
+	certificate, key := filepath.Join(t.TempDir(), "certificate.pem"), filepath.Join(t.TempDir(), "key.pem")
+
+	for _, args := range [][]string{
+		{"genrsa", "-traditional", "-out", key, "2048"}, // MySQL 5.7 reads no other format
+		{"req", "-x509", "-key", key, "-subj", "/CN=server", "-out", certificate},
+	} {
+		if _, err := runWith(exec.Command("openssl", args...), nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return []string{"--ssl-cert=" + certificate, "--ssl-key=" + key}
 }
 
 // Start starts the server. After Stop or Kill it has the same port and the same data again.
@@ -89,11 +133,11 @@ func (s *MySQL) Start() error { return s.StartWith() }
 func (s *MySQL) StartWith(more ...string) error {
 	args := slices.Concat(dataDirArgs(s.Dir), smallMySQL, []string{
 		"--socket=" + filepath.Join(s.Dir, "s.sock"), "--pid-file=" + filepath.Join(s.Dir, "pid"),
-		"--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--mysqlx=OFF", "--secure-file-priv=NULL",
+		"--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--loose-mysqlx=OFF", "--secure-file-priv=NULL",
 		"--server-id=1", "--gtid-mode=ON", "--enforce-gtid-consistency=ON",
 		"--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0",
 	}, s.args, more)
-	p, err := start(filepath.Join(s.Dir, "log"), mysqld(args...))
+	p, err := start(filepath.Join(s.Dir, "log"), s.mysqld(args...))
 	if err != nil {
 		return err
 	}

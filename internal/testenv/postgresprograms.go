@@ -78,9 +78,11 @@ func programsOfPostgres(version int) (*postgresPrograms, error) {
 	dir := fmt.Sprintf("/usr/lib/postgresql/%d/bin", version)
 	if fetched := filepath.Join(Cache(), "postgres", strconv.Itoa(version)); fileExists(filepath.Join(fetched, ".ok")) {
 		dir = filepath.Join(fetched, dir)
+	} else if fromConda := filepath.Join(fetched, "bin"); fileExists(fromConda) {
+		dir = fromConda
 	}
 	if !fileExists(filepath.Join(dir, "initdb")) {
-		return nil, fmt.Errorf("PostgreSQL %d is not installed: run tools/deps.sh postgres-versions", version)
+		return nil, fmt.Errorf("PostgreSQL %d is not installed: run tools/deps.sh postgres-%[1]d", version)
 	}
 
 	programs, _ := knownPostgres.LoadOrStore(version, &postgresPrograms{

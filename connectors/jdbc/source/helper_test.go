@@ -89,7 +89,17 @@ func newDatabase(t testing.TB, d sqldb.Dialect) *database {
 	admin := connect(t, "", server, user, password)
 	admin.exec("CREATE DATABASE " + name)
 	admin.Close()
-	return connect(t, name, server+name, user, password)
+
+	db := connect(t, name, server+name, user, password)
+	if d == sqldb.PostgreSQL {
+		db.moveTo(testenv.SharedPostgres(t).PortForConnectors(t))
+	}
+	return db
+}
+
+// moveTo makes connectors reach a database of PostgreSQL at another port. The test's own connections stay.
+func (db *database) moveTo(port int) {
+	db.settings["connection.url"] = fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/%s", port, db.name)
 }
 
 func connect(t testing.TB, name, url, user, password string) *database {

@@ -37,7 +37,7 @@ func NewConnector(t testing.TB, source connectapi.Connector, db *Database, confi
 
 	complete := map[string]string{
 		"database.hostname":        "127.0.0.1",
-		"database.port":            strconv.Itoa(db.Server.Port),
+		"database.port":            strconv.Itoa(db.Server.PortForConnectors(t)),
 		"database.user":            testenv.PostgresUser,
 		"database.password":        testenv.PostgresPassword,
 		"database.dbname":          db.Name,
