@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"strconv"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -23,19 +22,7 @@ const retentionInterval = time.Minute
 // measureRetention finds the retention of the log for all later reports.
 func (t *task) measureRetention() {
 	t.retentionReadAt = time.Now()
-	if seconds, err := t.logRetention(); err == nil { // a broken connection shows elsewhere
-		t.status.SetMetrics(map[string]float64{"log_retention_seconds": seconds})
+	if retention, err := t.conn.Retention(); err == nil { // a broken connection shows elsewhere
+		t.status.SetMetrics(map[string]float64{"log_retention_seconds": retention.Duration.Seconds()})
 	}
-}
-
-// logRetention returns for how many seconds the server keeps its log, or 0 if it does so for ever.
-func (t *task) logRetention() (float64, error) {
-	text, err := t.conn.Variable("binlog_expire_logs_seconds")
-	if seconds, _ := strconv.ParseFloat(text, 64); seconds > 0 || err != nil {
-		return seconds, err
-	}
-
-	text, err = t.conn.Variable("expire_logs_days") // older servers have only this
-	days, _ := strconv.ParseFloat(text, 64)
-	return days * 24 * 60 * 60, err
 }

@@ -150,12 +150,15 @@ func (t *task) matchLog(ctx context.Context, files []binlog.Position) (logMatch,
 	return logRewritten, nil
 }
 
-const retentionAdvice = "Raise binlog_expire_logs_seconds to keep logs longer"
+func (t *task) retentionAdvice() string {
+	retention, _ := t.conn.Retention() // after an error, the advice is that for most servers
+	return "Raise " + retention.Setting() + " to keep logs longer"
+}
 
 func (t *task) explainMismatch(match logMatch, files []binlog.Position) error {
 	switch match {
 	case logPurged:
-		return t.lostLog("that file was purged, and the oldest is %s. %s", files[0].File, retentionAdvice)
+		return t.lostLog("that file was purged, and the oldest is %s. %s", files[0].File, t.retentionAdvice())
 	case logOfOtherServer:
 		return t.replacedLog("that is a position of server %s, but this is server %s, and there are no GTIDs to go by",
 			t.offset.Server, t.conn.Identity)
@@ -312,5 +315,5 @@ func (t *task) missingTransactions(gtids string) error {
 
 func (t *task) purgedTransactions(gtids string, logStart binlog.Position) error {
 	return t.lostLog("transactions %s were not read yet, and their files are purged; the oldest on the server is %s. %s",
-		gtids, logStart.File, retentionAdvice)
+		gtids, logStart.File, t.retentionAdvice())
 }

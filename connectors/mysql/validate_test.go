@@ -139,7 +139,7 @@ var findingCases = map[string]findingCase{
 }
 
 // remedyPattern matches the statement that a finding names.
-var remedyPattern = regexp.MustCompile(`SET GLOBAL \w+=\w+|(GRANT|CREATE TABLE) .*`)
+var remedyPattern = regexp.MustCompile(`SET GLOBAL \w+=\w+|(GRANT|CREATE TABLE|CALL) .*`)
 
 func TestValidateNamesEachFlawAndWhatMendsIt(t *testing.T) {
 	tier.In(t, tier.Full)

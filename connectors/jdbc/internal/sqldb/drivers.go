@@ -20,6 +20,8 @@ import (
 	mssql "github.com/microsoft/go-mssqldb"
 	"github.com/microsoft/go-mssqldb/msdsn"
 	"modernc.org/sqlite"
+
+	"github.com/penstockio/penstock/connectors/internal/mysqltls"
 )
 
 const applicationName = "penstock"
@@ -99,6 +101,10 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 	if security.mode != tlsDisabled {
 		host, _, _ := net.SplitHostPort(cfg.Addr)
 		cfg.TLS, cfg.AllowFallbackToPlaintext = security.configFor(host), security.mode == tlsPreferred
+		mysqltls.AllowRSAKeyExchange(cfg.TLS)
+		if security.mode == tlsPreferred {
+			mysqltls.AllowOldVersions(cfg.TLS)
+		}
 	}
 
 	cfg.Params = mySQLVariables(u.take("sessionVariables"))

@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
+	"github.com/penstockio/penstock/connectors/internal/mysqltls"
 )
 
 const (
@@ -124,6 +125,11 @@ func (c *Config) newTLSConfig() (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	mysqltls.AllowRSAKeyExchange(config)
+	if c.mode() == tlsPreferred {
+		mysqltls.AllowOldVersions(config)
+	}
+
 	config.ServerName = c.Host
 	if own := config.Certificates; len(own) > 0 { // it is sent even if the server asks for another authority
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own[0], nil }
@@ -191,7 +197,8 @@ func (c *Config) tlsAdvice(err error) (key, advice string) {
 	case certificateAlert.MatchString(err.Error()):
 		return keystoreKey, keystoreKey + " must have a valid certificate from an authority in the server's ssl-ca"
 	case negotiationError.MatchString(err.Error()):
-		return modeKey, "The server must offer TLS 1.2 with ECDHE, or TLS 1.3, unless " + modeKey + " is disabled"
+		return modeKey, "The server must offer TLS 1.3, or TLS 1.2 with AES and ECDHE or RSA key exchange. " +
+			modeKey + "=preferred also takes older versions of TLS, and disabled needs none"
 	}
 	return "", ""
 }

@@ -174,3 +174,24 @@ func TestDriverKeysOnlyRaiseTheMode(t *testing.T) {
 		}
 	}
 }
+
+// A later build of MySQL 5.7 has TLS 1.2, and of Go's cipher suites only those with RSA key exchange.
+func TestServerWithoutECDHEGetsAnEncryptedConnection(t *testing.T) {
+	tier.In(t, tier.Full)
+	s := mysqltest.StartServer(t, mysqltest.MariaDB,
+		append(testenv.RSAServerCertificate(t), "--tls-version=TLSv1.2", "--ssl-cipher=DHE-RSA-AES128-SHA:AES128-GCM-SHA256")...)
+	s.Exec(t, "CREATE USER tls REQUIRE SSL")
+
+	wantConnection(t, s, "ssl.mode=required", encrypted)
+	wantConnection(t, s, "ssl.mode=preferred user=tls", encrypted)
+}
+
+func TestOnlyPreferredAcceptsTheOldTLSOfMySQL57(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	old := testenv.StartMySQLVersion(t, "5.7", testenv.RSAServerCertificate(t)...)
+	must(t, old.Exec("CREATE USER tls REQUIRE SSL"))
+	s := &mysqltest.Server{Port: old.Port}
+
+	wantConnection(t, s, "ssl.mode=preferred user=tls", encrypted)
+	wantConnection(t, s, "ssl.mode=required", modeKey)
+}

@@ -195,12 +195,9 @@ func (c *checker) checkLockPrivileges(captured []schema.TableID) {
 
 // checkOperation warns of what works today, but may hurt later.
 func (c *checker) checkOperation() {
-	const key, day = "database.hostname", 24 * 60 * 60
+	const key = "database.hostname"
 
-	if seconds, _ := strconv.Atoi(c.variable("binlog_expire_logs_seconds")); seconds > 0 && seconds < day {
-		c.warn(key, "the server keeps its binlog for only %d seconds, so a longer outage needs a new snapshot. "+
-			"Run: SET GLOBAL binlog_expire_logs_seconds=%d", seconds, 7*day)
-	}
+	c.checkRetention()
 	if usesGTIDs, err := c.conn.UsesGTIDs(); c.succeeded(err) && !usesGTIDs {
 		c.warn(key, "the server has no GTIDs, so a failover needs a new snapshot: "+
 			"set gtid_mode=ON and enforce_gtid_consistency=ON in its configuration and restart it")
@@ -222,6 +219,23 @@ func (c *checker) checkOperation() {
 		if c.SendsQueries && c.variable(name) == "0" {
 			c.warn("include.query", "the server does not log statements beside rows. Run: SET GLOBAL %s=ON", name)
 		}
+	}
+}
+
+func (c *checker) checkRetention() {
+	const key = "database.hostname"
+
+	switch r, err := c.conn.Retention(); {
+	case !c.succeeded(err):
+	case r.IsHidden:
+		c.warn("database.user", "Amazon RDS purges the binlog at any time unless 'binlog retention hours' is set, and the "+
+			"user may not read that setting. Run: %s", c.conn.Grant("SELECT", "mysql.rds_configuration"))
+	case r.IsRDS && r.Duration == 0:
+		c.warn(key, "Amazon RDS purges the binlog at any time, since 'binlog retention hours' is not set. So even a short "+
+			"outage may need a new snapshot. Run: %s", r.KeepForAWeek())
+	case r.Duration > 0 && r.Duration < 24*time.Hour:
+		c.warn(key, "the server keeps its binlog for only %.0f seconds, so a longer outage needs a new snapshot. Run: %s",
+			r.Duration.Seconds(), r.KeepForAWeek())
 	}
 }
 
