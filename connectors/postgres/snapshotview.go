@@ -104,6 +104,9 @@ func (t *task) openView(ctx context.Context, slot server.NewSlot, readers int) (
 	return v, t.addReaders(ctx, v, snapshot, readers)
 }
 
+// unknownPosition is that of a snapshot of a server that does not tell its own. Zero would mean that there is no offset.
+const unknownPosition pgoutput.LSN = 1
+
 // openViewWithoutSlot opens a view whose position is only roughly known.
 func (t *task) openViewWithoutSlot(ctx context.Context, readers int) (*view, error) {
 	exporter, err := t.conn.Sibling(ctx)
@@ -113,7 +116,10 @@ func (t *task) openViewWithoutSlot(ctx context.Context, readers int) (*view, err
 	defer exporter.Close()
 
 	v := &view{}
-	if v.position, err = exporter.LogEnd(); err != nil {
+	switch v.position, err = exporter.LogEnd(); {
+	case server.IsRefusalOfWALFunction(err):
+		v.position = unknownPosition
+	case err != nil:
 		return nil, err
 	}
 	snapshot, err := exporter.ExportSnapshot()

@@ -115,6 +115,12 @@ func (c *Conn) LogEnd() (pgoutput.LSN, error) {
 	return pgoutput.ParseLSN(text), err
 }
 
+// IsRefusalOfWALFunction reports whether an error of [Conn.LogEnd] says that the server does not tell its position, as
+// Aurora without logical replication does.
+func IsRefusalOfWALFunction(err error) bool {
+	return Code(err) != "" && !IsTransient(err)
+}
+
 // UnflushedEnd returns where the log ends with what is not on disk yet, and within what time a commit in that part will be.
 func (c *Conn) UnflushedEnd() (pgoutput.LSN, time.Duration, error) {
 	row, err := firstRow(c.Query(`SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END,

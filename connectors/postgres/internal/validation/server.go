@@ -31,7 +31,10 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	c.checkServer()
 	c.checkConnection()
 
-	slot, err := conn.Slot(s.Slot)
+	var slot *server.Slot
+	if s.Streams {
+		slot, err = conn.Slot(s.Slot)
+	}
 	c.isRunning = slot != nil && slot.HolderApplication == s.Target.Application
 	if c.succeeded(err) && s.Streams {
 		c.checkReplication(ctx, slot)
@@ -256,6 +259,10 @@ func (c *checker) checkLimits() {
 		c.warn(key, "with idle_replication_slot_timeout=%ds, slot %s is lost if the connector is stopped for longer, or if its "+
 			"snapshot takes longer. Run ALTER SYSTEM SET idle_replication_slot_timeout = 0, or set snapshot.concurrent=true", seconds, c.Slot)
 	}
+	if isNeon := c.value("SELECT current_setting('neon.tenant_id', true)") != ""; isNeon {
+		c.warn(key, "Neon drops slot %s when it has been idle for about 40 hours. Do not stop the connector for that long, "+
+			"and set snapshot.concurrent=true if its snapshot may take as long", c.Slot)
+	}
 	if millis := number(c.setting("wal_sender_timeout")); millis > 0 && millis < 3000 {
 		c.warn("status.update.interval.ms", "with wal_sender_timeout=%dms, a short delay ends the stream. "+
 			"Run ALTER ROLE %s SET wal_sender_timeout = '60s'", millis, c.user())
@@ -371,7 +378,8 @@ func (c *checker) checkPublishingRights() {
 // isSuperuser reports whether the user is one, or has one of the roles that stand for that on hosted servers.
 func (c *checker) isSuperuser() bool {
 	return c.value(`SELECT bool_or(pg_has_role(oid, 'MEMBER')) FROM pg_roles
-		WHERE rolname = current_user AND rolsuper OR rolname ~ 'superuser$' OR rolname = 'azure_pg_admin'`) == "t"
+		WHERE rolname = current_user AND rolsuper OR rolname ~ 'superuser$' OR rolname = 'azure_pg_admin'
+			OR rolname = current_setting('supautils.privileged_role', true)`) == "t"
 }
 
 func firstForeign(tables []*server.Table) *server.Table {
