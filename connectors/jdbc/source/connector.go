@@ -41,7 +41,7 @@ const listingPatience = time.Minute
 
 // openDatabase returns the database with a single connection, which is closed when it is not used for a while.
 func openDatabase(cfg Config) (*sqldb.DB, error) {
-	db, err := sqldb.Open(cfg.Config)
+	db, err := sqldb.OpenUnprepared(cfg.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -22,6 +23,8 @@ const marker = "/* penstock jdbc-source */ "
 type session struct {
 	db   *sqldb.DB
 	conn *sql.Conn
+
+	isolation string
 }
 
 // connectError is the error of a session that could not begin.
@@ -46,7 +49,7 @@ func withSession(ctx context.Context, db *sqldb.DB, cfg Config, use func(*sessio
 			return connectError{fmt.Errorf("running %s in %s: %w", statement, db, err)}
 		}
 	}
-	return use(&session{db, conn})
+	return use(&session{db, conn, cfg.Isolation})
 }
 
 // query runs a statement. It calls onColumns once, and then onRow for each row, unless they are nil. A value is nil for
@@ -72,7 +75,7 @@ func (s *session) query(
 	}
 	// This avoids the allocations of database/sql, which cost more than everything else.
 	return s.conn.Raw(func(conn any) error {
-		return handler.readPostgreSQL(ctx, conn.(*stdlib.Conn).Conn().PgConn(), marker+statement)
+		return handler.readInTransaction(ctx, conn.(*stdlib.Conn).Conn().PgConn(), beginStatements(s.isolation), statement)
 	})
 }
 
@@ -94,8 +97,31 @@ type resultHandler struct {
 	cancel    func() // without it, closing a result would read all the rest
 }
 
-func (h resultHandler) readPostgreSQL(ctx context.Context, conn *pgconn.PgConn, statement string) error {
-	result := conn.ExecParams(ctx, statement, nil, nil, nil, nil)
+// readInTransaction sends a query of PostgreSQL together with the beginning and the end of its transaction.
+func (h resultHandler) readInTransaction(ctx context.Context, conn *pgconn.PgConn, begin []string, query string) error {
+	batch := &pgconn.Batch{}
+	for _, statement := range append(begin, query, "COMMIT") {
+		batch.ExecParams(marker+statement, nil, nil, nil, nil)
+	}
+
+	results := conn.ExecBatch(ctx, batch)
+	var err error
+	for i := 0; err == nil && results.NextResult(); i++ {
+		if i == len(begin) {
+			err = h.readPostgreSQL(results.ResultReader())
+		} else {
+			_, err = results.ResultReader().Close()
+		}
+	}
+	err = cmp.Or(err, results.Close())
+
+	if hasFailed := conn.TxStatus() == 'E'; hasFailed {
+		_ = conn.Exec(ctx, marker+"ROLLBACK").Close() // this fails only with the connection
+	}
+	return err
+}
+
+func (h resultHandler) readPostgreSQL(result *pgconn.ResultReader) error {
 	var err error
 	if fields := result.FieldDescriptions(); fields != nil {
 		columns := make([]sqldb.Column, len(fields))

@@ -10,13 +10,10 @@ import (
 
 // Statements have their bounds as literals, since a user's query may contain anything that looks like a parameter.
 
-// setupStatements returns what is run at the beginning of a session.
+// setupStatements returns what is run at the beginning of a session. For PostgreSQL, see beginStatements.
 func setupStatements(d sqldb.Dialect, isolation string) (statements []string) {
 	var setIsolation string
 	switch d {
-	case sqldb.PostgreSQL:
-		statements = []string{"SET bytea_output = hex; SET extra_float_digits = 3; SET intervalstyle = postgres"}
-		setIsolation = "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL "
 	case sqldb.MySQL, sqldb.MariaDB:
 		// The server must wait for a slow reader. It must not use an old snapshot or an old AUTO_INCREMENT.
 		statements = []string{
@@ -30,7 +27,23 @@ func setupStatements(d sqldb.Dialect, isolation string) (statements []string) {
 	if setIsolation == "" || isolation == "DEFAULT" {
 		return statements
 	}
-	return append(statements, setIsolation+strings.ReplaceAll(strings.TrimPrefix(isolation, "SQL_SERVER_"), "_", " "))
+	return append(statements, setIsolation+isolationLevel(isolation))
+}
+
+// beginStatements returns what is run before each query of PostgreSQL. Its settings end with its transaction, since a
+// pooler may hand the session to another client then.
+func beginStatements(isolation string) []string {
+	begin := "BEGIN"
+	if isolation != "DEFAULT" {
+		begin += " ISOLATION LEVEL " + isolationLevel(isolation)
+	}
+	return []string{begin, `SELECT set_config('bytea_output', 'hex', true), set_config('extra_float_digits', '3', true),
+	set_config('intervalstyle', 'postgres', true)`}
+}
+
+// isolationLevel returns the words of SQL for a value of transaction.isolation.mode.
+func isolationLevel(mode string) string {
+	return strings.ReplaceAll(strings.TrimPrefix(mode, "SQL_SERVER_"), "_", " ")
 }
 
 // listStatement returns a query for the catalog, the schema, the name and the kind of all tables but the system's.

@@ -31,6 +31,19 @@ type login struct {
 
 // Open returns the database of a configuration, without connecting to it. All its errors are a connectapi.ConfigError.
 func Open(cfg Config) (*DB, error) {
+	return open(cfg, func(*jdbcURL) {})
+}
+
+// OpenUnprepared is like Open, but leaves no prepared statements in a session of PostgreSQL. Many poolers can't keep them.
+func OpenUnprepared(cfg Config) (*DB, error) {
+	return open(cfg, func(u *jdbcURL) {
+		if u.dialect == PostgreSQL {
+			u.set("prepareThreshold", "0")
+		}
+	})
+}
+
+func open(cfg Config, adjust func(*jdbcURL)) (*DB, error) {
 	u, err := parseURL(cfg.URL)
 	if err != nil {
 		return nil, connectapi.ConfigError(URLKey, err)
@@ -38,6 +51,7 @@ func Open(cfg Config) (*DB, error) {
 	for name, value := range cfg.properties() {
 		u.set(name, value)
 	}
+	adjust(u)
 
 	db := &DB{Dialect: u.dialect, url: u}
 	db.Zone, err = cfg.zone()
