@@ -147,7 +147,21 @@ func (c *Clients) Internal(role string, opts ...kgo.Opt) (*kgo.Client, error) {
 		kgo.ProducerBatchMaxBytes(defaultMaxBatchBytes),
 		kgo.ProducerLinger(0),
 	}
-	return c.newClient(role, nil, append(base, opts...)...)
+	compression, err := parseSettings(producerParsers, c.workerCompression())
+	if err != nil {
+		return nil, err
+	}
+	return c.newClient(role, nil, slices.Concat(base, compression, opts)...)
+}
+
+// workerCompression returns the worker's producer.compression.type as a setting, if it has one. All its producers follow
+// that, since some services take only some codecs.
+func (c *Clients) workerCompression() map[string]string {
+	const key = "compression.type"
+	if codec := c.ProducerSetting(key, nil); codec != "" {
+		return map[string]string{key: codec}
+	}
+	return nil
 }
 
 // Producer returns a producer for records of connectors. Its settings are the worker's below producer., and then the
@@ -236,7 +250,9 @@ func (c *Clients) ConsumerCluster(role string, overrides map[string]string, opts
 // ProducerForConsumers returns a producer for the cluster that consumers with these overrides read, with the same
 // credentials.
 func (c *Clients) ProducerForConsumers(role string, overrides map[string]string) (*kgo.Client, error) {
-	return c.newProducer(role, c.settingsOf("consumer.", overrides))
+	settings := c.settingsOf("consumer.", overrides)
+	maps.Copy(settings, c.workerCompression())
+	return c.newProducer(role, settings)
 }
 
 // Admin returns an admin client. Its settings are the worker's below admin., and then the overrides, which are keys of

@@ -19,6 +19,10 @@ func ExplainTransactionalID(err error) error {
 		return fmt.Errorf("%w (raise transaction.max.timeout.ms of the brokers, or set the worker's producer.%s to at most that)",
 			err, TransactionTimeoutKey)
 
+	case errors.Is(err, kerr.UnsupportedVersion), errors.Is(err, kerr.UnsupportedForMessageFormat):
+		return fmt.Errorf("%w (workers need a cluster with transactions; Azure Event Hubs has them only in the tiers "+
+			"Premium and Dedicated)", err)
+
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.CoordinatorNotAvailable):
 		return fmt.Errorf("%w (a Kafka cluster with fewer than three brokers has no transactions unless "+
 			"transaction.state.log.replication.factor and transaction.state.log.min.isr are lowered)", err)
