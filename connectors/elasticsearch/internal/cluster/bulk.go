@@ -34,7 +34,7 @@ func (o Op) String() string { return [...]string{"index", "update", "delete", "c
 func maxBulkReply(items, bodyBytes int) int { return 1<<20 + items<<10 + 2*bodyBytes }
 
 // bulkReplyParts are the parts of the answer to a bulk request that are read.
-var bulkReplyParts = []string{"errors", "items.*.status", "items.*._id", "items.*.error"}
+var bulkReplyParts = []string{"errors", "items.*.status", "items.*._id", "items.*.error", "items.*.failure_store"}
 
 // Bulk sends a bulk request with so many items.
 func (c *Client) Bulk(ctx context.Context, timeout time.Duration, body []byte, items int) (int, []byte, error) {
@@ -80,7 +80,13 @@ type ItemReply struct {
 	ID     string `json:"_id"`
 	Status int    `json:"status"`
 	Error  *Cause `json:"error"`
+
+	FailureStore string `json:"failure_store"`
 }
+
+// IsInFailureStore reports whether a data stream has refused the document, and kept it in its failure store. The status
+// is then that of a success, and the id is a new one.
+func (r *ItemReply) IsInFailureStore() bool { return r.FailureStore == "used" }
 
 // ParseReply reads a bulk answer of n items in the order they were sent.
 func ParseReply(reply []byte, n int) ([]ItemReply, error) {
@@ -154,7 +160,12 @@ func ErrorOf(reply []byte) Cause {
 }
 
 // Text returns the status of an item with its error.
-func (r *ItemReply) Text() string { return fmt.Sprintf("status %d, %s", r.Status, r.Error) }
+func (r *ItemReply) Text() string {
+	if r.IsInFailureStore() {
+		return fmt.Sprintf("the reason is in document %s of the data stream's failure store", r.ID)
+	}
+	return fmt.Sprintf("status %d, %s", r.Status, r.Error)
+}
 
 var currentVersion = regexp.MustCompile(`current version \[(\d+)\]`)
 

@@ -115,6 +115,14 @@ func (a *Admin) List(ctx context.Context, name string) (byIndex map[string]Index
 	err = a.Call(ctx, "listing the indices of "+name, func() esapi.Request {
 		return esapi.IndicesGetSettingsRequest{Index: InPath(name), Name: []string{"index.uuid"}, ExpandWildcards: includingHidden}
 	}, &byIndex)
+	if err != nil || len(byIndex) > 0 {
+		return byIndex, err
+	}
+
+	// An index that does not show the setting is left out of that response. Elastic Serverless hides many settings.
+	err = a.Call(ctx, "listing the indices of "+name, func() esapi.Request {
+		return esapi.IndicesGetAliasRequest{Index: InPath(name), ExpandWildcards: includingHidden}
+	}, &byIndex)
 	return byIndex, err
 }
 
@@ -175,7 +183,7 @@ func (a *Admin) ReadServed(ctx context.Context, served string) (index string, de
 }
 
 // CountDocuments returns how many documents an index has, including nested ones. It reads the statistics, because a
-// search would need the privilege read.
+// search would need the privilege read. Elastic Serverless has none, so there it searches, and leaves out nested documents.
 func (a *Admin) CountDocuments(ctx context.Context, index string) (int64, error) {
 	if err := a.Refresh(ctx, index); err != nil {
 		return 0, err
@@ -191,5 +199,13 @@ func (a *Admin) CountDocuments(ctx context.Context, index string) (int64, error)
 	err := a.Call(ctx, "counting the documents of index "+index, func() esapi.Request {
 		return esapi.IndicesStatsRequest{Index: InPath(index), Metric: []string{"docs"}}
 	}, &stats)
-	return stats.All.Primaries.Docs.Count, err
+	if !HasStatus(err, http.StatusGone) {
+		return stats.All.Primaries.Docs.Count, err
+	}
+
+	var found struct{ Count int64 }
+	err = a.Call(ctx, "counting the documents of index "+index, func() esapi.Request {
+		return esapi.CountRequest{Index: InPath(index)}
+	}, &found)
+	return found.Count, err
 }

@@ -32,6 +32,8 @@ func JudgeItem(o Op, versioned bool, r *ItemReply) Verdict {
 		kind = r.Error.Type
 	}
 	switch s := r.Status; {
+	case r.IsInFailureStore():
+		return Refused
 	case s >= 200 && s < 300:
 		return Done
 	case kind == TypeBlocked, kind == typeClosed: // 403 or 429, e.g. a disk above the flood stage, or a write block; a closed index: 400

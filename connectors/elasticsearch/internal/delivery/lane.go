@@ -236,7 +236,7 @@ func (l *lane) judgeRefusal(status int, reply []byte) outcome {
 // checkIDs returns an error unless the replies belong to the items that were sent (I2).
 func checkIDs(c *action.Chunk, pending []int, replies []cluster.ItemReply) error {
 	for k, i := range pending {
-		if sent := c.Items[i].Key; sent != "" && replies[k].ID != sent {
+		if sent := c.Items[i].Key; sent != "" && replies[k].ID != sent && !replies[k].IsInFailureStore() {
 			return fmt.Errorf("item %d is of id %.100q and not %.100q", k, replies[k].ID, sent)
 		}
 	}
