@@ -32,6 +32,7 @@ type Config struct {
 	ACL               string              `connect:"s3.acl.canned,importance=low,group=Store" doc:"Canned ACL of the objects, such as bucket-owner-full-control."`
 	TagsObjects       bool                `connect:"s3.object.tagging,default=false,importance=low,group=Store" doc:"Give objects the tags startOffset, endOffset and recordCount."`
 	ConditionalWrites bool                `connect:"enable.conditional.writes,default=true,importance=low,group=Store" doc:"Upload with If-None-Match. Set false for a store that refuses this header: then the name is looked up first, and two writers can replace each other's files."`
+	UsesDualStack     bool                `connect:"s3.dualstack.enabled,default=true,importance=low,group=Store" doc:"Use the dual-stack host names of Amazon S3. Set false behind a VPC endpoint that has only IPv4."`
 
 	FlushSize      int           `connect:"flush.size,default=100000,min=1,importance=high,group=Rotation" doc:"Records of a topic partition after which its files end."`
 	RotateBytes    int64         `connect:"rotate.bytes,default=134217728,min=1,max=4294967296,group=Rotation" doc:"Bytes of encoded keys and values of a topic partition after which its files end."`

@@ -25,6 +25,7 @@ type Settings struct {
 	AccessKey, Encryption, KMSKey, ACL            string
 	SecretKey, CustomerKey                        connectapi.Password
 	PathStyle, TagsObjects, ConditionalWrites     bool
+	UsesDualStack                                 bool
 
 	// The role.
 	RoleARN, RoleSession, STSEndpoint   string

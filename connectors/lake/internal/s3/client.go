@@ -3,7 +3,6 @@ package s3
 import (
 	"encoding/base64"
 	"errors"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -24,7 +23,8 @@ var cannedACLs = []string{
 
 // New returns the store for a bucket. It connects to nothing.
 func New(c *config.Settings, l config.Destination) (*Store, error) {
-	creds, credsErr := credentialsOf(c)
+	machine := newMachineCredentials()
+	creds, credsErr := credentialsOf(c, machine)
 	stalls := &httpclient.StallWatch{}
 	client, clientErr := newClient(c, l, creds, stalls)
 	encryption, encryptionErr := serverSideEncryption(c)
@@ -38,6 +38,7 @@ func New(c *config.Settings, l config.Destination) (*Store, error) {
 		Client:      client,
 		Credentials: creds,
 		Stalls:      stalls,
+		machine:     machine,
 		cfg:         c,
 		location:    l,
 		encryption:  encryption,
@@ -83,6 +84,7 @@ func newClient(
 	if err != nil {
 		return nil, connectapi.ConfigErrorf(l.Key, "making a client of %s: %w", host, err)
 	}
+	client.SetS3EnableDualstack(c.UsesDualStack)
 	return client, nil
 }
 
@@ -93,12 +95,12 @@ func isBareHTTPAddress(u *url.URL) bool {
 }
 
 // credentialsOf returns what requests to the store are signed with.
-func credentialsOf(c *config.Settings) (*credentials.Credentials, error) {
+func credentialsOf(c *config.Settings, machine *machineCredentials) (*credentials.Credentials, error) {
 	if _, arn := c.Role(); arn == "" {
-		return ownCredentials(c), nil
+		return ownCredentials(c, machine), nil
 	}
 
-	r, err := newRole(c)
+	r, err := newRole(c, machine)
 	if err != nil {
 		return nil, err
 	}
@@ -106,19 +108,14 @@ func credentialsOf(c *config.Settings) (*credentials.Credentials, error) {
 }
 
 // ownCredentials returns the credentials that the connector has without assuming a role.
-func ownCredentials(c *config.Settings) *credentials.Credentials {
+func ownCredentials(c *config.Settings, machine *machineCredentials) *credentials.Credentials {
 	switch {
 	case c.AccessKey != "":
 		return credentials.NewStaticV4(c.AccessKey, string(c.SecretKey), "")
 	case c.AivenAccessKey != "":
 		return credentials.NewStaticV4(c.AivenAccessKey, string(c.AivenSecretKey), "")
 	}
-
-	return credentials.NewChainCredentials([]credentials.Provider{
-		&credentials.EnvAWS{},
-		&credentials.FileAWSCredentials{},
-		&credentials.IAM{Client: &http.Client{Timeout: checkTimeout}},
-	})
+	return credentials.New(machine)
 }
 
 // serverSideEncryption returns the encryption to ask for, or nil. A key that would not be used is an error, because the

@@ -44,7 +44,7 @@ type role struct {
 	key string // that names the role
 }
 
-func newRole(c *config.Settings) (*role, error) {
+func newRole(c *config.Settings, machine *machineCredentials) (*role, error) {
 	key, arn := c.Role()
 	if c.ConfluentRoleARN != "" && c.ConfluentRoleARN != arn {
 		return nil, connectapi.ConfigErrorf(key,
@@ -66,7 +66,7 @@ func newRole(c *config.Settings) (*role, error) {
 			Location:        region,
 		},
 	}
-	return &role{sts: sts, own: ownCredentials(c), key: key}, nil
+	return &role{sts: sts, own: ownCredentials(c, machine), key: key}, nil
 }
 
 // IsExpired reports whether the session is near its end.

@@ -10,11 +10,13 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
@@ -40,9 +42,11 @@ type Store struct {
 	Credentials *credentials.Credentials
 	Stalls      *httpclient.StallWatch
 
+	machine    *machineCredentials
 	cfg        *config.Settings
 	location   config.Destination
 	encryption encrypt.ServerSide // may be nil
+	needsMD5   atomic.Bool        // the bucket has refused an upload without a checksum
 }
 
 // objectName returns the name of the object for a path.
@@ -69,7 +73,7 @@ func (s *Store) checkBucket(ctx context.Context) error {
 
 	exists, err := s.Client.BucketExists(ctx, bucket)
 	if err != nil {
-		return connectapi.ConfigErrorf(s.keyAtFault(err), "asking %s for bucket %s: %w", host, bucket, err)
+		return connectapi.ConfigErrorf(s.keyAtFault(err), "asking %s for bucket %s: %w", host, bucket, s.machine.explain(err))
 	}
 	if !exists {
 		return connectapi.ConfigErrorf(s.location.Key, "there is no bucket %s at %s", bucket, host)
@@ -170,7 +174,7 @@ func (s *Store) classify(err error) error {
 	case status == http.StatusForbidden, status == http.StatusUnauthorized:
 		key := s.keyAtFault(answer)
 		return connectapi.ConfigErrorf(key,
-			"%w; check %s, and that it may do s3:PutObject, s3:GetObject and s3:ListBucket", err, key)
+			"%w; check %s, and that it may do s3:PutObject, s3:GetObject and s3:ListBucket", s.machine.explain(err), key)
 	}
 	return err
 }
@@ -280,15 +284,39 @@ func (u *upload) Publish(ctx context.Context, path string, label string) error {
 	options := s.putOptions(path, label)
 	if s.cfg.ConditionalWrites {
 		options.SetMatchETagExcept("*")
-	} else if err := s.checkIsFree(ctx, path); err != nil {
-		return err
 	}
 
-	body := io.NewSectionReader(u.file, 0, u.size)
-	if _, err := s.Client.PutObject(ctx, s.location.Bucket, s.objectName(path), body, u.size, options); err != nil {
+	// Stores other than Amazon's may ignore the condition, as Google Cloud Storage does.
+	if !s.cfg.ConditionalWrites || !s3utils.IsAmazonEndpoint(*s.Client.EndpointURL()) {
+		if err := s.checkIsFree(ctx, path); err != nil {
+			return err
+		}
+	}
+
+	options.SendContentMd5 = s.needsMD5.Load()
+	err := u.put(ctx, path, options)
+	if !options.SendContentMd5 && asksForChecksum(err) {
+		s.needsMD5.Store(true)
+		options.SendContentMd5 = true
+		err = u.put(ctx, path, options)
+	}
+	if err != nil {
 		return fmt.Errorf("putting object %s into bucket %s: %w", s.objectName(path), s.location.Bucket, s.classify(err))
 	}
 	return nil
+}
+
+func (u *upload) put(ctx context.Context, path string, options minio.PutObjectOptions) error {
+	s, body := u.store, io.NewSectionReader(u.file, 0, u.size)
+	_, err := s.Client.PutObject(ctx, s.location.Bucket, s.objectName(path), body, u.size, options)
+	return err
+}
+
+// asksForChecksum reports whether an upload was refused for the lack of one, as a bucket with Object Lock does. Other
+// buckets get none, since it takes another pass over the file.
+func asksForChecksum(err error) bool {
+	answer := minio.ToErrorResponse(err)
+	return answer.StatusCode == http.StatusBadRequest && strings.Contains(strings.ToLower(answer.Message), "content-md5")
 }
 
 // checkIsFree returns fs.ErrExist if there is an object for a path.

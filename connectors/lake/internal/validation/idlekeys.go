@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -17,6 +18,12 @@ import (
 // is the struct that defines the settings.
 func Warnings[C any](c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) error {
 	warnings := idlekeys.Warnings[C](c.Raw, IdleKeys(c, all, shape))
+
+	if key, address := c.Endpoint(); strings.Contains(address, "storage.googleapis.com") && c.ConditionalWrites {
+		const text = "Google Cloud Storage ignores the condition of an upload. The name is looked up first, so only two " +
+			"writers at the same moment can replace each other's file. Set enable.conditional.writes=false to accept that"
+		warnings = errors.Join(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
+	}
 
 	// Only the default gets here. It is not refused, because forms send defaults.
 	if c.IsAiven() && c.IsSet("format.class") {
@@ -123,7 +130,8 @@ func storeKeys(c *config.Settings) []idlekeys.Condition {
 		when(destination.Bucket == "", "on a local folder",
 			"s3.region", "store.url", "s3.path.style.access.enabled", "aws.access.key.id",
 			"s3.ssea.name", "s3.sse.kms.key.id", "s3.sse.customer.key", "s3.acl.canned", "s3.object.tagging",
-			"enable.conditional.writes", "aws.s3.region", "aws.s3.endpoint", "s3.credentials.provider.access_key_id", roleKey),
+			"enable.conditional.writes", "s3.dualstack.enabled",
+			"aws.s3.region", "aws.s3.endpoint", "s3.credentials.provider.access_key_id", roleKey),
 		without(endpoint != "", "store.url", "s3.path.style.access.enabled"),
 		when(c.Region != "", "beside s3.region", "aws.s3.region"),
 		when(c.StoreURL != "", "beside store.url", "aws.s3.endpoint"),
