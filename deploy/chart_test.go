@@ -47,6 +47,18 @@ func TestTheChartFitsTheSchemasOfKubernetes(t *testing.T) {
 	}
 }
 
+func TestPodsGetAServiceAccountAndItsTokenOnlyIfAskedTo(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "packages")
+	plain, all := render(t), render(t, "--values", "testdata/all-values.yaml")
+
+	for _, line := range []string{`serviceAccountName: "lake-writer"`, "automountServiceAccountToken: true"} {
+		if strings.Contains(plain, line) || strings.Count(all, line) != 2 {
+			t.Errorf("%s must be in both kinds of pods, and not there by default", line)
+		}
+	}
+}
+
 // manifest has the fields of all kinds that the test needs.
 type manifest struct {
 	Kind string

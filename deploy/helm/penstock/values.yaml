@@ -8,6 +8,11 @@ imagePullSecrets: []
 secretName: penstock
 adminUser: admin
 
+# A ServiceAccount that you create, as for IRSA or EKS Pod Identity. Both mount a token of their own.
+serviceAccountName: ""
+# Whether pods get the account's token for Kubernetes' API. Vault's Kubernetes authentication needs it.
+automountServiceAccountToken: false
+
 # Keys for the server and the workers. Give numbers in quotes. See docs/configuration.md.
 config: {}
 # Further variables, volumes and mounts of all pods, as for tracing, certificates or plugins.

@@ -21,7 +21,10 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- $values := .root.Values -}}
 # Kubernetes would add variables such as PENSTOCK_PORT, which the server would take for settings.
 enableServiceLinks: false
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ $values.automountServiceAccountToken }}
+{{- with $values.serviceAccountName }}
+serviceAccountName: {{ . | quote }}
+{{- end }}
 terminationGracePeriodSeconds: 90
 securityContext:
   runAsNonRoot: true
