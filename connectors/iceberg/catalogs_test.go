@@ -84,17 +84,22 @@ func (l *lake) liveThroughATable() {
 		l.Fatalf("the table has %d snapshots and the offsets %s; want 3 snapshots, and the offsets 5 and 1", count, offsets)
 	}
 
-	testenv.Eventually(l, time.Minute, "all snapshots but the last expire", func() bool {
-		_, err := upkeep.Run(l.Context(), l.table(tableName), upkeep.Options{MaxBytes: 1 << 30, OrphanAge: time.Nanosecond})
-		must(l, err)
-		return len(l.table(tableName).Metadata().Snapshots()) == 1
-	})
+	l.expireAllButTheLastSnapshot()
 	l.wantRows(want...)
 
 	must(l, l.drop(tableName, nil))
 	l.start().commit(narrow.insert(1, "again", 0, 0, 0, 0, box))
 	l.wantRows("1|again" + times + "|{n=1}")
 	l.wantRowsIn(tableName+"2", "1")
+}
+
+// expireAllButTheLastSnapshot does the upkeep of a table whose snapshots have the maximum age 0.
+func (l *lake) expireAllButTheLastSnapshot() {
+	testenv.Eventually(l, time.Minute, "all snapshots but the last expire", func() bool {
+		_, err := upkeep.Run(l.Context(), l.table(tableName), upkeep.Options{MaxBytes: 1 << 30, OrphanAge: time.Nanosecond})
+		must(l, err)
+		return len(l.table(tableName).Metadata().Snapshots()) == 1
+	})
 }
 
 func TestSQLiteIsTheDefaultCatalog(t *testing.T) {

@@ -13,15 +13,16 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
 )
 
-func forBothDeleteModes(t *testing.T, test func(l *lake)) {
+func forEachDeleteMode(t *testing.T, test func(l *lake)) {
 	for _, mode := range []string{"position", "equality"} {
 		t.Run(mode, func(t *testing.T) { test(newLake(t, config{"iceberg.tables.delete-mode": mode})) })
 	}
+	t.Run("vectors", func(t *testing.T) { test(newLake(t, format3)) })
 }
 
 // It holds case C059.
 func TestLastChangeOfAKeyCounts(t *testing.T) {
-	forBothDeleteModes(t, func(l *lake) {
+	forEachDeleteMode(t, func(l *lake) {
 		first := numbered(0,
 			fruit.insert(1, "kiwi"), fruit.delete(1, "kiwi"), fruit.tombstone(1), fruit.insert(1, "plum"),
 			fruit.event("r", nil, []any{2, "a"}), fruit.update(2, "b"), fruit.update(2, "c"),
@@ -86,7 +87,7 @@ func TestRowMovesBetweenPartitionsWithItsBeforeImage(t *testing.T) {
 
 // The table is read after a compaction, since DuckDB misses a row with a null key behind any equality delete.
 func TestRowsWithANullKeySurviveTheChangesOfOthers(t *testing.T) {
-	forBothDeleteModes(t, func(l *lake) {
+	forEachDeleteMode(t, func(l *lake) {
 		s := newSource(1, "code", text, "n", integer)
 		task := l.start()
 		task.commit(numbered(0, s.insert(nil, 0), s.insert("a", 0), s.insert("b", 0))...)
@@ -104,7 +105,7 @@ func TestRowsWithANullKeySurviveTheChangesOfOthers(t *testing.T) {
 }
 
 func TestRowsAreFoundAfterTheirKeyWasWidened(t *testing.T) {
-	forBothDeleteModes(t, func(l *lake) {
+	forEachDeleteMode(t, func(l *lake) {
 		wide := newSource(1, "id", long, "name", text)
 		task := l.start()
 		task.commit(numbered(0, fruit.insert(1, "kiwi"), fruit.insert(2, "plum"), fruit.insert(-3, "fig"))...)

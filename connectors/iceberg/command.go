@@ -167,7 +167,7 @@ func (info *TableInfo) describe(ctx context.Context, t *tables.Table) error {
 	info.Rows, info.DataFiles = contents.Rows(), len(contents.Data)
 	info.DeleteFiles = len(contents.PositionDeletes) + len(contents.EqualityDeletes)
 	for _, f := range contents.All() {
-		info.Bytes += f.FileSizeBytes()
+		info.Bytes += tables.SizeOf(f)
 	}
 	return nil
 }

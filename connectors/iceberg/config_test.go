@@ -191,7 +191,7 @@ func TestAcceptance(t *testing.T) {
 
 func TestTablesThatCouldNotBeWrittenAreNotCreated(t *testing.T) {
 	const key = "iceberg.tables.auto-create-props.format-version"
-	for version, isRefused := range map[string]bool{"1": true, "2": false, "3": true} {
+	for version, isRefused := range map[string]bool{"1": true, "2": false, "3": false, "4": true} {
 		values := config{key: version, "topics": topic, "iceberg.catalog.warehouse": t.TempDir(), "iceberg.index.dir": t.TempDir()}
 
 		if err := settings.Validate(t.Context(), decode(t, values)); (err != nil) != isRefused {

@@ -51,7 +51,7 @@ func jsonRow(key, value string) record {
 }
 
 func TestANullInAKeyWithoutASchemaIsAPartOfTheKey(t *testing.T) {
-	forBothDeleteModes(t, func(l *lake) {
+	forEachDeleteMode(t, func(l *lake) {
 		row := func(key, v string) record { return jsonRow("{"+key+"}", "{"+key+`,"v":"`+v+`"}`) }
 		task := l.start(config{"iceberg.tables.write-mode": "upsert"})
 

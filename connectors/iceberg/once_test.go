@@ -202,7 +202,7 @@ func TestPropertiesKeepTheirFormat(t *testing.T) {
 // goroutine compacts the table, and lets its snapshots expire.
 func TestTasksZombiesAndCompactionAgainstAModel(t *testing.T) {
 	tier.In(t, tier.Full, tier.Chaos)
-	forBothDeleteModes(t, (*lake).compareWithModel)
+	forEachDeleteMode(t, (*lake).compareWithModel)
 }
 
 func (l *lake) compareWithModel() {

@@ -61,7 +61,7 @@ func TestNewerChangeWinsAfterPartitionsWereAdded(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			forBothDeleteModes(t, func(l *lake) {
+			forEachDeleteMode(t, func(l *lake) {
 				task := l.start()
 				task.commit(first)
 

@@ -33,6 +33,7 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 	return replica.Open(ctx, host, s.ReplicaConfig, replicas.New(catalog, replicas.Options{
 		Namespace:   s.Namespace,
 		Properties:  properties,
+		LowersNames: s.LowersNames,
 		IndexFolder: s.IndexFolder,
 		Connector:   s.Connector,
 		BatchBytes:  int(s.BufferBytes / 2), // the rows are converted before they are written

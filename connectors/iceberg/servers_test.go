@@ -76,7 +76,7 @@ func newS3Lake(t *testing.T, endpoint, accessKey, secret string) *lake {
 
 func TestJavaReadsAnUpsertedAndCompactedTable(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	forBothDeleteModes(t, func(l *lake) {
+	forEachDeleteMode(t, func(l *lake) {
 		l.config["iceberg.tables.default-partition-by"] = "bucket(id, 2)"
 		wantInJava := func(rows map[int]string) {
 			l.Helper()

@@ -36,7 +36,7 @@ func fill(task *sinkTask, count int) (rows []string) {
 }
 
 func TestChangesDuringACompactionAreKept(t *testing.T) {
-	forBothDeleteModes(t, func(l *lake) {
+	forEachDeleteMode(t, func(l *lake) {
 		task := l.start()
 		want := fill(task, 12)
 		task.commit(numbered(12, fruit.delete(0, nil), fruit.delete(4, nil))...)
@@ -93,7 +93,7 @@ func TestSecondCompactionOfTheSameFilesLeavesNothing(t *testing.T) {
 
 func TestFilesStayFewWhileRowsChange(t *testing.T) {
 	tier.In(t, tier.Full)
-	forBothDeleteModes(t, func(l *lake) {
+	forEachDeleteMode(t, func(l *lake) {
 		task := l.start()
 		var want []string
 		var inserts []record

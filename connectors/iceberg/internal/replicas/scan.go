@@ -110,7 +110,7 @@ func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 		if err != nil {
 			return err
 		}
-		return c.deletePositions(replaced)
+		return c.deletePositions(ctx, replaced)
 	})
 }
 

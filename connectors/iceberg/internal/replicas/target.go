@@ -21,8 +21,9 @@ import (
 
 // Options configure a [Target].
 type Options struct {
-	Namespace  string            // of all tables; empty: that of the source
-	Properties map[string]string // of new tables
+	Namespace   string            // of all tables; empty: that of the source
+	Properties  map[string]string // of new tables
+	LowersNames bool              // of the source's namespaces and tables
 
 	IndexFolder, Connector string // see keyindex.Open
 
@@ -69,6 +70,9 @@ var notInNames = regexp.MustCompile(`[^\w$-]`)
 
 // TableName returns a name that all catalogs and file systems take.
 func (t *Target) TableName(source replica.Name) replica.Name {
+	if t.options.LowersNames {
+		source = replica.Name{Namespace: strings.ToLower(source.Namespace), Table: strings.ToLower(source.Table)}
+	}
 	namespace := cmp.Or(t.options.Namespace, notInNames.ReplaceAllString(source.Namespace, "_"), "default")
 	return replica.Name{Namespace: namespace, Table: notInNames.ReplaceAllString(source.Table, "_")}
 }

@@ -33,7 +33,7 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 				t.Parallel()
 				kind := []string{tables.Folder, tables.SQL}[(int(seed)+i)%2]
 				options := tables.Options{Kind: kind, Name: "test", Properties: map[string]string{"warehouse": t.TempDir()}}
-				indexes := t.TempDir()
+				indexes, version := t.TempDir(), []string{"3", "2", "2"}[(int(seed)+i)%3]
 				open := func(t *testing.T) *tables.Catalog {
 					catalog, err := tables.Open(t.Context(), options)
 					must(t, err)
@@ -45,7 +45,7 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 					Steps: 100,
 					Open: func(t *testing.T) replica.Target {
 						return replicas.New(open(t), replicas.Options{
-							Properties: map[string]string{"format-version": "2"}, IndexFolder: indexes,
+							Properties: map[string]string{"format-version": version}, IndexFolder: indexes,
 							PartitionBy: func(string) string { return "" }, OnCommit: func(string) {}, OnClose: func() {},
 						})
 					},

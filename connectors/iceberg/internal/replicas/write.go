@@ -151,7 +151,7 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 			return err
 		}
 	}
-	return c.deletePositions(deleted)
+	return c.deletePositions(ctx, deleted)
 }
 
 // complete returns a row with the values that it lacks from an older one.
@@ -188,10 +188,8 @@ func (c *commit) findKeys(ctx context.Context, key *rows.Projection, keys []stri
 	return err
 }
 
-func (c *commit) deletePositions(byFile map[*tables.File][]uint32) error {
-	files, err := c.tx.WriteDeletes(c.table, byFile)
-	c.Added = append(c.Added, files...)
-	return err
+func (c *commit) deletePositions(ctx context.Context, byFile map[*tables.File][]uint32) error {
+	return c.tx.WriteDeletes(ctx, c.table, tables.Deletes{ByFile: byFile, Contents: c.contentsOf}, c.Change)
 }
 
 func (c *commit) addRows(layout *rows.Layout, all []rows.Row) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/apache/arrow-go/v18/parquet/metadata"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
+	parquetschema "github.com/apache/arrow-go/v18/parquet/schema"
 	"github.com/apache/iceberg-go/table"
 )
 
@@ -75,28 +76,35 @@ type fileWriter struct {
 }
 
 func newFileWriter(out io.Writer, l *Layout, codec compress.Compression) (*fileWriter, error) {
-	properties := parquet.NewWriterProperties(
+	options := []parquet.WriterProperty{
 		parquet.WithCompression(codec),
 		parquet.WithCompressionLevel(levelOf(codec)),
 		parquet.WithStoreDecimalAsInteger(true),
 		parquet.WithDictionaryPageSizeLimit(dictionaryBytes),
-	)
+	}
 	arrowSchema, err := table.SchemaToArrowSchema(l.Schema, nil, true, false)
 	if err != nil {
 		return nil, err
 	}
-	schema, err := pqarrow.ToParquet(arrowSchema, properties, pqarrow.DefaultWriterProps())
+	schema, err := pqarrow.ToParquet(arrowSchema, parquet.NewWriterProperties(options...), pqarrow.DefaultWriterProps())
 	if err != nil {
 		return nil, err
 	}
 
 	w := &fileWriter{}
 	for i := range schema.NumColumns() {
-		w.leaves = append(w.leaves, newLeaf(schema.Column(i)))
+		column := schema.Column(i)
+		w.leaves = append(w.leaves, newLeaf(column))
+
+		// Before Iceberg 1.10, Spark's vectorized reader fails on UUIDs in a dictionary.
+		if column.LogicalType().Equals(parquetschema.UUIDLogicalType{}) {
+			options = append(options, parquet.WithDictionaryPath(column.ColumnPath(), false))
+		}
 	}
 	w.columns, _ = planNodes(l.columns, 0, w.leaves)
 
 	// The wrapper hides Close, which is the caller's to call.
+	properties := parquet.NewWriterProperties(options...)
 	w.file, err = file.NewParquetWriterWithError(struct{ io.Writer }{out}, schema.Root(), file.WithWriterProps(properties))
 	return w, err
 }

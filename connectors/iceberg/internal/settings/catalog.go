@@ -30,10 +30,29 @@ func (s *Settings) catalogOptions() (tables.Options, error) {
 		}
 	}
 
+	if o.Kind == tables.REST {
+		o.Location = s.Location
+	}
 	if pathStyle, isSet := o.Properties["s3.path-style-access"]; isSet {
 		o.Properties["s3.force-virtual-addressing"] = fmt.Sprint(!strings.EqualFold(pathStyle, "true"))
 	}
-	return o, cmp.Or(s.checkURI(o.Kind), s.checkWarehouse(o.Kind))
+	return o, cmp.Or(s.checkURI(o.Kind), s.checkWarehouse(o.Kind), s.checkLocation(), s.checkSigningKey())
+}
+
+func (s *Settings) checkLocation() error {
+	if s.Location != "" && !strings.HasPrefix(s.Location, "s3://") && tables.LocalFolder(s.Location) == "" {
+		return connectapi.ConfigErrorf("iceberg.tables.location",
+			"%q is neither s3://bucket/prefix nor the absolute path of a folder", s.Location)
+	}
+	return nil
+}
+
+func (s *Settings) checkSigningKey() error {
+	if (s.SigningKey == "") != (s.SigningSecret == "") {
+		return connectapi.ConfigErrorf("iceberg.catalog.rest.secret-access-key",
+			"and iceberg.catalog.rest.access-key-id go together: set both or neither")
+	}
+	return nil
 }
 
 func (s *Settings) checkURI(kind string) error {

@@ -22,6 +22,10 @@ type Config struct {
 	User         string              `connect:"iceberg.catalog.jdbc.user,group=Catalog,affects=connection" doc:"The user in PostgreSQL."`
 	Password     connectapi.Password `connect:"iceberg.catalog.jdbc.password,group=Catalog,affects=connection" doc:"The password of that user."`
 
+	SigningKey    string              `connect:"iceberg.catalog.rest.access-key-id,importance=low,group=Catalog,affects=connection" doc:"The access key with which requests to the catalog are signed. If it is not set, it comes from AWS's environment variables and files, from the machine's role, or else from iceberg.catalog.s3.access-key-id."`
+	SigningSecret connectapi.Password `connect:"iceberg.catalog.rest.secret-access-key,importance=low,group=Catalog,affects=connection" doc:"The secret of that access key."`
+	SigningToken  connectapi.Password `connect:"iceberg.catalog.rest.session-token,importance=low,group=Catalog,affects=connection" doc:"The session token, if that access key is temporary."`
+
 	Endpoint     string              `connect:"iceberg.catalog.s3.endpoint,format=url,group=Storage,affects=connection" doc:"The address of an S3-compatible store. If it is not set: Amazon S3."`
 	Region       string              `connect:"iceberg.catalog.s3.region,old_name=iceberg.catalog.client.region,group=Storage,affects=connection" doc:"The region of the bucket."`
 	AccessKey    string              `connect:"iceberg.catalog.s3.access-key-id,group=Storage,affects=connection" doc:"The access key. If it is not set, it comes from the REST catalog, from AWS's environment variables and files, or from the machine's role."`
@@ -36,6 +40,9 @@ type Config struct {
 	IDColumns  []string `connect:"iceberg.tables.default-id-columns,group=Tables,affects=keys" doc:"The columns that identify a row. With iceberg.tables.write-mode=auto they ask for upserts. If it is not set: the fields of the record's key, or else the table's identifier fields."`
 	Partitions string   `connect:"iceberg.tables.default-partition-by,group=Tables,affects=creation" doc:"How new tables are partitioned, such as: region, day(created), bucket(id, 16). There are also year, month, hour and truncate."`
 
+	Location    string `connect:"iceberg.tables.location,importance=low,group=Tables,affects=creation" doc:"With a REST catalog: new tables are created at this location, followed by /namespace/table. If it is not set, the catalog chooses. Glue does not, so there they go below the location of their database."`
+	LowersNames bool   `connect:"iceberg.tables.lower-case-names,default=false,importance=low,group=Tables,affects=topics" doc:"Whether names that come from a topic or a source table are put in lower case. Trino finds no other tables."`
+
 	Mode        string `connect:"iceberg.tables.write-mode,one_of=auto|append|upsert,importance=high,group=Changes,affects=keys" doc:"append adds a row for each record. upsert replaces or deletes the row with the record's key. auto is upsert for tables with id columns and for Debezium's events, also after ExtractNewRecordState if they have a key. It appends other records, and warns if they look like changes. If it is not set: auto, but append under the class names of the Java connectors."`
 	IsUpsert    bool   `connect:"iceberg.tables.upsert-mode-enabled,default=false,importance=low,group=Changes" doc:"The same as iceberg.tables.write-mode=upsert."`
 	CDCField    string `connect:"iceberg.tables.cdc-field,importance=low,group=Changes" doc:"A field of the value that is D, DELETE or DELETED, in any case, in a record which deletes its row. It implies upsert."`
@@ -49,7 +56,7 @@ type Config struct {
 	OnTypeChange  string `connect:"iceberg.tables.on-type-change,default=fail,one_of=fail|replace,group=Schemas" doc:"What happens if a column of Debezium's events gets a type that Iceberg can't change it to. fail fails the records. replace puts an empty column in its place, which is filled when the table is resynced."`
 	ForceOptional bool   `connect:"iceberg.tables.schema-force-optional,default=false,importance=low,group=Schemas" doc:"Whether all columns of new tables are optional, except for those of the key."`
 	IgnoreCase    bool   `connect:"iceberg.tables.schema-case-insensitive,default=false,importance=low,group=Schemas" doc:"Whether a field belongs to a column whose name differs only in case."`
-	TimeType      string `connect:"iceberg.tables.time-type,default=time,one_of=time|micros,importance=low,group=Schemas" doc:"The type of new columns for times of day. micros is a long, which also holds MySQL's TIME beyond a day."`
+	TimeType      string `connect:"iceberg.tables.time-type,default=time,one_of=time|micros,importance=low,group=Schemas" doc:"The type of new columns for times of day. micros is a long, which also holds MySQL's TIME beyond a day. Spark can't read a table with the type time."`
 
 	CommitInterval time.Duration `connect:"iceberg.control.commit.interval-ms,default=60000,min=1,importance=high,group=Commits" doc:"How long (ms) a record waits at most for its commit."`
 	BufferBytes    int64         `connect:"iceberg.buffer.bytes,default=134217728,min=1048576,group=Commits" doc:"The memory of a task for rows that wait. When it is used up, the tables with the most rows are committed early."`

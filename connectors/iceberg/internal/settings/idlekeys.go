@@ -58,7 +58,10 @@ func (s *Settings) KeyConditions() []idlekeys.Condition {
 		when(s.CatalogKind != "", "beside iceberg.catalog.type", "iceberg.catalog.catalog-impl"),
 		when(s.Catalog.Kind != tables.SQL, "with a "+s.Catalog.Kind+" catalog", "iceberg.catalog"),
 		when(s.Catalog.Kind == tables.REST && !signs, "without "+rest+"sigv4-enabled=true",
-			rest+"signing-region", rest+"signing-name"),
+			rest+"signing-region", rest+"signing-name", rest+"access-key-id", rest+"secret-access-key", rest+"session-token"),
+		when(s.Catalog.Kind != tables.REST, "with a "+s.Catalog.Kind+" catalog, which has a warehouse", all+"location"),
+		when(!s.CreatesTables, notCreated, all+"location"),
+		when(!s.Router.NamesAfterTopics(), "on tables that are not named after their topic", all+"lower-case-names"),
 	}
 }
 

@@ -19,13 +19,14 @@ type router struct {
 	Field     []string
 	IsDynamic bool
 	namespace string
+	isLower   bool // names that come from topics are in lower case
 
 	lastTopic string
 	found     []string // for the last record
 }
 
 func newRouter(cfg *Config) (*router, error) {
-	r := &router{Tables: cfg.Tables, IsDynamic: cfg.IsDynamic, namespace: cfg.Namespace}
+	r := &router{Tables: cfg.Tables, IsDynamic: cfg.IsDynamic, namespace: cfg.Namespace, isLower: cfg.LowersNames}
 	if cfg.RouteField != "" {
 		r.Field = strings.Split(cfg.RouteField, ".")
 	}
@@ -103,6 +104,10 @@ func (r *router) NamesAfterTopics() bool {
 
 // TableOfTopic returns the name of the table that is named after a topic.
 func (r *router) TableOfTopic(topic string) string {
+	if r.isLower {
+		topic = strings.ToLower(topic)
+	}
+
 	namespace, name := "default", topic
 	if dot := strings.LastIndex(topic, "."); dot >= 0 {
 		namespace, name = strings.ReplaceAll(topic[:dot], ".", "_"), topic[dot+1:]

@@ -22,8 +22,8 @@ func Validate(ctx context.Context, cfg Config) error {
 	}
 
 	const versionKey = "iceberg.tables.auto-create-props.format-version"
-	if version := strings.TrimSpace(s.Raw[versionKey]); version != "" && version != "2" && s.CreatesTables {
-		return connectapi.ConfigError(versionKey, errors.New("this sink only writes tables of version 2: remove the setting"))
+	if version := strings.TrimSpace(s.Raw[versionKey]); version != "" && version != "2" && version != "3" && s.CreatesTables {
+		return connectapi.ConfigError(versionKey, errors.New("this sink writes only tables of the versions 2 and 3"))
 	}
 	return errors.Join(s.checkAccess(ctx), s.WarnOfIdleKeys(), s.warnOfIdleAccessKeys())
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/apache/iceberg-go/catalog/hadoop"
 	"github.com/apache/iceberg-go/catalog/rest"
 	sqlcatalog "github.com/apache/iceberg-go/catalog/sql"
-	_ "github.com/apache/iceberg-go/io/gocloud/s3" // registers s3://
 	"github.com/apache/iceberg-go/table"
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
@@ -44,6 +44,9 @@ type Options struct {
 
 	// WriteProperties count in place of a table's own properties when files are written.
 	WriteProperties map[string]string
+
+	// Location is the folder below which a REST catalog is told to put new tables. It may be empty.
+	Location string
 }
 
 // Catalog finds tables by their names. It is safe for concurrent use.
@@ -52,19 +55,29 @@ type Catalog struct {
 	db      *sql.DB // of a SQL catalog
 	home    string  // the local warehouse, if the catalog is a part of it
 
+	aws             *aws.Config // may be nil
+	isS3Tables      bool
+	location        string
 	writeProperties map[string]string
 }
 
 // Open connects to a catalog. It creates one in SQLite or in a folder if there is none.
 func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 	properties := iceberg.Properties(maps.Clone(o.Properties))
-	c := &Catalog{writeProperties: o.WriteProperties}
+	c := &Catalog{
+		aws:             sharedAWSConfig(ctx, properties),
+		isS3Tables:      isS3Tables(properties),
+		location:        o.Location,
+		writeProperties: o.WriteProperties,
+	}
 
-	switch o.Kind {
-	case REST:
+	switch {
+	case o.Kind == REST && strings.EqualFold(properties["rest.sigv4-enabled"], "true"):
+		c.catalog, err = openSigned(ctx, o.Name, properties)
+	case o.Kind == REST:
 		properties["type"] = REST
 		c.catalog, err = catalog.Load(ctx, o.Name, properties)
-	case Folder:
+	case o.Kind == Folder:
 		c.home = LocalFolder(properties["warehouse"])
 		if err = makeWarehouse(properties["warehouse"]); err == nil {
 			c.catalog, err = hadoop.NewCatalog(o.Name, properties["warehouse"], properties)
@@ -173,6 +186,7 @@ var ErrNoSuchTable = catalog.ErrNoSuchTable
 
 // Load returns the present version of a table, for work on one of its branches.
 func (c *Catalog) Load(ctx context.Context, name, branch string) (*Table, error) {
+	ctx = c.withAWS(ctx)
 	loadCtx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()
 
@@ -206,7 +220,7 @@ func (c *Catalog) Create(
 func (c *Catalog) CreateNew(
 	ctx context.Context, name string, schema *iceberg.Schema, spec iceberg.PartitionSpec, properties map[string]string,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
+	ctx, cancel := context.WithTimeout(c.withAWS(ctx), catalogTimeout)
 	defer cancel()
 	id := catalog.ToIdentifier(name)
 
@@ -219,17 +233,51 @@ func (c *Catalog) CreateNew(
 		namespaceErr = nil
 	}
 
-	_, err := c.catalog.CreateTable(ctx, id, schema, catalog.WithPartitionSpec(&spec), catalog.WithProperties(properties))
+	if c.isS3Tables { // which stops expiring the snapshots of a table with such properties
+		properties = maps.Clone(properties)
+		maps.DeleteFunc(properties, func(key, _ string) bool { return strings.HasPrefix(key, "history.expire.") })
+	}
+
+	err := c.createAtSomeLocation(ctx, id, func(location string) error {
+		_, err := c.catalog.CreateTable(ctx, id, schema,
+			catalog.WithPartitionSpec(&spec), catalog.WithProperties(properties), catalog.WithLocation(location))
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("creating table %s: %w", name, errors.Join(err, namespaceErr))
 	}
 	return nil
 }
 
+// createAtSomeLocation calls create with the location of a new table, which is empty if the catalog is to choose it.
+func (c *Catalog) createAtSomeLocation(ctx context.Context, id table.Identifier, create func(location string) error) error {
+	below := func(folder string, names ...string) string {
+		return strings.TrimSuffix(folder, "/") + "/" + strings.Join(names, "/")
+	}
+	if c.location != "" {
+		return create(below(c.location, id...))
+	}
+
+	err := create("")
+	if !errors.Is(err, rest.ErrBadRequest) || !strings.Contains(strings.ToLower(err.Error()), "location") {
+		return err
+	}
+
+	// Glue chooses none, not even if the database has one.
+	ofNamespace, loadErr := c.catalog.LoadNamespaceProperties(ctx, catalog.NamespaceFromIdent(id))
+	if folder := cmp.Or(ofNamespace["location"], ofNamespace["locationUri"]); folder != "" {
+		return create(below(folder, id[len(id)-1]))
+	}
+	if loadErr != nil && !errors.Is(loadErr, catalog.ErrNoSuchNamespace) {
+		return fmt.Errorf("reading the location of its namespace: %w", loadErr)
+	}
+	return fmt.Errorf("%w. Set iceberg.tables.location to s3://bucket/prefix, or give the namespace a location", err)
+}
+
 // Drop removes a table and its files. Data files stay if the table has gc.enabled=false, since other tables may share them.
 func (c *Catalog) Drop(ctx context.Context, name string) error {
 	purger := c.catalog.(catalog.PurgeableTable) // all kinds that Open knows are
-	if err := purger.PurgeTable(ctx, catalog.ToIdentifier(name)); err != nil {
+	if err := purger.PurgeTable(c.withAWS(ctx), catalog.ToIdentifier(name)); err != nil {
 		return fmt.Errorf("dropping table %s: %w", name, err)
 	}
 	return nil

@@ -27,15 +27,20 @@ func CheckStorage(ctx context.Context, location string, properties map[string]st
 	if err != nil {
 		return fmt.Errorf("opening %s: %w", location, err)
 	}
-	return probe(storage.(iceio.WriteFileIO), strings.TrimSuffix(location, "/")+"/penstock-check-"+uuid.NewString())
+	path := strings.TrimSuffix(location, "/") + "/penstock-check-" + uuid.NewString()
+	return probe(storage.(iceio.WriteFileIO), path, storage.Remove)
 }
 
 // CheckStorage returns an error unless the data files of the table can be written, read and removed.
 func (t *Table) CheckStorage() error {
-	return probe(t.fs, t.locations.NewDataLocation(t.newFileName(".check")))
+	remove := t.fs.Remove
+	if t.IsManaged() {
+		remove = func(string) error { return nil }
+	}
+	return probe(t.fs, t.locations.NewDataLocation(t.newFileName(".check")), remove)
 }
 
-func probe(storage iceio.WriteFileIO, path string) error {
+func probe(storage iceio.WriteFileIO, path string, remove func(path string) error) error {
 	if err := storage.WriteFile(path, []byte("This file tests the privileges of a connector.\n")); err != nil {
 		return fmt.Errorf("writing a test file (in S3 that needs s3:PutObject): %w", err)
 	}
@@ -44,7 +49,7 @@ func probe(storage iceio.WriteFileIO, path string) error {
 	if readErr == nil {
 		readErr = file.Close()
 	}
-	if err := storage.Remove(path); err != nil {
+	if err := remove(path); err != nil {
 		return fmt.Errorf("removing the test file %s (in S3 that needs s3:DeleteObject): %w", path, err)
 	}
 	if readErr != nil {

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -158,11 +159,24 @@ func (w *snapshotWriter) write() (*table.Snapshot, error) {
 		snapshot.ParentSnapshotID = new(w.HeadID())
 	}
 
-	_, err = w.create(snapshot.ManifestList, func(out io.Writer) error {
-		return iceberg.WriteManifestList(formatVersion, out, snapshot.SnapshotID, snapshot.ParentSnapshotID,
-			&snapshot.SequenceNumber, 0, manifests)
-	})
+	_, err = w.create(snapshot.ManifestList, func(out io.Writer) error { return w.writeList(out, snapshot, manifests) })
 	return snapshot, err
+}
+
+// writeList writes the list of manifests. In format version 3 that gives ids to new rows, which it notes in the snapshot.
+func (w *snapshotWriter) writeList(out io.Writer, s *table.Snapshot, manifests []iceberg.ManifestFile) error {
+	if version := w.Metadata().Version(); version < 3 {
+		return iceberg.WriteManifestList(version, out, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, 0, manifests)
+	}
+
+	first := w.Metadata().NextRowID()
+	list, err := iceberg.NewManifestListWriterV3(out, s.SnapshotID, s.SequenceNumber, first, s.ParentSnapshotID)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(list.AddManifests(manifests), list.Close())
+	s.FirstRowID, s.AddedRows = &first, new(*list.NextRowID()-first)
+	return err
 }
 
 func (w *snapshotWriter) newMetadataPath() string {
@@ -210,7 +224,7 @@ func (w *snapshotWriter) writeManifest(kind manifestKind, plan newManifest) (ice
 
 	var manifest *iceberg.ManifestWriter
 	size, err := w.create(path, func(out io.Writer) (err error) {
-		manifest, err = iceberg.NewManifestWriter(formatVersion, out, *spec, w.Schema(), w.change.SnapshotID,
+		manifest, err = iceberg.NewManifestWriter(w.Metadata().Version(), out, *spec, w.Schema(), w.change.SnapshotID,
 			iceberg.WithManifestWriterContent(kind.content))
 		if err != nil {
 			return err
@@ -242,16 +256,16 @@ func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan new
 		}
 	}
 
-	isRemoved := map[string]bool{}
+	isRemoved := map[fileID]bool{}
 	for _, f := range w.change.Removed {
-		isRemoved[f.FilePath()] = true
+		isRemoved[idOf(f)] = true
 	}
 
 	for _, replaced := range plan.replaced {
 		for entry, err := range replaced.Entries(w.fs, true) {
 			switch {
 			case err != nil:
-			case isRemoved[entry.DataFile().FilePath()]:
+			case isRemoved[idOf(entry.DataFile())]:
 				err = manifest.Delete(entry)
 			default:
 				err = manifest.Existing(entry)
@@ -352,7 +366,7 @@ var countNames = [...]struct{ added, removed, total string }{
 type counts [len(countNames)]int64
 
 func (c *counts) add(f iceberg.DataFile) {
-	c[filesSize] += f.FileSizeBytes()
+	c[filesSize] += SizeOf(f)
 	switch f.ContentType() {
 	case iceberg.EntryContentData:
 		c[dataFiles]++

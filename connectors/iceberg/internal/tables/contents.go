@@ -11,10 +11,11 @@ import (
 // Contents are the files of one snapshot. They never change.
 type Contents struct {
 	Data            map[string]*File // by path
-	PositionDeletes []*File
+	PositionDeletes []*File          // and deletion vectors
 	EqualityDeletes []*File
 
 	deleted   Positions
+	vectors   map[string]*File // by the paths of their data files
 	manifests map[string][]*File
 }
 
@@ -42,10 +43,10 @@ func (t *Table) Contents(ctx context.Context, earlier *Contents) (*Contents, err
 		earlier = &Contents{}
 	}
 
-	c := &Contents{Data: map[string]*File{}, deleted: Positions{}, manifests: map[string][]*File{}}
-	known := map[string]Positions{}
+	c := &Contents{Data: map[string]*File{}, deleted: Positions{}, vectors: map[string]*File{}, manifests: map[string][]*File{}}
+	known := map[fileID]Positions{}
 	for _, f := range earlier.PositionDeletes {
-		known[f.FilePath()] = f.Positions
+		known[idOf(f)] = f.Positions
 	}
 
 	for _, manifest := range manifests {
@@ -80,21 +81,31 @@ func (t *Table) manifests() ([]iceberg.ManifestFile, error) {
 	return manifests, nil
 }
 
-func (t *Table) readManifest(ctx context.Context, m iceberg.ManifestFile, known map[string]Positions) ([]*File, error) {
+func (t *Table) readManifest(ctx context.Context, m iceberg.ManifestFile, known map[fileID]Positions) ([]*File, error) {
 	var files []*File
+	unread := map[string][]*File{} // vectors, by their Puffin files
 	for entry, err := range m.Entries(t.fs, true) {
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", m.FilePath(), err)
 		}
 
 		f := &File{DataFile: entry.DataFile(), Sequence: entry.SequenceNum(), manifest: m.FilePath()}
-		f.Positions = known[f.FilePath()]
-		if f.ContentType() == iceberg.EntryContentPosDeletes && f.Positions == nil {
+		switch f.Positions = known[idOf(f)]; {
+		case f.ContentType() != iceberg.EntryContentPosDeletes || f.Positions != nil:
+		case IsVector(f):
+			unread[f.FilePath()] = append(unread[f.FilePath()], f)
+		default:
 			if f.Positions, err = t.readPositions(ctx, f); err != nil {
 				return nil, err
 			}
 		}
 		files = append(files, f)
+	}
+
+	for _, vectors := range unread {
+		if err := t.readVectors(vectors); err != nil {
+			return nil, err
+		}
 	}
 	return files, nil
 }
@@ -107,6 +118,9 @@ func (c *Contents) add(manifest string, files []*File) {
 			c.Data[f.FilePath()] = f
 		case iceberg.EntryContentPosDeletes:
 			c.PositionDeletes = append(c.PositionDeletes, f)
+			if IsVector(f) {
+				c.vectors[valueOf(f.ReferencedDataFile())] = f
+			}
 		case iceberg.EntryContentEqDeletes:
 			c.EqualityDeletes = append(c.EqualityDeletes, f)
 		}
@@ -125,6 +139,11 @@ func (c *Contents) Deleted(f *File) *roaring.Bitmap {
 		return deleted
 	}
 	return roaring.New()
+}
+
+// VectorOf returns the deletion vector of a data file, or nil.
+func (c *Contents) VectorOf(f *File) *File {
+	return c.vectors[f.FilePath()]
 }
 
 // Rows returns the number of rows that are not deleted by position.

@@ -1,4 +1,4 @@
-// Package tables reads and changes Iceberg tables of format version 2.
+// Package tables reads and changes Iceberg tables of the format versions 2 and 3.
 //
 // A [Catalog] finds tables by name. A [Table] is one version of a table, and never changes. [Contents] knows its files, and
 // which rows in them are deleted. [Table.Commit] adds and removes files in one snapshot.
@@ -13,4 +13,6 @@
 //	I2. A file is durable before a commit names it.
 //	I3. A file is removed only if it is certain that no commit has named it, or that no snapshot has it any more.
 //	I4. The bounds of a new file or manifest include all its values. A commit repairs manifests that lack bounds.
+//	I5. In format version 3, a data file has at most one deletion vector. That has all its deleted positions, also those
+//	    in files of position deletes from before an upgrade, since readers then ignore these.
 package tables

@@ -68,7 +68,7 @@ func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
 		Content:         f.Content,
 		PartitionValues: f.Partition.Values,
 		Properties:      properties,
-		FormatVersion:   formatVersion,
+		FormatVersion:   t.Metadata().Version(),
 	}
 	switch f.Content {
 	case iceberg.EntryContentEqDeletes:

@@ -14,12 +14,8 @@ import (
 	"github.com/google/uuid"
 )
 
-const (
-	formatVersion = 2
-
-	// catalogTimeout bounds one call of the catalog.
-	catalogTimeout = time.Minute
-)
+// catalogTimeout bounds one call of the catalog.
+const catalogTimeout = time.Minute
 
 // ErrUnsupported is wrapped by the errors for tables that use what this package can't write.
 var ErrUnsupported = errors.New("not supported")
@@ -38,9 +34,8 @@ type Table struct {
 
 func newTable(ctx context.Context, c *Catalog, loaded *table.Table, branch string) (_ *Table, err error) {
 	t := &Table{Table: loaded, Name: strings.Join(loaded.Identifier(), "."), Branch: branch, catalog: c}
-	if version := loaded.Metadata().Version(); version != formatVersion {
-		return nil, fmt.Errorf("table %s has the format version %d, which is %w: use a table of version %d",
-			t.Name, version, ErrUnsupported, formatVersion)
+	if err := checkVersion(t.Name, loaded.Metadata()); err != nil {
+		return nil, err
 	}
 
 	fs, err := loaded.FS(ctx)
@@ -118,7 +113,7 @@ func (t *Table) Alter(ctx context.Context, schema *iceberg.Schema, properties ma
 }
 
 func (t *Table) update(ctx context.Context, updates []table.Update, requirements ...table.Requirement) error {
-	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
+	ctx, cancel := context.WithTimeout(t.catalog.withAWS(ctx), catalogTimeout)
 	defer cancel()
 
 	requirements = append(requirements, table.AssertTableUUID(t.Metadata().TableUUID()))
@@ -145,6 +140,9 @@ func (t *Table) removeOldMetadata(updated table.Metadata) {
 
 // Remove removes files that the table does not need. One that can't be removed now is left to the search for orphans.
 func (t *Table) Remove(paths ...string) {
+	if t.IsManaged() {
+		return
+	}
 	for _, path := range paths {
 		_ = t.fs.Remove(path)
 	}

@@ -80,8 +80,42 @@ func (tx *Transaction) WriteRows(
 	return files, nil
 }
 
-// WriteDeletes writes one file of position deletes for each partition that the data files have.
-func (tx *Transaction) WriteDeletes(t *Table, byFile map[*File][]uint32) (files []iceberg.DataFile, err error) {
+// Deletes are rows to delete from a version of a table.
+type Deletes struct {
+	ByFile   map[*File][]uint32
+	Contents func(context.Context, *Table) (*Contents, error) // is called only if the earlier deletes are needed
+}
+
+// WriteDeletes writes the files that delete rows, and adds them to a change.
+func (tx *Transaction) WriteDeletes(ctx context.Context, t *Table, deletes Deletes, change *Change) error {
+	if !t.HasVectors() || len(deletes.ByFile) == 0 {
+		files, err := tx.writePositions(t, deletes.ByFile)
+		change.Added = append(change.Added, files...)
+		return err
+	}
+
+	contents, err := deletes.Contents(ctx, t)
+	if err != nil {
+		return err
+	}
+	var vectors []Vector
+	for file, found := range deletes.ByFile {
+		positions := contents.Deleted(file).Clone()
+		positions.AddMany(found)
+		vectors = append(vectors, Vector{file, positions})
+
+		if earlier := contents.VectorOf(file); earlier != nil {
+			change.Removed = append(change.Removed, earlier)
+		}
+	}
+
+	files, err := tx.WriteVectors(ctx, t, vectors)
+	change.Added = append(change.Added, files...)
+	return err
+}
+
+// writePositions writes one file of position deletes for each partition that the data files have.
+func (tx *Transaction) writePositions(t *Table, byFile map[*File][]uint32) (files []iceberg.DataFile, err error) {
 	partitions, positions := map[string]Partition{}, map[string]Positions{}
 	for file, found := range byFile {
 		partition := PartitionOf(file)

@@ -3,6 +3,7 @@ package upkeep
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
@@ -64,7 +65,7 @@ func resultOf(change *tables.Change) (result Compaction) {
 	}
 
 	for _, f := range change.Added {
-		result.WrittenBytes += f.FileSizeBytes()
+		result.WrittenBytes += tables.SizeOf(f)
 	}
 	result.RemovedFiles, result.AddedFiles = len(change.Removed), len(change.Added)
 	return result
@@ -126,11 +127,12 @@ func (c *compactor) copyRows(ctx context.Context, files []*tables.File) (err err
 		count += uint32(uint64(f.Count()) - deleted.CardinalityInRange(0, uint64(f.Count())))
 	}
 
-	layout := rows.NewLayout(c.start.Schema())
+	layout := copyLayout(c.start)
 	liveRows := func(yield func(rows.Row, error) bool) {
 		for _, s := range result.sources {
+			complete := lineageOf(c.start, s.File)
 			err := c.start.Read(ctx, s, layout, func(position uint32, row rows.Row) error {
-				if s.deleted.Contains(position) || yield(row, nil) {
+				if s.deleted.Contains(position) || yield(complete(position, row), nil) {
 					return nil
 				}
 				return errStopped
@@ -176,23 +178,35 @@ func (c *compactor) plan(ctx context.Context, t *tables.Table) (_ *tables.Change
 		p.replace(copied)
 	}
 	p.removeEqualityDeletes()
-	p.mergePositionDeletes(c.targetSize)
 
+	if t.HasVectors() {
+		var files []iceberg.DataFile
+		files, err = c.tx.WriteVectors(ctx, t, p.replaceByVectors())
+		p.change.Added = append(p.change.Added, files...)
+	} else {
+		p.mergePositionDeletes(c.targetSize)
+		err = c.writePositions(t, p)
+	}
+
+	if err != nil || len(p.change.Removed) == 0 {
+		return nil, err
+	}
+	return p.change, nil
+}
+
+// writePositions writes the planned files of position deletes.
+func (c *compactor) writePositions(t *tables.Table, p *planner) error {
 	for _, deletes := range p.partitions {
 		if len(deletes.positions) == 0 {
 			continue
 		}
 		file, err := c.tx.Keep(t.WritePositions(deletes.partition, deletes.positions))
 		if err != nil {
-			return nil, err
+			return err
 		}
 		p.change.Added = append(p.change.Added, file)
 	}
-
-	if len(p.change.Removed) == 0 {
-		return nil, nil
-	}
-	return p.change, nil
+	return nil
 }
 
 // planner puts the change of a compaction together.
@@ -284,6 +298,33 @@ func (p *planner) mergePositionDeletes(targetSize int64) {
 			}
 		}
 	}
+}
+
+// replaceByVectors returns the deletion vectors to write: those of the copies, and those that replace the position deletes
+// from before an upgrade of the table. It removes these, and the vectors whose data files are gone.
+func (p *planner) replaceByVectors() (vectors []tables.Vector) {
+	inCopies := tables.Positions{}
+	for _, deletes := range p.partitions {
+		maps.Copy(inCopies, deletes.positions)
+	}
+	for _, copied := range p.change.Added {
+		if positions := inCopies[copied.FilePath()]; positions != nil {
+			vectors = append(vectors, tables.Vector{Of: copied, Positions: positions})
+		}
+	}
+
+	for path, data := range p.contents.Data {
+		if deleted := p.contents.Deleted(data); !p.isRemoved[path] && !deleted.IsEmpty() && p.contents.VectorOf(data) == nil {
+			vectors = append(vectors, tables.Vector{Of: data, Positions: deleted})
+		}
+	}
+
+	for _, f := range p.contents.PositionDeletes {
+		if !tables.IsVector(f) || len(p.livePositions(f)) == 0 {
+			p.change.Removed = append(p.change.Removed, f)
+		}
+	}
+	return vectors
 }
 
 // livePositions returns the positions of a delete file that are in data files which stay.

@@ -49,9 +49,10 @@ func expire(ctx context.Context, t *tables.Table) (int, error) {
 	return len(before) - len(after.Metadata().Snapshots()), nil
 }
 
-// isCollectingGarbage reports whether files of the table may be removed. Other tables may share them otherwise.
+// isCollectingGarbage reports whether files of the table may be removed. Otherwise other tables may share them,
+// or the storage removes them.
 func isCollectingGarbage(t *tables.Table) bool {
-	return t.Properties().GetBool("gc.enabled", true)
+	return t.Properties().GetBool("gc.enabled", true) && !t.IsManaged()
 }
 
 // RemoveOrphans removes the files that were written for a commit which never took place, and returns their number. minAge

@@ -151,7 +151,7 @@ func (c *commit) planDeletes(ctx context.Context, t *tables.Table, change *table
 	case c.Settings.DeleteMode == "equality":
 		change.Added, err = c.writeEqualityDeletes(ctx, t)
 	default:
-		change.Added, err = c.writePositionDeletes(ctx, t)
+		err = c.writePositionDeletes(ctx, t, change)
 	}
 	return err
 }
@@ -194,7 +194,7 @@ func (c *commit) writeEqualityDeletes(ctx context.Context, t *tables.Table) (fil
 // partialRows has the entries that lack values, by where their older rows are.
 type partialRows map[*tables.File]map[uint32]*buffers.Entry
 
-func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table) ([]iceberg.DataFile, error) {
+func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table, change *tables.Change) error {
 	byFile, partial := map[*tables.File][]uint32{}, partialRows{}
 	err := c.findRows(ctx, t, func(key string, place keyindex.Place) {
 		byFile[place.File] = append(byFile[place.File], place.Position)
@@ -207,12 +207,12 @@ func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table) ([]i
 		}
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := c.fillIn(ctx, t, partial); err != nil {
-		return nil, err
+		return err
 	}
-	return c.tx.WriteDeletes(t, byFile)
+	return c.tx.WriteDeletes(ctx, t, tables.Deletes{ByFile: byFile, Contents: c.set.contentsOf}, change)
 }
 
 // findRows calls found for each row of the table that has a key of the buffer.

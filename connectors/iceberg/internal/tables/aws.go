@@ -1,0 +1,103 @@
+package tables
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/catalog/rest"
+	"github.com/apache/iceberg-go/io/gocloud/s3" // also registers s3://
+	"github.com/apache/iceberg-go/utils"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+)
+
+// sharedAWSConfig returns the credentials and the connections that all clients of S3 share. The library makes a client
+// whenever a table is loaded. It returns nil after an error, which the library then reports if S3 is used at all.
+func sharedAWSConfig(ctx context.Context, properties iceberg.Properties) *aws.Config {
+	if LocalFolder(properties["warehouse"]) != "" {
+		return nil
+	}
+	config, err := s3.ParseAWSConfig(ctx, properties)
+	if err != nil {
+		return nil
+	}
+
+	buildable, isBuildable := config.HTTPClient.(*awshttp.BuildableClient)
+	if !isBuildable {
+		buildable = awshttp.NewBuildableClient()
+	}
+	config.HTTPClient = buildable.Freeze() // otherwise each client makes a copy with connections of its own
+	return config
+}
+
+// withAWS returns the context for calls of the library that may open the storage.
+func (c *Catalog) withAWS(ctx context.Context) context.Context {
+	if c.aws == nil {
+		return ctx
+	}
+	return utils.WithAwsConfig(ctx, c.aws)
+}
+
+// openSigned opens a REST catalog whose requests are signed with SigV4. Only the library's options can pass credentials.
+// They must also have what its first request needs; it reads the other properties after that.
+func openSigned(ctx context.Context, name string, p iceberg.Properties) (*rest.Catalog, error) {
+	config, err := awsconfig.LoadDefaultConfig(ctx)
+	if err != nil {
+		return nil, err
+	}
+	config.Region = cmp.Or(config.Region, p["s3.region"], p["client.region"])
+	if own := keysIn(p, "rest."); own.Value.HasKeys() {
+		config.Credentials = own
+	} else if ofStorage := keysIn(p, "s3."); ofStorage.Value.HasKeys() {
+		config.Credentials = withFallback(config.Credentials, ofStorage.Value)
+	}
+
+	others := maps.Clone(p)
+	delete(others, "uri")
+	options := []rest.Option{
+		rest.WithAwsConfig(config), rest.WithSigV4RegionSvc(p["rest.signing-region"], p["rest.signing-name"]),
+		rest.WithAdditionalProps(others), rest.WithWarehouseLocation(p["warehouse"]),
+		rest.WithOAuthToken(p["token"]), rest.WithCredential(p["credential"]),
+		rest.WithScope(p["scope"]), rest.WithAudience(p["audience"]), rest.WithResource(p["resource"]),
+	}
+	if address, err := url.Parse(p["oauth2-server-uri"]); err == nil && address.Host != "" {
+		options = append(options, rest.WithAuthURI(address))
+	}
+	return rest.NewCatalog(ctx, name, p["uri"], options...)
+}
+
+func keysIn(p iceberg.Properties, prefix string) credentials.StaticCredentialsProvider {
+	return credentials.NewStaticCredentialsProvider(
+		p[prefix+"access-key-id"], p[prefix+"secret-access-key"], p[prefix+"session-token"])
+}
+
+// withFallback returns the credentials of the machine, or keys while it has none.
+func withFallback(machine aws.CredentialsProvider, keys aws.Credentials) aws.CredentialsProvider {
+	const lookAgainAfter = 15 * time.Minute
+	return aws.NewCredentialsCache(aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
+		if found, err := machine.Retrieve(ctx); err == nil {
+			return found, nil
+		}
+		keys.CanExpire, keys.Expires = true, time.Now().Add(lookAgainAfter)
+		return keys, nil
+	}))
+}
+
+// isS3Tables reports whether a catalog is that of Amazon S3 Tables, at its own address or at Glue's.
+func isS3Tables(p iceberg.Properties) bool {
+	return strings.Contains(p["warehouse"], ":s3tables:") || strings.Contains(p["warehouse"], ":s3tablescatalog/")
+}
+
+// IsManaged reports whether the storage removes files and snapshots by itself, and lets nobody else list or delete files.
+// Amazon S3 Tables does.
+func (t *Table) IsManaged() bool {
+	location, err := url.Parse(t.Location())
+	return err == nil && strings.HasSuffix(location.Host, "--table-s3")
+}
