@@ -73,7 +73,8 @@ func TestDocumentInTheFailureStoreFailsOnlyItsRecord(t *testing.T) {
 	}))
 	defer server.Close()
 	r := newRun(t, "t", server.URL, map[string]string{
-		"data.stream.type": "LOGS", "data.stream.dataset": "shop", "key.ignore": "true", "linger.ms": "60000",
+		"data.stream.type": "LOGS", "data.stream.dataset": "shop", "key.ignore": "true",
+		"max.in.flight.requests": "1", "linger.ms": "60000",
 	})
 
 	r.write(t, rec{value: jsonValue(`{"n":1}`)}, rec{value: jsonValue(`{"n":"one"}`)}, rec{value: jsonValue(`{"n":3}`)})
