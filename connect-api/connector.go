@@ -104,6 +104,10 @@ type Sink[Config any] struct {
 	// the loader's configuration, and the offsets at which the sink will go on. No task of either runs meanwhile. It may be
 	// called again after it has succeeded. A sink with [Capabilities.CanRebuild] needs it.
 	FinishRebuild func(ctx context.Context, cfg Config, next []Position) error
+
+	// OpenScanner begins a session in which the worker reads a replica, in a process without tasks. Without it, the sink's
+	// replicas can't be verified.
+	OpenScanner func(ctx context.Context, cfg Config) (Scanner, error)
 }
 
 // OneTask can be used as the Tasks function of a connector whose work can't be divided.
@@ -111,7 +115,7 @@ func OneTask[Config any](_ context.Context, cfg Config, _ int) ([]Config, error)
 	return []Config{cfg}, nil
 }
 
-// SourceTask reads records. It may also be an [Acker] and a [Tracker]. Read and Close are never called at the same time.
+// SourceTask reads records. It may also be an [Acker], a [Tracker] and a [ScanOpener]. Read and Close are never called at the same time.
 type SourceTask interface {
 	// Read waits for data, adds rows and positions to b, and returns. It should return soon after there is some data,
 	// and at once when ctx ends. Rows that were added before an error are still sent.
@@ -276,6 +280,9 @@ type Definition struct {
 	OffsetsAt    func(ctx context.Context, cfg map[string]string, at time.Time) ([]Position, error)
 	Delete       func(ctx context.Context, cfg map[string]string, committed []Position) error
 	ExactlyOnce  func(cfg map[string]string) bool
+
+	// OpenScanner is only for a sink, see [Sink.OpenScanner].
+	OpenScanner func(ctx context.Context, cfg map[string]string) (Scanner, error)
 }
 
 // Definition returns the definition itself.

@@ -109,6 +109,15 @@ func (s Sink[Config]) Definition() (*Definition, error) {
 		d.Tasks = decodeForTasks(def, equalTasks[Config])
 	}
 
+	if s.OpenScanner != nil {
+		d.OpenScanner = func(ctx context.Context, values map[string]string) (Scanner, error) {
+			cfg, err := DecodeConfig[Config](def, values)
+			if err != nil {
+				return nil, err
+			}
+			return s.OpenScanner(ctx, cfg)
+		}
+	}
 	if s.FinishRebuild != nil { // the worker alters the offsets of a sink's plugin only for this
 		d.AlterOffsets = func(ctx context.Context, values map[string]string, next []Position, dryRun bool) (bool, error) {
 			cfg, err := DecodeConfig[Config](def, values)

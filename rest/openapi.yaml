@@ -728,6 +728,43 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/Barrier"}}}
 
+  /pipelines/{name}/verify:
+    post:
+      operationId: verifyPipeline
+      summary: Start to compare the targets with the source, and perhaps to repair them
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: false
+        content: {application/json: {schema: {$ref: "#/components/schemas/VerifyRequest"}}}
+      responses:
+        <<: *errors
+        "202":
+          description: It has started
+          content: {application/json: {schema: {$ref: "#/components/schemas/Verification"}}}
+    get:
+      operationId: getVerification
+      summary: The progress of a verification, or its report
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+        - $ref: "#/components/parameters/verification"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Verification"}}}
+    delete:
+      operationId: cancelVerification
+      summary: End a verification
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+        - $ref: "#/components/parameters/verification"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Verification"}}}
+
   /connector-plugins:
     get:
       operationId: listPlugins
@@ -1280,6 +1317,7 @@ components:
     pageLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
     name: {name: name, in: path, required: true, schema: {type: string, minLength: 1}, example: orders}
     pipeline: {name: name, in: path, required: true, schema: {type: string, minLength: 1}, example: shop}
+    verification: {name: id, in: query, schema: {type: string}, description: "One of the last four; default: the latest"}
     task: {name: task, in: path, required: true, schema: {type: integer}, example: 0}
     class: {name: class, in: path, required: true, schema: {type: string, minLength: 1}, example: file-sink}
     logger: {name: logger, in: path, required: true, schema: {type: string, minLength: 1}, example: rest}
@@ -1541,6 +1579,14 @@ components:
               config: {type: object, additionalProperties: {type: string}}
         schema_changes: {enum: [evolve, keep_columns, pause]}
         topics: {enum: [debezium]}
+        verify:
+          type: object
+          required: [every]
+          additionalProperties: false
+          properties:
+            every: {type: string, description: Such as 12h or 7d}
+            rows_per_second: {type: integer, minimum: 0, description: That are read from the source}
+            repair: {type: boolean}
 
     PipelineResult:
       type: object
@@ -1619,6 +1665,89 @@ components:
         lag_ms: {type: integer}
         barrier: {type: integer}
         needs_approval: {type: boolean}
+        verified:
+          type: object
+          description: The last verification of the table in a target
+          required: [at_ms, verdict]
+          properties:
+            at_ms: {type: integer}
+            verdict: {$ref: "#/components/schemas/TableVerdict"}
+            equal_at_ms: {type: integer, description: When it was last found equal or was repaired}
+            wrong: {type: boolean, description: It was found to differ and not equal since}
+
+    TableVerdict:
+      enum: [equal, repaired, differs, altered, missing, undecided, resyncing, halted, unreachable, failed, skipped]
+
+    VerifyRequest:
+      type: object
+      properties:
+        tables: {type: array, items: {type: string}, description: "Names or patterns; none: all"}
+        targets: {type: array, items: {type: string}, description: "None: all"}
+        rows_per_second: {type: integer, minimum: 0, description: "That are read from the source; 0: no limit"}
+        repair: {type: boolean}
+        confirm: {type: boolean, description: "Let a repair delete more than both 1,000 rows and half a table"}
+
+    Verification:
+      type: object
+      required: [id, pipeline, state, started_at_ms, done, total, equal]
+      properties:
+        id: {type: string}
+        pipeline: {type: string}
+        state: {enum: [running, done, cancelled]}
+        scheduled: {type: boolean}
+        started_at_ms: {type: integer}
+        done: {type: integer, description: A table counts once for each target}
+        total: {type: integer}
+        equal: {type: boolean, description: All tables that were not skipped are equal or repaired and there is one}
+        tables: {type: array, items: {$ref: "#/components/schemas/TableVerification"}, description: None while it runs}
+
+    TableVerification:
+      type: object
+      description: After a repair it says what was wrong
+      required: [table, topic, target, verdict, duration_ms, source_rows, target_rows]
+      properties:
+        table: {type: string}
+        topic: {type: string}
+        target: {type: string}
+        verdict: {$ref: "#/components/schemas/TableVerdict"}
+        cause: {type: string}
+        duration_ms: {type: integer}
+        source_rows: {type: integer}
+        target_rows: {type: integer}
+        missing: {type: integer}
+        extra: {type: integer}
+        changed: {type: integer}
+        undecided: {type: integer}
+        unchecked: {type: integer, description: Further keys that seem to differ after very many that do}
+        columns: {type: object, additionalProperties: {type: integer}, description: In how many changed rows each differs}
+        resynced: {type: boolean}
+        values_hidden: {type: boolean, description: The caller may not read the table's topic and gets no rows}
+        rows:
+          type: array
+          description: Up to 100 of the rows that differ
+          items:
+            type: object
+            required: [kind, key]
+            properties:
+              kind: {enum: [missing, extra, changed, undecided]}
+              key:
+                type: [array, "null"]
+                items:
+                  type: object
+                  required: [name, value]
+                  properties:
+                    name: {type: string}
+                    value: {type: [string, "null"]}
+              columns:
+                type: array
+                items:
+                  type: object
+                  required: [name, source, target]
+                  properties:
+                    name: {type: string}
+                    source: {type: [string, "null"]}
+                    target: {type: [string, "null"]}
+                    masked: {type: boolean, description: Both values are left out}
 
     ResyncRequest:
       type: object

@@ -59,6 +59,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.POST("/:name/resume", leader(onlyOnce, changePipeline(pipelineWorker.ResumePipeline)))
 	root.POST("/:name/resync", leader(onlyOnce, changePipeline(pipelineWorker.ResyncPipeline)))
 	root.POST("/:name/barrier", leader(repeatable, getOfPipeline(pipelineWorker.SendBarrier)))
+	s.routeVerifications(root)
 }
 
 func listPipelines(ctx context.Context, worker pipelineWorker, _ *gin.Context) (response, error) {

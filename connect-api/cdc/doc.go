@@ -62,6 +62,9 @@
 // Rows still go to [Writer.AddChange], and loads are consistent jobs. The replicator alone adds and removes those. It applies
 // the rules (internal/rules), and keeps what it knows of the tables in a topic (tablestore.go).
 //
+// If its streams are [TableReader]s, and its task passes on [Driver.OpenScanner], replicas can be verified and repaired
+// (scans.go, repair.go).
+//
 // # Offsets
 //
 // The source decides what a position is, and the driver what else a restart needs: the [Jobs] of snapshots with their

@@ -90,7 +90,10 @@ func (d *Driver) Status() *Status {
 // Start begins the work, which goes on until Close. Of ctx, only the values are used.
 func (d *Driver) Start(ctx context.Context) {
 	ctx, d.stop = context.WithCancel(context.WithoutCancel(ctx))
-	d.running.Go(func() { d.out.close(d.run(ctx)) })
+	d.running.Go(func() {
+		defer d.noteOutage(errTaskEnded)
+		d.out.close(d.run(ctx))
+	})
 	d.running.Go(func() { d.signals.run(ctx) })
 }
 
@@ -141,6 +144,7 @@ func (d *Driver) run(ctx context.Context) error {
 			return err
 		}
 
+		d.noteOutage(connectapi.NotConnectedError(fmt.Errorf("the source at %s is unreachable: %w", d.options.Address, err)))
 		pause := delays.Next()
 		d.status.log.Warn("capturing was interrupted; connecting again",
 			"error", err, "position", d.db.Position(), "in", pause.String())
@@ -148,6 +152,13 @@ func (d *Driver) run(ctx context.Context) error {
 		if !wait.Sleep(ctx, pause) {
 			return nil
 		}
+	}
+}
+
+// noteOutage makes errands fail until the task has connected again.
+func (d *Driver) noteOutage(cause error) {
+	if r := d.Replicator(); r != nil {
+		r.errands.outage.Store(&cause)
 	}
 }
 
@@ -173,6 +184,7 @@ func (d *Driver) connectAndCapture(ctx context.Context) error {
 	defer d.db.Disconnect()
 	if r := d.Replicator(); r != nil {
 		r.barriers = barriers{}
+		r.errands.outage.Store(nil)
 	}
 
 	for ctx.Err() == nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // maxGoneTables is how many tables are remembered after they were dropped or renamed.
@@ -42,6 +43,9 @@ type Replicator struct {
 
 	barriers barriers
 	board    board
+
+	errands   errands
+	repairing wait.Mutex
 
 	replacement           string // why the database looks restored or replaced; empty if it does not
 	isReplacementAccepted bool
@@ -98,6 +102,7 @@ func newReplicator(d *Driver) *Replicator {
 		byNumber: map[uint32]*sourceTable{},
 		streams:  map[string]*tableStream{},
 	}
+	r.errands.arriving, r.repairing = make(chan *errand), wait.NewMutex()
 	r.store, r.out = newTableStore(d), &streamWriter{Replicator: r}
 	return r
 }

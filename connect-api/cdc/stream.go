@@ -40,6 +40,9 @@ func (d *Driver) follow(ctx context.Context, s Stream) error {
 			if err := r.awaitEnd(ctx, s); err != nil {
 				return err
 			}
+			if err := r.runErrands(ctx, s); err != nil {
+				return err
+			}
 		}
 		if isBusy, err := d.stepIncremental(ctx, s); isBusy || err != nil {
 			return err
@@ -62,6 +65,7 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 	replicator := d.Replicator()
 	if replicator != nil {
 		replicator.barriers.isReached = nil // so does an end
+		replicator.errands.forgetEnds()
 	}
 
 	for ctx.Err() == nil {
@@ -108,6 +112,9 @@ func (d *Driver) readNext(ctx context.Context, s Stream) error {
 	}
 	if r := d.Replicator(); r != nil {
 		defer r.endTransaction()
+		if r.errands.areFrequent() {
+			patience = min(patience, flushInterval)
+		}
 	}
 	return s.ReadNext(ctx, patience)
 }

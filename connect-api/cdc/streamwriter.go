@@ -138,6 +138,9 @@ func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []by
 		return
 	}
 	w.sendPending(s)
+	if isAboutOldRows || header.Kind == tablestream.Truncate || header.Kind == tablestream.LoadBegin {
+		s.noteChange(nil)
+	}
 
 	if header.Millis == 0 {
 		header.Millis = w.commitMillis()
@@ -311,6 +314,7 @@ func (w *streamWriter) checkSize(row *[]byte) error {
 }
 
 func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot uint64) {
+	s.noteChange(c)
 	c.Position = w.position(slot)
 	p := w.pendingFor(s, tablestream.Changes, len(c.Row))
 	size := len(p.data)

@@ -34,6 +34,9 @@ type tableStream struct {
 	isUndescribed              bool
 
 	pending pendingRows
+
+	watches    []*watch
+	ownBarrier int64 // the last that was sent for this table alone
 }
 
 // obstacle is why a table is paused or has failed.

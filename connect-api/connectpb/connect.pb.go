@@ -69,7 +69,7 @@ func (x Description_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Description_Kind.Descriptor instead.
 func (Description_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{2, 0}
+	return file_connect_proto_rawDescGZIP(), []int{4, 0}
 }
 
 type Metric_Kind int32
@@ -115,7 +115,7 @@ func (x Metric_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Metric_Kind.Descriptor instead.
 func (Metric_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{4, 0}
+	return file_connect_proto_rawDescGZIP(), []int{6, 0}
 }
 
 type Key_Type int32
@@ -182,7 +182,7 @@ func (x Key_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Key_Type.Descriptor instead.
 func (Key_Type) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{5, 0}
+	return file_connect_proto_rawDescGZIP(), []int{7, 0}
 }
 
 type Key_Importance int32
@@ -231,7 +231,7 @@ func (x Key_Importance) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Key_Importance.Descriptor instead.
 func (Key_Importance) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{5, 1}
+	return file_connect_proto_rawDescGZIP(), []int{7, 1}
 }
 
 type RecordShape_Extent int32
@@ -280,7 +280,7 @@ func (x RecordShape_Extent) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RecordShape_Extent.Descriptor instead.
 func (RecordShape_Extent) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{7, 0}
+	return file_connect_proto_rawDescGZIP(), []int{9, 0}
 }
 
 type RecordShape_Action int32
@@ -332,7 +332,7 @@ func (x RecordShape_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RecordShape_Action.Descriptor instead.
 func (RecordShape_Action) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{7, 1}
+	return file_connect_proto_rawDescGZIP(), []int{9, 1}
 }
 
 type Schema_Type int32
@@ -408,7 +408,7 @@ func (x Schema_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Schema_Type.Descriptor instead.
 func (Schema_Type) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{19, 0}
+	return file_connect_proto_rawDescGZIP(), []int{21, 0}
 }
 
 type Position_Mark int32
@@ -460,7 +460,7 @@ func (x Position_Mark) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Position_Mark.Descriptor instead.
 func (Position_Mark) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{24, 0}
+	return file_connect_proto_rawDescGZIP(), []int{26, 0}
 }
 
 type Failure_Kind int32
@@ -518,7 +518,7 @@ func (x Failure_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Failure_Kind.Descriptor instead.
 func (Failure_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{28, 0}
+	return file_connect_proto_rawDescGZIP(), []int{30, 0}
 }
 
 type Condition_Severity int32
@@ -570,7 +570,111 @@ func (x Condition_Severity) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Condition_Severity.Descriptor instead.
 func (Condition_Severity) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{32, 0}
+	return file_connect_proto_rawDescGZIP(), []int{34, 0}
+}
+
+type ScanRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Config        *Config                `protobuf:"bytes,1,opt,name=config,proto3" json:"config,omitempty"`   // only in the first; for a source it has no values, since its running task serves the session
+	Request       []byte                 `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"` // JSON
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScanRequest) Reset() {
+	*x = ScanRequest{}
+	mi := &file_connect_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScanRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScanRequest) ProtoMessage() {}
+
+func (x *ScanRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
+func (*ScanRequest) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ScanRequest) GetConfig() *Config {
+	if x != nil {
+		return x.Config
+	}
+	return nil
+}
+
+func (x *ScanRequest) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+type ScanReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"` // rows, or in the last reply to a request JSON
+	Last          bool                   `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScanReply) Reset() {
+	*x = ScanReply{}
+	mi := &file_connect_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScanReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScanReply) ProtoMessage() {}
+
+func (x *ScanReply) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScanReply.ProtoReflect.Descriptor instead.
+func (*ScanReply) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ScanReply) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *ScanReply) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
 }
 
 type DescribeRequest struct {
@@ -581,7 +685,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_connect_proto_msgTypes[0]
+	mi := &file_connect_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -593,7 +697,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[0]
+	mi := &file_connect_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -606,7 +710,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{0}
+	return file_connect_proto_rawDescGZIP(), []int{2}
 }
 
 type Descriptions struct {
@@ -619,7 +723,7 @@ type Descriptions struct {
 
 func (x *Descriptions) Reset() {
 	*x = Descriptions{}
-	mi := &file_connect_proto_msgTypes[1]
+	mi := &file_connect_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -631,7 +735,7 @@ func (x *Descriptions) String() string {
 func (*Descriptions) ProtoMessage() {}
 
 func (x *Descriptions) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[1]
+	mi := &file_connect_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -644,7 +748,7 @@ func (x *Descriptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Descriptions.ProtoReflect.Descriptor instead.
 func (*Descriptions) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{1}
+	return file_connect_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Descriptions) GetConnectors() []*Description {
@@ -681,7 +785,7 @@ type Description struct {
 
 func (x *Description) Reset() {
 	*x = Description{}
-	mi := &file_connect_proto_msgTypes[2]
+	mi := &file_connect_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -693,7 +797,7 @@ func (x *Description) String() string {
 func (*Description) ProtoMessage() {}
 
 func (x *Description) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[2]
+	mi := &file_connect_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -706,7 +810,7 @@ func (x *Description) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Description.ProtoReflect.Descriptor instead.
 func (*Description) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{2}
+	return file_connect_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Description) GetProtocol() uint32 {
@@ -808,7 +912,7 @@ type OtherKey struct {
 
 func (x *OtherKey) Reset() {
 	*x = OtherKey{}
-	mi := &file_connect_proto_msgTypes[3]
+	mi := &file_connect_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -820,7 +924,7 @@ func (x *OtherKey) String() string {
 func (*OtherKey) ProtoMessage() {}
 
 func (x *OtherKey) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[3]
+	mi := &file_connect_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -833,7 +937,7 @@ func (x *OtherKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OtherKey.ProtoReflect.Descriptor instead.
 func (*OtherKey) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{3}
+	return file_connect_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *OtherKey) GetPattern() string {
@@ -877,7 +981,7 @@ type Metric struct {
 
 func (x *Metric) Reset() {
 	*x = Metric{}
-	mi := &file_connect_proto_msgTypes[4]
+	mi := &file_connect_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -889,7 +993,7 @@ func (x *Metric) String() string {
 func (*Metric) ProtoMessage() {}
 
 func (x *Metric) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[4]
+	mi := &file_connect_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -902,7 +1006,7 @@ func (x *Metric) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Metric.ProtoReflect.Descriptor instead.
 func (*Metric) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{4}
+	return file_connect_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Metric) GetName() string {
@@ -963,7 +1067,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_connect_proto_msgTypes[5]
+	mi := &file_connect_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -975,7 +1079,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[5]
+	mi := &file_connect_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -988,7 +1092,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{5}
+	return file_connect_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Key) GetName() string {
@@ -1150,7 +1254,7 @@ type Config struct {
 
 func (x *Config) Reset() {
 	*x = Config{}
-	mi := &file_connect_proto_msgTypes[6]
+	mi := &file_connect_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1266,7 @@ func (x *Config) String() string {
 func (*Config) ProtoMessage() {}
 
 func (x *Config) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[6]
+	mi := &file_connect_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1279,7 @@ func (x *Config) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Config.ProtoReflect.Descriptor instead.
 func (*Config) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{6}
+	return file_connect_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Config) GetValues() map[string]string {
@@ -1216,7 +1320,7 @@ type RecordShape struct {
 
 func (x *RecordShape) Reset() {
 	*x = RecordShape{}
-	mi := &file_connect_proto_msgTypes[7]
+	mi := &file_connect_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1228,7 +1332,7 @@ func (x *RecordShape) String() string {
 func (*RecordShape) ProtoMessage() {}
 
 func (x *RecordShape) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[7]
+	mi := &file_connect_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1241,7 +1345,7 @@ func (x *RecordShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordShape.ProtoReflect.Descriptor instead.
 func (*RecordShape) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{7}
+	return file_connect_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RecordShape) GetUnwrapped() RecordShape_Extent {
@@ -1310,7 +1414,7 @@ type Validation struct {
 
 func (x *Validation) Reset() {
 	*x = Validation{}
-	mi := &file_connect_proto_msgTypes[8]
+	mi := &file_connect_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1322,7 +1426,7 @@ func (x *Validation) String() string {
 func (*Validation) ProtoMessage() {}
 
 func (x *Validation) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[8]
+	mi := &file_connect_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1335,7 +1439,7 @@ func (x *Validation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Validation.ProtoReflect.Descriptor instead.
 func (*Validation) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{8}
+	return file_connect_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Validation) GetFindings() []*Finding {
@@ -1366,7 +1470,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_connect_proto_msgTypes[9]
+	mi := &file_connect_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1378,7 +1482,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[9]
+	mi := &file_connect_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1391,7 +1495,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{9}
+	return file_connect_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Finding) GetKey() string {
@@ -1446,7 +1550,7 @@ type TasksRequest struct {
 
 func (x *TasksRequest) Reset() {
 	*x = TasksRequest{}
-	mi := &file_connect_proto_msgTypes[10]
+	mi := &file_connect_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1458,7 +1562,7 @@ func (x *TasksRequest) String() string {
 func (*TasksRequest) ProtoMessage() {}
 
 func (x *TasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[10]
+	mi := &file_connect_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1471,7 +1575,7 @@ func (x *TasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TasksRequest.ProtoReflect.Descriptor instead.
 func (*TasksRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{10}
+	return file_connect_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TasksRequest) GetConfig() *Config {
@@ -1497,7 +1601,7 @@ type TasksReply struct {
 
 func (x *TasksReply) Reset() {
 	*x = TasksReply{}
-	mi := &file_connect_proto_msgTypes[11]
+	mi := &file_connect_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1509,7 +1613,7 @@ func (x *TasksReply) String() string {
 func (*TasksReply) ProtoMessage() {}
 
 func (x *TasksReply) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[11]
+	mi := &file_connect_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1522,7 +1626,7 @@ func (x *TasksReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TasksReply.ProtoReflect.Descriptor instead.
 func (*TasksReply) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{11}
+	return file_connect_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TasksReply) GetTasks() []*Config {
@@ -1540,7 +1644,7 @@ type Changed struct {
 
 func (x *Changed) Reset() {
 	*x = Changed{}
-	mi := &file_connect_proto_msgTypes[12]
+	mi := &file_connect_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1656,7 @@ func (x *Changed) String() string {
 func (*Changed) ProtoMessage() {}
 
 func (x *Changed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[12]
+	mi := &file_connect_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1669,7 @@ func (x *Changed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changed.ProtoReflect.Descriptor instead.
 func (*Changed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{12}
+	return file_connect_proto_rawDescGZIP(), []int{14}
 }
 
 type AlterRequest struct {
@@ -1579,7 +1683,7 @@ type AlterRequest struct {
 
 func (x *AlterRequest) Reset() {
 	*x = AlterRequest{}
-	mi := &file_connect_proto_msgTypes[13]
+	mi := &file_connect_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1695,7 @@ func (x *AlterRequest) String() string {
 func (*AlterRequest) ProtoMessage() {}
 
 func (x *AlterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[13]
+	mi := &file_connect_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1708,7 @@ func (x *AlterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterRequest.ProtoReflect.Descriptor instead.
 func (*AlterRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{13}
+	return file_connect_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AlterRequest) GetConfig() *Config {
@@ -1637,7 +1741,7 @@ type AlterReply struct {
 
 func (x *AlterReply) Reset() {
 	*x = AlterReply{}
-	mi := &file_connect_proto_msgTypes[14]
+	mi := &file_connect_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1753,7 @@ func (x *AlterReply) String() string {
 func (*AlterReply) ProtoMessage() {}
 
 func (x *AlterReply) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[14]
+	mi := &file_connect_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1766,7 @@ func (x *AlterReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterReply.ProtoReflect.Descriptor instead.
 func (*AlterReply) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{14}
+	return file_connect_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AlterReply) GetExternal() bool {
@@ -1682,7 +1786,7 @@ type LocateRequest struct {
 
 func (x *LocateRequest) Reset() {
 	*x = LocateRequest{}
-	mi := &file_connect_proto_msgTypes[15]
+	mi := &file_connect_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1694,7 +1798,7 @@ func (x *LocateRequest) String() string {
 func (*LocateRequest) ProtoMessage() {}
 
 func (x *LocateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[15]
+	mi := &file_connect_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1707,7 +1811,7 @@ func (x *LocateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocateRequest.ProtoReflect.Descriptor instead.
 func (*LocateRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{15}
+	return file_connect_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LocateRequest) GetConfig() *Config {
@@ -1733,7 +1837,7 @@ type LocateReply struct {
 
 func (x *LocateReply) Reset() {
 	*x = LocateReply{}
-	mi := &file_connect_proto_msgTypes[16]
+	mi := &file_connect_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +1849,7 @@ func (x *LocateReply) String() string {
 func (*LocateReply) ProtoMessage() {}
 
 func (x *LocateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[16]
+	mi := &file_connect_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +1862,7 @@ func (x *LocateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocateReply.ProtoReflect.Descriptor instead.
 func (*LocateReply) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{16}
+	return file_connect_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *LocateReply) GetPositions() []*Position {
@@ -1778,7 +1882,7 @@ type DeleteRequest struct {
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1790,7 +1894,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1803,7 +1907,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{17}
+	return file_connect_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeleteRequest) GetConfig() *Config {
@@ -1828,7 +1932,7 @@ type DeleteReply struct {
 
 func (x *DeleteReply) Reset() {
 	*x = DeleteReply{}
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +1944,7 @@ func (x *DeleteReply) String() string {
 func (*DeleteReply) ProtoMessage() {}
 
 func (x *DeleteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +1957,7 @@ func (x *DeleteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReply.ProtoReflect.Descriptor instead.
 func (*DeleteReply) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{18}
+	return file_connect_proto_rawDescGZIP(), []int{20}
 }
 
 // Schema describes a value, in Kafka Connect's terms. A schema is sent once in a stream, before the first batch that
@@ -1877,7 +1981,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1889,7 +1993,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +2006,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{19}
+	return file_connect_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Schema) GetId() uint32 {
@@ -1992,7 +2096,7 @@ type Parameter struct {
 
 func (x *Parameter) Reset() {
 	*x = Parameter{}
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2004,7 +2108,7 @@ func (x *Parameter) String() string {
 func (*Parameter) ProtoMessage() {}
 
 func (x *Parameter) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2017,7 +2121,7 @@ func (x *Parameter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parameter.ProtoReflect.Descriptor instead.
 func (*Parameter) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{20}
+	return file_connect_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Parameter) GetKey() string {
@@ -2044,7 +2148,7 @@ type Field struct {
 
 func (x *Field) Reset() {
 	*x = Field{}
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2056,7 +2160,7 @@ func (x *Field) String() string {
 func (*Field) ProtoMessage() {}
 
 func (x *Field) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2069,7 +2173,7 @@ func (x *Field) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Field.ProtoReflect.Descriptor instead.
 func (*Field) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{21}
+	return file_connect_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Field) GetName() string {
@@ -2104,7 +2208,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2116,7 +2220,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2129,7 +2233,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{22}
+	return file_connect_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Route) GetId() uint32 {
@@ -2211,7 +2315,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2223,7 +2327,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2236,7 +2340,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{23}
+	return file_connect_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Batch) GetId() uint64 {
@@ -2310,7 +2414,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2322,7 +2426,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2335,7 +2439,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{24}
+	return file_connect_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Position) GetRows() uint32 {
@@ -2385,7 +2489,7 @@ type PartitionOffset struct {
 
 func (x *PartitionOffset) Reset() {
 	*x = PartitionOffset{}
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2397,7 +2501,7 @@ func (x *PartitionOffset) String() string {
 func (*PartitionOffset) ProtoMessage() {}
 
 func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2514,7 @@ func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOffset.ProtoReflect.Descriptor instead.
 func (*PartitionOffset) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{25}
+	return file_connect_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PartitionOffset) GetTopic() string {
@@ -2446,7 +2550,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2458,7 +2562,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2471,7 +2575,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{26}
+	return file_connect_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Credit) GetBytes() uint64 {
@@ -2507,7 +2611,7 @@ type Shared struct {
 
 func (x *Shared) Reset() {
 	*x = Shared{}
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2519,7 +2623,7 @@ func (x *Shared) String() string {
 func (*Shared) ProtoMessage() {}
 
 func (x *Shared) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2532,7 +2636,7 @@ func (x *Shared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shared.ProtoReflect.Descriptor instead.
 func (*Shared) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{27}
+	return file_connect_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Shared) GetPath() string {
@@ -2569,7 +2673,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2581,7 +2685,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2594,7 +2698,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{28}
+	return file_connect_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Failure) GetKind() Failure_Kind {
@@ -2649,7 +2753,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2661,7 +2765,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2674,7 +2778,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{29}
+	return file_connect_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Report) GetWaitingFor() string {
@@ -2728,7 +2832,7 @@ type TableList struct {
 
 func (x *TableList) Reset() {
 	*x = TableList{}
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2740,7 +2844,7 @@ func (x *TableList) String() string {
 func (*TableList) ProtoMessage() {}
 
 func (x *TableList) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2753,7 +2857,7 @@ func (x *TableList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableList.ProtoReflect.Descriptor instead.
 func (*TableList) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{30}
+	return file_connect_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TableList) GetTables() []*TableStatus {
@@ -2782,7 +2886,7 @@ type TableStatus struct {
 
 func (x *TableStatus) Reset() {
 	*x = TableStatus{}
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2794,7 +2898,7 @@ func (x *TableStatus) String() string {
 func (*TableStatus) ProtoMessage() {}
 
 func (x *TableStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2807,7 +2911,7 @@ func (x *TableStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableStatus.ProtoReflect.Descriptor instead.
 func (*TableStatus) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{31}
+	return file_connect_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TableStatus) GetTopic() string {
@@ -2895,7 +2999,7 @@ type Condition struct {
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2907,7 +3011,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2920,7 +3024,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{32}
+	return file_connect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Condition) GetCode() string {
@@ -2978,7 +3082,7 @@ type Subject struct {
 
 func (x *Subject) Reset() {
 	*x = Subject{}
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3094,7 @@ func (x *Subject) String() string {
 func (*Subject) ProtoMessage() {}
 
 func (x *Subject) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3003,7 +3107,7 @@ func (x *Subject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subject.ProtoReflect.Descriptor instead.
 func (*Subject) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{33}
+	return file_connect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Subject) GetTopic() string {
@@ -3045,7 +3149,7 @@ type Remedy struct {
 
 func (x *Remedy) Reset() {
 	*x = Remedy{}
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3057,7 +3161,7 @@ func (x *Remedy) String() string {
 func (*Remedy) ProtoMessage() {}
 
 func (x *Remedy) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3070,7 +3174,7 @@ func (x *Remedy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Remedy.ProtoReflect.Descriptor instead.
 func (*Remedy) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{34}
+	return file_connect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Remedy) GetAction() string {
@@ -3106,7 +3210,7 @@ type Resolution struct {
 
 func (x *Resolution) Reset() {
 	*x = Resolution{}
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3118,7 +3222,7 @@ func (x *Resolution) String() string {
 func (*Resolution) ProtoMessage() {}
 
 func (x *Resolution) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3131,7 +3235,7 @@ func (x *Resolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolution.ProtoReflect.Descriptor instead.
 func (*Resolution) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{35}
+	return file_connect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Resolution) GetCode() string {
@@ -3177,7 +3281,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3293,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3306,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{36}
+	return file_connect_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Open) GetConnector() string {
@@ -3316,7 +3420,7 @@ type ReadTopic struct {
 
 func (x *ReadTopic) Reset() {
 	*x = ReadTopic{}
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3328,7 +3432,7 @@ func (x *ReadTopic) String() string {
 func (*ReadTopic) ProtoMessage() {}
 
 func (x *ReadTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3341,7 +3445,7 @@ func (x *ReadTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTopic.ProtoReflect.Descriptor instead.
 func (*ReadTopic) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{37}
+	return file_connect_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReadTopic) GetId() uint32 {
@@ -3384,7 +3488,7 @@ type TopicRecords struct {
 
 func (x *TopicRecords) Reset() {
 	*x = TopicRecords{}
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3396,7 +3500,7 @@ func (x *TopicRecords) String() string {
 func (*TopicRecords) ProtoMessage() {}
 
 func (x *TopicRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3409,7 +3513,7 @@ func (x *TopicRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicRecords.ProtoReflect.Descriptor instead.
 func (*TopicRecords) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{38}
+	return file_connect_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TopicRecords) GetId() uint32 {
@@ -3448,7 +3552,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3460,7 +3564,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3473,7 +3577,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{39}
+	return file_connect_proto_rawDescGZIP(), []int{41}
 }
 
 type Flush struct {
@@ -3485,7 +3589,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_connect_proto_msgTypes[40]
+	mi := &file_connect_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3601,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[40]
+	mi := &file_connect_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3614,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{40}
+	return file_connect_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Flush) GetAll() bool {
@@ -3529,7 +3633,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_connect_proto_msgTypes[41]
+	mi := &file_connect_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3541,7 +3645,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[41]
+	mi := &file_connect_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3554,7 +3658,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{41}
+	return file_connect_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Ack) GetBatch() uint64 {
@@ -3578,7 +3682,7 @@ type Produced struct {
 
 func (x *Produced) Reset() {
 	*x = Produced{}
-	mi := &file_connect_proto_msgTypes[42]
+	mi := &file_connect_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3590,7 +3694,7 @@ func (x *Produced) String() string {
 func (*Produced) ProtoMessage() {}
 
 func (x *Produced) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[42]
+	mi := &file_connect_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3603,7 +3707,7 @@ func (x *Produced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Produced.ProtoReflect.Descriptor instead.
 func (*Produced) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{42}
+	return file_connect_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Produced) GetTopics() []string {
@@ -3660,7 +3764,7 @@ type ToSource struct {
 
 func (x *ToSource) Reset() {
 	*x = ToSource{}
-	mi := &file_connect_proto_msgTypes[43]
+	mi := &file_connect_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3672,7 +3776,7 @@ func (x *ToSource) String() string {
 func (*ToSource) ProtoMessage() {}
 
 func (x *ToSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[43]
+	mi := &file_connect_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3685,7 +3789,7 @@ func (x *ToSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSource.ProtoReflect.Descriptor instead.
 func (*ToSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{43}
+	return file_connect_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ToSource) GetMsg() isToSource_Msg {
@@ -3840,7 +3944,7 @@ type FromSource struct {
 
 func (x *FromSource) Reset() {
 	*x = FromSource{}
-	mi := &file_connect_proto_msgTypes[44]
+	mi := &file_connect_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +3956,7 @@ func (x *FromSource) String() string {
 func (*FromSource) ProtoMessage() {}
 
 func (x *FromSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[44]
+	mi := &file_connect_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +3969,7 @@ func (x *FromSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSource.ProtoReflect.Descriptor instead.
 func (*FromSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{44}
+	return file_connect_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FromSource) GetMsg() isFromSource_Msg {
@@ -4050,7 +4154,7 @@ type ToSink struct {
 
 func (x *ToSink) Reset() {
 	*x = ToSink{}
-	mi := &file_connect_proto_msgTypes[45]
+	mi := &file_connect_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4166,7 @@ func (x *ToSink) String() string {
 func (*ToSink) ProtoMessage() {}
 
 func (x *ToSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[45]
+	mi := &file_connect_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4179,7 @@ func (x *ToSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSink.ProtoReflect.Descriptor instead.
 func (*ToSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{45}
+	return file_connect_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ToSink) GetMsg() isToSink_Msg {
@@ -4263,7 +4367,7 @@ type FromSink struct {
 
 func (x *FromSink) Reset() {
 	*x = FromSink{}
-	mi := &file_connect_proto_msgTypes[46]
+	mi := &file_connect_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4275,7 +4379,7 @@ func (x *FromSink) String() string {
 func (*FromSink) ProtoMessage() {}
 
 func (x *FromSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[46]
+	mi := &file_connect_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4288,7 +4392,7 @@ func (x *FromSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSink.ProtoReflect.Descriptor instead.
 func (*FromSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{46}
+	return file_connect_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FromSink) GetMsg() isFromSink_Msg {
@@ -4506,7 +4610,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_connect_proto_msgTypes[47]
+	mi := &file_connect_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4518,7 +4622,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[47]
+	mi := &file_connect_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4531,7 +4635,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{47}
+	return file_connect_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Offsets) GetPartitions() []*PartitionOffset {
@@ -4551,7 +4655,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_connect_proto_msgTypes[48]
+	mi := &file_connect_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4563,7 +4667,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[48]
+	mi := &file_connect_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4576,7 +4680,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{48}
+	return file_connect_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Failed) GetRecord() *PartitionOffset {
@@ -4603,7 +4707,7 @@ type RecordShape_Markers struct {
 
 func (x *RecordShape_Markers) Reset() {
 	*x = RecordShape_Markers{}
-	mi := &file_connect_proto_msgTypes[50]
+	mi := &file_connect_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4615,7 +4719,7 @@ func (x *RecordShape_Markers) String() string {
 func (*RecordShape_Markers) ProtoMessage() {}
 
 func (x *RecordShape_Markers) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[50]
+	mi := &file_connect_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4628,7 +4732,7 @@ func (x *RecordShape_Markers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordShape_Markers.ProtoReflect.Descriptor instead.
 func (*RecordShape_Markers) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{7, 0}
+	return file_connect_proto_rawDescGZIP(), []int{9, 0}
 }
 
 func (x *RecordShape_Markers) GetDeleted() string {
@@ -4655,7 +4759,7 @@ type RecordShape_Dropper struct {
 
 func (x *RecordShape_Dropper) Reset() {
 	*x = RecordShape_Dropper{}
-	mi := &file_connect_proto_msgTypes[51]
+	mi := &file_connect_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4771,7 @@ func (x *RecordShape_Dropper) String() string {
 func (*RecordShape_Dropper) ProtoMessage() {}
 
 func (x *RecordShape_Dropper) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[51]
+	mi := &file_connect_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4784,7 @@ func (x *RecordShape_Dropper) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordShape_Dropper.ProtoReflect.Descriptor instead.
 func (*RecordShape_Dropper) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{7, 1}
+	return file_connect_proto_rawDescGZIP(), []int{9, 1}
 }
 
 func (x *RecordShape_Dropper) GetTransform() string {
@@ -4710,7 +4814,7 @@ type RecordShape_TopicRule struct {
 
 func (x *RecordShape_TopicRule) Reset() {
 	*x = RecordShape_TopicRule{}
-	mi := &file_connect_proto_msgTypes[52]
+	mi := &file_connect_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4722,7 +4826,7 @@ func (x *RecordShape_TopicRule) String() string {
 func (*RecordShape_TopicRule) ProtoMessage() {}
 
 func (x *RecordShape_TopicRule) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[52]
+	mi := &file_connect_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4735,7 +4839,7 @@ func (x *RecordShape_TopicRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordShape_TopicRule.ProtoReflect.Descriptor instead.
 func (*RecordShape_TopicRule) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{7, 2}
+	return file_connect_proto_rawDescGZIP(), []int{9, 2}
 }
 
 func (x *RecordShape_TopicRule) GetAction() RecordShape_Action {
@@ -4777,7 +4881,13 @@ var File_connect_proto protoreflect.FileDescriptor
 
 const file_connect_proto_rawDesc = "" +
 	"\n" +
-	"\rconnect.proto\x12\x13penstock.connect.v1\"\x11\n" +
+	"\rconnect.proto\x12\x13penstock.connect.v1\"\\\n" +
+	"\vScanRequest\x123\n" +
+	"\x06config\x18\x01 \x01(\v2\x1b.penstock.connect.v1.ConfigR\x06config\x12\x18\n" +
+	"\arequest\x18\x02 \x01(\fR\arequest\"3\n" +
+	"\tScanReply\x12\x12\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
+	"\x04last\x18\x02 \x01(\bR\x04last\"\x11\n" +
 	"\x0fDescribeRequest\"o\n" +
 	"\fDescriptions\x12@\n" +
 	"\n" +
@@ -5215,7 +5325,9 @@ const file_connect_proto_rawDesc = "" +
 	"\x06Locate\x12\".penstock.connect.v1.LocateRequest\x1a .penstock.connect.v1.LocateReply\x12N\n" +
 	"\x06Delete\x12\".penstock.connect.v1.DeleteRequest\x1a .penstock.connect.v1.DeleteReply\x12L\n" +
 	"\x06Source\x12\x1d.penstock.connect.v1.ToSource\x1a\x1f.penstock.connect.v1.FromSource(\x010\x01\x12F\n" +
-	"\x04Sink\x12\x1b.penstock.connect.v1.ToSink\x1a\x1d.penstock.connect.v1.FromSink(\x010\x01B6Z4github.com/penstockio/penstock/connect-api/connectpbb\x06proto3"
+	"\x04Sink\x12\x1b.penstock.connect.v1.ToSink\x1a\x1d.penstock.connect.v1.FromSink(\x010\x012V\n" +
+	"\x06Tables\x12L\n" +
+	"\x04Scan\x12 .penstock.connect.v1.ScanRequest\x1a\x1e.penstock.connect.v1.ScanReply(\x010\x01B6Z4github.com/penstockio/penstock/connect-api/connectpbb\x06proto3"
 
 var (
 	file_connect_proto_rawDescOnce sync.Once
@@ -5230,7 +5342,7 @@ func file_connect_proto_rawDescGZIP() []byte {
 }
 
 var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_connect_proto_goTypes = []any{
 	(Description_Kind)(0),         // 0: penstock.connect.v1.Description.Kind
 	(Metric_Kind)(0),              // 1: penstock.connect.v1.Metric.Kind
@@ -5242,182 +5354,187 @@ var file_connect_proto_goTypes = []any{
 	(Position_Mark)(0),            // 7: penstock.connect.v1.Position.Mark
 	(Failure_Kind)(0),             // 8: penstock.connect.v1.Failure.Kind
 	(Condition_Severity)(0),       // 9: penstock.connect.v1.Condition.Severity
-	(*DescribeRequest)(nil),       // 10: penstock.connect.v1.DescribeRequest
-	(*Descriptions)(nil),          // 11: penstock.connect.v1.Descriptions
-	(*Description)(nil),           // 12: penstock.connect.v1.Description
-	(*OtherKey)(nil),              // 13: penstock.connect.v1.OtherKey
-	(*Metric)(nil),                // 14: penstock.connect.v1.Metric
-	(*Key)(nil),                   // 15: penstock.connect.v1.Key
-	(*Config)(nil),                // 16: penstock.connect.v1.Config
-	(*RecordShape)(nil),           // 17: penstock.connect.v1.RecordShape
-	(*Validation)(nil),            // 18: penstock.connect.v1.Validation
-	(*Finding)(nil),               // 19: penstock.connect.v1.Finding
-	(*TasksRequest)(nil),          // 20: penstock.connect.v1.TasksRequest
-	(*TasksReply)(nil),            // 21: penstock.connect.v1.TasksReply
-	(*Changed)(nil),               // 22: penstock.connect.v1.Changed
-	(*AlterRequest)(nil),          // 23: penstock.connect.v1.AlterRequest
-	(*AlterReply)(nil),            // 24: penstock.connect.v1.AlterReply
-	(*LocateRequest)(nil),         // 25: penstock.connect.v1.LocateRequest
-	(*LocateReply)(nil),           // 26: penstock.connect.v1.LocateReply
-	(*DeleteRequest)(nil),         // 27: penstock.connect.v1.DeleteRequest
-	(*DeleteReply)(nil),           // 28: penstock.connect.v1.DeleteReply
-	(*Schema)(nil),                // 29: penstock.connect.v1.Schema
-	(*Parameter)(nil),             // 30: penstock.connect.v1.Parameter
-	(*Field)(nil),                 // 31: penstock.connect.v1.Field
-	(*Route)(nil),                 // 32: penstock.connect.v1.Route
-	(*Batch)(nil),                 // 33: penstock.connect.v1.Batch
-	(*Position)(nil),              // 34: penstock.connect.v1.Position
-	(*PartitionOffset)(nil),       // 35: penstock.connect.v1.PartitionOffset
-	(*Credit)(nil),                // 36: penstock.connect.v1.Credit
-	(*Shared)(nil),                // 37: penstock.connect.v1.Shared
-	(*Failure)(nil),               // 38: penstock.connect.v1.Failure
-	(*Report)(nil),                // 39: penstock.connect.v1.Report
-	(*TableList)(nil),             // 40: penstock.connect.v1.TableList
-	(*TableStatus)(nil),           // 41: penstock.connect.v1.TableStatus
-	(*Condition)(nil),             // 42: penstock.connect.v1.Condition
-	(*Subject)(nil),               // 43: penstock.connect.v1.Subject
-	(*Remedy)(nil),                // 44: penstock.connect.v1.Remedy
-	(*Resolution)(nil),            // 45: penstock.connect.v1.Resolution
-	(*Open)(nil),                  // 46: penstock.connect.v1.Open
-	(*ReadTopic)(nil),             // 47: penstock.connect.v1.ReadTopic
-	(*TopicRecords)(nil),          // 48: penstock.connect.v1.TopicRecords
-	(*Done)(nil),                  // 49: penstock.connect.v1.Done
-	(*Flush)(nil),                 // 50: penstock.connect.v1.Flush
-	(*Ack)(nil),                   // 51: penstock.connect.v1.Ack
-	(*Produced)(nil),              // 52: penstock.connect.v1.Produced
-	(*ToSource)(nil),              // 53: penstock.connect.v1.ToSource
-	(*FromSource)(nil),            // 54: penstock.connect.v1.FromSource
-	(*ToSink)(nil),                // 55: penstock.connect.v1.ToSink
-	(*FromSink)(nil),              // 56: penstock.connect.v1.FromSink
-	(*Offsets)(nil),               // 57: penstock.connect.v1.Offsets
-	(*Failed)(nil),                // 58: penstock.connect.v1.Failed
-	nil,                           // 59: penstock.connect.v1.Config.ValuesEntry
-	(*RecordShape_Markers)(nil),   // 60: penstock.connect.v1.RecordShape.Markers
-	(*RecordShape_Dropper)(nil),   // 61: penstock.connect.v1.RecordShape.Dropper
-	(*RecordShape_TopicRule)(nil), // 62: penstock.connect.v1.RecordShape.TopicRule
-	nil,                           // 63: penstock.connect.v1.Route.TopicConfigEntry
-	nil,                           // 64: penstock.connect.v1.Report.MetricsEntry
-	nil,                           // 65: penstock.connect.v1.Remedy.SettingsEntry
+	(*ScanRequest)(nil),           // 10: penstock.connect.v1.ScanRequest
+	(*ScanReply)(nil),             // 11: penstock.connect.v1.ScanReply
+	(*DescribeRequest)(nil),       // 12: penstock.connect.v1.DescribeRequest
+	(*Descriptions)(nil),          // 13: penstock.connect.v1.Descriptions
+	(*Description)(nil),           // 14: penstock.connect.v1.Description
+	(*OtherKey)(nil),              // 15: penstock.connect.v1.OtherKey
+	(*Metric)(nil),                // 16: penstock.connect.v1.Metric
+	(*Key)(nil),                   // 17: penstock.connect.v1.Key
+	(*Config)(nil),                // 18: penstock.connect.v1.Config
+	(*RecordShape)(nil),           // 19: penstock.connect.v1.RecordShape
+	(*Validation)(nil),            // 20: penstock.connect.v1.Validation
+	(*Finding)(nil),               // 21: penstock.connect.v1.Finding
+	(*TasksRequest)(nil),          // 22: penstock.connect.v1.TasksRequest
+	(*TasksReply)(nil),            // 23: penstock.connect.v1.TasksReply
+	(*Changed)(nil),               // 24: penstock.connect.v1.Changed
+	(*AlterRequest)(nil),          // 25: penstock.connect.v1.AlterRequest
+	(*AlterReply)(nil),            // 26: penstock.connect.v1.AlterReply
+	(*LocateRequest)(nil),         // 27: penstock.connect.v1.LocateRequest
+	(*LocateReply)(nil),           // 28: penstock.connect.v1.LocateReply
+	(*DeleteRequest)(nil),         // 29: penstock.connect.v1.DeleteRequest
+	(*DeleteReply)(nil),           // 30: penstock.connect.v1.DeleteReply
+	(*Schema)(nil),                // 31: penstock.connect.v1.Schema
+	(*Parameter)(nil),             // 32: penstock.connect.v1.Parameter
+	(*Field)(nil),                 // 33: penstock.connect.v1.Field
+	(*Route)(nil),                 // 34: penstock.connect.v1.Route
+	(*Batch)(nil),                 // 35: penstock.connect.v1.Batch
+	(*Position)(nil),              // 36: penstock.connect.v1.Position
+	(*PartitionOffset)(nil),       // 37: penstock.connect.v1.PartitionOffset
+	(*Credit)(nil),                // 38: penstock.connect.v1.Credit
+	(*Shared)(nil),                // 39: penstock.connect.v1.Shared
+	(*Failure)(nil),               // 40: penstock.connect.v1.Failure
+	(*Report)(nil),                // 41: penstock.connect.v1.Report
+	(*TableList)(nil),             // 42: penstock.connect.v1.TableList
+	(*TableStatus)(nil),           // 43: penstock.connect.v1.TableStatus
+	(*Condition)(nil),             // 44: penstock.connect.v1.Condition
+	(*Subject)(nil),               // 45: penstock.connect.v1.Subject
+	(*Remedy)(nil),                // 46: penstock.connect.v1.Remedy
+	(*Resolution)(nil),            // 47: penstock.connect.v1.Resolution
+	(*Open)(nil),                  // 48: penstock.connect.v1.Open
+	(*ReadTopic)(nil),             // 49: penstock.connect.v1.ReadTopic
+	(*TopicRecords)(nil),          // 50: penstock.connect.v1.TopicRecords
+	(*Done)(nil),                  // 51: penstock.connect.v1.Done
+	(*Flush)(nil),                 // 52: penstock.connect.v1.Flush
+	(*Ack)(nil),                   // 53: penstock.connect.v1.Ack
+	(*Produced)(nil),              // 54: penstock.connect.v1.Produced
+	(*ToSource)(nil),              // 55: penstock.connect.v1.ToSource
+	(*FromSource)(nil),            // 56: penstock.connect.v1.FromSource
+	(*ToSink)(nil),                // 57: penstock.connect.v1.ToSink
+	(*FromSink)(nil),              // 58: penstock.connect.v1.FromSink
+	(*Offsets)(nil),               // 59: penstock.connect.v1.Offsets
+	(*Failed)(nil),                // 60: penstock.connect.v1.Failed
+	nil,                           // 61: penstock.connect.v1.Config.ValuesEntry
+	(*RecordShape_Markers)(nil),   // 62: penstock.connect.v1.RecordShape.Markers
+	(*RecordShape_Dropper)(nil),   // 63: penstock.connect.v1.RecordShape.Dropper
+	(*RecordShape_TopicRule)(nil), // 64: penstock.connect.v1.RecordShape.TopicRule
+	nil,                           // 65: penstock.connect.v1.Route.TopicConfigEntry
+	nil,                           // 66: penstock.connect.v1.Report.MetricsEntry
+	nil,                           // 67: penstock.connect.v1.Remedy.SettingsEntry
 }
 var file_connect_proto_depIdxs = []int32{
-	12,  // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
-	0,   // 1: penstock.connect.v1.Description.kind:type_name -> penstock.connect.v1.Description.Kind
-	15,  // 2: penstock.connect.v1.Description.config:type_name -> penstock.connect.v1.Key
-	14,  // 3: penstock.connect.v1.Description.metrics:type_name -> penstock.connect.v1.Metric
-	13,  // 4: penstock.connect.v1.Description.other_keys:type_name -> penstock.connect.v1.OtherKey
-	1,   // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
-	2,   // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
-	3,   // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
-	59,  // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
-	17,  // 9: penstock.connect.v1.Config.shape:type_name -> penstock.connect.v1.RecordShape
-	4,   // 10: penstock.connect.v1.RecordShape.unwrapped:type_name -> penstock.connect.v1.RecordShape.Extent
-	60,  // 11: penstock.connect.v1.RecordShape.markers:type_name -> penstock.connect.v1.RecordShape.Markers
-	61,  // 12: penstock.connect.v1.RecordShape.tombstones_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
-	61,  // 13: penstock.connect.v1.RecordShape.deletes_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
-	62,  // 14: penstock.connect.v1.RecordShape.topics:type_name -> penstock.connect.v1.RecordShape.TopicRule
-	19,  // 15: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
-	16,  // 16: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
-	16,  // 17: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
-	16,  // 18: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
-	34,  // 19: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
-	16,  // 20: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
-	34,  // 21: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
-	16,  // 22: penstock.connect.v1.DeleteRequest.config:type_name -> penstock.connect.v1.Config
-	34,  // 23: penstock.connect.v1.DeleteRequest.committed:type_name -> penstock.connect.v1.Position
-	6,   // 24: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
-	30,  // 25: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
-	31,  // 26: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
-	29,  // 27: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
-	29,  // 28: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
-	29,  // 29: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
-	63,  // 30: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
-	34,  // 31: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
-	35,  // 32: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
-	7,   // 33: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
-	8,   // 34: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
-	64,  // 35: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
-	42,  // 36: penstock.connect.v1.Report.conditions:type_name -> penstock.connect.v1.Condition
-	45,  // 37: penstock.connect.v1.Report.resolved:type_name -> penstock.connect.v1.Resolution
-	40,  // 38: penstock.connect.v1.Report.tables:type_name -> penstock.connect.v1.TableList
-	41,  // 39: penstock.connect.v1.TableList.tables:type_name -> penstock.connect.v1.TableStatus
-	43,  // 40: penstock.connect.v1.Condition.subject:type_name -> penstock.connect.v1.Subject
-	9,   // 41: penstock.connect.v1.Condition.severity:type_name -> penstock.connect.v1.Condition.Severity
-	44,  // 42: penstock.connect.v1.Condition.remedy:type_name -> penstock.connect.v1.Remedy
-	65,  // 43: penstock.connect.v1.Remedy.settings:type_name -> penstock.connect.v1.Remedy.SettingsEntry
-	43,  // 44: penstock.connect.v1.Resolution.subject:type_name -> penstock.connect.v1.Subject
-	16,  // 45: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
-	34,  // 46: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
-	37,  // 47: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
-	33,  // 48: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
-	38,  // 49: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
-	46,  // 50: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
-	36,  // 51: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
-	51,  // 52: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
-	49,  // 53: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
-	48,  // 54: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
-	29,  // 55: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
-	32,  // 56: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	52,  // 57: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
-	49,  // 58: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
-	29,  // 59: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	32,  // 60: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	33,  // 61: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	38,  // 62: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	39,  // 63: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	49,  // 64: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	47,  // 65: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	36,  // 66: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	49,  // 67: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
-	46,  // 68: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	57,  // 69: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	57,  // 70: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	57,  // 71: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
-	29,  // 72: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	32,  // 73: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	33,  // 74: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	50,  // 75: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	49,  // 76: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	49,  // 77: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
-	49,  // 78: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	36,  // 79: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	57,  // 80: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	58,  // 81: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	57,  // 82: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	49,  // 83: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	38,  // 84: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	39,  // 85: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	49,  // 86: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	57,  // 87: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	57,  // 88: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	49,  // 89: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	49,  // 90: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
-	35,  // 91: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	35,  // 92: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	38,  // 93: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	5,   // 94: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
-	10,  // 95: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	16,  // 96: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	20,  // 97: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	16,  // 98: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	23,  // 99: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	25,  // 100: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	27,  // 101: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
-	53,  // 102: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	55,  // 103: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	11,  // 104: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	18,  // 105: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	21,  // 106: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	22,  // 107: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	24,  // 108: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	26,  // 109: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	28,  // 110: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
-	54,  // 111: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	56,  // 112: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	104, // [104:113] is the sub-list for method output_type
-	95,  // [95:104] is the sub-list for method input_type
-	95,  // [95:95] is the sub-list for extension type_name
-	95,  // [95:95] is the sub-list for extension extendee
-	0,   // [0:95] is the sub-list for field type_name
+	18,  // 0: penstock.connect.v1.ScanRequest.config:type_name -> penstock.connect.v1.Config
+	14,  // 1: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
+	0,   // 2: penstock.connect.v1.Description.kind:type_name -> penstock.connect.v1.Description.Kind
+	17,  // 3: penstock.connect.v1.Description.config:type_name -> penstock.connect.v1.Key
+	16,  // 4: penstock.connect.v1.Description.metrics:type_name -> penstock.connect.v1.Metric
+	15,  // 5: penstock.connect.v1.Description.other_keys:type_name -> penstock.connect.v1.OtherKey
+	1,   // 6: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
+	2,   // 7: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
+	3,   // 8: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
+	61,  // 9: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
+	19,  // 10: penstock.connect.v1.Config.shape:type_name -> penstock.connect.v1.RecordShape
+	4,   // 11: penstock.connect.v1.RecordShape.unwrapped:type_name -> penstock.connect.v1.RecordShape.Extent
+	62,  // 12: penstock.connect.v1.RecordShape.markers:type_name -> penstock.connect.v1.RecordShape.Markers
+	63,  // 13: penstock.connect.v1.RecordShape.tombstones_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
+	63,  // 14: penstock.connect.v1.RecordShape.deletes_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
+	64,  // 15: penstock.connect.v1.RecordShape.topics:type_name -> penstock.connect.v1.RecordShape.TopicRule
+	21,  // 16: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
+	18,  // 17: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
+	18,  // 18: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
+	18,  // 19: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
+	36,  // 20: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
+	18,  // 21: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
+	36,  // 22: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
+	18,  // 23: penstock.connect.v1.DeleteRequest.config:type_name -> penstock.connect.v1.Config
+	36,  // 24: penstock.connect.v1.DeleteRequest.committed:type_name -> penstock.connect.v1.Position
+	6,   // 25: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
+	32,  // 26: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
+	33,  // 27: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
+	31,  // 28: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
+	31,  // 29: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
+	31,  // 30: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
+	65,  // 31: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
+	36,  // 32: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
+	37,  // 33: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
+	7,   // 34: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
+	8,   // 35: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
+	66,  // 36: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
+	44,  // 37: penstock.connect.v1.Report.conditions:type_name -> penstock.connect.v1.Condition
+	47,  // 38: penstock.connect.v1.Report.resolved:type_name -> penstock.connect.v1.Resolution
+	42,  // 39: penstock.connect.v1.Report.tables:type_name -> penstock.connect.v1.TableList
+	43,  // 40: penstock.connect.v1.TableList.tables:type_name -> penstock.connect.v1.TableStatus
+	45,  // 41: penstock.connect.v1.Condition.subject:type_name -> penstock.connect.v1.Subject
+	9,   // 42: penstock.connect.v1.Condition.severity:type_name -> penstock.connect.v1.Condition.Severity
+	46,  // 43: penstock.connect.v1.Condition.remedy:type_name -> penstock.connect.v1.Remedy
+	67,  // 44: penstock.connect.v1.Remedy.settings:type_name -> penstock.connect.v1.Remedy.SettingsEntry
+	45,  // 45: penstock.connect.v1.Resolution.subject:type_name -> penstock.connect.v1.Subject
+	18,  // 46: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
+	36,  // 47: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
+	39,  // 48: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
+	35,  // 49: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
+	40,  // 50: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
+	48,  // 51: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
+	38,  // 52: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
+	53,  // 53: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
+	51,  // 54: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
+	50,  // 55: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
+	31,  // 56: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
+	34,  // 57: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
+	54,  // 58: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
+	51,  // 59: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	31,  // 60: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
+	34,  // 61: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	35,  // 62: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	40,  // 63: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	41,  // 64: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	51,  // 65: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	49,  // 66: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	38,  // 67: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	51,  // 68: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
+	48,  // 69: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	59,  // 70: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	59,  // 71: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	59,  // 72: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	31,  // 73: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
+	34,  // 74: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	35,  // 75: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	52,  // 76: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	51,  // 77: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	51,  // 78: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	51,  // 79: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	38,  // 80: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	59,  // 81: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	60,  // 82: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	59,  // 83: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	51,  // 84: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	40,  // 85: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	41,  // 86: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	51,  // 87: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	59,  // 88: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	59,  // 89: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	51,  // 90: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	51,  // 91: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	37,  // 92: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	37,  // 93: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	40,  // 94: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	5,   // 95: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
+	12,  // 96: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	18,  // 97: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	22,  // 98: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	18,  // 99: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	25,  // 100: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	27,  // 101: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	29,  // 102: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
+	55,  // 103: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	57,  // 104: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	10,  // 105: penstock.connect.v1.Tables.Scan:input_type -> penstock.connect.v1.ScanRequest
+	13,  // 106: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	20,  // 107: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	23,  // 108: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	24,  // 109: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	26,  // 110: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	28,  // 111: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	30,  // 112: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
+	56,  // 113: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	58,  // 114: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	11,  // 115: penstock.connect.v1.Tables.Scan:output_type -> penstock.connect.v1.ScanReply
+	106, // [106:116] is the sub-list for method output_type
+	96,  // [96:106] is the sub-list for method input_type
+	96,  // [96:96] is the sub-list for extension type_name
+	96,  // [96:96] is the sub-list for extension extendee
+	0,   // [0:96] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -5425,11 +5542,11 @@ func file_connect_proto_init() {
 	if File_connect_proto != nil {
 		return
 	}
-	file_connect_proto_msgTypes[5].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[19].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[22].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[7].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[21].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[24].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[43].OneofWrappers = []any{
+	file_connect_proto_msgTypes[26].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[45].OneofWrappers = []any{
 		(*ToSource_Open)(nil),
 		(*ToSource_Credit)(nil),
 		(*ToSource_Ack)(nil),
@@ -5439,7 +5556,7 @@ func file_connect_proto_init() {
 		(*ToSource_Route)(nil),
 		(*ToSource_Produced)(nil),
 	}
-	file_connect_proto_msgTypes[44].OneofWrappers = []any{
+	file_connect_proto_msgTypes[46].OneofWrappers = []any{
 		(*FromSource_Opened)(nil),
 		(*FromSource_Schema)(nil),
 		(*FromSource_Route)(nil),
@@ -5451,7 +5568,7 @@ func file_connect_proto_init() {
 		(*FromSource_Credit)(nil),
 		(*FromSource_WantsProduced)(nil),
 	}
-	file_connect_proto_msgTypes[45].OneofWrappers = []any{
+	file_connect_proto_msgTypes[47].OneofWrappers = []any{
 		(*ToSink_Open)(nil),
 		(*ToSink_Assign)(nil),
 		(*ToSink_Revoke)(nil),
@@ -5463,7 +5580,7 @@ func file_connect_proto_init() {
 		(*ToSink_Stop)(nil),
 		(*ToSink_FailedConfirmed)(nil),
 	}
-	file_connect_proto_msgTypes[46].OneofWrappers = []any{
+	file_connect_proto_msgTypes[48].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
 		(*FromSink_Credit)(nil),
 		(*FromSink_Durable)(nil),
@@ -5484,9 +5601,9 @@ func file_connect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_connect_proto_rawDesc), len(file_connect_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   56,
+			NumMessages:   58,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_connect_proto_goTypes,
 		DependencyIndexes: file_connect_proto_depIdxs,

@@ -449,3 +449,107 @@ var Connector_ServiceDesc = grpc.ServiceDesc{
 	},
 	Metadata: "connect.proto",
 }
+
+const (
+	Tables_Scan_FullMethodName = "/penstock.connect.v1.Tables/Scan"
+)
+
+// TablesClient is the client API for Tables service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Tables is an optional service, with which the host verifies and repairs replicas. See docs/formats/table-scan.md.
+type TablesClient interface {
+	// Scan is a session about one table. The host sends a request when the last one has its whole response. An error is like
+	// those of Connector, and ends the session.
+	Scan(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ScanRequest, ScanReply], error)
+}
+
+type tablesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewTablesClient(cc grpc.ClientConnInterface) TablesClient {
+	return &tablesClient{cc}
+}
+
+func (c *tablesClient) Scan(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ScanRequest, ScanReply], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Tables_ServiceDesc.Streams[0], Tables_Scan_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ScanRequest, ScanReply]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Tables_ScanClient = grpc.BidiStreamingClient[ScanRequest, ScanReply]
+
+// TablesServer is the server API for Tables service.
+// All implementations must embed UnimplementedTablesServer
+// for forward compatibility.
+//
+// Tables is an optional service, with which the host verifies and repairs replicas. See docs/formats/table-scan.md.
+type TablesServer interface {
+	// Scan is a session about one table. The host sends a request when the last one has its whole response. An error is like
+	// those of Connector, and ends the session.
+	Scan(grpc.BidiStreamingServer[ScanRequest, ScanReply]) error
+	mustEmbedUnimplementedTablesServer()
+}
+
+// UnimplementedTablesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedTablesServer struct{}
+
+func (UnimplementedTablesServer) Scan(grpc.BidiStreamingServer[ScanRequest, ScanReply]) error {
+	return status.Error(codes.Unimplemented, "method Scan not implemented")
+}
+func (UnimplementedTablesServer) mustEmbedUnimplementedTablesServer() {}
+func (UnimplementedTablesServer) testEmbeddedByValue()                {}
+
+// UnsafeTablesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to TablesServer will
+// result in compilation errors.
+type UnsafeTablesServer interface {
+	mustEmbedUnimplementedTablesServer()
+}
+
+func RegisterTablesServer(s grpc.ServiceRegistrar, srv TablesServer) {
+	// If the following call panics, it indicates UnimplementedTablesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Tables_ServiceDesc, srv)
+}
+
+func _Tables_Scan_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(TablesServer).Scan(&grpc.GenericServerStream[ScanRequest, ScanReply]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Tables_ScanServer = grpc.BidiStreamingServer[ScanRequest, ScanReply]
+
+// Tables_ServiceDesc is the grpc.ServiceDesc for Tables service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Tables_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "penstock.connect.v1.Tables",
+	HandlerType: (*TablesServer)(nil),
+	Methods:     []grpc.MethodDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Scan",
+			Handler:       _Tables_Scan_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+	},
+	Metadata: "connect.proto",
+}

@@ -68,7 +68,7 @@ func (p *Process) connect(ctx context.Context, addr net.Addr) error {
 		return p.notReachable(ctx, fmt.Errorf("go-plugin made a %T, not a client of gRPC", protocol))
 	}
 	p.conn = client.Conn
-	p.api = connectpb.NewConnectorClient(client.Conn)
+	p.api, p.tables = connectpb.NewConnectorClient(client.Conn), connectpb.NewTablesClient(client.Conn)
 
 	request := &grpc_health_v1.HealthCheckRequest{Service: plugin.GRPCServiceName}
 	_, err = grpc_health_v1.NewHealthClient(client.Conn).Check(ctx, request, grpc.WaitForReady(true))

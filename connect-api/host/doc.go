@@ -74,6 +74,7 @@
 //   - handshake.go, connection.go, health.go: the connection to it
 //   - outputlog.go, logline.go: its output in the worker's log
 //   - calls.go: calls about whole connectors
+//   - scan.go: sessions in which replicated tables are read
 //   - taskstream.go, credit.go: what both kinds of tasks have in common
 //   - source.go, sourcebatch.go, sourcepartitions.go, acks.go, topicreads.go: source tasks
 //   - sink.go, sinkbatch.go, sinkevents.go, sharedslots.go, sendcanceller.go: sink tasks

@@ -82,6 +82,7 @@ type Process struct {
 	client *plugin.Client // go-plugin's; attached after we have read the handshake ourselves, see connection.go
 	conn   *grpc.ClientConn
 	api    connectpb.ConnectorClient
+	tables connectpb.TablesClient
 
 	exited         chan struct{}          // closed when the process has ended
 	exitStatus     string                 // how it ended; valid when exited is closed

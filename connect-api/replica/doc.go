@@ -22,6 +22,10 @@
 // place. In the other modes it writes into the table too, so that past rows stay.
 // A target that writes files should be a [Spooler].
 //
+// # Verification
+//
+// A target that holds current rows should be a [Scanner], and its sink should offer [NewScanner].
+//
 // # Invariants
 //
 //	I1  A table's State describes exactly the records that it has. Where a target can't store both at once, a step that must not

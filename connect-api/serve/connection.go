@@ -101,6 +101,7 @@ var _ plugin.GRPCPlugin = (*goPlugin)(nil)
 // GRPCServer registers the service of connectors.
 func (p *goPlugin) GRPCServer(_ *plugin.GRPCBroker, registrar *grpc.Server) error {
 	connectpb.RegisterConnectorServer(registrar, p.server)
+	connectpb.RegisterTablesServer(registrar, p.server)
 	return nil
 }
 

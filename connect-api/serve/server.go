@@ -22,6 +22,7 @@ import (
 // run tasks, are in source.go and sink.go.
 type server struct {
 	connectpb.UnimplementedConnectorServer
+	connectpb.UnimplementedTablesServer
 
 	ctx             context.Context // ends when the process should end
 	connectors      []*connectapi.Definition
@@ -32,6 +33,9 @@ type server struct {
 	mu          sync.Mutex
 	taskCount   int
 	allTasksEnd chan struct{} // closed when taskCount returns to 0, and made anew for the next task
+
+	sources     map[string]connectapi.SourceTask // the last task of each source, while it runs
+	sourceCount int                              // of the tasks that were opened
 }
 
 func newServer(ctx context.Context, connectors []*connectapi.Definition, maxMessageBytes int) *server {

@@ -72,7 +72,7 @@ func (s *server) Source(stream connectpb.Connector_SourceServer) error {
 	if t.connector.OpenSource == nil {
 		return status.Errorf(codes.InvalidArgument, "connector %s is not a source", t.connector.Name)
 	}
-	return t.run()
+	return t.run(func() { s.offerScans(t.ctx, t.connector.Name, t.task) })
 }
 
 func newSourceTask(maxBatchBytes, maxMessageBytes int) *sourceTask {
@@ -90,12 +90,13 @@ func newSourceTask(maxBatchBytes, maxMessageBytes int) *sourceTask {
 	return t
 }
 
-func (t *sourceTask) run() error {
+func (t *sourceTask) run(onOpen func()) error {
 	readCtx, stopReading := context.WithCancel(t.ctx)
 	defer stopReading()
 	if err := t.openTask(stopReading); err != nil {
 		return t.sendFailure(err)
 	}
+	onOpen()
 	t.askForProduced()
 	if err := t.send(&connectpb.FromSource{Msg: &connectpb.FromSource_Opened{Opened: &connectpb.Done{}}}); err != nil {
 		t.closeTask(t.task.Close)

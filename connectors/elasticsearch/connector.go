@@ -35,6 +35,7 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 	},
 	Open:          open,
 	FinishRebuild: finishReload,
+	OpenScanner:   openScanner,
 }}
 
 // connector adds what [connectapi.Sink] has no place for: keys outside of Config, and warnings.

@@ -33,3 +33,15 @@ func openReplicas(ctx context.Context, set *config.Settings, host connectapi.Sin
 	options := replicas.Options{BulkItems: int(set.BatchSize), BulkBytes: int(set.BulkBytes), InFlight: int(set.InFlight)}
 	return replica.Open(ctx, host, set.Replica(), replicas.New(client, options))
 }
+
+func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
+	set, err := config.Check(config.Config(cfg), connectapi.ShapeOf(ctx))
+	if err != nil {
+		return nil, err
+	}
+	client, err := set.NewClient(set.Servers...)
+	if err != nil {
+		return nil, err
+	}
+	return replica.NewScanner(set.Replica(), replicas.New(client, replicas.Options{})), nil
+}

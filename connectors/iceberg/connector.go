@@ -26,8 +26,9 @@ var Sink = connectapi.Sink[Config]{
 		OtherKeys: settings.OtherKeys,
 		Metrics:   slices.Concat(metrics, replica.Metrics()),
 	},
-	Validate: validate,
-	Open:     open,
+	Validate:    validate,
+	Open:        open,
+	OpenScanner: openScanner,
 }
 
 // Config has the keys of the connector. They are those of Apache Iceberg's sink where it has one with the meaning.

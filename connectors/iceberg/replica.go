@@ -43,3 +43,15 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 		OnClose:     housekeeper.Stop,
 	}))
 }
+
+func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
+	s, err := settings.New(settings.Config(cfg), connectapi.ShapeOf(ctx))
+	if err != nil {
+		return nil, err
+	}
+	catalog, err := tables.Open(ctx, s.Catalog)
+	if err != nil {
+		return nil, err
+	}
+	return replica.NewScanner(s.ReplicaConfig, replicas.New(catalog, replicas.Options{Namespace: s.Namespace, OnClose: func() {}})), nil
+}

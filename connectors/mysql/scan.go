@@ -16,6 +16,7 @@ type tableScan struct {
 	conn       *server.Conn
 	capture    *captures.Capture
 	chunker    *server.Chunker
+	filter     string // a further condition, which means the same in any time zone; may be empty
 	lockClause string
 }
 
@@ -33,7 +34,11 @@ func (s *tableScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *
 func (s *tableScan) selectRange(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row) error) error {
 	table, keys := s.capture.Values, server.Range{After: c.After, Last: c.Last}
 	read := func(columns string) error {
-		return table.Select(conn.Client, s.chunker.Select(columns, keys)+s.lockClause, each)
+		query := s.chunker.Select(columns, keys)
+		if s.filter != "" {
+			query += " AND " + s.filter
+		}
+		return table.Select(conn.Client, query+s.lockClause, each)
 	}
 
 	if !table.HasComputedColumns() || s.chunker.NeedsUTC() {

@@ -8,7 +8,9 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -36,6 +38,7 @@ func Check(p api.Pipeline) error {
 		checkURL("source.url", p.Source.URL),
 		checkChoice("schema_changes", p.SchemaChanges, "evolve", "keep_columns", "pause"),
 		checkChoice("topics", p.Topics, "debezium"),
+		checkSchedule(p.Verify),
 	}
 	if len(p.Targets) == 0 || len(p.Targets) > maxTargets {
 		problems = append(problems, fmt.Errorf("targets: a pipeline needs from 1 to %d, each with a name and a url", maxTargets))
@@ -77,6 +80,33 @@ func checkTarget(name string, t api.PipelineTarget) error {
 			"write a list such as [a, b], and ? for a comma in a name", path))
 	}
 	return errors.Join(problems...)
+}
+
+func checkSchedule(s api.VerifySchedule) error {
+	if s == (api.VerifySchedule{}) {
+		return nil
+	}
+	if s.RowsPerSecond < 0 {
+		return errors.New("verify.rows_per_second must be at least 1, or be left out")
+	}
+	if _, err := ParseInterval(s.Every); err != nil {
+		return fmt.Errorf("verify.every %w", err)
+	}
+	return nil
+}
+
+// ParseInterval reads the value of verify.every, which is a duration of Go or a number of days.
+func ParseInterval(text string) (time.Duration, error) {
+	interval, err := time.ParseDuration(text)
+	if days, isInDays := strings.CutSuffix(text, "d"); isInDays {
+		var count uint64
+		count, err = strconv.ParseUint(days, 10, 16)
+		interval = time.Duration(count) * 24 * time.Hour
+	}
+	if err != nil || interval < time.Second {
+		return 0, errors.New("must be a time of at least a second, such as 30m, 12h or 7d")
+	}
+	return interval, nil
 }
 
 func checkName(path, name string) error {

@@ -92,6 +92,11 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) error {
 	case kind == reflect.String:
 		v.SetString(n.Value)
 		return nil
+	case kind == reflect.Bool && n.Tag != "!!bool":
+		return errorAt(n, "%s must be true or false", path)
+	case kind == reflect.Bool:
+		v.SetBool(strings.EqualFold(n.Value, "true"))
+		return nil
 	}
 
 	number, err := strconv.ParseInt(n.Value, 10, 32)

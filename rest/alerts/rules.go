@@ -205,6 +205,15 @@ var rules = []*rule{
 		advice:   "Its status says what has happened, and how to fix it. The alert ends when you acknowledge the warning.",
 	},
 	{
+		name:     "PenstockTablesDiffer",
+		severity: api.Warning,
+		when:     metric("penstock_pipeline_wrong_tables").above(0),
+		lasting:  time.Minute,
+		summary:  "Verify has found tables that differ from their source",
+		message:  "Target {target} of pipeline {pipeline} has tables that differ from their source.",
+		advice:   "Run penstock pipeline verify with --repair. The alert ends when a verification finds them equal.",
+	},
+	{
 		name:     "PenstockSourceDisconnected",
 		severity: api.Critical,
 		when:     disconnected,

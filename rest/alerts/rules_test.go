@@ -62,6 +62,7 @@ var (
 	captured  = ofTask("penstock_plugin_report", `metric="captured_until"`)
 	slotLeft  = ofTask("penstock_plugin_report", `metric="slot_seconds_left"`)
 	retention = ofTask("penstock_plugin_report", `metric="log_retention_seconds"`)
+	wrong     = `penstock_pipeline_wrong_tables{pipeline="p",target="t"}`
 )
 
 const (
@@ -123,6 +124,7 @@ var cases = map[string][]history{
 	"PenstockDeadLetters":        {{letter: change(39, -1, 39*60)}, {dropped: always(60)}},
 	"PenstockRecordsDropped":     {{dropped: always(60)}, {letter: always(60)}},
 	"PenstockDataMissingOrWrong": {{warnings: always(1)}, {warnings: change(39, 1, 0)}},
+	"PenstockTablesDiffer":       {{wrong: always(1)}, {wrong: change(39, 1, 0)}},
 	"PenstockSourceDisconnected": {{connected: change(35, 1, 0)}, {connected: change(39, 1, 0)}},
 	"PenstockSourceLogExpiring": {
 		{captured: always(0), retention: always(45 * 60)},

@@ -14,6 +14,7 @@ type Pipeline struct {
 	Targets       map[string]PipelineTarget `json:"targets"`
 	SchemaChanges string                    `json:"schema_changes,omitempty"` // evolve, keep_columns or pause
 	Topics        string                    `json:"topics,omitempty"`         // debezium: standard events are written too
+	Verify        VerifySchedule            `json:"verify,omitzero"`
 }
 
 // PipelineSource is the database that a pipeline reads.
@@ -113,6 +114,8 @@ type TableState struct {
 
 	Barrier       int64 `json:"barrier,omitempty"`
 	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change
+
+	Verified *LastVerified `json:"verified,omitempty"` // in a target; nil: it never was
 }
 
 // PipelineResource is something that a pipeline keeps in its source until it is deleted, such as a replication slot.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -84,6 +85,7 @@ type Herder struct {
 	deadLetterQueues
 	rebuilder
 	pipelineEditor
+	verifier
 
 	cfg Config
 	log *slog.Logger
@@ -128,11 +130,14 @@ func (h *Herder) Run(ctx context.Context) {
 	go h.followReloads(h.loop.ctx) // like a call of a user, a step ends with the herder
 	go h.flows.run(h.loop.ctx)
 	go h.releasePipelines(h.cfg.PipelinesReleased)
+	var verifying sync.WaitGroup
+	verifying.Go(func() { h.followSchedules(h.loop.ctx) })
 
 	h.loop.run()
 
 	h.stopRunners()
 	h.loop.runWhile(h.runners.areClosing)
+	verifying.Wait()
 	h.statusWriter.close()
 	<-statusesWritten
 	h.writeGate.close()

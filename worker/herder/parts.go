@@ -216,4 +216,16 @@ func (h *Herder) openPipelines(cfg Config) {
 		status:       &h.statusReader,
 		flows:        flows,
 	}
+
+	h.verifier = verifier{
+		configs:   cfg.Configs,
+		runtime:   cfg.Runtime,
+		statuses:  cfg.Statuses,
+		workerID:  cfg.WorkerID,
+		log:       h.log,
+		loop:      h.loop,
+		scheduler: &h.scheduler,
+		pipelines: &h.pipelineEditor,
+		runs:      &verifications{byPipeline: map[string][]*verification{}},
+	}
 }

@@ -56,11 +56,25 @@ func (e *pipelineEditor) describePipeline(p topics.Pipeline) api.PipelineStatus 
 
 	status.Resources = e.resourcesOf(p.Connectors[flow.Source.Connector])
 	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector))
+	e.addVerifications(status.Tables, flow.Targets)
 	pipeline.Summarize(&status)
 	if p.IsDeleting {
 		status.State = api.PipelineDeleting
 	}
 	return status
+}
+
+func (e *pipelineEditor) addVerifications(tables []api.PipelineTable, targets []pipeline.Side) {
+	for _, target := range targets {
+		verified := e.statuses.Verified(target.Connector)
+		for _, table := range tables {
+			state, isKept := table.Targets[target.Name]
+			if last, exists := verified[table.Topic]; exists && isKept {
+				state.Verified = &last
+				table.Targets[target.Name] = state
+			}
+		}
+	}
 }
 
 // resourcesOf returns what a source keeps in its database until it is deleted.
@@ -113,6 +127,12 @@ var (
 	pipelineTableLag = prometheus.NewDesc("penstock_pipeline_table_lag_seconds",
 		"Lag of a table in a target. Of a pipeline with more than 1,000 tables, only the first by name are shown.",
 		[]string{"pipeline", "target", "table"}, nil)
+	pipelineWrongTables = prometheus.NewDesc("penstock_pipeline_wrong_tables",
+		"Tables in a target that verify has found to differ from their source, and has not found equal since.",
+		[]string{"pipeline", "target"}, nil)
+	pipelineTableVerified = prometheus.NewDesc("penstock_pipeline_table_verified_timestamp_seconds",
+		"When verify last found a table in a target equal, or repaired it; 0 if it never has. Only the first 1,000 tables are shown.",
+		[]string{"pipeline", "target", "table"}, nil)
 )
 
 const maxTablesInMetrics = 1000
@@ -128,6 +148,8 @@ func (pipelineCollector) Describe(descs chan<- *prometheus.Desc) {
 	descs <- pipelineTables
 	descs <- pipelineLag
 	descs <- pipelineTableLag
+	descs <- pipelineWrongTables
+	descs <- pipelineTableVerified
 }
 
 // Collect implements [prometheus.Collector].
@@ -147,7 +169,7 @@ func (c pipelineCollector) Collect(values chan<- prometheus.Metric) {
 }
 
 func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, target string) {
-	counts, highestLag := map[string]int{}, 0.0
+	counts, highestLag, wrong := map[string]int{}, 0.0, 0
 	for i, table := range status.Tables {
 		state, isKept := table.Targets[target]
 		if !isKept {
@@ -157,11 +179,17 @@ func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, t
 		lag := float64(state.LagMillis) / 1000
 		counts[state.State]++
 		highestLag = max(highestLag, lag)
+		verified := cmp.Or(state.Verified, &api.LastVerified{})
+		if verified.IsWrong && state.State != api.TableDropped {
+			wrong++
+		}
 		if isRepeated := i > 0 && status.Tables[i-1].Name == table.Name; i < maxTablesInMetrics && !isRepeated {
 			values <- prometheus.MustNewConstMetric(pipelineTableLag, prometheus.GaugeValue, lag, status.Name, target, table.Name)
+			values <- gauge(pipelineTableVerified, int(verified.EqualAt/1000), status.Name, target, table.Name)
 		}
 	}
 
+	values <- gauge(pipelineWrongTables, wrong, status.Name, target)
 	values <- prometheus.MustNewConstMetric(pipelineLag, prometheus.GaugeValue, highestLag, status.Name, target)
 	for _, state := range []string{
 		api.TableLoading, api.TableStreaming, api.TableResyncing, api.TablePaused, api.TableFailed, api.TableDropped,

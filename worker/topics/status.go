@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/kafka/table"
@@ -84,11 +85,12 @@ type Statuses struct {
 	mu           sync.Mutex
 	connectors   map[string]Status
 	tasks        map[string]map[int]Status
-	activeTopics map[string]map[string]ActiveTopic     // by connector and name
-	conditions   map[string]map[string]StoredCondition // by connector and id
-	tables       map[string]map[int]*TableReport       // by connector and task
-	changed      chan struct{}                         // see Changed; nil if nobody waits
-	events       map[string][]Event                    // by connector
+	activeTopics map[string]map[string]ActiveTopic      // by connector and name
+	conditions   map[string]map[string]StoredCondition  // by connector and id
+	tables       map[string]map[int]*TableReport        // by connector and task
+	verified     map[string]map[string]api.LastVerified // by connector and topic
+	changed      chan struct{}                          // see Changed; nil if nobody waits
+	events       map[string][]Event                     // by connector
 
 	topicResets atomic.Uint64
 }
@@ -104,6 +106,7 @@ func OpenStatuses(
 		activeTopics: map[string]map[string]ActiveTopic{},
 		conditions:   map[string]map[string]StoredCondition{},
 		tables:       map[string]map[int]*TableReport{},
+		verified:     map[string]map[string]api.LastVerified{},
 		events:       map[string][]Event{},
 	}
 	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: s.apply}, log)
@@ -170,6 +173,9 @@ func (s *Statuses) Names() []string {
 	for name := range s.conditions {
 		names[name] = true
 	}
+	for name := range s.verified {
+		names[name] = true
+	}
 	for name := range s.tables {
 		names[name] = true
 	}
@@ -211,6 +217,9 @@ func (s *Statuses) DeleteConnector(ctx context.Context, name string) error {
 	for task := range s.TableReports(name) {
 		records = append(records, table.Record{Key: tablesKey(name, task)})
 	}
+	for topic := range s.Verified(name) {
+		records = append(records, table.Record{Key: verifiedKey(name, topic)})
+	}
 	for _, task := range s.Tasks(name) {
 		records = append(records, table.Record{Key: taskStatusKey(name, task.ID)})
 	}
@@ -234,6 +243,10 @@ func (s *Statuses) apply(r *kgo.Record) {
 	}
 	if rest, ok := strings.CutPrefix(key, conditionPrefix); ok {
 		s.applyCondition(rest, r.Value)
+		return
+	}
+	if rest, ok := strings.CutPrefix(key, verifiedPrefix); ok {
+		s.applyVerified(rest, r.Value)
 		return
 	}
 

@@ -28,11 +28,12 @@ func (s *session) pipelineCommand() *cobra.Command {
 			}),
 		s.pipelineResumeCommand(),
 		s.pipelineResyncCommand(),
+		s.pipelineVerifyCommand(),
 		s.pipelineDeleteCommand(),
 	)
 
 	command.Long = `With --data-dir these commands use the socket of the penstock sync or the server that runs there.
-If none does, they start one for their own time. Then apply, status, resume and resync let the pipeline catch up,
+If none does, they start one for their own time. Then apply, status, resume, resync and verify let the pipeline catch up,
 as penstock sync --once does.`
 	return command
 }
@@ -150,10 +151,10 @@ func (s *session) showPipeline(ctx context.Context, args []string) error {
 }
 
 func tablesTable(status api.PipelineStatus) *table {
-	t := newTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "CAUSE")
+	t := newTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "VERIFIED", "CAUSE")
 	var notes []string
 	for _, r := range rowsOf(status) {
-		t.add(r.name, r.target, r.State, r.describeRows(), describeLag(r.LagMillis), summary(r.Cause))
+		t.add(r.name, r.target, r.State, r.describeRows(), describeLag(r.LagMillis), describeVerified(r.Verified), summary(r.Cause))
 		if r.isHalted() && summary(r.Cause) != r.Cause {
 			notes = append(notes, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.Cause))
 		}

@@ -28,8 +28,9 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 		Metrics:   slices.Concat(metrics, replica.Metrics()),
 		OtherKeys: otherKeys,
 	},
-	Open:     open,
-	Validate: validate,
+	Open:        open,
+	Validate:    validate,
+	OpenScanner: openScanner,
 }}
 
 // connector gives each task the configuration as the user wrote it, so that it can tell which keys were left out.

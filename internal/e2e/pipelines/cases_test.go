@@ -116,6 +116,7 @@ func TestValuesOfMySQL(t *testing.T) {
 	expectValues(p, tables[0], "zero", "NULL", "NULL")
 	expectValues(p, tables[0], "s", "a,b", "a,b")
 	expectReadable(db, p)
+	p.expectVerified()
 }
 
 func TestValuesOfPostgreSQL(t *testing.T) {
@@ -153,6 +154,7 @@ func TestValuesOfPostgreSQL(t *testing.T) {
 	expectValues(p, tables[1], "n", "1.10", "1.10")
 	expectValues(p, tables[1], "nan", "NULL", "NULL")
 	expectReadable(db, p)
+	p.expectVerified()
 
 	copied := openTarget(t, p.targets[slices.Index(allTargets, postgres)])
 	const exact = "SELECT concat_ws(';', period, f, u, closes, until, day, j, m, ids, days, ip, b, ok, r, x, pt) FROM t WHERE id = 2"

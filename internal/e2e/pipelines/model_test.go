@@ -81,6 +81,7 @@ func runModel(t *testing.T, seed uint64, kind string, targets ...string) {
 	}
 	p.once()
 	expectEqual(db, p.targets...)
+	m.verifyAndRepair(p)
 }
 
 func (m *model) try(format string, args ...any) {

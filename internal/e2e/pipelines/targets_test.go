@@ -28,6 +28,10 @@ type target struct {
 
 	// read returns the columns that a table has, if the target tells, and its rows. Bytes are as they are.
 	read func(table sourceTable) (columns []string, rows []row)
+
+	// These change tables behind the sink's back, and may be nil. damage does so at random, and says how.
+	exec   func(statements string)
+	damage func(m *model, table sourceTable) string
 }
 
 const (
@@ -44,24 +48,29 @@ func newTarget(t *testing.T, kind string) *target {
 	switch kind {
 	case iceberg:
 		folder := t.TempDir()
-		return &target{kind, "iceberg://" + folder, iceberg, func(table sourceTable) ([]string, []row) {
+		return &target{kind: kind, url: "iceberg://" + folder, plugin: iceberg, read: func(table sourceTable) ([]string, []row) {
 			return readDuckDB(t, table, fmt.Sprintf("SELECT * FROM iceberg_scan('%s')", filepath.Join(folder, table.namespace, table.name)))
 		}}
 	case parquet:
 		folder := t.TempDir()
-		return &target{kind, "parquet://" + folder, "lake", func(table sourceTable) ([]string, []row) {
+		return &target{kind: kind, url: "parquet://" + folder, plugin: "lake", read: func(table sourceTable) ([]string, []row) {
 			files := filepath.Join(folder, table.namespace, table.name, "*.parquet")
 			_, history := readDuckDB(t, table, "SELECT * FROM read_parquet('"+files+"', union_by_name = true) ORDER BY _row_number")
 			return nil, fold(table, history)
 		}}
 	case sqlite:
 		path := filepath.Join(t.TempDir(), "copy.db")
-		return &target{kind, "sqlite://" + path, "jdbc", func(table sourceTable) ([]string, []row) {
+		open := func() (*sql.DB, func()) {
 			db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(10000)")
 			must(t, err)
-			defer db.Close()
+			return db, func() { db.Close() }
+		}
+		g := &target{kind: kind, url: "sqlite://" + path, plugin: "jdbc", read: func(table sourceTable) ([]string, []row) {
+			db, done := open()
+			defer done()
 			return query(t, db, "SELECT * FROM `"+table.name+"`")
 		}}
+		return g.withSQL(t, open)
 	case elasticsearch:
 		return newSearchTarget(t)
 	}
@@ -70,9 +79,10 @@ func newTarget(t *testing.T, kind string) *target {
 
 // targetIn returns a target whose tables are in a MySQL or PostgreSQL database.
 func targetIn(db *database) *target {
-	return &target{db.kind, db.url, "jdbc", func(table sourceTable) ([]string, []row) {
+	g := &target{kind: db.kind, url: db.url, plugin: "jdbc", read: func(table sourceTable) ([]string, []row) {
 		return query(db.t, db.DB, "SELECT * FROM "+db.either("", db.quote(table.namespace)+".")+db.quote(table.name))
 	}}
+	return g.withSQL(db.t, func() (*sql.DB, func()) { return db.DB, func() {} })
 }
 
 func readDuckDB(t *testing.T, table sourceTable, text string) (columns []string, rows []row) {
@@ -160,7 +170,9 @@ func newSearchTarget(t *testing.T) *target {
 		}
 	})
 
-	return &target{elasticsearch, "elasticsearch+" + es.URL, elasticsearch, func(table sourceTable) (_ []string, rows []row) {
+	g := &target{kind: elasticsearch, url: "elasticsearch+" + es.URL, plugin: elasticsearch}
+	g.damage = func(m *model, table sourceTable) string { return damageIndex(t, m, table) }
+	g.read = func(table sourceTable) (_ []string, rows []row) {
 		var page struct {
 			Scroll string `json:"_scroll_id"`
 			Hits   struct {
@@ -186,7 +198,8 @@ func newSearchTarget(t *testing.T) *target {
 		}
 		call("DELETE", "/_search/scroll", `{"scroll_id": "`+page.Scroll+`"}`, new(any))
 		return nil, rows
-	}}
+	}
+	return g
 }
 
 // The kinds of values that clients show in several forms.

@@ -103,6 +103,7 @@ func outputFor(t *Table, column int, hidden hiding) output {
 	switch hidden {
 	case nulled:
 		o.constant, o.Schema.Schema, o.IsBackfilled = null, o.Schema.AsOptional(), false
+		o.isNulled = true
 	case hashed:
 		o.isHashed, o.isText, o.Schema.Schema = true, true, connectapi.OptionalStringSchema
 	}

@@ -53,6 +53,7 @@ type output struct {
 	source   int
 	from     *table.Type
 	isHashed bool
+	isNulled bool
 	isText   bool // it gets the text of the value
 }
 
@@ -76,6 +77,19 @@ func (p *Projection) NeedsWholeRows() bool {
 // HasKey reports whether the replicated table has a key.
 func (p *Projection) HasKey() bool {
 	return len(p.key) > 0
+}
+
+// SourceOf returns the index of the source's column whose values a replicated column has unchanged, or -1.
+func (p *Projection) SourceOf(column int) int {
+	if o := &p.outputs[column]; o.readsColumn() && !o.isText {
+		return o.source
+	}
+	return -1
+}
+
+// IsMasked reports whether a replicated column has a mask.
+func (p *Projection) IsMasked(column int) bool {
+	return p.outputs[column].isHashed || p.outputs[column].isNulled
 }
 
 // HasFilter reports whether some rows may not match.

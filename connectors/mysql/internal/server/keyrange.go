@@ -17,6 +17,8 @@ type Chunker struct {
 	key       []*schema.Column
 	order     []string // describes each column of the key
 	condition string
+
+	collations map[string]string // of all columns
 }
 
 // Range contains the rows after one bound, up to and including another.
@@ -32,11 +34,13 @@ func NewChunker(conn *Conn, table *schema.Table, key []string, condition string)
 		return nil, err
 	}
 	types := map[string]string{} // with their collations
+	collations := map[string]string{}
 	for _, row := range rows {
+		collations[row[0]] = row[2]
 		types[row[0]] = strings.TrimSpace(row[1] + " " + row[2])
 	}
 
-	c := &Chunker{table: table, condition: condition}
+	c := &Chunker{table: table, condition: condition, collations: collations}
 	for _, name := range key {
 		i := table.Column(name)
 		if i < 0 {
@@ -58,6 +62,11 @@ func NewChunker(conn *Conn, table *schema.Table, key []string, condition string)
 func comparesLikeItsIndex(typeAndCollation string) bool {
 	isPaddedOnlyInIndex := strings.HasPrefix(typeAndCollation, "char") && strings.Contains(typeAndCollation, "nopad")
 	return !isPaddedOnlyInIndex && typeAndCollation != "year(2)"
+}
+
+// CollationOf returns the collation of a column, or "" if it has none.
+func (c *Chunker) CollationOf(column string) string {
+	return c.collations[column]
 }
 
 // HasKey reports whether the table can be divided.

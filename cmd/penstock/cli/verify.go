@@ -1,0 +1,268 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+const verifyHelp = `Compares the rows of the targets with those of the source while writes go on, and prints the tables, keys and
+columns that differ. It exits 0 if all tables are equal or were repaired, and otherwise 1.`
+
+func addVerifyFlags(command *cobra.Command, request *api.VerifyRequest) {
+	flags := command.Flags()
+	flags.BoolVar(&request.Repairs, "repair", false, "send the rows that differ again, and resync a table where that is not enough")
+	flags.BoolVarP(&request.IsConfirmed, "yes", "y", false, "let a repair delete more than both 1,000 rows and half a table")
+	flags.IntVar(&request.RowsPerSecond, "rows-per-second", 0, "read at most so many `rows` a second from the source (default: no limit)")
+}
+
+func (s *session) verifyCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "verify {SOURCE TARGET... | -f FILE}",
+		Short: "Check that the targets of penstock sync are equal to their source, and repair them",
+		Long: verifyHelp + `
+
+It uses the penstock sync that runs in the data directory. If none does, it runs that pipeline, and lets it catch up first.`,
+		Example: `  penstock verify 'mysql://cdc:${env:DB_PASSWORD}@db:3306/shop' iceberg:///var/lake --data-dir ./state
+  penstock verify -f shop.yaml --data-dir ./state --table orders --repair`,
+	}
+
+	var request api.VerifyRequest
+	addVerifyFlags(command, &request)
+	command.Flags().StringArrayVar(&request.Tables, "table", nil, "only the tables that match this `pattern`; may be repeated")
+	path := command.Flags().StringP("file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
+
+	command.PreRunE = func(*cobra.Command, []string) error {
+		if command.Flags().Changed("data-dir") || s.contextName != "" || s.given != (target{}) {
+			return nil
+		}
+		return command.Flags().Set("data-dir", cmp.Or(os.Getenv(dataDirVariable), defaultDataDir)) // as for sync
+	}
+	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		file, err := s.pipelineToSync(ctx, *path, args)
+		if err != nil {
+			return err
+		}
+		stored, err := s.findStored(ctx, file)
+		if err != nil {
+			return err
+		}
+		if *path != "" && !pipelinefile.Equal(api.Pipeline{Tables: file.Tables}, api.Pipeline{Tables: stored.Tables}) {
+			return usageErrorf("the file has other rules than pipeline %s runs with: apply them with penstock sync first", stored.Name)
+		}
+
+		if request.Targets, err = storedTargetsOf(file, stored); err != nil {
+			return err
+		}
+		return s.verify(ctx, stored.Name, request)
+	})
+}
+
+// findStored returns the pipeline that reads the source of a file. Verify changes no pipeline, and creates none.
+func (s *session) findStored(ctx context.Context, file api.Pipeline) (api.Pipeline, error) {
+	all, err := s.worker.Pipelines(ctx)
+	if err != nil {
+		return file, err
+	}
+
+	all = slices.DeleteFunc(all, func(p api.PipelineStatus) bool { return !isSameURL(file.Source.URL, p.Source.URL) })
+	if len(all) == 0 {
+		return file, exitErrorf(exitNotFound, "no pipeline there reads %s: name the --data-dir of its penstock sync",
+			pipelinefile.MaskedURL(file.Source.URL))
+	}
+	named := slices.IndexFunc(all, func(p api.PipelineStatus) bool { return p.Name == file.Name })
+	return s.worker.Pipeline(ctx, all[max(named, 0)].Name)
+}
+
+// isSameURL reports whether two URLs name the same place, whoever logs in.
+func isSameURL(a, b string) bool {
+	x, xErr := pipelinefile.ParseURL(pipelinefile.MaskedURL(a))
+	y, yErr := pipelinefile.ParseURL(b)
+	return xErr == nil && yErr == nil && x.Scheme == y.Scheme && x.Host == y.Host && x.Port == y.Port && x.Path == y.Path
+}
+
+// storedTargetsOf returns the names that the targets of a file have in a stored pipeline.
+func storedTargetsOf(file, stored api.Pipeline) (names []string, err error) {
+	for _, given := range pipelinefile.TargetNames(file) {
+		url := file.Targets[given].URL
+		same := slices.DeleteFunc(pipelinefile.TargetNames(stored), func(name string) bool { return !isSameURL(url, stored.Targets[name].URL) })
+		if len(same) == 0 {
+			return nil, exitErrorf(exitNotFound, "pipeline %s has no target %s: add it with penstock sync first",
+				stored.Name, pipelinefile.MaskedURL(url))
+		}
+		names = append(names, same...)
+	}
+	return names, nil
+}
+
+func (s *session) pipelineVerifyCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:     "verify NAME [TABLE...]",
+		Short:   "Check that the targets are equal to the source, and repair them",
+		Long:    verifyHelp,
+		Example: "  penstock pipeline verify shop\n  penstock pipeline verify shop orders --target lake --repair",
+		Args:    cobra.MinimumNArgs(1),
+	}
+	var request api.VerifyRequest
+	addVerifyFlags(command, &request)
+	command.Flags().StringSliceVar(&request.Targets, "target", nil, "only in these targets")
+
+	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		request.Tables = args[1:]
+		return s.verify(ctx, args[0], request)
+	})
+}
+
+func (s *session) verify(ctx context.Context, name string, request api.VerifyRequest) error {
+	if err := s.learnTables(ctx, name); err != nil {
+		return err
+	}
+	started, err := s.worker.Verify(ctx, name, request)
+	if err != nil {
+		return err
+	}
+	report, err := s.awaitVerification(ctx, started)
+	if err != nil {
+		return err
+	}
+
+	if err := s.print(report, verificationTable(report, request)); err != nil || report.IsEqual {
+		return err
+	}
+	if report.State == api.VerificationCancelled {
+		return exitErrorf(exitFinding, "the verification was cancelled after %d of %d tables", report.Done, report.Total)
+	}
+	return exitErrorf(exitFinding, "pipeline %s is not verified as equal: %s", name, countVerdicts(report))
+}
+
+// awaitVerification returns the report of a verification. If ctx ends, it cancels that.
+func (s *session) awaitVerification(ctx context.Context, v api.Verification) (api.Verification, error) {
+	const noteInterval = 15 * time.Second
+	for began, noted, answered := time.Now(), time.Now(), time.Now(); v.State == api.VerificationRunning; {
+		if !wait.Sleep(ctx, min(20*time.Millisecond+time.Since(began)/100, time.Second)) {
+			return s.worker.CancelVerification(context.WithoutCancel(ctx), v.Pipeline, v.ID)
+		}
+
+		switch now, err := s.worker.Verification(ctx, v.Pipeline, v.ID); {
+		case err == nil:
+			v, answered = now, time.Now()
+		case ctx.Err() == nil && (!isWorkerAway(err) || time.Since(answered) > unreachablePatience):
+			return v, err
+		}
+		if time.Since(noted) > noteInterval && v.State == api.VerificationRunning {
+			s.notef("%d of %d tables are verified.", v.Done, v.Total)
+			noted = time.Now()
+		}
+	}
+	return v, nil
+}
+
+func countVerdicts(v api.Verification) string {
+	counts := map[string]int{}
+	for _, table := range v.Tables {
+		counts[table.Verdict]++
+	}
+
+	var parts []string
+	for _, verdict := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%d %s", counts[verdict], verdict))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "there are no tables")
+}
+
+func verificationTable(v api.Verification, request api.VerifyRequest) *table {
+	t := newTable("TABLE", "TARGET", "VERDICT", "ROWS", "MISSING", "EXTRA", "CHANGED", "UNDECIDED")
+	var details strings.Builder
+	isRepairable := false
+	for _, r := range v.Tables {
+		t.add(r.Table, r.Target, r.Verdict, r.SourceRows, r.Missing, r.Extra, r.Changed, r.Undecided)
+		if lines := describeFindings(r); len(lines) > 0 {
+			fmt.Fprintf(&details, "\n%s in %s:\n  %s\n", oneLine(r.Table), r.Target, strings.Join(lines, "\n  "))
+		}
+		isRepairable = isRepairable || slices.Contains([]string{api.VerdictDiffers, api.VerdictAltered, api.VerdictMissing}, r.Verdict)
+	}
+
+	if isRepairable && !request.Repairs {
+		details.WriteString("\nTo fix that, run this again with --repair.\n")
+	}
+	t.footer = details.String()
+	return t
+}
+
+func describeFindings(r api.TableVerification) (lines []string) {
+	const maxRows = 20
+	if r.Cause != "" {
+		lines = append(lines, oneLine(r.Cause))
+	}
+	if r.WasResynced {
+		lines = append(lines, "it was resynced")
+	}
+	for _, row := range r.Rows[:min(len(r.Rows), maxRows)] {
+		lines = append(lines, describeRow(row))
+	}
+
+	switch count := r.Missing + r.Extra + r.Changed + r.Undecided; {
+	case r.HidesValues && count > 0:
+		lines = append(lines, "keys and values are only shown to users who may read the topic "+r.Topic)
+	case count > int64(min(len(r.Rows), maxRows)):
+		lines = append(lines, fmt.Sprintf("%d rows in all", count))
+	}
+	if r.Unchecked > 0 {
+		lines = append(lines, fmt.Sprintf("%d more keys seem to differ, and were not checked again", r.Unchecked))
+	}
+
+	var columns []string
+	for _, name := range slices.Sorted(maps.Keys(r.Columns)) {
+		columns = append(columns, fmt.Sprintf("%s (%d)", oneLine(name), r.Columns[name]))
+	}
+	if len(columns) > 0 {
+		lines = append(lines, "columns that differ: "+strings.Join(columns, ", "))
+	}
+	return lines
+}
+
+func describeRow(row api.RowDifference) string {
+	var key, columns []string
+	for _, part := range row.Key {
+		key = append(key, oneLine(part.Name)+"="+literal(part.Value))
+	}
+	for _, c := range row.Columns {
+		if c.IsMasked {
+			columns = append(columns, oneLine(c.Name)+" (masked)")
+		} else {
+			columns = append(columns, fmt.Sprintf("%s is %s in the source and %s in the target", oneLine(c.Name), literal(c.Source), literal(c.Target)))
+		}
+	}
+	return strings.TrimSuffix(row.Kind+" "+strings.Join(key, " ")+": "+strings.Join(columns, "; "), ": ")
+}
+
+// literal returns a value in quotes, unless it is null or a number.
+func literal(value *string) string {
+	if value == nil {
+		return "null"
+	}
+	if _, err := strconv.ParseFloat(*value, 64); err == nil {
+		return *value
+	}
+	return strconv.Quote(*value)
+}
+
+// describeVerified returns the last verdict about a table, and its age.
+func describeVerified(last *api.LastVerified) string {
+	if last == nil {
+		return "never"
+	}
+	return fmt.Sprintf("%s %s ago", last.Verdict, max(time.Since(time.UnixMilli(last.At)), 0).Round(time.Second))
+}

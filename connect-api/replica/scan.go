@@ -1,0 +1,113 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Scanner is a [Target] whose rows can be read, so that they can be verified.
+type Scanner interface {
+	Target
+
+	// CheckColumns returns an error that wraps tablescan.ErrAltered if a table lacks one of some columns, or has it with another type.
+	CheckColumns(ctx context.Context, t *Table, columns []Column) error
+
+	// Scan calls emit with the canonical texts that the rows of a table have in some columns. It sees all that was written. It may
+	// leave out the rows that the filter refuses, whose indexes are those of the columns. emit may change the row.
+	Scan(ctx context.Context, t *Table, columns []Column, f *tablescan.Filter, emit func(*tablescan.Row) error) error
+}
+
+// NewScanner returns a session for [connectapi.Sink.OpenScanner], which closes the target with itself. It changes nothing.
+func NewScanner(cfg Config, target Scanner) connectapi.Scanner {
+	return &scanSession{scanner: target, writer: &writer{cfg: cfg, target: target, names: namer{target, target.Traits()}}}
+}
+
+type scanSession struct {
+	*writer
+	scanner Scanner
+
+	topic      string
+	definition *tablestream.Definition
+}
+
+func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	result, err := tablescan.Serve(ctx, request, send, s.handle)
+	if connectapi.IsUnreachable(err) {
+		err = connectapi.NotConnectedError(err)
+	}
+	return result, err
+}
+
+func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
+	if r.Op == tablescan.OpOpen {
+		s.topic, s.definition = r.Topic, r.Definition
+	}
+	if s.definition == nil {
+		return result, errors.New("the session has no table")
+	}
+	l, err := s.findLayout(ctx)
+	if err != nil {
+		return result, err
+	}
+
+	columns := slices.Clone(l.Columns[:len(s.definition.Columns)])
+	if deleted := l.ColumnWith(RoleDeleted); deleted != nil {
+		columns = append(columns, *deleted)
+	}
+
+	switch r.Op {
+	case tablescan.OpOpen:
+		for _, c := range l.shape.sourceColumns() {
+			_, limits := s.target.ColumnType(Column{Name: c.Name, Type: table.TypeOf(c.Schema.Schema), IsKey: c.IsKey})
+			result.Limits = append(result.Limits, limits)
+		}
+		return result, s.scanner.CheckColumns(ctx, l.Table, l.Columns)
+	case tablescan.OpDigests, tablescan.OpRows:
+		return result, s.scanRows(ctx, l.Table, columns, out)
+	}
+	return result, fmt.Errorf("a sink has no operation %.40q", r.Op)
+}
+
+// findLayout returns the layout of the replica, if that follows the session's definition.
+func (s *scanSession) findLayout(ctx context.Context) (*layout, error) {
+	if s.cfg.Mode == History {
+		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
+	}
+
+	for _, name := range s.names.tableNames(s.definition.Name) {
+		t, err := s.inspect(ctx, name)
+		switch state := &t.state; {
+		case err != nil:
+			return nil, err
+		case !t.exists || state.Owner != s.cfg.Owner || state.Topic != s.topic:
+		case state.NeedsLoad || state.IsLoading || state.Live == nil || !state.Live.isFor(s.definition):
+			return nil, tablescan.ErrChanged
+		default:
+			return s.newLayout(name, state.Live, false)
+		}
+	}
+	return nil, tablescan.ErrMissing
+}
+
+func (s *scanSession) scanRows(ctx context.Context, t *Table, columns []Column, out *tablescan.Output) error {
+	filter, err := out.Begin(s.definition)
+	if err != nil {
+		return err
+	}
+
+	count := len(s.definition.Columns)
+	return s.scanner.Scan(ctx, t, columns, filter, func(row *tablescan.Row) error {
+		isDeleted := len(columns) > count && string(row.Text(count)) == "true"
+		if row.Truncate(count); isDeleted || !filter.Accepts(row) {
+			return nil
+		}
+		return out.Add(row)
+	})
+}

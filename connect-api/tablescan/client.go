@@ -1,0 +1,188 @@
+package tablescan
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Client makes the requests of a session. It is not safe for concurrent use. After an error that is no [Problem], it can only be
+// closed.
+type Client struct {
+	connectapi.Scanner
+
+	// AvoidsLookups makes each match read all rows. It is for a database that has not found a row which it has.
+	AvoidsLookups bool
+}
+
+func (c Client) do(ctx context.Context, r Request, read func(*connectapi.Reader) error) (result Result, err error) {
+	r.AvoidsLookups = c.AvoidsLookups
+	request, err := json.Marshal(r)
+	if err != nil {
+		return result, err
+	}
+
+	response, err := c.Scan(ctx, request, func(data []byte) error {
+		if read == nil {
+			return errors.New("the plugin has sent rows that were not asked for")
+		}
+		for in := connectapi.NewReader(data); in.Len() > 0; {
+			if err := read(&in); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return result, err
+	}
+
+	if err := json.Unmarshal(response, &result); err != nil {
+		return result, fmt.Errorf("reading the plugin's response: %w", err)
+	}
+	if result.Problem != nil {
+		return result, result.Problem
+	}
+	return result, nil
+}
+
+// OpenSource begins a session with a source. It returns the table's present definition, and its masked columns. Later requests
+// fail with ErrChanged once the table has another definition.
+func (c Client) OpenSource(ctx context.Context, topic string) (d *tablestream.Definition, masked []string, err error) {
+	result, err := c.do(ctx, Request{Op: OpOpen, Topic: topic}, nil)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case result.Definition == nil:
+		return nil, nil, errors.New("the plugin has not described the table")
+	}
+	return result.Definition, result.Masked, result.Definition.Seal()
+}
+
+// OpenTarget begins a session with a sink, and returns the values that its columns can't hold. It fails with ErrChanged unless
+// the replica has the definition. It may be repeated.
+func (c Client) OpenTarget(ctx context.Context, topic string, d *tablestream.Definition) ([]table.Limits, error) {
+	result, err := c.do(ctx, Request{Op: OpOpen, Topic: topic, Definition: d}, nil)
+	return result.Limits, err
+}
+
+// Limit makes a source replace values as a target does, before it makes their texts.
+func (c Client) Limit(ctx context.Context, limits []table.Limits) error {
+	_, err := c.do(ctx, Request{Op: OpLimit, Limits: limits}, nil)
+	return err
+}
+
+// Digests calls each with the key and the hash of all rows, in any order. The key is valid during the call. The rows need not
+// be those of one moment.
+func (c Client) Digests(ctx context.Context, rowsPerSecond int, each func(key []byte, hash uint64) error) error {
+	const hashBytes = 8
+	_, err := c.do(ctx, Request{Op: OpDigests, Query: Query{RowsPerSecond: rowsPerSecond}}, func(in *connectapi.Reader) error {
+		key, hash := in.Bytes(), in.Rest()
+		if in.Advance(hashBytes); in.Err() != nil {
+			return in.Err()
+		}
+		return each(key, binary.LittleEndian.Uint64(hash))
+	})
+	return err
+}
+
+// Rows calls each with the rows of a query, in any order. Its match must not have a tuple twice. Those of a source have all
+// changes that it has sent.
+func (c Client) Rows(ctx context.Context, q Query, each func(key, row Tuple) error) error {
+	request := func(where *Match) error {
+		part := q
+		part.Where = where
+		_, err := c.do(ctx, Request{Op: OpRows, Query: part}, func(in *connectapi.Reader) error {
+			key, row := in.Bytes(), in.Bytes()
+			if in.Err() != nil {
+				return in.Err()
+			}
+			return each(Tuple(key), Tuple(row))
+		})
+		return err
+	}
+	if q.Where == nil {
+		return request(nil)
+	}
+
+	for values := range slices.Chunk(q.Where.Values, MaxValues) {
+		if err := request(&Match{Columns: q.Where.Columns, Values: values}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Watch makes a source note the keys whose changes it sends from now on, and forget earlier ones.
+func (c Client) Watch(ctx context.Context) error {
+	_, err := c.do(ctx, Request{Op: OpWatch}, nil)
+	return err
+}
+
+// Changed returns those of some keys of which a source may have sent changes since Watch.
+func (c Client) Changed(ctx context.Context, keys []Tuple) (map[Tuple]bool, error) {
+	changed := map[Tuple]bool{}
+	for some := range slices.Chunk(keys, MaxValues) {
+		result, err := c.do(ctx, Request{Op: OpChanged, Keys: some}, nil)
+		if err != nil {
+			return nil, err
+		}
+		for _, i := range result.Changed {
+			if i < 0 || i >= len(some) {
+				return nil, fmt.Errorf("the plugin has named key %d of %d", i, len(some))
+			}
+			changed[some[i]] = true
+		}
+	}
+	return changed, nil
+}
+
+// Barrier makes a source send a barrier for the table alone, after all changes that are committed by now. It returns its number,
+// which is at least lowest.
+func (c Client) Barrier(ctx context.Context, lowest int64) (int64, error) {
+	result, err := c.do(ctx, Request{Op: OpBarrier, Barrier: lowest}, nil)
+	return result.Barrier, err
+}
+
+// Load makes a source resync the table in some targets, or without any in all. A later barrier follows the load.
+func (c Client) Load(ctx context.Context, targets []string, reason string) error {
+	_, err := c.do(ctx, Request{Op: OpLoad, Targets: targets, Reason: reason}, nil)
+	return err
+}
+
+// ErrTooManyRows means that a repair by columns concerns so many rows that the table should be resynced instead.
+var ErrTooManyRows = errors.New("too many rows match for a repair")
+
+// Repair makes a source read the rows that match again, and send them to all targets. For a match by the key, it sends a delete
+// for each key without a row. It leaves out the keys of which it sends changes meanwhile. When it returns, the records precede
+// all later barriers and offsets of the task. They are lost if the task is killed, which ends the session.
+func (c Client) Repair(ctx context.Context, m Match) error {
+	const maxKeys = 1_000_000
+	keys := m.Values
+	if len(m.Columns) > 0 {
+		keys = nil
+		err := c.Rows(ctx, Query{Where: &m}, func(key, _ Tuple) error {
+			if keys = append(keys, key); len(keys) > maxKeys {
+				return ErrTooManyRows
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	for some := range slices.Chunk(keys, MaxValues) {
+		if _, err := c.do(ctx, Request{Op: OpRepair, Keys: some}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}

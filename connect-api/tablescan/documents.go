@@ -1,0 +1,197 @@
+package tablescan
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// AppendList appends the canonical text of an array from those of its elements, as in ["1","2",null]. Nil is null.
+func AppendList(dst []byte, elements [][]byte) []byte {
+	dst = append(dst, '[')
+	for i, element := range elements {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendQuoted(dst, element)
+	}
+	return append(dst, ']')
+}
+
+// AppendEntries appends the canonical text of a map or a struct from those of its parts, as in {"a":"1","b":null}.
+func AppendEntries(dst []byte, entries map[string][]byte) []byte {
+	dst = append(dst, '{')
+	for i, key := range slices.Sorted(maps.Keys(entries)) {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendQuoted(append(strconv.AppendQuote(dst, key), ':'), entries[key])
+	}
+	return append(dst, '}')
+}
+
+func appendQuoted(dst, text []byte) []byte {
+	if text == nil {
+		return append(dst, "null"...)
+	}
+	return strconv.AppendQuote(dst, string(text))
+}
+
+// appendParts appends an array, a map or a struct.
+func appendParts(dst []byte, t *table.Type, v connectapi.Value) []byte {
+	in := v.Reader()
+	next := func(t *table.Type) []byte {
+		if part := in.Value(t.Schema); !part.IsNull() {
+			return AppendValue([]byte{}, t, part)
+		}
+		return nil
+	}
+
+	var elements [][]byte
+	entries := map[string][]byte{}
+	if t.Kind == table.Struct {
+		for _, f := range t.Fields {
+			entries[f.Name] = next(f.Type)
+		}
+		return AppendEntries(dst, entries)
+	}
+
+	for count := in.Block(t.Schema); count > 0; count = in.Block(t.Schema) {
+		for range count {
+			if t.Kind == table.Array {
+				elements = append(elements, next(t.Elem))
+			} else {
+				key := string(next(t.Key))
+				entries[key] = next(t.Elem)
+			}
+		}
+	}
+	if t.Kind == table.Array {
+		return AppendList(dst, elements)
+	}
+	return AppendEntries(dst, entries)
+}
+
+// AppendJSON appends the canonical text for JSON other than null, such as a [table.JSONEncoder] writes with any options.
+func AppendJSON(dst []byte, t *table.Type, text []byte) []byte {
+	var inner string
+	switch {
+	case len(text) == 0:
+		return dst
+	case text[0] == '"' && json.Unmarshal(text, &inner) == nil:
+		return appendJSONString(dst, t, []byte(inner))
+	case t.Kind == table.Array, t.Kind == table.Map, t.Kind == table.Struct, t.Kind == table.Geometry:
+		return appendJSONParts(dst, t, text)
+	}
+	return AppendText(dst, t, text)
+}
+
+func appendJSONString(dst []byte, t *table.Type, text []byte) []byte {
+	if t.Kind != table.Bytes && (t.Kind != table.Bits || len(bytes.Trim(text, "01")) == 0) {
+		return AppendText(dst, t, text)
+	}
+
+	decoded, err := base64.StdEncoding.AppendDecode([]byte{}, text)
+	if err != nil {
+		return append(dst, text...)
+	}
+	return AppendValue(dst, t, connectapi.NewValue(t.Schema, decoded))
+}
+
+func appendJSONParts(dst []byte, t *table.Type, text []byte) []byte {
+	textOf := func(t *table.Type, part json.RawMessage) []byte {
+		if len(part) == 0 || string(part) == "null" {
+			return nil
+		}
+		return AppendJSON([]byte{}, t, part)
+	}
+
+	var (
+		shape    struct{ WKB []byte }
+		elements []json.RawMessage
+		members  map[string]json.RawMessage
+		pairs    []struct{ Key, Value json.RawMessage }
+	)
+	entries := map[string][]byte{}
+	switch {
+	case t.Kind == table.Geometry && json.Unmarshal(text, &shape) == nil:
+		return hex.AppendEncode(dst, shape.WKB)
+	case t.Kind == table.Array && json.Unmarshal(text, &elements) == nil:
+		texts := make([][]byte, len(elements))
+		for i, element := range elements {
+			texts[i] = textOf(t.Elem, element)
+		}
+		return AppendList(dst, texts)
+	case t.Kind == table.Struct && json.Unmarshal(text, &members) == nil:
+		for _, f := range t.Fields {
+			entries[f.Name] = textOf(f.Type, members[f.Name])
+		}
+	case t.Kind == table.Map && json.Unmarshal(text, &members) == nil:
+		for key, member := range members {
+			entries[string(AppendText(nil, t.Key, []byte(key)))] = textOf(t.Elem, member)
+		}
+	case t.Kind == table.Map && json.Unmarshal(text, &pairs) == nil:
+		for _, pair := range pairs {
+			entries[string(textOf(t.Key, pair.Key))] = textOf(t.Elem, pair.Value)
+		}
+	default:
+		return append(dst, text...)
+	}
+	return AppendEntries(dst, entries)
+}
+
+// appendDocument appends a value of the kind JSON in a form that survives MySQL's JSON and PostgreSQL's JSONB.
+func appendDocument(dst, text []byte) []byte {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+
+	var document any
+	if decoder.Decode(&document) != nil || len(bytes.TrimSpace(text[decoder.InputOffset():])) > 0 {
+		return append(dst, text...)
+	}
+	return appendDecoded(dst, document)
+}
+
+func appendDecoded(dst []byte, document any) []byte {
+	switch v := document.(type) {
+	case bool:
+		return strconv.AppendBool(dst, v)
+	case string:
+		return jsonvalue.AppendString(dst, v)
+	case json.Number:
+		return appendJSONNumber(dst, string(v))
+	case []any:
+		dst = append(dst, '[')
+		for _, element := range v {
+			dst = append(appendDecoded(dst, element), ',')
+		}
+		return append(bytes.TrimSuffix(dst, []byte(",")), ']')
+	case map[string]any:
+		dst = append(dst, '{')
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			dst = append(appendDecoded(append(jsonvalue.AppendString(dst, name), ':'), v[name]), ',')
+		}
+		return append(bytes.TrimSuffix(dst, []byte(",")), '}')
+	}
+	return append(dst, "null"...)
+}
+
+func appendJSONNumber(dst []byte, text string) []byte {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return strconv.AppendInt(dst, n, 10)
+	}
+
+	f, _ := strconv.ParseFloat(text, 64) // one that is too large is infinite
+	if f == 0 {
+		return append(dst, '0')
+	}
+	return table.AppendFloat(dst, f, 64)
+}

@@ -1,0 +1,209 @@
+package tablescan
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"strconv"
+
+	"github.com/cespare/xxhash/v2"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Tuple holds canonical texts, of which some may be null. Two tuples are equal if their texts are.
+type Tuple string
+
+// TupleOf returns the tuple of some texts. Nil is null.
+func TupleOf(texts ...[]byte) Tuple {
+	var data []byte
+	for _, text := range texts {
+		data = connectapi.AppendBlob(data, text)
+	}
+	return Tuple(data)
+}
+
+// Texts returns the texts of the tuple.
+func (t Tuple) Texts() (texts [][]byte) {
+	for in := connectapi.NewReader([]byte(t)); in.Len() > 0 && in.Err() == nil; {
+		texts = append(texts, in.Blob())
+	}
+	return texts
+}
+
+// MarshalJSON returns the tuple in base64.
+func (t Tuple) MarshalJSON() ([]byte, error) {
+	return append(base64.StdEncoding.AppendEncode([]byte{'"'}, []byte(t)), '"'), nil
+}
+
+// UnmarshalText reads what is between the quotes of MarshalJSON.
+func (t *Tuple) UnmarshalText(text []byte) error {
+	data, err := base64.StdEncoding.AppendDecode(nil, text)
+	*t = Tuple(data)
+	return err
+}
+
+// Row collects the canonical texts of a row, in the order of its columns:
+//
+//	row.Add(tablescan.AppendText(row.Buffer(), t, text))
+type Row struct {
+	data []byte // each text, followed by four bytes with its length plus one, or 0 for null
+	ends []int
+}
+
+const lengthBytes = 4
+
+// Reset removes all texts.
+func (r *Row) Reset() { r.Truncate(0) }
+
+// Truncate keeps only so many texts.
+func (r *Row) Truncate(count int) {
+	r.data, r.ends = r.data[:r.startOf(count)], r.ends[:count]
+}
+
+func (r *Row) startOf(column int) int {
+	if column == 0 {
+		return 0
+	}
+	return r.ends[column-1]
+}
+
+// Buffer returns the memory to which the next text is appended.
+func (r *Row) Buffer() []byte { return r.data }
+
+// Add takes the result of appending a text to Buffer.
+func (r *Row) Add(extended []byte) {
+	r.data = binary.LittleEndian.AppendUint32(extended, uint32(len(extended)-len(r.data)+1))
+	r.ends = append(r.ends, len(r.data))
+}
+
+// AddNull adds null.
+func (r *Row) AddNull() {
+	r.data = append(r.data, 0, 0, 0, 0)
+	r.ends = append(r.ends, len(r.data))
+}
+
+// Len returns the number of texts.
+func (r *Row) Len() int { return len(r.ends) }
+
+// Text returns the text of a column, or nil for null. It is valid until the row is changed.
+func (r *Row) Text(column int) []byte {
+	end := r.ends[column] - lengthBytes
+	if binary.LittleEndian.Uint32(r.data[end:]) == 0 {
+		return nil
+	}
+	return r.data[r.startOf(column):end:end]
+}
+
+// Hash returns a number that depends on all texts.
+func (r *Row) Hash() uint64 { return xxhash.Sum64(r.data) }
+
+// AppendKey appends the tuple of some columns. Without any, it appends the key of a row in a table that has none.
+func (r *Row) AppendKey(dst []byte, columns []int) []byte {
+	if len(columns) == 0 {
+		var digits [16]byte
+		return connectapi.AppendBlob(dst, strconv.AppendUint(digits[:0], r.Hash(), 16))
+	}
+
+	for _, column := range columns {
+		dst = connectapi.AppendBlob(dst, r.Text(column))
+	}
+	return dst
+}
+
+// Encoder makes the texts that a target should have from the rows of a table stream. It is not safe for concurrent use.
+type Encoder struct {
+	definition *tablestream.Definition
+	fitters    []*table.Fitter
+	whole      *table.RowFitter
+	types      []*table.Type // of fitted values
+
+	fitted []byte
+	row    Row
+}
+
+// NewEncoder returns the encoder for a target with some limits, which are empty or have an element for each column.
+func NewEncoder(d *tablestream.Definition, limits []table.Limits) (*Encoder, error) {
+	if len(limits) == 0 {
+		limits = make([]table.Limits, len(d.Columns))
+	}
+	if len(limits) != len(d.Columns) {
+		return nil, fmt.Errorf("table %s has %d columns, and the request has limits for %d", d.Name, len(d.Columns), len(limits))
+	}
+
+	e := &Encoder{definition: d}
+	for i, c := range d.Columns {
+		fitter, err := limits[i].NewFitter(d.Name.String(), c.Name, table.TypeOf(c.Schema.Schema), false)
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", c.Name, err)
+		}
+		e.fitters, e.types = append(e.fitters, fitter), append(e.types, table.TypeOf(fitter.Schema))
+	}
+	e.whole = table.NewRowFitter(e.fitters)
+	return e, nil
+}
+
+// Row returns the texts of an encoded struct of all columns. They are valid until the next call.
+func (e *Encoder) Row(encoded []byte) (*Row, error) {
+	var isUsual bool
+	if e.fitted, _, isUsual = e.whole.Append(e.fitted[:0], encoded); isUsual {
+		return e.readFitted()
+	}
+
+	in, values := connectapi.NewReader(encoded), make([]connectapi.Value, len(e.types))
+	for i, c := range e.definition.Columns {
+		values[i] = in.Value(c.Schema.Schema)
+	}
+	return e.fit(values, in.Err())
+}
+
+// Key is like Row for an encoded struct of the key. The other columns are null.
+func (e *Encoder) Key(encoded []byte) (*Row, error) {
+	in, values := connectapi.NewReader(encoded), make([]connectapi.Value, len(e.types))
+	for _, i := range e.definition.Key {
+		values[i] = in.Value(e.definition.Columns[i].Schema.Schema)
+	}
+	return e.fit(values, in.Err())
+}
+
+func (e *Encoder) fit(values []connectapi.Value, err error) (*Row, error) {
+	e.fitted = e.fitted[:0]
+	for i := 0; i < len(values) && err == nil; i++ {
+		e.fitted, _, err = e.fitters[i].Append(e.fitted, values[i])
+	}
+	if err != nil {
+		return nil, err
+	}
+	return e.readFitted()
+}
+
+func (e *Encoder) readFitted() (*Row, error) {
+	e.row.Reset()
+	in := connectapi.NewReader(e.fitted)
+	for _, t := range e.types {
+		switch {
+		case !in.Union():
+			e.row.AddNull()
+		case t.Kind == table.String:
+			e.row.Add(append(e.row.data, in.Bytes()...))
+		case t.Kind.IsInteger() && !t.IsUnsigned:
+			e.row.Add(strconv.AppendInt(e.row.data, in.Int(), 10))
+		default:
+			e.row.Add(AppendValue(e.row.data, t, presentValue(&in, t.Schema)))
+		}
+	}
+	return &e.row, in.Err()
+}
+
+// presentValue reads a field after its mark for not null.
+func presentValue(in *connectapi.Reader, s *connectapi.Schema) connectapi.Value {
+	if s.Type() == connectapi.TypeString || s.Type() == connectapi.TypeBytes {
+		return connectapi.NewValue(s, in.Bytes())
+	}
+
+	rest := in.Rest()
+	in.SkipPresent(s)
+	return connectapi.NewValue(s, rest[:len(rest)-in.Len()])
+}

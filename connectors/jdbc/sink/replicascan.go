@@ -1,0 +1,212 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/stdlib"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
+)
+
+func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
+	target, err := newReplicaTarget(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return replica.NewScanner(cfg.replicaConfig, target), nil
+}
+
+// printedTypes are the names that the databases print for some of the types that the sink declares.
+var printedTypes = map[string]string{
+	"int":         "integer",
+	"decimal":     "numeric",
+	"time":        "time without time zone",
+	"timetz":      "time with time zone",
+	"timestamp":   "timestamp without time zone",
+	"timestamptz": "timestamp with time zone",
+	"json":        "longtext", // MariaDB
+}
+
+// CheckColumns implements [replica.Scanner].
+func (r *replicaTarget) CheckColumns(ctx context.Context, t *replica.Table, columns []replica.Column) error {
+	description, err := r.db.Describe(ctx, r.db, r.nameOf(t))
+	if description == nil {
+		return cmp.Or(r.explain(err), error(tablescan.ErrMissing))
+	}
+
+	for _, c := range columns {
+		found := description.Column(c.Name)
+		if found == nil {
+			return fmt.Errorf("%w: it lacks the column %s", tablescan.ErrAltered, c.Name)
+		}
+
+		declaration, _, _ := strings.Cut(c.Native, " CHARACTER SET")
+		name, size, scale := sqldb.ParseType(declaration)
+		element, brackets, _ := strings.Cut(name, "[")
+		hasName := found.Type == name || strings.TrimSuffix(found.Type, "[]") == printedTypes[element] &&
+			strings.HasSuffix(found.Type, "[]") == (brackets != "")
+		hasDigits := scale < 0 || found.Size == size && found.Scale == scale
+		if canBeRetyped := r.db.Dialect != sqldb.SQLite; canBeRetyped && (!hasName || !hasDigits) {
+			return fmt.Errorf("%w: its column %s has the type %s, and not %s", tablescan.ErrAltered, c.Name, found.Declaration, c.Native)
+		}
+	}
+	return nil
+}
+
+// Scan implements [replica.Scanner].
+func (r *replicaTarget) Scan(
+	ctx context.Context, t *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
+) error {
+	d := r.db.Dialect
+	var selected []string
+	var decoders []cells.Decoder
+	for _, c := range columns {
+		selected = append(selected, cells.Selection(d, c.Name, c.Type))
+		decoders = append(decoders, cells.NewDecoder(d, c.Native, c.Type))
+	}
+	query := "SELECT " + strings.Join(selected, ", ") + " FROM " + r.quoted(t) + r.whereClause(columns, f)
+
+	var row tablescan.Row
+	each := func(stored [][]byte) error {
+		row.Reset()
+		for i, cell := range stored {
+			if cell == nil {
+				row.AddNull()
+			} else {
+				row.Add(decoders[i](row.Buffer(), cell))
+			}
+		}
+		return emit(&row)
+	}
+
+	var err error
+	if d == sqldb.PostgreSQL {
+		err = r.selectFromPostgreSQL(ctx, query, each)
+	} else {
+		err = r.selectCells(ctx, query, len(columns), each)
+	}
+	switch sqldb.Classify(err) {
+	case sqldb.Missing:
+		return tablescan.ErrChanged
+	case sqldb.Away:
+		return r.explain(err)
+	}
+	return err
+}
+
+// whereClause returns the clause that leaves out most rows which a filter refuses, or "".
+func (r *replicaTarget) whereClause(columns []replica.Column, f *tablescan.Filter) string {
+	d := r.db.Dialect
+	lookup := f.Lookup(func(column int, t *table.Type) bool {
+		isTextOfNumber := t.Kind == table.Decimal && !strings.Contains(columns[column].Native, "(") && d != sqldb.PostgreSQL
+		return !isTextOfNumber && (d != sqldb.SQLite || !t.Kind.HasDate() && t.Kind != table.Decimal)
+	})
+	if lookup == nil {
+		return ""
+	}
+
+	var names, typed []string
+	for i, column := range lookup.Columns {
+		names = append(names, d.Quote(columns[column].Name))
+		typed = append(typed, fmt.Sprintf("CAST(column%d AS %s)", i+1, columns[column].Native))
+	}
+	values := lookup.List(func(i int, text string) string { return cells.Literal(d, lookup.Types[i], text) })
+
+	switch d {
+	case sqldb.PostgreSQL:
+		values = "SELECT " + strings.Join(typed, ", ") + " FROM (VALUES " + values + ") wanted"
+	case sqldb.SQLite:
+		values = "SELECT * FROM (VALUES " + values + ")"
+	}
+	return " WHERE (" + strings.Join(names, ", ") + ") IN (" + values + ")"
+}
+
+// selectFromPostgreSQL passes on the texts that the server sends. That is twice as fast as database/sql.
+func (r *replicaTarget) selectFromPostgreSQL(ctx context.Context, query string, each func([][]byte) error) error {
+	const settings = "SET LOCAL statement_timeout = 0; SET LOCAL extra_float_digits = 3; SET LOCAL bytea_output = hex; " +
+		"SET LOCAL IntervalStyle = postgres; "
+	conn, err := r.db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+
+	return conn.Raw(func(raw any) (err error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+
+		results := raw.(*stdlib.Conn).Conn().PgConn().Exec(ctx, settings+query) // these are one transaction
+		for err == nil && results.NextResult() {
+			for rows := results.ResultReader(); err == nil && rows.NextRow(); {
+				err = each(rows.Values())
+			}
+		}
+		if err != nil {
+			cancel()
+		}
+		return cmp.Or(err, results.Close())
+	})
+}
+
+// storedCell takes a value of any type from a driver, as text or bytes. It is nil for null.
+type storedCell struct{ text, memory []byte }
+
+func (c *storedCell) Scan(value any) error {
+	switch v := value.(type) {
+	case nil:
+		c.text = nil
+		return nil
+	case []byte:
+		c.text = append(c.memory, v...)
+	case string:
+		c.text = append(c.memory, v...)
+	case int64:
+		c.text = strconv.AppendInt(c.memory, v, 10)
+	case float64:
+		c.text = strconv.AppendFloat(c.memory, v, 'g', -1, 64)
+	default:
+		c.text = fmt.Append(c.memory, v)
+	}
+	c.memory = c.text[:0]
+	return nil
+}
+
+var _ sql.Scanner = (*storedCell)(nil)
+
+func (r *replicaTarget) selectCells(ctx context.Context, query string, count int, each func([][]byte) error) error {
+	rows, err := r.db.QueryContext(ctx, query)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }()
+
+	stored, texts := slices.Repeat([]storedCell{{memory: []byte{}}}, count), make([][]byte, count)
+	var targets []any
+	for i := range stored {
+		targets = append(targets, &stored[i])
+	}
+
+	for rows.Next() {
+		if err := rows.Scan(targets...); err != nil {
+			return err
+		}
+		for i := range stored {
+			texts[i] = stored[i].text
+		}
+		if err := each(texts); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}

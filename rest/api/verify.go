@@ -1,0 +1,145 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+)
+
+// VerifySchedule is the part "verify" of a pipeline file.
+type VerifySchedule struct {
+	Every         string `json:"every,omitempty"`           // such as 12h or 7d
+	RowsPerSecond int    `json:"rows_per_second,omitempty"` // that are read from the source; 0: there is no limit
+	Repairs       bool   `json:"repair,omitempty"`
+}
+
+// VerifyRequest is the body of POST /pipelines/{name}/verify. It may be left out.
+type VerifyRequest struct {
+	Tables        []string `json:"tables,omitempty"`  // names or patterns; none: all
+	Targets       []string `json:"targets,omitempty"` // none: all
+	RowsPerSecond int      `json:"rows_per_second,omitempty"`
+	Repairs       bool     `json:"repair,omitempty"`
+
+	// IsConfirmed lets a repair delete more than both 1,000 rows and half a table.
+	IsConfirmed bool `json:"confirm,omitempty"`
+}
+
+// The states of a [Verification].
+const (
+	VerificationRunning   = "running"
+	VerificationDone      = "done"
+	VerificationCancelled = "cancelled"
+)
+
+// Verification is one run of verify over tables of a pipeline.
+type Verification struct {
+	ID          string `json:"id"`
+	Pipeline    string `json:"pipeline"`
+	State       string `json:"state"`
+	IsScheduled bool   `json:"scheduled,omitempty"`
+	StartedAt   int64  `json:"started_at_ms"`
+
+	// These count a table once for each target.
+	Done  int `json:"done"`
+	Total int `json:"total"`
+
+	// IsEqual says that it is done, that some table is equal or repaired, and that all others were skipped or are so too.
+	IsEqual bool `json:"equal"`
+
+	Tables []TableVerification `json:"tables,omitempty"` // none while it runs
+}
+
+// The verdicts about a table in a target.
+const (
+	VerdictEqual       = "equal"
+	VerdictRepaired    = "repaired"
+	VerdictDiffers     = "differs"
+	VerdictAltered     = "altered"     // a column of the target's table was dropped, renamed or retyped by hand
+	VerdictMissing     = "missing"     // the target does not have the table
+	VerdictUndecided   = "undecided"   // keys never stopped changing, or the target did not catch up
+	VerdictResyncing   = "resyncing"   // it is being loaded or altered
+	VerdictHalted      = "halted"      // it or a connector is paused or has failed
+	VerdictUnreachable = "unreachable" // the source or the target went away
+	VerdictFailed      = "failed"      // any other error
+	VerdictSkipped     = "skipped"     // the target has no current rows that can be read, or the source has dropped the table
+)
+
+// TableVerification is what verify has found of a table in one target. After a repair it says what was wrong.
+type TableVerification struct {
+	Table   string `json:"table"`
+	Topic   string `json:"topic"`
+	Target  string `json:"target"`
+	Verdict string `json:"verdict"`
+	Cause   string `json:"cause,omitempty"`
+	Millis  int64  `json:"duration_ms"`
+
+	SourceRows int64 `json:"source_rows"`
+	TargetRows int64 `json:"target_rows"`
+
+	Missing   int64 `json:"missing,omitempty"`   // rows that the target lacks
+	Extra     int64 `json:"extra,omitempty"`     // rows that only the target has
+	Changed   int64 `json:"changed,omitempty"`   // rows with other values
+	Undecided int64 `json:"undecided,omitempty"` // keys that never stopped changing
+	Unchecked int64 `json:"unchecked,omitempty"` // further keys that seem to differ, after very many that do
+
+	Columns map[string]int64 `json:"columns,omitempty"` // in how many of the changed rows each differs
+	Rows    []RowDifference  `json:"rows,omitempty"`    // some of them
+
+	WasResynced bool `json:"resynced,omitempty"`
+	HidesValues bool `json:"values_hidden,omitempty"` // the caller may not read the table's topic, so Rows is empty
+}
+
+// The kinds of a [RowDifference].
+const (
+	RowMissing   = "missing"
+	RowExtra     = "extra"
+	RowChanged   = "changed"
+	RowUndecided = "undecided"
+)
+
+// RowDifference is a row that differs. Its values are texts, and nil is null.
+type RowDifference struct {
+	Kind    string             `json:"kind"`
+	Key     []KeyValue         `json:"key"`               // in a table without a key, all columns that have no mask
+	Columns []ColumnDifference `json:"columns,omitempty"` // of a changed row
+}
+
+// KeyValue is the value of a column by which a row is named.
+type KeyValue struct {
+	Name  string  `json:"name"`
+	Value *string `json:"value"`
+}
+
+// ColumnDifference has the two values of a column, unless that has a mask.
+type ColumnDifference struct {
+	Name     string  `json:"name"`
+	Source   *string `json:"source"`
+	Target   *string `json:"target"`
+	IsMasked bool    `json:"masked,omitempty"`
+}
+
+// LastVerified is what the status of a table says about its verifications.
+type LastVerified struct {
+	At      int64  `json:"at_ms"`
+	Verdict string `json:"verdict"`
+	EqualAt int64  `json:"equal_at_ms,omitempty"` // when it was last found equal, or was repaired
+	IsWrong bool   `json:"wrong,omitempty"`       // it was found to differ, and not equal since
+}
+
+// Verify starts a verification of a pipeline. It does not wait for that.
+func (c *Client) Verify(ctx context.Context, name string, request VerifyRequest) (v Verification, err error) {
+	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/verify", request, &v)
+	return v, err
+}
+
+// Verification returns one of the last verifications of a pipeline. Without an id it returns the latest.
+func (c *Client) Verification(ctx context.Context, name, id string) (v Verification, err error) {
+	err = c.do(ctx, http.MethodGet, pipelinePath(name)+"/verify?id="+url.QueryEscape(id), nil, &v)
+	return v, err
+}
+
+// CancelVerification ends a verification, or without an id the latest.
+func (c *Client) CancelVerification(ctx context.Context, name, id string) (v Verification, err error) {
+	err = c.do(ctx, http.MethodDelete, pipelinePath(name)+"/verify?id="+url.QueryEscape(id), nil, &v)
+	return v, err
+}

@@ -1,0 +1,67 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// verifyingWorker is a [Worker] that verifies pipelines. It checks the caller's ACLs on their connectors, and on the topic of each
+// table whose values it shows.
+type verifyingWorker interface {
+	StartVerification(ctx context.Context, name string, request api.VerifyRequest) (api.Verification, error)
+	Verification(ctx context.Context, name, id string) (api.Verification, error)
+	CancelVerification(ctx context.Context, name, id string) (api.Verification, error)
+}
+
+// routeVerifications adds the calls that verify a pipeline. The worker that runs its source's task answers them.
+func (s *Server) routeVerifications(root *gin.RouterGroup) {
+	route := func(repeats repetition, status int, handle verifyHandler) gin.HandlerFunc {
+		return respond(s.forward(s.toSourceTask, repeats, func(c *gin.Context) (response, error) {
+			worker, verifies := s.worker.(verifyingWorker)
+			if !verifies {
+				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
+			}
+			ctx, cancel := requestContext(c)
+			defer cancel()
+
+			verification, err := handle(ctx, worker, c)
+			return response{status: status, body: verification}, err
+		}))
+	}
+
+	root.POST("/:name/verify", route(onlyOnce, http.StatusAccepted, startVerification))
+	root.GET("/:name/verify", route(repeatable, http.StatusOK, byID(verifyingWorker.Verification)))
+	root.DELETE("/:name/verify", route(repeatable, http.StatusOK, byID(verifyingWorker.CancelVerification)))
+}
+
+type verifyHandler func(context.Context, verifyingWorker, *gin.Context) (api.Verification, error)
+
+func startVerification(ctx context.Context, worker verifyingWorker, c *gin.Context) (api.Verification, error) {
+	var request api.VerifyRequest
+	if c.Request.ContentLength != 0 {
+		if err := decodeBody(c, &request); err != nil {
+			return api.Verification{}, err
+		}
+	}
+	return worker.StartVerification(ctx, pathParam(c, "name"), request)
+}
+
+func byID(do func(verifyingWorker, context.Context, string, string) (api.Verification, error)) verifyHandler {
+	return func(ctx context.Context, worker verifyingWorker, c *gin.Context) (api.Verification, error) {
+		return do(worker, ctx, pathParam(c, "name"), c.Query("id"))
+	}
+}
+
+// toSourceTask is the route to the worker that runs the source of the pipeline in the path.
+func (s *Server) toSourceTask(ctx context.Context, c *gin.Context) (workerURL string, err error) {
+	source := pipelinefile.ConnectorName(pathParam(c, "name"), pipelinefile.SourceName)
+	if tasks, err := s.worker.Tasks(source); err != nil || len(tasks) == 0 {
+		return "", nil // this worker's handler says what is wrong
+	}
+	return s.worker.Owner(ctx, api.TaskID{Connector: source})
+}

@@ -1,0 +1,319 @@
+package herder
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/penstockio/penstock/access"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/internal/verify"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// verifier verifies the pipelines whose source's task runs on this worker, for users and by their schedules. Each pipeline has one
+// verification at a time. Reports have values of rows, so they stay in memory, and only verdicts are stored.
+type verifier struct {
+	configs  *topics.Config
+	runtime  *runtime.Runtime
+	statuses *topics.Statuses
+	workerID string
+
+	log       *slog.Logger
+	loop      *eventLoop
+	scheduler *scheduler
+	pipelines *pipelineEditor
+
+	runs *verifications
+}
+
+// verifications are the last few of each pipeline.
+type verifications struct {
+	mu         sync.Mutex
+	byPipeline map[string][]*verification // by the id of the pipeline; the latest is last
+	running    sync.WaitGroup
+}
+
+type verification struct {
+	report api.Verification // protected by verifications.mu
+	cancel context.CancelFunc
+	done   chan struct{}
+}
+
+// tableInTarget is what is verified at a time.
+type tableInTarget struct {
+	pipeline.Key
+	name string
+}
+
+func sinkOf(name, target string) string { return pipelinefile.ConnectorName(name, target) }
+
+// StartVerification starts to verify tables of a pipeline. It takes the place of a scheduled verification that is running.
+func (v *verifier) StartVerification(ctx context.Context, name string, request api.VerifyRequest) (api.Verification, error) {
+	p, err := v.pipelines.find(ctx, name, access.Alter)
+	if err != nil {
+		return api.Verification{}, err
+	}
+
+	flow := v.pipelines.flows.observe(v.pipelines.flows.membersOf(p))
+	switch {
+	case request.RowsPerSecond < 0:
+		return api.Verification{}, errs.Errorf(errs.Invalid, "rows_per_second must not be negative")
+	case p.IsDeleting:
+		return api.Verification{}, errs.Errorf(errs.Invalid, "Pipeline %s is being deleted", name)
+	case p.IsPaused:
+		return api.Verification{}, errs.Errorf(errs.Invalid, "Pipeline %s is paused: resume it first", name)
+	case flow.Source.Tables == nil:
+		return api.Verification{}, errs.Errorf(errs.NotReady,
+			"The source has not listed its tables: try again when it runs; see the pipeline's status")
+	}
+
+	tables, targets, err := selectIn(flow, api.PipelineRequest{Tables: request.Tables, Targets: request.Targets})
+	if err != nil {
+		return api.Verification{}, err
+	}
+	work := listWork(flow, tables, targets, func(pipeline.Side, connectapi.TableStatus) bool { return true })
+	return v.start(p, request, work, api.Verification{})
+}
+
+// listWork returns the tables of one target after those of another, since each target needs a plugin process.
+func listWork(
+	flow pipeline.Flow, tables []connectapi.TableStatus, targets []pipeline.Side, isWanted func(pipeline.Side, connectapi.TableStatus) bool,
+) (work []tableInTarget) {
+	for _, target := range targets {
+		for _, table := range tables {
+			if flow.Keeps(target, table) && isWanted(target, table) {
+				work = append(work, tableInTarget{pipeline.Key{Target: target.Name, Topic: table.Topic}, flow.NameOf(table).String()})
+			}
+		}
+	}
+	return work
+}
+
+func (v *verifier) start(p topics.Pipeline, request api.VerifyRequest, work []tableInTarget, report api.Verification) (api.Verification, error) {
+	const maxKept = 4
+	v.runs.mu.Lock()
+	defer v.runs.mu.Unlock()
+	if v.loop.ctx.Err() != nil {
+		return report, errStopping
+	}
+
+	earlier, predecessor := v.runs.byPipeline[p.ID], (*verification)(nil)
+	if len(earlier) > 0 {
+		predecessor = earlier[len(earlier)-1]
+		if other := predecessor.report; other.State == api.VerificationRunning && (report.IsScheduled || !other.IsScheduled) {
+			return report, errs.Errorf(errs.AlreadyExists, "Pipeline %s is being verified already, and %d of %d tables are done: "+
+				"wait for that, or end it with DELETE /pipelines/%[1]s/verify", p.File.Name, other.Done, other.Total)
+		}
+		predecessor.cancel()
+	}
+
+	report.ID, report.Pipeline, report.State = pipeline.NewID(), p.File.Name, api.VerificationRunning
+	report.StartedAt, report.Total = time.Now().UnixMilli(), len(work)
+	ctx, cancel := context.WithCancel(v.loop.ctx)
+	run := &verification{report: report, cancel: cancel, done: make(chan struct{})}
+	v.runs.byPipeline[p.ID] = append(slices.Clone(earlier[max(len(earlier)+1-maxKept, 0):]), run)
+
+	v.runs.running.Go(func() {
+		defer close(run.done)
+		defer cancel()
+		if predecessor != nil {
+			<-predecessor.done
+		}
+		v.verify(ctx, p, request, work, run)
+	})
+	return report, nil
+}
+
+func (v *verifier) verify(ctx context.Context, p topics.Pipeline, request api.VerifyRequest, work []tableInTarget, run *verification) {
+	local := v.openLocal(p)
+	defer local.close()
+
+	roomForRows := 4 << 20 // bytes, so that the report can be forwarded
+	var results []api.TableVerification
+	for _, table := range work {
+		result := verify.Run(ctx, local, table.Key, request)
+		if ctx.Err() != nil {
+			break
+		}
+
+		result.Table = table.name
+		encoded, _ := json.Marshal(result.Rows) // texts always can be
+		if roomForRows -= len(encoded); roomForRows < 0 {
+			result.Rows = nil
+		}
+		results = append(results, result)
+		v.store(ctx, p, result)
+
+		v.runs.mu.Lock()
+		run.report.Done++
+		v.runs.mu.Unlock()
+	}
+	slices.SortStableFunc(results, func(a, b api.TableVerification) int { return cmp.Compare(a.Table, b.Table) })
+
+	v.runs.mu.Lock()
+	defer v.runs.mu.Unlock()
+	run.report.Tables, run.report.State = results, api.VerificationCancelled
+	if len(results) == len(work) {
+		isInDoubt := func(r api.TableVerification) bool { return !isRight(r) && r.Verdict != api.VerdictSkipped }
+		run.report.State = api.VerificationDone
+		run.report.IsEqual = slices.ContainsFunc(results, isRight) && !slices.ContainsFunc(results, isInDoubt)
+	}
+}
+
+func isRight(r api.TableVerification) bool {
+	return r.Verdict == api.VerdictEqual || r.Verdict == api.VerdictRepaired
+}
+
+// store writes a verdict into the status topic. One that decides nothing leaves what earlier ones have found.
+func (v *verifier) store(ctx context.Context, p topics.Pipeline, r api.TableVerification) {
+	sink := sinkOf(p.File.Name, r.Target)
+	if now, _ := v.configs.Pipeline(p.File.Name); now.ID != p.ID || now.IsDeleting || now.Connectors[sink] == nil {
+		return
+	}
+
+	last := v.statuses.LastVerified(sink, r.Topic)
+	last.At, last.Verdict = time.Now().UnixMilli(), r.Verdict
+	switch {
+	case isRight(r):
+		last.EqualAt, last.IsWrong = last.At, false
+	case r.Verdict == api.VerdictDiffers, r.Verdict == api.VerdictAltered, r.Verdict == api.VerdictMissing:
+		last.IsWrong = true
+	}
+	if r.Verdict != api.VerdictEqual && r.Verdict != api.VerdictSkipped {
+		v.log.Info("a table was verified", "pipeline", p.File.Name, "target", r.Target, "table", r.Table, "verdict", r.Verdict,
+			"missing", r.Missing, "extra", r.Extra, "changed", r.Changed)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, statusWriteTimeout)
+	defer cancel()
+	if err := v.statuses.PutVerified(ctx, sink, r.Topic, last); err != nil {
+		v.log.Warn("storing the verdict about a table failed", "pipeline", p.File.Name, "table", r.Table, "error", err)
+	}
+}
+
+// Verification returns one of the last verifications of a pipeline, or without an id the latest.
+func (v *verifier) Verification(ctx context.Context, name, id string) (api.Verification, error) {
+	run, err := v.findRun(ctx, name, id, access.Describe)
+	if err != nil {
+		return api.Verification{}, err
+	}
+	return v.shown(ctx, run), nil
+}
+
+// CancelVerification ends a verification, and returns what it has found.
+func (v *verifier) CancelVerification(ctx context.Context, name, id string) (api.Verification, error) {
+	run, err := v.findRun(ctx, name, id, access.Alter)
+	if err != nil {
+		return api.Verification{}, err
+	}
+
+	run.cancel()
+	select {
+	case <-run.done:
+	case <-ctx.Done():
+	}
+	return v.shown(ctx, run), nil
+}
+
+func (v *verifier) findRun(ctx context.Context, name, id string, op access.Operation) (*verification, error) {
+	p, err := v.pipelines.find(ctx, name, op)
+	if err != nil {
+		return nil, err
+	}
+
+	v.runs.mu.Lock()
+	defer v.runs.mu.Unlock()
+	for _, run := range slices.Backward(v.runs.byPipeline[p.ID]) {
+		if id == "" || run.report.ID == id {
+			return run, nil
+		}
+	}
+	return nil, errs.Errorf(errs.NotFound, "Pipeline %s has no such verification. A report is lost when its worker stops, or the "+
+		"source moves to another: verify again", name)
+}
+
+// shown returns a report without the values of the tables whose topics the caller may not read.
+func (v *verifier) shown(ctx context.Context, run *verification) api.Verification {
+	v.runs.mu.Lock()
+	report := run.report
+	v.runs.mu.Unlock()
+
+	if caller := v.pipelines.catalog.limitedCaller(ctx); caller != nil {
+		report.Tables = slices.Clone(report.Tables)
+		for i, table := range report.Tables {
+			if !caller.IsAllowed(access.Read, access.Topic, table.Topic) {
+				report.Tables[i] = verify.WithoutValues(table)
+			}
+		}
+	}
+	return report
+}
+
+// followSchedules starts the verifications that are due until ctx ends, and then waits for all that run.
+func (v *verifier) followSchedules(ctx context.Context) {
+	for pause := time.Second; wait.Sleep(ctx, pause); {
+		began := time.Now()
+		for _, name := range v.configs.PipelineNames() {
+			p, _ := v.configs.Pipeline(name)
+			v.startIfDue(p)
+		}
+		v.forgetDeleted()
+		pause = time.Second + 50*time.Since(began) // with many tables, it must not keep a CPU busy
+	}
+
+	v.forgetDeleted() // once it has had the lock, no verification starts
+	v.runs.running.Wait()
+}
+
+// forgetDeleted ends and forgets the verifications of the pipelines that are gone.
+func (v *verifier) forgetDeleted() {
+	v.runs.mu.Lock()
+	defer v.runs.mu.Unlock()
+
+	for id, runs := range v.runs.byPipeline {
+		last := runs[len(runs)-1]
+		if now, _ := v.configs.Pipeline(last.report.Pipeline); now.ID != id || now.IsDeleting {
+			last.cancel()
+			delete(v.runs.byPipeline, id)
+		}
+	}
+}
+
+func (v *verifier) startIfDue(p topics.Pipeline) {
+	schedule := p.File.Verify
+	interval, err := pipelinefile.ParseInterval(schedule.Every)
+	if task, _ := v.statuses.Task(sourceOf(p.File.Name), 0); err != nil || task.WorkerID != v.workerID || p.IsPaused || p.IsDeleting {
+		return
+	}
+
+	flow := v.pipelines.flows.observe(v.pipelines.flows.membersOf(p))
+	tables, _ := pipeline.Select(flow, nil) // only a pattern can be wrong
+	work := listWork(flow, tables, flow.Targets, func(target pipeline.Side, table connectapi.TableStatus) bool {
+		isStreaming := flow.Source.IsRunning && target.IsRunning && table.State == connectapi.TableStreaming &&
+			target.Tables[table.Topic].State == connectapi.TableStreaming
+		return isStreaming && isDue(v.statuses.LastVerified(target.Connector, table.Topic), interval, time.Now())
+	})
+	if len(work) > 0 {
+		request := api.VerifyRequest{RowsPerSecond: schedule.RowsPerSecond, Repairs: schedule.Repairs}
+		_, _ = v.start(p, request, work, api.Verification{IsScheduled: true}) // it fails only if another one runs
+	}
+}
+
+// isDue reports whether a table is to be verified again. After an outage that is sooner than the schedule says.
+func isDue(last api.LastVerified, interval time.Duration, now time.Time) bool {
+	if slices.Contains([]string{api.VerdictResyncing, api.VerdictHalted, api.VerdictUnreachable, api.VerdictFailed}, last.Verdict) {
+		interval = min(interval, time.Hour)
+	}
+	return now.Sub(time.UnixMilli(last.At)) >= interval
+}

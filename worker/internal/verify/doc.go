@@ -1,0 +1,20 @@
+// Package verify compares the tables of a pipeline's targets with those of its source while writes go on, and repairs them. It
+// runs on the worker that runs the source's task, and reads both sides through their plugins (package tablescan).
+//
+//   - table.go opens a table on both sides, and waits for barriers.
+//   - digests.go finds the suspects: the keys whose rows have other hashes in one scan of each side.
+//   - recheck.go decides which suspects really differ.
+//   - verify.go turns that into a verdict, and repairs.
+//
+// # Why a recheck is exact
+//
+// The source watches for changes of keys, and then reads the suspects. A barrier follows, and when the target has committed it, it
+// reads them too. If the source has sent no change of a key by then, the target has all changes that the source's row had, and no
+// later one. A key that has changed is tried again, and in the end is undecided.
+//
+// # Invariants
+//
+//	I1  A table is only called equal or repaired if both sides were read whole, and each suspect was then seen equal.
+//	I2  Nothing is written to a target but by its sink, from the table's stream.
+//	I3  Memory does not grow with the size of a table, except for eight bytes for each block of the spill file.
+package verify

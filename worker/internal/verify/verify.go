@@ -1,0 +1,231 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+)
+
+const (
+	// maxDifferences is how many keys are confirmed and repaired one by one. A table with more is resynced.
+	maxDifferences = 100_000
+
+	// maxUnconfirmedDeletes is how many rows a repair may delete without consent, even if they are most of the table.
+	maxUnconfirmedDeletes = 1000
+
+	repairRounds = 3
+)
+
+// Run verifies one table in one target, and repairs it if the request says so. The result has no name of the table.
+func Run(ctx context.Context, p Pipeline, key pipeline.Key, request api.VerifyRequest) api.TableVerification {
+	began := time.Now()
+	v := verification{pipeline: p, key: key, request: request}
+
+	report, needsResync := v.attempt(ctx)
+	if needsResync {
+		report = v.resync(ctx, report)
+	}
+
+	sortRows(report.Rows)
+	report.Topic, report.Target, report.Millis = key.Topic, key.Target, time.Since(began).Milliseconds()
+	return report
+}
+
+type verification struct {
+	pipeline Pipeline
+	key      pipeline.Key
+	request  api.VerifyRequest
+}
+
+// attempt verifies the table, and repairs its rows. It starts again if the table is altered in place meanwhile.
+func (v verification) attempt(ctx context.Context) (report api.TableVerification, needsResync bool) {
+	const attempts = 3
+	for attempt := 1; ; attempt++ {
+		f := &findings{}
+		err := v.whileStreaming(ctx, func(ctx context.Context) (err error) {
+			if f.Table, err = Open(ctx, v.pipeline, v.key.Topic, v.key.Target); err != nil {
+				return err
+			}
+			defer f.Close()
+
+			if err := f.compare(ctx, v.request.RowsPerSecond); err != nil || len(f.differing) == 0 || !v.request.Repairs {
+				return err
+			}
+			needsResync, err = f.repair(ctx, v.request.IsConfirmed)
+			return err
+		})
+
+		flow, _ := v.pipeline.Observe()
+		switch {
+		case err == nil:
+			return f.report, needsResync
+		case errors.Is(err, tablescan.ErrChanged) && attempt < attempts && checkState(flow, v.key) == nil:
+		default:
+			isFixedByResync := errors.Is(err, tablescan.ErrMissing) || errors.Is(err, tablescan.ErrAltered)
+			return withError(f.report, err), isFixedByResync && v.request.Repairs
+		}
+	}
+}
+
+// whileStreaming runs work, and ends it if the table stops streaming. So no scan keeps a lock that the sink waits for.
+func (v verification) whileStreaming(ctx context.Context, work func(context.Context) error) error {
+	if flow, _ := v.pipeline.Observe(); checkState(flow, v.key) != nil {
+		return checkState(flow, v.key)
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		cancel(awaitFlow(ctx, v.pipeline, func(flow pipeline.Flow) (bool, error) { return false, checkState(flow, v.key) }))
+	})
+	defer watching.Wait()
+	defer cancel(nil)
+
+	if err := work(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// withError returns a report with the verdict for an error. Differences that were confirmed before it stay in the report.
+func withError(report api.TableVerification, err error) api.TableVerification {
+	report.Cause = fmt.Sprintf("%.1000s", err)
+	switch kind := connectapi.KindOf(err); {
+	case errors.Is(err, tablescan.ErrMissing):
+		report.Verdict = api.VerdictMissing
+	case errors.Is(err, tablescan.ErrAltered):
+		report.Verdict = api.VerdictAltered
+	case errors.Is(err, tablescan.ErrChanged):
+		report.Verdict = api.VerdictResyncing
+	case errors.Is(err, tablescan.ErrUnsupported), errors.Is(err, host.ErrCannotScan):
+		report.Verdict = api.VerdictSkipped
+	case errors.Is(err, errHalted):
+		report.Verdict = api.VerdictHalted
+	case errors.Is(err, errBehind):
+		report.Verdict = api.VerdictUndecided
+	case kind == connectapi.NotConnected, kind == connectapi.Transient:
+		report.Verdict = api.VerdictUnreachable
+	default:
+		report.Verdict = api.VerdictFailed
+	}
+	return report
+}
+
+// resync repairs a table by a load, and verifies it again. The report keeps what was wrong before.
+func (v verification) resync(ctx context.Context, report api.TableVerification) api.TableVerification {
+	if err := Resync(ctx, v.pipeline, v.key.Topic, v.key.Target, "verify has found it to differ from its source"); err != nil {
+		return withError(report, err)
+	}
+
+	v.request.Repairs = false
+	after, _ := v.attempt(ctx)
+	if after.Verdict != api.VerdictEqual {
+		after.WasResynced = true
+		return after
+	}
+	report.Verdict, report.WasResynced, report.SourceRows = api.VerdictRepaired, true, after.SourceRows
+	return report
+}
+
+// compare scans both sides, rechecks the suspects, and sets the verdict.
+func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
+	sinceScan, err := f.watch(ctx)
+	if err != nil {
+		return err
+	}
+	defer sinceScan.Close()
+	if err := f.AwaitBarrier(ctx); err != nil { // a target that lags would make many suspects
+		return err
+	}
+
+	source, target := newDigests()
+	defer source.close()
+	defer target.close()
+	scans, scanCtx := errgroup.WithContext(ctx)
+	scans.Go(func() error { return inSource(f.Source.Digests(scanCtx, rowsPerSecond, source.add)) })
+	scans.Go(func() error { return inTarget(f.Target.Digests(scanCtx, 0, target.add)) })
+	if err := scans.Wait(); err != nil {
+		return err
+	}
+	f.report.SourceRows, f.report.TargetRows = source.rows, target.rows
+
+	var suspects []suspect
+	err = findSuspects(source, target, func(s suspect) error {
+		if len(f.differing) >= maxDifferences {
+			f.report.Unchecked, f.deletes = f.report.Unchecked+1, f.deletes+max(s.targetRows-s.sourceRows, 0)
+			return ctx.Err()
+		}
+		if suspects = append(suspects, s); len(suspects) < f.batchSize() {
+			return nil
+		}
+		defer func() { suspects = nil }()
+		return f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
+	})
+	if err == nil {
+		err = f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
+	}
+
+	f.conclude(api.VerdictEqual)
+	if len(f.differing) > 0 {
+		f.report.Verdict, f.report.Cause = api.VerdictDiffers, ""
+	}
+	return err
+}
+
+// conclude sets a good verdict, unless some keys are undecided.
+func (f *findings) conclude(verdict string) {
+	if f.report.Verdict = verdict; f.report.Undecided > 0 {
+		f.report.Verdict, f.report.Cause = api.VerdictUndecided, "some keys never stopped changing; verify again when they are quieter"
+	}
+}
+
+// repair has the rows that differ sent again, and rechecks them. It reports whether only a resync can repair the table.
+func (f *findings) repair(ctx context.Context, isConfirmed bool) (needsResync bool, err error) {
+	if f.deletes > maxUnconfirmedDeletes && 2*f.deletes > f.report.TargetRows && !isConfirmed {
+		f.report.Cause = fmt.Sprintf("a repair would delete %d of its %d rows, so nothing was changed. If the source is right, "+
+			`repeat it with --yes ("confirm": true)`, f.deletes, f.report.TargetRows)
+		return false, nil
+	}
+	if f.report.Unchecked > 0 || len(f.Definition.Key) == 0 {
+		return true, nil
+	}
+
+	var left []difference
+	for keys := range slices.Chunk(f.differing, f.batchSize()) {
+		if left, err = f.repairKeys(ctx, keys); err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(left, func(d difference) bool { return !d.isUndecided }) { // such as a row that the sink can't address
+			return true, nil
+		}
+		f.report.Undecided += int64(len(left))
+	}
+	f.conclude(api.VerdictRepaired)
+	return false, nil
+}
+
+// repairKeys returns the differences that are left after the last round.
+func (f *findings) repairKeys(ctx context.Context, keys []tablescan.Tuple) (left []difference, err error) {
+	for round := 0; round < repairRounds && len(keys) > 0 && err == nil; round++ {
+		if err := f.Source.Repair(ctx, tablescan.Match{Values: keys}); err != nil {
+			return nil, inSource(err)
+		}
+
+		repaired := keys
+		keys, left = nil, nil
+		err = f.recheck(ctx, repaired, nil, func(d difference) { keys, left = append(keys, d.key), append(left, d) })
+	}
+	return left, err
+}
