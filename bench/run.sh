@@ -78,6 +78,7 @@ part sync-postgres "the same, and into PostgreSQL beside pg_dump" program path -
 part sync-search "a load into Elasticsearch, beside a bare bulk loop" program path -only sync-search -rounds 3
 part sync-tables "1,000 small tables, beside a loop in Python" program path -only sync-tables -rows 100000 -rounds 3
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
+part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
 part sync-scale "time, memory and disk as rows, columns and values grow" program path -only sync-scale -rows 30000000
 for section in java postgres lake search iceberg debezium; do
   part path-$section "the whole path from a database" program path -only $section

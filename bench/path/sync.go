@@ -19,6 +19,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-tables":   loadManyTables,
 	"sync-changes":  changesSection,
 	"sync-scale":    scaleSection,
+	"sync-verify":   verifySection,
 }
 
 // syncRun is the data directory of a pipeline, with a folder for the targets that are files.

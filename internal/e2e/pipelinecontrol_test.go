@@ -258,9 +258,36 @@ func TestPipelineOnAServerKeepsToACLs(t *testing.T) {
 		as("admin", 200, "GET", "/api/v1/topics/"+status.Tables[0].Topic, nil, "").into(t, &topic)
 		return topic.Ranges[0].Start > 0
 	})
+
+	// Eve may see the pipeline from now on, but not read its topics.
+	shop.expect("a", "UPDATE users SET email = 'wrong' RETURNING id", "1")
+	as("admin", 0, "PATCH", "/api/v1/access/rules", api.RuleChange{Add: []access.Rule{{
+		Subject: "User:eve", Operation: access.Describe, Type: access.Connector, Name: "shop.", IsPrefix: true, From: access.Any,
+	}}}, "")
+	as("eve", 403, "POST", "/pipelines/shop/verify", nil, "shop.source")
+	as("ada", 404, "GET", "/pipelines/shop/verify", nil, "no such verification")
+	as("ada", 400, "POST", "/pipelines/shop/verify", api.VerifyRequest{Tables: []string{"user"}}, "did you mean users")
+	as("ada", 202, "POST", "/pipelines/shop/verify", nil, "running")
+	testenv.Eventually(t, time.Minute, "verify shows the value that differs", func() bool {
+		return strings.Contains(as("ada", 200, "GET", "/pipelines/shop/verify", nil, "").body, "ada@example.com")
+	})
+	if got := as("eve", 200, "GET", "/pipelines/shop/verify", nil, `"email"`); strings.Contains(got.body, `"rows"`) {
+		t.Errorf("a user who may not read the table gets %s", got.body)
+	}
+	as("eve", 403, "DELETE", "/pipelines/shop/verify", nil, "shop.source")
+	as("ada", 200, "DELETE", "/pipelines/shop/verify", nil, "done")
+	as("eve", 200, "GET", "/pipelines/shop/status", nil, "differs")
+
 	metrics := call(t, s, "GET", "/metrics", "", "Authorization", loginOf("admin"))
-	if !strings.Contains(metrics.body, `penstock_pipeline_tables{pipeline="shop",state="streaming",target="a"} 2`) {
-		t.Error("the metrics do not count the tables")
+	for _, want := range []string{
+		`penstock_pipeline_tables{pipeline="shop",state="streaming",target="a"} 2`,
+		`penstock_pipeline_wrong_tables{pipeline="shop",target="a"} 1`,
+		`penstock_pipeline_table_verified_timestamp_seconds{pipeline="shop",table="public.orders",target="a"} 1.`,
+		`penstock_pipeline_table_verified_timestamp_seconds{pipeline="shop",table="public.users",target="a"} 0`,
+	} {
+		if !strings.Contains(metrics.body, want) {
+			t.Errorf("the metrics lack %s", want)
+		}
 	}
 
 	as("ada", 403, "DELETE", "/pipelines/shop", nil, "topic")
@@ -431,4 +458,8 @@ func TestThreeWorkersOnKafkaShareTheTablesOfAPipeline(t *testing.T) {
 	for i := range tables - 2 {
 		shop.expect("a", fmt.Sprintf("SELECT count(*) FROM t%d", i), "1000")
 	}
+
+	shop.expect("a", "DELETE FROM t0 WHERE id = 7 RETURNING id", "7")
+	sh.expect(0, "pipeline verify shop t0 --repair", "missing id=7")
+	shop.expect("a", "SELECT count(*) FROM t0", "1000")
 }

@@ -30,6 +30,7 @@ targets:
   lake: {url: "files:///var/lake", adopt: true, tasks: 2}
   search: {url: "index+http://search:9200", tables: [orders], adopt: false}
 schema_changes: pause
+verify: {every: 7d, rows_per_second: 500, repair: true}
 `
 
 func TestAFileReadsTheSameInEveryForm(t *testing.T) {
@@ -45,6 +46,7 @@ func TestAFileReadsTheSameInEveryForm(t *testing.T) {
 			"search": {URL: "index+http://search:9200", Tables: []string{"orders"}},
 		},
 		SchemaChanges: "pause",
+		Verify:        api.VerifySchedule{Every: "7d", RowsPerSecond: 500, Repairs: true},
 	}
 	asJSON, _ := json.MarshalIndent(want, "", "\t")
 
@@ -69,6 +71,10 @@ func TestMistakesAreNamedWithoutPasswords(t *testing.T) {
 		{"tasks: 2", "task: 2", `line 13: targets.lake has the unknown key "task"; did you mean tasks?`},
 		{"tasks: 2", "tasks: hunter2", "line 13: targets.lake.tasks must be a whole number"},
 		{"name: shop", "name: shop\nname: other", `line 2: the pipeline has the key "name" twice`},
+		{"every: 7d", "every: 7", "verify.every must be a time"},
+		{"every: 7d, ", "", "verify.every must be a time"},
+		{"second: 500", "second: -1", "verify.rows_per_second must be"},
+		{"repair: true", "repair: hunter2", "verify.repair must be true or false"},
 		{"name: shop", "name: a.b", "name: a name has"},
 		{"  lake:", "  source:", "reserved"},
 		{"email: hash", "email: hunter2", "must be hash or null"},

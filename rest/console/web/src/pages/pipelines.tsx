@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { call, messageOf, path, session } from '../lib/api';
-import { count, duration } from '../lib/format';
+import { count, duration, moment } from '../lib/format';
 import { t, type Text } from '../lib/language';
 import { usePoll } from '../lib/poll';
 import { go, link, parameter } from '../lib/route';
@@ -20,6 +20,20 @@ const looks = {
   deleting: ['Being deleted', 'quiet'],
 } satisfies Record<string, [Text, Tone]>;
 
+const verdicts = {
+  equal: ['Equal', 'good'],
+  repaired: ['Repaired', 'good'],
+  differs: ['Differs', 'bad'],
+  altered: ['Altered by hand', 'bad'],
+  missing: ['Table is missing', 'bad'],
+  undecided: ['Undecided', 'warn'],
+  resyncing: ['Resyncing', 'warn'],
+  halted: ['Halted', 'warn'],
+  unreachable: ['Unreachable', 'warn'],
+  failed: ['Failed', 'warn'],
+  skipped: ['Not verifiable', 'quiet'],
+} satisfies Record<string, [Text, Tone]>;
+
 interface TableState {
   state: keyof typeof looks;
   cause?: string;
@@ -27,6 +41,7 @@ interface TableState {
   expected_rows?: number;
   lag_ms: number;
   needs_approval?: boolean;
+  verified?: { at_ms: number; verdict: keyof typeof verdicts; wrong?: boolean };
 }
 
 interface Side {
@@ -235,6 +250,16 @@ function describeRows({ state, rows, expected_rows = 0 }: Row) {
   return isLoading ? `${count(rows)} / ~${count(expected_rows)}` : count(rows);
 }
 
+function describeVerified({ verified }: Row) {
+  if (!verified) return t('Never');
+  const [text, tone] = verdicts[verified.verdict];
+  return (
+    <>
+      <Badge tone={verified.wrong ? 'bad' : tone}>{t(text)}</Badge> {moment(verified.at_ms)}
+    </>
+  );
+}
+
 function Tables({ pipeline }: { pipeline: Pipeline }) {
   const needsAttention = ({ state }: Row) => Number(state === 'failed' || state === 'paused');
   const rows = (pipeline.tables ?? [])
@@ -262,8 +287,9 @@ function Tables({ pipeline }: { pipeline: Pipeline }) {
           { title: t('Table'), width: '20%', cell: (row) => <Name text={row.name} href={link('topics', row.topic)} /> },
           { title: t('Target'), width: '10%', cell: (row) => row.target },
           { title: t('State'), width: '8.5rem', cell: (row) => <StateBadge of={row.state} /> },
-          { title: t('Rows loaded'), width: '12rem', kind: 'number', cell: describeRows },
+          { title: t('Rows loaded'), width: '11rem', kind: 'number', cell: describeRows },
           { title: t('Time lag'), width: '5.5rem', kind: 'number', cell: (row) => duration(row.lag_ms / 1000) },
+          { title: t('Last verified'), width: '11rem', kind: 'wrap', cell: describeVerified },
           { title: t('Reason'), kind: 'wrap', cell: (row) => row.cause },
           { title: t('Action'), width: '7.5rem', kind: 'number', cell: actionOf },
         ]}

@@ -1,0 +1,168 @@
+package tablescan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/cespare/xxhash/v2"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+func logical(physical connectapi.Type, name string) *connectapi.Schema {
+	return connectapi.NewSchema(physical).Name("io.debezium." + name).MustBuild()
+}
+
+var (
+	price = connectapi.NewSchema(connectapi.TypeBytes).Name(connectapi.DecimalName).
+		Parameter("scale", "2").Parameter("connect.decimal.precision", "5").MustBuild()
+	date      = logical(connectapi.TypeInt32, "time.Date")
+	timestamp = logical(connectapi.TypeInt64, "time.MicroTimestamp")
+	instant   = logical(connectapi.TypeString, "time.ZonedTimestamp")
+	clock     = logical(connectapi.TypeInt64, "time.MicroTime")
+	document  = logical(connectapi.TypeString, "data.Json")
+	id        = logical(connectapi.TypeString, "data.Uuid")
+	small     = connectapi.NewSchema(connectapi.TypeInt16).MustBuild()
+)
+
+func TestTheFormsOfAValueHaveOneText(t *testing.T) {
+	for _, c := range []struct {
+		schema *connectapi.Schema
+		want   string
+		forms  []string
+	}{
+		{price, "100", []string{"100.00", "1e+02"}},
+		{connectapi.NewSchema(connectapi.TypeFloat32).MustBuild(), "0.1", []string{"0.10000000149011612"}},
+		{connectapi.NewSchema(connectapi.TypeFloat64).MustBuild(), "0", []string{"-0", "0.0"}},
+		{connectapi.NewSchema(connectapi.TypeBoolean).MustBuild(), "true", []string{"t", "1"}},
+		{date, "-0043-03-15", []string{"0044-03-15 BC"}},
+		{timestamp, "2024-02-29T10:00:00", []string{"2024-02-29 10:00:00.000000"}},
+		{instant, "2024-02-29T10:00:00.5Z", []string{"2024-02-29 10:00:00.50+00", "2024-02-29 12:00:00.5+02"}},
+		{clock, "-838:59:59", []string{"-838:59:59.000000", "-3020399000000"}},
+		{logical(connectapi.TypeString, "time.Interval"), "P10M3DT-3600.5S", []string{"P1Y-2M3DT-1H0M-0.5S", "10 mons 3 days -01:00:00.5"}},
+		{document, `{"a":[100,1.5],"b":"é"}`, []string{`{"b": "\u00e9", "a": [1e2, 1.50]}`}},
+		{connectapi.NewArray(price.AsOptional()).MustBuild(), `["1.5",null]`, []string{`[1.50, null]`, `["1.50",null]`}},
+		{date, "soon", nil},
+		{document, `{} {}`, nil},
+	} {
+		for _, form := range append(c.forms, c.want) {
+			if got := AppendText(nil, table.TypeOf(c.schema), []byte(form)); string(got) != c.want {
+				t.Errorf("%s becomes %s, want %s", form, got, c.want)
+			}
+		}
+	}
+}
+
+func definitionWithKey(t *testing.T, key *connectapi.Schema) *tablestream.Definition {
+	d := &tablestream.Definition{Name: tablestream.Name{Table: "t"}, Key: []int{0}, Columns: []tablestream.Column{
+		{ID: "1", Name: "id", Schema: tablestream.Schema{Schema: key}},
+		{ID: "2", Name: "note", Schema: tablestream.Schema{Schema: connectapi.OptionalStringSchema}},
+	}}
+	if err := d.Seal(); err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func TestOnlyKeysThatARowCanHaveAreEncodedOrLookedUp(t *testing.T) {
+	for _, c := range []struct {
+		schema         *connectapi.Schema
+		valid, invalid string
+	}{
+		{small, "-32768", "32768"},
+		{small, "7", "7) OR (1"},
+		{price, "-999.5", "1000"},
+		{price, "0.01", "0.001"},
+		{date, "1969-12-31", "1969-12-32"},
+		{timestamp, "1969-12-31T23:59:59.25", "1969-12-31 23:59:59"},
+		{instant, "2024-02-29T10:00:00Z", "2024-02-29T1':00:00Z"},
+		{id, "00000000-0000-4000-8000-000000000001", "1"},
+		{connectapi.BytesSchema, "00ff", "0'"},
+		{connectapi.StringSchema, "", "\xff"},
+	} {
+		d := definitionWithKey(t, c.schema)
+		encoder, _ := NewEncoder(d, nil)
+		encoded, _ := EncodeKey(d, TupleOf([]byte(c.valid)))
+		if row, err := encoder.Key(encoded); err != nil || row.Text(0) == nil || string(row.Text(0)) != c.valid {
+			t.Errorf("the key %q does not survive its encoding: %v", c.valid, err)
+		}
+		if _, ok := EncodeKey(d, TupleOf([]byte(c.invalid))); ok {
+			t.Errorf("the key %q was encoded", c.invalid)
+		}
+
+		for text, want := range map[string]bool{c.valid: true, c.invalid: false} {
+			f, _ := new(Request).Filter(d, &Match{Values: []Tuple{TupleOf([]byte(text))}})
+			if got := f.Lookup(func(int, *table.Type) bool { return true }) != nil; got != want {
+				t.Errorf("that %q is looked up is %t", text, got)
+			}
+		}
+	}
+}
+
+// numbers is a table whose notes are null, empty, or longer than an abbreviation.
+type numbers struct{ *tablestream.Definition }
+
+func (numbers) Close(context.Context) error { return nil }
+
+func (n numbers) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	return Serve(ctx, request, send, func(_ context.Context, r *Request, out *Output) (Result, error) {
+		if r.Op != OpRows && r.Op != OpDigests {
+			return Result{}, fmt.Errorf("%w: at 10:00", ErrChanged)
+		}
+
+		filter, err := out.Begin(n.Definition)
+		for i := 0; i < 3*MaxValues && err == nil; i++ {
+			var row Row
+			row.Add(strconv.AppendInt(row.Buffer(), int64(i), 10))
+			if i%3 == 0 {
+				row.AddNull()
+			} else {
+				row.Add(append(row.Buffer(), strings.Repeat("x", (i%3-1)*500)...))
+			}
+			if filter.Accepts(&row) {
+				err = out.Add(&row)
+			}
+		}
+		return Result{}, err
+	})
+}
+
+func TestClientReadsWhatServeSends(t *testing.T) {
+	client := Client{Scanner: numbers{definitionWithKey(t, small)}}
+	var keys []Tuple
+	err := client.Digests(t.Context(), 0, func(key []byte, hash uint64) error {
+		if keys = append(keys, Tuple(key)); len(keys) == 1 && hash != xxhash.Sum64String("0\x02\x00\x00\x00\x00\x00\x00\x00") {
+			t.Errorf("the first row has the hash %#x, which changes the format", hash)
+		}
+		return nil
+	})
+	if err != nil || len(keys) != 3*MaxValues {
+		t.Fatalf("there are %d digests: %v", len(keys), err)
+	}
+
+	count := func(m Match) map[Tuple]int {
+		notes := map[Tuple]int{}
+		query := Query{Where: &m, Columns: []string{"note"}, Abbreviates: true}
+		if err := client.Rows(t.Context(), query, func(_, row Tuple) error { notes[row]++; return nil }); err != nil {
+			t.Fatal(err)
+		}
+		return notes
+	}
+	null, empty := TupleOf(nil), TupleOf([]byte{})
+	if notes := count(Match{Values: keys[:15_000]}); len(notes) != 3 || notes[null] != 5000 || notes[empty] != 5000 {
+		t.Errorf("by keys, the notes are %#v", notes)
+	}
+	if notes := count(Match{Columns: []string{"note"}, Values: []Tuple{empty}}); len(notes) != 1 || notes[empty] != MaxValues {
+		t.Errorf("by a column, the notes are %#v", notes)
+	}
+
+	if err := client.Watch(t.Context()); !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(), "10:00") {
+		t.Errorf("a problem arrives as %v", err)
+	}
+}

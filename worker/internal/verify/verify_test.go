@@ -1,0 +1,249 @@
+package verify
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+)
+
+// fake is a pipeline with one table of a key and a value. Each change reaches its target at once.
+type fake struct {
+	mu             sync.Mutex
+	source, target map[string]string
+	changes        []string // the keys, in their order
+	barrier        int64
+	repaired       int
+	loads          int
+
+	atBarrier        func() // may be nil
+	afterTargetRead  func() // may be nil
+	hasBrokenLookups bool   // of the source
+}
+
+func newFake(rows int) *fake {
+	f := &fake{source: map[string]string{}}
+	for i := range rows {
+		f.source[strconv.Itoa(i)] = "a"
+	}
+	f.target = maps.Clone(f.source)
+	return f
+}
+
+func (f *fake) write(key, value string) {
+	f.source[key], f.target[key], f.changes = value, value, append(f.changes, key)
+}
+
+func (f *fake) run(t *testing.T, request api.VerifyRequest) api.TableVerification {
+	return Run(t.Context(), f, pipeline.Key{Target: "copy", Topic: "t"}, request)
+}
+
+func (f *fake) Observe() (pipeline.Flow, <-chan struct{}) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	tables := map[string]connectapi.TableStatus{"t": {State: connectapi.TableStreaming, Barrier: f.barrier}}
+	return pipeline.Flow{
+		Source:  pipeline.Side{IsRunning: true, Tables: tables},
+		Targets: []pipeline.Side{{Name: "copy", IsRunning: true, Tables: tables}},
+	}, nil
+}
+
+func (f *fake) OpenSource(context.Context) (connectapi.Scanner, error) {
+	return &session{fake: f, isSource: true}, nil
+}
+
+func (f *fake) OpenTarget(context.Context, string) (connectapi.Scanner, error) {
+	return &session{fake: f}, nil
+}
+
+type session struct {
+	*fake
+	isSource  bool
+	watchFrom int
+}
+
+var definition = &tablestream.Definition{Name: tablestream.Name{Table: "t"}, Key: []int{0}, Columns: []tablestream.Column{
+	{ID: "1", Name: "id", Schema: tablestream.Schema{Schema: connectapi.StringSchema}},
+	{ID: "2", Name: "value", Schema: tablestream.Schema{Schema: connectapi.StringSchema}},
+}}
+
+func (*session) Close(context.Context) error { return nil }
+
+func (s *session) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return tablescan.Serve(ctx, request, send, s.handle)
+}
+
+func (s *session) handle(_ context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
+	switch r.Op {
+	case tablescan.OpOpen:
+		result.Definition = definition
+	case tablescan.OpDigests, tablescan.OpRows:
+		err = s.read(r, out)
+	case tablescan.OpWatch:
+		s.watchFrom = len(s.changes)
+	case tablescan.OpChanged:
+		for i, key := range r.Keys {
+			if slices.Contains(s.changes[s.watchFrom:], string(key.Texts()[0])) {
+				result.Changed = append(result.Changed, i)
+			}
+		}
+	case tablescan.OpBarrier:
+		if s.barrier, result.Barrier = r.Barrier, r.Barrier; s.atBarrier != nil {
+			s.atBarrier()
+		}
+	case tablescan.OpRepair:
+		for _, key := range r.Keys {
+			id := string(key.Texts()[0])
+			if s.write(id, s.source[id]); s.source[id] == "" || s.hasBrokenLookups && !r.AvoidsLookups {
+				delete(s.target, id)
+			}
+			s.repaired++
+		}
+		maps.DeleteFunc(s.source, func(_, value string) bool { return value == "" })
+	case tablescan.OpLoad:
+		s.target, s.loads = maps.Clone(s.source), s.loads+1
+	}
+	return result, err
+}
+
+func (s *session) read(r *tablescan.Request, out *tablescan.Output) error {
+	rows := s.target
+	if s.isSource {
+		rows = s.source
+	} else if s.afterTargetRead != nil {
+		defer s.afterTargetRead()
+	}
+	filter, err := out.Begin(definition)
+	if err != nil || filter != nil && s.isSource && s.hasBrokenLookups && !r.AvoidsLookups {
+		return err
+	}
+
+	var row tablescan.Row
+	for key, value := range rows {
+		row.Reset()
+		row.Add(append(row.Buffer(), key...))
+		if row.Add(append(row.Buffer(), value...)); filter.Accepts(&row) && err == nil {
+			err = out.Add(&row)
+		}
+	}
+	return err
+}
+
+func TestRepairSendsExactlyTheRowsThatDiffer(t *testing.T) {
+	f := newFake(1000)
+	f.target["7"], f.target["1000"] = "b", "a"
+	delete(f.target, "30")
+
+	report := f.run(t, api.VerifyRequest{Repairs: true})
+
+	const want = `[{"kind":"changed","key":[{"name":"id","value":"7"}],"columns":[{"name":"value","source":"a","target":"b"}]},` +
+		`{"kind":"missing","key":[{"name":"id","value":"30"}]},{"kind":"extra","key":[{"name":"id","value":"1000"}]}]`
+	if rows, _ := json.Marshal(report.Rows); report.Verdict != api.VerdictRepaired || string(rows) != want {
+		t.Errorf("the verdict is %s with the rows %s", report.Verdict, rows)
+	}
+	if !maps.Equal(f.source, f.target) || f.repaired != 3 || f.loads != 0 {
+		t.Errorf("%d rows were repaired, with %d loads", f.repaired, f.loads)
+	}
+	if hidden := WithoutValues(report); hidden.Rows != nil || hidden.Changed != 1 || hidden.Columns["value"] != 1 {
+		t.Errorf("without values, the report is %+v", hidden)
+	}
+}
+
+func TestAValueThatChangesAndChangesBackIsUndecided(t *testing.T) {
+	f := newFake(10)
+	f.atBarrier = func() { f.source["3"], f.target["3"], f.changes = "a", "b", append(f.changes, "3") }
+	f.afterTargetRead = func() { f.write("3", "a") }
+
+	if report := f.run(t, api.VerifyRequest{Repairs: true}); report.Verdict != api.VerdictUndecided || report.Undecided != 1 || f.repaired > 0 {
+		t.Errorf("the report is %+v", report)
+	}
+}
+
+func TestARowThatALookupMissesIsNotDeleted(t *testing.T) {
+	f := newFake(10)
+	f.target["3"], f.hasBrokenLookups = "b", true
+
+	report := f.run(t, api.VerifyRequest{Repairs: true})
+
+	if report.Verdict != api.VerdictRepaired || report.Changed != 1 || f.target["3"] != "a" || f.loads != 0 {
+		t.Errorf("the target has %q, and the report is %+v", f.target["3"], report)
+	}
+}
+
+func TestLargeDeletesNeedConsent(t *testing.T) {
+	for _, c := range []struct {
+		kept, extra int
+		isConfirmed bool
+		want        string
+	}{
+		{1, 1000, false, api.VerdictRepaired},
+		{1001, 1001, false, api.VerdictRepaired},
+		{1000, 1001, false, api.VerdictDiffers},
+		{1000, 1001, true, api.VerdictRepaired},
+	} {
+		f := newFake(c.kept)
+		f.target = newFake(c.kept + c.extra).target
+
+		report := f.run(t, api.VerifyRequest{Repairs: true, IsConfirmed: c.isConfirmed})
+
+		if report.Verdict != c.want || maps.Equal(f.source, f.target) != (c.want == api.VerdictRepaired) {
+			t.Errorf("%+v: the verdict is %s, and the target has %d rows", c, report.Verdict, len(f.target))
+		}
+	}
+}
+
+func TestATableWithVeryManyDifferencesIsResynced(t *testing.T) {
+	f := newFake(maxDifferences + 500)
+	clear(f.target)
+
+	report := f.run(t, api.VerifyRequest{Repairs: true})
+
+	if report.Verdict != api.VerdictRepaired || report.Unchecked != 500 || len(report.Rows) != maxNamedRows || f.loads != 1 || f.repaired != 0 {
+		t.Errorf("the verdict is %s with %d unchecked keys, after %d loads", report.Verdict, report.Unchecked, f.loads)
+	}
+}
+
+func TestSuspectsAreFoundInTheSpillFile(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	source, target := newDigests()
+	defer source.close()
+	defer target.close()
+
+	const rows = 20_000
+	want := map[suspect]bool{}
+	for i := range rows {
+		key, hash := strconv.Itoa(i)+strings.Repeat("x", 1000), uint64(i)
+		hashes := [][]uint64{{}, {hash + 1}, {hash, hash}, {hash}}[min(i%100, 3)]
+		if i%100 < 3 {
+			want[suspect{tablescan.Tuple(key), 1, int64(len(hashes))}] = true
+		}
+
+		err := source.add([]byte(key), hash)
+		for _, hash := range hashes {
+			err = errors.Join(err, target.add([]byte(key), hash))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	got := map[suspect]bool{}
+	err := findSuspects(source, target, func(s suspect) error { got[s] = true; return nil })
+	if err != nil || !maps.Equal(got, want) || source.size == 0 {
+		t.Errorf("%d of %d suspects were found in %d bytes: %v", len(got), len(want), source.size, err)
+	}
+}
