@@ -29,8 +29,8 @@ tables:
 targets:
   lake: {url: "files:///var/lake", adopt: true, tasks: 2}
   search: {url: "index+http://search:9200", tables: [orders], adopt: false}
-schema_changes: pause
 verify: {every: 7d, rows_per_second: 500, repair: true}
+schema_changes: pause
 `
 
 func TestAFileReadsTheSameInEveryForm(t *testing.T) {
