@@ -3,13 +3,18 @@ SHELL := /bin/bash
 GO ?= go
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null)
+PREFIX ?= /usr/local
+PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+# The folder for what is built.
+BIN := bin
 PLUGINS := file mysql postgres elasticsearch lake jdbc java datagen
-JAVA_LIBRARIES := bin/plugins/penstock-connector-java-libraries
+JAVA_LIBRARIES := $(BIN)/plugins/penstock-connector-java-libraries
 # With the flags of the binaries, the tests, the linter and the demo compile nothing a second time.
 SAME_FLAGS := CGO_ENABLED=0 GOFLAGS=-trimpath
 # The Iceberg plugin is a module of its own, which takes minutes to compile.
 IN_ICEBERG := cd connectors/iceberg && $(SAME_FLAGS)
-GOBUILD := CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w -X main.version=$(VERSION) -X main.buildCommit=$(COMMIT)"
+# The tag leaves out the MessagePack codec of gin, which nothing uses.
+GOBUILD := CGO_ENABLED=0 $(GO) build -trimpath -tags nomsgpack -ldflags "-s -w -X main.version=$(VERSION) -X main.buildCommit=$(COMMIT)"
 # Tests declare their own tiers; see internal/tier. LIST=1 prints the tests of a suite, PART=REGEXP runs only those
 # whose line matches, and FRESH=1 forgets the results of an unfinished run.
 SUITE = CGO_ENABLED=0 $(GO) run -trimpath ./internal/tier/suite
@@ -20,7 +25,7 @@ export PART
 # The packages that exist without tests, too.
 NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPath}}{{end}}'
 
-.PHONY: help console console-check console-test build build-core build-iceberg java-libraries java-host demo-iceberg test test-full compile compile-race lint chaos clients oracle bench demo demo-search run fmt proto deps clean
+.PHONY: help console console-check console-test build build-core build-server build-iceberg java-libraries java-host demo-iceberg test test-full compile compile-race lint chaos clients oracle bench demo demo-search run fmt proto deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -28,7 +33,7 @@ help: ## list the targets
 build: build-core build-iceberg java-libraries ## build bin/penstock, bin/penstock-acceptance and bin/plugins/*
 
 java-libraries: ## download the jars of Kafka that Java connectors need; that needs no Java
-	@mkdir -p bin/plugins/java
+	@mkdir -p $(BIN)/plugins/java
 	@connectors/java/fetch-libraries.sh $(JAVA_LIBRARIES) || echo "Java connectors will not run until make java-libraries succeeds"
 
 java-host: java-libraries ## compile the Java half of the Java host after a change of it; that needs a JDK
@@ -36,21 +41,39 @@ java-host: java-libraries ## compile the Java half of the Java host after a chan
 
 build-iceberg: ## only the Iceberg plugin, which takes some minutes the first time
 	@echo "building plugin iceberg"
-	@cd connectors/iceberg && $(GOBUILD) -o ../../bin/plugins/penstock-connector-iceberg ./plugin
+	@cd connectors/iceberg && $(GOBUILD) -o "$(abspath $(BIN))/plugins/" ./cmd/penstock-connector-iceberg
 
-build-core: ## everything but the Iceberg plugin
-	$(GOBUILD) -o bin/penstock ./cmd/penstock
-	$(GOBUILD) -o bin/ ./connect-api/acceptance/penstock-acceptance
-	@mkdir -p bin/plugins
-	@for p in $(PLUGINS); do echo "building plugin $$p"; $(GOBUILD) -o bin/plugins/penstock-connector-$$p ./connectors/$$p/plugin || exit 1; done
+build-core: build-server $(PLUGINS:%=build-plugin-%) ## everything but the Iceberg plugin
+	$(GOBUILD) -o $(BIN)/ ./connect-api/acceptance/penstock-acceptance
 
-.PHONY: image deb manifests
+build-server:
+	$(GOBUILD) -o $(BIN)/penstock ./cmd/penstock
+
+build-plugin-%:
+	@echo "building plugin $*"
+	@$(GOBUILD) -o $(BIN)/plugins/ ./connectors/cmd/penstock-connector-$*
+
+.PHONY: install archive archives image deb manifests
+
+install: build ## install the program and its plugins below PREFIX, which is /usr/local by default
+	@deploy/install.sh $(BIN) "$(DESTDIR)$(PREFIX)"
+
+archive: build ## bin/penstock-VERSION-OS-ARCH.tar.gz, a release archive for this machine
+	@deploy/archive.sh $(BIN) $(VERSION) $(BIN)
+
+archives: java-libraries ## release archives in bin/archives, for each of PLATFORMS; each compiles everything again
+	@for platform in $(PLATFORMS); do \
+		programs=$(BIN)/archives/$$platform && mkdir -p $$programs/plugins && cp -RL $(JAVA_LIBRARIES) $$programs/plugins/ && \
+		GOOS=$${platform%/*} GOARCH=$${platform#*/} $(MAKE) --no-print-directory BIN=$$programs \
+			build-server $(PLUGINS:%=build-plugin-%) build-iceberg && \
+		deploy/archive.sh $$programs $(VERSION) $(BIN)/archives && rm -r $(BIN)/archives/$${platform%/*} || exit 1; \
+	done
 
 image: build ## bin/penstock-image.tar, a container image; that needs no Docker
-	@deploy/image.sh bin $(VERSION) bin/penstock-image.tar
+	@deploy/image.sh $(BIN) $(VERSION) $(BIN)/penstock-image.tar
 
 deb: build ## bin/penstock.deb, a Debian package
-	@deploy/deb.sh bin $(VERSION) bin/penstock.deb
+	@deploy/deb.sh $(BIN) $(VERSION) $(BIN)/penstock.deb
 
 manifests: ## write deploy/kubernetes/penstock.yaml after a change of the chart; that needs helm in the path
 	helm template penstock deploy/helm/penstock --namespace penstock > deploy/kubernetes/penstock.yaml
@@ -118,11 +141,13 @@ tools/bin/gofumpt: tools/go.mod
 bench: build deps ## measure, and print ratios against peers; it continues an unfinished run
 	@bench/run.sh $(SUITE_FLAGS)
 
-demo: build-core build-iceberg ## the main job, end to end: penstock sync from MariaDB into Iceberg, through schema changes
+DEMO_PROGRAMS := build-server build-plugin-mysql build-plugin-lake build-iceberg
+
+demo: $(DEMO_PROGRAMS) $(if $(ELASTICSEARCH_URL)$(DEMO_SEARCH),build-plugin-elasticsearch) ## the main job, end to end: penstock sync from MariaDB into Iceberg, through schema changes
 	@tools/deps.sh demo-iceberg
 	@$(SAME_FLAGS) $(GO) run ./examples/demo
 
-demo-search: build-core build-iceberg deps ## the demo with a real Elasticsearch beside the lake
+demo-search: $(DEMO_PROGRAMS) build-plugin-elasticsearch deps ## the demo with a real Elasticsearch beside the lake
 	@DEMO_SEARCH=1 $(SAME_FLAGS) $(GO) run ./examples/demo
 
 demo-iceberg: demo

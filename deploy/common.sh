@@ -1,4 +1,4 @@
-# What image.sh and deb.sh share. Both take the folder with the binaries, the version, and the file to write.
+# What archive.sh, image.sh and deb.sh share. They take the folder with the binaries, the version, and where to write.
 # The same binaries give the same bytes, whoever builds them, and whenever.
 set -euo pipefail
 umask 022
@@ -17,13 +17,10 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/root
 
-# install_programs copies the server and our plugins below $root. Connectors that a user has put beside them are left out.
+pack() { tar --format=gnu --sort=name --mtime="@$SOURCE_DATE_EPOCH" --numeric-owner "$@"; }
+
+# install_programs copies the server and our plugins below $root.
 install_programs() {
-  local lib=$root/usr/lib/penstock
-  mkdir -p "$lib/plugins/java" "$root/usr/bin"
-  cp "$bin/penstock" "$lib/"
-  cp -r "$bin"/plugins/penstock-connector-* "$lib/plugins/"
-  chmod -R u=rwX,go=rX "$lib"
-  ln -s ../lib/penstock/penstock "$root/usr/bin/penstock"
+  "$deploy/install.sh" "$bin" "$root/usr"
   install -D -m 644 "$deploy/../LICENSE" "$root/usr/share/doc/penstock/copyright"
 }

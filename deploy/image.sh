@@ -6,7 +6,6 @@ source "$(dirname "$0")/common.sh"
 user=65532
 tag=${version//[^A-Za-z0-9_.-]/_}
 layout=$work/layout
-pack() { tar --format=gnu --sort=name --mtime="@$SOURCE_DATE_EPOCH" --numeric-owner "$@"; }
 digest() { echo "sha256:$(sha256sum "$1" | cut -d ' ' -f 1)"; }
 blob_path() { echo "blobs/$(digest "$1" | tr : /)"; }
 

@@ -58,6 +58,9 @@ type Options struct {
 	// connector's reference read it.
 	DataDir string
 
+	// ProgramDir is the folder of this program, or "". The files penstock-connector-* in it are plugins, too.
+	ProgramDir string
+
 	// BackupDirs hold copies of the data directory, so no reference may read them either.
 	BackupDirs []string
 
@@ -145,6 +148,7 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	}
 	w.plugins.Inherit(cfg.PluginEnvironment)
 	w.plugins.SetJava(cfg.Java)
+	w.plugins.SetProgramDir(w.opts.ProgramDir)
 	w.schemas = registry.New(w.clients, cfg.SchemaTopic, w.logger("schemas"))
 	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
 	w.schemas.KeepLastIDIn(w.lastSchemaID)

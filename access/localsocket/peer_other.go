@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !linux && !darwin
 
 package localsocket
 
@@ -8,5 +8,5 @@ import (
 )
 
 func peerUID(*net.UnixConn) (int, error) {
-	return 0, errors.New("the client's user id is only known on Linux")
+	return 0, errors.New("the client's user id is only known on Linux and macOS")
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"syscall"
 )
 
@@ -101,10 +102,33 @@ func withAddress(dataDir string, use func(address string) error) error {
 		return use(path)
 	}
 
+	if runtime.GOOS != "linux" {
+		return withLink(dataDir, use)
+	}
+
 	dir, err := os.Open(dataDir)
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
 	return use(fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), fileName))
+}
+
+// withLink calls use with an address that leads through a temporary link to the folder, for systems without /proc.
+func withLink(dataDir string, use func(address string) error) error {
+	target, err := filepath.Abs(dataDir)
+	if err != nil {
+		return err
+	}
+	private, err := os.MkdirTemp("", "penstock")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(private) // it does not follow the link
+
+	link := filepath.Join(private, "d")
+	if err := os.Symlink(target, link); err != nil {
+		return err
+	}
+	return use(filepath.Join(link, fileName))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/rest/logging"
@@ -16,7 +17,8 @@ func (n *node) openAlerts() error {
 		return err
 	}
 
-	n.metrics.MustRegister(rest.BuildInfo(version, commit()))
+	build := installation.This()
+	n.metrics.MustRegister(rest.BuildInfo(build.Version, build.Commit))
 	n.alerts = alerts.New(cfg, n.metrics, n.log.With(logging.NameKey, "alerts"))
 	return nil
 }

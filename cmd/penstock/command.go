@@ -63,7 +63,7 @@ var nodeFlags = []nodeFlag{
 	{
 		name:  "plugin-path",
 		key:   "plugin.path",
-		doc:   "the only folders of plugins, comma separated (default: plugin.path, and the folder plugins next to this program)",
+		doc:   "the only folders of plugins, comma separated (default: plugin.path, the folder plugins next to this program, and its own)",
 		isFor: func(p parts) bool { return p.worker },
 	},
 	{

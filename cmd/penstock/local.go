@@ -30,7 +30,7 @@ func (localServer) AddFlags(command *cobra.Command, canListen bool) {
 	flags := command.Flags()
 	flags.String("config", "", "configuration `file` of the server that this command starts, as for penstock server")
 	flags.String("plugin-path", "",
-		"the only folders of plugins, comma separated (default: plugin.path, and the folder plugins next to this program)")
+		"the only folders of plugins, comma separated (default: plugin.path, the folder plugins next to this program, and its own)")
 	flags.String("log-level", "", "trace, debug, info, warn, error or off (default off)")
 	if canListen {
 		flags.String("rest-listen", "",

@@ -6,21 +6,19 @@ package main
 import (
 	"fmt"
 	"os"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/cmd/penstock/cli"
+	"github.com/penstockio/penstock/internal/installation"
 )
 
-// version and buildCommit are set by the build, with -ldflags "-X main.version=…". Go itself records no
-// commit with -buildvcs=false, or if git refuses to read the repository.
-var (
-	version     = "dev"
-	buildCommit string
-)
+// version and buildCommit take precedence over Go's build information. make sets them with -ldflags "-X main.version=…",
+// since Go records no commit with -buildvcs=false, or if git refuses to read the repository.
+var version, buildCommit string
 
 func main() {
+	installation.Stamp.Version, installation.Stamp.Commit = version, buildCommit
 	os.Exit(cli.Execute(rootCommand()))
 }
 
@@ -46,26 +44,12 @@ func rootCommand() *cobra.Command {
 			Short: "Print version and build",
 			Args:  cobra.NoArgs,
 			Run: func(*cobra.Command, []string) {
-				fmt.Printf("penstock %s (commit %s)\n", version, commit())
+				build := installation.This()
+				fmt.Printf("penstock %s (commit %s)\n", build.Version, build.Commit)
 			},
 		},
 	)
 	root.AddCommand(cli.Commands()...)
 	root.AddCommand(cli.PipelineCommands(localServer{})...)
 	return root
-}
-
-// commit returns the commit from which this program was built, or "unknown".
-func commit() string {
-	if buildCommit != "" {
-		return buildCommit
-	}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, setting := range info.Settings {
-			if setting.Key == "vcs.revision" {
-				return setting.Value
-			}
-		}
-	}
-	return "unknown"
 }

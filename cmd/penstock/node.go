@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/rest/logging"
@@ -275,18 +275,22 @@ func (n *node) runWorker(ctx context.Context) error {
 func (n *node) newWorker() (*worker.Worker, error) {
 	properties := n.settings.values
 	properties["plugin.path"] = n.settings.pluginPath()
+	build := installation.This()
 	options := worker.Options{
 		WorkerID:          n.restConfig.WorkerID,
 		IsHTTPS:           n.restConfig.IsAdvertisedHTTPS,
 		PeerTLS:           n.restConfig.PeerTLS,
 		Access:            n.security.Access,
-		Version:           version,
-		Commit:            commit(),
+		Version:           build.Version,
+		Commit:            build.Commit,
 		Log:               n.log,
 		Registry:          n.alerts.Registerer(),
 		LogLevelRequested: n.logLevelRequested,
 		PipelinesReleased: n.settings.pipelinesReleased,
 		AlwaysSeals:       n.settings.isForOnePipeline, // the directory of a server may have other workers, which lack its key,
+	}
+	if n.settings.origins["plugin.path"] != flagOrigin {
+		options.ProgramDir = installation.ProgramDir()
 	}
 	if n.broker != nil {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()
@@ -364,16 +368,7 @@ func (s *settings) pluginPath() string {
 		return s.values["plugin.path"]
 	}
 	// A plugin.path from Kafka Connect has none of our plugins.
-	return strings.Join(append(kafka.SplitList(s.values["plugin.path"]), defaultPluginPath()), ",")
-}
-
-// defaultPluginPath returns the folder "plugins" next to this program.
-func defaultPluginPath() string {
-	executable, err := os.Executable()
-	if err != nil {
-		return "plugins"
-	}
-	return filepath.Join(filepath.Dir(executable), "plugins")
+	return strings.Join(append(kafka.SplitList(s.values["plugin.path"]), installation.PluginDir()), ",")
 }
 
 // advertisedAddress returns the host:port at which other workers reach this one. It is also the worker_id in states.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/broker"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker"
@@ -88,7 +89,7 @@ func defaultValues(p parts) map[string]string {
 		}
 	}
 	if p.worker && defaults["plugin.path"] == "" {
-		defaults["plugin.path"] = defaultPluginPath()
+		defaults["plugin.path"] = installation.PluginDir()
 	}
 
 	if p == serverParts {

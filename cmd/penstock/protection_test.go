@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/penstockio/penstock/internal/installation"
 )
 
 func TestKeysThatPromiseProtectionRefuseTheStart(t *testing.T) {
@@ -25,7 +27,7 @@ func TestKeysThatPromiseProtectionRefuseTheStart(t *testing.T) {
 		{"bootstrap.user", "admin", serverParts},
 		{"allow.insecure.listeners", "yes", serverParts},
 		{"access.storage.topic", "users", serverParts},
-		{"audit.dir", filepath.Join(defaultPluginPath(), "audit"), serverParts},
+		{"audit.dir", filepath.Join(installation.PluginDir(), "audit"), serverParts},
 		{"ssl.keystore.location", "/keys.pem", serverParts},
 		{"listeners", "https://127.0.0.1:0", serverParts},
 		{"admin.listeners", "https://127.0.0.1:0", serverParts},

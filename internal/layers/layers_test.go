@@ -55,7 +55,7 @@ var within = map[string][]string{
 // everywhere lists packages that every other may import.
 var everywhere = []string{
 	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
-	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile",
+	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
 }
 
 // outside lists folders that belong to no layer and may import anything.

@@ -17,5 +17,5 @@
 //	I2  A file that is no plugin, or is broken, does not hide others. Its error is in the answer to whoever looks for
 //	    a class that it might have.
 //	I3  In a folder with Java archives, only files named penstock-connector-* are started. Such a folder was meant for
-//	    Kafka Connect, and its other programs could do anything.
+//	    Kafka Connect, and its other programs could do anything. The same holds for the folder of this program.
 package plugins

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/installation"
 )
 
 // The connectors of Kafka Connect run in one plugin, the Java host. Each folder of jars counts as a plugin file of its own,
@@ -106,21 +108,23 @@ func hasJavaArchives(dir string) bool {
 
 // javaCommand returns the Java host, and its arguments for the jars at a path.
 func (r *Registry) javaCommand(jars string) (command, error) {
-	i := slices.IndexFunc(r.dirs, func(dir string) bool { return exists(filepath.Join(dir, javaHostName)) })
+	dirs := r.allDirs()
+	i := slices.IndexFunc(dirs, func(dir string) bool { return exists(filepath.Join(dir, javaHostName)) })
 	if i < 0 {
-		return command{}, fmt.Errorf("its Java archives need the plugin %s, which is not in plugin.path", javaHostName)
+		return command{}, fmt.Errorf("its Java archives need the plugin %s, which is not in plugin.path: run %s",
+			javaHostName, installation.Command("java"))
 	}
 	java, err := r.findJava()
 	if err != nil {
 		return command{}, err
 	}
-	libraries := filepath.Join(r.dirs[i], javaLibrariesName)
+	libraries := filepath.Join(dirs[i], javaLibrariesName)
 	if !exists(libraries) {
 		return command{}, fmt.Errorf("Java connectors need Kafka's jars in %s: run make build, or link Kafka's folder libs there",
 			libraries)
 	}
 
-	c := command{filepath.Join(r.dirs[i], javaHostName), []string{"--jars", jars, "--java", java, "--libraries", libraries}}
+	c := command{filepath.Join(dirs[i], javaHostName), []string{"--jars", jars, "--java", java, "--libraries", libraries}}
 	if r.java.Heap != "" {
 		c.args = append(c.args, "--heap", r.java.Heap)
 	}

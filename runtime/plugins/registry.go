@@ -55,10 +55,11 @@ func (c *ConnectorClass) isNamed(name string) bool {
 
 // Registry knows the plugins in some folders. It is safe for concurrent use.
 type Registry struct {
-	dirs    []string
-	java    JavaConfig
-	sockets string // folder
-	log     *slog.Logger
+	dirs       []string
+	programDir string // see SetProgramDir
+	java       JavaConfig
+	sockets    string // folder
+	log        *slog.Logger
 
 	ctx                  context.Context // ends with Close
 	cancel               context.CancelFunc
@@ -102,6 +103,18 @@ func New(dirs []string, log *slog.Logger) (*Registry, error) {
 	}, nil
 }
 
+// SetProgramDir adds a folder that also holds other programs, so only its files penstock-connector-* are started. It comes
+// after the other folders. It must be called before the first scan.
+func (r *Registry) SetProgramDir(dir string) { r.programDir = dir }
+
+// allDirs returns the folders that may hold the executables of plugins.
+func (r *Registry) allDirs() []string {
+	if r.programDir == "" {
+		return r.dirs
+	}
+	return append(slices.Clip(r.dirs), r.programDir)
+}
+
 // Close stops describing files, and removes the folder for sockets. All processes must have been stopped.
 func (r *Registry) Close() error {
 	r.mu.Lock()
@@ -139,8 +152,9 @@ func (r *Registry) classesWhere(isWanted func(*ConnectorClass) bool) (all []*Con
 			}
 		}
 	}
+	dirs := r.allDirs()
 	folderOf := func(c *ConnectorClass) int {
-		return slices.IndexFunc(r.dirs, func(dir string) bool { return filepath.Clean(dir) == filepath.Dir(c.Path) })
+		return slices.IndexFunc(dirs, func(dir string) bool { return filepath.Clean(dir) == filepath.Dir(c.Path) })
 	}
 	slices.SortFunc(all, func(a, b *ConnectorClass) int {
 		if order := cmp.Or(cmp.Compare(a.Type(), b.Type()), cmp.Compare(a.Name, b.Name)); order != 0 {

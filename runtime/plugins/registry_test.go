@@ -194,3 +194,23 @@ func TestSpacesAroundTheClassAreIgnored(t *testing.T) {
 		t.Errorf("got %v, %v", class, err)
 	}
 }
+
+func TestOnlyPluginsAreStartedInTheFolderOfTheProgram(t *testing.T) {
+	dir := t.TempDir()
+	installPlugin(t, dir, "connectors/file/plugin")
+	registry := newRegistry(t, filepath.Join(dir, "plugins"))
+	defer registry.Close()
+	registry.SetProgramDir(dir)
+
+	_, err := registry.Find(t.Context(), Selector{Class: "FileStreamSource"})
+	if err == nil || !strings.Contains(err.Error(), "run `penstock plugin install file`") {
+		t.Errorf("with another name: got %v", err)
+	}
+
+	if err := os.Rename(filepath.Join(dir, "z-plugin"), filepath.Join(dir, filePrefix+"file")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := registry.Find(t.Context(), Selector{Class: "FileStreamSource"}); err != nil {
+		t.Error(err)
+	}
+}

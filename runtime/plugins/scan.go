@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -126,7 +127,7 @@ func (r *Registry) scan() {
 // executables returns the state of each file that may be a plugin, by its path.
 func (r *Registry) executables() map[string]fileState {
 	states := map[string]fileState{}
-	for _, dir := range r.dirs {
+	for i, dir := range r.allDirs() {
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			continue // the folder may be created later, and UnknownClassError names it
@@ -134,6 +135,9 @@ func (r *Registry) executables() map[string]fileState {
 
 		isOfJava := sync.OnceValue(func() bool { return hasJavaArchives(dir) })
 		for _, entry := range entries {
+			if isProgramDir := i == len(r.dirs); isProgramDir && !strings.HasPrefix(entry.Name(), filePrefix) { // I3
+				continue
+			}
 			path := filepath.Join(dir, entry.Name())
 			info, err := os.Stat(path)
 			if err != nil || !mayBePlugin(info) || entry.Name() == javaHostName {
@@ -148,7 +152,7 @@ func (r *Registry) executables() map[string]fileState {
 }
 
 // filePrefix begins the usual name of a plugin.
-const filePrefix = "penstock-connector-"
+const filePrefix = installation.FilePrefix
 
 // mayBePlugin reports whether a file is meant to be a plugin. A download lacks the permission to be executed, and on some
 // volumes every file has it.

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/installation"
 )
 
 // maxNamedProblems is how many unusable files an error names that are probably not the wanted plugin.
@@ -22,6 +24,9 @@ type UnknownClassError struct {
 func (e *UnknownClassError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Failed to find any class that implements Connector and which name matches %s.", e.Class)
+	if command := installation.CommandForClass(ownName(e.Class)); command != "" && !slices.Contains(e.Known, ownName(e.Class)) {
+		fmt.Fprintf(&b, " To install its plugin, run `%s` on each worker.", command)
+	}
 	if isJavaName := strings.Contains(e.Class, "."); isJavaName && len(e.JavaDirs) > 0 {
 		fmt.Fprintf(&b, " To run a Java connector, copy the folder with its jars into %s.", e.JavaDirs[len(e.JavaDirs)-1])
 	}

@@ -200,7 +200,8 @@ func (d *doctor) checkPlugins(ctx context.Context) {
 			classes++
 		}
 	}
-	d.reportMeasure("plugins", fmt.Sprintf("%d connector classes", classes), classes == 0, "put plugins into plugin.path")
+	d.reportMeasure("plugins", fmt.Sprintf("%d connector classes", classes), classes == 0,
+		"run penstock plugin install, or put plugins into plugin.path")
 }
 
 // checkConnectors checks the states of all connectors, and whether their configurations are still valid.

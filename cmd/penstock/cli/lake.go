@@ -2,20 +2,20 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -52,7 +52,7 @@ type lakeFlags struct {
 
 func addLakeFlags(command *cobra.Command) *lakeFlags {
 	f := &lakeFlags{}
-	command.Flags().StringVar(&f.plugin, "plugin", "", "the Iceberg plugin (default: the one in the folder plugins beside this program)")
+	command.Flags().StringVar(&f.plugin, "plugin", "", "the Iceberg plugin (default: the one that is installed with this program)")
 	command.Flags().StringToStringVar(&f.overrides, "set", nil, "KEY=VALUE in place of the connector's, such as a secret")
 	return f
 }
@@ -196,13 +196,7 @@ func checkLakeConfig(connector string, config map[string]string) error {
 }
 
 func runLakePlugin(ctx context.Context, plugin string, config map[string]string, args []string) ([]lakeTable, error) {
-	if plugin == "" {
-		program, err := os.Executable()
-		if err != nil {
-			return nil, err
-		}
-		plugin = filepath.Join(filepath.Dir(program), "plugins", "penstock-connector-iceberg")
-	}
+	plugin = cmp.Or(plugin, installation.PathOf("iceberg"))
 	input, err := json.Marshal(config)
 	if err != nil {
 		return nil, err
@@ -214,7 +208,8 @@ func runLakePlugin(ctx context.Context, plugin string, config map[string]string,
 	output, err := command.Output()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, usageErrorf("the plugin %s does not exist: build it with make build, or name it with --plugin", plugin)
+		return nil, usageErrorf("the plugin %s does not exist: run `%s`, or name it with --plugin",
+			plugin, installation.Command("iceberg"))
 	case err != nil && problem.Len() > 0:
 		return nil, errors.New(strings.TrimSpace(problem.String()))
 	case err != nil:

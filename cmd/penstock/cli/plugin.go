@@ -10,9 +10,10 @@ import (
 )
 
 func (s *session) pluginCommand() *cobra.Command {
-	return parentCommand("plugin", "Show the installed connectors, transforms and converters, or begin a new plugin",
+	return parentCommand("plugin", "Show the installed connectors, transforms and converters, and install or begin plugins",
 		s.listPluginsCommand(),
 		s.describePluginCommand(),
+		s.installPluginCommand(),
 		s.newPluginCommand(),
 	)
 }

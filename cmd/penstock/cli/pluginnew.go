@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -20,20 +19,21 @@ func (s *session) newPluginCommand() *cobra.Command {
 	}
 	flags := command.Flags()
 	pluginType := flags.String("type", "source", "source or sink")
-	sdk := flags.String("sdk", "", "folder of Penstock's source code (default: the one that this program is in, or you are)")
+	sdk := flags.String("sdk", "", "folder of Penstock's source code (default: "+sdkDefault+")")
 	types := cobra.FixedCompletions([]string{"source", "sink"}, cobra.ShellCompDirectiveNoFileComp)
 	_ = command.RegisterFlagCompletionFunc("type", types)
 
 	return s.local(command, func(_ context.Context, args []string) error {
-		plugin := scaffold.Plugin{Name: args[0], Type: *pluginType, SDK: cmp.Or(*sdk, scaffold.FindSDK())}
-		if plugin.SDK == "" {
-			return usageErrorf("a plugin is built with Penstock's source code, which was not found: give its folder with --sdk")
+		source, err := findSource(*sdk)
+		if err != nil {
+			return err
 		}
+		plugin := scaffold.Plugin{Name: args[0], Type: *pluginType, SDK: source.Dir, Version: source.Query}
 		if err := plugin.Validate(); err != nil {
 			return usageErrorf("%w", err)
 		}
 
-		err := plugin.Write(".")
+		err = plugin.Write(".")
 		if errors.Is(err, os.ErrExist) {
 			return exitErrorf(exitRefused, "./%s exists already: choose another name, or remove it", plugin.Name)
 		}
@@ -44,7 +44,11 @@ func (s *session) newPluginCommand() *cobra.Command {
 		if err := s.printOutcomes(outcome{Name: plugin.Name, Result: "created"}); err != nil {
 			return err
 		}
-		s.notef("Next: cd %s && go test\nThe guide is %s/docs/writing-connectors.md", plugin.Name, plugin.SDK)
+		if plugin.SDK == "" {
+			s.notef("Next: cd %s && go mod tidy && go test\nThe guide is docs/writing-connectors.md in Penstock's repository", plugin.Name)
+		} else {
+			s.notef("Next: cd %s && go test\nThe guide is %s/docs/writing-connectors.md", plugin.Name, plugin.SDK)
+		}
 		return nil
 	})
 }

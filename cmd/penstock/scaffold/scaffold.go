@@ -9,10 +9,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/installation"
 )
 
 const (
-	sdkModule    = "github.com/penstockio/penstock"
+	sdkModule    = installation.Module
 	templateName = "my-connector" // stands for the plugin's name in the templates
 )
 
@@ -26,6 +28,9 @@ type Plugin struct {
 	Name string // of its connector class, and of its folder
 	Type string // source or sink
 	SDK  string // the folder with Penstock's source code
+
+	// Version is the version or the commit of Penstock that the module requires, if it has no SDK.
+	Version string
 }
 
 // Validate returns an error if the plugin can't be written as it is described.
@@ -36,9 +41,14 @@ func (p Plugin) Validate() error {
 	if p.Type != "source" && p.Type != "sink" {
 		return fmt.Errorf("the type must be source or sink, not %q", p.Type)
 	}
+	if p.downloadsSDK() {
+		return nil
+	}
 	_, err := readRequirements(p.SDK)
 	return err
 }
+
+func (p Plugin) downloadsSDK() bool { return p.SDK == "" && p.Version != "" }
 
 // Write creates the folder of a valid plugin in parent. If it exists already, the error wraps [os.ErrExist].
 func (p Plugin) Write(parent string) error {
@@ -81,7 +91,7 @@ const goModFormat = `module example.com/%[1]s
 
 require %[2]s v0.0.0
 
-// The SDK is not published yet. After "go mod vendor" this module builds without the folder.
+// After "go mod vendor" this module builds without the folder.
 replace %[2]s => %[3]q
 
 // The rest is copied from the SDK. "go mod tidy" removes what this plugin does not need.
@@ -90,6 +100,10 @@ replace %[2]s => %[3]q
 // moduleFiles returns go.mod and go.sum. With the SDK's own requirements and checksums, the module builds at once, from
 // what was downloaded to build Penstock.
 func (p Plugin) moduleFiles() (map[string]string, error) {
+	if p.downloadsSDK() { // go mod tidy adds the rest
+		return map[string]string{"go.mod": fmt.Sprintf("module example.com/%s\n\nrequire %s %s\n", p.Name, sdkModule, p.Version)}, nil
+	}
+
 	sdk, err := filepath.Abs(p.SDK)
 	if err != nil {
 		return nil, err

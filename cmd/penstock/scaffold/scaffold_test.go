@@ -33,6 +33,20 @@ func TestNewModuleWorksAsItIs(t *testing.T) {
 	}
 }
 
+func TestWithoutACloneTheModuleRequiresAVersion(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
+	parent, plugin := t.TempDir(), Plugin{Name: "journal", Type: "sink", Version: "v1.2.3"}
+
+	if err := errors.Join(plugin.Validate(), plugin.Write(parent)); err != nil {
+		t.Fatal(err)
+	}
+
+	text, err := os.ReadFile(filepath.Join(parent, "journal", "go.mod"))
+	if want := "module example.com/journal\n\nrequire " + sdkModule + " v1.2.3\n"; string(text) != want {
+		t.Errorf("got %q and %v, want %q", text, err, want)
+	}
+}
+
 func TestExistingFolderIsRefused(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	parent, name := filepath.Split(t.TempDir())

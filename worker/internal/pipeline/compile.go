@@ -16,6 +16,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -220,6 +221,9 @@ func (in Input) findEndpoint(text, classType string) (endpoint, error) {
 		}
 	}
 
+	if command := installation.CommandForScheme(classType, url.Scheme); command != "" {
+		return endpoint{}, fmt.Errorf("%w, %s://: run `%s`, or see plugin.path (--plugin-path)", ErrUnknownScheme, url.Scheme, command)
+	}
 	if len(schemes) == 0 {
 		return endpoint{}, fmt.Errorf("%w, %.40s://, or any other: see plugin.path (--plugin-path)", ErrUnknownScheme, url.Scheme)
 	}

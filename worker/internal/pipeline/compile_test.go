@@ -75,6 +75,7 @@ func TestAFileBecomesASourceAndSinks(t *testing.T) {
 
 func TestNothingInAFileIsIgnored(t *testing.T) {
 	for _, c := range [][3]string{
+		{"db://", "mariadb://", "mariadb://: run `penstock plugin install mysql`"},
 		{"db://", "files://", "source.url: no installed plugin takes this kind of URL, files://. Here it can begin with db://"},
 		{"/shop?", "?", "source.url: it needs a database"},
 		{"tls=on", "tsl=on", `unknown parameter "tsl". Its parameters are: replica_identity, tls`},

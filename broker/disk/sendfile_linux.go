@@ -64,17 +64,3 @@ func sendFile(to, from int, off *int64, n *int) (done bool, err error) {
 	}
 	return true, nil
 }
-
-// copyTo sends n bytes of a file by reading them into memory and writing them to the connection.
-func copyTo(c io.Writer, f io.ReaderAt, off int64, n int) error {
-	b := make([]byte, n)
-	read, err := f.ReadAt(b, off)
-	if read < n && errors.Is(err, io.EOF) {
-		return io.ErrUnexpectedEOF
-	}
-	if read < n {
-		return err
-	}
-	_, err = c.Write(b)
-	return err
-}

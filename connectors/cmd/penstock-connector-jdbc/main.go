@@ -1,0 +1,10 @@
+// Command penstock-connector-jdbc is the plugin with the source and the sink for SQL databases.
+package main
+
+import (
+	"github.com/penstockio/penstock/connect-api/serve"
+	"github.com/penstockio/penstock/connectors/jdbc/sink"
+	"github.com/penstockio/penstock/connectors/jdbc/source"
+)
+
+func main() { serve.Main(sink.Sink, source.Source) }

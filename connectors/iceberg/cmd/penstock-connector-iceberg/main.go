@@ -1,0 +1,23 @@
+// Command penstock-connector-iceberg is the plugin with the Iceberg sink. With arguments it does the work of penstock lake.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/penstockio/penstock/connect-api/serve"
+	"github.com/penstockio/penstock/connectors/iceberg"
+)
+
+func main() {
+	if len(os.Args) == 1 {
+		serve.Main(iceberg.Sink)
+		return
+	}
+
+	if err := iceberg.RunCommand(context.Background(), os.Args[1:], os.Stdin, os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}

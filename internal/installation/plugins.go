@@ -1,0 +1,95 @@
+package installation
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// Plugin is a plugin that is part of Penstock.
+type Plugin struct {
+	Name    string
+	Classes []string
+
+	// These begin the URLs that it takes in a pipeline.
+	SourceSchemes, SinkSchemes []string
+}
+
+// Plugins lists the bundled plugins.
+var Plugins = []Plugin{
+	{Name: "datagen", Classes: []string{"blackhole", "datagen"}},
+	{
+		Name:        "elasticsearch",
+		Classes:     []string{"elasticsearch"},
+		SinkSchemes: []string{"elasticsearch+http", "elasticsearch+https", "opensearch+http", "opensearch+https"},
+	},
+	{Name: "file", Classes: []string{"file-sink", "file-source"}},
+	{Name: "iceberg", Classes: []string{"iceberg"}, SinkSchemes: []string{"iceberg"}},
+	{Name: "java"},
+	{
+		Name:        "jdbc",
+		Classes:     []string{"jdbc-sink", "jdbc-source"},
+		SinkSchemes: []string{"mariadb", "mysql", "postgres", "postgresql", "sqlite"},
+	},
+	{Name: "lake", Classes: []string{"lake"}, SinkSchemes: []string{"parquet"}},
+	{Name: "mysql", Classes: []string{"mysql"}, SourceSchemes: []string{"mariadb", "mysql"}},
+	{Name: "postgres", Classes: []string{"postgres"}, SourceSchemes: []string{"postgres", "postgresql"}},
+}
+
+// FilePrefix precedes the name of a plugin in that of its executable.
+const FilePrefix = "penstock-connector-"
+
+// Command returns the command that installs a bundled plugin.
+func Command(plugin string) string { return "penstock plugin install " + plugin }
+
+// CommandForClass returns the command that installs a connector class, or "" if no bundled plugin has it.
+func CommandForClass(class string) string {
+	return commandFor(func(p Plugin) bool { return slices.Contains(p.Classes, class) })
+}
+
+// CommandForScheme returns the command that installs the "source" or "sink" for a kind of URL, or "" if no bundled
+// plugin has one.
+func CommandForScheme(classType, scheme string) string {
+	return commandFor(func(p Plugin) bool {
+		if classType == "source" {
+			return slices.Contains(p.SourceSchemes, scheme)
+		}
+		return slices.Contains(p.SinkSchemes, scheme)
+	})
+}
+
+func commandFor(isWanted func(Plugin) bool) string {
+	if i := slices.IndexFunc(Plugins, isWanted); i >= 0 {
+		return Command(Plugins[i].Name)
+	}
+	return ""
+}
+
+// ProgramDir returns the folder of this program, and not that of a link to it. It returns "" if that is not known.
+func ProgramDir() string {
+	program, err := os.Executable()
+	if err != nil {
+		return ""
+	}
+	if target, err := filepath.EvalSymlinks(program); err == nil {
+		program = target
+	}
+	return filepath.Dir(program)
+}
+
+// PluginDir returns the folder "plugins" beside this program. It need not exist.
+func PluginDir() string { return filepath.Join(ProgramDir(), "plugins") }
+
+// PathOf returns where a bundled plugin is installed, or else where it belongs.
+func PathOf(plugin string) string {
+	inFolder, beside := filepath.Join(PluginDir(), FilePrefix+plugin), filepath.Join(ProgramDir(), FilePrefix+plugin)
+	if exists(inFolder) || exists(PluginDir()) && !exists(beside) {
+		return inFolder
+	}
+	return beside
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
