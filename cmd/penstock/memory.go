@@ -80,8 +80,11 @@ func (s *collectionSentinel) collected() {
 // would keep the collector running all the time, and slow everybody down.
 func limitFor(liveBytes uint64, least int64) int64 {
 	const besideHeap = 32 << 20 // stacks, and what the runtime keeps for itself
-	step := least / 4
-	return max(least, ((int64(liveBytes)*3/2+besideHeap)/step+1)*step)
+	step, growth := least/4, int64(liveBytes)/2
+	if least <= smallMemoryLimit { // there is no other user
+		step, growth = least/16, growth/2
+	}
+	return max(least, ((int64(liveBytes)+growth+besideHeap)/step+1)*step)
 }
 
 // gcPercent returns the percentage by which a heap may grow: the most that one of the constants above allows. It

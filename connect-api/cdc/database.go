@@ -78,6 +78,10 @@ type TablePlan struct {
 	Scan      Scan
 	Order     string // see [Job.UseOrder]
 	ChunkRows int    // should make about ChunkBytes
+
+	// HasIntegerKey says that a bound is one integer in decimal digits, and that no two rows have the same. Chunks may then have
+	// fewer rows than ChunkRows, and the database need not count those.
+	HasIntegerKey bool
 }
 
 // ChunkBytes is the size that the chunks of a consistent snapshot should have.

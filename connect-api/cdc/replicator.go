@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
+	"github.com/penstockio/penstock/connect-api/internal/wire"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -189,7 +190,7 @@ func (v *Version) columns() []rules.Column {
 		columns[i].Column = tablestream.Column{
 			ID:           c.ID,
 			Name:         described.Name,
-			Schema:       tablestream.Schema{Schema: schema},
+			Schema:       tablestream.Schema{Schema: wire.Share(schema)},
 			IsBackfilled: c.IsBackfilled,
 		}
 	}

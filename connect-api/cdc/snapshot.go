@@ -163,9 +163,10 @@ func divideTables(jobs Jobs, tables []TablePlan) iter.Seq[*plannedChunk] {
 			job := &jobs[i]
 			job.UseOrder(table.Order)
 
+			bounds := boundFinder{TablePlan: table}
 			for after := job.After; ; {
 				c := &plannedChunk{Chunk: Chunk{After: after}, job: job, scan: table.Scan}
-				c.Last, c.boundErr = table.Scan.NextBound(c.Chunk, max(table.ChunkRows, 1))
+				c.Last, c.boundErr = bounds.next(after)
 				if !yield(c) || c.boundErr != nil {
 					return
 				}

@@ -176,8 +176,12 @@ func (l *layout) hash() []byte {
 
 // appendRow appends the row, and passes on a condition for each value that it replaces.
 func (l *layout) appendRow(dst []byte, replaced func(connectapi.Condition)) ([]byte, error) {
-	dst = append(dst, l.head...)
-	for i := l.headColumns; i < len(l.fitters); i++ {
+	return l.appendFrom(append(dst, l.head...), l.headColumns, replaced)
+}
+
+// appendFrom is like appendRow for the columns from an index on, which must not be in head.
+func (l *layout) appendFrom(dst []byte, first int, replaced func(connectapi.Condition)) ([]byte, error) {
+	for i := first; i < len(l.fitters); i++ {
 		var conditions []connectapi.Condition
 		var err error
 		if dst, conditions, err = l.fitters[i].Append(dst, l.values[i]); err != nil {

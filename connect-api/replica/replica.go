@@ -147,6 +147,10 @@ func (t *replica) store(ctx context.Context, s state, step Step, run func(contex
 
 func (t *replica) write(ctx context.Context, s state, batches []*Batch) error {
 	return t.store(ctx, s, Step{Table: t.layout.Table}, func(ctx context.Context, step *Step) error {
+		if turn := t.turn; turn != nil {
+			turn.Unlock()
+			defer turn.Lock()
+		}
 		return t.target.Write(ctx, step, batches)
 	})
 }

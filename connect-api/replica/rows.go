@@ -17,6 +17,7 @@ const truncated tablestream.Op = 't'
 // addBlock adds the rows of a load to a table's buffer. An error means that they are malformed, or can't be written.
 func (t *replica) addBlock(r *tablestream.Record) error {
 	l := t.layout
+	var tail []byte // in a history, what follows the id in all rows of the block
 	mayOverlap := (r.MayOverlap || t.state.MayOverlap) && len(l.shape.SourceKey) > 0
 	for in := connectapi.NewReader(r.Data); in.Len() > 0; t.state.Rows++ {
 		if l.copyRow(&in); in.Err() != nil {
@@ -25,8 +26,14 @@ func (t *replica) addBlock(r *tablestream.Record) error {
 
 		var err error
 		switch {
+		case tail != nil && l.headColumns == l.indexOf(RoleID) && len(t.buffer.entries) == 0:
+			t.state.LastID++
+			t.buffer.data = append(connectapi.AppendInt(append(t.buffer.data, l.head...), t.state.LastID), tail...)
+			t.buffer.addLoaded()
 		case t.state.Mode == History:
-			err = t.addEvent(tablestream.Read, r.Millis, nil)
+			if err = t.addEvent(tablestream.Read, r.Millis, nil); err == nil && l.headColumns == l.indexOf(RoleID) {
+				tail, err = l.appendFrom(nil, l.headColumns+1, t.countReplaced)
+			}
 		case mayOverlap:
 			err = t.add(Upsert, nil)
 		default:

@@ -8,8 +8,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
-// Spooler is a [Target] that can write new rows ahead of their commit. A load then gives large files, and takes little memory.
-// It must have atomic writes.
+// Spooler is a [Target] that can write new rows ahead of their commit. A load then takes little memory,
+// gives large files, and keeps the target busy while more rows are read. It must have atomic writes.
 type Spooler interface {
 	// OpenSpool returns an empty spool for a table, or nil if that can't have one. Nothing else is done to the table until the
 	// spool is committed or closed.
@@ -34,6 +34,8 @@ const (
 	// A task's spools hold the rows of some batches, but no more than fits well into the backlog that a broker keeps.
 	batchesInSpools = 3
 	maxSpooledBytes = 192 << 20
+
+	minSpoolLinger = 400 * time.Millisecond // how long a spool waits for more rows
 
 	piecesPerBatch = 32 // rows go into a spool in such parts of Traits.BatchBytes
 )
@@ -65,7 +67,7 @@ func (t *replica) spoolRows(ctx context.Context) (isFull bool, err error) {
 	}
 
 	if t.state.IsLoading && t.state.Barrier == t.stored.Barrier { // it goes on while rows keep coming, and nobody waits
-		t.due = time.Now().Add(t.names.traits.Linger)
+		t.due = time.Now().Add(max(t.names.traits.Linger, minSpoolLinger))
 		t.task.FlushAt(t.due)
 	}
 	t.noteStatusChange()

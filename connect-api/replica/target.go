@@ -13,7 +13,7 @@ import (
 // Name names a table in a target. Its namespace is empty if the target has none.
 type Name = tablestream.Name
 
-// Target is a system that keeps replicas. Its methods are never called at the same time.
+// Target is a system that keeps replicas. Its methods are not called at the same time, unless [Traits.Writers] allows it.
 //
 // A method that gets a [Step] also stores its State, which is opaque. Only methods with a Step change anything.
 //
@@ -87,6 +87,10 @@ type Traits struct {
 	// HasAtomicDDL says the same of Swap, Alter, Truncate and Rename. Otherwise a table needs a load after one of them was
 	// interrupted. Create and Rename must then store the new State first.
 	HasAtomicDDL bool
+
+	// Writers is the number of tables that are written at once when many are due; 0: one. With more, any method may be called
+	// during a Write of another table.
+	Writers int
 
 	BatchBytes int           // bounds the rows of all tables that wait; 0: 16 MiB
 	Linger     time.Duration // how long a change may wait for others; 0: 100 ms

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -42,6 +43,8 @@ type writer struct {
 	bufferedBytes int
 	spools        int    // that are open
 	spareData     []byte // for the next buffer
+
+	turn *sync.Mutex // while several goroutines flush, each holds it except during Target.Write; else nil
 
 	replaced       map[conditionKey]*connectapi.Condition // since the last report
 	hasFreshStatus bool
@@ -217,19 +220,40 @@ func (t *topic) forget() {
 func (w *writer) Flush(ctx context.Context, all bool) error {
 	defer w.report()
 
+	var due []*topic
 	for _, t := range w.topics {
 		switch {
 		case t.replica == nil || !t.replica.isDirty:
 		case !all && time.Now().Before(t.replica.due):
 			w.task.FlushAt(t.replica.due)
 		default:
-			if err := w.flush(ctx, t); err != nil {
-				return err
+			due = append(due, t)
+		}
+	}
+
+	var err error
+	w.turn = &sync.Mutex{}
+	defer func() { w.turn = nil }()
+	flushRest := func() {
+		w.turn.Lock()
+		defer w.turn.Unlock()
+		for len(due) > 0 && err == nil {
+			t := due[0]
+			due = due[1:]
+			if failure := w.flush(ctx, t); failure != nil {
+				err = failure
 			}
 			w.reportIfDue()
 		}
 	}
-	return nil
+
+	var others sync.WaitGroup
+	for range min(w.names.traits.Writers, len(due)) - 1 {
+		others.Go(flushRest)
+	}
+	flushRest()
+	others.Wait()
+	return err
 }
 
 // Assigned lets topics begin at their committed offsets, which are never after those in the target (I3).

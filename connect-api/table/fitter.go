@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/wire"
 )
 
 // Fitter copies the values of one column into rows, and replaces those that are beyond its limits. It is for writers that encode
@@ -28,7 +29,7 @@ func (l Limits) NewFitter(table, column string, t *Type, isKey bool) (*Fitter, e
 
 	schema, err := builder.BuildWithDefault(nil)
 	names := UnfitError{Table: table, Column: column}
-	f := &Fitter{Schema: schema, typ: t, limits: l, isLimited: t.Contains(l.concerns), names: names}
+	f := &Fitter{Schema: wire.Share(schema), typ: t, limits: l, isLimited: t.Contains(l.concerns), names: names}
 	f.isRelaxed = (t.Kind == Array || t.Kind == Map || t.Kind == Struct) && t.Contains(l.mayNull)
 	return f, err
 }

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"time"
@@ -20,7 +21,7 @@ type fieldCopy struct {
 	isOptional, getsMark bool // before and after
 
 	size            int   // of fixedForm
-	lowest, highest int64 // of integerForm: values within these are certain to fit
+	lowest, highest int64 // of integerForm, and seconds of instantForm: values within these are certain to fit
 	usualBytes      int   // of sizedForm: values up to this size are certain to fit
 
 	fitter *Fitter
@@ -33,6 +34,8 @@ const (
 	integerForm
 	fixedForm
 	sizedForm
+	instantForm   // a sizedForm with the text of an instant
+	plainTextForm // a sizedForm that fits unless it has NUL
 )
 
 // The bytes before an optional field.
@@ -62,10 +65,16 @@ func (f *Fitter) planCopy() fieldCopy {
 	case connectapi.TypeString, connectapi.TypeBytes:
 		const digitsOfEightBytes = 19
 		c.form, c.usualBytes = sizedForm, -1
-		if !f.isLimited {
+		switch {
+		case !f.isLimited:
 			c.usualBytes = math.MaxInt
-		} else if t.Kind == Decimal && t.HasScale && f.limits.MaxWholeDigits >= digitsOfEightBytes-t.Scale {
+		case t.Kind == Decimal && t.HasScale && f.limits.MaxWholeDigits >= digitsOfEightBytes-t.Scale:
 			c.usualBytes = 8
+		case t.Kind == String:
+			c.form = plainTextForm
+		case t.Kind == Instant && t.IsText():
+			c.form = instantForm
+			c.lowest, c.highest = f.limits.usualTicks(time.Second)
 		}
 	}
 	return c
@@ -79,18 +88,25 @@ func (f *Fitter) usualIntegers() (lowest, highest int64) {
 	case t.Kind == Time:
 		return 0, int64(day/t.Unit) - 1
 	case t.Kind.HasDate():
-		first, last := 1678, 2261 // nanoseconds count no others
-		if l.MaxYear != 0 {
-			first, last = max(first, l.MinYear), min(last, l.MaxYear)
-		}
-		if first <= last {
-			startOf := func(year int) int64 { return ticksOf(time.Date(year, time.January, 1, 0, 0, 0, 0, time.UTC), t.Unit) }
-			return startOf(first), startOf(last+1) - 1
-		}
+		return l.usualTicks(t.Unit)
 	case t.IsUnsigned:
 		return 0, math.MaxInt64
 	}
 	return 1, 0
+}
+
+// usualTicks returns a range of times, in a unit since 1970, in which none is beyond the limits. It may be empty.
+func (l Limits) usualTicks(unit time.Duration) (lowest, highest int64) {
+	first, last := 1678, 2261 // nanoseconds count no others
+	if l.MaxYear != 0 {
+		first, last = max(first, l.MinYear), min(last, l.MaxYear)
+	}
+	if first > last {
+		return 1, 0
+	}
+
+	startOf := func(year int) int64 { return ticksOf(time.Date(year, time.January, 1, 0, 0, 0, 0, time.UTC), unit) }
+	return startOf(first), startOf(last+1) - 1
 }
 
 // Append appends the struct at the start of data, and returns what follows it there. It reports false, and its other results
@@ -139,12 +155,12 @@ func (c *fieldCopy) sizeIfUsual(data []byte) int {
 		}
 		end = size
 
-	case sizedForm:
+	case sizedForm, instantForm, plainTextForm:
 		length, size := binary.Varint(data)
 		if size <= 0 || length < 0 || length > int64(len(data)-size) {
 			return -1
 		}
-		if start, end = size, size+int(length); int(length) <= c.usualBytes {
+		if start, end = size, size+int(length); int(length) <= c.usualBytes || c.isUsualText(data[start:end]) {
 			return end
 		}
 
@@ -168,4 +184,13 @@ func (c *fieldCopy) sizeIfUsual(data []byte) int {
 		return -1
 	}
 	return end
+}
+
+// isUsualText reports whether a text is certain to fit.
+func (c *fieldCopy) isUsualText(text []byte) bool {
+	if c.form == instantForm {
+		seconds, _, ok := splitUsualTimestamp(text)
+		return ok && c.lowest <= seconds && seconds <= c.highest
+	}
+	return c.form == plainTextForm && bytes.IndexByte(text, 0) < 0
 }

@@ -56,11 +56,20 @@ func ParseTimestamp(text string) (t time.Time, hasZone bool, err error) {
 	return t.Add(-offsetOf(zone)), zone != "", nil
 }
 
-// parseUsualTimestamp reads the form in which sources send an instant, such as 2024-01-31T10:00:00.25Z.
-func parseUsualTimestamp[Text string | []byte](text Text) (_ time.Time, ok bool) {
+// ParseUTC reads only the form in which sources send an instant, such as 2024-01-31T10:00:00.25Z, and reports whether a text has it.
+// It is faster than [ParseTimestamp].
+func ParseUTC(text []byte) (time.Time, bool) { return parseUsualTimestamp(text) }
+
+func parseUsualTimestamp[Text string | []byte](text Text) (time.Time, bool) {
+	seconds, nanos, ok := splitUsualTimestamp(text)
+	return time.Unix(seconds, nanos).UTC(), ok
+}
+
+// splitUsualTimestamp is like parseUsualTimestamp, but returns the seconds since 1970 and their fraction.
+func splitUsualTimestamp[Text string | []byte](text Text) (seconds, nanos int64, ok bool) {
 	const whole = len("2024-01-31T10:00:00")
 	if len(text) <= whole || len(text) > whole+len(".123456789Z") || text[len(text)-1] != 'Z' {
-		return time.Time{}, false
+		return 0, 0, false
 	}
 	ok = text[4] == '-' && text[7] == '-' && text[10] == 'T' && text[13] == ':' && text[16] == ':'
 	pair := func(at int) int {
@@ -70,20 +79,29 @@ func parseUsualTimestamp[Text string | []byte](text Text) (_ time.Time, ok bool)
 	}
 	year, month, dayOfMonth, hour, minute, second := pair(0)*100+pair(2), pair(5), pair(8), pair(11), pair(14), pair(17)
 
-	nanos := 0
 	if fraction := text[whole : len(text)-1]; len(fraction) > 0 {
 		ok = ok && fraction[0] == '.' && len(fraction) > 1
 		for i, weight := 1, 100_000_000; i < len(fraction); i, weight = i+1, weight/10 {
 			ok = ok && fraction[i]-'0' <= 9
-			nanos += int(fraction[i]-'0') * weight
+			nanos += int64(fraction[i]-'0') * int64(weight)
 		}
 	}
 	if !ok || month < 1 || month > 12 || dayOfMonth < 1 || hour > 23 || minute > 59 || second > 59 {
-		return time.Time{}, false
+		return 0, 0, false
 	}
 
-	t := time.Date(year, time.Month(month), dayOfMonth, hour, minute, second, nanos, time.UTC)
-	return t, dayOfMonth <= 28 || t.Day() == dayOfMonth
+	days := daysSince1970(year, month) + dayOfMonth - 1
+	seconds = int64(days)*secondsPerDay + int64(hour*3600+minute*60+second)
+	return seconds, nanos, dayOfMonth <= 28 || days < daysSince1970(year+month/12, month%12+1)
+}
+
+// daysSince1970 returns the number of the first day of a month, in a year that is not negative. It is much faster than time.Date.
+func daysSince1970(year, month int) int {
+	const shift, daysBefore1970 = 400, 865_565 // years are counted from March of the year -400, so leap days are their last
+	if year += shift; month < 3 {
+		year, month = year-1, month+12
+	}
+	return year*365 + year/4 - year/100 + year/400 + (153*(month-3)+2)/5 - daysBefore1970
 }
 
 // ParseTimeOfDay reads a time such as 10:00 or 10:00:00.5+02:00. Like MySQL's, it may be negative or have more than 24 hours. The

@@ -64,6 +64,7 @@ func (s *Schema) UnmarshalJSON(text []byte) (err error) {
 		return err
 	}
 	s.Schema, err = wire.DecodeSchema(&message)
+	s.Schema = wire.Share(s.Schema)
 	return err
 }
 

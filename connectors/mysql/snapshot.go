@@ -213,8 +213,12 @@ func (s *snapshot) planTable(definition *schema.Table, job cdc.Job, guard *viewG
 	const minRowBytes, bytesPerColumn = 64, 8
 	size, err := s.conn.SizeOf(definition.ID)
 	rowBytes := int(max(size.RowBytes, minRowBytes)) + bytesPerColumn*len(definition.Columns)
-	chunkRows := cmp.Or(s.settings.SnapshotChunkRows, cdc.ChunkBytes/rowBytes)
-	return cdc.TablePlan{Scan: scan, Order: job.Order, ChunkRows: chunkRows}, err
+	return cdc.TablePlan{
+		Scan:          scan,
+		Order:         job.Order,
+		ChunkRows:     cmp.Or(s.settings.SnapshotChunkRows, cdc.ChunkBytes/rowBytes),
+		HasIntegerKey: s.settings.SnapshotChunkRows == 0 && scan.chunker.HasIntegerKey(),
+	}, err
 }
 
 // chunkerFor returns the chunker for a job. The job starts again if the order of its table has changed.

@@ -225,7 +225,12 @@ func (s snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
 
 	for _, table := range scans {
 		scan := &viewScan{tableScan: table, task: s.task, readers: s.view.readers}
-		plan.Tables = append(plan.Tables, cdc.TablePlan{Scan: scan, Order: table.job.Order, ChunkRows: table.chunkRows})
+		plan.Tables = append(plan.Tables, cdc.TablePlan{
+			Scan:          scan,
+			Order:         table.job.Order,
+			ChunkRows:     table.chunkRows,
+			HasIntegerKey: s.settings.SnapshotChunkRows == 0 && table.chunker.HasIntegerKey(),
+		})
 		if s.settings.LockingMode == "shared" {
 			if err := scan.holdUntilClosed(ctx); err != nil {
 				return plan, err

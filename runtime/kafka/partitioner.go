@@ -3,6 +3,7 @@ package kafka
 import (
 	"math/rand/v2"
 	"strconv"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -19,7 +20,7 @@ const stickyBytes = 64 << 10
 type partitioner struct{ byKey kgo.Partitioner }
 
 type topicPartitioner struct {
-	byKey kgo.TopicPartitioner
+	byKey func() kgo.TopicPartitioner // made when it is needed, since it takes 5 KB
 
 	sticky    int // for records without a key, modulo the number of partitions
 	usedBytes int // in that partition
@@ -29,7 +30,8 @@ func newPartitioner() kgo.Partitioner { return partitioner{kgo.StickyKeyPartitio
 
 // ForTopic returns the partitioner of one topic.
 func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
-	return &topicPartitioner{byKey: p.byKey.ForTopic(topic), sticky: rand.IntN(1 << 20)}
+	byKey := sync.OnceValue(func() kgo.TopicPartitioner { return p.byKey.ForTopic(topic) })
+	return &topicPartitioner{byKey: byKey, sticky: rand.IntN(1 << 20)}
 }
 
 // RequiresConsistency reports whether the record must go to its partition even while that has no leader.
@@ -43,7 +45,7 @@ func (p *topicPartitioner) Partition(r *kgo.Record, partitions int) int {
 	case r.Partition >= 0:
 		return int(r.Partition)
 	case r.Key != nil:
-		return p.byKey.Partition(r, partitions)
+		return p.byKey().Partition(r, partitions)
 	}
 
 	if p.usedBytes >= stickyBytes {

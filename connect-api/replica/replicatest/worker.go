@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -185,14 +186,15 @@ var errFault = errors.New("the test has cut the connection")
 // faultyTarget makes calls fail as a lost connection does, before or after their effect.
 type faultyTarget struct {
 	replica.Target
-	w *worker
+	w  *worker
+	mu sync.Mutex // for a target with several writers
 }
 
 func (f *faultyTarget) call(name string, run func() error) error {
 	const oneIn = 25
 	fault := -1
 	if f.w.hasFaults {
-		fault = f.w.random.IntN(oneIn)
+		fault = f.draw(oneIn)
 	}
 
 	if fault != 0 {
@@ -200,8 +202,17 @@ func (f *faultyTarget) call(name string, run func() error) error {
 			return err
 		}
 	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	f.w.source.story = append(f.w.source.story, name+[]string{" fails", " is done, and fails"}[fault])
 	return connectapi.Retry(errFault, 0)
+}
+
+func (f *faultyTarget) draw(n int) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.w.random.IntN(n)
 }
 
 // Traits often makes batches so small that the model's few rows go through spools, if the target has any.
@@ -242,7 +253,7 @@ func (f *faultySpool) Add(ctx context.Context, b *replica.Batch) error {
 // Commit fails more often than other calls, since it is rare.
 func (f *faultySpool) Commit(ctx context.Context, s *replica.Step) error {
 	isFirst := !f.isSealed
-	if f.isSealed = true; isFirst && f.target.w.hasFaults && f.target.w.random.IntN(3) == 0 {
+	if f.isSealed = true; isFirst && f.target.w.hasFaults && f.target.draw(3) == 0 {
 		return connectapi.Retry(errFault, 0)
 	}
 	return f.target.call("Commit", func() error { return f.Spool.Commit(ctx, s) })

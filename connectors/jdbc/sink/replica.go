@@ -30,6 +30,7 @@ type replicaTarget struct {
 	batch  *batches.Batch     // only encodes and writes rows
 	values []connectapi.Value // of the current row
 
+	spools    int // that are open
 	layouts   map[sqldb.TableName]*replicaLayouts
 	collation string // see KeyCollation; empty until it is needed
 }
@@ -42,7 +43,7 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 	if !db.Dialect.IsProven() {
 		return nil, errors.Join(connectapi.ConfigErrorf("replica.enabled", "replicas in %s are not supported", db.Dialect), db.Close())
 	}
-	db.SetMaxOpenConns(1)
+	db.SetMaxOpenConns(1 + maxSpools(db.Dialect))
 	db.SetConnMaxIdleTime(batches.MaxIdleInTransaction / 2)
 
 	reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
@@ -138,17 +139,29 @@ func (r *replicaTarget) quoted(t *replica.Table) string {
 
 // inTransaction runs a step, and says what its error means.
 func (r *replicaTarget) inTransaction(ctx context.Context, run func(*batches.Transaction) error) error {
+	tx, err := r.begin(ctx)
+	if err != nil {
+		return r.explain(err)
+	}
+	defer release(tx)
+
+	if err = run(tx); err == nil {
+		err = tx.Commit()
+	}
+	return r.explain(err)
+}
+
+// begin begins a transaction, which the caller has to release.
+func (r *replicaTarget) begin(ctx context.Context) (*batches.Transaction, error) {
 	conn, err := r.db.Conn(ctx)
 	if err != nil {
-		return r.explain(err)
+		return nil, err
 	}
-	defer func() { _ = conn.Close() }()
-
-	tx, err := conn.BeginTx(ctx, nil)
-	if err != nil {
-		return r.explain(err)
+	tx := &batches.Transaction{Conn: conn}
+	if tx.Tx, err = conn.BeginTx(ctx, nil); err != nil {
+		_ = conn.Close()
+		return nil, err
 	}
-	defer func() { _ = tx.Rollback() }()
 
 	// A table that another session has locked must not hold up the others.
 	switch d := r.db.Dialect; {
@@ -157,13 +170,16 @@ func (r *replicaTarget) inTransaction(ctx context.Context, run func(*batches.Tra
 	case d.IsMySQL():
 		_, err = tx.ExecContext(ctx, "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5")
 	}
-	if err == nil {
-		err = run(&batches.Transaction{Tx: tx, Conn: conn})
+	if err != nil {
+		release(tx)
+		return nil, err
 	}
-	if err == nil {
-		err = tx.Commit()
-	}
-	return r.explain(err)
+	return tx, nil
+}
+
+// release rolls a transaction back unless it is committed, and returns its connection.
+func release(tx *batches.Transaction) {
+	_, _ = tx.Rollback(), tx.Conn.Close()
 }
 
 // explain gives an error of the database the meaning that it has for a replica.

@@ -43,7 +43,9 @@ func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, all []*repli
 				return err
 			}
 			for rows := b.Rows; len(rows) > 0 && err == nil; {
-				rows, err = r.writeSome(ctx, tx, l, b, rows)
+				if rows, err = r.encodeSome(r.batch, l, b, rows); err == nil {
+					err = runBatch(ctx, tx, r.batch)
+				}
 			}
 			if err != nil {
 				return err
@@ -69,6 +71,14 @@ func (r *replicaTarget) layoutOf(ctx context.Context, tx *batches.Transaction, t
 		return l, nil
 	}
 
+	l, err := r.newLayout(known.table, b)
+	if err == nil {
+		known.bySchema[b.Schema] = l
+	}
+	return l, err
+}
+
+func (r *replicaTarget) newLayout(target *catalog.Table, b *replica.Batch) (*batches.Layout, error) {
 	var key, others []cells.Field
 	for i, c := range b.Columns {
 		f := cells.NewField(c.Name, c.Type.Schema)
@@ -81,15 +91,13 @@ func (r *replicaTarget) layoutOf(ctx context.Context, tx *batches.Transaction, t
 
 	var encoders []*cells.Encoder
 	for _, f := range slices.Concat(key, others) {
-		c := known.table.Columns[f.Name]
+		c := target.Columns[f.Name]
 		if c == nil {
 			return nil, fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, f.Name)
 		}
 		encoders = append(encoders, cells.NewEncoder(r.db, f, c))
 	}
-	l := new(batches.NewLayout(known.table, encoders, len(key)))
-	known.bySchema[b.Schema] = l
-	return l, nil
+	return new(batches.NewLayout(target, encoders, len(key))), nil
 }
 
 func (r *replicaTarget) describe(ctx context.Context, tx *batches.Transaction, name sqldb.TableName) (*catalog.Table, error) {
@@ -111,32 +119,41 @@ func (r *replicaTarget) describe(ctx context.Context, tx *batches.Transaction, n
 	return target, err
 }
 
-// writeSome writes as many rows as one batch of cells takes, and returns the rest.
-func (r *replicaTarget) writeSome(ctx context.Context, tx *batches.Transaction, l *batches.Layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
-	r.batch.Reset()
-	for ; len(rows) > 0 && !r.batch.IsFull(); rows = rows[1:] {
+// encodeSome fills a batch of cells with as many rows as it takes, and returns the rest.
+func (r *replicaTarget) encodeSome(into *batches.Batch, l *batches.Layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
+	into.Reset()
+	statement := statements.Statement{Verb: replicaVerbs[b.Op], Shape: l.Shape}
+	for ; len(rows) > 0 && !into.IsFull(); rows = rows[1:] {
 		var err error
 		if r.values, err = appendValues(r.values[:0], connectapi.NewValue(b.Schema, rows[0]), true); err != nil {
 			return nil, err
 		}
 
-		r.batch.Changes = append(r.batch.Changes, batches.Change{Statement: statements.Statement{Verb: replicaVerbs[b.Op], Shape: l.Shape}})
-		c := &r.batch.Changes[len(r.batch.Changes)-1]
-		if err := r.batch.Encode(c, l, r.values, nil); err != nil {
+		into.Changes = append(into.Changes, batches.Change{Statement: statement})
+		if err := into.Encode(&into.Changes[len(into.Changes)-1], l, r.values, nil); err != nil {
 			return nil, table.Reject(err)
 		}
 	}
-
-	byShape := map[*catalog.Shape][]*batches.Change{} // some rows may need text where the others are binary
-	for _, c := range r.batch.WritableFrom(0) {
-		byShape[c.Shape] = append(byShape[c.Shape], c)
-	}
-	for _, changes := range byShape {
-		if _, err := r.batch.Run(ctx, tx, changes[0].Statement, changes); err != nil {
-			return nil, err
-		}
-	}
 	return rows, nil
+}
+
+// runBatch writes the rows from encodeSome.
+func runBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) error {
+	for changes := b.WritableFrom(0); len(changes) > 0; {
+		first, alike := changes[0], 0
+		for i, c := range changes { // some rows may need text where the others are binary
+			if c.Shape == first.Shape {
+				changes[alike], changes[i] = c, changes[alike]
+				alike++
+			}
+		}
+
+		if _, err := b.Run(ctx, tx, first.Statement, changes[:alike]); err != nil {
+			return err
+		}
+		changes = changes[alike:]
+	}
+	return nil
 }
 
 func (r *replicaTarget) Truncate(ctx context.Context, s *replica.Step) error {

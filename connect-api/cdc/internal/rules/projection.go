@@ -40,7 +40,7 @@ type Projection struct {
 	mac     hash.Hash
 	text    []byte // reused
 
-	isChecked, isCopy bool // see copiesColumns; the outputs are complete before the first row
+	runs []int // see findRuns; the outputs are complete before the first row
 }
 
 // output makes the values of one replicated column.
@@ -143,27 +143,37 @@ func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
 
 // AppendRow appends the replicated row as an encoded struct.
 func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
-	if !p.isChecked {
-		p.isChecked, p.isCopy = true, p.copiesColumns()
-	}
-	if p.isCopy && len(p.outputs) > 0 {
-		return append(dst, row.Data[:row.Ends[len(p.outputs)-1]]...), nil
+	if p.runs == nil {
+		p.runs = p.findRuns()
 	}
 
-	for i := 0; i < len(p.outputs) && err == nil; i++ {
-		dst, err = p.appendField(dst, &p.outputs[i], row)
+	for i := 0; i < len(p.outputs) && err == nil; {
+		o, run := &p.outputs[i], p.runs[i]
+		if run == 0 {
+			dst, err = p.appendField(dst, o, row)
+			i++
+			continue
+		}
+
+		end := row.Ends[o.source+run-1]
+		dst = append(dst, row.Data[row.Ends[o.source]-len(row.value(o.source)):end]...)
+		i += run
 	}
 	return dst, err
 }
 
-// copiesColumns reports whether the replicated row consists of the source's first fields, as they are.
-func (p *Projection) copiesColumns() bool {
-	for i := range p.outputs {
-		if o := &p.outputs[i]; !o.readsColumn() || o.source != i || !o.isUnchanged() {
-			return false
+// findRuns returns for each output how many, from it on, are successive fields of the source as they are.
+func (p *Projection) findRuns() []int {
+	runs := make([]int, len(p.outputs))
+	for i, o := range slices.Backward(p.outputs) {
+		if !o.readsColumn() || !o.isUnchanged() {
+			continue
+		}
+		if runs[i] = 1; i+1 < len(runs) && p.outputs[i+1].source == o.source+1 {
+			runs[i] += runs[i+1]
 		}
 	}
-	return true
+	return runs
 }
 
 // AppendKey appends the key of the replicated row as an encoded struct.

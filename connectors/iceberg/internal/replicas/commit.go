@@ -129,9 +129,8 @@ func isRolledBack(version *tables.Table, s stored) bool {
 // isFirstLoss reports whether a loss of rows is yet to be reported. The step after that must succeed, since it stores that the table
 // needs a load.
 func (t *Target) isFirstLoss(version *tables.Table) bool {
-	isFirst := t.lastLoss != version.MetadataLocation()
-	t.lastLoss = version.MetadataLocation()
-	return isFirst
+	last, _ := t.losses.Swap(version.Name, version.MetadataLocation())
+	return last != version.MetadataLocation()
 }
 
 // removeAll plans to remove all files of the branch.

@@ -7,9 +7,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -39,16 +40,17 @@ type Options struct {
 type Target struct {
 	options  Options
 	catalog  *tables.Catalog
-	contents *simplelru.LRU[[2]string, *tables.Contents] // by table and branch
-	indexes  *keyindex.Store                             // nil until it is needed
+	contents *lru.Cache[[2]string, *tables.Contents] // by table and branch
+	losses   sync.Map                                // by table, the location of the metadata for which isFirstLoss was called last
 
-	lastLoss string // the location of the metadata for which isFirstLoss was called last
+	indexing sync.Mutex
+	indexes  *keyindex.Store // nil until it is needed
 }
 
 // New returns the target for a catalog.
 func New(catalog *tables.Catalog, options Options) *Target {
 	const maxCachedContents = 128
-	contents, _ := simplelru.NewLRU[[2]string, *tables.Contents](maxCachedContents, nil) // fails only for a size below 1
+	contents, _ := lru.New[[2]string, *tables.Contents](maxCachedContents) // fails only for a size below 1
 	return &Target{options: options, catalog: catalog, contents: contents}
 }
 
@@ -62,6 +64,7 @@ func (t *Target) Close(context.Context) error {
 func (t *Target) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true,
+		Writers:    3, // a small commit mostly waits for its files
 		BatchBytes: t.options.BatchBytes, Linger: t.options.Linger,
 	}
 }

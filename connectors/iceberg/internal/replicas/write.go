@@ -172,6 +172,9 @@ func (c *commit) findKeys(ctx context.Context, key *rows.Projection, keys []stri
 	if err != nil {
 		return err
 	}
+
+	c.indexing.Lock()
+	defer c.indexing.Unlock()
 	if c.indexes == nil {
 		if c.indexes, err = keyindex.Open(c.options.IndexFolder, c.options.Connector); err != nil {
 			return fmt.Errorf("opening the index of keys: %w. Set iceberg.index.dir to a folder that can be written", err)

@@ -37,6 +37,7 @@ const (
 	decimalShortcut
 	doubleShortcut
 	textShortcut
+	instantShortcut
 )
 
 // AddMissing adds a column that is null in all rows.
@@ -66,6 +67,8 @@ func (r *RowConverter) Add(name string, t *table.Type) {
 		c.shortcut = doubleShortcut
 	case t.Kind == table.String:
 		c.shortcut = textShortcut
+	case t.Kind == table.Instant && t.IsText():
+		c.shortcut = instantShortcut
 	}
 	c.lowest = -c.highest
 	r.columns = append(r.columns, c)
@@ -100,6 +103,11 @@ func (r *RowConverter) Append(dst Row, encoded []byte) (_ Row, err error) {
 		case textShortcut:
 			if text := in.Bytes(); utf8.Valid(text) {
 				dst = append(binary.AppendUvarint(dst, uint64(len(text))+1), text...)
+				continue
+			}
+		case instantShortcut:
+			if at, isUsual := table.ParseUTC(in.Bytes()); isUsual && at.Nanosecond()%1000 == 0 {
+				dst = dst.AppendInt(at.UnixMicro())
 				continue
 			}
 		}

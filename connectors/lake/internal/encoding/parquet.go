@@ -53,16 +53,6 @@ func ParquetLayouts(timesAreIntegers bool) *Layouts {
 	return &Layouts{timesAreIntegers: timesAreIntegers, complete: checkColumnNames}
 }
 
-// PlainParquetLayout returns the layout of Parquet files that have only the fields of a schema. Times of day are microseconds, which all
-// readers take.
-func PlainParquetLayout(s *connectapi.Schema) (*Layout, error) {
-	l, err := newLayout(s, true)
-	if err == nil {
-		l.lacksOrigin = true
-	}
-	return l, err
-}
-
 func checkColumnNames(l *Layout) error {
 	for _, c := range l.columns {
 		if slices.Contains(originColumns, c.name) {
@@ -136,6 +126,10 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 
 // NewParquet returns an encoder with the name of a codec. The file has the connector's version.
 func NewParquet(out io.Writer, l *Layout, codec, version string) Encoder {
+	return newParquetEncoder(out, l, codec, version)
+}
+
+func newParquetEncoder(out io.Writer, l *Layout, codec, version string) *parquetEncoder {
 	e := &parquetEncoder{staged: newParquetRows(l), out: &countingWriter{w: out}}
 	e.writer = parquet.NewGenericWriter[any](e.out, parquetSchema(l),
 		parquet.Compression(parquetCodecs[codec]),
@@ -157,16 +151,20 @@ func (e *parquetEncoder) Unstage() {
 
 // Drain copies the staged rows into the buffers of the columns, and writes the row group if it has become large.
 func (e *parquetEncoder) Drain() error {
-	if e.staged.count == 0 {
+	return e.drain(e.staged)
+}
+
+func (e *parquetEncoder) drain(rows *parquetRows) error {
+	if rows.count == 0 {
 		return nil
 	}
 
 	for i, c := range e.writer.ColumnWriters() {
-		if _, err := c.WriteRowValues(e.staged.values(i)); err != nil {
+		if _, err := c.WriteRowValues(rows.values(i)); err != nil {
 			return fmt.Errorf("column %s: %w", e.writer.Schema().Columns()[i], err)
 		}
 	}
-	e.staged.reset()
+	rows.reset()
 
 	e.buffered = e.writer.Size() - e.out.count
 	if e.buffered > maxRowGroupBytes {

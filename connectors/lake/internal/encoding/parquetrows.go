@@ -95,7 +95,7 @@ func (r *parquetRows) add(v connectapi.Value, origin *connectapi.Origin) error {
 	if r.topic == nil {
 		r.topic, r.partition, r.history = []byte(origin.Topic), origin.Partition, []byte(origin.History)
 	}
-	r.put(r.layout.leaves+offsetPosition, parquet.Int64Value(origin.Offset), 0, 0)
+	r.putNumber(r.layout.leaves+offsetPosition, parquet.Int64, uint64(origin.Offset), 0, 0)
 	r.count++
 	return nil
 }
@@ -140,19 +140,10 @@ func (r *parquetRows) addWhole(v connectapi.Value) error {
 	return CheckEnd(&in)
 }
 
-// put stages a value of a leaf. A column's writer does not look at the column index of its values, so those without
-// levels are taken as they are, which is much faster.
-func (r *parquetRows) put(leaf int, v parquet.Value, rep, def int) {
-	if rep != 0 || def != 0 {
-		v = v.Level(rep, def, leaf)
-	}
-	r.columns[leaf] = append(r.columns[leaf], v)
-}
-
 // putNulls stages a null in each leaf of a column.
 func (r *parquetRows) putNulls(c *column, rep, def int) {
 	for leaf := c.firstLeaf; leaf < c.endLeaf; leaf++ {
-		r.put(leaf, parquet.NullValue(), rep, def)
+		r.putNumber(leaf, nullKind, 0, rep, def)
 	}
 }
 
@@ -181,34 +172,34 @@ func (r *parquetRows) addPresent(c *column, in *connectapi.Reader, rep, def int)
 	case boolKind:
 		r.put(c.firstLeaf, parquet.BooleanValue(in.Bool()), rep, def)
 	case int64Kind:
-		r.put(c.firstLeaf, parquet.Int64Value(in.Int()), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Int64, uint64(in.Int()), rep, def)
 	case floatKind:
 		r.put(c.firstLeaf, parquet.FloatValue(in.Float32()), rep, def)
 	case doubleKind:
-		r.put(c.firstLeaf, parquet.DoubleValue(in.Float64()), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Double, math.Float64bits(in.Float64()), rep, def)
 	case emptyStructKind:
-		r.put(c.firstLeaf, parquet.ByteArrayValue([]byte("{}")), rep, def)
+		r.putBytes(c.firstLeaf, parquet.ByteArray, []byte("{}"), rep, def)
 
 	case int32Kind:
 		n := in.Int()
 		if !isInt32(n) {
 			return c.int32Error(n)
 		}
-		r.put(c.firstLeaf, parquet.Int32Value(int32(n)), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Int32, uint64(int32(n)), rep, def)
 
 	case dateKind:
 		n, err := c.checked(in.Int())
 		if err != nil {
 			return err
 		}
-		r.put(c.firstLeaf, parquet.Int32Value(int32(n)), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Int32, uint64(int32(n)), rep, def)
 
 	case checkedKind:
 		n, err := c.checked(in.Int())
 		if err != nil {
 			return err
 		}
-		r.put(c.firstLeaf, parquet.Int64Value(n), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Int64, uint64(n), rep, def)
 
 	case structKind:
 		return r.addChildren(c, in, rep, def)
@@ -260,17 +251,17 @@ func (r *parquetRows) addBytes(c *column, b []byte, rep, def int) error {
 		if !utf8.Valid(b) {
 			return c.utf8Error(b)
 		}
-		r.put(c.firstLeaf, parquet.ByteArrayValue(b), rep, def)
+		r.putBytes(c.firstLeaf, parquet.ByteArray, b, rep, def)
 
 	case bytesKind:
-		r.put(c.firstLeaf, parquet.ByteArrayValue(b), rep, def)
+		r.putBytes(c.firstLeaf, parquet.ByteArray, b, rep, def)
 
 	case zonedKind:
 		micros, err := c.zonedMicros(b)
 		if err != nil {
 			return err
 		}
-		r.put(c.firstLeaf, parquet.Int64Value(micros), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Int64, uint64(micros), rep, def)
 
 	case decimalTextKind:
 		arena, err := c.appendText(r.arena, connectapi.NewValue(c.schema, b))
@@ -279,7 +270,7 @@ func (r *parquetRows) addBytes(c *column, b []byte, rep, def int) error {
 		}
 		start := len(r.arena)
 		r.arena = arena
-		r.put(c.firstLeaf, parquet.ByteArrayValue(r.arena[start:]), rep, def)
+		r.putBytes(c.firstLeaf, parquet.ByteArray, r.arena[start:], rep, def)
 
 	default:
 		return r.addDecimal(c, b, rep, def)
@@ -297,13 +288,13 @@ func (r *parquetRows) addDecimal(c *column, unscaled []byte, rep, def int) error
 
 	switch c.kind {
 	case decimal32Kind:
-		r.put(c.firstLeaf, parquet.Int32Value(int32(low)), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Int32, uint64(int32(low)), rep, def)
 	case decimal64Kind:
-		r.put(c.firstLeaf, parquet.Int64Value(low), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Int64, uint64(low), rep, def)
 	default:
 		start := len(r.arena)
 		r.arena = append(r.arena, wide[:]...)
-		r.put(c.firstLeaf, parquet.FixedLenByteArrayValue(r.arena[start:]), rep, def)
+		r.putBytes(c.firstLeaf, parquet.FixedLenByteArray, r.arena[start:], rep, def)
 	}
 	return nil
 }

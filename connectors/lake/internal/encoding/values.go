@@ -94,6 +94,10 @@ func (c *column) infinityError() error {
 func (c *column) zonedMicros(text []byte) (int64, error) {
 	const maxYear = 290_000 // microseconds in 64 bits reach a little further
 
+	if t, isUsual := table.ParseUTC(text); isUsual && t.Nanosecond()%1000 == 0 {
+		return t.UnixMicro(), nil
+	}
+
 	switch t, hasZone, err := table.ParseTimestamp(string(text)); {
 	case t.Equal(table.Infinity), t.Equal(table.NegativeInfinity):
 		return 0, c.infinityError()

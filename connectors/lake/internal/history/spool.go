@@ -7,11 +7,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 )
 
@@ -23,7 +20,7 @@ type spool struct {
 	target  *Target
 	file    *os.File
 	out     *bufio.Writer
-	encoder encoding.Encoder
+	encoder *encoding.BulkParquet
 }
 
 // OpenSpool begins a data file. It removes those that earlier tasks have not finished.
@@ -44,7 +41,8 @@ func (t *Target) OpenSpool(_ context.Context, of *replica.Table) (replica.Spool,
 }
 
 func (t *Target) openSpool(path string, of *replica.Table) (*spool, error) {
-	layout, err := encoding.PlainParquetLayout(of.Schema)
+	out := bufio.NewWriter(nil)
+	encoder, err := encoding.NewBulkParquet(out, of.Schema, t.version)
 	if err != nil {
 		return nil, err
 	}
@@ -53,29 +51,11 @@ func (t *Target) openSpool(path string, of *replica.Table) (*spool, error) {
 		return nil, err
 	}
 
-	out := bufio.NewWriter(file)
-	return &spool{target: t, file: file, out: out, encoder: encoding.NewParquet(out, layout, "snappy", t.version)}, nil
+	out.Reset(file)
+	return &spool{target: t, file: file, out: out, encoder: encoder}, nil
 }
 
-func (s *spool) Add(_ context.Context, b *replica.Batch) error {
-	const rowsPerDrain, rowGroupBytes = 256, 32 << 20
-	record := &connectapi.Record{}
-	for rows := range slices.Chunk(b.Rows, rowsPerDrain) {
-		for _, row := range rows {
-			if err := s.encoder.Stage(connectapi.NewValue(b.Schema, row), record); err != nil {
-				return table.Reject(err)
-			}
-		}
-		if err := s.encoder.Drain(); err != nil {
-			return err
-		}
-	}
-
-	if _, buffered := s.encoder.Memory(); buffered >= rowGroupBytes {
-		return s.encoder.Spill()
-	}
-	return nil
-}
+func (s *spool) Add(_ context.Context, b *replica.Batch) error { return s.encoder.Add(b.Rows) }
 
 func (s *spool) Commit(_ context.Context, step *replica.Step) error {
 	return s.target.step(step.Table.Name, step, func(folder string) error { return s.publish(dataPath(folder, step.State.Revision)) })
@@ -83,7 +63,7 @@ func (s *spool) Commit(_ context.Context, step *replica.Step) error {
 
 // publish completes the file, and gives it its name durably.
 func (s *spool) publish(path string) error {
-	if err := errors.Join(s.encoder.Close(nil), s.out.Flush(), s.file.Sync()); err != nil {
+	if err := errors.Join(s.encoder.Close(), s.out.Flush(), s.file.Sync()); err != nil {
 		return err
 	}
 	if err := os.Rename(s.file.Name(), path); err != nil {

@@ -74,6 +74,12 @@ func (c *Chunker) HasKey() bool {
 	return len(c.key) > 0
 }
 
+// HasIntegerKey reports whether it is divided by its whole key, and that is one integer.
+func (c *Chunker) HasIntegerKey() bool {
+	return len(c.key) == 1 && len(c.table.Key) == 1 && c.table.Key[0] == c.key[0].Name &&
+		(c.key[0].Type == "int" || c.key[0].Type == "bigint")
+}
+
 // NeedsUTC reports whether the queries for ranges may find other rows in another time zone.
 func (c *Chunker) NeedsUTC() bool {
 	return c.condition != "" || slices.ContainsFunc(c.key, func(k *schema.Column) bool { return k.Type == "timestamp" })

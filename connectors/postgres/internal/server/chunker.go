@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"github.com/penstockio/penstock/connect-api/cdc"
 )
 
@@ -68,6 +70,11 @@ func (k *Chunker) Order() string {
 // HasKey reports whether the table is divided by a key.
 func (k *Chunker) HasKey() bool {
 	return len(k.key) > 0
+}
+
+// HasIntegerKey reports whether that key is one integer.
+func (k *Chunker) HasIntegerKey() bool {
+	return len(k.key) == 1 && slices.Contains([]uint32{pgtype.Int4OID, pgtype.Int8OID}, k.definition.Columns[k.key[0]].Type)
 }
 
 func (k *Chunker) keyList() string {

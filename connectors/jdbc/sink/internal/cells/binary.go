@@ -227,8 +227,8 @@ func (e *Encoder) appendBinaryTimestamp(dst []byte, v connectapi.Value) ([]byte,
 
 // appendBinaryZonedTimestamp appends a timestamp in UTC, as Debezium writes it.
 func appendBinaryZonedTimestamp(dst []byte, v connectapi.Value) ([]byte, bool) {
-	t, err := time.Parse(time.RFC3339, string(v.Encoded()))
+	t, isInUTC := table.ParseUTC(v.Encoded())
 	micros, isUsual := sinceEpoch(t.UnixMicro(), time.Microsecond)
-	isPlain := err == nil && t.Location() == time.UTC && len(v.Encoded()) <= len(time.DateTime+".999999Z")
+	isPlain := isInUTC && len(v.Encoded()) <= len(time.DateTime+".999999Z")
 	return binary.BigEndian.AppendUint64(dst, uint64(micros)), isPlain && isUsual
 }
