@@ -155,6 +155,15 @@ groups:
           summary: "A connector has a lasting warning"
           description: "Connector {{ $labels.connector }} warns that data may be missing or wrong."
           advice: "Its status says what has happened, and how to fix it. The alert ends when you acknowledge the warning."
+      - alert: PenstockTablesDiffer
+        expr: 'penstock_pipeline_wrong_tables > 0'
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Verify has found tables that differ from their source"
+          description: "Target {{ $labels.target }} of pipeline {{ $labels.pipeline }} has tables that differ from their source."
+          advice: "Run penstock pipeline verify with --repair. The alert ends when a verification finds them equal."
       - alert: PenstockSourceDisconnected
         expr: 'penstock_plugin_report{metric="connected",target=""} == 0'
         for: 3m

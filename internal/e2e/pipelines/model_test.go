@@ -64,6 +64,7 @@ func runModel(t *testing.T, seed uint64, kind string, targets ...string) {
 
 	p.start()
 	p.letWork(patience)
+	stopVerifying := p.keepVerifying(db.name)
 	for range steps {
 		m.step()
 		p.letWork(time.Duration(m.IntN(100)) * time.Millisecond)
@@ -79,6 +80,7 @@ func runModel(t *testing.T, seed uint64, kind string, targets ...string) {
 			_ = syscall.Kill(pids[m.IntN(len(pids))], syscall.SIGKILL)
 		}
 	}
+	stopVerifying()
 	p.once()
 	expectEqual(db, p.targets...)
 	m.verifyAndRepair(p)

@@ -5,14 +5,19 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"net"
+	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/access/localsocket"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -315,6 +320,37 @@ func TestScheduleVerifiesAndRepairs(t *testing.T) {
 	s.apply()
 	awaitVerified("it is repaired", func(v api.LastVerified) bool { return !v.IsWrong })
 	expectEqual(db, target)
+}
+
+// keepVerifying verifies the running pipeline again and again, until stop is called. Whatever happens to the source or to the
+// processes, nothing may be found wrong.
+func (p *pipeline) keepVerifying(name string) (stop func()) {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return localsocket.Dial(ctx, filepath.Join(p.folder, "state"))
+	}
+	client := &api.Client{Base: "http://localhost", HTTP: &http.Client{Transport: &http.Transport{DialContext: dial}}}
+
+	ctx, cancel := context.WithCancel(p.t.Context())
+	var verifying sync.WaitGroup
+	verifying.Go(func() {
+		defer client.HTTP.CloseIdleConnections()
+		for wait.Sleep(ctx, 20*time.Millisecond) {
+			report, _ := client.Verification(ctx, name, "") // the server may be down
+			for _, r := range report.Tables {
+				if r.Verdict == api.VerdictDiffers || r.Verdict == api.VerdictAltered || r.Verdict == api.VerdictMissing {
+					text, _ := json.Marshal(r)
+					p.t.Errorf("while the source changes, verify says %s", text)
+				}
+			}
+			if report.State != api.VerificationRunning {
+				_, _ = client.Verify(ctx, name, api.VerifyRequest{})
+			}
+		}
+	})
+
+	stop = func() { cancel(); verifying.Wait() }
+	p.t.Cleanup(stop)
+	return stop
 }
 
 // busyRows is how many rows the table has that the model writes to while it verifies. The last hundred are left alone.
