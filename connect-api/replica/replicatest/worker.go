@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
-	"sync"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
