@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -33,8 +34,11 @@ func (r *Replicator) showTables() {
 	if r.barriers.isCaughtUp {
 		tables = []connectapi.TableStatus{}
 	}
+	held := r.heldBarriers()
 	for _, s := range r.sortedStreams() {
-		tables = append(tables, r.statusOf(s))
+		status := r.statusOf(s)
+		status.Barrier = min(status.Barrier, cmp.Or(held[status.Topic], status.Barrier))
+		tables = append(tables, status)
 		for _, t := range s.members {
 			r.showFailures(t)
 		}

@@ -227,9 +227,12 @@ func (w *loadWriter) enter(job *Job) error {
 	}
 
 	s := t.stream
-	l := &s.load
+	l, awaitsRepair := &s.load, w.noteReplaced(t.id())
 	if l.Generation != 0 {
 		return nil
+	}
+	if awaitsRepair { // a target with the new rows could not tell what the others lack
+		l.Targets = nil
 	}
 
 	l.Generation, l.Definition, l.rows, s.isInvalid = w.nextTime(), s.digest, 0, false

@@ -162,11 +162,14 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 		if w.hashes == nil || !slices.Contains(stream.watches, w) {
 			return none, tablescan.ErrChanged
 		}
-		for _, key := range keys {
-			if !w.has(key) {
-				if err := out.addRepair(ctx, stream, key, rows[key]); err != nil {
-					return none, err
-				}
+
+		unchanged := slices.DeleteFunc(slices.Clone(keys), w.has)
+		out.noteRemoved(stream, slices.DeleteFunc(slices.Clone(unchanged), func(key tablescan.Tuple) bool {
+			return rows[key] != nil || len(key.Texts()) != len(d.Key)
+		}))
+		for _, key := range unchanged {
+			if err := out.addRepair(ctx, stream, key, rows[key]); err != nil {
+				return none, err
 			}
 		}
 		return none, out.driver.out.Flush(ctx)

@@ -44,6 +44,7 @@ type Replicator struct {
 
 	barriers barriers
 	board    board
+	cascades cascades
 
 	errands   errands
 	repairing wait.Mutex
@@ -62,6 +63,8 @@ type replicaState struct {
 
 	Barrier      int64 `json:"barrier,omitzero"` // the last one that was sent
 	AskedBarrier int64 `json:"asked_barrier,omitzero"`
+
+	Cascades string `json:"cascades,omitzero"` // those that are queued, as JSON
 
 	HasBegun bool `json:"begun,omitzero"` // tables that are found from now on are new
 	HasGap   bool `json:"gap,omitzero"`   // the position has moved without the table streams
@@ -104,6 +107,7 @@ func newReplicator(d *Driver) *Replicator {
 		streams:  map[string]*tableStream{},
 	}
 	r.errands.arriving, r.repairing = make(chan *errand), wait.NewMutex()
+	r.cascades.ready = make(chan struct{}, 1)
 	r.store, r.out = newTableStore(d), &streamWriter{Replicator: r}
 	return r
 }
@@ -322,6 +326,7 @@ func (r *Replicator) InvalidateAll(reason string) {
 }
 
 func (r *Replicator) invalidate(t *sourceTable, reason string) {
+	r.MissChanges(t.id(), 0)
 	s := t.stream
 	if s == nil || !s.isFlowing() || s.isInvalid {
 		return

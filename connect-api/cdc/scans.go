@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -79,6 +80,8 @@ type scanSession struct {
 	openTable
 	limits []table.Limits
 	watch  *watch // nil before OpWatch
+
+	hasEnded atomic.Bool
 }
 
 // openTable is what a session has of its table. Nothing in it is shared with the driver's goroutine and can change.
@@ -100,6 +103,7 @@ func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte
 
 func (s *scanSession) Close(context.Context) error {
 	s.watch.end()
+	s.hasEnded.Store(true)
 	return nil
 }
 
@@ -107,6 +111,12 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 	switch {
 	case r.Op == tablescan.OpOpen:
 		return s.open(ctx, r.Topic)
+	case r.Op == tablescan.OpNextCascade:
+		result.Cascade, err = s.nextCascade(ctx)
+		return result, err
+	case r.Op == tablescan.OpEndCascade:
+		result.IsAwaited, err = s.endCascade(ctx, r.Outcome)
+		return result, err
 	case s.definition == nil:
 		return result, errors.New("the session has no table")
 	}
@@ -123,6 +133,8 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		result.Changed, err = s.findChanged(ctx, r.Keys)
 	case tablescan.OpBarrier:
 		result.Barrier, err = s.sendBarrier(ctx, r.Barrier)
+	case tablescan.OpAwaitCascades:
+		err = s.awaitCascades(ctx)
 	case tablescan.OpRepair:
 		err = s.repair(ctx, r)
 	case tablescan.OpLoad:
@@ -142,14 +154,21 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 
 // onStream returns what work returns on the driver's goroutine, if the table still has the session's definition.
 func onStream[T any](ctx context.Context, s *scanSession, e errand, work func(context.Context, Stream, *tableStream) (T, error)) (T, error) {
-	r, topic, digest, results := s.replicator, s.topic, s.digest, make(chan T, 1)
-	e.run = func(ctx context.Context, log Stream) error {
+	r, topic, digest := s.replicator, s.topic, s.digest
+	return onDriver(ctx, r, e, func(ctx context.Context, log Stream) (none T, _ error) {
 		stream := r.streams[topic]
 		if stream == nil || stream.definition == nil || !stream.isFlowing() || stream.isInvalid || digest != "" && stream.digest != digest {
-			return tablescan.ErrChanged
+			return none, tablescan.ErrChanged
 		}
+		return work(ctx, log, stream)
+	})
+}
 
-		result, err := work(ctx, log, stream)
+// onDriver returns what work returns on the driver's goroutine.
+func onDriver[T any](ctx context.Context, r *Replicator, e errand, work func(context.Context, Stream) (T, error)) (T, error) {
+	results := make(chan T, 1)
+	e.run = func(ctx context.Context, log Stream) error {
+		result, err := work(ctx, log)
 		results <- result
 		return err
 	}

@@ -215,6 +215,11 @@ func (t *sourceTable) fits(table *Table) bool {
 func (w *streamWriter) addChange(c *Change) {
 	w.settle()
 	t := w.find(c.Table.ID, c.TableNumber)
+	if c.Operation == Truncate {
+		w.noteReplaced(c.Table.ID)
+	} else {
+		w.noteCascades(t, c)
+	}
 
 	switch {
 	case c.IsRepeated || t == nil || t.stream == nil || !t.stream.isFlowing():

@@ -186,6 +186,9 @@ func (r *Replicator) open(ctx context.Context) error {
 		return connectapi.ConfigError(tablestream.EnabledKey, errNoTableStreams)
 	}
 
+	if err := r.restoreCascades(); err != nil {
+		return fmt.Errorf("reading the cascades in the offset: %w", err)
+	}
 	tables, err := r.store.read(ctx)
 	if errors.Is(err, errTablesLost) {
 		r.driver.status.log.Warn("all tables are resynced, since their identities are lost", "error", err)

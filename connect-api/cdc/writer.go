@@ -136,6 +136,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	if r := w.replicator; r != nil {
 		r.settle()
 		r.store.write(r.tables)
+		r.storeCascades()
 	}
 
 	err := w.flush(ctx, w.log.Checkpoint())

@@ -113,7 +113,7 @@ func (c Client) Rows(ctx context.Context, q Query, each func(key, row Tuple) err
 	}
 
 	for values := range slices.Chunk(q.Where.Values, MaxValues) {
-		if err := request(&Match{Columns: q.Where.Columns, Values: values}); err != nil {
+		if err := request(&Match{Columns: q.Where.Columns, Values: values, IgnoresCase: q.Where.IgnoresCase}); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -14,6 +17,10 @@ import (
 type Match struct {
 	Columns []string `json:"columns,omitempty"` // by their names in the stream; none: the key
 	Values  []Tuple  `json:"values"`
+
+	// IgnoresCase also selects the rows whose texts differ in case, accents or spaces at their ends. A database whose collation is
+	// stricter must not look them up.
+	IgnoresCase bool `json:"ignores_case,omitempty"`
 }
 
 // Filter applies a [Match] to rows. A nil filter accepts all. It is not safe for concurrent use.
@@ -21,6 +28,7 @@ type Filter struct {
 	definition *tablestream.Definition
 	columns    []int // none: the whole row, by its hash
 	values     map[Tuple]bool
+	folded     map[Tuple]bool // the values after fold; nil unless the match ignores case
 	tuple      []byte
 
 	avoidsLookups bool
@@ -37,8 +45,13 @@ func (r *Request) Filter(d *tablestream.Definition, m *Match) (f *Filter, err er
 	if len(m.Columns) > 0 {
 		f.columns, err = indexesOf(d, m.Columns)
 	}
+	if m.IgnoresCase {
+		f.folded = make(map[Tuple]bool, len(m.Values))
+	}
 	for _, tuple := range m.Values {
-		f.values[tuple] = true
+		if f.values[tuple] = true; m.IgnoresCase {
+			f.folded[fold(tuple)] = true
+		}
 	}
 	return f, err
 }
@@ -60,7 +73,7 @@ func (f *Filter) Accepts(row *Row) bool {
 		return true
 	}
 	f.tuple = row.AppendKey(f.tuple[:0], f.columns)
-	return f.values[Tuple(f.tuple)]
+	return f.has(f.tuple)
 }
 
 // Columns returns the indexes of the columns that decide whether a row matches. It returns none if all do.
@@ -77,7 +90,33 @@ func (f *Filter) AcceptsPart(part *Row) bool {
 	for i := range part.Len() {
 		f.tuple = part.AppendKey(f.tuple, []int{i})
 	}
-	return f.values[Tuple(f.tuple)]
+	return f.has(f.tuple)
+}
+
+func (f *Filter) has(tuple []byte) bool {
+	return f.values[Tuple(tuple)] || f.folded != nil && f.folded[fold(Tuple(tuple))]
+}
+
+// sharpS allows for collations in which ß is s, and for those in which it is ss.
+var sharpS = strings.NewReplacer("ß", "s", "ss", "s")
+
+// fold returns the same tuple for texts that the usual collations take to be equal.
+func fold(t Tuple) Tuple {
+	withoutAccents := func(r rune) rune {
+		if unicode.Is(unicode.Mn, r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}
+
+	texts := t.Texts()
+	for i, text := range texts {
+		if text != nil {
+			plain := strings.Map(withoutAccents, norm.NFKD.String(strings.TrimRight(string(text), " ")))
+			texts[i] = []byte(sharpS.Replace(plain))
+		}
+	}
+	return TupleOf(texts...)
 }
 
 // Lookup is a condition for a database, which holds at least for the rows that a filter accepts.

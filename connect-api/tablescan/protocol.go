@@ -18,7 +18,7 @@ import (
 // Op is what a [Request] asks for. The methods of [Client] explain each.
 type Op string
 
-// The operations. A session begins with OpOpen. A sink knows only the first three.
+// The operations. A session about a table begins with OpOpen. A sink knows only the first three.
 const (
 	OpOpen    Op = "open"
 	OpDigests Op = "digests"
@@ -29,6 +29,10 @@ const (
 	OpBarrier Op = "barrier"
 	OpRepair  Op = "repair"
 	OpLoad    Op = "load"
+
+	OpNextCascade   Op = "next-cascade"
+	OpEndCascade    Op = "end-cascade"
+	OpAwaitCascades Op = "await-cascades"
 )
 
 // MaxValues is how many tuples a request may have.
@@ -45,6 +49,7 @@ type Request struct {
 	Barrier    int64                   `json:"barrier,omitempty"`    // of OpBarrier: the lowest number that it may get
 	Targets    []string                `json:"targets,omitempty"`    // of OpLoad
 	Reason     string                  `json:"reason,omitempty"`     // the same
+	Outcome    Outcome                 `json:"outcome,omitzero"`     // of OpEndCascade
 
 	AvoidsLookups bool `json:"avoids_lookups,omitempty"` // of OpRows and OpRepair
 
@@ -71,6 +76,8 @@ type Result struct {
 	Limits     []table.Limits          `json:"limits,omitempty"`     // of OpOpen in a sink, for each column
 	Changed    []int                   `json:"changed,omitempty"`    // of OpChanged: indexes of the keys
 	Barrier    int64                   `json:"barrier,omitempty"`    // of OpBarrier
+	Cascade    *Cascade                `json:"cascade,omitempty"`    // of OpNextCascade
+	IsAwaited  bool                    `json:"awaited,omitempty"`    // of OpEndCascade
 }
 
 // Problem is why a request can't be carried out, although nothing has failed. Its message has no value of any row.

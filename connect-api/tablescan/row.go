@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/cespare/xxhash/v2"
@@ -31,6 +32,11 @@ func (t Tuple) Texts() (texts [][]byte) {
 		texts = append(texts, in.Blob())
 	}
 	return texts
+}
+
+// HasNull reports whether one of its texts is null.
+func (t Tuple) HasNull() bool {
+	return slices.ContainsFunc(t.Texts(), func(text []byte) bool { return text == nil })
 }
 
 // MarshalJSON returns the tuple in base64.

@@ -65,6 +65,9 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 			return err
 		}
 		s.noteSent(index+1, 0)
+		if err := s.followForeignKeys(query); err != nil {
+			return err
+		}
 		return s.verifyDoubtful(ctx, query, changes)
 	}
 	return nil
@@ -92,6 +95,9 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 		return refuse("tables that it does not name, as a stored function does")
 	}
 	for _, id := range statement.Tables {
+		if s.replicas != nil {
+			s.replicas.MissChanges(s.replicaName(id), 0)
+		}
 		switch {
 		case s.isUndone(index, id) || s.settings.IsIgnoredBuiltin(id.Database):
 		case s.settings.IsCaptured(id) && s.replicas != nil:
@@ -168,7 +174,7 @@ func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
 
 // warnOfCascades logs a warning if a statement gives a table a foreign key whose effects are not logged.
 func (t *task) warnOfCascades(id schema.TableID, sql string) error {
-	if !server.HasCascades(sql) {
+	if t.replicas != nil || !server.HasCascades(sql) {
 		return nil
 	}
 

@@ -84,6 +84,9 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 	if err != nil {
 		return err
 	}
+	if err := t.readForeignKeys(); err != nil {
+		return err
+	}
 	parser, err := t.conn.QueryParser()
 	if err != nil {
 		return err

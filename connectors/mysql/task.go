@@ -42,7 +42,8 @@ type task struct {
 	tables  *captures.Tables
 	history *history.Topic
 
-	definedCatalog *schema.Catalog // see defineCatalog
+	definedCatalog *schema.Catalog                        // see defineCatalog
+	foreignKeys    map[schema.TableID][]schema.ForeignKey // that change rows; nil if the replicator needs none
 
 	schemaChanges   int64 // that were read from the log
 	retentionReadAt time.Time

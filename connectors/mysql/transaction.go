@@ -238,6 +238,7 @@ func (s *sender) handleRows(ctx context.Context, index int, e *binlog.Event) err
 		return s.skipOrFail(s.origin.position, errors.New("there are rows without a table map before them"))
 	}
 	if s.isLeftToLoad(table) {
+		s.noteUnreadRows(table.id, e)
 		return nil
 	}
 	if !table.isPrepared {
@@ -247,6 +248,9 @@ func (s *sender) handleRows(ctx context.Context, index int, e *binlog.Event) err
 	err := table.problem
 	if err == nil {
 		err = s.readRows(ctx, index, e, table)
+	}
+	if err != nil || table.capture == nil {
+		s.noteUnreadRows(table.id, e)
 	}
 
 	switch {

@@ -42,6 +42,7 @@ type verifications struct {
 	mu         sync.Mutex
 	byPipeline map[string][]*verification // by the id of the pipeline; the latest is last
 	running    sync.WaitGroup
+	cascading  sync.Map // the ids of the pipelines whose cascades are followed
 }
 
 type verification struct {
@@ -260,13 +261,14 @@ func (v *verifier) shown(ctx context.Context, run *verification) api.Verificatio
 	return report
 }
 
-// followSchedules starts the verifications that are due until ctx ends, and then waits for all that run.
+// followSchedules starts the verifications that are due, and the repair of cascades, until ctx ends, and then waits for all that run.
 func (v *verifier) followSchedules(ctx context.Context) {
 	for pause := time.Second; wait.Sleep(ctx, pause); {
 		began := time.Now()
 		for _, name := range v.configs.PipelineNames() {
 			p, _ := v.configs.Pipeline(name)
 			v.startIfDue(p)
+			v.followCascades(ctx, p)
 		}
 		v.forgetDeleted()
 		pause = time.Second + 50*time.Since(began) // with many tables, it must not keep a CPU busy
@@ -293,7 +295,7 @@ func (v *verifier) forgetDeleted() {
 func (v *verifier) startIfDue(p topics.Pipeline) {
 	schedule := p.File.Verify
 	interval, err := pipelinefile.ParseInterval(schedule.Every)
-	if task, _ := v.statuses.Task(sourceOf(p.File.Name), 0); err != nil || task.WorkerID != v.workerID || p.IsPaused || p.IsDeleting {
+	if err != nil || !v.runsSourceOf(p) {
 		return
 	}
 

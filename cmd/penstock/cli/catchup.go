@@ -179,6 +179,8 @@ func (g *catchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time
 
 func isReplaced(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }
 
+func isCascadeFailure(c api.ConditionGroup) bool { return c.Code == tablestream.CodeCascadeFailed }
+
 // checkConnector returns why a connector is given up, or "".
 func (g *catchUpGoal) checkConnector(c api.PipelineConnector, now time.Time) string {
 	if at := slices.IndexFunc(c.Conditions, isReplaced); at >= 0 {
@@ -186,6 +188,12 @@ func (g *catchUpGoal) checkConnector(c api.PipelineConnector, now time.Time) str
 			return "is paused: " + c.Conditions[at].Message
 		}
 		return ""
+	}
+
+	if at := slices.IndexFunc(c.Conditions, isCascadeFailure); at < 0 {
+		delete(g.since, [2]string{c.Connector, tablestream.CodeCascadeFailed})
+	} else if g.lasted(c.Connector, tablestream.CodeCascadeFailed, now) >= unreachablePatience {
+		return "says that " + c.Conditions[at].Message
 	}
 
 	if c.State != api.Failed && !c.IsUnreachable {

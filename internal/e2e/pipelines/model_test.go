@@ -59,6 +59,7 @@ func runModel(t *testing.T, seed uint64, kind string, targets ...string) {
 	for i := range 3 {
 		m.createTable(i)
 	}
+	m.createFamily()
 	p.once()
 	expectEqual(db, p.targets...)
 
@@ -67,23 +68,28 @@ func runModel(t *testing.T, seed uint64, kind string, targets ...string) {
 	stopVerifying := p.keepVerifying(db.name)
 	for range steps {
 		m.step()
+		m.changeFamily()
 		p.letWork(time.Duration(m.IntN(100)) * time.Millisecond)
-
-		switch pids, n := p.plugins(), m.IntN(steps); {
-		case n == 0:
-			m.story = append(m.story, "-- the server is killed")
-			p.kill()
-			p.start()
-			p.letWork(patience)
-		case n < 4 && len(pids) > 0:
-			m.story = append(m.story, "-- a plugin is killed")
-			_ = syscall.Kill(pids[m.IntN(len(pids))], syscall.SIGKILL)
-		}
+		m.mayKill(p, steps)
 	}
 	stopVerifying()
 	p.once()
 	expectEqual(db, p.targets...)
 	m.verifyAndRepair(p)
+}
+
+// mayKill kills the server once in so many calls, and a plugin three times.
+func (m *model) mayKill(p *pipeline, calls int) {
+	switch pids, n := p.plugins(), m.IntN(calls); {
+	case n == 0:
+		m.story = append(m.story, "-- the server is killed")
+		p.kill()
+		p.start()
+		p.letWork(patience)
+	case n < 4 && len(pids) > 0:
+		m.story = append(m.story, "-- a plugin is killed")
+		_ = syscall.Kill(pids[m.IntN(len(pids))], syscall.SIGKILL)
+	}
 }
 
 func (m *model) try(format string, args ...any) {

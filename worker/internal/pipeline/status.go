@@ -59,6 +59,7 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 	sink, isReported := target.Tables[topic]
 	state := describe(sink)
 	state.ExpectedRows = cmp.Or(state.ExpectedRows, source.ExpectedRows)
+	state.Barrier = min(state.Barrier, cmp.Or(source.Barrier, state.Barrier)) // a source holds it back until cascades are repaired
 
 	switch {
 	case isHalted(sink):

@@ -37,6 +37,8 @@ type Table struct {
 	pipeline Pipeline
 	key      pipeline.Key
 	limits   []table.Limits
+
+	awaitsCascades bool // before each barrier
 }
 
 // Open opens a table on both sides. The source then replaces values as the target does. It returns tablescan.ErrChanged if the
@@ -129,6 +131,12 @@ var (
 // AwaitBarrier returns when the table is streaming in the target, and has all that the source has committed or repaired so far. It
 // waits for loads. It returns an error if the table or a connector is paused or has failed.
 func (t *Table) AwaitBarrier(ctx context.Context) error {
+	if t.awaitsCascades {
+		if err := t.Source.AwaitCascades(ctx); err != nil {
+			return inSource(err)
+		}
+	}
+
 	flow, _ := t.pipeline.Observe()
 	lowest := flow.Source.Tables[t.key.Topic].Barrier + 1
 	for _, target := range flow.Targets {
@@ -155,15 +163,15 @@ func (t *Table) AwaitBarrier(ctx context.Context) error {
 	})
 }
 
-// Resync has a table loaded again into a target, and waits for that.
-func Resync(ctx context.Context, p Pipeline, topic, target, reason string) error {
-	t := &Table{pipeline: p, key: pipeline.Key{Target: target, Topic: topic}}
+// resync has a table loaded again into some targets, or without any into all. It waits for the one of the key.
+func resync(ctx context.Context, p Pipeline, key pipeline.Key, targets []string, reason string) error {
+	t := &Table{pipeline: p, key: key}
 	defer t.Close()
 
 	if err := t.openSource(ctx); err != nil {
 		return err
 	}
-	if err := t.Source.Load(ctx, []string{target}, reason); err != nil {
+	if err := t.Source.Load(ctx, targets, reason); err != nil {
 		return inSource(err)
 	}
 	return t.AwaitBarrier(ctx)

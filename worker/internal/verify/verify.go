@@ -30,16 +30,18 @@ const (
 
 // Run verifies one table in one target, and repairs it if the request says so. The result has no name of the table.
 func Run(ctx context.Context, p Pipeline, key pipeline.Key, request api.VerifyRequest) api.TableVerification {
-	began := time.Now()
-	v := verification{pipeline: p, key: key, request: request}
+	return verification{pipeline: p, key: key, request: request}.run(ctx)
+}
 
+func (v verification) run(ctx context.Context) api.TableVerification {
+	began := time.Now()
 	report, needsResync := v.attempt(ctx)
 	if needsResync {
 		report = v.resync(ctx, report)
 	}
 
 	sortRows(report.Rows)
-	report.Topic, report.Target, report.Millis = key.Topic, key.Target, time.Since(began).Milliseconds()
+	report.Topic, report.Target, report.Millis = v.key.Topic, v.key.Target, time.Since(began).Milliseconds()
 	return report
 }
 
@@ -47,6 +49,8 @@ type verification struct {
 	pipeline Pipeline
 	key      pipeline.Key
 	request  api.VerifyRequest
+
+	isForCascade bool // it stands for all targets, and does not wait for cascades
 }
 
 // attempt verifies the table, and repairs its rows. It starts again if the table is altered in place meanwhile.
@@ -59,6 +63,7 @@ func (v verification) attempt(ctx context.Context) (report api.TableVerification
 				return err
 			}
 			defer f.Close()
+			f.awaitsCascades = !v.isForCascade
 
 			if err := f.compare(ctx, v.request.RowsPerSecond); err != nil || len(f.differing) == 0 || !v.request.Repairs {
 				return err
@@ -125,7 +130,11 @@ func withError(report api.TableVerification, err error) api.TableVerification {
 
 // resync repairs a table by a load, and verifies it again. The report keeps what was wrong before.
 func (v verification) resync(ctx context.Context, report api.TableVerification) api.TableVerification {
-	if err := Resync(ctx, v.pipeline, v.key.Topic, v.key.Target, "verify has found it to differ from its source"); err != nil {
+	targets, reason := []string{v.key.Target}, "verify has found it to differ from its source"
+	if v.isForCascade {
+		targets, reason = nil, cascadeReason
+	}
+	if err := resync(ctx, v.pipeline, v.key, targets, reason); err != nil {
 		return withError(report, err)
 	}
 

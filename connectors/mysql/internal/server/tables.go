@@ -206,6 +206,15 @@ func (c *Conn) LogsCascades() (bool, error) {
 	return leavesThemToInnoDB == "0", err
 }
 
+// ForeignKeysOf returns the present foreign keys of a table.
+func (c *Conn) ForeignKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
+	row, err := c.Row(2, "SHOW CREATE TABLE "+QuoteTable(id))
+	if err != nil {
+		return nil, fmt.Errorf("reading the foreign keys of table %s: %w", id, err)
+	}
+	return c.Dialect.ParseForeignKeys(id, row[1])
+}
+
 // HasCascades reports whether a CREATE or ALTER TABLE has a foreign key that changes rows.
 func HasCascades(sql string) bool {
 	_, actions, _ := strings.Cut(strings.ToUpper(sql), "REFERENCES")

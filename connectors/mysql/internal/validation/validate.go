@@ -333,7 +333,7 @@ func (c *checker) checkTables() {
 			return
 		}
 
-		if sql := c.checkTable(id); !logsCascades && server.HasCascades(sql) {
+		if sql := c.checkTable(id); !logsCascades && !c.IsReplica && server.HasCascades(sql) {
 			c.warn("table.include.list", "table %s: %s", id, CascadeWarning)
 		}
 	}

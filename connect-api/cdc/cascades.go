@@ -1,0 +1,350 @@
+package cdc
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+)
+
+// When a parent is deleted or gets another key, the replicator queues its old and new values for each foreign key. The worker finds
+// the rows with those values in a target and at the source, and has the ones that differ repaired. It finds the rows of the next
+// level by the old rows that the target still has. So whatever replaces such a row before that, be it an insert, a repair or
+// a load, queues the values that it would have led to. Where values are not known, whole tables are verified.
+
+const (
+	maxCascadeValues = 500_000 // in memory, for all foreign keys; more lead to a verification
+	maxStoredBytes   = 8 << 10 // of the values in an offset; without them, a restart leads to a verification
+
+	// maxDescent limits the cascades that are queued only because another one is pending.
+	maxDescent = 3
+)
+
+// cascades is the queue of those that are not repaired yet.
+type cascades struct {
+	byParent, byChild map[TableID][]*link
+
+	queue     []*cascade
+	watched   map[*link]origin // see watchedBy; nil if it is outdated
+	values    int
+	serial    int64
+	isChanged bool // since it was stored
+
+	ready     chan struct{} // has an element if a cascade is due
+	restUntil time.Time
+	awaited   int64 // the highest serial that a session has waited for
+}
+
+// cascade has the values of one foreign key. Its exported fields are stored.
+type cascade struct {
+	Table   TableID           `json:"table"`
+	Parent  TableID           `json:"parent,omitzero"`
+	Columns []string          `json:"columns,omitempty"` // none: any row of the table may have changed
+	Values  []tablescan.Tuple `json:"values,omitempty"`
+
+	origin
+	isNoted           map[tablescan.Tuple]bool
+	queuedAt, notedAt time.Time
+
+	taker    *scanSession // nil unless the worker is at it
+	takenAt  time.Time
+	failure  string
+	failedAt time.Time
+}
+
+// origin says since when a change in the log has been waiting for its repair.
+type origin struct {
+	serial  int64
+	barrier int64 // the last that was sent before it
+	descent int
+}
+
+func (r *Replicator) newOrigin() origin {
+	r.cascades.serial++
+	return origin{serial: r.cascades.serial, barrier: r.state.Barrier}
+}
+
+// linksOf returns the links by which a cascade has changed its table.
+func (q *cascades) linksOf(c *cascade) []*link {
+	isOther := func(l *link) bool { return l.Parent != c.Parent || !slices.Equal(l.Columns, c.Columns) }
+	if links := slices.DeleteFunc(slices.Clone(q.byChild[c.Table]), isOther); len(links) > 0 {
+		return links[:1]
+	}
+	return q.byChild[c.Table]
+}
+
+// later returns the links by which a cascade may have spread from its table.
+func (q *cascades) later(c *cascade) []*link {
+	if len(c.Columns) == 0 { // the foreign key that has changed the table may be gone
+		return spread(q.byParent[c.Table]...)
+	}
+
+	var next []*link
+	for _, l := range q.linksOf(c) {
+		next = append(next, l.next...)
+	}
+	return spread(next...)
+}
+
+// reaches reports whether a cascade may have changed a table.
+func (q *cascades) reaches(c *cascade, id TableID) bool {
+	return c.Table == id || slices.ContainsFunc(q.later(c), func(l *link) bool { return l.Table == id })
+}
+
+// watchedBy returns the links whose parents must stay as they are in the targets, with the origin for what is queued otherwise.
+func (q *cascades) watchedBy(queue []*cascade) map[*link]origin {
+	watched := map[*link]origin{}
+	for _, c := range queue {
+		for _, l := range q.later(c) {
+			if o, isKnown := watched[l]; c.descent < maxDescent && (!isKnown || c.serial < o.serial) {
+				watched[l] = origin{c.serial, c.barrier, c.descent + 1}
+			}
+		}
+	}
+	return watched
+}
+
+// watcherOf reports whether a link is watched, see watchedBy.
+func (q *cascades) watcherOf(l *link) (origin, bool) {
+	if len(q.queue) == 0 {
+		return origin{}, false
+	}
+	if q.watched == nil {
+		q.watched = q.watchedBy(q.queue)
+	}
+	o, isWatched := q.watched[l]
+	return o, isWatched
+}
+
+// open returns the queued cascade that takes more values like those of another, and queues that if there is none.
+func (q *cascades) open(like cascade) *cascade {
+	i := slices.IndexFunc(q.queue, func(c *cascade) bool {
+		return c.taker == nil && c.Table == like.Table && c.Parent == like.Parent && c.descent == like.descent &&
+			slices.Equal(c.Columns, like.Columns)
+	})
+	if i < 0 {
+		added := like
+		added.queuedAt, added.isNoted = time.Now(), map[tablescan.Tuple]bool{}
+		i, q.queue, q.watched, q.isChanged = len(q.queue), append(q.queue, &added), nil, true
+	}
+
+	c := q.queue[i]
+	if like.serial < c.serial {
+		c.origin, q.watched = like.origin, nil
+	}
+	c.notedAt = time.Now()
+	return c
+}
+
+func (q *cascades) addWhole(id TableID, o origin) {
+	q.open(cascade{Table: id, origin: o})
+}
+
+// add queues a value. It leaves out one with null, to which no row refers.
+func (q *cascades) add(l *link, value tablescan.Tuple, o origin) {
+	switch {
+	case value.HasNull():
+	case q.values >= maxCascadeValues:
+		q.addWhole(l.Table, o)
+	default:
+		if c := q.open(cascade{Table: l.Table, Parent: l.Parent, Columns: l.Columns, origin: o}); !c.isNoted[value] {
+			c.isNoted[value], c.Values = true, append(c.Values, value)
+			q.values, q.isChanged = q.values+1, true
+		}
+	}
+}
+
+func (q *cascades) remove(c *cascade) {
+	q.queue = slices.DeleteFunc(q.queue, func(other *cascade) bool { return other == c })
+	q.values, q.watched, q.isChanged = q.values-len(c.Values), nil, true
+}
+
+// Recheck says that a foreign key may have changed any rows of a table.
+func (r *Replicator) Recheck(id TableID) {
+	r.cascades.addWhole(id, r.newOrigin())
+}
+
+// IsParent reports whether a table is the parent of a foreign key from SetForeignKeys.
+func (r *Replicator) IsParent(id TableID) bool {
+	return len(r.cascades.byParent[id]) > 0
+}
+
+// MissChanges says that a table, which need not be captured, has had changes that the replicator does not get. Their operation is
+// zero if it is not known.
+func (r *Replicator) MissChanges(id TableID, operation Operation) {
+	for _, l := range r.cascades.byParent[id] {
+		if l.actsOn(operation) {
+			r.Recheck(l.Table)
+		}
+	}
+}
+
+func (l *link) actsOn(operation Operation) bool {
+	return operation == 0 || operation == Delete && l.OnDelete != NoEffect || operation == Update && l.OnUpdate != NoEffect
+}
+
+// noteCascades queues what a change of the log may have done to other rows. t is its table, or nil.
+func (r *Replicator) noteCascades(t *sourceTable, c *Change) {
+	q := &r.cascades
+	for _, l := range q.byParent[c.Table.ID] {
+		watcher, isWatched := q.watcherOf(l)
+		if !isWatched && !l.actsOn(c.Operation) {
+			continue
+		}
+
+		hasValues := l.findColumns(c.Table, r.replicated(c.Table.ID)) && !c.IsBeforePartial && l.isIn(c.Before) && l.isIn(c.After)
+		keepsValues := hasValues && c.Operation == Update && c.Before != nil && l.areEqual(c.Before, c.After)
+		o := watcher
+		switch {
+		case l.actsOn(c.Operation) && !keepsValues:
+			o = r.newOrigin()
+		case !isWatched || c.Operation == Update && keepsValues && !t.mayReplaceValues(l, c):
+			continue
+		case t == nil || !areAmong(l.ParentColumns, t.Key): // the row that it replaces may have had other values
+			hasValues = false
+		}
+
+		if !hasValues {
+			q.addWhole(l.Table, o)
+			continue
+		}
+		for _, row := range []*Row{c.Before, c.After} {
+			if row != nil {
+				q.add(l, l.valueIn(row), o)
+			}
+		}
+	}
+}
+
+// mayReplaceValues reports whether an update may replace a row in the targets that has other values for a link.
+// The table may be nil.
+func (t *sourceTable) mayReplaceValues(l *link, c *Change) bool {
+	if t == nil || t.projection == nil || !t.fits(c.Table) {
+		return true
+	}
+	return !t.projection.HaveEqualKeys(c.Before.forRules(), c.After.forRules()) || l.isChangedByOthers && !areAmong(l.ParentColumns, t.Key)
+}
+
+// findColumns reports whether the values of the parent's columns may be used. Masked ones must not get into an offset.
+func (l *link) findColumns(version *Table, parent *sourceTable) bool {
+	if l.indexedTable == version {
+		return l.indexes != nil
+	}
+
+	l.indexedTable, l.indexes, l.types = version, nil, nil
+	if parent == nil || !parent.fits(version) {
+		l.indexedTable = nil // that may change while the version stays
+		return false
+	}
+	for _, column := range parent.columnsInStream(l.ParentColumns) {
+		i := parent.projection.SourceOf(column)
+		l.indexes, l.types = append(l.indexes, i), append(l.types, table.TypeOf(version.columns[i].Schema))
+	}
+	return l.indexes != nil
+}
+
+// isIn reports whether a row, if there is one, has all of the parent's columns.
+func (l *link) isIn(row *Row) bool {
+	return row == nil || !slices.ContainsFunc(row.Unavailable, func(i int) bool { return slices.Contains(l.indexes, i) })
+}
+
+func (l *link) areEqual(a, b *Row) bool {
+	return !slices.ContainsFunc(l.indexes, func(i int) bool { return !bytes.Equal(a.Value(i), b.Value(i)) })
+}
+
+func (l *link) valueIn(row *Row) tablescan.Tuple {
+	texts := make([][]byte, len(l.indexes))
+	for n, i := range l.indexes {
+		in := connectapi.NewReader(row.Value(i))
+		if v := in.Value(l.types[n].Schema); !v.IsNull() {
+			texts[n] = tablescan.AppendValue([]byte{}, l.types[n], v)
+		}
+	}
+	return tablescan.TupleOf(texts...)
+}
+
+// noteRemoved is for rows that a repair deletes. A cascade other than the one that is being repaired may have deleted them.
+func (r *Replicator) noteRemoved(s *tableStream, keys []tablescan.Tuple) {
+	q := &r.cascades
+	watched := q.watchedBy(slices.DeleteFunc(slices.Clone(q.queue), func(c *cascade) bool { return c.taker != nil }))
+	for l, o := range watched {
+		t := r.replicated(l.Parent)
+		if t == nil || t.stream != s || len(keys) == 0 {
+			continue
+		}
+
+		columns := t.columnsInStream(l.ParentColumns)
+		if !t.areInKey(columns) {
+			q.addWhole(l.Table, o)
+			continue
+		}
+		for _, key := range keys {
+			texts, value := key.Texts(), make([][]byte, len(columns))
+			for i, column := range columns {
+				value[i] = texts[slices.Index(s.definition.Key, column)]
+			}
+			q.add(l, tablescan.TupleOf(value...), o)
+		}
+	}
+}
+
+// noteReplaced is for a table whose rows are about to be loaded or truncated. It reports whether a cascade may have changed those.
+func (r *Replicator) noteReplaced(id TableID) bool {
+	q := &r.cascades
+	for _, l := range q.byParent[id] {
+		if o, isWatched := q.watcherOf(l); isWatched {
+			q.addWhole(l.Table, o)
+		}
+	}
+	return slices.ContainsFunc(q.queue, func(c *cascade) bool { return q.reaches(c, id) })
+}
+
+// storeCascades puts the queue into the state that the next offset has.
+func (r *Replicator) storeCascades() {
+	q := &r.cascades
+	if !q.isChanged {
+		return
+	}
+	q.isChanged, r.state.Cascades = false, ""
+
+	var stored []*cascade
+	room := maxStoredBytes
+	for _, c := range q.queue {
+		size := 0
+		for i := 0; i < len(c.Values) && size <= room; i++ {
+			size += len(c.Values[i]) + 4
+		}
+		if size > room {
+			c, size = &cascade{Table: c.Table}, 0
+		}
+		stored, room = append(stored, c), room-size
+	}
+	if len(stored) > 0 {
+		text, _ := json.Marshal(stored) // texts always can be
+		r.state.Cascades = string(text)
+	}
+}
+
+func (r *Replicator) restoreCascades() error {
+	if r.state.Cascades == "" {
+		return nil
+	}
+	var stored []cascade
+	if err := json.Unmarshal([]byte(r.state.Cascades), &stored); err != nil {
+		return err
+	}
+
+	for _, c := range stored {
+		if len(c.Columns) == 0 {
+			r.cascades.addWhole(c.Table, origin{})
+		}
+		for _, value := range c.Values {
+			r.cascades.add(&link{ForeignKey: ForeignKey{Table: c.Table, Parent: c.Parent, Columns: c.Columns}}, value, origin{})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,56 @@
+package tablescan
+
+import "context"
+
+// Cascade says which rows a database may have changed because of foreign keys, without logging them.
+type Cascade struct {
+	// Links has the foreign key whose rows have or had one of Values, and after it those that the changes may have spread through.
+	Links  []Link  `json:"links"`
+	Values []Tuple `json:"values,omitempty"`
+}
+
+// Link is a foreign key that changes rows.
+type Link struct {
+	// Topic is that of the table whose rows it changes. It is empty if those can't be found by Columns.
+	Topic   string   `json:"topic,omitempty"`
+	Columns []string `json:"columns,omitempty"`
+
+	ParentColumns []string `json:"parent_columns,omitempty"` // in the table of a link that has this one in Next
+	IsParentKey   bool     `json:"parent_key,omitempty"`     // all of those belong to that table's key
+	IgnoresCase   bool     `json:"ignores_case,omitempty"`   // see [Match]
+
+	Next  []int    `json:"next,omitempty"`  // indexes of the links that refer to its table
+	Whole []string `json:"whole,omitempty"` // the topics of the tables in which any row may have changed
+}
+
+// Outcome says what has become of a [Cascade].
+type Outcome struct {
+	Failure string   `json:"failure,omitempty"` // why it has to be tried again
+	Missed  []string `json:"missed,omitempty"`  // the topics of the tables for which no target has current rows
+
+	// IsEverywhere says that all targets which work have committed its repairs.
+	IsEverywhere bool `json:"everywhere,omitempty"`
+}
+
+// NextCascade waits until a source has a cascade. The session needs no table. The source offers the cascade again if the session
+// ends before EndCascade.
+func (c Client) NextCascade(ctx context.Context) (*Cascade, error) {
+	for {
+		if result, err := c.do(ctx, Request{Op: OpNextCascade}, nil); result.Cascade != nil || err != nil {
+			return result.Cascade, err
+		}
+	}
+}
+
+// EndCascade reports the outcome of the session's cascade. If somebody waits for that, and the outcome is not everywhere, it
+// returns false and has no effect.
+func (c Client) EndCascade(ctx context.Context, o Outcome) (hasEnded bool, _ error) {
+	result, err := c.do(ctx, Request{Op: OpEndCascade, Outcome: o}, nil)
+	return !result.IsAwaited, err
+}
+
+// AwaitCascades returns when a source has sent the repairs for all cascades into the session's table that are committed by now.
+func (c Client) AwaitCascades(ctx context.Context) error {
+	_, err := c.do(ctx, Request{Op: OpAwaitCascades}, nil)
+	return err
+}

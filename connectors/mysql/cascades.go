@@ -1,0 +1,128 @@
+package mysql
+
+import (
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+)
+
+// The replicator is told of the foreign keys as the server has them now, which may be ahead of the stream. So when a statement in
+// the log may have changed one, its table is verified. That happens at the end of the log, and covers the time in between.
+
+var effects = map[string]cdc.Effect{"CASCADE": cdc.DeletesRows, "SET NULL": cdc.ChangesRows}
+
+// readForeignKeys reads those of the captured tables and of their ancestors, as far as they are not known.
+func (t *task) readForeignKeys() error {
+	if t.replicas == nil {
+		return nil
+	}
+	if areLogged, err := t.conn.LogsCascades(); areLogged || err != nil {
+		return err
+	}
+
+	var unread []schema.TableID
+	for _, table := range t.tables.Catalog.Tables() {
+		if t.settings.IsCaptured(table.ID) && !table.IsSequence {
+			unread = append(unread, table.ID)
+		}
+	}
+
+	var all []cdc.ForeignKey
+	read := map[schema.TableID][]schema.ForeignKey{}
+	for ; len(unread) > 0; unread = unread[1:] {
+		id := t.conn.Dialect.Normalize(unread[0])
+		if _, isRead := read[id]; isRead {
+			continue
+		}
+		keys, err := t.cascadingKeysOf(id)
+		if err != nil {
+			return err
+		}
+
+		read[id] = keys
+		for _, key := range keys {
+			unread, all = append(unread, key.Parent), append(all, cdc.ForeignKey{
+				Table:         t.replicaName(id),
+				Parent:        t.replicaName(key.Parent),
+				Columns:       key.Columns,
+				ParentColumns: key.ParentColumns,
+				OnDelete:      effects[key.OnDelete],
+				OnUpdate:      min(effects[key.OnUpdate], cdc.ChangesRows),
+				IgnoresCase:   key.IgnoresCase,
+			})
+		}
+	}
+
+	t.foreignKeys = read
+	t.replicas.SetForeignKeys(all)
+	return nil
+}
+
+// cascadingKeysOf returns none for a table that is gone, or that the user can't see.
+func (t *task) cascadingKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
+	if keys, isKnown := t.foreignKeys[id]; isKnown {
+		return keys, nil
+	}
+
+	keys, err := t.conn.ForeignKeysOf(id)
+	if server.IsMissing(err) || server.IsDenied(err) {
+		return nil, nil
+	}
+	return slices.DeleteFunc(keys, func(key schema.ForeignKey) bool { return key.OnDelete == "" && key.OnUpdate == "" }), err
+}
+
+var aboutForeignKeys = regexp.MustCompile(`(?i)\b(DROP\s+(FOREIGN|CONSTRAINT)|REFERENCES)\b`)
+
+// followForeignKeys reads again those that a statement may have changed.
+func (s *sender) followForeignKeys(query binlog.Query) error {
+	if s.foreignKeys == nil {
+		return nil
+	}
+	isNamed := func(id schema.TableID) bool { return slices.Contains(query.Tables, id) }
+	hasNamedParent := func(keys []schema.ForeignKey) bool {
+		return slices.ContainsFunc(keys, func(key schema.ForeignKey) bool { return isNamed(key.Parent) })
+	}
+
+	before := s.foreignKeys
+	s.foreignKeys = maps.Clone(before)
+	maps.DeleteFunc(s.foreignKeys, func(id schema.TableID, keys []schema.ForeignKey) bool { return isNamed(id) || hasNamedParent(keys) })
+	if len(s.foreignKeys) == len(before) && !slices.ContainsFunc(query.Tables, s.settings.IsCaptured) {
+		return nil
+	}
+	if err := s.readForeignKeys(); err != nil {
+		s.foreignKeys = before
+		return err
+	}
+
+	for id, keys := range s.foreignKeys {
+		earlier, wasKnown := before[id]
+		mayBeRenamed := len(query.Tables) > 1 && (isNamed(id) && len(keys) > 0 || hasNamedParent(keys))
+		isDifferent := len(keys)+len(earlier) > 0 && !reflect.DeepEqual(keys, earlier)
+		if mayBeRenamed || wasKnown && (isDifferent || isNamed(id) && aboutForeignKeys.MatchString(query.Text)) {
+			s.replicas.Recheck(s.replicaName(id))
+		}
+	}
+	return nil
+}
+
+// noteUnreadRows tells the replicator, if there is one, of a rows event that it does not get.
+func (s *sender) noteUnreadRows(id schema.TableID, e *binlog.Event) {
+	if s.replicas == nil || !s.replicas.IsParent(s.replicaName(id)) {
+		return
+	}
+
+	rows, _ := e.Rows() // its kind is known even if it is malformed
+	switch rows.Kind {
+	case values.Delete:
+		s.replicas.MissChanges(s.replicaName(id), cdc.Delete)
+	case values.Update, values.PartialUpdate:
+		s.replicas.MissChanges(s.replicaName(id), cdc.Update)
+	}
+}

@@ -1,0 +1,317 @@
+package verify
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+)
+
+const (
+	// With more rows in one step of a cascade, or with more levels, its tables are verified whole.
+	maxCascadeRows, maxCascadeLevels = 250_000, 64
+
+	cascadeReason = "a foreign key has changed rows that the binlog does not have"
+)
+
+// RepairCascade repairs a cascade that a session with the source has taken, and tells the session its outcome.
+func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c *tablescan.Cascade) error {
+	r := &cascadeRepair{pipeline: p, links: c.Links, followed: map[linkValue]bool{}, repaired: map[string]bool{}}
+	if err := r.follow(ctx, 0, c.Values, 0); err != nil {
+		r.outcome.Failure = err.Error()
+	}
+
+	hasEnded, err := session.EndCascade(ctx, r.outcome)
+	if hasEnded || err != nil {
+		return err
+	}
+	r.awaitAllTargets(ctx)
+	r.outcome.IsEverywhere = true
+	_, err = session.EndCascade(ctx, r.outcome)
+	return err
+}
+
+// cascadeRepair repairs the rows of the last level first. If it is interrupted, the target still has the rows that lead to the rest.
+type cascadeRepair struct {
+	pipeline Pipeline
+	links    []tablescan.Link
+	outcome  tablescan.Outcome
+
+	followed map[linkValue]bool
+	repaired map[string]bool // by topic: whether the whole table is
+}
+
+type linkValue struct {
+	link  int
+	value tablescan.Tuple
+}
+
+// follow repairs the rows that have or had some values for a link, and those below them.
+func (r *cascadeRepair) follow(ctx context.Context, index int, values []tablescan.Tuple, level int) error {
+	l := r.links[index]
+	if err := r.repairWhole(ctx, l.Whole...); err != nil || l.Topic == "" {
+		return err
+	}
+
+	var changed changedRows
+	err := errTooManyRows
+	if level < maxCascadeLevels && len(r.followed) < 4*maxCascadeRows {
+		err = r.inSomeTarget(ctx, l.Topic, func(t *Table) (err error) {
+			changed, err = r.compare(ctx, t, l, values)
+			return err
+		})
+	}
+	if errors.Is(err, errTooManyRows) {
+		return r.repairWhole(ctx, r.topicsFrom(index)...)
+	} else if err != nil {
+		return err
+	}
+
+	for _, value := range values {
+		r.followed[linkValue{index, value}] = true
+	}
+	for i, next := range l.Next {
+		var unfollowed []tablescan.Tuple
+		for value := range changed.valuesFor(i) {
+			if !r.followed[linkValue{next, value}] {
+				unfollowed = append(unfollowed, value)
+			}
+		}
+		if len(unfollowed) > 0 {
+			if err := r.follow(ctx, next, unfollowed, level+1); err != nil {
+				return err
+			}
+		}
+	}
+	return r.repair(ctx, l.Topic, changed.keys)
+}
+
+// topicsFrom returns those of all tables that a link leads to.
+func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
+	for queue, i := []int{index}, 0; i < len(queue); i++ {
+		l := r.links[queue[i]]
+		if topics = append(topics, l.Whole...); l.Topic != "" {
+			topics = append(topics, l.Topic)
+		}
+		queue = append(queue, slices.DeleteFunc(slices.Clone(l.Next), func(next int) bool { return slices.Contains(queue, next) })...)
+	}
+	return topics
+}
+
+// inSomeTarget calls use with a table in one target after another, until that succeeds. All targets follow the same stream, so any
+// one tells what they lack. It returns nil, and notes that, if none has current rows.
+func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, use func(*Table) error) (failure error) {
+	flow, _ := r.pipeline.Observe()
+	isKept := false
+	for _, target := range flow.Targets {
+		if source, isListed := flow.Source.Tables[topic]; isListed && !flow.Keeps(target, source) {
+			continue
+		}
+		isKept = true
+
+		t, err := Open(ctx, r.pipeline, topic, target.Name)
+		if err == nil {
+			err = use(t)
+			t.Close()
+		}
+		switch {
+		case err == nil, errors.Is(err, errTooManyRows), ctx.Err() != nil:
+			return err
+		case failure == nil && !errors.Is(err, tablescan.ErrUnsupported) && !errors.Is(err, host.ErrCannotScan):
+			failure = fmt.Errorf("with target %s: %w", target.Name, err)
+		}
+	}
+
+	if failure == nil && isKept && !slices.Contains(r.outcome.Missed, topic) {
+		r.outcome.Missed = append(r.outcome.Missed, topic)
+	}
+	return failure
+}
+
+// changedRows is the result of comparing the rows of a link.
+type changedRows struct {
+	keys   []tablescan.Tuple
+	values []map[tablescan.Tuple]bool // for each of the next links
+}
+
+func (c changedRows) valuesFor(next int) map[tablescan.Tuple]bool {
+	if next >= len(c.values) { // the table has no target
+		return nil
+	}
+	return c.values[next]
+}
+
+// linkedRow is what a side has for a key.
+type linkedRow struct {
+	hash   uint64            // the sum of those of its rows
+	values []tablescan.Tuple // for each of the next links
+}
+
+var errTooManyRows = errors.New("the cascade has too many rows")
+
+// compare finds the rows of a link that differ.
+func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link, values []tablescan.Tuple) (c changedRows, _ error) {
+	if err := t.AwaitBarrier(ctx); err != nil { // a row of the parent may still be in the topic
+		return c, err
+	}
+	match, seed := matchFor(l, values), maphash.MakeSeed()
+	t.Target.AvoidsLookups = match.IgnoresCase
+	target, err := r.readLinked(ctx, t, t.Target, l, match, seed)
+	if err != nil {
+		return c, inTarget(err)
+	}
+	source, err := r.readLinked(ctx, t, t.Source, l, match, seed)
+	if err != nil {
+		return c, inSource(err)
+	}
+
+	for range l.Next {
+		c.values = append(c.values, map[tablescan.Tuple]bool{})
+	}
+	all := maps.Clone(target)
+	maps.Copy(all, source)
+	for key := range all {
+		isChanged := target[key].hash != source[key].hash
+		if isChanged {
+			c.keys = append(c.keys, key)
+		}
+		for _, row := range []linkedRow{target[key], source[key]} {
+			for i, value := range row.values {
+				// A row whose key stays may have got its present values from an earlier repair, which could not follow them.
+				if (isChanged || !r.links[l.Next[i]].IsParentKey) && !value.HasNull() {
+					c.values[i][value] = true
+				}
+			}
+		}
+	}
+	return c, nil
+}
+
+// matchFor returns the match for the rows that refer to some values. Ignoring case costs a scan of the target's table. That is
+// spared for ids such as UUIDs, which are written in one case or the other.
+func matchFor(l tablescan.Link, values []tablescan.Tuple) *tablescan.Match {
+	isWord := func(text []byte) bool { return len(bytes.Trim(text, "0123456789abcdefABCDEF-")) > 0 }
+	hasWords := func(value tablescan.Tuple) bool { return slices.ContainsFunc(value.Texts(), isWord) }
+	if !l.IgnoresCase || slices.ContainsFunc(values, hasWords) {
+		return &tablescan.Match{Columns: l.Columns, Values: values, IgnoresCase: l.IgnoresCase}
+	}
+
+	spellings := slices.Clone(values)
+	for _, value := range values {
+		for _, respell := range []func([]byte) []byte{bytes.ToLower, bytes.ToUpper} {
+			texts := value.Texts()
+			for i := range texts {
+				texts[i] = append([]byte{}, respell(texts[i])...)
+			}
+			spellings = append(spellings, tablescan.TupleOf(texts...))
+		}
+	}
+	slices.Sort(spellings)
+	return &tablescan.Match{Columns: l.Columns, Values: slices.Compact(spellings)}
+}
+
+func (r *cascadeRepair) readLinked(
+	ctx context.Context, t *Table, side tablescan.Client, l tablescan.Link, match *tablescan.Match, seed maphash.Seed,
+) (map[tablescan.Tuple]linkedRow, error) {
+	query := tablescan.Query{Where: match}
+	for _, c := range t.Definition.Columns {
+		query.Columns = append(query.Columns, c.Name)
+	}
+	for _, next := range l.Next {
+		for _, name := range r.links[next].ParentColumns {
+			if !slices.Contains(query.Columns, name) {
+				return nil, tablescan.ErrChanged
+			}
+		}
+	}
+
+	rows := map[tablescan.Tuple]linkedRow{}
+	return rows, side.Rows(ctx, query, func(key, row tablescan.Tuple) error {
+		found := linkedRow{hash: rows[key].hash + maphash.String(seed, string(row))}
+		for _, next := range l.Next {
+			texts, value := row.Texts(), [][]byte(nil)
+			for _, name := range r.links[next].ParentColumns {
+				value = append(value, texts[slices.Index(query.Columns, name)])
+			}
+			found.values = append(found.values, tablescan.TupleOf(value...))
+		}
+
+		if rows[key] = found; len(rows) > maxCascadeRows {
+			return errTooManyRows
+		}
+		return nil
+	})
+}
+
+// repair has the rows with some keys sent again, and waits until they are durable.
+func (r *cascadeRepair) repair(ctx context.Context, topic string, keys []tablescan.Tuple) error {
+	if len(keys) == 0 || r.repaired[topic] {
+		return nil
+	}
+	r.repaired[topic] = false
+
+	return r.inSomeTarget(ctx, topic, func(t *Table) (err error) {
+		if len(t.Definition.Key) == 0 {
+			err = t.Source.Load(ctx, nil, cascadeReason)
+		} else {
+			err = t.Source.Repair(ctx, tablescan.Match{Values: keys})
+		}
+		if err != nil {
+			return inSource(err)
+		}
+		return t.AwaitBarrier(ctx)
+	})
+}
+
+// repairWhole verifies and repairs tables, each only once.
+func (r *cascadeRepair) repairWhole(ctx context.Context, topics ...string) error {
+	for _, topic := range topics {
+		if r.repaired[topic] {
+			continue
+		}
+
+		err := r.inSomeTarget(ctx, topic, func(t *Table) error {
+			if err := t.AwaitBarrier(ctx); err != nil { // the table may be loading
+				return err
+			}
+			request := api.VerifyRequest{Repairs: true, IsConfirmed: true}
+			switch report := (verification{pipeline: r.pipeline, key: t.key, request: request, isForCascade: true}).run(ctx); report.Verdict {
+			case api.VerdictEqual, api.VerdictRepaired, api.VerdictUndecided: // the stream sends the keys that keep changing
+				return nil
+			default:
+				return fmt.Errorf("its verification has the verdict %s: %s", report.Verdict, report.Cause)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		r.repaired[topic] = true
+	}
+	return nil
+}
+
+// awaitAllTargets gives the other targets some time to commit the repairs. One that does not is known to be behind.
+func (r *cascadeRepair) awaitAllTargets(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	flow, _ := r.pipeline.Observe()
+	for topic := range r.repaired {
+		for _, target := range flow.Targets {
+			t := &Table{pipeline: r.pipeline, key: pipeline.Key{Target: target.Name, Topic: topic}}
+			if len(flow.Targets) > 1 && flow.Keeps(target, flow.Source.Tables[topic]) && t.openSource(ctx) == nil {
+				_ = t.AwaitBarrier(ctx)
+			}
+			t.Close()
+		}
+	}
+}
