@@ -24,10 +24,10 @@ func cascadesSection(rows, rounds int) error {
 			return err
 		}
 		database := fmt.Sprint("shop", i)
-		s := mysqlSource(server, database, rows)
+		s := source{url: fmt.Sprintf("mysql://root@127.0.0.1:%d/%s", server.Port, database), pipeline: database}
 		defer func() { _ = run.remove(s.pipeline) }() // only files would stay
 
-		if err := server.Exec(createFamily(database, action, rows/2)...); err != nil {
+		if _, err := server.Query(createFamily(database, action, rows/2)); err != nil {
 			return err
 		}
 		if _, err := run.once(s.url, run.urlOf("iceberg")); err != nil {
@@ -35,7 +35,7 @@ func cascadesSection(rows, rounds int) error {
 		}
 
 		arms[i] = arm{[]string{"with cascading keys", "with plain keys"}[i], func() (cost, error) {
-			updateErr := server.Exec("use "+database, "update parents set n = n + 1", "update children set n = n + 1")
+			_, updateErr := server.Query("use " + database + "; update parents set n = n + 1; update children set n = n + 1")
 			c, err := run.once(s.url, run.urlOf("iceberg"))
 			return c, errors.Join(updateErr, err)
 		}}
@@ -45,13 +45,10 @@ func cascadesSection(rows, rounds int) error {
 	return comparison{title: title, count: rows, unit: "row", ours: arms[0], peer: arms[1]}.run(rounds)
 }
 
-func createFamily(database, action string, rows int) []string {
-	return []string{
-		"create database " + database,
-		"use " + database,
-		"create table parents (id int primary key, n int, note varchar(60))",
-		"create table children (id int primary key, parent int, n int, foreign key (parent) references parents (id) " + action + ")",
-		fmt.Sprintf("insert into parents select seq, 0, concat('note for parent number ', seq) from seq_1_to_%d", rows),
-		"insert into children select id, id, 0 from parents",
-	}
+func createFamily(database, action string, rows int) string {
+	return fmt.Sprintf(`create database %[1]s; use %[1]s;
+		create table parents (id int primary key, n int, note varchar(60));
+		create table children (id int primary key, parent int, n int, foreign key (parent) references parents (id) %s);
+		insert into parents select seq, 0, concat('note for parent number ', seq) from seq_1_to_%d;
+		insert into children select id, id, 0 from parents`, database, action, rows)
 }

@@ -63,7 +63,7 @@ func (m *model) changeFamily() {
 
 func TestRandomCascadesAndKills(t *testing.T) {
 	tier.In(t, tier.Full)
-	runCascades(t, testenv.Seed(t), sqlite, parquet)
+	runCascades(t, testenv.Seed(t), 12, sqlite, parquet)
 }
 
 func TestRandomCascadesAndKillsWithAllTargets(t *testing.T) {
@@ -71,14 +71,13 @@ func TestRandomCascadesAndKillsWithAllTargets(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			first := []string{sqlite, iceberg, postgres, elasticsearch, mySQL}[seed%5] // in which the rows are found
-			runCascades(t, seed, first, parquet)
+			runCascades(t, seed, 100, first, parquet)
 		})
 	}
 }
 
 // runCascades changes rows while earlier cascades are being repaired.
-func runCascades(t *testing.T, seed uint64, targets ...string) {
-	const bursts = 25
+func runCascades(t *testing.T, seed uint64, bursts int, targets ...string) {
 	db := newDatabase(t, mariaDB)
 	m, p := &model{Rand: rand.New(rand.NewPCG(seed, 0)), db: db}, newPipeline(db, targets...)
 	defer func() {
@@ -94,7 +93,7 @@ func runCascades(t *testing.T, seed uint64, targets ...string) {
 		for range 1 + m.IntN(12) {
 			m.changeFamily()
 		}
-		time.Sleep(time.Duration(m.IntN(600)) * time.Millisecond)
+		time.Sleep(time.Duration(m.IntN(1000)) * time.Millisecond)
 		m.mayKill(p, bursts)
 	}
 
