@@ -135,7 +135,7 @@ func (r *Replicator) showCascades(missed []string) {
 				Subject:  connectapi.Subject{Topic: topic, Table: s.name.String()},
 				Severity: connectapi.SeverityDataLoss,
 				Message: fmt.Sprintf("a foreign key may have changed rows of table %s. The binlog does not say which, and they can only be "+
-					"found in a target with current rows. Add such a target, and resync the table", s.name),
+					"found in a target with current rows. Add such a target, resync the table, and acknowledge this", s.name),
 			})
 		}
 	}
