@@ -2,7 +2,10 @@ package pipelines
 
 import (
 	"database/sql"
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -46,17 +49,37 @@ func damagedValue(c column) string {
 	return "NULL"
 }
 
-// damageIndex deletes or changes some documents of a table.
+// damageIndex deletes a document of a table, or takes a field from it.
 func damageIndex(t *testing.T, m *model, table sourceTable) string {
-	c := pick(m, table.columns...)
-	script := pick(m, "ctx.op = 'delete'", "ctx._source.remove('"+c.name+"')")
-	body := fmt.Sprintf(`{"max_docs": %d, "script": %q}`, 1+m.IntN(3), script)
+	call := func(method, path, body string) []byte {
+		status, answer, err := testenv.SharedElasticsearch(t).Do(method, "/"+strings.ToLower(table.name)+path, body)
+		if err != nil || status >= http.StatusMultipleChoices {
+			t.Fatalf("%s %s: %d %s %v", method, path, status, answer, err)
+		}
+		return answer
+	}
 
-	index := "/" + strings.ToLower(table.name)
-	for _, request := range [][2]string{{index + "/_refresh", ""}, {index + "/_update_by_query?refresh", body}} {
-		if status, answer, err := testenv.SharedElasticsearch(t).Do("POST", request[0], request[1]); err != nil || status >= 300 {
-			t.Fatalf("%s: %d %s %v", request[0], status, answer, err)
+	var page struct {
+		Hits struct {
+			Hits []struct {
+				ID     string                     `json:"_id"`
+				Source map[string]json.RawMessage `json:"_source"`
+			}
 		}
 	}
-	return index + " " + body
+	call("POST", "/_refresh", "")
+	must(t, json.Unmarshal(call("GET", "/_search", ""), &page))
+	if len(page.Hits.Hits) == 0 {
+		return "nothing"
+	}
+
+	hit, field := pick(m, page.Hits.Hits...), pick(m, table.columns...).name
+	if m.IntN(2) == 0 {
+		call("DELETE", "/_doc/"+url.PathEscape(hit.ID), "")
+		return fmt.Sprintf("%s loses the document %s", table.name, hit.ID)
+	}
+	delete(hit.Source, field)
+	source, _ := json.Marshal(hit.Source)
+	call("PUT", "/_doc/"+url.PathEscape(hit.ID), string(source))
+	return fmt.Sprintf("document %s of %s loses %s", hit.ID, table.name, field)
 }
