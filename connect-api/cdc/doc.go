@@ -63,7 +63,7 @@
 // the rules (internal/rules), and keeps what it knows of the tables in a topic (tablestore.go).
 //
 // If its streams are [TableReader]s, and its task passes on [Driver.OpenScanner], replicas can be verified and repaired
-// (scans.go, repair.go).
+// (scans.go, repair.go). It also queues what foreign keys cascade without a trace in the log (cascades.go).
 //
 // # Offsets
 //

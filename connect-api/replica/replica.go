@@ -135,7 +135,7 @@ func (t *replica) store(ctx context.Context, s state, step Step, run func(contex
 	if err != nil {
 		return err
 	}
-	step.State = State{Revision: t.revision + 1, Data: data}
+	step.State, step.IsLoading = State{Revision: t.revision + 1, Data: data}, s.IsLoading
 	if err := run(ctx, &step); err != nil {
 		return err
 	}

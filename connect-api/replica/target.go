@@ -107,6 +107,8 @@ type Step struct {
 	Table *Table // as it is after the step; for Stage, the staging table
 	From  *Table // as it is before Swap, Alter and Rename
 
+	IsLoading bool // more rows of a load follow. A target may favor speed until a step without it
+
 	// State is to be stored. If the stored one, which for Rename is that of From, does not have the revision before it, the step fails
 	// with ErrConflict. That stops a task which has lost the table to another.
 	State State

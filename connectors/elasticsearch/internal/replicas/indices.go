@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -101,7 +102,8 @@ func definitionOf(table *replica.Table, present indices) cluster.Index {
 	if len(present) > 0 {
 		clear(settings)
 		for name, value := range present[slices.Max(slices.Collect(maps.Keys(present)))].Settings {
-			if slices.ContainsFunc(inheritedSettings, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+			isInherited := slices.ContainsFunc(inheritedSettings, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+			if isInherited && value != loadRefresh {
 				settings[name] = value
 			}
 		}
@@ -118,6 +120,7 @@ func (t *Target) createIndex(ctx context.Context, index string, definition clust
 // stage creates the staging index of a table, and returns the indices that the table has now.
 func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, error) {
 	name := table.Name.Table
+	delete(t.isSlowed, stagingAlias(name))
 	if err := t.dropStaging(ctx, name); err != nil {
 		return nil, err
 	}
@@ -160,8 +163,12 @@ func (t *Target) changeAliases(ctx context.Context, table string, actions ...ali
 
 // swap gives the staging index all aliases of a table's index, and deletes that. An adopted alias only leaves its indices.
 func (t *Target) swap(ctx context.Context, table string) error {
-	staged, err := t.resolveOwn(ctx, stagingAlias(table))
-	if err != nil {
+	found, err := t.resolve(ctx, stagingAlias(table))
+	staged := found.own()
+	if err != nil || staged == "" {
+		return cmp.Or(err, errNoIndex)
+	}
+	if err := t.restoreRefreshes(ctx, found); err != nil {
 		return err
 	}
 	if err := t.refresh(ctx, staged); err != nil {

@@ -29,11 +29,13 @@ type Options struct {
 type Target struct {
 	client  *cluster.Client
 	options Options
+
+	isSlowed map[string]bool // by alias; see paceRefreshes
 }
 
 // New returns a target, which closes the client with itself.
 func New(client *cluster.Client, options Options) *Target {
-	return &Target{client: client, options: options}
+	return &Target{client: client, options: options, isSlowed: map[string]bool{}}
 }
 
 // Traits says that nothing is atomic.
@@ -123,6 +125,9 @@ func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 // Write sends bulk requests, several at once since their rows have different keys.
 func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
 	return t.step(ctx, s, func(*slot) error {
+		if err := t.paceRefreshes(ctx, s, batches); err != nil {
+			return err
+		}
 		return t.bulk(ctx, aliasOf(s.Table), func(b *bulk) error {
 			for _, batch := range batches {
 				if err := addBatch(b, s.Table, batch); err != nil {

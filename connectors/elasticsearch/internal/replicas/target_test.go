@@ -635,3 +635,26 @@ func TestFailedBulkRequestLetsThoseInFlightFinish(t *testing.T) {
 	}
 	expectIDs(t, "inflight", "slow")
 }
+
+func TestRefreshesAreRareOnlyDuringALargeLoad(t *testing.T) {
+	tier.In(t, tier.Full)
+	f := newFixture(t, "paced", connectapi.Int64Schema)
+	must(t, f.Create(t.Context(), f.next()))
+	expectAfter := func(isLoading bool, want string) {
+		t.Helper()
+		step := &replica.Step{Table: &f.table, IsLoading: isLoading}
+		restarted := connect(t, server(t).URL)
+		must(t, restarted.paceRefreshes(t.Context(), step, []*replica.Batch{{Rows: make([][]byte, 100_000)}}))
+
+		found, err := f.resolve(t.Context(), "paced")
+		if got, _ := found[found.own()].Settings[refreshSetting].(string); err != nil || got != want {
+			t.Errorf("the interval is %q (%v), want %q", got, err, want)
+		}
+	}
+
+	expectAfter(true, loadRefresh)
+	expectAfter(false, "")
+	ask(t, "PUT", "/paced/_settings", `{"refresh_interval": "7s"}`)
+	expectAfter(true, "7s")
+	expectAfter(false, "7s")
+}
