@@ -17,8 +17,11 @@ import (
 // a load, queues the values that it would have led to. Where values are not known, whole tables are verified.
 
 const (
-	maxCascadeValues = 500_000 // in memory, for all foreign keys; more lead to a verification
-	maxStoredBytes   = 8 << 10 // of the values in an offset; without them, a restart leads to a verification
+	// These bound the values, each with valueOverhead.
+	maxQueuedBytes  = 32 << 20 // in memory; more lead to a verification
+	maxCascadeBytes = 2 << 20  // that the worker takes at once
+	maxStoredBytes  = 16 << 10 // in an offset; without them, a restart leads to a verification
+	valueOverhead   = 48
 
 	// maxDescent limits the cascades that are queued only because another one is pending.
 	maxDescent = 3
@@ -30,13 +33,13 @@ type cascades struct {
 
 	queue     []*cascade
 	watched   map[*link]origin // see watchedBy; nil if it is outdated
-	values    int
+	bytes     int
 	serial    int64
 	isChanged bool // since it was stored
 
-	ready     chan struct{} // has an element if a cascade is due
-	restUntil time.Time
-	awaited   int64 // the highest serial that a session has waited for
+	ready     chan struct{}         // has an element if a cascade is due
+	restUntil map[TableID]time.Time // before which a table is not scanned again
+	awaited   int64                 // the highest serial that a session has waited for
 }
 
 // cascade has the values of one foreign key. Its exported fields are stored.
@@ -47,6 +50,7 @@ type cascade struct {
 	Values  []tablescan.Tuple `json:"values,omitempty"`
 
 	origin
+	bytes             int
 	isNoted           map[tablescan.Tuple]bool
 	queuedAt, notedAt time.Time
 
@@ -124,7 +128,7 @@ func (q *cascades) watcherOf(l *link) (origin, bool) {
 func (q *cascades) open(like cascade) *cascade {
 	i := slices.IndexFunc(q.queue, func(c *cascade) bool {
 		return c.taker == nil && c.Table == like.Table && c.Parent == like.Parent && c.descent == like.descent &&
-			slices.Equal(c.Columns, like.Columns)
+			slices.Equal(c.Columns, like.Columns) && c.bytes < maxCascadeBytes
 	})
 	if i < 0 {
 		added := like
@@ -148,19 +152,20 @@ func (q *cascades) addWhole(id TableID, o origin) {
 func (q *cascades) add(l *link, value tablescan.Tuple, o origin) {
 	switch {
 	case value.HasNull():
-	case q.values >= maxCascadeValues:
+	case q.bytes >= maxQueuedBytes:
 		q.addWhole(l.Table, o)
 	default:
 		if c := q.open(cascade{Table: l.Table, Parent: l.Parent, Columns: l.Columns, origin: o}); !c.isNoted[value] {
 			c.isNoted[value], c.Values = true, append(c.Values, value)
-			q.values, q.isChanged = q.values+1, true
+			size := len(value) + valueOverhead
+			c.bytes, q.bytes, q.isChanged = c.bytes+size, q.bytes+size, true
 		}
 	}
 }
 
 func (q *cascades) remove(c *cascade) {
 	q.queue = slices.DeleteFunc(q.queue, func(other *cascade) bool { return other == c })
-	q.values, q.watched, q.isChanged = q.values-len(c.Values), nil, true
+	q.bytes, q.watched, q.isChanged = q.bytes-c.bytes, nil, true
 }
 
 // Recheck says that a foreign key may have changed any rows of a table.
@@ -314,14 +319,10 @@ func (r *Replicator) storeCascades() {
 	var stored []*cascade
 	room := maxStoredBytes
 	for _, c := range q.queue {
-		size := 0
-		for i := 0; i < len(c.Values) && size <= room; i++ {
-			size += len(c.Values[i]) + 4
+		if c.bytes > room {
+			c = &cascade{Table: c.Table}
 		}
-		if size > room {
-			c, size = &cascade{Table: c.Table}, 0
-		}
-		stored, room = append(stored, c), room-size
+		stored, room = append(stored, c), room-c.bytes
 	}
 	if len(stored) > 0 {
 		text, _ := json.Marshal(stored) // texts always can be

@@ -35,7 +35,7 @@ func (r *Replicator) dueCascade(now time.Time) (due *cascade) {
 			return nil
 		}
 
-		isRipe := now.After(q.restUntil) && (now.Sub(c.notedAt) >= cascadeQuiet || now.Sub(c.queuedAt) >= cascadeLinger)
+		isRipe := now.After(q.restUntil[c.Table]) && (now.Sub(c.notedAt) >= cascadeQuiet || now.Sub(c.queuedAt) >= cascadeLinger)
 		isAwaited := c.barrier < r.state.Barrier || c.serial <= q.awaited
 		if (isRipe || isAwaited) && now.Sub(c.failedAt) >= cascadeRetryPause {
 			due = c
@@ -98,12 +98,12 @@ func (s *scanSession) endCascade(ctx context.Context, o tablescan.Outcome) (isAw
 			return true, nil
 		}
 
-		// Scans take at most half of the time, and verifications a fifth.
+		// Scans of a table take at most half of the time, and verifications a fifth.
 		rest := time.Since(c.takenAt)
 		if len(c.Columns) == 0 {
 			rest *= 4
 		}
-		q.restUntil, r.board.isOutdated = time.Now().Add(min(rest, 10*time.Minute)), true
+		q.restUntil[c.Table], r.board.isOutdated = time.Now().Add(min(rest, 10*time.Minute)), true
 
 		if c.taker, c.failure = nil, o.Failure; o.Failure != "" {
 			c.failedAt = time.Now()

@@ -43,6 +43,7 @@ type link struct {
 func (r *Replicator) SetForeignKeys(keys []ForeignKey) {
 	c := &r.cascades
 	c.byParent, c.byChild, c.watched = map[TableID][]*link{}, map[TableID][]*link{}, nil
+	clear(c.restUntil)
 	for _, key := range keys {
 		l := &link{ForeignKey: key}
 		c.byParent[key.Parent], c.byChild[key.Table] = append(c.byParent[key.Parent], l), append(c.byChild[key.Table], l)

@@ -107,7 +107,7 @@ func newReplicator(d *Driver) *Replicator {
 		streams:  map[string]*tableStream{},
 	}
 	r.errands.arriving, r.repairing = make(chan *errand), wait.NewMutex()
-	r.cascades.ready = make(chan struct{}, 1)
+	r.cascades = cascades{ready: make(chan struct{}, 1), restUntil: map[TableID]time.Time{}}
 	r.store, r.out = newTableStore(d), &streamWriter{Replicator: r}
 	return r
 }

@@ -166,3 +166,16 @@ func TestClientReadsWhatServeSends(t *testing.T) {
 		t.Errorf("a problem arrives as %v", err)
 	}
 }
+
+func TestFoldedTextsIgnoreCaseAccentsAndLastSpaces(t *testing.T) {
+	folded := func(text string) Tuple { return fold(TupleOf([]byte(text), nil)) }
+
+	for _, pair := range [][2]string{{"Müller ", "muller"}, {"STRASSE", "Straße"}, {"", "  "}} {
+		if folded(pair[0]) != folded(pair[1]) {
+			t.Errorf("%q differs from %q", pair[0], pair[1])
+		}
+	}
+	if folded(" a") == folded("a") || folded("") == fold(TupleOf(nil, nil)) {
+		t.Error("a first space is ignored, or an empty text is null")
+	}
+}

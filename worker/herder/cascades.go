@@ -27,13 +27,16 @@ func (v *verifier) followCascades(ctx context.Context, p topics.Pipeline) {
 
 	v.runs.running.Go(func() {
 		defer v.runs.cascading.Delete(p.ID)
+		local := v.openLocal(p)
+		defer local.close()
+
 		for pauses := (wait.Backoff{First: 100 * time.Millisecond, Max: 5 * time.Second}); ; {
 			now, _ := v.configs.Pipeline(p.File.Name)
 			if now.ID != p.ID || !v.runsSourceOf(now) {
 				return
 			}
 
-			if err := v.repairNextCascade(ctx, now); err == nil {
+			if err := local.repairNextCascade(ctx); err == nil {
 				pauses.Reset()
 			} else if v.log.Debug("the source offers no cascades", "pipeline", p.File.Name, "error", err); !wait.Sleep(ctx, pauses.Next()) {
 				return
@@ -42,25 +45,44 @@ func (v *verifier) followCascades(ctx context.Context, p topics.Pipeline) {
 	})
 }
 
-func (v *verifier) repairNextCascade(ctx context.Context, p topics.Pipeline) error {
-	scanner, err := v.openLocal(p).OpenSource(ctx)
+func (p *localPipeline) repairNextCascade(ctx context.Context) error {
+	scanner, err := p.OpenSource(ctx)
 	if err != nil {
+		p.close()
 		return err
 	}
 	session := tablescan.Client{Scanner: scanner}
 	defer func() { _ = session.Close(context.WithoutCancel(ctx)) }() // it has nothing to store
 
-	cascade, err := session.NextCascade(ctx)
+	cascade, err := p.awaitCascade(ctx, session)
 	if err != nil {
 		return err
 	}
-	if now, _ := v.configs.Pipeline(p.File.Name); now.ID == p.ID { // it may have other targets by now
-		p = now
+	if now, exists := p.configs.Pipeline(p.members.pipeline); exists { // it may have other targets by now
+		p.members = p.pipelines.flows.membersOf(now)
 	}
 
-	local, began := v.openLocal(p), time.Now()
-	defer local.close()
-	err = verify.RepairCascade(ctx, local, session, cascade)
-	v.log.Debug("a cascade was followed", "pipeline", p.File.Name, "values", len(cascade.Values), "took", time.Since(began).String())
+	began := time.Now()
+	err = verify.RepairCascade(ctx, p, session, cascade)
+	p.log.Debug("a cascade was followed", "pipeline", p.members.pipeline, "values", len(cascade.Values), "took", time.Since(began).String())
 	return err
+}
+
+// awaitCascade stops the process that reads a target, unless the next cascade comes soon.
+func (p *localPipeline) awaitCascade(ctx context.Context, session tablescan.Client) (*tablescan.Cascade, error) {
+	const readerPatience = 30 * time.Second
+	closed := make(chan struct{})
+	timer := time.AfterFunc(readerPatience, func() {
+		defer close(closed)
+		p.close()
+	})
+
+	cascade, err := session.NextCascade(ctx)
+	if !timer.Stop() {
+		<-closed
+	}
+	if err != nil {
+		p.close()
+	}
+	return cascade, err
 }
