@@ -272,8 +272,8 @@ func (l *link) valueIn(row *Row) tablescan.Tuple {
 	return tablescan.TupleOf(texts...)
 }
 
-// noteRemoved is for rows that a repair deletes. A cascade other than the one that is being repaired may have deleted them.
-func (r *Replicator) noteRemoved(s *tableStream, keys []tablescan.Tuple) {
+// noteRepaired is for rows that a repair replaces. A cascade other than the one that is being repaired may have changed them.
+func (r *Replicator) noteRepaired(s *tableStream, keys []tablescan.Tuple) {
 	q := &r.cascades
 	watched := q.watchedBy(slices.DeleteFunc(slices.Clone(q.queue), func(c *cascade) bool { return c.taker != nil }))
 	for l, o := range watched {
@@ -289,6 +289,9 @@ func (r *Replicator) noteRemoved(s *tableStream, keys []tablescan.Tuple) {
 		}
 		for _, key := range keys {
 			texts, value := key.Texts(), make([][]byte, len(columns))
+			if len(texts) != len(s.definition.Key) {
+				continue
+			}
 			for i, column := range columns {
 				value[i] = texts[slices.Index(s.definition.Key, column)]
 			}

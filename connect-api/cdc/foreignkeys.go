@@ -158,7 +158,7 @@ func (r *Replicator) planLink(planned *tablescan.Link, l *link) bool {
 		}
 		planned.Columns = append(planned.Columns, b.Name)
 	}
-	planned.Topic, planned.IsParentKey, planned.IgnoresCase = child.stream.route.Topic, parent.areInKey(from), l.IgnoresCase
+	planned.Topic, planned.IgnoresCase = child.stream.route.Topic, l.IgnoresCase
 	return true
 }
 

@@ -164,9 +164,7 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 		}
 
 		unchanged := slices.DeleteFunc(slices.Clone(keys), w.has)
-		out.noteRemoved(stream, slices.DeleteFunc(slices.Clone(unchanged), func(key tablescan.Tuple) bool {
-			return rows[key] != nil || len(key.Texts()) != len(d.Key)
-		}))
+		out.noteRepaired(stream, unchanged)
 		for _, key := range unchanged {
 			if err := out.addRepair(ctx, stream, key, rows[key]); err != nil {
 				return none, err

@@ -16,7 +16,6 @@ type Link struct {
 	Columns []string `json:"columns,omitempty"`
 
 	ParentColumns []string `json:"parent_columns,omitempty"` // in the table of a link that has this one in Next
-	IsParentKey   bool     `json:"parent_key,omitempty"`     // all of those belong to that table's key
 	IgnoresCase   bool     `json:"ignores_case,omitempty"`   // see [Match]
 
 	Next  []int    `json:"next,omitempty"`  // indexes of the links that refer to its table

@@ -180,14 +180,14 @@ func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link,
 	all := maps.Clone(target)
 	maps.Copy(all, source)
 	for key := range all {
-		isChanged := target[key].hash != source[key].hash
-		if isChanged {
+		if target[key].hash != source[key].hash {
 			c.keys = append(c.keys, key)
 		}
+
+		// An equal row may have taken the place of another, and have other children.
 		for _, row := range []linkedRow{target[key], source[key]} {
 			for i, value := range row.values {
-				// A row whose key stays may have got its present values from an earlier repair, which could not follow them.
-				if (isChanged || !r.links[l.Next[i]].IsParentKey) && !value.HasNull() {
+				if !value.HasNull() {
 					c.values[i][value] = true
 				}
 			}
