@@ -71,6 +71,12 @@ func (g goTool) run(ctx context.Context, args ...string) ([]byte, error) {
 	return output, nil
 }
 
+// GoMod returns the go.mod of a module that requires a version or a commit of Penstock. Go raises its go line as needed.
+// Without that line it would load the requirements of all indirect dependencies, of which some do not exist.
+func GoMod(module, query string) string {
+	return fmt.Sprintf("module %s\n\ngo 1.26.0\n\nrequire %s %s\n", module, Module, query)
+}
+
 // writeModule writes a go.mod that requires the code of a plugin at a version or a commit of the main module.
 func (g goTool) writeModule(ctx context.Context, plugin, query string) error {
 	var main struct {
@@ -83,7 +89,7 @@ func (g goTool) writeModule(ctx context.Context, plugin, query string) error {
 			cmp.Or(main.Error, err.Error()))
 	}
 
-	text := fmt.Sprintf("module install\nrequire %s %s\n", Module, main.Version)
+	text := GoMod("install", main.Version)
 	if plugin == icebergName { // asked for by its commit, its module needs no tag of its own
 		commit := cmp.Or(commitOf(main.Version), main.Origin.Hash, main.Version)
 		text += fmt.Sprintf("require %[1]s/%[2]s %[3]s\nreplace %[1]s => %[1]s %[4]s\n", Module, icebergFolder, commit, main.Version)

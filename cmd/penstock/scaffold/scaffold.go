@@ -101,7 +101,7 @@ replace %[2]s => %[3]q
 // what was downloaded to build Penstock.
 func (p Plugin) moduleFiles() (map[string]string, error) {
 	if p.downloadsSDK() { // go mod tidy adds the rest
-		return map[string]string{"go.mod": fmt.Sprintf("module example.com/%s\n\nrequire %s %s\n", p.Name, sdkModule, p.Version)}, nil
+		return map[string]string{"go.mod": installation.GoMod("example.com/"+p.Name, p.Version)}, nil
 	}
 
 	sdk, err := filepath.Abs(p.SDK)
