@@ -9,6 +9,10 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -69,6 +73,27 @@ func TestEachDataFileHasOneVectorWithAllItsDeletes(t *testing.T) {
 
 	l.wantDeleteFiles(2, 0)
 	l.wantRows(slices.Collect(maps.Values(rows))...)
+}
+
+func TestScanOfAVerificationLeavesOutTheRowsInVectors(t *testing.T) {
+	l := newLake(t, format3)
+	task, rows := l.start(), map[int]string{}
+	insertFile(task, 0, 20, rows)
+	deleteRows(task, rows, 0, 7)
+	deleteRows(task, rows, 19)
+	l.wantDeleteFiles(1, 0)
+	columns := []replica.Column{{Name: "id", Type: table.TypeOf(integer)}, {Name: "name", Type: table.TypeOf(text)}}
+	of := &replica.Table{Name: replica.Name{Namespace: "shop", Table: "fruit"}, Columns: columns}
+
+	var got []string
+	must(t, replicas.New(l.catalog, replicas.Options{}).Scan(t.Context(), of, columns, nil, func(row *tablescan.Row) error {
+		got = append(got, fmt.Sprintf("%s|%s", row.Text(0), row.Text(1)))
+		return nil
+	}))
+
+	if slices.Sort(got); !slices.Equal(got, slices.Sorted(maps.Values(rows))) {
+		t.Errorf("the scan has %q", got)
+	}
 }
 
 func TestUpgradedTableKeepsItsDeletes(t *testing.T) {
