@@ -335,6 +335,30 @@ func TestWrittenConnectorsOfATableStreamGetTheirLoads(t *testing.T) {
 		`{"op":"read","row":{"id":1,"email":"ada@example.com"}}`)
 }
 
+// awaitBarrier sends a barrier to the pipeline shop through a worker, and waits until some number of tables have it.
+func awaitBarrier(t *testing.T, w *testenv.Penstock, count int) {
+	t.Helper()
+	var barrier api.BarrierInfo
+	testenv.CatchesUp(t, 2*time.Minute, "the targets have the barrier", func() (string, bool) {
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		if barrier.Barrier == 0 {
+			barrier, _ = w.Client().SendBarrier(ctx, "shop")
+		}
+
+		status, _ := w.Client().PipelineStatus(ctx, "shop")
+		have := 0
+		for _, table := range status.Tables {
+			for _, state := range table.Targets {
+				if barrier.Barrier > 0 && state.Barrier >= barrier.Barrier && state.State == api.TableStreaming {
+					have++
+				}
+			}
+		}
+		return fmt.Sprint(status.Counts, have), have == count
+	})
+}
+
 func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -352,34 +376,10 @@ func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
 	leader, follower := workers[0], workers[1]
 	sh := newShell(t, follower.REST, broker)
 
-	// catchUp sends a barrier through the follower, and waits until some number of tables have it.
-	catchUp := func(count int) {
-		t.Helper()
-		var barrier api.BarrierInfo
-		testenv.CatchesUp(t, 2*time.Minute, "the targets have the barrier", func() (string, bool) {
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-			defer cancel()
-			if barrier.Barrier == 0 {
-				barrier, _ = follower.Client().SendBarrier(ctx, "shop")
-			}
-
-			status, _ := follower.Client().PipelineStatus(ctx, "shop")
-			have := 0
-			for _, table := range status.Tables {
-				for _, state := range table.Targets {
-					if barrier.Barrier > 0 && state.Barrier >= barrier.Barrier && state.State == api.TableStreaming {
-						have++
-					}
-				}
-			}
-			return fmt.Sprint(status.Counts, have), have == count
-		})
-	}
-
 	const file = "name: shop\nsource: {url: SOURCE}\ntargets:\n  a: {url: TARGET/a, tasks: 2}\n"
 	shop.write(sh.path("shop.yaml"), file+"  b: {url: TARGET/b, tables: [orders]}")
 	sh.expect(0, "pipeline apply -f shop.yaml", "created")
-	catchUp(3)
+	awaitBarrier(t, follower, 3)
 	shop.expect("b", "SELECT count(*) FROM orders", "2")
 	var busy []string
 	for _, name := range []string{"shop.source", "shop.a", "shop.b"} {
@@ -395,7 +395,7 @@ func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
 	leader.Kill()
 	shop.exec(`ALTER TABLE orders ALTER note TYPE int USING 7; INSERT INTO orders VALUES (3, 7);
 		CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)`)
-	catchUp(4)
+	awaitBarrier(t, follower, 4)
 	shop.expect("a", "SELECT sum(note) + (SELECT count(*) FROM notes) FROM orders", "22")
 	shop.expect("b", "SELECT sum(note) FROM orders", "21")
 	sh.expect(0, "pipeline status shop", "public.notes a streaming", "4 streaming")

@@ -82,26 +82,87 @@ func StartKafkaForBenchmarks(t testing.TB) string {
 
 func startKafka(t testing.TB, environment ...string) string {
 	t.Helper()
-	NeedServers(t)
+	b := newKafkaBroker(t)
+	b.environment = environment
+	b.Start(t)
+	return b.Addr()
+}
 
-	lib, dir := kafkaLib(t), t.TempDir()
-	port := freePorts(2) // Kafka's controller listens on the second one
+// KafkaBroker is a node of Apache Kafka that is both a broker and a controller.
+type KafkaBroker struct {
+	port        int // the controller listens on the next one
+	dir         string
+	environment []string
+	process     *process
+}
+
+func newKafkaBroker(t testing.TB) *KafkaBroker {
+	t.Helper()
+	NeedServers(t)
+	return &KafkaBroker{port: freePorts(2), dir: t.TempDir()}
+}
+
+// StartKafkaCluster starts three brokers with the ids 1 to 3. Each topic has three replicas by default, and a write needs
+// two of them. settings are added to their configuration. They are stopped when the test ends.
+func StartKafkaCluster(t testing.TB, settings ...string) []*KafkaBroker {
+	t.Helper()
+	brokers := []*KafkaBroker{newKafkaBroker(t), newKafkaBroker(t), newKafkaBroker(t)}
+	var voters []string
+	for i, b := range brokers {
+		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%d", i+1, b.port+1))
+	}
+
+	for i, b := range brokers {
+		own := append([]string{
+			fmt.Sprint("node.id=", i+1), "controller.quorum.voters=" + strings.Join(voters, ","),
+			"default.replication.factor=3", "min.insync.replicas=2", "offsets.topic.replication.factor=3",
+			"transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2",
+		}, settings...)
+		b.environment = []string{"KAFKA_EXTRA=" + strings.Join(own, "\n"), "KAFKA_HEAP=-Xms128m -Xmx512m", shortLivedJava}
+		b.launch(t)
+	}
+	for _, b := range brokers { // none is ready without another
+		b.await(t)
+	}
+	return brokers
+}
+
+// Addr returns the broker's host and port.
+func (b *KafkaBroker) Addr() string { return "127.0.0.1:" + strconv.Itoa(b.port) }
+
+// Start starts the broker. After Kill it has the same port and the same data again.
+func (b *KafkaBroker) Start(t testing.TB) {
+	t.Helper()
+	b.launch(t)
+	b.await(t)
+}
+
+// Kill ends the broker with SIGKILL.
+func (b *KafkaBroker) Kill() { b.process.kill() }
+
+func (b *KafkaBroker) launch(t testing.TB) {
+	t.Helper()
 	script := filepath.Join(Root(), "internal/testenv/parts/kafka/start-broker.sh")
-	cmd := exec.Command("bash", script, lib, dir, strconv.Itoa(port))
-	cmd.Env = append(os.Environ(), environment...)
-	p, err := start(filepath.Join(dir, "log"), cmd)
+	cmd := exec.Command("bash", script, kafkaLib(t), b.dir, strconv.Itoa(b.port))
+	cmd.Env = append(os.Environ(), b.environment...)
+
+	p, err := start(filepath.Join(b.dir, "log"), cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(p.kill)
-	addr := "127.0.0.1:" + strconv.Itoa(port)
+	if b.process == nil {
+		t.Cleanup(b.Kill)
+	}
+	b.process = p
+}
 
+func (b *KafkaBroker) await(t testing.TB) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
-	if err := p.await(ctx, "Apache Kafka", func() bool { return listens(addr) }); err != nil {
+	if err := b.process.await(ctx, "Apache Kafka", func() bool { return listens(b.Addr()) }); err != nil {
 		t.Fatal(err)
 	}
-	return addr
 }
 
 // shortLivedJava is an environment variable for Java servers of tests. They end before the optimizing compiler pays off,
