@@ -111,6 +111,11 @@ oracle: deps compile ## the comparisons with other software, and other slow test
 clients: deps compile ## other Kafka clients and tools on the broker, at full length; it continues an unfinished run
 	@$(SUITE) $(SUITE_FLAGS) $@
 
+.PHONY: matrix
+
+matrix: deps ## the tests of the sources on other versions of MySQL, MariaDB and PostgreSQL, and through PgBouncer
+	@tools/matrix.sh "$$PART"
+
 # Servers that start while the compiler uses all cores can miss the time limits of tests.
 compile: tools/bin/gotestsum
 	@echo "compiling; the first time this takes some minutes"

@@ -43,7 +43,8 @@ func runsOn(r cdctest.Situation, flavor mysqltest.Flavor) bool {
 	if only, ok := r.Find("only"); ok {
 		return only == string(flavor)
 	}
-	return tier.IsLong() || flavor == mysqltest.Flavors[crc32.ChecksumIEEE([]byte(r.Name))%2]
+	chosen := crc32.ChecksumIEEE([]byte(r.Name)) % uint32(len(mysqltest.Flavors))
+	return tier.IsLong() || flavor == mysqltest.Flavors[chosen]
 }
 
 // isSlow reports whether a case takes long or depends on timing.

@@ -1,13 +1,13 @@
 package mysql_test
 
 import (
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -144,15 +144,10 @@ var remedyPattern = regexp.MustCompile(`SET GLOBAL \w+=\w+|(GRANT|CREATE TABLE|C
 func TestValidateNamesEachFlawAndWhatMendsIt(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
-	certificate, key := t.TempDir()+"/certificate.pem", t.TempDir()+"/key.pem"
-	openssl := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-		"-nodes", "-subj", "/CN=server", "-out", certificate, "-keyout", key)
-	if out, err := openssl.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	certificate := testenv.RSAServerCertificate(t)
 
 	for _, flavor := range mysqltest.Flavors {
-		s := mysqltest.StartServer(t, flavor, "--ssl-cert="+certificate, "--ssl-key="+key)
+		s := mysqltest.StartServer(t, flavor, certificate...)
 
 		for name, c := range findingCases {
 			if c.only == "" || c.only == flavor {

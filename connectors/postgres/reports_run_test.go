@@ -52,7 +52,7 @@ func newReportRun(t *testing.T, report cdctest.Situation, server *testenv.Postgr
 
 	options, _ := report.Find("database")
 	r.db = pgtest.NewDatabase(t, server, options)
-	r.proxy = cdctest.StartProxy(t, server.Addr())
+	r.proxy = cdctest.StartProxy(t, "127.0.0.1:"+strconv.Itoa(server.PortForConnectors(t)))
 	r.connector = pgtest.NewConnector(t, postgres.Source, r.db, map[string]string{
 		"database.port": strconv.Itoa(r.proxy.Port),
 	})
@@ -95,7 +95,9 @@ func (r *reportRun) runStep(directive, argument string) error {
 	case "version", "own-server", "database", "slow", "show", "allow-repeats", "no-replica": // these apply to the whole file
 		return nil
 	case "sql":
-		return r.session().Try(argument)
+		err := r.session().Try(argument)
+		pgtest.SkipIfUnknownToVersion(r.t, err)
+		return err
 	}
 
 	if r.runSessionStep(directive, argument) || r.runServerStep(directive, argument) {

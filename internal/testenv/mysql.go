@@ -78,7 +78,8 @@ func startMySQL(program string, args []string) (*MySQL, error) {
 		return nil, fmt.Errorf("installing MySQL: %w\n%s", err, version)
 	}
 	if strings.Contains(string(version), "Ver 5.7.") {
-		s.args = slices.Concat(laterDefaults, args)
+		messages := "--lc-messages-dir=" + filepath.Join(filepath.Dir(program), "..", "share", "mysql")
+		s.args = slices.Concat(laterDefaults, []string{messages}, args)
 	}
 
 	initArgs := append([]string{"--initialize-insecure"}, smallMySQL...)

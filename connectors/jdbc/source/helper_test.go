@@ -46,9 +46,9 @@ var (
 	databaseCount atomic.Int32
 )
 
-// oneMySQL leaves MySQL out of a test for which MariaDB is enough, except in make oracle.
+// oneMySQL leaves MySQL out of a test for which MariaDB is enough, except in make oracle and make matrix.
 func oneMySQL(dialects []sqldb.Dialect) []sqldb.Dialect {
-	isLeftOut := func(d sqldb.Dialect) bool { return d == sqldb.MySQL && !tier.IsLong() }
+	isLeftOut := func(d sqldb.Dialect) bool { return d == sqldb.MySQL && !tier.IsLong() && testenv.MatrixServer() == "" }
 	return slices.DeleteFunc(slices.Clone(dialects), isLeftOut)
 }
 
@@ -72,6 +72,7 @@ func onEach(t *testing.T, dialects []sqldb.Dialect, test func(*testing.T, *datab
 }
 
 func newDatabase(t testing.TB, d sqldb.Dialect) *database {
+	testenv.SkipUnlessInMatrix(t, d.String())
 	name := fmt.Sprint("db", databaseCount.Add(1))
 	server, user, password := "", "root", ""
 	switch d {

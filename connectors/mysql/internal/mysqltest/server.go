@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,8 +23,13 @@ const (
 	MariaDB Flavor = "mariadb"
 )
 
-// Flavors lists all flavors.
-var Flavors = []Flavor{MySQL, MariaDB}
+// Flavors lists the flavors to test: all of them, or the one that make matrix has chosen.
+var Flavors = func() []Flavor {
+	if chosen := testenv.MatrixServer(); chosen != "" {
+		return []Flavor{Flavor(chosen)}
+	}
+	return []Flavor{MySQL, MariaDB}
+}()
 
 // Process controls a server's process. After Stop or Kill, Start starts it with the same port and data.
 type Process interface {
@@ -45,6 +51,7 @@ type Server struct {
 // SharedServer returns a server that all tests of a package share.
 func SharedServer(t testing.TB, flavor Flavor) *Server {
 	t.Helper()
+	testenv.SkipUnlessInMatrix(t, string(flavor))
 	s := &Server{Flavor: flavor}
 	if flavor == MySQL {
 		shared := testenv.SharedMySQL(t)
@@ -62,6 +69,7 @@ func SharedServer(t testing.TB, flavor Flavor) *Server {
 func StartServer(t testing.TB, flavor Flavor, args ...string) *Server {
 	t.Helper()
 	testenv.NeedServers(t)
+	testenv.SkipUnlessInMatrix(t, string(flavor))
 	s := &Server{Flavor: flavor}
 	if flavor == MySQL {
 		started, err := testenv.StartMySQL(args...)
@@ -84,6 +92,12 @@ func StartServer(t testing.TB, flavor Flavor, args ...string) *Server {
 // Addr returns the server's host and port.
 func (s *Server) Addr() string {
 	return "127.0.0.1:" + strconv.Itoa(s.Port)
+}
+
+// IsMySQL57 reports whether the server is MySQL 5.7.
+func (s *Server) IsMySQL57(t testing.TB) bool {
+	t.Helper()
+	return strings.HasPrefix(s.Query(t, "SELECT @@version")[0][0], "5.7.")
 }
 
 // Exec runs statements in a new session. If there is an error, the test fails.
@@ -185,9 +199,14 @@ func (s *Server) StartReplica(t testing.TB, args ...string) *Server {
 		logUpdates = "--log-slave-updates"
 		connect = "CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%d, MASTER_USER='root', MASTER_USE_GTID=slave_pos"
 	}
+	start := "START REPLICA"
+	if s.IsMySQL57(t) {
+		logUpdates, start = "--log-slave-updates", "START SLAVE"
+		connect = "CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%d, MASTER_USER='root', MASTER_AUTO_POSITION=1"
+	}
 
 	replica := StartServer(t, s.Flavor, append([]string{"--server-id=2", logUpdates}, args...)...)
-	replica.Exec(t, fmt.Sprintf(connect, s.Port), "START REPLICA")
+	replica.Exec(t, fmt.Sprintf(connect, s.Port), start)
 	return replica
 }
 

@@ -1,11 +1,16 @@
 package mysqltest
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/go-mysql-org/go-mysql/client"
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 // Session is a connection as root, with the character set utf8mb4 and the time zone UTC. It is not safe for concurrent
@@ -41,8 +46,21 @@ func (s *Session) Try(statement string) error {
 func (s *Session) Exec(statements ...string) {
 	s.t.Helper()
 	for _, statement := range statements {
-		must(s.t, s.Try(statement))
+		err := s.Try(statement)
+		if isUnknownToVersion(err) {
+			testenv.SkipForVersion(s.t, err)
+		}
+		must(s.t, err)
 	}
+}
+
+// isUnknownToVersion reports whether an error says that the server does not know some syntax or name.
+func isUnknownToVersion(err error) bool {
+	refusal, isOfServer := errors.AsType[*mysql.MyError](err)
+	return isOfServer && slices.Contains([]uint16{
+		mysql.ER_PARSE_ERROR, mysql.ER_UNKNOWN_SYSTEM_VARIABLE, mysql.ER_UNKNOWN_COLLATION, mysql.ER_UNKNOWN_CHARACTER_SET,
+		mysql.ER_UNKNOWN_ALTER_ALGORITHM,
+	}, refusal.Code)
 }
 
 // Query returns the rows of a query as text. NULL is an empty string. If there is an error, the test fails.

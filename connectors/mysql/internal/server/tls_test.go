@@ -96,6 +96,9 @@ func TestConnectionsAreProtectedAsConfigured(t *testing.T) {
 		t.Run(string(flavor), func(t *testing.T) {
 			s := mysqltest.StartServer(t, flavor,
 				"--ssl-ca="+dir+"/ca.pem", "--ssl-cert="+dir+"/server.pem", "--ssl-key="+dir+"/server.pem")
+			if s.IsMySQL57(t) {
+				testenv.SkipForVersion(t, "TLS 1.2")
+			}
 			s.Exec(t, "CREATE USER tls REQUIRE SSL", "CREATE USER certified REQUIRE X509")
 			t.Chdir(dir)
 

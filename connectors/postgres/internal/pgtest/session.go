@@ -2,8 +2,10 @@ package pgtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -53,7 +55,21 @@ func (s *Session) Try(statement string) error {
 func (s *Session) Exec(statements ...string) {
 	s.t.Helper()
 	for _, statement := range statements {
-		must(s.t, s.Try(statement))
+		err := s.Try(statement)
+		SkipIfUnknownToVersion(s.t, err)
+		must(s.t, err)
+	}
+}
+
+// SkipIfUnknownToVersion calls [testenv.SkipForVersion] if the error of a test's own statement says that the server does
+// not know some syntax, type or function.
+func SkipIfUnknownToVersion(t testing.TB, err error) {
+	t.Helper()
+	const syntaxError, undefinedObject, undefinedFunction = "42601", "42704", "42883"
+
+	refusal, isOfServer := errors.AsType[*pgconn.PgError](err)
+	if isOfServer && slices.Contains([]string{syntaxError, undefinedObject, undefinedFunction}, refusal.Code) {
+		testenv.SkipForVersion(t, err)
 	}
 }
 

@@ -1,0 +1,62 @@
+#!/bin/bash
+# matrix.sh [REGEXP] runs the tests of the MySQL, PostgreSQL and JDBC sources on each server whose name matches. These are
+# the tests that CI runs on one version. RUN=REGEXP chooses among them. The logs go to bin/matrix.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+out=$PWD/bin/matrix
+mkdir -p "$out"
+
+own=${XDG_CACHE_HOME:-$HOME/.cache}/penstock # as in deps.sh
+[ "$(id -u)" != 0 ] || own=/var/cache/penstock
+cache=${PENSTOCK_CACHE:-$own}
+
+servers=(mysql-{5.7,8.0,8.4} mariadb-11 postgres-{13..18} pgbouncer-{session,transaction})
+mysql=(mysql mysql/internal/{binlog,charset,schema,server,values})
+postgres=(postgres postgres/internal/{pgoutput,values})
+compiled=" "
+
+choose() { # choose SERVER sets need, packages and variables
+  case $1 in
+    mysql-*)
+      need=$1 packages=("${mysql[@]}" jdbc/source)
+      variables=(PENSTOCK_MATRIX=mysql PENSTOCK_MYSQLD="$cache/$1/bin/mysqld") ;;
+    mariadb-*)
+      need=$1 packages=("${mysql[@]}" jdbc/source)
+      variables=(PENSTOCK_MATRIX=mariadb PENSTOCK_MARIADB="$cache/$1/usr") ;;
+    postgres-*)
+      need=$1 packages=("${postgres[@]}" jdbc/source)
+      variables=(PENSTOCK_MATRIX=postgresql PENSTOCK_POSTGRES="${1#*-}") ;;
+    pgbouncer-session)
+      need=pgbouncer packages=(postgres)
+      variables=(PENSTOCK_MATRIX=postgresql PENSTOCK_PGBOUNCER=session) ;;
+    pgbouncer-transaction) # the PostgreSQL source needs sessions of its own
+      need=pgbouncer packages=(jdbc/source)
+      variables=(PENSTOCK_MATRIX=postgresql PENSTOCK_PGBOUNCER=transaction) ;;
+  esac
+}
+
+run_package() { # run_package PACKAGE prints what its tests print
+  local binary=$out/${1//\//-}.test
+  if [[ $compiled != *" $1 "* ]]; then
+    CGO_ENABLED=0 go test -c -trimpath -vet=off -o "$binary" "./connectors/$1" || return
+    compiled+="$1 "
+  fi
+  (cd "connectors/$1" && env "${variables[@]}" nice -n 10 "$binary" -test.v -test.timeout 30m -test.run "${RUN:-}")
+}
+
+status=0
+for server in "${servers[@]}"; do
+  [[ $server =~ ${1:-.} ]] || continue
+  choose "$server"
+  tools/deps.sh "$need"
+
+  log=$out/$server.log result=ok
+  for package in "${packages[@]}"; do
+    run_package "$package" || result=FAILED status=1
+  done > "$log" 2>&1
+
+  printf '%-22s %-6s %5d passed, %d failed, %d need another version\n' "$server" $result \
+    "$(grep -c -- '--- PASS' "$log")" "$(grep -c -- '--- FAIL' "$log")" "$(grep -c 'not in this version' "$log")"
+  grep -- '--- FAIL' "$log" || true
+done
+exit $status
