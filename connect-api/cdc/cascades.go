@@ -44,10 +44,11 @@ type cascades struct {
 
 // cascade has the values of one foreign key. Its exported fields are stored.
 type cascade struct {
-	Table   TableID           `json:"table"`
-	Parent  TableID           `json:"parent,omitzero"`
-	Columns []string          `json:"columns,omitempty"` // none: any row of the table may have changed
-	Values  []tablescan.Tuple `json:"values,omitempty"`
+	Table    TableID           `json:"table"`
+	Parent   TableID           `json:"parent,omitzero"`
+	Columns  []string          `json:"columns,omitempty"` // none: any row of the table may have changed
+	Values   []tablescan.Tuple `json:"values,omitempty"`
+	IsUpdate bool              `json:"update,omitempty"` // its parents have got other values
 
 	origin
 	bytes             int
@@ -128,7 +129,7 @@ func (q *cascades) watcherOf(l *link) (origin, bool) {
 func (q *cascades) open(like cascade) *cascade {
 	i := slices.IndexFunc(q.queue, func(c *cascade) bool {
 		return c.taker == nil && c.Table == like.Table && c.Parent == like.Parent && c.descent == like.descent &&
-			slices.Equal(c.Columns, like.Columns) && c.bytes < maxCascadeBytes
+			slices.Equal(c.Columns, like.Columns) && c.IsUpdate == like.IsUpdate && c.bytes < maxCascadeBytes
 	})
 	if i < 0 {
 		added := like
@@ -148,14 +149,19 @@ func (q *cascades) addWhole(id TableID, o origin) {
 	q.open(cascade{Table: id, origin: o})
 }
 
-// add queues a value. It leaves out one with null, to which no row refers.
-func (q *cascades) add(l *link, value tablescan.Tuple, o origin) {
+// cascade returns one of the link that has no values.
+func (l *link) cascade(o origin) cascade {
+	return cascade{Table: l.Table, Parent: l.Parent, Columns: l.Columns, origin: o}
+}
+
+// add queues a value in a cascade like another. It leaves out one with null, to which no row refers.
+func (q *cascades) add(like cascade, value tablescan.Tuple) {
 	switch {
 	case value.HasNull():
 	case q.bytes >= maxQueuedBytes:
-		q.addWhole(l.Table, o)
+		q.addWhole(like.Table, like.origin)
 	default:
-		if c := q.open(cascade{Table: l.Table, Parent: l.Parent, Columns: l.Columns, origin: o}); !c.isNoted[value] {
+		if c := q.open(like); !c.isNoted[value] {
 			c.isNoted[value], c.Values = true, append(c.Values, value)
 			size := len(value) + valueOverhead
 			c.bytes, q.bytes, q.isChanged = c.bytes+size, q.bytes+size, true
@@ -203,10 +209,10 @@ func (r *Replicator) noteCascades(t *sourceTable, c *Change) {
 
 		hasValues := l.findColumns(c.Table, r.replicated(c.Table.ID)) && !c.IsBeforePartial && l.isIn(c.Before) && l.isIn(c.After)
 		keepsValues := hasValues && c.Operation == Update && c.Before != nil && l.areEqual(c.Before, c.After)
-		o := watcher
+		like := l.cascade(watcher)
 		switch {
 		case l.actsOn(c.Operation) && !keepsValues:
-			o = r.newOrigin()
+			like.origin, like.IsUpdate = r.newOrigin(), c.Operation == Update
 		case !isWatched || c.Operation == Update && keepsValues && !t.mayReplaceValues(l, c):
 			continue
 		case t == nil || !areAmong(l.ParentColumns, t.Key): // the row that it replaces may have had other values
@@ -214,12 +220,12 @@ func (r *Replicator) noteCascades(t *sourceTable, c *Change) {
 		}
 
 		if !hasValues {
-			q.addWhole(l.Table, o)
+			q.addWhole(l.Table, like.origin)
 			continue
 		}
 		for _, row := range []*Row{c.Before, c.After} {
 			if row != nil {
-				q.add(l, l.valueIn(row), o)
+				q.add(like, l.valueIn(row))
 			}
 		}
 	}
@@ -295,7 +301,7 @@ func (r *Replicator) noteRepaired(s *tableStream, keys []tablescan.Tuple) {
 			for i, column := range columns {
 				value[i] = texts[slices.Index(s.definition.Key, column)]
 			}
-			q.add(l, tablescan.TupleOf(value...), o)
+			q.add(l.cascade(o), tablescan.TupleOf(value...))
 		}
 	}
 }
@@ -347,7 +353,7 @@ func (r *Replicator) restoreCascades() error {
 			r.cascades.addWhole(c.Table, origin{})
 		}
 		for _, value := range c.Values {
-			r.cascades.add(&link{ForeignKey: ForeignKey{Table: c.Table, Parent: c.Parent, Columns: c.Columns}}, value, origin{})
+			r.cascades.add(cascade{Table: c.Table, Parent: c.Parent, Columns: c.Columns, IsUpdate: c.IsUpdate}, value)
 		}
 	}
 	return nil

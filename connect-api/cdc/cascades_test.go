@@ -19,7 +19,7 @@ func newCascadingReplicator(state *replicaState) *Replicator {
 
 func (r *Replicator) deleteOrders(count int) {
 	for id := range count {
-		r.cascades.add(r.cascades.byParent[TableID{"shop", "orders"}][0], tablescan.TupleOf(fmt.Append(nil, id)), origin{})
+		r.cascades.add(r.cascades.byParent[TableID{"shop", "orders"}][0].cascade(origin{}), tablescan.TupleOf(fmt.Append(nil, id)))
 	}
 }
 

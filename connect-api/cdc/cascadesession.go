@@ -76,14 +76,18 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 		c.taker, c.takenAt = s, time.Now()
 
 		if links := r.cascades.linksOf(c); len(links) == 1 && slices.Equal(links[0].Columns, c.Columns) && links[0].Parent == c.Parent {
-			return &tablescan.Cascade{Links: r.planCascade(links[0]), Values: slices.Clone(c.Values)}, nil
+			return &tablescan.Cascade{Links: r.planCascade(c, links[0]), Values: slices.Clone(c.Values)}, nil
 		}
 		return &tablescan.Cascade{Links: []tablescan.Link{{Whole: r.topicsReachedBy(c)}}}, nil
 	})
 }
 
 func (r *Replicator) topicsReachedBy(c *cascade) []string {
-	return r.appendTopic(r.topicsOf(r.cascades.later(c)), c.Table)
+	topics := r.appendTopic(nil, c.Table) // a parent is verified before its children, so that later cascades find those
+	for _, l := range r.cascades.later(c) {
+		topics = r.appendTopic(topics, l.Table)
+	}
+	return topics
 }
 
 func (s *scanSession) endCascade(ctx context.Context, o tablescan.Outcome) (isAwaited bool, _ error) {

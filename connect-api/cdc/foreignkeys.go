@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
@@ -118,11 +119,45 @@ func (t *sourceTable) areInKey(columns []int) bool {
 	return columns != nil && !slices.ContainsFunc(columns, func(i int) bool { return !slices.Contains(t.stream.definition.Key, i) })
 }
 
-// planCascade describes a link and those after it for the worker.
-func (r *Replicator) planCascade(first *link) []tablescan.Link {
-	links := spread(first)
+// withShortcuts adds links from the parent of the first link to the tables that its values are passed down to. It returns the
+// shortcuts of each link.
+func (q *cascades) withShortcuts(links []*link) ([]*link, map[*link][]tablescan.Shortcut) {
+	shortcuts := map[*link][]tablescan.Shortcut{}
+	for queue := []*link{links[0]}; len(queue) > 0; queue = queue[1:] {
+		l := queue[0]
+		for _, next := range q.byParent[l.Table] {
+			direct := &link{ForeignKey: ForeignKey{Table: next.Table, Parent: l.Parent, IgnoresCase: next.IgnoresCase}, next: next.next}
+			var texts []int
+			for i, name := range next.ParentColumns {
+				if at := indexOfName(l.Columns, name); at >= 0 {
+					texts = append(texts, at)
+					direct.Columns, direct.ParentColumns = append(direct.Columns, next.Columns[i]), append(direct.ParentColumns, l.ParentColumns[at])
+				}
+			}
+			if texts == nil {
+				continue
+			}
+
+			index := slices.IndexFunc(links, func(other *link) bool { return reflect.DeepEqual(other.ForeignKey, direct.ForeignKey) })
+			if index < 0 {
+				index, links, queue = len(links), spread(append(links, direct)...), append(queue, direct)
+			}
+			shortcuts[l] = append(shortcuts[l], tablescan.Shortcut{Link: index, Texts: texts})
+		}
+	}
+	return links, shortcuts
+}
+
+// planCascade describes the link of a cascade, and those after it, for the worker.
+func (r *Replicator) planCascade(c *cascade, first *link) []tablescan.Link {
+	links, shortcuts := spread(first), map[*link][]tablescan.Shortcut(nil)
+	if c.IsUpdate {
+		links, shortcuts = r.cascades.withShortcuts(links)
+	}
+
 	planned := make([]tablescan.Link, len(links))
 	for i, l := range links {
+		planned[i].Shortcuts = shortcuts[l]
 		if !r.planLink(&planned[i], l) {
 			planned[i].Whole = r.topicsOf(spread(l))
 			continue

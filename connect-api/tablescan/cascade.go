@@ -20,6 +20,16 @@ type Link struct {
 
 	Next  []int    `json:"next,omitempty"`  // indexes of the links that refer to its table
 	Whole []string `json:"whole,omitempty"` // the topics of the tables in which any row may have changed
+
+	// Shortcuts lead to rows below its table that have some of its values themselves. An update gives the rows in between
+	// keys that a target may never have had, so those can't lead there.
+	Shortcuts []Shortcut `json:"shortcuts,omitempty"`
+}
+
+// Shortcut is a way from the values of one link to those of another.
+type Shortcut struct {
+	Link  int   `json:"link"`
+	Texts []int `json:"texts"` // the indexes of those that it takes from each value
 }
 
 // Outcome says what has become of a [Cascade].

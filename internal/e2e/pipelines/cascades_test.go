@@ -127,6 +127,22 @@ func TestCascadesWithUnusualKeysAndStatements(t *testing.T) {
 	}
 }
 
+func TestCascadesReachRowsBelowThoseThatNoTargetHasSeen(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	(&model{Rand: rand.New(rand.NewPCG(1, 0)), db: db}).createFamily()
+	db.exec("INSERT INTO shops VALUES (10, 0), (20, 0); INSERT INTO orders VALUES (10, 1, 100), (20, 1, 200)")
+	p := newPipeline(db, sqlite)
+	p.once()
+
+	db.exec(`UPDATE shops SET id = 11 WHERE id = 10; INSERT INTO items VALUES (11, 1, 1, 0); DELETE FROM shops WHERE id = 11;
+		INSERT INTO items VALUES (20, 1, 1, 0); DELETE FROM shops WHERE id = 20;
+		INSERT INTO shops VALUES (21, 0); INSERT INTO orders VALUES (21, 1, 200); UPDATE shops SET id = 20 WHERE id = 21`)
+	p.once()
+
+	expectEqual(db, p.targets...)
+}
+
 func TestCascadesPassThroughWhatIsNotReplicated(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, target := newDatabase(t, mariaDB), newTarget(t, sqlite)

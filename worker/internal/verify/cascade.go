@@ -57,14 +57,20 @@ type linkValue struct {
 
 // follow repairs the rows that have or had some values for a link, and those below them.
 func (r *cascadeRepair) follow(ctx context.Context, index int, values []tablescan.Tuple, level int) error {
-	l := r.links[index]
-	if err := r.repairWhole(ctx, l.Whole...); err != nil || l.Topic == "" {
-		return err
+	values = slices.DeleteFunc(slices.Clone(values), func(value tablescan.Tuple) bool {
+		wasFollowed := r.followed[linkValue{index, value}]
+		r.followed[linkValue{index, value}] = true
+		return wasFollowed
+	})
+	if len(values) == 0 && level > 0 {
+		return nil
 	}
 
-	var changed changedRows
-	err := errTooManyRows
-	if level < maxCascadeLevels && len(r.followed) < 4*maxCascadeRows {
+	l, changed, err := r.links[index], changedRows{}, error(nil)
+	switch {
+	case level >= maxCascadeLevels || len(r.followed) >= 4*maxCascadeRows:
+		err = errTooManyRows
+	case l.Topic != "":
 		err = r.inSomeTarget(ctx, l.Topic, func(t *Table) (err error) {
 			changed, err = r.compare(ctx, t, l, values)
 			return err
@@ -76,32 +82,42 @@ func (r *cascadeRepair) follow(ctx context.Context, index int, values []tablesca
 		return err
 	}
 
-	for _, value := range values {
-		r.followed[linkValue{index, value}] = true
-	}
 	for i, next := range l.Next {
-		var unfollowed []tablescan.Tuple
-		for value := range changed.valuesFor(i) {
-			if !r.followed[linkValue{next, value}] {
-				unfollowed = append(unfollowed, value)
-			}
+		if err := r.follow(ctx, next, changed.valuesFor(i), level+1); err != nil {
+			return err
 		}
-		if len(unfollowed) > 0 {
-			if err := r.follow(ctx, next, unfollowed, level+1); err != nil {
-				return err
-			}
+	}
+	for _, shortcut := range l.Shortcuts {
+		if err := r.follow(ctx, shortcut.Link, partsOf(values, shortcut.Texts), level+1); err != nil {
+			return err
 		}
+	}
+	if err := r.repairWhole(ctx, l.Whole...); err != nil {
+		return err
 	}
 	return r.repair(ctx, l.Topic, changed.keys)
+}
+
+// partsOf returns tuples with some texts of others.
+func partsOf(values []tablescan.Tuple, indexes []int) (parts []tablescan.Tuple) {
+	for _, value := range values {
+		texts, part := value.Texts(), make([][]byte, len(indexes))
+		for i, index := range indexes {
+			part[i] = texts[index]
+		}
+		parts = append(parts, tablescan.TupleOf(part...))
+	}
+	return parts
 }
 
 // topicsFrom returns those of all tables that a link leads to.
 func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
 	for queue, i := []int{index}, 0; i < len(queue); i++ {
 		l := r.links[queue[i]]
-		if topics = append(topics, l.Whole...); l.Topic != "" {
+		if l.Topic != "" {
 			topics = append(topics, l.Topic)
 		}
+		topics = append(topics, l.Whole...)
 		queue = append(queue, slices.DeleteFunc(slices.Clone(l.Next), func(next int) bool { return slices.Contains(queue, next) })...)
 	}
 	return topics
@@ -143,11 +159,11 @@ type changedRows struct {
 	values []map[tablescan.Tuple]bool // for each of the next links
 }
 
-func (c changedRows) valuesFor(next int) map[tablescan.Tuple]bool {
+func (c changedRows) valuesFor(next int) []tablescan.Tuple {
 	if next >= len(c.values) { // the table has no target
 		return nil
 	}
-	return c.values[next]
+	return slices.Collect(maps.Keys(c.values[next]))
 }
 
 // linkedRow is what a side has for a key.
