@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -86,6 +87,9 @@ func TestAnswerOfTheServerIsBounded(t *testing.T) {
 
 func TestHugeLogicalMessageDoesNotStopTheTask(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable)
+	if c.Database.Server.Version < 14 {
+		testenv.SkipForVersion(t, "logical messages are sent only from PostgreSQL 14 on")
+	}
 
 	c.Database.Exec("SELECT pg_logical_emit_message(false, 'x', repeat('a', 800000))", "INSERT INTO t VALUES (1)")
 

@@ -202,6 +202,9 @@ func TestTableThatResemblesAWorkTableIsNamedInTheStatus(t *testing.T) {
 
 func TestPgRepackSendsNoHiddenValues(t *testing.T) {
 	tier.In(t, tier.Full)
+	if testenv.MatrixServer() != "" {
+		testenv.SkipForVersion(t, "pg_repack is installed only for the system's PostgreSQL")
+	}
 	testenv.Need(t, "pg-repack")
 	c := runningConnector(t, settings{maskKey: "public.customer.card", "publication.autocreate.mode": "all_tables"},
 		"CREATE EXTENSION pg_repack", customerTable, firstCustomer)

@@ -94,6 +94,11 @@ func (r *reportRun) runStep(directive, argument string) error {
 	switch directive {
 	case "version", "own-server", "database", "slow", "show", "allow-repeats", "no-replica": // these apply to the whole file
 		return nil
+	case "since":
+		if r.db.Server.Version < r.number(argument) {
+			testenv.SkipForVersion(r.t, "the case needs PostgreSQL "+argument)
+		}
+		return nil
 	case "sql":
 		err := r.session().Try(argument)
 		pgtest.SkipIfUnknownToVersion(r.t, err)

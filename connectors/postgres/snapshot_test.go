@@ -74,6 +74,9 @@ func TestSnapshotGoesOnAfterACrashAtEachChunk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := connectorFor(t, settings{"snapshot.chunk.size": "500", "snapshot.max.threads": "2", "lsn.flush.mode": "manual"},
 				"CREATE TABLE t (id int "+key+"); INSERT INTO t SELECT generate_series(1, 2000); ANALYZE t")
+			if key == "" && c.Database.Server.Version < 14 {
+				testenv.SkipForVersion(t, "a table without a key is read in chunks only from PostgreSQL 14 on")
+			}
 			c.Start()
 			c.MustCatchUp()
 

@@ -54,12 +54,13 @@ func (s *Session) Exec(statements ...string) {
 	}
 }
 
-// isUnknownToVersion reports whether an error says that the server does not know some syntax or name.
+// isUnknownToVersion reports whether an error says that the server does not know some syntax or name, or has no GTIDs for
+// CREATE TABLE ... SELECT.
 func isUnknownToVersion(err error) bool {
 	refusal, isOfServer := errors.AsType[*mysql.MyError](err)
 	return isOfServer && slices.Contains([]uint16{
 		mysql.ER_PARSE_ERROR, mysql.ER_UNKNOWN_SYSTEM_VARIABLE, mysql.ER_UNKNOWN_COLLATION, mysql.ER_UNKNOWN_CHARACTER_SET,
-		mysql.ER_UNKNOWN_ALTER_ALGORITHM,
+		mysql.ER_UNKNOWN_ALTER_ALGORITHM, mysql.ER_GTID_UNSAFE_CREATE_SELECT,
 	}, refusal.Code)
 }
 

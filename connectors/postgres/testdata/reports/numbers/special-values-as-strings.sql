@@ -1,6 +1,7 @@
 -- NaN and infinity of a numeric came as other words than the server's. Consumers of Debezium rely on those words.
 -- Report: https://github.com/risingwavelabs/risingwave/issues/16395
 
+-- @since 14
 -- @config decimal.handling.mode=string
 CREATE TABLE t (id int PRIMARY KEY, v numeric);
 -- @start
