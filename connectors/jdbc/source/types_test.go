@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -202,6 +203,10 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 
 	onEach(t, allEngines, func(t *testing.T, db *database) {
 		for i, e := range examples[db.Dialect] {
+			if db.Dialect == sqldb.PostgreSQL && strings.Contains(e.declaration, ",-") && testenv.DefaultPostgresVersion(t) < 15 {
+				continue // it has no negative scales
+			}
+
 			table, insert := fmt.Sprint("t", i), "INSERT"
 			if db.Dialect.IsMySQL() {
 				insert = "INSERT IGNORE"

@@ -92,6 +92,9 @@ func newRandomSession(t *testing.T) *session {
 
 func TestRandomValuesAgreeWithTheServersArithmetic(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Chaos)
+	if testenv.DefaultPostgresVersion(t) < 14 {
+		testenv.SkipForVersion(t, "extract is exact only from PostgreSQL 14 on")
+	}
 	s := newRandomSession(t)
 	for _, c := range randomCases {
 		c.want = "to_json(" + c.want + ")"

@@ -52,6 +52,9 @@ func (s *session) query(sql string) (rows [][]string, err error) {
 func (s *session) rows(sql string) [][]string {
 	s.t.Helper()
 	rows, err := s.query(sql)
+	if err != nil && strings.Contains(err.Error(), "NUMERIC scale") { // before PostgreSQL 15 it is from 0 to the precision
+		testenv.SkipForVersion(s.t, err)
+	}
 	must(s.t, err)
 	return rows
 }
