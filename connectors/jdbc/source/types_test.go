@@ -10,8 +10,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
