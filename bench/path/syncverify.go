@@ -46,6 +46,11 @@ func verifySection(rows, rounds int) error {
 	if err != nil {
 		return err
 	}
+
+	// MySQL 9.7 has no MD5 without it, and reladiff then reports no difference and no error.
+	if err := mysql.Exec("install component 'file://component_classic_hashing'"); err != nil {
+		return err
+	}
 	return s.verifyBesideReladiff(rounds)
 }
 
@@ -157,9 +162,10 @@ func installReladiff() (string, error) {
 // runReladiff compares all columns, with two threads for each database.
 func runReladiff(program, source, target string) (cost, error) {
 	target, _, _ = strings.Cut(strings.Replace(target, "postgres://", "postgresql://", 1), "?")
-	c, output, err := measureCommand(exec.Command(program, source, "orders", target, "shop.orders", "-k", "id", "-c", "%", "-j", "2"), "")
-	if lines := bytes.Count(output, []byte("\n")); err == nil && lines != 2*damagedRows { // one for each side
-		err = fmt.Errorf("it has printed %d lines for %d changed rows: %.300s", lines, damagedRows, output)
+	const script = `"$0" "$1" orders "$2" shop.orders -k id -c % -j 2 2>&1` // it exits with 0 after an error too
+	c, output, err := measureCommand(exec.Command("sh", "-c", script, program, source, target), "")
+	if found := bytes.Count(append([]byte("\n"), output...), []byte("\n+ ")); err == nil && found != damagedRows {
+		err = fmt.Errorf("it has found %d of %d changed rows: %s", found, damagedRows, output[max(len(output)-600, 0):])
 	}
 	return c, err
 }

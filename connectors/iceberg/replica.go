@@ -45,6 +45,10 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 }
 
 func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
+	if os.Getenv("GOGC") == "" { // as for a task, since the process only scans
+		debug.SetGCPercent(40)
+	}
+
 	s, err := settings.New(settings.Config(cfg), connectapi.ShapeOf(ctx))
 	if err != nil {
 		return nil, err

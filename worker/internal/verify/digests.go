@@ -14,8 +14,8 @@ import (
 // are read again from the blocks of their partitions, so no table is scanned twice.
 const (
 	partitions          = 256
-	bucketsPerPartition = 1024
-	blockBytes          = 32 << 10
+	bucketsPerPartition = 512
+	blockBytes          = 8 << 10
 
 	maxKeysInMemory = 200_000
 )
