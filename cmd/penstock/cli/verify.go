@@ -242,7 +242,8 @@ func describeRow(row api.RowDifference) string {
 		if c.IsMasked {
 			columns = append(columns, oneLine(c.Name)+" (masked)")
 		} else {
-			columns = append(columns, fmt.Sprintf("%s is %s in the source and %s in the target", oneLine(c.Name), literal(c.Source), literal(c.Target)))
+			values := literal(c.Source) + " in the source and " + literal(c.Target) + " in the target"
+			columns = append(columns, oneLine(c.Name)+" is "+values)
 		}
 	}
 	return strings.TrimSuffix(row.Kind+" "+strings.Join(key, " ")+": "+strings.Join(columns, "; "), ": ")

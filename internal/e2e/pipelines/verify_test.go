@@ -182,7 +182,8 @@ targets: {copy: {url: 'TARGET0', mode: soft_delete}}`)
 	}
 
 	report := p.verify("--repair")
-	if text, _ := json.Marshal(report); !report.IsEqual || strings.Contains(string(text)+printed, "secret") || strings.Contains(string(text), "resynced") {
+	text, _ := json.Marshal(report)
+	if !report.IsEqual || strings.Contains(string(text)+printed, "secret") || strings.Contains(string(text), "resynced") {
 		t.Errorf("the repair has failed, has needed a resync, or shows a masked value: %s", text)
 	}
 	expectRows(t, openTarget(t, p.targets[0]), "SELECT v FROM orders WHERE NOT _is_deleted ORDER BY v", "a1 b1")
