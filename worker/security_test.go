@@ -398,8 +398,12 @@ func TestASinkWithAPatternLosesNoTopicInSilence(t *testing.T) {
 
 func TestAStatusDoesNotSearchTheConfigurationForSecretsAgain(t *testing.T) {
 	w := startSecuredWorker(t)
-	padding := strings.Repeat("password", 1000)
-	w.check(w.put(w.shop, "sink", "file-sink", "topics", "bank", "padding", padding))
+	padding, settings := map[string]string{}, []string{"topics", "bank"}
+	for _, name := range strings.Fields("a b c d e f g h") { // the searches of short values are not remembered
+		padding[name] = strings.Repeat("password", 120) + "="
+		settings = append(settings, name, padding[name])
+	}
+	w.check(w.put(w.shop, "sink", "file-sink", settings...))
 	w.awaitTask("sink", api.Failed, "lacks the right")
 	fastest := func(work func()) time.Duration {
 		best := time.Hour
@@ -411,7 +415,7 @@ func TestAStatusDoesNotSearchTheConfigurationForSecretsAgain(t *testing.T) {
 		return best
 	}
 
-	search := fastest(func() { providers.LiteralSecrets(map[string]string{"padding": padding}, nil) })
+	search := fastest(func() { providers.LiteralSecrets(padding, nil) })
 	status := fastest(func() { _, _ = w.Details("sink") })
 
 	if status > search/2 {
