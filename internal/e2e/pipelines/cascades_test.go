@@ -109,14 +109,19 @@ func TestCascadesWithUnusualKeysAndStatements(t *testing.T) {
 		CREATE TABLE tags (name VARCHAR(40), FOREIGN KEY (name) REFERENCES names (name) ON DELETE CASCADE);
 		INSERT INTO names VALUES ('Müller'), ('ab-12'), ('x'); INSERT INTO tags VALUES ('x'), ('x'), ('ab-12');
 		INSERT INTO words VALUES (1, 'muller '), (2, 'AB-12'), (3, 'x'), (4, 'Müller');
+		INSERT INTO names VALUES ('cafe'), ('0123456789abcdef'); INSERT INTO words VALUES (5, 'café'), (6, '0123456789ABCDEF');
+		CREATE TABLE codes (code VARCHAR(9) COLLATE utf8mb4_bin PRIMARY KEY); INSERT INTO codes VALUES ('k');
+		CREATE TABLE uses (id INT PRIMARY KEY, code VARCHAR(9) COLLATE utf8mb4_bin REFERENCES codes (code) ON DELETE CASCADE);
+		INSERT INTO uses VALUES (1, 'k ');
 		CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b (id INT PRIMARY KEY, a INT);
 		INSERT INTO a VALUES (1), (2), (3); INSERT INTO b VALUES (1, 1), (2, 2), (3, 3)`)
 	p := newPipeline(db, iceberg)
 	p.once()
 
 	for _, statements := range []string{
-		"UPDATE names SET name = 'Meier' WHERE name = 'Müller'; DELETE FROM names WHERE name = 'x'",
-		`DELETE FROM names WHERE name = 'ab-12'; ALTER TABLE b ADD CONSTRAINT brief FOREIGN KEY (a) REFERENCES a (id) ON DELETE CASCADE;
+		"UPDATE names SET name = 'Meier' WHERE name = 'Müller'; DELETE FROM names WHERE name = 'cafe'; DELETE FROM codes",
+		"DELETE FROM names WHERE name = '0123456789abcdef'",
+		`DELETE FROM names WHERE name = 'x'; ALTER TABLE b ADD CONSTRAINT brief FOREIGN KEY (a) REFERENCES a (id) ON DELETE CASCADE;
 			DELETE FROM a WHERE id = 1; ALTER TABLE b DROP FOREIGN KEY brief`,
 		`ALTER TABLE b ADD FOREIGN KEY (a) REFERENCES a (id) ON DELETE SET NULL; DELETE FROM a WHERE id = 2;
 			DELETE FROM names; RENAME TABLE names TO former_names`,

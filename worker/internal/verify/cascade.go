@@ -213,9 +213,13 @@ func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link,
 }
 
 // matchFor returns the match for the rows that refer to some values. Ignoring case costs a scan of the target's table. That is
-// spared for ids such as UUIDs, which are written in one case or the other.
+// spared for numbers, and for ids such as UUIDs, which are written in one case or the other.
 func matchFor(l tablescan.Link, values []tablescan.Tuple) *tablescan.Match {
-	isWord := func(text []byte) bool { return len(bytes.Trim(text, "0123456789abcdefABCDEF-")) > 0 }
+	const minIDBytes = 16 // a shorter text may be a word, such as cafe
+	isWord := func(text []byte) bool {
+		isNumber := len(bytes.Trim(text, "0123456789-")) == 0
+		return !isNumber && (len(text) < minIDBytes || len(bytes.Trim(text, "0123456789abcdefABCDEF-")) > 0)
+	}
 	hasWords := func(value tablescan.Tuple) bool { return slices.ContainsFunc(value.Texts(), isWord) }
 	if !l.IgnoresCase || slices.ContainsFunc(values, hasWords) {
 		return &tablescan.Match{Columns: l.Columns, Values: values, IgnoresCase: l.IgnoresCase}

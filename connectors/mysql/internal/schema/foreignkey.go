@@ -12,7 +12,7 @@ type ForeignKey struct {
 	ParentColumns []string
 
 	OnDelete, OnUpdate string // CASCADE or SET NULL; empty if it changes no rows
-	IgnoresCase        bool   // one of its columns has a text, and no binary collation
+	IgnoresCase        bool   // one of its columns has texts that may be equal although their bytes differ
 }
 
 // ParseForeignKeys returns those in the result of SHOW CREATE TABLE.
@@ -33,9 +33,10 @@ func (d Dialect) ParseForeignKeys(id TableID, showCreateTable string) (keys []Fo
 			keys = append(keys, p.foreignKey(isText))
 		case !isConstraint && !p.isAtIndex():
 			name := strings.ToLower(p.next().text)
-			isText[name] = p.isAt("CHAR", "VARCHAR")
+			keepsSpaces := p.isAt("VARCHAR")
+			isText[name] = keepsSpaces || p.isAt("CHAR")
 			for ; !p.isAtClauseEnd(); p.skip() {
-				if p.isAt("COLLATE") && strings.HasSuffix(p.peek(1).text, "_bin") {
+				if p.isAt("COLLATE") && isExact(p.peek(1).text, keepsSpaces) {
 					isText[name] = false
 				}
 			}
@@ -47,6 +48,12 @@ func (d Dialect) ParseForeignKeys(id TableID, showCreateTable string) (keys []Fo
 		return nil, fmt.Errorf("reading the foreign keys of table %s: %w", id, p.err)
 	}
 	return keys, nil
+}
+
+// isExact reports whether a collation compares the texts of a column by their bytes. Most ignore the spaces at their ends.
+func isExact(collation string, keepsSpaces bool) bool {
+	mindsSpaces := strings.HasSuffix(collation, "_0900_bin") || strings.HasSuffix(collation, "_nopad_bin")
+	return strings.HasSuffix(collation, "_bin") && (mindsSpaces || !keepsSpaces)
 }
 
 func (p *parser) foreignKey(isText map[string]bool) (key ForeignKey) {
