@@ -27,6 +27,7 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/alerts"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // alertSpeed makes two seconds of each minute in the rules.
@@ -123,6 +124,7 @@ var provocations = map[string]struct {
 	"a target that hangs":      {provokeHangingTarget, []string{"TaskStalled out", "LagGrowing out"}},
 	"a database that is off":   {provokeLostDatabase, []string{"SourceDisconnected shop", "SourceLogExpiring shop"}},
 	"a slot that stands still": {provokeStuckSlot, []string{"SlotInDanger shop"}},
+	"a change without a trace": {provokeUnloggedChange, []string{"TablesDiffer"}},
 	"a disk that fills":        {provokeFillingDisk, []string{"DiskWillFill"}},
 	"a disk that is slow":      {provokeSlowDisk, []string{"SlowDisk"}},
 	"a disk that fails":        {provokeFailingDisk, []string{"StorageFails", "OffsetCommitsFail out"}},
@@ -176,6 +178,30 @@ func provokeStuckSlot(t *testing.T) watched {
 	})
 
 	psql(t, postgres, "CREATE TABLE busy AS SELECT repeat('x', 1000) FROM generate_series(1, 40000)")
+	return w
+}
+
+func provokeUnloggedChange(t *testing.T) watched {
+	db, err := testenv.StartMariaDB()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(db.Kill)
+	db.Exec(t, "CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY)")
+	w := watch(t, newServer(t, "mysql", "jdbc"))
+	_, err = w.Client().ApplyPipeline(t.Context(), api.Pipeline{
+		Name:    "shop",
+		Source:  api.PipelineSource{URL: fmt.Sprintf("mysql://root@127.0.0.1:%d/shop", db.Port)},
+		Targets: map[string]api.PipelineTarget{"copy": {URL: "sqlite://" + filepath.Join(t.TempDir(), "copy.db")}},
+		Verify:  api.VerifySchedule{Every: "1s"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	repeat(t, time.Second, func(context.Context) { // one of these is after the load
+		_, _ = db.Query("SET sql_log_bin = 0; INSERT INTO shop.t SELECT count(*) FROM shop.t")
+	})
 	return w
 }
 
