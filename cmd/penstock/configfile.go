@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,16 +16,16 @@ import (
 
 // readFile adds the settings of a configuration file.
 func (s *settings) readFile(file string) error {
-	text, err := textfile.ReadFile(file)
+	content, err := os.ReadFile(file)
 	if err != nil {
 		return fmt.Errorf("reading the configuration: %w", err)
 	}
 
 	switch extension := filepath.Ext(file); strings.ToLower(extension) {
 	case ".properties":
-		err = s.addProperties(file, string(text))
+		err = s.addProperties(file, string(content))
 	case ".yaml", ".yml":
-		err = s.addYAML(file, text)
+		err = s.addYAML(file, textfile.Decode(content))
 	default:
 		err = fmt.Errorf("its name must end in .properties or .yaml, not %q", extension)
 	}
@@ -48,6 +49,11 @@ func (s *settings) addProperties(file, text string) error {
 	s.merge(values, file)
 	s.warn(file, textfile.WarnOfQuotes(values)...)
 
+	// After a comment, the start of the file shows no encoding. So this is how versions without textfile have read it.
+	if undecoded, err := providers.ParseSettings("#\n" + text); err == nil && undecoded["data-dir"] != values["data-dir"] {
+		s.formerDataDir = cmp.Or(undecoded["data-dir"], defaultDataDir)
+	}
+
 	asWritten, err := providers.ParseProperties(text)
 	s.blanks = map[string]string{}
 	for key, value := range asWritten {
@@ -58,8 +64,29 @@ func (s *settings) addProperties(file, text string) error {
 	return err
 }
 
-// keepBlanksOfPaths puts the blanks back at the end of a value if a file or folder of that name exists. A server that has
-// its data there must not start empty in another folder.
+// keepFormerPaths goes back to the paths that earlier versions have read from the file, where those are in use. A server
+// that has its data there must not start empty in another folder.
+func (s *settings) keepFormerPaths() {
+	s.keepBlanksOfPaths()
+
+	named := s.get("data-dir", defaultDataDir)
+	isResolved := !strings.Contains(named, "${")
+	if s.formerDataDir == "" || !isResolved || hasData(named) || !hasData(s.formerDataDir) {
+		return
+	}
+	s.warn(s.origins["data-dir"], fmt.Sprintf("data-dir=%[1]s has no data, so %[2]s is used, as by earlier versions, which "+
+		"missed the setting in a file with a byte order mark or in UTF-16: set data-dir=%[2]s, or stop the server and move "+
+		"the data to %[1]s", named, s.formerDataDir))
+	s.values["data-dir"], s.formerDataDir = s.formerDataDir, ""
+}
+
+// hasData reports whether a folder is the data directory of a broker. See docs/formats/commit-log.md.
+func hasData(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "meta"))
+	return err == nil
+}
+
+// keepBlanksOfPaths puts the blanks back at the end of a value if a file or folder of that name exists.
 func (s *settings) keepBlanksOfPaths() {
 	for key, blanks := range s.blanks {
 		if _, err := os.Lstat(s.values[key] + blanks); err != nil {

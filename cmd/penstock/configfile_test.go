@@ -1,9 +1,12 @@
 package main
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -54,6 +57,45 @@ func TestAnExistingDataDirectoryKeepsItsSpace(t *testing.T) {
 	if err != nil || s.values["data-dir"] != "mydata" {
 		t.Errorf("with a flag: got %v, %v", s, err)
 	}
+}
+
+func TestADataDirectoryStaysInUseIfItsSettingWasMissed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("FOLDER", "mydata")
+	const marked, reference = "\uFEFFdata-dir=mydata\n", "\uFEFFdata-dir=${env:FOLDER}\n"
+	inUTF16 := textfiletest.UTF16(binary.LittleEndian, "\uFEFF# comment\ndata-dir=mydata\n")
+	want := func(dir string, contents ...string) {
+		t.Helper()
+		for _, content := range contents {
+			s := mustLoad(t, "x.properties", content)
+			s.addProvider("env", "EnvVarConfigProvider")
+			_, err := s.resolveReferences()
+
+			warnings := strings.Count(fmt.Sprint(s.warnings), "move the data to mydata")
+			if err != nil || s.values["data-dir"] != dir || (warnings == 1) != (dir == defaultDataDir) {
+				t.Errorf("%q: got %q, %q, %v, want %s", content, s.values["data-dir"], s.warnings, err, dir)
+			}
+		}
+	}
+	create := func(dir, file string) {
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, file), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	want("mydata", marked, reference, inUTF16)
+
+	create(defaultDataDir, "meta")
+	create("mydata", "lost+found")
+	want(defaultDataDir, marked, reference, inUTF16)
+	want("mydata", "data-dir=mydata\n", "\uFEFF# comment\ndata-dir=mydata\n")
+	s, err := loadSettings(writeFile(t, "x.properties", marked), nil, map[string]string{"data-dir": "mydata"}, nil)
+	if err != nil || s.values["data-dir"] != "mydata" {
+		t.Errorf("with a flag: got %v, %v", s, err)
+	}
+
+	create("mydata", "meta")
+	want("mydata", marked, reference, inUTF16)
 }
 
 func TestWhatYAMLDropsOfAConfigurationIsReported(t *testing.T) {

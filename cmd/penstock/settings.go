@@ -22,6 +22,9 @@ type settings struct {
 	blanks   map[string]string // by key, the blanks that were dropped from the end of its value in the file
 	warnings []string          // about the file
 
+	// formerDataDir is the data-dir that the file gives unless it is decoded. It is "" if that is the same, or overridden.
+	formerDataDir string
+
 	// unreadVariables has the environment variables that would configure an image of Kafka Connect, each with our name for it.
 	unreadVariables map[string]string
 
@@ -65,7 +68,7 @@ func loadSettings(file string, environment []string, flags map[string]string, kn
 	}
 	s.merge(fromEnvironment, "the environment")
 	s.merge(flags, flagOrigin)
-	s.keepBlanksOfPaths()
+	s.keepFormerPaths()
 	s.findUnreadVariables(environment, knownKeys)
 	return s, nil
 }
@@ -93,6 +96,9 @@ func (s *settings) merge(values map[string]string, origin string) {
 	for key, value := range values {
 		s.values[key], s.origins[key] = value, origin
 		delete(s.blanks, key)
+		if key == "data-dir" {
+			s.formerDataDir = ""
+		}
 	}
 }
 
@@ -146,7 +152,7 @@ func (s *settings) resolveReferences() (*providers.Resolved, error) {
 		return nil, fmt.Errorf("reading the configuration: %w", err)
 	}
 	s.values = resolved.Values
-	s.keepBlanksOfPaths()
+	s.keepFormerPaths()
 	return resolved, nil
 }
 
