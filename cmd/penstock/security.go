@@ -78,7 +78,7 @@ func (s *settings) readBootstrapPassword() (string, error) {
 		return "", errors.New("bootstrap.user and bootstrap.password.file need each other: " + access.FirstUserAdvice)
 	}
 
-	password, err := textfile.ReadSecret(file)
+	password, _, err := textfile.ReadSecret(file)
 	if err != nil { // the value is not repeated: it may be the password itself
 		return "", fmt.Errorf("bootstrap.password.file (from %s) can't be read: %w", s.origins["bootstrap.password.file"], errors.Unwrap(err))
 	}

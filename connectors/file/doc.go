@@ -5,9 +5,9 @@
 //
 // # Source
 //
-// A line ends with LF or CRLF, or with CR in a file without LFs. A last line without an end is not sent until it has one.
-// The file is in the encoding that its start shows, or else in file.encoding. The value is the line as a string, with
-// U+FFFD in place of each byte that is not valid UTF-8. There is no key.
+// A line ends with LF or CRLF, and with cr.ends.lines also with CR. A last line without an end is not sent until it has
+// one. The file is in the encoding that its start shows, or else in file.encoding. The value is the line as a string,
+// with U+FFFD in place of what is not valid in that encoding. There is no key.
 //
 // The file may be created later, and the connector follows it. On Linux the kernel reports changes. Elsewhere, and on
 // file systems that report none, the connector looks at the file every second.

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"os"
@@ -20,16 +21,24 @@ func sampleForms() map[string]string {
 	return textfiletest.Forms(strings.Join(sampleLines, "\n") + "\n")
 }
 
+// followerOfForm returns a follower with the settings that one of the sampleForms needs.
+func followerOfForm(t *testing.T, path, form string) *follower {
+	f := newFollower(t, path)
+	f.cfg.CREndsLines = strings.Contains(form, "CR") && form != "CRLF"
+	f.restart()
+	return f
+}
+
 func TestEveryFormOfAFileGivesTheSameLines(t *testing.T) {
 	for form, content := range sampleForms() {
 		t.Run(form, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "log")
 			writeFile(t, path, content)
-			f := newFollower(t, path)
+			f := followerOfForm(t, path, form)
 
 			f.check(sampleLines)
 
-			end, err := endOfLastLine(t.Context(), path, textfile.UTF8)
+			end, err := endOfLastLine(t.Context(), path, textfile.UTF8, f.cfg.lineEnds())
 			if size := int64(len(content)); f.reader.offset != size || end != size || err != nil {
 				t.Errorf("the position is %d, and the latest %d (%v), want %d", f.reader.offset, end, err, size)
 			}
@@ -41,7 +50,7 @@ func TestEveryFormIsFollowedByteByByteThroughRestarts(t *testing.T) {
 	for form, content := range sampleForms() {
 		t.Run(form, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "log")
-			steady, restarted := newFollower(t, path), newFollower(t, path)
+			steady, restarted := followerOfForm(t, path, form), followerOfForm(t, path, form)
 			file, err := os.Create(path)
 			if err != nil {
 				t.Fatal(err)
@@ -88,6 +97,56 @@ func TestARecordKeepsACarriageReturn(t *testing.T) {
 	newFollower(t, path).check([]string{"10%\r20%"})
 }
 
+func TestRecordsDoNotDependOnWhenTheyAreWritten(t *testing.T) {
+	const content = "10%\r50%\r100%\na\r\nb\rc\r"
+	for crEndsLines, want := range map[bool][]string{
+		false: {"10%\r50%\r100%", "a"},
+		true:  {"10%", "50%", "100%", "a", "b", "c"},
+	} {
+		for cut := range len(content) {
+			path := filepath.Join(t.TempDir(), "log")
+			f := newFollower(t, path)
+			f.cfg.CREndsLines = crEndsLines
+			f.restart()
+
+			writeFile(t, path, content[:cut])
+			f.read(allLines)
+			writeFile(t, path, content)
+
+			f.check(want)
+		}
+	}
+}
+
+func TestWaitingBehindCarriageReturnsIsReported(t *testing.T) {
+	path, status := filepath.Join(t.TempDir(), "log"), &statusContext{}
+	task, err := openSource(SourceConfig{File: path, Batch: 10, MaxLine: 1024}, status)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer task.Close(t.Context())
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // so that Read does not wait
+
+	content := ""
+	for _, step := range []struct {
+		more       string
+		isReported bool
+	}{{"a\r", false}, {"b\r", true}, {"\n", false}, {"c\rd\r", true}} {
+		content += step.more
+		writeFile(t, path, content)
+		err := task.Read(ctx, connectapi.NewBatch(connectapi.NewCatalog()))
+		if err != nil || strings.Contains(status.activity, "cr.ends.lines") != step.isReported {
+			t.Errorf("%q: got the activity %q and %v", content, status.activity, err)
+		}
+	}
+
+	writeFile(t, path, content+strings.Repeat("e\r", 1024))
+	if err := task.Read(ctx, connectapi.NewBatch(connectapi.NewCatalog())); err == nil || !strings.Contains(err.Error(), "cr.ends.lines") {
+		t.Errorf("a long file: got %v", err)
+	}
+}
+
 func TestRotatedFilesHaveTheirOwnEncodings(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	writeFile(t, path, textfiletest.UTF16(binary.LittleEndian, "\uFEFFone\r\n上"))
@@ -107,7 +166,9 @@ func TestAnotherEncodingIsReadIfItIsNamedAndElseReported(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	writeFile(t, path, "M\xfcller\n")
 
-	for encoding, want := range map[string]string{"windows-1252": "Müller", "UTF-8": "M\uFFFDller"} {
+	for encoding, want := range map[string]string{
+		"windows-1252": "Müller", "UTF-8": "M\uFFFDller", "US-ASCII": "M\uFFFDller", "Shift_JIS": "M\uFFFDler",
+	} {
 		status := &statusContext{}
 		reader, err := newLineReader(SourceConfig{File: path, MaxLine: 1024, Encoding: encoding}, nil, status)
 		if err != nil {
@@ -116,7 +177,7 @@ func TestAnotherEncodingIsReadIfItIsNamedAndElseReported(t *testing.T) {
 		line, _, err := reader.nextLine()
 
 		hasWarned := strings.Contains(status.activity, "file.encoding")
-		if err := errors.Join(err, reader.close()); string(line) != want || hasWarned != (encoding == "UTF-8") || err != nil {
+		if err := errors.Join(err, reader.close()); string(line) != want || hasWarned != (want != "Müller") || err != nil {
 			t.Errorf("%s: got %q, the activity %q and %v", encoding, line, status.activity, err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 func TestEachKeyOfTheSourceIsAlwaysInEffect(t *testing.T) {
 	const always = `
-		file topic batch.size line.max.bytes rotate.wait.ms file.encoding`
+		file topic batch.size line.max.bytes rotate.wait.ms file.encoding cr.ends.lines`
 
 	undecided, err := idlekeys.Undecided[SourceConfig](nil, always)
 

@@ -135,7 +135,7 @@ func (p *filePosition) isIn(f *os.File) (bool, error) {
 
 // endOfLastLine returns the offset after the last line end of a file, or 0 if it has none. fallback is the encoding of a
 // file whose start shows none.
-func endOfLastLine(ctx context.Context, path string, fallback *textfile.Encoding) (int64, error) {
+func endOfLastLine(ctx context.Context, path string, fallback *textfile.Encoding, ends textfile.LineEnds) (int64, error) {
 	f, err := openIfExists(path)
 	if f == nil {
 		return 0, err
@@ -147,10 +147,12 @@ func endOfLastLine(ctx context.Context, path string, fallback *textfile.Encoding
 		return 0, fmt.Errorf("reading file %s: %w", path, err)
 	}
 	encoding := fallback.Detect(head)
-	if end, err := endOfLastUnit(ctx, f, encoding.LF); end > 0 || err != nil {
-		return end, err
+	afterLF, err := endOfLastUnit(ctx, f, encoding.LF)
+	if err != nil || ends == textfile.LFEnds {
+		return afterLF, err
 	}
-	return endOfLastUnit(ctx, f, encoding.CR)
+	afterCR, err := endOfLastUnit(ctx, f, encoding.CR)
+	return max(afterLF, afterCR), err
 }
 
 // endOfLastUnit returns the offset after the last occurrence of a code unit in a file, or 0 if there is none.

@@ -29,8 +29,9 @@ type lineReader struct {
 	maxLine    int
 	rotateWait time.Duration
 	fallback   *textfile.Encoding // of a file whose start shows no encoding
+	lineEnds   textfile.LineEnds
 	log        *slog.Logger
-	warn       func(code, text string) // tells users that lines may be lost or doubled
+	status     *connectapi.Status
 
 	// The open file, which may have another name by now:
 	file    *os.File  // nil: none
@@ -70,19 +71,37 @@ func newLineReader(cfg SourceConfig, resumeAt *filePosition, task connectapi.Tas
 		return nil, err
 	}
 
-	status := connectapi.NewStatus(task)
 	return &lineReader{
 		path:       cfg.File,
 		maxLine:    int(cfg.MaxLine),
 		rotateWait: cfg.RotateWait,
 		fallback:   encoding,
+		lineEnds:   cfg.lineEnds(),
 		log:        task.Log(),
-		warn: func(code, text string) {
-			status.Set(connectapi.Condition{Code: code, Severity: connectapi.SeverityDataLoss, Message: text})
-		},
-		encoding: encoding,
-		resumeAt: resumeAt,
+		status:     connectapi.NewStatus(task),
+		encoding:   encoding,
+		resumeAt:   resumeAt,
 	}, nil
+}
+
+// warn tells users that lines may be lost, doubled or changed.
+func (r *lineReader) warn(code, text string) {
+	r.status.Set(connectapi.Condition{Code: code, Severity: connectapi.SeverityDataLoss, Message: text})
+}
+
+const crAdvice = "set cr.ends.lines=true if its lines end with carriage returns"
+
+// reportCR shows a condition for as long as the task waits for the LF of a line that has a CR in it.
+func (r *lineReader) reportCR(isWaiting bool) {
+	if !isWaiting || !r.encoding.HasInnerCR(r.buffer[r.next:]) {
+		r.status.Clear(codeNoLineFeed, connectapi.Subject{})
+		return
+	}
+	r.status.Set(connectapi.Condition{
+		Code:     codeNoLineFeed,
+		Severity: connectapi.SeverityWarning,
+		Message:  fmt.Sprintf("the end of file %s has carriage returns, and is not sent until a line feed follows: %s", r.fileName(), crAdvice),
+	})
 }
 
 func (r *lineReader) close() error {
@@ -150,7 +169,7 @@ func (r *lineReader) takeLine() (line []byte, ok bool, err error) {
 	if r.lastLine != nil {
 		line := r.lastLine
 		r.lastLine = nil
-		return r.makeValid(line), true, nil
+		return line, true, nil
 	}
 
 	if r.file != nil && r.offset < textfile.HeadSize && r.carried == 0 {
@@ -159,10 +178,16 @@ func (r *lineReader) takeLine() (line []byte, ok bool, err error) {
 	r.skipRestOfUnit()
 
 	unread := r.buffer[r.next:]
-	line, size := r.encoding.CutLine(r.buffer[:r.next], unread, max(r.searched, r.carried))
+	line, size := r.encoding.CutLine(r.lineEnds, r.buffer[:r.next], unread, max(r.searched, r.carried))
 	if len(line) > r.maxLine || size == 0 && len(unread) > r.maxLine {
-		return nil, false, connectapi.DataError(
-			fmt.Errorf("file %s: the line at byte %d is longer than line.max.bytes=%d", r.fileName(), r.offset, r.maxLine))
+		err := fmt.Errorf("file %s: the line at byte %d is longer than line.max.bytes=%d", r.fileName(), r.offset, r.maxLine)
+		if size == 0 {
+			line = unread
+		}
+		if r.encoding.HasInnerCR(line) {
+			err = fmt.Errorf("%w: %s", err, crAdvice)
+		}
+		return nil, false, connectapi.DataError(err)
 	}
 	if size == 0 {
 		r.searched = len(unread)
@@ -173,7 +198,7 @@ func (r *lineReader) takeLine() (line []byte, ok bool, err error) {
 	if line == nil { // it was the rest of a line end
 		return r.takeLine()
 	}
-	return r.makeValid(r.encoding.ToUTF8(line)), true, nil
+	return r.toUTF8(line), true, nil
 }
 
 // skipRestOfUnit moves an offset that is within a code unit to its end. Kafka Connect's source and earlier versions store
@@ -195,15 +220,17 @@ func (r *lineReader) advance(size int) {
 	}
 }
 
-// makeValid replaces each byte that is not valid UTF-8 by U+FFFD. It warns of that once for each file.
-func (r *lineReader) makeValid(line []byte) []byte {
-	if utf8.Valid(line) {
+// toUTF8 returns a line of the open file in UTF-8, with U+FFFD in place of what is not valid in the file's encoding. It
+// warns of that once for each file.
+func (r *lineReader) toUTF8(line []byte) []byte {
+	line, hasReplaced := r.encoding.Convert(line)
+	if !hasReplaced && utf8.Valid(line) {
 		return line
 	}
 	if !r.hasInvalidText {
 		r.hasInvalidText = true
-		r.warn(codeInvalidText, fmt.Sprintf("file %s is not in UTF-8, so characters are replaced by U+FFFD: set file.encoding, "+
-			"such as to windows-1252, and reset the offsets to read it again", r.fileName()))
+		r.warn(codeInvalidText, fmt.Sprintf("file %s has bytes that are not valid in its encoding, and are replaced by U+FFFD: "+
+			"set the right file.encoding, such as windows-1252, and reset the offsets to read it again", r.fileName()))
 	}
 
 	r.validText = r.validText[:0]

@@ -337,4 +337,5 @@ const (
 	codeFileLost      = "file-lost"
 	codeFileTruncated = "file-truncated"
 	codeInvalidText   = "invalid-text"
+	codeNoLineFeed    = "no-line-feed"
 )

@@ -135,6 +135,10 @@ func (r *lineReader) goOnIn(f *os.File) error {
 func (r *lineReader) startNext(next *os.File, open fs.FileInfo) error {
 	isCopy, encoding := r.isCopy, r.encoding
 	rest := slices.Clone(r.buffer[r.next:])
+	var lastLine []byte
+	if !isCopy { // now, so that a warning names the right file
+		lastLine = append([]byte{}, r.toUTF8(bytes.TrimSuffix(rest, encoding.CR))...)
+	}
 	end, err := r.leaveFile()
 	if err != nil {
 		return errors.Join(err, next.Close())
@@ -155,7 +159,7 @@ func (r *lineReader) startNext(next *os.File, open fs.FileInfo) error {
 		r.buffer, r.carried, r.beforeCarried = rest, len(rest), end
 		r.encoding = encoding
 	default:
-		r.lastLine = encoding.ToUTF8(bytes.TrimSuffix(rest, encoding.CR))
+		r.lastLine = lastLine
 	}
 	return nil
 }

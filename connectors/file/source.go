@@ -24,6 +24,15 @@ type SourceConfig struct {
 	RotateWait time.Duration `connect:"rotate.wait.ms,default=1000,min=0,importance=low" doc:"How long (ms) a renamed file must have had no new lines before the next file is read. Programs go on writing to a renamed file until they open the new one."`
 
 	Encoding string `connect:"file.encoding,default=UTF-8,suggest=UTF-8|windows-1252|ISO-8859-15|UTF-16LE|Shift_JIS,affects=values" doc:"Encoding of a file without a byte order mark, by its IANA name, such as windows-1252."`
+
+	CREndsLines bool `connect:"cr.ends.lines,default=false,importance=low,affects=values" doc:"Whether a carriage return without a line feed ends a line. Otherwise it is part of the record."`
+}
+
+func (c SourceConfig) lineEnds() textfile.LineEnds {
+	if c.CREndsLines {
+		return textfile.AllEnds
+	}
+	return textfile.LFEnds
 }
 
 func (c SourceConfig) encoding() (*textfile.Encoding, error) {
@@ -109,7 +118,7 @@ func offsetsAt(ctx context.Context, cfg SourceConfig, at time.Time) ([]connectap
 	if err != nil {
 		return nil, err
 	}
-	end, err := endOfLastLine(ctx, cfg.File, encoding)
+	end, err := endOfLastLine(ctx, cfg.File, encoding, cfg.lineEnds())
 	return []connectapi.Position{{
 		Partition: connectapi.NewPartition(filenameField, cfg.File),
 		Offset:    connectapi.NewOffset(positionField, end),
@@ -162,6 +171,7 @@ const maxPollInterval = time.Second
 func (s *sourceTask) Read(ctx context.Context, batch *connectapi.Batch) error {
 	for {
 		count, err := s.addLines(batch)
+		s.reader.reportCR(count == 0 && err == nil)
 		if count > 0 {
 			position := s.reader.position()
 			batch.Position(s.partition, position.sourceOffset())

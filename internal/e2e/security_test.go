@@ -85,6 +85,12 @@ func TestAServerGetsUsersAndATenantWorksThroughASecondWorker(t *testing.T) {
 	sh.expect(4, "topic list --user admin --password-file shop.password"+servers, "logging in")
 	expectAs(t, first, "admin", "GET /metrics", "", 200, "penstock_broker_refusals_total{")
 
+	// Earlier versions took the byte order mark of a file for a part of the password.
+	write(t, sh.path("marked.password"), "\uFEFFmarked\r\n")
+	expectAs(t, first, "admin", "POST /api/v1/access/users", `{"name":"marked","password":"\ufeffmarked"}`, 201, "marked")
+	sh.expect(0, "topic list --user marked --password-file marked.password"+servers)
+	sh.expect(0, "connector list --user marked --password-file marked.password --url "+first.REST)
+
 	sh.expect(0, "user create shop --new-password-file shop.password")
 	sh.withInput("w0rker").expect(0, "user create worker --super")
 	sh.expect(0, "acl add --allow --user shop --on-connector shop-* --plugin * --op all")

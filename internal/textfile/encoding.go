@@ -87,11 +87,25 @@ func isASCIIText(c byte) bool { return ' ' <= c && c <= '~' || c == '\t' || c ==
 // ToUTF8 returns text in UTF-8, without byte order marks at its start. Text in UTF-8 is neither copied nor checked. In
 // other encodings, U+FFFD replaces what is not valid.
 func (e *Encoding) ToUTF8(text []byte) []byte {
+	converted, _ := e.Convert(text)
+	return converted
+}
+
+// Convert is like [Encoding.ToUTF8], and also reports whether it has replaced anything.
+func (e *Encoding) Convert(text []byte) (converted []byte, hasReplaced bool) {
+	converted = text
 	if e.codec != nil {
-		text, _ = e.codec.NewDecoder().Bytes(text) // decoders replace, and do not fail
+		converted, _ = e.codec.NewDecoder().Bytes(text) // decoders replace, and do not fail
+
+		// Some encodings have U+FFFD as a character of their own.
+		if bytes.Contains(converted, []byte("\uFFFD")) {
+			again, err := e.codec.NewEncoder().Bytes(converted)
+			hasReplaced = err != nil || !bytes.Equal(again, text)
+		}
 	}
-	for bytes.HasPrefix(text, []byte(byteOrderMark)) {
-		text = text[len(byteOrderMark):]
+
+	for bytes.HasPrefix(converted, []byte(byteOrderMark)) {
+		converted = converted[len(byteOrderMark):]
 	}
-	return text
+	return converted, hasReplaced
 }

@@ -17,10 +17,11 @@ func ReadFile(path string) ([]byte, error) {
 	return Decode(content), err
 }
 
-// ReadSecret returns the password or token in a file, without the line ends after it.
-func ReadSecret(path string) (string, error) {
-	text, err := ReadFile(path)
-	return strings.TrimRight(string(text), "\r\n"), err
+// ReadSecret returns the password or token in a file, without the line ends after it. verbatim is the same without
+// [Decode], so it may have a byte order mark.
+func ReadSecret(path string) (secret, verbatim string, err error) {
+	content, err := os.ReadFile(path)
+	return strings.TrimRight(string(Decode(content)), "\r\n"), strings.TrimRight(string(content), "\r\n"), err
 }
 
 // Decode returns the content of a file in UTF-8, without a byte order mark, and with LF at the ends of lines. It leaves

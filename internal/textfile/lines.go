@@ -3,28 +3,55 @@ package textfile
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"io"
+)
+
+// LineEnds says what ends a line.
+type LineEnds int
+
+const (
+	// LFEnds are LF and CRLF. Any other CR is part of its line.
+	LFEnds LineEnds = iota
+
+	// AllEnds are LF, CRLF and CR.
+	AllEnds
 )
 
 // CutLine returns the first line of a text without its end, and the number of bytes up to the next line. The size is 0
 // if the line has no end yet. before is what precedes the text, and the first searched bytes are known to have no line end.
 //
-// LF and CRLF end a line. CR alone does so only where there is no LF, neither in the text nor just before it, so a record
-// in an ordinary file keeps its CRs. If the text begins with the LF of a CRLF whose CR has already ended a line, that is
-// returned as a nil line with a size.
-func (e *Encoding) CutLine(before, text []byte, searched int) (line []byte, size int) {
-	if bytes.HasSuffix(before, e.CR) && bytes.HasPrefix(text, e.LF) {
-		return nil, len(e.LF)
+// If the text begins with the LF of a CRLF whose CR has already ended a line, that is returned as a nil line with a size.
+// So the lines do not depend on the pieces in which a text arrives.
+func (e *Encoding) CutLine(ends LineEnds, before, text []byte, searched int) (line []byte, size int) {
+	unit := len(e.LF)
+	if ends == LFEnds {
+		end := indexOfUnit(text, e.LF, searched)
+		if end < 0 {
+			return nil, 0
+		}
+		return bytes.TrimSuffix(text[:end], e.CR), end + unit
 	}
 
-	end := indexOfUnit(text, e.LF, searched)
-	if end < 0 && !bytes.HasSuffix(before, e.LF) {
-		end = indexOfUnit(text, e.CR, searched)
+	if bytes.HasSuffix(before, e.CR) && bytes.HasPrefix(text, e.LF) {
+		return nil, unit
 	}
-	if end < 0 {
-		return nil, 0
+	for end := searched - searched%unit; end+unit <= len(text); end += unit {
+		isCR := bytes.HasPrefix(text[end:], e.CR)
+		if isCR && bytes.HasPrefix(text[end+unit:], e.LF) {
+			return text[:end], end + 2*unit
+		}
+		if isCR || bytes.HasPrefix(text[end:], e.LF) {
+			return text[:end], end + unit
+		}
 	}
-	return bytes.TrimSuffix(text[:end], e.CR), end + len(e.LF)
+	return nil, 0
+}
+
+// HasInnerCR reports whether a line, which need not be whole, has a CR before its last character.
+func (e *Encoding) HasInnerCR(line []byte) bool {
+	i := indexOfUnit(line, e.CR, 0)
+	return i >= 0 && i+2*len(e.CR) <= len(line)
 }
 
 // indexOfUnit returns where a text has a code unit, beginning with the unit that holds the byte at from, or -1. Bytes of two
@@ -41,17 +68,22 @@ func indexOfUnit(text, unit []byte, from int) int {
 	}
 }
 
+// ErrUndecodable is the error of a scanner for a line that is not valid in its encoding. Lines in UTF-8 are not checked.
+var ErrUndecodable = errors.New("the text is not valid in its encoding")
+
 // NewScanner returns a scanner for the lines of a stream, in UTF-8. The stream is in the given encoding, unless its start
-// shows another. A line is returned as soon as its end has arrived, and the last one needs none.
-func NewScanner(stream io.Reader, e *Encoding) *bufio.Scanner {
+// shows another. A line is returned as soon as its end has arrived, and the last one needs none. A stream that has ended
+// without any LF is split at its CRs, also with [LFEnds].
+func NewScanner(stream io.Reader, e *Encoding, ends LineEnds) *bufio.Scanner {
 	lines := bufio.NewScanner(stream)
-	lines.Split((&splitter{encoding: e}).split)
+	lines.Split((&splitter{encoding: e, ends: ends}).split)
 	return lines
 }
 
 // splitter finds the lines of one stream.
 type splitter struct {
 	encoding *Encoding
+	ends     LineEnds
 	lineEnd  []byte // of the previous line; nil before the first
 }
 
@@ -60,14 +92,18 @@ func (s *splitter) split(data []byte, atEOF bool) (size int, line []byte, err er
 	e := s.encoding
 	if s.lineEnd == nil {
 		e = e.Detect(data)
+		if atEOF && indexOfUnit(data, e.LF, 0) < 0 {
+			s.ends = AllEnds
+		}
 	}
 
-	line, size = e.CutLine(s.lineEnd, data, 0)
+	line, size = e.CutLine(s.ends, s.lineEnd, data, 0)
 	if size == 0 {
 		if !atEOF || len(e.ToUTF8(data)) == 0 {
 			return 0, nil, nil
 		}
-		return len(data), e.ToUTF8(bytes.TrimSuffix(data, e.CR)), nil
+		line, err = e.token(bytes.TrimSuffix(data, e.CR))
+		return len(data), line, err
 	}
 
 	s.encoding, s.lineEnd = e, append(s.lineEnd[:0], data[size-len(e.LF):size]...)
@@ -75,8 +111,18 @@ func (s *splitter) split(data []byte, atEOF bool) (size int, line []byte, err er
 		more, line, err := s.split(data[size:], atEOF)
 		return size + more, line, err
 	}
-	if text := e.ToUTF8(line); text != nil {
-		return size, text, nil
+	line, err = e.token(line)
+	return size, line, err
+}
+
+// token returns a line for a scanner, which would skip a nil one.
+func (e *Encoding) token(line []byte) ([]byte, error) {
+	text, hasReplaced := e.Convert(line)
+	switch {
+	case hasReplaced:
+		return nil, ErrUndecodable
+	case text == nil:
+		return []byte{}, nil
 	}
-	return size, []byte{}, nil
+	return text, nil
 }

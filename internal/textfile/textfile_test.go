@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -40,7 +41,7 @@ func TestBinaryContentIsNotChanged(t *testing.T) {
 
 func TestASecretKeepsItsSpaces(t *testing.T) {
 	for form, path := range textfiletest.Files(t, "password", " pä ss \n") {
-		if got, err := ReadSecret(path); got != " pä ss " || err != nil {
+		if got, _, err := ReadSecret(path); got != " pä ss " || err != nil {
 			t.Errorf("%s: got %q, %v", form, got, err)
 		}
 	}
@@ -52,9 +53,9 @@ func TestTextInAnotherEncodingIsLocated(t *testing.T) {
 	}
 }
 
-func scanAll(t *testing.T, stream io.Reader, e *Encoding) (lines []string) {
+func scanAll(t *testing.T, stream io.Reader, e *Encoding, ends LineEnds) (lines []string) {
 	t.Helper()
-	scanner := NewScanner(stream, e)
+	scanner := NewScanner(stream, e, ends)
 	for scanner.Scan() {
 		lines = append(lines, scanner.Text())
 	}
@@ -64,15 +65,46 @@ func scanAll(t *testing.T, stream io.Reader, e *Encoding) (lines []string) {
 	return lines
 }
 
+// wantLines checks the lines of a stream that arrives at once, and of one that arrives byte by byte.
+func wantLines(t *testing.T, content string, ends LineEnds, want ...string) {
+	t.Helper()
+	for _, stream := range []io.Reader{strings.NewReader(content), iotest.OneByteReader(strings.NewReader(content))} {
+		if got := scanAll(t, stream, UTF8, ends); !slices.Equal(got, want) {
+			t.Errorf("line ends %d, %T: got %.20q, want %.20q", ends, stream, got, want)
+		}
+	}
+}
+
+func TestLinesWithACRDoNotDependOnBuffers(t *testing.T) {
+	for _, size := range []int{50, 5000} {
+		long := strings.Repeat("x", size)
+		wantLines(t, "a\r"+long+"\nb\n", LFEnds, "a\r"+long, "b")
+		wantLines(t, "a\r"+long+"\nb\r\n\r\rc", AllEnds, "a", long, "b", "", "", "c")
+	}
+}
+
+func TestUndecodableBytesAreAnError(t *testing.T) {
+	for name, content := range map[string]string{
+		"Shift_JIS": "M\xfcller\n", "US-ASCII": "M\xfcller", "UTF-16LE": "\x00\xd8a\x00\n\x00",
+	} {
+		e, err := Lookup(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if lines := NewScanner(strings.NewReader(content), e, LFEnds); lines.Scan() || !errors.Is(lines.Err(), ErrUndecodable) {
+			t.Errorf("%s: got %q, %v", name, lines.Text(), lines.Err())
+		}
+	}
+}
+
 func TestEveryFormOfAStreamGivesTheSameLines(t *testing.T) {
 	want := strings.Split(strings.TrimSuffix(sample, "\n"), "\n")
 	for _, text := range []string{sample, strings.TrimSuffix(sample, "\n")} {
 		for form, content := range textfiletest.Forms(text) {
-			for _, stream := range []io.Reader{strings.NewReader(content), iotest.OneByteReader(strings.NewReader(content))} {
-				if got := scanAll(t, stream, UTF8); !slices.Equal(got, want) {
-					t.Errorf("%s, %T: got %q", form, stream, got)
-				}
-			}
+			t.Run(form, func(t *testing.T) {
+				wantLines(t, content, LFEnds, want...)
+				wantLines(t, content, AllEnds, want...)
+			})
 		}
 	}
 }
@@ -90,12 +122,13 @@ func TestLinesOfUnusualStreams(t *testing.T) {
 		{"windows-1252", "\uFEFFMüller\n", []string{"Müller"}},
 		{"Shift_JIS", "\x93\xfa\n", []string{"日"}},
 		{"UTF-16LE", "\x0a\x4e\n\x00", []string{"上"}},
+		{"UTF-16LE", "\xfd\xff\n\x00", []string{"\uFFFD"}},
 	} {
 		e, err := Lookup(c.encoding)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := scanAll(t, strings.NewReader(c.content), e); !slices.Equal(got, c.want) {
+		if got := scanAll(t, strings.NewReader(c.content), e, LFEnds); !slices.Equal(got, c.want) {
 			t.Errorf("%q: got %q, want %q", c.content, got, c.want)
 		}
 	}

@@ -63,12 +63,20 @@ func (s *session) connectToBrokers(ctx context.Context) error {
 		return s.connectToBundledBroker(ctx)
 	}
 
-	login, err := newBrokerLogin(s.target, s.transport.credentials)
+	first := s.transport.current()
+	login, err := newBrokerLogin(s.target, first)
 	if err != nil {
 		return err
 	}
 
 	err = s.logInAtBrokers(ctx, login)
+	if fallback, ok := first.fallback(); ok && s.target.KafkaConfig == "" && errors.Is(err, kerr.SaslAuthenticationFailed) {
+		if second, _ := newBrokerLogin(s.target, fallback); s.logInAtBrokers(ctx, second) == nil {
+			s.transport.usesFallback.Store(true)
+			return nil
+		}
+	}
+
 	takesNoLogin := errors.Is(err, kerr.IllegalSaslState) || errors.Is(err, kerr.UnsupportedSaslMechanism)
 	if takesNoLogin && login.isGuessed {
 		if login, err = newBrokerLogin(s.target, credentials{}); err == nil {

@@ -70,7 +70,7 @@ func (s *session) consume(ctx context.Context, c consumption) error {
 	if _, err := s.brokers.topic(ctx, c.topic); err != nil {
 		return err
 	}
-	registry, err := client.New(s.registryConfig(c.registry))
+	registry, err := client.New(s.registryConfig(ctx, c.registry))
 	if err != nil {
 		return err
 	}
@@ -95,12 +95,17 @@ func (s *session) consume(ctx context.Context, c consumption) error {
 }
 
 // registryConfig returns how to reach the schema registry at a URL, or the worker's own if the URL is "".
-func (s *session) registryConfig(url string) client.Config {
+func (s *session) registryConfig(ctx context.Context, url string) client.Config {
 	cfg := client.Config{URLs: []string{url}, Timeout: 5 * time.Second}
 	if url == "" {
+		if _, hasFallback := s.transport.current().fallback(); hasFallback {
+			probing, cancel := context.WithTimeout(ctx, cfg.Timeout)
+			_, _ = s.worker.Connectors(probing) // shows which of the two passwords the worker takes
+			cancel()
+		}
 		cfg.URLs = []string{s.target.URL}
 		cfg.Token = s.transport.token
-		cfg.User, cfg.Password, cfg.TLS = s.transport.user, s.transport.password, s.transport.TLSClientConfig
+		cfg.User, cfg.Password, cfg.TLS = s.transport.user, s.transport.current().password, s.transport.TLSClientConfig
 	}
 	return cfg
 }

@@ -4,7 +4,10 @@ import (
 	"encoding/binary"
 	"io"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -76,25 +79,73 @@ func TestProducedLinesArriveInUTF8(t *testing.T) {
 		{textfiletest.UTF16(binary.LittleEndian, "\uFEFF{\"id\":1} \r\n"), "", `{"id":1} `, ""},
 		{"M\xfcller\n", "", "M\xfcller", "line 1 is not in UTF-8"},
 		{"M\xfcller\n", "--encoding windows-1252", "Müller", ""},
+		{"10%\r20%\n", "", "10%\r20%", "--cr-ends-lines"},
 		{"\xff\xfea\rb", "--encoding binary", "\xff\xfea\rb", ""},
 	} {
-		var notes strings.Builder
-		root := &cobra.Command{Use: "penstock"}
-		root.AddCommand(Commands()...)
-		root.SetArgs(strings.Fields("topic produce t --bootstrap-servers " + cluster.ListenAddrs()[0] + " " + c.flags))
-		root.SetIn(strings.NewReader(c.input))
-		root.SetOut(io.Discard)
-		root.SetErr(&notes)
-		if code := Execute(root); code != 0 {
-			t.Fatalf("%q: exit code %d: %s", c.input, code, &notes)
+		code, notes := produceLines(cluster, c.input, c.flags)
+		if code != 0 {
+			t.Fatalf("%q: exit code %d: %s", c.input, code, notes)
 		}
 
 		records := consumer.PollFetches(t.Context()).Records()
 		if len(records) != 1 || string(records[0].Value) != c.want {
 			t.Errorf("%q: got %+v, want %q", c.input, records, c.want)
 		}
-		if got := notes.String(); !strings.Contains(got, c.warning) || c.warning == "" && strings.Contains(got, "warning") {
-			t.Errorf("%q: got the notes %q, want %q", c.input, got, c.warning)
+		if !strings.Contains(notes, c.warning) || c.warning == "" && strings.Contains(notes, "warning") {
+			t.Errorf("%q: got the notes %q, want %q", c.input, notes, c.warning)
+		}
+	}
+
+	code, notes := produceLines(cluster, "a\rb\nM\xfcller\n", "--encoding Shift_JIS --cr-ends-lines")
+	if code == 0 || !strings.Contains(notes, "line 3: the text is not valid") || !strings.Contains(notes, "written: 2") {
+		t.Errorf("undecodable bytes: exit code %d: %s", code, notes)
+	}
+}
+
+// produceLines runs topic produce for the topic t, and returns its exit code and its stderr.
+func produceLines(cluster *kfake.Cluster, input, flags string) (int, string) {
+	var notes strings.Builder
+	root := &cobra.Command{Use: "penstock"}
+	root.AddCommand(Commands()...)
+	root.SetArgs(strings.Fields("topic produce t --bootstrap-servers " + cluster.ListenAddrs()[0] + " " + flags))
+	root.SetIn(strings.NewReader(input))
+	root.SetOut(io.Discard)
+	root.SetErr(&notes)
+	return Execute(root), notes.String()
+}
+
+func TestAWorkerTakesAPasswordThatWasStoredWithItsByteOrderMark(t *testing.T) {
+	file := textfiletest.Files(t, "password", "abc\n")["UTF-8 with BOM"]
+	for stored, want := range map[string][]int{"abc": {200, 200}, "\uFEFFabc": {401, 200, 200}, "other": {401, 401, 401, 401}} {
+		statuses := make(chan int, 10)
+		worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			status := http.StatusOK
+			if _, password, _ := r.BasicAuth(); password != stored {
+				status = http.StatusUnauthorized
+			}
+			statuses <- status
+			w.WriteHeader(status)
+		}))
+		transport, err := newWorkerTransport(target{User: "ann", PasswordFile: file})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for range 2 {
+			response, err := (&http.Client{Transport: transport}).Post(worker.URL, "text/plain", strings.NewReader("body"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = response.Body.Close()
+		}
+
+		worker.Close()
+		var got []int
+		for len(statuses) > 0 {
+			got = append(got, <-statuses)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%q: got %v, want %v", stored, got, want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"regexp"
+	"sync/atomic"
 	"time"
 
 	"github.com/penstockio/penstock/internal/wait"
@@ -42,6 +43,15 @@ func dialWorker(ctx context.Context, network, address string) (net.Conn, error) 
 type workerTransport struct {
 	*http.Transport
 	credentials
+	usesFallback atomic.Bool // a server has accepted credentials.fallback
+}
+
+// current returns the credentials to try first.
+func (t *workerTransport) current() credentials {
+	if fallback, _ := t.fallback(); t.usesFallback.Load() {
+		return fallback
+	}
+	return t.credentials
 }
 
 func (t *workerTransport) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -63,12 +73,30 @@ func (t *workerTransport) RoundTrip(request *http.Request) (*http.Response, erro
 	}
 }
 
-func (t *workerTransport) attempt(request *http.Request) (_ *http.Response, err error) {
+// attempt sends a request, and once more with the fallback of its credentials if they are refused.
+func (t *workerTransport) attempt(request *http.Request) (*http.Response, error) {
+	first := t.current()
+	response, err := t.send(request, first)
+	fallback, hasFallback := first.fallback()
+	isRepeatable := request.Body == nil || request.GetBody != nil
+	if err != nil || response.StatusCode != http.StatusUnauthorized || !hasFallback || !isRepeatable {
+		return response, err
+	}
+
+	_ = response.Body.Close()
+	response, err = t.send(request, fallback)
+	if err == nil && (response.StatusCode < http.StatusBadRequest || response.StatusCode == http.StatusForbidden) {
+		t.usesFallback.Store(true)
+	}
+	return response, err
+}
+
+func (t *workerTransport) send(request *http.Request, c credentials) (_ *http.Response, err error) {
 	request = request.Clone(request.Context())
-	if t.user != "" {
-		request.SetBasicAuth(t.user, t.password)
-	} else if t.token != "" {
-		request.Header.Set("Authorization", "Bearer "+t.token)
+	if c.user != "" {
+		request.SetBasicAuth(c.user, c.password)
+	} else if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	if request.GetBody != nil {
 		if request.Body, err = request.GetBody(); err != nil {

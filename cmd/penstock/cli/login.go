@@ -75,18 +75,28 @@ func (t target) withLogin(given target) target {
 }
 
 // credentials are the secrets with which a command logs in. It has a user or a token, or neither.
-type credentials struct{ user, password, token string }
+type credentials struct {
+	user, password, token string
+
+	// verbatim is the password as its file has it, such as with a byte order mark. Earlier versions stored it so.
+	verbatim string
+}
+
+// fallback returns the credentials to try if c is refused. ok is false if there are none.
+func (c credentials) fallback() (_ credentials, ok bool) {
+	return credentials{user: c.user, password: c.verbatim}, c.verbatim != "" && c.verbatim != c.password
+}
 
 func readCredentials(t target) (c credentials, err error) {
 	switch {
 	case t.User != "" && t.TokenFile != "":
 		return c, usageErrorf("give either --user or --token-file")
 	case t.TokenFile != "":
-		c.token, err = readSecretFile("--token-file", t.TokenFile)
+		c.token, _, err = readSecretFile("--token-file", t.TokenFile)
 	case t.User == "":
 		c.token = os.Getenv(tokenVariable)
 	case t.PasswordFile != "":
-		c.password, err = readSecretFile("--password-file", t.PasswordFile)
+		c.password, c.verbatim, err = readSecretFile("--password-file", t.PasswordFile)
 	default:
 		var isSet bool
 		if c.password, isSet = os.LookupEnv(passwordVariable); !isSet {
@@ -98,13 +108,12 @@ func readCredentials(t target) (c credentials, err error) {
 	return c, err
 }
 
-// readSecretFile returns the line in a file. Its error does not repeat the path, which may be the secret itself.
-func readSecretFile(flag, path string) (string, error) {
-	secret, err := textfile.ReadSecret(path)
-	if err != nil {
-		return "", usageErrorf("reading the %s: %w", flag, errors.Unwrap(err))
+// readSecretFile is [textfile.ReadSecret]. Its error does not repeat the path, which may be the secret itself.
+func readSecretFile(flag, path string) (secret, verbatim string, err error) {
+	if secret, verbatim, err = textfile.ReadSecret(path); err != nil {
+		return "", "", usageErrorf("reading the %s: %w", flag, errors.Unwrap(err))
 	}
-	return secret, nil
+	return secret, verbatim, nil
 }
 
 // readTLS returns the configuration for an https URL, or nil if the default will do.

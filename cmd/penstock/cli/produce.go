@@ -27,6 +27,8 @@ import (
 // defaultMaxRecordSize is for a topic whose max.message.bytes the user may not read. It is below Kafka's default.
 const defaultMaxRecordSize = 1_000_000
 
+const crAdvice = "set --cr-ends-lines if lines end with carriage returns"
+
 // production holds the options for how `topic produce` turns lines into records.
 type production struct {
 	topic        string
@@ -35,6 +37,7 @@ type production struct {
 	headers      []kgo.RecordHeader
 	emptyIsNull  bool
 	encoding     *textfile.Encoding // nil: the input is no text
+	lineEnds     textfile.LineEnds
 }
 
 func (s *session) produceCommand() *cobra.Command {
@@ -49,6 +52,7 @@ func (s *session) produceCommand() *cobra.Command {
 	headers := flags.StringArray("header", nil, "a header of every record as `key=value`; may be repeated")
 	encoding := flags.String("encoding", "UTF-8",
 		"`name` of the input's encoding if it has no byte order mark, such as windows-1252; binary: write the bytes as they are")
+	crEndsLines := flags.Bool("cr-ends-lines", false, "a carriage return without a line feed also ends a line")
 	deliverAt := flags.String("deliver-at", "",
 		"when share groups of the bundled broker get the records: a `time` such as 2026-11-29T10:00, or +90m")
 
@@ -58,6 +62,12 @@ func (s *session) produceCommand() *cobra.Command {
 			if p.encoding, err = textfile.Lookup(*encoding); err != nil {
 				return usageErrorf("--encoding: %w", err)
 			}
+		}
+		if *crEndsLines {
+			if p.encoding == nil {
+				return usageErrorf("--cr-ends-lines is for text: name its --encoding")
+			}
+			p.lineEnds = textfile.AllEnds
 		}
 		if *deliverAt != "" {
 			at, ok := parseLaterTime(*deliverAt)
@@ -112,10 +122,17 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 	defer fail(nil)
 	var written atomic.Int64
 
-	lines := scanLines(interruptible(reading, s.stdin), p.encoding)
+	lines := p.scanLines(interruptible(reading, s.stdin))
 	lines.Buffer(nil, maxSize)
-	checksText := p.encoding != nil
-	for number := 1; lines.Scan() && reading.Err() == nil; number++ {
+	checksText, checksCR := p.encoding != nil, p.encoding != nil
+	count := 0
+	for lines.Scan() && reading.Err() == nil {
+		count++
+		number := count
+		if checksCR && textfile.UTF8.HasInnerCR(lines.Bytes()) {
+			s.notef("warning: line %d has a carriage return, which stays in the record: %s", number, crAdvice)
+			checksCR = false
+		}
 		if checksText && !utf8.Valid(lines.Bytes()) {
 			s.notef("warning: line %d is not in UTF-8, and is written as it is: set --encoding, such as to windows-1252 or binary",
 				number)
@@ -144,8 +161,13 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 			}
 		})
 	}
-	if lines.Err() == bufio.ErrTooLong {
+	switch err := lines.Err(); {
+	case errors.Is(err, bufio.ErrTooLong) && p.encoding != nil && p.lineEnds == textfile.LFEnds:
+		fail(exitErrorf(exitRefused, "a line is longer than %d bytes: see max.message.bytes of the topic, or %s", maxSize, crAdvice))
+	case errors.Is(err, bufio.ErrTooLong):
 		fail(exitErrorf(exitRefused, "a line is longer than %d bytes: see max.message.bytes of the topic", maxSize))
+	case errors.Is(err, textfile.ErrUndecodable):
+		fail(usageErrorf("line %d: %w: set the right --encoding, such as windows-1252 or binary", count+1, err))
 	}
 
 	flushing, cancel := context.WithTimeout(ctx, s.timeout)
@@ -154,11 +176,11 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 	return written.Load(), cmp.Or(context.Cause(reading), lines.Err(), err)
 }
 
-func scanLines(input io.Reader, encoding *textfile.Encoding) *bufio.Scanner {
-	if encoding == nil {
+func (p production) scanLines(input io.Reader) *bufio.Scanner {
+	if p.encoding == nil {
 		return bufio.NewScanner(input)
 	}
-	return textfile.NewScanner(input, encoding)
+	return textfile.NewScanner(input, p.encoding, p.lineEnds)
 }
 
 // maxRecordSize returns the max.message.bytes of a topic, within the limits of the producer.

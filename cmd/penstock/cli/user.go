@@ -73,13 +73,13 @@ func (s *session) readNewPassword(ctx context.Context, user, file string) (passw
 	terminal, isFile := s.stdin.(*os.File)
 	switch {
 	case file != "":
-		password, err = readSecretFile("--new-password-file", file)
+		password, _, err = readSecretFile("--new-password-file", file)
 	case isFile && term.IsTerminal(int(terminal.Fd())):
 		password, err = s.askForPassword(ctx, int(terminal.Fd()), user)
 	default:
-		lines := textfile.NewScanner(interruptible(ctx, s.stdin), textfile.UTF8)
+		lines := textfile.NewScanner(interruptible(ctx, s.stdin), textfile.UTF8, textfile.LFEnds)
 		lines.Scan()
-		password, err = lines.Text(), lines.Err()
+		password, err = strings.TrimRight(lines.Text(), "\r"), lines.Err()
 	}
 
 	if err == nil && password == "" {
