@@ -182,7 +182,7 @@ func TestNoValueThatAPatternMatchesIsSkipped(t *testing.T) {
 }
 
 func TestALongValueIsSearchedOnce(t *testing.T) {
-	value := strings.Repeat("x", minRememberedBytes) + " password='abc' token=def"
+	value := strings.Repeat("x", minRememberedBytes) + strings.Repeat(" password='abc' token=def", 100)
 	want := embeddedSecret.FindAllStringSubmatch(value, -1)
 
 	for range 2 {

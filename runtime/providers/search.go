@@ -34,8 +34,8 @@ func mayEmbedSecret(value string) bool {
 // A value is searched about ten times while its connector is created. So the results for long values are kept.
 const (
 	minRememberedBytes   = 1 << 10
-	maxRememberedMatches = 16
 	maxRememberedResults = 4096
+	maxRememberedBounds  = 8 << 20 // of all results: 32 MiB, which is enough for a connector that has nothing but secrets
 )
 
 // search identifies a search without holding its value, which may have a secret.
@@ -48,8 +48,9 @@ type search struct {
 var searches = struct {
 	sync.Mutex
 	seed    maphash.Seed
-	results map[search][][]int
-}{seed: maphash.MakeSeed(), results: map[search][][]int{}}
+	results map[search][]int32
+	bounds  int // in all results
+}{seed: maphash.MakeSeed(), results: map[search][]int32{}}
 
 // findSubmatches is [regexp.Regexp.FindAllStringSubmatch], but searches a long value only once.
 func findSubmatches(pattern *regexp.Regexp, value string) (matches [][]string) {
@@ -57,8 +58,8 @@ func findSubmatches(pattern *regexp.Regexp, value string) (matches [][]string) {
 		return pattern.FindAllStringSubmatch(value, -1)
 	}
 
-	for _, bounds := range findBounds(pattern, value) {
-		var groups []string
+	for bounds := range slices.Chunk(findBounds(pattern, value), 2*(1+pattern.NumSubexp())) {
+		groups := make([]string, 0, len(bounds)/2)
 		for group := range slices.Chunk(bounds, 2) {
 			groups = append(groups, value[max(group[0], 0):max(group[1], 0)]) // both are -1 for a group that has not matched
 		}
@@ -67,7 +68,8 @@ func findSubmatches(pattern *regexp.Regexp, value string) (matches [][]string) {
 	return matches
 }
 
-func findBounds(pattern *regexp.Regexp, value string) [][]int {
+// findBounds returns the start and the end of each group of each match.
+func findBounds(pattern *regexp.Regexp, value string) []int32 {
 	key := search{pattern, len(value), maphash.String(searches.seed, value)}
 	searches.Lock()
 	bounds, isKnown := searches.results[key]
@@ -76,13 +78,22 @@ func findBounds(pattern *regexp.Regexp, value string) [][]int {
 		return bounds
 	}
 
-	if bounds = pattern.FindAllStringSubmatchIndex(value, -1); len(bounds) <= maxRememberedMatches {
-		searches.Lock()
-		defer searches.Unlock()
-		if len(searches.results) >= maxRememberedResults {
-			clear(searches.results)
+	for _, match := range pattern.FindAllStringSubmatchIndex(value, -1) {
+		for _, bound := range match {
+			bounds = append(bounds, int32(bound))
 		}
-		searches.results[key] = bounds
 	}
+	if len(bounds) > maxRememberedBounds {
+		return bounds
+	}
+
+	searches.Lock()
+	defer searches.Unlock()
+	if len(searches.results) >= maxRememberedResults || searches.bounds+len(bounds) > maxRememberedBounds {
+		clear(searches.results)
+		searches.bounds = 0
+	}
+	searches.results[key] = bounds
+	searches.bounds += len(bounds)
 	return bounds
 }
