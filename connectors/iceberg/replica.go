@@ -57,5 +57,6 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewScanner(s.ReplicaConfig, replicas.New(catalog, replicas.Options{Namespace: s.Namespace, OnClose: func() {}})), nil
+	options := replicas.Options{Namespace: s.Namespace, LowersNames: s.LowersNames, OnClose: func() {}}
+	return replica.NewScanner(s.ReplicaConfig, replicas.New(catalog, options)), nil
 }

@@ -119,11 +119,24 @@ func (c *awsCatalog) answer(r *http.Request) (status int, answer any) {
 		c.metadata = must1(table.NewMetadata(body.Schema, iceberg.UnpartitionedSpec, table.UnsortedSortOrder, location, body.Properties))
 	case c.metadata == nil:
 		return http.StatusNotFound, "no such table"
+	case r.Method == http.MethodDelete:
+		return c.drop(r.URL.Query().Get("purgeRequested") == "true")
 	case r.Method == http.MethodPost:
 		c.metadata = must1(table.UpdateTableMetadata(c.metadata, body.Updates, c.metadataLocation()))
 		c.version++
 	}
 	return http.StatusOK, map[string]any{"metadata-location": c.metadataLocation(), "metadata": c.metadata}
+}
+
+func (c *awsCatalog) drop(purges bool) (status int, answer any) {
+	switch isS3Tables := c.chosenLocation != ""; {
+	case purges && !isS3Tables:
+		return http.StatusBadRequest, "PurgeRequested cannot be true for Glue iceberg tables."
+	case !purges && isS3Tables:
+		return http.StatusBadRequest, "S3 Tables only supports dropping tables with purge enabled."
+	}
+	c.metadata = nil
+	return http.StatusNoContent, nil
 }
 
 func (c *awsCatalog) metadataLocation() string {
@@ -143,6 +156,32 @@ func TestGlueIsToldWhereToPutANewTable(t *testing.T) {
 
 		if got := l.table(tableName).Location(); got != c.want || l.contents().Rows() != 1 {
 			t.Errorf("the table is at %s with %d rows, want %s", got, l.contents().Rows(), c.want)
+		}
+	}
+}
+
+func TestTablesAreDroppedInGlueAndS3Tables(t *testing.T) {
+	for _, chosenLocation := range []string{"", "s3://lake"} {
+		service := newAWSCatalog(t, "lake", "123456789012")
+		service.chosenLocation, service.namespaceLocation = chosenLocation, "s3://lake/shop.db"
+		l := newLake(t, service.config)
+		l.start().commit(fruit.insert(1, "kiwi"))
+
+		must(t, l.catalog.Drop(t.Context(), tableName))
+
+		if _, err := l.catalog.Load(t.Context(), tableName, "main"); !errors.Is(err, tables.ErrNoSuchTable) {
+			t.Errorf("loading the dropped table: %v", err)
+		}
+	}
+}
+
+func TestNamesOfReplicasFitS3Tables(t *testing.T) {
+	l := newLake(t, newAWSCatalog(t, "lake", "arn:aws:s3tables:eu-west-1:123456789012:bucket/lake").config)
+
+	for namespace, want := range map[string]string{"": "my_shop.order_items_2", "Raw-Data": "raw_data.order_items_2"} {
+		target := replicas.New(l.catalog, replicas.Options{Namespace: namespace})
+		if got := target.TableName(replica.Name{Namespace: "My-Shop", Table: "_Order$Items-2"}); got.String() != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

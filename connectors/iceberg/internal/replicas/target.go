@@ -69,15 +69,30 @@ func (t *Target) Traits() replica.Traits {
 	}
 }
 
-var notInNames = regexp.MustCompile(`[^\w$-]`)
+var (
+	notInNames         = regexp.MustCompile(`[^\w$-]`)
+	notInS3TablesNames = regexp.MustCompile(`[^a-z0-9_]`)
+)
 
-// TableName returns a name that all catalogs and file systems take.
+// TableName returns a name that the catalog and all file systems take.
 func (t *Target) TableName(source replica.Name) replica.Name {
+	if t.catalog.IsS3Tables() {
+		return replica.Name{
+			Namespace: cmp.Or(fitS3Tables(cmp.Or(t.options.Namespace, source.Namespace)), "default"),
+			Table:     cmp.Or(fitS3Tables(source.Table), "table"),
+		}
+	}
+
 	if t.options.LowersNames {
 		source = replica.Name{Namespace: strings.ToLower(source.Namespace), Table: strings.ToLower(source.Table)}
 	}
 	namespace := cmp.Or(t.options.Namespace, notInNames.ReplaceAllString(source.Namespace, "_"), "default")
 	return replica.Name{Namespace: namespace, Table: notInNames.ReplaceAllString(source.Table, "_")}
+}
+
+// fitS3Tables returns a name of lower-case letters and digits, with underscores only between them.
+func fitS3Tables(name string) string {
+	return strings.Trim(notInS3TablesNames.ReplaceAllString(strings.ToLower(name), "_"), "_")
 }
 
 // metadataColumns are Iceberg's own. Spark reads no table that has such a column.

@@ -170,6 +170,9 @@ func (c *Catalog) Close() error {
 	return nil
 }
 
+// IsS3Tables reports whether the catalog is that of Amazon S3 Tables.
+func (c *Catalog) IsS3Tables() bool { return c.isS3Tables }
+
 // tableName matches the names that all catalogs and file systems take.
 var tableName = regexp.MustCompile(`^[\w$-]{1,200}(\.[\w$-]{1,200})+$`)
 
@@ -275,9 +278,14 @@ func (c *Catalog) createAtSomeLocation(ctx context.Context, id table.Identifier,
 }
 
 // Drop removes a table and its files. Data files stay if the table has gc.enabled=false, since other tables may share them.
+// All files stay if the catalog refuses to purge tables, as Glue does.
 func (c *Catalog) Drop(ctx context.Context, name string) error {
-	purger := c.catalog.(catalog.PurgeableTable) // all kinds that Open knows are
-	if err := purger.PurgeTable(c.withAWS(ctx), catalog.ToIdentifier(name)); err != nil {
+	ctx, id := c.withAWS(ctx), catalog.ToIdentifier(name)
+	err := c.catalog.(catalog.PurgeableTable).PurgeTable(ctx, id) // all kinds that Open knows are
+	if errors.Is(err, rest.ErrBadRequest) && strings.Contains(strings.ToLower(err.Error()), "purge") {
+		err = c.catalog.DropTable(ctx, id)
+	}
+	if err != nil {
 		return fmt.Errorf("dropping table %s: %w", name, err)
 	}
 	return nil
