@@ -62,7 +62,7 @@ func TestValidateWarnsThatNeonDropsIdleSlots(t *testing.T) {
 	c.Database.Exec("ALTER DATABASE " + c.Database.Name + " SET neon.tenant_id = '0123456789abcdef0123456789abcdef'")
 
 	_, warnings := findings(t, c)
-	wantFinding(t, warnings, "Neon 40 hours")
+	wantFinding(t, warnings, "Neon 40 hours other slots active")
 }
 
 func TestSnapshotAndStreamThroughPgBouncerWithSessionPooling(t *testing.T) {

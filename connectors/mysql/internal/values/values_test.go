@@ -62,12 +62,22 @@ type typeCase struct {
 	values, defaults []example
 }
 
-func readTypeCases(t *testing.T) []*typeCase {
+var exceptVersions = regexp.MustCompile(`^ +except ([\d.,]+):`)
+
+// readTypeCases returns the cases for a version of the server, such as 8.0.33.
+func readTypeCases(t *testing.T, version string) []*typeCase {
 	file, err := os.ReadFile("testdata/types.txt")
 	must(t, err)
 
 	var cases []*typeCase
 	for line := range strings.Lines(string(file)) {
+		if match := exceptVersions.FindStringSubmatch(line); match != nil {
+			if slices.ContainsFunc(strings.Split(match[1], ","), func(v string) bool { return strings.HasPrefix(version, v+".") }) {
+				continue
+			}
+			line = line[len(match[0]):]
+		}
+
 		switch {
 		case line[0] == '#', line[0] == '\n':
 		case line[0] == ' ':
@@ -123,7 +133,8 @@ func randomExpressions(template string) []string {
 func TestEveryTypeIsTheSameInSnapshotAndLog(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	forEachFlavor(t, func(t *testing.T, flavor mysqltest.Flavor) {
-		for _, c := range readTypeCases(t) {
+		version := mysqltest.SharedServer(t, flavor).Session(t).Query("SELECT VERSION()")[0][0]
+		for _, c := range readTypeCases(t, version) {
 			c.sql = strings.TrimPrefix(c.sql, string(flavor)+": ")
 			if !strings.Contains(c.sql, ": ") {
 				t.Run(c.sql, func(t *testing.T) { c.run(t, flavor) })

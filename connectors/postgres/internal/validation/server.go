@@ -260,8 +260,8 @@ func (c *checker) checkLimits() {
 			"snapshot takes longer. Run ALTER SYSTEM SET idle_replication_slot_timeout = 0, or set snapshot.concurrent=true", seconds, c.Slot)
 	}
 	if isNeon := c.value("SELECT current_setting('neon.tenant_id', true)") != ""; isNeon {
-		c.warn(key, "Neon drops slot %s when it has been idle for about 40 hours. Do not stop the connector for that long, "+
-			"and set snapshot.concurrent=true if its snapshot may take as long", c.Slot)
+		c.warn(key, "Neon drops slot %s when it has been idle for about 40 hours while other slots are active. If there are "+
+			"others, do not stop the connector for that long, and set snapshot.concurrent=true if its snapshot may take as long", c.Slot)
 	}
 	if millis := number(c.setting("wal_sender_timeout")); millis > 0 && millis < 3000 {
 		c.warn("status.update.interval.ms", "with wal_sender_timeout=%dms, a short delay ends the stream. "+
