@@ -5,11 +5,11 @@ import decimal, glob, importlib, json, os, sys, time
 import duckdb
 
 db = duckdb.connect()
+db.execute("SET enable_progress_bar = false")  # a slow query or LOAD would draw it among the answers
 for name in ("avro", "iceberg"):
     folder = os.path.dirname(importlib.import_module("duckdb_extension_" + name).__file__)
     db.execute("LOAD '%s'" % glob.glob(folder + "/extensions/*/*.duckdb_extension")[0])
 db.execute("SET TimeZone = 'UTC'")
-db.execute("SET enable_progress_bar = false")  # a slow query would draw it among the answers
 
 
 def text(value):
