@@ -10,7 +10,7 @@ import (
 // cascadesSection measures what cascading foreign keys cost while no parent is deleted or gets another key. It uses MariaDB, since
 // later versions of MySQL log cascades.
 func cascadesSection(rows, rounds int) error {
-	server, err := testenv.StartMariaDB(testenv.FullSizeMySQL...)
+	server, err := testenv.StartMariaDB()
 	if err != nil {
 		return err
 	}
