@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-// cascadesSection measures what cascading foreign keys cost while no parent is deleted or gets another key. It uses MariaDB, since
-// later versions of MySQL log cascades.
+// cascadesSection measures what cascading foreign keys cost while no parent is deleted or gets another key.
+// It uses MariaDB, since later versions of MySQL log cascades.
 func cascadesSection(rows, rounds int) error {
 	server, err := testenv.StartMariaDB()
 	if err != nil {

@@ -11,10 +11,11 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
-// When a parent is deleted or gets another key, the replicator queues its old and new values for each foreign key. The worker finds
-// the rows with those values in a target and at the source, and has the ones that differ repaired. It finds the rows of the next
-// level by the old rows that the target still has. So whatever replaces such a row before that, be it an insert, a repair or
-// a load, queues the values that it would have led to. Where values are not known, whole tables are verified.
+// When a parent is deleted or gets another key, the replicator queues its old and new values for each foreign key. The
+// worker finds the rows with those values in a target and at the source, and has the ones that differ repaired. It
+// finds the rows of the next level by the old rows that the target still has. So whatever replaces such a row before
+// that, be it an insert, a repair or a load, queues the values that it would have led to. Where values are not known,
+// whole tables are verified.
 
 const (
 	// These bound the values, each with valueOverhead.
@@ -61,11 +62,11 @@ type cascade struct {
 	failedAt time.Time
 }
 
-// origin says since when a change in the log has been waiting for its repair.
+// origin records when the change that caused a cascade was read. Barriers after that wait for its repair.
 type origin struct {
-	serial  int64
+	serial  int64 // grows with each such change
 	barrier int64 // the last that was sent before it
-	descent int
+	descent int   // 0 for a change of a parent, and one more for each cascade in between; see maxDescent
 }
 
 func (r *Replicator) newOrigin() origin {
@@ -174,7 +175,7 @@ func (q *cascades) remove(c *cascade) {
 	q.bytes, q.watched, q.isChanged = q.bytes-c.bytes, nil, true
 }
 
-// Recheck says that a foreign key may have changed any rows of a table.
+// Recheck queues a verification of a whole table, in which a foreign key may have changed any row.
 func (r *Replicator) Recheck(id TableID) {
 	r.cascades.addWhole(id, r.newOrigin())
 }
@@ -184,8 +185,8 @@ func (r *Replicator) IsParent(id TableID) bool {
 	return len(r.cascades.byParent[id]) > 0
 }
 
-// MissChanges says that a table, which need not be captured, has had changes that the replicator does not get. Their operation is
-// zero if it is not known.
+// MissChanges queues a verification of the children of a table whose changes the source could not pass on.
+// The table need not be captured. The operation is zero if it is not known.
 func (r *Replicator) MissChanges(id TableID, operation Operation) {
 	for _, l := range r.cascades.byParent[id] {
 		if l.actsOn(operation) {
@@ -237,7 +238,10 @@ func (t *sourceTable) mayReplaceValues(l *link, c *Change) bool {
 	if t == nil || t.projection == nil || !t.fits(c.Table) {
 		return true
 	}
-	return !t.projection.HaveEqualKeys(c.Before.forRules(), c.After.forRules()) || l.isChangedByOthers && !areAmong(l.ParentColumns, t.Key)
+
+	hasNewKey := !t.projection.HaveEqualKeys(c.Before.forRules(), c.After.forRules())
+	mayHaveStaleValues := l.isChangedByOthers && !areAmong(l.ParentColumns, t.Key)
+	return hasNewKey || mayHaveStaleValues
 }
 
 // findColumns reports whether the values of the parent's columns may be used. Masked ones must not get into an offset.

@@ -79,8 +79,8 @@ type TablePlan struct {
 	Order     string // see [Job.UseOrder]
 	ChunkRows int    // should make about ChunkBytes
 
-	// HasIntegerKey says that a bound is one integer in decimal digits, and that no two rows have the same. Chunks may then have
-	// fewer rows than ChunkRows, and the database need not count those.
+	// HasIntegerKey is true if each bound is one unique integer, in decimal digits. The driver then computes most bounds
+	// instead of having the database count rows, so chunks may have fewer than ChunkRows.
 	HasIntegerKey bool
 }
 

@@ -61,7 +61,7 @@ func (w *watch) note(d *tablestream.Definition, c *tablestream.Change) {
 	w.hashes[xxhash.Sum64(w.key)] = struct{}{}
 }
 
-// noteChange tells the watches of a stream of a change, or with nil that any row may have changed.
+// noteChange records the key of a change in the stream's watches. With nil, it marks all keys as changed.
 func (s *tableStream) noteChange(c *tablestream.Change) {
 	if len(s.watches) == 0 {
 		return

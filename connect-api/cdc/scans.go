@@ -32,7 +32,8 @@ type TableRead struct {
 	Table  TableID
 	Number uint32
 
-	// NeedsStreamed says that the rows must have all changes that the stream has passed on. A commit is logged before it is visible.
+	// NeedsStreamed requires the read to see all changes that the stream has passed on. That can take a wait, since
+	// a commit is logged before it is visible.
 	NeedsStreamed bool
 
 	ChunkRows int // limits the rows of a query, so that the table is not locked for long

@@ -2,7 +2,7 @@ package tablescan
 
 import "context"
 
-// Cascade says which rows a database may have changed because of foreign keys, without logging them.
+// Cascade describes the rows that foreign keys may have changed without a trace in the log.
 type Cascade struct {
 	// Links has the foreign key whose rows have or had one of Values, and after it those that the changes may have spread through.
 	Links  []Link  `json:"links"`
@@ -32,12 +32,12 @@ type Shortcut struct {
 	Texts []int `json:"texts"` // the indexes of those that it takes from each value
 }
 
-// Outcome says what has become of a [Cascade].
+// Outcome is the result of repairing a [Cascade].
 type Outcome struct {
 	Failure string   `json:"failure,omitempty"` // why it has to be tried again
 	Missed  []string `json:"missed,omitempty"`  // the topics of the tables for which no target has current rows
 
-	// IsEverywhere says that all targets which work have committed its repairs.
+	// IsEverywhere is true once the worker has waited for all running targets to commit the repairs.
 	IsEverywhere bool `json:"everywhere,omitempty"`
 }
 

@@ -56,7 +56,7 @@ type Request struct {
 	Query // of OpDigests and OpRows
 }
 
-// Query says which rows are read.
+// Query selects the rows and columns to read.
 type Query struct {
 	Where   *Match   `json:"where,omitempty"`   // nil: all
 	Columns []string `json:"columns,omitempty"` // that each row has besides its key

@@ -79,7 +79,7 @@ func (r *Row) startOf(column int) int {
 // Buffer returns the memory to which the next text is appended.
 func (r *Row) Buffer() []byte { return r.data }
 
-// Add takes the result of appending a text to Buffer.
+// Add adds a text to the row. extended is the result of appending that text to Buffer.
 func (r *Row) Add(extended []byte) {
 	r.data = binary.LittleEndian.AppendUint32(extended, uint32(len(extended)-len(r.data)+1))
 	r.ends = append(r.ends, len(r.data))

@@ -35,7 +35,7 @@ const (
 	// CodeSourceReplaced says that the database looks restored or replaced. The source sends nothing until [ActionResume].
 	CodeSourceReplaced = "source-replaced"
 
-	// CodeCascadeFailed says that rows which a foreign key has changed are not repaired yet. That is tried again.
+	// CodeCascadeFailed is reported while the repair of a foreign key cascade fails and is retried.
 	CodeCascadeFailed = "cascade-failed"
 
 	// CodeRuleUnmatched says that a rule matches no table, or names a column that no table of it has.

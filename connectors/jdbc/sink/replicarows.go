@@ -37,11 +37,13 @@ func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, all []*repli
 		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
 			return err
 		}
+
 		for _, b := range all {
 			l, err := r.layoutOf(ctx, tx, s.Table, b)
 			if err != nil {
 				return err
 			}
+
 			for rows := b.Rows; len(rows) > 0 && err == nil; {
 				if rows, err = r.encodeSome(r.batch, l, b, rows); err == nil {
 					err = runBatch(ctx, tx, r.batch)
