@@ -29,7 +29,7 @@ type look struct {
 
 	position  pgoutput.LSN // after all transactions that it has seen
 	flushedAt time.Time    // see placeFence; zero once the position is on disk
-	overtaken []uint32     // tables that a later transaction has redefined
+	overtaken []uint32     // tables that the stream has redefined in a way that the look does not cover
 }
 
 type lookedTable struct {
@@ -285,15 +285,22 @@ func (s *stream) notePartition(r *pgoutput.Relation) {
 	note.Partitions[r.OID] = ""
 	known.Note = note.String()
 	s.defineFromStream(known)
-	delete(s.looked, root)
 	if s.replicas.Wants(cdc.TableID{}, r.OID) { // it was a table of its own before
 		s.replicas.Doubt(cdc.TableID{}, r.OID)
 	}
 }
 
+// defineFromStream gives a table the version that the stream has shown. A look must confirm that even if the catalog is as
+// it was, since the change may have been undone.
 func (s *stream) defineFromStream(v cdc.Version) {
-	if isChanged := s.replicas.Define(v); isChanged && s.look != nil && !s.look.seen.Has(s.sender.tx.XID) {
-		s.look.overtaken = append(s.look.overtaken, v.Number)
+	if isChanged := s.replicas.Define(v); !isChanged {
+		return
+	}
+
+	delete(s.looked, v.Number)
+	isThatTable := func(table *lookedTable) bool { return table.Table.OID == v.Number }
+	if l := s.look; l != nil && (!l.seen.Has(s.sender.tx.XID) || !slices.ContainsFunc(l.changed, isThatTable)) {
+		l.overtaken = append(l.overtaken, v.Number)
 	}
 }
 

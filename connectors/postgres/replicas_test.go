@@ -146,6 +146,20 @@ func TestPartitionsAreReplicatedAsTheirRoot(t *testing.T) {
 	r.wantEqual("p3")
 }
 
+func TestReplicasFollowChangesThatAreUndoneAtOnce(t *testing.T) {
+	r := replicate(t, nil, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id)", "CREATE TABLE u (id int PRIMARY KEY)")
+
+	r.applyWhileDown("ALTER TABLE u RENAME TO v; INSERT INTO v VALUES (1); ALTER TABLE v RENAME TO u")
+	r.wantEqual("u")
+
+	for i := range 3 {
+		r.apply(fmt.Sprintf("ALTER TABLE u RENAME TO v; INSERT INTO v VALUES (%d); ALTER TABLE v RENAME TO u", i+2))
+		r.wantEqual("u")
+		r.apply("CREATE TABLE p PARTITION OF t DEFAULT; INSERT INTO t VALUES (1); DROP TABLE p")
+		r.wantEqual("t")
+	}
+}
+
 func TestTableWithoutReplicaIdentityIsPaused(t *testing.T) {
 	r := replicate(t, nil, "CREATE TABLE good (id int PRIMARY KEY)", "CREATE TABLE link (a int)", "INSERT INTO link VALUES (1), (1)")
 
