@@ -80,6 +80,7 @@ part sync-tables "1,000 small tables, beside a loop in Python" program path -onl
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
 part sync-cascades "a backlog with cascading foreign keys, beside one without" program path -only sync-cascades -rows 600000 -rounds 3
+part sync-outage "the disk that a load takes while its target is down" program path -only sync-outage -rows 30000000
 part sync-scale "time, memory and disk as rows, columns and values grow" program path -only sync-scale -rows 30000000
 for section in java postgres lake search iceberg debezium; do
   part path-$section "the whole path from a database" program path -only $section

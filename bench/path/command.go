@@ -33,7 +33,7 @@ func measureCommand(command *exec.Cmd, dataDir string) (c cost, output []byte, e
 	ended := make(chan error)
 	go func() { ended <- command.Wait() }()
 
-	samples := time.NewTicker(50 * time.Millisecond)
+	samples := time.NewTicker(100 * time.Millisecond)
 	defer samples.Stop()
 	for {
 		select {

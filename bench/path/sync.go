@@ -19,6 +19,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-tables":   loadManyTables,
 	"sync-changes":  changesSection,
 	"sync-scale":    scaleSection,
+	"sync-outage":   outageSection,
 	"sync-cascades": cascadesSection,
 	"sync-verify":   verifySection,
 }

@@ -32,7 +32,8 @@ type replicaTarget struct {
 
 	spools    int // that are open
 	layouts   map[sqldb.TableName]*replicaLayouts
-	collation string // see KeyCollation; empty until it is needed
+	hasKey    map[sqldb.TableName]bool // see ensureKey
+	collation string                   // see KeyCollation; empty until it is needed
 }
 
 func newReplicaTarget(cfg Config) (*replicaTarget, error) {
@@ -48,7 +49,10 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 
 	reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
 	batch := batches.New(db, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})
-	return &replicaTarget{db: db, user: cfg.User, batch: batch, layouts: map[sqldb.TableName]*replicaLayouts{}}, nil
+	return &replicaTarget{
+		db: db, user: cfg.User, batch: batch,
+		layouts: map[sqldb.TableName]*replicaLayouts{}, hasKey: map[sqldb.TableName]bool{},
+	}, nil
 }
 
 func (r *replicaTarget) Close(context.Context) error { return r.db.Close() }

@@ -33,6 +33,12 @@ var replicaVerbs = map[replica.Op]statements.Verb{
 }
 
 func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
+	if !s.IsLoading || slices.ContainsFunc(all, func(b *replica.Batch) bool { return b.Op != replica.Append }) {
+		if err := r.ensureKey(ctx, s.Table); err != nil {
+			return err
+		}
+	}
+
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
 			return err

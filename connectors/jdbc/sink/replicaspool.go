@@ -39,6 +39,7 @@ func (r *replicaTarget) OpenSpool(ctx context.Context, t *replica.Table) (replic
 	if r.spools >= maxSpools(r.db.Dialect) {
 		return nil, nil
 	}
+	_ = r.postponeKey(ctx, t) // if a reader or a foreign key is in the way, the load is only slower
 
 	s := &spool{target: r, inserted: batches.New(r.db, r.batch.Options), next: batches.New(r.db, r.batch.Options)}
 	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))

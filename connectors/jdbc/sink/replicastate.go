@@ -118,6 +118,7 @@ func (r *replicaTarget) checkRevision(ctx context.Context, tx *batches.Transacti
 // define runs statements that change the definition of a table, and stores its state. In MySQL each of them commits, so the state is last.
 func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*batches.Transaction) error) error {
 	clear(r.layouts)
+	delete(r.hasKey, r.nameOf(s.Table))
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		name := s.Table.Name
 		if s.State.Revision == 1 {

@@ -16,7 +16,7 @@ import (
 const (
 	batchRows     = 8192      // that are read at once
 	batchBytes    = 256 << 10 // of rows, which are passed to the columns at once
-	rowGroupBytes = 64 << 20  // of rows; a row group is in memory until it is complete
+	rowGroupBytes = 32 << 20  // of rows; a row group is in memory until it is complete
 
 	// A column with more distinct values than fit into its dictionary is written without one.
 	dictionaryBytes = 64 << 10
