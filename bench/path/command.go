@@ -17,6 +17,7 @@ import (
 type cost struct {
 	seconds, cpuSeconds float64
 	residentMB          float64 // the peak of the sum
+	togetherMB          float64 // the same, but the pages of a program that several processes run count once
 	diskMB              float64 // the peak of its data directory
 }
 
@@ -38,7 +39,9 @@ func measureCommand(command *exec.Cmd, dataDir string) (c cost, output []byte, e
 	for {
 		select {
 		case <-samples.C:
-			c.residentMB = max(c.residentMB, residentMBOfTree(command.Process.Pid))
+			pids := append(descendants(command.Process.Pid), command.Process.Pid)
+			c.residentMB = max(c.residentMB, sumOfResidentMB(pids))
+			c.togetherMB = max(c.togetherMB, process.ResidentTogetherMB(pids))
 			c.diskMB = max(c.diskMB, allocatedMB(dataDir))
 
 		case err := <-ended:
@@ -52,8 +55,8 @@ func measureCommand(command *exec.Cmd, dataDir string) (c cost, output []byte, e
 	}
 }
 
-func residentMBOfTree(root int) (total float64) {
-	for _, pid := range append(descendants(root), root) {
+func sumOfResidentMB(pids []int) (total float64) {
+	for _, pid := range pids {
 		mb, _ := process.ResidentMB(pid) // 0 if it has just ended
 		total += mb
 	}
@@ -121,6 +124,7 @@ func medianCost(costs []cost) cost {
 		seconds:    median(func(c cost) float64 { return c.seconds }),
 		cpuSeconds: median(func(c cost) float64 { return c.cpuSeconds }),
 		residentMB: median(func(c cost) float64 { return c.residentMB }),
+		togetherMB: median(func(c cost) float64 { return c.togetherMB }),
 		diskMB:     median(func(c cost) float64 { return c.diskMB }),
 	}
 }
@@ -129,7 +133,7 @@ func (c cost) print(name string, count int, unit string) {
 	fmt.Printf("  %-28s %6.1f s %9.0f %ss/s %9.2f µs of CPU a %[4]s", name, c.seconds, float64(count)/c.seconds, unit,
 		c.cpuSeconds*1e6/float64(count))
 	if c.residentMB > 0 {
-		fmt.Printf(" %5.0f MB", c.residentMB)
+		fmt.Printf(" %5.0f MB (%.0f with each program once)", c.residentMB, c.togetherMB)
 	}
 	if c.diskMB > 0 {
 		fmt.Printf(" %5.0f MB on disk", c.diskMB)

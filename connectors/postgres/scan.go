@@ -29,7 +29,8 @@ func (s *tableScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *
 	return s.selectRows(s.conn, c, emit, func() {})
 }
 
-// selectRows reads a chunk. If it can't use a row, it calls abort before the rest of the result is skipped.
+// selectRows reads a chunk of a table that is held, so its columns have the types of the capture. If it can't use a row, it calls
+// abort before the rest of the result is skipped.
 func (s *tableScan) selectRows(conn *server.Conn, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error, abort func()) error {
 	query, names := s.ownSelect, s.capture.Names()
 
@@ -47,13 +48,14 @@ func (s *tableScan) selectRows(conn *server.Conn, c cdc.Chunk, emit func(*cdc.Ta
 		}
 		return nil
 	}
+	var formats []int16
 	if query == "" {
-		query = s.chunker.Query(names, server.Range{After: c.After, Last: c.Last})
+		query, formats = s.chunker.Query(names, server.Range{After: c.After, Last: c.Last}), s.capture.Formats()
 	}
 
 	var row cdc.Row
-	return conn.Select(query, findPlaces, func(texts [][]byte) error {
-		table, err := s.capture.ReadRow(&row, texts, places)
+	return conn.Select(query, formats, findPlaces, func(cells [][]byte) error {
+		table, err := s.capture.ReadRow(&row, cells, places, formats != nil)
 		if err == nil {
 			err = emit(table, &row)
 		}

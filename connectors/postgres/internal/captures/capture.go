@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
@@ -268,22 +270,40 @@ func (c *Column) AppendWithin(row, text []byte, limit int) ([]byte, error) {
 	return extended, err
 }
 
+// Formats returns the format in which each column is read fastest.
+func (c *Capture) Formats() []int16 {
+	formats := make([]int16, len(c.Columns))
+	for i := range c.Columns {
+		if c.Columns[i].Binary != nil {
+			formats[i] = pgtype.BinaryFormatCode
+		}
+	}
+	return formats
+}
+
 // ReadRow encodes a row of a query, and returns the table that describes it. places says where in the query each captured
-// column is, with -1 for one that it lacks.
-func (c *Capture) ReadRow(row *cdc.Row, texts [][]byte, places []int) (_ *cdc.Table, err error) {
+// column is, with -1 for one that it lacks. hasFormats says that the query has asked for [Capture.Formats].
+func (c *Capture) ReadRow(row *cdc.Row, cells [][]byte, places []int, hasFormats bool) (_ *cdc.Table, err error) {
 	row.Reset()
 	for i, place := range places {
 		column := &c.Columns[i]
 
-		if place < 0 {
-			row.Data = column.AppendAbsent(row.Data)
-		} else if row.Data, err = column.AppendWithin(row.Data, texts[place], MaxEventBytes); err != nil {
+		switch {
+		case place < 0:
+			row.Data, err = column.AppendAbsent(row.Data), nil
+		case hasFormats && column.Binary != nil:
+			row.Data, err = column.Binary.Append(row.Data, cells[place])
+		default:
+			row.Data, err = column.AppendWithin(row.Data, cells[place], MaxEventBytes)
+		}
+
+		if err != nil {
 			if c.NeedsNull(column, err) {
 				wide, err := c.Widen(i)
 				if err != nil {
 					return nil, err
 				}
-				return wide.ReadRow(row, texts, places)
+				return wide.ReadRow(row, cells, places, hasFormats)
 			}
 			if err := c.HandleBadValue(column, err); err != nil {
 				return nil, err

@@ -110,7 +110,7 @@ func (k *Chunker) HighestKey(c *Conn) (cdc.Bound, error) {
 }
 
 func (k *Chunker) keyAt(c *Conn, clauses string) (bound cdc.Bound, err error) {
-	err = c.Select("SELECT "+k.keyList()+from(k.table)+clauses+" LIMIT 1", nil, func(values [][]byte) error {
+	err = c.Select("SELECT "+k.keyList()+from(k.table)+clauses+" LIMIT 1", nil, nil, func(values [][]byte) error {
 		for _, value := range values {
 			bound = append(bound, url.PathEscape(string(value))) // an offset can only have UTF-8
 		}
@@ -217,8 +217,9 @@ func (k *Chunker) Hold(c *Conn, columns []string) error {
 
 // Select runs one query that reads rows, without a time limit. It passes the names of the columns to begin, which may be
 // nil, and then each row to each. A value is valid during the call, and nil is NULL.
-func (c *Conn) Select(query string, begin func(columns []string) error, each func(values [][]byte) error) (err error) {
-	result := c.pg.ExecParams(c.ctx, query, nil, nil, nil, nil)
+// formats has a code for each column, or is nil for text.
+func (c *Conn) Select(query string, formats []int16, begin func(columns []string) error, each func(values [][]byte) error) (err error) {
+	result := c.pg.ExecParams(c.ctx, query, nil, nil, nil, formats)
 
 	for isFirst := true; err == nil && result.NextRow(); isFirst = false {
 		if isFirst && begin != nil {

@@ -55,6 +55,9 @@ type Codec struct {
 	// Rounding is like Loss, where different values hardly ever get the same event.
 	Rounding string
 
+	// Binary takes values in PostgreSQL's binary format instead of texts. It is nil for most types.
+	Binary *Codec
+
 	description cdc.Column
 	encode      encoder
 	isOptional  bool // the schema is; that of a geometry is optional even if the column is NOT NULL
@@ -95,6 +98,11 @@ func (o *Options) NewCodec(c Column) *Codec {
 
 	if placeholder := o.encodePlaceholder(c.Type, schema); placeholder != nil {
 		codec.placeholder = codec.asField(placeholder)
+	}
+
+	if encode := o.binaryEncoder(c, m.encode); encode != nil {
+		codec.Binary = new(*codec)
+		codec.Binary.encode = encode
 	}
 	return codec
 }
