@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,6 +49,11 @@ type securedWorker struct {
 
 func startSecuredWorker(t *testing.T) *securedWorker {
 	t.Parallel()
+	return startSecuredWorkerAlone(t)
+}
+
+// startSecuredWorkerAlone is for a test that must not run in parallel with others.
+func startSecuredWorkerAlone(t *testing.T) *securedWorker {
 	cluster, _ := kafkatest.NewCluster(t, kfake.AllowAutoTopicCreation(), kfake.SeedTopics(1, "shop.a", "shop.b", "bank", access.DefaultTopic))
 	w := &securedWorker{t: t, dir: t.TempDir(), brokers: cluster.ListenAddrs()[0]}
 	for _, dir := range []string{"plugins", "secrets/shop"} {
@@ -397,29 +403,27 @@ func TestASinkWithAPatternLosesNoTopicInSilence(t *testing.T) {
 }
 
 func TestAStatusDoesNotSearchTheConfigurationForSecretsAgain(t *testing.T) {
-	w := startSecuredWorker(t)
+	w := startSecuredWorkerAlone(t) // allocations are counted for the whole process
 	padding, settings := map[string]string{}, []string{"topics", "bank"}
-	for _, name := range strings.Fields("a b c d e f g h") { // the searches of short values are not remembered
-		padding[name] = strings.Repeat("password", 120) + "="
+	for _, name := range strings.Fields("a b c d e f g h") { // a search allocates for each secret that it finds
+		padding[name] = strings.Repeat("password=canary;", 50)
 		settings = append(settings, name, padding[name])
 	}
 	w.check(w.put(w.shop, "sink", "file-sink", settings...))
 	w.awaitTask("sink", api.Failed, "lacks the right")
-	fastest := func(work func()) time.Duration {
-		best := time.Hour
-		for range 5 {
-			start := time.Now()
-			work()
-			best = min(best, time.Since(start))
+	allocations := func(work func()) float64 {
+		fewest := math.Inf(1)
+		for range 20 { // the worker allocates in the background
+			fewest = min(fewest, testing.AllocsPerRun(1, work))
 		}
-		return best
+		return fewest
 	}
 
-	search := fastest(func() { providers.LiteralSecrets(padding, nil) })
-	status := fastest(func() { _, _ = w.Details("sink") })
+	search := allocations(func() { providers.LiteralSecrets(padding, nil) })
+	status := allocations(func() { _, _ = w.Details("sink") })
 
 	if status > search/2 {
-		t.Errorf("a status takes %v, and a search %v", status, search)
+		t.Errorf("a status allocates %v times, and a search %v times", status, search)
 	}
 }
 
