@@ -65,6 +65,17 @@ func TestValidateWarnsThatNeonDropsIdleSlots(t *testing.T) {
 	wantFinding(t, warnings, "Neon 40 hours other slots active")
 }
 
+func TestAPasswordThatPgBouncerRefusesIsNamed(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	c := connectorFor(t, nil, "CREATE TABLE t (id int PRIMARY KEY)")
+	c.Config["database.port"] = strconv.Itoa(c.Database.Server.StartPgBouncer(t, "pool_mode=session"))
+	c.Config["database.password"] = "wrong"
+
+	problems, _ := findings(t, c)
+
+	wantFinding(t, problems, "Check database.user and database.password")
+}
+
 func TestSnapshotAndStreamThroughPgBouncerWithSessionPooling(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	c := connectorFor(t, nil, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")

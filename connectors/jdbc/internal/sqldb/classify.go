@@ -17,6 +17,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	mssql "github.com/microsoft/go-mssqldb"
 	"modernc.org/sqlite"
+
+	"github.com/penstockio/penstock/connectors/internal/pgstate"
 )
 
 // Class is what an error of a database means.
@@ -38,7 +40,7 @@ const (
 // Classify returns the class of an error of any driver.
 func Classify(err error) Class {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return classifyState(e.Code)
+		return classifyState(pgstate.Of(e))
 	}
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		if class := mySQLErrors.classOf(int(e.Number)); class != Unknown {

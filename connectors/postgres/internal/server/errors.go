@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/penstockio/penstock/connectors/internal/pgstate"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
 
@@ -37,7 +38,7 @@ var (
 // Code returns the code of an error of the server, or "" for any other error.
 func Code(err error) string {
 	if failure, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return failure.Code
+		return pgstate.Of(failure)
 	}
 	return ""
 }
