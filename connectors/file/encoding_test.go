@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -184,5 +185,35 @@ func TestAnotherEncodingIsReadIfItIsNamedAndElseReported(t *testing.T) {
 
 	if err := validateSource(t.Context(), SourceConfig{File: path, Topic: "t", Encoding: "ansi"}); err == nil {
 		t.Error("an unknown encoding is accepted")
+	}
+}
+
+func TestALineInAnotherEncodingFailsWithItsCause(t *testing.T) {
+	little := func(text string) string { return textfiletest.UTF16(binary.LittleEndian, text) }
+	big := func(text string) string { return textfiletest.UTF16(binary.BigEndian, text) }
+
+	for _, c := range []struct{ good, other, cause string }{
+		{"", little("Müller\r\n"), "UTF-16LE"},
+		{"", little("Привет\n"), "UTF-16LE"},
+		{"", big("日本語\n"), "UTF-16BE"},
+		{"one\n", little("two\r\n"), "UTF-16LE"},
+		{"one\r\n", little("\uFEFFtwo\r\n"), "UTF-16LE"},
+		{"one\n", big("two\n"), "UTF-16BE"},
+		{little("\uFEFFone\r\n"), "two\r\n", "UTF-8"},
+		{big("one\n"), "a line that a shell has appended\n" + big("three\n"), "UTF-8"},
+	} {
+		path := filepath.Join(t.TempDir(), "log")
+		writeFile(t, path, c.good+c.other)
+		f := newFollower(t, path)
+		if c.good != "" {
+			f.read(1)
+		}
+
+		line, _, err := f.reader.nextLine()
+
+		want := fmt.Sprintf("at byte %d: %v: it seems to be in %s", len(c.good), textfile.ErrOtherEncoding, c.cause)
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %q and %v, want %q", c.other, line, err, want)
+		}
 	}
 }

@@ -179,6 +179,10 @@ func (r *lineReader) takeLine() (line []byte, ok bool, err error) {
 
 	unread := r.buffer[r.next:]
 	line, size := r.encoding.CutLine(r.lineEnds, r.buffer[:r.next], unread, max(r.searched, r.carried))
+	if err := r.encoding.CheckLine(unread, size); err != nil {
+		return nil, false, connectapi.DataError(fmt.Errorf("file %s, at byte %d: %w. If the whole file is, set file.encoding. "+
+			"Otherwise have all programs write it in one encoding, and convert it or move the offset", r.fileName(), r.offset, err))
+	}
 	if len(line) > r.maxLine || size == 0 && len(unread) > r.maxLine {
 		err := fmt.Errorf("file %s: the line at byte %d is longer than line.max.bytes=%d", r.fileName(), r.offset, r.maxLine)
 		if size == 0 {

@@ -8,5 +8,6 @@
 // whose LF is yet to come, so there the user chooses the [LineEnds].
 //
 // Other encodings can't be told from their bytes, so they are never guessed. Callers refuse such text with [CheckUTF8],
-// warn of it, or let the user name an encoding for [Lookup].
+// warn of it, or let the user name an encoding for [Lookup]. Nor is the encoding changed within a file: [Encoding.CheckLine]
+// refuses a line that clearly has another one.
 package textfile

@@ -71,12 +71,23 @@ func indexOfUnit(text, unit []byte, from int) int {
 // ErrUndecodable is the error of a scanner for a line that is not valid in its encoding. Lines in UTF-8 are not checked.
 var ErrUndecodable = errors.New("the text is not valid in its encoding")
 
+// Scanner scans the lines of a stream.
+type Scanner struct {
+	*bufio.Scanner
+	splitter *splitter
+}
+
+// HasAssumedCREnds reports whether the stream is split at its CRs although that was not asked for.
+func (s Scanner) HasAssumedCREnds() bool {
+	return s.splitter != nil && s.splitter.hasAssumedCREnds
+}
+
 // NewScanner returns a scanner for the lines of a stream, in UTF-8. The stream is in the given encoding, unless its start
-// shows another. A line is returned as soon as its end has arrived, and the last one needs none. A stream that has ended
-// without any LF is split at its CRs, also with [LFEnds].
-func NewScanner(stream io.Reader, e *Encoding, ends LineEnds) *bufio.Scanner {
-	lines := bufio.NewScanner(stream)
-	lines.Split((&splitter{encoding: e, ends: ends}).split)
+// shows another. A line is returned as soon as its end has arrived, and the last one needs none. A stream that ends with a
+// CR and has no LF is split at its CRs, also with [LFEnds].
+func NewScanner(stream io.Reader, e *Encoding, ends LineEnds) Scanner {
+	lines := Scanner{bufio.NewScanner(stream), &splitter{encoding: e, ends: ends}}
+	lines.Split(lines.splitter.split)
 	return lines
 }
 
@@ -85,6 +96,8 @@ type splitter struct {
 	encoding *Encoding
 	ends     LineEnds
 	lineEnd  []byte // of the previous line; nil before the first
+
+	hasAssumedCREnds bool
 }
 
 // split implements [bufio.SplitFunc].
@@ -92,12 +105,15 @@ func (s *splitter) split(data []byte, atEOF bool) (size int, line []byte, err er
 	e := s.encoding
 	if s.lineEnd == nil {
 		e = e.Detect(data)
-		if atEOF && indexOfUnit(data, e.LF, 0) < 0 {
-			s.ends = AllEnds
+		if atEOF && s.ends == LFEnds && bytes.HasSuffix(data, e.CR) && indexOfUnit(data, e.LF, 0) < 0 {
+			s.ends, s.hasAssumedCREnds = AllEnds, e.HasInnerCR(data)
 		}
 	}
 
 	line, size = e.CutLine(s.ends, s.lineEnd, data, 0)
+	if err := e.CheckLine(data, size); err != nil {
+		return 0, nil, err
+	}
 	if size == 0 {
 		if !atEOF || len(e.ToUTF8(data)) == 0 {
 			return 0, nil, nil

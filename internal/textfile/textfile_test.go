@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -102,8 +103,12 @@ func TestEveryFormOfAStreamGivesTheSameLines(t *testing.T) {
 	for _, text := range []string{sample, strings.TrimSuffix(sample, "\n")} {
 		for form, content := range textfiletest.Forms(text) {
 			t.Run(form, func(t *testing.T) {
-				wantLines(t, content, LFEnds, want...)
 				wantLines(t, content, AllEnds, want...)
+				if hasOnlyCRs := form == "CR" || strings.HasSuffix(form, "CR alone"); hasOnlyCRs && text != sample {
+					wantLines(t, content, LFEnds, strings.Join(want, "\r")) // it may be one record
+				} else {
+					wantLines(t, content, LFEnds, want...)
+				}
 			})
 		}
 	}
@@ -116,6 +121,9 @@ func TestLinesOfUnusualStreams(t *testing.T) {
 	}{
 		{"", "10%\r20%\nb\rc", []string{"10%\r20%", "b\rc"}},
 		{"", "\uFEFF", nil},
+		{"", "ab\x00c\x00\nkey\x00value\x00\nxy\n\x00z\n", []string{"ab\x00c\x00", "key\x00value\x00", "xy", "\x00z"}},
+		{"", "before\n\x00\x00\x00\x00\x00\n", []string{"before", "\x00\x00\x00\x00\x00"}}, // a hole, as after copytruncate
+		{"UTF-16LE", textfiletest.UTF16(binary.LittleEndian, "中午上不上\nਸਤਸਰਸਤਸਰਸਤਸਰਸਤ\n"), []string{"中午上不上", "ਸਤਸਰਸਤਸਰਸਤਸਰਸਤ"}},
 		{"", "\uFEFFa\n\uFEFFb\n", []string{"a", "b"}}, // two files, joined by cat
 		{"", "M\xfcller\n\x00\x01\x00\x02", []string{"M\xfcller", "\x00\x01\x00\x02"}},
 		{"Windows-1252", "M\xfcller \x80\r\n", []string{"Müller €"}},

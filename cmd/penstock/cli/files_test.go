@@ -80,6 +80,7 @@ func TestProducedLinesArriveInUTF8(t *testing.T) {
 		{"M\xfcller\n", "", "M\xfcller", "line 1 is not in UTF-8"},
 		{"M\xfcller\n", "--encoding windows-1252", "Müller", ""},
 		{"10%\r20%\n", "", "10%\r20%", "--cr-ends-lines"},
+		{"10%\r20%", "", "10%\r20%", "--cr-ends-lines"},
 		{"\xff\xfea\rb", "--encoding binary", "\xff\xfea\rb", ""},
 	} {
 		code, notes := produceLines(cluster, c.input, c.flags)
@@ -99,6 +100,13 @@ func TestProducedLinesArriveInUTF8(t *testing.T) {
 	code, notes := produceLines(cluster, "a\rb\nM\xfcller\n", "--encoding Shift_JIS --cr-ends-lines")
 	if code == 0 || !strings.Contains(notes, "line 3: the text is not valid") || !strings.Contains(notes, "written: 2") {
 		t.Errorf("undecodable bytes: exit code %d: %s", code, notes)
+	}
+	if code, notes := produceLines(cluster, "a\rb\r", ""); code != 0 || !strings.Contains(notes, "carriage returns end records") {
+		t.Errorf("lines that end with CR: exit code %d: %s", code, notes)
+	}
+	code, notes = produceLines(cluster, textfiletest.UTF16(binary.LittleEndian, "Привет\n"), "")
+	if code == 0 || !strings.Contains(notes, "UTF-16LE") || !strings.Contains(notes, "written: 0") {
+		t.Errorf("UTF-16 without a mark: exit code %d: %s", code, notes)
 	}
 }
 

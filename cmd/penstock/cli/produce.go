@@ -129,6 +129,9 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 	for lines.Scan() && reading.Err() == nil {
 		count++
 		number := count
+		if number == 1 && lines.HasAssumedCREnds() {
+			s.notef("warning: the input has no line feed, so its carriage returns end records: --encoding binary keeps it whole")
+		}
 		if checksCR && textfile.UTF8.HasInnerCR(lines.Bytes()) {
 			s.notef("warning: line %d has a carriage return, which stays in the record: %s", number, crAdvice)
 			checksCR = false
@@ -166,7 +169,7 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 		fail(exitErrorf(exitRefused, "a line is longer than %d bytes: see max.message.bytes of the topic, or %s", maxSize, crAdvice))
 	case errors.Is(err, bufio.ErrTooLong):
 		fail(exitErrorf(exitRefused, "a line is longer than %d bytes: see max.message.bytes of the topic", maxSize))
-	case errors.Is(err, textfile.ErrUndecodable):
+	case errors.Is(err, textfile.ErrUndecodable), errors.Is(err, textfile.ErrOtherEncoding):
 		fail(usageErrorf("line %d: %w: set the right --encoding, such as windows-1252 or binary", count+1, err))
 	}
 
@@ -176,9 +179,9 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 	return written.Load(), cmp.Or(context.Cause(reading), lines.Err(), err)
 }
 
-func (p production) scanLines(input io.Reader) *bufio.Scanner {
+func (p production) scanLines(input io.Reader) textfile.Scanner {
 	if p.encoding == nil {
-		return bufio.NewScanner(input)
+		return textfile.Scanner{Scanner: bufio.NewScanner(input)}
 	}
 	return textfile.NewScanner(input, p.encoding, p.lineEnds)
 }
