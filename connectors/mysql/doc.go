@@ -6,6 +6,8 @@
 // snapshots (snapshot.go, snapshotview.go), and reads their chunks (scan.go). It follows the binlog (stream.go), whose
 // transactions become events (transaction.go), and reads the chunks of incremental snapshots (incremental.go).
 //
+// Generated columns that MariaDB leaves out of row images are fetched from their table (generated.go).
+//
 // A damaged or missing part of the binlog is skipped only if GTIDs show that it has no transaction (binloggaps.go).
 //
 // A snapshot that was interrupted is finished from a new view of the tables. The log is first followed up to that view,
@@ -85,6 +87,5 @@
 //   - With MariaDB, include.query reads statements as UTF-8, since their character set is not logged.
 //   - On MySQL 8.0.33 and 5.7.20, an emoji in an ENUM or SET label may be streamed as "?", with a warning. On 8.0,
 //     binlog_row_metadata=FULL avoids that.
-//   - On MySQL 5.7.20, a snapshot writes the JSON number 1.0 as 1, labels that are not text differ between snapshot and
-//     stream, and sha256_password has failed.
+//   - On MySQL 5.7.20, labels that are not text differ between snapshot and stream, and sha256_password has failed.
 package mysql

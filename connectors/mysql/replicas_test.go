@@ -12,7 +12,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
-	"github.com/penstockio/penstock/internal/testenv"
 )
 
 // replicas is a fixture whose connector sends table streams.
@@ -87,9 +86,6 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 			{"TRUNCATE t", false},
 			{"ALTER TABLE t DROP PRIMARY KEY", true},
 		} {
-			if testenv.MatrixServer() == "mariadb" && strings.Contains(step.sql, " AS (") {
-				continue // MariaDB 11.8 logs no generated columns in updates, so each update leads to a load
-			}
 			t.Log(step.sql)
 			r.apply(step.sql)
 			r.wantEqual("t")
@@ -97,6 +93,9 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 
 			if r.wantEqual("t"); step.needsLoad {
 				loads++
+			}
+			if strings.HasSuffix(step.sql, "DROP PRIMARY KEY") && f.Server.OmitsGeneratedColumns(t) {
+				loads++ // for the update, since g can't be fetched without a key
 			}
 			r.WantLoads("t", loads)
 		}

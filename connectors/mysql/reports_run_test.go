@@ -100,6 +100,15 @@ func (r *reportRun) runStep(directive, argument string) error {
 	switch directive {
 	case "only", "own-server", "slow", "show", "allow-repeats", "no-replica": // these apply to the whole file
 		return nil
+	case "since":
+		release, reason, _ := strings.Cut(argument, " ")
+		r.server.NeedMySQL(r.t, release, reason)
+		return nil
+	case "logged-generated":
+		if r.server.OmitsGeneratedColumns(r.t) {
+			testenv.SkipForVersion(r.t, "generated columns are not in row images")
+		}
+		return nil
 	}
 
 	if r.runSessionStep(directive, argument) || r.runServerStep(directive, argument) || r.t.Failed() {

@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
 )
 
 // tableScan is the [cdc.Scan] for one definition of a table.
@@ -28,27 +29,37 @@ func (s *tableScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *
 	return s.selectRange(s.conn, c, func(row *cdc.Row) error { return emit(s.capture.Events, row) })
 }
 
-// selectRange calls each with the rows. A virtual column such as DATE(created_at) is computed in the session's time zone. The
-// log has it in that of the application, which is usually the server's, so the query uses that zone too. The same
-// holds for whether a text such as '2023-02-30' counts as a date.
+// selectRange calls each with the rows.
 func (s *tableScan) selectRange(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row) error) error {
 	table, keys := s.capture.Values, server.Range{After: c.After, Last: c.Last}
-	read := func(columns string) error {
+	needs := queryNeeds{utc: s.chunker.NeedsUTC(), invalidDates: s.chunker.NeedsInvalidDates()}
+
+	return needs.run(conn, table, func(columns string) error {
 		query := s.chunker.Select(columns, keys)
 		if s.filter != "" {
 			query += " AND " + s.filter
 		}
 		return table.Select(conn.Client, query+s.lockClause, each)
-	}
+	})
+}
 
-	if !table.HasComputedColumns() || s.chunker.NeedsUTC() {
+// queryNeeds are the settings of the session that the condition of a query depends on.
+type queryNeeds struct {
+	utc, invalidDates bool
+}
+
+// run calls read with the select list of a table. A virtual column such as DATE(created_at) is computed in the session's
+// time zone. The log has it in that of the application, which is usually the server's, so the query uses that zone too.
+// The same holds for whether a text such as '2023-02-30' counts as a date.
+func (n queryNeeds) run(conn *server.Conn, table *values.Table, read func(columns string) error) error {
+	if !table.HasComputedColumns() || n.utc {
 		return read(table.SelectList())
 	}
 
 	readInServerZone := func() error {
 		return conn.InServerZone(func() error { return read(table.SelectListForAnyZone()) })
 	}
-	if s.chunker.NeedsInvalidDates() {
+	if n.invalidDates {
 		return readInServerZone()
 	}
 	return conn.WithServerDates(readInServerZone)

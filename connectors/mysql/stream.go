@@ -46,6 +46,8 @@ type stream struct {
 	verified  map[*schema.Table]binlog.Position // where the log ended when a definition was last verified
 	temporary schema.TemporaryTables
 
+	visibleUpTo binlog.Position // queries are known to see the transactions before it
+
 	isIdle       bool // the server had nothing more to send
 	maintainedAt time.Time
 

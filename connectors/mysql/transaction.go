@@ -32,10 +32,11 @@ type mappedTable struct {
 
 	// These are set at the first rows, since a server also announces tables that a statement does not change.
 	isPrepared bool
-	problem    error               // why the rows can't be read
-	capture    *captures.Capture   // nil if the table is not captured
-	images     *values.ImageReader // for capture
-	signals    *signalReader       // nil unless it is the signal table
+	problem    error                      // why the rows can't be read
+	capture    *captures.Capture          // nil if the table is not captured
+	decoded    *replication.TableMapEvent // for capture
+	images     *values.ImageReader        // for capture
+	signals    *signalReader              // nil unless it is the signal table
 }
 
 // sender makes the events for one transaction.
@@ -227,6 +228,7 @@ func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
 	if table.capture, err = s.tables.CaptureOf(definition); err != nil {
 		return err
 	}
+	table.decoded = m
 	table.images, err = table.capture.Values.NewImageReader(m)
 	return err
 }
@@ -308,7 +310,7 @@ func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, tabl
 	s.sourceData = s.source.appendBeforeRow(s.sourceData[:0], &s.origin)
 	beforeRow, row := len(s.sourceData), 0
 
-	return table.images.Read(rows, func(before, after *cdc.Row) error {
+	return s.readChanges(ctx, table, rows, func(before, after *cdc.Row) error {
 		s.sourceData = s.source.appendFromRow(s.sourceData[:beforeRow], &s.origin, row)
 		change := cdc.Change{
 			Table:      table.capture.Events,

@@ -2,11 +2,12 @@ package conditions
 
 // These are the codes of the conditions that only this source reports.
 const (
-	DefinitionDiffers = "definition-differs"
-	InvalidDate       = "invalid-date"
-	InvalidText       = "invalid-text"
-	RowsNotLogged     = "rows-not-logged"
-	UnsignedOverflow  = "unsigned-overflow"
+	DefinitionDiffers   = "definition-differs"
+	GeneratedNotFetched = "generated-not-fetched"
+	InvalidDate         = "invalid-date"
+	InvalidText         = "invalid-text"
+	RowsNotLogged       = "rows-not-logged"
+	UnsignedOverflow    = "unsigned-overflow"
 )
 
 // These are the counters of problems.

@@ -100,6 +100,27 @@ func (s *Server) IsMySQL57(t testing.TB) bool {
 	return strings.HasPrefix(s.Query(t, "SELECT @@version")[0][0], "5.7.")
 }
 
+// NeedMySQL calls [testenv.SkipForVersion] if the server is MySQL before a release, such as 8.4.
+func (s *Server) NeedMySQL(t testing.TB, release, reason string) {
+	t.Helper()
+	number := func(version string) int {
+		var major, minor int
+		_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
+		must(t, err)
+		return 100*major + minor
+	}
+
+	if s.Flavor == MySQL && number(s.Query(t, "SELECT @@version")[0][0]) < number(release) {
+		testenv.SkipForVersion(t, "before MySQL "+release+": "+reason)
+	}
+}
+
+// OmitsGeneratedColumns reports whether the server leaves generated columns out of the row images of updates.
+func (s *Server) OmitsGeneratedColumns(t testing.TB) bool {
+	t.Helper()
+	return s.Flavor == MariaDB && strings.HasPrefix(s.Query(t, "SELECT @@version")[0][0], "11.8.")
+}
+
 // Exec runs statements in a new session. If there is an error, the test fails.
 func (s *Server) Exec(t testing.TB, statements ...string) {
 	t.Helper()

@@ -8,6 +8,8 @@ type Dialect struct {
 	Version        int    // 90704 is 9.7.4; 0 stands for the newest
 	LowerCaseNames int    // lower_case_table_names
 	Charset        string // character_set_server
+
+	OmitsJSONPoint bool // it writes the floating-point number 1.0 in JSON as 1
 }
 
 // Session contains the settings of the session that ran a statement.

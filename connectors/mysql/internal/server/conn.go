@@ -183,6 +183,11 @@ func (c *Conn) readDialect() (schema.Dialect, error) {
 	if dialect.IsMariaDB && (!namesMariaDB || major < 10) {
 		dialect.Version, err = c.probeMariaDBVersion()
 	}
+	if hasEarlyJSON := !dialect.IsMariaDB && dialect.Version >= 5_07_08 && dialect.Version < 8_00_11; hasEarlyJSON {
+		var one string
+		one, err = c.Value("CAST(1e0 AS JSON) LIMIT 1")
+		dialect.OmitsJSONPoint = one == "1"
+	}
 	return dialect, err
 }
 

@@ -45,6 +45,8 @@ type ImageReader struct {
 	jsonColumns []int
 	rowEnd      int // the column that says until when a row was valid, or -1
 
+	mayLackGenerated bool
+
 	before, after image
 	inflater      inflater
 }
@@ -89,6 +91,8 @@ func (t *Table) NewImageReader(m *replication.TableMapEvent) (*ImageReader, erro
 		rowEnd: slices.IndexFunc(known, func(c schema.Column) bool { return c.IsRowEnd }),
 		before: image{cells: make([]cell, count)},
 		after:  image{cells: make([]cell, count)},
+
+		mayLackGenerated: slices.ContainsFunc(t.columns, (*column).mayBeUnlogged),
 	}
 
 	for i, logType := range m.ColumnType {
@@ -308,7 +312,7 @@ func (r *ImageReader) appendPatched(dst []byte, c *column, data []byte) ([]byte,
 	return c.appendField(dst, decode, data[after.start:after.end])
 }
 
-// appendPlaceholder appends the field for a column that binlog_row_image=NOBLOB has left out.
+// appendPlaceholder appends the field for a column that binlog_row_image=NOBLOB has left out, or for a generated one.
 func (r *ImageReader) appendPlaceholder(dst []byte, c *column) ([]byte, error) {
 	logType := r.formats[c.index].logType
 	isBlob := logType == mysql.MYSQL_TYPE_BLOB || logType == typeBlobCompressed
@@ -318,6 +322,8 @@ func (r *ImageReader) appendPlaceholder(dst []byte, c *column) ([]byte, error) {
 		return c.appendField(dst, c.decodeBinary, []byte(c.options.Placeholder))
 	case isBlob && c.family == textFamily, c.family == jsonFamily:
 		return c.appendField(dst, c.decodeUTF8, []byte(c.options.Placeholder))
+	case c.mayBeUnlogged():
+		return append(dst, c.fallback...), nil
 	default:
 		return nil, fmt.Errorf("%w: column %s is missing", ErrIncompleteImage, c.fullName)
 	}

@@ -29,10 +29,14 @@ var timeReaders = map[byte]func(raw []byte, digits int) time.Duration{
 }
 
 func (c *column) decodeStoredYear(dst, raw []byte) ([]byte, error) {
+	return c.appendYear(dst, storedYear(raw)), nil
+}
+
+func storedYear(raw []byte) int {
 	if raw[0] == 0 {
-		return c.appendYear(dst, 0), nil
+		return 0
 	}
-	return c.appendYear(dst, 1900+int(raw[0])), nil
+	return 1900 + int(raw[0])
 }
 
 // readDate reads 15 bits for the year, 4 for the month and 5 for the day.

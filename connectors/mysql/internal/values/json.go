@@ -119,6 +119,7 @@ func (v jsonValue) eachMember(visit func(key []byte, member jsonValue) error) er
 func (c *column) appendJSON(dst, document, diffs []byte) ([]byte, error) {
 	dst, start := types.BeginBytes(dst)
 	w := jsonWriter{text: dst, limit: start + maxJSONGrowth*(len(document)+len(diffs))}
+	w.omitsPoint = c.options.OmitsJSONPoint
 
 	var err error
 	if len(diffs) == 0 {
@@ -141,6 +142,8 @@ type jsonWriter struct {
 	text  []byte
 	limit int // for the length of text
 	depth int
+
+	omitsPoint bool // 1.0 is written as 1
 }
 
 func (w *jsonWriter) writeValue(v jsonValue) (err error) {
@@ -149,6 +152,9 @@ func (w *jsonWriter) writeValue(v jsonValue) (err error) {
 	}
 	if !v.isObject() && !v.isArray() {
 		w.text, err = appendJSONScalar(w.text, v)
+		if w.omitsPoint && v.kind == jsonDouble {
+			w.text = bytes.TrimSuffix(w.text, []byte(".0"))
+		}
 		return err
 	}
 
