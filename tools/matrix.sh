@@ -5,6 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 out=$PWD/bin/matrix
 mkdir -p "$out"
+binaries=$(mktemp -d) # of its own, so that several runs can go on at once
+trap 'rm -rf "$binaries"' EXIT
 
 own=${XDG_CACHE_HOME:-$HOME/.cache}/penstock # as in deps.sh
 [ "$(id -u)" != 0 ] || own=/var/cache/penstock
@@ -13,7 +15,6 @@ cache=${PENSTOCK_CACHE:-$own}
 servers=(mysql-{5.7,8.0,8.4} mariadb-11 postgres-{13..18} pgbouncer-{session,transaction})
 mysql=(mysql mysql/internal/{binlog,charset,schema,server,values})
 postgres=(postgres postgres/internal/{pgoutput,values})
-compiled=" "
 
 choose() { # choose SERVER sets need, packages and variables
   case $1 in
@@ -36,11 +37,8 @@ choose() { # choose SERVER sets need, packages and variables
 }
 
 run_package() { # run_package PACKAGE prints what its tests print
-  local binary=$out/${1//\//-}.test
-  if [[ $compiled != *" $1 "* ]]; then
-    CGO_ENABLED=0 go test -c -trimpath -vet=off -o "$binary" "./connectors/$1" || return
-    compiled+="$1 "
-  fi
+  local binary=$binaries/${1//\//-}.test
+  [ -x "$binary" ] || CGO_ENABLED=0 go test -c -trimpath -vet=off -o "$binary" "./connectors/$1" || return
   (cd "connectors/$1" && env "${variables[@]}" nice -n 10 "$binary" -test.v -test.timeout 30m -test.run "${RUN:-}")
 }
 
