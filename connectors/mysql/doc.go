@@ -83,9 +83,11 @@
 //   - Equal rows without a key look alike in events, and so do keys that a mode rounds. An incremental snapshot may miss
 //     one if the other changes while their chunk is read, or in an XA transaction shortly before.
 //   - With NOBLOB, a snapshot may send a placeholder if a key changes while its chunk is read.
+//   - A system-versioned row that ends in January 2038 counts as current, as it did before MariaDB 11.5. If a dump of such a
+//     version is loaded into a later one, its rows are history there, but get events.
 //   - MariaDB's accounts that use the PAM dialog can't log in.
 //   - With MariaDB, include.query reads statements as UTF-8, since their character set is not logged.
-//   - On MySQL 8.0.33 and 5.7.20, an emoji in an ENUM or SET label may be streamed as "?", with a warning. On 8.0,
+//   - On MySQL 8.4.2 and earlier, an emoji in an ENUM or SET label may be streamed as "?", with a warning. From 8.0 on,
 //     binlog_row_metadata=FULL avoids that.
 //   - On MySQL 5.7.20, labels that are not text differ between snapshot and stream, and sha256_password has failed.
 package mysql

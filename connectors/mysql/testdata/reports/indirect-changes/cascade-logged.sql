@@ -1,6 +1,7 @@
 -- From version 9.6 on, MySQL logs the rows of a cascade.
 -- Report: https://github.com/dbtrail/dbtrail/issues/548
 
+-- @since 9.6 cascades are not logged
 -- @only mysql
 CREATE TABLE parent (id INT PRIMARY KEY);
 CREATE TABLE line_items (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE);

@@ -1,6 +1,7 @@
 -- Unusual labels (emoji-set) are read from the server and from the log.
 -- Derived from: https://github.com/github/gh-ost/issues/637
 
+-- @since 9.7 the server shows an emoji in a label as a question mark
 SET sql_mode = '';
 CREATE TABLE s (id INT PRIMARY KEY, v SET('😀', '😁') COLLATE utf8mb4_bin);
 -- @start

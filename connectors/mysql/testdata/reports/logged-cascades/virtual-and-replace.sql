@@ -1,6 +1,7 @@
 -- Cascades from UPDATE and REPLACE reach a virtual column.
 -- Manual: foreign keys
 
+-- @since 9.6 cascades are not logged
 -- @only mysql
 CREATE TABLE t (id INT PRIMARY KEY, v INT);
 CREATE TABLE u (id INT PRIMARY KEY, p INT, b TEXT, g INT AS (p + 1), FOREIGN KEY (p) REFERENCES t (id) ON DELETE CASCADE ON UPDATE CASCADE);
