@@ -94,8 +94,8 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 			if r.wantEqual("t"); step.needsLoad {
 				loads++
 			}
-			if strings.HasSuffix(step.sql, "DROP PRIMARY KEY") && f.Server.OmitsGeneratedColumns(t) {
-				loads++ // for the update, since g can't be fetched without a key
+			if strings.HasSuffix(step.sql, "DROP PRIMARY KEY") && f.Server.IsRelease(t, "11.8") {
+				loads++ // for the update, since MariaDB does not log g, which can't be fetched without a key
 			}
 			r.WantLoads("t", loads)
 		}

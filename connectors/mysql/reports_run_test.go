@@ -104,9 +104,9 @@ func (r *reportRun) runStep(directive, argument string) error {
 		release, reason, _ := strings.Cut(argument, " ")
 		r.server.NeedMySQL(r.t, release, reason)
 		return nil
-	case "logged-generated":
-		if r.server.OmitsGeneratedColumns(r.t) {
-			testenv.SkipForVersion(r.t, "generated columns are not in row images")
+	case "except":
+		if release, reason, _ := strings.Cut(argument, " "); r.server.IsRelease(r.t, release) {
+			testenv.SkipForVersion(r.t, reason)
 		}
 		return nil
 	}

@@ -151,7 +151,7 @@ func (s *Scanner) collect(e *Event) (hasEnded bool, err error) {
 		return true, nil
 	case e.IsQuery():
 		query, err := s.parser.Parse(e)
-		return err == nil && t.collectQuery(query), err
+		return err == nil && t.collectQuery(query, s.parser.Dialect), err
 	case !e.isKnown():
 		return false, fmt.Errorf("events of type %d are not known; the server may be newer than this connector", e.Type)
 	}
@@ -179,7 +179,7 @@ func (e *Event) isKnown() bool {
 }
 
 // collectQuery notes what a statement means for the transaction, and reports whether it ends it.
-func (t *Transaction) collectQuery(q Query) (hasEnded bool) {
+func (t *Transaction) collectQuery(q Query, dialect schema.Dialect) (hasEnded bool) {
 	switch q.Kind {
 	case schema.Begin, schema.XAStart:
 		t.hasBegin, t.Thread, t.Charset = true, q.Thread, q.Charset
@@ -195,9 +195,9 @@ func (t *Transaction) collectQuery(q Query) (hasEnded bool) {
 		if t.savepoints == nil {
 			t.savepoints = map[string]int{}
 		}
-		t.savepoints[savepointKey(q.Savepoint)] = t.count
+		t.savepoints[savepointKey(q.Savepoint, dialect)] = t.count
 	case schema.RollbackToSavepoint:
-		t.rollBackTo(t.savepoints[savepointKey(q.Savepoint)]) // one before the first change is not logged
+		t.rollBackTo(t.savepoints[savepointKey(q.Savepoint, dialect)]) // one before the first change is not logged
 
 	case schema.XAEnd:
 		t.XID = q.XID
@@ -213,9 +213,13 @@ func (t *Transaction) collectQuery(q Query) (hasEnded bool) {
 	return !t.hasBegin
 }
 
-// savepointKey returns the same for names that the server takes as equal. It ignores case, and the accents of most
-// European letters.
-func savepointKey(name string) string {
+// savepointKey returns the same for names that the server takes as equal. It ignores case, and except in newer
+// versions of MariaDB also the accents of most European letters.
+func savepointKey(name string, dialect schema.Dialect) string {
+	if dialect.TellsAccentsInNames() {
+		return strings.ToUpper(name)
+	}
+
 	return strings.Map(func(r rune) rune {
 		switch r = unicode.ToUpper(r); {
 		case r == 'ß':

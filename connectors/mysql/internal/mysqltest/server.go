@@ -97,7 +97,7 @@ func (s *Server) Addr() string {
 // IsMySQL57 reports whether the server is MySQL 5.7.
 func (s *Server) IsMySQL57(t testing.TB) bool {
 	t.Helper()
-	return strings.HasPrefix(s.Query(t, "SELECT @@version")[0][0], "5.7.")
+	return s.IsRelease(t, "5.7")
 }
 
 // NeedMySQL calls [testenv.SkipForVersion] if the server is MySQL before a release, such as 8.4.
@@ -115,10 +115,10 @@ func (s *Server) NeedMySQL(t testing.TB, release, reason string) {
 	}
 }
 
-// OmitsGeneratedColumns reports whether the server leaves generated columns out of the row images of updates.
-func (s *Server) OmitsGeneratedColumns(t testing.TB) bool {
+// IsRelease reports whether the server has a release, such as 11.8.
+func (s *Server) IsRelease(t testing.TB, release string) bool {
 	t.Helper()
-	return s.Flavor == MariaDB && strings.HasPrefix(s.Query(t, "SELECT @@version")[0][0], "11.8.")
+	return strings.HasPrefix(s.Query(t, "SELECT @@version")[0][0], release+".")
 }
 
 // Exec runs statements in a new session. If there is an error, the test fails.

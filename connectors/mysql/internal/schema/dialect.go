@@ -59,6 +59,11 @@ func (d Dialect) foldName(name string) string {
 	return name
 }
 
+// TellsAccentsInNames reports whether names of savepoints that differ only in accents are different names.
+func (d Dialect) TellsAccentsInNames() bool {
+	return d.isMariaDBSince(11_05_00)
+}
+
 func (d Dialect) isMySQLSince(version int) bool {
 	return !d.IsMariaDB && (d.Version == 0 || d.Version >= version)
 }

@@ -74,7 +74,7 @@ func FuzzJSONGivesValidTextOrErrors(f *testing.F) {
 	f.Add([]byte("\x0f\xf6\x04\x04\x02\x81\x02"), []byte{})
 
 	f.Fuzz(func(t *testing.T, document, diffs []byte) {
-		encoded, err := new(column).appendJSON(nil, document, diffs)
+		encoded, err := (&column{options: &Options{}}).appendJSON(nil, document, diffs)
 		if err != nil {
 			return
 		}

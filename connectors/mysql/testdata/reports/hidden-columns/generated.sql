@@ -1,7 +1,7 @@
 -- Virtual and stored columns stand between ordinary ones.
 -- Derived from: https://github.com/shyiko/mysql-binlog-connector-java/issues/287
 
--- @logged-generated
+-- @except 11.8 generated columns are not in row images
 -- @start
 
 CREATE TABLE t (id INT PRIMARY KEY, a INT AS (id + 1) VIRTUAL, v INT, b INT AS (v * 2) STORED);

@@ -1,7 +1,7 @@
 -- Virtual columns must be right in both images.
 -- Manual: generated columns
 
--- @logged-generated
+-- @except 11.8 generated columns are not in row images
 CREATE TABLE t (id INT PRIMARY KEY, v INT, g TEXT AS (CONCAT('x', v)) VIRTUAL, h INT AS (v + 1) VIRTUAL);
 -- @start
 

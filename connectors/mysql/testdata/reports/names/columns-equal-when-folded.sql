@@ -1,6 +1,7 @@
 -- Two columns differ for the server, but not under Unicode folding.
 -- Manual: identifiers
 
+-- @except 11.8 these are the same name
 CREATE TABLE t (id INT PRIMARY KEY, `µ` INT, `μ` INT);
 -- @start
 

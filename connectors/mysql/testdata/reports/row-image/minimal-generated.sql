@@ -1,6 +1,7 @@
 -- A minimal update of a table without a key changes other columns indirectly.
 -- Manual: binlog_row_image
 
+-- @except 11.8 generated columns are not in row images
 CREATE TABLE t (v INT, g INT AS (v + 1) VIRTUAL, s INT AS (v + 2) STORED);
 -- @start
 

@@ -1,6 +1,7 @@
 -- A generated column gets another expression, after a comment.
 -- Manual: ALTER TABLE
 
+-- @except 11.8 generated columns are not in row images
 -- @no-replica the log lacks the rows
 CREATE TABLE t (id INT PRIMARY KEY, v INT AS (id) STORED);
 INSERT INTO t (id) VALUES (1);

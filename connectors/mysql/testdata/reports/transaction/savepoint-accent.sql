@@ -1,6 +1,7 @@
 -- The server compares names of savepoints without accents.
 -- Derived from: https://github.com/zendesk/maxwell/pull/45
 
+-- @except 11.8 names of savepoints differ by their accents
 -- @only mariadb
 CREATE DATABASE other;
 CREATE TABLE other.m (id INT) ENGINE = MyISAM;

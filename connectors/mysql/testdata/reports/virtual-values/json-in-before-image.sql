@@ -1,6 +1,7 @@
 -- A virtual JSON column has another length in the before image than in the after image.
 -- Report: https://github.com/pingcap/tidb/issues/8761
 
+-- @except 11.8 generated columns are not in row images
 CREATE TABLE t (id INT PRIMARY KEY, doc VARCHAR(20), j JSON AS (doc) VIRTUAL);
 -- @start
 

@@ -1,6 +1,7 @@
 -- The server's sql_mode allows a negative difference of unsigned numbers, and a virtual column has one.
 -- Derived from: https://github.com/pingcap/tidb/issues/59787
 
+-- @except 11.8 generated columns are not in row images
 -- @global sql_mode='NO_UNSIGNED_SUBTRACTION'
 SET sql_mode = DEFAULT;
 CREATE TABLE t (id INT PRIMARY KEY, a INT UNSIGNED, b INT UNSIGNED, d BIGINT AS (a - b) VIRTUAL);
