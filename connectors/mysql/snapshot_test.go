@@ -139,3 +139,17 @@ func TestBlockingSnapshotSurvivesABadCondition(t *testing.T) {
 		f.wantEvents("r id=2")
 	})
 }
+
+func TestJSONIsTheSameInASnapshotAndInAChange(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MySQL))
+	const insert = "INSERT INTO t VALUES (JSON_ARRAY(1e0, 10, 0.5e0, CHAR(31 USING utf8mb4)))"
+	f.session.Exec("CREATE TABLE t (j json)", insert)
+	f.run()
+
+	f.session.Exec(insert)
+	f.MustCatchUp()
+
+	if events := f.events(); len(events) != 2 || events[0][1:] != events[1][1:] {
+		t.Errorf("got %q", events)
+	}
+}

@@ -68,6 +68,9 @@ func TestBulkReadsAllRowsInEachLoad(t *testing.T) {
 
 func TestAQueryMayBeAnySelect(t *testing.T) {
 	onEach(t, allEngines, func(t *testing.T, db *database) {
+		if _, err := db.Exec("WITH e AS (SELECT 1) SELECT * FROM e"); err != nil {
+			testenv.SkipForVersion(t, err)
+		}
 		db.createEvents()
 		db.insert(1, 4, "2020-01-01 00:00:00")
 		const query = "query=WITH e AS (SELECT * FROM events WHERE id <> 2) " +

@@ -160,7 +160,7 @@ func listForm(prefix []byte, f form, add func([]byte)) {
 
 func listUnicode(name string, add func([]byte)) {
 	last := utf8.MaxRune
-	if name == "ucs2" || name == "utf8mb3" {
+	if name == "ucs2" || name == "utf8mb3" || name == "utf8" {
 		last = 0xffff
 	}
 	var order binary.AppendByteOrder = binary.BigEndian

@@ -112,7 +112,7 @@ func (s *Settings) readConverters() error {
 func (s *Settings) ValueOptions(dialect schema.Dialect) *values.Options {
 	return &values.Options{
 		IsMariaDB:       dialect.IsMariaDB,
-		OmitsJSONPoint:  dialect.OmitsJSONPoint,
+		HasEarlyJSON:    dialect.HasEarlyJSON,
 		NullsZeroDates:  s.IsReplica,
 		MarksLongTimes:  s.IsReplica,
 		Decimal:         s.Decimal,

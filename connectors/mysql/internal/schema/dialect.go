@@ -9,7 +9,8 @@ type Dialect struct {
 	LowerCaseNames int    // lower_case_table_names
 	Charset        string // character_set_server
 
-	OmitsJSONPoint bool // it writes the floating-point number 1.0 in JSON as 1
+	// HasEarlyJSON says that the server writes JSON like MySQL 5.7.20: 1.0 as 1, and some control characters unescaped.
+	HasEarlyJSON bool
 }
 
 // Session contains the settings of the session that ran a statement.

@@ -183,10 +183,10 @@ func (c *Conn) readDialect() (schema.Dialect, error) {
 	if dialect.IsMariaDB && (!namesMariaDB || major < 10) {
 		dialect.Version, err = c.probeMariaDBVersion()
 	}
-	if hasEarlyJSON := !dialect.IsMariaDB && dialect.Version >= 5_07_08 && dialect.Version < 8_00_11; hasEarlyJSON {
+	if mayHaveEarlyJSON := !dialect.IsMariaDB && dialect.Version >= 5_07_08 && dialect.Version < 8_00_11; mayHaveEarlyJSON {
 		var one string
 		one, err = c.Value("CAST(1e0 AS JSON) LIMIT 1")
-		dialect.OmitsJSONPoint = one == "1"
+		dialect.HasEarlyJSON = one == "1"
 	}
 	return dialect, err
 }

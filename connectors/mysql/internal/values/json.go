@@ -119,7 +119,7 @@ func (v jsonValue) eachMember(visit func(key []byte, member jsonValue) error) er
 func (c *column) appendJSON(dst, document, diffs []byte) ([]byte, error) {
 	dst, start := types.BeginBytes(dst)
 	w := jsonWriter{text: dst, limit: start + maxJSONGrowth*(len(document)+len(diffs))}
-	w.omitsPoint = c.options.OmitsJSONPoint
+	w.omitsPoint = c.options.HasEarlyJSON
 
 	var err error
 	if len(diffs) == 0 {

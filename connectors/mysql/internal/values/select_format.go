@@ -1,8 +1,10 @@
 package values
 
 import (
+	"bytes"
 	"encoding/hex"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -86,11 +88,23 @@ func (c *column) resultStringDecoder() decoder {
 	}
 
 	switch c.family {
-	case textFamily, enumFamily, setFamily, jsonFamily, identifierFamily:
+	case jsonFamily:
+		return c.decodeResultJSON
+	case textFamily, enumFamily, setFamily, identifierFamily:
 		return c.decodeUTF8
 	default:
 		return func(dst, raw []byte) ([]byte, error) { return c.appendStringLiteral(dst, string(raw)) }
 	}
+}
+
+var forgottenEscapes = strings.NewReplacer("\x1f", `\u001f`, "\n", `\n`)
+
+// decodeResultJSON reads text. It adds the escapes that MySQL 5.7.20 forgets, without which JSON is not valid.
+func (c *column) decodeResultJSON(dst, raw []byte) ([]byte, error) {
+	if c.options.HasEarlyJSON && bytes.ContainsAny(raw, "\x1f\n") {
+		raw = []byte(forgottenEscapes.Replace(string(raw)))
+	}
+	return c.decodeUTF8(dst, raw)
 }
 
 // decodeResultDecimal reads text, and drops the leading zeros of ZEROFILL.

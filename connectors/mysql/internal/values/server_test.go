@@ -33,7 +33,7 @@ type fixture struct {
 	conn       *client.Conn // for snapshots
 	definition *schema.Table
 
-	omitsJSONPoint bool
+	hasEarlyJSON bool
 }
 
 func forEachFlavor(t *testing.T, test func(t *testing.T, flavor mysqltest.Flavor)) {
@@ -49,7 +49,7 @@ func newFixture(t testing.TB, flavor mysqltest.Flavor, body string) *fixture {
 	f.Exec("SET sql_mode = 'ALLOW_INVALID_DATES'", "CREATE DATABASE IF NOT EXISTS d CHARSET utf8mb4", "USE d",
 		"DROP TABLE IF EXISTS t", "CREATE TABLE t "+body)
 	f.definition = f.parse(f.Query("SHOW CREATE TABLE t")[0][1])
-	f.omitsJSONPoint = !f.isMariaDB && f.Query("SELECT CAST(1e0 AS JSON)")[0][0] == "1"
+	f.hasEarlyJSON = !f.isMariaDB && f.Query("SELECT CAST(1e0 AS JSON)")[0][0] == "1"
 
 	var err error
 	f.conn, err = client.Connect(server.Addr(), "root", "", "d")
@@ -70,7 +70,7 @@ func (f *fixture) parse(createTable string) *schema.Table {
 
 // table returns a Table for the selected columns, or else for all.
 func (f *fixture) table(o Options, selected ...int) *Table {
-	o.IsMariaDB, o.OmitsJSONPoint = f.isMariaDB, f.omitsJSONPoint
+	o.IsMariaDB, o.HasEarlyJSON = f.isMariaDB, f.hasEarlyJSON
 	if selected == nil {
 		for i := range f.definition.Columns {
 			selected = append(selected, i)

@@ -15,8 +15,8 @@ import (
 //
 // The callbacks get the column as database.table.column. They are called by all goroutines that read rows.
 type Options struct {
-	IsMariaDB      bool
-	OmitsJSONPoint bool // see [schema.Dialect]
+	IsMariaDB    bool
+	HasEarlyJSON bool // see [schema.Dialect]
 
 	NullsZeroDates bool // also in a column that is NOT NULL, unless it is in the key
 	MarksLongTimes bool // the schema of a TIME says that it is not only a time of day
