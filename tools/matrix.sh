@@ -1,6 +1,6 @@
 #!/bin/bash
 # matrix.sh [REGEXP] runs the tests of the MySQL, PostgreSQL and JDBC sources on each server whose name matches. These are
-# the tests that CI runs on one version. RUN=REGEXP chooses among them. The logs go to bin/matrix.
+# the tests that CI runs on one version. RUN=REGEXP and SKIP=REGEXP choose among them. The logs go to bin/matrix.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 out=$PWD/bin/matrix
@@ -39,7 +39,8 @@ choose() { # choose SERVER sets need, packages and variables
 run_package() { # run_package PACKAGE prints what its tests print
   local binary=$binaries/${1//\//-}.test
   [ -x "$binary" ] || CGO_ENABLED=0 go test -c -trimpath -vet=off -o "$binary" "./connectors/$1" || return
-  (cd "connectors/$1" && env "${variables[@]}" nice -n 10 "$binary" -test.v -test.timeout 30m -test.run "${RUN:-}")
+  (cd "connectors/$1" && env "${variables[@]}" nice -n 10 "$binary" -test.v -test.timeout 30m \
+    -test.run "${RUN:-}" -test.skip "${SKIP:-}")
 }
 
 status=0
