@@ -94,6 +94,9 @@ func (r *reportRun) runStep(directive, argument string) error {
 	switch directive {
 	case "version", "own-server", "database", "slow", "show", "allow-repeats", "no-replica": // these apply to the whole file
 		return nil
+	case "direct":
+		testenv.SkipBehindPgBouncer(r.t, argument)
+		return nil
 	case "since":
 		if r.db.Server.Version < r.number(argument) {
 			testenv.SkipForVersion(r.t, "the case needs PostgreSQL "+argument)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -54,6 +55,7 @@ func TestPrivilegedRoleOfSupabaseMayPublishAllTables(t *testing.T) {
 }
 
 func TestValidateWarnsThatNeonDropsIdleSlots(t *testing.T) {
+	testenv.SkipBehindPgBouncer(t, "a pooled session keeps the settings that it began with")
 	c := connectorFor(t, nil, "CREATE TABLE t (id int PRIMARY KEY)")
 	if _, warnings := findings(t, c); strings.Contains(strings.Join(warnings, ""), "Neon") {
 		t.Errorf("another server gets the warning: %q", warnings)

@@ -196,6 +196,7 @@ func TestValidateChecksTheServer(t *testing.T) {
 
 func TestTLS(t *testing.T) {
 	tier.In(t, tier.Full)
+	testenv.SkipBehindPgBouncer(t, "the connector does not meet the server's certificate")
 	t.Parallel()
 	authority, stranger := testenv.NewAuthority(t), testenv.NewAuthority(t)
 	db := pgtest.NewDatabase(t, testenv.StartPostgresWith(t, testenv.PostgresOptions{

@@ -50,6 +50,14 @@ auth_user = %s
 	return port
 }
 
+// SkipBehindPgBouncer skips a test that needs a direct connection while make matrix tests through PgBouncer.
+func SkipBehindPgBouncer(t testing.TB, reason string) {
+	t.Helper()
+	if os.Getenv("PENSTOCK_PGBOUNCER") != "" {
+		SkipForVersion(t, "through PgBouncer, "+reason)
+	}
+}
+
 // PortForConnectors returns the port at which a connector under test reaches s. If PENSTOCK_PGBOUNCER names a pool mode,
 // that is the port of a new PgBouncer.
 func (s *Postgres) PortForConnectors(t testing.TB) int {

@@ -157,6 +157,11 @@ func (c *Conn) setUp(isReplication bool) error {
 	}
 
 	row, err := firstRow(c.query(sessionSettings))
+	if isReplication && Code(err) == codeProtocolViolation && strings.Contains(err.Error(), "login failed") {
+		return fmt.Errorf("setting up the session on %s: %w. The server has refused PgBouncer's replication connection, and "+
+			"only their logs say why. It may need ALTER ROLE %s REPLICATION, or ALTER SYSTEM SET max_wal_senders",
+			c.host, err, QuoteName(c.target.User))
+	}
 	if err != nil {
 		return fmt.Errorf("setting up the session on %s: %w", c.host, err)
 	}

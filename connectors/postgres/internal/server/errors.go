@@ -26,6 +26,8 @@ const (
 	CodeUndefinedObject    = "42704"
 	CodeTooManyConnections = "53300"
 	CodeLimitExceeded      = "53400" // such as max_replication_slots
+
+	codeProtocolViolation = "08P01" // also of all errors of PgBouncer
 )
 
 var (

@@ -7,5 +7,6 @@ CREATE PUBLICATION dbz_publication FOR TABLE t;
 CREATE USER cdc PASSWORD 'secret';
 GRANT SELECT ON t TO cdc;
 -- @invalid ALTER ROLE cdc REPLICATION
+-- @direct a refused replication login looks like an outage, and is retried
 -- @launch
 -- @refused REPLICATION
