@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -35,16 +36,33 @@ func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
 	switch {
 	case !t.exists:
 		next.Live = t.evolve(nil, r.Definition).next
-		return t.change(ctx, next, nil, t.target.Create)
+		return t.unlessRejected(ctx, t.change(ctx, next, nil, t.target.Create))
 	case next.Mode == Mirror || next.Live == nil:
 		next.Staged = t.evolve(next.Live, r.Definition).next
-		return t.change(ctx, next, nil, t.target.Stage)
+		return t.unlessRejected(ctx, t.change(ctx, next, nil, t.target.Stage))
 	}
 
 	next.MayOverlap = true
 	if t.state = next; next.Mode == History {
 		t.fill(r, t.addTruncation)
 	}
+	return nil
+}
+
+// unlessRejected skips a load whose definition the target has refused, so that a later one with a corrected definition is reached.
+func (t *replica) unlessRejected(ctx context.Context, err error) error {
+	if !table.IsRejection(err) {
+		return err
+	}
+
+	if !t.exists { // Create may have stored its state
+		_, stored, err := t.target.Inspect(ctx, t.name)
+		if err != nil {
+			return err
+		}
+		t.revision = stored.Revision
+	}
+	t.giveUpRows(err)
 	return nil
 }
 

@@ -22,7 +22,7 @@ type Name = tablestream.Name
 //	connectapi.Retry   the system is away or busy. The call is repeated, or the table is inspected again
 //	ErrConflict        the stored State is not the one before that of the step. Nothing was changed
 //	ErrNeedsLoad       the step can't be done in place, or the table was dropped or altered by somebody else
-//	table.Reject       the system refuses a row. The table fails, and is loaded again with backoff
+//	table.Reject       the system refuses a row, or in Create and Stage a definition. The table fails, and is loaded again with backoff
 //	*BlockedError      a user has to remove an obstacle. The table pauses, and the step is tried again with backoff
 //
 // After any other error the table fails, its records wait in their topic, and it is tried again with backoff.
