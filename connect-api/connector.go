@@ -77,6 +77,10 @@ type Source[Config any] struct {
 	// The offsets stay, and a later connector with the same name gets them.
 	Delete func(ctx context.Context, cfg Config, committed []Position) error
 
+	// OpenScanner begins a session in a process without tasks, in which the worker asks for a preview of what the source would
+	// send. It may be nil. Sessions with a running task come from [ScanOpener].
+	OpenScanner func(ctx context.Context, cfg Config) (Scanner, error)
+
 	// TransactionBoundaries says that tasks mark where transactions begin and end, see [Batch.BeginTransaction].
 	TransactionBoundaries bool
 
@@ -281,7 +285,7 @@ type Definition struct {
 	Delete       func(ctx context.Context, cfg map[string]string, committed []Position) error
 	ExactlyOnce  func(cfg map[string]string) bool
 
-	// OpenScanner is only for a sink, see [Sink.OpenScanner].
+	// OpenScanner is described at [Sink.OpenScanner] and [Source.OpenScanner].
 	OpenScanner func(ctx context.Context, cfg map[string]string) (Scanner, error)
 }
 

@@ -34,6 +34,7 @@ func (s Source[Config]) Definition() (*Definition, error) {
 		d.Tasks = decodeForTasks(def, OneTask[Config])
 	}
 
+	d.OpenScanner = decodeForScanner(def, s.OpenScanner)
 	if s.Watch != nil {
 		d.Watch = func(ctx context.Context, values map[string]string, changed func()) error {
 			cfg, err := DecodeConfig[Config](def, values)
@@ -109,15 +110,7 @@ func (s Sink[Config]) Definition() (*Definition, error) {
 		d.Tasks = decodeForTasks(def, equalTasks[Config])
 	}
 
-	if s.OpenScanner != nil {
-		d.OpenScanner = func(ctx context.Context, values map[string]string) (Scanner, error) {
-			cfg, err := DecodeConfig[Config](def, values)
-			if err != nil {
-				return nil, err
-			}
-			return s.OpenScanner(ctx, cfg)
-		}
-	}
+	d.OpenScanner = decodeForScanner(def, s.OpenScanner)
 	if s.FinishRebuild != nil { // the worker alters the offsets of a sink's plugin only for this
 		d.AlterOffsets = func(ctx context.Context, values map[string]string, next []Position, dryRun bool) (bool, error) {
 			cfg, err := DecodeConfig[Config](def, values)
@@ -128,6 +121,22 @@ func (s Sink[Config]) Definition() (*Definition, error) {
 		}
 	}
 	return d, nil
+}
+
+// decodeForScanner returns nil if open is nil.
+func decodeForScanner[Config any](
+	def *ConfigDef, open func(context.Context, Config) (Scanner, error),
+) func(context.Context, map[string]string) (Scanner, error) {
+	if open == nil {
+		return nil
+	}
+	return func(ctx context.Context, values map[string]string) (Scanner, error) {
+		cfg, err := DecodeConfig[Config](def, values)
+		if err != nil {
+			return nil, err
+		}
+		return open(ctx, cfg)
+	}
 }
 
 // equalTasks returns the configuration once for each task.

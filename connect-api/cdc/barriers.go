@@ -65,8 +65,14 @@ func (r *Replicator) awaitEnd(ctx context.Context, s Stream) (err error) {
 	b.isReached = nil
 	b.isCaughtUp, r.state.HasBegun, r.state.Barrier = true, true, max(r.state.Barrier, b.number)
 	r.endReplacement()
+	if slices.ContainsFunc(r.documents.all, func(d *document) bool { return d.root == nil }) {
+		r.refreshDocuments()
+	}
 	for _, stream := range r.sortedStreams() {
 		r.describeLater(stream)
+	}
+	for _, d := range r.documents.all {
+		r.holdBarrier(d)
 	}
 	if err := r.describeChanged(ctx); err != nil {
 		return err
@@ -84,8 +90,8 @@ func (r *Replicator) describeChanged(ctx context.Context) error {
 			continue
 		}
 
-		header := tablestream.Header{Kind: tablestream.Describe, Position: r.out.position(describeSlot), Barrier: r.state.Barrier}
-		if len(s.members) == 0 {
+		header := tablestream.Header{Kind: tablestream.Describe, Position: r.out.position(describeSlot), Barrier: r.barrierOf(s)}
+		if s.isDropped() {
 			header.Kind = tablestream.Drop
 		} else {
 			header.IsSettled = !s.load.isQueued
@@ -163,6 +169,12 @@ func (r *Replicator) resume(streams []*tableStream) {
 		for _, t := range s.members {
 			r.rules.Approve(&t.Table)
 			r.touch(t)
+		}
+		if s.document != nil {
+			r.touchStream(s)
+			for _, t := range r.tablesOf(s.document) {
+				r.resume([]*tableStream{r.byName[idOf(t)].stream})
+			}
 		}
 	}
 	r.settle()

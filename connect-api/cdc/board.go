@@ -36,6 +36,9 @@ func (r *Replicator) showTables() {
 	}
 	held := r.heldBarriers()
 	for _, s := range r.sortedStreams() {
+		if s.isSilent {
+			continue
+		}
 		status := r.statusOf(s)
 		status.Barrier = min(status.Barrier, cmp.Or(held[status.Topic], status.Barrier))
 		tables = append(tables, status)
@@ -52,13 +55,13 @@ func (r *Replicator) statusOf(s *tableStream) connectapi.TableStatus {
 		Topic:        s.route.Topic,
 		Table:        s.name.String(),
 		State:        connectapi.TableStreaming,
-		Barrier:      r.state.Barrier,
+		Barrier:      r.barrierOf(s),
 		Rows:         s.load.rows,
 		ExpectedRows: s.load.expectedRows,
 	}
 
 	switch {
-	case len(s.members) == 0:
+	case s.isDropped():
 		status.State = connectapi.TableDropped
 	case r.replacement != "":
 		status.State, status.Cause = connectapi.TablePaused, r.replacement
@@ -80,7 +83,7 @@ func (r *Replicator) setObstacle(s *tableStream, o obstacle) {
 	codes := map[connectapi.TableState]string{connectapi.TablePaused: CodeTablePaused, connectapi.TableFailed: CodeTableFailed}
 	subject := connectapi.Subject{Topic: s.route.Topic, Table: s.name.String()}
 	r.driver.status.Clear(codes[s.obstacle.state], subject)
-	if s.obstacle = o; o.cause == "" {
+	if s.obstacle = o; o.cause == "" || s.isSilent { // its documents show it
 		return
 	}
 

@@ -41,6 +41,8 @@ type cascades struct {
 	ready     chan struct{}         // has an element if a cascade is due
 	restUntil map[TableID]time.Time // before which a table is not scanned again
 	awaited   int64                 // the highest serial that a session has waited for
+
+	missedDocuments func(*cascade) *missedDocuments // nil without documents
 }
 
 // cascade has the values of one foreign key. Its exported fields are stored.
@@ -55,6 +57,7 @@ type cascade struct {
 	bytes             int
 	isNoted           map[tablescan.Tuple]bool
 	queuedAt, notedAt time.Time
+	documents         *missedDocuments // nil if they are not known yet
 
 	taker    *scanSession // nil unless the worker is at it
 	takenAt  time.Time
@@ -143,6 +146,15 @@ func (q *cascades) open(like cascade) *cascade {
 		c.origin, q.watched = like.origin, nil
 	}
 	c.notedAt = time.Now()
+
+	if q.missedDocuments != nil {
+		if c.documents == nil {
+			c.documents = q.missedDocuments(c)
+		}
+		for _, id := range c.documents.whole {
+			q.addWhole(id, like.origin)
+		}
+	}
 	return c
 }
 
@@ -162,10 +174,15 @@ func (q *cascades) add(like cascade, value tablescan.Tuple) {
 	case q.bytes >= maxQueuedBytes:
 		q.addWhole(like.Table, like.origin)
 	default:
-		if c := q.open(like); !c.isNoted[value] {
+		c := q.open(like)
+		if !c.isNoted[value] {
 			c.isNoted[value], c.Values = true, append(c.Values, value)
 			size := len(value) + valueOverhead
 			c.bytes, q.bytes, q.isChanged = c.bytes+size, q.bytes+size, true
+		}
+		for i := 0; c.documents != nil && i < len(c.documents.byValue); i++ {
+			like.Table = c.documents.byValue[i]
+			q.add(like, value)
 		}
 	}
 }

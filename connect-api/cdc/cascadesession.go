@@ -75,6 +75,9 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 		}
 		c.taker, c.takenAt = s, time.Now()
 
+		if planned := r.planDocumentCascade(c); planned != nil {
+			return planned, nil
+		}
 		if links := r.cascades.linksOf(c); len(links) == 1 && slices.Equal(links[0].Columns, c.Columns) && links[0].Parent == c.Parent {
 			return &tablescan.Cascade{Links: r.planCascade(c, links[0]), Values: slices.Clone(c.Values)}, nil
 		}

@@ -65,6 +65,9 @@
 // If its streams are [TableReader]s, and its task passes on [Driver.OpenScanner], replicas can be verified and repaired
 // (scans.go, repair.go). It also queues what foreign keys cascade without a trace in the log (cascades.go).
 //
+// If its database is a [Joiner] too, its tables can be joined into documents (documents.go). It then calls
+// [Settings.CheckDocuments] when it is validated, and has [Settings.NewPreviewer] for previews.
+//
 // # Offsets
 //
 // The source decides what a position is, and the driver what else a restart needs: the [Jobs] of snapshots with their

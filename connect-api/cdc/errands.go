@@ -27,6 +27,10 @@ type errand struct {
 	needsEnd  bool
 	isReached func() (bool, error)
 
+	// drainedTopic postpones it further, until the documents of that topic were sent for those changes.
+	drainedTopic string
+	mark         *int64 // of their queue
+
 	abandoned <-chan struct{}
 	result    chan error
 }
@@ -113,5 +117,11 @@ func (r *Replicator) isDue(work *errand, s Stream) (isDue bool, err error) {
 	}
 	isDue, err = work.isReached()
 	r.settle()
+	if stream := r.streams[work.drainedTopic]; isDue && stream != nil && stream.document != nil {
+		if work.mark == nil {
+			work.mark = new(stream.document.queue.Mark())
+		}
+		isDue = stream.document.queue.HasPassed(*work.mark)
+	}
 	return isDue && len(r.driver.state.ConsistentJobs) == 0, err
 }

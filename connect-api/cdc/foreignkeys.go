@@ -182,7 +182,7 @@ func (r *Replicator) planLink(planned *tablescan.Link, l *link) bool {
 	for _, i := range from {
 		planned.ParentColumns = append(planned.ParentColumns, parent.stream.definition.Columns[i].Name)
 	}
-	if from == nil || len(from) != len(to) {
+	if from == nil || len(from) != len(to) || child.stream.isSilent {
 		return false
 	}
 
@@ -206,8 +206,15 @@ func (r *Replicator) topicsOf(links []*link) (topics []string) {
 }
 
 func (r *Replicator) appendTopic(topics []string, id TableID) []string {
-	if t := r.replicated(id); t != nil && !slices.Contains(topics, t.stream.route.Topic) {
-		return append(topics, t.stream.route.Topic)
+	var s *tableStream
+	if t := r.replicated(id); t != nil {
+		s = t.stream
+	} else if d := r.documentWithID(id); d != nil && d.stream.obstacle.cause == "" {
+		s = d.stream
+	}
+
+	if s != nil && !s.isSilent && !slices.Contains(topics, s.route.Topic) {
+		return append(topics, s.route.Topic)
 	}
 	return topics
 }

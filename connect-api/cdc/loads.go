@@ -81,6 +81,9 @@ func (r *Replicator) queueLoad(s *tableStream, l Load, signalID string) {
 	for _, t := range s.members {
 		*jobs = append(*jobs, Job{Table: t.id(), TableNumber: t.Number, SignalID: signalID, Load: l})
 	}
+	if d := s.document; d != nil && d.root != nil {
+		*jobs = append(*jobs, Job{Table: idOf(d.root), TableNumber: d.root.Number, SignalID: signalID, Load: l})
+	}
 	r.board.isOutdated = true
 }
 
@@ -104,7 +107,7 @@ func (r *Replicator) hasJobsForMembers(s *tableStream) bool {
 
 // askForLoad queues a load, unless the stream has no rows to send now.
 func (r *Replicator) askForLoad(s *tableStream, targets []string, reason string) {
-	if len(s.members) > 0 && s.obstacle.cause == "" {
+	if !s.isDropped() && !s.isSilent && s.obstacle.cause == "" {
 		r.queueLoad(s, Load{Targets: targets, Reason: reason}, askedLoadSignal)
 	}
 }
@@ -115,7 +118,7 @@ func (r *Replicator) adoptJobs() {
 	state.IncrementalJobs = nil
 	state.ConsistentJobs = slices.DeleteFunc(state.ConsistentJobs, func(job Job) bool {
 		s := r.streams[job.Load.Topic]
-		if s == nil || len(s.members) == 0 {
+		if s == nil || s.isDropped() {
 			return true
 		}
 
@@ -125,7 +128,7 @@ func (r *Replicator) adoptJobs() {
 }
 
 // prepareLoads lets a snapshot define its tables, and restarts the loads that can't be resumed.
-func (r *Replicator) prepareLoads(snapshot Snapshot) error {
+func (r *Replicator) prepareLoads(ctx context.Context, snapshot Snapshot) error {
 	definer, ok := snapshot.(TableDefiner)
 	if !ok {
 		return errNoTableStreams
@@ -136,6 +139,9 @@ func (r *Replicator) prepareLoads(snapshot Snapshot) error {
 	}
 	r.settle()
 	r.state.HasBegun = true
+	if err := r.prepareDocumentLoads(ctx); err != nil {
+		return err
+	}
 
 	for _, s := range r.sortedStreams() {
 		lacksKey := slices.ContainsFunc(s.members, func(t *sourceTable) bool { return len(t.Key) == 0 })
@@ -160,7 +166,7 @@ func (r *Replicator) failLoads(jobs Jobs, cause error, statement string) {
 
 // readLoads does the loads that are queued, from a snapshot.
 func (r *Replicator) readLoads(ctx context.Context, snapshot Snapshot) error {
-	if err := r.prepareLoads(snapshot); err != nil {
+	if err := r.prepareLoads(ctx, snapshot); err != nil {
 		return err
 	}
 
@@ -175,7 +181,11 @@ func (r *Replicator) readLoads(ctx context.Context, snapshot Snapshot) error {
 		return nil
 	}
 	if err == nil {
+		defer r.joinScans(plan)()
 		err = d.readPlan(ctx, plan)
+	}
+	if r.retriesLoad(err) {
+		return d.out.Flush(ctx)
 	}
 
 	if failed, ok := errors.AsType[*JobError](err); ok && d.endsOnlyJob(failed) {
@@ -192,8 +202,9 @@ type loadWriter struct {
 
 	job    *Job // whose rows are coming
 	table  *sourceTable
-	source []byte // the source block of its events; nil if none are sent
-	row    []byte // reused
+	stream *tableStream // that of the table, or of the documents whose root it is
+	source []byte       // the source block of its events; nil if none are sent
+	row    []byte       // reused
 }
 
 func (r *Replicator) newLoadWriter(p progress) *loadWriter {
@@ -221,13 +232,19 @@ func (w *loadWriter) enter(job *Job) error {
 	if t == nil || t.stream == nil || t.projection == nil {
 		return errorOf(*job, ErrTableGone)
 	}
-	w.job, w.table = job, t
+	w.job, w.table, w.stream = job, t, t.stream
+	if s := w.streams[job.Load.Topic]; s != nil && s.document != nil {
+		w.stream = s
+	}
 	if w.driver.settings.SendsEvents {
 		w.source = w.driver.db.SnapshotSource(job.Table, "true")
 	}
 
-	s := t.stream
-	l, awaitsRepair := &s.load, w.noteReplaced(t.id())
+	s, id := w.stream, t.id()
+	if s.document != nil {
+		id = s.document.id()
+	}
+	l, awaitsRepair := &s.load, w.noteReplaced(id)
 	if l.Generation != 0 {
 		return nil
 	}
@@ -257,14 +274,17 @@ func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row 
 	if err := w.enter(c.job); err != nil {
 		return err
 	}
-	if !w.table.fits(t) {
+	if t != wholeDocuments && !w.table.fits(t) {
 		return errorOf(*c.job, errors.New("a row does not have the columns that the table was defined with"))
 	}
 
-	s, p := w.table.stream, w.table.projection
+	s, p := w.stream, w.table.projection
 	c.rows++
 	s.load.rows++
 	w.progress.rows++
+	if t == wholeDocuments {
+		return w.addToBlock(ctx, row.Data)
+	}
 	if !p.Matches(row.forRules()) {
 		return nil
 	}
@@ -278,14 +298,18 @@ func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row 
 	if err != nil {
 		return errorOf(*c.job, err)
 	}
+	return w.addToBlock(ctx, w.row)
+}
 
-	block := w.pendingFor(s, tablestream.Block, len(w.row))
+func (w *loadWriter) addToBlock(ctx context.Context, row []byte) error {
+	s := w.stream
+	block := w.pendingFor(s, tablestream.Block, len(row))
 	if h := &block.header; h.Rows == 0 {
 		h.Position, h.Generation, h.MayOverlap = w.position(describeSlot), s.load.Generation, s.load.mayOverlap
 	}
 	block.header.Rows++
-	block.data = append(block.data, w.row...)
-	w.pendingBytes += len(w.row)
+	block.data = append(block.data, row...)
+	w.pendingBytes += len(row)
 
 	if w.driver.out.IsFull() {
 		w.report()
@@ -304,7 +328,7 @@ func (w *loadWriter) endChunk(ctx context.Context, c *plannedChunk) error {
 	job.After, job.Rows = c.Last, job.Rows+c.rows
 	if c.Last == nil {
 		*jobs = (*jobs)[1:]
-		s := w.table.stream
+		s := w.stream
 		if !s.isMerged || !slices.ContainsFunc(*jobs, func(job Job) bool { return job.Load.Topic == s.route.Topic }) {
 			w.endLoad(s)
 		}
@@ -322,7 +346,9 @@ func (w *loadWriter) endChunk(ctx context.Context, c *plannedChunk) error {
 func (w *loadWriter) endLoad(s *tableStream) {
 	l := s.load
 	w.send(s, tablestream.Header{Kind: tablestream.LoadEnd, Position: w.position(describeSlot), Generation: l.Generation}, nil)
-	w.driver.status.log.Info("a table is loaded", "table", s.name.String(), "rows", l.rows, "reason", l.Reason)
+	if !s.isSilent {
+		w.driver.status.log.Info("a table is loaded", "table", s.name.String(), "rows", l.rows, "reason", l.Reason)
+	}
 
 	s.load = load{rows: l.rows, expectedRows: l.rows}
 	if w.state.Barrier != 0 {

@@ -197,7 +197,7 @@ func (w *streamWriter) addRepair(ctx context.Context, s *tableStream, key tables
 		return err
 	}
 	w.appendChange(s, &change, insertSlot)
-	if w.driver.settings.SendsEvents {
+	if w.driver.settings.SendsEvents && s.document == nil {
 		if err := w.addEvent(s, e); err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package cdc
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/documents"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -104,8 +104,10 @@ func WithReplicaDefaults(raw, defaults map[string]string) map[string]string {
 // readRules compiles replica.rules. It refuses the keys that only apply to events, since they would hide nothing.
 func (s *Settings) readRules() error {
 	if !s.IsReplica {
-		if strings.TrimSpace(s.ReplicaRules) != "" {
-			return connectapi.ConfigError(tablestream.RulesKey, errors.New("replica.rules has no effect without replica.enabled=true"))
+		for _, key := range []string{tablestream.RulesKey, tablestream.DocumentsKey} {
+			if strings.TrimSpace(s.Raw[key]) != "" {
+				return connectapi.ConfigError(key, fmt.Errorf("%s has no effect without replica.enabled=true", key))
+			}
 		}
 		return nil
 	}
@@ -115,6 +117,12 @@ func (s *Settings) readRules() error {
 		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s: %w", tablestream.RulesKey, err))
 	}
 	s.rules = compiled
+	if s.documents, err = documents.Parse(s.Documents); err != nil {
+		return connectapi.ConfigError(tablestream.DocumentsKey, err)
+	}
+	if len(s.documents) > 0 && strings.TrimSpace(s.ReplicaRules) == "" {
+		s.rules = &rules.Set{}
+	}
 
 	keys := []string{
 		"column.include.list", "column.exclude.list", "message.key.columns", "snapshot.include.collection.list", selectsKey,
@@ -134,9 +142,9 @@ func (s *Settings) readRules() error {
 	return nil
 }
 
-// IsNamedByRule reports whether one of replica.rules has the very name of a table.
+// IsNamedByRule reports whether one of replica.rules or replica.documents has the very name of a table.
 func (s *Settings) IsNamedByRule(id TableID) bool {
-	return s.rules != nil && s.rules.SpellsOut(id.name())
+	return s.rules != nil && (s.rules.SpellsOut(id.name()) || s.joins(id.name()))
 }
 
 // Outline has the names of a table's columns, and of those in its key.

@@ -42,9 +42,10 @@ type Replicator struct {
 	undescribed    []*tableStream
 	retryAt        time.Time // the earliest of the failed streams; zero if there is none
 
-	barriers barriers
-	board    board
-	cascades cascades
+	barriers  barriers
+	board     board
+	cascades  cascades
+	documents documentSet
 
 	errands   errands
 	repairing wait.Mutex
@@ -64,7 +65,8 @@ type replicaState struct {
 	Barrier      int64 `json:"barrier,omitzero"` // the last one that was sent
 	AskedBarrier int64 `json:"asked_barrier,omitzero"`
 
-	Cascades string `json:"cascades,omitzero"` // those that are queued, as JSON
+	Cascades  string `json:"cascades,omitzero"`  // those that are queued, as JSON
+	Documents string `json:"documents,omitzero"` // a storedDocument for each, as JSON
 
 	HasBegun bool `json:"begun,omitzero"` // tables that are found from now on are new
 	HasGap   bool `json:"gap,omitzero"`   // the position has moved without the table streams
@@ -108,6 +110,9 @@ func newReplicator(d *Driver) *Replicator {
 	}
 	r.errands.arriving, r.repairing = make(chan *errand), wait.NewMutex()
 	r.cascades = cascades{ready: make(chan struct{}, 1), restUntil: map[TableID]time.Time{}}
+	if len(d.settings.documents) > 0 {
+		r.cascades.missedDocuments = r.documentsMissedBy
+	}
 	r.store, r.out = newTableStore(d), &streamWriter{Replicator: r}
 	return r
 }
@@ -327,8 +332,9 @@ func (r *Replicator) InvalidateAll(reason string) {
 
 func (r *Replicator) invalidate(t *sourceTable, reason string) {
 	r.MissChanges(t.id(), 0)
+	r.reloadDocumentsOf(t, reason)
 	s := t.stream
-	if s == nil || !s.isFlowing() || s.isInvalid {
+	if s == nil || s.isSilent || !s.isFlowing() || s.isInvalid {
 		return
 	}
 
@@ -370,7 +376,7 @@ func (r *Replicator) forgetOldTables() {
 			continue
 		}
 		delete(r.byName, t.id())
-		if s := r.streams[r.topicOf(t.Stream)]; s != nil && len(s.members) == 0 {
+		if s := r.streams[r.topicOf(t.Stream)]; s != nil && s.isDropped() {
 			delete(r.streams, s.route.Topic)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/documents"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -91,6 +92,7 @@ type openTable struct {
 	definition *tablestream.Definition
 	digest     string
 	members    []openMember
+	plan       *documents.Plan // nil unless it has documents
 }
 
 type openMember struct {
@@ -118,6 +120,8 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 	case r.Op == tablescan.OpEndCascade:
 		result.IsAwaited, err = s.endCascade(ctx, r.Outcome)
 		return result, err
+	case r.Op == tablescan.OpCommitted:
+		return result, s.noteCommitted(ctx, r.Barriers)
 	case s.definition == nil:
 		return result, errors.New("the session has no table")
 	}
@@ -158,6 +162,9 @@ func onStream[T any](ctx context.Context, s *scanSession, e errand, work func(co
 	r, topic, digest := s.replicator, s.topic, s.digest
 	return onDriver(ctx, r, e, func(ctx context.Context, log Stream) (none T, _ error) {
 		stream := r.streams[topic]
+		if stream != nil && stream.document != nil && stream.document.plan == nil {
+			return none, tablescan.ErrChanged
+		}
 		if stream == nil || stream.definition == nil || !stream.isFlowing() || stream.isInvalid || digest != "" && stream.digest != digest {
 			return none, tablescan.ErrChanged
 		}
@@ -190,13 +197,18 @@ func (s *scanSession) open(ctx context.Context, topic string) (result tablescan.
 		if _, canRead := log.(TableReader); !canRead {
 			return openTable{}, fmt.Errorf("%w: the source's plugin can't read tables beside its stream", tablescan.ErrUnsupported)
 		}
+		if d := stream.document; d != nil {
+			return openTable{topic: topic, definition: stream.definition, digest: stream.digest, plan: d.plan}, nil
+		}
 		return s.replicator.openTable(stream), nil
 	})
 	if err != nil {
 		return result, err
 	}
 
-	result.Definition = s.definition
+	if result.Definition = s.definition; s.plan != nil {
+		result.Masked = s.plan.Masked
+	}
 	for i, c := range s.definition.Columns {
 		if slices.ContainsFunc(s.members, func(m openMember) bool { return m.projection.IsMasked(i) }) {
 			result.Masked = append(result.Masked, c.Name)
@@ -241,6 +253,20 @@ func (s *scanSession) read(ctx context.Context, read TableRead, rowsPerSecond in
 	}
 
 	pace := throttle{rowsPerSecond: rowsPerSecond, due: time.Now()}
+	offer := func(encoded []byte) error {
+		texts, err := encoder.Row(encoded)
+		if err != nil || !read.filter.Accepts(texts) {
+			return err
+		}
+		return each(encoded, texts)
+	}
+	if s.plan != nil {
+		return s.readDocuments(ctx, read, func(document []byte) error {
+			pace.wait(ctx)
+			return offer(document)
+		})
+	}
+
 	var encoded []byte
 	for i := range s.members {
 		m := &s.members[i]
@@ -254,12 +280,7 @@ func (s *scanSession) read(ctx context.Context, read TableRead, rowsPerSecond in
 			if encoded, err = m.projection.AppendRow(encoded[:0], row.forRules()); err != nil {
 				return err
 			}
-
-			texts, err := encoder.Row(encoded)
-			if err != nil || !read.filter.Accepts(texts) {
-				return err
-			}
-			return each(encoded, texts)
+			return offer(encoded)
 		})
 		if err != nil {
 			return fmt.Errorf("reading table %s: %w", m.source.Name, err)
@@ -313,7 +334,8 @@ func (t *throttle) wait(ctx context.Context) {
 // sendBarrier sends a barrier for the table alone. Its number is above all that were asked for, since it satisfies those too.
 func (s *scanSession) sendBarrier(ctx context.Context, lowest int64) (int64, error) {
 	r := s.replicator
-	return onStream(ctx, s, atEndOfLog, func(ctx context.Context, _ Stream, stream *tableStream) (int64, error) {
+	afterDocuments := errand{needsEnd: true, drainedTopic: s.topic}
+	return onStream(ctx, s, afterDocuments, func(ctx context.Context, _ Stream, stream *tableStream) (int64, error) {
 		stream.ownBarrier = max(lowest, stream.ownBarrier+1, r.state.AskedBarrier+1)
 		header := tablestream.Header{Kind: tablestream.Describe, Position: r.out.position(describeSlot), IsSettled: true}
 		header.Barrier = stream.ownBarrier

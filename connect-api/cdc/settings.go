@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/documents"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 )
 
@@ -37,9 +38,10 @@ type Settings struct {
 	keyRules         []keyRule
 	maskRules        []Mask
 	rules            *rules.Set // nil without replica.enabled
-	namespace        string     // see NewSettings
-	omitsNamespace   bool       // in the names of topics
-	escapesTopics    bool       // characters that topics can't have become _uXXXX instead of _
+	documents        []*documents.Spec
+	namespace        string // see NewSettings
+	omitsNamespace   bool   // in the names of topics
+	escapesTopics    bool   // characters that topics can't have become _uXXXX instead of _
 
 	problem atomic.Pointer[error] // see Err
 }
@@ -127,9 +129,10 @@ func (s *Settings) IsInFirstSnapshot(id TableID) bool {
 	return s.snapshotTables(id.String())
 }
 
-// Captures reports whether a table passes table.include.list and table.exclude.list, and matches one of replica.rules.
+// Captures reports whether a table passes table.include.list and table.exclude.list, and matches one of replica.rules
+// or is joined by replica.documents.
 func (s *Settings) Captures(id TableID) bool {
-	return s.tables(id.String()) && (s.rules == nil || s.rules.Replicates(id.name()))
+	return s.tables(id.String()) && (s.rules == nil || s.needs(id.name()))
 }
 
 // ConnectorName returns the name of the connector, for the commands that messages suggest.

@@ -43,6 +43,9 @@ func (d *Driver) follow(ctx context.Context, s Stream) error {
 			if err := r.runErrands(ctx, s); err != nil {
 				return err
 			}
+			if err := r.sendDocuments(ctx, s); err != nil {
+				return err
+			}
 		}
 		if isBusy, err := d.stepIncremental(ctx, s); isBusy || err != nil {
 			return err
@@ -66,6 +69,10 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 	if replicator != nil {
 		replicator.barriers.isReached = nil // so does an end
 		replicator.errands.forgetEnds()
+		defer replicator.leaveDocuments()
+		if err := replicator.surveyDocuments(ctx, false); err != nil {
+			return err
+		}
 	}
 
 	for ctx.Err() == nil {
@@ -112,7 +119,7 @@ func (d *Driver) readNext(ctx context.Context, s Stream) error {
 	}
 	if r := d.Replicator(); r != nil {
 		defer r.endTransaction()
-		if r.errands.areFrequent() {
+		if r.errands.areFrequent() || r.documents.areBusy() {
 			patience = min(patience, flushInterval)
 		}
 	}

@@ -111,6 +111,15 @@ func (w *streamWriter) position(slot uint64) tablestream.Position {
 	return tablestream.Position{w.fileOf(place), 2 * place.Offset, uint64(w.nextTime())}
 }
 
+// aboveFloor returns a position of documents, or one after all that earlier tasks have sent.
+func (w *streamWriter) aboveFloor(p tablestream.Position) tablestream.Position {
+	floor := w.documents.floor
+	if (tablestream.Position{p[0], p[1]}).Compare(floor) > 0 {
+		return p
+	}
+	return tablestream.Position{floor[0], floor[1], uint64(w.nextTime())}
+}
+
 // followPlace notes the log that the task's position is in. It is called between transactions.
 func (r *Replicator) followPlace() {
 	if r.out.enterLog(r.driver.db.(Placer).Place()) {
@@ -134,7 +143,7 @@ func (w *streamWriter) commitMillis() int64 {
 // send adds a record after the pending rows. Of a table that no sink knows, the first one is never Invalid or Drop.
 func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []byte) {
 	isAboutOldRows := header.Kind == tablestream.Invalid || header.Kind == tablestream.Drop
-	if s.definition == nil || isAboutOldRows && !s.isSent {
+	if s.definition == nil || s.isSilent || isAboutOldRows && !s.isSent {
 		return
 	}
 	w.sendPending(s)
@@ -142,6 +151,9 @@ func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []by
 		s.noteChange(nil)
 	}
 
+	if s.document != nil && header.Kind != tablestream.Changes {
+		header.Position = w.aboveFloor(header.Position)
+	}
 	if header.Millis == 0 {
 		header.Millis = w.commitMillis()
 	}
@@ -228,12 +240,16 @@ func (w *streamWriter) addChange(c *Change) {
 	case c.Operation == Truncate:
 		w.send(t.stream, tablestream.Header{Kind: tablestream.Truncate, Position: w.position(deleteSlot)}, nil)
 		w.restartLoad(t.stream)
-		if w.driver.settings.SendsEvents {
+		w.reloadDocumentsOf(t, fmt.Sprintf("table %s was truncated", t.Name))
+		if w.driver.settings.SendsEvents && !t.stream.isSilent {
 			_ = w.addEvent(t.stream, event{operation: Truncate, source: connectapi.NewValue(c.Table.source, c.Source)}) // it has no row
 		}
 	case !t.fits(c.Table):
 		w.Doubt(t.id(), t.Number)
+	case t.stream.isSilent:
+		w.noteForDocuments(t, c)
 	default:
+		w.noteForDocuments(t, c)
 		if err := w.addRowChange(t, c); err != nil {
 			w.fail(t.stream, err, "")
 		}
@@ -320,7 +336,9 @@ func (w *streamWriter) checkSize(row *[]byte) error {
 
 func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot uint64) {
 	s.noteChange(c)
-	c.Position = w.position(slot)
+	if c.Position = w.position(slot); s.document != nil {
+		c.Position = w.aboveFloor(c.Position)
+	}
 	p := w.pendingFor(s, tablestream.Changes, len(c.Row))
 	size := len(p.data)
 	p.data = tablestream.AppendChange(p.data, c)
@@ -332,5 +350,6 @@ func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot 
 func (r *Replicator) NeedsWholeRows(id TableID, number uint32) bool {
 	r.settle()
 	t := r.find(id, number)
-	return t != nil && t.projection != nil && (t.projection.NeedsWholeRows() || r.driver.settings.SendsEvents)
+	return t != nil && t.projection != nil && (t.stream == nil || !t.stream.isSilent) &&
+		(t.projection.NeedsWholeRows() || r.driver.settings.SendsEvents)
 }

@@ -201,12 +201,15 @@ func (r *Replicator) open(ctx context.Context) error {
 		r.restore(tables[serial])
 	}
 	r.restoreStreams()
+	if err := r.openDocuments(); err != nil {
+		return err
+	}
 	r.adoptJobs()
 
 	for _, t := range r.liveTables() {
-		if !r.rules.Replicates(t.Name) {
+		if !r.driver.settings.needs(t.Name) {
 			r.Drop(t.id(), t.Number)
-		} else if r.rules.Target(t.Name) != t.Stream {
+		} else if r.targetOf(t.Name) != t.Stream {
 			r.touch(t)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -17,10 +18,12 @@ type tableStream struct {
 	name       tablestream.Name
 	route      *connectapi.Route
 	events     *connectapi.Route       // nil until replica.debezium.topics needs it
-	members    []*sourceTable          // in the order of their names; empty: it is dropped
+	members    []*sourceTable          // in the order of their names
+	document   *document               // nil unless it has documents, and so no members
 	definition *tablestream.Definition // nil until the columns are known
 	digest     string                  // of the definition
 	isMerged   bool
+	isSilent   bool // see documents.go
 
 	obstacle obstacle // why no rows are sent; zero if there is none
 	failure  failure
@@ -54,14 +57,18 @@ type failure struct {
 
 // isFlowing reports whether changes are sent.
 func (s *tableStream) isFlowing() bool {
-	return s.obstacle.cause == "" && (!s.load.isNeeded || s.load.Generation != 0) && len(s.members) > 0
+	return s.obstacle.cause == "" && (!s.load.isNeeded || s.load.Generation != 0) && !s.isDropped()
+}
+
+func (s *tableStream) isDropped() bool {
+	return len(s.members) == 0 && s.document == nil
 }
 
 func (r *Replicator) streamNamed(name tablestream.Name) *tableStream {
 	topic := r.topicOf(name)
 	if r.streams[topic] == nil {
 		route := &connectapi.Route{Topic: topic, Key: connectapi.OptionalBytesSchema, Value: connectapi.BytesSchema}
-		r.streams[topic] = &tableStream{name: name, route: route}
+		r.streams[topic] = &tableStream{name: name, route: route, isSilent: strings.HasSuffix(name.Table, silentSuffix)}
 	}
 	return r.streams[topic]
 }
@@ -96,14 +103,15 @@ func (r *Replicator) settle() {
 	// A sink should learn that a table has moved before it gets the records under its new name.
 	slices.SortStableFunc(r.changedStreams, func(a, b *tableStream) int { return min(len(a.members), 1) - min(len(b.members), 1) })
 	for _, s := range r.changedStreams {
-		if len(s.members) == 0 {
+		if s.isDropped() {
 			r.dropStream(s)
-		} else {
+		} else if s.document == nil {
 			r.refresh(s)
 		}
 		s.isChanged, s.hasOtherMembers = false, false
 	}
 	r.changedStreams, r.board.isOutdated, r.board.areRulesChecked = nil, true, false
+	r.refreshDocuments()
 
 	if hasGoneTables {
 		r.forgetOldTables()
@@ -114,7 +122,7 @@ func (r *Replicator) settle() {
 func (r *Replicator) assign(t *sourceTable) bool {
 	from, to := t.stream, (*tableStream)(nil)
 	if !t.IsGone {
-		to = r.streamNamed(r.rules.Target(t.Name))
+		to = r.streamNamed(r.targetOf(t.Name))
 		t.Stream = to.name
 		r.touchStream(to)
 	}
@@ -137,8 +145,8 @@ func (r *Replicator) assign(t *sourceTable) bool {
 // instead.
 func (r *Replicator) move(t *sourceTable, from *tableStream) {
 	to := t.stream
-	isLeftEmpty := from.isSent && !from.isMerged && len(from.members) == 0
-	isFree := !to.isSent && len(to.members) == 1 && !r.rules.Merges(t.Name)
+	isLeftEmpty := from.isSent && !from.isMerged && !from.isSilent && from.isDropped()
+	isFree := !to.isSent && !to.isSilent && len(to.members) == 1 && !r.rules.Merges(t.Name)
 	if !isLeftEmpty || !isFree {
 		t.Epoch, t.FormerStream, t.IsStale = rand.Text()[:16], tablestream.Name{}, true
 		return
@@ -242,7 +250,9 @@ func (r *Replicator) setDefinition(s *tableStream, definition *tablestream.Defin
 	r.out.sendPending(s)
 	isRedefined = s.definition != nil
 	s.definition, s.digest = definition, digest
-	r.describeLater(s)
+	if s.document == nil || r.barriers.isCaughtUp { // sinks would not take an old definition of documents for a repeat
+		r.describeLater(s)
+	}
 	return isRedefined
 }
 

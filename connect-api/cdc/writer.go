@@ -133,13 +133,19 @@ func (w *Writer) isNearlyFull() bool {
 // Flush hands the records to the worker, together with the checkpoint of the [Log]. It waits while the worker takes none.
 // The driver flushes between transactions, and a stream must do so within one whenever the writer is full.
 func (w *Writer) Flush(ctx context.Context) error {
+	canResume := true
 	if r := w.replicator; r != nil {
 		r.settle()
 		r.store.write(r.tables)
 		r.storeCascades()
+		canResume = r.storeDocuments()
 	}
 
-	err := w.flush(ctx, w.log.Checkpoint())
+	checkpoint := Checkpoint{IsPartial: true}
+	if canResume {
+		checkpoint = w.log.Checkpoint()
+	}
+	err := w.flush(ctx, checkpoint)
 	w.flushedAt = time.Now()
 	return err
 }

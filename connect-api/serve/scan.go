@@ -43,7 +43,7 @@ func (s *server) scanOpenerFor(config *connectpb.Config) (func(context.Context) 
 	if err != nil {
 		return nil, err
 	}
-	if d.OpenScanner != nil {
+	if isForTask := d.OpenSource != nil && len(config.GetValues()) == 0; d.OpenScanner != nil && !isForTask {
 		return func(ctx context.Context) (connectapi.Scanner, error) { return d.OpenScanner(ctx, config.Values) }, nil
 	}
 

@@ -28,7 +28,7 @@ type Filter struct {
 	definition *tablestream.Definition
 	columns    []int // none: the whole row, by its hash
 	values     map[Tuple]bool
-	folded     map[Tuple]bool // the values after fold; nil unless the match ignores case
+	folded     map[Tuple]bool // the values after Fold; nil unless the match ignores case
 	tuple      []byte
 
 	avoidsLookups bool
@@ -50,7 +50,7 @@ func (r *Request) Filter(d *tablestream.Definition, m *Match) (f *Filter, err er
 	}
 	for _, tuple := range m.Values {
 		if f.values[tuple] = true; m.IgnoresCase {
-			f.folded[fold(tuple)] = true
+			f.folded[tuple.Fold()] = true
 		}
 	}
 	return f, err
@@ -94,14 +94,14 @@ func (f *Filter) AcceptsPart(part *Row) bool {
 }
 
 func (f *Filter) has(tuple []byte) bool {
-	return f.values[Tuple(tuple)] || f.folded != nil && f.folded[fold(Tuple(tuple))]
+	return f.values[Tuple(tuple)] || f.folded != nil && f.folded[Tuple(tuple).Fold()]
 }
 
 // sharpS allows for collations in which ß is s, and for those in which it is ss.
 var sharpS = strings.NewReplacer("ß", "s", "ss", "s")
 
-// fold returns the same tuple for texts that the usual collations take to be equal.
-func fold(t Tuple) Tuple {
+// Fold returns the same tuple for texts that the usual collations take to be equal.
+func (t Tuple) Fold() Tuple {
 	withoutAccents := func(r rune) rune {
 		if unicode.Is(unicode.Mn, r) {
 			return -1

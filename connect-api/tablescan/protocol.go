@@ -33,6 +33,9 @@ const (
 	OpNextCascade   Op = "next-cascade"
 	OpEndCascade    Op = "end-cascade"
 	OpAwaitCascades Op = "await-cascades"
+
+	OpCommitted Op = "committed"
+	OpPreview   Op = "preview"
 )
 
 // MaxValues is how many tuples a request may have.
@@ -50,6 +53,8 @@ type Request struct {
 	Targets    []string                `json:"targets,omitempty"`    // of OpLoad
 	Reason     string                  `json:"reason,omitempty"`     // the same
 	Outcome    Outcome                 `json:"outcome,omitzero"`     // of OpEndCascade
+	Barriers   map[string]int64        `json:"barriers,omitempty"`   // of OpCommitted, by topic
+	Count      int                     `json:"count,omitempty"`      // of OpPreview
 
 	AvoidsLookups bool `json:"avoids_lookups,omitempty"` // of OpRows and OpRepair
 
@@ -78,6 +83,7 @@ type Result struct {
 	Barrier    int64                   `json:"barrier,omitempty"`    // of OpBarrier
 	Cascade    *Cascade                `json:"cascade,omitempty"`    // of OpNextCascade
 	IsAwaited  bool                    `json:"awaited,omitempty"`    // of OpEndCascade
+	Preview    *Preview                `json:"preview,omitempty"`    // of OpPreview
 }
 
 // Problem is why a request can't be carried out, although nothing has failed. Its message has no value of any row.

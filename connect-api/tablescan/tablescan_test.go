@@ -168,14 +168,14 @@ func TestClientReadsWhatServeSends(t *testing.T) {
 }
 
 func TestFoldedTextsIgnoreCaseAccentsAndLastSpaces(t *testing.T) {
-	folded := func(text string) Tuple { return fold(TupleOf([]byte(text), nil)) }
+	folded := func(text string) Tuple { return TupleOf([]byte(text), nil).Fold() }
 
 	for _, pair := range [][2]string{{"Müller ", "muller"}, {"STRASSE", "Straße"}, {"", "  "}} {
 		if folded(pair[0]) != folded(pair[1]) {
 			t.Errorf("%q differs from %q", pair[0], pair[1])
 		}
 	}
-	if folded(" a") == folded("a") || folded("") == fold(TupleOf(nil, nil)) {
+	if folded(" a") == folded("a") || folded("") == TupleOf(nil, nil).Fold() {
 		t.Error("a first space is ignored, or an empty text is null")
 	}
 }

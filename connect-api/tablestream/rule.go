@@ -12,6 +12,19 @@ const (
 	EnabledKey = "replica.enabled" // also of a sink
 	RulesKey   = "replica.rules"   // a JSON array of [Rule]; empty: all tables as they are
 	SecretKey  = "replica.secret"  // the key of the mask "hash"
+
+	DocumentsKey = "replica.documents" // a JSON object with the joined documents, as a pipeline file has them
+)
+
+// These describe the columns of joined documents.
+const (
+	// EmbeddedName is the name of the struct for a row of an embedded table.
+	EmbeddedName = "penstock.Embedded"
+
+	// MappingParameter has the user's settings for a field in a search index, as a JSON object of texts. IndexSettingsParameter has
+	// those for the index, in the first column.
+	MappingParameter       = "penstock.mapping"
+	IndexSettingsParameter = "penstock.index.settings"
 )
 
 // Rule says which tables a source sends, and how. The first rule that matches a table counts.

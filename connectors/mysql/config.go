@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -27,6 +28,7 @@ var Source = connectapi.Source[Config]{
 	},
 	Validate:              validate,
 	Open:                  open,
+	OpenScanner:           openPreview,
 	AlterOffsets:          alterOffsets,
 	OffsetsAt:             offsetsAt,
 	ExactlyOnce:           func(Config) bool { return true }, // see I2
@@ -47,5 +49,8 @@ type ConnectionConfig = config.ConnectionConfig
 type Options config.Options
 
 func validate(ctx context.Context, cfg Config) error {
-	return validation.Validate(ctx, cfg.Raw)
+	if cfg.Documents == "" {
+		return validation.Validate(ctx, cfg.Raw)
+	}
+	return errors.Join(validation.Validate(ctx, cfg.Raw), checkDocuments(ctx, cfg.Raw))
 }

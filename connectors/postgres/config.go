@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -27,6 +28,7 @@ var Source = connectapi.Source[Config]{
 	},
 	Validate:              validate,
 	Open:                  open,
+	OpenScanner:           openPreview,
 	AlterOffsets:          alterOffsets,
 	OffsetsAt:             offsetsAt,
 	Delete:                deleteConnector,
@@ -52,5 +54,8 @@ type ValueConfig = config.ValueConfig
 type Options config.Options
 
 func validate(ctx context.Context, cfg Config) error {
-	return validation.Validate(ctx, cfg.Raw)
+	if cfg.Documents == "" {
+		return validation.Validate(ctx, cfg.Raw)
+	}
+	return errors.Join(validation.Validate(ctx, cfg.Raw), checkDocuments(ctx, cfg.Raw))
 }

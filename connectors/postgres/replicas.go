@@ -156,18 +156,23 @@ func (t *task) captureLooked(conn *server.Conn, table *lookedTable) (err error) 
 // captureReplica returns the capture of a shape. Masks are left to the replicator.
 func (t *task) captureReplica(conn *server.Conn, sh shapes.Shape) (*captures.Capture, error) {
 	known, _ := t.replicas.Known(cdc.TableID{}, sh.Relation.OID)
+	sh = withJSONArrays(sh, known)
+	c, err := t.factory.NewCapture(conn, sh, t.settings.RulesFor(shapes.IDOf(sh.Relation), sh.Names(), relational.Lineage{}))
+	if err == nil {
+		c.ShowInexactColumns()
+	}
+	return c, err
+}
+
+// withJSONArrays returns a shape that names the arrays which a version sends as JSON.
+func withJSONArrays(sh shapes.Shape, known cdc.Version) shapes.Shape {
 	numbers := versions.NoteOf(known).JSONArrays
 	for i, column := range sh.Details() {
 		if column != nil && slices.Contains(numbers, column.Number) {
 			sh.JSONArrays = append(sh.JSONArrays, sh.Relation.Columns[i].Name)
 		}
 	}
-
-	c, err := t.factory.NewCapture(conn, sh, t.settings.RulesFor(shapes.IDOf(sh.Relation), sh.Names(), relational.Lineage{}))
-	if err == nil {
-		c.ShowInexactColumns()
-	}
-	return c, err
+	return sh
 }
 
 // applyLook tells the replicator what a look has found.

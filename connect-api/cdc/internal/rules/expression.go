@@ -131,7 +131,7 @@ func (e *expression) bind(t *Table) *evaluator {
 	}
 
 	for _, name := range names {
-		if i := t.find(name); i >= 0 {
+		if i := t.Find(name); i >= 0 {
 			v.inputs = append(v.inputs, input{name, i, table.TypeOf(t.Columns[i].Schema.Schema)})
 		} else if slices.Contains(e.required, name) {
 			v.missing = name
@@ -162,7 +162,7 @@ func (v *evaluator) Parent() cel.Activation { return nil }
 func (v *evaluator) evaluate(row *Row) (ref.Val, error) {
 	defer clear(v.values)
 	for _, in := range v.inputs {
-		reader := connectapi.NewReader(row.value(in.column))
+		reader := connectapi.NewReader(row.Value(in.column))
 		v.values[in.name] = valueOf(in.typ, reader.Value(in.typ.Schema))
 	}
 

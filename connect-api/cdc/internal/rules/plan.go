@@ -40,7 +40,15 @@ func Digest(values ...any) string {
 
 // Plan returns the plan for the tables that go into a replicated table, which are given in the order of their names.
 func (s *Set) Plan(name tablestream.Name, tables []*Table) *Plan {
-	p := &Plan{IsMerged: len(tables) > 1 || s.Merges(tables[0].Name)}
+	return s.plan(&Plan{IsMerged: len(tables) > 1 || s.Merges(tables[0].Name)}, name, tables)
+}
+
+// PlanAlone returns the plan for the rows of one table, even if its rule merges it with others.
+func (s *Set) PlanAlone(t *Table) *Plan {
+	return s.plan(&Plan{}, t.Name, []*Table{t})
+}
+
+func (s *Set) plan(p *Plan, name tablestream.Name, tables []*Table) *Plan {
 	if slices.ContainsFunc(tables, func(t *Table) bool { return len(t.Columns) == 0 }) {
 		return p
 	}

@@ -21,7 +21,8 @@ type Row struct {
 	Unavailable []int
 }
 
-func (r *Row) value(column int) []byte {
+// Value returns the encoded value of a column.
+func (r *Row) Value(column int) []byte {
 	if column == 0 {
 		return r.Data[:r.Ends[0]]
 	}
@@ -87,6 +88,19 @@ func (p *Projection) SourceOf(column int) int {
 	return -1
 }
 
+// Inputs returns the source's columns that some replicated ones are made of. It reports false if there may be more, since one is
+// computed.
+func (p *Projection) Inputs(columns []int) (inputs []int, isComplete bool) {
+	for _, i := range columns {
+		if o := &p.outputs[i]; o.computed != nil {
+			return nil, false
+		} else if o.readsColumn() {
+			inputs = append(inputs, o.source)
+		}
+	}
+	return inputs, true
+}
+
 // IsMasked reports whether a replicated column has a mask.
 func (p *Projection) IsMasked(column int) bool {
 	return p.outputs[column].isHashed || p.outputs[column].isNulled
@@ -113,7 +127,7 @@ func (p *Projection) Matches(row *Row) bool {
 // HaveEqualKeys reports whether two rows have the same key.
 func (p *Projection) HaveEqualKeys(a, b *Row) bool {
 	for _, i := range p.key {
-		if o := &p.outputs[i]; o.readsColumn() && !bytes.Equal(a.value(o.source), b.value(o.source)) {
+		if o := &p.outputs[i]; o.readsColumn() && !bytes.Equal(a.Value(o.source), b.Value(o.source)) {
 			return false
 		}
 	}
@@ -156,7 +170,7 @@ func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
 		}
 
 		end := row.Ends[o.source+run-1]
-		dst = append(dst, row.Data[row.Ends[o.source]-len(row.value(o.source)):end]...)
+		dst = append(dst, row.Data[row.Ends[o.source]-len(row.Value(o.source)):end]...)
 		i += run
 	}
 	return dst, err
@@ -177,9 +191,14 @@ func (p *Projection) findRuns() []int {
 }
 
 // AppendKey appends the key of the replicated row as an encoded struct.
-func (p *Projection) AppendKey(dst []byte, row *Row) (_ []byte, err error) {
-	for i := 0; i < len(p.key) && err == nil; i++ {
-		dst, err = p.appendField(dst, &p.outputs[p.key[i]], row)
+func (p *Projection) AppendKey(dst []byte, row *Row) ([]byte, error) {
+	return p.AppendColumns(dst, row, p.key)
+}
+
+// AppendColumns appends some columns of the replicated row as an encoded struct.
+func (p *Projection) AppendColumns(dst []byte, row *Row, columns []int) (_ []byte, err error) {
+	for i := 0; i < len(columns) && err == nil; i++ {
+		dst, err = p.appendField(dst, &p.outputs[columns[i]], row)
 	}
 	return dst, err
 }
@@ -195,7 +214,7 @@ func (p *Projection) appendField(dst []byte, o *output, row *Row) (_ []byte, err
 		return dst, nil
 	}
 
-	field, isOptional := row.value(o.source), o.Schema.Optional()
+	field, isOptional := row.Value(o.source), o.Schema.Optional()
 	if o.isUnchanged() {
 		return append(dst, field...), nil
 	}

@@ -193,7 +193,7 @@ func (s *Set) Unmatched(tables []*Table) (problems []error) {
 
 		for _, column := range r.namedColumns() {
 			mayHave := func(t *Table) bool {
-				return len(t.Columns) == 0 || t.find(column) >= 0 || containsFold(t.Dropped, column) && r.hidingOf(column) != shown
+				return len(t.Columns) == 0 || t.Find(column) >= 0 || containsFold(t.Dropped, column) && r.hidingOf(column) != shown
 			}
 			if !slices.ContainsFunc(matched, mayHave) {
 				problems = append(problems,

@@ -36,8 +36,8 @@ func (c *Column) names() []string {
 	return append([]string{c.Name}, c.FormerNames...)
 }
 
-// find returns the index of the column that has a name, or else had it, or -1.
-func (t *Table) find(name string) int {
+// Find returns the index of the column that has a name, or else had it, or -1.
+func (t *Table) Find(name string) int {
 	for _, matches := range []func(Column) bool{
 		func(c Column) bool { return c.Name == name },
 		func(c Column) bool { return strings.EqualFold(c.Name, name) },
@@ -75,6 +75,11 @@ func (s *Set) hidingOf(t *Table, c *Column) (most hiding) {
 		}
 	}
 	return most
+}
+
+// Hides reports whether a column is masked or excluded.
+func (s *Set) Hides(t *Table, column int) bool {
+	return s.hidingOf(t, &t.Columns[column]) != shown
 }
 
 // hiddenNamesOf returns the names under which a column is hidden.
@@ -136,7 +141,7 @@ func (s *Set) Succeed(t, predecessor *Table) {
 	}
 
 	for _, old := range predecessor.Columns {
-		if i := t.find(old.Name); i >= 0 {
+		if i := t.Find(old.Name); i >= 0 {
 			t.Columns[i].FormerNames = addTo(t.Columns[i].FormerNames, old.FormerNames...)
 		} else {
 			t.Lost = addTo(t.Lost, s.hiddenNamesOf(predecessor, &old)...)
@@ -147,7 +152,7 @@ func (s *Set) Succeed(t, predecessor *Table) {
 // NoteOriginal lets a new table know the former names of the hidden columns that it may have copied from another one.
 // If the original has lost one, it may be in any of its columns, so a table with all of those gets its rules.
 func (s *Set) NoteOriginal(t, original *Table) {
-	isLacking := func(c Column) bool { return t.find(c.Name) < 0 }
+	isLacking := func(c Column) bool { return t.Find(c.Name) < 0 }
 	if len(original.Lost) > 0 && len(original.Columns) > 0 && !slices.ContainsFunc(original.Columns, isLacking) {
 		t.FormerNames = addTo(addTo(t.FormerNames, original.Name), original.FormerNames...)
 		t.Lost = addTo(t.Lost, original.Lost...)
@@ -158,7 +163,7 @@ func (s *Set) NoteOriginal(t, original *Table) {
 		if len(old.FormerNames) == 0 {
 			continue
 		}
-		if j := t.find(old.Name); j >= 0 {
+		if j := t.Find(old.Name); j >= 0 {
 			t.Columns[j].FormerNames = addTo(t.Columns[j].FormerNames, s.hiddenNamesOf(original, old)...)
 		}
 	}
@@ -174,7 +179,7 @@ func (s *Set) missingHidden(t *Table) (missing []string) {
 	for _, r := range s.rulesOf(t) {
 		for _, name := range r.hiddenNames() {
 			isExpected := containsFold(t.Lost, name) || !hasWildcard(r.Match) && !containsFold(t.Dropped, name)
-			if isExpected && t.find(name) < 0 {
+			if isExpected && t.Find(name) < 0 {
 				missing = append(missing, name)
 			}
 		}
@@ -214,7 +219,7 @@ func (s *Set) keyOf(t *Table) (key []int, err error) {
 	}
 
 	for _, name := range names {
-		i := t.find(name)
+		i := t.Find(name)
 		switch {
 		case i < 0 || slices.Contains(key, i):
 			return nil, fmt.Errorf("table %s lacks the column %s, which its rule names as key. Correct the rule", t.Name, name)

@@ -64,6 +64,13 @@ func comparesLikeItsIndex(typeAndCollation string) bool {
 	return !isPaddedOnlyInIndex && typeAndCollation != "year(2)"
 }
 
+// Where returns a chunker for the rows that meet another condition.
+func (c *Chunker) Where(condition string) *Chunker {
+	other := *c
+	other.condition = condition
+	return &other
+}
+
 // CollationOf returns the collation of a column, or "" if it has none.
 func (c *Chunker) CollationOf(column string) string {
 	return c.collations[column]

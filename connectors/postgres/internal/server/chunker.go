@@ -56,6 +56,15 @@ func (c *Conn) NewChunker(t *Table, d *Definition, key []int, conditions ...stri
 	return k, nil
 }
 
+// Where returns a chunker for the rows that also meet a condition, unless that is empty.
+func (k *Chunker) Where(condition string) *Chunker {
+	other := *k
+	if condition != "" {
+		other.conditions = append(slices.Clip(k.conditions), "("+condition+")")
+	}
+	return &other
+}
+
 // Order describes what bounds refer to. They are valid for as long as it stays the same.
 func (k *Chunker) Order() string {
 	if len(k.key) == 0 {
@@ -101,6 +110,12 @@ func (k *Chunker) NextBound(c *Conn, r Range, rows int) (cdc.Bound, error) {
 		return nil, nil
 	}
 	return cdc.Bound{strconv.FormatInt(end, 10)}, nil
+}
+
+// NextBoundAmongMatches is like NextBound for a table with a key, but counts only the rows that meet the conditions.
+func (k *Chunker) NextBoundAmongMatches(c *Conn, r Range, rows int) (cdc.Bound, error) {
+	conditions := where(slices.Concat(k.conditions, k.keyConditions(r)))
+	return k.keyAt(c, fmt.Sprintf("%s ORDER BY %s OFFSET %d", conditions, k.keyList(), rows-1))
 }
 
 // HighestKey returns the last key of the table, or nil if it is empty.

@@ -1,0 +1,134 @@
+package documents
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+const (
+	defaultMaxBytes = 1 << 20
+	highestMaxBytes = 15_000_000 // of a row in a table stream
+
+	maxDepth = 8
+	maxNodes = 50
+)
+
+// Spec describes one kind of documents.
+type Spec struct {
+	Name string `json:"-"`
+	Root string `json:"root"`
+	Content
+
+	IndexSettings map[string]string `json:"index_settings,omitempty"`
+	MaxBytes      int               `json:"max_bytes,omitempty"`
+
+	tables []string // that it names
+}
+
+// Content says which fields an object has.
+type Content struct {
+	Columns []string                     `json:"columns,omitempty"` // none: all
+	Embed   map[string]*Embedding        `json:"embed,omitempty"`
+	Mapping map[string]map[string]string `json:"mapping,omitempty"` // by field
+}
+
+// Embedding describes a field with the rows of another table.
+type Embedding struct {
+	Table string `json:"table"`
+	Content
+
+	// On has a column of Table, or of Through, for each join column of the enclosing table. ThroughOn has a column of Table for
+	// each join column of Through. Without them, foreign keys decide.
+	On        map[string]string `json:"on,omitempty"`
+	Through   string            `json:"through,omitempty"`
+	ThroughOn map[string]string `json:"through_on,omitempty"`
+
+	OrderBy []string `json:"order_by,omitempty"`
+}
+
+// Parse reads the value of replica.documents, and returns the specs in the order of their names.
+func Parse(text string) (specs []*Spec, _ error) {
+	if strings.TrimSpace(text) == "" {
+		return nil, nil
+	}
+
+	var byName map[string]*Spec
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&byName); err != nil {
+		return nil, fmt.Errorf(`reading the documents, which are a JSON object such as {"orders": {"root": "orders"}}: %w`, err)
+	}
+
+	var problems []error
+	for _, name := range sortedKeys(byName) {
+		s := byName[name]
+		if s == nil {
+			s = &Spec{}
+		}
+		s.Name = name
+		specs, problems = append(specs, s), append(problems, s.check())
+	}
+	return specs, errors.Join(problems...)
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+func errorAt(path, format string, args ...any) error {
+	return fmt.Errorf("document %s: %s", path, fmt.Sprintf(format, args...))
+}
+
+func (s *Spec) check() error {
+	if s.MaxBytes == 0 {
+		s.MaxBytes = defaultMaxBytes
+	}
+	switch {
+	case s.Name == "" || strings.ContainsAny(s.Name, ".\x00"):
+		return fmt.Errorf("the name of a document is %q, but must be that of a table, without a dot", s.Name)
+	case s.Root == "":
+		return errorAt(s.Name, "it needs root, the table that has a row for each document")
+	case s.MaxBytes < 0 || s.MaxBytes > highestMaxBytes:
+		return errorAt(s.Name, "max_bytes must be from 1 to %d", highestMaxBytes)
+	}
+
+	s.tables = []string{s.Root}
+	return s.checkContent(s.Name, s.Content, 1)
+}
+
+func (s *Spec) checkContent(path string, c Content, depth int) error {
+	for _, name := range sortedKeys(c.Embed) {
+		e, path := c.Embed[name], path+"."+name
+		switch {
+		case name == "" || strings.Contains(name, "."):
+			return errorAt(path, "the name of a field must not be empty or have a dot")
+		case e == nil || e.Table == "":
+			return errorAt(path, "it needs table, the name of the table to embed")
+		case len(e.ThroughOn) > 0 && e.Through == "":
+			return errorAt(path, "through_on needs through, the name of the table in between")
+		case depth >= maxDepth || len(s.tables) >= maxNodes:
+			return errorAt(path, "a document may have %d tables, on %d levels. Embed fewer", maxNodes, maxDepth)
+		}
+
+		if s.tables = append(s.tables, e.Table); e.Through != "" {
+			s.tables = append(s.tables, e.Through)
+		}
+		if err := s.checkContent(path, e.Content, depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Uses reports whether the spec names a table.
+func (s *Spec) Uses(table tablestream.Name) bool {
+	return slices.ContainsFunc(s.tables, func(text string) bool { return isNamed(table, text) })
+}
+
+func isNamed(table tablestream.Name, text string) bool {
+	return text == table.Table || len(text) == len(table.Namespace)+1+len(table.Table) && text == table.String()
+}

@@ -1,0 +1,187 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+// PrepareJoin implements [cdc.Joiner].
+func (t *task) PrepareJoin() cdc.OpenJoin {
+	return joinOver(t.settings, t.conn.Another)
+}
+
+// EndOfLog implements [cdc.Joiner].
+func (t *task) EndOfLog() (cdc.Place, error) {
+	end, err := t.conn.LogEnd()
+	return placeOf(t.conn.Identity, end), err
+}
+
+func openPreview(_ context.Context, cfg Config) (connectapi.Scanner, error) {
+	s, err := config.New(cfg.Raw)
+	if err != nil {
+		return nil, err
+	}
+	connect := func(ctx context.Context) (*server.Conn, error) { return server.Connect(ctx, &s.Connection) }
+	return s.NewPreviewer(joinOver(s, connect)), nil
+}
+
+// checkDocuments leaves wrong settings and an unreachable server to the other checks.
+func checkDocuments(ctx context.Context, raw map[string]string) error {
+	s, err := config.New(raw)
+	if err != nil {
+		return nil
+	}
+	conn, err := server.Connect(ctx, &s.Connection)
+	if err != nil {
+		return nil
+	}
+	defer conn.Close()
+	return s.CheckDocuments(ctx, joinOver(s, conn.Another))
+}
+
+// joinSession is the [cdc.JoinSession].
+type joinSession struct {
+	settings     *config.Settings
+	conn         *server.Conn
+	stopAborting func() bool
+	lockClause   string
+}
+
+func joinOver(s *config.Settings, connect func(context.Context) (*server.Conn, error)) cdc.OpenJoin {
+	return func(ctx context.Context) (cdc.JoinSession, error) {
+		conn, err := connect(ctx)
+		if err != nil {
+			return nil, err
+		}
+
+		j := &joinSession{settings: s, conn: conn, stopAborting: context.AfterFunc(ctx, conn.Abort)}
+		err = conn.Exec("SET lock_wait_timeout=1, innodb_lock_wait_timeout=1", "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+		if err != nil {
+			j.Close()
+			return nil, err
+		}
+		return j, nil
+	}
+}
+
+func (j *joinSession) Close() {
+	j.stopAborting()
+	j.conn.Close()
+}
+
+func (j *joinSession) Tables() (tables []cdc.TableID, _ error) {
+	ids, err := j.conn.Tables(j.settings.IsCaptured)
+	for _, id := range ids {
+		tables = append(tables, schema.ToCDC(id))
+	}
+	return tables, err
+}
+
+func (j *joinSession) AwaitCommits() error {
+	isVisible, err := j.conn.AwaitLoggedCommits()
+	if j.lockClause = ""; !isVisible { // a transaction keeps the locks on its rows until it is committed
+		j.lockClause = " LOCK IN SHARE MODE"
+	}
+	return err
+}
+
+func (j *joinSession) Open(v cdc.Version) (*cdc.JoinedTable, error) {
+	t, err := j.open(v.ID)
+	if server.IsMissing(err) {
+		return nil, tablescan.ErrChanged
+	}
+	return t, err
+}
+
+func (j *joinSession) open(id cdc.TableID) (*cdc.JoinedTable, error) {
+	present, err := j.conn.DefinitionOf(schema.FromCDC(id))
+	if err != nil {
+		return nil, err
+	}
+	keys, err := j.conn.ForeignKeysOf(present.Table.ID)
+	if err != nil {
+		return nil, err
+	}
+
+	s, definition, scan := j.settings, present.Table, tableScan{conn: j.conn}
+	rules := s.RulesFor(id, definition.ColumnNames(), relational.Lineage{})
+	if scan.capture, err = captures.NewCapture(s, definition, rules, s.ValueOptions(j.conn.Dialect), connectapi.StringSchema); err != nil {
+		return nil, err
+	}
+	if scan.chunker, err = server.NewChunker(j.conn, definition, definition.Key, ""); err != nil {
+		return nil, err
+	}
+
+	t := &cdc.JoinedTable{Table: scan.capture.Events, Key: definition.Key, Indexes: indexesOf(definition), Quote: server.QuoteName}
+	t.Scan = func(r cdc.TableRead) cdc.Scan {
+		lookup := joinScan{scan}
+		lookup.filter, lookup.lockClause = lookupCondition(r, scan.capture, scan.chunker), j.lockClause
+		return lookup
+	}
+	for _, key := range keys {
+		parent := schema.ToCDC(j.conn.Dialect.Normalize(key.Parent))
+		t.ForeignKeys = append(t.ForeignKeys, cdc.ForeignKey{Table: id, Parent: parent, Columns: key.Columns, ParentColumns: key.ParentColumns})
+	}
+	for _, name := range definition.ColumnNames() {
+		if strings.HasSuffix(scan.chunker.CollationOf(name), "_ci") {
+			t.IgnoresCase = append(t.IgnoresCase, name)
+		}
+	}
+	return t, nil
+}
+
+// indexesOf ends each index before its first expression.
+func indexesOf(table *schema.Table) (indexes []cdc.Index) {
+	for _, index := range table.Indexes {
+		var columns []string
+		for _, part := range index.Parts {
+			if part.Column == "" {
+				break
+			}
+			columns = append(columns, part.Column)
+		}
+		if len(columns) > 0 {
+			indexes = append(indexes, cdc.Index{Columns: columns, IsUnique: index.IsUnique && len(columns) == len(index.Parts)})
+		}
+	}
+	return indexes
+}
+
+// joinScan is the [cdc.Scan] of the rows that meet its filter.
+type joinScan struct {
+	tableScan
+}
+
+func (s joinScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+	bound, err := s.chunker.Where(s.filter).NextBound(s.conn, server.Range{After: within.After, Last: within.Last}, rows)
+	if err != nil {
+		return nil, s.explain(err)
+	}
+	return bound, nil
+}
+
+func (s joinScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	return s.explain(s.tableScan.Read(ctx, c, emit))
+}
+
+func (s joinScan) explain(err error) error {
+	switch code := server.Code(err); {
+	case slices.Contains(refusalsOfLookups, code):
+		return cdc.ErrLookupRefused
+	case code == mysql.ER_TABLE_DEF_CHANGED:
+		return tablescan.ErrChanged
+	}
+	return explainRead(s.conn, s.capture.Definition, err)
+}
