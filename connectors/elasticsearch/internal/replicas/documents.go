@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
@@ -22,7 +23,17 @@ const nativeDecimal = "decimal"
 
 // ColumnType returns the type of a column's field, which for an array is that of its elements.
 func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
+	native, limits := defaultTypeOf(c)
+	return cmp.Or(settingsIn(c.Type, tablestream.MappingParameter)["type"], native), limits
+}
+
+func defaultTypeOf(c replica.Column) (string, table.Limits) {
 	t := c.Type
+	if isEmbedded := embeddedIn(t) != nil; isEmbedded && t.Kind == table.Array {
+		return "nested", table.Limits{}
+	} else if isEmbedded {
+		return "object", table.Limits{}
+	}
 	for t.Kind == table.Array {
 		t = t.Elem
 	}
@@ -73,14 +84,28 @@ func fieldsOf(columns []replica.Column) object {
 		case nativeDecimal:
 			field = mapping.OfType("text") // for its keyword
 			field["type"], field["ignore_malformed"] = "double", true
-		case "float", "double", "date":
+		case "float", "double", "date", "integer", "short", "byte", "half_float", "scaled_float", "ip", "geo_point":
 			field["ignore_malformed"] = true
 		case "keyword":
 			field["ignore_above"] = maxKeyword
 		}
+		if row := embeddedIn(c.Type); row != nil && (c.Native == "nested" || c.Native == "object") {
+			field["properties"] = fieldsOf(columnsOf(row))
+		}
+		addUserMapping(field, c.Type)
 		properties[c.Name] = field
 	}
 	return properties
+}
+
+// columnsOf returns the fields of an embedded row as columns.
+func columnsOf(row *table.Type) (columns []replica.Column) {
+	for _, f := range row.Fields {
+		c := replica.Column{Name: f.Name, Type: f.Type}
+		c.Native, _ = new(Target).ColumnType(c)
+		columns = append(columns, c)
+	}
+	return columns
 }
 
 // writerOf returns how the values of a type are written, or nil for the usual way. In a partial update the server would round a
@@ -92,6 +117,9 @@ func writerOf(_ string, t *table.Type) table.AppendFunc {
 	case table.Bits, table.Geometry:
 		return stringWriter(t.AppendText)
 	case table.Map, table.Struct:
+		if embeddedIn(t) != nil { // documents get no partial updates of their fields
+			return nil
+		}
 		return stringWriter(table.NewJSONEncoder(t, table.JSONOptions{EmbedsJSON: true}).Append)
 	}
 	return nil

@@ -109,6 +109,7 @@ func definitionOf(table *replica.Table, present indices) cluster.Index {
 		}
 	}
 	settings["index.mapping.total_fields.limit"] = maxFields
+	addUserSettings(settings, table.Columns)
 	return cluster.Index{Mappings: mappingOf(table.Columns), Settings: settings}
 }
 
@@ -132,7 +133,7 @@ func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, erro
 	definition := definitionOf(table, present)
 	definition.Settings[hiddenSetting] = true // searches with a wildcard must not find each document twice
 	definition.Aliases = map[string]map[string]any{stagingAlias(name): {"is_hidden": true}}
-	return present, t.createIndex(ctx, newIndexName(name), definition)
+	return present, blameUser(table, t.createIndex(ctx, newIndexName(name), definition))
 }
 
 func (t *Target) dropStaging(ctx context.Context, table string) error {

@@ -25,6 +25,9 @@ var (
 	errExists   = errors.New("it exists already")
 )
 
+// invalidError is that of a request which the server will never accept as it is.
+type invalidError struct{ error }
+
 // call sends a request once, and decodes the response into result unless that is nil.
 func (t *Target) call(ctx context.Context, doing string, request esapi.Request, result any) error {
 	status, reply, err := t.client.Do(ctx, t.client.ReadTimeout, maxReply, request)
@@ -74,6 +77,8 @@ func (t *Target) refused(doing string, status int, cause cluster.Cause) error {
 		return fmt.Errorf("%s: %w", doing, errExists)
 	case status == http.StatusNotFound && cause.Type == "":
 		return fmt.Errorf("%s: %w", doing, errNotFound)
+	case status == http.StatusBadRequest:
+		return invalidError{err}
 	case status == http.StatusConflict:
 		return fmt.Errorf("%s: %w", doing, replica.ErrConflict)
 	case status == http.StatusForbidden:

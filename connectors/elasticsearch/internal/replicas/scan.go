@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
@@ -35,7 +37,7 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 			if wanted == nativeDecimal {
 				wanted = "double"
 			}
-			if index.Mappings.Properties[c.Name].Type != wanted {
+			if field, exists := index.Mappings.Properties[c.Name]; !exists || cmp.Or(field.Type, "object") != wanted {
 				return fmt.Errorf("%w: it has no field %s of the type %s", tablescan.ErrAltered, c.Name, wanted)
 			}
 		}
@@ -82,7 +84,8 @@ func (t *Target) Scan(
 func queryFor(columns []replica.Column, f *tablescan.Filter) object {
 	const maxIndexedBytes = 256 // of a text's keyword
 	lookup := f.Lookup(func(column int, t *table.Type) bool {
-		return slices.Contains([]string{"long", "keyword", "text"}, columns[column].Native)
+		isAsUsual := settingsIn(columns[column].Type, tablestream.MappingParameter) == nil
+		return isAsUsual && slices.Contains([]string{"long", "keyword", "text"}, columns[column].Native)
 	})
 
 	conditions := []object{}

@@ -102,7 +102,7 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 
 	definition := definitionOf(s.Table, nil)
 	definition.Aliases = map[string]map[string]any{name: {}}
-	return t.createIndex(ctx, newIndexName(name), definition)
+	return blameUser(s.Table, t.createIndex(ctx, newIndexName(name), definition))
 }
 
 // Stage creates a hidden index.

@@ -18,6 +18,9 @@ type TextFunc func(dst, value []byte) []byte
 func CanonicalText(t *table.Type) TextFunc {
 	switch column := ExactType(t, func() int { return 0 }).(type) {
 	case *iceberg.StructType:
+		if t.Kind == table.Struct {
+			return structText(t)
+		}
 		return func(dst, value []byte) []byte { return hex.AppendEncode(dst, Row(value).Field(0)) }
 	case *iceberg.ListType:
 		return listText(CanonicalText(t.Elem))
@@ -72,6 +75,22 @@ func listText(element TextFunc) TextFunc {
 			elements = append(elements, element.orNull(value))
 		}
 		return tablescan.AppendList(dst, elements)
+	}
+}
+
+func structText(t *table.Type) TextFunc {
+	texts := make([]TextFunc, len(t.Fields))
+	for i, f := range t.Fields {
+		texts[i] = CanonicalText(f.Type)
+	}
+
+	return func(dst, value []byte) []byte {
+		entries, rest := make(map[string][]byte, len(texts)), Row(value)
+		for i, f := range t.Fields {
+			value, rest = rest.Next()
+			entries[f.Name] = texts[i].orNull(value)
+		}
+		return tablescan.AppendEntries(dst, entries)
 	}
 }
 

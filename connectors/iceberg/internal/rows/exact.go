@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 // ExactType returns the type of a replica's column. It holds all values, and Spark, DuckDB and pyiceberg all read it. So times of day
@@ -30,6 +31,12 @@ func ExactType(t *table.Type, nextID func() int) iceberg.Type {
 		return &iceberg.StructType{FieldList: []iceberg.NestedField{
 			{ID: nextID(), Name: "wkb", Type: types.Binary}, {ID: nextID(), Name: "srid", Type: types.Int32},
 		}}
+	case k == table.Struct && t.Schema.Name() == tablestream.EmbeddedName:
+		row := &iceberg.StructType{}
+		for _, f := range t.Fields {
+			row.FieldList = append(row.FieldList, iceberg.NestedField{ID: nextID(), Name: f.Name, Type: ExactType(f.Type, nextID)})
+		}
+		return row
 	case k == table.Array:
 		return &iceberg.ListType{ElementID: nextID(), Element: ExactType(t.Elem, nextID)}
 	case k == table.Map && t.Key.Kind == table.String:
@@ -50,6 +57,9 @@ func ExactConverter(name string, t *table.Type) AppendFunc {
 func planExact(t *table.Type, column iceberg.Type) convertFunc {
 	switch column := column.(type) {
 	case *iceberg.StructType:
+		if t.Kind == table.Struct {
+			return planEmbedded(t, column)
+		}
 		return func(dst []byte, v connectapi.Value) ([]byte, error) {
 			wkb, srid, err := t.Geometry(v)
 			return Row(dst).Append(wkb).AppendInt(srid), err
@@ -88,4 +98,22 @@ func planExact(t *table.Type, column iceberg.Type) convertFunc {
 		}
 	}
 	return planPrimitive(column, t.Schema)
+}
+
+// planEmbedded converts a row that a joined document embeds.
+func planEmbedded(t *table.Type, column *iceberg.StructType) convertFunc {
+	fields := make([]field, len(t.Fields))
+	for i, f := range t.Fields {
+		fields[i] = field{name: f.Name, convert: planExact(f.Type, column.FieldList[i].Type)}
+	}
+
+	return func(dst []byte, v connectapi.Value) (_ []byte, err error) {
+		in := v.Reader()
+		for i := range fields {
+			if dst, err = fields[i].append(dst, in.Value(t.Fields[i].Type.Schema)); err != nil {
+				return nil, err
+			}
+		}
+		return dst, in.Err()
+	}
 }
