@@ -728,6 +728,33 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/Barrier"}}}
 
+  /pipelines/{name}/preview:
+    get:
+      operationId: previewStoredPipeline
+      summary: The first joined documents of a pipeline, as its source has them now
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+        - {name: count, in: query, description: Documents of each kind, schema: {type: integer, minimum: 1, maximum: 20, default: 1}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelinePreview"}}}
+    post:
+      operationId: previewPipeline
+      summary: The first joined documents that a pipeline file would write. It stores nothing
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+        - {name: count, in: query, description: Documents of each kind, schema: {type: integer, minimum: 1, maximum: 20, default: 1}}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Pipeline"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelinePreview"}}}
+
   /pipelines/{name}/verify:
     post:
       operationId: verifyPipeline
@@ -1563,6 +1590,20 @@ components:
               mask: {type: object, additionalProperties: {enum: [hash, "null"]}}
               add: {type: object, additionalProperties: {type: string}}
               key: {type: array, items: {type: string}}
+        documents:
+          type: object
+          description: Tables whose rows join those of several. With them and without rules, no other table is taken.
+          additionalProperties:
+            type: object
+            required: [root]
+            additionalProperties: false
+            properties:
+              root: {type: string}
+              columns: {type: array, items: {type: string}}
+              embed: {type: object, additionalProperties: {$ref: "#/components/schemas/Embedding"}}
+              mapping: {type: object, additionalProperties: {type: object, additionalProperties: {type: string}}}
+              index_settings: {type: object, additionalProperties: {type: string}}
+              max_bytes: {type: integer, minimum: 1, maximum: 15000000}
         targets:
           type: object
           minProperties: 1
@@ -1587,6 +1628,34 @@ components:
             every: {type: string, description: Such as 12h or 7d}
             rows_per_second: {type: integer, minimum: 0, description: That are read from the source}
             repair: {type: boolean}
+
+    Embedding:
+      type: object
+      required: [table]
+      additionalProperties: false
+      properties:
+        table: {type: string}
+        "on": {type: object, additionalProperties: {type: string}, description: A column for each one of the enclosing table}
+        through: {type: string}
+        through_on: {type: object, additionalProperties: {type: string}}
+        columns: {type: array, items: {type: string}}
+        order_by: {type: array, items: {type: string}}
+        embed: {type: object, additionalProperties: {$ref: "#/components/schemas/Embedding"}}
+        mapping: {type: object, additionalProperties: {type: object, additionalProperties: {type: string}}}
+
+    PipelinePreview:
+      type: object
+      required: [samples]
+      properties:
+        samples:
+          type: array
+          items:
+            type: object
+            required: [name, documents]
+            properties:
+              name: {type: string}
+              documents: {type: array, items: {type: object}}
+        warnings: {type: array, items: {type: string}}
 
     PipelineResult:
       type: object

@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strconv"
 
 	"github.com/gin-gonic/gin"
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -27,6 +29,7 @@ type pipelineWorker interface {
 	ResyncPipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
 	DeletePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
 	SendBarrier(ctx context.Context, name string) (api.BarrierInfo, error)
+	PreviewPipeline(ctx context.Context, name string, file *api.Pipeline, count int) (api.PipelinePreview, error)
 }
 
 type pipelineHandler func(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error)
@@ -59,6 +62,8 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.POST("/:name/resume", leader(onlyOnce, changePipeline(pipelineWorker.ResumePipeline)))
 	root.POST("/:name/resync", leader(onlyOnce, changePipeline(pipelineWorker.ResyncPipeline)))
 	root.POST("/:name/barrier", leader(repeatable, getOfPipeline(pipelineWorker.SendBarrier)))
+	root.GET("/:name/preview", leader(repeatable, previewPipeline))
+	root.POST("/:name/preview", leader(repeatable, previewPipeline))
 	s.routeVerifications(root)
 }
 
@@ -108,6 +113,29 @@ func applyPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (
 		return response{status: http.StatusCreated, body: result}, err
 	}
 	return success(result), err
+}
+
+// previewPipeline responds to GET for the stored pipeline, and to POST for the one in the body.
+func previewPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
+	count, err := strconv.Atoi(c.DefaultQuery("count", "1"))
+	if err != nil || count < 1 || count > tablescan.MaxSamples {
+		return response{}, api.Errorf(http.StatusBadRequest, "count must be a number from 1 to %d", tablescan.MaxSamples)
+	}
+
+	var file *api.Pipeline
+	if c.Request.Method == http.MethodPost {
+		body, err := readBody(c)
+		if err != nil {
+			return response{}, err
+		}
+		parsed, err := parsePipeline(c, body)
+		if err != nil {
+			return response{}, err
+		}
+		file = &parsed
+	}
+	preview, err := worker.PreviewPipeline(ctx, pathParam(c, "name"), file, count)
+	return success(preview), err
 }
 
 // parsePipeline returns the file in the body of a call. Without a name, it has that in the path.

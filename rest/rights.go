@@ -129,6 +129,8 @@ var rights = map[string]right{
 	"POST /pipelines/:name/resume":   {check: onPipeline(access.Alter), change: "resume-pipeline"},
 	"POST /pipelines/:name/resync":   {check: onPipeline(access.Alter), change: "resync-pipeline"},
 	"POST /pipelines/:name/barrier":  {check: onPipeline(access.Alter), change: "barrier"},
+	"GET /pipelines/:name/preview":   {check: onPipeline(access.AlterConfigs)},
+	"POST /pipelines/:name/preview":  {check: mayApplyPipeline, change: "preview-pipeline"},
 	"POST /pipelines/:name/verify":   {check: onPipeline(access.Alter), change: "verify-pipeline"},
 	"GET /pipelines/:name/verify":    {check: onPipeline(access.Describe)},
 	"DELETE /pipelines/:name/verify": {check: onPipeline(access.Alter), change: "cancel-verification"},

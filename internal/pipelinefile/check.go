@@ -55,6 +55,10 @@ func Check(p api.Pipeline) error {
 		}
 	}
 
+	for _, name := range slices.Sorted(maps.Keys(p.Documents)) {
+		problems = append(problems, checkDocument(name, p.Documents[name]))
+	}
+
 	for _, name := range TargetNames(p) {
 		if err := checkName("targets", name); err != nil {
 			return errors.Join(append(problems, err)...)
@@ -62,6 +66,17 @@ func Check(p api.Pipeline) error {
 		problems = append(problems, checkTarget(name, p.Targets[name]))
 	}
 	return errors.Join(problems...)
+}
+
+// checkDocument leaves the fields to the source, which knows the tables.
+func checkDocument(name string, d api.Document) error {
+	if err := checkName("documents", name); err != nil {
+		return err
+	}
+	if d.Root == "" {
+		return fmt.Errorf(`documents.%s needs "root", the table that has a row for each document`, name)
+	}
+	return nil
 }
 
 func checkTarget(name string, t api.PipelineTarget) error {

@@ -80,6 +80,11 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) error {
 		return errTooLarge
 	}
 
+	const maxLevels = 32 // an alias can contain itself
+	if strings.HasPrefix(path, "documents.") && strings.Count(path, ".embed.") > maxLevels {
+		return errorAt(n, "%.100s… is a cycle, or has too many levels: a field can't embed itself", path)
+	}
+
 	switch kind := v.Kind(); {
 	case n.Tag == "!!null" && (kind != reflect.String || !strings.HasPrefix(path, "tables.mask.")): // there it names a mask
 		return nil

@@ -10,7 +10,8 @@ import (
 type Pipeline struct {
 	Name          string                    `json:"name"`
 	Source        PipelineSource            `json:"source"`
-	Tables        []TableRule               `json:"tables,omitempty"` // none: all tables as they are
+	Tables        []TableRule               `json:"tables,omitempty"`    // none: all tables as they are
+	Documents     map[string]Document       `json:"documents,omitempty"` // with them and without Tables, no other table is taken
 	Targets       map[string]PipelineTarget `json:"targets"`
 	SchemaChanges string                    `json:"schema_changes,omitempty"` // evolve, keep_columns or pause
 	Topics        string                    `json:"topics,omitempty"`         // debezium: standard events are written too

@@ -43,6 +43,7 @@ type verifications struct {
 	byPipeline map[string][]*verification // by the id of the pipeline; the latest is last
 	running    sync.WaitGroup
 	cascading  sync.Map // the ids of the pipelines whose cascades are followed
+	pacing     sync.Map // the same for the commits of their documents
 }
 
 type verification struct {
@@ -269,6 +270,7 @@ func (v *verifier) followSchedules(ctx context.Context) {
 			p, _ := v.configs.Pipeline(name)
 			v.startIfDue(p)
 			v.followCascades(ctx, p)
+			v.followCommits(ctx, p)
 		}
 		v.forgetDeleted()
 		pause = time.Second + 50*time.Since(began) // with many tables, it must not keep a CPU busy

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,6 +17,7 @@ import (
 func (s *session) pipelineCommand() *cobra.Command {
 	command := parentCommand("pipeline", "Keep the tables of targets equal to those of a database, on a server",
 		s.pipelineApplyCommand(),
+		s.pipelinePreviewCommand(),
 		s.forPipelines(&cobra.Command{Use: "list", Short: "List the pipelines", Args: cobra.NoArgs}, s.listPipelines),
 		s.forPipelines(&cobra.Command{
 			Use:   "status [NAME]",
@@ -105,6 +108,51 @@ The server resolves the references in the file.`,
 		}
 		return s.catchUpIfOwn(ctx, file.Name)
 	})
+}
+
+func (s *session) pipelinePreviewCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "preview -f FILE",
+		Short: "Show the first joined documents of a pipeline file, and write nothing",
+		Long: `Reads the first documents of each kind from the source, after the rules, and prints them as JSON.
+It stores nothing, and does not connect to the targets.`,
+		Example: "  penstock pipeline preview -f shop.yaml --data-dir ./state",
+		Args:    cobra.NoArgs,
+	}
+	path := command.Flags().StringP("file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
+	count := command.Flags().Int("count", 1, "documents of each kind")
+	_ = command.MarkFlagRequired("file") // it exists
+
+	return s.forPipelines(command, func(ctx context.Context, _ []string) error {
+		file, err := s.readPipeline(ctx, *path)
+		if err != nil {
+			return err
+		}
+		preview, err := s.worker.PreviewPipeline(ctx, file, *count)
+		if err != nil {
+			return err
+		}
+		s.noteOnce(preview.Warnings)
+		if s.format == jsonFormat || s.format == yamlFormat {
+			return s.print(preview, nil)
+		}
+		return s.printText(samplesText(preview))
+	})
+}
+
+func samplesText(preview api.PipelinePreview) string {
+	var text bytes.Buffer
+	for _, sample := range preview.Samples {
+		fmt.Fprintf(&text, "# %s\n", sample.Name)
+		if len(sample.Documents) == 0 {
+			text.WriteString("The first rows of its root lead to no document.\n")
+		}
+		for _, document := range sample.Documents {
+			_ = json.Indent(&text, document, "", "  ") // it has been decoded
+			text.WriteByte('\n')
+		}
+	}
+	return text.String()
 }
 
 func (s *session) listPipelines(ctx context.Context, _ []string) error {

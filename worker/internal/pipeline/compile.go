@@ -103,6 +103,7 @@ func (in Input) compileSource() (map[string]string, error) {
 		can.Changes.TopicPrefix.Settings()[0]:   Prefix(in.File.Name, in.ID),
 		tablestream.SecretKey:                   in.Secret,
 		tablestream.RulesKey:                    encodeRules(in.File.Tables),
+		tablestream.DocumentsKey:                "",
 		debeziumTopicsKey:                       "",
 		"topic.creation.default.partitions":     "1",
 		"topic.creation.default.cleanup.policy": "delete",
@@ -116,6 +117,14 @@ func (in Input) compileSource() (map[string]string, error) {
 				"setting %s. Remove the setting, and create a connector for those events", e.class.Name, debeziumTopicsKey)
 		}
 		fixed[debeziumTopicsKey] = "true"
+	}
+	if len(in.File.Documents) > 0 {
+		if _, exists := e.class.Config.Key(tablestream.DocumentsKey); !exists {
+			return nil, fmt.Errorf("documents: the plugin %s can't join tables, since it has no setting %s. Upgrade it, or "+
+				"remove the documents", e.class.Name, tablestream.DocumentsKey)
+		}
+		encoded, _ := json.Marshal(in.File.Documents) // texts always can be
+		fixed[tablestream.DocumentsKey] = string(encoded)
 	}
 	return merge("source.config", config, source.Config, fixed)
 }

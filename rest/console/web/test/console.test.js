@@ -465,6 +465,13 @@ test('a pipeline is made from two URLs, shows its tables, and can be paused, res
   await inspect(page, 'pipeline-form');
 
   await keyboard.type('Source URL', `mysql://penstock:penstock@127.0.0.1:${process.env.SOURCE_PORT}/depot`);
+  const documents = page.getByLabel(/^Joined documents/);
+  await documents.fill('{"stock": {"root": "pallets"}}');
+  await keyboard.button('Preview');
+  await see('"id":');
+  await inspect(page, 'pipeline-preview');
+  await page.keyboard.press('Escape');
+  await documents.fill('');
   await keyboard.button('Create');
   await health('Streaming');
   await row.getByText('Streaming').waitFor();

@@ -150,6 +150,8 @@ export const chinese = {
   'Rebuild the target': '重建目标',
   'Remove the ACL': '移除规则',
   Repaired: '已修复',
+  'Joined documents as JSON, in the place of tables (optional)': '以 JSON 描述的关联文档，用于代替表（可选）',
+  'The first rows of its root lead to no document.': '根表的前几行没有生成任何文档。',
   'Replace tables that the target has already': '替换目标中已有的表',
   Resync: '重新同步',
   'Resync a table': '重新加载表',

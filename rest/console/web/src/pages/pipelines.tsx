@@ -5,8 +5,8 @@ import { t, type Text } from '../lib/language';
 import { usePoll } from '../lib/poll';
 import { go, link, parameter } from '../lib/route';
 import type { Condition, Page, Plugin, State } from '../lib/types';
-import { Action, Badge, Card, Check, Dialog, Filter, Input, Loaded, Notice, open, Pager } from '../parts/basics';
-import { pageSize, tell, Title, toast, type Tone } from '../parts/basics';
+import { Action, Badge, Card, Check, Code, Dialog, Filter, Input, Loaded, Notice, open, Pager } from '../parts/basics';
+import { pageSize, tell, Title, toast, type Tone, Warnings } from '../parts/basics';
 import { ConnectorName, HealthBadge } from '../parts/health';
 import { Name, Table } from '../parts/table';
 
@@ -177,7 +177,33 @@ function askToDelete(name: string) {
   );
 }
 
+interface Preview {
+  samples: { name: string; documents: unknown[] }[];
+  warnings?: string[];
+}
+
+/** preview shows the first documents of a file, or without one of the stored pipeline. */
+async function preview(name: string, file?: object) {
+  const { samples, warnings } = await call<Preview>(file ? 'POST' : 'GET', path`/pipelines/${name}/preview`, file);
+  open(
+    <Dialog title={t('Preview')}>
+      <Warnings of={warnings} />
+      {samples.map(({ name, documents }) => (
+        <section key={name}>
+          <h3>{name}</h3>
+          {documents.length ? (
+            <Code text={JSON.stringify(documents[0], null, 2)} />
+          ) : (
+            <p>{t('The first rows of its root lead to no document.')}</p>
+          )}
+        </section>
+      ))}
+    </Dialog>,
+  );
+}
+
 export function PipelinePage({ name }: { name: string }) {
+  const file = usePoll<{ documents?: object }>(path`/pipelines/${name}`);
   const polled = usePoll<Pipeline>(path`/pipelines/${name}/status`, 2000);
   const pipeline = polled.data;
 
@@ -196,6 +222,7 @@ export function PipelinePage({ name }: { name: string }) {
             >
               {pipeline.paused ? t('Resume') : t('Pause')}
             </Action>
+            {file.data?.documents && <Action onClick={() => preview(name)}>{t('Preview')}</Action>}
             <Action onClick={() => askToResync(name)}>{t('Resync all')}</Action>
             <Action kind="danger" onClick={() => askToDelete(name)}>
               {t('Delete')}
@@ -311,6 +338,7 @@ export function NewPipelinePage() {
   const [source, setSource] = useState('');
   const [target, setTarget] = useState('');
   const [givenName, setName] = useState<string>();
+  const [documents, setDocuments] = useState('');
   const [adopts, setAdopts] = useState(false);
   const [error, setError] = useState('');
   const [isBusy, setBusy] = useState(false);
@@ -320,19 +348,23 @@ export function NewPipelinePage() {
   const examples = (type: string) =>
     plugins.data?.items.flatMap((plugin) => (plugin.type === type && plugin.pipeline_urls) || []).join(', ');
 
+  function file() {
+    const targetName = nameLike(target.match(/^\s*([a-z0-9]+)[\w+.-]*:\/\//i)?.[1].toLowerCase()) || 'target';
+    return {
+      name,
+      source: { url: source.trim() },
+      documents: documents.trim() ? JSON.parse(documents) : undefined,
+      targets: { [targetName]: { url: target.trim(), adopt: adopts } },
+    };
+  }
+
   async function create(event: Event) {
     event.preventDefault();
     if (isBusy) return;
     setBusy(true);
     setError('');
-    const targetName = nameLike(target.match(/^\s*([a-z0-9]+)[\w+.-]*:\/\//i)?.[1].toLowerCase()) || 'target';
-    const file = {
-      name,
-      source: { url: source.trim() },
-      targets: { [targetName]: { url: target.trim(), adopt: adopts } },
-    };
     try {
-      await call('POST', '/pipelines', file);
+      await call('POST', '/pipelines', file());
       tell(t('{name} was created.', { name }));
       go(link('pipelines', name));
     } catch (error) {
@@ -349,6 +381,22 @@ export function NewPipelinePage() {
           <Input label={t('Source URL')} value={source} onChange={setSource} hint={examples('source')} required />
           <Input label={t('Target URL')} value={target} onChange={setTarget} hint={examples('sink')} required />
           <Input label={t('Name')} value={name} onChange={setName} required />
+          <div class="input">
+            <label for="documents">{t('Joined documents as JSON, in the place of tables (optional)')}</label>
+            <textarea
+              id="documents"
+              rows={4}
+              spellcheck={false}
+              placeholder='{"orders": {"root": "orders", "embed": {"customer": {"table": "customers"}}}}'
+              value={documents}
+              onInput={(event) => setDocuments(event.currentTarget.value)}
+            />
+          </div>
+          {documents.trim() && (
+            <div>
+              <Action onClick={async () => preview(name, file())}>{t('Preview')}</Action>
+            </div>
+          )}
           <Check label={t('Replace tables that the target has already')} value={adopts} onChange={setAdopts} />
           {error && (
             <Notice tone="bad">
