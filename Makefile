@@ -152,7 +152,7 @@ demo: $(DEMO_PROGRAMS) $(if $(ELASTICSEARCH_URL)$(DEMO_SEARCH),build-plugin-elas
 	@tools/deps.sh demo-iceberg
 	@$(SAME_FLAGS) $(GO) run ./examples/demo
 
-demo-search: $(DEMO_PROGRAMS) build-plugin-elasticsearch deps ## the demo with a real Elasticsearch beside the lake
+demo-search: $(DEMO_PROGRAMS) build-plugin-elasticsearch deps ## the demo with a real Elasticsearch, in which orders are found by the name of their product
 	@DEMO_SEARCH=1 $(SAME_FLAGS) $(GO) run ./examples/demo
 
 demo-iceberg: demo

@@ -3,8 +3,9 @@
 // to the same server, which write Debezium's events into Parquet files. At the end it prints how long each step took, and stops
 // everything that it has started. `make demo` runs it.
 //
-// With DEMO_SEARCH=1 it also starts Elasticsearch, and the events arrive there as well. With ELASTICSEARCH_URL it uses
-// the Elasticsearch at that address.
+// With DEMO_SEARCH=1 it also starts Elasticsearch, and the events arrive there as well. A second pipeline joins the tables into
+// documents, by which orders are found before and after their product is renamed. With ELASTICSEARCH_URL it uses the Elasticsearch
+// at that address.
 package main
 
 import (
@@ -82,7 +83,10 @@ func (d *demo) run() error {
 		steps = slices.Insert(steps, 3, step{"start Elasticsearch", d.startElasticsearch})
 	}
 	if startsSearch || d.search != "" {
-		steps = append(steps, step{"search the orders in Elasticsearch", d.awaitSearch})
+		steps = append(steps,
+			step{"search the orders in Elasticsearch", d.awaitSearch},
+			step{"join orders, customers and products into documents", d.applyDocuments},
+			step{"find orders by their product, rename that, and find them again", d.renameProduct})
 	}
 
 	steps = append(steps,
