@@ -81,6 +81,7 @@ part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
 part sync-cascades "a backlog with cascading foreign keys, beside one without" program path -only sync-cascades -rows 600000 -rounds 3
 part sync-outage "the disk that a load takes while its target is down" program path -only sync-outage -rows 30000000
+part sync-documents "joined documents beside PGSync, and a change to all of them" program path -only sync-documents -rows 500000 -rounds 1
 part sync-scale "time, memory and disk as rows, columns and values grow" program path -only sync-scale -rows 30000000
 for section in java postgres lake search iceberg debezium; do
   part path-$section "the whole path from a database" program path -only $section

@@ -218,6 +218,10 @@ need_spark() {
 
 need_opensearch() { OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" bash "$parts/opensearch/start.sh" "$cache/opensearch" 0; }
 need_schemathesis() { install_python schemathesis schemathesis==4.32.5; }
+need_pgsync() { # with Redis, whose server is in the program that checks its files
+  install_python pgsync pgsync==7.3.0
+  install_commands redis-check-rdb:redis-tools
+}
 need_iceberg() { install_jars iceberg; }
 need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
 need_vault() { install_conda vault vault=2.0.1; }

@@ -13,15 +13,16 @@ import (
 
 // syncSections measure pipelines with their default settings. Each gets the number of rows and of rounds.
 var syncSections = map[string]func(rows, rounds int) error{
-	"sync-mysql":    loadFromMySQL,
-	"sync-postgres": loadFromPostgres,
-	"sync-search":   loadIntoSearch,
-	"sync-tables":   loadManyTables,
-	"sync-changes":  changesSection,
-	"sync-scale":    scaleSection,
-	"sync-outage":   outageSection,
-	"sync-cascades": cascadesSection,
-	"sync-verify":   verifySection,
+	"sync-mysql":     loadFromMySQL,
+	"sync-postgres":  loadFromPostgres,
+	"sync-search":    loadIntoSearch,
+	"sync-tables":    loadManyTables,
+	"sync-changes":   changesSection,
+	"sync-scale":     scaleSection,
+	"sync-outage":    outageSection,
+	"sync-cascades":  cascadesSection,
+	"sync-documents": documentsSection,
+	"sync-verify":    verifySection,
 }
 
 // syncRun is the data directory of a pipeline, with a folder for the targets that are files.
