@@ -425,7 +425,7 @@ func TestPreviewAndMistakesInDocuments(t *testing.T) {
 }
 
 func TestOtherChangesPassALargeFanOutThatOutlastsARestart(t *testing.T) {
-	tier.In(t, tier.Full)
+	tier.In(t, tier.Chaos)
 	const orders = 60_000
 	db := newDatabase(t, postgres)
 	p := newPipeline(db, sqlite)
