@@ -128,8 +128,7 @@ func (t *replica) useShape() (err error) {
 
 // store runs a step that stores a state.
 func (t *replica) store(ctx context.Context, s state, step Step, run func(context.Context, *Step) error) error {
-	const slowAfter = 3 * time.Second
-	defer t.task.Meter.IfSlow(slowAfter, func() string { return "the target to write table " + step.Table.Name.String() })()
+	defer t.showIfSlow(&step)()
 
 	data, err := json.Marshal(s)
 	if err != nil {
@@ -143,6 +142,28 @@ func (t *replica) store(ctx context.Context, s state, step Step, run func(contex
 	t.stored, t.revision = s, t.revision+1
 	t.noteStatusChange()
 	return nil
+}
+
+// showIfSlow shows a step in the status if it has not ended soon. A wait means that the target does not respond. But a step of a
+// load or of a schema change may copy or index the whole table, so that is shown as the task's activity.
+func (t *replica) showIfSlow(step *Step) (end func()) {
+	const slowAfter = 3 * time.Second
+	name := step.Table.Name
+	if !t.stored.IsLoading && step.From == nil {
+		return t.task.Meter.IfSlow(slowAfter, func() string { return "the target to write table " + name.String() })
+	}
+
+	shown := make(chan struct{})
+	timer := time.AfterFunc(slowAfter, func() {
+		defer close(shown)
+		t.task.Status.SetActivity("the target is working on table " + name.String())
+	})
+	return func() {
+		if !timer.Stop() {
+			<-shown
+			t.task.Status.SetActivity("")
+		}
+	}
 }
 
 func (t *replica) write(ctx context.Context, s state, batches []*Batch) error {
