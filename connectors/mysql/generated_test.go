@@ -12,8 +12,6 @@ import (
 // newGeneratedFixture returns a fixture whose session leaves virtual TEXT columns out of its row images. So
 // MariaDB 10.11 also has some to fetch, while 11.8 leaves out all generated columns anyway.
 func newGeneratedFixture(t *testing.T) *fixture {
-	tier.In(t, tier.Full)
-	t.Parallel()
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
 	f.session.Exec("SET binlog_row_image = NOBLOB, sql_mode = 'ALLOW_INVALID_DATES'")
 	return f
@@ -22,6 +20,8 @@ func newGeneratedFixture(t *testing.T) *fixture {
 const generatedColumns = "a int, b int, v int AS (a * 2), s int AS (a * 3) STORED, w text AS (CONCAT('w', a))"
 
 func TestReplicasGetGeneratedColumnsWithoutALoad(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
 	f := newGeneratedFixture(t)
 	r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY, "+generatedColumns+")",
 		"INSERT INTO t (id, a) SELECT seq, seq FROM seq_1_to_1200")
@@ -44,6 +44,8 @@ func TestReplicasGetGeneratedColumnsWithoutALoad(t *testing.T) {
 }
 
 func TestGeneratedColumnsAreFetchedByKeysOfEveryType(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
 	f := newGeneratedFixture(t)
 	var columns, names, literals []string
 	for columnType, literal := range map[string]string{
@@ -80,6 +82,8 @@ func TestGeneratedColumnsAreFetchedByKeysOfEveryType(t *testing.T) {
 }
 
 func TestGeneratedColumnsAreNotFetchedFromAnotherTable(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
 	f := newGeneratedFixture(t)
 	f.session.Exec("CREATE TABLE t (id int PRIMARY KEY, "+generatedColumns+")", "INSERT INTO t (id, a) VALUES (1, 1)",
 		"CREATE TABLE u LIKE t", "INSERT INTO u (id, a) VALUES (1, 7)")
