@@ -136,12 +136,13 @@ func (b documentsBench) changes() int { return b.orders / 10 }
 
 func (b documentsBench) url() string { return b.postgres.URL("store") }
 
-// reset gives the next contestant an unchanged database and no index.
+// reset restores the database from its template and deletes all indices, so that each run starts alike.
 func (b documentsBench) reset() error {
 	const dropSlots = "select pg_drop_replication_slot(slot_name) from pg_replication_slots"
 	err := b.await("the slots are dropped", time.Minute, func() bool { return postgresDatabase(b.postgres).exec(dropSlots) == nil })
 	if err == nil {
-		err = postgresDatabase(b.postgres).exec("drop database if exists store with (force)", "create database store template template", "checkpoint")
+		err = postgresDatabase(b.postgres).exec("drop database if exists store with (force)",
+			"create database store template template", "checkpoint")
 	}
 	return errors.Join(err, deleteIndices(b.search))
 }

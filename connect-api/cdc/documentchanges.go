@@ -182,7 +182,7 @@ func (w *streamWriter) addDocument(s *tableStream, key, document []byte) {
 	w.appendChange(s, &change, insertSlot)
 }
 
-// retry says when documents are read again after an error.
+// retry counts the failed reads of documents, and holds the time of the next attempt.
 type retry struct {
 	failures  int // in a row
 	changes   int // those of them that have met an altered table
@@ -340,7 +340,7 @@ func (r *Replicator) endWindowIfFull(d *document) {
 	p.sent, p.open = 0, append(p.open, w)
 }
 
-// noteCommitted takes the barriers that all targets have committed, by topic.
+// noteCommitted records the last barrier that all targets have committed in each topic. That sets the pace of large fan-outs.
 func (s *scanSession) noteCommitted(ctx context.Context, barriers map[string]int64) error {
 	r := s.replicator
 	return r.errands.do(ctx, errand{run: func(context.Context, Stream) error {

@@ -78,7 +78,7 @@ type storedDocument struct {
 	Tasks   []*documents.Task `json:"tasks,omitempty"`
 }
 
-// id stands for the documents among the tables that have cascades. No table has an empty namespace.
+// id returns the table ID under which cascades to the documents are queued. Its namespace is empty, so no table has it.
 func (d *document) id() TableID { return TableID{Name: d.spec.Name} }
 
 func (d *document) subject() connectapi.Subject {
@@ -114,7 +114,7 @@ func (r *Replicator) documentNamed(name string) *document {
 	return nil
 }
 
-// openDocuments gives each spec its stream, and what the offset has of it.
+// openDocuments creates a stream for each configured document, and restores its state from the offset.
 func (r *Replicator) openDocuments() error {
 	var stored []storedDocument
 	if err := json.Unmarshal([]byte(cmp.Or(r.state.Documents, "[]")), &stored); err != nil {

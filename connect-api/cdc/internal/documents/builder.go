@@ -64,8 +64,8 @@ func newQuery(c Columns, values []tablescan.Tuple) Query {
 	return q
 }
 
-// Emit takes an encoded document with its encoded key. The document is nil if there is none with that key. Both are valid during
-// the call.
+// Emit is called with the encoded key and content of each document that was read. The content is nil if no document has that
+// key. Both are valid only during the call.
 type Emit func(key, document []byte) error
 
 // Builder reads documents. It is not safe for concurrent use.

@@ -22,7 +22,7 @@ type memory struct {
 	rows   map[string][][]string
 }
 
-// newMemory takes tables such as "lines id order>orders", in which > marks a foreign key. All columns have an index.
+// newMemory returns a database with tables such as "lines id order>orders", in which > marks a foreign key. All columns have an index.
 func newMemory(tables ...string) *memory {
 	m := &memory{rows: map[string][][]string{}}
 	for _, text := range tables {

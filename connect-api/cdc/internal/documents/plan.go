@@ -23,7 +23,7 @@ type Table struct {
 	Note   string
 }
 
-// Plan says how the documents of a spec are made. It does not change, so it is safe for concurrent use.
+// Plan is a spec with its tables, joins and columns resolved. It does not change, so it is safe for concurrent use.
 type Plan struct {
 	Spec *Spec
 

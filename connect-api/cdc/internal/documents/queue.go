@@ -64,7 +64,7 @@ type Task struct {
 	last []string // nil: all that are left
 }
 
-// Use gives the queue a plan, which may be nil. It forgets all changes unless that has the epoch of the last one.
+// Use sets the plan, which may be nil. It clears the queue unless the new plan has the same epoch as the old one.
 func (q *Queue) Use(p *Plan) {
 	isSame := p != nil && q.plan != nil && p.Definition.Epoch == q.plan.Definition.Epoch
 	if q.plan = p; !isSame {
@@ -102,7 +102,7 @@ type Change struct {
 	Table         tablestream.Name
 	Before, After *rules.Row // either may be nil
 
-	// LacksBefore says that there was an old row, of which Before has at most the replica identity. If it is nil, that is unchanged.
+	// LacksBefore is set if the log has only the replica identity of the old row. Before is then nil if the identity is unchanged.
 	LacksBefore bool
 }
 
@@ -288,7 +288,7 @@ func (q *Queue) addTask(n *node, values []tablescan.Tuple, mark int64) {
 	q.tasks, q.taskBytes = append(q.tasks, added), q.taskBytes+added.bytes
 }
 
-// Advance takes one step of the task whose turn it is. After an error that step is repeated later.
+// Advance runs one step of the first task that is ready, and moves that task to the back. A failed step is repeated later.
 func (q *Queue) Advance(ctx context.Context, b *Builder, emit Emit) error {
 	i := slices.IndexFunc(q.tasks, func(t *Task) bool { return t.waitsFor == nil || len(t.waitsFor.Values) == 0 })
 	t := q.tasks[i]

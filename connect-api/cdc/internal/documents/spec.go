@@ -31,7 +31,7 @@ type Spec struct {
 	tables []string // that it names
 }
 
-// Content says which fields an object has.
+// Content lists the columns and the embedded tables of a document, or of a row within it.
 type Content struct {
 	Columns []string                     `json:"columns,omitempty"` // none: all
 	Embed   map[string]*Embedding        `json:"embed,omitempty"`
