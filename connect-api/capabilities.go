@@ -33,6 +33,10 @@ type Capabilities struct {
 	// Changes is set for a source that sends the changes of a database.
 	Changes *ChangeStream `json:"changes,omitempty"`
 
+	// YieldsToJar is true if an installed Java class that is among [Info.Aliases] runs in place of this connector, unless
+	// penstock.plugin is native. So installing the plugin does not take over connectors that run from that jar.
+	YieldsToJar bool `json:"yields_to_jar,omitempty"`
+
 	// The other fields are for sinks.
 
 	// AppendsOnly holds if no record replaces or deletes another one. The worker then gives no warnings about keys.

@@ -226,7 +226,7 @@ func versionKeys() []connectapi.ConfigKey {
 		Order:   2,
 		Display: "Java or native",
 		OneOf:   []string{plugins.JavaPlugin, plugins.NativePlugin},
-		Doc:     "Whether a Java class runs from its jar, or as the connector of Penstock that replaces it. By default ours is preferred.",
+		Doc:     "Whether a Java class runs from its jar, or as the connector of Penstock that replaces it. The default depends on the class.",
 	}}
 	for _, converter := range converterKeys() {
 		keys = append(keys, connectapi.ConfigKey{

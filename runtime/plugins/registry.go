@@ -169,18 +169,24 @@ func (r *Registry) classesWhere(isWanted func(*ConnectorClass) bool) (all []*Con
 func (r *Registry) Lookup(name string) *ConnectorClass { return r.Select(Selector{Class: name}) }
 
 // Select returns a connector class by our own name, an alias that the plugin declares, or the name of a Java class. It
-// returns nil if none is known, and does not scan the folders. If both a jar and one of our own connectors fit, ours is chosen.
-func (r *Registry) Select(wanted Selector) (java *ConnectorClass) {
+// returns nil if none is known, and does not scan the folders. If both a jar and one of our own connectors fit, ours is chosen,
+// unless it yields to jars.
+func (r *Registry) Select(wanted Selector) *ConnectorClass {
+	var native, java *ConnectorClass
 	for _, c := range r.allVersions(wanted) {
-		if !wanted.allows(c.Version) {
-			continue
+		switch {
+		case !wanted.allows(c.Version):
+		case c.IsJava:
+			java = cmp.Or(java, c)
+		default:
+			native = cmp.Or(native, c)
 		}
-		if !c.IsJava {
-			return c
-		}
-		java = cmp.Or(java, c)
 	}
-	return java
+
+	if native != nil && wanted.prefersJarTo(native) {
+		return cmp.Or(java, native)
+	}
+	return cmp.Or(native, java)
 }
 
 // Versions returns the installed versions of the selector's class, the newest first, whether it allows them or not.
@@ -196,8 +202,8 @@ func (r *Registry) Find(ctx context.Context, wanted Selector) (*ConnectorClass, 
 	r.scan()
 	r.waitForDescriptions(ctx, func() bool {
 		class := r.Select(wanted)
-		// Any file that is still being described may have a class that is preferred to one of Java.
-		return class != nil && !class.IsJava && !r.isDescribingVersionOf(class.Path)
+		// Any file that is still being described may have a class that is preferred to one of Java, or the jar that ours yields to.
+		return class != nil && !class.IsJava && !wanted.prefersJarTo(class) && !r.isDescribingVersionOf(class.Path)
 	})
 	if class := r.Select(wanted); class != nil {
 		return class, nil

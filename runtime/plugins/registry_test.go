@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -178,6 +179,35 @@ func TestOtherProgramsInAFolderOfJavaAreNotStarted(t *testing.T) {
 		_, err := registry.Find(t.Context(), Selector{Class: "x"})
 		if err == nil || strings.Contains(err.Error(), "uninstall.sh") || !strings.Contains(err.Error(), "connector-x") {
 			t.Errorf("beside %s: got %v, want only penstock-connector-x to be tried", jar, err)
+		}
+	}
+}
+
+func TestAJarKeepsRunningIfOurConnectorYieldsToIt(t *testing.T) {
+	const class = "com.example.StoreSinkConnector"
+	jar, native := &ConnectorClass{IsJava: true}, &ConnectorClass{}
+	jar.Name, native.Name, native.Aliases = class, "store", []string{class}
+	registry := newRegistry(t, t.TempDir())
+	defer registry.Close()
+
+	for _, c := range []struct {
+		yields    bool
+		installed []*ConnectorClass
+		wanted    Selector
+		want      *ConnectorClass
+	}{
+		{true, []*ConnectorClass{jar, native}, Selector{Class: class}, jar},
+		{true, []*ConnectorClass{jar, native}, Selector{Class: "StoreSink"}, jar},
+		{true, []*ConnectorClass{jar, native}, Selector{Class: class, Plugin: NativePlugin}, native},
+		{true, []*ConnectorClass{jar, native}, Selector{Class: "store"}, native},
+		{true, []*ConnectorClass{native}, Selector{Class: class}, native},
+		{false, []*ConnectorClass{jar, native}, Selector{Class: class}, native},
+	} {
+		native.Capabilities = &connectapi.Capabilities{YieldsToJar: c.yields}
+		registry.files["plugin"] = &pluginFile{classes: c.installed}
+
+		if got := registry.Select(c.wanted); got != c.want {
+			t.Errorf("%+v among %d classes, yields=%t: got %+v", c.wanted, len(c.installed), c.yields, got)
 		}
 	}
 }

@@ -44,6 +44,12 @@ func (s Selector) allowsPlugin(c *ConnectorClass) bool {
 	return c.IsJava && s.Plugin != NativePlugin || !c.IsJava && s.Plugin != JavaPlugin
 }
 
+// prefersJarTo reports whether a Java class would be chosen over one of our own connectors, if one is installed.
+func (s Selector) prefersJarTo(native *ConnectorClass) bool {
+	yields := native.Capabilities != nil && native.Capabilities.YieldsToJar
+	return yields && s.Plugin != NativePlugin && strings.TrimSpace(s.Class) != native.Name
+}
+
 // versionRange is an interval of versions. An empty bound is no limit.
 type versionRange struct {
 	lowest, highest                 string

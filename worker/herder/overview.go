@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/traffic"
 )
@@ -68,7 +69,7 @@ func (s *statusReader) summarize(name string) (_ api.ConnectorSummary, _ api.Sta
 		Owner:           runtime.OwnerOf(connector.Config).User,
 		Workers:         map[string]int{status.WorkerID: 0},
 	}
-	class := s.runtime.Plugins().Lookup(connector.Config["connector.class"])
+	class := s.runtime.Plugins().Select(plugins.SelectorOf(connector.Config).AnyVersion())
 	if class != nil {
 		summary.Plugin = class.Name
 	}
