@@ -192,29 +192,38 @@ func TestChangesKilled(t *testing.T) {
 	start := time.Now()
 	stage := func(what string) { t.Logf("%6.1f s: %s", time.Since(start).Seconds(), what) }
 	createSinks(t, s, es, lake, topics)
+
+	// A row takes more than 32 bytes, so the runs that are killed can't finish the snapshot, however slowly this test reads.
+	bytesPerRun := 32 * shopRows / snapshotKills
+	toSource := startValve(t, db.Port)
+	toSource.allow(bytesPerRun)
 	if a := post(t, s, "shop", mysqlSource(db, "shop", name, config{
+		"database.port":         fmt.Sprint(toSource.port),
 		"decimal.handling.mode": "string", "key.converter.schemas.enable": "true", "value.converter.schemas.enable": "true",
 	})); a.code != 201 {
 		t.Fatalf("create: %d %s", a.code, a.body)
 	}
 	p := newTap(t, s, topics...)
-	progress := func(n int) {
+	progress := func() {
 		t.Helper()
 		had := len(p.recs)
-		p.until(t, 90*time.Second, "progress", func(r []*kgo.Record) bool { return len(r) >= had+n })
+		p.until(t, 90*time.Second, "progress", func(r []*kgo.Record) bool { return len(r) > had })
 	}
 	snapshotOver := func() bool {
 		offsets := call(t, s, "GET", "/connectors/shop/offsets", "").body
 		return strings.Contains(offsets, `"pos"`) && !strings.Contains(offsets, `"snapshot"`)
 	}
 	for k := range snapshotKills {
-		progress(1 + k*shopRows/10)
+		progress()
+		testenv.Eventually(t, 90*time.Second, "the source has read its share", toSource.isClosed)
 		if snapshotOver() {
 			t.Fatalf("the snapshot was over before kill %d", k+1)
 		}
 		s.Kill()
+		toSource.allow(bytesPerRun)
 		s.Start(t)
 	}
+	toSource.allow(unlimited)
 	stage(fmt.Sprintf("killed %d times in the snapshot, %d records so far", snapshotKills, len(p.recs)))
 	testenv.Eventually(t, 180*time.Second, "the snapshot is over", func() bool { p.more(50 * time.Millisecond); return snapshotOver() })
 	stage("the snapshot is over")
@@ -224,7 +233,7 @@ func TestChangesKilled(t *testing.T) {
 		sql := changes(r, name, shopChanges*5/4/(streamKills+1), shopRows, &nextID)
 		wrote := make(chan error, 1)
 		go func() { _, err := db.Query(sql); wrote <- err }()
-		progress(1)
+		progress()
 		if k < streamKills {
 			s.Kill()
 			s.Start(t)
