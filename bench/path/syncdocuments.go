@@ -94,6 +94,10 @@ func documentsSection(orders, rounds int) (err error) {
 		return err
 	}
 
+	if _, err := b.loopOverDocuments(template); err != nil { // or Java would compile for the first contestant
+		return err
+	}
+
 	var loads, streams [2][]cost
 	var loops []cost
 	for round := range rounds {

@@ -50,9 +50,10 @@ type JoinedTable struct {
 	Table *Table
 	Key   []string
 
-	ForeignKeys []ForeignKey // their effects do not matter
-	Indexes     []Index
-	IgnoresCase []string // the columns whose collations do
+	ForeignKeys    []ForeignKey // their effects do not matter
+	Indexes        []Index
+	IgnoresCase    []string // the columns whose collations do
+	IgnoresPadding []string // the columns in which trailing spaces do not count
 
 	// Identity has the columns that the log has of an old row, or is nil if it has all. IdentityStatement makes it have all.
 	// CompleteIdentity runs that, and is nil unless the user has allowed it.
@@ -74,7 +75,7 @@ type Index struct {
 }
 
 func (t *JoinedTable) facts() documents.Facts {
-	f := documents.Facts{IgnoresCase: t.IgnoresCase, Identity: t.Identity}
+	f := documents.Facts{IgnoresCase: t.IgnoresCase, IgnoresPadding: t.IgnoresPadding, Identity: t.Identity}
 	for _, key := range t.ForeignKeys {
 		f.ForeignKeys = append(f.ForeignKeys, key.forDocuments())
 	}

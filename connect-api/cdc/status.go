@@ -49,6 +49,16 @@ type Warning struct {
 	Message string
 }
 
+// NewUnreportedStatus returns a status for work without a task, such as a preview. Nobody sees it.
+func NewUnreportedStatus() *Status { return newStatus(noTask{}, nil) }
+
+// noTask has only the methods that a status reports to.
+type noTask struct{ connectapi.SourceContext }
+
+func (noTask) Log() *slog.Logger                 { return slog.New(slog.DiscardHandler) }
+func (noTask) Report(string, map[string]float64) {}
+func (noTask) ReportActivity(string)             {}
+
 func newStatus(host connectapi.SourceContext, counters []string) *Status {
 	s := &Status{
 		Status:        connectapi.NewStatus(host),

@@ -135,8 +135,12 @@ func (j *joinSession) open(id cdc.TableID) (*cdc.JoinedTable, error) {
 		t.ForeignKeys = append(t.ForeignKeys, cdc.ForeignKey{Table: id, Parent: parent, Columns: key.Columns, ParentColumns: key.ParentColumns})
 	}
 	for _, name := range definition.ColumnNames() {
-		if strings.HasSuffix(scan.chunker.CollationOf(name), "_ci") {
+		collation := scan.chunker.CollationOf(name)
+		if strings.HasSuffix(collation, "_ci") {
 			t.IgnoresCase = append(t.IgnoresCase, name)
+		}
+		if strings.Contains(collation, "_") && !strings.Contains(collation, "_0900_") && !strings.Contains(collation, "_nopad_") {
+			t.IgnoresPadding = append(t.IgnoresPadding, name)
 		}
 	}
 	return t, nil

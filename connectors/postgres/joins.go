@@ -58,8 +58,11 @@ func openPreview(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.OnBadValue = "fail" // there is no status for a warning
-	return s.NewPreviewer(joinOver(s, nil, nil, s.Target.Connect)), nil
+	return s.NewPreviewer(joinOver(s, unreported(), nil, s.Target.Connect)), nil
+}
+
+func unreported() *relational.Status {
+	return &relational.Status{Status: cdc.NewUnreportedStatus(), IsReplica: true}
 }
 
 // checkDocuments leaves wrong settings and an unreachable server to the other checks.
@@ -73,7 +76,7 @@ func checkDocuments(ctx context.Context, raw map[string]string) error {
 		return nil
 	}
 	defer conn.Close()
-	return s.CheckDocuments(ctx, joinOver(s, nil, nil, conn.Sibling))
+	return s.CheckDocuments(ctx, joinOver(s, unreported(), nil, conn.Sibling))
 }
 
 // joinSession is the [cdc.JoinSession].

@@ -109,7 +109,7 @@ func (s *session) forPipelines(command *cobra.Command, run action) *cobra.Comman
 			return s.runAdministrative(command, *given, func() error { return run(ctx, args) })
 		}
 
-		if !isFolder(dir) && command.Name() != "apply" {
+		if !isFolder(dir) && command.Name() != "apply" && command.Name() != "preview" {
 			return exitErrorf(exitNotFound, "the data directory %s does not exist", dir)
 		}
 		server, err := s.server.Prepare(command, false)

@@ -335,10 +335,11 @@ func TestDocumentsAreSearchedAndRebuiltWhenEdited(t *testing.T) {
 		return len(search(t, "orders", `{"query": {"nested": {"path": "items", "query": {"match": {"items.product.title": "`+word+`"}}}}}`))
 	}
 
+	shards := "number_of_shards: 2, "
 	useAnalyzer := func(name string) {
 		embedding := "{table: products, mapping: {title: {analyzer: " + name + "}}}"
 		p.useFile(db, p.fileWith(strings.Replace(storeDocuments, "{table: products}", embedding, 1)+
-			"    mapping: {state: {type: keyword}}\n    index_settings: {analysis.analyzer.exact.tokenizer: standard}\n"))
+			"    mapping: {state: {type: keyword}}\n    index_settings: {"+shards+"analysis.analyzer.exact.tokenizer: standard}\n"))
 	}
 	expectRefusal := func() {
 		t.Helper()
@@ -374,17 +375,27 @@ func TestDocumentsAreSearchedAndRebuiltWhenEdited(t *testing.T) {
 		t.Errorf("verify has exited with %d, and printed %s", code, printed)
 	}
 	expectDocuments(db, p.targets...)
+
+	p.kill()
+	shards = ""
+	useAnalyzer("exact")
+	p.once()
+	_, settings, err := testenv.SharedElasticsearch(t).Do("GET", "/orders/_settings", "")
+	if err != nil || !bytes.Contains(settings, []byte(`"number_of_shards":"1"`)) {
+		t.Errorf("a setting that was removed is still in force: %s, %v", settings, err)
+	}
 }
 
 func TestPreviewAndMistakesInDocuments(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, target := newDatabase(t, postgres), newTarget(t, sqlite)
 	createStore(db)
-	db.exec(storeRows, "CREATE TABLE notes (id INT PRIMARY KEY, order_id INT REFERENCES orders, body TEXT)")
+	db.exec(storeRows, "CREATE TABLE notes (id INT PRIMARY KEY, order_id INT REFERENCES orders, body TEXT)",
+		"ALTER TABLE notes ADD cost NUMERIC(5, 2) NOT NULL DEFAULT 'NaN'; INSERT INTO notes VALUES (9, 1, 'no decimal holds NaN')")
 	s := startServer(db)
 	s.file.Targets["copy"] = api.PipelineTarget{URL: target.url}
 	s.file.Tables = []api.TableRule{{Match: "customers", Mask: map[string]string{"pin": "hash"}}}
-	embed := map[string]api.Embedding{"customer": {Table: "customers"}, "notes": {Table: "notes"}}
+	embed := map[string]api.Embedding{"customer": {Table: "customers", Columns: []string{"name", "pin"}}, "notes": {Table: "notes"}}
 	s.file.Documents = map[string]api.Document{"orders": {Root: "orders", Embed: embed, MaxBytes: 500}}
 
 	preview, err := s.Client().PreviewPipeline(t.Context(), s.file, 2)
@@ -416,12 +427,18 @@ func TestPreviewAndMistakesInDocuments(t *testing.T) {
 	})
 	db.exec("DELETE FROM notes")
 	s.awaitIDs(copied, "orders", 4, 1+2+3+4)
+	s.await("the condition has ended", func(status api.PipelineStatus) bool {
+		return !slices.ContainsFunc(status.Source.Conditions, func(c api.ConditionGroup) bool { return c.Code == "document-too-large" })
+	})
 
 	db.exec("ALTER TABLE notes RENAME TO remarks; INSERT INTO customers VALUES (3, 'Eve', '')")
 	s.awaitIDs(copied, "customers", 3, 1+2+3)
 	s.await("the documents are paused", func(status api.PipelineStatus) bool { return status.Counts[api.TablePaused] == 1 })
 	db.exec("DELETE FROM orders WHERE id = 4; ALTER TABLE remarks RENAME TO notes")
 	s.awaitIDs(copied, "orders", 3, 1+2+3)
+
+	db.exec("ALTER TABLE customers DROP name; INSERT INTO customers VALUES (4, ''); INSERT INTO orders VALUES (5, 4, 'new')")
+	s.awaitIDs(copied, "orders", 4, 1+2+3+5)
 }
 
 func TestOtherChangesPassALargeFanOutThatOutlastsARestart(t *testing.T) {

@@ -3,6 +3,7 @@ package documents
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -114,7 +115,11 @@ func TestMistakesAreNamed(t *testing.T) {
 		`{"root": "people", "embed": {"p": {"table": "people", "on": {"id": "boss"}, "order_by": ["pin"]}}}`: "its rule hides that",
 		`{"root": "orders", "embed": {"l": {"table": "lines", "embed": {"o": {"table": "orders"}}}}}`:        "d.l.o: the tables form a cycle, orders > lines > orders",
 	} {
-		if _, err := m.plan(`[{"match": "people", "exclude": ["pin"]}]`, spec); err == nil || !strings.Contains(err.Error(), want) {
+		p, err := m.plan(`[{"match": "people", "exclude": ["pin"]}]`, spec)
+		if err == nil {
+			err = errors.Join(p.Missing...)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: the error is %v, want one with %q", spec, err, want)
 		}
 	}
@@ -195,5 +200,55 @@ func TestAFanOutLetsOtherChangesPassAndResumesFromItsStoredForm(t *testing.T) {
 	}
 	if len(sent) != orders || total != 1+orders+taskValues {
 		t.Errorf("%d of %d documents were sent, in %d records", len(sent), orders, total)
+	}
+}
+
+func TestAChangeOfAPaddedKeyReachesRowsWithoutThePadding(t *testing.T) {
+	m := newMemory("countries id name", "cities id country>countries")
+	m.tables[0].IgnoresPadding = []string{"id"}
+	m.rows["cities"] = [][]string{{"bonn", "de"}}
+	p, err := m.plan("", `{"root": "cities", "embed": {"c": {"table": "countries"}}}`)
+	must(t, err)
+
+	var q Queue
+	q.Use(p)
+	must(t, q.Note(Change{Table: m.tables[0].Name, Before: rowOf("de ", "old"), After: rowOf("de ", "new")}))
+	sent := 0
+	must(t, q.Follow(t.Context(), p.NewBuilder(m), func(_, _ []byte) error { sent++; return nil }))
+	if sent != 1 {
+		t.Errorf("%d documents were sent, want 1", sent)
+	}
+}
+
+func TestLargeDocumentsAreNamedUntilTheyAreSmaller(t *testing.T) {
+	m := newMemory("notes id body")
+	p, err := m.plan("", `{"root": "notes", "max_bytes": 50}`)
+	must(t, err)
+	var shown LeftOutKeys
+	b := p.NewBuilder(m)
+	b.LeftOut = NewLeftOut(LeftOutKeys{Keys: []string{"id=0"}}, func(keys LeftOutKeys) { shown = keys })
+	write := func(id, size int) {
+		key := strconv.Itoa(id)
+		m.rows["notes"] = [][]string{{key, strings.Repeat("x", size)}}
+		must(t, b.Refresh(t.Context(), []tablescan.Tuple{tablescan.TupleOf([]byte(key))}, func(_, _ []byte) error { return nil }))
+	}
+
+	write(1, 100)
+	write(2, 100)
+	if write(1, 1); !slices.Equal(shown.Keys, []string{"id=0", "id=2"}) {
+		t.Errorf("the keys are %q", shown.Keys)
+	}
+	write(0, 1)
+	if write(2, 1); !shown.IsZero() {
+		t.Errorf("%v are left, although all are small", shown)
+	}
+
+	for _, size := range []int{100, 1} {
+		for id := range maxLeftOutKeys + 1 {
+			write(id, size)
+		}
+	}
+	if len(shown.Keys) > 0 || !shown.HasMore {
+		t.Errorf("after too many keys there is %v, want only the doubt", shown)
 	}
 }

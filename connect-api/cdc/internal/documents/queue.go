@@ -219,7 +219,7 @@ func (q *Queue) followNode(ctx context.Context, b *Builder, n *node, values []ta
 
 // passesOn reports whether the values of a node are also those of its parent.
 func (n *node) passesOn() bool {
-	return slices.Equal(n.parentColumns, n.parent.columns) && !n.ignoresCase
+	return slices.Equal(n.parentColumns, n.parent.columns) && n.isExact()
 }
 
 // nextParents returns the query for a page of the rows that embed those with some values of a node.
@@ -228,7 +228,7 @@ func (b *Builder) nextParents(ctx context.Context, n *node, values []tablescan.T
 		return Query{Values: values}, nil
 	}
 
-	q = newQuery(Columns{n.parent.table, n.parentColumns}, values)
+	q = newQuery(Columns{n.parent.table, n.parentColumns}, n.spellings(values))
 	if q.After = after; len(q.Values) > 0 {
 		q.Last, err = b.reader.NextBound(ctx, q, pageRows)
 	}

@@ -13,10 +13,11 @@ import (
 type Facts struct {
 	Err error // why they are not known
 
-	ForeignKeys []ForeignKey
-	Indexes     []Index
-	IgnoresCase []string // columns whose collations do
-	Identity    []string // the columns that the log has of an old row; nil: all
+	ForeignKeys    []ForeignKey
+	Indexes        []Index
+	IgnoresCase    []string // columns whose collations do
+	IgnoresPadding []string // columns in which trailing spaces do not count
+	Identity       []string // the columns that the log has of an old row; nil: all
 }
 
 // ForeignKey is a foreign key of a table.
@@ -61,7 +62,9 @@ func (p *planner) join(n *node, on map[string]string, key string) (err error) {
 	}
 
 	n.isMany = !n.table.areUnique(n.columns)
-	n.ignoresCase = n.table.anyIgnoresCase(n.columns) || n.parent.table.anyIgnoresCase(n.parentColumns)
+	own, parent := n.table, n.parent.table
+	n.ignoresCase = own.hasAny(n.columns, own.IgnoresCase) || parent.hasAny(n.parentColumns, parent.IgnoresCase)
+	n.ignoresPadding = own.hasAny(n.columns, own.IgnoresPadding) || parent.hasAny(n.parentColumns, parent.IgnoresPadding)
 	p.identity = append(p.identity, n.parent.table.idsOf(n.parentColumns), n.isMany)
 	p.checkIndex(Columns{n.parent.table, n.parentColumns})
 	p.noteJoin(n)
@@ -199,8 +202,9 @@ func (t *Table) areUnique(columns []int) bool {
 	return slices.ContainsFunc(t.Indexes, func(index Index) bool { return index.IsUnique && areAmong(t.findAll(index.Columns), columns) })
 }
 
-func (t *Table) anyIgnoresCase(columns []int) bool {
-	return slices.ContainsFunc(t.IgnoresCase, func(name string) bool { return slices.Contains(columns, t.Find(name)) })
+// hasAny reports whether one of some columns has one of some names.
+func (t *Table) hasAny(columns []int, names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(columns, t.Find(name)) })
 }
 
 // areAmong is false if some is empty.

@@ -2,6 +2,8 @@ package replicas
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
@@ -11,7 +13,8 @@ import (
 
 // meta is the _meta of an index's mapping (I6), see docs/formats/replica-state.md.
 type meta struct {
-	Columns []metaColumn `json:"penstock_columns"`
+	Columns  []metaColumn `json:"penstock_columns"`
+	Settings []string     `json:"penstock_settings,omitempty"` // the names of those that index_settings has set
 }
 
 type metaColumn struct {
@@ -21,7 +24,7 @@ type metaColumn struct {
 }
 
 func metaOf(columns []replica.Column) meta {
-	var m meta
+	m := meta{Settings: slices.Sorted(maps.Keys(userSettings(columns)))}
 	for _, c := range columns {
 		m.Columns = append(m.Columns, metaColumn{ID: c.ID, Name: c.Name, Native: c.Native})
 	}

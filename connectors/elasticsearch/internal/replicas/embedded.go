@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
 // The columns of joined documents may have the rows of other tables, and settings of the user's.
@@ -63,12 +64,32 @@ func addUserSettings(settings map[string]any, columns []replica.Column) {
 		}
 	}
 
+	maps.Copy(settings, userSettings(columns))
+}
+
+// userSettings returns what index_settings sets, by full names.
+func userSettings(columns []replica.Column) map[string]any {
+	settings := map[string]any{}
 	for _, c := range columns {
 		for name, value := range settingsIn(c.Type, tablestream.IndexSettingsParameter) {
 			name = "index." + strings.TrimPrefix(name, "index.")
 			if settings[name] = value; name == "index.number_of_replicas" {
 				settings["index.auto_expand_replicas"] = false
 			}
+		}
+	}
+	return settings
+}
+
+// forgetUserSettings removes what an earlier index_settings has set, so that a successor does not inherit it.
+func forgetUserSettings(settings map[string]any, of cluster.Index) {
+	meta, _ := of.Mappings["_meta"].(map[string]any)
+	names, _ := meta["penstock_settings"].([]any)
+	for _, item := range names {
+		name, _ := item.(string)
+		delete(settings, name)
+		if value, hasDefault := newSettings()[name]; hasDefault {
+			settings[name] = value
 		}
 	}
 }

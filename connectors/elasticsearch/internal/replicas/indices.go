@@ -61,12 +61,12 @@ func (found indices) own() string {
 
 func (found indices) areForeign() bool { return len(found) > 0 && found.own() == "" }
 
-// resolve returns the indices of a name, without their mappings.
+// resolve returns the indices of a name, without the fields of their mappings.
 func (t *Target) resolve(ctx context.Context, name string) (found indices, err error) {
 	err = t.call(ctx, "reading index "+name, esapi.IndicesGetRequest{
 		Index:        cluster.InPath(name),
 		FlatSettings: esapi.BoolPtr(true),
-		FilterPath:   []string{"*.aliases", "*.settings"},
+		FilterPath:   []string{"*.aliases", "*.settings", "*.mappings._meta.penstock_settings"},
 	}, &found)
 	if errors.Is(err, errNoIndex) {
 		return nil, nil
@@ -101,12 +101,14 @@ func definitionOf(table *replica.Table, present indices) cluster.Index {
 	settings := newSettings()
 	if len(present) > 0 {
 		clear(settings)
-		for name, value := range present[slices.Max(slices.Collect(maps.Keys(present)))].Settings {
+		last := present[slices.Max(slices.Collect(maps.Keys(present)))]
+		for name, value := range last.Settings {
 			isInherited := slices.ContainsFunc(inheritedSettings, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 			if isInherited && value != loadRefresh {
 				settings[name] = value
 			}
 		}
+		forgetUserSettings(settings, last)
 	}
 	settings["index.mapping.total_fields.limit"] = maxFields
 	addUserSettings(settings, table.Columns)

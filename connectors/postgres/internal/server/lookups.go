@@ -30,6 +30,10 @@ func (c *Column) CanBeFoundBy(kind table.Kind) bool {
 
 // OneOf returns the condition that some columns have one of the values of a lookup.
 func OneOf(columns []*Column, l *tablescan.Lookup) string {
+	if len(columns) == 1 {
+		return columns[0].oneOf(l)
+	}
+
 	var names, comparisons []string
 	for i, c := range columns {
 		name := fmt.Sprint("penstock_value_", i)
@@ -38,12 +42,27 @@ func OneOf(columns []*Column, l *tablescan.Lookup) string {
 			fmt.Sprintf("%s OPERATOR(%s.=) %s::%s", c.operand(), QuoteName(c.operatorSchema()), name, c.baseType()))
 	}
 
-	values := l.List(func(i int, text string) string {
-		if l.Types[i].Kind == table.Bytes {
-			text = `\x` + text
-		}
-		return QuoteText(text)
-	})
+	values := l.List(func(i int, text string) string { return QuoteText(inputOf(l.Types[i], text)) })
 	return fmt.Sprintf("EXISTS (SELECT FROM (VALUES %s) penstock_values (%s) WHERE %s)",
 		values, strings.Join(names, ", "), strings.Join(comparisons, " AND "))
+}
+
+var elementEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// oneOf compares with an array. For a list of VALUES, the planner often scans the whole table instead of its index.
+func (c *Column) oneOf(l *tablescan.Lookup) string {
+	elements := make([]string, len(l.Values))
+	for i, texts := range l.Values {
+		elements[i] = elementEscaper.Replace(inputOf(l.Types[0], texts[0]))
+	}
+	array := QuoteText(`{"` + strings.Join(elements, `","`) + `"}`)
+	return fmt.Sprintf("%s OPERATOR(%s.=) ANY (%s::%s[])", c.operand(), QuoteName(c.operatorSchema()), array, c.baseType())
+}
+
+// inputOf returns a canonical text as PostgreSQL reads it.
+func inputOf(t *table.Type, text string) string {
+	if t.Kind == table.Bytes {
+		return `\x` + text
+	}
+	return text
 }

@@ -22,7 +22,10 @@ const indexesQuery = `
 SELECT array_to_string((indkey::int2[])[0:indnkeyatts - 1], ' '), indisunique
 FROM pg_index WHERE indrelid = %d AND indisvalid AND indpred IS NULL ORDER BY indexrelid`
 
-// ReadRelations fills in the foreign keys and indexes of a table, and the columns that ignore case.
+const looseCollationsQuery = `
+SELECT attname FROM pg_attribute JOIN pg_collation c ON c.oid = attcollation WHERE attrelid = %d AND NOT collisdeterministic`
+
+// ReadRelations fills in the foreign keys and indexes of a table, and the columns that ignore case or padding.
 func (c *Conn) ReadRelations(table *Table, d *Definition, t *cdc.JoinedTable) error {
 	rows, err := c.Query(fmt.Sprintf(foreignKeysQuery, table.OID))
 	if err != nil {
@@ -49,9 +52,18 @@ func (c *Conn) ReadRelations(table *Table, d *Definition, t *cdc.JoinedTable) er
 		}
 	}
 
+	if rows, err = c.Query(fmt.Sprintf(looseCollationsQuery, table.OID)); err != nil {
+		return fmt.Errorf("reading the collations of table %s: %w", table.ID, err)
+	}
+	for _, row := range rows {
+		t.IgnoresCase = append(t.IgnoresCase, (*fields)(&row).text())
+	}
 	for _, column := range d.Columns {
-		if column.baseName == "citext" {
+		switch column.baseName {
+		case "citext":
 			t.IgnoresCase = append(t.IgnoresCase, column.Name)
+		case "bpchar":
+			t.IgnoresPadding = append(t.IgnoresPadding, column.Name)
 		}
 	}
 	return nil

@@ -1,0 +1,115 @@
+package documents
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+)
+
+// rowsFor returns the rows of a node that belong to a value of its parent. Since a collation may tell apart what fold does not,
+// the exact spelling is preferred.
+func (b *Builder) rowsFor(n *node, value tablescan.Tuple) []*row {
+	f := b.found[n.index]
+	rows := f.byValue[n.fold(value)]
+	if !n.ignoresCase {
+		return rows
+	}
+
+	if n.isMany {
+		return slices.DeleteFunc(slices.Clone(rows), func(r *row) bool { return r.value != value && f.wanted[r.value] })
+	}
+	if i := slices.IndexFunc(rows, func(r *row) bool { return r.value == value }); i >= 0 {
+		return rows[i : i+1]
+	}
+	return rows
+}
+
+// encode returns the document of a root, or nil.
+func (b *Builder) encode(r root) []byte {
+	if r.row != nil && !r.isTooLarge {
+		b.document = b.appendObject(b.document[:0], b.plan.nodes[0], r.row)
+		r.isTooLarge = len(b.document) > b.plan.Spec.MaxBytes
+	}
+	if b.LeftOut != nil {
+		b.LeftOut.note(r.isTooLarge, func() string { return b.describeKey(r.key) })
+	}
+	if r.row == nil || r.isTooLarge {
+		return nil
+	}
+	return b.document
+}
+
+func (b *Builder) describeKey(key []byte) string {
+	var parts []string
+	in := connectapi.NewReader(key)
+	for _, f := range b.plan.Definition.KeySchema().Fields() {
+		parts = append(parts, f.Name+"="+string(tablescan.AppendValue(nil, table.TypeOf(f.Schema), in.Value(f.Schema))))
+	}
+	return fmt.Sprintf("%.200s", strings.Join(parts, ", "))
+}
+
+// appendObject appends a row with all that it embeds. It gives up once the document is too large.
+func (b *Builder) appendObject(dst []byte, n *node, r *row) []byte {
+	dst = append(dst, r.fields...)
+	for i, child := range n.children {
+		switch rows := b.rowsFor(child, r.links[i]); {
+		case child.isMany:
+			dst = b.appendArray(dst, child, rows)
+		case len(rows) == 0:
+			dst = connectapi.AppendNull(dst)
+		default:
+			dst = b.appendObject(connectapi.AppendNotNull(dst), child, rows[0])
+		}
+	}
+	return dst
+}
+
+func (b *Builder) appendArray(dst []byte, n *node, rows []*row) []byte {
+	if n.isThrough {
+		n, rows = n.children[0], b.rowsThrough(n, rows)
+	} else {
+		slices.SortFunc(rows, func(x, y *row) int { return cmp.Or(compareOrder(n.order, x, y), compareContent(x, y)) })
+	}
+
+	if len(rows) > 0 {
+		dst = connectapi.AppendBlock(dst, len(rows))
+	}
+	for _, r := range rows {
+		if dst = b.appendObject(dst, n, r); len(dst) > b.plan.Spec.MaxBytes {
+			break
+		}
+	}
+	return connectapi.AppendEnd(dst)
+}
+
+// rowsThrough returns the rows that those of a through table lead to, in their order.
+func (b *Builder) rowsThrough(through *node, links []*row) (rows []*row) {
+	type pair struct{ link, row *row }
+	var pairs []pair
+	n := through.children[0]
+	for _, link := range links {
+		for _, r := range b.rowsFor(n, link.links[0]) {
+			if len(pairs) <= b.plan.Spec.MaxBytes { // each takes a byte at least
+				pairs = append(pairs, pair{link, r})
+			}
+		}
+	}
+
+	slices.SortFunc(pairs, func(x, y pair) int {
+		byLink, linkRank := firstDifference(through.order, x.link, y.link)
+		byRow, rowRank := firstDifference(n.order, x.row, y.row)
+		if byLink != 0 && (byRow == 0 || linkRank < rowRank) {
+			return byLink
+		}
+		return cmp.Or(byRow, compareContent(x.row, y.row))
+	})
+	for _, p := range pairs {
+		rows = append(rows, p.row)
+	}
+	return rows
+}
