@@ -195,26 +195,26 @@ func TestChangesKilled(t *testing.T) {
 
 	// A row takes more than 32 bytes, so the runs that are killed can't finish the snapshot, however slowly this test reads.
 	bytesPerRun := 32 * shopRows / snapshotKills
-	toSource := startValve(t, db.Port)
+	toSource := startValve(t, db.Port, "`amount`") // only queries of rows name a column
 	toSource.allow(bytesPerRun)
 	if a := post(t, s, "shop", mysqlSource(db, "shop", name, config{
-		"database.port":         fmt.Sprint(toSource.port),
+		"database.port": fmt.Sprint(toSource.port), "database.ssl.mode": "disabled",
 		"decimal.handling.mode": "string", "key.converter.schemas.enable": "true", "value.converter.schemas.enable": "true",
 	})); a.code != 201 {
 		t.Fatalf("create: %d %s", a.code, a.body)
 	}
 	p := newTap(t, s, topics...)
-	progress := func() {
+	progress := func(n int) {
 		t.Helper()
 		had := len(p.recs)
-		p.until(t, 90*time.Second, "progress", func(r []*kgo.Record) bool { return len(r) > had })
+		p.until(t, 90*time.Second, "progress", func(r []*kgo.Record) bool { return len(r) >= had+n })
 	}
 	snapshotOver := func() bool {
 		offsets := call(t, s, "GET", "/connectors/shop/offsets", "").body
 		return strings.Contains(offsets, `"pos"`) && !strings.Contains(offsets, `"snapshot"`)
 	}
 	for k := range snapshotKills {
-		progress()
+		progress(1 + k*shopRows/20)
 		testenv.Eventually(t, 90*time.Second, "the source has read its share", toSource.isClosed)
 		if snapshotOver() {
 			t.Fatalf("the snapshot was over before kill %d", k+1)
@@ -233,7 +233,7 @@ func TestChangesKilled(t *testing.T) {
 		sql := changes(r, name, shopChanges*5/4/(streamKills+1), shopRows, &nextID)
 		wrote := make(chan error, 1)
 		go func() { _, err := db.Query(sql); wrote <- err }()
-		progress()
+		progress(1)
 		if k < streamKills {
 			s.Kill()
 			s.Start(t)

@@ -1,16 +1,19 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
-	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 )
 
-// valve is a TCP proxy that passes on only as many bytes from a server as a test has allowed, over all connections together.
+// valve is a TCP proxy that passes on only as many bytes from a server as a test has allowed. It counts those of all
+// connections whose clients have sent a certain text, and lets the others pass.
 type valve struct {
 	port int
+	text []byte
 
 	mu      sync.Mutex
 	changed sync.Cond
@@ -21,13 +24,13 @@ type valve struct {
 const unlimited = 1 << 40
 
 // startValve starts a closed valve before a port of 127.0.0.1.
-func startValve(t *testing.T, serverPort int) *valve {
+func startValve(t *testing.T, serverPort int, text string) *valve {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := &valve{port: listener.Addr().(*net.TCPAddr).Port}
+	v := &valve{port: listener.Addr().(*net.TCPAddr).Port, text: []byte(text)}
 	v.changed.L = &v.mu
 	t.Cleanup(func() {
 		_ = listener.Close()
@@ -76,19 +79,32 @@ func (v *valve) serve(client net.Conn, serverPort int) {
 	if err != nil {
 		return
 	}
+	var isCounted atomic.Bool
 	go func() {
 		defer server.Close()
-		_, _ = io.Copy(server, client)
+		forward(server, client, func(sent []byte) {
+			if bytes.Contains(sent, v.text) {
+				isCounted.Store(true)
+			}
+		})
 	}()
+	forward(client, server, func(sent []byte) {
+		if isCounted.Load() {
+			v.take(len(sent))
+		}
+	})
+}
 
+// forward copies until a connection ends, and calls before with all that it is about to write.
+func forward(to, from net.Conn, before func([]byte)) {
 	buffer := make([]byte, 16<<10)
 	for {
-		n, err := server.Read(buffer)
+		n, err := from.Read(buffer)
 		if err != nil {
 			return
 		}
-		v.take(n)
-		if _, err := client.Write(buffer[:n]); err != nil {
+		before(buffer[:n])
+		if _, err := to.Write(buffer[:n]); err != nil {
 			return
 		}
 	}
