@@ -75,7 +75,7 @@ func (r *Replicator) readCatalog(ctx context.Context) (map[TableID]surveyedTable
 // completeIdentities makes the log have the old rows that the plans need, where the user has allowed that.
 func (r *Replicator) completeIdentities() {
 	for _, d := range r.documents.all {
-		plan, err := documents.NewPlan(d.spec, r.rules, r.tablesOf(d))
+		plan, err := documents.NewPlan(d.spec, r.rules, r.tablesOf(d), d.stored.Joins)
 		if err != nil {
 			continue
 		}
@@ -156,7 +156,7 @@ func (r *Replicator) refreshDocument(d *document) {
 
 // planDocument returns a plan, or why there is none. isDoubtful says that the catalog may only be ahead of the tables, or behind.
 func (r *Replicator) planDocument(d *document, tables []*documents.Table) (_ *documents.Plan, problem obstacle, isDoubtful bool) {
-	plan, err := documents.NewPlan(d.spec, r.rules, tables)
+	plan, err := documents.NewPlan(d.spec, r.rules, tables, d.stored.Joins)
 	if err != nil {
 		return nil, obstacle{state: connectapi.TablePaused, cause: err.Error()}, !r.documents.isFinal
 	}
@@ -210,6 +210,7 @@ func (r *Replicator) usePlan(d *document, plan *documents.Plan) (isRedefined boo
 		return false
 	}
 
+	d.stored.Joins = plan.Joins
 	d.builder = d.newBuilder(&r.documents.reader)
 	d.stream.isSent = d.stream.isSent || d.stored.Epoch != ""
 	return r.setDefinition(d.stream, plan.Definition)

@@ -53,7 +53,7 @@ func (s *Settings) planDocuments(ctx context.Context, open OpenJoin) (*presentPl
 
 	var problems []error
 	for _, spec := range s.documents {
-		plan, err := documents.NewPlan(spec, s.rules, tables)
+		plan, err := documents.NewPlan(spec, s.rules, tables, nil)
 		if err == nil {
 			err = errors.Join(plan.Missing...)
 		}

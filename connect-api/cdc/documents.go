@@ -75,6 +75,7 @@ type storedDocument struct {
 	Epoch   string                `json:"epoch,omitempty"`   // for which the stream, a queued load and the tasks lack nothing
 	Barrier int64                 `json:"barrier,omitempty"` // the last one that was sent
 	Tasks   []*documents.Task     `json:"tasks,omitempty"`
+	Joins   documents.Joins       `json:"joins,omitempty"`
 	LeftOut documents.LeftOutKeys `json:"left_out,omitzero"`
 }
 

@@ -21,6 +21,7 @@ import (
 type memory struct {
 	tables []*Table
 	rows   map[string][][]string
+	joins  Joins
 }
 
 // newMemory returns a database with tables such as "lines id order>orders", in which > marks a foreign key. All columns have an index.
@@ -90,7 +91,7 @@ func (m *memory) plan(ruleText, spec string) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return NewPlan(specs[0], set, m.tables)
+	return NewPlan(specs[0], set, m.tables, m.joins)
 }
 
 func must(t *testing.T, err error) {
@@ -250,5 +251,25 @@ func TestLargeDocumentsAreNamedUntilTheyAreSmaller(t *testing.T) {
 	}
 	if len(shown.Keys) > 0 || !shown.HasMore {
 		t.Errorf("after too many keys there is %v, want only the doubt", shown)
+	}
+}
+
+func TestAJoinOutlastsChangesOfForeignKeys(t *testing.T) {
+	const spec = `{"root": "orders", "embed": {"p": {"table": "people"}}}`
+	first, err := newMemory("people id", "orders id buyer>people").plan("", spec)
+	must(t, err)
+
+	for orders, want := range map[string]string{
+		"orders id payer>people buyer>people": "buyer",
+		"orders id buyer":                     "buyer",
+		"orders id payer>people":              "payer",
+	} {
+		m := newMemory("people id", orders)
+		m.joins = first.Joins
+		p, err := m.plan("", spec)
+		must(t, err)
+		if got := p.Root().Columns[p.nodes[1].parentColumns[0]].Name; got != want {
+			t.Errorf("%s is joined by %s, want %s", orders, got, want)
+		}
 	}
 }

@@ -28,6 +28,7 @@ type Plan struct {
 	Definition *tablestream.Definition
 
 	Masked    []string // the fields of the root that have a mask, or within which a column has one
+	Joins     Joins    // that were found by foreign keys
 	Missing   []error  // for names in columns and mapping that no column has, which is a mistake unless one was dropped
 	Unindexed []Columns
 	Unlogged  []Columns // join columns whose old values the log lacks
@@ -36,6 +37,16 @@ type Plan struct {
 	nodes    []*node // each is after its parent
 	sources  []int   // for each output of the root, its column, or -1
 	identity []any   // all that the epoch depends on
+}
+
+// Joins has the columns of joins by their fields and tables. It is stored. A join stays as it was found while its columns exist, even
+// if its foreign key is dropped, or another is added.
+type Joins map[string]Join
+
+// Join has the IDs of the columns on both sides.
+type Join struct {
+	Enclosing []string `json:"enclosing"`
+	Embedded  []string `json:"embedded"`
 }
 
 // Columns are some columns of a table.
@@ -145,6 +156,18 @@ func (t *Table) idsOf(columns []int) (ids []string) {
 		ids = append(ids, t.Columns[i].ID)
 	}
 	return ids
+}
+
+// withIDs returns the indexes of some columns, or nil if one is missing.
+func (t *Table) withIDs(ids []string) (columns []int) {
+	for _, id := range ids {
+		i := slices.IndexFunc(t.Columns, func(c rules.Column) bool { return c.ID == id })
+		if i < 0 {
+			return nil
+		}
+		columns = append(columns, i)
+	}
+	return columns
 }
 
 // String returns the columns as in shop.orders (id).

@@ -16,6 +16,7 @@ import (
 type planner struct {
 	*Plan
 	tables     []*Table
+	earlier    Joins         // of the last plan; may be nil
 	replicated []*rules.Plan // for each node
 }
 
@@ -250,8 +251,8 @@ func withParameter(s *connectapi.Schema, name string, settings map[string]string
 }
 
 // NewPlan returns the plan for a spec. Its errors name the field and the remedy.
-func NewPlan(spec *Spec, set *rules.Set, tables []*Table) (*Plan, error) {
-	p := &planner{Plan: &Plan{Spec: spec, rules: set}, tables: tables}
+func NewPlan(spec *Spec, set *rules.Set, tables []*Table, earlier Joins) (*Plan, error) {
+	p := &planner{Plan: &Plan{Spec: spec, Joins: Joins{}, rules: set}, tables: tables, earlier: earlier}
 	root, err := p.addNode(spec.Name, spec.Root, nil)
 	if err != nil {
 		return nil, err

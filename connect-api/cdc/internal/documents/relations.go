@@ -44,7 +44,7 @@ func (p *planner) join(n *node, on map[string]string, key string) (err error) {
 	if len(on) > 0 {
 		r, err = givenRelation(n, on, key)
 	} else {
-		r, err = findRelation(n, key)
+		r, err = p.keptRelation(n, key)
 	}
 	if err != nil {
 		return err
@@ -110,6 +110,18 @@ func givenRelation(n *node, on map[string]string, key string) (r relation, _ err
 		r.parentColumns, r.columns = append(r.parentColumns, from), append(r.columns, to)
 	}
 	return r, nil
+}
+
+// keptRelation returns the relation that an earlier plan has found, or else finds one.
+func (p *planner) keptRelation(n *node, key string) (r relation, err error) {
+	name := n.path + " " + n.parent.table.Name.Table + " " + n.table.Name.Table
+	earlier := p.earlier[name]
+	r = relation{n.table.withIDs(earlier.Embedded), n.parent.table.withIDs(earlier.Enclosing)}
+	if r.columns == nil || len(r.columns) != len(r.parentColumns) {
+		r, err = findRelation(n, key)
+	}
+	p.Joins[name] = Join{Enclosing: n.parent.table.idsOf(r.parentColumns), Embedded: n.table.idsOf(r.columns)}
+	return r, err
 }
 
 // findRelation returns the only foreign key between a node and its parent, in either direction.
