@@ -76,6 +76,7 @@ part idle "an idle server" program idle
 part sync-mysql "a load by penstock sync --once, beside connectorx" program path -only sync-mysql -rows 3000000 -rounds 3
 part sync-postgres "the same, and into PostgreSQL beside pg_dump" program path -only sync-postgres -rows 3000000 -rounds 3
 part sync-search "a load into Elasticsearch, beside a bare bulk loop" program path -only sync-search -rounds 3
+part sync-redis "a load into Redis, beside a bare loop" program path -only sync-redis -rounds 3
 part sync-tables "1,000 small tables, beside a loop in Python" program path -only sync-tables -rows 100000 -rounds 3
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1

@@ -114,6 +114,7 @@ need_demo_iceberg() {
 need_tests() { # what many tests need; make deps installs it
   need_demo
   need_postgres
+  need_redis
   install_commands kcat:kcat sqlite3:sqlite3 strace:strace javac:default-jdk-headless mvn:maven unzip:unzip curl:curl \
     node:nodejs npm:npm gcc:gcc
   [ -e /usr/include/pthread.h ] || install_packages libc6-dev # with gcc, for go test -race
@@ -218,9 +219,11 @@ need_spark() {
 
 need_opensearch() { OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" bash "$parts/opensearch/start.sh" "$cache/opensearch" 0; }
 need_schemathesis() { install_python schemathesis schemathesis==4.32.5; }
-need_pgsync() { # with Redis, whose server is in the program that checks its files
+need_redis() { install_commands redis-check-rdb:redis-tools; } # the server is in the program that checks its files
+need_valkey() { install_conda valkey-server valkey-server=9.1.0 valkey; }
+need_pgsync() {
   install_python pgsync pgsync==7.3.0
-  install_commands redis-check-rdb:redis-tools
+  need_redis
 }
 need_iceberg() { install_jars iceberg; }
 need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }

@@ -16,6 +16,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-mysql":     loadFromMySQL,
 	"sync-postgres":  loadFromPostgres,
 	"sync-search":    loadIntoSearch,
+	"sync-redis":     loadIntoRedis,
 	"sync-tables":    loadManyTables,
 	"sync-changes":   changesSection,
 	"sync-scale":     scaleSection,
@@ -31,7 +32,7 @@ type syncRun struct {
 }
 
 func newSyncRun() (syncRun, error) {
-	bin, err := testenv.Build("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch")
+	bin, err := testenv.Build("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch", "redis")
 	return syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}, err
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -80,4 +81,25 @@ func (s *Step) Alterations() []Alteration {
 		}
 	}
 	return slices.Concat(dropped, changed, added)
+}
+
+// NewFieldNames is for the Alter of a target whose rows name their own fields. It returns the new names of the columns that are
+// renamed, and "" for those that are dropped. Applying them to a row twice does no harm. It returns ErrNeedsLoad if a column gets
+// another native type, or the former name of another.
+func (s *Step) NewFieldNames() (map[string]string, error) {
+	newNames := map[string]string{}
+	for _, a := range s.Alterations() {
+		switch {
+		case a.From == nil:
+		case a.To == nil:
+			newNames[a.From.Name] = ""
+		case a.From.Native != a.To.Native:
+			return nil, fmt.Errorf("%w: the values of %s get another form", ErrNeedsLoad, a.To.Name)
+		case slices.ContainsFunc(s.From.Columns, func(c Column) bool { return c.Name == a.To.Name }):
+			return nil, fmt.Errorf("%w: a column gets the name %s from another", ErrNeedsLoad, a.To.Name)
+		default:
+			newNames[a.From.Name] = a.To.Name
+		}
+	}
+	return newNames, nil
 }

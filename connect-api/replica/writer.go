@@ -49,6 +49,7 @@ type writer struct {
 	replaced       map[conditionKey]*connectapi.Condition // since the last report
 	hasFreshStatus bool
 	reportedAt     time.Time
+	checkAt        time.Time // see Traits.CheckInterval
 }
 
 // topic is what lasts of a table while its topic is assigned.
@@ -219,6 +220,9 @@ func (t *topic) forget() {
 // Flush flushes the tables that are due, or all.
 func (w *writer) Flush(ctx context.Context, all bool) error {
 	defer w.report()
+	if !all {
+		w.checkIdleTables(ctx)
+	}
 
 	var due []*topic
 	for _, t := range w.topics {
@@ -254,6 +258,34 @@ func (w *writer) Flush(ctx context.Context, all bool) error {
 	flushRest()
 	others.Wait()
 	return err
+}
+
+// checkIdleTables forgets the tables without changes that the target has lost. A table that no task reports gets a barrier from
+// the leader, and is then found to need a load.
+func (w *writer) checkIdleTables(ctx context.Context) {
+	interval := w.names.traits.CheckInterval
+	if interval == 0 {
+		return
+	}
+	defer func() { w.task.FlushAt(w.checkAt) }()
+	if time.Now().Before(w.checkAt) {
+		return
+	}
+	defer func() { w.checkAt = time.Now().Add(interval) }()
+
+	ctx, cancel := context.WithTimeout(ctx, interval)
+	defer cancel()
+	for name, t := range w.topics {
+		if t.replica == nil || !t.replica.exists || t.hold != nil {
+			continue
+		}
+		switch err := t.replica.checkExistence(ctx); {
+		case errors.Is(err, ErrConflict):
+			w.remove(name)
+		case err != nil: // the next write reports it, if it lasts
+			return
+		}
+	}
 }
 
 // Assigned lets topics begin at their committed offsets, which are never after those in the target (I3).

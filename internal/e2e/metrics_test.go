@@ -32,6 +32,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake"
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/postgres"
+	"github.com/penstockio/penstock/connectors/redis"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -132,7 +133,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 
 	for _, connector := range []connectapi.Connector{
 		mysql.Source, postgres.Source, jdbcsource.Source, file.Source,
-		elasticsink.Sink, lake.Sink, jdbcsink.Sink, datagen.Blackhole,
+		elasticsink.Sink, lake.Sink, jdbcsink.Sink, redis.Sink, datagen.Blackhole,
 	} {
 		info, err := connector.Definition()
 		if err != nil {

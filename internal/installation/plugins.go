@@ -34,6 +34,11 @@ var Plugins = []Plugin{
 	{Name: "lake", Classes: []string{"lake"}, SinkSchemes: []string{"parquet"}},
 	{Name: "mysql", Classes: []string{"mysql"}, SourceSchemes: []string{"mariadb", "mysql"}},
 	{Name: "postgres", Classes: []string{"postgres"}, SourceSchemes: []string{"postgres", "postgresql"}},
+	{
+		Name:        "redis",
+		Classes:     []string{"redis-sink", "redis-stream-source"},
+		SinkSchemes: []string{"redis", "rediss", "valkey", "valkeys"},
+	},
 }
 
 // FilePrefix precedes the name of a plugin in that of its executable.

@@ -88,6 +88,16 @@ var JavaClasses = []JavaClass{
 		TaskClass: "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
 	},
 	{
+		Class:     "com.redis.kafka.connect.RedisSinkConnector",
+		Connector: "redis-sink",
+		TaskClass: "com.redis.kafka.connect.sink.RedisSinkTask",
+	},
+	{
+		Class:     "com.redis.kafka.connect.RedisStreamSourceConnector",
+		Connector: "redis-stream-source",
+		TaskClass: "com.redis.kafka.connect.source.RedisStreamSourceTask",
+	},
+	{
 		Class:     "io.confluent.kafka.connect.datagen.DatagenConnector",
 		Connector: "datagen",
 		TaskClass: "io.confluent.kafka.connect.datagen.DatagenTask",

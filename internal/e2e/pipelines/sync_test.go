@@ -57,12 +57,20 @@ func (o *output) String() string {
 
 // newPipeline returns a pipeline from a database into new targets of some kinds.
 func newPipeline(db *database, kinds ...string) *pipeline {
-	t := db.t
-	t.Helper()
-	p := &pipeline{t: t, folder: t.TempDir(), args: []string{db.url}, output: &output{written: make(chan struct{})}}
-	plugins := []string{db.either(mySQL, postgres)}
+	db.t.Helper()
+	var targets []*target
 	for _, kind := range kinds {
-		target := newTarget(t, kind)
+		targets = append(targets, newTarget(db.t, kind))
+	}
+	return newPipelineOf(db.t, db.url, db.either(mySQL, postgres), targets...)
+}
+
+// newPipelineOf returns a pipeline from the source that a plugin reads at a URL.
+func newPipelineOf(t *testing.T, url, plugin string, targets ...*target) *pipeline {
+	t.Helper()
+	p := &pipeline{t: t, folder: t.TempDir(), args: []string{url}, output: &output{written: make(chan struct{})}}
+	plugins := []string{plugin}
+	for _, target := range targets {
 		p.targets, p.args, plugins = append(p.targets, target), append(p.args, target.url), append(plugins, target.plugin)
 	}
 

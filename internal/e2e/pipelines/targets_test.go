@@ -73,6 +73,8 @@ func newTarget(t *testing.T, kind string) *target {
 		return g.withSQL(t, open)
 	case elasticsearch:
 		return newSearchTarget(t)
+	case redis, valkey:
+		return redisTarget(t, kind, testenv.StartRedis(t, kind))
 	}
 	return targetIn(newDatabase(t, kind))
 }

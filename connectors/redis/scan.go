@@ -1,0 +1,52 @@
+package redis
+
+import (
+	"context"
+	"encoding/hex"
+	"hash/maphash"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+)
+
+// CheckColumns finds nothing, since the server has no definitions.
+func (t *target) CheckColumns(context.Context, *replica.Table, []replica.Column) error { return nil }
+
+func (t *target) Scan(
+	ctx context.Context, described *replica.Table, columns []replica.Column, _ *tablescan.Filter, emit func(*tablescan.Row) error,
+) error {
+	var texts tablescan.Row
+	seed, seen := maphash.MakeSeed(), map[uint64]struct{}{} // so that a key that comes twice is no surplus row
+	return t.eachPage(ctx, t.keyspaceOf(described), func(keys []string) error {
+		rows, err := t.readRows(ctx, keys)
+		for i := 0; err == nil && i < len(rows); i++ {
+			hash := maphash.String(seed, keys[i])
+			if _, isRepeated := seen[hash]; isRepeated || rows[i] == nil {
+				continue
+			}
+			seen[hash] = struct{}{}
+
+			texts.Reset()
+			for _, c := range columns {
+				if text, isSet := rows[i][c.Name]; isSet {
+					texts.Add(t.appendCanonical(texts.Buffer(), c.Type, []byte(text)))
+				} else {
+					texts.AddNull()
+				}
+			}
+			err = emit(&texts)
+		}
+		return err
+	})
+}
+
+func (t *target) appendCanonical(dst []byte, typ *table.Type, text []byte) []byte {
+	switch {
+	case t.isJSON() && typ.Kind != table.JSON:
+		return tablescan.AppendJSON(dst, typ, text)
+	case typ.Kind == table.Bytes:
+		return hex.AppendEncode(dst, text)
+	}
+	return tablescan.AppendText(dst, typ, text)
+}
