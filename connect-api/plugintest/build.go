@@ -67,10 +67,15 @@ func Main(m *testing.M, check func() int) {
 	if code == 0 && check != nil {
 		code = check()
 	}
+	RemoveBuilds()
+	os.Exit(code)
+}
+
+// RemoveBuilds removes what was built. It is for a TestMain that can't call [Main].
+func RemoveBuilds() {
 	if builds.dir != "" {
 		_ = os.RemoveAll(builds.dir)
 	}
-	os.Exit(code)
 }
 
 // Start starts a plugin, and kills it when the test ends. Its output goes into the log of the test.

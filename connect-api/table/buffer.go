@@ -160,7 +160,7 @@ func (b *buffer) plan(end int, isSkipped func(connectapi.Origin) bool) []step {
 }
 
 func newBatch(table string, l *layout) *Batch {
-	batch := &Batch{Table: table, Op: l.op, KeyColumns: l.keyColumns}
+	batch := &Batch{Table: table, Op: l.op, KeyColumns: l.keyColumns, Unavailable: l.unavailable}
 	for _, column := range l.columns {
 		batch.Columns = append(batch.Columns, column.Column)
 	}

@@ -27,6 +27,7 @@ const (
 	CodeDeletesLost    = "deletes-lost"      // the target keeps rows that the source has deleted
 	CodeValueRounded   = "value-rounded"     // a column has fewer digits than its values
 	CodeRecordsDropped = "records-dropped"   // a setting of the sink has left out bad records
+	CodeFieldIgnored   = "field-ignored"     // records have a field for which their table has no column
 )
 
 // OlderRows returns the condition for a table whose rows may differ from the source's after a schema change, since no events tell
@@ -39,5 +40,26 @@ func OlderRows(table, topic string, reasons ...string) connectapi.Condition {
 		Message: fmt.Sprintf("older rows of table %s may differ from the source: %.1000s. Resync the table, unless the source "+
 			"does so by itself", table, strings.Join(reasons, "; ")),
 		Remedy: connectapi.Remedy{Action: connectapi.ActionResync},
+	}
+}
+
+func lostTable(table, topic string) connectapi.Condition {
+	return connectapi.Condition{
+		Code:     CodeTargetLost,
+		Subject:  connectapi.Subject{Topic: topic, Table: table},
+		Severity: connectapi.SeverityDataLoss,
+		Message: fmt.Sprintf("table %s is gone, with the rows that were written into it. Resync the table, or reset the "+
+			"connector's offsets if the topic still has all records", table),
+		Remedy: connectapi.Remedy{Action: connectapi.ActionResync},
+	}
+}
+
+func ignoredField(table, field string) connectapi.Condition {
+	return connectapi.Condition{
+		Code:     CodeFieldIgnored,
+		Subject:  connectapi.Subject{Table: table},
+		Severity: connectapi.SeverityWarning,
+		Message: fmt.Sprintf("table %s has no column for some fields, such as %.100q, so they are left out. Add the columns and "+
+			"restart the connector, let it add them, or remove the fields with a transform", table, field),
 	}
 }

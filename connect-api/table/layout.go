@@ -28,7 +28,9 @@ type layout struct {
 	op         Op
 	columns    []layoutColumn
 	keyColumns int
-	partial    map[string]*layout // see without
+
+	partial     map[string]*layout // see without
+	unavailable []string           // the columns that a partial layout lacks
 }
 
 type layoutColumn struct {
@@ -51,14 +53,21 @@ func (w *targetWriter) layoutOf(ctx context.Context, table *targetTable, c *Chan
 		return nil, Reject(err)
 	}
 	existing, err := w.target.Describe(ctx, table.name)
-	if err != nil || existing == nil && l.op == Delete {
+	if err != nil {
 		return nil, err
+	}
+	if existing == nil && table.hasExisted {
+		w.task.Status.Set(lostTable(table.name, c.Record.Original.Topic))
+	}
+	if existing == nil && l.op == Delete {
+		return nil, nil
 	}
 	if existing == nil {
 		if existing, err = w.create(ctx, table.name, l); err != nil {
 			return nil, err
 		}
 	}
+	table.hasExisted = true
 	if err := w.evolve(ctx, existing, l, c); err != nil {
 		return nil, err
 	}
@@ -150,7 +159,9 @@ func (l *layout) without(indexes []int) *layout {
 
 	partial := &layout{layoutKey: l.layoutKey, op: l.op, keyColumns: l.keyColumns}
 	for i, column := range l.columns {
-		if !slices.Contains(indexes, i) {
+		if slices.Contains(indexes, i) {
+			partial.unavailable = append(partial.unavailable, column.Name)
+		} else {
 			partial.columns = append(partial.columns, column)
 		}
 	}
@@ -211,7 +222,11 @@ func (w *targetWriter) evolve(ctx context.Context, table *Definition, l *layout,
 			column.Name, existing = table.Columns[at].Name, table.Columns[at].Native
 		}
 
-		if column.Native = existing; column.Type.Kind != Untyped && l.op != Delete {
+		switch column.Native = existing; {
+		case column.Type.Kind == Untyped, l.op == Delete:
+		case existing == "" && w.options.IgnoresNewFields:
+			w.task.Status.Set(ignoredField(table.Name, column.field))
+		default:
 			if err := w.alter(ctx, table.Name, &column.Column, c); err != nil {
 				return err
 			}
@@ -221,6 +236,9 @@ func (w *targetWriter) evolve(ctx context.Context, table *Definition, l *layout,
 		}
 	}
 
+	if len(columns) == 0 && w.options.IgnoresNewFields {
+		return Reject(errors.New("it has a column for none of the record's fields. Check the connector's value.converter"))
+	}
 	l.columns = columns
 	return checkKey(table, l)
 }

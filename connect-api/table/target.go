@@ -74,6 +74,10 @@ type Batch struct {
 	Columns    []Column // those of the key are first
 	KeyColumns int
 	Rows       [][]connectapi.Value
+
+	// Unavailable names the columns whose values the source has left out. A target that only writes whole rows must copy these
+	// from the rows that it has.
+	Unavailable []string
 }
 
 // TargetOptions configure [OpenTarget]. The zero value is ready for use.
@@ -89,6 +93,12 @@ type TargetOptions struct {
 
 	Placeholder    string // see [ReaderOptions]; empty: [DefaultPlaceholder]
 	IsolatesTables bool   // see [Options]
+
+	// OnlyAppends makes a row of each value as it is, also of an envelope. Keys and tombstones are ignored.
+	OnlyAppends bool
+
+	// IgnoresNewFields leaves out the fields for which a table has no column, with the condition [CodeFieldIgnored].
+	IgnoresNewFields bool
 }
 
 // The metrics of a task from [OpenTarget].
@@ -124,6 +134,9 @@ func OpenTarget(
 	taskOptions := Options{
 		ReaderOptions:  ReaderOptions{Placeholder: cmp.Or(options.Placeholder, DefaultPlaceholder)},
 		IsolatesTables: options.IsolatesTables,
+	}
+	if options.OnlyAppends {
+		taskOptions.ReaderOptions = ReaderOptions{SkipsKeys: true, KeepsEnvelopes: true}
 	}
 	return Open(ctx, host, taskOptions, func(t *Task) (Writer, error) {
 		return &targetWriter{task: t, target: target, options: options, tables: map[string]*targetTable{}}, nil

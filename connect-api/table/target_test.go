@@ -156,6 +156,37 @@ func TestRowsWithoutAKeyAreAppendedOnceAroundARejectedOne(t *testing.T) {
 	}
 }
 
+func TestFieldWithoutAColumnIsLeftOutWithAWarning(t *testing.T) {
+	w, m := newWorker(t), newMemory()
+	w.start(m, table.TargetOptions{IgnoresNewFields: true})
+	w.produce("t", event(t, texts, "c", 1, map[string]any{"v": "a"}))
+	w.produce("t", event(t, envelopeOf(connectapi.OptionalStringSchema, "new"), "c", 2, map[string]any{"v": "b", "new": "x"}))
+
+	w.drain()
+
+	if row := m.tables["t"].rows["2"]; row["v"] != "b" || row["new"] != "" {
+		t.Errorf("the row is %v", row)
+	}
+	if c := w.condition(table.CodeFieldIgnored); c.Subject.Table != "t" {
+		t.Errorf("the condition is %+v", c)
+	}
+}
+
+func TestTableThatIsGoneIsReported(t *testing.T) {
+	w, m := newWorker(t), newMemory()
+	w.start(m, table.TargetOptions{})
+	w.produce("t", event(t, texts, "c", 1, map[string]any{}))
+	w.drain()
+
+	delete(m.tables, "t")
+	w.produce("t", event(t, envelopeOf(connectapi.OptionalStringSchema), "c", 2, map[string]any{}))
+	w.drain()
+
+	if c := w.condition(table.CodeTargetLost); c.Severity != connectapi.SeverityDataLoss {
+		t.Errorf("the condition is %+v", c)
+	}
+}
+
 func TestTableGetsNewColumnsAndWiderTypes(t *testing.T) {
 	w, m := newWorker(t), newMemory()
 	w.start(m, table.TargetOptions{})

@@ -30,6 +30,8 @@ type targetTable struct {
 	name    string
 	layouts map[layoutKey]*layout
 	buffer  *buffer // nil: nothing waits
+
+	hasExisted bool // while this task has run
 }
 
 // Write adds a change to the buffer of its table.
@@ -48,7 +50,7 @@ func (w *targetWriter) Write(ctx context.Context, c *Change) error {
 	case c.Op == Truncate, table.buffer != nil && len(table.buffer.entries) >= w.options.BatchRows:
 		err = w.flush(ctx, table)
 	}
-	if err != nil || w.task.isStoppedAt(c.Record.Original) {
+	if err != nil || w.task.IsStoppedAt(c.Record.Original) {
 		return err
 	}
 
@@ -244,7 +246,7 @@ func (w *targetWriter) applyAll(ctx context.Context, table string, b *buffer) er
 // entry at fault is alone.
 func (w *targetWriter) applyUpTo(ctx context.Context, table string, b *buffer, end int) error {
 	var err error
-	for _, batch := range b.batches(table, end, w.task.isStoppedAt) {
+	for _, batch := range b.batches(table, end, w.task.IsStoppedAt) {
 		if err = w.target.Apply(ctx, batch); err != nil {
 			break
 		}

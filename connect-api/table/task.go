@@ -142,7 +142,7 @@ func (t *Task) Fail(record *connectapi.Record, err error) {
 		return
 	}
 
-	if tp := record.Original.TopicPartition(); t.endsAtFailure && !t.isStoppedAt(record.Original) {
+	if tp := record.Original.TopicPartition(); t.endsAtFailure && !t.IsStoppedAt(record.Original) {
 		t.stops[tp] = record.Original.Offset
 	}
 	if rejected, isRejection := err.(rejection); isRejection {
@@ -151,8 +151,9 @@ func (t *Task) Fail(record *connectapi.Record, err error) {
 	record.Fail(connectapi.DataError(err))
 }
 
-// isStoppedAt reports whether a record will come again, because one before it has suspended its partition or ends the task.
-func (t *Task) isStoppedAt(o connectapi.Origin) bool {
+// IsStoppedAt reports whether a record will come again, because one before it has suspended its partition or ends the task.
+// A writer that has kept it must not write it.
+func (t *Task) IsStoppedAt(o connectapi.Origin) bool {
 	if len(t.stops) == 0 && len(t.suspensions) == 0 {
 		return false
 	}
@@ -215,7 +216,7 @@ func (t *Task) writeRecords(ctx context.Context, records *connectapi.Records) er
 			tp, next = of, -1
 		}
 
-		isStopped := t.options.StopsAtFailure && t.isStoppedAt(record.Original)
+		isStopped := t.options.StopsAtFailure && t.IsStoppedAt(record.Original)
 		if !isStopped && (len(t.suspensions) == 0 || !t.suspensions[tp].ignores(record.Original.Offset)) {
 			if err := t.writeRecord(ctx, record); err != nil {
 				return err

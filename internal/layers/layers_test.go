@@ -35,6 +35,7 @@ var allowed = map[string][]string{
 
 	// Layers of their own, so that only tests can import them.
 	"connectors/internal/cdctest":         {"connect-api", "internal/shapetest"},
+	"connectors/internal/sinktest":        {"connect-api", "internal/testenv"},
 	"connectors/internal/debeziumtest":    {"connect-api", "connectors/internal/cdctest", "internal/testenv"},
 	"connectors/mysql/internal/mysqltest": {"connect-api", "connectors/internal/cdctest", "internal/testenv"},
 	"connectors/postgres/internal/pgtest": {"connect-api", "connectors/internal/cdctest", "internal/testenv"},
