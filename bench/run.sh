@@ -77,6 +77,7 @@ part sync-mysql "a load by penstock sync --once, beside connectorx" program path
 part sync-postgres "the same, and into PostgreSQL beside pg_dump" program path -only sync-postgres -rows 3000000 -rounds 3
 part sync-search "a load into Elasticsearch, beside a bare bulk loop" program path -only sync-search -rounds 3
 part sync-redis "a load into Redis, beside a bare loop" program path -only sync-redis -rounds 3
+part sync-clickhouse "a load into ClickHouse, beside a bare loop" program path -only sync-clickhouse -rounds 3
 part sync-tables "1,000 small tables, beside a loop in Python" program path -only sync-tables -rows 100000 -rounds 3
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
@@ -89,6 +90,7 @@ for section in java postgres lake search iceberg debezium; do
 done
 ES_JAVA_OPTS="-Xms2g -Xmx2g" part elasticsearch "the sink beside a bare bulk loop; each runs twice, which shows the noise (A/A)" \
   benchmark ./connectors/elasticsearch Documents 300
+part clickhouse "the sink alone, beside a bare loop (x-loop: our rate divided by its)" benchmark ./connectors/clickhouse BesideLoop 3
 part parquet "the lake's writer beside pyarrow (x-arrow: our time divided by its)" benchmark ./connectors/lake AgainstArrow 3
 part jdbc-sink "beside Debezium's (x-debezium: ours divided by its)" benchmark ./connectors/jdbc/sink AgainstDebezium 1
 part jdbc-source "bulk mode beside COPY TO STDOUT through the same driver (x-copy: our rate divided by its)" \

@@ -212,6 +212,19 @@ need_packages() { # what checks the Debian package, the container image and the 
   install_conda helm kubernetes-helm=4.2.0
 }
 
+need_chdb() { install_python chdb --no-deps chdb==4.6.0 chdb-core==26.11.1; } # the others are for data frames
+
+need_clickhouse() {
+  ! has clickhouse-server || return 0
+  install_packages clickhouse-common
+  unpack_package clickhouse-server
+}
+
+need_seekdb() {
+  install_commands ip:iproute2
+  install_python seekdb --no-deps pylibseekdb==1.4.0.post1
+}
+
 need_spark() {
   install_jars spark
   install_python pyspark pyspark==3.5.6

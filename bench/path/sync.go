@@ -13,17 +13,18 @@ import (
 
 // syncSections measure pipelines with their default settings. Each gets the number of rows and of rounds.
 var syncSections = map[string]func(rows, rounds int) error{
-	"sync-mysql":     loadFromMySQL,
-	"sync-postgres":  loadFromPostgres,
-	"sync-search":    loadIntoSearch,
-	"sync-redis":     loadIntoRedis,
-	"sync-tables":    loadManyTables,
-	"sync-changes":   changesSection,
-	"sync-scale":     scaleSection,
-	"sync-outage":    outageSection,
-	"sync-cascades":  cascadesSection,
-	"sync-documents": documentsSection,
-	"sync-verify":    verifySection,
+	"sync-mysql":      loadFromMySQL,
+	"sync-postgres":   loadFromPostgres,
+	"sync-search":     loadIntoSearch,
+	"sync-clickhouse": loadIntoClickHouse,
+	"sync-redis":      loadIntoRedis,
+	"sync-tables":     loadManyTables,
+	"sync-changes":    changesSection,
+	"sync-scale":      scaleSection,
+	"sync-outage":     outageSection,
+	"sync-cascades":   cascadesSection,
+	"sync-documents":  documentsSection,
+	"sync-verify":     verifySection,
 }
 
 // syncRun is the data directory of a pipeline, with a folder for the targets that are files.
@@ -32,7 +33,7 @@ type syncRun struct {
 }
 
 func newSyncRun() (syncRun, error) {
-	bin, err := testenv.Build("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch", "redis")
+	bin, err := testenv.Build("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch", "clickhouse", "redis")
 	return syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}, err
 }
 

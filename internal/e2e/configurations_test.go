@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -86,6 +87,7 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 	cases := map[string]configurationCase{
 		"blackhole.md":     {Input: "row", Awaited: `"kafka_offset":1`},
 		"datagen.md":       {Target: "orders", Awaited: "orderid"},
+		"doris.md":         {Input: "event", Target: "customers"},
 		"elasticsearch.md": {Input: "event", Target: "shop.inventory.customers", Contains: []string{`"_id":"7"`}},
 		"file-sink.md":     {Input: "row"},
 		"file-source.md":   {Target: "lines"},
@@ -95,18 +97,25 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 		"lake.md":          {Input: "event", Contains: []string{"__op:c"}},
 		"mysql.md":         {Table: "inventory.customers", Target: "shop.inventory.customers"},
 		"postgres.md":      {Table: "public.customers", Target: "shop.public.customers"},
+		"starrocks.md":     {Input: "event", Target: "customers"},
 	}
 
 	forEachFile(t, "../../docs/connectors/*.md", func(t *testing.T, path string) {
-		c, isKnown := cases[filepath.Base(path)]
-		if !isKnown {
+		if c, isKnown := cases[filepath.Base(path)]; isKnown {
+			c.runExampleOn(t, path)
+		} else if !slices.Contains(pagesWithOwnTests, filepath.Base(path)) {
 			t.Fatal("add a case for this page")
 		}
-
-		_, example, _ := strings.Cut(readFile(t, path), "```json\n")
-		decodeStrictly(t, example, &c.Config)
-		c.run(t)
 	})
+}
+
+// pagesWithOwnTests have examples that other tests run, since their servers take long to install.
+var pagesWithOwnTests = []string{"clickhouse.md"}
+
+func (c *configurationCase) runExampleOn(t *testing.T, path string) {
+	_, example, _ := strings.Cut(readFile(t, path), "```json\n")
+	decodeStrictly(t, example, &c.Config)
+	c.run(t)
 }
 
 func runConfigurations(t *testing.T, dir string) {
@@ -179,6 +188,10 @@ func (c *configurationCase) plugins() []string {
 		return []string{"iceberg"}
 	case c.has("pk.mode") || class == "jdbc-source":
 		return []string{"jdbc"}
+	case class == "clickhouse", class == "doris":
+		return []string{class}
+	case class == "starrocks":
+		return []string{"doris"}
 	case class == "datagen" || class == "blackhole":
 		return []string{"datagen"}
 	case c.has("database.dbname"):
@@ -241,6 +254,10 @@ func (c *configurationCase) prepare(t *testing.T, s *testenv.Penstock) (readTarg
 	switch {
 	case c.get("connector.class") == "blackhole":
 		return func() string { return call(t, s, "GET", "/connectors/"+c.name()+"/offsets", "").body }
+	case c.get("connector.class") == "clickhouse":
+		return c.prepareClickHouse(t)
+	case c.has("doris.urls"), c.has("starrocks.http.url"):
+		return c.prepareStreamLoad(t)
 	case c.has("pk.mode"):
 		c.Config["connection.url"] = "jdbc:sqlite:" + path
 		return func() string {

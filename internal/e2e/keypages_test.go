@@ -12,6 +12,8 @@ import (
 
 	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/clickhouse"
+	"github.com/penstockio/penstock/connectors/doris"
 	elasticsink "github.com/penstockio/penstock/connectors/elasticsearch"
 	"github.com/penstockio/penstock/connectors/file"
 	"github.com/penstockio/penstock/connectors/lake"
@@ -29,6 +31,9 @@ const updatePages = "go test ./internal/e2e -run PagesList -update"
 
 func TestPagesListTheKeysOfConnectors(t *testing.T) {
 	for _, connector := range []connectapi.Connector{mysql.Source, postgres.Source, elasticsink.Sink, lake.Sink, file.Source, file.Sink} {
+		keypage.CompareConnector(t, connector, updatePages)
+	}
+	for _, connector := range []connectapi.Connector{clickhouse.Sink, doris.Sink, doris.StarRocksSink} {
 		keypage.CompareConnector(t, connector, updatePages)
 	}
 }

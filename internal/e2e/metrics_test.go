@@ -24,7 +24,9 @@ import (
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/clickhouse"
 	"github.com/penstockio/penstock/connectors/datagen"
+	"github.com/penstockio/penstock/connectors/doris"
 	elasticsink "github.com/penstockio/penstock/connectors/elasticsearch"
 	"github.com/penstockio/penstock/connectors/file"
 	jdbcsink "github.com/penstockio/penstock/connectors/jdbc/sink"
@@ -133,6 +135,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 
 	for _, connector := range []connectapi.Connector{
 		mysql.Source, postgres.Source, jdbcsource.Source, file.Source,
+		clickhouse.Sink, doris.Sink, doris.StarRocksSink,
 		elasticsink.Sink, lake.Sink, jdbcsink.Sink, redis.Sink, datagen.Blackhole,
 	} {
 		info, err := connector.Definition()

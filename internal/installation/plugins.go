@@ -17,7 +17,9 @@ type Plugin struct {
 
 // Plugins lists the bundled plugins.
 var Plugins = []Plugin{
+	{Name: "clickhouse", Classes: []string{"clickhouse"}, SinkSchemes: []string{"clickhouse+http", "clickhouse+https"}},
 	{Name: "datagen", Classes: []string{"blackhole", "datagen"}},
+	{Name: "doris", Classes: []string{"doris", "starrocks"}},
 	{
 		Name:        "elasticsearch",
 		Classes:     []string{"elasticsearch"},
@@ -29,7 +31,7 @@ var Plugins = []Plugin{
 	{
 		Name:        "jdbc",
 		Classes:     []string{"jdbc-sink", "jdbc-source"},
-		SinkSchemes: []string{"mariadb", "mysql", "postgres", "postgresql", "sqlite"},
+		SinkSchemes: []string{"mariadb", "mysql", "oceanbase", "postgres", "postgresql", "sqlite"},
 	},
 	{Name: "lake", Classes: []string{"lake"}, SinkSchemes: []string{"parquet"}},
 	{Name: "mysql", Classes: []string{"mysql"}, SourceSchemes: []string{"mariadb", "mysql"}},

@@ -43,6 +43,21 @@ var JavaClasses = []JavaClass{
 		TaskClass: "io.aiven.kafka.connect.opensearch.OpensearchSinkTask",
 	},
 	{
+		Class:     "com.clickhouse.kafka.connect.ClickHouseSinkConnector",
+		Connector: "clickhouse",
+		TaskClass: "com.clickhouse.kafka.connect.sink.ClickHouseSinkTask",
+	},
+	{
+		Class:     "org.apache.doris.kafka.connector.DorisSinkConnector",
+		Connector: "doris",
+		TaskClass: "org.apache.doris.kafka.connector.DorisSinkTask",
+	},
+	{
+		Class:     "com.starrocks.connector.kafka.StarRocksSinkConnector",
+		Connector: "starrocks",
+		TaskClass: "com.starrocks.connector.kafka.StarRocksSinkTask",
+	},
+	{
 		Class:     "org.apache.kafka.connect.file.FileStreamSourceConnector",
 		Connector: "file-source",
 		TaskClass: "org.apache.kafka.connect.file.FileStreamSourceTask",
@@ -111,6 +126,8 @@ var JavaLoggers = []string{
 
 // UnneededTransforms says, by the simple name of a class that comes with a Java connector, why a bundled one does without it.
 var UnneededTransforms = map[string]string{
+	"AddOpFieldForDebeziumRecord": "the StarRocks sink reads change events as they are. Remove it, and set " +
+		"converter.mode=debezium_ingestion and enable.delete=true",
 	"DebeziumTransform": "the Iceberg sink reads change events as they are. Remove it and iceberg.tables.cdc-field, " +
 		"and set iceberg.tables.write-mode=upsert",
 }

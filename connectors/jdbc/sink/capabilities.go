@@ -3,13 +3,15 @@ package sink
 import connectapi "github.com/penstockio/penstock/connect-api"
 
 var capabilities = &connectapi.Capabilities{
-	URLSchemes: []string{"mysql", "postgres", "postgresql", "sqlite"},
+	URLSchemes: []string{"mysql", "oceanbase", "postgres", "postgresql", "sqlite"},
 
 	Endpoints: []connectapi.Endpoint{
 		serverEndpoint("postgres://user:password@localhost:5432/copy", "jdbc:postgresql://{host}:{port|5432}/{database}?{query}",
 			[]string{"postgres", "postgresql"}, "host", "database"),
 		serverEndpoint("mysql://user:password@localhost:3306/copy", "jdbc:mysql://{host}:{port|3306}/{database}?{query}",
 			[]string{"mysql", "mariadb"}, "host"),
+		serverEndpoint("oceanbase://user%40tenant:password@localhost:2881/copy", "jdbc:oceanbase://{host}:{port|2881}/{database}?{query}",
+			[]string{"oceanbase"}, "host"),
 		{
 			Schemes:  []string{"sqlite"},
 			Example:  "sqlite:///var/lib/copy.db",

@@ -109,7 +109,10 @@ func (r *replicaTarget) allowedName(name string) string {
 
 func (r *replicaTarget) ColumnType(c replica.Column) (string, table.Limits) {
 	d := r.db.Dialect
-	if c.Role == replica.RoleHash && d.IsMySQL() {
+	switch {
+	case c.Role == replica.RoleHash && r.db.IsOceanBase(): // some editions lack that character set
+		return "CHAR(32)", table.Limits{}
+	case c.Role == replica.RoleHash && d.IsMySQL():
 		return "CHAR(32) CHARACTER SET ascii", table.Limits{}
 	}
 	return cells.ReplicaType(d, c.Type, c.IsKey), cells.ReplicaLimits(d)

@@ -68,7 +68,7 @@ func (h *horizon) refresh(ctx context.Context, s *session, cfg Config) error {
 	}
 
 	next.settled = next.now
-	if cfg.WaitsForOldest && oldestStatement(d) != "" {
+	if cfg.WaitsForOldest && oldestStatement(d) != "" && !s.db.IsOceanBase() {
 		if err := next.findOldest(ctx, s, h); err != nil && !lacksProcessPrivilege(err) {
 			err = fmt.Errorf("looking for open transactions: %w", err)
 			if errors.Is(err, errIncompleteList) {

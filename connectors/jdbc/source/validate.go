@@ -315,6 +315,8 @@ func warnOfLateCommits(ctx context.Context, s *session, cfg Config) error {
 func whyTransactionsAreUnknown(ctx context.Context, s *session, cfg Config) (reason string, err error) {
 	d := s.db.Dialect
 	switch {
+	case s.db.IsOceanBase():
+		return "the connector can't ask OceanBase for them", nil
 	case oldestStatement(d) == "":
 		return "the connector can't ask " + d.String() + " for them", nil
 	case !cfg.WaitsForOldest:

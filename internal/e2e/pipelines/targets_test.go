@@ -73,6 +73,10 @@ func newTarget(t *testing.T, kind string) *target {
 		return g.withSQL(t, open)
 	case elasticsearch:
 		return newSearchTarget(t)
+	case clickHouse:
+		return clickHouseTarget(t, testenv.SharedClickHouse(t))
+	case oceanBase:
+		return oceanBaseTarget(t)
 	case redis, valkey:
 		return redisTarget(t, kind, testenv.StartRedis(t, kind))
 	}

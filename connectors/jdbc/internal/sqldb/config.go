@@ -17,7 +17,7 @@ const URLKey = "connection.url"
 type Config struct {
 	connectapi.RawConfig // for properties of the driver
 
-	URL         string              `connect:"connection.url,required,example=jdbc:postgresql://localhost:5432/shop,affects=connection" doc:"JDBC URL of the database. It begins with jdbc:postgresql:, jdbc:mysql:, jdbc:mariadb:, jdbc:sqlite:, jdbc:sqlserver: or jdbc:oracle:. Its properties may also be given as settings, such as connection.sslmode."`
+	URL         string              `connect:"connection.url,required,example=jdbc:postgresql://localhost:5432/shop,affects=connection" doc:"JDBC URL of the database. It begins with jdbc:postgresql:, jdbc:mysql:, jdbc:mariadb:, jdbc:oceanbase:, jdbc:sqlite:, jdbc:sqlserver: or jdbc:oracle:. Its properties may also be given as settings, such as connection.sslmode."`
 	User        string              `connect:"connection.user,old_name=connection.username,default=,importance=high,affects=connection" doc:"User of the database."`
 	Password    connectapi.Password `connect:"connection.password,default=,importance=high,affects=connection" doc:"Password of the user."`
 	DialectName string              `connect:"dialect.name,default=,importance=low" doc:"Name of the dialect, such as PostgreSqlDatabaseDialect. The URL decides, and another dialect is refused."`

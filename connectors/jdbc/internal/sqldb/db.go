@@ -24,6 +24,9 @@ type DB struct {
 	url *jdbcURL
 }
 
+// IsOceanBase reports whether the URL names OceanBase. Its dialect is MySQL, but it has no InnoDB.
+func (db *DB) IsOceanBase() bool { return db.url != nil && db.url.isOceanBase }
+
 // login is whom to log in as.
 type login struct {
 	user, password string

@@ -108,6 +108,10 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 	}
 
 	cfg.Params = mySQLVariables(u.take("sessionVariables"))
+	if u.isOceanBase { // its limits are signed
+		cfg.Params["sql_select_limit"] = "9223372036854775807"
+		delete(cfg.Params, "max_join_size")
+	}
 
 	// What these ask for is always done.
 	u.take("allowPublicKeyRetrieval", "rewriteBatchedStatements", "useUnicode", "characterEncoding", "autoReconnect")

@@ -42,6 +42,7 @@ func TestURLsOfTheJavaDrivers(t *testing.T) {
 		"jdbc:postgresql:shop": "[localhost:5432] shop ",
 		"jdbc:postgresql://a,[::1]:1/my%20db?ssl&password=a%26b": "[a:5432 [::1]:1] my db a&b",
 		"jdbc:mysql://a/?password=a+b":                           "[a:3306]  a b",
+		"jdbc:oceanbase://a/shop":                                "[a:2881] shop ",
 		"jdbc:mariadb://a:1/shop?password=a+b":                   "[a:1] shop a+b",
 		"jdbc:sqlite:file:/a/b.db?journal_mode=WAL":              "[] /a/b.db ",
 		"jdbc:sqlserver://a;databaseName=shop;password={a;}}b};": "[a:1433] shop a;}b",

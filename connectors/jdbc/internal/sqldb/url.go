@@ -18,6 +18,8 @@ type jdbcURL struct {
 	hosts      []string // each with its port
 	database   string   // of SQLite the path of the file, of Oracle the service
 	properties map[string]property
+
+	isOceanBase bool // its dialect is MySQL
 }
 
 // property is a setting of the driver. Its name in lower case is its key in the map.
@@ -32,6 +34,11 @@ var defaultPorts = map[Dialect]string{
 
 // parseURL parses a JDBC URL. Its errors don't repeat it, since it may have a password.
 func parseURL(text string) (*jdbcURL, error) {
+	if rest, ok := strings.CutPrefix(strings.TrimSpace(text), "jdbc:oceanbase:"); ok { // a tenant in MySQL mode
+		u := &jdbcURL{dialect: MySQL, isOceanBase: true, properties: map[string]property{}}
+		return u, u.parseServer(rest)
+	}
+
 	for _, d := range Dialects {
 		rest, ok := strings.CutPrefix(strings.TrimSpace(text), "jdbc:"+d.scheme()+":")
 		if !ok {
@@ -50,7 +57,7 @@ func parseURL(text string) (*jdbcURL, error) {
 		return u, u.parseServer(rest)
 	}
 	return nil, errors.New("the URL must begin with jdbc:postgresql:, jdbc:mysql:, jdbc:mariadb:, jdbc:sqlite:, " +
-		"jdbc:sqlserver: or jdbc:oracle:, as in jdbc:postgresql://localhost:5432/shop")
+		"jdbc:oceanbase:, jdbc:sqlserver: or jdbc:oracle:, as in jdbc:postgresql://localhost:5432/shop")
 }
 
 // parseServer parses //host:port,host:port/database?name=value&name=value.
@@ -88,6 +95,9 @@ func (u *jdbcURL) addHost(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		host, port = strings.Trim(address, "[]"), defaultPorts[u.dialect]
+		if u.isOceanBase {
+			port = "2881"
+		}
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil || strings.ContainsAny(host, "=()&;%/@?#, '\\") {
 		return errors.New("the server in the URL must have the form host or host:port")

@@ -61,6 +61,7 @@ func (b *Batch) patch(ctx context.Context, tx *Transaction, s step) error {
 
 // Run runs a statement for rows, and returns how many it has found.
 func (b *Batch) Run(ctx context.Context, tx *Transaction, s statements.Statement, rows []*Change) (found int64, err error) {
+	s.IsForOceanBase = b.db.IsOceanBase()
 	switch d := b.db.Dialect; {
 	case s.Verb == statements.Truncate:
 		_, err = tx.ExecContext(ctx, s.SQL(d, 0))
@@ -104,11 +105,11 @@ func (b *Batch) blameRows(err error) error {
 	return err
 }
 
-// isGuardError reports whether the subquery of onDuplicateKey has run.
+// isGuardError reports whether the guard of onDuplicateKey has failed.
 func isGuardError(err error) bool {
 	e, ok := errors.AsType[*mysql.MySQLError](err)
-	const subqueryHasSeveralRows = 1242
-	return ok && e.Number == subqueryHasSeveralRows
+	const subqueryHasSeveralRows, overflow = 1242, 1690
+	return ok && (e.Number == subqueryHasSeveralRows || e.Number == overflow && strings.Contains(e.Message, "+ "+statements.MaxUnsigned))
 }
 
 // isCollationError reports whether MySQL could not convert a text to the character set of a column to compare them.

@@ -91,7 +91,8 @@ func DefineColumn(db *sqldb.DB, f cells.Field, keyColumns int) (definition strin
 
 	// Debezium sends 1970 for the default CURRENT_TIMESTAMP, so times get none.
 	isSimple := f.Kind == table.String || f.Kind == table.Bool || f.Kind.IsNumber()
-	if !f.Schema.HasDefault() || f.IsKey || !isSimple {
+	isRefused := db.IsOceanBase() && strings.HasSuffix(declaration, "TEXT")
+	if !f.Schema.HasDefault() || f.IsKey || !isSimple || isRefused {
 		return definition, false
 	}
 

@@ -30,7 +30,12 @@ const (
 type Statement struct {
 	Verb Verb
 	*catalog.Shape
+
+	IsForOceanBase bool
 }
+
+// MaxUnsigned is the number that overflows in the upsert for OceanBase.
+const MaxUnsigned = "18446744073709551615"
 
 // SQL returns the statement for a number of rows.
 //
@@ -171,10 +176,14 @@ func (w *sqlWriter) onConflict() string {
 
 // onDuplicateKey returns the clause for MySQL. That would also update a row with another key, if it has the same value
 // in any unique index. So for such a row the first assignment runs a subquery that fails, which package batches recognizes.
+// OceanBase allows no such subquery, so there a sum overflows.
 func (w *sqlWriter) onDuplicateKey() string {
 	first := w.dialect.Quote(w.Columns[0].Name)
-	clause := fmt.Sprintf(" ON DUPLICATE KEY UPDATE %s = IF(%s, %[1]s, (SELECT %[1]s UNION ALL SELECT %[1]s))",
-		first, w.list(w.keyColumns(), "# = VALUES(#)", " AND "))
+	guard := "IF(%[2]s, %[1]s, (SELECT %[1]s UNION ALL SELECT %[1]s))"
+	if w.IsForOceanBase {
+		guard = "IF(IF(%[2]s, 0, 1) + " + MaxUnsigned + " > 0, %[1]s, NULL)"
+	}
+	clause := fmt.Sprintf(" ON DUPLICATE KEY UPDATE %[1]s = "+guard, first, w.list(w.keyColumns(), "# = VALUES(#)", " AND "))
 	return clause + w.list(w.otherColumns(), ", # = VALUES(#)", "")
 }
 

@@ -1,0 +1,171 @@
+package replicas
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
+)
+
+// ownPrefix begins the names of the sink's own tables and temporary columns.
+const ownPrefix = "_penstock_"
+
+// reservedColumns are those of the sink, and those that a MergeTree keeps for itself.
+var reservedColumns = []string{server.VersionColumn, server.DeletedColumn, "_row_exists", "_block_number", "_block_offset"}
+
+// Target implements [replica.Scanner].
+type Target struct {
+	client *server.Client
+	bodies sync.Pool // of *[]byte
+}
+
+// New returns a target, which closes the client with itself.
+func New(client *server.Client) *Target {
+	return &Target{client: client, bodies: sync.Pool{New: func() any { return new([]byte) }}}
+}
+
+// Traits implements [replica.Target]. Each insert makes a part that the server has to merge, so changes wait for a second.
+func (*Target) Traits() replica.Traits {
+	const maxNameBytes = 64 // a file is named after it, with three bytes for each that is no letter or digit
+	return replica.Traits{MaxNameBytes: maxNameBytes, Writers: 4, Linger: time.Second, CheckInterval: 30 * time.Second}
+}
+
+// TableName implements [replica.Target].
+func (*Target) TableName(source replica.Name) replica.Name {
+	return replica.Name{Table: withoutOwnPrefix(source.Table)}
+}
+
+// ColumnName implements [replica.Target]. A dot would name a part of another column.
+func (*Target) ColumnName(source string) string {
+	if slices.Contains(reservedColumns, source) {
+		return source + "_"
+	}
+	return withoutOwnPrefix(strings.ReplaceAll(source, ".", "_"))
+}
+
+func withoutOwnPrefix(name string) string {
+	if strings.HasPrefix(name+"_", ownPrefix) {
+		return "_" + name
+	}
+	return name
+}
+
+// ColumnType implements [replica.Target].
+func (*Target) ColumnType(c replica.Column) (native string, limits table.Limits) {
+	native = server.TypeFor(c.Type)
+	switch parsed := server.ParseType(native); {
+	case c.Type.Kind.HasDate():
+		limits = server.Limits
+	case server.IsStoredAsJSON(c.Type):
+		limits.OnlyFiniteNumbers = true
+	case parsed.Name == "Decimal" && c.Type.Precision == 0:
+		limits.MaxWholeDigits = parsed.Precision - parsed.Scale
+	}
+
+	if !c.IsKey {
+		native = server.Nullable(native)
+	}
+	return native, limits
+}
+
+// nameOf returns the name of the table that rows are written to.
+func nameOf(of *replica.Table) string {
+	if of.IsStaged {
+		return stagingName(of.Name)
+	}
+	return of.Name.Table
+}
+
+func stagingName(name replica.Name) string {
+	hash := sha256.Sum256([]byte(name.Table))
+	return fmt.Sprintf("%snew_%x", ownPrefix, hash[:8])
+}
+
+func namesOf(columns []replica.Column) (names []string) {
+	for _, c := range columns {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+func keyOf(of *replica.Table) (names []string) {
+	for _, i := range of.Key {
+		names = append(names, of.Columns[i].Name)
+	}
+	return names
+}
+
+// Write implements [replica.Target].
+func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
+	return t.step(ctx, s, func(version uint64) error {
+		for _, b := range batches {
+			if err := t.insert(ctx, s.Table, b, version); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (t *Target) insert(ctx context.Context, into *replica.Table, b *replica.Batch, version uint64) (err error) {
+	in := server.Insert{Table: nameOf(into), Format: "RowBinaryWithNamesAndTypes", Key: keyOf(into), Deleted: server.DeletedColumn}
+	for _, c := range b.Columns {
+		in.Columns, in.Types = append(in.Columns, c.Name), append(in.Types, c.Native)
+	}
+	in.Columns, in.Types = append(in.Columns, server.VersionColumn, server.DeletedColumn), append(in.Types, "UInt64", "UInt8")
+	if b.Op == replica.Patch {
+		in.Kept = slices.DeleteFunc(namesOf(into.Columns), func(name string) bool { return slices.Contains(in.Columns, name) })
+	}
+
+	end := append(binary.LittleEndian.AppendUint64(nil, version), 0)
+	if b.Op == replica.Delete {
+		end[len(end)-1] = 1
+	}
+	body := t.bodies.Get().(*[]byte)
+	if in.Data, err = appendRows(appendHeader((*body)[:0], in.Columns, in.Types), b, end); err != nil {
+		return table.Reject(err)
+	}
+
+	if err = t.client.Insert(ctx, in); err == nil { // otherwise the transport may still read the data
+		*body = in.Data
+		t.bodies.Put(body)
+	}
+	return err
+}
+
+// Sweep implements [replica.Target].
+func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
+	mark, loaded := s.Table.ColumnWith(replica.RoleDeleted).Name, s.Table.ColumnWith(replica.RoleGeneration).Name
+	others := server.List(slices.DeleteFunc(namesOf(s.Table.Columns), func(name string) bool { return name == mark }))
+
+	return t.step(ctx, s, func(version uint64) error {
+		return t.client.Exec(ctx, fmt.Sprintf(
+			"INSERT INTO %s (%s, %s, %s) SELECT %[2]s, true, %[5]d %s AND NOT ifNull(%[3]s, false) AND ifNull(%[7]s != %d, true)",
+			t.client.Table(nameOf(s.Table)), others, server.Quote(mark), server.VersionColumn, version, t.fromRowsOf(s.Table),
+			server.Quote(loaded), generation))
+	})
+}
+
+// fromRowsOf returns the clauses FROM and WHERE for the current rows of a table.
+func (t *Target) fromRowsOf(of *replica.Table) string {
+	return fmt.Sprintf("FROM %s FINAL WHERE %s = 0", t.client.Table(nameOf(of)), server.DeletedColumn)
+}
+
+// Truncate implements [replica.Target].
+func (t *Target) Truncate(ctx context.Context, s *replica.Step) error {
+	return t.step(ctx, s, func(uint64) error { return t.client.Exec(ctx, "TRUNCATE TABLE "+t.client.Table(nameOf(s.Table))) })
+}
+
+// Close implements [replica.Target].
+func (t *Target) Close(context.Context) error {
+	t.client.Close()
+	return nil
+}
