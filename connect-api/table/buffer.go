@@ -88,6 +88,7 @@ type step struct {
 // batches returns few batches that have the effect of the entries from the first that is not applied up to end. It leaves out
 // those for which isSkipped is true.
 func (b *buffer) batches(table string, end int, isSkipped func(connectapi.Origin) bool) []*Batch {
+	const rowsOfAllocation = 256
 	type group struct {
 		round  int
 		layout *layout
@@ -95,25 +96,35 @@ func (b *buffer) batches(table string, end int, isSkipped func(connectapi.Origin
 	var groups []group
 	batches := map[group]*Batch{}
 
-	var values []connectapi.Value
+	var values, unused []connectapi.Value
 	for _, s := range b.plan(end, isSkipped) {
 		if s.entry == nil {
 			continue
 		}
 
 		e, g := s.entry, group{s.round, s.entry.layout}
-		if batches[g] == nil {
-			groups, batches[g] = append(groups, g), newBatch(table, e.layout)
+		batch := batches[g]
+		if batch == nil {
+			batch = newBatch(table, e.layout)
+			groups, batches[g] = append(groups, g), batch
+			if batch.Op == Append { // the only one of its run
+				batch.Rows = make([][]connectapi.Value, 0, end-b.applied)
+			}
 		}
 
 		// The fields were read before the entry was added, so there is no error.
 		values, _ = appendFields(values[:0], e.layout.key, b.data[e.key:e.row])
 		values, _ = appendFields(values, e.layout.row, b.data[e.row:e.rowEnd])
-		row := make([]connectapi.Value, len(e.layout.columns))
+		width := len(e.layout.columns)
+		if len(unused) < width {
+			unused = make([]connectapi.Value, width*min(end-b.applied, rowsOfAllocation))
+		}
+		row := unused[:width:width]
+		unused = unused[width:]
 		for i := range row {
 			row[i] = values[e.layout.columns[i].index]
 		}
-		batches[g].Rows = append(batches[g].Rows, row)
+		batch.Rows = append(batch.Rows, row)
 	}
 
 	slices.SortStableFunc(groups, func(x, y group) int { return x.round - y.round })

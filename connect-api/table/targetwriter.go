@@ -21,6 +21,7 @@ type targetWriter struct {
 
 	tables        map[string]*targetTable
 	bufferedBytes int
+	spare         *buffer // the last that was written, whose memory is used again
 	columns       changeevent.ColumnWatcher
 	values        []connectapi.Value // of the present change
 }
@@ -136,6 +137,9 @@ func (w *targetWriter) add(ctx context.Context, table *targetTable, c *Change) (
 	if table.buffer == nil {
 		table.buffer = &buffer{hold: w.task.NewHold(table.name), due: time.Now().Add(w.options.Linger)}
 		w.task.FlushAt(table.buffer.due)
+		if w.spare != nil && w.bufferedBytes == 0 { // so only one buffer has more memory than it needs
+			table.buffer.entries, table.buffer.data, w.spare = w.spare.entries[:0], w.spare.data[:0], nil
+		}
 	}
 	w.bufferedBytes += table.buffer.add(l, c)
 	w.watchColumns(table.name, c)
@@ -228,7 +232,7 @@ func (w *targetWriter) flush(ctx context.Context, table *targetTable) error {
 
 	b.hold.Release()
 	w.bufferedBytes -= b.size
-	table.buffer = nil
+	table.buffer, w.spare = nil, b
 	return nil
 }
 
