@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -81,7 +82,7 @@ func documentsSection(orders, rounds int) (err error) {
 		return err
 	}
 	defer b.postgres.Stop()
-	if b.search, err = startWarmElasticsearch(orders / 2); err != nil {
+	if b.search, err = startWarmElasticsearch(min(orders, 20_000)); err != nil {
 		return err
 	}
 	defer b.search.Stop()
@@ -94,7 +95,8 @@ func documentsSection(orders, rounds int) (err error) {
 		return err
 	}
 
-	if _, err := b.loopOverDocuments(template); err != nil { // or Java would compile for the first contestant
+	// Java compiles the code that adds such documents, and the code that replaces them. The first contestant must not pay for that.
+	if _, err := b.loopOverDocuments(template, min(orders, 100_000), 3); err != nil {
 		return err
 	}
 
@@ -108,7 +110,7 @@ func documentsSection(orders, rounds int) (err error) {
 			}
 			loads[i], streams[i] = append(loads[i], load), append(streams[i], stream)
 		}
-		loop, err := b.loopOverDocuments(template)
+		loop, err := b.loopOverDocuments(template, orders, 1)
 		if err != nil {
 			return err
 		}
@@ -347,8 +349,8 @@ func (b documentsBench) count(query string) int {
 	return response.Count
 }
 
-// loopOverDocuments sends ready documents, one bulk request at a time. Building them is not measured.
-func (b documentsBench) loopOverDocuments(url string) (cost, error) {
+// loopOverDocuments sends some ready documents so many times, one bulk request at a time. Building them is not measured.
+func (b documentsBench) loopOverDocuments(url string, documents, times int) (cost, error) {
 	const documentsInRequest = 2000
 	ctx := context.Background()
 	conn, err := pgx.Connect(ctx, url)
@@ -360,7 +362,7 @@ func (b documentsBench) loopOverDocuments(url string) (cost, error) {
 	var requests []*bytes.Buffer
 	var id, count int
 	var document []byte
-	rows, _ := conn.Query(ctx, storeAsJSON) // the rows have the error too
+	rows, _ := conn.Query(ctx, storeAsJSON+" where o.id <= $1", documents) // the rows have the error too
 	_, err = pgx.ForEachRow(rows, []any{&id, &document}, func() error {
 		if count++; count%documentsInRequest == 1 {
 			requests = append(requests, &bytes.Buffer{})
@@ -373,7 +375,7 @@ func (b documentsBench) loopOverDocuments(url string) (cost, error) {
 	}
 
 	began, cpu := time.Now(), process.CPU(os.Getpid())
-	for _, request := range requests {
+	for _, request := range slices.Repeat(requests, times) {
 		if err := postBulk(b.search.URL+"/loop/_bulk", request.Bytes()); err != nil {
 			return cost{}, err
 		}

@@ -109,7 +109,7 @@ func (g *target) documentsIn(db *database) (documents []string) {
 	t := db.t
 	switch g.kind {
 	case elasticsearch:
-		for _, hit := range search(t, "orders", `{"size": 1000}`) {
+		for _, hit := range search(t, g.server, "orders", `{"size": 1000}`) {
 			documents = append(documents, string(hit))
 		}
 	case iceberg:
@@ -138,9 +138,8 @@ func (g *target) documentsIn(db *database) (documents []string) {
 }
 
 // search returns the sources of the hits of a request.
-func search(t *testing.T, index, request string) (sources []json.RawMessage) {
+func search(t *testing.T, es *testenv.Elasticsearch, index, request string) (sources []json.RawMessage) {
 	t.Helper()
-	es := testenv.SharedElasticsearch(t)
 	_, _, _ = es.Do("POST", "/"+index+"/_refresh", "")
 	status, response, err := es.Do("POST", "/"+index+"/_search", request)
 	if err != nil || status != http.StatusOK {
@@ -327,12 +326,24 @@ func (m *model) alterStore() {
 
 func TestDocumentsAreSearchedAndRebuiltWhenEdited(t *testing.T) {
 	tier.In(t, tier.Chaos)
+	searchAndRebuild(t, "elasticsearch", testenv.SharedElasticsearch(t))
+}
+
+func TestDocumentsInOpenSearch(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	server, err := testenv.StartOpenSearch()
+	must(t, err)
+	t.Cleanup(server.Stop)
+	searchAndRebuild(t, "opensearch", server)
+}
+
+func searchAndRebuild(t *testing.T, scheme string, es *testenv.Elasticsearch) {
 	db := newDatabase(t, mariaDB)
-	p := newPipeline(db, elasticsearch)
+	p := newPipelineOf(t, db.url, mySQL, newSearchTarget(t, scheme, es))
 	createStore(db)
 	db.exec(storeRows)
 	byTitle := func(word string) int {
-		return len(search(t, "orders", `{"query": {"nested": {"path": "items", "query": {"match": {"items.product.title": "`+word+`"}}}}}`))
+		return len(search(t, es, "orders", `{"query": {"nested": {"path": "items", "query": {"match": {"items.product.title": "`+word+`"}}}}}`))
 	}
 
 	shards := "number_of_shards: 2, "
@@ -364,12 +375,12 @@ func TestDocumentsAreSearchedAndRebuiltWhenEdited(t *testing.T) {
 	useAnalyzer("exact")
 	p.start()
 	testenv.Eventually(t, patience, "the new index has the alias", func() bool { return byTitle("green") == 0 && byTitle("Green") == 1 })
-	if states := search(t, "orders", `{"query": {"term": {"state": "paid"}}, "sort": "state"}`); len(states) != 1 {
+	if states := search(t, es, "orders", `{"query": {"term": {"state": "paid"}}, "sort": "state"}`); len(states) != 1 {
 		t.Errorf("the keyword finds %s", states)
 	}
 
 	p.awaitStreaming()
-	_, _, err := testenv.SharedElasticsearch(t).Do("POST", "/orders/_update/1?refresh=true", `{"doc": {"customer": {"name": "Eve"}}}`)
+	_, _, err := es.Do("POST", "/orders/_update/1?refresh=true", `{"doc": {"customer": {"name": "Eve"}}}`)
 	must(t, err)
 	if code, printed := p.run("pipeline", "verify", "shop", "--repair"); code != 0 || !strings.Contains(printed, "repaired") {
 		t.Errorf("verify has exited with %d, and printed %s", code, printed)
@@ -380,7 +391,7 @@ func TestDocumentsAreSearchedAndRebuiltWhenEdited(t *testing.T) {
 	shards = ""
 	useAnalyzer("exact")
 	p.once()
-	_, settings, err := testenv.SharedElasticsearch(t).Do("GET", "/orders/_settings", "")
+	_, settings, err := es.Do("GET", "/orders/_settings", "")
 	if err != nil || !bytes.Contains(settings, []byte(`"number_of_shards":"1"`)) {
 		t.Errorf("a setting that was removed is still in force: %s, %v", settings, err)
 	}

@@ -23,6 +23,8 @@ import (
 
 // target is a target of a test's own.
 type target struct {
+	server *testenv.Elasticsearch // of a search target
+
 	kind, url string
 	plugin    string
 
@@ -72,7 +74,7 @@ func newTarget(t *testing.T, kind string) *target {
 		}}
 		return g.withSQL(t, open)
 	case elasticsearch:
-		return newSearchTarget(t)
+		return newSearchTarget(t, kind, testenv.SharedElasticsearch(t))
 	case clickHouse:
 		return clickHouseTarget(t, testenv.SharedClickHouse(t))
 	case oceanBase:
@@ -156,8 +158,7 @@ func fold(table sourceTable, history []row) (rows []row) {
 }
 
 // newSearchTarget removes all indexes when the test ends, so tests that have one don't run in parallel.
-func newSearchTarget(t *testing.T) *target {
-	es := testenv.SharedElasticsearch(t)
+func newSearchTarget(t *testing.T, scheme string, es *testenv.Elasticsearch) *target {
 	call := func(method, path, body string, into any) {
 		t.Helper()
 		status, answer, err := es.Do(method, path, body)
@@ -176,7 +177,7 @@ func newSearchTarget(t *testing.T) *target {
 		}
 	})
 
-	g := &target{kind: elasticsearch, url: "elasticsearch+" + es.URL, plugin: elasticsearch}
+	g := &target{kind: elasticsearch, url: scheme + "+" + es.URL, plugin: elasticsearch, server: es}
 	g.damage = func(m *model, table sourceTable) string { return damageIndex(t, m, table) }
 	g.read = func(table sourceTable) (_ []string, rows []row) {
 		var page struct {
