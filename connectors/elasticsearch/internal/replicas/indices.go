@@ -37,6 +37,7 @@ func newIndexName(table string) string {
 }
 
 func stagingAlias(table string) string { return table + infix + "staging" }
+func retiredAlias(table string) string { return table + infix + "retired" }
 
 // aliasOf returns the alias through which the rows of a table are written.
 func aliasOf(table *replica.Table) string {
@@ -138,8 +139,16 @@ func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, erro
 	return present, blameUser(table, t.createIndex(ctx, newIndexName(name), definition))
 }
 
+// dropStaging deletes the staging index of a table, and one that an interrupted swap has left.
 func (t *Target) dropStaging(ctx context.Context, table string) error {
-	found, err := t.resolve(ctx, stagingAlias(table))
+	if err := t.dropOwn(ctx, retiredAlias(table)); err != nil {
+		return err
+	}
+	return t.dropOwn(ctx, stagingAlias(table))
+}
+
+func (t *Target) dropOwn(ctx context.Context, alias string) error {
+	found, err := t.resolve(ctx, alias)
 	if err != nil || found.own() == "" {
 		return err
 	}
@@ -165,6 +174,9 @@ func (t *Target) changeAliases(ctx context.Context, table string, actions ...ali
 }
 
 // swap gives the staging index all aliases of a table's index, and deletes that. An adopted alias only leaves its indices.
+//
+// The old index is deleted by a later request. A server drops the shards before it routes searches by the new aliases, so those
+// in between would fail.
 func (t *Target) swap(ctx context.Context, table string) error {
 	found, err := t.resolve(ctx, stagingAlias(table))
 	staged := found.own()
@@ -190,12 +202,22 @@ func (t *Target) swap(ctx context.Context, table string) error {
 			continue
 		}
 		maps.Copy(aliases, index.Aliases)
-		actions = append(actions, aliasAction{"remove_index": {"index": name}})
+		if name == table { // the alias needs its name
+			actions = append(actions, aliasAction{"remove_index": {"index": name}})
+			continue
+		}
+		for alias := range index.Aliases {
+			actions = append(actions, removeAlias(name, alias))
+		}
+		actions = append(actions, addAlias(name, retiredAlias(table), map[string]any{"is_hidden": true}))
 	}
 	for alias, properties := range aliases {
 		actions = append(actions, addAlias(staged, alias, properties))
 	}
 	if err := t.changeAliases(ctx, table, actions...); err != nil {
+		return err
+	}
+	if err := t.dropOwn(ctx, retiredAlias(table)); err != nil {
 		return err
 	}
 	return t.show(ctx, staged)
