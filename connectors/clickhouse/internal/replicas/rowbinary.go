@@ -115,6 +115,8 @@ func appendString(dst, text []byte) []byte {
 // appendRows appends the rows of a batch, each followed by end.
 func appendRows(dst []byte, b *replica.Batch, end []byte) (_ []byte, err error) {
 	codecs, fields := codecsOf(b.Columns), b.Schema.Fields()
+	dst = slices.Grow(dst, usualSize(b.Rows, codecs)+len(b.Rows)*len(end))
+
 	for _, row := range b.Rows {
 		in := connectapi.NewReader(row)
 		for i := range codecs {
@@ -128,6 +130,17 @@ func appendRows(dst []byte, b *replica.Batch, end []byte) (_ []byte, err error) 
 		dst = append(dst, end...)
 	}
 	return dst, nil
+}
+
+// usualSize returns about how many bytes some rows need. Each value of a fixed size has at least one byte in them already.
+func usualSize(rows [][]byte, codecs []codec) (size int) {
+	for _, c := range codecs {
+		size += max(c.size-1, 0) * len(rows)
+	}
+	for _, row := range rows {
+		size += len(row)
+	}
+	return size
 }
 
 func (c *codec) append(dst []byte, v connectapi.Value) (_ []byte, err error) {
