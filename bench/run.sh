@@ -78,6 +78,8 @@ part sync-postgres "the same, and into PostgreSQL beside pg_dump" program path -
 part sync-search "a load into Elasticsearch, beside a bare bulk loop" program path -only sync-search -rounds 3
 part sync-redis "a load into Redis, beside a bare loop" program path -only sync-redis -rounds 3
 part sync-clickhouse "a load into ClickHouse, beside a bare loop" program path -only sync-clickhouse -rounds 3
+part sync-mongodb "a load into MongoDB, beside a bare loop" program path -only sync-mongodb -rounds 3
+part mongodb "the MongoDB source, beside Debezium and a bare reader" program path -only mongodb
 part sync-tables "1,000 small tables, beside a loop in Python" program path -only sync-tables -rows 100000 -rounds 3
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1

@@ -126,7 +126,7 @@ func debeziumSection(db database, rows int, peers ...string) error {
 
 // startContestant starts a server, and for Kafka Connect a worker beside it. jars are the folders of Java connectors.
 func startContestant(name string, jars ...string) (c *contestant, stop func(), err error) {
-	s, err := startServer("mysql", "postgres", "java")
+	s, err := startServer("mysql", "postgres", "mongodb", "java")
 	if err != nil {
 		return nil, nil, err
 	}

@@ -18,6 +18,8 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-search":     loadIntoSearch,
 	"sync-clickhouse": loadIntoClickHouse,
 	"sync-redis":      loadIntoRedis,
+	"sync-mongodb":    loadIntoMongoDB,
+	"mongodb":         mongoDBSection,
 	"sync-tables":     loadManyTables,
 	"sync-changes":    changesSection,
 	"sync-scale":      scaleSection,
@@ -33,7 +35,7 @@ type syncRun struct {
 }
 
 func newSyncRun() (syncRun, error) {
-	bin, err := testenv.Build("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch", "clickhouse", "redis")
+	bin, err := testenv.Build("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch", "clickhouse", "redis", "mongodb")
 	return syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}, err
 }
 

@@ -118,12 +118,7 @@ func (w *Writer) addEvent(c *Change, headers []header) {
 	}
 
 	b.noteTime()
-	data := t.appendValue(b.data, c.Before)
-	data = t.appendValue(data, c.After)
-	data = append(data, c.Source...)
-	data = w.transaction.appendBlock(data, t.name)
-	data = connectapi.AppendBytes(data, []byte{byte(c.Operation)})
-	event.value = b.extend(append(data, b.times...))
+	event.value = b.extend(w.appendEnvelope(b.data, c))
 	if !c.IsRepeated {
 		b.records = append(b.records, event)
 	}
@@ -131,4 +126,18 @@ func (w *Writer) addEvent(c *Change, headers []header) {
 	if c.Operation == Delete && w.settings.SendsTombstones && hasKey {
 		b.records = append(b.records, record{route: t.tombstones, key: event.key, headers: headers})
 	}
+}
+
+func (w *Writer) appendEnvelope(dst []byte, c *Change) []byte {
+	t := c.Table
+	if t.isCollection {
+		return w.appendCollectionEvent(dst, c)
+	}
+
+	dst = t.appendValue(dst, c.Before)
+	dst = t.appendValue(dst, c.After)
+	dst = append(dst, c.Source...)
+	dst = w.transaction.appendBlock(dst, t.name)
+	dst = connectapi.AppendBytes(dst, []byte{byte(c.Operation)})
+	return append(dst, w.current.times...)
 }

@@ -44,7 +44,7 @@
 //
 // Each row comes with its table, so no columns are fixed. A source makes a new table after a schema change, or one for
 // each set of fields that its documents have. Or it sends whole documents in one column, and applies [Settings.Sends] and
-// [Settings.MaskOf] to their fields itself.
+// [Settings.MaskOf] to their fields itself. [Settings.NewCollectionTable] gives them the events of Debezium's connector for MongoDB.
 //
 // Each event has a source block, which the source encodes. [SourceHead] has its common fields.
 //

@@ -29,6 +29,9 @@ func (id TableID) String() string {
 type Settings struct {
 	Config
 
+	// PartitionField has topic.prefix in the source partition; empty: server. A source may set it before it uses Partition.
+	PartitionField string
+
 	tables           Filter
 	columns          Filter
 	snapshotTables   Filter

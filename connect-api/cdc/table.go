@@ -135,11 +135,13 @@ type Table struct {
 	// Warnings name the columns that a mask is meant to hide, but does not.
 	Warnings []string
 
-	name       string // of ID
-	columns    []Column
-	source     *connectapi.Schema
-	fields     []field
-	isWholeRow bool // a row is a value as it is: no column is left out or masked
+	name         string // of ID
+	columns      []Column
+	source       *connectapi.Schema
+	fields       []field
+	isWholeRow   bool // a row is a value as it is: no column is left out or masked
+	isCollection bool // see NewCollectionTable
+
 	events     *connectapi.Route
 	tombstones *connectapi.Route
 	truncates  *connectapi.Route

@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -102,7 +103,7 @@ func contextHeader(name, value string) header {
 
 // Partition returns the only source partition of the connector.
 func (s *Settings) Partition() connectapi.Partition {
-	return connectapi.NewPartition("server", s.Prefix)
+	return connectapi.NewPartition(cmp.Or(s.PartitionField, "server"), s.Prefix)
 }
 
 // Add adds a record whose key and value are encoded. Nil is null.

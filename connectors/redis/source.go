@@ -19,8 +19,8 @@ import (
 
 // The codes of the source's conditions.
 const (
-	codeEntriesLost = "entries-lost"
-	codeInvalidText = "invalid-text"
+	codeEntriesLost   = "entries-lost"
+	codeValueReplaced = "value-replaced"
 )
 
 // SourceConfig is the configuration of the stream source.
@@ -254,7 +254,7 @@ func (r *streamReader) appendText(dst []byte, text string) []byte {
 	if !utf8.ValidString(text) {
 		text = strings.ToValidUTF8(text, "\uFFFD")
 		r.status.Add(connectapi.Condition{
-			Code:     codeInvalidText,
+			Code:     codeValueReplaced,
 			Subject:  connectapi.Subject{Topic: r.route.Topic},
 			Severity: connectapi.SeverityDataLoss,
 			Message:  "fields of stream " + r.cfg.Stream + " are not UTF-8, and have got U+FFFD. Encode binary values, as in base64",

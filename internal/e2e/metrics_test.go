@@ -32,6 +32,7 @@ import (
 	jdbcsink "github.com/penstockio/penstock/connectors/jdbc/sink"
 	jdbcsource "github.com/penstockio/penstock/connectors/jdbc/source"
 	"github.com/penstockio/penstock/connectors/lake"
+	mongosink "github.com/penstockio/penstock/connectors/mongodb/sink"
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/redis"
@@ -136,7 +137,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 	for _, connector := range []connectapi.Connector{
 		mysql.Source, postgres.Source, jdbcsource.Source, file.Source,
 		clickhouse.Sink, doris.Sink, doris.StarRocksSink,
-		elasticsink.Sink, lake.Sink, jdbcsink.Sink, redis.Sink, datagen.Blackhole,
+		elasticsink.Sink, lake.Sink, jdbcsink.Sink, mongosink.Sink, redis.Sink, datagen.Blackhole,
 	} {
 		info, err := connector.Definition()
 		if err != nil {

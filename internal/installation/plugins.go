@@ -34,6 +34,12 @@ var Plugins = []Plugin{
 		SinkSchemes: []string{"mariadb", "mysql", "oceanbase", "postgres", "postgresql", "sqlite"},
 	},
 	{Name: "lake", Classes: []string{"lake"}, SinkSchemes: []string{"parquet"}},
+	{
+		Name:          "mongodb",
+		Classes:       []string{"mongodb", "mongodb-sink"},
+		SourceSchemes: []string{"mongodb", "mongodb+srv"},
+		SinkSchemes:   []string{"mongodb", "mongodb+srv"},
+	},
 	{Name: "mysql", Classes: []string{"mysql"}, SourceSchemes: []string{"mariadb", "mysql"}},
 	{Name: "postgres", Classes: []string{"postgres"}, SourceSchemes: []string{"postgres", "postgresql"}},
 	{

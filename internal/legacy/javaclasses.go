@@ -103,6 +103,16 @@ var JavaClasses = []JavaClass{
 		TaskClass: "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
 	},
 	{
+		Class:     "io.debezium.connector.mongodb.MongoDbConnector",
+		Connector: "mongodb",
+		TaskClass: "io.debezium.connector.mongodb.MongoDbConnectorTask",
+	},
+	{
+		Class:     "com.mongodb.kafka.connect.MongoSinkConnector",
+		Connector: "mongodb-sink",
+		TaskClass: "com.mongodb.kafka.connect.sink.MongoSinkTask",
+	},
+	{
 		Class:     "com.redis.kafka.connect.RedisSinkConnector",
 		Connector: "redis-sink",
 		TaskClass: "com.redis.kafka.connect.sink.RedisSinkTask",

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/testenv/mongotest"
 )
 
 // target is a target of a test's own.
@@ -79,6 +80,8 @@ func newTarget(t *testing.T, kind string) *target {
 		return clickHouseTarget(t, testenv.SharedClickHouse(t))
 	case oceanBase:
 		return oceanBaseTarget(t)
+	case mongoDB:
+		return mongoTarget(t, mongotest.Start(t, mongotest.Options{}))
 	case redis, valkey:
 		return redisTarget(t, kind, testenv.StartRedis(t, kind))
 	}

@@ -43,7 +43,8 @@ public class RunDebezium {
 
     static void run(Map<String, String> config, Map<String, Object> offset) throws Exception {
         var task = (SourceTask) Class.forName(config.get("connector.class") + "Task").getConstructor().newInstance();
-        var offsets = offset == null ? Map.of() : Map.of(Map.of("server", config.get("topic.prefix")), offset);
+        var field = config.get("connector.class").contains("MongoDb") ? "server_id" : "server";
+        var offsets = offset == null ? Map.of() : Map.of(Map.of(field, config.get("topic.prefix")), offset);
         var reader = stub(OffsetStorageReader.class, Map.of("offsets", offsets));
         task.initialize(stub(SourceTaskContext.class, Map.of("offsetStorageReader", reader, "configs", config)));
 

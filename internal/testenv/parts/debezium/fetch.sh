@@ -1,12 +1,12 @@
 #!/bin/bash
-# fetch.sh CACHE mysql|mariadb|postgres|jdbc   prints the folder with the jars of a Debezium connector. It fetches them if necessary.
+# fetch.sh CACHE mysql|mariadb|postgres|mongodb|jdbc   prints the folder with the jars of a Debezium connector. It fetches them if necessary.
 set -euo pipefail
 cache=$1 flavor=$2
 
 case $flavor in
-  mysql | postgres) release=3.6.1.Final ;;
+  mysql | postgres | mongodb) release=3.6.1.Final ;;
   mariadb | jdbc) release=3.5.0.Final ;;
-  *) echo "the flavor is $flavor, but has to be mysql, mariadb, postgres or jdbc" >&2; exit 1 ;;
+  *) echo "the flavor is $flavor, but has to be mysql, mariadb, postgres, mongodb or jdbc" >&2; exit 1 ;;
 esac
 dir=$cache/debezium/$flavor-$release
 

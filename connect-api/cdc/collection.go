@@ -1,0 +1,68 @@
+package cdc
+
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/avroname"
+)
+
+// These are the values of a collection's row.
+const (
+	idValue = iota
+	contentValue
+	descriptionValue
+)
+
+// NewCollectionTable returns a table whose events have the form that Debezium gives to those of a document database. The fields
+// before and after are single values, and updateDescription says what an update has changed.
+//
+// A [Row] has the field id of the key, which is a string, then a value of the schema content, and in an update perhaps one of the
+// schema description. Both schemas must be optional. Column filters and masks do not apply, and table streams can't have the table.
+func (s *Settings) NewCollectionTable(id TableID, content, description, source *connectapi.Schema) (*Table, error) {
+	topic := s.TopicOf(id)
+	name := avroname.AdjustFull(s.SchemaNames, topic)
+	key, err := connectapi.NewStruct(name+".Key").Field("id", connectapi.StringSchema).Build()
+	if err != nil {
+		return nil, err
+	}
+	envelope, err := connectapi.NewStruct(name+".Envelope").
+		Field("before", content).
+		Field("after", content).
+		Field("updateDescription", description).
+		Field("source", source).
+		Field("op", connectapi.OptionalStringSchema).
+		Field("ts_ms", connectapi.OptionalInt64Schema).
+		Field("transaction", transactionBlockSchema).
+		Build()
+	if err != nil {
+		return nil, err
+	}
+
+	return &Table{
+		Selection:    Selection{ID: id, KeyNames: []string{"id"}, key: []int{idValue}, primaryKey: []int{idValue}, value: []int{contentValue}},
+		name:         id.String(),
+		columns:      []Column{{Name: "id", Schema: connectapi.StringSchema}, {Name: "content", Schema: content}},
+		source:       source,
+		isCollection: true,
+		events:       connectapi.NewRoute(topic, key, envelope),
+		tombstones:   connectapi.NewRoute(topic, key, nil),
+		truncates:    connectapi.NewRoute(topic, nil, envelope),
+	}, nil
+}
+
+// appendCollectionEvent appends the envelope of a table from NewCollectionTable.
+func (w *Writer) appendCollectionEvent(dst []byte, c *Change) []byte {
+	appendValue := func(dst []byte, row *Row, i int) []byte {
+		if row == nil || i >= len(row.Ends) {
+			return connectapi.AppendNull(dst)
+		}
+		return append(dst, row.Value(i)...)
+	}
+
+	dst = appendValue(dst, c.Before, contentValue)
+	dst = appendValue(dst, c.After, contentValue)
+	dst = appendValue(dst, c.After, descriptionValue)
+	dst = append(dst, c.Source...)
+	dst = connectapi.AppendBytes(connectapi.AppendNotNull(dst), []byte{byte(c.Operation)})
+	dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), w.current.millis)
+	return w.transaction.appendBlock(dst, c.Table.name)
+}

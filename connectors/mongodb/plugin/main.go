@@ -1,0 +1,10 @@
+// Command plugin is the connector plugin penstock-connector-mongodb: the MongoDB source and sink.
+package main
+
+import (
+	"github.com/penstockio/penstock/connect-api/serve"
+	"github.com/penstockio/penstock/connectors/mongodb/sink"
+	"github.com/penstockio/penstock/connectors/mongodb/source"
+)
+
+func main() { serve.Main(source.Source, sink.Sink) }

@@ -1,0 +1,239 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+	"go.mongodb.org/mongo-driver/v2/mongo/readpref"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
+)
+
+// storedState is a document of the collection of states. docs/formats/replica-state.md describes it.
+type storedState struct {
+	Name       string `bson:"_id"`
+	Revision   int64  `bson:"revision"`
+	State      string `bson:"state"`
+	Collection string `bson:"collection"` // the UUID of the one that rows are written to; empty before the first
+}
+
+// collection returns a collection whose reads see all writes, whatever read preference the URI has.
+func (t *target) collection(name string) *mongo.Collection {
+	return t.db().Collection(name, options.Collection().SetReadPreference(readpref.Primary()))
+}
+
+func (t *target) states() *mongo.Collection { return t.collection(server.OwnPrefix + "replicas") }
+
+func (t *target) staging(name replica.Name) *mongo.Collection {
+	return t.collection(server.OwnPrefix + "staged_" + name.Table)
+}
+
+func (t *target) collectionOf(described *replica.Table) *mongo.Collection {
+	if described.IsStaged {
+		return t.staging(described.Name)
+	}
+	return t.collection(described.Name.Table)
+}
+
+// identify reports whether a collection or a view exists, and returns the UUID of a collection.
+func (t *target) identify(ctx context.Context, c *mongo.Collection) (exists bool, id string, err error) {
+	found, err := t.db().ListCollectionSpecifications(ctx, bson.M{"name": c.Name()})
+	if len(found) > 0 && found[0].UUID != nil {
+		id = hex.EncodeToString(found[0].UUID.Data)
+	}
+	return len(found) > 0, id, t.classify(err)
+}
+
+func (t *target) readState(ctx context.Context, name replica.Name) (stored storedState, err error) {
+	if err = t.states().FindOne(ctx, bson.M{"_id": name.Table}).Decode(&stored); errors.Is(err, mongo.ErrNoDocuments) {
+		return stored, nil
+	}
+	return stored, t.classify(err)
+}
+
+func (t *target) Inspect(ctx context.Context, name replica.Name) (exists bool, state replica.State, err error) {
+	stored, err := t.readState(ctx, name)
+	if err == nil {
+		exists, _, err = t.identify(ctx, t.collection(name.Table))
+	}
+	return exists, replica.State{Revision: stored.Revision, Data: []byte(stored.State)}, err
+}
+
+// checkRevision returns the state of a name, if that is the one before a step.
+func (t *target) checkRevision(ctx context.Context, name replica.Name, s *replica.Step) (storedState, error) {
+	stored, err := t.readState(ctx, name)
+	if err == nil && stored.Revision != s.State.Revision-1 {
+		err = fmt.Errorf("%w, or the server has lost data", replica.ErrConflict)
+	}
+	return stored, err
+}
+
+// storeState replaces the state before a step. If there is another one, the upsert fails for its _id.
+func (t *target) storeState(ctx context.Context, s *replica.Step, collectionID string) error {
+	next := storedState{s.Table.Name.Table, s.State.Revision, string(s.State.Data), collectionID}
+	filter := bson.M{"_id": next.Name, "revision": next.Revision - 1}
+	result, err := t.states().ReplaceOne(ctx, filter, next, options.Replace().SetUpsert(next.Revision == 1))
+	if server.HasCode(err, server.DuplicateKey) || err == nil && result.MatchedCount+result.UpsertedCount == 0 {
+		return replica.ErrConflict
+	}
+	return t.classify(err)
+}
+
+// step runs a change of the table's collection, and then stores the state (I2).
+func (t *target) step(ctx context.Context, s *replica.Step, change func(*mongo.Collection) error) error {
+	stored, err := t.checkRevision(ctx, s.Table.Name, s)
+	if err != nil {
+		return err
+	}
+	if err := change(t.collectionOf(s.Table)); err != nil {
+		return errorOfRows(err)
+	}
+	return t.storeState(ctx, s, stored.Collection)
+}
+
+func (t *target) create(ctx context.Context, described *replica.Table) error {
+	collection := t.collectionOf(described)
+	err := t.db().CreateCollection(ctx, collection.Name())
+	if hash := described.ColumnWith(replica.RoleHash); err == nil && hash != nil {
+		index := mongo.IndexModel{Keys: bson.D{{Key: hash.Name, Value: 1}}, Options: options.Index().SetName(hashIndex)}
+		_, err = collection.Indexes().CreateOne(ctx, index)
+	}
+	return err
+}
+
+const hashIndex = server.OwnPrefix + "row_hash"
+
+func (t *target) Create(ctx context.Context, s *replica.Step) error {
+	if err := t.storeState(ctx, s, ""); err != nil {
+		return err
+	}
+	return t.classify(t.create(ctx, s.Table))
+}
+
+func (t *target) Stage(ctx context.Context, s *replica.Step) error {
+	if _, err := t.checkRevision(ctx, s.Table.Name, s); err != nil {
+		return err
+	}
+	if err := t.collectionOf(s.Table).Drop(ctx); err != nil {
+		return t.classify(err)
+	}
+	if err := t.create(ctx, s.Table); err != nil {
+		return t.classify(err)
+	}
+	return t.storeState(ctx, s, "")
+}
+
+func (t *target) Swap(ctx context.Context, s *replica.Step) error {
+	return t.step(ctx, s, func(live *mongo.Collection) error {
+		staging := t.staging(s.Table.Name)
+		if exists, _, err := t.identify(ctx, staging); err != nil || !exists {
+			return cmp.Or(err, fmt.Errorf("%w: its staging collection is gone", replica.ErrNeedsLoad))
+		}
+		if err := t.copyIndexes(ctx, live, staging); err != nil {
+			return err
+		}
+		return t.rename(ctx, staging, live, true)
+	})
+}
+
+// copyIndexes gives a collection the indexes that users have put on another.
+func (t *target) copyIndexes(ctx context.Context, from, to *mongo.Collection) error {
+	cursor, err := from.Indexes().List(ctx)
+	if err != nil {
+		return err
+	}
+	var indexes []bson.Raw
+	if err := cursor.All(ctx, &indexes); err != nil {
+		return err
+	}
+
+	for _, index := range indexes {
+		name, _ := index.Lookup("name").StringValueOK()
+		if name == "_id_" || name == hashIndex {
+			continue
+		}
+		err := t.db().RunCommand(ctx, bson.D{{Key: "createIndexes", Value: to.Name()}, {Key: "indexes", Value: bson.A{index}}}).Err()
+		if server.HasCode(err, server.DuplicateKey) {
+			return &replica.BlockedError{Err: fmt.Errorf("the new rows violate the unique index %s of %s. Drop it", name, from.Name())}
+		} else if err != nil {
+			return fmt.Errorf("creating the index %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (t *target) rename(ctx context.Context, from, to *mongo.Collection, replaces bool) error {
+	return t.db().Client().Database("admin").RunCommand(ctx, bson.D{
+		{Key: "renameCollection", Value: t.db().Name() + "." + from.Name()},
+		{Key: "to", Value: t.db().Name() + "." + to.Name()},
+		{Key: "dropTarget", Value: replaces},
+	}).Err()
+}
+
+func (t *target) Rename(ctx context.Context, s *replica.Step) error {
+	if _, err := t.checkRevision(ctx, s.From.Name, s); err != nil {
+		return err
+	}
+	from, to := t.collection(s.From.Name.Table), t.collection(s.Table.Name.Table)
+	_, id, err := t.identify(ctx, from)
+	if err != nil {
+		return err
+	}
+
+	next := storedState{to.Name(), s.State.Revision, string(s.State.Data), id}
+	if _, err = t.states().ReplaceOne(ctx, bson.M{"_id": next.Name}, next, options.Replace().SetUpsert(true)); err == nil {
+		err = t.staging(s.From.Name).Drop(ctx)
+	}
+	if err == nil {
+		err = t.rename(ctx, from, to, false)
+	}
+	if err == nil {
+		_, err = t.states().DeleteOne(ctx, bson.M{"_id": from.Name(), "revision": s.State.Revision - 1})
+	}
+	return t.classify(err)
+}
+
+func (t *target) Alter(ctx context.Context, s *replica.Step) error {
+	newNames, err := s.NewFieldNames()
+	if err != nil {
+		return err
+	}
+
+	renamed, dropped := bson.M{}, bson.M{}
+	for name, newName := range newNames {
+		if newName == "" {
+			dropped[name], dropped[nanosPrefix+name] = true, true
+		} else {
+			renamed[name], renamed[nanosPrefix+name] = newName, nanosPrefix+newName
+		}
+	}
+	return t.step(ctx, s, func(collection *mongo.Collection) (err error) {
+		if len(newNames) > 0 {
+			_, err = collection.UpdateMany(ctx, bson.M{}, bson.M{"$rename": renamed, "$unset": dropped})
+		}
+		return err
+	})
+}
+
+// Truncate deletes the documents, so that the indexes stay.
+func (t *target) Truncate(ctx context.Context, s *replica.Step) error {
+	return t.step(ctx, s, func(collection *mongo.Collection) error {
+		_, err := collection.DeleteMany(ctx, bson.M{})
+		return err
+	})
+}
+
+func (t *target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
+	return t.step(ctx, s, func(collection *mongo.Collection) error {
+		filter := bson.M{s.Table.ColumnWith(replica.RoleGeneration).Name: bson.M{"$ne": generation}}
+		_, err := collection.UpdateMany(ctx, filter, bson.M{"$set": bson.M{s.Table.ColumnWith(replica.RoleDeleted).Name: true}})
+		return err
+	})
+}

@@ -1,0 +1,228 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
+	"golang.org/x/sync/errgroup"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
+)
+
+// nanosPrefix precedes the name of a column in that of the field which has what its time has below a millisecond.
+const nanosPrefix = "_nanos_"
+
+// target is a [replica.Scanner] that keeps each table in a collection of one database.
+type target struct{ *connection }
+
+func (t *target) Traits() replica.Traits {
+	return replica.Traits{MaxNameBytes: 150, Writers: 4, BatchBytes: 4 << 20, CheckInterval: 30 * time.Second}
+}
+
+func (t *target) TableName(source replica.Name) replica.Name {
+	name := strings.NewReplacer("$", "_", "\x00", "_").Replace(source.Table)
+	if strings.HasPrefix(name, "system.") || strings.HasPrefix(name, ".") || strings.HasPrefix(name+"_", server.OwnPrefix) {
+		name = "_" + name
+	}
+	return replica.Name{Table: name}
+}
+
+func (t *target) ColumnName(source string) string {
+	name := strings.NewReplacer(".", "_", "$", "_", "\x00", "_").Replace(source)
+	if name == "" || name == "_id" || strings.HasPrefix(name+"_", nanosPrefix) {
+		return "_" + name
+	}
+	return name
+}
+
+// ColumnType returns the same type for exact numbers, which MongoDB compares by their values. In an _id only some are numbers.
+func (t *target) ColumnType(c replica.Column) (native string, limits table.Limits) {
+	limits.OnlyFiniteDates = true
+	switch kind := c.Type.Kind; {
+	case c.IsKey && !isIDAsItIs(c.Type):
+		return c.Type.Kind.String() + " as text", limits
+	case kind.IsInteger(), kind == table.Decimal:
+		return "number", limits
+	}
+	return c.Type.String(), limits
+}
+
+// isIDAsItIs reports whether an _id has the values of a type in their usual form. It has others as canonical text, which is exact.
+func isIDAsItIs(t *table.Type) bool {
+	return t.Kind.IsInteger() && !t.IsUnsigned || t.Kind == table.String || t.Kind == table.Bytes || t.Kind == table.Bool
+}
+
+func (t *target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
+	const requestRows, requests = 2000, 3
+	stored, err := t.checkRevision(ctx, s.Table.Name, s)
+	if err != nil {
+		return err
+	}
+
+	for _, b := range batches {
+		group, ctx := errgroup.WithContext(ctx)
+		group.SetLimit(requests)
+		for rows := range slices.Chunk(b.Rows, requestRows) {
+			group.Go(func() error { return t.writeRows(ctx, s.Table, b, rows) })
+		}
+		if err := group.Wait(); err != nil {
+			return err
+		}
+	}
+
+	if len(batches) > 0 { // a write creates a collection that is missing
+		_, id, err := t.identify(ctx, t.collectionOf(s.Table))
+		if err != nil {
+			return err
+		}
+		if stored.Collection != "" && id != stored.Collection {
+			return fmt.Errorf("%w: somebody has dropped or replaced its collection", replica.ErrNeedsLoad)
+		}
+		stored.Collection = id
+	}
+	return t.storeState(ctx, s, stored.Collection)
+}
+
+func (t *target) writeRows(ctx context.Context, described *replica.Table, b *replica.Batch, rows [][]byte) error {
+	e, documents := newRowEncoder(described, b), make([]bson.Raw, len(rows))
+	for i, row := range rows {
+		var err error
+		if documents[i], err = e.encode(row); err != nil {
+			return table.Reject(err)
+		}
+	}
+
+	collection := t.collectionOf(described)
+	if b.Op == replica.Append {
+		_, err := collection.InsertMany(ctx, documents, options.InsertMany().SetOrdered(true))
+		if !server.HasCode(err, server.DuplicateKey) { // otherwise an earlier attempt may have written some
+			return errorOfRows(err)
+		}
+	}
+
+	models := make([]mongo.WriteModel, len(documents))
+	for i, document := range documents {
+		switch id := document.Lookup("_id"); b.Op {
+		case replica.Delete:
+			models[i] = mongo.NewDeleteOneModel().SetFilter(byID(id))
+		case replica.Patch:
+			models[i] = update(id, bson.M{"$set": document, "$unset": e.missingIn(document)}).SetUpsert(true)
+		default:
+			models[i] = replacement(byID(id), document)
+		}
+	}
+	_, err := collection.BulkWrite(ctx, models, options.BulkWrite().SetOrdered(false))
+	return errorOfRows(err)
+}
+
+func errorOfRows(err error) error {
+	if refusals := refusalsIn(err); refusals != nil {
+		return table.Reject(refusalError(refusals[0].WriteError))
+	}
+	return server.Classify(err)
+}
+
+// rowEncoder makes the documents for the rows of a batch. A null has no field.
+type rowEncoder struct {
+	columns []replica.Column
+	key     []int // indexes of columns
+	values  []connectapi.Value
+	size    int // of the last document
+}
+
+func newRowEncoder(described *replica.Table, b *replica.Batch) *rowEncoder {
+	e := &rowEncoder{columns: b.Columns, values: make([]connectapi.Value, len(b.Columns))}
+	for _, i := range described.Key {
+		isThatColumn := func(c replica.Column) bool { return c.ID == described.Columns[i].ID }
+		e.key = append(e.key, slices.IndexFunc(b.Columns, isThatColumn))
+	}
+	return e
+}
+
+func (e *rowEncoder) encode(row []byte) (_ bson.Raw, err error) {
+	in := connectapi.NewReader(row)
+	for i, c := range e.columns {
+		e.values[i] = in.Value(c.Type.Schema)
+	}
+	if in.Err() != nil {
+		return nil, in.Err()
+	}
+
+	start, document := bsoncore.AppendDocumentStart(make([]byte, 0, min(e.size+16, 4<<10)))
+	if document, err = e.appendID(document); err != nil {
+		return nil, err
+	}
+	for i, c := range e.columns {
+		if document, err = appendColumn(document, c, e.values[i]); err != nil {
+			return nil, err
+		}
+	}
+
+	if e.size = len(document); e.size >= maxDocumentBytes {
+		return nil, fmt.Errorf("a row has %d bytes as a document, and MongoDB allows 16 MiB. Exclude its large column", e.size)
+	}
+	return endDocument(document, start), nil
+}
+
+// appendID appends the key. Several columns become k1, k2 and so on, so that renaming one leaves the _id as it is.
+func (e *rowEncoder) appendID(dst []byte) (_ []byte, err error) {
+	appendPart := func(dst []byte, name string, i int) ([]byte, error) {
+		t := e.columns[i].Type
+		if isIDAsItIs(t) {
+			return encoder{isExact: true}.appendElement(dst, name, t, e.values[i])
+		}
+		return bsoncore.AppendStringElement(dst, name, string(tablescan.AppendValue(nil, t, e.values[i]))), nil
+	}
+	if len(e.key) == 1 {
+		return appendPart(dst, "_id", e.key[0])
+	}
+
+	start, dst := bsoncore.AppendDocumentElementStart(dst, "_id")
+	for n, i := range e.key {
+		if dst, err = appendPart(dst, "k"+strconv.Itoa(n+1), i); err != nil {
+			return dst, err
+		}
+	}
+	return endDocument(dst, start), nil
+}
+
+func appendColumn(dst []byte, c replica.Column, v connectapi.Value) ([]byte, error) {
+	switch {
+	case v.IsNull():
+		return dst, nil
+	case !c.Type.Kind.HasDate():
+		return encoder{isExact: true}.appendElement(dst, c.Name, c.Type, v)
+	}
+
+	at, err := c.Type.Time(v)
+	dst = bsoncore.AppendDateTimeElement(dst, c.Name, at.UnixMilli())
+	if nanos := at.Nanosecond() % int(time.Millisecond); nanos != 0 {
+		dst = bsoncore.AppendInt32Element(dst, nanosPrefix+c.Name, int32(nanos))
+	}
+	return dst, err
+}
+
+// missingIn returns the fields of the batch's columns that a document does not have.
+func (e *rowEncoder) missingIn(document bson.Raw) bson.M {
+	missing := bson.M{}
+	for _, c := range e.columns {
+		for _, name := range []string{c.Name, nanosPrefix + c.Name} {
+			if document.Lookup(name).IsZero() && (name == c.Name || c.Type.Kind.HasDate()) {
+				missing[name] = true
+			}
+		}
+	}
+	return missing
+}

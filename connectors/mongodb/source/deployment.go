@@ -1,0 +1,165 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+	"go.mongodb.org/mongo-driver/v2/mongo/readconcern"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
+)
+
+// deployment is a connection with the settings that say what to read. It is safe for concurrent use.
+type deployment struct {
+	*settings
+	client *mongo.Client
+}
+
+func (d deployment) command(ctx context.Context, name string) (bson.Raw, error) {
+	return d.client.Database("admin").RunCommand(ctx, bson.D{{Key: name, Value: 1}}).Raw()
+}
+
+// clusterTime returns the time of the last write.
+func (d deployment) clusterTime(ctx context.Context) (now bson.Timestamp, err error) {
+	response, err := d.command(ctx, "ping")
+	if err != nil {
+		return now, err
+	}
+
+	var isReplicated bool
+	if now.T, now.I, isReplicated = response.Lookup("operationTime").TimestampOK(); !isReplicated {
+		return now, errors.New("the server is not part of a replica set, which change streams need. Start it with --replSet, " +
+			"and run rs.initiate()")
+	}
+	return now, nil
+}
+
+// identity tells a replica set from one that has taken its place.
+type identity struct {
+	setID string // empty if the user may not know it
+
+	// With authentication, the key that signs cluster times was made at this second. A set makes its first two keys when it is
+	// initiated, and each later one months before its use.
+	keySecond uint32
+}
+
+func (d deployment) identify(ctx context.Context) (id identity, err error) {
+	response, err := d.command(ctx, "ping")
+	if err != nil {
+		return id, err
+	}
+	keyID, _ := response.Lookup("$clusterTime", "signature", "keyId").Int64OK()
+	id.keySecond = uint32(keyID >> 32)
+
+	response, err = d.command(ctx, "replSetGetConfig")
+	if setID, isKnown := response.Lookup("config", "settings", "replicaSetId").ObjectIDOK(); isKnown {
+		id.setID = setID.Hex()
+	}
+	if classify(err) == cdc.Transient {
+		return id, err
+	}
+	return id, nil // it takes a privilege, and mongos lacks the command
+}
+
+func (d deployment) capturedCollections(ctx context.Context) (captured []cdc.TableID, err error) {
+	databases := []string{d.database}
+	if d.database == "" {
+		if databases, err = d.client.ListDatabaseNames(ctx, bson.D{}); err != nil {
+			return nil, err
+		}
+	}
+	slices.Sort(databases)
+
+	for _, database := range databases {
+		if !d.capturesDatabase(database) {
+			continue
+		}
+		ownOnly := options.ListCollections().SetAuthorizedCollections(true)
+		names, err := d.client.Database(database).ListCollectionNames(ctx, bson.M{"type": "collection"}, ownOnly)
+		if err != nil {
+			return nil, err
+		}
+
+		slices.Sort(names)
+		for _, name := range names {
+			if id := (cdc.TableID{Namespace: database, Name: name}); d.captures(id) {
+				captured = append(captured, id)
+			}
+		}
+	}
+	return captured, nil
+}
+
+// measure returns about how many documents a collection has, and their average size. Both are 0 if the server does not tell.
+func (d deployment) measure(ctx context.Context, id cdc.TableID) (count, size int64) {
+	stats, _ := d.client.Database(id.Namespace).RunCommand(ctx, bson.D{{Key: "collStats", Value: id.Name}}).Raw()
+	count, _ = stats.Lookup("count").AsInt64OK()
+	size, _ = stats.Lookup("avgObjSize").AsInt64OK()
+	return count, size
+}
+
+// find visits documents as a majority has them at or after a time.
+func (d deployment) find(ctx context.Context, id cdc.TableID, after bson.Timestamp, q server.Query, visit func(bson.Raw) error) error {
+	majority := options.Collection().SetReadConcern(readconcern.Majority())
+	q.Collection = d.client.Database(id.Namespace).Collection(id.Name, majority)
+
+	return d.client.UseSession(ctx, func(ctx context.Context) error {
+		if err := mongo.SessionFromContext(ctx).AdvanceOperationTime(&after); err != nil {
+			return err
+		}
+		return q.Each(ctx, visit)
+	})
+}
+
+// watch opens a change stream after a position.
+func (d deployment) watch(ctx context.Context, p position) (*mongo.ChangeStream, error) {
+	o := options.ChangeStream().SetBatchSize(pageEvents).SetMaxAwaitTime(pageWait)
+	if p.token != nil {
+		o.SetStartAfter(p.token)
+	} else {
+		o.SetStartAtOperationTime(&p.time)
+	}
+
+	if strings.Contains(d.Mode, "update_full") {
+		o.SetFullDocument(options.UpdateLookup)
+		if d.UpdateType == "post_image" {
+			o.SetFullDocument(options.WhenAvailable)
+		}
+	}
+	if strings.HasSuffix(d.Mode, "pre_image") {
+		o.SetFullDocumentBeforeChange(options.WhenAvailable)
+	}
+
+	switch {
+	case d.collection != "":
+		return d.client.Database(d.database).Collection(d.collection).Watch(ctx, d.stages(), o)
+	case d.database != "":
+		return d.client.Database(d.database).Watch(ctx, d.stages(), o)
+	}
+	return d.client.Watch(ctx, d.stages(), o)
+}
+
+// stages spare the server from sending what is not needed. Table streams get all events, so that their places do not depend on
+// the settings.
+func (d deployment) stages() (stages []bson.M) {
+	if d.IsReplica {
+		return []bson.M{{"$project": bson.M{"updateDescription": 0}}}
+	}
+
+	include := func(list string, name any) {
+		if patterns := cdc.SplitPatterns(list); len(patterns) > 0 {
+			match := bson.M{"input": name, "regex": "^(?:" + strings.Join(patterns, "|") + ")$", "options": "i"}
+			either := bson.A{bson.M{"operationType": "invalidate"}, bson.M{"$expr": bson.M{"$regexMatch": match}}}
+			stages = append(stages, bson.M{"$match": bson.M{"$or": either}}) // a stream that has ended resumes only after that event
+		}
+	}
+	include(d.DatabaseInclude, "$ns.db")
+	include(d.CollectionInclude, bson.M{"$concat": bson.A{"$ns.db", ".", "$ns.coll"}})
+	return append([]bson.M{}, stages...)
+}

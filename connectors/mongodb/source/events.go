@@ -1,0 +1,319 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+)
+
+// columnNames are those of a collection in a table stream.
+var columnNames = []string{"_id", "document"}
+
+var (
+	jsonSchema       = connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").Version(1).Optional().MustBuild()
+	truncationSchema = connectapi.NewStruct("io.debezium.connector.mongodb.changestream.truncatedarray").Version(1).
+				Field("field", connectapi.StringSchema).
+				Field("size", connectapi.Int32Schema).
+				MustBuild()
+	descriptionSchema = connectapi.NewStruct("io.debezium.connector.mongodb.changestream.updatedescription").Version(1).Optional().
+				Field("removedFields", connectapi.NewArray(connectapi.StringSchema).Optional().MustBuild()).
+				Field("updatedFields", jsonSchema).
+				Field("truncatedArrays", connectapi.NewArray(truncationSchema).Optional().MustBuild()).
+				MustBuild()
+)
+
+func sourceSchema(head *cdc.SourceHead) *connectapi.Schema {
+	return head.Schema().Name("io.debezium.connector.mongo.Source").
+		Field("collection", connectapi.StringSchema).
+		Field("ord", connectapi.Int32Schema).
+		Field("lsid", connectapi.OptionalStringSchema).
+		Field("txnNumber", connectapi.OptionalInt64Schema).
+		Field("wallTime", connectapi.OptionalInt64Schema).
+		MustBuild()
+}
+
+// collection says how the documents of a captured collection become rows. It does not change.
+type collection struct {
+	table     *cdc.Table
+	excluded  paths
+	isReplica bool
+}
+
+// collectionOf returns a collection, or nil if it is not captured.
+func (t *task) collectionOf(id cdc.TableID) (c *collection, err error) {
+	const maxCollections = 100_000
+	if c, isKnown := t.byID[id]; isKnown {
+		return c, nil
+	}
+	if len(t.byID) >= maxCollections {
+		clear(t.byID)
+	}
+	if !t.captures(id) {
+		t.byID[id] = nil
+		return nil, nil
+	}
+
+	s := t.settings.driver
+	c = &collection{excluded: t.excludedIn(id), isReplica: t.IsReplica}
+	if t.IsReplica {
+		c.table, err = s.NewTable(s.Select(id, columnNames, columnNames[:1], nil), []cdc.Column{
+			{Name: columnNames[0], Schema: connectapi.StringSchema, TypeName: "TEXT", Length: -1, Scale: -1, IsText: true},
+			{Name: columnNames[1], Schema: jsonSchema, TypeName: "JSON", Length: -1, Scale: -1},
+		}, t.source)
+	} else {
+		c.table, err = s.NewCollectionTable(id, jsonSchema, descriptionSchema, t.source)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	t.driver.UseTable(c.table)
+	t.byID[id] = c
+	return c, nil
+}
+
+// rowWriter makes rows. It keeps its memory, so each is valid until the next.
+type rowWriter struct {
+	cdc.Row
+	text []byte
+}
+
+// write returns the row for the _id in key, and a document or nil. The two may be the same.
+func (w *rowWriter) write(c *collection, key, document bsoncore.Document) *cdc.Row {
+	style, id := eventStyle, key.Lookup("_id")
+	if c.isReplica {
+		style, w.text = rowStyle, appendRowID(w.text[:0], id)
+	} else {
+		w.text = keyStyle.appendValue(w.text[:0], id, nil)
+	}
+
+	w.Reset()
+	w.add(connectapi.AppendBytes(w.Data, w.text))
+	w.add(w.appendJSON(w.Data, style, document, c.excluded))
+	return &w.Row
+}
+
+func (w *rowWriter) add(data []byte) { w.Data, w.Ends = data, append(w.Ends, len(data)) }
+
+func (w *rowWriter) appendJSON(dst []byte, s *style, document bsoncore.Document, excluded paths) []byte {
+	if document == nil {
+		return connectapi.AppendNull(dst)
+	}
+	w.text = s.appendDocument(w.text[:0], document, excluded)
+	return connectapi.AppendBytes(connectapi.AppendNotNull(dst), w.text)
+}
+
+// addDescription adds the field updateDescription to the row.
+func (w *rowWriter) addDescription(description bsoncore.Document, excluded paths) {
+	listOf := func(name string, pathOf func(bsoncore.Value) bsoncore.Value) []bsoncore.Value {
+		array, _ := description.Lookup(name).ArrayOK()
+		values, _ := array.Values() // without the field, there are none
+		return slices.DeleteFunc(values, func(v bsoncore.Value) bool {
+			_, isExcluded := excluded.withinPath(pathOf(v).StringValue())
+			return isExcluded
+		})
+	}
+	appendList := func(dst []byte, values []bsoncore.Value, appendItem func([]byte, bsoncore.Value) []byte) []byte {
+		if len(values) == 0 {
+			return connectapi.AppendNull(dst)
+		}
+		dst = connectapi.AppendBlock(connectapi.AppendNotNull(dst), len(values))
+		for _, v := range values {
+			dst = appendItem(dst, v)
+		}
+		return connectapi.AppendEnd(dst)
+	}
+
+	removed := listOf("removedFields", func(v bsoncore.Value) bsoncore.Value { return v })
+	data := appendList(connectapi.AppendNotNull(w.Data), removed, func(dst []byte, v bsoncore.Value) []byte {
+		return connectapi.AppendString(dst, v.StringValue())
+	})
+
+	updated, _ := description.Lookup("updatedFields").DocumentOK()
+	data = w.appendJSON(data, updateStyle, updated, excluded)
+
+	fieldOf := func(v bsoncore.Value) bsoncore.Value { return v.Document().Lookup("field") }
+	w.add(appendList(data, listOf("truncatedArrays", fieldOf), func(dst []byte, v bsoncore.Value) []byte {
+		size, _ := v.Document().Lookup("newSize").AsInt64OK()
+		return connectapi.AppendInt(connectapi.AppendString(dst, fieldOf(v).StringValue()), size)
+	}))
+}
+
+// event has the fields of a change event. Those that it lacks are zero.
+type event struct {
+	operation string
+	time      bson.Timestamp
+	wallTime  int64
+	txnNumber int64
+
+	token, namespace, renamedTo, session  bsoncore.Document
+	key, before, after, updateDescription bsoncore.Document
+}
+
+// millis returns when the change was made. Before MongoDB 6.0, only its second is known.
+func (e *event) millis() int64 { return cmp.Or(e.wallTime, int64(e.time.T)*1000) }
+
+func readEvent(raw bson.Raw) (e event) {
+	for name, v := range elements(bsoncore.Document(raw)) {
+		switch document, _ := v.DocumentOK(); string(name) {
+		case "_id":
+			e.token = document
+		case "operationType":
+			e.operation, _ = v.StringValueOK()
+		case "clusterTime":
+			e.time.T, e.time.I, _ = v.TimestampOK()
+		case "wallTime":
+			e.wallTime, _ = v.DateTimeOK()
+		case "txnNumber":
+			e.txnNumber, _ = v.AsInt64OK()
+		case "lsid":
+			e.session = document
+		case "ns":
+			e.namespace = document
+		case "to":
+			e.renamedTo = document
+		case "documentKey":
+			e.key = document
+		case "fullDocumentBeforeChange":
+			e.before = document
+		case "fullDocument":
+			e.after = document
+		case "updateDescription":
+			e.updateDescription = document
+		}
+	}
+	return e
+}
+
+func idOf(namespace bsoncore.Document) (id cdc.TableID) {
+	id.Namespace, _ = namespace.Lookup("db").StringValueOK()
+	id.Name, _ = namespace.Lookup("coll").StringValueOK()
+	return id
+}
+
+// appendSource appends the source block of an event, or with a mark of a snapshot's row.
+func (t *task) appendSource(dst []byte, id cdc.TableID, mark string, e *event) []byte {
+	dst = t.head.Append(dst, e.millis()*1000, mark, id.Namespace, nil)
+	dst = connectapi.AppendInt(connectapi.AppendString(dst, id.Name), int64(e.time.I))
+	if e.session == nil {
+		dst = connectapi.AppendNull(connectapi.AppendNull(dst))
+	} else {
+		dst = connectapi.AppendBytes(connectapi.AppendNotNull(dst), eventStyle.appendDocument(nil, e.session, nil))
+		dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), e.txnNumber)
+	}
+
+	if e.wallTime == 0 {
+		return connectapi.AppendNull(dst)
+	}
+	return connectapi.AppendInt(connectapi.AppendNotNull(dst), e.wallTime)
+}
+
+// changeWriter has the memory for a change.
+type changeWriter struct {
+	before, after rowWriter
+	change        cdc.Change
+}
+
+var operations = map[string]cdc.Operation{"insert": cdc.Create, "update": cdc.Update, "replace": cdc.Update, "delete": cdc.Delete}
+
+// handle passes an event on, and moves the position after it.
+func (s *stream) handle(raw bson.Raw) (err error) {
+	e := readEvent(raw)
+	if e.token == nil || e.time.IsZero() {
+		return errors.New("the server has sent a change event without a resume token or a cluster time")
+	}
+	if e.time != s.position.time {
+		s.position.advance(nil, e.time)
+	}
+	if s.replicas != nil {
+		s.replicas.At(s.Place(), 0, time.UnixMilli(e.millis()))
+	}
+
+	id := idOf(e.namespace)
+	switch operation, isOfDocument := operations[e.operation]; {
+	case isOfDocument:
+		err = s.addChange(id, operation, &e)
+	case s.replicas == nil:
+	case e.operation == "drop":
+		s.replicas.Drop(id, 0)
+	case e.operation == "rename":
+		err = s.rename(id, idOf(e.renamedTo))
+	}
+	if err != nil {
+		return fmt.Errorf("collection %s: %w", id, err)
+	}
+
+	s.position.token = bson.Raw(e.token)
+	s.position.events++
+	return nil
+}
+
+func (s *stream) addChange(id cdc.TableID, operation cdc.Operation, e *event) error {
+	c, err := s.collectionOf(id)
+	switch {
+	case c == nil:
+		return err
+	case s.replicas == nil:
+	case !s.replicas.Wants(id, 0): // a load follows
+		if _, isKnown := s.replicas.Known(id, 0); !isKnown {
+			s.define(c)
+		}
+		return nil
+	case operation == cdc.Update && e.after == nil: // it was deleted since, or its collection was dropped or renamed
+		return nil
+	}
+
+	w := &s.writer
+	w.change = cdc.Change{Table: c.table, Operation: operation, Source: s.appendSource(w.change.Source[:0], id, "false", e)}
+	if operation == cdc.Delete || e.before != nil {
+		w.change.Before, w.change.IsBeforePartial = w.before.write(c, e.key, e.before), e.before == nil
+	}
+	if operation != cdc.Delete {
+		w.change.After = w.after.write(c, e.key, e.after)
+	}
+	if e.updateDescription != nil {
+		w.after.addDescription(e.updateDescription, c.excluded)
+	}
+
+	s.driver.Writer().AddChange(&w.change)
+	s.driver.Writer().EndTransaction()
+	return nil
+}
+
+// rename has a collection loaded under its new name. The lookups of its last updates have failed under the old one.
+func (s *stream) rename(from, to cdc.TableID) error {
+	c, err := s.collectionOf(to)
+	if c == nil {
+		s.replicas.Drop(from, 0)
+		return err
+	}
+
+	s.replicas.Rename(from, to)
+	s.define(c)
+	s.replicas.Doubt(to, 0)
+	return nil
+}
+
+func (t *task) define(c *collection) {
+	columns := []cdc.ColumnVersion{{ID: "1", Name: columnNames[0]}, {ID: "2", Name: columnNames[1]}}
+	t.replicas.Define(cdc.Version{ID: c.table.ID, Table: c.table, Columns: columns, Key: columnNames[:1]})
+}
+
+func (t *task) defineAll(captured []cdc.TableID) error {
+	for _, id := range captured {
+		c, err := t.collectionOf(id)
+		if c == nil {
+			return err
+		}
+		t.define(c)
+	}
+	return nil
+}

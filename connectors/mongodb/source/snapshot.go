@@ -1,0 +1,208 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"slices"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
+)
+
+// FirstSnapshot implements [cdc.Snapshots].
+func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) {
+	id, err := t.identify(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now, err := t.clusterTime(ctx)
+	if err != nil {
+		return nil, err
+	}
+	start := position{time: bson.Timestamp{T: now.T, I: now.I + 1}, setID: id.setID}
+	if t.SnapshotMode == "no_data" || t.SnapshotMode == "never" {
+		t.position = start
+		return nil, nil
+	}
+
+	captured, err := t.Tables()
+	if err != nil {
+		return nil, err
+	}
+	jobs, err := t.driver.FirstJobs(captured)
+	if err != nil {
+		return nil, err
+	}
+
+	t.position, t.state.ConsistentJobs = start, jobs
+	t.driver.AnnounceSnapshot(jobs)
+	return snapshot{t, now}, nil
+}
+
+// NextSnapshot implements [cdc.Snapshots].
+func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
+	now, err := t.clusterTime(ctx)
+	if err == nil && t.SnapshotMode != "initial_only" {
+		err = t.withStream(ctx, func(s *stream) error { return t.driver.CatchUp(ctx, s, func() bool { return s.hasRead(now) }) })
+	}
+	if err == nil {
+		now, err = t.clusterTime(ctx) // the stream may have read further
+	}
+	if err != nil {
+		return nil, err
+	}
+	return snapshot{t, now}, nil
+}
+
+// SnapshotSource implements [cdc.Snapshots].
+func (t *task) SnapshotSource(id cdc.TableID, mark string) []byte {
+	return t.appendSource(nil, id, mark, &event{time: t.position.time})
+}
+
+// snapshot reads collections as they are at or after a time.
+type snapshot struct {
+	*task
+	after bson.Timestamp
+}
+
+func (s snapshot) Close() {}
+
+// DefineTables implements [cdc.TableDefiner].
+func (s snapshot) DefineTables() error {
+	captured, err := s.Tables()
+	if err != nil {
+		return err
+	}
+
+	isThere := map[cdc.TableID]bool{}
+	for _, id := range captured {
+		isThere[id] = true
+	}
+	s.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool { return isThere[id] })
+	return s.defineAll(captured)
+}
+
+func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
+	const usualDocumentBytes = 1 << 10
+	s.state.ConsistentJobs = slices.DeleteFunc(s.state.ConsistentJobs, func(job cdc.Job) bool { return !s.captures(job.Table) })
+
+	for _, job := range s.state.ConsistentJobs {
+		c, err := s.collectionOf(job.Table)
+		if c == nil {
+			return plan, errors.Join(err, s.settings.driver.Err())
+		}
+		filter := bson.M{}
+		if job.Condition != "" && bson.UnmarshalExtJSON([]byte(job.Condition), false, &filter) != nil {
+			return plan, &cdc.JobError{Job: job, Err: errors.New("its filter is not a query in Extended JSON")}
+		}
+
+		_, size := s.measure(ctx, job.Table)
+		plan.Tables = append(plan.Tables, cdc.TablePlan{
+			Scan:      scan{ctx, s.deployment, c, s.after, filter},
+			Order:     "_id",
+			ChunkRows: int(max(cdc.ChunkBytes/cmp.Or(size, usualDocumentBytes), 1)),
+		})
+	}
+	plan.Readers = s.SnapshotThreads
+	return plan, nil
+}
+
+// scan is a [cdc.Scan]. Its bounds are positions in the _id index, because a comparison in a query only matches values of one
+// type. Unlike in SQL, a chunk has its lower bound, and not its upper one.
+type scan struct {
+	ctx        context.Context
+	deployment deployment
+	collection *collection
+	after      bson.Timestamp
+	filter     bson.M
+}
+
+// within returns the options of a query for a chunk.
+func within(c cdc.Chunk) (*options.FindOptionsBuilder, error) {
+	o := options.Find().SetHint(bson.M{"_id": 1})
+	for i, bound := range []cdc.Bound{c.After, c.Last} {
+		if len(bound) == 0 {
+			continue
+		}
+		key, err := base64.StdEncoding.DecodeString(bound[0])
+		if err != nil {
+			return nil, err
+		}
+
+		if i == 0 {
+			o.SetMin(bson.Raw(key))
+		} else {
+			o.SetMax(bson.Raw(key))
+		}
+	}
+	return o, nil
+}
+
+func (s scan) NextBound(c cdc.Chunk, rows int) (bound cdc.Bound, _ error) {
+	o, err := within(c)
+	if err != nil {
+		return nil, err
+	}
+
+	query := server.Query{Filter: bson.M{}, Options: o.SetProjection(bson.M{"_id": 1}).SetSkip(int64(rows)).SetLimit(1)}
+	err = s.deployment.find(s.ctx, s.collection.table.ID, s.after, query, func(key bson.Raw) error {
+		bound = cdc.Bound{base64.StdEncoding.EncodeToString(key)}
+		return nil
+	})
+	return bound, err
+}
+
+func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	o, err := within(c)
+	if err != nil {
+		return err
+	}
+
+	var w rowWriter
+	query := server.Query{Filter: s.filter, Options: o.SetBatchSize(pageEvents)}
+	return s.deployment.find(ctx, s.collection.table.ID, s.after, query, func(document bson.Raw) error {
+		return emit(s.collection.table, w.write(s.collection, bsoncore.Document(document), bsoncore.Document(document)))
+	})
+}
+
+// PrepareRead implements [cdc.TableReader].
+func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
+	c, err := s.collectionOf(r.Table)
+	if c == nil {
+		return nil, cmp.Or(err, cdc.ErrTableGone)
+	}
+
+	filter := bson.M{}
+	if lookup, _ := r.Lookup(func(column string, _ *table.Type) bool { return column == columnNames[0] }); lookup != nil {
+		ids := bson.A{}
+		for _, texts := range lookup.Values {
+			ids = append(ids, parseRowID(texts[0]))
+		}
+		filter["_id"] = bson.M{"$in": ids}
+	}
+
+	d := s.deployment
+	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
+		address, err := d.address()
+		if err == nil {
+			d.client, err = address.Connect()
+		}
+		if err != nil {
+			return err
+		}
+		defer server.Disconnect(d.client)
+
+		now, err := d.clusterTime(ctx)
+		if err != nil {
+			return err
+		}
+		return scan{ctx, d, c, now, filter}.Read(ctx, cdc.Chunk{}, emit)
+	}, nil
+}

@@ -1,0 +1,42 @@
+package testenv
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+)
+
+// Mongod is the process of a MongoDB server. Package mongotest makes a replica set of it, so that only its users link the driver.
+type Mongod struct{ restartable }
+
+// NewMongod returns a server of the replica set rs0 that is not started yet.
+func NewMongod(needsLogin bool, more ...string) (*Mongod, error) {
+	if err := install("mongodb"); err != nil {
+		return nil, err
+	}
+	s := &Mongod{restartable{Port: FreePort(), name: "MongoDB", dir: TempDir("psmongo")}}
+
+	args := append([]string{
+		"--bind_ip", "127.0.0.1", "--port", strconv.Itoa(s.Port), "--nounixsocket", "--dbpath", s.dataDir(), "--replSet", "rs0",
+		"--wiredTigerCacheSizeGB", "0.5", "--setParameter", "diagnosticDataCollectionEnabled=false",
+	}, more...)
+	if needsLogin {
+		keyFile := filepath.Join(s.dir, "key")
+		if err := os.WriteFile(keyFile, []byte("onlyfortests"), 0o600); err != nil {
+			return nil, err
+		}
+		args = append(args, "--keyFile", keyFile)
+	}
+	s.command = func() *exec.Cmd { return exec.Command(filepath.Join(Cache(), "mongodb", "bin", "mongod"), args...) }
+	return s, nil
+}
+
+func (s *Mongod) dataDir() string { return filepath.Join(s.dir, "data") }
+
+// Launch starts the server, and waits until it listens.
+func (s *Mongod) Launch() error { return errors.Join(os.MkdirAll(s.dataDir(), 0o700), s.start()) }
+
+// RemoveData removes the data of a server that does not run.
+func (s *Mongod) RemoveData() error { return os.RemoveAll(s.dataDir()) }
