@@ -16,8 +16,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// insertOrders is a bare loop that makes up documents like the rows of shop.orders, and inserts them.
-func insertOrders(collection *mongo.Collection, rows int) error {
+// insertDocuments is a bare loop that makes up documents like the rows of shop.orders, and inserts them.
+func insertDocuments(collection *mongo.Collection, rows int) error {
 	type order struct {
 		Key              int `bson:"_id"`
 		ID, Customer     int
@@ -64,7 +64,7 @@ func loadIntoMongoDB(rows, rounds int) error {
 		}
 		return c, errors.Join(err, orders.Database().Drop(ctx))
 	}
-	loop := func() error { return insertOrders(orders, rows) }
+	loop := func() error { return insertDocuments(orders, rows) }
 
 	from := mysqlSource(mysql, "shop", rows)
 	return comparison{
@@ -83,7 +83,7 @@ func mongoDBSection(rows, _ int) error {
 		return err
 	}
 	defer server.Stop()
-	if err := insertOrders(server.Client.Database("shop").Collection("orders"), rows); err != nil {
+	if err := insertDocuments(server.Client.Database("shop").Collection("orders"), rows); err != nil {
 		return err
 	}
 
@@ -141,7 +141,7 @@ func captureMongoDB(server *mongotest.Server, rows int, name string) (r captureR
 		err = errors.Join(c.rest.Do(ctx, http.MethodPut, "source", "/pause"), c.awaitPause(ctx))
 	}
 	if err == nil {
-		err = errors.Join(insertOrders(changes, rows), c.rest.Do(ctx, http.MethodPut, "source", "/resume"))
+		err = errors.Join(insertDocuments(changes, rows), c.rest.Do(ctx, http.MethodPut, "source", "/resume"))
 	}
 	if err == nil {
 		r.streaming, err = c.awaitRows(changesTopic, rows)
@@ -167,7 +167,7 @@ func readChangeStream(server *mongotest.Server, rows int) (phase, error) {
 		return phase{}, err
 	}
 	defer func() { _ = events.Close(ctx) }()
-	if err := insertOrders(db.Collection("counted"), rows); err != nil {
+	if err := insertDocuments(db.Collection("counted"), rows); err != nil {
 		return phase{}, err
 	}
 
