@@ -68,6 +68,8 @@ benchmark() { # benchmark PACKAGE NAME COUNT fails, with all output, if go test 
   return 1
 }
 
+in_iceberg() { (cd connectors/iceberg && "$@"); }
+
 workers() {
   go build -trimpath -o bin/checker/penstock-connector-checker ./internal/e2e/checker && program connect -only "$1"
 }
@@ -80,6 +82,7 @@ part sync-redis "a load into Redis, beside a bare loop" program path -only sync-
 part sync-clickhouse "a load into ClickHouse, beside a bare loop" program path -only sync-clickhouse -rounds 3
 part sync-mongodb "a load into MongoDB, beside a bare loop" program path -only sync-mongodb -rounds 3
 part mongodb "the MongoDB source, beside Debezium and a bare reader" program path -only mongodb
+part sync-lakes "loads into Delta Lake and Hudi, beside one into Iceberg" program path -only sync-lakes -rows 3000000 -rounds 3
 part sync-tables "1,000 small tables, beside a loop in Python" program path -only sync-tables -rows 100000 -rounds 3
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
@@ -94,6 +97,8 @@ ES_JAVA_OPTS="-Xms2g -Xmx2g" part elasticsearch "the sink beside a bare bulk loo
   benchmark ./connectors/elasticsearch Documents 300
 part clickhouse "the sink alone, beside a bare loop (x-loop: our rate divided by its)" benchmark ./connectors/clickhouse BesideLoop 3
 part parquet "the lake's writer beside pyarrow (x-arrow: our time divided by its)" benchmark ./connectors/lake AgainstArrow 3
+part delta-hudi "each sink beside a bare loop with the same Parquet writer (x-loop: our rate divided by its)" \
+  in_iceberg benchmark ./internal/logsink BesideLoop 3
 part jdbc-sink "beside Debezium's (x-debezium: ours divided by its)" benchmark ./connectors/jdbc/sink AgainstDebezium 1
 part jdbc-source "bulk mode beside COPY TO STDOUT through the same driver (x-copy: our rate divided by its)" \
   benchmark ./connectors/jdbc/source BulkBesideCopy 3

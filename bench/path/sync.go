@@ -20,6 +20,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-redis":      loadIntoRedis,
 	"sync-mongodb":    loadIntoMongoDB,
 	"mongodb":         mongoDBSection,
+	"sync-lakes":      loadIntoOtherLakes,
 	"sync-tables":     loadManyTables,
 	"sync-changes":    changesSection,
 	"sync-scale":      scaleSection,

@@ -34,6 +34,31 @@ func loadFromMySQL(rows, rounds int) error {
 	return compareLakes("MySQL", mysqlSource(mysql, "shop", rows, "shop.orders"), rounds)
 }
 
+// loadIntoOtherLakes compares table formats whose sinks have the same Parquet writer.
+func loadIntoOtherLakes(rows, rounds int) error {
+	mysql, err := startMySQLWithOrders(rows)
+	if err != nil {
+		return err
+	}
+	defer mysql.Stop()
+
+	from := mysqlSource(mysql, "shop", rows, "shop.orders")
+	for _, scheme := range []string{"delta", "hudi"} {
+		c := comparison{
+			title: fmt.Sprintf("%d rows from MySQL into %s", rows, scheme),
+			count: rows,
+			unit:  "row",
+			ours:  from.loadIntoLake(scheme),
+			peer:  from.loadIntoLake("iceberg"),
+		}
+		c.peer.name = "the same into Iceberg"
+		if err := c.run(rounds); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func compareLakes(database string, s source, rounds int) error {
 	const partitions = 2
 	for _, scheme := range []string{"iceberg", "parquet"} {

@@ -32,6 +32,14 @@
 //	upkeep        compaction, expiry of snapshots, and orphans
 //	housekeeping  when the upkeep runs
 //	replicas      the target of pipelines, which replica.go opens
+//	replicarows   what that shares with the targets for other formats
+//
+// The plugin also has the sinks for Delta Lake and Hudi, which use rows and keyindex too:
+//
+//	delta, hudi   the connectors, and the log of each format
+//	logsink       their tasks
+//	logtables     upserts, schema changes and compaction for both
+//	objects       their files, in a folder or in S3
 //
 // # Invariants
 //

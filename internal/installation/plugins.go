@@ -26,7 +26,11 @@ var Plugins = []Plugin{
 		SinkSchemes: []string{"elasticsearch+http", "elasticsearch+https", "opensearch+http", "opensearch+https"},
 	},
 	{Name: "file", Classes: []string{"file-sink", "file-source"}},
-	{Name: "iceberg", Classes: []string{"iceberg"}, SinkSchemes: []string{"iceberg"}},
+	{
+		Name:        "iceberg",
+		Classes:     []string{"delta", "hudi", "iceberg"},
+		SinkSchemes: []string{"delta", "delta+s3", "hudi", "hudi+s3", "iceberg"},
+	},
 	{Name: "java"},
 	{
 		Name:        "jdbc",

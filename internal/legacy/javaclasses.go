@@ -113,6 +113,11 @@ var JavaClasses = []JavaClass{
 		TaskClass: "com.mongodb.kafka.connect.sink.MongoSinkTask",
 	},
 	{
+		Class:     "org.apache.hudi.connect.HoodieSinkConnector",
+		Connector: "hudi",
+		TaskClass: "org.apache.hudi.connect.HoodieSinkTask",
+	},
+	{
 		Class:     "com.redis.kafka.connect.RedisSinkConnector",
 		Connector: "redis-sink",
 		TaskClass: "com.redis.kafka.connect.sink.RedisSinkTask",

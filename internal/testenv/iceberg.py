@@ -1,4 +1,4 @@
-"""Reads Iceberg tables with DuckDB and pyiceberg. Each line of the input is a request, and gets a line of JSON."""
+"""Reads tables with DuckDB, pyiceberg, deltalake and hudi. Each line of the input is a request, and gets a line of JSON."""
 
 import decimal, glob, importlib, json, os, sys, time
 
@@ -34,6 +34,11 @@ def text(value):
 def read(request):
     if "sql" in request:
         return db.execute(request["sql"]).to_arrow_table()
+
+    if "script" in request:
+        scope = {"location": request["location"], "options": request["properties"] or {}}
+        exec(request["script"], scope)
+        return scope["result"]
 
     from pyiceberg.table import StaticTable
 

@@ -8,11 +8,13 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/serve"
 	"github.com/penstockio/penstock/connectors/iceberg"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/delta"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/hudi"
 )
 
 func main() {
 	if len(os.Args) == 1 {
-		serve.Main(iceberg.Sink)
+		serve.Main(iceberg.Sink, delta.Sink, hudi.Sink)
 		return
 	}
 

@@ -82,6 +82,8 @@ func newTarget(t *testing.T, kind string) *target {
 		return oceanBaseTarget(t)
 	case mongoDB:
 		return mongoTarget(t, mongotest.Start(t, mongotest.Options{}))
+	case delta, deltaVectors, hudi:
+		return lakeTarget(t, kind, t.TempDir())
 	case redis, valkey:
 		return redisTarget(t, kind, testenv.StartRedis(t, kind))
 	}

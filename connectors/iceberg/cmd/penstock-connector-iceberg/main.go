@@ -1,4 +1,5 @@
-// Command penstock-connector-iceberg is the plugin with the Iceberg sink. With arguments it does the work of penstock lake.
+// Command penstock-connector-iceberg is the plugin with the sinks for Iceberg, Delta Lake and Hudi.
+// With arguments it does the work of penstock lake.
 package main
 
 import (
@@ -8,11 +9,13 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/serve"
 	"github.com/penstockio/penstock/connectors/iceberg"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/delta"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/hudi"
 )
 
 func main() {
 	if len(os.Args) == 1 {
-		serve.Main(iceberg.Sink)
+		serve.Main(iceberg.Sink, delta.Sink, hudi.Sink)
 		return
 	}
 

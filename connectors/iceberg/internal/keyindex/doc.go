@@ -1,10 +1,10 @@
 // Package keyindex finds the rows of a table by their keys, so that they can be deleted by position.
 //
-// The index is a Pebble database on the worker's disk. It is only a cache: [Store.Follow] reads the keys of all data files
+// The index is a Pebble database on the worker's disk. It is only a cache: [Follow] reads the keys of all data files
 // that it has not seen yet, whoever wrote them. So the same code serves the first start, a lost disk, the commits of other
 // tasks, and compaction by any program.
 //
-// Each key of the database begins with 16 bytes, a hash of the table's UUID, its branch and the ids of its key columns.
+// Each key of the database begins with 16 bytes, a hash of [Table.ID].
 // Then it has one of these forms:
 //
 //	's'         the state, as JSON

@@ -8,14 +8,12 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
 const (
@@ -26,18 +24,38 @@ const (
 	minKeysToRebuild = 1 << 20
 )
 
-// Place is where a row is.
-type Place struct {
-	File     *tables.File
+// File is a data file, which never changes.
+type File interface {
+	comparable
+	FilePath() string
+	Count() int64 // of its rows
+}
+
+// Table is one version of a table in any format.
+type Table[F File] struct {
+	ID   string // differs between tables, and between the keys of one
+	Rows int64
+
+	Snapshot    int64 // 0 if Deleted never gives a row back
+	HasAncestor func(snapshot int64) bool
+
+	Files    map[string]F // by path
+	Deleted  func(F) *roaring.Bitmap
+	ReadKeys func(ctx context.Context, f F, visit func(position uint32, key rows.Row) error) error
+}
+
+// PlaceIn is where a row is.
+type PlaceIn[F File] struct {
+	File     F
 	Position uint32
 }
 
 // Index is the index of one version of a table.
-type Index struct {
+type Index[F File] struct {
 	db     *pebble.DB
 	prefix []byte
 	state  state
-	files  map[uint64]indexedFile // those that are in the table, by their numbers
+	files  map[uint64]indexedFile[F] // those that are in the table, by their numbers
 }
 
 type state struct {
@@ -46,25 +64,18 @@ type state struct {
 	Keys     int64  `json:"keys"`
 }
 
-type indexedFile struct {
-	*tables.File
+type indexedFile[F File] struct {
+	file    F
 	deleted *roaring.Bitmap
 }
 
-// Follow returns the index of a table with these contents. key has the columns of the key. progress is called with the
-// number of rows that are yet to be read.
-func (s *Store) Follow(
-	ctx context.Context, t *tables.Table, contents *tables.Contents, key *rows.Layout, progress func(left int64),
-) (*Index, error) {
-	x := &Index{
-		db:     s.db,
-		prefix: []byte(hashOf(fmt.Sprint(t.Metadata().TableUUID(), " ", t.Branch, key.IDs()))),
-		files:  map[uint64]indexedFile{},
-	}
-	if err := x.begin(t, contents); err != nil {
+// Follow returns the index of a table. progress is called with the number of rows that are yet to be read.
+func Follow[F File](ctx context.Context, s *Store, t *Table[F], progress func(left int64)) (*Index[F], error) {
+	x := &Index[F]{db: s.db, prefix: []byte(hashOf(t.ID)), files: map[uint64]indexedFile[F]{}}
+	if err := x.begin(t); err != nil {
 		return nil, err
 	}
-	missing, err := x.loadFiles(contents)
+	missing, err := x.loadFiles(t)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +86,7 @@ func (s *Store) Follow(
 	}
 	for _, f := range missing {
 		progress(left)
-		if err := x.addFile(ctx, t, indexedFile{f, contents.Deleted(f)}, key); err != nil {
+		if err := x.addFile(ctx, t, indexedFile[F]{f, t.Deleted(f)}); err != nil {
 			return nil, err
 		}
 		left -= f.Count()
@@ -89,16 +100,16 @@ func hashOf(text string) string {
 	return hex.EncodeToString(hash[:8])
 }
 
-func (x *Index) key(kind byte, rest []byte) []byte {
+func (x *Index[F]) key(kind byte, rest []byte) []byte {
 	return slices.Concat(x.prefix, []byte{kind}, rest)
 }
 
-func (x *Index) iterate(kind byte) (*pebble.Iterator, error) {
+func (x *Index[F]) iterate(kind byte) (*pebble.Iterator, error) {
 	return x.db.NewIter(&pebble.IterOptions{LowerBound: x.key(kind, nil), UpperBound: x.key(kind+1, nil)})
 }
 
 // begin loads the state, and empties the index if it must be built anew.
-func (x *Index) begin(t *tables.Table, contents *tables.Contents) error {
+func (x *Index[F]) begin(t *Table[F]) error {
 	stored, closer, err := x.db.Get(x.key('s', nil))
 	if err == nil {
 		err = errors.Join(json.Unmarshal(stored, &x.state), closer.Close())
@@ -108,18 +119,18 @@ func (x *Index) begin(t *tables.Table, contents *tables.Contents) error {
 	}
 
 	mayBeRolledBack := x.state.Snapshot != 0 && !t.HasAncestor(x.state.Snapshot)
-	if mayBeRolledBack || x.state.Keys > 2*contents.Rows()+minKeysToRebuild {
+	if mayBeRolledBack || x.state.Keys > 2*t.Rows+minKeysToRebuild {
 		if err := x.db.DeleteRange(x.key(0, nil), x.key(0xff, nil), pebble.NoSync); err != nil {
 			return err
 		}
 		x.state = state{}
 	}
 
-	x.state.Snapshot = t.HeadID()
+	x.state.Snapshot = t.Snapshot
 	return x.saveState()
 }
 
-func (x *Index) saveState() error {
+func (x *Index[F]) saveState() error {
 	encoded, err := json.Marshal(x.state)
 	if err != nil {
 		return err
@@ -128,17 +139,17 @@ func (x *Index) saveState() error {
 }
 
 // loadFiles fills x.files, forgets the files that have left the table, and returns those that the index lacks.
-func (x *Index) loadFiles(contents *tables.Contents) (missing []*tables.File, err error) {
+func (x *Index[F]) loadFiles(t *Table[F]) (missing []F, err error) {
 	it, err := x.iterate('f')
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 
-	isIndexed := map[*tables.File]bool{}
+	isIndexed := map[F]bool{}
 	for it.First(); it.Valid(); it.Next() {
-		f := contents.Data[string(it.Key()[len(x.prefix)+1:])]
-		if f == nil {
+		f, isInTable := t.Files[string(it.Key()[len(x.prefix)+1:])]
+		if !isInTable {
 			if err := x.db.Delete(it.Key(), pebble.NoSync); err != nil {
 				return nil, err
 			}
@@ -146,10 +157,10 @@ func (x *Index) loadFiles(contents *tables.Contents) (missing []*tables.File, er
 		}
 
 		number, _ := binary.Uvarint(it.Value())
-		x.files[number], isIndexed[f] = indexedFile{f, contents.Deleted(f)}, true
+		x.files[number], isIndexed[f] = indexedFile[F]{f, t.Deleted(f)}, true
 	}
 
-	for _, f := range contents.Data {
+	for _, f := range t.Files {
 		if !isIndexed[f] {
 			missing = append(missing, f)
 		}
@@ -163,7 +174,7 @@ type keyedRow struct {
 	position uint32
 }
 
-func (x *Index) addFile(ctx context.Context, t *tables.Table, f indexedFile, key *rows.Layout) error {
+func (x *Index[F]) addFile(ctx context.Context, t *Table[F], f indexedFile[F]) error {
 	x.state.LastFile++
 	number := x.state.LastFile
 	x.files[number] = f
@@ -174,7 +185,7 @@ func (x *Index) addFile(ctx context.Context, t *tables.Table, f indexedFile, key
 	var chunk []keyedRow
 	var memory []byte
 	prefix := x.key('k', nil)
-	err := t.Read(ctx, f, key, func(position uint32, row rows.Row) error {
+	err := t.ReadKeys(ctx, f.file, func(position uint32, row rows.Row) error {
 		if f.deleted.Contains(position) {
 			return nil
 		}
@@ -197,11 +208,11 @@ func (x *Index) addFile(ctx context.Context, t *tables.Table, f indexedFile, key
 	if err := errors.Join(x.addRows(number, chunk), x.saveState()); err != nil {
 		return err
 	}
-	return x.db.Set(x.key('f', []byte(f.FilePath())), binary.AppendUvarint(nil, number), pebble.NoSync)
+	return x.db.Set(x.key('f', []byte(f.file.FilePath())), binary.AppendUvarint(nil, number), pebble.NoSync)
 }
 
 // addRows adds places to those that their keys have. A key has several if the table has duplicates.
-func (x *Index) addRows(file uint64, chunk []keyedRow) (err error) {
+func (x *Index[F]) addRows(file uint64, chunk []keyedRow) (err error) {
 	slices.SortFunc(chunk, func(a, b keyedRow) int { return bytes.Compare(a.key, b.key) })
 	it, err := x.iterate('k')
 	if err != nil {
@@ -241,7 +252,7 @@ func appendPlace(dst []byte, file uint64, position uint32) []byte {
 }
 
 // visitPlaces calls visit for the places of a key that are not out of date.
-func (x *Index) visitPlaces(it *pebble.Iterator, key []byte, visit func(file uint64, position uint32)) (isKnown bool, err error) {
+func (x *Index[F]) visitPlaces(it *pebble.Iterator, key []byte, visit func(file uint64, position uint32)) (isKnown bool, err error) {
 	if !it.SeekGE(key) || !bytes.Equal(it.Key(), key) {
 		return false, it.Error()
 	}
@@ -259,7 +270,7 @@ func (x *Index) visitPlaces(it *pebble.Iterator, key []byte, visit func(file uin
 }
 
 // Find calls found for each row that has one of the keys. It sorts the keys.
-func (x *Index) Find(keys []string, found func(key string, place Place)) (err error) {
+func (x *Index[F]) Find(keys []string, found func(key string, place PlaceIn[F])) (err error) {
 	slices.Sort(keys)
 	it, err := x.iterate('k')
 	if err != nil {
@@ -270,7 +281,7 @@ func (x *Index) Find(keys []string, found func(key string, place Place)) (err er
 	prefix := slices.Grow(x.key('k', nil), 256)
 	for _, key := range keys {
 		_, err := x.visitPlaces(it, append(prefix, key...), func(file uint64, position uint32) {
-			found(key, Place{x.files[file].File, position})
+			found(key, PlaceIn[F]{x.files[file].file, position})
 		})
 		if err != nil {
 			return err

@@ -31,6 +31,15 @@ type Store struct {
 	isDamaged atomic.Bool
 }
 
+// DefaultFolder returns the root folder for a user who has set none.
+func DefaultFolder() string {
+	cache, err := os.UserCacheDir()
+	if folder := filepath.Join(cache, "penstock", "iceberg"); err == nil && os.MkdirAll(folder, 0o700) == nil {
+		return folder
+	}
+	return filepath.Join(os.TempDir(), fmt.Sprint("penstock-iceberg-", os.Getuid())) // a service may have no home
+}
+
 // Open opens one of a connector's databases below a root folder: the first one that no other task uses.
 func Open(root, connector string) (*Store, error) {
 	removeIdle(root)

@@ -3,9 +3,9 @@ package replicas
 import (
 	"bytes"
 	"context"
-	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -75,21 +75,9 @@ func (c *commit) copyTable(ctx context.Context, from *tables.Table, s *replica.S
 	return a.flush()
 }
 
-func indexOf(t *replica.Table, role replica.Role) int {
-	return slices.IndexFunc(t.Columns, func(c replica.Column) bool { return c.Role == role })
-}
-
-var isTrue = []byte{1}
-
 // Sweep replaces the rows that it marks.
 func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
-	deletedAt, generationAt := indexOf(s.Table, replica.RoleDeleted), indexOf(s.Table, replica.RoleGeneration)
-	var mark rows.Row
-	marks := patch{isGiven: make([]bool, len(s.Table.Columns))}
-	for i := range s.Table.Columns {
-		mark, marks.isGiven[i] = mark.Append(isTrue), i == deletedAt
-	}
-
+	sweep := replicarows.Sweeper(s.Table, generation)
 	return t.run(ctx, s.Table, s.State, func(c *commit) (err error) {
 		a, replaced := &adder{commit: c}, map[*tables.File][]uint32{}
 		if a.layout, err = layoutOf(c.table, s.Table); err != nil {
@@ -97,12 +85,12 @@ func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 		}
 
 		err = c.scan(ctx, c.table, a.layout, func(file *tables.File, position uint32, row rows.Row) error {
-			of := row.Field(generationAt)
-			if of != nil && rows.Int(of) == generation || bytes.Equal(row.Field(deletedAt), isTrue) {
+			marked := sweep(row)
+			if marked == nil {
 				return nil
 			}
 			replaced[file] = append(replaced[file], position)
-			return a.add(marks.complete(mark, row))
+			return a.add(marked)
 		})
 		if err == nil {
 			err = a.flush()
@@ -120,22 +108,15 @@ func (t *Target) Find(ctx context.Context, of *replica.Table, wanted map[string]
 	if err != nil {
 		return nil, err
 	}
-	read := &replica.Table{Columns: []replica.Column{*of.ColumnWith(replica.RoleHash), *of.ColumnWith(replica.RoleID)}}
-	if deleted := of.ColumnWith(replica.RoleDeleted); deleted != nil {
-		read.Columns = append(read.Columns, *deleted)
-	}
-	layout, err := layoutOf(loaded, read)
+	finder := replicarows.NewFinder(of, wanted)
+	layout, err := layoutOf(loaded, &replica.Table{Columns: finder.Columns})
 	if err != nil {
 		return nil, err
 	}
 
-	found := map[string][]int64{}
 	err = t.scan(ctx, loaded, layout, func(_ *tables.File, _ uint32, row rows.Row) error {
-		hash := row.Field(0)
-		if len(found[string(hash)]) < wanted[string(hash)] && (len(read.Columns) == 2 || !bytes.Equal(row.Field(2), isTrue)) {
-			found[string(hash)] = append(found[string(hash)], rows.Int(row.Field(1)))
-		}
+		finder.Visit(row)
 		return nil
 	})
-	return found, explain(err)
+	return finder.Found, explain(err)
 }

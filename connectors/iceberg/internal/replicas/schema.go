@@ -24,7 +24,7 @@ func columnsOf(
 	for _, c := range t.Columns {
 		column, exists := earlier(c)
 		switch wanted := rows.ExactType(c.Type, func() int { return 0 }); {
-		case exists && hasSameForm(column.Type, wanted):
+		case exists && rows.HasSameForm(column.Type, wanted):
 		case exists && rows.CanWiden(column.Type, wanted):
 			column.Type = wanted
 		default:
@@ -44,18 +44,6 @@ func columnsOf(
 	return columns, identifiers
 }
 
-// hasSameForm reports whether two types differ at most in the ids of their nested fields.
-func hasSameForm(a, b iceberg.Type) bool {
-	nestedA, isNestedA := a.(iceberg.NestedType)
-	nestedB, isNestedB := b.(iceberg.NestedType)
-	if !isNestedA || !isNestedB {
-		return a.Equals(b)
-	}
-	return slices.EqualFunc(nestedA.Fields(), nestedB.Fields(), func(x, y iceberg.NestedField) bool {
-		return x.Name == y.Name && x.Required == y.Required && hasSameForm(x.Type, y.Type)
-	})
-}
-
 func columnNamed(schema *iceberg.Schema, name string) (iceberg.NestedField, bool) {
 	for _, column := range schema.Fields() { // FindFieldByName would take a dot for that of a path
 		if column.Name == name {
@@ -70,7 +58,7 @@ func layoutOf(t *tables.Table, of *replica.Table) (*rows.Layout, error) {
 	var columns []iceberg.NestedField
 	for _, c := range of.Columns {
 		column, exists := columnNamed(t.Schema(), c.Name)
-		if !exists || !hasSameForm(column.Type, rows.ExactType(c.Type, func() int { return 0 })) {
+		if !exists || !rows.HasSameForm(column.Type, rows.ExactType(c.Type, func() int { return 0 })) {
 			return nil, fmt.Errorf("%w: somebody has altered its column %s", replica.ErrNeedsLoad, c.Name)
 		}
 		columns = append(columns, column)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/internal/wait"
@@ -94,7 +95,7 @@ func (s *spool) Add(ctx context.Context, b *replica.Batch) error {
 	}
 
 	pack.Reset()
-	converter := converterOf(b.Columns, b)
+	converter, _ := replicarows.ConverterOf(b.Columns, b)
 	for _, encoded := range b.Rows {
 		if err := pack.Add(converter, encoded); err != nil {
 			return table.Reject(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -23,33 +24,18 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 // textReader makes the canonical texts of some columns.
 type textReader struct {
 	layout *rows.Layout
-	texts  []rows.TextFunc
-	row    tablescan.Row
+	*replicarows.Texts
 }
 
 func newTextReader(t *tables.Table, columns []replica.Column) (_ *textReader, err error) {
-	r := &textReader{}
+	r := &textReader{Texts: replicarows.NewTexts(columns)}
 	for _, c := range columns {
 		if _, err := layoutOf(t, &replica.Table{Columns: []replica.Column{c}}); err != nil {
 			return nil, fmt.Errorf("%w: it has no column %s of the type %s", tablescan.ErrAltered, c.Name, c.Native)
 		}
-		r.texts = append(r.texts, rows.CanonicalText(c.Type))
 	}
 	r.layout, err = layoutOf(t, &replica.Table{Columns: columns})
 	return r, err
-}
-
-func (r *textReader) read(fields rows.Row) *tablescan.Row {
-	r.row.Reset()
-	for _, appendText := range r.texts {
-		var value []byte
-		if value, fields = fields.Next(); value == nil {
-			r.row.AddNull()
-		} else {
-			r.row.Add(appendText(r.row.Buffer(), value))
-		}
-	}
-	return &r.row
 }
 
 // Scan implements [replica.Scanner]. With a filter it first reads only the columns that decide, and then the files that have a match.
@@ -65,7 +51,7 @@ func (t *Target) Scan(
 		return err
 	}
 	if len(f.Columns()) == 0 {
-		return t.scan(ctx, loaded, whole.layout, func(_ *tables.File, _ uint32, row rows.Row) error { return emit(whole.read(row)) })
+		return t.scan(ctx, loaded, whole.layout, func(_ *tables.File, _ uint32, row rows.Row) error { return emit(whole.Of(row)) })
 	}
 
 	matches, err := t.findMatches(ctx, loaded, columns, f)
@@ -82,7 +68,7 @@ func (t *Target) Scan(
 				return nil
 			}
 			positions = positions[1:]
-			return emit(whole.read(row))
+			return emit(whole.Of(row))
 		})
 		if err != nil && !errors.Is(err, errLastMatch) {
 			return err
@@ -106,7 +92,7 @@ func (t *Target) findMatches(
 
 	matches := map[*tables.File][]uint32{}
 	return matches, t.scan(ctx, of, part.layout, func(file *tables.File, position uint32, row rows.Row) error {
-		if f.AcceptsPart(part.read(row)) {
+		if f.AcceptsPart(part.Of(row)) {
 			matches[file] = append(matches[file], position)
 		}
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -68,33 +69,9 @@ func keyOf(layout *rows.Layout, t *replica.Table) (*rows.Projection, error) {
 	return layout.Project(ids)
 }
 
-// converterOf returns the converter that makes rows with some columns from those of a batch.
-func converterOf(columns []replica.Column, b *replica.Batch) *rows.RowConverter {
-	converter := &rows.RowConverter{}
-	for i, isGiven := range givenIn(b, columns) {
-		if isGiven {
-			converter.Add(columns[i].Name, columns[i].Type)
-		} else {
-			converter.AddMissing()
-		}
-	}
-	return converter
-}
-
-// givenIn reports for each of a table's columns whether a batch has it.
-func givenIn(b *replica.Batch, columns []replica.Column) []bool {
-	isGiven, given := make([]bool, len(columns)), b.Columns
-	for i, c := range columns {
-		if isGiven[i] = len(given) > 0 && given[0].ID == c.ID; isGiven[i] {
-			given = given[1:]
-		}
-	}
-	return isGiven
-}
-
 func (ch *changes) add(t *replica.Table, key *rows.Projection, b *replica.Batch) (err error) {
 	const chunkBytes = 1 << 20
-	converter, isGiven := converterOf(t.Columns, b), givenIn(b, t.Columns)
+	converter, isGiven := replicarows.ConverterOf(t.Columns, b)
 
 	var memory, row rows.Row
 	for _, encoded := range b.Rows {
@@ -143,7 +120,7 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 	for file, byPosition := range patches {
 		err := c.table.Read(ctx, file, layout, func(position uint32, older rows.Row) error {
 			if p := byPosition[position]; p != nil {
-				ch.added[p.index] = p.complete(ch.added[p.index], older)
+				ch.added[p.index] = ch.added[p.index].Complete(older, p.isGiven)
 			}
 			return nil
 		})
@@ -152,19 +129,6 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 		}
 	}
 	return c.deletePositions(ctx, deleted)
-}
-
-// complete returns a row with the values that it lacks from an older one.
-func (p *patch) complete(row, older rows.Row) (whole rows.Row) {
-	for _, isGiven := range p.isGiven {
-		var value, olderValue []byte
-		value, row = row.Next()
-		if olderValue, older = older.Next(); !isGiven {
-			value = olderValue
-		}
-		whole = whole.Append(value)
-	}
-	return whole
 }
 
 func (c *commit) findKeys(ctx context.Context, key *rows.Projection, keys []string, found func(string, keyindex.Place)) error {

@@ -19,7 +19,7 @@
 // # Invariants
 //
 //	I1. A value that its column can't hold is an error of the Converter. It is never rounded, cut or replaced.
-//	I2. Columns of files are found by their ids, never by their names or places.
+//	I2. Columns of Iceberg's files are found by their ids, never by their names or places.
 //	I3. A string in a key is parsed only if it has the usual form of its column's type (text.go).
 //
 // # Values without a schema

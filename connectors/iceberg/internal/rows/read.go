@@ -22,11 +22,26 @@ import (
 // Read calls visit for each row of a Parquet file, with its position. The row has the columns of the layout; those that
 // the file lacks are null. It is valid until visit returns.
 func Read(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit func(position uint32, row Row) error) error {
+	return reader{}.read(ctx, in, l, visit)
+}
+
+// ReadByName is like [Read] for the table formats that find columns by their names. Those have no unit below microseconds, but
+// Spark stores timestamps in a type that counts nanoseconds.
+func ReadByName(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit func(position uint32, row Row) error) error {
+	return reader{usesNames: true}.read(ctx, in, l, visit)
+}
+
+// reader plans how the columns of a file are read.
+type reader struct {
+	usesNames bool // in place of ids
+}
+
+func (r reader) read(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit func(uint32, Row) error) error {
 	parquetFile, err := file.NewParquetReader(in)
 	if err != nil {
 		return err
 	}
-	leaves, err := leavesOf(parquetFile, l)
+	leaves, err := r.leavesOf(parquetFile, l)
 	if err != nil {
 		return err
 	}
@@ -46,7 +61,7 @@ func Read(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit func(
 	var position uint32
 	for batches.Next() {
 		batch := batches.RecordBatch()
-		read, err := planStructReader(l.columns, batch.Schema().Fields(), batch.Column)
+		read, err := r.planStructReader(l.columns, batch.Schema().Fields(), batch.Column)
 		if err != nil {
 			return err
 		}
@@ -82,14 +97,17 @@ func rowsPerBatch(f *file.Reader) int64 {
 }
 
 // leavesOf returns the indexes of the file's columns that belong to the layout.
-func leavesOf(f *file.Reader, l *Layout) (leaves []int, err error) {
+func (r reader) leavesOf(f *file.Reader, l *Layout) (leaves []int, err error) {
 	schema := f.MetaData().Schema
 	for i := range schema.NumColumns() {
-		id := int(schema.ColumnRoot(i).FieldID())
-		if id <= 0 {
+		switch root := schema.ColumnRoot(i); {
+		case r.usesNames:
+			if indexOfName(l.columns, root.Name(), false) >= 0 {
+				leaves = append(leaves, i)
+			}
+		case root.FieldID() <= 0:
 			return nil, errors.New("its columns have no ids, as in a file that was imported. Rewrite it with a query engine")
-		}
-		if indexOfID(l.columns, id) >= 0 {
+		case indexOfID(l.columns, int(root.FieldID())) >= 0:
 			leaves = append(leaves, i)
 		}
 	}
@@ -103,10 +121,13 @@ func leavesOf(f *file.Reader, l *Layout) (leaves []int, err error) {
 // readFunc appends the value with an index in an Arrow array.
 type readFunc func(dst []byte, index int) []byte
 
-func planStructReader(columns []iceberg.NestedField, fields []arrow.Field, arrayOf func(int) arrow.Array) (readFunc, error) {
+func (r reader) planStructReader(columns []iceberg.NestedField, fields []arrow.Field, arrayOf func(int) arrow.Array) (readFunc, error) {
 	readers := make([]readFunc, len(columns))
 	for i, column := range columns {
 		source := slices.IndexFunc(fields, func(f arrow.Field) bool {
+			if r.usesNames {
+				return f.Name == column.Name
+			}
 			id, _ := f.Metadata.GetValue("PARQUET:field_id")
 			return id == strconv.Itoa(column.ID)
 		})
@@ -116,7 +137,7 @@ func planStructReader(columns []iceberg.NestedField, fields []arrow.Field, array
 		}
 
 		var err error
-		if readers[i], err = planFieldReader(column, arrayOf(source)); err != nil {
+		if readers[i], err = r.planFieldReader(column, arrayOf(source)); err != nil {
 			return nil, err
 		}
 	}
@@ -130,8 +151,8 @@ func planStructReader(columns []iceberg.NestedField, fields []arrow.Field, array
 }
 
 // planFieldReader returns a function that appends whole fields, which may be null.
-func planFieldReader(column iceberg.NestedField, values arrow.Array) (readFunc, error) {
-	read, err := planValueReader(column.Type, values)
+func (r reader) planFieldReader(column iceberg.NestedField, values arrow.Array) (readFunc, error) {
+	read, err := r.planValueReader(column.Type, values)
 	return func(dst []byte, index int) []byte {
 		if values.IsNull(index) {
 			return Row(dst).Append(nil)
@@ -141,7 +162,7 @@ func planFieldReader(column iceberg.NestedField, values arrow.Array) (readFunc, 
 	}, inColumn(column.Name, err)
 }
 
-func planValueReader(t iceberg.Type, values arrow.Array) (readFunc, error) {
+func (r reader) planValueReader(t iceberg.Type, values arrow.Array) (readFunc, error) {
 	switch a := values.(type) {
 	case *array.Boolean:
 		return func(dst []byte, i int) []byte { return connectapi.AppendBool(dst, a.Value(i)) }, nil
@@ -158,6 +179,9 @@ func planValueReader(t iceberg.Type, values arrow.Array) (readFunc, error) {
 	case *array.Time64:
 		return timeReader(a.Time64Values(), a.DataType())
 	case *array.Timestamp:
+		if r.usesNames && a.DataType().(*arrow.TimestampType).Unit == arrow.Nanosecond {
+			return func(dst []byte, i int) []byte { return appendInt(dst, int64(a.Value(i))/1000) }, nil
+		}
 		return timeReader(a.TimestampValues(), a.DataType())
 	case *array.Float32:
 		return func(dst []byte, i int) []byte { return appendFloat(dst, float64(a.Value(i))) }, nil
@@ -170,13 +194,13 @@ func planValueReader(t iceberg.Type, values arrow.Array) (readFunc, error) {
 	case interface{ Value(int) []byte }:
 		return func(dst []byte, i int) []byte { return append(dst, a.Value(i)...) }, nil
 	case array.ExtensionArray:
-		return planValueReader(t, a.Storage())
+		return r.planValueReader(t, a.Storage())
 	case *array.Struct:
-		return planStructReader(childrenOf(t), a.DataType().(*arrow.StructType).Fields(), a.Field)
+		return r.planStructReader(childrenOf(t), a.DataType().(*arrow.StructType).Fields(), a.Field)
 	case *array.Map:
-		return planRepeatedReader(childrenOf(t), a, a.Keys(), a.Items())
+		return r.planRepeatedReader(childrenOf(t), a, a.Keys(), a.Items())
 	case array.ListLike:
-		return planRepeatedReader(childrenOf(t), a, a.ListValues())
+		return r.planRepeatedReader(childrenOf(t), a, a.ListValues())
 	}
 	return nil, fmt.Errorf("values of the type %s can't be read", values.DataType())
 }
@@ -194,14 +218,14 @@ func timeReader[T ~int64](values []T, t arrow.DataType) (readFunc, error) {
 }
 
 // planRepeatedReader plans a list or a map. Each of its elements has these parts.
-func planRepeatedReader(columns []iceberg.NestedField, list array.ListLike, parts ...arrow.Array) (_ readFunc, err error) {
+func (r reader) planRepeatedReader(columns []iceberg.NestedField, list array.ListLike, parts ...arrow.Array) (_ readFunc, err error) {
 	if len(columns) != len(parts) {
 		return nil, fmt.Errorf("the file has values of the type %s", list.DataType())
 	}
 
 	readers := make([]readFunc, len(parts))
 	for i, part := range parts {
-		if readers[i], err = planFieldReader(columns[i], part); err != nil {
+		if readers[i], err = r.planFieldReader(columns[i], part); err != nil {
 			return nil, err
 		}
 	}

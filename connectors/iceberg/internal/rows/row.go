@@ -45,6 +45,19 @@ func (r Row) AppendInt(n int64) Row {
 	return appendInt(append(r, 8+1), n)
 }
 
+// Complete returns the row with the values of an older one in the fields that are not given. It has a field for each of isGiven.
+func (r Row) Complete(older Row, isGiven []bool) (whole Row) {
+	for _, isGiven := range isGiven {
+		var value, olderValue []byte
+		value, r = r.Next()
+		if olderValue, older = older.Next(); !isGiven {
+			value = olderValue
+		}
+		whole = whole.Append(value)
+	}
+	return whole
+}
+
 // beginField makes room for the length of a field whose value is appended next. endField fills it in.
 func beginField(dst []byte) (_ []byte, start int) {
 	return append(dst, 0), len(dst)

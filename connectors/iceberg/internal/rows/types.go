@@ -2,6 +2,7 @@ package rows
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -115,4 +116,16 @@ func CanWiden(from, to iceberg.Type) bool {
 		return fromDecimal.Scale() == toDecimal.Scale() && fromDecimal.Precision() < toDecimal.Precision()
 	}
 	return from == types.Int32 && to == types.Int64 || from == types.Float32 && to == types.Float64
+}
+
+// HasSameForm reports whether two types differ at most in the ids of their nested fields.
+func HasSameForm(a, b iceberg.Type) bool {
+	nestedA, isNestedA := a.(iceberg.NestedType)
+	nestedB, isNestedB := b.(iceberg.NestedType)
+	if !isNestedA || !isNestedB {
+		return a.Equals(b)
+	}
+	return slices.EqualFunc(nestedA.Fields(), nestedB.Fields(), func(x, y iceberg.NestedField) bool {
+		return x.Name == y.Name && x.Required == y.Required && HasSameForm(x.Type, y.Type)
+	})
 }

@@ -40,31 +40,24 @@ func levelOf(codec compress.Compression) int {
 
 // Write writes rows as a Parquet file, and returns its footer.
 func Write(out io.Writer, l *Layout, codec compress.Compression, rows iter.Seq2[Row, error]) (*metadata.FileMetaData, error) {
-	w, err := newFileWriter(out, l, codec)
+	w, err := NewWriter(out, l, codec)
 	if err != nil {
 		return nil, err
 	}
 
 	for row, err := range rows {
 		if err == nil {
-			err = w.add(row)
+			err = w.Add(row)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-
-	if err := w.drain(); err != nil {
-		return nil, err
-	}
-	if err := w.file.Close(); err != nil {
-		return nil, err
-	}
-	return w.file.FileMetadata()
+	return w.Finish()
 }
 
-// fileWriter collects rows by their columns, and passes those to a file.
-type fileWriter struct {
+// Writer collects rows by their columns, and passes those to a Parquet file.
+type Writer struct {
 	file    *file.Writer
 	columns []node
 	leaves  []*leaf
@@ -75,7 +68,8 @@ type fileWriter struct {
 	groupBytes int                         // of its rows
 }
 
-func newFileWriter(out io.Writer, l *Layout, codec compress.Compression) (*fileWriter, error) {
+// NewWriter begins a file.
+func NewWriter(out io.Writer, l *Layout, codec compress.Compression) (*Writer, error) {
 	options := []parquet.WriterProperty{
 		parquet.WithCompression(codec),
 		parquet.WithCompressionLevel(levelOf(codec)),
@@ -91,7 +85,7 @@ func newFileWriter(out io.Writer, l *Layout, codec compress.Compression) (*fileW
 		return nil, err
 	}
 
-	w := &fileWriter{}
+	w := &Writer{}
 	for i := range schema.NumColumns() {
 		column := schema.Column(i)
 		w.leaves = append(w.leaves, newLeaf(column))
@@ -109,7 +103,8 @@ func newFileWriter(out io.Writer, l *Layout, codec compress.Compression) (*fileW
 	return w, err
 }
 
-func (w *fileWriter) add(row Row) error {
+// Add adds a row, and does not keep it.
+func (w *Writer) Add(row Row) error {
 	addFields(w.columns, row, levels{})
 	if w.bytes += len(row); w.bytes < batchBytes {
 		return nil
@@ -117,7 +112,7 @@ func (w *fileWriter) add(row Row) error {
 	return w.drain()
 }
 
-func (w *fileWriter) drain() (err error) {
+func (w *Writer) drain() (err error) {
 	if w.bytes == 0 {
 		return nil
 	}
@@ -139,4 +134,15 @@ func (w *fileWriter) drain() (err error) {
 	}
 	w.groupBytes, w.bytes = w.groupBytes+w.bytes, 0
 	return nil
+}
+
+// Finish ends the file, and returns its footer.
+func (w *Writer) Finish() (*metadata.FileMetaData, error) {
+	if err := w.drain(); err != nil {
+		return nil, err
+	}
+	if err := w.file.Close(); err != nil {
+		return nil, err
+	}
+	return w.file.FileMetadata()
 }

@@ -3,16 +3,14 @@ package settings
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -64,16 +62,8 @@ func (s *Settings) applyDefaults() {
 	}
 
 	if s.IndexFolder == "" {
-		s.IndexFolder = defaultIndexFolder()
+		s.IndexFolder = keyindex.DefaultFolder()
 	}
-}
-
-func defaultIndexFolder() string {
-	cache, err := os.UserCacheDir()
-	if folder := filepath.Join(cache, "penstock", "iceberg"); err == nil && os.MkdirAll(folder, 0o700) == nil {
-		return folder
-	}
-	return filepath.Join(os.TempDir(), fmt.Sprint("penstock-iceberg-", os.Getuid())) // a service may have no home
 }
 
 func (s *Settings) checkPartitions() error {

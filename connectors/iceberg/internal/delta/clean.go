@@ -1,0 +1,82 @@
+package delta
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+)
+
+// Clean removes the sink's own data files and the deletion vectors that no version within the retention has, and the expired
+// part of the log.
+func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
+	v, err := l.Load(ctx)
+	if err != nil || !v.Exists() {
+		return err
+	}
+	if err := l.checkpointIfDue(ctx); err != nil {
+		return err
+	}
+
+	retention, isNeeded := l.metadata.fileRetention(), map[string]bool{}
+	for path := range v.StagedFiles() {
+		isNeeded[path] = true
+	}
+	for _, a := range l.files {
+		isNeeded[a.file.Path], isNeeded[a.Vector.path()] = true, true
+	}
+	for _, r := range l.tombstones {
+		if r.Time >= now.Add(-retention).UnixMilli() {
+			isNeeded[r.Path], isNeeded[r.Vector.path()] = true, true
+		}
+	}
+
+	expiry := now.Add(-max(retention, logtables.MinOrphanAge))
+	err = objects.RemoveFiles(ctx, l.folder, "", func(e objects.Entry) bool {
+		isOurs := strings.HasSuffix(e.Name, dataSuffix) || strings.HasPrefix(e.Name, vectorPrefix) || e.IsUnfinished()
+		return isOurs && !isNeeded[e.Name] && e.Modified.Before(expiry)
+	})
+	if err != nil || strings.EqualFold(l.metadata.Configuration["delta.enableExpiredLogCleanup"], "false") {
+		return err
+	}
+	return l.cleanLog(ctx, now.Add(-max(l.metadata.retention(logRetentionProperty, 30*day), logtables.MinOrphanAge)))
+}
+
+// cleanLog removes what comes before the last checkpoint that is older than a time.
+func (l *tableLog) cleanLog(ctx context.Context, expiry time.Time) error {
+	entries, err := l.log.List(ctx, "", "")
+	if err != nil {
+		return err
+	}
+	expired := slices.DeleteFunc(entries, func(e objects.Entry) bool { return !e.Modified.Before(expiry) })
+
+	firstKept, _ := newestCheckpoint(expired)
+	for _, e := range expired {
+		if number, _, isNumbered := splitName(e.Name); isNumbered && number < firstKept || e.IsUnfinished() {
+			if err := l.log.Remove(ctx, e.Name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Drop writes a checkpoint, which is the last file to go.
+func (l *tableLog) Drop(ctx context.Context) error {
+	if err := objects.RemoveFiles(ctx, l.folder, "", objects.All); err != nil {
+		return err
+	}
+	if err := l.checkpoint(ctx); err != nil {
+		return err
+	}
+
+	last := checkpointName(l.commits - 1)
+	if err := objects.RemoveFiles(ctx, l.log, "", func(e objects.Entry) bool { return e.Name != last }); err != nil {
+		return err
+	}
+	defer l.folder.RemoveEmpty()
+	return l.log.Remove(ctx, last)
+}

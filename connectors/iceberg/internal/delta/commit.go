@@ -1,0 +1,175 @@
+package delta
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+
+	parquetmetadata "github.com/apache/arrow-go/v18/parquet/metadata"
+	"github.com/apache/iceberg-go"
+	"github.com/google/uuid"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+)
+
+// dataSuffix ends the names of the sink's data files, which need no escapes in a URI.
+const dataSuffix = ".penstock.zstd.parquet"
+
+// NewFile returns a name that sorts behind those of earlier files.
+func (*tableLog) NewFile(c *logtables.Contents, _ time.Time, _ *logtables.File) logtables.FilePlan {
+	columns := c.Columns
+	return logtables.FilePlan{
+		Path:    "part-" + uuid.Must(uuid.NewV7()).String() + dataSuffix,
+		Columns: columns,
+		Stats:   func(footer *parquetmetadata.FileMetaData) string { return statsOf(columns, footer) },
+	}
+}
+
+// Commit writes the differences between two versions as the next file of the log.
+func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logtables.Operation) error {
+	now := time.Now().UnixMilli()
+	ofFiles, err := l.fileActions(ctx, next, op, now)
+	if err != nil {
+		return err
+	}
+	actions := slices.Concat([]*action{l.commitInfo(op, now)}, l.tableActions(next, now), ofFiles)
+
+	var text bytes.Buffer
+	for _, a := range actions {
+		if err := json.NewEncoder(&text).Encode(a); err != nil {
+			return err
+		}
+	}
+	if err := l.writeNext(ctx, text.Bytes()); err != nil {
+		return fmt.Errorf("committing version %d of %s: %w", l.commits, l.folder.URL(), err)
+	}
+
+	for _, a := range actions {
+		l.apply(a)
+	}
+	l.commits, l.lastHash = l.commits+1, sha256.Sum256(text.Bytes())
+	_ = l.checkpointIfDue(ctx) // the next commit tries again, and Clean returns the error
+	return nil
+}
+
+// writeNext writes the next commit. A log that has lost the last one since it was loaded counts as changed by another writer.
+func (l *tableLog) writeNext(ctx context.Context, text []byte) error {
+	if hadLastCommit := l.commits > 0 && l.lastHash != sha256.Sum256(nil); hadLastCommit {
+		if isIntact, err := l.hasLastCommit(ctx); !isIntact {
+			return cmp.Or(err, fs.ErrExist)
+		}
+	}
+	return objects.WriteNew(ctx, l.log, commitName(l.commits), text)
+}
+
+func (l *tableLog) commitInfo(op logtables.Operation, now int64) *action {
+	name, parameters := "MERGE", map[string]string{}
+	switch {
+	case l.commits == 0:
+		name = "CREATE TABLE"
+	case op == logtables.Overwrite:
+		name, parameters["mode"] = "WRITE", "Overwrite"
+	case op == logtables.Compact:
+		name = "OPTIMIZE"
+	}
+	return &action{CommitInfo: map[string]any{
+		"timestamp": now, "operation": name, "operationParameters": parameters, "engineInfo": "Penstock", "txnId": uuid.NewString(),
+	}}
+}
+
+// tableActions returns the protocol and the metadata of a version, as far as they are new.
+func (l *tableLog) tableActions(next *logtables.Version, now int64) (actions []*action) {
+	p, m := l.protocol, metadata{
+		ID:               uuid.NewString(),
+		Format:           fileFormat{"parquet", map[string]string{}},
+		PartitionColumns: []string{},
+		CreatedTime:      now,
+		Configuration:    l.properties,
+	}
+	if l.commits == 0 {
+		p = &protocol{Reader: 1, Writer: 2}
+	} else {
+		m = *l.metadata
+	}
+
+	if !next.Columns.Equal(l.version.Columns) {
+		m.Schema = formatSchema(next.Columns, m.Schema)
+	}
+	properties := map[string]string{}
+	maps.Copy(properties, m.Configuration)
+	if m.Configuration = properties; !slices.Equal(next.Key, l.version.Key) {
+		properties[keyProperty] = textOf(next.Key)
+	}
+	if next.Replica != nil {
+		properties[replicaProperty] = textOf(next.Replica)
+	}
+
+	if next.Columns.Contains(func(f iceberg.NestedField) bool { return f.Type == types.Timestamp }) {
+		p = p.with(timestampsFeature)
+	}
+	if m.isTrue(vectorsProperty) {
+		p = p.with(vectorsFeature)
+	}
+
+	if p != l.protocol {
+		actions = append(actions, &action{Protocol: p})
+	}
+	if !reflect.DeepEqual(&m, l.metadata) {
+		actions = append(actions, &action{Metadata: &m})
+	}
+	return actions
+}
+
+// textOf returns the JSON of a value that always has one.
+func textOf(value any) string {
+	text, _ := json.Marshal(value)
+	return string(text)
+}
+
+// fileActions returns what removes and adds the files of a version. It writes their deletion vectors.
+func (l *tableLog) fileActions(ctx context.Context, next *logtables.Version, op logtables.Operation, now int64) ([]*action, error) {
+	var actions []*action
+	changesData, none, removed := op != logtables.Compact, map[string]string{}, map[string]*add{}
+	for _, a := range l.files {
+		if next.Files[a.file.Path] == a.file {
+			continue
+		}
+		if changesData && l.metadata.isTrue(appendOnlyProperty) {
+			return nil, fmt.Errorf("rows of %s must be changed, but it has %s=true. Unset that", l.folder.URL(), appendOnlyProperty)
+		}
+
+		removed[a.file.Path] = a
+		actions = append(actions, &action{Remove: &remove{
+			Path: a.Path, Time: now, DataChange: changesData, HasMetadata: true, PartitionValues: none, Size: a.Size, Vector: a.Vector,
+		}})
+	}
+
+	vectors := newVectorFile()
+	for _, path := range slices.Sorted(maps.Keys(next.Files)) {
+		f := next.Files[path]
+		if l.version.Files[path] == f {
+			continue
+		}
+
+		a := &add{Path: path, PartitionValues: none, Size: f.Size, ModificationTime: now, Stats: f.Stats}
+		a.Tags = map[string]string{rowBytesTag: strconv.FormatInt(f.RowBytes, 10)}
+		if earlier := removed[path]; earlier != nil {
+			*a = *earlier
+		}
+		if a.DataChange, a.file = changesData, f; f.Deleted != nil {
+			a.Vector, a.Stats = vectors.add(f.Deleted), withWideBounds(a.Stats)
+		}
+		actions = append(actions, &action{Add: a})
+	}
+	return actions, vectors.write(ctx, l.folder)
+}

@@ -1,0 +1,220 @@
+package delta
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+)
+
+const (
+	logFolder = "_delta_log"
+
+	rowBytesTag = "penstock.rowBytes" // of a file, see logtables.File
+)
+
+func commitName(number int64) string { return fmt.Sprintf("%020d.json", number) }
+
+// tableLog is the logtables.Log of a Delta table.
+type tableLog struct {
+	folder, log objects.Store
+	properties  map[string]string // of a new table
+	snapshot
+}
+
+// snapshot is what the actions up to one commit add up to.
+type snapshot struct {
+	commits      int64             // the number of the next one
+	lastHash     [sha256.Size]byte // of the last one
+	checkpointed int64             // the commits that the last checkpoint has
+
+	protocol     *protocol
+	metadata     *metadata
+	files        map[fileID]*add
+	tombstones   map[fileID]*remove
+	transactions map[string]*transaction
+
+	version *logtables.Version // nil until it is needed
+}
+
+func newSnapshot() snapshot {
+	return snapshot{files: map[fileID]*add{}, tombstones: map[fileID]*remove{}, transactions: map[string]*transaction{}}
+}
+
+func (s *snapshot) apply(a *action) {
+	s.version = nil
+	switch {
+	case a.Protocol != nil:
+		s.protocol = a.Protocol
+	case a.Metadata != nil:
+		s.metadata = a.Metadata
+	case a.Transaction != nil:
+		s.transactions[a.Transaction.AppID] = a.Transaction
+	case a.Add != nil:
+		id := idOf(a.Add.Path, a.Add.Vector)
+		s.files[id] = a.Add
+		delete(s.tombstones, id)
+	case a.Remove != nil:
+		id := idOf(a.Remove.Path, a.Remove.Vector)
+		s.tombstones[id] = a.Remove
+		delete(s.files, id)
+	}
+}
+
+// Load reads the commits since the last call, or else the whole log.
+func (l *tableLog) Load(ctx context.Context) (_ *logtables.Version, err error) {
+	if err = l.catchUp(ctx); err != nil {
+		l.snapshot = newSnapshot()
+	} else if l.version == nil {
+		l.version, err = l.newVersion(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the Delta table %s: %w", l.folder.URL(), err)
+	}
+	return l.version, nil
+}
+
+func (l *tableLog) catchUp(ctx context.Context) error {
+	var listed int64
+	isIntact, err := l.hasLastCommit(ctx)
+	if err == nil && !isIntact {
+		listed, err = l.startOver(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
+	for {
+		text, err := l.log.Read(ctx, commitName(l.commits))
+		switch {
+		case errors.Is(err, fs.ErrNotExist) && l.commits < listed:
+			return fmt.Errorf("its log lacks version %d. Restore that file, or remove the table's folder", l.commits)
+		case errors.Is(err, fs.ErrNotExist):
+			return nil
+		case err != nil:
+			return err
+		}
+
+		for lines := json.NewDecoder(bytes.NewReader(text)); lines.More(); {
+			var a action
+			if err := lines.Decode(&a); err != nil {
+				return fmt.Errorf("version %d is damaged: %w. Restore that file, or remove the table's folder", l.commits, err)
+			}
+			l.apply(&a)
+		}
+		l.commits, l.lastHash = l.commits+1, sha256.Sum256(text)
+	}
+}
+
+// hasLastCommit reports whether the log still has the commit that was read last. If not, it was cleaned, dropped or replaced.
+func (l *tableLog) hasLastCommit(ctx context.Context) (bool, error) {
+	if l.commits == 0 {
+		return false, nil
+	}
+	text, err := l.log.Read(ctx, commitName(l.commits-1))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return sha256.Sum256(text) == l.lastHash, err
+}
+
+// startOver reads the newest checkpoint, if there is one. It returns how many commits the log has had.
+func (l *tableLog) startOver(ctx context.Context) (commits int64, err error) {
+	l.snapshot = newSnapshot()
+	entries, err := l.log.List(ctx, "", "")
+	if err != nil {
+		return 0, err
+	}
+	for _, e := range entries {
+		if number, rest, isNumbered := splitName(e.Name); isNumbered && rest == "json" {
+			commits = number + 1
+		}
+	}
+
+	number, parts := newestCheckpoint(entries)
+	for _, part := range parts {
+		if err := l.readCheckpoint(ctx, part); err != nil {
+			return 0, fmt.Errorf("reading %s: %w", part, err)
+		}
+	}
+	if parts != nil {
+		l.commits, l.checkpointed = number+1, number+1
+		text, _ := l.log.Read(ctx, commitName(number)) // without it, the next call starts over again
+		l.lastHash = sha256.Sum256(text)
+	}
+	return commits, nil
+}
+
+// splitName returns the version in the name of a file of the log, and what follows its dot.
+func splitName(name string) (number int64, rest string, isNumbered bool) {
+	digits, rest, _ := strings.Cut(name, ".")
+	number, err := strconv.ParseInt(digits, 10, 64)
+	return number, rest, err == nil && len(digits) == 20
+}
+
+func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err error) {
+	v := &logtables.Version{}
+	if l.commits == 0 {
+		return v, nil
+	}
+	if l.protocol == nil || l.metadata == nil {
+		return nil, errors.New("its log has no protocol or no metadata. Remove the table's folder")
+	}
+	if err := checkSupport(l.protocol, l.metadata); err != nil {
+		return nil, err
+	}
+	if v.Columns, err = parseSchema(l.metadata.Schema); err != nil {
+		return nil, err
+	}
+
+	for property, into := range map[string]any{keyProperty: &v.Key, replicaProperty: &v.Replica} {
+		if text, isSet := l.metadata.Configuration[property]; isSet {
+			if err := json.Unmarshal([]byte(text), into); err != nil {
+				return nil, fmt.Errorf("its property %s is not valid: %w. Correct it, or drop the table", property, err)
+			}
+		}
+	}
+	if slices.Contains(v.KeyIndexes(), -1) { // somebody has replaced the schema
+		v.Key = nil
+	}
+	v.AllowsVectors = l.metadata.isTrue(vectorsProperty) && slices.Contains(l.protocol.WriterFeatures, vectorsFeature)
+
+	v.Files = make(map[string]*logtables.File, len(l.files))
+	for _, a := range l.files {
+		if a.file == nil {
+			if a.file, err = l.fileOf(ctx, a); err != nil {
+				return nil, err
+			}
+		}
+		v.Files[a.file.Path] = a.file
+	}
+	return v, nil
+}
+
+func (l *tableLog) fileOf(ctx context.Context, a *add) (_ *logtables.File, err error) {
+	var stats struct {
+		Rows int64 `json:"numRecords"`
+	}
+	_ = json.Unmarshal([]byte(a.Stats), &stats) // they are optional
+
+	f := &logtables.File{Size: a.Size, Rows: stats.Rows, Stats: a.Stats}
+	f.RowBytes, _ = strconv.ParseInt(a.Tags[rowBytesTag], 10, 64)
+	if f.Path, err = localPath(a.Path); err != nil {
+		return nil, err
+	}
+	if a.Vector != nil {
+		if f.Deleted, err = a.Vector.read(ctx, l.folder); err != nil {
+			return nil, fmt.Errorf("reading the deletion vector of %s: %w", f.Path, err)
+		}
+	}
+	return f, nil
+}

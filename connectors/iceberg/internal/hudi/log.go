@@ -1,0 +1,249 @@
+package hudi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+)
+
+const (
+	timelineFolder = ".hoodie"
+	logFolder      = ".hoodie/.penstock/log"
+	pendingFolder  = ".hoodie/.penstock/files" // has the files that are not published
+
+	logFormat = 1
+)
+
+// entry is a file of the sink's own log. It has a whole version.
+type entry struct {
+	Format   int                `json:"format"`
+	Time     int64              `json:"time"` // in milliseconds
+	Contents logtables.Contents `json:"contents"`
+	Replica  *logtables.Replica `json:"replica,omitempty"`
+
+	Instant string  `json:"instant"`          // of the last commit that readers see
+	Commit  *commit `json:"commit,omitempty"` // nil if this one changes nothing for them
+}
+
+func entryName(number int64) string { return fmt.Sprintf("%020d.json", number) }
+
+// tableLog is the logtables.Log of a Hudi table.
+type tableLog struct {
+	folder, log objects.Store
+	name        string
+	retention   time.Duration
+
+	number int64 // of the last entry; the first has 1
+	text   []byte
+	last   *entry // nil if there is none
+}
+
+// Load reads the last entry, and publishes it if that is not done (I2).
+func (l *tableLog) Load(ctx context.Context) (*logtables.Version, error) {
+	if err := l.catchUp(ctx); err != nil {
+		return nil, fmt.Errorf("reading the Hudi table %s: %w", l.folder.URL(), err)
+	}
+	if l.last == nil {
+		return &logtables.Version{}, nil
+	}
+	return &logtables.Version{Contents: l.last.Contents, Time: time.UnixMilli(l.last.Time), Replica: l.last.Replica}, nil
+}
+
+func (l *tableLog) catchUp(ctx context.Context) error {
+	// The timeline is listed first. So each instant of another task in it is in the log too.
+	var known string
+	if l.last != nil {
+		known = l.last.Instant
+	}
+	timeline, err := l.folder.List(ctx, timelineFolder, known)
+	if err != nil {
+		return err
+	}
+	if err := l.readLast(ctx); err != nil {
+		return err
+	}
+
+	isPublished := l.last == nil || l.last.Commit == nil
+	for _, e := range timeline {
+		instant, isInstant := instantIn(e.Name)
+		if l.last == nil && (isInstant || e.Name == propertiesName) || isInstant && instant > l.last.Instant {
+			return fmt.Errorf("another program has written %s/%s, but the sink must be the table's only writer. "+
+				"Remove the table's folder, or write into another one", timelineFolder, e.Name)
+		}
+		isPublished = isPublished || e.Name == l.last.Instant+"."+l.last.Commit.Action
+	}
+	if isPublished {
+		return nil
+	}
+	return l.publish(ctx)
+}
+
+// instantIn returns the instant in the name of a file of the timeline.
+func instantIn(name string) (instant string, isInstant bool) {
+	instant, _, _ = strings.Cut(name, ".")
+	return instant, instant != "" && '0' <= instant[0] && instant[0] <= '9'
+}
+
+// listLog returns the entries that sort behind a name.
+func (l *tableLog) listLog(ctx context.Context, after string) ([]objects.Entry, error) {
+	entries, err := l.log.List(ctx, "", after)
+	return slices.DeleteFunc(entries, objects.Entry.IsUnfinished), err
+}
+
+func (l *tableLog) readLast(ctx context.Context) error {
+	entries, err := l.listLog(ctx, entryName(max(l.number-1, 0)))
+	if err == nil && len(entries) == 0 && l.number > 1 { // the table was dropped or replaced
+		entries, err = l.listLog(ctx, "")
+	}
+	if err != nil {
+		return err
+	}
+	if len(entries) == 0 {
+		l.number, l.text, l.last = 0, nil, nil
+		return nil
+	}
+
+	name := entries[len(entries)-1].Name
+	text, err := l.log.Read(ctx, name)
+	if err != nil || bytes.Equal(text, l.text) {
+		return err
+	}
+	number, err := strconv.ParseInt(strings.TrimSuffix(name, ".json"), 10, 64)
+	if err != nil {
+		return fmt.Errorf("%s/%s is not the sink's. Remove it", logFolder, name)
+	}
+	last, err := parseEntry(text)
+	if err != nil {
+		return fmt.Errorf("%s/%s: %w", logFolder, name, err)
+	}
+
+	l.number, l.text, l.last = number, text, last
+	return nil
+}
+
+func parseEntry(text []byte) (*entry, error) {
+	var e entry
+	switch err := json.Unmarshal(text, &e); {
+	case e.Format > logFormat:
+		return nil, errors.New("a later version of the sink has written it. Upgrade the plugin")
+	case err != nil:
+		return nil, fmt.Errorf("it is damaged: %w. Restore it, or remove the table's folder", err)
+	}
+	return &e, nil
+}
+
+// Commit adds an entry to the log, and publishes it.
+func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logtables.Operation) error {
+	before := cmp.Or(l.last, &entry{})
+	e := &entry{Format: logFormat, Time: next.Time.UnixMilli(), Contents: next.Contents, Replica: next.Replica, Instant: before.Instant}
+	hasSameFiles := maps.Equal(next.Files, before.Contents.Files)
+	if !hasSameFiles || !next.Columns.Equal(before.Contents.Columns) || !slices.Equal(next.Key, before.Contents.Key) {
+		e.Instant = instantOf(next.Time)
+		e.Commit, e.Contents.Files = newCommit(before.Contents.Files, next.Files, e.Instant, op)
+	}
+
+	text, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	if err := l.writeNext(ctx, text); err != nil {
+		return fmt.Errorf("committing to %s: %w", l.folder.URL(), err)
+	}
+
+	if l.number, l.text, l.last = l.number+1, text, e; e.Commit == nil {
+		return nil
+	}
+	return l.publish(ctx)
+}
+
+// writeNext writes the next entry. A log that has lost the last one since it was loaded counts as changed by another writer.
+func (l *tableLog) writeNext(ctx context.Context, text []byte) error {
+	if l.number > 0 {
+		if entries, err := l.listLog(ctx, entryName(l.number-1)); len(entries) == 0 || entries[0].Name != entryName(l.number) {
+			return cmp.Or(err, fs.ErrExist)
+		}
+	}
+	return objects.WriteNew(ctx, l.log, entryName(l.number+1), text)
+}
+
+// Clean removes the entries that are older than the retention, with their instants and the files that they have replaced.
+func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
+	v, err := l.Load(ctx)
+	if err != nil || !v.Exists() {
+		return err
+	}
+	entries, err := l.listLog(ctx, "")
+	if err != nil {
+		return err
+	}
+
+	var cleaned string // the last instant whose replaced files are gone
+	for _, file := range entries {
+		if file.Name >= entryName(l.number) || file.Modified.After(now.Add(-l.retention)) {
+			break
+		}
+		if cleaned, err = l.expire(ctx, file.Name); err != nil {
+			return err
+		}
+	}
+
+	isOrphan := func(e objects.Entry) bool {
+		return e.Modified.Before(now.Add(-max(l.retention, logtables.MinOrphanAge)))
+	}
+	isLeftOver := func(e objects.Entry) bool { return e.IsUnfinished() && isOrphan(e) }
+	return errors.Join(
+		objects.RemoveFiles(ctx, l.folder, timelineFolder, func(e objects.Entry) bool {
+			instant, isInstant := instantIn(e.Name)
+			return isInstant && instant < cleaned || isLeftOver(e) // I3
+		}),
+		objects.RemoveFiles(ctx, l.folder, pendingFolder, func(e objects.Entry) bool {
+			return isOrphan(e) && v.StagedFiles()[path.Join(pendingFolder, e.Name)] == nil
+		}),
+		objects.RemoveFiles(ctx, l.log, "", isLeftOver),
+	)
+}
+
+// expire removes an entry and the files that it has replaced. It returns its instant.
+func (l *tableLog) expire(ctx context.Context, name string) (instant string, err error) {
+	text, err := l.log.Read(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	e, err := parseEntry(text)
+	if err != nil {
+		return "", fmt.Errorf("%s/%s: %w", logFolder, name, err)
+	}
+
+	if e.Commit != nil {
+		for _, file := range e.Commit.Removed {
+			if err := l.folder.Remove(ctx, path.Base(file)); err != nil {
+				return "", err
+			}
+		}
+	}
+	return e.Instant, l.log.Remove(ctx, name)
+}
+
+// Drop removes the log last, from its oldest entry on.
+func (l *tableLog) Drop(ctx context.Context) error {
+	defer l.folder.RemoveEmpty()
+	for _, folder := range []string{"", pendingFolder, timelineFolder, logFolder} {
+		if err := objects.RemoveFiles(ctx, l.folder, folder, objects.All); err != nil {
+			return err
+		}
+	}
+	return nil
+}

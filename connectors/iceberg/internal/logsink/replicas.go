@@ -1,0 +1,304 @@
+package logsink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+)
+
+// Replicas is the [replica.Target] that keeps each table in the folder namespace/table of a warehouse.
+type Replicas struct {
+	Warehouse  *logtables.Warehouse
+	BatchBytes int
+	Linger     time.Duration
+}
+
+// Close closes the warehouse.
+func (r *Replicas) Close(context.Context) error { return r.Warehouse.Close() }
+
+// Traits says that names ignore case, since they do in Spark.
+func (r *Replicas) Traits() replica.Traits {
+	return replica.Traits{
+		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true,
+		Writers:    3, // a small commit mostly waits for its files
+		BatchBytes: r.BatchBytes, Linger: r.Linger,
+
+		CheckInterval: 30 * time.Second,
+	}
+}
+
+var notInNames = regexp.MustCompile(`[^\w$-]`)
+
+// TableName returns a name that all file systems take.
+func (*Replicas) TableName(source replica.Name) replica.Name {
+	return replica.Name{
+		Namespace: cmp.Or(notInNames.ReplaceAllString(source.Namespace, "_"), "default"),
+		Table:     cmp.Or(notInNames.ReplaceAllString(source.Table, "_"), "table"),
+	}
+}
+
+// ColumnName returns a name that the format allows.
+func (r *Replicas) ColumnName(source string) string { return r.Warehouse.Format.ColumnName(source) }
+
+// ColumnType returns the type that rows.ExactType chooses.
+func (*Replicas) ColumnType(c replica.Column) (string, table.Limits) {
+	return logtables.TypeName(logtables.TypeOf(c.Type)), rows.DateLimits
+}
+
+func (r *Replicas) table(name replica.Name) *logtables.Table {
+	return r.Warehouse.Table(path.Join(name.Namespace, name.Table))
+}
+
+// Inspect reads the state from the newest version.
+func (r *Replicas) Inspect(ctx context.Context, name replica.Name) (bool, replica.State, error) {
+	v, err := r.table(name).Load(ctx)
+	if err != nil {
+		return false, replica.State{}, err
+	}
+	return v.Exists(), stateOf(v), nil
+}
+
+func stateOf(v *logtables.Version) replica.State {
+	if v.Replica == nil {
+		return replica.State{}
+	}
+	return replica.State{Revision: v.Replica.Revision, Data: v.Replica.State}
+}
+
+func columnsOf(of []replica.Column) (columns logtables.Columns) {
+	for _, c := range of {
+		columns = append(columns, iceberg.NestedField{Name: c.Name, Type: logtables.TypeOf(c.Type), Required: c.IsKey})
+	}
+	return columns
+}
+
+func newContents(t *replica.Table) logtables.Contents {
+	var key []string
+	for _, i := range t.Key {
+		key = append(key, t.Columns[i].Name)
+	}
+	return logtables.NewContents(columnsOf(t.Columns), key)
+}
+
+var (
+	errDropped   = fmt.Errorf("%w, or somebody has dropped it", replica.ErrConflict)
+	errNoStaging = fmt.Errorf("%w: its staging table is gone", replica.ErrNeedsLoad)
+)
+
+// contentsOf returns those of a table or of its staging table, if they are as the replica expects them.
+func contentsOf(v *logtables.Version, t *replica.Table) (*logtables.Contents, error) {
+	c, wanted := &v.Contents, newContents(t)
+	switch {
+	case !v.Exists():
+		return nil, errDropped
+	case t.IsStaged && v.StagedFiles() == nil:
+		return nil, errNoStaging
+	case t.IsStaged:
+		c = v.Replica.Staged
+	}
+
+	if !c.Columns.Equal(wanted.Columns) || !slices.Equal(c.Key, wanted.Key) {
+		return nil, fmt.Errorf("%w: somebody has altered it", replica.ErrNeedsLoad)
+	}
+	return c, nil
+}
+
+// run commits a step together with its state.
+func (r *Replicas) run(ctx context.Context, s *replica.Step, change func(*logtables.Edit) error) error {
+	err := r.table(s.Table.Name).Change(ctx, func(e *logtables.Edit) error {
+		if !e.Exists() {
+			return errDropped
+		}
+		if stateOf(e.Version).Revision != s.State.Revision-1 {
+			return replica.ErrConflict
+		}
+
+		e.Replica = cmp.Or(e.Replica, &logtables.Replica{})
+		e.Replica.Revision, e.Replica.State = s.State.Revision, s.State.Data
+		return change(e)
+	})
+	return needingLoad(err)
+}
+
+func needingLoad(err error) error {
+	if errors.Is(err, logtables.ErrFileLost) {
+		return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
+	}
+	return err
+}
+
+// runOn is like run for a step that changes the rows of a table.
+func (r *Replicas) runOn(ctx context.Context, s *replica.Step, change func(*logtables.Edit, *logtables.Contents) error) error {
+	return r.run(ctx, s, func(e *logtables.Edit) error {
+		c, err := contentsOf(e.Version, s.Table)
+		if err != nil {
+			return err
+		}
+		return change(e, c)
+	})
+}
+
+// Create creates a table without rows.
+func (r *Replicas) Create(ctx context.Context, s *replica.Step) error {
+	if s.State.Revision != 1 {
+		return replica.ErrConflict
+	}
+	return r.create(ctx, s, func(*logtables.Edit) error { return nil })
+}
+
+func (r *Replicas) create(ctx context.Context, s *replica.Step, fill func(*logtables.Edit) error) error {
+	return r.table(s.Table.Name).Change(ctx, func(e *logtables.Edit) error {
+		if e.Exists() {
+			return replica.ErrConflict
+		}
+
+		e.Contents, e.Replica = newContents(s.Table), &logtables.Replica{Revision: s.State.Revision, State: s.State.Data}
+		if err := e.CheckNames(e.Columns); err != nil {
+			return table.Reject(err)
+		}
+		return fill(e)
+	})
+}
+
+// Stage begins an empty staging table.
+func (r *Replicas) Stage(ctx context.Context, s *replica.Step) error {
+	return r.run(ctx, s, func(e *logtables.Edit) error {
+		e.Replica.Staged = new(newContents(s.Table))
+		return table.Reject(e.CheckNames(e.Replica.Staged.Columns))
+	})
+}
+
+// Swap replaces the schema and all files in one commit.
+func (r *Replicas) Swap(ctx context.Context, s *replica.Step) error {
+	return r.run(ctx, s, func(e *logtables.Edit) error {
+		if e.Replica.Staged == nil {
+			return errNoStaging
+		}
+		return e.Swap(ctx)
+	})
+}
+
+// Write adds and rewrites files.
+func (r *Replicas) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
+	if len(batches) == 0 {
+		return r.run(ctx, s, func(*logtables.Edit) error { return nil })
+	}
+
+	changes := &logtables.Changes{}
+	for _, b := range batches {
+		if err := addBatch(changes, s.Table, b); err != nil {
+			return table.Reject(err)
+		}
+	}
+	return r.runOn(ctx, s, func(e *logtables.Edit, c *logtables.Contents) error { return e.Apply(ctx, c, changes) })
+}
+
+func addBatch(changes *logtables.Changes, t *replica.Table, b *replica.Batch) (err error) {
+	converter, isGiven := replicarows.ConverterOf(t.Columns, b)
+	if b.Op != replica.Patch {
+		isGiven = nil
+	}
+
+	var key, row rows.Row
+	for _, encoded := range b.Rows {
+		if row, err = converter.Append(row[:0], encoded); err != nil {
+			return err
+		}
+
+		switch key = logtables.AppendKey(key[:0], row, t.Key); b.Op {
+		case replica.Append:
+			changes.Append(row)
+		case replica.Delete:
+			changes.Delete(key)
+		default:
+			changes.Upsert(key, row, isGiven)
+		}
+	}
+	return nil
+}
+
+// Alter changes the schema, and rewrites the files if they can't be read with the new one.
+func (r *Replicas) Alter(ctx context.Context, s *replica.Step) error {
+	altered, former := newContents(s.Table), make([]string, len(s.Table.Columns))
+	for i, c := range s.Table.Columns {
+		at := slices.IndexFunc(s.From.Columns, func(was replica.Column) bool { return was.ID == c.ID })
+		if at < 0 {
+			continue
+		}
+
+		from, to := logtables.TypeOf(s.From.Columns[at].Type), altered.Columns[i].Type
+		if former[i] = s.From.Columns[at].Name; !rows.HasSameForm(from, to) && !rows.CanWiden(from, to) {
+			return fmt.Errorf("%w: column %s can't be widened to the type %s", replica.ErrNeedsLoad, c.Name, c.Native)
+		}
+	}
+
+	return r.run(ctx, s, func(e *logtables.Edit) error {
+		c, err := contentsOf(e.Version, s.From)
+		if err != nil {
+			return err
+		}
+		c.Key = altered.Key
+		return e.Alter(ctx, c, altered.Columns, former)
+	})
+}
+
+// Truncate removes all files in one commit.
+func (r *Replicas) Truncate(ctx context.Context, s *replica.Step) error {
+	return r.runOn(ctx, s, func(e *logtables.Edit, c *logtables.Contents) error {
+		e.Op = logtables.Overwrite
+		clear(c.Files)
+		return nil
+	})
+}
+
+// Sweep rewrites the files with rows that it marks.
+func (r *Replicas) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
+	return r.runOn(ctx, s, func(e *logtables.Edit, c *logtables.Contents) error {
+		return e.Update(ctx, c, replicarows.Sweeper(s.Table, generation))
+	})
+}
+
+// Rename copies the table, and drops it. No store can rename a folder at once.
+func (r *Replicas) Rename(ctx context.Context, s *replica.Step) error {
+	from := r.table(s.From.Name)
+	v, err := from.Load(ctx)
+	if err != nil {
+		return err
+	}
+	if stateOf(v).Revision != s.State.Revision-1 {
+		return replica.ErrConflict
+	}
+	c, err := contentsOf(v, s.From)
+	if err != nil {
+		return err
+	}
+
+	err = r.create(ctx, s, func(e *logtables.Edit) error { return e.Copy(ctx, &e.Contents, from, c.Files, c.Columns) })
+	if err != nil {
+		return needingLoad(err)
+	}
+	err = from.Change(ctx, func(e *logtables.Edit) error {
+		if stateOf(e.Version).Revision != s.State.Revision-1 {
+			return replica.ErrConflict
+		}
+		e.Op, e.Replica, e.Files = logtables.Overwrite, &logtables.Replica{}, nil
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return from.Drop(ctx)
+}

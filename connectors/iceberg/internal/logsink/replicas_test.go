@@ -1,0 +1,51 @@
+package logsink_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
+	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
+)
+
+var modes = []string{replica.Mirror, replica.SoftDelete, replica.History}
+
+func runModel(t *testing.T, v variant, mode string, seed uint64, read func(*lake, string) []map[string]string) {
+	t.Run(fmt.Sprint(v.name, "-", mode, seed), func(t *testing.T) {
+		t.Parallel()
+		l := newLake(t, v)
+		replicatest.Run(t, seed, replicatest.System{
+			Mode:  mode,
+			Steps: 100,
+			Open:  func(*testing.T) replica.Target { return &logsink.Replicas{Warehouse: l.warehouse()} },
+			Read: func(_ *testing.T, name string) (all []replicatest.Row) {
+				for _, row := range read(l, strings.Replace(name, ".", "/", 1)) {
+					all = append(all, row)
+				}
+				return all
+			},
+		})
+	})
+}
+
+func TestReplicasEqualTheirSources(t *testing.T) {
+	tier.In(t, tier.Full)
+	runModel(t, plainDelta, replica.SoftDelete, 0, (*lake).read)
+	runModel(t, deltaVectors, replica.Mirror, 0, (*lake).read)
+	runModel(t, plainHudi, replica.Mirror, 0, (*lake).read)
+}
+
+func TestPythonReadsReplicasThatEqualTheirSources(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "lake-readers")
+	seed := testenv.Seed(t)
+	for _, v := range variants {
+		for i, mode := range modes {
+			runModel(t, v, mode, seed+uint64(i), (*lake).readWithPython)
+		}
+	}
+}

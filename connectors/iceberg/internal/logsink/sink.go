@@ -1,0 +1,220 @@
+package logsink
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+)
+
+// Config has the settings that are the same for all formats.
+type Config struct {
+	connectapi.RawConfig
+
+	Endpoint     string              `connect:"s3.endpoint,format=url,group=Storage,affects=connection" doc:"Address of an S3-compatible store with conditional writes; default: Amazon S3."`
+	Region       string              `connect:"s3.region,group=Storage,affects=connection" doc:"Region of the bucket."`
+	AccessKey    string              `connect:"s3.access-key-id,group=Storage,affects=connection" doc:"Access key; default: from AWS's environment variables and files, or the machine's role."`
+	SecretKey    connectapi.Password `connect:"s3.secret-access-key,group=Storage,affects=connection" doc:"Secret of the access key."`
+	SessionToken connectapi.Password `connect:"s3.session-token,importance=low,group=Storage,affects=connection" doc:"Session token of a temporary access key."`
+
+	BufferBytes int32  `connect:"buffer.bytes,default=33554432,min=65536,importance=low" doc:"Most bytes of changes that wait for a commit in one task."`
+	IndexFolder string `connect:"index.dir,format=path,importance=low" doc:"Folder for the index from keys to rows, which is rebuilt if it is lost; default: penstock/iceberg in the user's cache folder."`
+
+	ReplicaConfig
+}
+
+// ReplicaConfig is an alias, since two embedded fields can't have the same name.
+type ReplicaConfig = replica.Config
+
+// Options are what the settings of a connector come to.
+type Options struct {
+	Config
+	Format logtables.Format
+
+	Location, LocationKey string // an absolute path or s3://bucket/prefix, and its setting
+	Interval              time.Duration
+
+	// These don't apply to a pipeline.
+	IsOneTable  bool     // the location is the table of all topics. Otherwise it has a folder for each
+	OnlyAppends bool     // keys and tombstones are ignored
+	KeyFields   []string // of the values, in place of the records' keys
+}
+
+// Sink returns a connector. It completes the info.
+func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) connectapi.Sink[C] {
+	info.Version, info.Metrics = "1.0.0", table.TargetMetrics()
+	for _, m := range replica.Metrics() {
+		if !slices.ContainsFunc(info.Metrics, func(other connectapi.Metric) bool { return other.Name == m.Name }) {
+			info.Metrics = append(info.Metrics, m)
+		}
+	}
+
+	open := func(ctx context.Context, cfg C, log *slog.Logger) (Options, *logtables.Warehouse, error) {
+		o, err := optionsOf(cfg)
+		if err != nil {
+			return o, nil, err
+		}
+		w, err := o.openWarehouse(ctx, log)
+		return o, w, err
+	}
+	return connectapi.Sink[C]{
+		Info: info,
+		Validate: func(ctx context.Context, cfg C) error {
+			o, w, err := open(ctx, cfg, nil)
+			if err != nil {
+				return err
+			}
+			return o.checkStore(ctx, w.Root)
+		},
+		Open: func(ctx context.Context, cfg C, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+			o, w, err := open(ctx, cfg, host.Log())
+			if err != nil {
+				return nil, err
+			}
+			return o.openTask(ctx, w, host)
+		},
+		OpenScanner: func(ctx context.Context, cfg C) (connectapi.Scanner, error) {
+			o, w, err := open(ctx, cfg, nil)
+			if err != nil {
+				return nil, err
+			}
+			return replica.NewScanner(o.ReplicaConfig, &Replicas{Warehouse: w}), nil
+		},
+	}
+}
+
+// Endpoints returns those of a format for a local folder and for S3. Both have some further settings.
+func Endpoints(scheme, locationKey string, settings map[string]string) []connectapi.Endpoint {
+	local := connectapi.Endpoint{
+		Schemes:  []string{scheme},
+		Example:  scheme + ":///var/lib/lake",
+		Needs:    []string{"path"},
+		Settings: map[string]string{locationKey: "{path}"},
+	}
+	inS3 := connectapi.Endpoint{
+		Schemes: []string{scheme + "+s3"},
+		Example: scheme + "+s3://bucket/prefix?region=eu-west-1",
+		Needs:   []string{"host"},
+		Settings: map[string]string{
+			locationKey:            "s3://{host}{path}",
+			"s3.endpoint":          "{query.endpoint}",
+			"s3.region":            "{query.region}",
+			"s3.access-key-id":     "{user}",
+			"s3.secret-access-key": "{password}",
+		},
+	}
+	maps.Copy(local.Settings, settings)
+	maps.Copy(inS3.Settings, settings)
+	return []connectapi.Endpoint{local, inS3}
+}
+
+func (o Options) openWarehouse(ctx context.Context, log *slog.Logger) (*logtables.Warehouse, error) {
+	root, err := o.openStore(ctx)
+	if err != nil {
+		return nil, connectapi.ConfigError(o.LocationKey, err)
+	}
+	if o.IndexFolder == "" {
+		o.IndexFolder = keyindex.DefaultFolder()
+	}
+	return logtables.Open(logtables.Options{
+		Format: o.Format, Root: root, Log: log, IndexFolder: o.IndexFolder, Connector: o.RawConfig.Raw["name"],
+	}), nil
+}
+
+func (o Options) openStore(ctx context.Context) (objects.Store, error) {
+	if path := strings.TrimPrefix(o.Location, "file://"); filepath.IsAbs(path) {
+		return objects.Local(path), nil
+	}
+
+	scheme, rest, _ := strings.Cut(o.Location, "://")
+	bucket, prefix, _ := strings.Cut(rest, "/")
+	if scheme != "s3" && scheme != "s3a" || bucket == "" {
+		return nil, errors.New("it is neither an absolute path nor s3://bucket/prefix")
+	}
+	return objects.OpenS3(ctx, objects.S3Options{
+		Bucket:       bucket,
+		Prefix:       prefix,
+		Endpoint:     o.Endpoint,
+		Region:       o.Region,
+		AccessKey:    o.AccessKey,
+		SecretKey:    string(o.SecretKey),
+		SessionToken: string(o.SessionToken),
+	})
+}
+
+// checkStore checks that a file can be written, but not twice. Commits depend on both.
+func (o Options) checkStore(ctx context.Context, root objects.Store) error {
+	const timeout = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	name := ".penstock-check-" + rand.Text()
+	err := objects.WriteNew(ctx, root, name, []byte("check"))
+	if err == nil {
+		if err = objects.WriteNew(ctx, root, name, []byte("again")); err == nil {
+			err = errors.New("the store ignores If-None-Match, so commits could overwrite each other. Use one with conditional writes")
+		} else if errors.Is(err, fs.ErrExist) {
+			err = nil
+		}
+		err = cmp.Or(err, root.Remove(ctx, name))
+	}
+
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, objects.ErrDenied):
+		return connectapi.ConfigError("s3.access-key-id", err)
+	case connectapi.IsUnreachable(err):
+		return connectapi.ConfigError("s3.endpoint", connectapi.NotConnectedError(err))
+	}
+	return connectapi.ConfigError(o.LocationKey, fmt.Errorf("writing a file: %w", err))
+}
+
+func (o Options) openTask(ctx context.Context, w *logtables.Warehouse, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	// Most of the heap are buffers without pointers, so it need not double between collections. The process runs no other connector.
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(40)
+	}
+	if o.IsEnabled {
+		return replica.Open(ctx, host, o.ReplicaConfig, &Replicas{Warehouse: w, BatchBytes: int(o.BufferBytes), Linger: o.Interval})
+	}
+
+	return table.OpenTarget(ctx, host, newTopics(w, o), table.TargetOptions{
+		Limits:         rows.DateLimits,
+		TableOf:        o.tableOf,
+		BatchRows:      math.MaxInt,
+		BatchBytes:     int(o.BufferBytes),
+		Linger:         o.Interval,
+		IsolatesTables: true,
+		OnlyAppends:    o.OnlyAppends || len(o.KeyFields) > 0,
+	})
+}
+
+func (o Options) tableOf(c *table.Change) (string, error) {
+	if o.IsOneTable {
+		return o.Location, nil
+	}
+	if topic := c.Record.Topic; topic == "" || topic[0] == '.' || strings.Contains(topic, "/") {
+		return "", fmt.Errorf("the topic %q can't be the name of a folder. Rename it with a transform", topic)
+	}
+	return c.Record.Topic, nil
+}

@@ -1,0 +1,231 @@
+package logtables
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/parquet/compress"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+)
+
+// maxFileBytes bounds the rows of a new file before compression, and so the work that a change of one row causes.
+const maxFileBytes = 64 << 20
+
+// FileWriter adds rows to contents, in new files. It must be closed.
+type FileWriter struct {
+	edit     *Edit
+	contents *Contents
+	replaces *File // if set, all rows go into one file
+
+	upload   objects.Upload // nil between files
+	plan     FilePlan
+	counter  countingWriter
+	buffered *bufio.Writer
+	parquet  *rows.Writer
+	rowBytes int
+	encoded  rows.Row
+}
+
+// NewWriter returns a writer for the table's contents, or those of its staging table.
+func (e *Edit) NewWriter(c *Contents) *FileWriter { return &FileWriter{edit: e, contents: c} }
+
+// Add writes a row, see [FilePlan.Encode].
+func (w *FileWriter) Add(ctx context.Context, row rows.Row) error {
+	if w.upload == nil {
+		if err := w.beginFile(); err != nil {
+			return fmt.Errorf("creating %s: %w", w.plan.Path, err)
+		}
+	}
+	if w.plan.Encode != nil {
+		w.encoded = w.plan.Encode(w.encoded[:0], row)
+		row = w.encoded
+	}
+	if err := w.parquet.Add(row); err != nil {
+		return fmt.Errorf("writing %s: %w", w.plan.Path, err)
+	}
+
+	if w.rowBytes += len(row); w.rowBytes >= maxFileBytes && w.replaces == nil {
+		return w.Flush(ctx)
+	}
+	return nil
+}
+
+func (w *FileWriter) beginFile() error {
+	w.plan = w.edit.table.NewFile(w.contents, w.edit.Time, w.replaces)
+	upload, err := w.edit.table.folder.Create(w.plan.Path)
+	if err != nil {
+		return err
+	}
+
+	w.upload, w.counter, w.rowBytes = upload, countingWriter{out: upload}, 0
+	w.buffered = bufio.NewWriterSize(&w.counter, 64<<10)
+	w.parquet, err = rows.NewWriter(w.buffered, w.plan.Columns.Layout(), compress.Codecs.Zstd)
+	return err
+}
+
+// Flush ends the present file, if there is one, and adds it to the contents.
+func (w *FileWriter) Flush(ctx context.Context) error {
+	if w.upload == nil {
+		return nil
+	}
+	defer w.Close()
+
+	footer, err := w.parquet.Finish()
+	if err == nil {
+		err = w.buffered.Flush()
+	}
+	if err == nil {
+		err = w.upload.Publish(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("writing %s: %w", w.plan.Path, err)
+	}
+
+	f := &File{Path: w.plan.Path, Size: w.counter.size, Rows: footer.NumRows, RowBytes: int64(w.rowBytes)}
+	if w.plan.Stats != nil {
+		f.Stats = w.plan.Stats(footer)
+	}
+	w.contents.Files[f.Path], w.edit.written = f, append(w.edit.written, f.Path)
+	return nil
+}
+
+// Close discards the rows since the last file.
+func (w *FileWriter) Close() {
+	if w.upload != nil {
+		w.upload.Close()
+		w.upload, w.parquet = nil, nil
+	}
+}
+
+type countingWriter struct {
+	out  io.Writer
+	size int64
+}
+
+func (w *countingWriter) Write(b []byte) (int, error) {
+	n, err := w.out.Write(b)
+	w.size += int64(n)
+	return n, err
+}
+
+func inOrder(files map[string]*File) []*File {
+	return slices.SortedFunc(maps.Values(files), func(a, b *File) int { return strings.Compare(a.Path, b.Path) })
+}
+
+// Copy adds the rows of some files in a table to contents. columns are those to read for each column of the contents.
+func (e *Edit) Copy(ctx context.Context, to *Contents, from *Table, files map[string]*File, columns Columns) error {
+	w := e.NewWriter(to)
+	defer w.Close()
+
+	err := from.Scan(ctx, files, columns, func(_ *File, _ uint32, row rows.Row) error { return w.Add(ctx, row) })
+	if err != nil {
+		return err
+	}
+	return w.Flush(ctx)
+}
+
+// rewrite replaces a file by one with what change returns for its rows, which are read with some columns. Nil deletes a row.
+func (e *Edit) rewrite(ctx context.Context, c *Contents, f *File, columns Columns, change func(uint32, rows.Row) rows.Row) error {
+	w := &FileWriter{edit: e, contents: c, replaces: f}
+	defer w.Close()
+	delete(c.Files, f.Path)
+
+	err := e.table.Scan(ctx, map[string]*File{f.Path: f}, e.withOrigin(columns), func(_ *File, position uint32, row rows.Row) error {
+		if row = change(position, row); row == nil {
+			return nil
+		}
+		return w.Add(ctx, row)
+	})
+	if err != nil {
+		return err
+	}
+	return w.Flush(ctx)
+}
+
+func (e *Edit) withOrigin(columns Columns) Columns {
+	return slices.Concat(columns, e.table.warehouse.Format.Origin)
+}
+
+// Alter gives contents other columns. former has for each the name that it had, or "" if it is new. A type may only be widened.
+func (e *Edit) Alter(ctx context.Context, c *Contents, columns Columns, former []string) error {
+	if err := e.CheckNames(columns); err != nil {
+		return err
+	}
+
+	read, unchanged := slices.Clone(columns), 0
+	for i, column := range columns {
+		read[i].Name = former[i] // no file has a column without a name
+		if was := c.Columns.Index(former[i]); former[i] == column.Name && rows.HasSameForm(c.Columns[was].Type, column.Type) {
+			unchanged++
+		}
+	}
+	onlyAdds := unchanged == len(c.Columns)
+	if c.Columns = Number(columns); onlyAdds {
+		return nil
+	}
+
+	for _, f := range inOrder(c.Files) { // I3
+		if err := e.rewrite(ctx, c, f, read, func(_ uint32, row rows.Row) rows.Row { return row }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Update replaces each row by what change returns for it, unless that is nil. It is called twice for some rows.
+func (e *Edit) Update(ctx context.Context, c *Contents, change func(rows.Row) rows.Row) error {
+	changed := map[string]*File{}
+	err := e.table.Scan(ctx, c.Files, c.Columns, func(f *File, _ uint32, row rows.Row) error {
+		if changed[f.Path] == nil && change(row) != nil {
+			changed[f.Path] = f
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	for _, f := range inOrder(changed) {
+		err := e.rewrite(ctx, c, f, c.Columns, func(_ uint32, row rows.Row) rows.Row {
+			if updated := change(row); updated != nil {
+				return updated
+			}
+			return row
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Swap gives the table the contents of its staging table.
+func (e *Edit) Swap(ctx context.Context) error {
+	staged := e.Replica.Staged
+	e.Op, e.Replica.Staged = Overwrite, nil
+	if e.table.warehouse.Format.Origin != nil { // the rows must name this commit, or incremental queries would miss them
+		e.Contents = NewContents(staged.Columns, staged.Key)
+		return e.Copy(ctx, &e.Contents, e.table, staged.Files, staged.Columns)
+	}
+
+	entries, err := e.table.folder.List(ctx, "", "")
+	if err != nil {
+		return err
+	}
+	missing := maps.Clone(staged.Files)
+	for _, entry := range entries {
+		delete(missing, entry.Name)
+	}
+	if len(missing) > 0 { // a VACUUM does not know staged files
+		return fmt.Errorf("%w: %s", ErrFileLost, inOrder(missing)[0].Path)
+	}
+	e.Contents = *staged
+	return nil
+}

@@ -1,0 +1,151 @@
+package logtables
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"time"
+
+	"github.com/RoaringBitmap/roaring/v2"
+	"github.com/apache/arrow-go/v18/parquet/metadata"
+	"github.com/apache/iceberg-go"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+)
+
+// Format is a table format.
+type Format struct {
+	// OpenLog returns the log of the table in a folder. It reads nothing yet.
+	OpenLog func(folder objects.Store, name string) Log
+
+	// ColumnName returns the most similar name that a column may have.
+	ColumnName func(string) string
+
+	// Origin has the columns that say which commit has written a row, if the format has such. They stay while the row does.
+	Origin Columns
+}
+
+// Log has the versions of one table. It is not safe for concurrent use.
+type Log interface {
+	// Load returns the newest version, which must not be changed. It has no columns if there is no table.
+	Load(ctx context.Context) (*Version, error)
+
+	// NewFile plans a data file for the commit with a time. It takes the place of another, unless that is nil.
+	NewFile(c *Contents, commit time.Time, replaces *File) FilePlan
+
+	// Commit stores the version after the one that was loaded last. It returns fs.ErrExist if another writer has done so. After
+	// any other error the version may be stored.
+	Commit(ctx context.Context, next *Version, op Operation) error
+
+	// Clean removes what only old versions need, and what failed commits have left.
+	Clean(ctx context.Context, now time.Time) error
+
+	// Drop removes all files of a table whose newest version has no rows. If it is interrupted, that version can still be loaded.
+	Drop(ctx context.Context) error
+}
+
+// MinOrphanAge is how long [Log.Clean] spares a file that no version has, since a commit may be about to add it.
+const MinOrphanAge = time.Hour
+
+// FilePlan says how a data file is written.
+type FilePlan struct {
+	Path    string
+	Columns Columns
+
+	// Encode appends the file's row for one of the table. The fields of [Format.Origin] follow those of a row that is only
+	// copied. Nil: the file has the rows as they are.
+	Encode func(dst, row rows.Row) rows.Row
+
+	// Stats returns [File.Stats]. It may be nil.
+	Stats func(*metadata.FileMetaData) string
+}
+
+// Operation is what a commit does to the rows.
+type Operation uint8
+
+// The operations.
+const (
+	Write     Operation = iota // adds, changes or deletes some
+	Overwrite                  // replaces all
+	Compact                    // only moves them to other files
+)
+
+// Version is a table after one commit.
+type Version struct {
+	Contents
+	Time    time.Time // in whole milliseconds, and later than that of the version before
+	Replica *Replica  // nil if no pipeline has written the table
+
+	AllowsVectors bool
+}
+
+// Replica is what a pipeline stores with a table.
+type Replica struct {
+	Revision int64           `json:"revision"` // 0: the table is being dropped, and counts as none
+	State    json.RawMessage `json:"state,omitempty"`
+	Staged   *Contents       `json:"staged,omitempty"`
+}
+
+// Contents are the schema and the rows of a table, or of its staging table.
+type Contents struct {
+	Columns Columns          `json:"columns"`
+	Key     []string         `json:"key,omitempty"`
+	Files   map[string]*File `json:"files"` // by path
+}
+
+// NewContents returns contents without rows.
+func NewContents(columns []iceberg.NestedField, key []string) Contents {
+	return Contents{Columns: Number(columns), Key: key, Files: map[string]*File{}}
+}
+
+// File is a data file. It never changes: one with more deleted rows is another File with the same path.
+type File struct {
+	Path  string `json:"path"`
+	Size  int64  `json:"size"`
+	Rows  int64  `json:"rows"` // with the deleted ones; 0: unknown
+	Stats string `json:"stats,omitempty"`
+
+	RowBytes int64 `json:"row_bytes,omitempty"` // before compression; 0: unknown
+
+	Deleted *roaring.Bitmap `json:"-"` // its deletion vector, or nil
+}
+
+// FilePath returns the path, for the index.
+func (f *File) FilePath() string { return f.Path }
+
+// Count returns the number of rows, for the index.
+func (f *File) Count() int64 { return f.Rows }
+
+func (f *File) isDeleted(position uint32) bool {
+	return f.Deleted != nil && f.Deleted.Contains(position)
+}
+
+// Exists reports whether there is a table.
+func (v *Version) Exists() bool {
+	return v.Columns != nil && (v.Replica == nil || v.Replica.Revision > 0)
+}
+
+// StagedFiles returns the files of the staging table, if there is one.
+func (v *Version) StagedFiles() map[string]*File {
+	if v.Replica == nil || v.Replica.Staged == nil {
+		return nil
+	}
+	return v.Replica.Staged.Files
+}
+
+// successor returns a copy that may be changed, with the time of the next commit.
+func (v *Version) successor() *Version {
+	next := *v
+	next.Time = time.UnixMilli(max(time.Now().UnixMilli(), v.Time.UnixMilli()+1))
+	next.Files = map[string]*File{}
+	maps.Copy(next.Files, v.Files)
+
+	if v.Replica != nil {
+		next.Replica = new(*v.Replica)
+		if staged := v.Replica.Staged; staged != nil {
+			next.Replica.Staged = &Contents{staged.Columns, staged.Key, maps.Clone(staged.Files)}
+		}
+	}
+	return &next
+}

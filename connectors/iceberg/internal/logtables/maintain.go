@@ -1,0 +1,56 @@
+package logtables
+
+import (
+	"context"
+	"time"
+)
+
+// A compaction merges small files when there are enough of them. Sizes are those after compression. A file that is small only
+// because it compresses well does not count, since merging could not make it larger.
+const (
+	smallFileBytes  = 4 << 20
+	minFilesToMerge = 10
+	maxBytesToMerge = 64 << 20
+)
+
+// maintain compacts and cleans a table that has just got a version.
+func (t *Table) maintain(ctx context.Context, v *Version) error {
+	if filesToMerge(&v.Contents) != nil {
+		if _, err := t.commit(ctx, func(e *Edit) error { return e.compact(ctx) }); err != nil {
+			return err
+		}
+	}
+
+	if now := time.Now(); now.After(t.cleanAt) {
+		t.cleanAt = now.Add(cleanInterval)
+		return t.Clean(ctx, now)
+	}
+	return nil
+}
+
+// filesToMerge returns the files that are worth a compaction, or nil.
+func filesToMerge(c *Contents) map[string]*File {
+	small, size := map[string]*File{}, int64(0)
+	for path, f := range c.Files {
+		if f.Size < smallFileBytes && f.RowBytes < maxFileBytes/4 && size < maxBytesToMerge {
+			small[path], size = f, size+f.Size
+		}
+	}
+	if len(small) < minFilesToMerge {
+		return nil
+	}
+	return small
+}
+
+func (e *Edit) compact(ctx context.Context) error {
+	small := filesToMerge(&e.Contents)
+	if small == nil {
+		return ErrUnchanged
+	}
+
+	e.Op = Compact
+	for path := range small {
+		delete(e.Files, path)
+	}
+	return e.Copy(ctx, &e.Contents, e.table, small, e.withOrigin(e.Columns))
+}

@@ -1,0 +1,221 @@
+package logtables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"path"
+	"sync"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+)
+
+const (
+	maxCachedTables = 2048
+	maxAttempts     = 10 // of a commit that other writers overtake
+	cleanInterval   = 5 * time.Minute
+)
+
+// Options configure a [Warehouse].
+type Options struct {
+	Format Format
+	Root   objects.Store
+	Log    *slog.Logger
+
+	IndexFolder, Connector string // see keyindex.Open
+}
+
+// Warehouse is a folder of tables. Different tables may be used at the same time.
+type Warehouse struct {
+	Options
+	tables *lru.Cache[string, *Table]
+
+	indexing sync.Mutex
+	indexes  *keyindex.Store // nil until it is needed
+}
+
+// Open returns a warehouse. It reads nothing yet.
+func Open(options Options) *Warehouse {
+	tables, _ := lru.New[string, *Table](maxCachedTables) // fails only for a size below 1
+	return &Warehouse{Options: options, tables: tables}
+}
+
+// Close closes the index.
+func (w *Warehouse) Close() error {
+	if w.indexes == nil {
+		return nil
+	}
+
+	defer func() { w.indexes = nil }()
+	return w.indexes.Close()
+}
+
+// Table is a table that may or may not exist. It is not safe for concurrent use.
+type Table struct {
+	Log
+	warehouse *Warehouse
+	folder    objects.Store
+	cleanAt   time.Time
+}
+
+// Table returns the table in a folder of the warehouse.
+func (w *Warehouse) Table(folder string) *Table {
+	t, isCached := w.tables.Get(folder)
+	if !isCached {
+		t = &Table{warehouse: w, folder: w.Root.Sub(folder)}
+		t.Log = w.Format.OpenLog(t.folder, path.Base(t.folder.URL()))
+		w.tables.Add(folder, t)
+	}
+	return t
+}
+
+// Edit is one attempt to change a table.
+type Edit struct {
+	*Version
+	Op Operation
+
+	table   *Table
+	after   time.Time // that of the version before
+	written []string  // the paths of new files
+}
+
+// ErrUnchanged is returned by the function of a change that finds nothing to do.
+var ErrUnchanged = errors.New("there is nothing to commit")
+
+// Change commits what a function makes of the newest version. Then it compacts and cleans the table, if that is due.
+func (t *Table) Change(ctx context.Context, change func(*Edit) error) error {
+	committed, err := t.commit(ctx, change)
+	if committed == nil || !committed.Exists() {
+		return err
+	}
+
+	if err := t.maintain(ctx, committed); err != nil && ctx.Err() == nil {
+		t.warehouse.Log.Warn("table maintenance has failed, and will be tried again", "table", t.folder.URL(), "error", err)
+	}
+	return nil
+}
+
+func (t *Table) commit(ctx context.Context, change func(*Edit) error) (*Version, error) {
+	for range maxAttempts {
+		e, err := t.Begin(ctx)
+		if err != nil {
+			return nil, err
+		}
+
+		if err := change(e); errors.Is(err, ErrUnchanged) {
+			return nil, nil
+		} else if err != nil {
+			e.Discard(ctx)
+			return nil, err
+		}
+
+		if err := t.Commit(ctx, e.Version, e.Op); err == nil {
+			return e.Version, nil
+		} else if !errors.Is(err, fs.ErrExist) {
+			return nil, err
+		}
+		e.Discard(ctx)
+	}
+	return nil, connectapi.Retry(fmt.Errorf("other writers keep committing to %s first. Use fewer tasks", t.folder.URL()), 0)
+}
+
+// Begin returns an edit of the newest version, for writing files ahead of a [Table.Change].
+func (t *Table) Begin(ctx context.Context) (*Edit, error) {
+	v, err := t.Load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &Edit{Version: v.successor(), table: t, after: v.Time}, nil
+}
+
+// Continue gives an edit the time of an earlier one whose files it commits, if that is still possible. Rows may have that time.
+func (e *Edit) Continue(earlier *Edit) {
+	if earlier.Time.After(e.after) {
+		e.Time = earlier.Time
+	}
+}
+
+// Discard removes the files that were written for an edit which is not committed (I2).
+func (e *Edit) Discard(ctx context.Context) {
+	for _, path := range e.written {
+		if e.table.folder.Remove(ctx, path) != nil {
+			return // Log.Clean finds them later
+		}
+	}
+}
+
+// CheckNames returns an error if the format does not allow the name of a column, or of a field within one.
+func (e *Edit) CheckNames(columns Columns) (err error) {
+	columns.Contains(func(f iceberg.NestedField) bool {
+		if allowed := e.table.warehouse.Format.ColumnName(f.Name); allowed != f.Name {
+			err = fmt.Errorf("the table format does not allow the name %q. Rename the field, for example to %s", f.Name, allowed)
+		}
+		return err != nil
+	})
+	return err
+}
+
+// ErrFileLost means that the log has a data file which the store has not.
+var ErrFileLost = errors.New("somebody has removed a data file")
+
+// read calls visit for all rows of a file, also for deleted ones.
+func (t *Table) read(ctx context.Context, f *File, layout *rows.Layout, visit func(uint32, rows.Row) error) error {
+	file, err := t.folder.Open(ctx, f.Path)
+	if err == nil {
+		defer func() { _ = file.Close() }()
+		in := &watchedReader{ReaderAt: file}
+		if err = rows.ReadByName(ctx, io.NewSectionReader(in, 0, f.Size), layout, visit); in.err != nil {
+			err = in.err
+		}
+	}
+
+	if err != nil && errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w, so the table needs a resync: %w", ErrFileLost, err)
+	}
+	if err != nil {
+		return fmt.Errorf("reading %s: %w", f.Path, err)
+	}
+	return nil
+}
+
+// watchedReader keeps the error of a store, whose kind Parquet's reader does not always pass on.
+type watchedReader struct {
+	io.ReaderAt
+	once sync.Once
+	err  error
+}
+
+func (r *watchedReader) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := r.ReaderAt.ReadAt(p, offset)
+	if err != nil && n < len(p) {
+		r.once.Do(func() { r.err = err })
+	}
+	return n, err
+}
+
+// Scan calls visit for the rows of some files, with some columns. A row is valid until visit returns.
+func (t *Table) Scan(ctx context.Context, files map[string]*File, columns Columns, visit func(*File, uint32, rows.Row) error) error {
+	layout := columns.Layout()
+	for _, f := range inOrder(files) {
+		err := t.read(ctx, f, layout, func(position uint32, row rows.Row) error {
+			if f.isDeleted(position) {
+				return nil
+			}
+			return visit(f, position, row)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
