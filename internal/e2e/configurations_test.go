@@ -87,10 +87,12 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 	cases := map[string]configurationCase{
 		"blackhole.md":     {Input: "row", Awaited: `"kafka_offset":1`},
 		"datagen.md":       {Target: "orders", Awaited: "orderid"},
+		"delta.md":         {Input: "event", Target: "shop.inventory.customers", Contains: []string{"7|" + sampleName}},
 		"doris.md":         {Input: "event", Target: "customers"},
 		"elasticsearch.md": {Input: "event", Target: "shop.inventory.customers", Contains: []string{`"_id":"7"`}},
 		"file-sink.md":     {Input: "row"},
 		"file-source.md":   {Target: "lines"},
+		"hudi.md":          {Input: "row", Contains: []string{"7|" + sampleName}},
 		"iceberg.md":       {Input: "event", Target: "shop_inventory/customers", Contains: []string{"7|" + sampleName}},
 		"jdbc-sink.md":     {Input: "event", Contains: []string{"shop_inventory_customers"}},
 		"jdbc-source.md":   {Target: "shop.orders"},
@@ -184,7 +186,7 @@ func (c *configurationCase) run(t *testing.T) {
 
 func (c *configurationCase) plugins() []string {
 	switch class := c.get("connector.class"); {
-	case c.has("iceberg.catalog.warehouse"):
+	case c.has("iceberg.catalog.warehouse"), c.has("delta.warehouse"), c.has("hoodie.base.path"):
 		return []string{"iceberg"}
 	case c.has("pk.mode") || class == "jdbc-source":
 		return []string{"jdbc"}
@@ -276,6 +278,12 @@ func (c *configurationCase) prepare(t *testing.T, s *testenv.Penstock) (readTarg
 			result, err := testenv.DuckDB(fmt.Sprintf("FROM iceberg_scan('%s/%s')", path, c.Target))
 			return fmt.Sprint(result.Lines(), err)
 		}
+	case c.has("delta.warehouse"):
+		c.Config["delta.warehouse"], c.Config["delta.commit.interval.ms"] = path, "100"
+		return c.prepareDataFiles(t, path)
+	case c.has("hoodie.base.path"):
+		c.Config["hoodie.base.path"], c.Config["hoodie.kafka.commit.interval.secs"] = path, "1"
+		return c.prepareDataFiles(t, path)
 	case c.has("location"):
 		c.Config["location"] = "file://" + path
 		return func() string { return fmt.Sprint(testenv.ReadLake(path)) }
@@ -299,6 +307,15 @@ func psql(t *testing.T, postgres *testenv.Postgres, statements string) {
 }
 
 // produceSamples produces one record, or as many as fill a file.
+// prepareDataFiles is for a table of Delta Lake or Hudi. The tests of those sinks read it with the format's own reader.
+func (c *configurationCase) prepareDataFiles(t *testing.T, path string) func() string {
+	c.Config["index.dir"] = t.TempDir()
+	return func() string {
+		result, err := testenv.DuckDB(fmt.Sprintf("FROM read_parquet('%s')", filepath.Join(path, c.Target, "*.parquet")))
+		return fmt.Sprint(result.Lines(), err)
+	}
+}
+
 func (c *configurationCase) produceSamples(t *testing.T, s *testenv.Penstock) {
 	sample := sampleRecords[c.Input]
 	topic, _, _ := strings.Cut(c.get("topics"), ",")

@@ -213,6 +213,7 @@ func addBatch(changes *logtables.Changes, t *replica.Table, b *replica.Batch) (e
 	}
 
 	var key, row rows.Row
+	changes.Grow(len(b.Rows))
 	for _, encoded := range b.Rows {
 		if row, err = converter.Append(row[:0], encoded); err != nil {
 			return err

@@ -189,8 +189,14 @@ func (p *pending) add(b *table.Batch) (err error) {
 	}
 
 	// A rejected batch must leave nothing, so all rows are converted before the first is added.
-	var all rows.Row
-	ends := make([]int, len(b.Rows))
+	const usualGrowth, maxPresizedBytes = 8, 32 << 20 // a field grows as when a varint becomes 8 bytes
+	size := len(b.Rows) * len(columns) * usualGrowth
+	for _, values := range b.Rows {
+		for _, v := range values {
+			size += len(v.Encoded())
+		}
+	}
+	all, ends := make(rows.Row, 0, min(size, maxPresizedBytes)), make([]int, len(b.Rows))
 	for n, values := range b.Rows {
 		if all, err = appendRow(all, columns, sources, values, b.Op); err != nil {
 			return table.Reject(err)
@@ -199,6 +205,7 @@ func (p *pending) add(b *table.Batch) (err error) {
 	}
 
 	var key rows.Row
+	p.Grow(len(ends))
 	start, keyIndexes := 0, p.contents.KeyIndexes()
 	for _, end := range ends {
 		row := all[start:end]

@@ -25,6 +25,9 @@ type change struct {
 	isGiven []bool   // by column; nil if the row has all values
 }
 
+// Grow makes room for some more changes.
+func (c *Changes) Grow(count int) { c.list = slices.Grow(c.list, count) }
+
 // Append adds a row without looking for another with its key. It does not keep the row.
 func (c *Changes) Append(row rows.Row) {
 	c.list = append(c.list, change{row: c.keep(row)})
@@ -61,7 +64,7 @@ func (c *Changes) set(key rows.Row, to change) {
 	}
 
 	if c.byKey == nil {
-		c.byKey = map[string]int{}
+		c.byKey = make(map[string]int, cap(c.list))
 	}
 	c.byKey[string(key)], c.list = len(c.list), append(c.list, to)
 }
