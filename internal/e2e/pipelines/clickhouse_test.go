@@ -24,10 +24,7 @@ func clickHouseTarget(t *testing.T, server *testenv.ClickHouse) *target {
 		for _, column := range described {
 			columns = append(columns, column["name"])
 		}
-		for _, r := range server.MustQuery(t, "SELECT * FROM "+name+" FINAL") {
-			rows = append(rows, r)
-		}
-		return columns, rows
+		return columns, server.MustQuery(t, "SELECT * FROM "+name+" FINAL")
 	}
 
 	g.damage = func(m *model, table sourceTable) string {
