@@ -126,7 +126,7 @@ func captureMongoDB(server *mongotest.Server, rows int, name string) (r captureR
 	}
 	err = c.create(map[string]string{
 		"connector.class":           "io.debezium.connector.mongodb.MongoDbConnector",
-		"mongodb.connection.string": server.URI(),
+		"mongodb.connection.string": server.URI() + "/?replicaSet=rs0",
 		"topic.prefix":              "shop",
 		"capture.scope":             "database",
 		"capture.target":            "shop",

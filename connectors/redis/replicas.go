@@ -255,7 +255,9 @@ func (t *target) Find(ctx context.Context, described *replica.Table, wanted map[
 	pipe, candidates := t.client.Pipeline(), map[string]*goredis.StringSliceCmd{}
 	for hash, count := range wanted {
 		score := strconv.FormatFloat(scoreOf(hash), 'f', 0, 64)
-		candidates[hash] = pipe.ZRangeByScore(ctx, space.index, &goredis.ZRangeBy{Min: score, Max: score, Count: int64(count + maxCollisions)})
+		candidates[hash] = pipe.ZRangeArgs(ctx, goredis.ZRangeArgs{
+			Key: space.index, Start: score, Stop: score, ByScore: true, Count: int64(count + maxCollisions),
+		})
 	}
 	if _, err := pipe.Exec(ctx); err != nil {
 		return nil, classify(err)

@@ -104,9 +104,8 @@ func Disconnect(client *mongo.Client) {
 
 // Codes of the server's errors.
 const (
-	Unauthorized      = 13
-	NamespaceNotFound = 26
-	DuplicateKey      = 11000
+	Unauthorized = 13
+	DuplicateKey = 11000
 )
 
 // passingCodes are those of a shutdown, an election, a lost cursor, a slow replica and a full disk.
