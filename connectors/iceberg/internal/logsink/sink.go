@@ -136,7 +136,7 @@ func (o Options) openWarehouse(ctx context.Context, log *slog.Logger) (*logtable
 		o.IndexFolder = keyindex.DefaultFolder()
 	}
 	return logtables.Open(logtables.Options{
-		Format: o.Format, Root: root, Log: log, IndexFolder: o.IndexFolder, Connector: o.RawConfig.Raw["name"],
+		Format: o.Format, Root: root, Log: log, IndexFolder: o.IndexFolder, Connector: o.Raw["name"],
 	}), nil
 }
 
