@@ -20,8 +20,9 @@ type replica struct {
 	name   Name
 	exists bool // the target has a table of that name
 
-	state    state // after all records so far
-	stored   state // as the target has it, or would if the table were ours
+	state    state  // after all records so far
+	stored   state  // as the target has it, or would if the table were ours
+	shown    *state // in place of stored, while that is only the guard of a write; or nil
 	revision int64
 	isDirty  bool // state differs from stored
 
@@ -256,7 +257,9 @@ func (t *replica) writeBuffer(ctx context.Context) error {
 		return err
 	}
 	if t.buffer.deletesRows && !t.names.traits.HasAtomicWrites { // a second attempt would delete other equal rows
-		guarded := t.stored
+		guarded, unguarded := t.stored, t.stored
+		t.shown = &unguarded
+		defer func() { t.shown = nil; t.noteStatusChange() }()
 		guarded.needLoad("a write of the target's table was interrupted")
 		if err := t.write(ctx, guarded, nil); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -94,7 +95,7 @@ func (t *topic) status(name string) connectapi.TableStatus {
 
 // describe fills in a status from the table's stored state. It also counts spooled rows, so that a load shows progress.
 func (t *replica) describe(status *connectapi.TableStatus) {
-	s := &t.stored
+	s := cmp.Or(t.shown, &t.stored)
 	status.Table, status.Barrier, status.Cause = t.name.String(), s.Barrier, s.Cause
 	status.Rows, status.ExpectedRows, status.NeedsLoad = s.Rows, s.ExpectedRows, s.NeedsLoad && !s.IsDropped
 	if status.Lag = t.lag; t.buffer != nil {
