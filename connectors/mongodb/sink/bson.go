@@ -175,7 +175,7 @@ var errUnfitJSON = errors.New("it is not JSON, is nested too deeply, or has a na
 // appendJSONText appends what a JSON text stands for. In a replica, a text without a BSON form is kept as binary data.
 func (e encoder) appendJSONText(dst, text []byte) ([]byte, bsoncore.Type, error) {
 	if json.Valid(text) { // which also limits the depth
-		if extended, kind, fits := appendJSON(dst, gjson.ParseBytes(text), 0); fits {
+		if extended, kind, fits := e.appendJSON(dst, gjson.ParseBytes(text), 0); fits {
 			return extended, kind, nil
 		}
 	}
@@ -185,7 +185,7 @@ func (e encoder) appendJSONText(dst, text []byte) ([]byte, bsoncore.Type, error)
 	return dst, 0, errUnfitJSON
 }
 
-func appendJSON(dst []byte, v gjson.Result, depth int) (_ []byte, kind bsoncore.Type, fits bool) {
+func (e encoder) appendJSON(dst []byte, v gjson.Result, depth int) (_ []byte, kind bsoncore.Type, fits bool) {
 	switch v.Type {
 	case gjson.Null:
 		return dst, bsoncore.TypeNull, true
@@ -194,7 +194,7 @@ func appendJSON(dst []byte, v gjson.Result, depth int) (_ []byte, kind bsoncore.
 	case gjson.String:
 		return bsoncore.AppendString(dst, v.Str), bsoncore.TypeString, true
 	case gjson.Number:
-		return appendJSONNumber(dst, v)
+		return e.appendJSONNumber(dst, v)
 	}
 
 	start, dst := bsoncore.AppendDocumentStart(dst)
@@ -208,7 +208,7 @@ func appendJSON(dst []byte, v gjson.Result, depth int) (_ []byte, kind bsoncore.
 		}
 		if fits = fits && strings.IndexByte(name, 0) < 0; fits {
 			var memberKind bsoncore.Type
-			dst, memberKind, fits = appendJSON(bsoncore.AppendHeader(dst, bsoncore.TypeNull, name), member, depth+1)
+			dst, memberKind, fits = e.appendJSON(bsoncore.AppendHeader(dst, bsoncore.TypeNull, name), member, depth+1)
 			dst[header] = byte(memberKind)
 		}
 		return fits
@@ -216,8 +216,8 @@ func appendJSON(dst []byte, v gjson.Result, depth int) (_ []byte, kind bsoncore.
 	return endDocument(dst, start), kind, fits
 }
 
-func appendJSONNumber(dst []byte, v gjson.Result) (_ []byte, kind bsoncore.Type, fits bool) {
-	if strings.ContainsAny(v.Raw, ".eE") {
+func (e encoder) appendJSONNumber(dst []byte, v gjson.Result) (_ []byte, kind bsoncore.Type, fits bool) {
+	if strings.ContainsAny(v.Raw, ".eE") && (!e.isExact || isDouble(v)) {
 		return bsoncore.AppendDouble(dst, v.Num), bsoncore.TypeDouble, table.IsFinite(v.Num)
 	}
 	if n, err := strconv.ParseInt(v.Raw, 10, 64); err == nil {
@@ -227,4 +227,13 @@ func appendJSONNumber(dst []byte, v gjson.Result) (_ []byte, kind bsoncore.Type,
 	d, err := bson.ParseDecimal128(v.Raw)
 	high, low := d.GetBytes()
 	return bsoncore.AppendDecimal128(dst, high, low), bsoncore.TypeDecimal128, err == nil
+}
+
+// isDouble reports whether the nearest double of a number is printed with the same digits.
+func isDouble(v gjson.Result) bool {
+	digitsOf := func(number string) string {
+		mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
+		return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
+	}
+	return digitsOf(v.Raw) == digitsOf(strconv.FormatFloat(v.Num, 'e', -1, 64))
 }

@@ -93,7 +93,7 @@ func (w *writer) documentOf(what string, v connectapi.Value) (document bson.Raw,
 }
 
 func parseDocument(text []byte) (document bson.Raw, err error) {
-	if bson.UnmarshalExtJSON(text, false, &document) != nil { // its errors have values
+	if bson.UnmarshalExtJSON(withoutLegacyForms(text), false, &document) != nil { // its errors have values
 		return nil, errors.New("the text is not an object in Extended JSON")
 	}
 	return document, nil

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -261,10 +262,13 @@ func appendRowID(dst []byte, id bsoncore.Value) []byte {
 			return append(dst, text...)
 		}
 	}
+	if f, isDouble := id.DoubleOK(); isDouble && f == math.Trunc(f) && math.Abs(f) < 1<<63 { // 3.0 is the same key as 3
+		return strconv.AppendInt(dst, int64(f), 10)
+	}
 	return rowStyle.appendValue(dst, id, nil)
 }
 
-// parseRowID is the reverse of appendRowID, except for the size of a number.
+// parseRowID is the reverse of appendRowID, except for the type of a number.
 func parseRowID(text string) any {
 	if id, err := bson.ObjectIDFromHex(text); err == nil {
 		return id

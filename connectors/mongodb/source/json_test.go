@@ -50,3 +50,11 @@ func TestExcludedFieldsAreLeftOutOfDocumentsAndUpdates(t *testing.T) {
 		t.Errorf("the update is %s, want %s", got, want)
 	}
 }
+
+func TestEqualNumbersAreTheSameID(t *testing.T) {
+	for id, want := range map[string]string{`3.0`: "3", `{"$numberLong": "3"}`: "3", `-0.0`: "0", `3.5`: "3.5"} {
+		if got := string(appendRowID(nil, parse(t, `{"_id": `+id+`}`).Lookup("_id"))); got != want {
+			t.Errorf("%s has the text %s, want %s", id, got, want)
+		}
+	}
+}
