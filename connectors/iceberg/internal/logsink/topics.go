@@ -76,7 +76,9 @@ func (t *topics) NativeType(of *table.Type, existing string) (string, error) {
 	if existing == "" || rows.CanWiden(t.types[existing], wanted) {
 		return t.nameOf(wanted), nil
 	}
-	if _, err := converterFor(iceberg.NestedField{Name: "value", Type: t.types[existing]}, of); err != nil {
+	from, wasDecimal := t.types[existing].(iceberg.DecimalType)
+	_, err := converterFor(iceberg.NestedField{Name: "value", Type: t.types[existing]}, of)
+	if err != nil || wasDecimal && of.HasScale && of.Scale > from.Scale() {
 		return "", errors.New("no type holds both. Convert the field with the transform Cast, or remove the table's folder and resync")
 	}
 	return existing, nil
