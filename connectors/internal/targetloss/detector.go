@@ -19,7 +19,8 @@ func New(status *connectapi.Status) *Detector {
 	return &Detector{status: status, topics: map[string]bool{}}
 }
 
-// Assigned takes the committed offsets of new partitions, and the result of an increment.
+// Assigned starts to watch the topics of new partitions. count is the target's counter after an increment. If that is new
+// although offsets are committed, the target is reported as lost.
 func (d *Detector) Assigned(committed connectapi.Offsets, count int64) {
 	d.Observe(count)
 	for tp, offset := range committed {
@@ -31,7 +32,7 @@ func (d *Detector) Assigned(committed connectapi.Offsets, count int64) {
 	}
 }
 
-// Observe takes the result of an increment.
+// Observe records the target's counter after an increment, and reports the target as lost if it has not grown.
 func (d *Detector) Observe(count int64) {
 	if count <= d.last {
 		for topic := range d.topics {

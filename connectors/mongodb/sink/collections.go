@@ -143,7 +143,7 @@ func (t *target) Swap(ctx context.Context, s *replica.Step) error {
 	})
 }
 
-// copyIndexes gives a collection the indexes that users have put on another.
+// copyIndexes copies the users' indexes from one collection to another, so that they outlast a resync.
 func (t *target) copyIndexes(ctx context.Context, from, to *mongo.Collection) error {
 	cursor, err := from.Indexes().List(ctx)
 	if err != nil {

@@ -39,8 +39,8 @@ type Plan struct {
 	identity []any   // all that the epoch depends on
 }
 
-// Joins has the columns of joins by their fields and tables. It is stored. A join stays as it was found while its columns exist, even
-// if its foreign key is dropped, or another is added.
+// Joins maps each field and its two tables to the columns that join them. It is stored with the offset, so that a join
+// stays as it was found while its columns exist, even if its foreign key is dropped or another is added.
 type Joins map[string]Join
 
 // Join has the IDs of the columns on both sides.

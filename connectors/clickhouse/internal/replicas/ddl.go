@@ -60,7 +60,7 @@ func (t *Target) dropStagingTable(ctx context.Context, name replica.Name) error 
 	return t.client.Exec(ctx, "DROP TABLE IF EXISTS "+t.client.Table(stagingName(name))+" SETTINGS max_table_size_to_drop = 0")
 }
 
-// copyIndexes gives a staging table the data skipping indexes of its table, except for those that do not suit its columns.
+// copyIndexes copies a table's data skipping indexes to its staging table, except those that do not suit the new columns.
 // It copies none if the user may not list them.
 func (t *Target) copyIndexes(ctx context.Context, name replica.Name) error {
 	indexes, err := t.client.Query(ctx, "SELECT name, expr, type_full, toString(granularity) FROM system.data_skipping_indices WHERE "+

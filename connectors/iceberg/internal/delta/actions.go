@@ -64,7 +64,7 @@ type remove struct {
 	Vector          *vector           `json:"deletionVector,omitempty"`
 }
 
-// fileID tells apart the logical files of a table: a data file with another deletion vector is another one.
+// fileID identifies a logical file, which in Delta Lake is a data file together with its deletion vector.
 type fileID struct {
 	path   string
 	vector vector

@@ -188,7 +188,7 @@ func (s *task) RequestCommit()                         {}
 func (s *task) EndsAtFailure() bool                    { return false }
 func (s *task) Withhold(connectapi.Origin)             {}
 
-// worker gives a task the method Log, which it has from testing.TB in another form.
+// worker wraps a task to replace the Log method of testing.TB by the one that a sink expects.
 type worker struct{ *task }
 
 func (worker) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }

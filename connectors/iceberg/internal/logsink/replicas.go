@@ -29,7 +29,7 @@ type Replicas struct {
 // Close closes the warehouse.
 func (r *Replicas) Close(context.Context) error { return r.Warehouse.Close() }
 
-// Traits says that names ignore case, since they do in Spark.
+// Traits returns traits in which names ignore case, as they do in Spark.
 func (r *Replicas) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true,

@@ -153,7 +153,8 @@ func (e *Edit) withOrigin(columns Columns) Columns {
 	return slices.Concat(columns, e.table.warehouse.Format.Origin)
 }
 
-// Alter gives contents other columns. former has for each the name that it had, or "" if it is new. A type may only be widened.
+// Alter replaces the columns of c, and rewrites its files unless columns are only added. former[i] is the old name of
+// columns[i], or "" for a new column. A type may only be widened.
 func (e *Edit) Alter(ctx context.Context, c *Contents, columns Columns, former []string) error {
 	if err := e.CheckNames(columns); err != nil {
 		return err
@@ -206,7 +207,7 @@ func (e *Edit) Update(ctx context.Context, c *Contents, change func(rows.Row) ro
 	return nil
 }
 
-// Swap gives the table the contents of its staging table.
+// Swap replaces the table's columns and files by those of its staging table.
 func (e *Edit) Swap(ctx context.Context) error {
 	staged := e.Replica.Staged
 	e.Op, e.Replica.Staged = Overwrite, nil

@@ -48,7 +48,7 @@ type Log interface {
 // MinOrphanAge is how long [Log.Clean] spares a file that no version has, since a commit may be about to add it.
 const MinOrphanAge = time.Hour
 
-// FilePlan says how a data file is written.
+// FilePlan describes a data file that is about to be written.
 type FilePlan struct {
 	Path    string
 	Columns Columns

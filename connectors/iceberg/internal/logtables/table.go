@@ -138,7 +138,8 @@ func (t *Table) Begin(ctx context.Context) (*Edit, error) {
 	return &Edit{Version: v.successor(), table: t, after: v.Time}, nil
 }
 
-// Continue gives an edit the time of an earlier one whose files it commits, if that is still possible. Rows may have that time.
+// Continue reuses the commit time of an earlier edit whose files e commits, since their rows may contain that time. It
+// does nothing if the table has a later commit by now.
 func (e *Edit) Continue(earlier *Edit) {
 	if earlier.Time.After(e.after) {
 		e.Time = earlier.Time

@@ -25,7 +25,7 @@ const Version = "1.0.0"
 // OwnPrefix begins the names of the collections that the sink keeps for itself.
 const OwnPrefix = "penstock_"
 
-// Address says how to reach a deployment.
+// Address holds the settings for connecting to a MongoDB deployment.
 type Address struct {
 	Setting        string // that has the URI, for errors
 	URI            string
