@@ -37,6 +37,10 @@ type Capabilities struct {
 	// penstock.plugin is native. So installing the plugin does not take over connectors that run from that jar.
 	YieldsToJar bool `json:"yields_to_jar,omitempty"`
 
+	// SendsBytes is true for a source whose keys, values and headers are the bytes that its topics should get. A converter that
+	// the connector does not name is then ByteArrayConverter, and not the worker's.
+	SendsBytes bool `json:"sends_bytes,omitempty"`
+
 	// The other fields are for sinks.
 
 	// AppendsOnly holds if no record replaces or deletes another one. The worker then gives no warnings about keys.

@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/schemas"
@@ -228,7 +229,7 @@ func (o *deadLetterOpener) newPipeline(
 ) (source.Pipeline, error) {
 	transforms, transformsErr := transform.NewCharged(cfg, account)
 	options := o.converterOptions(rights, account)
-	converters, err := newConverters(cfg, o.cfg.Defaults, options)
+	converters, err := newConverters(cfg, o.defaultConverters(o.plugins.Select(plugins.SelectorOf(cfg))), options)
 	return converters.after(transforms), errors.Join(transformsErr, err)
 }
 

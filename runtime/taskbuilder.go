@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/runtime/source"
@@ -117,7 +118,7 @@ func (b *taskBuilder) readConfig() (err error) {
 	}
 
 	options := b.rt.converterOptions(b.rights, b.account)
-	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, options)
+	b.converters, err = newConverters(b.connectorConfig, b.rt.defaultConverters(b.task.class), options)
 	return err
 }
 
@@ -356,6 +357,16 @@ func (c converters) after(transforms *transform.Chain) source.Pipeline {
 		ValueConverter:  c.value,
 		HeaderConverter: c.header,
 	}
+}
+
+// defaultConverters returns the settings of the converters that a connector of a class does not name. The class may be nil.
+func (e *environment) defaultConverters(class *plugins.ConnectorClass) map[string]string {
+	if class == nil || class.Capabilities == nil || !class.Capabilities.SendsBytes {
+		return e.cfg.Defaults
+	}
+
+	const bytes = "org.apache.kafka.connect.converters.ByteArrayConverter"
+	return map[string]string{"key.converter": bytes, "value.converter": bytes, "header.converter": bytes}
 }
 
 // newConverters returns the converters that a connector's configuration names, and the worker's where it names none.

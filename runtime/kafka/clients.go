@@ -3,7 +3,6 @@ package kafka
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -17,11 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/kafkaclient"
 	"github.com/penstockio/penstock/runtime/budget"
 )
 
 // MaxDecompressed is how many bytes a fetched batch may have after it is decompressed, in every client of a worker.
-const MaxDecompressed = 64 << 20
+const MaxDecompressed = kafkaclient.MaxDecompressed
 
 // defaultMaxBatchBytes limits a batch that is produced. max.request.size replaces it for the records of connectors.
 const defaultMaxBatchBytes = 16 << 20
@@ -30,8 +30,8 @@ const defaultMaxBatchBytes = 16 << 20
 // comes nevertheless, alone. Kafka's consumers take up to 50 MB from a broker. That would make reading slower here: the
 // records of a megabyte are still in the CPU's cache when they are converted.
 const (
-	maxFetchPerPartition = 1 << 20
-	maxFetchPerBroker    = 4 << 20
+	maxFetchPerPartition = kafkaclient.MaxFetchPerPartition
+	maxFetchPerBroker    = kafkaclient.MaxFetchPerBroker
 )
 
 // maxRequestBytes limits requests and their answers. It is Kafka's default of socket.request.max.bytes.
@@ -53,7 +53,7 @@ type Config struct {
 type Clients struct {
 	cfg          Config
 	log          *slog.Logger
-	records      *recordPool
+	records      *kafkaclient.RecordPool
 	decompressor kgo.Decompressor
 	topicLists   *topicLists
 	account      *budget.Account // see ChargedTo
@@ -68,7 +68,7 @@ func New(cfg Config, log *slog.Logger) (*Clients, error) {
 	}
 
 	// The first client checks the configuration, and has the decompressor that ours wraps.
-	c := &Clients{cfg: cfg, log: log, records: &recordPool{}}
+	c := &Clients{cfg: cfg, log: log, records: &kafkaclient.RecordPool{}}
 	c.topicLists = &topicLists{byKey: map[listKey]*sharedList{}}
 	client, err := c.newClient("check", nil, kgo.WithPools(c.records))
 	if err != nil {
@@ -76,7 +76,7 @@ func New(cfg Config, log *slog.Logger) (*Clients, error) {
 	}
 	defer client.Close()
 
-	c.decompressor, err = newDecompressor(client)
+	c.decompressor, err = kafkaclient.NewDecompressor(client)
 	return c, err
 }
 
@@ -118,13 +118,13 @@ func (c *Clients) withCluster(prefix string, overrides map[string]string) *Clien
 	cfg.Props = withoutReplacedStores(c.cfg.Props, settings)
 	if c.namesOtherServer(prefix, overrides) { // the settings of each kind of client are for the worker's cluster
 		for _, kind := range []string{"producer.", "consumer.", "admin."} {
-			for _, key := range append([]string{"bootstrap.servers"}, securityKeys...) {
+			for _, key := range append([]string{"bootstrap.servers"}, kafkaclient.SecurityKeys...) {
 				delete(cfg.Props, kind+key)
 			}
 		}
 	}
 
-	for _, key := range securityKeys {
+	for _, key := range kafkaclient.SecurityKeys {
 		if value, isSet := settings[key]; isSet {
 			cfg.Props[key] = value
 		}
@@ -236,7 +236,7 @@ func (c *Clients) Consumer(role, group string, overrides map[string]string, opts
 	fetchOption, fetchLimit := c.limitFetches(settings)
 	fromSettings = append(fromSettings, fetchOption)
 	if settings["fetch.max.bytes"] == "" && settings["max.partition.fetch.bytes"] == "" {
-		base = append(base, kgo.WithHooks(&fetchSizer{limit: fetchLimit}))
+		base = append(base, kgo.WithHooks(&kafkaclient.FetchSizer{Limit: fetchLimit}))
 	}
 	return c.newClient(role, settings, append(append(base, fromSettings...), opts...)...)
 }
@@ -357,7 +357,7 @@ func (c *Clients) newClient(role string, roleSettings map[string]string, opts ..
 	if err != nil {
 		return nil, err
 	}
-	authentication, err := saslOptions(settings)
+	authentication, err := kafkaclient.SASLOptions(settings)
 	if err != nil {
 		return nil, err
 	}
@@ -379,7 +379,7 @@ func (c *Clients) newClient(role string, roleSettings map[string]string, opts ..
 		kgo.WithLogger(newClientLogger(c.log.With("client", id))),
 	}
 	if c.decompressor != nil { // the first client has the library's
-		limit := &fetchBudget{Decompressor: c.decompressor}
+		limit := &kafkaclient.FetchBudget{Decompressor: c.decompressor}
 		var hook kgo.Decompressor = limit
 		if c.account != nil {
 			meter := newFetchMeter(limit, c.account)
@@ -399,32 +399,19 @@ func (c *Clients) newClient(role string, roleSettings map[string]string, opts ..
 
 // dialerFor returns the dialer of one client. The configured one only reaches the worker's own cluster.
 func (c *Clients) dialerFor(settings map[string]string, hasOwnCluster bool) (*spacedDialer, error) {
-	tlsConfig, err := tlsSettings(settings)
+	tlsConfig, err := kafkaclient.TLSSettings(settings)
 	if err != nil {
 		return nil, err
 	}
 
 	if c.cfg.Dialer == nil || hasOwnCluster {
-		return newSpacedDialer(c.networkDialer(settings, tlsConfig)), nil
+		return newSpacedDialer(kafkaclient.NetworkDialer(settings, tlsConfig, dialTimeout, c.log)), nil
 	}
 	if tlsConfig != nil {
 		return nil, fmt.Errorf("security.protocol=%s: the bundled broker is reached inside the process, "+
 			"without TLS: leave it out", settings["security.protocol"])
 	}
 	return newSpacedDialer(c.cfg.Dialer), nil
-}
-
-// networkDialer returns a dialer for TCP, with TLS if it gets a configuration for that.
-func (c *Clients) networkDialer(settings map[string]string, tlsConfig *tls.Config) Dialer {
-	dialer := &net.Dialer{Timeout: dialTimeout}
-	if tlsConfig == nil {
-		return dialer.DialContext
-	}
-
-	renewed := &renewedTLS{settings: settings, log: c.log, config: tlsConfig}
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		return (&tls.Dialer{NetDialer: dialer, Config: renewed.current()}).DialContext(ctx, network, address)
-	}
 }
 
 // SplitList splits a comma-separated list. It drops blanks around the parts, and empty parts.

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/kafkaclient"
 )
 
 // emptyRecords returns encoded records without key and value, each of which has a number of empty headers.
@@ -82,15 +84,15 @@ func TestLZ4FramesNameTheirSizeAndComeBack(t *testing.T) {
 		frame, codec := lz4Compressor{}.Compress(new(bytes.Buffer), records)
 		got, err := clients.decompressor.Decompress(frame, codec)
 
-		if err != nil || !bytes.Equal(got, records) || lz4ContentSize(frame) != uint64(len(records)) {
-			t.Errorf("%d bytes: the frame names %d, and %d came back: %v", len(records), lz4ContentSize(frame), len(got), err)
+		if err != nil || !bytes.Equal(got, records) || kafkaclient.LZ4ContentSize(frame) != uint64(len(records)) {
+			t.Errorf("%d bytes: the frame names %d, and %d came back: %v", len(records), kafkaclient.LZ4ContentSize(frame), len(got), err)
 		}
 		clients.records.PutDecompressBytes(got)
 	}
 }
 
 func TestFetchLimitsFollowTheCompression(t *testing.T) {
-	sizer := &fetchSizer{limit: maxFetchPerBroker}
+	sizer := &kafkaclient.FetchSizer{Limit: maxFetchPerBroker}
 	client, err := newOfflineClients(t).Raw("test", kgo.WithHooks(sizer))
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/kafkaclient"
 )
 
 func TestAFetchOfManyLargeBatchesComesInPartsAndLosesNothing(t *testing.T) {
@@ -67,7 +69,7 @@ func TestHeadersCountHoweverBadlyTheyAreCompressed(t *testing.T) {
 	const headers = 450_000
 	record := append(binary.AppendVarint([]byte{0, 0, 0, 1, 1}, headers), make([]byte, 2*headers)...)
 	batch := append(binary.AppendVarint(nil, int64(len(record))), record...)
-	limit := fetchBudget{Decompressor: unchanged{}}
+	limit := kafkaclient.FetchBudget{Decompressor: unchanged{}}
 
 	batches := 0
 	for ; ; batches++ {
@@ -76,7 +78,7 @@ func TestHeadersCountHoweverBadlyTheyAreCompressed(t *testing.T) {
 		}
 	}
 
-	if want := MaxDecompressed/(headers*headerMemory) + 1; batches != want {
+	if want := MaxDecompressed/(headers*kafkaclient.HeaderMemory) + 1; batches != want {
 		t.Errorf("a fetch has %d batches, want %d", batches, want)
 	}
 }
@@ -88,12 +90,12 @@ func (refusing) Decompress([]byte, kgo.CompressionCodecType) ([]byte, error) {
 }
 
 func TestABatchThatIsRefusedEndsItsFetch(t *testing.T) {
-	limit := fetchBudget{Decompressor: refusing{}}
+	limit := kafkaclient.FetchBudget{Decompressor: refusing{}}
 
 	_, first := limit.Decompress(nil, kgo.CodecZstd)
 	_, second := limit.Decompress(nil, kgo.CodecZstd)
 
-	if !errors.Is(first, kgo.ErrMaxDecompress) || !errors.Is(second, errFetchIsCut) {
+	if !errors.Is(first, kgo.ErrMaxDecompress) || !errors.Is(second, kafkaclient.ErrFetchIsCut) {
 		t.Errorf("got %v and %v", first, second)
 	}
 }

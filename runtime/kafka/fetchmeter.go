@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/internal/kafkaclient"
 	"github.com/penstockio/penstock/runtime/budget"
 )
 
@@ -42,7 +43,7 @@ func (c *Clients) Account() *budget.Account { return c.account }
 // The client does not tell when it is done with records. But it asks a broker again only when the last answer was polled or
 // dropped. So an answer is not needed any more once the next one has come and the caller polls again.
 type fetchMeter struct {
-	*fetchBudget
+	*kafkaclient.FetchBudget
 	account *budget.Account
 	client  *kgo.Client
 
@@ -65,8 +66,8 @@ type fetchMeter struct {
 	idle       *time.Timer
 }
 
-func newFetchMeter(limit *fetchBudget, account *budget.Account) *fetchMeter {
-	return &fetchMeter{fetchBudget: limit, account: account, latest: map[int32]int{}, partitions: map[int16]int{}}
+func newFetchMeter(limit *kafkaclient.FetchBudget, account *budget.Account) *fetchMeter {
+	return &fetchMeter{FetchBudget: limit, account: account, latest: map[int32]int{}, partitions: map[int16]int{}}
 }
 
 // OnNewClient is called by the client when it is made.
@@ -108,7 +109,7 @@ func (m *fetchMeter) OnBrokerRead(broker kgo.BrokerMetadata, key int16, bytes in
 	defer m.mu.Unlock()
 	m.lastBroker = broker.NodeID
 	m.noteExpected(expected)
-	m.fetchBudget.OnBrokerRead(broker, key, bytes, waited, took, err)
+	m.FetchBudget.OnBrokerRead(broker, key, bytes, waited, took, err)
 }
 
 // Decompress returns the records of a batch. If there is no room for them, the client fetches them again.
@@ -116,14 +117,14 @@ func (m *fetchMeter) Decompress(compressed []byte, codec kgo.CompressionCodecTyp
 	closed := m.account.Decompress(m.client.Context(), func() {
 		if m.waits && !m.account.HasRoomToFetch() {
 			m.wasCut.Store(true)
-			err = errFetchIsCut
+			err = kafkaclient.ErrFetchIsCut
 			return
 		}
-		records, err = m.fetchBudget.Decompress(compressed, codec)
-		m.chargeLast(cap(records) + int(decodingMemory(records))) // before the next batch looks for room
+		records, err = m.FetchBudget.Decompress(compressed, codec)
+		m.chargeLast(cap(records) + int(kafkaclient.DecodingMemory(records))) // before the next batch looks for room
 	})
 	if closed != nil {
-		return nil, errFetchIsCut
+		return nil, kafkaclient.ErrFetchIsCut
 	}
 	return records, err
 }
@@ -131,14 +132,14 @@ func (m *fetchMeter) Decompress(compressed []byte, codec kgo.CompressionCodecTyp
 // OnFetchBatchRead is called by the client for each batch that it has decoded.
 func (m *fetchMeter) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
 	if batch.CompressionType == 0 {
-		m.chargeLast(batch.UncompressedBytes + recordMemory*batch.NumRecords)
+		m.chargeLast(batch.UncompressedBytes + kafkaclient.RecordMemory*batch.NumRecords)
 	}
 }
 
 // OnFetchRecordBuffered is called by the client for each record, when the whole answer is decoded.
 func (m *fetchMeter) OnFetchRecordBuffered(r *kgo.Record) {
 	if len(r.Headers) > fewHeaders && r.Attrs.CompressionType() == 0 {
-		m.chargeLast(headerMemory * len(r.Headers))
+		m.chargeLast(kafkaclient.HeaderMemory * len(r.Headers))
 	}
 	if m.isDecoding.Load() {
 		m.mu.Lock()

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"bytes"
-	"encoding/binary"
 	"sync"
 
 	"github.com/pierrec/lz4/v4"
@@ -32,13 +31,4 @@ func (lz4Compressor) Compress(dst *bytes.Buffer, src []byte, _ ...kgo.CompressFl
 		return nil, kgo.CodecError
 	}
 	return dst.Bytes(), kgo.CodecLz4
-}
-
-// lz4ContentSize returns the size that an LZ4 frame claims for its content, or 0 if it names none.
-func lz4ContentSize(frame []byte) uint64 {
-	const flagsOffset, hasSizeFlag, sizeOffset = 4, 0x08, 6
-	if len(frame) < sizeOffset+8 || frame[flagsOffset]&hasSizeFlag == 0 {
-		return 0
-	}
-	return binary.LittleEndian.Uint64(frame[sizeOffset:])
 }

@@ -1,99 +1,29 @@
 package kafka
 
 import (
-	"cmp"
-	"crypto/sha256"
 	"crypto/tls"
-	"errors"
-	"fmt"
-	"log/slog"
-	"os"
 	"strings"
-	"sync"
-
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/penstockio/penstock/internal/keystore"
+
+	"github.com/penstockio/penstock/internal/kafkaclient"
 )
 
-// tlsSettings returns the TLS configuration that a client's settings describe, or nil for connections without TLS.
-func tlsSettings(settings map[string]string) (*tls.Config, error) {
-	switch protocol := strings.ToUpper(settings["security.protocol"]); protocol {
-	case "", "PLAINTEXT", "SASL_PLAINTEXT":
-		return nil, nil
-	case "SSL", "SASL_SSL":
-		return TLSConfig(settings)
-	default:
-		return nil, fmt.Errorf("invalid value %q for configuration security.protocol: "+
-			"must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
-	}
-}
+const (
+	// JAASKey is the setting with a client's login module.
+	JAASKey = kafkaclient.JAASKey
 
-// renewedTLS is a TLS configuration that is made again when one of its files has changed.
-type renewedTLS struct {
-	settings map[string]string
-	log      *slog.Logger
+	// TokenURLKey is the setting with the token endpoint for OAUTHBEARER.
+	TokenURLKey = kafkaclient.TokenURLKey
+)
 
-	mu      sync.Mutex
-	config  *tls.Config
-	version string // of the files when they were last read; "": not known
-}
-
-// current returns the configuration for a new connection. While the files can't be read, that is the last good one.
-func (r *renewedTLS) current() *tls.Config {
-	version := ""
-	for _, key := range []string{keystore.KeystoreKey, keystore.TruststoreKey} {
-		if content, err := os.ReadFile(strings.TrimSpace(r.settings[key])); err == nil {
-			version += fmt.Sprintf("%x", sha256.Sum256(content))
-		}
-	}
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if version == r.version {
-		return r.config
-	}
-
-	r.version = version
-	if config, err := TLSConfig(r.settings); err == nil {
-		r.config = config
-	} else {
-		r.log.Warn("a changed file of certificates can't be used, so its earlier content is", "error", err)
-	}
-	return r.config
-}
-
-const hostCheckingKey = "ssl.endpoint.identification.algorithm"
+// CheckLoginModule returns an error unless sasl.jaas.config has exactly one login module, of a class that is supported.
+func CheckLoginModule(jaas string) error { return kafkaclient.CheckLoginModule(jaas) }
 
 // TLSConfig returns the TLS configuration for the settings of a Kafka client that begin with ssl. Each error begins
 // with the key that is wrong.
-func TLSConfig(settings map[string]string) (_ *tls.Config, err error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if config.RootCAs, err = keystore.Authorities(settings); err != nil {
-		return nil, err
-	}
-	certificate, err := keystore.Certificate(settings)
-	if err != nil {
-		return nil, err
-	}
-	if certificate != nil {
-		config.Certificates = []tls.Certificate{*certificate}
-	}
-
-	algorithm, isSet := settings[hostCheckingKey]
-	switch algorithm = strings.TrimSpace(algorithm); {
-	case !isSet, strings.EqualFold(algorithm, "https"):
-	case algorithm == "": // the certificate must still come from a trusted authority
-		config.InsecureSkipVerify = true
-		config.VerifyConnection = func(state tls.ConnectionState) error {
-			return keystore.VerifyChain(state.PeerCertificates, config.RootCAs)
-		}
-	default:
-		return nil, fmt.Errorf("%s must be https, or empty to accept any host name, and not %q", hostCheckingKey, algorithm)
-	}
-	return config, nil
+func TLSConfig(settings map[string]string) (*tls.Config, error) {
+	return kafkaclient.TLSConfig(settings)
 }
 
 // withoutReplacedStores returns a copy of the worker's settings, without those of a store for which a role names its
@@ -111,43 +41,4 @@ func withoutReplacedStores(worker, role map[string]string) map[string]string {
 		}
 	}
 	return kept
-}
-
-// saslOptions returns the options by which a client proves who it is.
-func saslOptions(settings map[string]string) ([]kgo.Opt, error) {
-	protocol := strings.ToUpper(settings["security.protocol"])
-	if protocol != "SASL_PLAINTEXT" && protocol != "SASL_SSL" {
-		return nil, nil
-	}
-
-	if settings["sasl.mechanism"] == "OAUTHBEARER" {
-		mechanism, err := newOAuthMechanism(settings)
-		if err != nil {
-			return nil, err
-		}
-		return []kgo.Opt{kgo.SASL(mechanism)}, nil
-	}
-
-	if cmp.Or(settings["sasl.mechanism"], "GSSAPI") == "GSSAPI" {
-		return nil, errors.New("sasl.mechanism is GSSAPI, which is also Kafka's default, but Kerberos is not supported: " +
-			"set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER")
-	}
-	if settings[JAASKey] == "" {
-		return nil, fmt.Errorf("%w A connector that overrides bootstrap.servers needs its own", errLoginModule)
-	}
-	user, password, err := readLoginModule(settings[JAASKey])
-	if err != nil {
-		return nil, err
-	}
-	switch mechanism := settings["sasl.mechanism"]; mechanism {
-	case "PLAIN":
-		return []kgo.Opt{kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism())}, nil
-	case "SCRAM-SHA-256":
-		return []kgo.Opt{kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism())}, nil
-	case "SCRAM-SHA-512":
-		return []kgo.Opt{kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())}, nil
-	default:
-		return nil, fmt.Errorf("invalid value %q for configuration sasl.mechanism: "+
-			"PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER are supported", mechanism)
-	}
 }

@@ -11,36 +11,13 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 
+	"github.com/penstockio/penstock/internal/kafkaclient"
 	"github.com/penstockio/penstock/internal/keystore"
 )
 
-// securityKeys are the settings that decide who a client is, and who could read what it sends.
-var securityKeys = []string{
-	"security.protocol",
-	"sasl.mechanism",
-	JAASKey,
-	TokenURLKey,
-	clientIDKey,
-	clientSecretKey,
-	scopeKey,
-	hostCheckingKey,
-
-	keystore.TruststoreKey,
-	"ssl.truststore.type",
-	"ssl.truststore.password",
-	keystore.AuthoritiesKey,
-
-	keystore.KeystoreKey,
-	"ssl.keystore.type",
-	"ssl.keystore.password",
-	keystore.PrivateKeyKey,
-	keystore.ChainKey,
-	keystore.KeyPasswordKey,
-}
-
 // credentialKeys are the settings by which a client proves who it is.
 var credentialKeys = []string{
-	JAASKey, TokenURLKey, clientIDKey, clientSecretKey,
+	JAASKey, TokenURLKey, kafkaclient.ClientIDKey, kafkaclient.ClientSecretKey,
 	keystore.KeystoreKey, "ssl.keystore.password", keystore.PrivateKeyKey, keystore.ChainKey, keystore.KeyPasswordKey,
 }
 
@@ -73,7 +50,7 @@ func ClientKeys(client string) []connectapi.ConfigKey {
 	for _, name := range names {
 		keys = append(keys, connectapi.ConfigKey{Name: name})
 	}
-	for _, name := range securityKeys {
+	for _, name := range kafkaclient.SecurityKeys {
 		keys = append(keys, connectapi.ConfigKey{Name: name, SelectsData: true})
 	}
 	return keys
@@ -85,7 +62,7 @@ func IsIgnored(key string) bool {
 	case "producer", "consumer", "admin":
 		return !slices.ContainsFunc(ClientKeys(prefix), func(k connectapi.ConfigKey) bool { return k.Name == setting })
 	case "ssl", "sasl", "security":
-		return !slices.Contains(securityKeys, key)
+		return !slices.Contains(kafkaclient.SecurityKeys, key)
 	}
 	return false
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+
+	"github.com/penstockio/penstock/internal/kafkaclient"
 )
 
 // clientMakers returns a function for each kind of client that makes one with some overrides.
@@ -122,7 +124,7 @@ func TestEverySecurityKeyIsRead(t *testing.T) {
 	}
 
 	for kind, newClient := range clientMakers(newTestClients(t)) {
-		for _, key := range securityKeys {
+		for _, key := range kafkaclient.SecurityKeys {
 			if strings.HasSuffix(key, ".password") { // see TestWrongPasswordOfStoreIsNamed
 				continue
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/internal/kafkaclient"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/budget"
 )
@@ -70,7 +71,7 @@ type sharedList struct {
 // OpenTopicList returns the list of the topics that consumers with these overrides see. The caller closes it.
 func (c *Clients) OpenTopicList(overrides map[string]string) (*TopicList, error) {
 	login := map[string]string{}
-	for _, key := range append([]string{"bootstrap.servers"}, securityKeys...) {
+	for _, key := range append([]string{"bootstrap.servers"}, kafkaclient.SecurityKeys...) {
 		if value, isSet := overrides[key]; isSet {
 			login[key] = value
 		}

@@ -1,4 +1,4 @@
-package kafka
+package kafkaclient
 
 import (
 	"errors"
@@ -14,7 +14,7 @@ import (
 var jaasToken = regexp.MustCompile(`(?s)[\x00- ]+|/\*.*?(?:\*/|$)|/[^\r\n]*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|` +
 	`[\w$.\x{A0}-\x{10FFFF}-]+|.`)
 
-// errLoginModule does not quote the setting (I2).
+// errLoginModule does not quote the setting, which has a password.
 var errLoginModule = errors.New(`sasl.jaas.config must have the form: LoginModule required username="…" password="…";`)
 
 // JAASKey is the setting with a client's login module.

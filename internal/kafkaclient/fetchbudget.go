@@ -1,7 +1,6 @@
-package kafka
+package kafkaclient
 
 import (
-	"context"
 	"errors"
 	"sync/atomic"
 	"time"
@@ -10,21 +9,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fetchBudget limits what one client decompresses of the answer to a fetch (I1). Brokers count compressed bytes, so an answer
+// FetchBudget limits what one client decompresses of the answer to a fetch. Brokers count compressed bytes, so an answer
 // can have hundreds of batches that take MaxDecompressed each. When the budget is used up, the client gets an error for the next
 // batch. It keeps the records before that batch, and fetches the rest again.
-type fetchBudget struct {
+type FetchBudget struct {
 	kgo.Decompressor
 
 	// Since the last answer:
 	used    atomic.Int64 // bytes of records
-	decoded atomic.Int64 // what they take besides; see decodingMemory
+	decoded atomic.Int64 // what they take besides; see DecodingMemory
 }
 
-var errFetchIsCut = errors.New("the rest of the fetch is too large for now")
+// ErrFetchIsCut is the error for a batch beyond the budget.
+var ErrFetchIsCut = errors.New("the rest of the fetch is too large for now")
 
 // OnBrokerRead is called by the client for each answer, before it is decoded.
-func (b *fetchBudget) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+func (b *FetchBudget) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if key == kmsg.Fetch.Int16() {
 		b.used.Store(0)
 		b.decoded.Store(0)
@@ -32,9 +32,9 @@ func (b *fetchBudget) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ 
 }
 
 // Decompress returns the records of a batch.
-func (b *fetchBudget) Decompress(compressed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+func (b *FetchBudget) Decompress(compressed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
 	if max(b.used.Load(), b.decoded.Load()) >= MaxDecompressed {
-		return nil, errFetchIsCut
+		return nil, ErrFetchIsCut
 	}
 
 	records, err := b.Decompressor.Decompress(compressed, codec)
@@ -44,22 +44,16 @@ func (b *fetchBudget) Decompress(compressed []byte, codec kgo.CompressionCodecTy
 	}
 
 	b.used.Add(int64(len(records)))
-	b.decoded.Add(decodingMemory(records))
+	b.decoded.Add(DecodingMemory(records))
 	return records, nil
 }
 
-// Poll is PollRecords for the clients of this package, which must not be polled in another way. A limit of 0 is none.
-func Poll(ctx context.Context, client *kgo.Client, maxRecords int) kgo.Fetches {
-	if meter, isCharged := client.OptValue(kgo.WithDecompressor).(*fetchMeter); isCharged {
-		meter.setPolling(true)
-		defer meter.setPolling(false)
-	}
-
-	fetches := client.PollRecords(ctx, maxRecords)
+// WithoutCuts removes [ErrFetchIsCut] from fetches, and returns them.
+func WithoutCuts(fetches kgo.Fetches) kgo.Fetches {
 	for _, fetch := range fetches {
 		for _, topic := range fetch.Topics {
 			for i := range topic.Partitions {
-				if errors.Is(topic.Partitions[i].Err, errFetchIsCut) {
+				if errors.Is(topic.Partitions[i].Err, ErrFetchIsCut) {
 					topic.Partitions[i].Err = nil
 				}
 			}

@@ -1,4 +1,4 @@
-package kafka
+package kafkaclient
 
 import (
 	"encoding/binary"
@@ -10,12 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// MaxDecompressed is how many bytes a fetched batch may have after it is decompressed.
+const MaxDecompressed = 64 << 20
+
 // A record needs only seven bytes and a header only two, which are next to nothing when they are compressed. But each
 // takes much more memory when it is decoded, so a batch of a few KB could take gigabytes. The bundled broker refuses
 // such a batch, by the same numbers. Other brokers may have one, and so may older data.
 const (
-	recordMemory   = 200 // that the client needs for each record, besides its bytes
-	headerMemory   = 40  // that the client needs for each header, besides its bytes
+	RecordMemory   = 200 // that the client needs for each record, besides its bytes
+	HeaderMemory   = 40  // that the client needs for each header, besides its bytes
 	maxBatchMemory = 2 * MaxDecompressed
 
 	// harmlessSize is the size up to which no batch can take maxBatchMemory: a record takes less than 32 times its
@@ -24,11 +27,11 @@ const (
 )
 
 // decompressor is the decompressor of the client library, but it refuses batches that would take too much memory when
-// they are decoded (I1). The client handles them like batches that are too large.
+// they are decoded. The client handles them like batches that are too large.
 type decompressor struct{ kgo.Decompressor }
 
-// newDecompressor wraps the decompressor of a client. That one limits the decompressed size.
-func newDecompressor(client *kgo.Client) (kgo.Decompressor, error) {
+// NewDecompressor wraps the decompressor of a client. That one limits the decompressed size.
+func NewDecompressor(client *kgo.Client) (kgo.Decompressor, error) {
 	value := client.OptValue(kgo.WithDecompressor)
 	library, ok := value.(kgo.Decompressor)
 	if !ok {
@@ -46,7 +49,7 @@ func (d decompressor) Decompress(compressed []byte, codec kgo.CompressionCodecTy
 	if err != nil || len(records) <= harmlessSize {
 		return records, err
 	}
-	if decodingMemory(records) > maxBatchMemory {
+	if DecodingMemory(records) > maxBatchMemory {
 		return nil, fmt.Errorf("%w: its records and headers are too many", kgo.ErrMaxDecompress)
 	}
 	return records, nil
@@ -73,9 +76,9 @@ func decompressLargeWindow(compressed []byte) ([]byte, error) {
 	return records, err
 }
 
-// decodingMemory returns what records take besides their bytes when they are decoded. It stops above maxBatchMemory, and at
+// DecodingMemory returns what records take besides their bytes when they are decoded. It stops above maxBatchMemory, and at
 // the first damaged record, as the client does.
-func decodingMemory(records []byte) (memory int64) {
+func DecodingMemory(records []byte) (memory int64) {
 	for len(records) > 0 && memory <= maxBatchMemory {
 		size, n := binary.Varint(records)
 		if n <= 0 || size < 1 || size > int64(len(records)-n) {
@@ -84,7 +87,7 @@ func decodingMemory(records []byte) (memory int64) {
 		record := records[n : n+int(size)]
 		records = records[n+int(size):]
 
-		memory += recordMemory + headerMemory*headerCount(record)
+		memory += RecordMemory + HeaderMemory*headerCount(record)
 	}
 	return memory
 }

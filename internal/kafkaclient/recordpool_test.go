@@ -1,4 +1,4 @@
-package kafka
+package kafkaclient
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 )
 
 func TestPoolReturnsSlicesWithEnoughRoom(t *testing.T) {
-	pool := &recordPool{}
+	pool := &RecordPool{}
 	for _, wanted := range []int{17, 1000, 1024, 1025, maxPooledRecords} {
 		for _, putBack := range []int{wanted - 1, wanted, wanted + wanted/2} {
 			pool.PutRecords(make([]kgo.Record, putBack))
@@ -19,7 +19,7 @@ func TestPoolReturnsSlicesWithEnoughRoom(t *testing.T) {
 }
 
 func TestPoolDoesNotKeepSmallAndLargeSlices(t *testing.T) {
-	pool := &recordPool{}
+	pool := &RecordPool{}
 	for _, n := range []int{0, 1, 8, maxPooledRecords + 1} {
 		pool.PutRecords(make([]kgo.Record, n))
 		if got := pool.GetRecords(n); got != nil {

@@ -1,4 +1,4 @@
-package kafka
+package kafkaclient
 
 import (
 	"cmp"
@@ -26,9 +26,9 @@ import (
 // Kafka's settings for OAUTHBEARER. The last three may also be options of the login module.
 const (
 	TokenURLKey     = "sasl.oauthbearer.token.endpoint.url"
-	clientIDKey     = "sasl.oauthbearer.client.credentials.client.id"
-	clientSecretKey = "sasl.oauthbearer.client.credentials.client.secret"
-	scopeKey        = "sasl.oauthbearer.scope"
+	ClientIDKey     = "sasl.oauthbearer.client.credentials.client.id"
+	ClientSecretKey = "sasl.oauthbearer.client.credentials.client.secret"
+	ScopeKey        = "sasl.oauthbearer.scope"
 )
 
 const (
@@ -59,9 +59,9 @@ func newOAuthMechanism(settings map[string]string) (_ sasl.Mechanism, err error)
 	}
 
 	s := &tokenSource{
-		id:         cmp.Or(settings[clientIDKey], options["clientId"]),
-		secret:     cmp.Or(settings[clientSecretKey], options["clientSecret"]),
-		scope:      cmp.Or(settings[scopeKey], options["scope"]),
+		id:         cmp.Or(settings[ClientIDKey], options["clientId"]),
+		secret:     cmp.Or(settings[ClientSecretKey], options["clientSecret"]),
+		scope:      cmp.Or(settings[ScopeKey], options["scope"]),
 		extensions: map[string]string{},
 	}
 	for option, value := range options {
@@ -77,7 +77,7 @@ func newOAuthMechanism(settings map[string]string) (_ sasl.Mechanism, err error)
 			"or file:/path of a token", TokenURLKey)
 	case s.endpoint.Scheme != "file" && (s.id == "" || s.secret == ""):
 		return nil, fmt.Errorf("sasl.mechanism=OAUTHBEARER needs %s and %s, or clientId and clientSecret in %s",
-			clientIDKey, clientSecretKey, JAASKey)
+			ClientIDKey, ClientSecretKey, JAASKey)
 	}
 
 	if s.authorities, err = keystore.Authorities(settings); err != nil {

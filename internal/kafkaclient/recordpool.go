@@ -1,7 +1,8 @@
-package kafka
+package kafkaclient
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math/bits"
 	"sync"
 
@@ -9,12 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// recordPool keeps the memory into which consumers decompress and decode batches. kgo.Record.Recycle puts it back.
+// RecordPool keeps the memory into which consumers decompress and decode batches. kgo.Record.Recycle puts it back.
 // Without it the garbage collector's work on records is a third of what a sink costs.
 //
-// All clients share one decompressor, so all take its buffers from here. Only sinks put memory back; the records of
-// other clients may be kept.
-type recordPool struct {
+// Clients that share a decompressor all take its buffers from here. Records that are not recycled may be kept.
+type RecordPool struct {
 	records slicePool[kgo.Record]
 	bytes   slicePool[byte]
 }
@@ -27,12 +27,12 @@ const (
 )
 
 var (
-	_ kgo.PoolRecords         = (*recordPool)(nil)
-	_ kgo.PoolDecompressBytes = (*recordPool)(nil)
+	_ kgo.PoolRecords         = (*RecordPool)(nil)
+	_ kgo.PoolDecompressBytes = (*RecordPool)(nil)
 )
 
 // GetRecords returns a slice with room for n records, or nil if such slices are not kept.
-func (p *recordPool) GetRecords(n int) []kgo.Record {
+func (p *RecordPool) GetRecords(n int) []kgo.Record {
 	if n < minPooledRecords || n > maxPooledRecords {
 		return nil
 	}
@@ -40,14 +40,14 @@ func (p *recordPool) GetRecords(n int) []kgo.Record {
 }
 
 // PutRecords takes a slice back whose records are cleared.
-func (p *recordPool) PutRecords(records []kgo.Record) {
+func (p *RecordPool) PutRecords(records []kgo.Record) {
 	if cap(records) >= minPooledRecords && cap(records) <= maxPooledRecords {
 		p.records.put(records)
 	}
 }
 
 // GetDecompressBytes returns a buffer for the records of a batch. The client replaces it if it is too small.
-func (p *recordPool) GetDecompressBytes(compressed []byte, codec kgo.CompressionCodecType) []byte {
+func (p *RecordPool) GetDecompressBytes(compressed []byte, codec kgo.CompressionCodecType) []byte {
 	const usualRatio, maxRatio = 4, 255 // LZ4 can't compress better, whatever its frame claims
 
 	size := uint64(usualRatio * len(compressed))
@@ -55,8 +55,8 @@ func (p *recordPool) GetDecompressBytes(compressed []byte, codec kgo.Compression
 	case codec == kgo.CodecSnappy && !bytes.HasPrefix(compressed, javaSnappyMagic):
 		exact, _ := s2.DecodedLen(compressed) // the client reports the error
 		size = uint64(exact)
-	case codec == kgo.CodecLz4 && lz4ContentSize(compressed) > 0:
-		size = lz4ContentSize(compressed) + bytes.MinRead // a bytes.Buffer with less room would grow
+	case codec == kgo.CodecLz4 && LZ4ContentSize(compressed) > 0:
+		size = LZ4ContentSize(compressed) + bytes.MinRead // a bytes.Buffer with less room would grow
 	}
 	return p.bytes.get(int(min(size, uint64(maxRatio*len(compressed)), maxPooledBytes)))
 }
@@ -65,7 +65,7 @@ func (p *recordPool) GetDecompressBytes(compressed []byte, codec kgo.Compression
 var javaSnappyMagic = []byte("\x82SNAPPY\x00")
 
 // PutDecompressBytes returns a buffer to the pool, unless it is too large to keep.
-func (p *recordPool) PutDecompressBytes(buffer []byte) {
+func (p *RecordPool) PutDecompressBytes(buffer []byte) {
 	if cap(buffer) > 0 && cap(buffer) <= maxPooledBytes {
 		p.bytes.put(buffer)
 	}
@@ -88,4 +88,13 @@ func (p *slicePool[T]) get(n int) []T {
 func (p *slicePool[T]) put(slice []T) {
 	class := bits.Len(uint(cap(slice))) - 1 // the largest one for which the capacity is enough
 	p.classes[class].Put(&slice)
+}
+
+// LZ4ContentSize returns the size that an LZ4 frame claims for its content, or 0 if it names none.
+func LZ4ContentSize(frame []byte) uint64 {
+	const flagsOffset, hasSizeFlag, sizeOffset = 4, 0x08, 6
+	if len(frame) < sizeOffset+8 || frame[flagsOffset]&hasSizeFlag == 0 {
+		return 0
+	}
+	return binary.LittleEndian.Uint64(frame[sizeOffset:])
 }
