@@ -6,7 +6,7 @@
 // Most sinks implement [Target], and pass it to [OpenTarget]. The toolkit then creates and alters tables, collects changes
 // into batches, keeps only the last change of a key, retries, finds a row that the target rejects, and reports offsets,
 // conditions and metrics. The connector maps types, and runs the operations of its system. The folder examples/table-sink
-// has a whole one.
+// has a whole one. A target that is also an [Encoder] gets its rows as they come, while the batch before is being written.
 //
 // # A sink that does its own batching
 //
@@ -34,5 +34,5 @@
 //	I1  An offset is reported only when each record below it is durable, has failed, or asks for nothing.
 //	I2  The changes of one key reach the target in their order, also after errors.
 //	I3  A value is replaced only together with a condition of the severity data-loss. No part of a key becomes null.
-//	I4  A Target's task holds at most BatchBytes of rows, and one record more.
+//	I4  A Target's task holds at most BatchBytes of rows, and one record more. That of an Encoder also holds the batch before.
 package table

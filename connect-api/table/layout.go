@@ -40,14 +40,10 @@ type layoutColumn struct {
 	isLimited bool // its values can be beyond the target's limits
 }
 
-// layoutOf returns the layout of a change, and first creates or alters the table if that is necessary. It returns nil for a
+// layoutOf makes the layout of a change, and first creates or alters the table if that is necessary. It returns nil for a
 // delete in a table that does not exist.
 func (w *targetWriter) layoutOf(ctx context.Context, table *targetTable, c *Change) (*layout, error) {
 	key := keyOfLayout(c)
-	if l := table.layouts[key]; l != nil {
-		return l, nil
-	}
-
 	l, err := newLayout(key, w.options.Limits)
 	if err != nil {
 		return nil, Reject(err)

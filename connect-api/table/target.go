@@ -8,7 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// Target is a system with tables. It may also be a [Committer]. Its methods are never called at the same time.
+// Target is a system with tables. It may also be a [Committer] and an [Encoder]. Its methods are never called at the same time.
 //
 // A method returns connectapi.Retry if the system is away or busy. Any other error is that of the table.
 type Target interface {
@@ -139,6 +139,9 @@ func OpenTarget(
 		taskOptions.ReaderOptions = ReaderOptions{SkipsKeys: true, KeepsEnvelopes: true}
 	}
 	return Open(ctx, host, taskOptions, func(t *Task) (Writer, error) {
-		return &targetWriter{task: t, target: target, options: options, tables: map[string]*targetTable{}}, nil
+		w := &targetWriter{task: t, target: target, options: options, tables: map[string]*targetTable{}}
+		w.encoder, _ = target.(Encoder)
+		w.background, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
+		return w, nil
 	})
 }

@@ -55,12 +55,12 @@ func randomChange(t *testing.T, random *rand.Rand, model rows) record {
 }
 
 func TestTablesEqualTheirModelThroughErrorsAndCrashes(t *testing.T) {
-	seed := testenv.Seed(t)
-	for round := range uint64(testenv.Rounds(30, 1000)) {
-		random := rand.New(rand.NewPCG(seed, round))
+	seed, commits := testenv.Seed(t), 0
+	for round := range uint64(testenv.Rounds(60, 2000)) {
+		random, faults := rand.New(rand.NewPCG(seed, round)), rand.New(rand.NewPCG(round, seed))
 		w, m, models := newWorker(t), newMemory(), map[string]rows{"a": {}, "b": {}}
 		m.fault = func(string) error {
-			if random.IntN(10) == 0 {
+			if faults.IntN(10) == 0 {
 				return connectapi.Retry(errors.New("away"), 0)
 			}
 			return nil
@@ -73,12 +73,14 @@ func TestTablesEqualTheirModelThroughErrorsAndCrashes(t *testing.T) {
 		}
 
 		options := table.TargetOptions{BatchRows: 1 + random.IntN(60), BatchBytes: 1 + random.IntN(20_000), Linger: time.Hour}
-		w.start(m, options)
+		encoder := &encodingMemory{memory: m}
+		target := []table.Target{m, encoder}[round%2]
+		w.start(target, options)
 		for range 20 {
 			must(t, w.deliver(random.IntN(25)))
 			switch random.IntN(4) {
 			case 0:
-				w.start(m, options)
+				w.start(target, options)
 			case 1:
 				must(t, w.commit(random.IntN(2) == 0))
 			}
@@ -91,7 +93,63 @@ func TestTablesEqualTheirModelThroughErrorsAndCrashes(t *testing.T) {
 				t.Fatalf("topic %s is committed up to %d", topic, got)
 			}
 		}
+		commits += encoder.commits
 	}
+
+	if commits == 0 {
+		t.Error("no transaction was committed")
+	}
+}
+
+func TestEncoderTakesRowsWhileABatchIsWrittenAndOffsetsWaitForThat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, m, mayGoOn := newWorker(t), newMemory(), make(chan error)
+		m.fault = func(string) error { return <-mayGoOn }
+		w.start(&encodingMemory{memory: m}, table.TargetOptions{BatchRows: 2, Linger: time.Hour})
+		for id := range int32(4) {
+			w.produce("t", event(t, texts, "c", id, map[string]any{}))
+		}
+
+		must(t, w.deliver(4))
+		must(t, w.commit(false))
+		before := w.committed[partition]
+		close(mayGoOn)
+		synctest.Wait()
+		must(t, w.commit(false))
+
+		if after := w.committed[partition]; before != 0 || after != 2 {
+			t.Errorf("offset %d is committed during the write, and %d after it", before, after)
+		}
+	})
+}
+
+func TestRowsBehindAFailedBatchOfAnEncoderAreAppendedOnceAndInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, m, failures := newWorker(t), newMemory(), 2 // the first attempt, and that through Apply
+		m.fault = func(string) error {
+			if failures--; failures >= 0 {
+				return errors.New("permission denied")
+			}
+			return nil
+		}
+		w.start(&encodingMemory{memory: m}, table.TargetOptions{BatchRows: 3, Linger: time.Hour, IsolatesTables: true})
+		var want []map[string]string
+		for v := range 5 {
+			w.produce("t", record{value: jsonOf(fmt.Sprintf(`{"v":%d}`, v))})
+			want = append(want, map[string]string{"v": fmt.Sprint(v)})
+		}
+
+		for range 4 {
+			must(t, w.deliver(100))
+			time.Sleep(2 * time.Minute)
+			must(t, w.commit(false))
+		}
+		w.drain()
+
+		if got := m.tables["t"].appended; !reflect.DeepEqual(got, want) || w.committed[partition] != 5 {
+			t.Errorf("the rows are %v, and %v is committed", got, w.committed)
+		}
+	})
 }
 
 func TestOnlyTheLastChangeOfAKeyIsWritten(t *testing.T) {

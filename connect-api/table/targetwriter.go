@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -17,7 +18,12 @@ const maxIdleTables = 10_000
 type targetWriter struct {
 	task    *Task
 	target  Target
+	encoder Encoder // the target, or nil
 	options TargetOptions
+
+	background context.Context // of flushes; it ends with Close
+	cancel     context.CancelFunc
+	flushing   *flush // may be nil
 
 	tables        map[string]*targetTable
 	bufferedBytes int
@@ -45,25 +51,48 @@ func (w *targetWriter) Write(ctx context.Context, c *Change) error {
 		return Reject(err)
 	}
 
-	switch {
-	case w.bufferedBytes >= w.options.BatchBytes:
-		err = w.Flush(ctx, true)
-	case c.Op == Truncate, table.buffer != nil && len(table.buffer.entries) >= w.options.BatchRows:
-		err = w.flush(ctx, table)
-	}
-	if err != nil || w.task.IsStoppedAt(c.Record.Original) {
+	if err := w.makeRoom(ctx, table, c); err != nil {
 		return err
 	}
 
-	if c.Op == Truncate {
+	l := table.layouts[keyOfLayout(c)]
+	if l == nil || c.Op == Truncate { // these use the target
+		if err := w.endFlush(ctx); err != nil {
+			return err
+		}
+	}
+
+	switch {
+	case w.task.IsStoppedAt(c.Record.Original):
+		return nil
+	case c.Op == Truncate:
 		return ofTable(table.name, w.truncate(ctx, table.name))
 	}
-	return ofTable(table.name, w.add(ctx, table, c))
+	return ofTable(table.name, w.add(ctx, table, l, c))
+}
+
+// makeRoom begins the flushes that must precede a change.
+func (w *targetWriter) makeRoom(ctx context.Context, table *targetTable, c *Change) error {
+	if w.bufferedBytes >= w.options.BatchBytes {
+		for _, table := range w.tables {
+			if err := w.beginFlush(ctx, table); err != nil {
+				return err
+			}
+		}
+	}
+
+	if c.Op == Truncate || table.buffer != nil && len(table.buffer.entries) >= w.options.BatchRows {
+		return w.beginFlush(ctx, table)
+	}
+	return nil
 }
 
 // ofTable names the table in an error. It returns nil for nil.
 func ofTable(name string, err error) error {
-	if _, isNamed := errors.AsType[*Error](err); err == nil || isNamed {
+	if err == nil {
+		return nil
+	}
+	if _, isNamed := errors.AsType[*Error](err); isNamed {
 		return err
 	}
 	return &Error{Table: name, Err: err}
@@ -91,7 +120,7 @@ func (w *targetWriter) forgetIdleTables() {
 		return
 	}
 	for name, table := range w.tables {
-		if table.buffer == nil {
+		if table.buffer == nil && (w.flushing == nil || w.flushing.table != table) {
 			delete(w.tables, name)
 		}
 	}
@@ -107,14 +136,8 @@ func (w *targetWriter) truncate(ctx context.Context, name string) error {
 	return w.commit(ctx, name)
 }
 
-func (w *targetWriter) commit(ctx context.Context, name string) error {
-	if committer, isCommitter := w.target.(Committer); isCommitter {
-		return committer.Commit(ctx, name)
-	}
-	return nil
-}
-
-func (w *targetWriter) add(ctx context.Context, table *targetTable, c *Change) (err error) {
+// add adds a change. Its layout is nil if that is not known yet.
+func (w *targetWriter) add(ctx context.Context, table *targetTable, l *layout, c *Change) (err error) {
 	if c.Key.IsNull() && (c.Op == Update || c.Op == Delete) {
 		return Reject(errors.New("the record changes or deletes a row, but has no key. " +
 			"Give the source's table a primary key, or set message.key.columns in the source"))
@@ -123,9 +146,13 @@ func (w *targetWriter) add(ctx context.Context, table *targetTable, c *Change) (
 		return Reject(errors.New("the value is JSON's null, so it has no columns"))
 	}
 
-	l, err := w.layoutOf(ctx, table, c)
-	if err != nil || l == nil {
-		return err
+	if l == nil {
+		if table.buffer != nil { // the table may get other columns than those that the transaction knows
+			table.buffer.encoded = nil
+		}
+		if l, err = w.layoutOf(ctx, table, c); err != nil || l == nil {
+			return err
+		}
 	}
 	if w.values, err = l.appendValues(w.values[:0], c); err != nil {
 		return Reject(err)
@@ -135,22 +162,36 @@ func (w *targetWriter) add(ctx context.Context, table *targetTable, c *Change) (
 	}
 
 	if table.buffer == nil {
-		table.buffer = &buffer{hold: w.task.NewHold(table.name), due: time.Now().Add(w.options.Linger)}
-		w.task.FlushAt(table.buffer.due)
-		if w.spare != nil && w.bufferedBytes == 0 { // so only one buffer has more memory than it needs
-			table.buffer.entries, table.buffer.data, w.spare = w.spare.entries[:0], w.spare.data[:0], nil
-		}
+		table.buffer = w.newBuffer(table.name)
 	}
-	w.bufferedBytes += table.buffer.add(l, c)
+	b := table.buffer
+	if !b.encoded.prepare(l) {
+		b.encoded = nil
+	} else if err := b.encoded.encode(w.values); err != nil {
+		return Reject(err)
+	}
+
+	w.bufferedBytes += b.add(l, c)
 	w.watchColumns(table.name, c)
 	return nil
+}
+
+func (w *targetWriter) newBuffer(table string) *buffer {
+	b := &buffer{hold: w.task.NewHold(table), due: time.Now().Add(w.options.Linger), encoded: w.beginEncoding(table)}
+	w.task.FlushAt(b.due)
+
+	if w.spare != nil && w.bufferedBytes == 0 { // so only one buffer has more memory than it needs
+		b.entries, b.data, w.spare = w.spare.entries[:0], w.spare.data[:0], nil
+	}
+	return b
 }
 
 // check returns an error if the values of the present change can't be written. Otherwise it returns their layout without the
 // columns that the source has left out.
 func (w *targetWriter) check(table *targetTable, l *layout, c *Change) (*layout, error) {
 	var unavailable []int
-	for i, column := range l.columns {
+	for i := range l.columns {
+		column := &l.columns[i]
 		switch v := w.values[column.index]; {
 		case i < l.keyColumns && v.IsNull():
 			return nil, Reject(fmt.Errorf("the key field %q is null", column.field))
@@ -190,105 +231,24 @@ func (w *targetWriter) watchColumns(table string, c *Change) {
 	}
 }
 
-// Flush writes the buffers that are due, or all.
-func (w *targetWriter) Flush(ctx context.Context, all bool) error {
-	defer func() {
-		w.task.Meter.SetByTable(lagMetric, w.task.Lags())
-		w.task.Meter.Set(bufferedMetric, float64(w.bufferedBytes))
-	}()
-
-	for _, table := range w.tables {
-		if table.buffer != nil && !all && time.Now().Before(table.buffer.due) {
-			w.task.FlushAt(table.buffer.due)
-		} else if err := w.flush(ctx, table); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// flush writes the buffer of a table, if it has one.
-func (w *targetWriter) flush(ctx context.Context, table *targetTable) error {
-	const slowAfter = 3 * time.Second
-	b := table.buffer
-	if b == nil {
-		return nil
-	}
-	defer w.task.Meter.IfSlow(slowAfter, func() string { return "the target to write table " + table.name })()
-
-	err := w.applyAll(ctx, table.name, b)
-	if err == nil {
-		err = w.commit(ctx, table.name)
-	}
-	if err != nil {
-		clear(table.layouts) // somebody may have altered or dropped the table
-		if _, isCommitter := w.target.(Committer); isCommitter {
-			b.applied = 0
-		}
-		if err := w.task.Abandon(b.hold, ofTable(table.name, err)); err != nil {
-			return err
-		}
-	}
-
-	b.hold.Release()
-	w.bufferedBytes -= b.size
-	table.buffer, w.spare = nil, b
-	return nil
-}
-
-// applyAll applies the entries of a buffer that are not applied yet.
-func (w *targetWriter) applyAll(ctx context.Context, table string, b *buffer) error {
-	for b.applied < len(b.entries) {
-		if err := w.applyUpTo(ctx, table, b, b.endOfRun()); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// applyUpTo applies the entries before end. If the target rejects them, it goes on with their halves in order (I2), until the
-// entry at fault is alone.
-func (w *targetWriter) applyUpTo(ctx context.Context, table string, b *buffer, end int) error {
-	var err error
-	for _, batch := range b.batches(table, end, w.task.IsStoppedAt) {
-		if err = w.target.Apply(ctx, batch); err != nil {
-			break
-		}
-
-		metric := rowsMetric
-		if batch.Op == Delete {
-			metric = deletesMetric
-		}
-		w.task.Meter.Add(table, metric, int64(len(batch.Rows)))
-	}
-
-	switch {
-	case err == nil:
-	case !IsRejection(err):
-		return err
-	case end == b.applied+1:
-		w.task.Fail(b.recordAt(b.applied), ofTable(table, err))
-	default:
-		if err := w.applyUpTo(ctx, table, b, (b.applied+end)/2); err != nil {
-			return err
-		}
-		return w.applyUpTo(ctx, table, b, end)
-	}
-
-	b.applied = end
-	return nil
-}
-
 // Assigned lets partitions begin at their committed offsets.
 func (w *targetWriter) Assigned(context.Context, connectapi.Offsets) (connectapi.Offsets, error) {
 	return nil, nil
 }
 
 // Revoked drops the changes of partitions, since another task may already write later ones (I2).
-func (w *targetWriter) Revoked(_ context.Context, partitions []connectapi.TopicPartition, _ bool) error {
+func (w *targetWriter) Revoked(ctx context.Context, partitions []connectapi.TopicPartition, _ bool) error {
+	if err := w.flushing.wait(ctx); err != nil {
+		return err
+	}
+
+	isRevoked := func(o connectapi.Origin) bool { return slices.Contains(partitions, o.TopicPartition()) }
+	if w.flushing != nil {
+		w.flushing.buffer.drop(isRevoked)
+	}
 	for _, table := range w.tables {
 		if table.buffer != nil {
-			table.buffer.drop(partitions)
+			table.buffer.drop(isRevoked)
 		}
 	}
 	return nil
@@ -296,5 +256,9 @@ func (w *targetWriter) Revoked(_ context.Context, partitions []connectapi.TopicP
 
 // Close closes the target. The changes that wait were not reported as durable.
 func (w *targetWriter) Close(ctx context.Context) error {
+	w.cancel()
+	if err := w.flushing.wait(ctx); err != nil {
+		return err
+	}
 	return w.target.Close(ctx)
 }

@@ -69,6 +69,9 @@ func (w *worker) Seek(to connectapi.Offsets) { maps.Copy(w.seeks, to) }
 // start opens a new task at the committed offsets, as after a crash.
 func (w *worker) start(target table.Target, options table.TargetOptions) {
 	w.t.Helper()
+	if w.task != nil { // its flush must not overtake those of the next
+		must(w.t, w.task.Close(w.t.Context()))
+	}
 	task, err := table.OpenTarget(w.t.Context(), w, target, options)
 	must(w.t, err)
 	w.t.Cleanup(func() { task.Close(context.Background()) })
@@ -247,6 +250,57 @@ func (m *memory) Truncate(_ context.Context, name string) error {
 }
 
 func (*memory) Close(context.Context) error { return nil }
+
+// encodingMemory is a memory that is a table.Encoder. Its transactions are atomic, and take no partial rows.
+type encodingMemory struct {
+	*memory
+	commits int
+}
+
+func (m *encodingMemory) Begin(string) table.Transaction { return &memoryTransaction{target: m} }
+
+type memoryTransaction struct {
+	target  *encodingMemory
+	batches []*table.Batch // of one row each
+	hasBad  bool
+}
+
+func (t *memoryTransaction) Prepare(b *table.Batch) func([]connectapi.Value) error {
+	if b.Unavailable != nil {
+		return nil
+	}
+
+	return func(row []connectapi.Value) error {
+		one := *b
+		one.Rows = [][]connectapi.Value{nil}
+		for _, v := range row {
+			one.Rows[0] = append(one.Rows[0], connectapi.NewValue(v.Schema(), slices.Clone(v.Encoded())))
+			t.hasBad = t.hasBad || string(v.Encoded()) == "bad"
+		}
+		t.batches = append(t.batches, &one)
+		return nil
+	}
+}
+
+func (t *memoryTransaction) Commit(ctx context.Context) error {
+	if t.hasBad {
+		return table.Reject(errors.New("a bad value"))
+	}
+	if fault := t.target.fault; fault != nil && len(t.batches) > 0 {
+		if err := fault(t.batches[0].Table); err != nil {
+			return err
+		}
+	}
+
+	t.target.commits++
+	withoutFaults := &memory{tables: t.target.tables}
+	for _, b := range t.batches {
+		if err := withoutFaults.Apply(ctx, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 func must(t testing.TB, err error) {
 	t.Helper()

@@ -6,16 +6,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
 )
-
-// maxSpareBytes bounds the memory of a request that is kept for the next one.
-const maxSpareBytes = 48 << 20
 
 // Options say what a target may do.
 type Options struct {
@@ -24,13 +19,13 @@ type Options struct {
 	Evolves    bool
 }
 
-// Target implements [table.Target].
+// Target implements [table.Target] and [table.Encoder].
 type Target struct {
 	client  *server.Client
 	options Options
 
 	engines map[string]engine // of the described tables that have a key
-	spare   []byte
+	spare   chan []byte       // holds the memory of a request that has ended
 }
 
 // engine has the arguments of a ReplacingMergeTree, which are names of columns.
@@ -38,7 +33,7 @@ type engine struct{ version, deleted string }
 
 // New returns a target, which closes the client with itself.
 func New(client *server.Client, options Options) *Target {
-	return &Target{client: client, options: options, engines: map[string]engine{}}
+	return &Target{client: client, options: options, engines: map[string]engine{}, spare: make(chan []byte, 1)}
 }
 
 // Describe implements [table.Target]. It leaves out the columns that no field can be written into.
@@ -143,72 +138,6 @@ func (t *Target) Alter(ctx context.Context, name string, a table.Alteration) err
 		verb = "ADD"
 	}
 	return t.client.Exec(ctx, fmt.Sprintf("ALTER TABLE %s %s COLUMN %s %s", t.client.Table(name), verb, server.Quote(a.Name), a.Native))
-}
-
-// Apply implements [table.Target].
-func (t *Target) Apply(ctx context.Context, b *table.Batch) (err error) {
-	in := server.Insert{Table: b.Table, Format: "JSONEachRow"}
-	for _, c := range b.Columns {
-		in.Columns, in.Types = append(in.Columns, c.Name), append(in.Types, c.Native)
-	}
-
-	end := []byte("}\n")
-	if b.Op != table.Append {
-		e := t.engines[b.Table]
-		in.Key, in.Kept, in.Deleted = in.Columns[:b.KeyColumns], b.Unavailable, e.deleted
-		in.Columns, in.Types = append(in.Columns, e.version, e.deleted), append(in.Types, "UInt64", "UInt8")
-		if end, err = t.endOfChange(ctx, e, b.Op); err != nil {
-			return err
-		}
-	}
-
-	if in.Data, err = appendRows(t.spare[:0], b, end); err != nil {
-		return table.Reject(err)
-	}
-	t.spare = nil // after an error, the transport may still read the data
-	if err = t.client.Insert(ctx, in); err == nil && cap(in.Data) <= maxSpareBytes {
-		t.spare = in.Data
-	}
-	return err
-}
-
-// endOfChange returns the members with which the rows of an upsert or a delete end.
-func (t *Target) endOfChange(ctx context.Context, e engine, op table.Op) ([]byte, error) {
-	version, err := t.client.NextVersion(ctx)
-	mark := ":0}\n"
-	if op == table.Delete {
-		mark = ":1}\n"
-	}
-
-	end := append(appendString([]byte{','}, []byte(e.version)), ':')
-	end = append(strconv.AppendUint(end, version, 10), ',')
-	return append(appendString(end, []byte(e.deleted)), mark...), err
-}
-
-// appendRows appends a JSON object for each row. end closes it.
-func appendRows(dst []byte, b *table.Batch, end []byte) (_ []byte, err error) {
-	prefixes, encoders := make([][]byte, len(b.Columns)), make([]table.AppendFunc, len(b.Columns))
-	for i, c := range b.Columns {
-		prefixes[i], encoders[i] = append(appendString([]byte{','}, []byte(c.Name)), ':'), encoderFor(c.Type, server.ParseType(c.Native))
-	}
-	prefixes[0][0] = '{'
-
-	for _, row := range b.Rows {
-		for i, v := range row {
-			if dst, err = appendValue(append(dst, prefixes[i]...), v, encoders[i]); err != nil {
-				return nil, fmt.Errorf("column %s of the type %s: %w", b.Columns[i].Name, b.Columns[i].Native, err)
-			}
-		}
-		dst = append(dst, end...)
-	}
-	return dst, nil
-}
-
-func appendValue(dst []byte, v connectapi.Value, encode table.AppendFunc) ([]byte, error) {
-	if v.IsNull() {
-		return append(dst, "null"...), nil
-	}
-	return encode(dst, v)
 }
 
 // Truncate implements [table.Target].

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/apache/iceberg-go"
 
@@ -15,18 +16,14 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 )
 
-// topics is the table.Target for topics that are no table streams.
+// topics is the table.Target and table.Encoder for topics that are no table streams.
 type topics struct {
 	warehouse *logtables.Warehouse
 	options   Options
 	types     map[string]iceberg.Type // by the native names that were given out
-	pending   map[string]*pending     // by table
-}
+	pending   map[string]*pending     // what was applied to each table since its last commit
 
-// pending is what was applied to a table since its last commit.
-type pending struct {
-	logtables.Changes
-	contents logtables.Contents // whose columns the rows have
+	lastCount atomic.Int64 // of the changes in a commit
 }
 
 func newTopics(w *logtables.Warehouse, o Options) *topics {
@@ -145,111 +142,5 @@ func (t *topics) Truncate(ctx context.Context, name string) error {
 		e.Op = logtables.Overwrite
 		clear(e.Files)
 		return nil
-	})
-}
-
-// Apply converts a batch, and keeps it for the commit.
-func (t *topics) Apply(ctx context.Context, b *table.Batch) error {
-	p := t.pending[b.Table]
-	if p == nil {
-		v, err := t.table(b.Table).Load(ctx)
-		if err != nil {
-			return err
-		}
-		p = &pending{contents: v.Contents}
-		t.pending[b.Table] = p
-	}
-
-	err := p.add(b)
-	if err != nil && !table.IsRejection(err) {
-		delete(t.pending, b.Table)
-	}
-	return err
-}
-
-// source is where a column gets its values from.
-type source struct {
-	index   int             // in the rows of a batch
-	convert rows.AppendFunc // nil: the batch lacks the column
-}
-
-func (p *pending) add(b *table.Batch) (err error) {
-	columns := p.contents.Columns
-	sources, isGiven := make([]source, len(columns)), make([]bool, len(columns))
-	for index, c := range b.Columns {
-		i := columns.Index(c.Name)
-		if i < 0 {
-			return errChanged
-		}
-		if sources[i].convert, err = converterFor(columns[i], c.Type); err != nil {
-			return table.Reject(err)
-		}
-		sources[i].index, isGiven[i] = index, true
-	}
-	if b.Op != table.Upsert || len(b.Columns) == len(columns) {
-		isGiven = nil
-	}
-
-	// A rejected batch must leave nothing, so all rows are converted before the first is added.
-	const usualGrowth, maxPresizedBytes = 8, 32 << 20 // a field grows as when a varint becomes 8 bytes
-	size := len(b.Rows) * len(columns) * usualGrowth
-	for _, values := range b.Rows {
-		for _, v := range values {
-			size += len(v.Encoded())
-		}
-	}
-	all, ends := make(rows.Row, 0, min(size, maxPresizedBytes)), make([]int, len(b.Rows))
-	for n, values := range b.Rows {
-		if all, err = appendRow(all, columns, sources, values, b.Op); err != nil {
-			return table.Reject(err)
-		}
-		ends[n] = len(all)
-	}
-
-	var key rows.Row
-	p.Grow(len(ends))
-	start, keyIndexes := 0, p.contents.KeyIndexes()
-	for _, end := range ends {
-		row := all[start:end]
-		switch key, start = logtables.AppendKey(key[:0], row, keyIndexes), end; {
-		case keyIndexes == nil:
-			p.Append(row)
-		case b.Op == table.Delete:
-			p.Delete(key)
-		default:
-			p.Upsert(key, row, isGiven)
-		}
-	}
-	return nil
-}
-
-func appendRow(dst rows.Row, columns logtables.Columns, sources []source, values []connectapi.Value, op table.Op) (_ rows.Row, err error) {
-	for i, s := range sources {
-		switch {
-		case s.convert != nil && !values[s.index].IsNull():
-			if dst, err = s.convert(dst, values[s.index]); err != nil {
-				return nil, err
-			}
-		case columns[i].Required && op != table.Delete:
-			return nil, fmt.Errorf("column %s is required, but the record has no value for it", columns[i].Name)
-		default:
-			dst = dst.Append(nil)
-		}
-	}
-	return dst, nil
-}
-
-// Commit implements table.Committer.
-func (t *topics) Commit(ctx context.Context, name string) error {
-	p := t.pending[name]
-	if delete(t.pending, name); p == nil {
-		return nil
-	}
-
-	return t.table(name).Change(ctx, func(e *logtables.Edit) error {
-		if !e.Exists() || !e.Columns.Equal(p.contents.Columns) || !slices.Equal(e.Key, p.contents.Key) {
-			return errChanged
-		}
-		return e.Apply(ctx, &e.Contents, &p.Changes)
 	})
 }

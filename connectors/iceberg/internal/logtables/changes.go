@@ -1,49 +1,66 @@
 package logtables
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"maps"
+	"bytes"
+	"hash/maphash"
 	"slices"
 
-	"github.com/RoaringBitmap/roaring/v2"
-
-	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 )
 
 // Changes are rows to add, and keys whose rows are replaced or deleted. The zero value has none.
+//
+// A batch has hundreds of thousands. They take no allocation each, and have no pointers for the garbage collector to follow.
 type Changes struct {
 	list   []change
-	byKey  map[string]int // the index in list of the last change of each key
-	memory rows.Row
+	chunks [][]byte // the keys and rows
+	given  [][]bool // by column, for the changes that lack some
+
+	slots    []int32 // a hash table with linear probing of indexes in list, plus one. Its size is a power of two
+	keys     int
+	keyRange keyRange
 }
 
+// change is where a key and a row are.
 type change struct {
-	row     rows.Row // nil: it is deleted
-	isGiven []bool   // by column; nil if the row has all values
+	chunk, key, row, end uint32 // without a row, the key is deleted
+	hash                 uint32 // of the key
+	given                int32  // an index, plus one; 0 if the row has all values
 }
+
+var hashSeed = maphash.MakeSeed()
 
 // Grow makes room for some more changes.
 func (c *Changes) Grow(count int) { c.list = slices.Grow(c.list, count) }
 
+// Len returns the number of changes.
+func (c *Changes) Len() int { return len(c.list) }
+
 // Append adds a row without looking for another with its key. It does not keep the row.
 func (c *Changes) Append(row rows.Row) {
-	c.list = append(c.list, change{row: c.keep(row)})
+	c.list = append(c.list, c.keep(nil, row))
 }
 
 // Upsert adds or replaces a row. Unless isGiven is nil, the columns for which it is false keep their values.
 func (c *Changes) Upsert(key, row rows.Row, isGiven []bool) {
-	i, isKnown := c.byKey[string(key)]
-	switch {
-	case !isKnown || isGiven == nil:
-	case c.list[i].row == nil:
-		isGiven = nil
-	default:
-		row, isGiven = row.Complete(c.list[i].row, isGiven), either(isGiven, c.list[i].isGiven)
+	if isGiven != nil {
+		switch earlier := c.indexOf(key); {
+		case earlier < 0:
+		case c.rowAt(earlier) == nil:
+			isGiven = nil
+		default:
+			row, isGiven = row.Complete(c.rowAt(earlier), isGiven), either(isGiven, c.givenAt(earlier))
+		}
 	}
-	c.set(key, change{c.keep(row), isGiven})
+
+	to := c.keep(key, row)
+	if isGiven != nil {
+		if len(c.given) == 0 || !slices.Equal(c.given[len(c.given)-1], isGiven) {
+			c.given = append(c.given, isGiven)
+		}
+		to.given = int32(len(c.given))
+	}
+	c.set(key, to)
 }
 
 // either returns the columns that one of two changes gives.
@@ -55,27 +72,101 @@ func either(a, b []bool) (isGiven []bool) {
 }
 
 // Delete deletes the row with a key, if there is one.
-func (c *Changes) Delete(key rows.Row) { c.set(key, change{}) }
+func (c *Changes) Delete(key rows.Row) { c.set(key, c.keep(key, nil)) }
+
+func (c *Changes) keep(key, row rows.Row) change {
+	const maxChunkBytes = 1 << 20
+	last, size := len(c.chunks)-1, len(key)+len(row)
+	if last < 0 || len(c.chunks[last])+size > cap(c.chunks[last]) {
+		capacity := 0
+		if last >= 0 {
+			capacity = min(maxChunkBytes, 2*cap(c.chunks[last]))
+		}
+		last, c.chunks = last+1, append(c.chunks, make([]byte, 0, max(capacity, size)))
+	}
+
+	start := len(c.chunks[last])
+	c.chunks[last] = append(append(c.chunks[last], key...), row...)
+	return change{chunk: uint32(last), key: uint32(start), row: uint32(start + len(key)), end: uint32(start + size)}
+}
+
+func (c *Changes) keyAt(index int) rows.Row {
+	at := &c.list[index]
+	return c.chunks[at.chunk][at.key:at.row]
+}
+
+// rowAt returns nil for a delete.
+func (c *Changes) rowAt(index int) rows.Row {
+	at := &c.list[index]
+	if at.row == at.end {
+		return nil
+	}
+	return c.chunks[at.chunk][at.row:at.end:at.end]
+}
+
+func (c *Changes) givenAt(index int) []bool {
+	if given := c.list[index].given; given > 0 {
+		return c.given[given-1]
+	}
+	return nil
+}
+
+// rowOver returns the row with which a change replaces an older one, or nil.
+func (c *Changes) rowOver(index int, older rows.Row) rows.Row {
+	if isGiven := c.givenAt(index); isGiven != nil {
+		return c.rowAt(index).Complete(older, isGiven)
+	}
+	return c.rowAt(index)
+}
+
+// indexOf returns the index of a key's change, or -1.
+func (c *Changes) indexOf(key rows.Row) int {
+	if c.keys == 0 {
+		return -1
+	}
+	return int(*c.slotOf(key, uint32(maphash.Bytes(hashSeed, key)))) - 1
+}
+
+// slotOf returns the slot that a key has, or the empty one that it would get.
+func (c *Changes) slotOf(key rows.Row, hash uint32) *int32 {
+	for at := hash; ; at++ {
+		slot := &c.slots[at&uint32(len(c.slots)-1)]
+		if index := int(*slot) - 1; index < 0 || c.list[index].hash == hash && bytes.Equal(c.keyAt(index), key) {
+			return slot
+		}
+	}
+}
 
 func (c *Changes) set(key rows.Row, to change) {
-	if i, isKnown := c.byKey[string(key)]; isKnown {
-		c.list[i] = to
+	if 2*c.keys >= len(c.slots) {
+		c.growSlots()
+	}
+
+	to.hash = uint32(maphash.Bytes(hashSeed, key))
+	slot := c.slotOf(key, to.hash)
+	if *slot > 0 {
+		c.list[*slot-1] = to
 		return
 	}
 
-	if c.byKey == nil {
-		c.byKey = make(map[string]int, cap(c.list))
-	}
-	c.byKey[string(key)], c.list = len(c.list), append(c.list, to)
+	c.list, c.keys = append(c.list, to), c.keys+1
+	*slot = int32(len(c.list))
+	c.keyRange.add(key.Field(0))
 }
 
-func (c *Changes) keep(row rows.Row) rows.Row {
-	const maxChunkBytes = 1 << 20
-	if len(c.memory)+len(row) > cap(c.memory) {
-		c.memory = make(rows.Row, 0, max(min(maxChunkBytes, 2*cap(c.memory)), len(row)))
+func (c *Changes) growSlots() {
+	size := max(16, 2*len(c.slots))
+	for size < 2*cap(c.list) {
+		size *= 2
 	}
-	c.memory = append(c.memory, row...)
-	return c.memory[len(c.memory)-len(row):]
+
+	former := c.slots
+	c.slots = make([]int32, size)
+	for _, slot := range former {
+		if index := int(slot) - 1; index >= 0 {
+			*c.slotOf(c.keyAt(index), c.list[index].hash) = slot
+		}
+	}
 }
 
 // AppendKey appends the fields of a row that have some indexes.
@@ -84,139 +175,4 @@ func AppendKey(dst, row rows.Row, indexes []int) rows.Row {
 		dst = dst.Append(row.Field(i))
 	}
 	return dst
-}
-
-// hits are the changes of the rows in a file, as indexes of Changes.list by position.
-type hits map[uint32]int
-
-// Apply changes the rows of contents. The changes have its columns, and may be applied again by another attempt.
-func (e *Edit) Apply(ctx context.Context, c *Contents, changes *Changes) error {
-	byFile, err := e.find(ctx, c, changes)
-	if err != nil {
-		return err
-	}
-
-	left := slices.Clone(changes.list) // a row becomes nil here when it is written
-	for _, f := range inOrder(c.Files) {
-		switch found := byFile[f]; {
-		case found == nil:
-		case e.AllowsVectors && c == &e.Contents && isMostlyAlive(f, len(found)):
-			err = e.markDeleted(ctx, f, found, left)
-		default:
-			err = e.rewrite(ctx, c, f, c.Columns, func(position uint32, row rows.Row) rows.Row {
-				if i, isHit := found[position]; isHit {
-					row, left[i] = left[i].over(row), change{}
-				}
-				return row
-			})
-		}
-		if err != nil {
-			return err
-		}
-	}
-
-	w := e.NewWriter(c)
-	defer w.Close()
-	for _, change := range left {
-		if change.row != nil {
-			if err := w.Add(ctx, change.row); err != nil {
-				return err
-			}
-		}
-	}
-	return w.Flush(ctx)
-}
-
-// over returns the row that takes the place of an older one, or nil.
-func (c change) over(older rows.Row) rows.Row {
-	if c.isGiven == nil {
-		return c.row
-	}
-	return c.row.Complete(older, c.isGiven)
-}
-
-// isMostlyAlive reports whether a file keeps more than half of its rows when some more are deleted.
-func isMostlyAlive(f *File, deleted int) bool {
-	if f.Deleted != nil {
-		deleted += int(f.Deleted.GetCardinality())
-	}
-	return 2*int64(deleted) < f.Rows
-}
-
-// markDeleted adds rows to the deletion vector of a file, and completes their changes from them.
-func (e *Edit) markDeleted(ctx context.Context, f *File, found hits, changes []change) error {
-	marked, needsValues := *f, false
-	if marked.Deleted = roaring.New(); f.Deleted != nil {
-		marked.Deleted.Or(f.Deleted)
-	}
-	for position, i := range found {
-		marked.Deleted.Add(position)
-		needsValues = needsValues || changes[i].isGiven != nil
-	}
-	if e.Files[f.Path] = &marked; !needsValues {
-		return nil
-	}
-
-	return e.table.read(ctx, f, e.Columns.Layout(), func(position uint32, older rows.Row) error {
-		if i, isHit := found[position]; isHit {
-			changes[i] = change{row: changes[i].over(older)}
-		}
-		return nil
-	})
-}
-
-// find returns the rows that have the keys of changes.
-func (e *Edit) find(ctx context.Context, c *Contents, changes *Changes) (_ map[*File]hits, err error) {
-	if len(changes.byKey) == 0 || len(c.Files) == 0 {
-		return nil, nil
-	}
-
-	w := e.table.warehouse
-	w.indexing.Lock()
-	defer w.indexing.Unlock()
-	if w.indexes == nil {
-		if w.indexes, err = keyindex.Open(w.IndexFolder, w.Connector); err != nil {
-			return nil, fmt.Errorf("opening the index of keys: %w. Set index.dir to a folder that can be written", err)
-		}
-	}
-
-	byFile := map[*File]hits{}
-	index, err := keyindex.Follow(ctx, w.indexes, e.indexed(c), func(int64) {})
-	if err == nil {
-		err = index.Find(slices.Collect(maps.Keys(changes.byKey)), func(key string, at keyindex.PlaceIn[*File]) {
-			if at.File.isDeleted(at.Position) {
-				return
-			}
-			if byFile[at.File] == nil {
-				byFile[at.File] = hits{}
-			}
-			byFile[at.File][at.Position] = changes.byKey[key]
-		})
-	}
-	if w.indexes.IsDamaged() {
-		err = errors.Join(errors.New("the index of keys is damaged, and will be built again"), err, w.Close())
-	}
-	return byFile, err
-}
-
-// indexed returns contents as the index sees them. It also gets the deleted rows, since a RESTORE can bring those back.
-func (e *Edit) indexed(c *Contents) *keyindex.Table[*File] {
-	var key Columns
-	for _, i := range c.KeyIndexes() {
-		key = append(key, c.Columns[i])
-	}
-	layout, none := key.Layout(), roaring.New()
-
-	t := &keyindex.Table[*File]{
-		ID:      fmt.Sprintf("%s %t %q", e.table.folder.URL(), c == &e.Contents, c.Key),
-		Files:   c.Files,
-		Deleted: func(*File) *roaring.Bitmap { return none },
-		ReadKeys: func(ctx context.Context, f *File, visit func(uint32, rows.Row) error) error {
-			return e.table.read(ctx, f, layout, visit)
-		},
-	}
-	for _, f := range c.Files {
-		t.Rows += f.Rows
-	}
-	return t
 }

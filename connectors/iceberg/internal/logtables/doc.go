@@ -2,8 +2,9 @@
 // Hudi are. A [Format] reads and writes the log. Everything else is the same for both: upserts, schema changes and compaction.
 //
 // A change is a function that edits a copy of the newest [Version], and writes the files for that. If another writer has committed
-// meanwhile, the function runs again. Rows are found with package keyindex. A file with a changed row is written again
-// (copy-on-write), or gets a deletion vector if the table allows those.
+// meanwhile, the function runs again. Rows are found by reading the keys of the files whose ranges fit, or with package keyindex
+// if those are large beside the batch. A file with a changed row is written again (copy-on-write), or gets a deletion vector if the
+// table allows those.
 //
 // # Invariants
 //

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -30,6 +31,8 @@ type FileWriter struct {
 	buffered *bufio.Writer
 	parquet  *rows.Writer
 	rowBytes int
+	key      []int // the indexes of its columns
+	keyRange keyRange
 	encoded  rows.Row
 }
 
@@ -42,6 +45,9 @@ func (w *FileWriter) Add(ctx context.Context, row rows.Row) error {
 		if err := w.beginFile(); err != nil {
 			return fmt.Errorf("creating %s: %w", w.plan.Path, err)
 		}
+	}
+	if w.key != nil {
+		w.keyRange.add(row.Field(w.key[0]))
 	}
 	if w.plan.Encode != nil {
 		w.encoded = w.plan.Encode(w.encoded[:0], row)
@@ -65,6 +71,7 @@ func (w *FileWriter) beginFile() error {
 	}
 
 	w.upload, w.counter, w.rowBytes = upload, countingWriter{out: upload}, 0
+	w.key, w.keyRange = w.contents.KeyIndexes(), keyRange{}
 	w.buffered = bufio.NewWriterSize(&w.counter, 64<<10)
 	w.parquet, err = rows.NewWriter(w.buffered, w.plan.Columns.Layout(), compress.Codecs.Zstd)
 	return err
@@ -91,6 +98,9 @@ func (w *FileWriter) Flush(ctx context.Context) error {
 	f := &File{Path: w.plan.Path, Size: w.counter.size, Rows: footer.NumRows, RowBytes: int64(w.rowBytes)}
 	if w.plan.Stats != nil {
 		f.Stats = w.plan.Stats(footer)
+	}
+	if w.key != nil {
+		w.edit.table.warehouse.keyRanges.Add(path.Base(f.Path), w.keyRange)
 	}
 	w.contents.Files[f.Path], w.edit.written = f, append(w.edit.written, f.Path)
 	return nil

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -22,6 +23,7 @@ import (
 
 const (
 	maxCachedTables = 2048
+	maxCachedRanges = 20_000
 	maxAttempts     = 10 // of a commit that other writers overtake
 	cleanInterval   = 5 * time.Minute
 )
@@ -40,6 +42,8 @@ type Warehouse struct {
 	Options
 	tables *lru.Cache[string, *Table]
 
+	keyRanges *lru.Cache[string, keyRange] // of files that this process has written, by their names, which are unique
+
 	indexing sync.Mutex
 	indexes  *keyindex.Store // nil until it is needed
 }
@@ -47,7 +51,8 @@ type Warehouse struct {
 // Open returns a warehouse. It reads nothing yet.
 func Open(options Options) *Warehouse {
 	tables, _ := lru.New[string, *Table](maxCachedTables) // fails only for a size below 1
-	return &Warehouse{Options: options, tables: tables}
+	keyRanges, _ := lru.New[string, keyRange](maxCachedRanges)
+	return &Warehouse{Options: options, tables: tables, keyRanges: keyRanges}
 }
 
 // Close closes the index.
@@ -66,7 +71,23 @@ type Table struct {
 	warehouse *Warehouse
 	folder    objects.Store
 	cleanAt   time.Time
+
+	shape atomic.Pointer[Contents] // see Shape
 }
+
+// Load returns the newest version, see [Log].
+func (t *Table) Load(ctx context.Context) (*Version, error) {
+	v, err := t.Log.Load(ctx)
+	if err == nil {
+		t.noteShape(v)
+	}
+	return v, err
+}
+
+func (t *Table) noteShape(v *Version) { t.shape.Store(&Contents{Columns: v.Columns, Key: v.Key}) }
+
+// Shape returns the columns and the key that the table had when it was loaded or committed last, or nil. It may be called at any time.
+func (t *Table) Shape() *Contents { return t.shape.Load() }
 
 // Table returns the table in a folder of the warehouse.
 func (w *Warehouse) Table(folder string) *Table {
@@ -120,6 +141,7 @@ func (t *Table) commit(ctx context.Context, change func(*Edit) error) (*Version,
 		}
 
 		if err := t.Commit(ctx, e.Version, e.Op); err == nil {
+			t.noteShape(e.Version)
 			return e.Version, nil
 		} else if !errors.Is(err, fs.ErrExist) {
 			return nil, err
