@@ -36,6 +36,7 @@ type Replicator struct {
 	byNumber map[uint32]*sourceTable
 	serial   int64                   // the highest one
 	streams  map[string]*tableStream // by their topics
+	similar  streamsByName
 
 	changedTables  []*sourceTable // since the last call of settle
 	changedStreams []*tableStream
@@ -85,6 +86,8 @@ type sourceTable struct {
 	Stream       tablestream.Name `json:"stream,omitzero"`
 	FormerStream tablestream.Name `json:"former_stream,omitzero"`
 
+	Namesakes []tablestream.Name `json:"namesakes,omitempty"` // those of its stream
+
 	IsStale bool `json:"stale,omitempty"` // it needs a load, which is not queued yet
 	IsGone  bool `json:"gone,omitempty"`
 
@@ -107,6 +110,7 @@ func newReplicator(d *Driver) *Replicator {
 		byName:   map[TableID]*sourceTable{},
 		byNumber: map[uint32]*sourceTable{},
 		streams:  map[string]*tableStream{},
+		similar:  streamsByName{},
 	}
 	r.errands.arriving, r.repairing = make(chan *errand), wait.NewMutex()
 	r.cascades = cascades{ready: make(chan struct{}, 1), restUntil: map[TableID]time.Time{}}
@@ -221,7 +225,7 @@ func (r *Replicator) add(id TableID, number uint32) *sourceTable {
 func (r *Replicator) occupy(t *sourceTable, id TableID) {
 	if old := t.id(); old != id && r.byName[old] == t { // a copy stays, for the next table with that name
 		left := r.add(old, 0)
-		left.Table, left.Stream, left.IsGone = t.Table, t.Stream, true
+		left.Table, left.Stream, left.Namesakes, left.IsGone = t.Table, t.Stream, t.Namesakes, true
 		r.byName[old] = left
 		r.touch(left)
 	}
@@ -377,7 +381,7 @@ func (r *Replicator) forgetOldTables() {
 		}
 		delete(r.byName, t.id())
 		if s := r.streams[r.topicOf(t.Stream)]; s != nil && s.isDropped() {
-			delete(r.streams, s.route.Topic)
+			r.forgetStream(s)
 		}
 	}
 }

@@ -239,7 +239,7 @@ func (r *Replicator) restore(t *sourceTable) {
 
 	if !t.IsGone {
 		t.stream = r.streamNamed(t.Stream)
-		t.stream.members = append(t.stream.members, t)
+		t.stream.members, t.stream.namesakes = append(t.stream.members, t), t.Namesakes
 		r.touchStream(t.stream)
 	}
 }
@@ -258,7 +258,7 @@ func (r *Replicator) restoreStreams() {
 	for _, t := range r.byName {
 		if t.IsGone && t.Stream.Table != "" && len(t.Columns) > 0 && r.streams[r.topicOf(t.Stream)] == nil {
 			s := r.streamNamed(t.Stream)
-			s.members = []*sourceTable{t}
+			s.members, s.namesakes = []*sourceTable{t}, t.Namesakes
 			restore(s)
 			s.members = nil
 		}

@@ -22,6 +22,7 @@ type tableStream struct {
 	document   *document               // nil unless it has documents, and so no members
 	definition *tablestream.Definition // nil until the columns are known
 	digest     string                  // of the definition
+	namesakes  []tablestream.Name      // see tablestream.Definition
 	isMerged   bool
 	isSilent   bool // see documents.go
 
@@ -69,8 +70,24 @@ func (r *Replicator) streamNamed(name tablestream.Name) *tableStream {
 	if r.streams[topic] == nil {
 		route := &connectapi.Route{Topic: topic, Key: connectapi.OptionalBytesSchema, Value: connectapi.BytesSchema}
 		r.streams[topic] = &tableStream{name: name, route: route, isSilent: strings.HasSuffix(name.Table, silentSuffix)}
+		r.similar.add(r.streams[topic])
 	}
 	return r.streams[topic]
+}
+
+// streamFor returns the stream with a name. A new one gets its namesakes.
+func (r *Replicator) streamFor(name tablestream.Name) *tableStream {
+	isNew := r.streams[r.topicOf(name)] == nil
+	s := r.streamNamed(name)
+	if isNew {
+		s.namesakes = r.similar.namesakesOf(s)
+	}
+	return s
+}
+
+func (r *Replicator) forgetStream(s *tableStream) {
+	delete(r.streams, s.route.Topic)
+	r.similar.remove(s)
 }
 
 func (r *Replicator) touchStream(s *tableStream) {
@@ -122,8 +139,8 @@ func (r *Replicator) settle() {
 func (r *Replicator) assign(t *sourceTable) bool {
 	from, to := t.stream, (*tableStream)(nil)
 	if !t.IsGone {
-		to = r.streamNamed(r.targetOf(t.Name))
-		t.Stream = to.name
+		to = r.streamFor(r.targetOf(t.Name))
+		t.Stream, t.Namesakes = to.name, to.namesakes
 		r.touchStream(to)
 	}
 	if from == to {
@@ -169,7 +186,7 @@ func (r *Replicator) dropStream(s *tableStream) {
 
 	r.out.send(s, tablestream.Header{Kind: tablestream.Drop, Position: r.out.position(dropSlot), MovedTo: s.movedTo}, nil)
 	if s.movedTo != "" || !s.isSent {
-		delete(r.streams, s.route.Topic)
+		r.forgetStream(s)
 	}
 }
 
@@ -225,6 +242,7 @@ func (r *Replicator) plan(s *tableStream) (_ *tablestream.Definition, problem ob
 		t.projection = p.Projections[i]
 	}
 
+	p.Definition.Namesakes = s.namesakes
 	if former := s.members[0].FormerStream; former != (tablestream.Name{}) && !s.isMerged {
 		p.Definition.FormerName, p.Definition.FormerTopic = former, r.topicOf(former)
 	}

@@ -36,7 +36,8 @@ type replica struct {
 }
 
 // open finds the table for a topic, or a free name for it (I2).
-func (w *writer) open(ctx context.Context, topic string, source tablestream.Name) (*replica, error) {
+func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definition) (*replica, error) {
+	source := d.Name
 	var first *replica
 	var obstacle error
 	for _, name := range w.names.tableNames(source) {
@@ -46,7 +47,7 @@ func (w *writer) open(ctx context.Context, topic string, source tablestream.Name
 			return nil, err
 		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic == topic && t.exists:
 			return t, t.resume()
-		case first != nil || obstacle != nil:
+		case first != nil || obstacle != nil || w.isOfNamesake(name, d):
 		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic != topic: // another of our tables has the name
 		case !t.exists || matchesAny(w.cfg.Adopted, source) && !slices.Contains(s.FormerOwners, w.cfg.Owner):
 			first = t
@@ -63,6 +64,16 @@ func (w *writer) open(ctx context.Context, topic string, source tablestream.Name
 	}
 	first.begin(topic)
 	return first, nil
+}
+
+// isOfNamesake reports whether a name belongs to an older table of the source.
+func (w *writer) isOfNamesake(name Name, d *tablestream.Definition) bool {
+	return slices.ContainsFunc(d.Namesakes, func(older Name) bool { return !w.ignores(older) && w.names.tableNames(older)[0] == name })
+}
+
+// ignores reports whether replica.tables leaves a table out.
+func (w *writer) ignores(source Name) bool {
+	return len(w.cfg.Tables) > 0 && !matchesAny(w.cfg.Tables, source)
 }
 
 func matchesAny(patterns []string, name tablestream.Name) bool {

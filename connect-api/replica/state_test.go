@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"flag"
 	"os"
@@ -24,6 +25,8 @@ func (plainTarget) ColumnName(name string) string { return strings.ReplaceAll(na
 func (p plainTarget) TableName(name Name) Name {
 	return Name{Table: strings.ToLower(p.ColumnName(name.Table))}
 }
+
+func (plainTarget) Inspect(context.Context, Name) (bool, State, error) { return false, State{}, nil }
 
 func (plainTarget) ColumnType(c Column) (string, table.Limits) {
 	return c.Type.String(), table.Limits{}
@@ -106,6 +109,17 @@ func TestATableWhoseNameMustChangeTakesNoOtherOnesName(t *testing.T) {
 		got := names.tableNames(Name{Table: source})
 		if last := got[len(got)-1].Table; len(got) != count || len(last) > 16 || !strings.HasSuffix(last, Name{Table: source}.Hash()) {
 			t.Errorf("%s gets %v", source, got)
+		}
+	}
+}
+
+func TestAnEmptyTargetKeepsANameForTheOlderTable(t *testing.T) {
+	d := &tablestream.Definition{Name: Name{Namespace: "archive", Table: "users"}, Namesakes: []Name{{Namespace: "public", Table: "users"}}}
+	for tables, want := range map[string]string{"": "users_" + d.Name.Hash(), "archive.*": "users"} {
+		got, err := newWriter(Config{Tables: strings.Fields(tables)}).open(t.Context(), "topic", d)
+
+		if err != nil || got.name.Table != want {
+			t.Errorf("with the tables %q it gets %v, want %s: %v", tables, got, want, err)
 		}
 	}
 }

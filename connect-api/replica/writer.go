@@ -81,7 +81,7 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	}
 
 	if t.definition != r.Definition {
-		t.definition, t.isIgnored = r.Definition, len(w.cfg.Tables) > 0 && !matchesAny(w.cfg.Tables, r.Definition.Name)
+		t.definition, t.isIgnored = r.Definition, w.ignores(r.Definition.Name)
 		w.topics[origin.Topic] = t
 	}
 	if t.isIgnored {
@@ -120,7 +120,7 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 	const renamePatience = 30 * time.Second
 	d := r.Definition
 	if t.replica == nil {
-		if t.replica, err = w.open(ctx, origin.Topic, d.Name); err != nil {
+		if t.replica, err = w.open(ctx, origin.Topic, d); err != nil {
 			t.replica = nil
 			return err
 		}

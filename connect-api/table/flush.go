@@ -84,7 +84,7 @@ func (w *targetWriter) beginFlush(ctx context.Context, table *targetTable) error
 
 	f := &flush{table: table, buffer: table.buffer}
 	w.flushing, w.bufferedBytes, table.buffer = f, w.bufferedBytes-f.buffer.size, nil
-	if f.buffer.drop(w.task.IsStoppedAt); w.encoder == nil {
+	if w.dropStopped(f.buffer); w.encoder == nil {
 		return w.endFlush(ctx)
 	}
 
@@ -124,10 +124,15 @@ func (w *targetWriter) endFlush(ctx context.Context) error {
 
 	f.buffer.hold.Release()
 	w.flushing, w.spare = nil, f.buffer
-	if later := f.table.buffer; later != nil { // records behind a failed one come again
-		later.drop(w.task.IsStoppedAt)
-	}
+	w.dropStopped(f.table.buffer)
 	return nil
+}
+
+// dropStopped drops the entries behind a failed record, which will come again. The buffer may be nil.
+func (w *targetWriter) dropStopped(b *buffer) {
+	if b != nil && w.task.hasStops() {
+		b.drop(w.task.IsStoppedAt)
+	}
 }
 
 func (w *targetWriter) count(f *flush) {

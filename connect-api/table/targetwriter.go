@@ -26,6 +26,7 @@ type targetWriter struct {
 	flushing   *flush // may be nil
 
 	tables        map[string]*targetTable
+	last          *targetTable // that of the change before; may be nil
 	bufferedBytes int
 	spare         *buffer // the last that was written, whose memory is used again
 	columns       changeevent.ColumnWatcher
@@ -106,12 +107,17 @@ func (w *targetWriter) tableOf(c *Change) (_ *targetTable, err error) {
 		}
 	}
 
+	if w.last != nil && w.last.name == name {
+		return w.last, nil
+	}
+
 	table := w.tables[name]
 	if table == nil {
 		table = &targetTable{name: name, layouts: map[layoutKey]*layout{}}
 		w.forgetIdleTables()
 		w.tables[name] = table
 	}
+	w.last = table
 	return table, nil
 }
 
@@ -182,6 +188,9 @@ func (w *targetWriter) newBuffer(table string) *buffer {
 
 	if w.spare != nil && w.bufferedBytes == 0 { // so only one buffer has more memory than it needs
 		b.entries, b.data, w.spare = w.spare.entries[:0], w.spare.data[:0], nil
+	} else if w.flushing != nil && w.bufferedBytes == 0 {
+		full := w.flushing.buffer
+		b.entries, b.data = make([]entry, 0, len(full.entries)), make([]byte, 0, len(full.data))
 	}
 	return b
 }

@@ -154,7 +154,7 @@ func (t *Task) Fail(record *connectapi.Record, err error) {
 // IsStoppedAt reports whether a record will come again, because one before it has suspended its partition or ends the task.
 // A writer that has kept it must not write it.
 func (t *Task) IsStoppedAt(o connectapi.Origin) bool {
-	if len(t.stops) == 0 && len(t.suspensions) == 0 {
+	if !t.hasStops() {
 		return false
 	}
 
@@ -163,6 +163,8 @@ func (t *Task) IsStoppedAt(o connectapi.Origin) bool {
 	s := t.suspensions[tp]
 	return hasStop && o.Offset >= stop || s.isWaiting() && o.Offset >= s.from
 }
+
+func (t *Task) hasStops() bool { return len(t.stops) > 0 || len(t.suspensions) > 0 }
 
 // sinkTask has the methods that the SDK calls.
 type sinkTask struct{ *Task }

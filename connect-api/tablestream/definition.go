@@ -81,6 +81,10 @@ type Definition struct {
 	FormerTopic string `json:"former_topic,omitempty"`
 	FormerName  Name   `json:"former_name,omitzero"`
 
+	// Namesakes are older tables to which a target may give the same name. It leaves that to them, even while it does not have
+	// them, so that a target which is filled again gets the same names. They stay for as long as the table has its name.
+	Namesakes []Name `json:"namesakes,omitempty"`
+
 	Columns []Column `json:"columns"`
 	Key     []int    `json:"key,omitempty"` // indexes of Columns; empty: equal rows can exist
 

@@ -2,10 +2,13 @@ package logsink_test
 
 import (
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,18 +19,31 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 )
 
-const benchmarkRows, rowsPerBatch = 500_000, 2000
+const (
+	addedRows, updatedRows = 2_000_000, 500_000
+	rowsPerBatch           = 2000
+)
 
-// orders returns batches with a record for each id.
-func (s *task) orders(ids []int) (batches []func() *connectapi.Records) {
+func inOrder(count int) []int {
+	ids := make([]int, count)
+	for i := range ids {
+		ids[i] = i
+	}
+	return ids
+}
+
+// orders returns batches with a record for each id, and the bytes of their keys and values.
+func (s *task) orders(ids []int) (batches []func() *connectapi.Records, size int) {
 	key := tombstone(0).key.Schema()
 	value := upsert(0, "customer", long, 0, "status", text, "", "note", text, "", "created", long, 0).value.Schema()
 	encode := func(schema *connectapi.Schema, fields map[string]any) connectapi.Value {
 		encoded, err := connectapi.Encode(schema, fields)
 		must(s, err)
+		size += len(encoded.Encoded())
 		return encoded
 	}
 
@@ -40,7 +56,7 @@ func (s *task) orders(ids []int) (batches []func() *connectapi.Records) {
 			batches, records = append(batches, s.batchOf(records)), nil
 		}
 	}
-	return batches
+	return batches, size
 }
 
 // cost is the time and the CPU time of some runs.
@@ -53,13 +69,10 @@ func (c *cost) add(run func()) {
 	c.took, c.cpu = c.took+time.Since(began), c.cpu+process.CPU(os.Getpid())-cpu
 }
 
-// BenchmarkBesideLoop compares a task with a loop that converts the same records and writes them into one Parquet file. The
-// memory is the peak of the process so far, which also has the records.
+// BenchmarkBesideLoop compares a task with a loop that converts the same records, and writes them into a Parquet file with the
+// format's columns. For updates, the loop merges them into that file, as often as the task has committed. The memory is the peak
+// of the process so far, less the records.
 func BenchmarkBesideLoop(b *testing.B) {
-	inOrder := make([]int, benchmarkRows)
-	for i := range inOrder {
-		inOrder[i] = i
-	}
 	appends := config{"delta.write.mode": "append", "hoodie.datasource.write.operation": "insert"}
 
 	for _, c := range []struct {
@@ -78,28 +91,39 @@ func BenchmarkBesideLoop(b *testing.B) {
 	} {
 		b.Run(c.variant.name+"/"+c.name, func(b *testing.B) {
 			var sink, loop cost
+			var ids []int
+			var recordBytes int
 			for b.Loop() {
-				l := newLake(b, c.variant, c.settings)
+				l, bare := newLake(b, c.variant, c.settings), &bareLoop{B: b, format: c.format, hasKey: c.settings == nil}
 				s := l.start()
-				batches := s.orders(inOrder)
+				ids = inOrder(addedRows)
 				if c.updates {
-					s.writeAll(batches)
-					batches = s.orders(rand.Perm(benchmarkRows))
+					existing, _ := s.orders(inOrder(updatedRows))
+					s.writeAll(existing)
+					bare.add(existing)
+					ids = rand.Perm(updatedRows)
 				}
+				batches, size := s.orders(ids)
+				recordBytes = size
 
+				before := l.countCommits()
 				sink.add(func() { s.writeAll(batches) })
-				loop.add(func() { writeInLoop(b, batches) })
-				l.wantCount(benchmarkRows)
+				if commits := l.countCommits() - before; c.updates {
+					loop.add(func() { bare.update(batches, commits) })
+				} else {
+					loop.add(func() { bare.add(batches) })
+				}
+				l.wantCount(int64(len(ids)))
 				s.close()
 			}
 
-			count := float64(b.N * benchmarkRows)
+			count := float64(b.N * len(ids))
 			peak, _ := process.PeakResidentMB(os.Getpid())
 			b.ReportMetric(count/sink.took.Seconds(), "rows/s")
 			b.ReportMetric(loop.took.Seconds()/sink.took.Seconds(), "x-loop")
 			b.ReportMetric(float64(sink.cpu.Microseconds())/count, "CPU-µs/row")
 			b.ReportMetric(float64(loop.cpu.Microseconds())/count, "loop-CPU-µs/row")
-			b.ReportMetric(peak, "peak-MB")
+			b.ReportMetric(peak-float64(recordBytes>>20), "peak-MB")
 		})
 	}
 }
@@ -125,36 +149,102 @@ func (l *lake) wantCount(want int64) {
 	}
 }
 
-func writeInLoop(b *testing.B, batches []func() *connectapi.Records) {
-	file, err := os.Create(filepath.Join(b.TempDir(), "loop.parquet"))
-	must(b, err)
-	defer file.Close()
+// countCommits counts the entries in the log of either format.
+func (l *lake) countCommits() (count int) {
+	must(l, filepath.WalkDir(l.folder, func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".commit" || strings.Contains(path, "_delta_log") && filepath.Ext(path) == ".json" {
+			count++
+		}
+		return err
+	}))
+	return count
+}
 
-	var converter rows.RowConverter
-	var writer *rows.Writer
+// bareLoop keeps a table in one Parquet file, without a log.
+type bareLoop struct {
+	*testing.B
+	format logtables.Format
+	hasKey bool
+
+	contents  logtables.Contents
+	converter rows.RowConverter
+	path      string
+}
+
+// convert calls visit with the row of each record.
+func (l *bareLoop) convert(batches []func() *connectapi.Records, visit func(rows.Row) error) {
 	var row rows.Row
+	var err error
 	for _, batch := range batches {
 		for record := range batch().All() {
-			value := record.Value
-			if writer == nil {
-				var columns logtables.Columns
-				for _, f := range table.TypeOf(value.Schema()).Fields {
-					converter.Add(f.Name, f.Type)
-					columns = append(columns, iceberg.NestedField{Name: f.Name, Type: logtables.TypeOf(f.Type)})
-				}
-				writer, err = rows.NewWriter(file, columns.Layout(), compress.Codecs.Zstd)
+			if row, err = l.converter.Append(row[:0], record.Value.Encoded()); err == nil {
+				err = visit(row)
 			}
-			if err == nil {
-				row, err = converter.Append(row[:0], value.Encoded())
-			}
-			if err == nil {
-				err = writer.Add(row)
+			if err != nil {
+				l.Fatal(err)
 			}
 		}
-		must(b, err)
 	}
+}
+
+// write replaces the file by one with the rows that fill adds.
+func (l *bareLoop) write(fill func(add func(rows.Row) error)) {
+	file, err := os.Create(filepath.Join(l.TempDir(), "loop.parquet"))
+	must(l, err)
+	defer file.Close()
+	plan := l.format.OpenLog(objects.Local(l.TempDir()), topic).NewFile(&l.contents, time.Now(), nil)
+	writer, err := rows.NewWriter(file, plan.Columns.Layout(), compress.Codecs.Zstd)
+	must(l, err)
+
+	var encoded rows.Row
+	fill(func(row rows.Row) error {
+		if plan.Encode == nil {
+			return writer.Add(row)
+		}
+		encoded = plan.Encode(encoded[:0], row)
+		return writer.Add(encoded)
+	})
 
 	_, err = writer.Finish()
-	must(b, err)
-	must(b, file.Sync())
+	must(l, err)
+	must(l, file.Sync())
+	l.path = file.Name()
+}
+
+func (l *bareLoop) add(batches []func() *connectapi.Records) {
+	for record := range batches[0]().All() {
+		for _, f := range table.TypeOf(record.Value.Schema()).Fields {
+			l.converter.Add(f.Name, f.Type)
+			l.contents.Columns = append(l.contents.Columns, iceberg.NestedField{Name: f.Name, Type: logtables.TypeOf(f.Type)})
+		}
+		break
+	}
+	if l.hasKey {
+		l.contents.Key = []string{"id"}
+	}
+
+	l.write(func(add func(rows.Row) error) { l.convert(batches, add) })
+}
+
+func (l *bareLoop) update(batches []func() *connectapi.Records, commits int) {
+	id, layout := l.contents.KeyIndexes()[0], slices.Concat(l.contents.Columns, l.format.Origin).Layout()
+	for part := range slices.Chunk(batches, (len(batches)+commits-1)/commits) {
+		changed := map[int64]rows.Row{}
+		l.convert(part, func(row rows.Row) error {
+			changed[rows.Int(row.Field(id))] = slices.Clone(row)
+			return nil
+		})
+
+		older, err := os.Open(l.path)
+		must(l, err)
+		l.write(func(add func(rows.Row) error) {
+			must(l, rows.ReadByName(l.Context(), older, layout, func(_ uint32, row rows.Row) error {
+				if newer := changed[rows.Int(row.Field(id))]; newer != nil {
+					row = newer
+				}
+				return add(row)
+			}))
+		})
+		_ = older.Close()
+	}
 }

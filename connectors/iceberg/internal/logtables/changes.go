@@ -16,9 +16,12 @@ type Changes struct {
 	chunks [][]byte // the keys and rows
 	given  [][]bool // by column, for the changes that lack some
 
-	slots    []int32 // a hash table with linear probing of indexes in list, plus one. Its size is a power of two
 	keys     int
 	keyRange keyRange
+
+	// slots is a hash table with linear probing of indexes in list, plus one. Its size is a power of two. It is nil while
+	// nothing was looked up and the keys ascend, as those of new rows do.
+	slots []int32
 }
 
 // change is where a key and a row are.
@@ -29,6 +32,8 @@ type change struct {
 }
 
 var hashSeed = maphash.MakeSeed()
+
+func hashOf(key rows.Row) uint32 { return uint32(maphash.Bytes(hashSeed, key)) }
 
 // Grow makes room for some more changes.
 func (c *Changes) Grow(count int) { c.list = slices.Grow(c.list, count) }
@@ -121,10 +126,10 @@ func (c *Changes) rowOver(index int, older rows.Row) rows.Row {
 
 // indexOf returns the index of a key's change, or -1.
 func (c *Changes) indexOf(key rows.Row) int {
-	if c.keys == 0 {
-		return -1
+	if c.slots == nil {
+		c.rehash()
 	}
-	return int(*c.slotOf(key, uint32(maphash.Bytes(hashSeed, key)))) - 1
+	return int(*c.slotOf(key, hashOf(key))) - 1
 }
 
 // slotOf returns the slot that a key has, or the empty one that it would get.
@@ -138,33 +143,44 @@ func (c *Changes) slotOf(key rows.Row, hash uint32) *int32 {
 }
 
 func (c *Changes) set(key rows.Row, to change) {
-	if 2*c.keys >= len(c.slots) {
-		c.growSlots()
-	}
+	if !c.ascendsTo(key) {
+		if 2*c.keys >= len(c.slots) {
+			c.rehash()
+		}
 
-	to.hash = uint32(maphash.Bytes(hashSeed, key))
-	slot := c.slotOf(key, to.hash)
-	if *slot > 0 {
-		c.list[*slot-1] = to
-		return
+		to.hash = hashOf(key)
+		slot := c.slotOf(key, to.hash)
+		if *slot > 0 {
+			c.list[*slot-1] = to
+			return
+		}
+		*slot = int32(len(c.list) + 1)
 	}
 
 	c.list, c.keys = append(c.list, to), c.keys+1
-	*slot = int32(len(c.list))
 	c.keyRange.add(key.Field(0))
 }
 
-func (c *Changes) growSlots() {
-	size := max(16, 2*len(c.slots))
-	for size < 2*cap(c.list) {
+// ascendsTo reports whether a key is known to be new without a hash table.
+func (c *Changes) ascendsTo(key rows.Row) bool {
+	if c.slots != nil || c.keys < len(c.list) {
+		return false
+	}
+	return c.keys == 0 || bytes.Compare(key, c.keyAt(c.keys-1)) > 0
+}
+
+// rehash makes a hash table that has room for more keys.
+func (c *Changes) rehash() {
+	size := 16
+	for size <= 2*cap(c.list) {
 		size *= 2
 	}
 
-	former := c.slots
 	c.slots = make([]int32, size)
-	for _, slot := range former {
-		if index := int(slot) - 1; index >= 0 {
-			*c.slotOf(c.keyAt(index), c.list[index].hash) = slot
+	for i := range c.list {
+		if key := c.keyAt(i); len(key) > 0 {
+			c.list[i].hash = hashOf(key)
+			*c.slotOf(key, c.list[i].hash) = int32(i + 1)
 		}
 	}
 }

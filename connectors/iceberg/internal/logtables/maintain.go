@@ -6,9 +6,11 @@ import (
 )
 
 // A compaction merges small files when there are enough of them. Sizes are those after compression. A file that is small only
-// because it compresses well does not count, since merging could not make it larger.
+// because it compresses well does not count, since merging could not make it larger. Nor does one with the rows of a full
+// batch, or a task that is behind would write each row twice.
 const (
 	smallFileBytes  = 4 << 20
+	smallFileRows   = 100_000
 	minFilesToMerge = 10
 	maxBytesToMerge = 64 << 20
 )
@@ -32,7 +34,8 @@ func (t *Table) maintain(ctx context.Context, v *Version) error {
 func filesToMerge(c *Contents) map[string]*File {
 	small, size := map[string]*File{}, int64(0)
 	for path, f := range c.Files {
-		if f.Size < smallFileBytes && f.RowBytes < maxFileBytes/4 && size < maxBytesToMerge {
+		isSmall := f.Size < smallFileBytes && f.RowBytes < maxFileBytes/4 && f.Rows < smallFileRows
+		if isSmall && size < maxBytesToMerge {
 			small[path], size = f, size+f.Size
 		}
 	}
