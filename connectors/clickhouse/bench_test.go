@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"math/big"
 	"net/url"
-	"os"
-	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -17,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-const benchRows, benchRowsOfInsert = 500_000, 100_000
+const benchRows, benchRowsOfInsert = 1_000_000, 100_000
 
 var orderSchema = connectapi.NewStruct("order").
 	Field("id", connectapi.Int64Schema).
@@ -28,7 +26,6 @@ var orderSchema = connectapi.NewStruct("order").
 	Field("active", connectapi.BooleanSchema).MustBuild()
 
 // BenchmarkBesideLoop compares the sink in its plugin with a loop that makes up the same JSON, and inserts it with the same client.
-// They take turns. The CPU time of the server is not counted.
 func BenchmarkBesideLoop(b *testing.B) {
 	s := testenv.SharedClickHouse(b)
 	s.MustQuery(b, "CREATE OR REPLACE TABLE default.orders (id Int64, name String, quantity Int32, price Decimal(12, 2), "+
@@ -40,36 +37,12 @@ func BenchmarkBesideLoop(b *testing.B) {
 			"price": connectapi.Decimal{Unscaled: big.NewInt(int64(i)), Scale: 2}, "created": int64(1_700_000_000_000 + i),
 		})
 	}
-	k := startTask(b, "orders", configFor(s))
 
-	var sink, loop struct{ wall, cpu time.Duration }
-	measure := func(total *struct{ wall, cpu time.Duration }, pid int, run func()) {
-		began, cpu := time.Now(), process.CPU(pid)
-		run()
-		total.wall, total.cpu = total.wall+time.Since(began), total.cpu+process.CPU(pid)-cpu
+	loop := sinktest.Loop{Run: func() { insertInLoop(b, s) }, CPU: process.CPU, CheckAndEmpty: func() {
 		expectRows(b, s, "SELECT count() AS n FROM default.orders", fmt.Sprint("n=", benchRows))
 		s.MustQuery(b, "TRUNCATE TABLE default.orders")
-	}
-
-	residentBytes := 0
-	for b.Loop() {
-		measure(&sink, k.Process.PID(), func() {
-			for batch := range slices.Chunk(records[1:], 2000) {
-				k.Send(batch...)
-				residentBytes = max(residentBytes, k.Process.ResidentBytes())
-			}
-			k.Write(records[0])
-		})
-		measure(&loop, os.Getpid(), func() { insertInLoop(b, s) })
-	}
-
-	rows := float64(b.N * benchRows)
-	b.ReportMetric(rows/sink.wall.Seconds(), "rows/s")
-	b.ReportMetric(rows/loop.wall.Seconds(), "loop-rows/s")
-	b.ReportMetric(loop.wall.Seconds()/sink.wall.Seconds(), "x-loop")
-	b.ReportMetric(sink.cpu.Seconds()*1e6/rows, "µs-cpu/row")
-	b.ReportMetric(loop.cpu.Seconds()*1e6/rows, "loop-µs-cpu/row")
-	b.ReportMetric(float64(residentBytes>>20), "MB")
+	}}
+	startTask(b, "orders", configFor(s)).BenchmarkBesideLoop(b, records, loop)
 }
 
 func insertInLoop(b *testing.B, s *testenv.ClickHouse) {

@@ -22,23 +22,50 @@ const pageKeys = 500
 type keyspace struct {
 	prefix string // of the rows
 	index  string // a sorted set, if the table has no key in the source
+
+	// Only a key with one of these fields is a row. The others are the user's, and are left alone. Nil: all keys count.
+	keyFields []string
 }
 
 func (k keyspace) suffixOf(key string) string { return key[len(k.prefix):] }
 
+// has reports whether the value of a key is a row.
+func (k keyspace) has(row storedRow) bool {
+	hasField := func(name string) bool { _, isSet := row[name]; return isSet }
+	return row != nil && (k.keyFields == nil || slices.ContainsFunc(k.keyFields, hasField))
+}
+
+// withAllKeys is for a caller that reads the keys anyway, and asks [keyspace.has] itself.
+func (k keyspace) withAllKeys() keyspace {
+	k.keyFields = nil
+	return k
+}
+
 func (t *target) live(name replica.Name) keyspace {
-	return keyspace{t.prefix + name.Table + ":", ownPrefix + "index:" + t.prefix + name.Table}
+	return keyspace{prefix: t.prefix + name.Table + ":", index: ownPrefix + "index:" + t.prefix + name.Table}
 }
 
 func (t *target) staging(name replica.Name) keyspace {
-	return keyspace{ownPrefix + "staged:" + t.prefix + name.Table + ":", ownPrefix + "staged-index:" + t.prefix + name.Table}
+	return keyspace{prefix: ownPrefix + "staged:" + t.prefix + name.Table + ":", index: ownPrefix + "staged-index:" + t.prefix + name.Table}
+}
+
+// rowsOf returns the live keyspace of a table, whose rows may also have the columns of another definition. That may be nil.
+func (t *target) rowsOf(described, other *replica.Table) keyspace {
+	space := t.live(described.Name)
+	for _, d := range []*replica.Table{described, other} {
+		if d != nil {
+			space.keyFields = append(space.keyFields, d.Columns[d.Key[0]].Name)
+		}
+	}
+	space.keyFields = slices.Compact(space.keyFields)
+	return space
 }
 
 func (t *target) keyspaceOf(described *replica.Table) keyspace {
 	if described.IsStaged {
 		return t.staging(described.Name)
 	}
-	return t.live(described.Name)
+	return t.rowsOf(described, nil)
 }
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
@@ -50,13 +77,28 @@ func (t *target) eachPage(ctx context.Context, space keyspace, visit func(keys [
 		if err != nil {
 			return classify(err)
 		}
-		if len(keys) > 0 {
+		if keys, err = t.onlyRows(ctx, space, keys); len(keys) > 0 {
 			err = visit(keys)
 		}
 		if cursor = next; cursor == 0 || err != nil {
 			return err
 		}
 	}
+}
+
+// onlyRows removes the keys that are no rows.
+func (t *target) onlyRows(ctx context.Context, space keyspace, keys []string) (rows []string, err error) {
+	if space.keyFields == nil || len(keys) == 0 {
+		return keys, nil
+	}
+
+	stored, err := t.readRows(ctx, keys)
+	for i, row := range stored {
+		if space.has(row) {
+			rows = append(rows, keys[i])
+		}
+	}
+	return rows, err
 }
 
 // changePages runs a transaction for each page of keys.
@@ -169,7 +211,7 @@ func (t *target) Create(ctx context.Context, s *replica.Step) error {
 		return classify(err)
 	}
 	if isVacant {
-		return t.clearAndStore(ctx, s, t.live(s.Table.Name))
+		return t.clearAndStore(ctx, s, t.rowsOf(s.Table, nil))
 	}
 	return t.storeState(ctx, s)
 }
@@ -184,7 +226,11 @@ func (t *target) Truncate(ctx context.Context, s *replica.Step) error {
 
 // Swap replaces one key after the other, so readers find the old or the new value of each row.
 func (t *target) Swap(ctx context.Context, s *replica.Step) error {
-	live, staging, f := t.live(s.Table.Name), t.staging(s.Table.Name), t.fenceOf(s.Table.Name, s)
+	live, staging, f := t.rowsOf(s.Table, s.From), t.staging(s.Table.Name), t.fenceOf(s.Table.Name, s)
+	if s.From == nil { // it is adopted
+		live = live.withAllKeys()
+	}
+
 	err := t.changePages(ctx, f, live, func(pipe goredis.Pipeliner, keys []string) error {
 		found, err := t.client.Pipelined(ctx, func(lookups goredis.Pipeliner) error {
 			for _, key := range keys {
@@ -250,10 +296,15 @@ func (t *target) Alter(ctx context.Context, s *replica.Step) error {
 
 // rewriteRows stores the rows that change has changed, and then the state of a step.
 func (t *target) rewriteRows(ctx context.Context, s *replica.Step, change func(goredis.Pipeliner, string, storedRow) bool) error {
-	err := t.changePages(ctx, t.fenceOf(s.Table.Name, s), t.keyspaceOf(s.Table), func(pipe goredis.Pipeliner, keys []string) error {
+	space := t.keyspaceOf(s.Table)
+	if !s.Table.IsStaged {
+		space = t.rowsOf(s.Table, s.From)
+	}
+
+	err := t.changePages(ctx, t.fenceOf(s.Table.Name, s), space.withAllKeys(), func(pipe goredis.Pipeliner, keys []string) error {
 		rows, err := t.readRows(ctx, keys)
 		for i, row := range rows {
-			if row != nil && change(pipe, keys[i], row) {
+			if space.has(row) && change(pipe, keys[i], row) {
 				t.queueStoredRow(ctx, pipe, keys[i], row)
 			}
 		}
@@ -267,7 +318,7 @@ func (t *target) rewriteRows(ctx context.Context, s *replica.Step, change func(g
 
 // Rename copies the rows, moves the state, and removes the old rows. While a name has rows and no state, it is marked as vacant.
 func (t *target) Rename(ctx context.Context, s *replica.Step) error {
-	from, to, f := t.live(s.From.Name), t.live(s.Table.Name), t.fenceOf(s.From.Name, s)
+	from, to, f := t.rowsOf(s.From, nil), t.rowsOf(s.Table, nil), t.fenceOf(s.From.Name, s)
 	markVacant := func(pipe goredis.Pipeliner, name replica.Name) error {
 		pipe.Del(ctx, t.stateKey(name))
 		return pipe.HSet(ctx, t.stateKey(name), "vacant", "true").Err()

@@ -1,8 +1,10 @@
 package redis
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,10 +36,10 @@ func must(t testing.TB, err error) {
 type server struct {
 	*testenv.Redis
 	client *goredis.Client
-	t      *testing.T
+	t      testing.TB
 }
 
-func startServer(t *testing.T, flavor string, args ...string) *server {
+func startServer(t testing.TB, flavor string, args ...string) *server {
 	s := &server{Redis: testenv.StartRedis(t, flavor, args...), t: t}
 	s.client = goredis.NewClient(&goredis.Options{Addr: s.Addr(), Protocol: 2})
 	t.Cleanup(func() { s.client.Close() })
@@ -168,6 +170,26 @@ func runAcceptance(t *testing.T, s *server) {
 			Want: func(i int) string { return fmt.Sprintf("Struct{id=%d-0,body={n=%d},stream=events}", i+1, i) },
 		})
 	})
+}
+
+func TestKeysThatAreNoRowsStay(t *testing.T) {
+	tier.In(t, tier.Full)
+	s, ctx := startServer(t, "redis"), t.Context()
+	target := newTarget(s.client, SinkConfig{})
+	users := &replica.Table{Name: replica.Name{Table: "users"}, Columns: []replica.Column{{Name: "id"}}, Key: []int{0}}
+	must(t, s.client.Set(ctx, "users:count", 1, 0).Err())
+	must(t, s.client.HSet(ctx, "users:1:session", "token", "abc").Err())
+
+	for i, step := range []func(context.Context, *replica.Step) error{target.Swap, target.Truncate} {
+		must(t, s.client.HSet(ctx, "users:1", "id", 1).Err())
+
+		must(t, step(ctx, &replica.Step{Table: users, From: users, State: replica.State{Revision: int64(i + 1)}}))
+
+		keys := s.client.Keys(ctx, "users:*").Val()
+		if slices.Sort(keys); !slices.Equal(keys, []string{"users:1:session", "users:count"}) {
+			t.Errorf("step %d leaves the keys %v", i, keys)
+		}
+	}
 }
 
 func TestReplicasEqualTheirSources(t *testing.T) {

@@ -18,11 +18,12 @@ func (t *target) Scan(
 ) error {
 	var texts tablescan.Row
 	seed, seen := maphash.MakeSeed(), map[uint64]struct{}{} // so that a key that comes twice is no surplus row
-	return t.eachPage(ctx, t.keyspaceOf(described), func(keys []string) error {
+	space := t.keyspaceOf(described)
+	return t.eachPage(ctx, space.withAllKeys(), func(keys []string) error {
 		rows, err := t.readRows(ctx, keys)
 		for i := 0; err == nil && i < len(rows); i++ {
 			hash := maphash.String(seed, keys[i])
-			if _, isRepeated := seen[hash]; isRepeated || rows[i] == nil {
+			if _, isRepeated := seen[hash]; isRepeated || !space.has(rows[i]) {
 				continue
 			}
 			seen[hash] = struct{}{}

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -28,6 +29,19 @@ const (
 	rowsPerBatch           = 2000
 )
 
+// feeder makes records for a task.
+type feeder struct {
+	*task
+	mapped [][]byte
+}
+
+func (s *feeder) close() {
+	s.task.close()
+	for _, memory := range s.mapped {
+		must(s, syscall.Munmap(memory))
+	}
+}
+
 func inOrder(count int) []int {
 	ids := make([]int, count)
 	for i := range ids {
@@ -36,15 +50,23 @@ func inOrder(count int) []int {
 	return ids
 }
 
-// orders returns batches with a record for each id, and the bytes of their keys and values.
-func (s *task) orders(ids []int) (batches []func() *connectapi.Records, size int) {
+// orders returns batches with a record for each id, and their size. As in a plugin, they are outside the heap.
+func (s *feeder) orders(ids []int) (batches []func() *connectapi.Records, size int) {
 	key := tombstone(0).key.Schema()
 	value := upsert(0, "customer", long, 0, "status", text, "", "note", text, "", "created", long, 0).value.Schema()
 	encode := func(schema *connectapi.Schema, fields map[string]any) connectapi.Value {
 		encoded, err := connectapi.Encode(schema, fields)
 		must(s, err)
-		size += len(encoded.Encoded())
 		return encoded
+	}
+
+	const maxRecordBytes = 100
+	memory, err := syscall.Mmap(-1, 0, len(ids)*maxRecordBytes, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	must(s, err)
+	s.mapped = append(s.mapped, memory)
+	keep := func(encoded []byte) []byte {
+		size += copy(memory[size:], encoded)
+		return memory[size-len(encoded) : size]
 	}
 
 	var records []record
@@ -53,7 +75,7 @@ func (s *task) orders(ids []int) (batches []func() *connectapi.Records, size int
 			"id": id, "customer": rand.N(50_000), "status": "shipped", "note": fmt.Sprint("note for order ", rand.Int()), "created": 1<<40 + id,
 		})})
 		if len(records) == rowsPerBatch {
-			batches, records = append(batches, s.batchOf(records)), nil
+			batches, records = append(batches, s.batchIn(records, keep)), nil
 		}
 	}
 	return batches, size
@@ -71,7 +93,7 @@ func (c *cost) add(run func()) {
 
 // BenchmarkBesideLoop compares a task with a loop that converts the same records, and writes them into a Parquet file with the
 // format's columns. For updates, the loop merges them into that file, as often as the task has committed. The memory is the peak
-// of the process so far, less the records.
+// of the process while the task runs, less the records.
 func BenchmarkBesideLoop(b *testing.B) {
 	appends := config{"delta.write.mode": "append", "hoodie.datasource.write.operation": "insert"}
 
@@ -93,21 +115,28 @@ func BenchmarkBesideLoop(b *testing.B) {
 			var sink, loop cost
 			var ids []int
 			var recordBytes int
+			var peak float64
 			for b.Loop() {
 				l, bare := newLake(b, c.variant, c.settings), &bareLoop{B: b, format: c.format, hasKey: c.settings == nil}
-				s := l.start()
-				ids = inOrder(addedRows)
+				s := &feeder{task: l.start()}
+				ids, recordBytes = inOrder(addedRows), 0
 				if c.updates {
-					existing, _ := s.orders(inOrder(updatedRows))
+					existing, size := s.orders(inOrder(updatedRows))
+					recordBytes = size
 					s.writeAll(existing)
 					bare.add(existing)
 					ids = rand.Perm(updatedRows)
 				}
 				batches, size := s.orders(ids)
-				recordBytes = size
+				recordBytes += size
 
 				before := l.countCommits()
-				sink.add(func() { s.writeAll(batches) })
+				sink.add(func() {
+					must(b, os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)) // forgets the peak
+					s.writeAll(batches)
+				})
+				resident, _ := process.PeakResidentMB(os.Getpid())
+				peak = max(peak, resident-float64(recordBytes>>20))
 				if commits := l.countCommits() - before; c.updates {
 					loop.add(func() { bare.update(batches, commits) })
 				} else {
@@ -118,12 +147,11 @@ func BenchmarkBesideLoop(b *testing.B) {
 			}
 
 			count := float64(b.N * len(ids))
-			peak, _ := process.PeakResidentMB(os.Getpid())
 			b.ReportMetric(count/sink.took.Seconds(), "rows/s")
 			b.ReportMetric(loop.took.Seconds()/sink.took.Seconds(), "x-loop")
 			b.ReportMetric(float64(sink.cpu.Microseconds())/count, "CPU-µs/row")
 			b.ReportMetric(float64(loop.cpu.Microseconds())/count, "loop-CPU-µs/row")
-			b.ReportMetric(peak-float64(recordBytes>>20), "peak-MB")
+			b.ReportMetric(peak, "peak-MB")
 		})
 	}
 }

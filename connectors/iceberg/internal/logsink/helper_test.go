@@ -237,6 +237,11 @@ func named(id int, name string) record { return upsert(id, "name", text, name) }
 
 // batchOf returns records as the worker passes them.
 func (s *task) batchOf(records []record) func() *connectapi.Records {
+	return s.batchIn(records, slices.Clone)
+}
+
+// batchIn is like batchOf, with the encoded records where keep puts them.
+func (s *task) batchIn(records []record, keep func([]byte) []byte) func() *connectapi.Records {
 	catalog, directory := connectapi.NewCatalog(), connectapi.NewDirectory()
 	batch, route := connectapi.NewBatch(catalog), &connectapi.Route{}
 	for _, r := range records {
@@ -254,9 +259,11 @@ func (s *task) batchOf(records []record) func() *connectapi.Records {
 	for _, route := range routes {
 		must(s, directory.AddRoute(route.ID, route.Route))
 	}
+
+	encoded, count, base := keep(batch.Encoded()), batch.Len(), batch.Base()
 	return func() *connectapi.Records {
 		fail := func(_ *connectapi.Record, err error) { s.failures = append(s.failures, err) }
-		return connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory, fail)
+		return connectapi.NewRecords(encoded, count, base, directory, fail)
 	}
 }
 
