@@ -20,6 +20,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-redis":      loadIntoRedis,
 	"sync-mongodb":    loadIntoMongoDB,
 	"mongodb":         mongoDBSection,
+	"replicator":      replicatorSection,
 	"sync-lakes":      loadIntoOtherLakes,
 	"sync-tables":     loadManyTables,
 	"sync-changes":    changesSection,

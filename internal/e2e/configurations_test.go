@@ -112,7 +112,10 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 }
 
 // pagesWithOwnTests have examples that other tests run, since their servers take long to install.
-var pagesWithOwnTests = []string{"clickhouse.md", "mongodb.md", "mongodb-sink.md", "redis-sink.md", "redis-stream-source.md"}
+var pagesWithOwnTests = []string{
+	"replicator.md",
+	"clickhouse.md", "mongodb.md", "mongodb-sink.md", "redis-sink.md", "redis-stream-source.md",
+}
 
 func (c *configurationCase) runExampleOn(t *testing.T, path string) {
 	_, example, _ := strings.Cut(readFile(t, path), "```json\n")

@@ -36,6 +36,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/redis"
+	"github.com/penstockio/penstock/connectors/replicator"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -135,7 +136,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 	}
 
 	for _, connector := range []connectapi.Connector{
-		mysql.Source, postgres.Source, jdbcsource.Source, file.Source,
+		mysql.Source, postgres.Source, jdbcsource.Source, file.Source, replicator.Replicator,
 		clickhouse.Sink, doris.Sink, doris.StarRocksSink,
 		elasticsink.Sink, lake.Sink, jdbcsink.Sink, mongosink.Sink, redis.Sink, datagen.Blackhole,
 	} {

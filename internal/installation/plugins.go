@@ -51,6 +51,7 @@ var Plugins = []Plugin{
 		Classes:     []string{"redis-sink", "redis-stream-source"},
 		SinkSchemes: []string{"redis", "rediss", "valkey", "valkeys"},
 	},
+	{Name: "replicator", Classes: []string{"replicator", "replicator-checkpoint", "replicator-heartbeat", "replicator-source"}},
 }
 
 // FilePrefix precedes the name of a plugin in that of its executable.

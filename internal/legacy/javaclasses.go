@@ -128,6 +128,21 @@ var JavaClasses = []JavaClass{
 		TaskClass: "com.redis.kafka.connect.source.RedisStreamSourceTask",
 	},
 	{
+		Class:     "org.apache.kafka.connect.mirror.MirrorSourceConnector",
+		Connector: "replicator-source",
+		TaskClass: "org.apache.kafka.connect.mirror.MirrorSourceTask",
+	},
+	{
+		Class:     "org.apache.kafka.connect.mirror.MirrorCheckpointConnector",
+		Connector: "replicator-checkpoint",
+		TaskClass: "org.apache.kafka.connect.mirror.MirrorCheckpointTask",
+	},
+	{
+		Class:     "org.apache.kafka.connect.mirror.MirrorHeartbeatConnector",
+		Connector: "replicator-heartbeat",
+		TaskClass: "org.apache.kafka.connect.mirror.MirrorHeartbeatTask",
+	},
+	{
 		Class:     "io.confluent.kafka.connect.datagen.DatagenConnector",
 		Connector: "datagen",
 		TaskClass: "io.confluent.kafka.connect.datagen.DatagenTask",
