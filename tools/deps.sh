@@ -240,6 +240,8 @@ need_pgsync() {
   need_redis
 }
 need_iceberg() { install_jars iceberg; }
+need_flink() { install_jars flink; }
+need_streams() { install_jars streams; }
 need_lake_readers() { install_python venv deltalake==1.7.0 hudi==0.5.0; }
 need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
 need_vault() { install_conda vault vault=2.0.1; }
