@@ -160,6 +160,19 @@ func TestReplicasFollowChangesThatAreUndoneAtOnce(t *testing.T) {
 	}
 }
 
+func TestANewerTableLeavesItsNameToAnOlderOneForGood(t *testing.T) {
+	r := replicate(t, nil, "CREATE TABLE users (id int PRIMARY KEY)")
+	r.apply("CREATE SCHEMA archive", `CREATE TABLE archive."Users" (id int PRIMARY KEY)`)
+
+	r.applyWhileDown("DROP TABLE users", `ALTER TABLE archive."Users" ADD name text`, `INSERT INTO archive."Users" VALUES (1, 'a')`)
+
+	r.Want("Users", "id,name", "1,a")
+	older, newer := r.Table("users").Definition, r.Table("Users").Definition
+	if len(older.Namesakes) != 0 || len(newer.Namesakes) != 1 || newer.Namesakes[0] != older.Name {
+		t.Errorf("the older table has the namesakes %v, and the newer one %v", older.Namesakes, newer.Namesakes)
+	}
+}
+
 func TestTableWithoutReplicaIdentityIsPaused(t *testing.T) {
 	r := replicate(t, nil, "CREATE TABLE good (id int PRIMARY KEY)", "CREATE TABLE link (a int)", "INSERT INTO link VALUES (1), (1)")
 
