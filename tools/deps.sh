@@ -239,6 +239,21 @@ need_pgsync() {
   install_python pgsync pgsync==7.3.0
   need_redis
 }
+need_nats() { has nats-server || unpack_package nats-server; }
+need_mosquitto() { install_from_suite mosquitto trixie mosquitto usr/sbin/mosquitto; }
+need_rabbitmq() { install_conda rabbitmq-server rabbitmq-server=4.2.5 rabbitmq; }
+need_rocketmq() {
+  install_commands ip:iproute2
+  install_jars rocketmq
+}
+need_artemis() {
+  [ ! -e "$cache/artemis/.ok" ] || return 0
+  install_commands javac:default-jdk-headless mvn:maven
+  echo "fetching Artemis into $cache/artemis"
+  mkdir -p "$cache/artemis"
+  (cd "$cache/artemis" && mvn -q -B dependency:unpack -Dartifact=org.apache.activemq:apache-artemis:2.40.0:zip:bin -DoutputDirectory=.)
+  touch "$cache/artemis/.ok"
+}
 need_iceberg() { install_jars iceberg; }
 need_flink() { install_jars flink; }
 need_streams() { install_jars streams; }

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/plugintest"
 )
 
-// Suite is a [Source], a [Sink] or a [Table].
+// Suite is a [Source], a [QueueSource], a [Sink] or a [Table].
 type Suite interface{ run(t *testing.T) }
 
 // Run tests a connector.

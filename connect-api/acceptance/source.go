@@ -37,14 +37,14 @@ type sourceTest struct {
 	resumeAt int // the record that follows the committed position
 }
 
-func (s Source) run(t *testing.T) {
+func (s Source) newTest() *sourceTest {
 	if s.Text == nil {
 		s.Text = func(row *connectapi.RawRow) (string, error) {
 			text, err := row.Value.AppendText(nil)
 			return string(text), err
 		}
 	}
-	st := &sourceTest{Source: s, connector: connector{
+	return &sourceTest{Source: s, connector: connector{
 		binary:   s.Binary,
 		env:      s.Env,
 		name:     s.Connector,
@@ -52,6 +52,10 @@ func (s Source) run(t *testing.T) {
 		wrong:    s.Wrong,
 		wrongKey: s.WrongKey,
 	}}
+}
+
+func (s Source) run(t *testing.T) {
+	st := s.newTest()
 
 	t.Run("Describe", func(t *testing.T) { st.testDescription(t, false) })
 	t.Run("ConfigFindings", st.testValidation)

@@ -115,6 +115,7 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 var pagesWithOwnTests = []string{
 	"replicator.md",
 	"clickhouse.md", "mongodb.md", "mongodb-sink.md", "redis-sink.md", "redis-stream-source.md",
+	"amqp.md", "mqtt.md", "nats.md", "rabbitmq.md", "rocketmq.md",
 }
 
 func (c *configurationCase) runExampleOn(t *testing.T, path string) {

@@ -46,12 +46,16 @@ var Plugins = []Plugin{
 	},
 	{Name: "mysql", Classes: []string{"mysql"}, SourceSchemes: []string{"mariadb", "mysql"}},
 	{Name: "postgres", Classes: []string{"postgres"}, SourceSchemes: []string{"postgres", "postgresql"}},
+	{Name: "queues", Classes: []string{
+		"amqp-sink", "amqp-source", "mqtt-sink", "mqtt-source", "nats-sink", "nats-source", "rabbitmq-sink", "rabbitmq-source",
+	}},
 	{
 		Name:        "redis",
 		Classes:     []string{"redis-sink", "redis-stream-source"},
 		SinkSchemes: []string{"redis", "rediss", "valkey", "valkeys"},
 	},
 	{Name: "replicator", Classes: []string{"replicator", "replicator-checkpoint", "replicator-heartbeat", "replicator-source"}},
+	{Name: "rocketmq", Classes: []string{"rocketmq-sink", "rocketmq-source"}},
 }
 
 // FilePrefix precedes the name of a plugin in that of its executable.

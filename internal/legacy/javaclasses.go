@@ -143,6 +143,36 @@ var JavaClasses = []JavaClass{
 		TaskClass: "org.apache.kafka.connect.mirror.MirrorHeartbeatTask",
 	},
 	{
+		Class:     "io.confluent.connect.rabbitmq.RabbitMQSourceConnector",
+		Connector: "rabbitmq-source",
+		TaskClass: "io.confluent.connect.rabbitmq.RabbitMQSourceTask",
+	},
+	{
+		Class:     "io.confluent.connect.rabbitmq.sink.RabbitMQSinkConnector",
+		Connector: "rabbitmq-sink",
+		TaskClass: "io.confluent.connect.rabbitmq.sink.RabbitMQSinkTask",
+	},
+	{
+		Class:     "io.confluent.connect.activemq.ActiveMQSourceConnector",
+		Connector: "amqp-source",
+		TaskClass: "io.confluent.connect.activemq.ActiveMQSourceTask",
+	},
+	{
+		Class:     "io.confluent.connect.jms.ActiveMqSinkConnector",
+		Connector: "amqp-sink",
+		TaskClass: "io.confluent.connect.jms.ActiveMqSinkTask",
+	},
+	{
+		Class:     "io.confluent.connect.mqtt.MqttSourceConnector",
+		Connector: "mqtt-source",
+		TaskClass: "io.confluent.connect.mqtt.MqttSourceTask",
+	},
+	{
+		Class:     "io.confluent.connect.mqtt.MqttSinkConnector",
+		Connector: "mqtt-sink",
+		TaskClass: "io.confluent.connect.mqtt.MqttSinkTask",
+	},
+	{
 		Class:     "io.confluent.kafka.connect.datagen.DatagenConnector",
 		Connector: "datagen",
 		TaskClass: "io.confluent.kafka.connect.datagen.DatagenTask",

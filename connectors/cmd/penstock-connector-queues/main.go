@@ -1,0 +1,9 @@
+// Command penstock-connector-queues is the plugin for RabbitMQ, AMQP 1.0, MQTT and NATS.
+package main
+
+import (
+	"github.com/penstockio/penstock/connect-api/serve"
+	"github.com/penstockio/penstock/connectors/queues"
+)
+
+func main() { serve.Main(queues.Connectors...) }
