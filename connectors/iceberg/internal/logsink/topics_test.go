@@ -3,9 +3,11 @@ package logsink_test
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -25,6 +27,31 @@ func TestTablesFollowChangesAndSchemas(t *testing.T) {
 		s.commit(upsert(3, "n", long, 1<<40), upsert(3, "name", text, "C"), tombstone(4), upsert(4, "n", integer, 4))
 
 		l.wantRows(l.read(topic), "id:1 n:7 name:a", "id:3 n:1099511627776 name:C", "id:4 n:4", "id:5 name:e", "id:6 name:f")
+	})
+}
+
+func TestTheIndexIsOnlyBuiltForFewChangesInLargeFiles(t *testing.T) {
+	tier.In(t, tier.Full)
+	forEachVariant(t, func(l *lake) {
+		s, want := l.start(), map[int]string{}
+		commit := func(from, to int, name string) (hasIndex bool) {
+			var records []record
+			for id := from; id < to; id++ {
+				records, want[id] = append(records, named(id, name)), fmt.Sprintf("id:%d name:%s", id, name)
+			}
+			s.commit(records...)
+
+			files, err := os.ReadDir(l.config["index.dir"])
+			must(l, err)
+			return len(files) > 0
+		}
+
+		got := []bool{commit(0, 500, "loaded"), commit(500, 501, "new"), commit(400, 501, "many"), commit(7, 9, "few"), commit(8, 9, "again")}
+
+		if !slices.Equal(got, []bool{false, false, false, true, true}) {
+			l.Errorf("there is an index after these commits: %v", got)
+		}
+		l.wantRows(l.read(topic), slices.Collect(maps.Values(want))...)
 	})
 }
 
