@@ -3,6 +3,7 @@ package textfile
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strings"
 
 	"golang.org/x/text/encoding"
@@ -108,4 +109,12 @@ func (e *Encoding) Convert(text []byte) (converted []byte, hasReplaced bool) {
 		converted = converted[len(byteOrderMark):]
 	}
 	return converted, hasReplaced
+}
+
+// NewReader returns a reader of the same text in UTF-8. Unlike [Encoding.ToUTF8], it keeps a byte order mark.
+func (e *Encoding) NewReader(r io.Reader) io.Reader {
+	if e.codec == nil {
+		return r
+	}
+	return e.codec.NewDecoder().Reader(r)
 }

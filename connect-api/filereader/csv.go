@@ -1,0 +1,263 @@
+package filereader
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// csvRows reads the rows of a CSV file as cells.
+type csvRows struct {
+	*text
+	layout   layout
+	splitter splitter
+
+	row  []byte // the last one, as it is in the file
+	line int64  // on which it begins
+}
+
+// nextCells returns a cell for each column. It skips blank rows, and the header where files were joined.
+func (r *csvRows) nextCells() ([]cell, error) {
+	for {
+		if err := r.splitNext(); err != nil {
+			return nil, err
+		}
+
+		cells, width := r.splitter.cells, len(r.layout.names)
+		filled := len(cells)
+		for filled > 0 && len(trim(cells[filled-1].text)) == 0 {
+			filled--
+		}
+		if filled == 0 || r.isHeader(cells[:filled]) {
+			continue
+		}
+
+		if len(cells) < width || filled > width {
+			return nil, r.errWidth(len(cells))
+		}
+		for i := 0; i < width && r.layout.isPadded; i++ {
+			if !cells[i].isQuoted {
+				cells[i].text = trim(cells[i].text)
+			}
+		}
+		return cells[:width], nil
+	}
+}
+
+func (r *csvRows) errWidth(cells int) error {
+	width := len(r.layout.names)
+	err := brokenRow(r.line, r.row, fmt.Errorf("the row has %d cells for %d columns; check its separators and quotes", cells, width))
+	if cells < width && r.row[len(r.row)-1] != r.lineEnd {
+		err.Problem, err.Err = Incomplete, errors.New("the file ends in the middle of a row, or is still being written")
+	}
+	return err
+}
+
+func (r *csvRows) isHeader(cells []cell) bool {
+	return len(cells) > 1 && slices.EqualFunc(cells, r.layout.header, func(c cell, name string) bool {
+		return string(bytes.TrimPrefix(c.text, []byte(byteOrderMark))) == name
+	})
+}
+
+// splitNext divides the next row, and moves behind it.
+func (r *csvRows) splitNext() error {
+	for limit := r.file.maxRecordBytes(); ; r.fill() {
+		rest := r.unread()
+		if len(rest) == 0 && r.err != nil {
+			return r.err
+		}
+
+		r.line = r.at.Row + 1
+		size, lines, err := r.splitter.split(rest[:min(len(rest), limit)], r.isAtEnd() && len(rest) <= limit)
+		switch {
+		case size > 0:
+			r.row = rest[:size]
+			r.advance(size, lines)
+			return r.convertRow(err)
+		case len(rest) > limit && bytes.IndexByte(rest[:limit], r.lineEnd) < 0:
+			return r.skipLongLine()
+		case len(rest) > limit:
+			return &Error{Line: r.line, Err: fmt.Errorf("a quote is not closed, or %w", r.file.errTooLong())}
+		case r.isAtEnd():
+			return &Error{Problem: Incomplete, Line: r.line, Err: errors.New("a quote is not closed, or the file is still being written")}
+		case r.err != nil:
+			return r.err
+		}
+	}
+}
+
+// convertRow divides the last row again if it was not in UTF-8.
+func (r *csvRows) convertRow(splitErr error) error {
+	if splitErr != nil {
+		return brokenRow(r.line, r.row, splitErr)
+	}
+
+	converted, err := r.file.toUTF8(r.row)
+	if err == nil && len(converted) != len(r.row) {
+		_, _, err = r.splitter.split(converted, true)
+	}
+	if err != nil {
+		return brokenRow(r.line, r.row, err)
+	}
+	return nil
+}
+
+// csvDecoder makes structs of rows.
+type csvDecoder struct {
+	csvRows
+	target  *connectapi.Schema
+	columns []csvColumn // one for each field of target
+
+	isBareNull, isQuotedNull bool // of empty cells of text
+}
+
+type csvColumn struct {
+	converter
+	index int // among the cells; negative if the file lacks it
+}
+
+func openCSV(f *file) (decoder, error) {
+	t, err := openText(f)
+	if err != nil {
+		return nil, err
+	}
+	defer t.close()
+
+	l, err := readLayout(t)
+	if err != nil {
+		return nil, err
+	}
+	d := &csvDecoder{
+		csvRows:      csvRows{text: t, layout: l, splitter: splitter{dialect: l.dialect}},
+		target:       f.Schema,
+		isBareNull:   f.Nulls != "NEITHER" && f.Nulls != "EMPTY_QUOTES",
+		isQuotedNull: f.Nulls != "NEITHER" && f.Nulls != "EMPTY_SEPARATORS",
+	}
+
+	if f.Profile == nil && (f.InfersTypes || f.Schema != nil) {
+		if f.Profile, err = profileCSV(&d.csvRows); err != nil {
+			return nil, err
+		}
+	}
+	if err := d.plan(); err != nil {
+		return nil, err
+	}
+	d.text, err = resume(f, l.first)
+	return d, err
+}
+
+// plan finds the schema unless it is given, and how each field is made.
+func (d *csvDecoder) plan() (err error) {
+	f, names := d.file, d.layout.names
+	if d.target == nil {
+		if d.target, err = d.inferSchema(); err != nil {
+			return err
+		}
+	}
+
+	for i, field := range d.target.Fields() {
+		c := csvColumn{index: indexOfName(names, field.Name)}
+		if d.layout.header == nil && i < len(names) {
+			c.index = i
+		}
+		if c.converter, err = newConverter(field); err != nil {
+			return err
+		}
+		if c.index < 0 && !field.Schema.Optional() {
+			return fmt.Errorf("the header lacks the column %q", field.Name)
+		}
+
+		if c.index >= 0 && f.Profile != nil {
+			if err := f.Profile.chooseSpelling(f, c.index, &c.converter); err != nil {
+				return err
+			}
+		}
+		d.columns = append(d.columns, c)
+	}
+
+	for i, name := range names {
+		if !slices.ContainsFunc(d.columns, func(c csvColumn) bool { return c.index == i }) {
+			f.note(fmt.Sprintf("column %.100q is left out, since the schema lacks it", name))
+		}
+	}
+	return nil
+}
+
+func (d *csvDecoder) inferSchema() (*connectapi.Schema, error) {
+	b := connectapi.NewStruct("")
+	for i, name := range d.layout.names {
+		if p := d.file.Profile; p != nil && d.file.InfersTypes {
+			b.Field(name, p.schemaOf(d.file, i))
+		} else {
+			b.Field(name, connectapi.OptionalStringSchema)
+		}
+	}
+	return b.Build()
+}
+
+// indexOfName returns the index of a name, or else of one that differs only in case, or -1.
+func indexOfName(names []string, name string) int {
+	if i := slices.Index(names, name); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(names, func(other string) bool { return strings.EqualFold(name, other) })
+}
+
+func (d *csvDecoder) schema() *connectapi.Schema { return d.target }
+
+func (d *csvDecoder) next(r *Record) error {
+	cells, err := d.nextCells()
+	if err != nil {
+		return err
+	}
+
+	for i := range d.columns {
+		c := &d.columns[i]
+		text, isNull := []byte(nil), true
+		if c.index >= 0 {
+			text, isNull = d.valueOf(cells[c.index], c)
+		}
+
+		value, err := c.append(r.Value, text, isNull)
+		if err != nil {
+			return brokenRow(d.line, d.row, err)
+		}
+		r.endField(value)
+	}
+	return nil
+}
+
+func (d *csvDecoder) valueOf(c cell, column *csvColumn) (text []byte, isNull bool) {
+	switch {
+	case column.kind != textKind:
+		text = trim(c.text)
+		return text, isNullWord(text)
+	case len(c.text) > 0 || !column.isOptional:
+		return c.text, false
+	case c.isQuoted:
+		return nil, d.isQuotedNull
+	}
+	return nil, d.isBareNull
+}
+
+// trim returns a cell without the white space around it. Most have none.
+func trim(text []byte) []byte {
+	isVisible := func(c byte) bool { return ' ' < c && c <= '~' }
+	if len(text) == 0 || isVisible(text[0]) && isVisible(text[len(text)-1]) {
+		return text
+	}
+	return bytes.TrimSpace(text)
+}
+
+// isNullWord reports whether a cell stands for no value, in a column that is not text.
+func isNullWord(text []byte) bool {
+	switch string(text) {
+	case "", "NULL", "null", `\N`, "NA", "N/A", "n/a", "#N/A":
+		return true
+	}
+	return false
+}

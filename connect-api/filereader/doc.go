@@ -1,0 +1,25 @@
+// Package filereader reads the records of a file in CSV, JSON Lines, plain lines, Avro or Parquet, and can resume inside it.
+//
+// A source embeds [Config] in its configuration, calls [Open] for each file, and stores [Reader.Position] as its offset.
+// Records come encoded, ready for a [connectapi.Batch].
+//
+// # Text
+//
+// Text may be compressed with gzip, zstd, bzip2 or Snappy, or be the only file in a zip archive (compression.go). Its position
+// counts bytes after decompression and conversion to UTF-8, so only plain UTF-8 resumes without reading from the start (text.go).
+//
+// The first rows of a CSV file show its separator, its title and its header (dialect.go). The types of its columns come from a
+// pass over all rows (profile.go), because any sample can be contradicted by a later row. What that pass leaves open, such as
+// the order in 01/02/2024, is an error that names the setting. What is assumed is listed in [Reader.Notes].
+//
+// # Errors
+//
+// What is wrong with the content is an [*Error]. Any other error is that of the file's ReadAt, after which the caller may
+// open the file again at the last position.
+//
+// # Invariants
+//
+//	I1  A reader that is opened at a position returns exactly the records after it, with the same values.
+//	I2  Memory is bounded by Config.MaxRecordBytes, and by the blocks of Avro and the pages of Parquet, which have a limit too.
+//	I3  No value is changed to fit a type. A column whose cells do not all fit one is text.
+package filereader

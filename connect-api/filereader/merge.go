@@ -1,0 +1,130 @@
+package filereader
+
+import (
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Merge returns a struct for the records of two files, which has the fields of both. They are optional. Where the types differ,
+// it has one that holds the texts of both, so files of Avro and Parquet may not fit it. a may be nil.
+func Merge(a, b *connectapi.Schema) (*connectapi.Schema, error) {
+	var fields []connectapi.Field
+	if a != nil {
+		fields = slices.Clone(a.Fields())
+	}
+
+	for _, field := range b.Fields() {
+		if !field.Schema.Optional() {
+			field.Schema = field.Schema.AsOptional()
+		}
+
+		if i := slices.IndexFunc(fields, func(f connectapi.Field) bool { return f.Name == field.Name }); i >= 0 {
+			fields[i].Schema = widen(fields[i].Schema, field.Schema)
+		} else {
+			fields = append(fields, field)
+		}
+	}
+
+	merged := connectapi.NewStruct("")
+	for _, field := range fields {
+		merged.Field(field.Name, field.Schema)
+	}
+	return merged.Build()
+}
+
+// widen returns a schema for the values of two.
+func widen(a, b *connectapi.Schema) *connectapi.Schema {
+	switch {
+	case a == emptySchema:
+		return b
+	case b == emptySchema || a.Equal(b):
+		return a
+	case holds(a, b):
+		return a
+	case holds(b, a):
+		return b
+	}
+	return connectapi.OptionalStringSchema
+}
+
+// holds reports whether a wide schema has the values of a narrow one.
+func holds(wide, narrow *connectapi.Schema) bool {
+	isInteger := func(s *connectapi.Schema) bool { return s.Name() == "" && s.Type() <= connectapi.TypeInt64 }
+	isDecimal := narrow.Name() == connectapi.DecimalName
+
+	switch {
+	case isInteger(wide):
+		return isInteger(narrow) && narrow.Type() <= wide.Type()
+	case wide.Name() == connectapi.DecimalName && isDecimal:
+		wideScale, _ := wide.Scale()
+		narrowScale, _ := narrow.Scale()
+		return narrowScale <= wideScale
+	case wide.Name() == connectapi.DecimalName:
+		return isInteger(narrow)
+	case wide.Type() == connectapi.TypeFloat64:
+		return isInteger(narrow) || isDecimal
+	case wide.Name() == localTimestampName:
+		return narrow.Name() == connectapi.DateName
+	}
+	return wide.Name() == jsonName && narrow.Type().Primitive()
+}
+
+// projection gives the records of a format with types of its own the fields of another struct.
+type projection struct {
+	decoder
+	target  *connectapi.Schema
+	sources []int // for each field of target, that of the file, or -1
+	record  Record
+}
+
+// project returns a decoder whose records have Options.Schema, if that is set.
+func (f *file) project(d decoder) (decoder, error) {
+	target := f.Schema
+	if target == nil || target.Equal(d.schema()) {
+		return d, nil
+	}
+
+	p := &projection{decoder: d, target: target}
+	for _, field := range target.Fields() {
+		i := d.schema().FieldIndex(field.Name)
+		if p.sources = append(p.sources, i); i < 0 && field.Schema.Optional() {
+			continue
+		}
+
+		if i < 0 || !isEncodedAlike(field.Schema, d.schema().Fields()[i].Schema) {
+			d.close()
+			return nil, fmt.Errorf("the file lacks a column %q of type %s", field.Name, field.Schema)
+		}
+	}
+	return p, nil
+}
+
+// isEncodedAlike reports whether a field can take the encoded values of another one, but for the marker of an optional one.
+func isEncodedAlike(to, from *connectapi.Schema) bool {
+	isWiderInteger := to.Name() == "" && to.Type() <= connectapi.TypeInt64 && holds(to, from)
+	return (to.Optional() || !from.Optional()) && (isWiderInteger || to.AsOptional().Equal(from.AsOptional()))
+}
+
+func (p *projection) schema() *connectapi.Schema { return p.target }
+
+func (p *projection) next(r *Record) error {
+	p.record.reset()
+	if err := p.decoder.next(&p.record); err != nil {
+		return err
+	}
+
+	to, from := p.target.Fields(), p.decoder.schema().Fields()
+	for i, source := range p.sources {
+		switch {
+		case source < 0:
+			r.endField(connectapi.AppendNull(r.Value))
+		case to[i].Schema.Optional() && !from[source].Schema.Optional():
+			r.endField(append(connectapi.AppendNotNull(r.Value), p.record.Field(source)...))
+		default:
+			r.endField(append(r.Value, p.record.Field(source)...))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,319 @@
+package filereader
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Profile is what a pass over a file has shown about its columns. It does not change.
+type Profile struct {
+	// Of CSV:
+	names     []string
+	columns   []columnProfile
+	separator byte
+
+	schema *connectapi.Schema // of JSON Lines
+}
+
+// columnProfile says which readings all cells of a column allow.
+type columnProfile struct {
+	hasValues, hasNullWords bool
+	isNoBoolean             bool
+	point, comma            numberProfile // with that decimal mark
+	moments                 momentProfile
+
+	example     string // the first cell that has two readings
+	exampleLine int64
+
+	// These tell of a column that is text only because of a few cells.
+	sampled, sampledTyped int
+	firstTextLine         int64
+}
+
+type numberProfile struct {
+	isRefuted          bool
+	isCode             bool // it has leading zeros
+	isGrouped          bool
+	hasExponent        bool
+	wholeDigits, scale int
+}
+
+type momentProfile struct {
+	isRefuted                       bool
+	isNotDayFirst, isNotMonthFirst  bool
+	hasTime, hasZone, lacksZone     bool
+	hasShortYears, hasNanos         bool
+	dependsOnOrder, hasUndottedDate bool
+}
+
+var totalLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt|合计|总计|合計):?\s*$`)
+
+func profileCSV(rows *csvRows) (*Profile, error) {
+	l := rows.layout
+	p := &Profile{names: l.names, columns: make([]columnProfile, len(l.names)), separator: l.separator}
+	var lastLabel []byte
+	for {
+		cells, err := rows.nextCells()
+		if err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end
+			if totalLabel.Match(lastLabel) {
+				rows.file.note("the last row looks like a total, and is read like the others")
+			}
+			return p, nil
+		}
+		if err != nil && !isBrokenRow(err) {
+			return nil, err
+		}
+
+		if len(cells) > 0 {
+			lastLabel = append(lastLabel[:0], cells[0].text...)
+		}
+		for i := range cells {
+			p.columns[i].add(trim(cells[i].text), rows.line, rows.file.Schema != nil)
+		}
+	}
+}
+
+// add notes a cell. If the column's type is given, a cell that does not fit it says nothing about the spelling of the others.
+func (c *columnProfile) add(text []byte, line int64, isTypeGiven bool) {
+	if isNullWord(text) {
+		c.hasNullWords = c.hasNullWords || len(text) > 0
+		return
+	}
+	c.hasValues = true
+
+	if !c.isNoBoolean {
+		_, isBoolean := parseBoolean(text)
+		c.isNoBoolean = !isBoolean
+	}
+	if isTypeGiven && isNumber(text) || !isTypeGiven && (!c.point.isRefuted || !c.comma.isRefuted) {
+		c.addNumber(text)
+	}
+	if isTypeGiven || !c.moments.isRefuted {
+		c.moments.add(text)
+	}
+
+	if c.firstTextLine == 0 && c.isNoBoolean && c.point.isRefuted && c.comma.isRefuted && c.moments.isRefuted {
+		c.firstTextLine = line
+	}
+	if c.sampled < sampleRows {
+		if c.sampled++; isNumber(text) || isMoment(text) {
+			c.sampledTyped++
+		}
+	}
+	if c.exampleLine == 0 && (c.hasTwoNumbers() || c.moments.dependsOnOrder) {
+		c.example, c.exampleLine = fmt.Sprintf("%.40s", text), line
+	}
+}
+
+func (c *columnProfile) addNumber(text []byte) {
+	if countDigits(text) == len(text) { // most numbers are the same with either mark
+		n := number{whole: text, wholeDigits: len(text)}
+		c.point.add(&n, true)
+		c.comma.add(&n, true)
+		return
+	}
+
+	if !c.point.isRefuted {
+		n, ok := parseNumber(text, '.')
+		c.point.add(&n, ok)
+	}
+	if !c.comma.isRefuted {
+		n, ok := parseNumber(text, ',')
+		c.comma.add(&n, ok)
+	}
+}
+
+// hasTwoNumbers reports whether the cells are other numbers with a decimal point than with a decimal comma, as 1.234 is.
+func (c *columnProfile) hasTwoNumbers() bool {
+	return !c.point.isRefuted && !c.comma.isRefuted && c.point.scale+c.comma.scale > 0
+}
+
+func (p *numberProfile) add(n *number, ok bool) {
+	if p.isRefuted = p.isRefuted || !ok; p.isRefuted {
+		return
+	}
+	p.isCode = p.isCode || n.hasLeadingZero()
+	p.isGrouped = p.isGrouped || n.isGrouped()
+	p.hasExponent = p.hasExponent || len(n.exponent) > 0
+	p.wholeDigits, p.scale = max(p.wholeDigits, n.wholeDigits), max(p.scale, len(n.fraction))
+}
+
+// schema returns the type that holds the numbers, or nil if they are better kept as text.
+func (p *numberProfile) schema() *connectapi.Schema {
+	const floatDigits = 15
+	switch {
+	case p.isRefuted, p.isCode, p.hasExponent && p.wholeDigits > floatDigits:
+		return nil
+	case p.hasExponent:
+		return connectapi.OptionalFloat64Schema
+	case p.scale == 0 && p.wholeDigits <= maxInt64Digits:
+		return connectapi.OptionalInt64Schema
+	case p.scale == 0, p.wholeDigits > maxInt64Digits, p.scale > maxDecimalDigits-maxInt64Digits:
+		return nil
+	}
+
+	s, _ := decimalSchema(maxDecimalDigits, p.scale) // the scale is valid
+	return s
+}
+
+func (p *momentProfile) add(text []byte) {
+	m, ok := parseMoment(text)
+	mayBeDayFirst, mayBeMonthFirst := ok && m.exists(false), ok && m.exists(true)
+	if !mayBeDayFirst && !mayBeMonthFirst {
+		p.isRefuted = true
+		return
+	}
+
+	p.isNotDayFirst, p.isNotMonthFirst = p.isNotDayFirst || !mayBeDayFirst, p.isNotMonthFirst || !mayBeMonthFirst
+	p.hasTime = p.hasTime || m.hasTime
+	p.hasZone, p.lacksZone = p.hasZone || m.hasZone, p.lacksZone || !m.hasZone
+	p.hasShortYears = p.hasShortYears || m.isShortYear
+	p.hasNanos = p.hasNanos || m.clock%time.Microsecond != 0
+	p.dependsOnOrder = p.dependsOnOrder || m.isUnordered && m.day != m.month
+	p.hasUndottedDate = p.hasUndottedDate || m.isUnordered && !m.isDotted
+}
+
+// schemaOf returns the type of a column.
+func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
+	c := &p.columns[column]
+	staysText := func(why string) *connectapi.Schema {
+		f.note(fmt.Sprintf("column %.100q stays text, since %s", p.names[column], why))
+		return connectapi.OptionalStringSchema
+	}
+
+	switch m := c.moments; {
+	case !c.hasValues && c.hasNullWords:
+		return connectapi.OptionalStringSchema
+	case !c.hasValues:
+		return emptySchema
+	case !c.isNoBoolean:
+		return connectapi.OptionalBooleanSchema
+	case c.firstTextLine > 0 && 2*c.sampledTyped > c.sampled:
+		return staysText(fmt.Sprintf("line %d does not have a number or a date like its other lines", c.firstTextLine))
+	case m.isRefuted:
+	case m.isNotDayFirst && m.isNotMonthFirst:
+		return staysText("some of its dates have the day first, and some the month")
+	case m.hasShortYears:
+		return staysText("its years have no century")
+	case m.hasZone && m.lacksZone:
+		return staysText("only some of its times have a zone")
+	case m.hasZone:
+		return zonedTimestampSchema
+	case m.hasNanos:
+		return staysText("its times are finer than microseconds")
+	case m.hasTime:
+		return localTimestampSchema
+	default:
+		return dateSchema
+	}
+
+	mark, isKnown := p.decimalMarkOf(f, c)
+	numbers := c.numbersWith(mark)
+	if numbers.isGrouped && numbers.scale == 0 && !isKnown && !c.hasTwoNumbers() {
+		if !numbers.isRefuted {
+			return staysText("its groups of digits may be no numbers; if they are, set csv.decimal.separator")
+		}
+		return connectapi.OptionalStringSchema
+	}
+	if s := numbers.schema(); s != nil {
+		return s
+	}
+	return connectapi.OptionalStringSchema
+}
+
+func (c *columnProfile) numbersWith(mark byte) *numberProfile {
+	if mark == ',' {
+		return &c.comma
+	}
+	return &c.point
+}
+
+// shownMark returns the decimal mark that the fractions of the column leave no doubt about, or 0.
+func (c *columnProfile) shownMark() byte {
+	switch {
+	case c.comma.isRefuted && !c.point.isRefuted && c.point.scale > 0:
+		return '.'
+	case c.point.isRefuted && !c.comma.isRefuted && c.comma.scale > 0:
+		return ','
+	}
+	return 0
+}
+
+// decimalMarkOf returns the decimal mark of a column, and whether it is known from the settings or from fractions.
+func (p *Profile) decimalMarkOf(f *file, c *columnProfile) (mark byte, isKnown bool) {
+	switch {
+	case f.DecimalMark == "point":
+		return '.', true
+	case f.DecimalMark == "comma":
+		return ',', true
+	case c.shownMark() != 0:
+		return c.shownMark(), true
+	}
+
+	isShown := map[byte]bool{}
+	for i := range p.columns {
+		isShown[p.columns[i].shownMark()] = true
+	}
+	switch {
+	case isShown[','] && !isShown['.']:
+		return ',', true
+	case isShown['.'] && !isShown[',']:
+		return '.', true
+	case c.point.isRefuted:
+		return ',', false
+	}
+	return '.', p.separator == ',' && c.point.scale > 0 // that is plain CSV
+}
+
+// chooseSpelling tells the converter of a column how to read its numbers and dates, unless the file leaves that open.
+func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
+	c := &p.columns[column]
+	isOpen := func(question, setting string) error {
+		return &Error{
+			Line: c.exampleLine,
+			Err:  fmt.Errorf("%s in column %.100q may have %s, and no other value tells; set %s", c.example, p.names[column], question, setting),
+		}
+	}
+
+	var isKnown bool
+	switch {
+	case to.kind >= dateKind:
+		if to.isMonthFirst, isKnown = p.dateOrderOf(f, c); !isKnown {
+			return isOpen("the day or the month first", "csv.date.order")
+		}
+	case to.kind >= integerKind && to.kind <= decimalKind:
+		if to.decimalMark, isKnown = p.decimalMarkOf(f, c); !isKnown && c.hasTwoNumbers() {
+			return isOpen("a fraction or thousands", "csv.decimal.separator")
+		}
+	}
+	return nil
+}
+
+func (p *Profile) dateOrderOf(f *file, c *columnProfile) (isMonthFirst, isKnown bool) {
+	m := c.moments
+	switch {
+	case f.DateOrder == "day-first", f.DateOrder == "month-first":
+		return f.DateOrder == "month-first", true
+	case !m.dependsOnOrder, m.isNotDayFirst != m.isNotMonthFirst:
+		return m.isNotDayFirst, true
+	}
+
+	isDayShown, isMonthShown := false, false
+	for _, other := range p.columns {
+		if o := other.moments; !o.isRefuted && !o.hasShortYears {
+			isDayShown, isMonthShown = isDayShown || o.isNotMonthFirst, isMonthShown || o.isNotDayFirst
+		}
+	}
+	if isDayShown != isMonthShown {
+		f.note("the order of day and month in some columns is taken from other columns; if that is wrong, set csv.date.order")
+		return isMonthShown, true
+	}
+	if !m.hasUndottedDate {
+		f.note("dates such as 01.02.2024 are read with the day first; if that is wrong, set csv.date.order")
+	}
+	return false, !m.hasUndottedDate
+}

@@ -1,0 +1,226 @@
+package filereader
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Options say which file is read, and how.
+type Options struct {
+	Config
+
+	Name string // whose extension shows the format
+	Size int64
+
+	// Schema is the struct that the records get, whose fields are matched with the columns by their names. Nil: the file decides.
+	Schema *connectapi.Schema
+
+	// NeedsColumns makes structs of JSON Lines and of plain lines, too. Otherwise they are JSON without a schema, and strings.
+	NeedsColumns bool
+
+	// Profile is that of an earlier reader of the same bytes, with the same Config. It saves a pass over the file.
+	Profile *Profile
+
+	// From is where to begin. If MayHaveChanged is set, it only counts for text that still has the same bytes before it.
+	// Otherwise the reader begins at the start.
+	From           Position
+	MayHaveChanged bool
+}
+
+// Position is the place between two records. The zero value is the start of a file.
+type Position struct {
+	Offset   int64  // in text: bytes; in Avro: where the block begins; in Parquet: the row group
+	Row      int64  // in text: lines; otherwise: records of that block or row group
+	Checksum uint32 // of the text before Offset
+}
+
+// Record is a record of a file. It is valid until the next call of [Reader.Next].
+type Record struct {
+	Value []byte // encoded with [Reader.Schema]
+	Ends  []int  // of a struct: where each field ends in Value
+}
+
+// Field returns the encoding of a struct's field.
+func (r *Record) Field(index int) []byte {
+	if index == 0 {
+		return r.Value[:r.Ends[0]]
+	}
+	return r.Value[r.Ends[index-1]:r.Ends[index]]
+}
+
+func (r *Record) reset() { r.Value, r.Ends = r.Value[:0], r.Ends[:0] }
+
+// endField takes Value with another field.
+func (r *Record) endField(value []byte) { r.Value, r.Ends = value, append(r.Ends, len(value)) }
+
+// Problem is the kind of an [Error].
+type Problem int
+
+// The kinds of errors.
+const (
+	Unreadable Problem = iota // the rest of the file can't be read
+	Incomplete                // the file ends early, so it may still be written
+	BrokenRow                 // only one row is wrong, and Next goes on after it
+)
+
+// Error says what is wrong with the content of a file.
+type Error struct {
+	Problem Problem
+	Line    int64  // counted from 1; 0 if it is not known
+	Text    []byte // of a broken row: at most its first MaxErrorText bytes
+	Err     error
+}
+
+// MaxErrorText is the size to which [Error.Text] is cut.
+const MaxErrorText = 64 << 10
+
+func (e *Error) Error() string {
+	if e.Line == 0 {
+		return e.Err.Error()
+	}
+	return fmt.Sprintf("line %d: %v", e.Line, e.Err)
+}
+
+func (e *Error) Unwrap() error { return e.Err }
+
+func brokenRow(line int64, text []byte, err error) *Error {
+	return &Error{Problem: BrokenRow, Line: line, Text: slices.Clone(text[:min(len(text), MaxErrorText)]), Err: err}
+}
+
+func isBrokenRow(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Problem == BrokenRow
+}
+
+// decoder reads one format.
+type decoder interface {
+	schema() *connectapi.Schema
+	next(*Record) error
+	position() Position
+	close()
+}
+
+// Reader reads the records of one file. It is not safe for concurrent use.
+type Reader struct {
+	file    *file
+	decoder decoder
+	record  Record
+}
+
+// Open returns a reader of a file, which the caller closes after the reader.
+func Open(in io.ReaderAt, o Options) (*Reader, error) {
+	if err := o.Check(); err != nil {
+		return nil, err
+	}
+
+	f := &file{in: in, Options: o}
+	d, err := f.openDecoder()
+	if err != nil {
+		return nil, f.classify(err)
+	}
+	return &Reader{file: f, decoder: d}, nil
+}
+
+// Schema returns that of the records, which is nil for JSON.
+func (r *Reader) Schema() *connectapi.Schema { return r.decoder.schema() }
+
+// Next returns the next record, or io.EOF.
+func (r *Reader) Next() (*Record, error) {
+	r.record.reset()
+	err := r.decoder.next(&r.record)
+	if err == nil {
+		return &r.record, nil
+	}
+	if err == io.EOF && r.file.err == nil { //nolint:errorlint // a wrapped one is not the regular end
+		return nil, io.EOF
+	}
+	return nil, r.file.classify(err)
+}
+
+// Position returns the place after the last record or broken row.
+func (r *Reader) Position() Position { return r.decoder.position() }
+
+// Profile returns what a pass over the file has shown, or nil if none was needed.
+func (r *Reader) Profile() *Profile { return r.file.Profile }
+
+// Notes returns what the reader has assumed so far, such as that a line is a title. A user should see them.
+func (r *Reader) Notes() []string { return r.file.notes }
+
+// Close frees the reader.
+func (r *Reader) Close() { r.decoder.close() }
+
+// file is a file with its options. It tells errors of the storage from those of the content, which libraries mix.
+type file struct {
+	Options
+	in    io.ReaderAt
+	err   error // the first of in
+	notes []string
+}
+
+func (f *file) ReadAt(b []byte, offset int64) (int, error) {
+	if offset < 0 {
+		return 0, errors.New("the file is damaged: it has a negative offset")
+	}
+
+	n, err := f.in.ReadAt(b, offset)
+	if err == io.EOF && offset+int64(n) < min(offset+int64(len(b)), f.Size) { //nolint:errorlint // as io.ReaderAt returns it
+		err = errors.New("the file has become shorter while it was read")
+	}
+	if err != nil && err != io.EOF && f.err == nil { //nolint:errorlint // the same
+		f.err = err
+	}
+	return n, err
+}
+
+// from returns a reader of the bytes after an offset.
+func (f *file) from(offset int64) io.Reader { return io.NewSectionReader(f, offset, f.Size-offset) }
+
+func (f *file) note(text string) {
+	if !slices.Contains(f.notes, text) {
+		f.notes = append(f.notes, text)
+	}
+}
+
+func (f *file) classify(err error) error {
+	if f.err != nil {
+		return f.err
+	}
+	if _, isClassified := errors.AsType[*Error](err); isClassified {
+		return err
+	}
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
+		return &Error{Problem: Incomplete, Err: fmt.Errorf("the file is cut off, or is still being written: %w", err)}
+	}
+	return &Error{Problem: Unreadable, Err: err}
+}
+
+func (f *file) openDecoder() (d decoder, err error) {
+	format, _ := f.FormatOf(f.Name)
+	if f.MayHaveChanged && (format == Avro || format == Parquet) {
+		f.From = Position{}
+	}
+
+	switch format {
+	case CSV:
+		return openCSV(f)
+	case JSONLines:
+		return openJSONLines(f)
+	case Lines:
+		return openLines(f)
+	case Avro:
+		d, err = openAvro(f)
+	case Parquet:
+		d, err = openParquet(f)
+	default:
+		err = errors.New("the name of the file shows no format; set input.format")
+	}
+
+	if err != nil {
+		return nil, err
+	}
+	return f.project(d)
+}

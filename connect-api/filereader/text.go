@@ -1,0 +1,260 @@
+package filereader
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/penstockio/penstock/internal/textfile"
+)
+
+const (
+	byteOrderMark = "\uFEFF"
+
+	// headBytes is how much of a text shows its line ends and its dialect.
+	headBytes = 256 << 10
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// text is the buffered content of a file, decompressed and in UTF-8.
+type text struct {
+	file         *file
+	in           io.Reader
+	decompressor io.Closer // may be nil
+	isPlain      bool      // offsets are those of the file
+	lineEnd      byte      // CR in a file without any LF
+	err          error     // of in, once it has ended
+
+	buffer   []byte
+	start    int      // of what is unread in buffer
+	at       Position // of start, but its checksum ends at unsummed
+	unsummed int
+}
+
+// openText returns the text of a file, at its start.
+func openText(f *file) (*text, error) {
+	const magicBytes = 16
+	head := make([]byte, min(f.Size, magicBytes))
+	if _, err := io.ReadFull(f.from(0), head); err != nil {
+		return nil, err
+	}
+	content, err := f.decompress(head)
+	if err != nil {
+		return nil, err
+	}
+
+	t := &text{file: f, in: f.from(0), lineEnd: '\n', buffer: make([]byte, 0, min(f.Size+1, readBytes))}
+	if content != nil {
+		buffered := bufio.NewReader(content)
+		head, err = buffered.Peek(textfile.HeadSize)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, errors.Join(err, content.Close())
+		}
+		t.in, t.decompressor = buffered, content
+	}
+
+	named, _ := textfile.Lookup(f.Charset) // Open has checked it
+	encoding := named.Detect(head)
+	if t.isPlain = content == nil && encoding == textfile.UTF8; content == nil && !t.isPlain {
+		t.in = bufio.NewReaderSize(t.in, cap(t.buffer))
+	}
+	t.in = encoding.NewReader(t.in)
+
+	for len(t.buffer) < headBytes && t.err == nil {
+		t.fill()
+	}
+	if head := t.head(); bytes.Count(head, []byte("\r")) > 2*bytes.Count(head, []byte("\n")) && !bytes.Contains(head, []byte("\r\n")) {
+		t.lineEnd = '\r'
+	}
+	for bytes.HasPrefix(t.unread(), []byte(byteOrderMark)) {
+		t.advance(len(byteOrderMark), 0)
+	}
+	return t, nil
+}
+
+func (t *text) close() {
+	if t.decompressor != nil {
+		_ = t.decompressor.Close() // nothing was written
+	}
+}
+
+func (t *text) unread() []byte { return t.buffer[t.start:] }
+
+func (t *text) head() []byte { return t.buffer[t.start:max(t.start, min(len(t.buffer), headBytes))] }
+
+// isAtEnd reports whether the buffer has all the rest of the text.
+func (t *text) isAtEnd() bool { return t.err == io.EOF } //nolint:errorlint // as io.Reader returns it
+
+// fill reads more, which may move what is unread.
+func (t *text) fill() {
+	if t.start > 0 {
+		t.position()
+		t.buffer = t.buffer[:copy(t.buffer, t.unread())]
+		t.start, t.unsummed = 0, 0
+	}
+	if len(t.buffer) == cap(t.buffer) {
+		t.buffer = append(make([]byte, 0, 2*len(t.buffer)), t.buffer...)
+	}
+
+	for t.err == nil && len(t.buffer) < cap(t.buffer) {
+		var n int
+		n, t.err = t.in.Read(t.buffer[len(t.buffer):cap(t.buffer)])
+		t.buffer = t.buffer[:len(t.buffer)+n]
+	}
+}
+
+func (t *text) advance(size, lines int) {
+	t.start += size
+	t.at.Offset += int64(size)
+	t.at.Row += int64(lines)
+}
+
+func (t *text) position() Position {
+	t.at.Checksum = crc32.Update(t.at.Checksum, castagnoli, t.buffer[t.unsummed:t.start])
+	t.unsummed = t.start
+	return t.at
+}
+
+// resume returns the text at Options.From, or else at first, where its records begin.
+func resume(f *file, first Position) (*text, error) {
+	t, err := openText(f)
+	if err != nil {
+		return nil, err
+	}
+	to := f.From
+	if to.Offset <= first.Offset {
+		to = first
+	}
+
+	if t.isPlain && !f.MayHaveChanged && to.Offset > int64(len(t.buffer)) && to.Offset <= f.Size {
+		t.in, t.err, t.at = f.from(to.Offset), nil, to
+		t.buffer, t.start, t.unsummed = t.buffer[:0], 0, 0
+		return t, nil
+	}
+
+	isBetweenLines, err := t.skipTo(to.Offset)
+	if err != nil && !t.isAtEnd() {
+		t.close()
+		return nil, err
+	}
+	if to != first && (err != nil || !isBetweenLines || t.position().Checksum != to.Checksum) {
+		t.close()
+		f.From = Position{}
+		return resume(f, first)
+	}
+	t.at.Row = to.Row
+	return t, nil
+}
+
+// skipTo moves to an offset. That is not between lines if the file has ended there in the middle of one, and has grown since.
+func (t *text) skipTo(offset int64) (isBetweenLines bool, err error) {
+	last := t.lineEnd
+	for t.at.Offset < offset || len(t.unread()) == 0 && t.err == nil {
+		switch size := int(min(offset-t.at.Offset, int64(len(t.unread())))); {
+		case size > 0:
+			last = t.unread()[size-1]
+			t.advance(size, 0)
+		case t.err != nil:
+			return false, t.err
+		default:
+			t.fill()
+		}
+	}
+
+	rest := t.unread()
+	return last == t.lineEnd || len(rest) == 0 || rest[0] == '\n' || rest[0] == '\r', nil
+}
+
+// nextLine returns the next line without its end, and whether it has one.
+func (t *text) nextLine() (line []byte, isEnded bool, err error) {
+	for {
+		rest := t.unread()
+		end := bytes.IndexByte(rest, t.lineEnd)
+		switch limit := t.file.maxRecordBytes(); {
+		case end > limit, end < 0 && len(rest) > limit:
+			return nil, false, t.skipLongLine()
+		case end >= 0:
+			t.advance(end+1, 1)
+			return bytes.TrimSuffix(rest[:end], []byte("\r")), true, nil
+		case t.isAtEnd() && len(rest) > 0:
+			t.advance(len(rest), 1)
+			return bytes.TrimSuffix(rest, []byte("\r")), false, nil
+		case t.err != nil:
+			return nil, false, t.err
+		}
+		t.fill()
+	}
+}
+
+// skipLongLine moves behind a line without keeping it, and returns the error for it.
+func (t *text) skipLongLine() error {
+	tooLong := brokenRow(t.at.Row+1, t.unread(), t.file.errTooLong())
+	before := t.position()
+	for {
+		if end := bytes.IndexByte(t.unread(), t.lineEnd); end >= 0 {
+			t.advance(end+1, 1)
+			return tooLong
+		}
+
+		t.advance(len(t.unread()), 0)
+		switch {
+		case t.isAtEnd():
+			t.advance(0, 1)
+			return tooLong
+		case t.err != nil:
+			t.at, t.unsummed = before, t.start
+			return t.err
+		}
+		t.fill()
+	}
+}
+
+func (f *file) errTooLong() error {
+	return fmt.Errorf("the row has more than %d bytes; if that is right, raise record.max.bytes", f.maxRecordBytes())
+}
+
+// toUTF8 returns a row in UTF-8. One that is not valid is converted if it looks like Windows-1252.
+func (f *file) toUTF8(row []byte) ([]byte, error) {
+	if utf8.Valid(row) {
+		return row, nil
+	}
+	if f.Charset != "" || !looksWestern(row) {
+		return nil, errors.New("the text is not in UTF-8; set file.charset to its encoding, such as windows-1251 or Shift_JIS")
+	}
+
+	f.note("text that is not UTF-8 is read as Windows-1252; if it has another encoding, set file.charset")
+	return charmap.Windows1252.NewDecoder().Bytes(row)
+}
+
+// looksWestern reports whether the bytes beyond ASCII are few letters and signs among others. Other scripts have runs of them.
+func looksWestern(row []byte) bool {
+	const longestRun, unusual = 3, "\x81\x83\x88\x8d\x8f\x90\x98\x9d"
+	run := 0
+	for _, c := range row {
+		if run++; c < utf8.RuneSelf {
+			run = 0
+		}
+		if run > longestRun || strings.IndexByte(unusual, c) >= 0 {
+			return false
+		}
+	}
+
+	// A row with more characters of UTF-8 than stray bytes is damaged UTF-8.
+	stray, characters := 0, 0
+	for _, char := range string(row) {
+		if char == utf8.RuneError {
+			stray++
+		} else if char >= utf8.RuneSelf {
+			characters++
+		}
+	}
+	return characters < stray
+}
