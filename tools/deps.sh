@@ -259,6 +259,11 @@ need_flink() { install_jars flink; }
 need_streams() { install_jars streams; }
 need_lake_readers() { install_python venv deltalake==1.7.0 hudi==0.5.0; }
 need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
+need_sshd() {
+  ! has sshd || return 0
+  install_packages libwrap0
+  unpack_package openssh-server
+}
 need_vault() { install_conda vault vault=2.0.1; }
 
 name=${1:-}

@@ -3,6 +3,7 @@ package lake
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
 	"github.com/penstockio/penstock/connectors/lake/internal/s3"
+	"github.com/penstockio/penstock/connectors/lake/internal/sftp"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
 	"github.com/penstockio/penstock/connectors/lake/internal/validation"
 )
@@ -91,6 +93,10 @@ func validate(ctx context.Context, cfg Config) error {
 		return err
 	}
 
+	if connected, ok := s.store.(io.Closer); ok {
+		defer connected.Close()
+	}
+
 	needsLabels := len(s.formats) > 0 && s.formats[0].Name != formats.Parquet
 	return errors.Join(err, s.store.Check(ctx, store.CheckOptions{NeedsLabels: needsLabels}))
 }
@@ -104,6 +110,9 @@ func openStore(c *config.Settings) (store.Store, error) {
 		return nil, err
 	}
 
+	if l.IsSFTP {
+		return sftp.New(c.Raw, l)
+	}
 	if l.Folder != "" {
 		return store.NewLocal(l.Folder, l.Key), nil
 	}

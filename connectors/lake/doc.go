@@ -21,6 +21,7 @@
 //	formats     the kinds of files that the settings ask for
 //	encoding    Parquet, Avro, CSV and lines
 //	store, s3   a local folder, and a bucket
+//	sftp        a folder on a server, for the connector sftp-sink (sftpsink.go)
 //	config      what the settings mean together
 //	validation  warnings about them
 //	history     the target that takes the place of the task if replica.enabled is set

@@ -2,6 +2,7 @@ package lake
 
 import (
 	"context"
+	"io"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -127,6 +128,10 @@ func (t *task) Flush(ctx context.Context, all bool) error {
 func (t *task) Close(context.Context) error {
 	for tp := range t.partitions {
 		t.removePartition(tp)
+	}
+
+	if connected, ok := t.store.(io.Closer); ok {
+		return connected.Close()
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package lake
 
 import (
 	"encoding/json"
-	"flag"
 	"math/big"
 	"os"
 	"os/exec"
@@ -14,10 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/penstockio/penstock/connect-api"
+	goldenfile "github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/testenv"
 )
-
-var update = flag.Bool("update", false, "write golden files")
 
 func debezium(t connectapi.Type, name string) *connectapi.Builder {
 	return connectapi.NewSchema(t).Name("io.debezium." + name).Version(1)
@@ -179,7 +177,7 @@ func TestLogicalTypesOfMySQLColumns(t *testing.T) {
 func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
-	if *update {
+	if goldenfile.IsUpdating() {
 		if err := os.MkdirAll("testdata", 0o755); err != nil {
 			t.Fatal(err)
 		}

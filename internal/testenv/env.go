@@ -129,7 +129,10 @@ func start(logFile string, cmd *exec.Cmd) (*process, error) {
 	defer f.Close()
 
 	cmd.Stdout, cmd.Stderr = f, f
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if cmd.SysProcAttr == nil {
+		cmd.SysProcAttr = &syscall.SysProcAttr{}
+	}
+	cmd.SysProcAttr.Setpgid = true
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(e string) bool { // variables for tests must not configure a server
 		return strings.HasPrefix(e, "PENSTOCK_") && slices.Contains(os.Environ(), e)
 	})

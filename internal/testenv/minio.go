@@ -22,14 +22,27 @@ type MinIO struct {
 // StartMinIO starts a MinIO that has these buckets. It is stopped when the test ends.
 func StartMinIO(t testing.TB, buckets ...string) *MinIO {
 	t.Helper()
-	Need(t, "minio")
+	NeedServers(t)
+	s, err := NewMinIO(buckets...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Kill)
+	return s
+}
+
+// NewMinIO is like StartMinIO outside of a test. The caller has to kill the server.
+func NewMinIO(buckets ...string) (*MinIO, error) {
+	if err := install("minio"); err != nil {
+		return nil, err
+	}
 	program := filepath.Join(Cache(), "minio", "bin", "minio")
 
 	dir := TempDir("psminio")
 	data := filepath.Join(dir, "data")
 	for _, bucket := range buckets { // a server with one drive takes its folders for buckets
 		if err := os.MkdirAll(filepath.Join(data, bucket), 0o755); err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
 	}
 
@@ -39,31 +52,20 @@ func StartMinIO(t testing.TB, buckets ...string) *MinIO {
 	cmd.Env = append(os.Environ(),
 		"MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off")
 
-	s.start(t, filepath.Join(dir, "log"), cmd)
-	return s
+	return s, s.start(filepath.Join(dir, "log"), cmd)
 }
 
 // start starts the server's process, and waits until it takes writes.
-func (s *MinIO) start(t testing.TB, log string, cmd *exec.Cmd) {
-	t.Helper()
+func (s *MinIO) start(log string, cmd *exec.Cmd) error {
 	p, err := start(log, cmd)
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 	s.process = p
-	t.Cleanup(func() {
-		select {
-		case <-p.done:
-		default:
-			p.kill()
-		}
-	})
 
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
-	if err := p.await(ctx, "MinIO", func() bool { return s.isReady(ctx) }); err != nil {
-		t.Fatal(err)
-	}
+	return p.await(ctx, "MinIO", func() bool { return s.isReady(ctx) })
 }
 
 func (s *MinIO) isReady(ctx context.Context) bool {
@@ -82,12 +84,20 @@ func (s *MinIO) isReady(ctx context.Context) bool {
 }
 
 // Kill ends the server with SIGKILL.
-func (s *MinIO) Kill() { s.process.kill() }
+func (s *MinIO) Kill() {
+	select {
+	case <-s.process.done:
+	default:
+		s.process.kill()
+	}
+}
 
 // Restart starts a killed server again, with its address and its data.
 func (s *MinIO) Restart(t testing.TB) {
 	t.Helper()
 	again := exec.Command(s.process.cmd.Path, s.process.cmd.Args[1:]...)
 	again.Env = s.process.cmd.Environ()
-	s.start(t, s.process.log, again)
+	if err := s.start(s.process.log, again); err != nil {
+		t.Fatal(err)
+	}
 }

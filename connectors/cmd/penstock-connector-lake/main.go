@@ -6,4 +6,4 @@ import (
 	"github.com/penstockio/penstock/connectors/lake"
 )
 
-func main() { serve.Main(lake.Sink) }
+func main() { serve.Main(lake.Sink, lake.SFTPSink) }

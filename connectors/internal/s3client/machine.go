@@ -1,4 +1,4 @@
-package s3
+package s3client
 
 import (
 	"errors"
@@ -27,7 +27,7 @@ type machineCredentials struct {
 }
 
 func newMachineCredentials() *machineCredentials {
-	return &machineCredentials{role: &credentials.IAM{Client: &http.Client{Timeout: checkTimeout}}}
+	return &machineCredentials{role: &credentials.IAM{Client: &http.Client{Timeout: credentialsTimeout}}}
 }
 
 // IsExpired reports whether the credentials have to be retrieved again.

@@ -1,4 +1,4 @@
-package s3
+package s3client
 
 import (
 	"cmp"
@@ -12,19 +12,18 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/lake/internal/config"
 )
 
 // stsOf returns the address of the STS, and the region for which its requests are signed.
-func stsOf(c *config.Settings) (address, region string) {
+func stsOf(o Options) (address, region string) {
 	const globalAddress, globalRegion = "https://sts.amazonaws.com", "us-east-1"
 
-	_, store := c.Endpoint()
+	store := o.Endpoint
 	if strings.Contains(store, ".amazonaws.com") {
 		store = "" // other stores are their own STS
 	}
 
-	address, region = strings.TrimSuffix(cmp.Or(c.STSEndpoint, store), "/"), c.BucketRegion()
+	address, region = strings.TrimSuffix(cmp.Or(o.Role.STSEndpoint, store), "/"), o.Region
 	switch {
 	case address == globalAddress, region == "":
 		return cmp.Or(address, globalAddress), globalRegion
@@ -44,29 +43,25 @@ type role struct {
 	key string // that names the role
 }
 
-func newRole(c *config.Settings, machine *machineCredentials) (*role, error) {
-	key, arn := c.Role()
-	if c.ConfluentRoleARN != "" && c.ConfluentRoleARN != arn {
-		return nil, connectapi.ConfigErrorf(key,
-			"and s3.credentials.provider.sts.role.arn name different roles: take one away")
-	}
-	if u, err := url.Parse(c.STSEndpoint); c.STSEndpoint != "" && (err != nil || !isBareHTTPAddress(u)) {
-		return nil, connectapi.ConfigErrorf("aws.sts.config.endpoint", "%q is not http(s)://host:port", c.STSEndpoint)
+func newRole(o Options, machine *machineCredentials) (*role, error) {
+	r := o.Role
+	if u, err := url.Parse(r.STSEndpoint); r.STSEndpoint != "" && (err != nil || !isBareHTTPAddress(u)) {
+		return nil, connectapi.ConfigErrorf("aws.sts.config.endpoint", "%q is not http(s)://host:port", r.STSEndpoint)
 	}
 
-	address, region := stsOf(c)
+	address, region := stsOf(o)
 	sts := &credentials.STSAssumeRole{
-		Client:      &http.Client{Timeout: checkTimeout},
+		Client:      &http.Client{Timeout: credentialsTimeout},
 		STSEndpoint: address,
 		Options: credentials.STSAssumeRoleOptions{
-			RoleARN:         arn,
-			RoleSessionName: cmp.Or(c.RoleSession, c.ConfluentSession, "penstock"),
-			ExternalID:      string(cmp.Or(c.RoleExternalID, c.ConfluentExternalID)),
-			DurationSeconds: c.RoleSeconds,
+			RoleARN:         r.ARN,
+			RoleSessionName: cmp.Or(r.Session, "penstock"),
+			ExternalID:      string(r.ExternalID),
+			DurationSeconds: r.Seconds,
 			Location:        region,
 		},
 	}
-	return &role{sts: sts, own: ownCredentials(c, machine), key: key}, nil
+	return &role{sts: sts, own: ownCredentials(o, machine), key: r.Key}, nil
 }
 
 // IsExpired reports whether the session is near its end.

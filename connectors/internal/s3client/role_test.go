@@ -1,10 +1,6 @@
-package s3
+package s3client
 
-import (
-	"testing"
-
-	"github.com/penstockio/penstock/connectors/lake/internal/config"
-)
+import "testing"
 
 func TestWhichSTSIsAsked(t *testing.T) {
 	for _, c := range []struct{ endpoint, store, region, want string }{
@@ -16,10 +12,9 @@ func TestWhichSTSIsAsked(t *testing.T) {
 		{"https://sts.amazonaws.com/", "", "eu-west-3", "https://sts.amazonaws.com us-east-1"},
 		{"https://sts.example", "http://minio:9000", "north", "https://sts.example north"},
 	} {
-		cfg := &config.Settings{}
-		cfg.STSEndpoint, cfg.StoreURL, cfg.Region = c.endpoint, c.store, c.region
+		o := Options{Endpoint: c.store, Region: c.region, Role: Role{STSEndpoint: c.endpoint}}
 
-		if address, region := stsOf(cfg); address+" "+region != c.want {
+		if address, region := stsOf(o); address+" "+region != c.want {
 			t.Errorf("%+v: got %s %s", c, address, region)
 		}
 	}

@@ -10,9 +10,13 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// Destination is where the files go: a local folder, or a bucket.
+// SFTPLocation is the location that the SFTP sink sets.
+const SFTPLocation = "sftp://"
+
+// Destination is where the files go: a folder, or a bucket.
 type Destination struct {
 	Folder string // empty for a bucket
+	IsSFTP bool   // the folder is on the server that the keys sftp.* name
 	Bucket string
 	Prefix string // of all objects, without a slash at its end
 	Key    string // of the configuration; errors name it
@@ -58,6 +62,8 @@ func (c *Settings) baseLocation() (Destination, error) {
 	}
 
 	switch {
+	case c.Location == SFTPLocation && c.IsSet("sftp.host"):
+		return Destination{Folder: path.Clean(strings.TrimSpace(c.Raw["sftp.working.dir"])), IsSFTP: true, Key: "sftp.working.dir"}, nil
 	case c.Location == "" && bucket.Bucket == "":
 		return Destination{}, connectapi.ConfigErrorf("location", "is needed: file:///folder or s3://bucket/prefix")
 	case c.Location != "" && bucket.Bucket != "":

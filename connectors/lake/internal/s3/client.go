@@ -1,18 +1,16 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
-	"net/url"
 	"slices"
 	"strings"
 
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/connectors/internal/s3client"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 )
 
@@ -23,27 +21,42 @@ var cannedACLs = []string{
 
 // New returns the store for a bucket. It connects to nothing.
 func New(c *config.Settings, l config.Destination) (*Store, error) {
-	machine := newMachineCredentials()
-	creds, credsErr := credentialsOf(c, machine)
-	stalls := &httpclient.StallWatch{}
-	client, clientErr := newClient(c, l, creds, stalls)
+	options := optionsOf(c, l)
+	connection, connectionErr := s3client.New(options)
 	encryption, encryptionErr := serverSideEncryption(c)
 
-	var aclErr error
+	var roleErr, aclErr error
+	if c.ConfluentRoleARN != "" && c.ConfluentRoleARN != options.Role.ARN {
+		roleErr = connectapi.ConfigErrorf(options.Role.Key,
+			"and s3.credentials.provider.sts.role.arn name different roles: take one away")
+	}
 	if c.ACL != "" && !slices.Contains(cannedACLs, c.ACL) {
 		aclErr = connectapi.ConfigErrorf("s3.acl.canned", "%q is none of %s", c.ACL, strings.Join(cannedACLs, ", "))
 	}
 
-	s := &Store{
-		Client:      client,
-		Credentials: creds,
-		Stalls:      stalls,
-		machine:     machine,
-		cfg:         c,
-		location:    l,
-		encryption:  encryption,
+	s := &Store{Connection: connection, cfg: c, location: l, encryption: encryption}
+	return s, errors.Join(roleErr, connectionErr, encryptionErr, aclErr)
+}
+
+func optionsOf(c *config.Settings, l config.Destination) s3client.Options {
+	o := s3client.Options{
+		BucketKey:     l.Key,
+		Rights:        "s3:PutObject, s3:GetObject and s3:ListBucket",
+		Region:        c.BucketRegion(),
+		PathStyle:     c.PathStyle,
+		UsesDualStack: c.UsesDualStack,
+		AccessKey:     cmp.Or(c.AccessKey, c.AivenAccessKey),
+		SecretKey:     cmp.Or(c.SecretKey, c.AivenSecretKey),
+		Role: s3client.Role{
+			Session:     cmp.Or(c.RoleSession, c.ConfluentSession),
+			ExternalID:  cmp.Or(c.RoleExternalID, c.ConfluentExternalID),
+			Seconds:     c.RoleSeconds,
+			STSEndpoint: c.STSEndpoint,
+		},
 	}
-	return s, errors.Join(credsErr, clientErr, encryptionErr, aclErr)
+	o.EndpointKey, o.Endpoint = c.Endpoint()
+	o.Role.Key, o.Role.ARN = c.Role()
+	return o
 }
 
 // ReportStallsTo has report called while a request stands still, and with "" when it moves again.
@@ -54,68 +67,6 @@ func (s *Store) ReportStallsTo(report func(waitingFor string)) {
 		}
 		report(request)
 	}
-}
-
-func newClient(
-	c *config.Settings, l config.Destination, creds *credentials.Credentials, stalls *httpclient.StallWatch,
-) (*minio.Client, error) {
-	host := "s3.amazonaws.com"
-	options := &minio.Options{Creds: creds, Secure: true, Region: c.BucketRegion(), BucketLookup: minio.BucketLookupAuto}
-
-	if key, address := c.Endpoint(); address != "" {
-		u, err := url.Parse(address)
-		if err != nil || !isBareHTTPAddress(u) {
-			return nil, connectapi.ConfigErrorf(key, "%q is not http(s)://host:port", address)
-		}
-
-		host, options.Secure, options.BucketLookup = u.Host, u.Scheme == "https", minio.BucketLookupDNS
-		if c.PathStyle {
-			options.BucketLookup = minio.BucketLookupPath
-		}
-	}
-
-	transport, err := minio.DefaultTransport(options.Secure)
-	if err != nil {
-		return nil, connectapi.ConfigErrorf(l.Key, "making a client of %s: %w", host, err)
-	}
-	stalls.Next, options.Transport = transport, stalls
-
-	client, err := minio.New(host, options)
-	if err != nil {
-		return nil, connectapi.ConfigErrorf(l.Key, "making a client of %s: %w", host, err)
-	}
-	client.SetS3EnableDualstack(c.UsesDualStack)
-	return client, nil
-}
-
-func isBareHTTPAddress(u *url.URL) bool {
-	isHTTP := u.Scheme == "http" || u.Scheme == "https"
-	hasPath := u.Path != "" && u.Path != "/"
-	return isHTTP && u.Host != "" && !hasPath
-}
-
-// credentialsOf returns what requests to the store are signed with.
-func credentialsOf(c *config.Settings, machine *machineCredentials) (*credentials.Credentials, error) {
-	if _, arn := c.Role(); arn == "" {
-		return ownCredentials(c, machine), nil
-	}
-
-	r, err := newRole(c, machine)
-	if err != nil {
-		return nil, err
-	}
-	return credentials.New(r), nil
-}
-
-// ownCredentials returns the credentials that the connector has without assuming a role.
-func ownCredentials(c *config.Settings, machine *machineCredentials) *credentials.Credentials {
-	switch {
-	case c.AccessKey != "":
-		return credentials.NewStaticV4(c.AccessKey, string(c.SecretKey), "")
-	case c.AivenAccessKey != "":
-		return credentials.NewStaticV4(c.AivenAccessKey, string(c.AivenSecretKey), "")
-	}
-	return credentials.New(machine)
 }
 
 // serverSideEncryption returns the encryption to ask for, or nil. A key that would not be used is an error, because the

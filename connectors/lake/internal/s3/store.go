@@ -8,18 +8,16 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/connectors/internal/s3client"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/files"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
@@ -38,11 +36,8 @@ const (
 // Store keeps the lake in a bucket. A file is written on the local disk, and then put with one conditional request. So
 // an object is there whole or not at all, and is never replaced.
 type Store struct {
-	Client      *minio.Client
-	Credentials *credentials.Credentials
-	Stalls      *httpclient.StallWatch
+	*s3client.Connection
 
-	machine    *machineCredentials
 	cfg        *config.Settings
 	location   config.Destination
 	encryption encrypt.ServerSide // may be nil
@@ -62,23 +57,10 @@ func (s *Store) Check(ctx context.Context, _ store.CheckOptions) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 
-	if err := s.checkBucket(ctx); err != nil {
+	if err := s.CheckBucket(ctx, s.location.Bucket); err != nil {
 		return err
 	}
 	return s.checkRightToWrite(ctx)
-}
-
-func (s *Store) checkBucket(ctx context.Context) error {
-	bucket, host := s.location.Bucket, s.Client.EndpointURL().Host
-
-	exists, err := s.Client.BucketExists(ctx, bucket)
-	if err != nil {
-		return connectapi.ConfigErrorf(s.keyAtFault(err), "asking %s for bucket %s: %w", host, bucket, s.machine.explain(err))
-	}
-	if !exists {
-		return connectapi.ConfigErrorf(s.location.Key, "there is no bucket %s at %s", bucket, host)
-	}
-	return nil
 }
 
 // checkRightToWrite begins an upload in parts and aborts it. That needs the same right as putting an object, and the store
@@ -91,7 +73,7 @@ func (s *Store) checkRightToWrite(ctx context.Context) error {
 		return s.checkHeadersAreImplemented(ctx, err)
 	}
 	if err != nil {
-		return connectapi.ConfigErrorf(s.keyAtFault(err),
+		return connectapi.ConfigErrorf(s.KeyAtFault(err),
 			"writing %s into bucket %s: %w; the connector needs s3:PutObject, "+
 				"and the bucket must allow its encryption, ACL and tags", name, s.location.Bucket, err)
 	}
@@ -125,70 +107,21 @@ func (s *Store) checkHeadersAreImplemented(ctx context.Context, refusal error) e
 		s.location.Bucket, refusal)
 }
 
-// keyAtFault returns the key of the configuration that most likely has caused an error of a request.
-func (s *Store) keyAtFault(err error) string {
-	if refused, isOfRole := errors.AsType[*roleError](err); isOfRole {
-		return refused.key
-	}
-
-	switch minio.ToErrorResponse(err).StatusCode {
-	case http.StatusForbidden, http.StatusUnauthorized:
-		if key, arn := s.cfg.Role(); arn != "" {
-			return key
-		}
-		return "aws.access.key.id"
-	case http.StatusBadRequest, http.StatusMovedPermanently:
-		return s.location.Key
-	}
-	key, _ := s.cfg.Endpoint()
-	return key
-}
-
-// classify turns the error of a request into fs.ErrExist or fs.ErrNotExist, or marks it as retriable if it may go away.
+// classify is [s3client.Connection.Classify], with a hint at the only header that a store may lack.
 func (s *Store) classify(err error) error {
-	if errors.Is(err, context.Canceled) {
-		return err
-	}
-	if refused, isOfRole := errors.AsType[*roleError](err); isOfRole && refused.isFinal {
-		return connectapi.ConfigError(refused.key, err)
-	}
-
-	answer, _ := errors.AsType[minio.ErrorResponse](err)
-	switch status := answer.StatusCode; {
-	case status == http.StatusPreconditionFailed || answer.Code == "PreconditionFailed":
-		return fs.ErrExist
-	case answer.Code == "NoSuchKey":
-		return fs.ErrNotExist
-	case status == http.StatusNotImplemented:
+	if answer, _ := errors.AsType[minio.ErrorResponse](err); answer.StatusCode == http.StatusNotImplemented {
 		return fmt.Errorf("%w (if the store has no conditional writes, set enable.conditional.writes=false)", err)
-	case status == 0, // no answer came
-		status == http.StatusTooManyRequests,
-		status == http.StatusRequestTimeout,
-		answer.Code == "RequestTimeout", // S3 gives it the status 400
-		status == http.StatusConflict,
-		status >= http.StatusInternalServerError:
-		return connectapi.Retry(err, 0)
-	case answer.Code == "ExpiredToken":
-		s.Credentials.Expire() // by our clock, the session may not be over yet
-		return connectapi.Retry(err, 0)
-	case status == http.StatusForbidden, status == http.StatusUnauthorized:
-		key := s.keyAtFault(answer)
-		return connectapi.ConfigErrorf(key,
-			"%w; check %s, and that it may do s3:PutObject, s3:GetObject and s3:ListBucket", s.machine.explain(err), key)
 	}
-	return err
+	return s.Classify(err)
 }
 
-// Create begins a local file without a name, so that a killed task leaves nothing behind.
+// Create begins a local file.
 func (s *Store) Create(string) (store.Upload, error) {
-	f, err := os.CreateTemp("", "penstock-lake-*")
+	f, err := store.NewSpool()
 	if err != nil {
-		return nil, fmt.Errorf("beginning a file to upload: %w", err)
+		return nil, err
 	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(fmt.Errorf("hiding a file to upload: %w", err), f.Close())
-	}
-	return &upload{store: s, file: f}, nil
+	return &upload{Spool: f, store: s}, nil
 }
 
 // RemoveUnfinished implements [store.Store].
@@ -268,15 +201,8 @@ func (o *object) ReadAt(b []byte, offset int64) (int, error) {
 }
 
 type upload struct {
+	*store.Spool
 	store *Store
-	file  *os.File
-	size  int64
-}
-
-func (u *upload) Write(b []byte) (int, error) {
-	n, err := u.file.Write(b)
-	u.size += int64(n)
-	return n, err
 }
 
 func (u *upload) Publish(ctx context.Context, path string, label string) error {
@@ -307,8 +233,8 @@ func (u *upload) Publish(ctx context.Context, path string, label string) error {
 }
 
 func (u *upload) put(ctx context.Context, path string, options minio.PutObjectOptions) error {
-	s, body := u.store, io.NewSectionReader(u.file, 0, u.size)
-	_, err := s.Client.PutObject(ctx, s.location.Bucket, s.objectName(path), body, u.size, options)
+	s, body := u.store, u.Content()
+	_, err := s.Client.PutObject(ctx, s.location.Bucket, s.objectName(path), body, body.Size(), options)
 	return err
 }
 
@@ -329,8 +255,4 @@ func (s *Store) checkIsFree(ctx context.Context, path string) error {
 		return fmt.Errorf("looking for object %s: %w", s.objectName(path), err)
 	}
 	return errors.Join(fs.ErrExist, found.Close())
-}
-
-func (u *upload) Discard() error {
-	return u.file.Close()
 }
