@@ -34,6 +34,9 @@ type Options struct {
 	// SplitsBeforeSkipping makes skipped.operations also apply to the delete and the create that stand for a change of a
 	// key. Debezium does that for PostgreSQL, but not for MySQL.
 	SplitsBeforeSkipping bool
+
+	// StaleReason tells users why a table is loaded after [Replicator.Doubt]. Empty: the log lacks rows of it.
+	StaleReason string
 }
 
 // Driver runs the task of a source for change data capture. It is a [connectapi.SourceTask].

@@ -197,7 +197,7 @@ func (r *Replicator) refresh(s *tableStream) {
 	problem = cmp.Or(problem, s.failure.obstacle)
 
 	isStale := problem.cause != "" || slices.ContainsFunc(s.members, func(t *sourceTable) bool { return t.IsStale })
-	reason := cmp.Or(problem.cause, "the binlog or WAL does not have all rows of the table")
+	reason := cmp.Or(problem.cause, r.driver.options.StaleReason, "the binlog or WAL does not have all rows of the table")
 	if isStale && wasFlowing {
 		r.out.send(s, tablestream.Header{Kind: tablestream.Invalid, Position: r.out.position(invalidSlot), Reason: reason}, nil)
 	}

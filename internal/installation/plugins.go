@@ -26,6 +26,7 @@ var Plugins = []Plugin{
 		SinkSchemes: []string{"elasticsearch+http", "elasticsearch+https", "opensearch+http", "opensearch+https"},
 	},
 	{Name: "file", Classes: []string{"file-sink", "file-source"}},
+	{Name: "files", Classes: []string{"files"}, SourceSchemes: []string{"file", "s3", "sftp"}},
 	{
 		Name:        "iceberg",
 		Classes:     []string{"delta", "hudi", "iceberg"},
@@ -37,7 +38,7 @@ var Plugins = []Plugin{
 		Classes:     []string{"jdbc-sink", "jdbc-source"},
 		SinkSchemes: []string{"mariadb", "mysql", "oceanbase", "postgres", "postgresql", "sqlite"},
 	},
-	{Name: "lake", Classes: []string{"lake"}, SinkSchemes: []string{"parquet"}},
+	{Name: "lake", Classes: []string{"lake", "sftp-sink"}, SinkSchemes: []string{"parquet"}},
 	{
 		Name:          "mongodb",
 		Classes:       []string{"mongodb", "mongodb-sink"},

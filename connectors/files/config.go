@@ -1,0 +1,294 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connectors/files/internal/storage"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/s3client"
+	"github.com/penstockio/penstock/connectors/internal/sftpclient"
+)
+
+type (
+	formatConfig = filereader.Config
+	sftpConfig   = sftpclient.Config
+)
+
+// Config is the configuration of the connector.
+type Config struct {
+	connectapi.RawConfig
+
+	Topic       string        `connect:"topic,old_name=kafka.topic,default=,importance=high,affects=topics" doc:"Topic for the records."`
+	Folder      string        `connect:"input.path,default=,importance=high,affects=connection" doc:"Folder with the files: on the worker, on the SFTP server or in the bucket."`
+	Pattern     string        `connect:"input.file.pattern,default=,selects,affects=rows" doc:"Regular expression for the whole names of the files. Empty: all."`
+	IsRecursive bool          `connect:"input.path.walk.recursively,default=true,affects=rows" doc:"Whether the folders in that folder are read too."`
+	MinimumAge  time.Duration `connect:"file.minimum.age.ms,default=1000,min=0" doc:"Time for which a file must be seen unchanged before it is read. Objects of S3 need none."`
+	PollWait    time.Duration `connect:"empty.poll.wait.ms,default=1000,min=1" doc:"Pause between two listings of the folder."`
+
+	Cleanup      string `connect:"cleanup.policy,default=NONE,one_of=NONE|MOVE|MOVEBYDATE|DELETE,importance=high" doc:"What happens to a file when its records are durable. MOVEBYDATE has a folder for each day in UTC."`
+	FinishedPath string `connect:"finished.path,default=" doc:"Folder to which files are moved."`
+	ErrorTopic   string `connect:"error.topic,default=" doc:"Topic for broken rows, after which the file is read on. Empty: the file can't be read from there on."`
+	HaltsOnError bool   `connect:"halt.on.error,default=true" doc:"Whether a file that can't be read fails the task. Otherwise the rest of it is skipped."`
+	OnError      string `connect:"behavior.on.error,default=FAIL,one_of=FAIL|LOG|IGNORE,importance=low" doc:"LOG and IGNORE stand for halt.on.error=false."`
+	ErrorPath    string `connect:"error.path,default=" doc:"Folder to which a file is moved if anything of it was skipped. Empty: it stays."`
+
+	ValueSchema string   `connect:"value.schema,default=,affects=values" doc:"Schema of the records, in the JSON of SpoolDir. Empty: the file decides."`
+	KeyFields   []string `connect:"schema.generation.key.fields,default=,affects=keys" doc:"Columns that make the key. Empty: those of key.schema."`
+	KeySchema   string   `connect:"key.schema,default=,importance=low,affects=keys" doc:"Schema whose name and fields the key has; their types are those in the value. Empty: no key."`
+	Metadata    string   `connect:"metadata.location,default=NONE,one_of=NONE|HEADERS,importance=low,affects=values" doc:"With HEADERS, each record has the headers file.name, file.path and file.length."`
+
+	formatConfig
+	sftpConfig
+
+	Bucket         string              `connect:"aws.s3.bucket.name,default=,importance=high,group=S3,affects=connection" doc:"Bucket with the files."`
+	Prefix         string              `connect:"aws.s3.prefix,default=,selects,group=S3,affects=rows" doc:"What the names of the objects begin with, after input.path."`
+	Region         string              `connect:"aws.s3.region,default=,group=S3,affects=connection" doc:"Region of the bucket. Empty: it is asked for."`
+	Endpoint       string              `connect:"aws.s3.endpoint,default=,format=url,group=S3,affects=connection" doc:"Address of an S3-compatible store. Empty: Amazon S3."`
+	AccessKey      string              `connect:"aws.access.key.id,default=,group=S3,affects=connection" doc:"Access key. Empty: from AWS environment variables, AWS files or the machine's role."`
+	SecretKey      connectapi.Password `connect:"aws.secret.access.key,default=,group=S3,affects=connection" doc:"Secret key of aws.access.key.id."`
+	RoleARN        string              `connect:"aws.sts.role.arn,default=,importance=low,group=S3" doc:"Role to assume for the bucket."`
+	RoleExternalID connectapi.Password `connect:"aws.sts.role.external.id,default=,importance=low,group=S3" doc:"External id, if the role demands one."`
+	RoleSession    string              `connect:"aws.sts.role.session.name,default=,importance=low,group=S3" doc:"Name of the role's session."`
+	RoleSeconds    int                 `connect:"aws.sts.role.session.duration,default=3600,min=900,max=43200,importance=low,group=S3" doc:"Seconds that a session lasts."`
+	STSEndpoint    string              `connect:"aws.sts.config.endpoint,default=,importance=low,group=S3" doc:"Address of the STS."`
+
+	// Package cdc reads these.
+	IsReplica   bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
+	TopicPrefix string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
+	Rules       string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`
+	Secret      connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
+
+	TaskIndex int `connect:"task.index,default=0,min=0,internal" doc:"Number of the task."`
+	TaskCount int `connect:"task.count,default=1,min=1,internal" doc:"Number of all tasks."`
+}
+
+// Source is the connector files.
+var Source = connectapi.Source[Config]{
+	Info: connectapi.Info{
+		Name:         "files",
+		Version:      "1.0.0",
+		Doc:          "Reads files of CSV, JSON Lines, Avro or Parquet from a folder, an SFTP server or a bucket.",
+		Aliases:      aliases(),
+		OtherKeys:    otherKeys,
+		Metrics:      cdc.Metrics,
+		Capabilities: capabilities(),
+	},
+	Validate: validate,
+	Tasks:    divide,
+	Open: func(ctx context.Context, cfg Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
+		s, err := newSettings(cfg.Raw)
+		switch {
+		case err != nil:
+			return nil, err
+		case s.IsReplica:
+			return openTables(ctx, s, host)
+		}
+		return openTask(s, host)
+	},
+}
+
+func capabilities() *connectapi.Capabilities {
+	endpoint := func(scheme, example, need string, settings map[string]string) connectapi.Endpoint {
+		maps.Copy(settings, map[string]string{
+			"input.file.pattern":    "{query.pattern}",
+			"input.format":          "{query.format}",
+			"file.charset":          "{query.charset}",
+			"csv.date.order":        "{query.date_order}",
+			"csv.decimal.separator": "{query.decimal_separator}",
+		})
+		return connectapi.Endpoint{Schemes: []string{scheme}, Example: example, Needs: []string{need}, Settings: settings}
+	}
+
+	changes := connectapi.ChangeSourceCapabilities()
+	return &connectapi.Capabilities{
+		YieldsToJar: true,
+		URLSchemes:  []string{"file", "sftp", "s3"},
+		Changes:     &connectapi.ChangeStream{TopicPrefix: changes.Changes.TopicPrefix, SignalTopic: changes.Changes.SignalTopic},
+		OwnTopics:   append(changes.OwnTopics, cdc.ReplicaStateTopic),
+		Endpoints: []connectapi.Endpoint{
+			endpoint("file", "file:///var/lib/exports", "path", map[string]string{"input.path": "{path}"}),
+			endpoint("sftp", "sftp://user@host/exports?key=/etc/penstock/id_ed25519", "host", map[string]string{
+				"input.path":                "{path|.}",
+				"sftp.host":                 "{host}",
+				"sftp.port":                 "{port}",
+				"sftp.username":             "{user}",
+				"sftp.password":             "{password}",
+				"tls.pemfile":               "{query.key}",
+				"sftp.host.key.fingerprint": "{query.fingerprint}",
+				"sftp.known.hosts":          "{query.known_hosts}",
+			}),
+			endpoint("s3", "s3://bucket/exports", "host", map[string]string{
+				"input.path":            "{database}",
+				"aws.s3.bucket.name":    "{host}",
+				"aws.access.key.id":     "{user}",
+				"aws.secret.access.key": "{password}",
+				"aws.s3.endpoint":       "{query.endpoint}",
+				"aws.s3.region":         "{query.region}",
+			}),
+		},
+	}
+}
+
+func divide(_ context.Context, cfg Config, maxTasks int) ([]Config, error) {
+	if cfg.IsReplica {
+		maxTasks = 1
+	}
+
+	configs := slices.Repeat([]Config{cfg}, maxTasks)
+	for i := range configs {
+		configs[i].TaskIndex, configs[i].TaskCount = i, maxTasks
+	}
+	return configs, nil
+}
+
+// settings are a checked configuration, with the defaults of its class.
+type settings struct {
+	Config
+	class
+
+	store    storage.Store
+	location string // names the folder, without secrets
+	pattern  *regexp.Regexp
+
+	valueSchema *connectapi.Schema // may be nil
+	keyName     string
+}
+
+// newSettings connects to nothing.
+func newSettings(raw map[string]string) (*settings, error) {
+	s := &settings{class: classOf(raw["connector.class"])}
+	values := map[string]string{}
+	maps.Copy(values, s.defaults)
+	maps.Copy(values, raw)
+
+	def, err := connectapi.ConfigOf[Config]()
+	if err == nil {
+		s.Config, err = connectapi.DecodeConfig[Config](def, values)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	var patternErr error
+	if s.pattern, err = regexp.Compile("^(?:" + cmp.Or(s.Pattern, "(?s).*") + ")$"); err != nil {
+		patternErr = connectapi.ConfigErrorf("input.file.pattern", "it must be a regular expression such as .*\\.csv: %w", err)
+	}
+	s.HaltsOnError = s.HaltsOnError && s.OnError == "FAIL"
+	return s, errors.Join(patternErr, s.openStore(), s.checkOutput(), s.formatConfig.Check(), s.readSchemas())
+}
+
+func (s *settings) openStore() (err error) {
+	isGiven := s.Folder != ""
+	for _, folder := range []*string{&s.Folder, &s.FinishedPath, &s.ErrorPath} {
+		if s.Bucket != "" && *folder != "" {
+			*folder = path.Clean("./" + *folder)
+		} else if *folder != "" {
+			*folder = path.Clean(*folder)
+		}
+	}
+	s.Folder = cmp.Or(s.Folder, ".")
+
+	switch {
+	case s.Bucket != "" && s.Host != "":
+		return connectapi.ConfigErrorf("sftp.host", "set sftp.host or aws.s3.bucket.name, not both")
+	case s.Bucket != "":
+		return s.openBucket()
+	case !isGiven:
+		return connectapi.ConfigErrorf("input.path", "is needed, unless the files are in a bucket")
+	case s.Host != "" || s.needsSFTP:
+		client, err := sftpclient.New(s.sftpConfig)
+		s.store, s.location = storage.SFTP{Client: client}, "sftp://"+path.Join(s.Address(), s.Folder)
+		return err
+	}
+	s.store, s.location = storage.Local{}, "file://"+s.Folder
+	return nil
+}
+
+func (s *settings) openBucket() error {
+	if (s.AccessKey == "") != (s.SecretKey == "") {
+		return connectapi.ConfigErrorf("aws.secret.access.key", "and aws.access.key.id go together: set both or neither")
+	}
+
+	connection, err := s3client.New(s3client.Options{
+		Endpoint:    s.Endpoint,
+		EndpointKey: "aws.s3.endpoint",
+		Region:      s.Region,
+		PathStyle:   true,
+		AccessKey:   s.AccessKey,
+		SecretKey:   s.SecretKey,
+		BucketKey:   "aws.s3.bucket.name",
+		Rights:      "s3:ListBucket and s3:GetObject, and for a clean-up s3:PutObject and s3:DeleteObject",
+		Role: s3client.Role{
+			ARN:         s.RoleARN,
+			Key:         "aws.sts.role.arn",
+			Session:     s.RoleSession,
+			ExternalID:  s.RoleExternalID,
+			Seconds:     s.RoleSeconds,
+			STSEndpoint: s.STSEndpoint,
+		},
+	})
+	s.store, s.location = storage.S3{Connection: connection, Bucket: s.Bucket, Prefix: s.Prefix}, "s3://"+path.Join(s.Bucket, s.Folder)
+	return err
+}
+
+func (s *settings) moves() bool { return strings.HasPrefix(s.Cleanup, "MOVE") }
+
+func (s *settings) checkOutput() error {
+	switch {
+	case s.IsReplica && s.Cleanup != "NONE":
+		return connectapi.ConfigErrorf("cleanup.policy", "a pipeline keeps tables equal to the files, so those must stay; remove it")
+	case !s.IsReplica && s.Topic == "":
+		return connectapi.ConfigErrorf("topic", "is needed")
+	case s.moves() && s.FinishedPath == "":
+		return connectapi.ConfigErrorf("finished.path", "is needed with cleanup.policy=%s", s.Cleanup)
+	case s.moves() && s.FinishedPath == s.Folder:
+		return connectapi.ConfigErrorf("finished.path", "must differ from input.path")
+	case s.ErrorPath == s.Folder:
+		return connectapi.ConfigErrorf("error.path", "must differ from input.path")
+	}
+	return nil
+}
+
+// idleKeys returns the keys that others leave without effect.
+func (s *settings) idleKeys() []idlekeys.Condition {
+	withPrefix := func(prefixes ...string) []string {
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Raw)), func(key string) bool {
+			_, isDefault := s.defaults[key]
+			return isDefault || !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+		})
+	}
+
+	return []idlekeys.Condition{
+		idlekeys.When(s.IsReplica, "in a pipeline", "topic", "error.topic", "error.path", "halt.on.error", "behavior.on.error",
+			"key.schema", "schema.generation.key.fields", "metadata.location"),
+		idlekeys.When(!s.moves(), "with cleanup.policy="+s.Cleanup, "finished.path"),
+		idlekeys.When(s.Host == "", "without sftp.host", withPrefix("sftp.", "tls.")...),
+		idlekeys.When(s.Bucket == "", "without aws.s3.bucket.name", withPrefix("aws.")...),
+		idlekeys.When(s.Format != "auto" && s.Format != filereader.CSV, fmt.Sprint("with input.format=", s.Format), withPrefix("csv.")...),
+	}
+}
+
+func validate(ctx context.Context, cfg Config) error {
+	s, err := newSettings(cfg.Raw)
+	if err != nil {
+		return err
+	}
+	defer s.store.Close()
+
+	if err = s.store.Check(ctx, s.Folder); err == nil && s.IsReplica {
+		err = checkTables(ctx, s)
+	}
+	return errors.Join(err, idlekeys.Warnings[Config](cfg.Raw, s.idleKeys()))
+}

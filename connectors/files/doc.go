@@ -1,0 +1,26 @@
+// Package files is the connector files, which reads the files of a local folder, an SFTP server or a bucket. Package
+// filereader reads each of them. It takes the configurations of SpoolDir, Confluent's SFTP source and Aiven's S3 source.
+//
+//	config.go, classes.go  the settings, and what differs between the Java classes
+//	inbox.go               which files there are, and whether they are finished
+//	task.go, progress.go   the records of files into a topic, and the offsets
+//	records.go             their keys, headers and schemas, and dead letters
+//	cleanup.go             moving or deleting a file that was read
+//	tables.go, load.go     the files as the tables of a pipeline
+//
+// # Into a topic
+//
+// Each file is a source partition, and belongs to the task that the hash of its path names. So there are no lock files. A file
+// that has changed is read again from its start, unless it is text that still begins with what was read.
+//
+// # In a pipeline
+//
+// A table is a file, or a folder with all files below it. Files have no log. So whenever one of them changes, appears or
+// vanishes, its table is defined and loaded again, and sinks replace their rows at once.
+//
+// # Invariants
+//
+//	I1  A file is moved or deleted only when its last position is durable, and only if it is still the one that was read.
+//	I2  A file of which anything was not sent is never deleted.
+//	I3  A load ends only if each of its files was the same before and after it was read.
+package files

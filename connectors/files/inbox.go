@@ -1,0 +1,168 @@
+package files
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connectors/files/internal/storage"
+)
+
+// The codes of the connector's conditions.
+const (
+	codeAssumed    = "file-assumption"
+	codeIgnored    = "files-ignored"
+	codeIncomplete = "file-incomplete"
+	codeSkipped    = "file-skipped"
+)
+
+// workName matches the files and folders that programs write before they are finished, or beside their data.
+var workName = regexp.MustCompile(`(?i)^(\.|_|~\$)|\.(tmp|part|partial|filepart|crdownload|processing|error)$`)
+
+// inboxFile is a file that the settings select.
+type inboxFile struct {
+	storage.Entry
+	name      string // its path in the folder
+	isSettled bool   // it has not changed for file.minimum.age.ms
+}
+
+// inbox lists the folder. It goes by its own clock for the age of a file, since that of a server may differ, and a copy may
+// have the time of its original.
+type inbox struct {
+	*settings
+	status *connectapi.Status // may be nil
+
+	sightings map[string]sighting
+	nextList  time.Time
+}
+
+// sighting is when a version of a file was first listed.
+type sighting struct {
+	version string
+	at      time.Time
+}
+
+func (in *inbox) nameOf(filePath string) string {
+	if in.Folder == "." {
+		return filePath
+	}
+	return strings.TrimPrefix(strings.TrimPrefix(filePath, in.Folder), "/")
+}
+
+// enters reports whether the files in a folder below the top one count.
+func (in *inbox) enters(folder string) bool {
+	return in.IsRecursive && folder != in.FinishedPath && folder != in.ErrorPath && !workName.MatchString(path.Base(folder))
+}
+
+func (in *inbox) selects(e storage.Entry) bool {
+	for folder := path.Dir(in.nameOf(e.Path)); folder != "." && folder != "/"; folder = path.Dir(folder) {
+		if !in.enters(path.Join(in.Folder, folder)) {
+			return false
+		}
+	}
+
+	base := path.Base(e.Path)
+	return !workName.MatchString(base) && in.pattern.MatchString(base) && !strings.HasSuffix(e.Path, "/")
+}
+
+// list returns the files in the order of their names.
+func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
+	began := time.Now()
+	var ignored []string
+	err = in.store.List(ctx, in.Folder, in.enters, func(e storage.Entry) {
+		if !in.selects(e) {
+			return
+		}
+		if format, _ := in.FormatOf(e.Path); format == "" {
+			ignored = append(ignored, e.Path)
+			return
+		}
+		files = append(files, inboxFile{Entry: e, name: in.nameOf(e.Path)})
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	slices.SortFunc(files, func(a, b inboxFile) int { return strings.Compare(a.name, b.name) })
+	in.noteSightings(files, began)
+	in.reportIgnored(ignored)
+
+	const restFactor = 4 // so that a large folder is not listed all the time
+	in.nextList = time.Now().Add(max(in.PollWait, restFactor*time.Since(began)))
+	return files, nil
+}
+
+// noteSightings finds out which files of a listing that began at a time are settled.
+func (in *inbox) noteSightings(files []inboxFile, began time.Time) {
+	earlier, now := in.sightings, time.Now()
+	in.sightings = map[string]sighting{}
+	for i := range files {
+		f := &files[i]
+		if f.isSettled = f.IsWhole || in.MinimumAge == 0; f.isSettled {
+			continue
+		}
+
+		s := earlier[f.name]
+		if s.version != f.Version {
+			s = sighting{f.Version, now}
+		}
+		in.sightings[f.name], f.isSettled = s, began.Sub(s.at) >= in.MinimumAge
+	}
+}
+
+func (in *inbox) reportIgnored(paths []string) {
+	switch {
+	case in.status == nil:
+	case len(paths) == 0:
+		in.status.Clear(codeIgnored, connectapi.Subject{})
+	default:
+		in.status.Set(connectapi.Condition{
+			Code:    codeIgnored,
+			Count:   int64(len(paths)),
+			Message: fmt.Sprintf("files such as %q are not read, since their names show no format; see input.format", slices.Min(paths)),
+		})
+	}
+}
+
+// openFile is a file with its reader.
+type openFile struct {
+	*filereader.Reader
+	content storage.File
+}
+
+// open opens a file. It fills in the options that follow from the settings and the file.
+func (s *settings) open(ctx context.Context, f inboxFile, o filereader.Options) (*openFile, error) {
+	content, err := s.store.Open(ctx, f.Entry)
+	if err != nil {
+		return nil, err
+	}
+
+	o.Config, o.Name, o.Size = s.formatConfig, f.name, f.Size
+	reader, err := filereader.Open(content, o)
+	if err != nil {
+		_ = content.Close() // nothing was written
+		return nil, err
+	}
+	return &openFile{reader, content}, nil
+}
+
+func (f *openFile) close() {
+	f.Close()
+	_ = f.content.Close() // nothing was written
+}
+
+// explain returns storage.ErrChanged if a file has changed, which can cause any error, and otherwise the error with its name.
+func (s *settings) explain(ctx context.Context, f inboxFile, err error) error {
+	if connectapi.KindOf(err) != connectapi.Transient {
+		if changed := storage.CheckUnchanged(ctx, s.store, f.Entry); changed != nil {
+			err = changed
+		}
+	}
+	return fmt.Errorf("reading file %s: %w", f.Path, err)
+}
