@@ -48,7 +48,7 @@ func (t *task) cleanUp(ctx context.Context, f inboxFile, b *connectapi.Batch) er
 
 // move moves a file into a folder. A note, unless it is empty, is written beside it.
 func (t *task) move(ctx context.Context, f inboxFile, folder, note string) error {
-	if !fs.ValidPath(strings.ToValidUTF8(f.name, "_")) { // only an object can have such a name
+	if !fs.ValidPath(f.name) { // only an object can have such a name
 		f.name = strings.ReplaceAll(f.name, "/", "_")
 	}
 	to := path.Join(folder, f.name)

@@ -3,11 +3,13 @@ package files
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/filereader"
@@ -83,7 +85,12 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 			ignored = append(ignored, e.Path)
 			return
 		}
-		files = append(files, inboxFile{Entry: e, name: in.nameOf(e.Path)})
+
+		name := in.nameOf(e.Path)
+		if !utf8.ValidString(name) { // an offset could not have it
+			name = (&url.URL{Path: name}).EscapedPath()
+		}
+		files = append(files, inboxFile{Entry: e, name: name})
 	})
 	if err != nil {
 		return nil, err

@@ -171,7 +171,7 @@ func (t *task) openCurrent(r *reading) (err error) {
 	}
 
 	at := r.file.Position()
-	if at != state.at { // what was skipped comes again
+	if at != state.at || at == (filereader.Position{}) { // what was skipped comes again
 		state.flaw = ""
 	}
 	state.version, state.at, state.isDone = r.Version, at, false

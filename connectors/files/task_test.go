@@ -144,6 +144,21 @@ func TestHalfWrittenFileWaitsAndIsNotDeleted(t *testing.T) {
 	}
 }
 
+func TestFileThatReplacesASkippedOneIsCleanedUp(t *testing.T) {
+	p := localPlace(t)
+	p.put("in/caf\xe9.jsonl", "[\n")
+	w := p.run("cleanup.policy", "DELETE", "halt.on.error", "false")
+	w.expect("")
+	w.ack()
+
+	p.put("in/caf\xe9.jsonl", "1\n")
+	w.expect("1")
+	w.ack()
+	w.expect("")
+
+	p.expect("")
+}
+
 func TestFileIsSettledAfterTwoEqualSightings(t *testing.T) {
 	in := inbox{settings: &settings{Config: Config{MinimumAge: time.Hour}}}
 	isSettled := func(version string, after time.Duration) bool {

@@ -46,6 +46,7 @@ func TestTheExamplesRun(t *testing.T) {
 	w.Start(t)
 	p := sftpPlace(t, server)
 	p.put("inbox/.keep", "")
+	p.put("finished/.keep", "")
 	own := strings.NewReplacer("/tmp/penstock", p.root, "port: 22", fmt.Sprint("port: ", server.Port), "partner", server.User,
 		"/etc/penstock/id_ed25519", server.KeyFile, "SHA256:of-the-server", server.Fingerprint)
 	example := func(name string) string {
@@ -63,9 +64,12 @@ func TestTheExamplesRun(t *testing.T) {
 	}
 	p.put("inbox/orders.csv", example("exports/orders.csv"))
 
-	testenv.Eventually(t, time.Minute, "the rows are uploaded, and the file is moved", func() bool {
+	p.put("in/spooled.csv", "2,b\n")
+	w.Create(t, "spool", with(p.config, "connector.class", "io.confluent.connect.sftp.SftpCsvSourceConnector", "finished.path", p.path("finished")))
+
+	testenv.Eventually(t, time.Minute, "the rows are uploaded, and the files are moved", func() bool {
 		return strings.Contains(uploaded(t, p.path("upload"), "orders"), "1,007,1234.50,2024-03-25") &&
-			strings.Contains(p.names(), "finished/orders.csv")
+			strings.Contains(p.names(), "finished/orders.csv finished/spooled.csv")
 	})
 }
 
@@ -75,12 +79,12 @@ type pipeline struct {
 	dir, source string
 }
 
-func (p pipeline) command(args ...string) *exec.Cmd {
-	return command(p.t, append([]string{"sync", p.source, "sqlite://" + p.dir + "/copy.db", "--data-dir", p.dir + "/state"}, args...)...)
+func (p pipeline) command(name string, args ...string) *exec.Cmd {
+	return command(p.t, append([]string{name, p.source, "sqlite://" + p.dir + "/copy.db", "--data-dir", p.dir + "/state"}, args...)...)
 }
 
 func (p pipeline) once() (string, error) {
-	output, err := p.command("--once").CombinedOutput()
+	output, err := p.command("sync", "--once").CombinedOutput()
 	return string(output), err
 }
 
@@ -154,7 +158,7 @@ func TestPipelineFollowsTheFiles(t *testing.T) {
 		p.put("in/one.csv", "n\n5\n")
 		run.expectAfterRun(one, "5", many, "2 2.5")
 
-		if output, err := command(t, "verify", "--data-dir", run.dir+"/state").CombinedOutput(); err != nil {
+		if output, err := run.command("verify").CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, output)
 		}
 	}
@@ -253,7 +257,7 @@ func TestPipelineIsRightAfterFiftyKills(t *testing.T) {
 	var output bytes.Buffer
 	for range tier.Kills(5, 50) {
 		if sync == nil {
-			sync = run.command()
+			sync = run.command("sync")
 			sync.Stderr = &output
 			must(t, sync.Start())
 		}
