@@ -109,14 +109,15 @@ func (d *jsonDecoder) nextValue() ([]byte, error) {
 		case err != nil:
 			return nil, brokenRow(d.at.Row, line, err)
 		case d.at.Row == 1 && (string(line) == "[" || string(line) == "{" || bytes.HasPrefix(line, []byte("[{"))):
-			return nil, &Error{Line: 1, Err: errors.New("the JSON is an array or is indented; write one object in each line, as jq -c does")}
+			return nil, errors.New("the JSON is an array or is indented; write one object in each line, as jq -c does")
 		case json.Valid(converted):
 			return converted, nil
 		}
 
 		err = json.Unmarshal(converted, new(json.RawMessage))
 		if !isEnded {
-			return nil, &Error{Problem: Incomplete, Line: d.at.Row, Err: fmt.Errorf("the file is cut off, or is still being written: %w", err)}
+			err = fmt.Errorf("the file is cut off, or is still being written: %w", err)
+			return nil, &Error{Problem: Incomplete, Line: d.at.Row, Err: err}
 		}
 		return nil, brokenRow(d.at.Row, line, fmt.Errorf("it is not JSON: %w", err))
 	}

@@ -273,10 +273,8 @@ func (p *Profile) decimalMarkOf(f *file, c *columnProfile) (mark byte, isKnown b
 func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 	c := &p.columns[column]
 	isOpen := func(question, setting string) error {
-		return &Error{
-			Line: c.exampleLine,
-			Err:  fmt.Errorf("%s in column %.100q may have %s, and no other value tells; set %s", c.example, p.names[column], question, setting),
-		}
+		const message = "%s in column %.100q may have %s, and no other value tells; set %s"
+		return &Error{Line: c.exampleLine, Err: fmt.Errorf(message, c.example, p.names[column], question, setting)}
 	}
 
 	var isKnown bool

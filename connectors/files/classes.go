@@ -86,11 +86,13 @@ var otherKeys = slices.Concat(sftpclient.OtherKeys, []connectapi.OtherKey{
 	{Pattern: `cleanup\.policy\.maintain\.relative\.path`, Ignored: "a moved file always keeps its folders"},
 	{Pattern: `csv\.case\.sensitive\.field\.names`, Ignored: "a field takes the column with its name, or else one in another case"},
 	{
-		Pattern: `csv\.(strict\.quotes|ignore\.(leading\.whitespace|quotations)|keep\.carriage\.return|verify\.reader|rfc\.4180\.parser\.enabled)`,
+		Pattern: `csv\.(strict\.quotes|ignore\.(leading\.whitespace|quotations)|` +
+			`keep\.carriage\.return|verify\.reader|rfc\.4180\.parser\.enabled)`,
 		Ignored: "it concerns the parser OpenCSV",
 	},
 	{
-		Pattern: `batch\.size|max\.poll\.records|file\.buffer\.size\.bytes|ring\.buffer\.size|aws\.s3\.fetch\..+|transformer\.max\.buffer\.size`,
+		Pattern: `batch\.size|max\.poll\.records|file\.buffer\.size\.bytes|ring\.buffer\.size|` +
+			`aws\.s3\.fetch\..+|transformer\.max\.buffer\.size`,
 		Ignored: "memory is bounded by bytes",
 	},
 	{Pattern: `aws\.s3\.backoff\..+`, Ignored: "errors.retry.timeout and errors.retry.delay.max.ms say how requests are tried again"},

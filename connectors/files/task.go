@@ -191,7 +191,7 @@ func (t *task) fill(r *reading, b *connectapi.Batch) error {
 		record, err := r.file.Next()
 		if err == nil {
 			err = r.writer.add(b, record)
-		} else if broken, ok := errors.AsType[*filereader.Error](err); ok && broken.Problem == filereader.BrokenRow && t.ErrorTopic != "" {
+		} else if broken := brokenRowOf(err); broken != nil && t.ErrorTopic != "" {
 			t.addDeadLetter(b, r, broken)
 			err = nil
 		}
@@ -199,6 +199,14 @@ func (t *task) fill(r *reading, b *connectapi.Batch) error {
 			return err
 		}
 		r.state.at = r.file.Position()
+	}
+	return nil
+}
+
+// brokenRowOf returns nil unless an error concerns only one row.
+func brokenRowOf(err error) *filereader.Error {
+	if e, ok := errors.AsType[*filereader.Error](err); ok && e.Problem == filereader.BrokenRow {
+		return e
 	}
 	return nil
 }
@@ -224,7 +232,8 @@ func (t *task) end(ctx context.Context, r *reading, cause error) error {
 		t.warn(codeIncomplete, connectapi.SeverityWarning, r.name, err.Error()+". It is read when it has changed")
 		return nil
 	case t.HaltsOnError:
-		return connectapi.DataError(fmt.Errorf("%w. Fix or remove the file and restart the task, or see error.topic and halt.on.error", err))
+		const remedy = "Fix or remove the file and restart the task, or see error.topic and halt.on.error"
+		return connectapi.DataError(fmt.Errorf("%w. %s", err, remedy))
 	}
 
 	if r.state.version != r.Version {

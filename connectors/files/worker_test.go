@@ -65,7 +65,8 @@ func TestTheExamplesRun(t *testing.T) {
 	p.put("inbox/orders.csv", example("exports/orders.csv"))
 
 	p.put("in/spooled.csv", "2,b\n")
-	w.Create(t, "spool", with(p.config, "connector.class", "io.confluent.connect.sftp.SftpCsvSourceConnector", "finished.path", p.path("finished")))
+	w.Create(t, "spool", with(p.config, "connector.class", "io.confluent.connect.sftp.SftpCsvSourceConnector",
+		"finished.path", p.path("finished")))
 
 	testenv.Eventually(t, time.Minute, "the rows are uploaded, and the files are moved", func() bool {
 		return strings.Contains(uploaded(t, p.path("upload"), "orders"), "1,007,1234.50,2024-03-25") &&
@@ -114,26 +115,15 @@ func (p pipeline) expectAfterRun(queriesAndValues ...string) {
 	}
 }
 
-func TestPipelineReadsTheExample(t *testing.T) {
-	tier.In(t, tier.Full)
-	exports, err := filepath.Abs("../../examples/files/exports")
-	must(t, err)
-
-	pipeline{t, t.TempDir(), "file://" + exports}.expectAfterRun(
-		"SELECT name || ' ' || amount || ' ' || day FROM orders o JOIN customers c ON c.id = o.customer WHERE o.id = 2",
-		"Noël 19.99 2024-03-26")
-}
-
 func TestPipelineFollowsTheFiles(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	ssh, s3 := testenv.StartSSHD(t), testenv.StartMinIO(t, "files")
 	local := localPlace(t)
+	localURL := "file://" + local.path("in")
+	sftpURL := fmt.Sprintf("sftp://%s@%s%s/in?key=%s&fingerprint=%s", ssh.User, ssh.Addr(), ssh.Files, ssh.KeyFile, ssh.Fingerprint)
+	s3URL := fmt.Sprintf("s3://%s:%s@files/top/in?endpoint=%s", s3.AccessKey, s3.SecretKey, s3.URL)
 
-	for source, p := range map[string]*place{
-		"file://" + local.path("in"): local,
-		fmt.Sprintf("sftp://%s@%s%s/in?key=%s&fingerprint=%s", ssh.User, ssh.Addr(), ssh.Files, ssh.KeyFile, ssh.Fingerprint): sftpPlace(t, ssh),
-		fmt.Sprintf("s3://%s:%s@files/top/in?endpoint=%s", s3.AccessKey, s3.SecretKey, s3.URL):                                s3Place(t, s3),
-	} {
+	for source, p := range map[string]*place{localURL: local, sftpURL: sftpPlace(t, ssh), s3URL: s3Place(t, s3)} {
 		const one, many = "SELECT coalesce(group_concat(n), '') FROM one", "SELECT count(*) || ' ' || sum(n) FROM many"
 		run := pipeline{t, t.TempDir(), source}
 		p.put("in/one.csv", "n\n1\n1\n2\n")
@@ -209,7 +199,8 @@ func TestNothingIsLostInFiftyKills(t *testing.T) {
 			"connector.class", "files", "topic", name, "cleanup.policy", "DELETE", "tasks.max", "2", "empty.poll.wait.ms", "50")...))
 	}
 	w.Create(t, "upload", with(target.Settings(), append(retries, "connector.class", "io.confluent.connect.sftp.SftpSinkConnector",
-		"topics", "folder,sftp,s3", "sftp.working.dir", target.Files, "format.class", "JsonFormat", "flush.size", "3000", "rotate.idle.ms", "200")...))
+		"topics", "folder,sftp,s3", "sftp.working.dir", target.Files, "format.class", "JsonFormat",
+		"flush.size", "3000", "rotate.idle.ms", "200")...))
 
 	kills := tier.Kills(5, 50)
 	for round := range kills {
@@ -234,7 +225,9 @@ func TestNothingIsLostInFiftyKills(t *testing.T) {
 			for _, row := range rows {
 				isThere[row] = true
 			}
-			return fmt.Sprint(len(isThere), " of ", len(rows), " rows differ; left: ", p.names()), len(isThere) == kills*rowsPerFile && p.names() == ""
+
+			left := p.names()
+			return fmt.Sprint(len(isThere), " distinct rows, and the files ", left), len(isThere) == kills*rowsPerFile && left == ""
 		})
 	}
 }

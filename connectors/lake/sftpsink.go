@@ -94,6 +94,9 @@ var sftpSinkInfo = connectapi.Info{
 	Metrics:      declaredMetrics,
 	OtherKeys: slices.Concat(sftpclient.OtherKeys, []connectapi.OtherKey{
 		{Pattern: `(storage|schema\.generator)\.class`, Ignored: "it names a part of the Java connector"},
-		{Pattern: `retry\.backoff\.ms|max\.retries`, Ignored: "errors.retry.timeout and errors.retry.delay.max.ms say how uploads are tried again"},
+		{
+			Pattern: `retry\.backoff\.ms|max\.retries`,
+			Ignored: "errors.retry.timeout and errors.retry.delay.max.ms say how uploads are tried again",
+		},
 	}),
 }
