@@ -307,11 +307,11 @@ func (p *Profile) dateOrderOf(f *file, c *columnProfile) (isMonthFirst, isKnown 
 		}
 	}
 	if isDayShown != isMonthShown {
-		f.note("the order of day and month in some columns is taken from other columns; if that is wrong, set csv.date.order")
+		f.noteGuess("some columns get the order of day and month from others; set csv.date.order to confirm or correct that")
 		return isMonthShown, true
 	}
 	if !m.hasUndottedDate {
-		f.note("dates such as 01.02.2024 are read with the day first; if that is wrong, set csv.date.order")
+		f.noteGuess("dates such as 01.02.2024 are read with the day first; set csv.date.order to confirm or correct that")
 	}
 	return false, !m.hasUndottedDate
 }

@@ -147,8 +147,14 @@ func (r *Reader) Position() Position { return r.decoder.position() }
 // Profile returns what a pass over the file has shown, or nil if none was needed.
 func (r *Reader) Profile() *Profile { return r.file.Profile }
 
-// Notes returns what the reader has assumed so far, such as that a line is a title. A user should see them.
-func (r *Reader) Notes() []string { return r.file.notes }
+// Note says what a reader has assumed, such as that a line is a title. A user should see it.
+type Note struct {
+	Text    string
+	IsGuess bool // values are wrong if it is, and the text names the setting that ends the doubt
+}
+
+// Notes returns what the reader has assumed so far.
+func (r *Reader) Notes() []Note { return r.file.notes }
 
 // Close frees the reader.
 func (r *Reader) Close() { r.decoder.close() }
@@ -158,7 +164,7 @@ type file struct {
 	Options
 	in    io.ReaderAt
 	err   error // the first of in
-	notes []string
+	notes []Note
 }
 
 func (f *file) ReadAt(b []byte, offset int64) (int, error) {
@@ -179,9 +185,12 @@ func (f *file) ReadAt(b []byte, offset int64) (int, error) {
 // from returns a reader of the bytes after an offset.
 func (f *file) from(offset int64) io.Reader { return io.NewSectionReader(f, offset, f.Size-offset) }
 
-func (f *file) note(text string) {
-	if !slices.Contains(f.notes, text) {
-		f.notes = append(f.notes, text)
+func (f *file) note(text string)      { f.addNote(Note{Text: text}) }
+func (f *file) noteGuess(text string) { f.addNote(Note{Text: text, IsGuess: true}) }
+
+func (f *file) addNote(n Note) {
+	if !slices.Contains(f.notes, n) {
+		f.notes = append(f.notes, n)
 	}
 }
 

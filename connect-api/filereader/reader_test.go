@@ -55,7 +55,7 @@ func readAll(t testing.TB, content string, o Options) (got result) {
 
 	for {
 		record, err := r.Next()
-		switch got.notes = strings.Join(r.Notes(), "\n"); {
+		switch got.notes = strings.Trim(fmt.Sprint(r.Notes()), "[]"); {
 		case err == nil:
 			value := connectapi.NewValue(r.Schema(), record.Value)
 			must(t, value.Check())

@@ -230,7 +230,7 @@ func (f *file) toUTF8(row []byte) ([]byte, error) {
 		return nil, errors.New("the text is not in UTF-8; set file.charset to its encoding, such as windows-1251 or Shift_JIS")
 	}
 
-	f.note("text that is not UTF-8 is read as Windows-1252; if it has another encoding, set file.charset")
+	f.noteGuess("text that is not UTF-8 is read as Windows-1252; set file.charset to confirm or correct that")
 	return charmap.Windows1252.NewDecoder().Bytes(row)
 }
 

@@ -137,6 +137,21 @@ func (in *inbox) reportIgnored(paths []string) {
 	}
 }
 
+// assumptions returns the condition for the notes about a "file" or a "table". It is a warning if values depend on a guess.
+func assumptions(kind, name string, notes []filereader.Note) connectapi.Condition {
+	c := connectapi.Condition{Code: codeAssumed, Subject: connectapi.Subject{Table: name}}
+	var texts []string
+	for _, n := range notes {
+		if texts = append(texts, n.Text); n.IsGuess {
+			c.Severity = connectapi.SeverityWarning
+		}
+	}
+
+	slices.Sort(texts)
+	c.Message = fmt.Sprintf("in %s %s, %s", kind, name, strings.Join(slices.Compact(texts), ". Also, "))
+	return c
+}
+
 // openFile is a file with its reader.
 type openFile struct {
 	*filereader.Reader

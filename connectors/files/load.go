@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -35,7 +33,7 @@ type fileVersion struct{ name, version string }
 type fileProfile struct {
 	schema  *connectapi.Schema
 	profile *filereader.Profile
-	notes   []string
+	notes   []filereader.Note
 }
 
 func isOfContent(err error) bool {
@@ -50,7 +48,7 @@ func (t *tables) describe(next *table) (err error) {
 	}
 
 	var merged *connectapi.Schema
-	var notes []string
+	var notes []filereader.Note
 	next.profiles = map[fileVersion]fileProfile{}
 	for _, f := range next.files {
 		p, err := t.profileOf(next.id, f)
@@ -87,15 +85,12 @@ func (t *tables) profileOf(id cdc.TableID, f inboxFile) (fileProfile, error) {
 	return fileProfile{file.Schema(), file.Profile(), file.Notes()}, nil
 }
 
-func (t *tables) reportNotes(id cdc.TableID, notes []string) {
-	subject := connectapi.Subject{Table: id.String()}
+func (t *tables) reportNotes(id cdc.TableID, notes []filereader.Note) {
 	if len(notes) == 0 {
-		t.status.Clear(codeAssumed, subject)
-		return
+		t.status.Clear(codeAssumed, connectapi.Subject{Table: id.String()})
+	} else {
+		t.status.Set(assumptions("table", id.String(), notes))
 	}
-
-	message := fmt.Sprintf("in table %s, %s", id, strings.Join(slices.Compact(slices.Sorted(slices.Values(notes))), ". "))
-	t.status.Set(connectapi.Condition{Code: codeAssumed, Subject: subject, Severity: connectapi.SeverityInfo, Message: message})
 }
 
 // sourceSchema is that of the source block, which table streams do not have.

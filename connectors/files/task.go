@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -260,7 +259,7 @@ func (t *task) closeCurrent() {
 
 	if notes := r.file.Notes(); len(notes) > 0 { // the log has those of each file, and the status the last ones
 		t.status.Clear(codeAssumed, connectapi.Subject{})
-		t.warn(codeAssumed, connectapi.SeverityInfo, r.name, fmt.Sprintf("in file %s, %s", r.name, strings.Join(notes, ". ")))
+		t.status.Set(assumptions("file", r.name, notes))
 	}
 	r.file.close()
 }
