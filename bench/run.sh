@@ -102,6 +102,7 @@ ES_JAVA_OPTS="-Xms2g -Xmx2g" part elasticsearch "the sink beside a bare bulk loo
 part clickhouse "the sink alone, beside a bare loop (x-loop: our rate divided by its)" benchmark ./connectors/clickhouse BesideLoop 3
 part redis "the sink alone, beside a bare loop (x-loop: our rate divided by its)" benchmark ./connectors/redis BesideLoop 3
 part queues "each source and sink alone, beside a bare loop (x-loop: our rate divided by its)" benchmark ./connectors/queues . 3
+part http "the sink and the source, each beside a bare loop (x-loop: our rate divided by its)" benchmark ./connectors/http BesideLoop 3
 part parquet "the lake's writer beside pyarrow (x-arrow: our time divided by its)" benchmark ./connectors/lake AgainstArrow 3
 part delta-hudi "each sink beside a bare loop with the same Parquet writer (x-loop: our rate divided by its)" \
   in_iceberg benchmark ./internal/logsink BesideLoop 3

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -89,6 +90,29 @@ func TestWrongSettingsAreNamed(t *testing.T) {
 
 		if findings, _ := connectapi.FindingsOf(err); len(findings) != 1 || findings[0].Key != key {
 			t.Errorf("%s=%s: got %v", key, value, findings)
+		}
+	}
+}
+
+func TestClustersAreReachedWithSASL(t *testing.T) {
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "anna", "right"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer broker.Close()
+
+	for password, isAccepted := range map[string]bool{"right": true, "s3cret": false} {
+		f, err := flowOf(t, "source.cluster.bootstrap.servers", "SASL_PLAINTEXT://"+broker.ListenAddrs()[0],
+			"source.cluster.security.protocol", "SASL_PLAINTEXT", "source.cluster.sasl.mechanism", "SCRAM-SHA-256",
+			"source.cluster.sasl.jaas.config", `ScramLoginModule required username="anna" password="`+password+`";`)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		err = f.source.check(t.Context())
+
+		if (err == nil) != isAccepted || strings.Contains(fmt.Sprint(err), password) {
+			t.Errorf("with the password %s: %v", password, err)
 		}
 	}
 }

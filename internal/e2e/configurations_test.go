@@ -114,7 +114,7 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 // pagesWithOwnTests have examples that other tests run, since their servers take long to install.
 var pagesWithOwnTests = []string{
 	"files.md", "sftp-sink.md",
-	"replicator.md",
+	"replicator.md", "http-sink.md", "http-source.md",
 	"clickhouse.md", "mongodb.md", "mongodb-sink.md", "redis-sink.md", "redis-stream-source.md",
 	"amqp.md", "mqtt.md", "nats.md", "rabbitmq.md", "rocketmq.md",
 }

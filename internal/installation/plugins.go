@@ -27,6 +27,7 @@ var Plugins = []Plugin{
 	},
 	{Name: "file", Classes: []string{"file-sink", "file-source"}},
 	{Name: "files", Classes: []string{"files"}, SourceSchemes: []string{"file", "s3", "sftp"}},
+	{Name: "http", Classes: []string{"http-sink", "http-source"}},
 	{
 		Name:        "iceberg",
 		Classes:     []string{"delta", "hudi", "iceberg"},

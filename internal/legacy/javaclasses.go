@@ -173,6 +173,16 @@ var JavaClasses = []JavaClass{
 		TaskClass: "io.confluent.connect.mqtt.MqttSinkTask",
 	},
 	{
+		Class:     "io.aiven.kafka.connect.http.HttpSinkConnector",
+		Connector: "http-sink",
+		TaskClass: "io.aiven.kafka.connect.http.HttpSinkTask",
+	},
+	{
+		Class:     "io.confluent.connect.http.HttpSinkConnector",
+		Connector: "http-sink",
+		TaskClass: "io.confluent.connect.http.HttpSinkTask",
+	},
+	{
 		Class:     "io.confluent.kafka.connect.datagen.DatagenConnector",
 		Connector: "datagen",
 		TaskClass: "io.confluent.kafka.connect.datagen.DatagenTask",
