@@ -101,7 +101,7 @@ func (b *broker) testKills(t *testing.T) {
 		testenv.Eventually(t, patience, "records flow", func() bool { return flow.distinct() > before })
 		time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
 
-		if i%3 == 2 {
+		if i%2 == 1 {
 			worker.Kill()
 			worker.Start(t)
 		} else {
