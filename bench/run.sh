@@ -83,7 +83,8 @@ part sync-clickhouse "a load into ClickHouse, beside a bare loop" program path -
 part sync-mongodb "a load into MongoDB, beside a bare loop" program path -only sync-mongodb -rounds 3
 part mongodb "the MongoDB source, beside Debezium and a bare reader" program path -only mongodb
 part replicator "beside MirrorMaker 2" program path -only replicator -rows 500000 -rounds 3
-part files "CSV from a folder and from SFTP, beside a bare loop" program path -only files -rows 2000000 -rounds 3
+part files "CSV from a folder, beside a bare loop" program path -only files -rows 2000000 -rounds 3
+part files-sftp "CSV from SFTP, beside a bare loop" program path -only files-sftp -rows 2000000 -rounds 3
 part files-s3 "CSV from MinIO, beside a bare loop" program path -only files-s3 -rows 2000000 -rounds 3
 part sftp-sink "the SFTP sink, beside a bare loop" program path -only sftp-sink -rows 2000000 -rounds 3
 part sync-lakes "loads into Delta Lake and Hudi, beside one into Iceberg" program path -only sync-lakes -rows 3000000 -rounds 3

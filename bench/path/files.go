@@ -187,19 +187,28 @@ func filesSection(rows, rounds int) error {
 	}
 	defer b.ssh.Kill()
 
-	local, localErr := os.Open(b.path())
-	remote, remoteErr := b.sftp.Open(b.path())
-	if err := errors.Join(localErr, remoteErr); err != nil {
+	file, err := os.Open(b.path())
+	if err != nil {
 		return err
 	}
-	defer local.Close()
+	defer file.Close()
+	return b.compareSource("a folder", map[string]string{"input.path": b.ssh.Files}, file, rounds)
+}
 
-	overSFTP := b.ssh.Settings()
-	overSFTP["input.path"] = b.ssh.Files
-	return errors.Join(
-		b.compareSource("a folder", map[string]string{"input.path": b.ssh.Files}, local, rounds),
-		b.compareSource("SFTP", overSFTP, remote, rounds),
-	)
+func filesOnSFTPSection(rows, rounds int) error {
+	b, err := newFileBench(rows)
+	if err != nil {
+		return err
+	}
+	defer b.ssh.Kill()
+
+	file, err := b.sftp.Open(b.path())
+	if err != nil {
+		return err
+	}
+	settings := b.ssh.Settings()
+	settings["input.path"] = b.ssh.Files
+	return b.compareSource("SFTP", settings, file, rounds)
 }
 
 func filesInS3Section(rows, rounds int) error {

@@ -29,7 +29,7 @@ var minutes = flag.Int("minutes", 60, "how long the section upkeep runs")
 func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")
 	only := flag.String("only", "", "only this section: lake, search, iceberg, debezium, postgres or java; "+
-		"capture and postgres-capture leave Debezium out, and upkeep, mongodb, files, files-s3, sftp-sink "+
+		"capture and postgres-capture leave Debezium out, and upkeep, mongodb, files, files-sftp, files-s3, sftp-sink "+
 		"and the sections of pipelines (sync-…) run only if named")
 	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
 	rounds := flag.Int("rounds", 5, "rounds (at most 3 for search), of which the median by CPU is shown")

@@ -22,6 +22,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"mongodb":         mongoDBSection,
 	"replicator":      replicatorSection,
 	"files":           filesSection,
+	"files-sftp":      filesOnSFTPSection,
 	"files-s3":        filesInS3Section,
 	"sftp-sink":       sftpSinkSection,
 	"sync-lakes":      loadIntoOtherLakes,
