@@ -138,7 +138,7 @@ func (m *moment) parseClock(c *cursor) bool {
 		second, secondLength = c.digits()
 	}
 
-	nanos, length := 0, 0
+	var nanos, length int
 	if c.oneOf(".,") != 0 {
 		for nanos, length = c.digits(); length < 9; length++ {
 			nanos *= 10

@@ -285,7 +285,7 @@ func validate(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	defer s.store.Close()
+	defer func() { _ = s.store.Close() }() // nothing was written
 
 	if err = s.store.Check(ctx, s.Folder); err == nil && s.IsReplica {
 		err = checkTables(ctx, s)

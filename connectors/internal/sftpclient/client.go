@@ -144,7 +144,9 @@ func (s *session) watch(ctx context.Context, work func() error) error {
 		}
 
 		s.end()
-		<-done
+		if <-done == nil { // it was just finished
+			return nil
+		}
 		return cause
 	}
 }

@@ -141,10 +141,9 @@ func (s *Store) readLabel(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer f.Close()
 
 	label, err := io.ReadAll(io.NewSectionReader(f, 0, maxLabelBytes))
-	return string(label), err
+	return string(label), errors.Join(err, f.Close())
 }
 
 // List implements [store.Store].
