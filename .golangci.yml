@@ -26,6 +26,8 @@ linters:
         - fmt.Fprintln
         - os.Remove
         - os.RemoveAll
+    misspell:
+      ignore-rules: [mosquitto]
     staticcheck:
       checks: ["all", "-ST1000", "-ST1003", "-ST1005", "-ST1020", "-ST1023", "-QF*"]
     errorlint:

@@ -26,11 +26,15 @@ func InLoopbackNamespace(t testing.TB, needs ...string) bool {
 	if isBenchmark {
 		selector, other = other, selector
 	}
-	_, subtests, _ := strings.Cut(flag.Lookup(selector).Value.String(), "/")
+	pattern := "^" + t.Name() + "$"
+	if _, subtests, hasSubtests := strings.Cut(flag.Lookup(selector).Value.String(), "/"); hasSubtests {
+		pattern += "/" + subtests
+	}
+
 	args := []string{
 		"--map-root-user", "--net", "sh", "-c", `PATH=$PATH:/usr/sbin ip link set lo up && exec "$@"`, "-", os.Args[0],
 	}
-	args = append(args, "-"+selector+"=^"+t.Name()+"$/"+subtests, "-"+other+"=^$")
+	args = append(args, "-"+selector+"="+pattern, "-"+other+"=^$")
 	for _, name := range []string{"test.timeout", "test.benchtime"} {
 		args = append(args, "-"+name+"="+flag.Lookup(name).Value.String())
 	}
