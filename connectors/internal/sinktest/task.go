@@ -27,6 +27,7 @@ type Task struct {
 
 	t         testing.TB
 	sink      *host.Sink
+	batch     *host.SinkBatch // reused, as by a worker
 	partition connectapi.TopicPartition
 }
 
@@ -70,6 +71,7 @@ func Start(t testing.TB, pkg, connector, topic string, config map[string]string)
 	})
 	k.must(err)
 	t.Cleanup(k.sink.Close)
+	k.batch = k.sink.NewBatch()
 
 	k.must(k.sink.Assign(connectapi.Offsets{k.partition: 0}))
 	await[*host.Assigned](k)
@@ -86,18 +88,17 @@ func (k *Task) must(err error) {
 // Send sends a batch of records.
 func (k *Task) Send(records ...Record) {
 	k.t.Helper()
-	b := k.sink.NewBatch()
 	var route *connectapi.Route
 	for _, r := range records {
 		if route == nil || route.Key != r.Key.Schema() || route.Value != r.Value.Schema() {
 			route = &connectapi.Route{Topic: k.partition.Topic, Key: r.Key.Schema(), Value: r.Value.Schema()}
 		}
-		if err := b.Append(route, 0, k.Sent, r.Key.Encoded(), r.Value.Encoded()); err != nil {
+		if err := k.batch.Append(route, 0, k.Sent, r.Key.Encoded(), r.Value.Encoded()); err != nil {
 			k.t.Fatal(err)
 		}
 		k.Sent++
 	}
-	k.must(k.sink.Send(k.t.Context(), b, connectapi.Offsets{k.partition: k.Sent}))
+	k.must(k.sink.Send(k.t.Context(), k.batch, connectapi.Offsets{k.partition: k.Sent}))
 }
 
 // Write sends records, and waits until the task has flushed them.
