@@ -50,14 +50,19 @@ func URLTemplate(text string) (*Template, error) {
 		return nil, errors.New("placeholders may only be in the path and the query of a URL")
 	}
 
-	u, err := url.Parse(strings.Join(t.literals, "x"))
+	literal := strings.Join(t.literals, "x")
+	if strings.Contains(literal, "${") {
+		return nil, errors.New("a placeholder lacks its closing brace")
+	}
+
+	u, err := url.Parse(literal)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.ContainsAny(text, "# ") {
 		return nil, errors.New("must be a URL such as https://host/path, without blanks and #")
 	}
 	return t, nil
 }
 
-// HeaderTemplate parses the value of a header. In its placeholders, control characters and bytes beyond ASCII are
+// HeaderTemplate parses the value of a header. In its placeholders, control characters, % and bytes beyond ASCII are
 // percent-encoded.
 func HeaderTemplate(text string) *Template {
 	return newTemplate(text, func(string) escaper { return appendHeaderValue })
@@ -115,7 +120,7 @@ func appendQueryValue(dst []byte, value string) ([]byte, error) {
 
 func appendHeaderValue(dst []byte, value string) ([]byte, error) {
 	for _, c := range []byte(value) {
-		if c < ' ' || c > '~' {
+		if c < ' ' || c > '~' || c == '%' {
 			dst = fmt.Appendf(dst, "%%%02X", c)
 		} else {
 			dst = append(dst, c)

@@ -24,6 +24,7 @@ func TestValuesAreEscapedForTheirPlace(t *testing.T) {
 		{inURL("http://h/a/${v}"), "..", refused},
 		{inURL("http://h/a/${v}"), "", refused},
 		{HeaderTemplate("id ${v}"), "a\r\nB: é", "id a%0D%0AB: %C3%A9"},
+		{HeaderTemplate("5% ${v}"), "%C3%A9", "5% %25C3%25A9"},
 		{JSONTemplate(`{"a\"": "${v}"}`), `", "b": "`, `{"a\"": "\", \"b\": \""}`},
 		{JSONTemplate(`["\\", ${v}]`), "-1.5", `["\\", -1.5]`},
 		{JSONTemplate(`[${v}]`), "", `[null]`},
@@ -39,6 +40,14 @@ func TestValuesAreEscapedForTheirPlace(t *testing.T) {
 
 func TestPlaceholdersCannotChooseTheServer(t *testing.T) {
 	for _, text := range []string{"${v}", "http://${v}/", "http://h${v}/", "http://h:${v}", "ftp://h/", "http:///a", "http://h/#${v}", ""} {
+		if _, err := URLTemplate(text); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}
+
+func TestUnclosedPlaceholderIsRefused(t *testing.T) {
+	for _, text := range []string{"http://h/${v", "http://h/${v/${w}"} {
 		if _, err := URLTemplate(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}

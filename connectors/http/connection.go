@@ -31,7 +31,7 @@ const Version = "0.1.0"
 type Connection struct {
 	connectapi.RawConfig
 
-	Auth          string              `connect:"http.authorization.type,old_name=auth.type,default=none,one_of=none|static|basic|oauth2,importance=high" doc:"How requests are authenticated."`
+	Auth          string              `connect:"http.authorization.type,old_name=auth.type,default=none,one_of=none|static|basic|oauth2,importance=high" doc:"How requests are authenticated. If it is not set, http.headers.authorization implies static, except with a Java class name."`
 	Authorization connectapi.Password `connect:"http.headers.authorization,default=" doc:"For static: the value of the header Authorization."`
 	User          string              `connect:"connection.user,default=" doc:"For basic: the user."`
 	Password      connectapi.Password `connect:"connection.password,default=" doc:"For basic: the password."`
@@ -61,9 +61,22 @@ type Connection struct {
 	ConfluentsPassword connectapi.Password `connect:"https.ssl.truststore.password,default=,importance=low" doc:"The same, by Confluent's name."`
 }
 
+// hasJavaClass reports whether the connector runs under the name of a Java connector, whose defaults it keeps.
+func (c Connection) hasJavaClass() bool {
+	return strings.Contains(c.Raw["connector.class"], "HttpSink")
+}
+
+// authType returns how requests are authenticated.
+func (c Connection) authType() string {
+	if c.Authorization != "" && c.Raw["http.authorization.type"] == "" && !c.hasJavaClass() {
+		return "static"
+	}
+	return c.Auth
+}
+
 func (c Connection) idleKeys() []idlekeys.Condition {
 	unless := func(auth string, keys ...string) idlekeys.Condition {
-		return idlekeys.When(c.Auth != auth, "without http.authorization.type="+auth, keys...)
+		return idlekeys.When(c.authType() != auth, "without http.authorization.type="+auth, keys...)
 	}
 	return []idlekeys.Condition{
 		unless("static", "http.headers.authorization"),
@@ -125,6 +138,7 @@ type client struct {
 
 // newClient checks the settings, and does not connect.
 func (c Connection) newClient() (*client, error) {
+	c.Auth = c.authType()
 	if c.TrustsAll {
 		c.TLSMode = "require"
 	}
@@ -199,10 +213,18 @@ func (c *client) do(ctx context.Context, r request) (*httpclient.Response, error
 		response, err = c.send(ctx, r) // with a new token
 	}
 
+	if err == nil && isRateLimit(response) {
+		return nil, connectapi.Retry(fmt.Errorf("%w, because of a rate limit", response.Err()), response.RetryAfter())
+	}
 	if err == nil && slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden}, response.StatusCode) {
 		return nil, fmt.Errorf("%w: check http.authorization.type, the credentials and their privileges", response.Err())
 	}
 	return response, classify(err)
+}
+
+// isRateLimit reports whether a response of 403 stands for 429, as GitHub's does.
+func isRateLimit(r *httpclient.Response) bool {
+	return r.StatusCode == http.StatusForbidden && (r.Header.Get("Retry-After") != "" || r.Header.Get("X-Ratelimit-Remaining") == "0")
 }
 
 func (c *client) send(ctx context.Context, r request) (*httpclient.Response, error) {
@@ -229,7 +251,38 @@ func (c *client) send(ctx context.Context, r request) (*httpclient.Response, err
 	if err == nil && response.StatusCode == http.StatusUnauthorized && c.oauth != nil {
 		c.oauth.Reject(token)
 	}
+	if err == nil && response.Err() != nil { // errors quote its start
+		response.Body = withoutSecrets(response.Body, prepared)
+	}
 	return response, err
+}
+
+// withoutSecrets returns a body without what it repeats of the request's URL and headers (I4).
+func withoutSecrets(body []byte, r *http.Request) []byte {
+	const shortestSecret = 6 // hiding each "1" or "true" would garble the text
+
+	secrets := []string{r.URL.Path, r.URL.EscapedPath(), r.URL.RawQuery}
+	for parameter := range strings.SplitSeq(r.URL.RawQuery, "&") {
+		value := parameter[strings.Index(parameter, "=")+1:]
+		decoded, _ := url.QueryUnescape(value) // or it is empty
+		secrets = append(secrets, value, decoded)
+	}
+	for name, values := range r.Header {
+		if name == "Accept" || name == "Content-Type" {
+			continue
+		}
+		for _, value := range values {
+			secrets = append(secrets, value, value[strings.LastIndex(value, " ")+1:]) // a token without its scheme
+		}
+	}
+
+	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) }) // one may be a part of another
+	for _, secret := range secrets {
+		if len(secret) >= shortestSecret {
+			body = bytes.ReplaceAll(body, []byte(secret), []byte(connectapi.Hidden))
+		}
+	}
+	return body
 }
 
 var errBadURL = errors.New("the URL is not valid")

@@ -2,9 +2,12 @@ package http
 
 import (
 	"cmp"
+	"net/mail"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // cursor is a value of a stream's cursor field. The zero value comes before all others.
@@ -21,7 +24,7 @@ func newCursor(text string) cursor {
 	c := cursor{text: text}
 	if whole, err := strconv.ParseInt(text, 10, 64); err == nil {
 		c.isNumber, c.whole = true, whole
-	} else if at, err := time.Parse(time.RFC3339, text); err == nil {
+	} else if at, err := parseTime(text); err == nil {
 		c.isTime, c.whole, c.rest = true, at.Unix(), float64(at.Nanosecond())
 	} else if number, err := strconv.ParseFloat(text, 64); err == nil && strings.Contains(text, ".") {
 		c.isNumber, c.rest = true, number // without a point it may be a hexadecimal id, such as 12e4
@@ -29,9 +32,18 @@ func newCursor(text string) cursor {
 	return c
 }
 
+// parseTime reads the forms of ISO 8601, of SQL and of mail headers. A time without a zone is taken as UTC.
+func parseTime(text string) (time.Time, error) {
+	if strings.Contains(text, ", ") {
+		return mail.ParseDate(text)
+	}
+	at, _, err := table.ParseTimestamp(text)
+	return at, err
+}
+
 func (c cursor) isSet() bool { return c.text != "" }
 
-// compare orders numbers and times of RFC 3339 by their values, and anything else as text.
+// compare orders numbers and times by their values, and anything else as text.
 func (c cursor) compare(other cursor) int {
 	switch {
 	case c.isNumber && other.isNumber:

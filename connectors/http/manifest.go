@@ -37,6 +37,8 @@ type streamSpec struct {
 	method    string
 	url, body *httpclient.Template
 	headers   []header
+
+	isFiltered bool // the request has the cursor
 }
 
 type cursorSpec struct {
@@ -165,6 +167,7 @@ func (s *streamSpec) prepare(common []header) (err error) {
 	for _, h := range s.headers {
 		names = append(names, h.value.Names()...)
 	}
+	s.isFiltered = slices.Contains(names, "cursor")
 	return s.check(names)
 }
 

@@ -15,7 +15,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
 
 // message is a record as it is sent.
@@ -23,6 +22,7 @@ type message struct {
 	index  int // in the batch of records
 	origin connectapi.Origin
 	value  []byte
+	isJSON bool // the value is a struct, a map or an array
 	address
 }
 
@@ -39,7 +39,7 @@ type encoder struct {
 	url     *httpclient.Template
 	headers []header
 	framing framing
-	format  jsonvalue.Format
+	format  *valueFormat
 
 	values []byte // of the messages of one batch
 }
@@ -47,7 +47,7 @@ type encoder struct {
 var recordPlaceholder = regexp.MustCompile(`^(topic|key|(key|value|header)\..+)$`)
 
 func newEncoder(cfg SinkConfig) (e *encoder, err error) {
-	e = &encoder{cfg: cfg, framing: cfg.framing(), format: jsonvalue.Format{NumericDecimals: cfg.Decimals == "NUMERIC"}.Remembering()}
+	e = &encoder{cfg: cfg, framing: cfg.framing(), format: newValueFormat(cfg)}
 	if e.url, err = httpclient.URLTemplate(cfg.URL); err != nil {
 		return nil, connectapi.ConfigError("http.url", err)
 	}
@@ -91,7 +91,7 @@ func unknownName(t *httpclient.Template, known *regexp.Regexp) (string, bool) {
 // encode returns a message whose value is valid until values is reused.
 func (e *encoder) encode(index int, record *connectapi.Record) (m message, err error) {
 	m = message{index: index, origin: record.Original, address: address{isDelete: record.Value.IsNull()}}
-	valueOf := func(name string) (string, error) { return placeholderValue(record, name) }
+	valueOf := func(name string) (string, error) { return e.placeholderValue(record, name) }
 	if m.url, err = e.url.Fill(valueOf); err != nil {
 		return m, fmt.Errorf("http.url: %w", err)
 	}
@@ -109,8 +109,18 @@ func (e *encoder) encode(index int, record *connectapi.Record) (m message, err e
 			return m, err
 		}
 		m.value, e.values = values[len(e.values):], values
+		m.isJSON = isStructured(record.Value)
 	}
 	return m, nil
+}
+
+// isStructured reports whether a value has parts, with a schema or without.
+func isStructured(v connectapi.Value) bool {
+	if s := v.Schema(); s != nil {
+		return s.Type() == connectapi.TypeStruct || s.Type() == connectapi.TypeMap || s.Type() == connectapi.TypeArray
+	}
+	text := v.Encoded()
+	return len(text) > 0 && (text[0] == '{' || text[0] == '[')
 }
 
 func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
@@ -123,10 +133,10 @@ func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 	case s == nil && e.cfg.Format == "string":
 		return v.AppendText(dst)
 	}
-	return e.format.Append(dst, v)
+	return e.format.appendJSON(dst, v)
 }
 
-func placeholderValue(record *connectapi.Record, name string) (_ string, err error) {
+func (e *encoder) placeholderValue(record *connectapi.Record, name string) (_ string, err error) {
 	part, path, hasPath := strings.Cut(name, ".")
 	v := record.Key
 	switch part {
@@ -148,7 +158,7 @@ func placeholderValue(record *connectapi.Record, name string) (_ string, err err
 		return "", errors.New("the record has no value for it")
 	}
 
-	text, err := v.AppendText(nil)
+	text, err := e.format.text(v)
 	if len(text) > maxPlaceholderBytes {
 		return "", fmt.Errorf("its value has %d bytes, and may have %d", len(text), maxPlaceholderBytes)
 	}
@@ -174,13 +184,26 @@ func (e *encoder) request(messages []message) request {
 		return r
 	}
 
-	if e.cfg.ContentType != "" {
-		r.header.Set("Content-Type", e.cfg.ContentType)
-	} else if e.cfg.Format == "json" && r.header.Get("Content-Type") == "" {
-		r.header.Set("Content-Type", "application/json")
+	if contentType := cmp.Or(e.cfg.ContentType, r.header.Get("Content-Type"), e.defaultContentType(messages)); contentType != "" {
+		r.header.Set("Content-Type", contentType)
 	}
 	r.method, r.body = e.cfg.Method, e.framing.join(messages)
 	return r
+}
+
+// defaultContentType returns "" unless the body is known to be JSON, or lines of it.
+func (e *encoder) defaultContentType(messages []message) string {
+	switch f := e.framing; {
+	case e.cfg.Format == "json":
+		return "application/json"
+	case e.cfg.hasJavaClass(), f.prefix != "", slices.ContainsFunc(messages, func(m message) bool { return !m.isJSON }):
+		return ""
+	case f.maxRecords == 1:
+		return "application/json"
+	case f.separator == "\n":
+		return "application/x-ndjson"
+	}
+	return ""
 }
 
 // join returns a new slice, since the transport may still read a body after a response has come.

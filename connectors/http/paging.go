@@ -1,11 +1,13 @@
 package http
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -15,7 +17,10 @@ import (
 	"github.com/penstockio/penstock/connect-api/httpclient"
 )
 
-var errEndlessPaging = errors.New("the paging does not end")
+var (
+	errEndlessPaging = errors.New("the paging does not end")
+	errNoSuchPage    = errors.New("the page is past the last one")
+)
 
 // poll is one walk through the pages of a stream.
 type poll struct {
@@ -114,6 +119,17 @@ func (s *stream) nextPage(p page) (next string, err error) {
 	return strconv.Itoa(number + 1), nil
 }
 
+// isPastLastPage reports whether a status is how the API ends counted pages. Of 400 only WordPress's counts: others may mean
+// that the API refuses to go deeper, and the cursor would pass the remaining records (I3).
+func (s *stream) isPastLastPage(r *httpclient.Response) bool {
+	isMissing := r.StatusCode == http.StatusNotFound || r.StatusCode == http.StatusRequestedRangeNotSatisfiable ||
+		r.StatusCode == http.StatusBadRequest && bytes.Contains(r.Body, []byte("_invalid_page_number"))
+	return isMissing && s.poll.pages > 0 && (s.Paging.Type == byNumber || s.Paging.Type == byOffset)
+}
+
+// notInQuery matches what a browser would escape in a query. Package url escapes only the path.
+var notInQuery = regexp.MustCompile(`[^!-~]|["<>]`)
+
 // resolve returns the URL of a link, which must lead to the same server (I4).
 func resolve(current, link string) (string, error) {
 	if link == "" {
@@ -125,7 +141,7 @@ func resolve(current, link string) (string, error) {
 	if err != nil || originOf(next) != originOf(base) {
 		return "", errors.New("the link to the next page is not valid, or has another scheme, host or port than url")
 	}
-	next.User = base.User
+	next.User, next.RawQuery = base.User, notInQuery.ReplaceAllStringFunc(next.RawQuery, url.PathEscape)
 	return next.String(), nil
 }
 

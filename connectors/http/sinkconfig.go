@@ -17,9 +17,10 @@ const maxLanes = 64
 type SinkConfig struct {
 	URL         string `connect:"http.url,old_name=http.api.url,required,affects=connection" doc:"Where records are sent. Its path and query may have ${topic}, ${key}, ${key.FIELD}, ${value.FIELD} and ${header.NAME}."`
 	Method      string `connect:"request.method,default=POST,one_of=POST|PUT|PATCH" doc:"Method of the requests."`
-	ContentType string `connect:"http.headers.content.type,default=" doc:"Their Content-Type. Default: application/json for the format json, and otherwise none."`
+	ContentType string `connect:"http.headers.content.type,default=" doc:"Their Content-Type. Default: application/json for the format json. Unless the class has a Java name, also for a value that is sent as JSON, and application/x-ndjson for lines of those."`
 	Format      string `connect:"request.body.format,default=string,one_of=string|json" doc:"With string, text and bytes are sent as they are, and other values as JSON. With json, all are JSON."`
-	Decimals    string `connect:"decimal.format,default=BASE64,one_of=BASE64|NUMERIC" doc:"How decimals are written in JSON."`
+	Decimals    string `connect:"decimal.format,default=NUMERIC,one_of=BASE64|NUMERIC" doc:"How decimals are written in JSON. With a Java class name the default is BASE64."`
+	Times       string `connect:"time.format,default=ISO,one_of=ISO|NUMERIC" doc:"Whether dates and times are text of ISO 8601, or numbers in the unit of their schema. With a Java class name the default is NUMERIC."`
 	OnNull      string `connect:"behavior.on.null.values,default=ignore,one_of=ignore|log|fail|delete" doc:"What happens with a tombstone. delete sends DELETE, and needs the key in the URL."`
 
 	IsBatching bool   `connect:"batching.enabled,default=false,importance=high" doc:"Whether a request has several records. With http.api.url, setting batch.max.size is enough."`

@@ -15,7 +15,11 @@ import (
 	"github.com/penstockio/penstock/internal/textfile"
 )
 
-const codePollFailed = "poll-failed"
+// The codes of conditions.
+const (
+	codePollFailed     = "poll-failed"
+	codePollIncomplete = "poll-incomplete"
+)
 
 // SourceConfig is the configuration of the source.
 type SourceConfig struct {
@@ -121,6 +125,7 @@ func (p *poller) Read(ctx context.Context, b *connectapi.Batch) error {
 	case err == nil:
 		s.backoff.Reset()
 		p.status.Clear(codePollFailed, subject)
+		p.showDoubts(s, subject)
 		return nil
 	case errors.Is(err, errEndlessPaging): // another poll would send the same pages again
 		return connectapi.DataError(fmt.Errorf("polling stream %s: %w", s.Name, err))
@@ -138,6 +143,18 @@ func (p *poller) Read(ctx context.Context, b *connectapi.Batch) error {
 	message := fmt.Sprintf("polling stream %s: %v. It is tried again", s.Name, err)
 	p.status.Set(connectapi.Condition{Code: codePollFailed, Subject: subject, Severity: severity, Message: message})
 	return nil
+}
+
+func (p *poller) showDoubts(s *stream, subject connectapi.Subject) {
+	if s.doubts.warning == "" {
+		p.status.Clear(codePollIncomplete, subject)
+		return
+	}
+
+	message := fmt.Sprintf("polling stream %s: %s", s.Name, s.doubts.warning)
+	p.status.Set(connectapi.Condition{
+		Code: codePollIncomplete, Subject: subject, Severity: connectapi.SeverityWarning, Message: message,
+	})
 }
 
 // Close implements [connectapi.SourceTask].

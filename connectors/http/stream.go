@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"strings"
 	"time"
 	"unicode/utf8"
 
-	"github.com/cespare/xxhash/v2"
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -19,9 +17,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
-
-// maxTies bounds how many records with the highest cursor are remembered. Further ones may be sent again.
-const maxTies = 100_000
 
 // stream is a stream of the manifest with its state.
 type stream struct {
@@ -34,8 +29,8 @@ type stream struct {
 	dueAt   time.Time
 	backoff backoff.Backoff
 
-	// A filter by the cursor should include it, so the records that have it come with every poll.
-	ties map[uint64]cursor // the hashes of such records that were sent
+	sent   sentSet // a filter should include the cursor, so some records come with every poll
+	doubts doubts
 
 	records    []record // reused
 	key, value []byte   // reused
@@ -53,7 +48,7 @@ func newStream(spec *streamSpec, host connectapi.SourceContext, b backoff.Backof
 		route:      connectapi.NewRoute(spec.Topic, connectapi.OptionalStringSchema, nil),
 		partition:  connectapi.NewPartition("stream", spec.Name),
 		backoff:    b,
-		ties:       map[uint64]cursor{},
+		sent:       sentSet{polls: map[uint64]int{}},
 	}
 	if fields, _ := host.Committed()[s.partition].Fields(); fields["cursor"] != nil && spec.Cursor.Field.isSet() {
 		s.cursor = newCursor(fmt.Sprint(fields["cursor"])) // a user may have set a number
@@ -69,8 +64,11 @@ func (s *stream) readPage(ctx context.Context, c *client, b *connectapi.Batch) e
 	defer func() { clear(s.records) }() // they refer to the response
 
 	p, err := s.fetch(ctx, c)
-	if err != nil {
-		return err
+	if errors.Is(err, errNoSuchPage) {
+		s.endPoll(b)
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("page %d: %w", s.poll.pages+1, err)
 	}
 	next, err := s.nextPage(p)
 	if err == nil && next != "" {
@@ -83,11 +81,13 @@ func (s *stream) readPage(ctx context.Context, c *client, b *connectapi.Batch) e
 		return err
 	}
 
-	s.addRecords(b, p.records)
+	s.noteDoubts(p)
+	endsWithOld := s.addRecords(b, p.records)
 	s.poll.page, s.dueAt = next, time.Now()
 	s.poll.pages++
 
-	hasPassedCursor := s.Cursor.Order == descending && len(p.records) > 0 && s.poll.last.compare(s.poll.since) < 0
+	isBelowCursor := len(p.records) > 0 && s.poll.last.compare(s.poll.since) < 0
+	hasPassedCursor := s.Cursor.Order == descending && isBelowCursor && (endsWithOld || !s.isFiltered)
 	switch {
 	case next == "" || hasPassedCursor:
 		s.endPoll(b)
@@ -108,10 +108,14 @@ func (s *stream) fetch(ctx context.Context, c *client) (p page, err error) {
 	if p.response, err = c.do(ctx, r); err != nil {
 		return p, err
 	}
-	if status, hasFailed := errors.AsType[*httpclient.StatusError](p.response.Err()); hasFailed && status.IsTransient() {
+	switch status, hasFailed := errors.AsType[*httpclient.StatusError](p.response.Err()); {
+	case !hasFailed:
+	case status.IsTransient():
 		return p, connectapi.Retry(status, status.RetryAfter)
-	} else if hasFailed {
-		return p, fmt.Errorf("%w: check the stream's url and body; redirects are not followed", status)
+	case s.isPastLastPage(p.response):
+		return p, errNoSuchPage
+	default:
+		return p, fmt.Errorf("%w: %.300q. Check the stream's url, body and paging; redirects are not followed", status, p.response.Body)
 	}
 
 	p.url = r.url
@@ -120,7 +124,7 @@ func (s *stream) fetch(ctx context.Context, c *client) (p page, err error) {
 	}
 	text := strings.TrimPrefix(string(p.response.Body), "\uFEFF")
 	if !utf8.ValidString(text) || !isJSON(text) {
-		return p, fmt.Errorf("the response is not JSON in UTF-8; its Content-Type is %.100q", p.response.Header.Get("Content-Type"))
+		return p, fmt.Errorf("%w; its Content-Type is %.100q", whyNotJSON(text), p.response.Header.Get("Content-Type"))
 	}
 	if err := jsonvalue.CheckValues(p.response.Body); err != nil {
 		return p, fmt.Errorf("%w: ask for smaller pages", err)
@@ -139,6 +143,17 @@ func isJSON(text string) bool {
 		return gjson.Valid(text)
 	}
 	return json.Valid([]byte(text))
+}
+
+// whyNotJSON returns the error for a response that can't be parsed.
+func whyNotJSON(text string) error {
+	if !utf8.ValidString(text) {
+		return errors.New("the response is not in UTF-8")
+	}
+	if first, _, hasMore := strings.Cut(text, "\n"); hasMore && strings.HasPrefix(first, "{") && isJSON(first) {
+		return errors.New("the response is not JSON but JSON Lines, which is not supported")
+	}
+	return fmt.Errorf("the response is not JSON that can be read: %w", json.Unmarshal([]byte(text), new(json.RawMessage)))
 }
 
 // split finds the records of a response: the elements of an array, or one object.
@@ -184,9 +199,10 @@ func (s *stream) checkOrder(records []record) error {
 	return nil
 }
 
-func (s *stream) addRecords(b *connectapi.Batch, records []record) {
+// addRecords adds the new records, and reports whether it has left out the last one.
+func (s *stream) addRecords(b *connectapi.Batch, records []record) (endsWithOld bool) {
 	if len(records) == 0 {
-		return
+		return false
 	}
 	last, highest := records[len(records)-1].cursor, s.poll.highest
 	for _, r := range records {
@@ -204,26 +220,20 @@ func (s *stream) addRecords(b *connectapi.Batch, records []record) {
 		}
 		s.poll.last = r.cursor
 
-		if !s.Cursor.Field.isSet() || s.isNew(r, highest) {
+		if endsWithOld = s.Cursor.Field.isSet() && s.isOld(r); !endsWithOld {
 			s.addRecord(b, r, now)
 		}
 	}
 	s.poll.last, s.poll.highest = last.clone(), highest.clone()
+	return endsWithOld
 }
 
-// isNew reports whether a record was not sent by an earlier poll.
-func (s *stream) isNew(r record, highest cursor) bool {
+// isOld reports whether an earlier poll has sent a record. A value below the cursor does not prove that: the record may be
+// late, or the API may order values differently. So it decides only if neither the API filters nor the last poll is known.
+func (s *stream) isOld(r record) bool {
 	order := r.cursor.compare(s.poll.since)
-	if order != 0 && r.cursor.compare(highest) != 0 {
-		return order > 0
-	}
-
-	hash := xxhash.Sum64String(r.json)
-	_, wasSent := s.ties[hash]
-	if len(s.ties) < maxTies {
-		s.ties[hash] = r.cursor.clone()
-	}
-	return order > 0 || order == 0 && !wasSent
+	wasSent := s.sent.add(r.json, order > 0 && s.Cursor.Order != descending)
+	return order <= 0 && wasSent || order < 0 && !s.isFiltered && !s.sent.isComplete
 }
 
 func (s *stream) addRecord(b *connectapi.Batch, r record, millis int64) {
@@ -245,12 +255,12 @@ func (s *stream) advance(b *connectapi.Batch, to cursor) {
 	if to.compare(s.cursor) > 0 {
 		s.cursor = to.clone()
 		b.Position(s.partition, connectapi.NewOffset("cursor", to.text))
-		maps.DeleteFunc(s.ties, func(_ uint64, c cursor) bool { return c.compare(to) < 0 && c.compare(s.poll.since) != 0 })
 	}
 }
 
 func (s *stream) endPoll(b *connectapi.Batch) {
 	s.advance(b, s.poll.highest)
+	s.sent.endPoll()
 
 	// Without paging, a response may be only the first part of what is new.
 	if mayHaveMore := s.Paging.Type == "" && s.cursor.compare(s.poll.since) > 0; !mayHaveMore {
