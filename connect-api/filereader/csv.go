@@ -161,6 +161,9 @@ func (d *csvDecoder) plan() (err error) {
 
 	for i, field := range d.target.Fields() {
 		c := csvColumn{index: indexOfName(names, field.Name)}
+		if c.index >= 0 && names[c.index] != field.Name && d.target.FieldIndex(names[c.index]) >= 0 { // another field has it
+			c.index = -1
+		}
 		if d.layout.header == nil && i < len(names) {
 			c.index = i
 		}

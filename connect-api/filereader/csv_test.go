@@ -49,6 +49,7 @@ func TestCSVAsPeopleSaveItGivesTheSameRows(t *testing.T) {
 		"Windows-1252":     encode(charmap.Windows1252, german),
 		"title":            "Orders\nExported on 2024-04-01, by Ann\n\n" + clean,
 		"padded title":     "Orders;;;\n;;;\n" + german,
+		"bank's summary":   "Account:;DE12;\n\nFrom:;01.01.2024;\nTo:;31.03.2024;\nSum:;1,00;\n\n" + german,
 		"empty rows":       with("\n", "\n\n,,,\n"),
 		"trailing comma":   with("\n", ",\n"),
 		"spaces":           with(", Zoë", ", Zoë", ",", ", "),
@@ -77,6 +78,8 @@ func TestWhatCSVLeavesOpenIsNamed(t *testing.T) {
 		{"a;n\nx;1.234\n", "csv.decimal.separator", Config{DecimalMark: "comma"}, `{"a":"x","n":1234}`},
 		{"a,n\nx,\"1,234\"\n", "csv.decimal.separator", Config{DecimalMark: "point"}, `{"a":"x","n":1234}`},
 		{"a,b;c\nx,y;z\n", "csv.separator.char", Config{Separator: ";"}, `{"a,b":"x,y","c":"z"}`},
+		{"Name, Vorname;Betrag, EUR\nMeier, Bo;2,75\n", "csv.separator.char", Config{Separator: ";"}, `{"Name, Vorname":"Meier, Bo","Betrag, EUR":2.75}`},
+		{"name,,\nAnn,Rome,vip\n", "unnamed columns", Config{HasHeader: "true"}, `{"name":"Ann","column_2":"Rome","column_3":"vip"}`},
 		{"1,Ann\n", "csv.first.row.as.header", Config{HasHeader: "false"}, `{"column_1":1,"column_2":"Ann"}`},
 		{"n\n1,5\n2,5\n", "looks like data", Config{Separator: "59"}, "{\"n\":1.5}\n{\"n\":2.5}"},
 		{encode(charmap.Windows1251, "Город\nx\n"), "file.charset", Config{Charset: "windows-1251"}, `{"Город":"x"}`},
@@ -123,6 +126,14 @@ func TestTypesOfColumns(t *testing.T) {
 		if values != c.want || !strings.Contains(got.notes, c.note) || c.note == "" && got.notes != "" {
 			t.Errorf("%s gives %s, %v, with the notes %q", c.cells, values, got.err, got.notes)
 		}
+	}
+}
+
+func TestListsBesideDecimalPointsStayText(t *testing.T) {
+	got := readAll(t, "ids,price\n\"1,2\",9.50\n", named("a.csv"))
+
+	if want := `{"ids":"1,2","price":9.50}`; got.String() != want {
+		t.Errorf("got %s, %v", got, got.err)
 	}
 }
 

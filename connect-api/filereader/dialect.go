@@ -79,8 +79,14 @@ func usualWidth(rows []sampledRow) (width, count int) {
 func findSeparator(f *file, d dialect, head []byte, isWhole bool) (byte, error) {
 	var best, rival byte = ',', 0
 	var bestScore [2]int
+	var dividingAll []byte
 	for _, d.separator = range []byte(",;\t|") {
-		width, count := usualWidth(sample(f, d, head, isWhole))
+		rows := slices.DeleteFunc(sample(f, d, head, isWhole), func(r sampledRow) bool { return r.filled == 0 })
+		width, count := usualWidth(rows)
+		if count > 1 && count == len(rows) {
+			dividingAll = append(dividingAll, d.separator)
+		}
+
 		score := [2]int{count, width}
 		switch order := slices.Compare(score[:], bestScore[:]); {
 		case order > 0:
@@ -90,6 +96,9 @@ func findSeparator(f *file, d dialect, head []byte, isWhole bool) (byte, error) 
 		}
 	}
 
+	if len(dividingAll) > 1 { // the one that gives more columns may be a part of the names and the values
+		best, rival = dividingAll[0], dividingAll[1]
+	}
 	if rival != 0 {
 		return 0, fmt.Errorf("the separator may be %q or %q; set csv.separator.char", best, rival)
 	}
@@ -131,7 +140,7 @@ func readLayout(t *text) (l layout, err error) {
 	case at < 0 && t.err != nil && !t.isAtEnd():
 		return l, t.err
 	case at < 0 && len(rows) == 0 && len(head) > 0:
-		return l, errors.New("the first row does not end; check its quotes")
+		return l, fmt.Errorf("the first row does not end within %d KiB; check its quotes", headBytes>>10)
 	case at < 0:
 		return l, &Error{Problem: Incomplete, Err: errors.New("the file has no header yet")}
 	case f.HasHeader == "false":
@@ -168,6 +177,13 @@ func (l *layout) takeHeader(t *text, rows []sampledRow, first int) error {
 	if f.SkipLines == 0 {
 		at += titleRows(rows[first:])
 	}
+	if at > first && mayBeHeader(rows[at-1:]) {
+		if f.HasHeader != "true" {
+			return &Error{Line: t.at.Row + int64(rows[at-1].lines), Err: errors.New("this may be a title, or a header with " +
+				"unnamed columns; set csv.skip.lines for the first, or csv.first.row.as.header=true for the second")}
+		}
+		at--
+	}
 	row := rows[at]
 	if t.advance(row.size, row.lines); row.err != nil {
 		return &Error{Line: t.at.Row, Err: fmt.Errorf("reading the header: %w", row.err)}
@@ -179,13 +195,13 @@ func (l *layout) takeHeader(t *text, rows []sampledRow, first int) error {
 			"set csv.first.row.as.header, and csv.skip.lines for the lines above a header", row.cells[i])}
 	}
 	if at > first {
-		f.note(fmt.Sprintf("line %d is taken for the header, and what is above it for a title; "+
-			"if that is wrong, set csv.skip.lines or csv.separator.char", t.at.Row))
+		f.noteGuess(fmt.Sprintf("line %d is taken for the header, and what is above it for a title; "+
+			"set csv.skip.lines to confirm or correct that", t.at.Row))
 	}
 
 	l.header = row.cells
-	for strings.TrimSpace(l.header[len(l.header)-1]) == "" {
-		l.header = l.header[:len(l.header)-1]
+	for last := len(l.header) - 1; isBlankColumn(rows[at:], last); last-- {
+		l.header = l.header[:last]
 	}
 	if len(l.header) > maxColumns {
 		return fmt.Errorf("the header has more than %d columns", maxColumns)
@@ -195,9 +211,46 @@ func (l *layout) takeHeader(t *text, rows []sampledRow, first int) error {
 	return nil
 }
 
+// isBlankColumn reports whether a column is blank in the first row, and in the others that are as wide.
+func isBlankColumn(rows []sampledRow, column int) bool {
+	return !slices.ContainsFunc(rows, func(r sampledRow) bool {
+		return len(r.cells) == len(rows[0].cells) && strings.TrimSpace(r.cells[column]) != ""
+	})
+}
+
+// mayBeHeader reports whether the first row, which looks like a title, fits the rows below it as well as the second does. That is
+// so unless a number or a date sets those apart from the second.
+func mayBeHeader(rows []sampledRow) bool {
+	hasData := func(r sampledRow) bool { return slices.ContainsFunc(r.cells, looksLikeData) }
+	return rows[0].filled > 0 && len(rows[0].cells) == len(rows[1].cells) && !slices.ContainsFunc(rows[1:], hasData)
+}
+
+// summaryRows returns the size of a short block above the table, as banks write it, or 0. A blank row ends it, and all its rows
+// are narrower than the two that follow. The first of those has no data.
+func summaryRows(rows []sampledRow) int {
+	const maxRows = 20
+	widest := 0
+	for i := 0; i < maxRows && i+2 < len(rows); i++ {
+		if rows[i].filled > 0 {
+			widest = max(widest, len(rows[i].cells))
+			continue
+		}
+
+		header, next := rows[i+1], rows[i+2]
+		if header.filled > widest && len(next.cells) == len(header.cells) && !slices.ContainsFunc(header.cells, looksLikeData) {
+			return i + 1
+		}
+	}
+	return 0
+}
+
 // titleRows returns how many rows stand above the header. A row with about as many names as the table has columns is never a
 // title: it is the header, and the rows that do not fit it are broken.
 func titleRows(rows []sampledRow) int {
+	if count := summaryRows(rows); count > 0 {
+		return count
+	}
+
 	width, _ := usualWidth(rows)
 	fullest := 0
 	for _, row := range rows {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -218,6 +219,10 @@ func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 			return staysText("its groups of digits may be no numbers; if they are, set csv.decimal.separator")
 		}
 		return connectapi.OptionalStringSchema
+	}
+	showsPoint := func(other columnProfile) bool { return other.shownMark() == '.' }
+	if mark == ',' && p.separator == ',' && f.DecimalMark != "comma" && slices.ContainsFunc(p.columns, showsPoint) {
+		return connectapi.OptionalStringSchema // lists, such as "1,2"
 	}
 	if s := numbers.schema(); s != nil {
 		return s

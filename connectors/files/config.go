@@ -102,11 +102,15 @@ var Source = connectapi.Source[Config]{
 func capabilities() *connectapi.Capabilities {
 	endpoint := func(scheme, example, need string, settings map[string]string) connectapi.Endpoint {
 		maps.Copy(settings, map[string]string{
-			"input.file.pattern":    "{query.pattern}",
-			"input.format":          "{query.format}",
-			"file.charset":          "{query.charset}",
-			"csv.date.order":        "{query.date_order}",
-			"csv.decimal.separator": "{query.decimal_separator}",
+			"input.file.pattern":      "{query.pattern}",
+			"input.format":            "{query.format}",
+			"file.charset":            "{query.charset}",
+			"csv.separator.char":      "{query.separator}",
+			"csv.skip.lines":          "{query.skip_lines}",
+			"csv.first.row.as.header": "{query.header}",
+			"csv.infer.types":         "{query.infer_types}",
+			"csv.date.order":          "{query.date_order}",
+			"csv.decimal.separator":   "{query.decimal_separator}",
 		})
 		return connectapi.Endpoint{Schemes: []string{scheme}, Example: example, Needs: []string{need}, Settings: settings}
 	}

@@ -7,6 +7,7 @@
 //	records.go             their keys, headers and schemas, and dead letters
 //	cleanup.go             moving or deleting a file that was read
 //	tables.go, load.go     the files as the tables of a pipeline
+//	partitions.go          their columns that are in the names of folders
 //
 // # Into a topic
 //

@@ -25,7 +25,7 @@ const (
 )
 
 // workName matches the files and folders that programs write before they are finished, or beside their data.
-var workName = regexp.MustCompile(`(?i)^(\.|_|~\$)|\.(tmp|part|partial|filepart|crdownload|processing|error)$`)
+var workName = regexp.MustCompile(`(?i)^(\.|_|~\$|lost\+found$)|\.(tmp|part|partial|filepart|crdownload|processing|error)$`)
 
 // inboxFile is a file that the settings select.
 type inboxFile struct {

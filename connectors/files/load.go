@@ -22,6 +22,8 @@ type table struct {
 
 	// These are set when it is described, which takes a pass over its files.
 	rows     *cdc.Table
+	inFiles  *connectapi.Schema // the first fields of schema
+	inPaths  []string           // the names of the others, see partitions.go
 	profiles map[fileVersion]fileProfile
 
 	problem error // that a load has found in its files
@@ -62,8 +64,10 @@ func (t *tables) describe(next *table) (err error) {
 		notes = append(notes, p.notes...)
 	}
 
-	if merged != nil {
-		next.schema = merged
+	if next.inFiles = merged; merged != nil {
+		if next.schema, next.inPaths, err = withPartitions(merged, next.files); err != nil {
+			return &filereader.Error{Err: err}
+		}
 	}
 	t.reportNotes(next.id, notes)
 	next.rows, err = t.newRows(next.id, next.schema)
@@ -189,13 +193,14 @@ func (s scan) readFiles(ctx context.Context, emit func(*cdc.Table, *cdc.Row) err
 
 func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *cdc.Row) error) error {
 	profile := s.table.profiles[fileVersion{f.name, f.Version}].profile
-	file, err := s.settings.open(ctx, f, filereader.Options{Schema: s.table.schema, NeedsColumns: true, Profile: profile})
+	file, err := s.settings.open(ctx, f, filereader.Options{Schema: s.table.inFiles, NeedsColumns: true, Profile: profile})
 	if err != nil {
 		return err
 	}
 	defer file.close()
 
 	var row cdc.Row
+	ofPath := encodePartitions(f.name, s.table.inPaths)
 	for {
 		record, err := file.Next()
 		if err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end
@@ -203,6 +208,11 @@ func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *
 		}
 		if err != nil {
 			return err
+		}
+
+		for _, value := range ofPath {
+			record.Value = append(record.Value, value...)
+			record.Ends = append(record.Ends, len(record.Value))
 		}
 
 		row.Data, row.Ends = record.Value, record.Ends

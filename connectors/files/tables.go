@@ -110,13 +110,22 @@ func (in *inbox) listTables(ctx context.Context) (map[cdc.TableID][]inboxFile, e
 
 func (t *tables) advance() { t.position = max(t.position+1, time.Now().UnixMicro()) }
 
+var errNoFiles = errors.New("the folder has no files at all, as when a mount is gone, so the targets keep their rows. " +
+	"To empty them, put an empty file such as none.csv into the folder")
+
 // survey defines the tables whose files have changed, and returns those that have to wait for file.minimum.age.ms.
 func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 	groups, err := t.listTables(t.ctx)
 	if err != nil {
 		return nil, err
 	}
+
+	isEmpty := len(groups) == 0
 	for id := range t.replicas.Tables() {
+		if isEmpty {
+			t.pause(id, errNoFiles, "")
+			continue
+		}
 		groups[id] = slices.Clip(groups[id]) // also one without files
 	}
 

@@ -115,6 +115,27 @@ func (p pipeline) expectAfterRun(queriesAndValues ...string) {
 	}
 }
 
+func TestPipelineReadsPartitionsShowsGuessesAndOutlastsAnEmptyFolder(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	p := localPlace(t)
+	run := pipeline{t, t.TempDir(), "file://" + p.path("in")}
+	const countries = "SELECT group_concat(coalesce(country, '-')) FROM (SELECT country FROM sales ORDER BY day)"
+	p.put("in/sales/country=A%2FB/a.csv", "day\n01.02.2024\n")
+	p.put("in/sales/country="+hiveNull+"/a.csv", "day\n02.03.2024\n")
+
+	if output, err := run.once(); err != nil || !strings.Contains(output, "day first") || run.query(countries) != "A/B,-" {
+		t.Fatalf("the countries are %s after %v: %s", run.query(countries), err, output)
+	}
+
+	must(t, os.RemoveAll(p.path("in/sales")))
+	if output, err := run.once(); err == nil || !strings.Contains(output, "no files at all") || run.query(countries) != "A/B,-" {
+		t.Fatalf("an empty folder leaves %s after %v: %s", run.query(countries), err, output)
+	}
+
+	p.put("in/none.csv", "")
+	run.expectAfterRun("SELECT count(*) FROM sales", "0")
+}
+
 func TestPipelineFollowsTheFiles(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	ssh, s3 := testenv.StartSSHD(t), testenv.StartMinIO(t, "files")
