@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
@@ -65,6 +66,9 @@ type observer struct {
 	// onReport is called at each look, with the metrics of the plugin. It may be nil.
 	onReport func(now time.Time, reported map[string]float64)
 
+	// tablesSent is set when the states of tables are reported. Whoever waits for those must see the conditions too. It may be nil.
+	tablesSent wait.Signal
+
 	hasWarnedOfMetric  bool
 	shownMetrics       map[string]float64 // of the last report
 	pluginWaitingSince time.Time          // zero: the plugin does not report that it waits
@@ -104,6 +108,11 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 			case now := <-secondLook:
 				if ctx.Err() == nil {
 					o.update(now)
+				}
+
+			case <-o.tablesSent:
+				if o.keepWaitingReports(); ctx.Err() == nil {
+					o.reportNewConditions(time.Now())
 				}
 
 			case <-stopped:
@@ -241,6 +250,15 @@ func (o *observer) reportActivity(status connectapi.StatusReport, now time.Time)
 	if isDue && !reflect.DeepEqual(current, o.reportedActivity) {
 		o.reportedActivity, o.activityReportedAt = current, now
 		o.onActivity(current)
+	}
+}
+
+// reportNewConditions reports at once if the plugin has more conditions than the status shows.
+func (o *observer) reportNewConditions(now time.Time) {
+	status, shown := o.task.Report().Status, o.reportedActivity.conditions
+	if count := len(fitting(o.complete(status).Conditions)); count > 0 && (shown == nil || count > len(*shown)) {
+		o.activityReportedAt = time.Time{}
+		o.reportActivity(status, now)
 	}
 }
 

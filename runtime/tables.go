@@ -59,7 +59,7 @@ func tableReportPause(last, now []connectapi.TableStatus) time.Duration {
 }
 
 // followTables passes the tables that a task reports to the runner's caller, until stop is called.
-func (r *Runner) followTables(t *task, running runningTask, hideSecrets func(string) string) (stop func()) {
+func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop func()) {
 	if r.callbacks.Tables == nil || !IsReplica(t.spec.Connector) {
 		return func() {}
 	}
@@ -69,7 +69,7 @@ func (r *Runner) followTables(t *task, running runningTask, hideSecrets func(str
 		tables = slices.Clone(tables)
 		for i := range tables {
 			if cause := &tables[i].Cause; *cause != "" {
-				*cause = hideSecrets(*cause)
+				*cause = o.hideSecrets(*cause)
 			}
 		}
 		r.callbacks.Tables(TableReport{Connector: r.name, Task: t.id, Config: fingerprint, Tables: tables})
@@ -100,6 +100,7 @@ func (r *Runner) followTables(t *task, running runningTask, hideSecrets func(str
 				due = time.After(pause)
 				continue
 			}
+			o.tablesSent.Set()
 			send(tables)
 			last, sentAt = tables, time.Now()
 		}

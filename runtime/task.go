@@ -235,6 +235,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		hideSecrets: func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
 		metrics:     r.rt.metrics.task(r.name, t.id),
 		log:         log,
+		tablesSent:  wait.NewSignal(),
 	}
 	if sink, hasConditions := running.(interface{ Conditions() []connectapi.Condition }); hasConditions {
 		o.ownConditions = append(o.ownConditions, sink.Conditions)
@@ -244,7 +245,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	defer meter.Close()
 	o.onReport = meter.read
 
-	defer r.followTables(t, running, o.hideSecrets)()
+	defer r.followTables(t, running, o)()
 	stopObserving := o.start(ctx)
 	defer stopObserving()
 	return running.Run(ctx)
