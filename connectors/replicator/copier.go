@@ -20,6 +20,7 @@ const (
 
 	offsetField  = "offset"   // of a source offset: the last record that was read
 	topicIDField = "topic_id" // our addition, which tells a topic from an earlier one with its name
+	copyIDField  = "copy_id"  // the same for its copy
 
 	checkInterval = 5 * time.Second // for whether the source is still there, with the same topics
 	unknown       = -1              // as an offset
@@ -39,6 +40,7 @@ type partition struct {
 	hasOrigin bool // its copies get originHeader
 
 	topicID    string // empty if it is not known
+	copyID     string // that of the target's topic, which has the records before next
 	next       int64  // the offset to read, or unknown
 	end        int64  // as of the last fetch
 	isConsumed bool
@@ -84,6 +86,7 @@ func newCopier(f *flow, host connectapi.SourceContext, status *connectapi.Status
 		if last, err := host.Committed()[p.source].Int64(offsetField); err == nil {
 			p.next = last + 1
 			p.topicID, _ = host.Committed()[p.source].Text(topicIDField) // MirrorMaker stores none
+			p.copyID, _ = host.Committed()[p.source].Text(copyIDField)
 		}
 		c.partitions[tp], topics[tp.Topic] = p, true
 	}
@@ -136,10 +139,18 @@ func (c *copier) ensureConnected(ctx context.Context, b *connectapi.Batch) error
 		return err
 	}
 
+	copies, err := c.describeCopies(ctx)
+	if err != nil {
+		return err
+	}
+
 	var lag int64
 	for _, p := range c.partitions {
 		topic := metadata.Topics[p.Topic]
 		if _, exists := topic.Partitions[p.Partition]; exists != p.isConsumed || exists && idOf(topic) != p.topicID {
+			c.disconnect()
+		}
+		if p.isConsumed && idOf(copies.Topics[p.route.Topic]) != p.copyID {
 			c.disconnect()
 		}
 		if p.isConsumed {
@@ -157,6 +168,14 @@ func (c *copier) ensureConnected(ctx context.Context, b *connectapi.Batch) error
 	return nil
 }
 
+func (c *copier) describeCopies(ctx context.Context) (kadm.Metadata, error) {
+	var names []string
+	for _, topic := range c.topics {
+		names = append(names, c.policy.copyOf(topic))
+	}
+	return c.target.describe(ctx, names...)
+}
+
 // idOf returns the id of a topic, or "" if its cluster has none.
 func idOf(topic kadm.TopicDetail) string {
 	if topic.ID == (kadm.TopicID{}) {
@@ -169,9 +188,9 @@ func (c *copier) connect(ctx context.Context, b *connectapi.Batch, source kadm.M
 	if err := c.createCopies(ctx, source.Topics); err != nil {
 		return err
 	}
-	target, err := c.target.admin.BrokerMetadata(ctx)
+	target, err := c.describeCopies(ctx)
 	if err != nil {
-		return fmt.Errorf("describing the target cluster: %w", err)
+		return err
 	}
 	c.origin, c.targetOrigin = []byte(source.Cluster+"/"+c.cfg.SourceAlias+"/"), []byte(target.Cluster+"/")
 	if source.Cluster == target.Cluster { // as with clusters from one image or backup
@@ -191,6 +210,7 @@ func (c *copier) connect(ctx context.Context, b *connectapi.Batch, source kadm.M
 			continue
 		}
 
+		c.checkCopy(p, idOf(target.Topics[p.route.Topic]), start.Offset)
 		c.place(p, idOf(source.Topics[p.Topic]), start.Offset, end.Offset)
 		if c.cfg.Start == "latest" { // or a restart before the first record would skip to the end again
 			b.Position(p.source, p.offset())
@@ -207,6 +227,16 @@ func (c *copier) connect(ctx context.Context, b *connectapi.Batch, source kadm.M
 	}
 	c.consumer, err = c.source.newConsumer(from, kgo.FetchIsolationLevel(isolation), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
 	return err
+}
+
+// checkCopy makes a partition begin again if its copy is a new topic.
+func (c *copier) checkCopy(p *partition, copyID string, start int64) {
+	if p.copyID != "" && p.copyID != copyID {
+		c.warn(p, codeCopyReset, connectapi.SeverityWarning, "has a copy that was deleted, so it is copied from its start. "+
+			"Some later records may precede that")
+		p.next = start
+	}
+	p.copyID = copyID
 }
 
 // place sets the offset at which a partition goes on, and reports if that is not where it has stopped.
@@ -265,8 +295,12 @@ func (c *copier) fetch(ctx context.Context) (err error) {
 
 // offset returns the source offset of a partition.
 func (p *partition) offset() connectapi.Offset {
-	if p.topicID == "" {
-		return connectapi.NewOffset(offsetField, p.next-1)
+	fields := []any{offsetField, p.next - 1}
+	if p.topicID != "" {
+		fields = append(fields, topicIDField, p.topicID)
 	}
-	return connectapi.NewOffset(offsetField, p.next-1, topicIDField, p.topicID)
+	if p.copyID != "" {
+		fields = append(fields, copyIDField, p.copyID)
+	}
+	return connectapi.NewOffset(fields...)
 }

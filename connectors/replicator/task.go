@@ -14,6 +14,7 @@ import (
 
 // The codes of the conditions.
 const (
+	codeCopyReset    = "copy-reset"
 	codeJobFailed    = "replication-job-failed"
 	codeRecordsLost  = "records-lost"
 	codeSourceReset  = "source-topic-reset"

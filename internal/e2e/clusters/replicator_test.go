@@ -245,6 +245,22 @@ func TestReplicatorReportsLossOutageAndRecreationAtTheSource(t *testing.T) {
 	west.expectNumbers("east.orders", 0, 10, 20, 100)
 }
 
+func TestADeletedCopyIsMadeAgain(t *testing.T) {
+	tier.In(t, tier.Chaos)
+	_, east := startBroker(t)
+	server, west := startServer(t)
+	east.createTopic("orders", 1)
+	east.produce("orders", 0, 0, 10)
+	server.Create(t, "copy", replication(east, west))
+	west.expectNumbers("east.orders", 0, 0, 0, 10)
+
+	_, err := west.admin.DeleteTopic(t.Context(), "east.orders")
+	must(t, err)
+
+	awaitStatus(t, server, "copy", "has a copy that was deleted")
+	clusterAt(t, west.addr).expectNumbers("east.orders", 0, 0, 0, 10)
+}
+
 func TestReplicatorLosesNothingInKills(t *testing.T) {
 	tier.In(t, tier.Chaos)
 	east := clusterAt(t, testenv.StartKafka(t))
