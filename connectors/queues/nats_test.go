@@ -33,6 +33,17 @@ func TestNATS(t *testing.T) {
 		}
 	})
 
+	t.Run("SinkWaitsForItsOnlyStream", func(t *testing.T) {
+		sink := b.openSink(t, b.sink("late"))
+		sink.send(record{value: "a"})
+		awaitCondition(t, sink, queue.CodeUnreachable, "no stream captures")
+
+		b.create(t, "late")
+
+		sink.awaitDurable()
+		b.expectBodies(t, "late", "a")
+	})
+
 	t.Run("StreamDropsWhatIsSentAgain", func(t *testing.T) {
 		b.create(t, "twice")
 		b.openSink(t, b.sink("twice")).write(record{value: "a"})

@@ -18,6 +18,17 @@ func TestRabbitMQ(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	b := startRabbitMQ(t)
 	b.testConnectors(t)
+	t.Run("SinkWaitsForItsOnlyQueue", func(t *testing.T) {
+		sink := b.openSink(t, b.sink("late"))
+		sink.send(record{value: "a"})
+		awaitCondition(t, sink, queue.CodeUnreachable, "no queue is bound")
+
+		b.create(t, "late")
+
+		sink.awaitDurable()
+		b.expectBodies(t, "late", "a")
+	})
+
 	t.Run("Example", b.testExample)
 	channel := rabbitPeer{b.QueueServer}.connect(t)
 

@@ -23,12 +23,11 @@ const codeSessionLost = "session-lost"
 type SourceConfig struct {
 	Connection
 
-	Filters       []string `connect:"mqtt.topics,required,selects" doc:"Topic filters. There are several tasks only if all begin with $share/."`
+	Filters       []string `connect:"mqtt.topics,required,selects" doc:"Topic filters."`
 	Topic         string   `connect:"kafka.topic,default=mqtt,importance=high,affects=topics" doc:"Topic for the messages."`
-	ClientID      string   `connect:"mqtt.client.id,default=" doc:"Client ID of the first task; the others append their numbers. Default: penstock- and the connector's name."`
+	ClientID      string   `connect:"mqtt.client.id,default=" doc:"Client ID, which names the session. Default: penstock- and the connector's name."`
 	IsClean       bool     `connect:"mqtt.clean.session.enabled,default=false" doc:"Whether each connection begins a new session, which loses the messages in between."`
 	SessionExpiry int64    `connect:"mqtt.session.expiry.seconds,default=604800,min=1,max=4294967295,importance=low" doc:"Seconds that an MQTT 5 broker keeps the session of a task that is away."`
-	Task          int      `connect:"task.id,default=0,internal" doc:"Number of the task."`
 }
 
 // Source is the connector mqtt-source.
@@ -42,7 +41,10 @@ var Source = connectapi.Source[SourceConfig]{
 		Capabilities: &connectapi.Capabilities{YieldsToJar: true},
 	},
 	Validate: validateSource,
-	Tasks:    sourceTasks,
+	// There is one task, also for shared subscriptions. The session of a task that has gone would keep getting its share.
+	Tasks: func(_ context.Context, cfg SourceConfig, _ int) ([]SourceConfig, error) {
+		return []SourceConfig{cfg}, nil
+	},
 	Open: func(_ context.Context, cfg SourceConfig, task connectapi.SourceContext) (connectapi.SourceTask, error) {
 		options, err := cfg.options()
 		return queue.NewSourceTask(task, options, (&session{cfg: cfg}).subscribe), err
@@ -76,16 +78,6 @@ func isMalformedFilter(filter string) bool {
 	return filter == "" || len(filter) > maxStringBytes
 }
 
-func sourceTasks(_ context.Context, cfg SourceConfig, maxTasks int) (tasks []SourceConfig, _ error) {
-	if slices.ContainsFunc(cfg.Filters, func(filter string) bool { return !strings.HasPrefix(filter, "$share/") }) {
-		maxTasks = 1 // each task would get all messages
-	}
-	for cfg.Task = range maxTasks {
-		tasks = append(tasks, cfg)
-	}
-	return tasks, nil
-}
-
 // session is what outlasts the connections of a task.
 type session struct {
 	cfg      SourceConfig
@@ -97,9 +89,6 @@ func (s *session) connectPacket() *packets.Connect {
 		ClientID:   cmp.Or(s.cfg.ClientID, "penstock-"+s.cfg.Raw["name"]),
 		CleanStart: s.cfg.IsClean,
 		Properties: &packets.Properties{ReceiveMaximum: new(uint16(s.cfg.MaxInFlight))},
-	}
-	if s.cfg.Task > 0 {
-		connect.ClientID += "-" + strconv.Itoa(s.cfg.Task)
 	}
 	if !s.cfg.IsClean {
 		connect.Properties.SessionExpiryInterval = new(uint32(s.cfg.SessionExpiry))

@@ -122,15 +122,20 @@ func (p *producer) handleResponse(response *natsgo.Msg) {
 	}
 }
 
+var errNoStream = errors.New("no stream captures the subject of the message; create one, or correct nats.subject")
+
 // handleUnheard handles a message that nobody has received. Either its stream has no leader, or there is none.
 func (p *producer) handleUnheard(number uint64) {
 	subject := *p.subjectOf(number).Load()
-	if _, err := p.js.StreamNameBySubject(p.window.Context(), subject); errors.Is(err, jetstream.ErrStreamNotFound) {
-		p.window.Confirm(number,
-			errors.New("no stream captures the subject of the message; create one, or correct nats.subject"))
-		return
+	_, err := p.js.StreamNameBySubject(p.window.Context(), subject)
+	switch {
+	case !errors.Is(err, jetstream.ErrStreamNotFound):
+		p.window.Fail(errors.New("JetStream is not enabled, or a stream has no leader"))
+	case strings.Contains(p.cfg.Subject, "${"):
+		p.window.Confirm(number, errNoStream)
+	default: // no other record would do better
+		p.window.Fail(errNoStream)
 	}
-	p.window.Fail(errors.New("JetStream is not enabled, or a stream has no leader"))
 }
 
 func (p *producer) subjectOf(number uint64) *atomic.Pointer[string] {

@@ -40,7 +40,7 @@ var Source = connectapi.Source[SourceConfig]{
 	Tasks:    queue.EqualTasks[SourceConfig],
 	Open: func(_ context.Context, cfg SourceConfig, task connectapi.SourceContext) (connectapi.SourceTask, error) {
 		options, err := cfg.options()
-		return queue.NewSourceTask(task, options, cfg.subscribe), err
+		return queue.NewSourceTask(task, options, (&subscriber{SourceConfig: cfg}).subscribe), err
 	},
 }
 
@@ -95,7 +95,13 @@ func (c SourceConfig) findConsumer(ctx context.Context, js jetstream.JetStream) 
 	return found, nil
 }
 
-func (c SourceConfig) createConsumer(ctx context.Context, js jetstream.JetStream) (jetstream.Consumer, error) {
+// subscriber is what outlasts the connections of a task.
+type subscriber struct {
+	SourceConfig
+	since *time.Time // when the task's first consumer was created, by the server's clock
+}
+
+func (c *subscriber) createConsumer(ctx context.Context, js jetstream.JetStream) (jetstream.Consumer, error) {
 	config := jetstream.ConsumerConfig{
 		Durable:       c.consumerName(),
 		FilterSubject: c.Subject,
@@ -103,7 +109,9 @@ func (c SourceConfig) createConsumer(ctx context.Context, js jetstream.JetStream
 		AckWait:       c.AckWait,
 		MaxAckPending: -1, // each task has its own limit, and the messages of a killed one must not hold up the others
 	}
-	if c.Start == "new" {
+	if c.Start == "new" && c.since != nil { // the consumer or its stream was deleted, and what came since must not be skipped
+		config.DeliverPolicy, config.OptStartTime = jetstream.DeliverByStartTimePolicy, c.since
+	} else if c.Start == "new" {
 		config.DeliverPolicy = jetstream.DeliverNewPolicy
 	}
 	return js.CreateConsumer(ctx, c.Stream, config)
@@ -116,7 +124,7 @@ type consumer struct {
 	rows    *queue.Rows
 }
 
-func (c SourceConfig) subscribe(inbox *queue.Inbox[jetstream.Msg]) (queue.Consumer[jetstream.Msg], error) {
+func (c *subscriber) subscribe(inbox *queue.Inbox[jetstream.Msg]) (queue.Consumer[jetstream.Msg], error) {
 	js, err := c.dial(inbox.Connection)
 	if err != nil {
 		return nil, err
@@ -127,6 +135,9 @@ func (c SourceConfig) subscribe(inbox *queue.Inbox[jetstream.Msg]) (queue.Consum
 	}
 	if err != nil {
 		return nil, err
+	}
+	if c.since == nil {
+		c.since = new(durable.CachedInfo().Created)
 	}
 
 	const maxPullMessages, maxPullBytes = 1000, 4 << 20

@@ -123,6 +123,10 @@ func (p *producer) awaitOutcomes(window *queue.Window, n notifications) {
 			window.Fail(errors.New("it has not taken a message, as when a queue is full or has no leader"))
 			continue
 		}
+		if refusals[id] != nil && !strings.Contains(p.cfg.RoutingKey, "${") { // no other record would do better
+			window.Fail(errors.New("no queue is bound for rabbitmq.routing.key"))
+			continue
+		}
 		window.Confirm(confirm.DeliveryTag-1, refusals[id])
 		delete(refusals, id)
 	}

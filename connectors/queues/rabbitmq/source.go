@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math/big"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -130,7 +132,7 @@ func streamWarning(name string) connectapi.Condition {
 
 // Append implements [queue.Consumer].
 func (c *consumer) Append(b *connectapi.Batch, m message) error {
-	c.rows.Begin(b, m.MessageId, m.Body, m.Timestamp)
+	c.rows.Begin(b, m.MessageId, m.Body, timeOf(m.Timestamp))
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
 		c.rows.Header(name, headerText(m.Headers[name]))
 	}
@@ -153,13 +155,28 @@ func (c *consumer) Append(b *connectapi.Batch, m message) error {
 	return c.rows.End()
 }
 
-// headerText returns strings and bytes as they are, and other values as JSON.
+// timeOf returns the time of a message. The protocol counts seconds, but many publishers send milliseconds. It returns zero
+// for a time that is in the future either way.
+func timeOf(sent time.Time) time.Time {
+	for _, at := range []time.Time{sent, time.UnixMilli(sent.Unix())} {
+		if at.Unix() <= time.Now().AddDate(1, 0, 0).Unix() {
+			return at
+		}
+	}
+	return time.Time{}
+}
+
+// headerText returns strings and bytes as they are, decimals and times as plain text, and other values as JSON.
 func headerText(value any) string {
 	switch v := value.(type) {
 	case string:
 		return v
 	case []byte:
 		return string(v)
+	case amqp091.Decimal:
+		return new(big.Rat).SetFrac(big.NewInt(int64(v.Value)), pow10(v.Scale)).FloatString(int(v.Scale))
+	case time.Time:
+		return v.UTC().Format(time.RFC3339)
 	}
 
 	text, err := json.Marshal(value)
@@ -168,6 +185,8 @@ func headerText(value any) string {
 	}
 	return string(text)
 }
+
+func pow10(n uint8) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
 
 // Settle implements [queue.Consumer].
 func (c *consumer) Settle(_ context.Context, messages []message) error {
