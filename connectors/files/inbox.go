@@ -46,8 +46,9 @@ type inbox struct {
 
 // sighting is when a version of a file was first listed.
 type sighting struct {
-	version string
-	at      time.Time
+	version   string
+	at        time.Time
+	isSettled bool
 }
 
 func (in *inbox) nameOf(filePath string) string {
@@ -117,10 +118,16 @@ func (in *inbox) noteSightings(files []inboxFile, began time.Time) {
 
 		s := earlier[f.name]
 		if s.version != f.Version {
-			s = sighting{f.Version, now}
+			s = sighting{version: f.Version, at: now}
 		}
-		in.sightings[f.name], f.isSettled = s, began.Sub(s.at) >= in.MinimumAge
+		s.isSettled = s.isSettled || began.Sub(s.at) >= in.MinimumAge && !in.hasWriter(f.Path)
+		in.sightings[f.name], f.isSettled = s, s.isSettled
 	}
+}
+
+func (in *inbox) hasWriter(filePath string) bool {
+	local, isLocal := in.store.(storage.Local)
+	return isLocal && local.HasWriter(filePath)
 }
 
 func (in *inbox) reportIgnored(paths []string) {
