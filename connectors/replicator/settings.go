@@ -59,8 +59,11 @@ func (f *flow) createCopies(ctx context.Context, topics kadm.TopicDetails) error
 	return f.target.ensureTopics(ctx, specs)
 }
 
-// syncSettings makes the settings of the copies equal to those of their topics.
-func (f *flow) syncSettings(ctx context.Context, topics []string) error {
+// syncSettings makes the settings of the copies equal to those of their topics. copied has those that earlier calls have applied.
+//
+// A copy with the name of its topic may be copied back. It only gets what has changed since, or each of the two directions would
+// undo a change that the other has yet to copy.
+func (f *flow) syncSettings(ctx context.Context, topics []string, copied topicSettings) error {
 	metadata, err := f.source.describe(ctx, topics...)
 	if err == nil { // the copier may not have got so far
 		err = f.createCopies(ctx, metadata.Topics)
@@ -82,7 +85,15 @@ func (f *flow) syncSettings(ctx context.Context, topics []string) error {
 	var errs []error
 	for _, topic := range keysOf(wanted) {
 		name := f.policy.copyOf(topic)
-		errs = append(errs, f.target.alterSettings(ctx, name, changesOf(present[name], wanted[topic])))
+		before := present[name]
+		if last, isCopied := copied[topic]; isCopied && name == topic {
+			before = last
+		}
+
+		err := f.target.alterSettings(ctx, name, changesOf(before, wanted[topic]))
+		if errs = append(errs, err); err == nil {
+			copied[topic] = wanted[topic]
+		}
 	}
 	return cmp.Or(errs...)
 }

@@ -101,8 +101,9 @@ func (t *task) startCopying(host connectapi.SourceContext) (err error) {
 			owned = append(owned, p.Topic)
 		}
 	}
+	copied := topicSettings{}
 	t.repeat("sync.topic.configs.enabled", interval(t.cfg.SyncSettings && len(owned) > 0, t.cfg.SettingsSeconds),
-		func(ctx context.Context) error { return t.syncSettings(ctx, owned) })
+		func(ctx context.Context) error { return t.syncSettings(ctx, owned, copied) })
 	return nil
 }
 
