@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -59,6 +60,8 @@ type sourceTask[M any] struct {
 	outage  outage
 
 	connections int64
+	connectedAt time.Time
+	pause       backoff.Backoff                 // after a connection that has not lasted
 	current     atomic.Pointer[subscription[M]] // nil: not connected
 }
 
@@ -104,6 +107,13 @@ func (t *sourceTask[M]) subscribe(ctx context.Context) (*subscription[M], error)
 		return s, nil
 	}
 
+	// The worker's backoff ends with each record, but a broker may fail at the same message of each connection.
+	if time.Since(t.connectedAt) >= steadyAfter {
+		t.pause.Reset()
+	} else if err := t.pause.Wait(ctx); err != nil {
+		return nil, err
+	}
+
 	t.connections++
 	s := &subscription[M]{
 		inbox:     newInbox[M](t.outage.status, t.options.MaxInFlight),
@@ -122,6 +132,7 @@ func (t *sourceTask[M]) subscribe(ctx context.Context) (*subscription[M], error)
 	if leaser, hasLeases := s.consumer.(Leaser[M]); hasLeases {
 		go s.extendLeases(leaser)
 	}
+	t.connectedAt = time.Now()
 	t.current.Store(s)
 	return s, nil
 }

@@ -158,6 +158,26 @@ func TestSourceSettlesNothingOfALostConnection(t *testing.T) {
 	})
 }
 
+func TestSourceBacksOffFromConnectionsThatFailAfterAMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := newFakeSource(t, 0), time.Now()
+
+		for range 12 {
+			_, err := s.task.subscribe(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.read(t, "a")
+			s.inbox.Fail(io.EOF)
+			s.expectRetry(t, "the fake is unavailable")
+		}
+
+		if took := time.Since(began); took < 5*time.Second {
+			t.Errorf("12 connections have taken %v", took)
+		}
+	})
+}
+
 func TestSourceStopsReadingItsSocketAtABound(t *testing.T) {
 	for _, messages := range [][]string{{"a", "b"}, {strings.Repeat("x", maxUnsettledBytes)}} {
 		synctest.Test(t, func(t *testing.T) {
