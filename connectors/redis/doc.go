@@ -4,6 +4,7 @@
 //	connection.go  the client, and what its errors mean
 //	sink.go        the sink's settings; writer.go turns its records into commands
 //	rows.go        keys, hashes and JSON text, for both the sink and replicas
+//	send.go        sends those commands
 //	replicas.go    the target of pipelines; keyspaces.go has its steps that visit all keys, and scan.go its reads for verify
 //	source.go      the source, which reads a stream in a consumer group
 //

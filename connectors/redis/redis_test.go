@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/connectors/internal/sinktest"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -170,6 +171,26 @@ func runAcceptance(t *testing.T, s *server) {
 			Want: func(i int) string { return fmt.Sprintf("Struct{id=%d-0,body={n=%d},stream=events}", i+1, i) },
 		})
 	})
+}
+
+func TestALargeBatchKeepsItsOrderAndFailsOnlyTheRefusedRecords(t *testing.T) {
+	tier.In(t, tier.Full)
+	const count = 3*aheadCommands + 10
+	s := startServer(t, "redis")
+	must(t, s.client.Set(t.Context(), "t:taken", "no hash", 0).Err())
+	records := make([]sinktest.Record, count)
+	for i := range records {
+		records[i] = sinktest.Record{Key: text("one"), Value: sinktest.JSON(`{"last":%d,"f%[1]d":1}`, i)}
+	}
+	records[aheadCommands+1].Key, records[count-2].Key = text("taken"), text("taken")
+	k := sinktest.Start(t, "connectors/redis/plugin", "redis-sink", "t", s.config("redis.type", "HASH"))
+
+	k.Write(records...)
+
+	k.Expect(count, aheadCommands+1, count-2)
+	if got := s.client.HGetAll(t.Context(), "t:one").Val(); len(got) != count-1 || got["last"] != fmt.Sprint(count-1) {
+		t.Errorf("the hash has %d fields, and the last record is %s", len(got), got["last"])
+	}
 }
 
 func TestKeysThatAreNoRowsStay(t *testing.T) {

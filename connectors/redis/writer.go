@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +22,7 @@ const commandsMetric = "commands"
 
 var sinkMetrics = []connectapi.Metric{{Name: commandsMetric, Counter: true, Help: "Commands that the server has carried out."}}
 
-// writer sends the commands for a batch of records as one pipeline.
+// writer makes commands of a batch of records, and sends them in pipelines.
 type writer struct {
 	cfg    SinkConfig
 	task   *table.Task
@@ -30,6 +32,7 @@ type writer struct {
 	rows      map[*connectapi.Schema]*row // of this batch
 	keyspaces map[string]string           // by topic
 	commands  []command
+	ahead     ahead
 }
 
 // command has the arguments of a command, and the record that it is for.
@@ -41,6 +44,11 @@ type command struct {
 func openWriter(
 	ctx context.Context, cfg SinkConfig, host connectapi.SinkContext, client goredis.UniversalClient,
 ) (connectapi.SinkTask, error) {
+	// Each batch leaves more garbage than the whole heap has, so by default a collection would follow each.
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
+
 	options := table.Options{IsTransactional: true}
 	options.Placeholder, options.KeepsEnvelopes = table.DefaultPlaceholder, cfg.Type == typeStream
 	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
@@ -79,12 +87,12 @@ func (w *writer) BeginBatch(context.Context, *connectapi.Records) error {
 	clear(w.rows)
 	clear(w.keyspaces)
 	clear(w.commands)
-	w.commands = w.commands[:0]
+	w.commands, w.ahead.count, w.ahead.results, w.ahead.err = w.commands[:0], 0, nil, nil
 	return nil
 }
 
 // Write implements [table.Writer].
-func (w *writer) Write(_ context.Context, c *table.Change) error {
+func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	keyspace, isKnown := w.keyspaces[c.Record.Topic]
 	if !isKnown {
 		keyspace = strings.ReplaceAll(w.cfg.Keyspace, "${topic}", c.Record.Topic)
@@ -94,6 +102,7 @@ func (w *writer) Write(_ context.Context, c *table.Change) error {
 	before := len(w.commands)
 	err := w.addChange(c, keyspace)
 	if err == nil {
+		w.sendAhead(ctx)
 		return nil
 	}
 	w.commands = w.commands[:before]
@@ -321,73 +330,4 @@ func (w *writer) textOf(c *table.Change) ([]byte, error) {
 		}
 	}
 	return r.object()
-}
-
-// EndBatch implements [table.BatchWriter]. It sends the commands (I1).
-func (w *writer) EndBatch(ctx context.Context, err error) error {
-	if err != nil || len(w.commands) == 0 {
-		return err
-	}
-
-	var session goredis.Cmdable = w.client
-	var connection *goredis.Conn // WAIT only covers the writes of its own connection
-	if w.cfg.WaitReplicas > 0 {
-		connection = w.client.(*goredis.Client).Conn()
-		defer func() { _ = connection.Close() }()
-		session = connection
-	}
-	pipe := session.Pipeline()
-	if w.cfg.IsAtomic {
-		pipe = session.TxPipeline()
-	}
-
-	for i := range w.commands {
-		pipe.Do(ctx, w.commands[i].arguments...)
-	}
-	count := pipe.Incr(ctx, w.counterKey())
-	results, err := pipe.Exec(ctx)
-	if err != nil && !isOfRecord(err) {
-		return classify(causeOf(results, err))
-	}
-	for _, result := range results {
-		if err := result.Err(); err != nil && (!isOfRecord(err) || result == goredis.Cmder(count)) {
-			return classify(err)
-		}
-	}
-	w.loss.Observe(count.Val())
-
-	if connection != nil {
-		if err := w.awaitReplicas(ctx, connection); err != nil {
-			return err
-		}
-	}
-	w.failRefused(results)
-	w.task.Meter.Add("", commandsMetric, int64(len(w.commands)))
-	return nil
-}
-
-// isOfRecord reports whether the server has refused a command for its key or its value.
-func isOfRecord(err error) bool {
-	isOfServer := connectapi.KindOf(classify(err)) != connectapi.System || hasCode(err, "ERR unknown command")
-	return !isOfServer && hasCode(err, "WRONGTYPE", "ERR")
-}
-
-func (w *writer) awaitReplicas(ctx context.Context, connection *goredis.Conn) error {
-	replicas, err := connection.Wait(ctx, int(w.cfg.WaitReplicas), w.cfg.WaitTimeout).Result()
-	if err == nil && replicas < int64(w.cfg.WaitReplicas) {
-		return connectapi.Retry(fmt.Errorf("%d replicas have the batch, and redis.wait.replicas is %d", replicas, w.cfg.WaitReplicas), 0)
-	}
-	return classify(err)
-}
-
-// failRefused fails each record of which the server has refused a command.
-func (w *writer) failRefused(results []goredis.Cmder) {
-	var failed *connectapi.Record
-	for i := range w.commands {
-		record, err := &w.commands[i].record, results[i].Err()
-		if err != nil && (failed == nil || failed.Original != record.Original) {
-			w.task.Fail(record, fmt.Errorf("the server refuses %s: %w", w.commands[i].arguments[0], err))
-			failed = record
-		}
-	}
 }
