@@ -86,7 +86,7 @@ part replicator "beside MirrorMaker 2" program path -only replicator -rows 50000
 part files "CSV from a folder, beside a bare loop" program path -only files -rows 2000000 -rounds 3
 part files-sftp "CSV from SFTP, beside a bare loop" program path -only files-sftp -rows 2000000 -rounds 3
 part files-s3 "CSV from MinIO, beside a bare loop" program path -only files-s3 -rows 2000000 -rounds 3
-part sftp-sink "the SFTP sink, beside a bare loop" program path -only sftp-sink -rows 2000000 -rounds 3
+part sftp-sink "the SFTP sink, beside a bare loop" program path -only sftp-sink -rows 5000000 -rounds 3
 part sync-lakes "loads into Delta Lake and Hudi, beside one into Iceberg" program path -only sync-lakes -rows 3000000 -rounds 3
 part sync-tables "1,000 small tables, beside a loop in Python" program path -only sync-tables -rows 100000 -rounds 3
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
