@@ -1,21 +1,34 @@
 package files
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
+func skipWithoutLeases(t *testing.T, writer *os.File) {
+	var fileSystem unix.Statfs_t
+	must(t, unix.Fstatfs(int(writer.Fd()), &fileSystem))
+	_, err := unix.FcntlInt(writer.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
+
+	isKnown := fileSystem.Type == unix.EXT4_SUPER_MAGIC || fileSystem.Type == unix.TMPFS_MAGIC
+	if !isKnown || !errors.Is(err, unix.EAGAIN) {
+		t.Skip("the temporary folder is not on ext4 or tmpfs with leases")
+	}
+}
+
 func TestFileIsNotSettledWhileItIsOpenForWriting(t *testing.T) {
-	folder, err := os.MkdirTemp("/dev/shm", "files") // its file system has leases
+	writer, err := os.Create(filepath.Join(t.TempDir(), "a.csv"))
 	must(t, err)
-	defer os.RemoveAll(folder)
-	writer, err := os.Create(filepath.Join(folder, "a.csv"))
-	must(t, err)
+	defer writer.Close()
+	skipWithoutLeases(t, writer)
 	in := inbox{settings: &settings{Config: Config{MinimumAge: time.Second}, store: storage.Local{}}}
 	isSettled := func() bool {
 		files := []inboxFile{{Entry: storage.Entry{Path: writer.Name(), Version: "1"}, name: "a.csv"}}
