@@ -138,7 +138,8 @@ func (c *contestant) startReplicationWorker(target *server) (*exec.Cmd, error) {
 	return worker, worker.Start()
 }
 
-// replicationConfig is the same for both, except that MirrorMaker's producer gets a batch size that costs it less CPU than its default.
+// replicationConfig returns the settings of the connector. They are the same for both workers, except that MirrorMaker's
+// producer gets a batch size that costs it less CPU than its default.
 func (c *contestant) replicationConfig(source, alias, codec string) map[string]string {
 	config := map[string]string{
 		"connector.class":                       "org.apache.kafka.connect.mirror.MirrorSourceConnector",

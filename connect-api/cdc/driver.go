@@ -35,7 +35,7 @@ type Options struct {
 	// key. Debezium does that for PostgreSQL, but not for MySQL.
 	SplitsBeforeSkipping bool
 
-	// StaleReason tells users why a table is loaded after [Replicator.Doubt]. Empty: the log lacks rows of it.
+	// StaleReason is the cause that the status shows for a load after [Replicator.Doubt]. The default blames the binlog or WAL.
 	StaleReason string
 }
 

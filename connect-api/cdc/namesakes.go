@@ -7,11 +7,17 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// confusions are the ways in which a target may take two tables for one, if their names without namespaces differ at most in case.
-var confusions = []func(a, b tablestream.Name) bool{
-	func(_, _ tablestream.Name) bool { return true },                                        // it knows neither namespaces nor case
-	func(a, b tablestream.Name) bool { return a.Table == b.Table },                          // it has no namespaces
-	func(a, b tablestream.Name) bool { return strings.EqualFold(a.Namespace, b.Namespace) }, // it ignores case
+// collisions has a function for each kind of target, which reports whether that would give two tables the same name. They are
+// only asked about tables whose names are equal but for namespace and case.
+var collisions = []func(a, b tablestream.Name) bool{
+	// The target has no namespaces, and ignores case.
+	func(_, _ tablestream.Name) bool { return true },
+
+	// It has no namespaces.
+	func(a, b tablestream.Name) bool { return a.Table == b.Table },
+
+	// It ignores case.
+	func(a, b tablestream.Name) bool { return strings.EqualFold(a.Namespace, b.Namespace) },
 }
 
 // streamsByName has the streams by the names of their tables in lower case, the oldest first.
@@ -29,13 +35,14 @@ func (m streamsByName) remove(s *tableStream) {
 	}
 }
 
-// namesakesOf returns the tables to which a new stream must leave its name: for each confusion, the one that leaves it to no other.
+// namesakesOf returns the older tables that have the plain name of a new stream, at most one for each kind of target. A table
+// that has such a namesake itself does not count, since it got a name with a hash.
 func (m streamsByName) namesakesOf(s *tableStream) (names []tablestream.Name) {
 	others := m[strings.ToLower(s.name.Table)]
-	for _, confuses := range confusions {
-		isConfused := func(name tablestream.Name) bool { return confuses(name, s.name) }
+	for _, collides := range collisions {
+		isRival := func(name tablestream.Name) bool { return collides(name, s.name) }
 		holder := slices.IndexFunc(others, func(other *tableStream) bool {
-			return other != s && isConfused(other.name) && !slices.ContainsFunc(other.namesakes, isConfused)
+			return other != s && isRival(other.name) && !slices.ContainsFunc(other.namesakes, isRival)
 		})
 		if holder >= 0 && !slices.Contains(names, others[holder].name) {
 			names = append(names, others[holder].name)

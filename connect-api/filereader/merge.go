@@ -71,7 +71,7 @@ func holds(wide, narrow *connectapi.Schema) bool {
 	return wide.Name() == jsonName && narrow.Type().Primitive()
 }
 
-// projection gives the records of a format with types of its own the fields of another struct.
+// projection is a decoder that maps the records of an Avro or Parquet file to another struct, by the names of their fields.
 type projection struct {
 	decoder
 	target  *connectapi.Schema

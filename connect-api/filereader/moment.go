@@ -21,7 +21,7 @@ type moment struct {
 // cursor reads the parts of a moment.
 type cursor struct{ rest []byte }
 
-// digits takes a number, and returns it with its length. That is 0 if there is none.
+// digits consumes a number, and returns its value and its count of digits, which is 0 if no digit follows.
 func (c *cursor) digits() (value, length int) {
 	const longest = 9
 	for length < len(c.rest) && length < longest && c.rest[length]-'0' <= 9 {
@@ -31,7 +31,7 @@ func (c *cursor) digits() (value, length int) {
 	return value, length
 }
 
-// oneOf takes one of some characters and returns it, or else 0.
+// oneOf consumes and returns the next character if it is among the given ones. Otherwise it returns 0.
 func (c *cursor) oneOf(characters string) byte {
 	for i := 0; i < len(characters) && len(c.rest) > 0; i++ {
 		if c.rest[0] == characters[i] {
@@ -42,7 +42,7 @@ func (c *cursor) oneOf(characters string) byte {
 	return 0
 }
 
-// word takes a word in any case, with the space before it, and reports whether it was there.
+// word reports whether a word follows, in any case and after any spaces. If so, it consumes it.
 func (c *cursor) word(word string) bool {
 	rest := bytes.TrimLeft(c.rest, " \u202f")
 	if len(rest) < len(word) || !bytes.EqualFold(rest[:len(word)], []byte(word)) {
@@ -52,7 +52,7 @@ func (c *cursor) word(word string) bool {
 	return true
 }
 
-// monthName takes the English name of a month or its abbreviation, and returns its number, or else 0.
+// monthName consumes the English name of a month or its abbreviation, and returns its number, or 0 if none follows.
 func (c *cursor) monthName() int {
 	if len(c.rest) < 3 || c.rest[0] < 'A' || strings.IndexByte("jfmasond", c.rest[0]|0x20) < 0 {
 		return 0

@@ -20,7 +20,7 @@ type Profile struct {
 	schema *connectapi.Schema // of JSON Lines
 }
 
-// columnProfile says which readings all cells of a column allow.
+// columnProfile records which types and spellings fit all cells of a column.
 type columnProfile struct {
 	hasValues, hasNullWords bool
 	isNoBoolean             bool
@@ -274,7 +274,7 @@ func (p *Profile) decimalMarkOf(f *file, c *columnProfile) (mark byte, isKnown b
 	return '.', p.separator == ',' && c.point.scale > 0 // that is plain CSV
 }
 
-// chooseSpelling tells the converter of a column how to read its numbers and dates, unless the file leaves that open.
+// chooseSpelling sets the decimal mark or the date order of a column's converter. It returns an error if that is ambiguous.
 func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 	c := &p.columns[column]
 	isOpen := func(question, setting string) error {

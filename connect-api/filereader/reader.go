@@ -54,7 +54,7 @@ func (r *Record) Field(index int) []byte {
 
 func (r *Record) reset() { r.Value, r.Ends = r.Value[:0], r.Ends[:0] }
 
-// endField takes Value with another field.
+// endField sets Value to its extension by one field, and records where that field ends.
 func (r *Record) endField(value []byte) { r.Value, r.Ends = value, append(r.Ends, len(value)) }
 
 // Problem is the kind of an [Error].
@@ -67,7 +67,7 @@ const (
 	BrokenRow                 // only one row is wrong, and Next goes on after it
 )
 
-// Error says what is wrong with the content of a file.
+// Error is a fault in the content of a file, as opposed to one of its storage.
 type Error struct {
 	Problem Problem
 	Line    int64  // counted from 1; 0 if it is not known
@@ -147,7 +147,7 @@ func (r *Reader) Position() Position { return r.decoder.position() }
 // Profile returns what a pass over the file has shown, or nil if none was needed.
 func (r *Reader) Profile() *Profile { return r.file.Profile }
 
-// Note says what a reader has assumed, such as that a line is a title. A user should see it.
+// Note is an assumption that a reader has made, such as that a line is a title. A user should see it.
 type Note struct {
 	Text    string
 	IsGuess bool // values are wrong if it is, and the text names the setting that ends the doubt

@@ -39,7 +39,7 @@ type Leaser[M any] interface {
 	// Extend renews the lease of messages whose records take long to become durable.
 	Extend(ctx context.Context, messages []M) error
 
-	// Release gives back the messages that a stopping task has not settled.
+	// Release lets the broker deliver messages again at once. A stopping task calls it for those that are not settled.
 	Release(ctx context.Context, messages []M) error
 }
 

@@ -84,7 +84,8 @@ func (w *targetWriter) beginFlush(ctx context.Context, table *targetTable) error
 
 	f := &flush{table: table, buffer: table.buffer}
 	w.flushing, w.bufferedBytes, table.buffer = f, w.bufferedBytes-f.buffer.size, nil
-	if w.dropStopped(f.buffer); w.encoder == nil {
+	w.dropStopped(f.buffer)
+	if w.encoder == nil {
 		return w.endFlush(ctx)
 	}
 
@@ -110,10 +111,13 @@ func (w *targetWriter) endFlush(ctx context.Context) error {
 		return err
 	}
 
+	// An outage goes to the worker first, which waits before it calls again. After any other error the rest is written at once.
 	err := f.err
-	if f.err = nil; !f.isDurable && (err == nil || !mayPass(err)) {
+	f.err = nil
+	if isOutage := err != nil && mayPass(err); !f.isDurable && !isOutage {
 		err = w.write(ctx, f, w.task)
 	}
+
 	w.count(f)
 	if err != nil {
 		clear(f.table.layouts) // somebody may have altered or dropped the table
@@ -145,7 +149,8 @@ func (w *targetWriter) count(f *flush) {
 	f.rows, f.deletes = 0, 0
 }
 
-// write makes the entries of a buffer durable. Rejected ones are failed in a task; if that is nil, a rejection is an error.
+// write makes the entries of a buffer durable, and fails the rejected records in the task. The first attempt passes no task, since
+// it runs on another goroutine, and so returns a rejection as its error.
 func (w *targetWriter) write(ctx context.Context, f *flush, task *Task) (err error) {
 	b := f.buffer
 	if encoded := b.encoded; encoded != nil {

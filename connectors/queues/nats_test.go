@@ -69,6 +69,34 @@ func TestNATS(t *testing.T) {
 	})
 }
 
+func TestNATSSourceOfNewMessagesSkipsNoneOfARecreatedStream(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	b := startNATS(t)
+	js := natsPeer{b.QueueServer}.connect(t)
+	defer js.Conn().Close()
+	b.create(t, "again")
+	source := b.openSource(t, with(b.source("again"), "nats.deliver.policy", "new", "nats.consumer", "ours"))
+	publish := func(body string) {
+		_, err := js.Publish(t.Context(), "again", []byte(body))
+		must(t, err)
+	}
+	testenv.Eventually(t, patience, "the consumer exists", func() bool {
+		_, err := js.Consumer(t.Context(), "again", "ours")
+		return err == nil
+	})
+	publish("first")
+	source.records(1)
+
+	must(t, js.DeleteStream(t.Context(), "again"))
+	awaitCondition(t, source, queue.CodeUnreachable, "does not exist")
+	b.create(t, "again")
+	publish("second")
+
+	if got := source.records(1)[0].value; got != "second" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestNATSWithAWorkerAndTLS(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	b := startNATS(t)

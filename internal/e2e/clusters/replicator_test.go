@@ -245,6 +245,27 @@ func TestReplicatorReportsLossOutageAndRecreationAtTheSource(t *testing.T) {
 	west.expectNumbers("east.orders", 0, 10, 20, 100)
 }
 
+func TestACopyWithItsTopicsNameOnlyGetsChangedSettings(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	_, east := startBroker(t)
+	server, west := startServer(t)
+	east.createTopic("orders", 1, "retention.ms", "111111111")
+	server.Create(t, "copy", replication(east, west,
+		"replication.policy.class", "IdentityReplicationPolicy", "sync.topic.configs.interval.seconds", "1"))
+	set := func(c *cluster, name, value string) {
+		_, err := c.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: name, Value: &value}}, "orders")
+		must(t, err)
+	}
+	west.awaitSettings("orders", "retention.ms", "111111111")
+	set(east, "retention.bytes", "1000000001") // its arrival shows that the job has run
+	west.awaitSettings("orders", "retention.bytes", "1000000001")
+
+	set(west, "retention.ms", "222222222")
+	set(east, "retention.bytes", "1000000002")
+
+	west.awaitSettings("orders", "retention.bytes", "1000000002", "retention.ms", "222222222")
+}
+
 func TestADeletedCopyIsMadeAgain(t *testing.T) {
 	tier.In(t, tier.Chaos)
 	_, east := startBroker(t)
