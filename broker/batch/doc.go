@@ -9,7 +9,7 @@
 //   - Walk skips keys, values and headers, and decompresses large batches as a stream. Check and the store use it. It
 //     has two parsers, which must agree: plainRecord is fast and reads most records, recordReader.next reads the rest.
 //   - EachRaw also gives keys and values, for compaction. It holds all records in memory. Its parser is decodeRaw.
-//   - Records copies what EachRaw gives, and decodes the headers. It is for tests.
+//   - EachRecord decodes the headers of what EachRaw gives. Records also copies it, and is for tests.
 //
 // Invariants:
 //

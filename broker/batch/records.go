@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 )
 
 // Header is a header of a record.
@@ -27,17 +26,13 @@ type Record struct {
 func (b Batch) Records(limit int64) ([]Record, error) {
 	var records []Record
 	err := b.EachRaw(limit, func(r Raw) error {
-		headers, err := decodeHeaders(r.headers)
+		clone := r.Clone()
+		record, err := clone.Record()
 		if err != nil {
 			return &Error{CodeCorruptMessage, len(records), err.Error()}
 		}
 
-		records = append(records, Record{
-			Time:    r.Time,
-			Key:     slices.Clone(r.Key),
-			Value:   slices.Clone(r.Value),
-			Headers: headers,
-		})
+		records = append(records, record)
 		return nil
 	})
 	if err != nil {
@@ -131,7 +126,7 @@ func (b Batch) decodeRaw(p []byte) (Raw, error) {
 	return r, nil
 }
 
-// decodeHeaders decodes the headers of a record, which begin with their number.
+// decodeHeaders decodes the headers of a record, which begin with their number. Their values point into p.
 func decodeHeaders(p []byte) ([]Header, error) {
 	d := fieldDecoder{b: p}
 	count := d.varint()
@@ -140,12 +135,15 @@ func decodeHeaders(p []byte) ([]Header, error) {
 	}
 
 	var headers []Header
+	if count > 0 {
+		headers = make([]Header, 0, min(count, int64(len(p)/2)))
+	}
 	for ; count > 0 && !d.failed; count-- {
 		key, value := d.bytes(), d.bytes()
 		if key == nil {
 			return nil, fmt.Errorf("a header's key: %w", errInvalidField)
 		}
-		headers = append(headers, Header{Key: string(key), Value: slices.Clone(value)})
+		headers = append(headers, Header{Key: string(key), Value: value})
 	}
 
 	if d.failed || len(d.b) > 0 {

@@ -120,6 +120,7 @@ func (c *change) settle(r run, ackType int8) {
 	case AckAccept:
 		c.mustBeWritten = true
 		c.outcomes[outcomeAccepted] += r.count()
+		c.note(EventAccepted, r)
 	case AckRelease:
 		c.release(r, Released)
 		c.outcomes[outcomeReleased] += r.count()

@@ -333,6 +333,7 @@ func (a *acquisition) take(last int64) {
 	r.holder, r.deadline = a.member, a.deadline
 	r.deliveries++
 	a.runs.add(r)
+	a.note(EventDelivered, r)
 
 	a.allowance.hasAcquired = true
 	a.allowance.Messages -= r.count()

@@ -21,6 +21,7 @@ type change struct {
 	record        record
 	mustBeWritten bool // false: a restart may undo the change
 	outcomes      [outcomeCount]int64
+	events        []Event
 }
 
 func (p *partition) beginChange() *change {
@@ -47,6 +48,11 @@ func (c *change) keepBelow(offset int64) {
 func (c *change) release(r run, reason Reason) {
 	g := c.partition.group
 	c.mustBeWritten = true
+	if reason == Released {
+		c.note(EventReleased, r)
+	} else {
+		c.note(EventAbandoned, r)
+	}
 	if r.deliveries >= g.settings.deliveryLimit {
 		c.giveUp(r, reason)
 		return
@@ -93,6 +99,7 @@ func (c *change) giveUp(r run, reason Reason) {
 	p := c.partition
 	g, now := p.group, p.group.coordinator.now()
 	c.mustBeWritten = true
+	c.note(EventGivenUp, r)
 
 	var room int64
 	if g.settings.deadLetterAge > 0 {
@@ -147,6 +154,9 @@ func (c *change) commit() error {
 func (c *change) report() {
 	p, coordinator := c.partition, c.partition.group.coordinator
 	coordinator.metrics.count(&c.outcomes)
+	for _, event := range c.events {
+		coordinator.observer.notify(event)
+	}
 
 	p.warn(&coordinator.deadLetterLog, c.outcomes[outcomeDeadLetter],
 		"a share group gave up messages: see penstock dlq list --group")

@@ -46,6 +46,7 @@ type Coordinator struct {
 	defaults *settings
 	log      *slog.Logger
 	metrics  *metrics
+	observer *observer // nil: there is none
 
 	memory, delayed, deadLetters tally
 

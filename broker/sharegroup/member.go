@@ -27,6 +27,7 @@ type Member struct {
 	ClientHost string
 	Topics     []string
 	Assignment []AssignedTopic
+	Lane       string // empty: the baseline. The coordinator takes it from the name under which the member joins
 }
 
 // AssignedTopic is a topic that a member reads, with all its partitions.

@@ -22,6 +22,7 @@ const (
 type Session struct {
 	group      *group
 	member     string
+	lane       string
 	epoch      int32 // that the next request must have
 	partitions map[PartitionID]struct{}
 	unopened   map[PartitionID]struct{} // those of them that the group does not have
