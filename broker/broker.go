@@ -37,6 +37,8 @@ type Config struct {
 	// listener with the same name.
 	AdvertisedListeners []Listener
 
+	RocketMQListen string // host:port for the clients of RocketMQ 5; "": they are not served
+
 	Settings map[string]string // Kafka's broker settings; see Keys
 
 	Security Security
@@ -92,6 +94,7 @@ type Broker struct {
 	stopFollowing   context.CancelFunc // nil until the broker has started
 
 	listeners []boundListener
+	rocketMQ  *rocketMQListener         // nil: there is none
 	endpoints map[string]kafka.Endpoint // the advertised address of each listener, by its name
 	inProcess *kafka.Listener           // for the connections of Dial
 	accepting sync.WaitGroup            // a goroutine for each listener
@@ -170,6 +173,9 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 		return nil, err
 	}
 
+	if err := b.listenForRocketMQ(cfg); err != nil {
+		return nil, err
+	}
 	if err := b.configureListeners(cfg.Settings); err != nil {
 		return nil, err
 	}
@@ -186,6 +192,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 
 	b.addCoordinators(values, log, registerer)
 	b.addServer(cfg, values, log, registerer)
+	b.addRocketMQServer(log, registerer)
 	if registerer != nil {
 		registerer.MustRegister(groupCollector{b})
 	}
@@ -338,6 +345,7 @@ func (b *Broker) Start(ctx context.Context) error {
 		b.log.Info("broker listens", "listener", l.Name, "address", l.socket.Addr().String(),
 			"advertised", endpointAddress(b.endpoints[l.Name]))
 	}
+	b.serveRocketMQ()
 	b.log.Info("broker is ready", "cluster", b.clusterID, "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
@@ -346,13 +354,15 @@ func (b *Broker) Start(ctx context.Context) error {
 // goes on without a failed listener, and Health reports it.
 func (b *Broker) accept(l boundListener) {
 	err := b.server.Serve(l.socket, l.served)
-	if err == nil || errors.Is(err, kafka.ErrClosed) {
-		return
+	if err != nil && !errors.Is(err, kafka.ErrClosed) {
+		b.noteListenerEnded(l.Name, err)
 	}
+}
 
-	b.log.Error("a listener ended", "listener", l.Name, "error", err)
+func (b *Broker) noteListenerEnded(name string, err error) {
+	b.log.Error("a listener ended", "listener", name, "error", err)
 	b.mu.Lock()
-	b.listenError = fmt.Errorf("listener %s ended: %w", l.Name, err)
+	b.listenError = fmt.Errorf("listener %s ended: %w", name, err)
 	b.mu.Unlock()
 }
 
@@ -413,7 +423,7 @@ func (b *Broker) Close(ctx context.Context) error {
 	b.phase = closed
 	b.mu.Unlock()
 
-	drainError := b.server.Drain(ctx)
+	drainError := errors.Join(b.drainServers(ctx))
 	b.closeListeners()
 	b.accepting.Wait()
 	if b.stopFollowing != nil {

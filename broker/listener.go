@@ -94,6 +94,9 @@ func (b *Broker) closeListeners() {
 	for _, l := range b.listeners {
 		l.socket.Close()
 	}
+	if b.rocketMQ != nil {
+		b.rocketMQ.socket.Close()
+	}
 }
 
 // advertisedEndpoints returns the address that clients of each listener are told to connect to, by the listener's name.

@@ -32,6 +32,9 @@ type Config struct {
 	ReadPartitions  int32 // as it is set; the topic's record has the numbers that are in effect
 	WritePartitions int32
 	TransitGroups   []string // sorted; none: it is no transit topic
+
+	RocketMQMessageType string
+	RocketMQPermission  string
 }
 
 // Defaults gives settings to topics that don't set them.
@@ -91,6 +94,8 @@ func (d Defaults) resolve(own map[string]string) Config {
 		ReadPartitions:       int32(number(ReadPartitions)),
 		WritePartitions:      int32(number(WritePartitions)),
 		TransitGroups:        parseGroups(value(TransitGroups)),
+		RocketMQMessageType:  value(RocketMQMessageType),
+		RocketMQPermission:   value(RocketMQPermission),
 	}
 }
 

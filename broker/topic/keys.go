@@ -23,6 +23,9 @@ const (
 	WritePartitions = "penstock.write.partitions"
 	TransitGroups   = "penstock.transit.groups"
 
+	RocketMQMessageType = "rocketmq.message.type"
+	RocketMQPermission  = "rocketmq.permission"
+
 	// Force is given beside ReadPartitions to close partitions that are not drained. It is not stored, and not in Keys.
 	Force = "penstock.force"
 	// Queues can only be read, and is not in Keys. Its value is that of [Record.FormatQueues].
@@ -284,6 +287,20 @@ var Keys = []Key{
 		min:       -1,
 		max:       math.MaxInt64,
 		Doc:       "How long a partition keeps records; -1: no limit.",
+	},
+	{
+		Name:    RocketMQMessageType,
+		Type:    String,
+		Default: "MIXED",
+		allowed: []string{"MIXED", "NORMAL", "FIFO", "DELAY", "TRANSACTION"},
+		Doc:     "Which messages RocketMQ clients may send: NORMAL, FIFO, DELAY, TRANSACTION, or MIXED for all. Not in Kafka.",
+	},
+	{
+		Name:    RocketMQPermission,
+		Type:    String,
+		Default: "RW",
+		allowed: []string{"R", "W", "RW"},
+		Doc:     "Whether RocketMQ clients may receive (R), send (W), or both (RW). Not in Kafka.",
 	},
 	{
 		Name:      "segment.bytes",

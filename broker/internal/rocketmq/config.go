@@ -1,0 +1,85 @@
+package rocketmq
+
+import (
+	"cmp"
+	"crypto/tls"
+	"time"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/access/login"
+	"github.com/penstockio/penstock/access/servertls"
+	"github.com/penstockio/penstock/broker/drain"
+	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/sharegroup"
+	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/topic"
+)
+
+// ListenerName is the name of the listener in settings, metrics and the audit log.
+const ListenerName = "ROCKETMQ"
+
+// Backend holds the parts of the broker that answer requests.
+type Backend struct {
+	Store       store.API
+	Topics      *topic.Registry
+	Groups      *group.Coordinator
+	ShareGroups *sharegroup.Coordinator
+	Transit     *drain.Transit
+	Access      *access.Store
+	Meter       Meter
+}
+
+// Meter keeps the accounts of quotas and the traffic of topics, for all protocols together.
+type Meter interface {
+	// ChargeQuota takes an amount from the account of a limit, and returns for how long that is in debt.
+	ChargeQuota(limit access.ClientLimit, amount float64) time.Duration
+	CountProduced(topic string, records, bytes int)
+	CountFetched(topic string, bytes int)
+}
+
+// Config is the configuration of a server. Zero values mean the defaults stated.
+type Config struct {
+	// TLS has the operator's certificates. Without it the server shows SelfSigned.
+	TLS         *servertls.Server
+	SelfSigned  tls.Certificate
+	RequiresTLS bool
+
+	Logins          *login.Authenticator // default: one that names users by the subjects of their certificates
+	AllowsAnonymous bool                 // requests without credentials are those of ANONYMOUS, although there are users
+	MaxClockSkew    time.Duration        // of the time in a signature; default 15 minutes
+	SignsInUTC      bool                 // the time in a signature may not be a client's local time
+
+	Admission          admission.Limits // default: those of the package
+	ConnectionsPerUser int              // default 2,000
+	LoginTimeout       time.Duration    // for the handshakes of TLS and HTTP/2; default 10 s
+	FailedLoginDelay   time.Duration
+
+	MaxBodyBytes   int           // default 4 MiB
+	RequestMemory  int64         // default 128 MiB
+	ResponseMemory int64         // for messages on their way to consumers; default 64 MiB
+	MaxSessions    int           // default 100,000
+	SessionTimeout time.Duration // without a heartbeat and a telemetry stream; default 30 s
+	StallTimeout   time.Duration // for a piece of a request to arrive, or a message to be read; default 20 s
+}
+
+func (c Config) withDefaults(users *access.Store) Config {
+	if c.Logins == nil {
+		c.Logins = login.New(login.Config{Store: users})
+	}
+	if c.Admission.Connections == 0 {
+		c.Admission = admission.DefaultLimits()
+	}
+	c.Admission.RateOf = users.ConnectionRate
+
+	c.MaxClockSkew = cmp.Or(c.MaxClockSkew, 15*time.Minute)
+	c.ConnectionsPerUser = cmp.Or(c.ConnectionsPerUser, 2000)
+	c.LoginTimeout = cmp.Or(c.LoginTimeout, 10*time.Second)
+	c.MaxBodyBytes = cmp.Or(c.MaxBodyBytes, 4<<20)
+	c.RequestMemory = cmp.Or(c.RequestMemory, 128<<20)
+	c.ResponseMemory = cmp.Or(c.ResponseMemory, 64<<20)
+	c.MaxSessions = cmp.Or(c.MaxSessions, 100_000)
+	c.SessionTimeout = cmp.Or(c.SessionTimeout, 30*time.Second)
+	c.StallTimeout = cmp.Or(c.StallTimeout, 20*time.Second)
+	return c
+}
