@@ -204,6 +204,8 @@ func (c *Changes) PutUser(user User) error {
 		c.add(record, "create", resource, nil, user.Info())
 	case before.Epoch != user.Epoch:
 		c.add(record, "set-password", resource, before.Info(), user.Info())
+	case before.AccessKey != user.AccessKey:
+		c.add(record, "set-access-key", resource, before.Info(), user.Info())
 	default:
 		c.add(record, "alter", resource, before.Info(), user.Info())
 	}

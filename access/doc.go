@@ -26,7 +26,8 @@
 //
 //	I1  A change applies to the first check after the change has returned.
 //	I2  A change is in the audit log before it is in the Log. If it can't be written there, it is not made.
-//	I3  No record has a password, or anything with which one could log in.
+//	I3  No record has a password, or anything with which one could log in. An access key is sealed with a key that is
+//	    kept elsewhere.
 //	I4  A store that is not open never becomes open again, and keeps an enabled super user.
 //	I5  Adding a rule that denies never allows anything.
 package access

@@ -15,7 +15,7 @@ import (
 
 // Origin is where a client comes from. It is known from the connection alone, never from what the client says.
 type Origin struct {
-	Interface string // kafka, rest or local
+	Interface string // kafka, rocketmq, rest or local
 	Listener  string
 	Address   netip.Addr // not valid for clients that use no network
 }
@@ -29,6 +29,9 @@ type Identity struct {
 
 	// Epoch is that of the user whose password was checked; "" for other proofs.
 	Epoch string
+
+	// AccessKey is the user's sealed access key, if that was the proof.
+	AccessKey string
 }
 
 // Session is a client with its identity. It is safe for concurrent use.
@@ -96,8 +99,9 @@ func (s *Session) rights() *rights {
 
 // Why sessions end.
 var (
-	errDisabled        = errors.New("the user is disabled")
-	errPasswordChanged = errors.New("the user was deleted, or has another password now")
+	errDisabled         = errors.New("the user is disabled")
+	errPasswordChanged  = errors.New("the user was deleted, or has another password now")
+	errAccessKeyChanged = errors.New("the user's access key was deleted or replaced")
 )
 
 func (s *Store) rightsOf(session *Session) *rights {
@@ -117,6 +121,9 @@ func (s *Store) rightsOf(session *Session) *rights {
 		return r
 	case session.Epoch != "" && session.Epoch != user.Epoch, session.wasStored && !isStored:
 		r.ended = errPasswordChanged
+		return r
+	case session.AccessKey != "" && session.AccessKey != user.AccessKey:
+		r.ended = errAccessKeyChanged
 		return r
 	}
 

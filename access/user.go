@@ -27,6 +27,10 @@ type User struct {
 
 	// Epoch changes with the credentials. That ends the sessions which were begun with a password.
 	Epoch string `json:"epoch,omitempty"`
+
+	// AccessKey is the sealed secret with which RocketMQ clients sign their requests; "": there is none. Checking a
+	// signature takes the secret itself, so a hash of it would not do.
+	AccessKey string `json:"access_key,omitempty"`
 }
 
 // Limits of a user.
@@ -196,6 +200,8 @@ type UserInfo struct {
 	IsDisabled bool        `json:"disabled"`
 	Roles      []string    `json:"roles"`
 	Mechanisms []Mechanism `json:"mechanisms"` // for which the user has a password
+
+	HasAccessKey bool `json:"has_access_key,omitempty"`
 }
 
 // Info returns what may be shown of the user.
@@ -206,6 +212,8 @@ func (u *User) Info() UserInfo {
 		IsDisabled: u.IsDisabled,
 		Roles:      append([]string{}, u.Roles...),
 		Mechanisms: []Mechanism{},
+
+		HasAccessKey: u.AccessKey != "",
 	}
 	for _, c := range u.Credentials {
 		info.Mechanisms = append(info.Mechanisms, c.Mechanism)

@@ -39,6 +39,9 @@ type Config struct {
 
 	RocketMQListen string // host:port for the clients of RocketMQ 5; "": they are not served
 
+	// OpenAccessKey returns the secret of a user's sealed access key. nil: RocketMQ clients can't log in with one.
+	OpenAccessKey func(user, sealed string) (string, error)
+
 	Settings map[string]string // Kafka's broker settings; see Keys
 
 	Security Security
@@ -118,7 +121,7 @@ var ErrNotRunning = errors.New("the broker is not running")
 
 // Check returns an error if Open would refuse one of the settings by itself. It opens nothing, and reads no certificate.
 func Check(cfg Config, log *slog.Logger) error {
-	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg)); err != nil {
+	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg), checkRocketMQListen(cfg)); err != nil {
 		return err
 	}
 	_, err := resolveSettings(cfg.Settings, log)
@@ -131,7 +134,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	if cfg.DataDir == "" {
 		return nil, errors.New("opening the broker: no data directory is given (data-dir)")
 	}
-	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg)); err != nil {
+	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg), checkRocketMQListen(cfg)); err != nil {
 		return nil, err
 	}
 	if err := checkRestoreIsComplete(cfg.DataDir); err != nil && !cfg.rebuildIndex {
@@ -186,6 +189,9 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	}
 	if err != nil {
 		return nil, err
+	}
+	if err := b.loadRocketMQCertificate(cfg.DataDir); err != nil {
+		return nil, errors.Join(err, b.store.Close(context.Background()))
 	}
 	uuid := b.store.Meta().ClusterUUID
 	b.clusterID = base64.RawURLEncoding.EncodeToString(uuid[:])
@@ -295,7 +301,7 @@ func (b *Broker) addServer(cfg Config, values settings, log *slog.Logger, regist
 	}
 	b.server = kafka.New(config, backend, log, registerer)
 
-	for _, l := range b.listeners {
+	for _, l := range b.allListeners() {
 		if l.served.TLS != nil && registerer != nil {
 			registerer.MustRegister(l.served.TLS.Metrics(l.Name)...)
 		}

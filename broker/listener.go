@@ -91,12 +91,17 @@ func listen(listeners []Listener) ([]boundListener, error) {
 }
 
 func (b *Broker) closeListeners() {
-	for _, l := range b.listeners {
+	for _, l := range b.allListeners() {
 		l.socket.Close()
 	}
-	if b.rocketMQ != nil {
-		b.rocketMQ.socket.Close()
+}
+
+// allListeners returns the listeners of both protocols.
+func (b *Broker) allListeners() []boundListener {
+	if b.rocketMQ == nil {
+		return b.listeners
 	}
+	return append(slices.Clip(b.listeners), b.rocketMQ.boundListener)
 }
 
 // advertisedEndpoints returns the address that clients of each listener are told to connect to, by the listener's name.

@@ -22,6 +22,7 @@ var protections = []string{
 	"max.connections.per.ip.overrides",
 	"password.encoder.",
 	"principal.builder.class",
+	rocketMQTLSRequired,
 	"sasl.",
 	"security.",
 	"ssl.",

@@ -5,31 +5,108 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/access/login"
+	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/internal/rocketmq"
+	"github.com/penstockio/penstock/broker/kafka"
+	"github.com/penstockio/penstock/internal/keystore"
 )
 
-// rocketMQListener is the listener for RocketMQ clients.
+// rocketMQListen is the key of Config.RocketMQListen in a node's configuration.
+const rocketMQListen = "broker.rocketmq.listen"
+
+// rocketMQListener is the listener for RocketMQ clients. It shares the settings for TLS and the limits of Kafka's
+// listeners, also in the form listener.name.rocketmq.*.
 type rocketMQListener struct {
-	socket net.Listener
+	boundListener
 	config rocketmq.Config
 	server *rocketmq.Server // nil until the broker's parts exist
 }
 
-// listenForRocketMQ binds the listener for RocketMQ clients, if there is one.
+func checkRocketMQListen(cfg Config) error {
+	if cfg.RocketMQListen == "" {
+		return nil
+	}
+	if _, _, err := net.SplitHostPort(cfg.RocketMQListen); err != nil {
+		return fmt.Errorf("%s=%s: want host:port, such as 127.0.0.1:8081", rocketMQListen, cfg.RocketMQListen)
+	}
+	if slices.ContainsFunc(cfg.Listeners, func(l Listener) bool { return l.Name == rocketmq.ListenerName }) {
+		return fmt.Errorf("broker.listeners has the name %s, which is that of %s: choose another one",
+			rocketmq.ListenerName, rocketMQListen)
+	}
+	return nil
+}
+
+// listenForRocketMQ binds the listener for RocketMQ clients, if there is one, and reads its settings.
 func (b *Broker) listenForRocketMQ(cfg Config) error {
 	if cfg.RocketMQListen == "" {
 		return nil
 	}
 
+	config, err := b.rocketMQConfig(settingsOf(rocketmq.ListenerName, cfg.Settings))
+	if err != nil {
+		return fmt.Errorf("broker listener %s: %w", rocketmq.ListenerName, err)
+	}
+	config.OpenAccessKey = cfg.OpenAccessKey
+
 	socket, err := net.Listen("tcp", cfg.RocketMQListen)
 	if err != nil {
-		return fmt.Errorf("listening for RocketMQ clients (rocketmq-listen): %w", err)
+		return fmt.Errorf("listening for RocketMQ clients; choose another address in %s: %w", rocketMQListen, err)
 	}
-	b.rocketMQ = &rocketMQListener{socket: socket}
+	b.rocketMQ = &rocketMQListener{config: config, boundListener: boundListener{
+		Listener: Listener{Name: rocketmq.ListenerName},
+		socket:   socket,
+		served:   &kafka.Listener{TLS: config.TLS}, // for the checks and warnings about certificates
+	}}
 	return nil
+}
+
+func (b *Broker) rocketMQConfig(given map[string]string) (rocketmq.Config, error) {
+	values, err := resolveSettings(given, slog.New(slog.DiscardHandler)) // unknown ones were logged already
+	if err != nil {
+		return rocketmq.Config{}, err
+	}
+
+	limits := values.limits()
+	config := rocketmq.Config{
+		RequiresTLS:        values.isTrue(rocketMQTLSRequired),
+		AllowsAnonymous:    values.isTrue(rocketMQAllowAnonymous),
+		MaxClockSkew:       values.duration(rocketMQMaxSkewMs),
+		Admission:          limits.Limits,
+		ConnectionsPerUser: limits.ConnectionsPerUser,
+		LoginTimeout:       limits.LoginTimeout,
+		FailedLoginDelay:   limits.FailedLoginDelay,
+		MaxBodyBytes:       int(values.number(rocketMQMaxBodyBytes)),
+		RequestMemory:      values.number(rocketMQRequestMemory),
+		ResponseMemory:     values.number(rocketMQResponseMemory),
+		MaxSessions:        int(values.number(rocketMQMaxSessions)),
+	}
+	if given[keystore.KeystoreKey] == "" && given[keystore.PrivateKeyKey] == "" {
+		return config, nil
+	}
+
+	if config.TLS, err = servertls.New(given, b.log.With("listener", rocketmq.ListenerName)); err != nil {
+		return config, err
+	}
+	names, err := login.NewNameMapping(given)
+	config.Logins = login.New(login.Config{Store: b.access, Names: names})
+
+	// A client without TLS would get around the demand for a certificate.
+	config.RequiresTLS = config.RequiresTLS || config.TLS.RequiresCertificates()
+	return config, err
+}
+
+// loadRocketMQCertificate gives the listener a self-signed certificate, unless the operator has given it one.
+func (b *Broker) loadRocketMQCertificate(dataDir string) (err error) {
+	if l := b.rocketMQ; l != nil && l.config.TLS == nil {
+		l.config.SelfSigned, err = rocketmq.SelfSigned(filepath.Join(dataDir, "keys"), b.log)
+	}
+	return err
 }
 
 func (b *Broker) addRocketMQServer(log *slog.Logger, registerer prometheus.Registerer) {

@@ -185,14 +185,14 @@ func (b *Broker) checkSettingsAreUsed(given map[string]string) error {
 		}
 
 		asksForNothing := slices.Contains([]string{"", "none", "DEFAULT"}, strings.TrimSpace(given[name]))
-		if (needsTLS || needsSASL) && !asksForNothing && !slices.ContainsFunc(b.listeners, reads) {
+		if (needsTLS || needsSASL) && !asksForNothing && !slices.ContainsFunc(b.allListeners(), reads) {
 			return fmt.Errorf("broker.%s would protect nothing, since no listener reads it: give one the protocol for it, as in "+
 				"broker.listeners=SASL_SSL://:9093", name)
 		}
 
 		isAboutClients := strings.HasPrefix(key, "ssl.truststore.") || strings.HasPrefix(key, "ssl.principal.")
 		asksClients := func(l boundListener) bool { return reads(l) && l.served.TLS.AsksForCertificates() }
-		if needsTLS && isAboutClients && !asksForNothing && !slices.ContainsFunc(b.listeners, asksClients) {
+		if needsTLS && isAboutClients && !asksForNothing && !slices.ContainsFunc(b.allListeners(), asksClients) {
 			return fmt.Errorf("broker.%s would protect nothing, since no client is asked for a certificate: set "+
 				"broker.ssl.client.auth, or remove it", name)
 		}
@@ -244,11 +244,13 @@ func (b *Broker) checkOpenListeners() error {
 		return fmt.Errorf("broker.%s asks for ACLs, but nobody could make them: %s", authorizerName, access.FirstUserAdvice)
 	}
 
-	for _, l := range b.listeners {
+	for _, l := range b.allListeners() {
 		switch {
 		case l.isLoopback():
 		case b.security.AllowsInsecureListeners:
 			b.log.Warn(access.OpenWarning, "listener", l.Name, "address", l.socket.Addr().String())
+		case b.rocketMQ != nil && l.socket == b.rocketMQ.socket:
+			return access.OpenListenerError(rocketMQListen, l.socket.Addr().String())
 		default:
 			return access.OpenListenerError("broker.listeners", l.Address())
 		}
@@ -261,7 +263,7 @@ func (b *Broker) Access() *access.Store { return b.access }
 
 // Warnings returns what an operator has to look at, although the broker works. Anybody may see them.
 func (b *Broker) Warnings() (warnings []string) {
-	for _, l := range b.listeners {
+	for _, l := range b.allListeners() {
 		if !l.isLoopback() && b.access.IsOpen() {
 			warnings = append(warnings, "broker listener "+l.Name+": "+access.OpenWarning)
 		}

@@ -22,6 +22,8 @@ func (s *Server) routeAccess(engine *gin.Engine) {
 	group.GET("/users/:user", respond(s.getUser))
 	group.PATCH("/users/:user", respond(s.changeUser))
 	group.DELETE("/users/:user", respond(s.deleteUser))
+	group.POST("/users/:user/access-key", respond(s.createAccessKey))
+	group.DELETE("/users/:user/access-key", respond(s.deleteAccessKey))
 
 	group.GET("/rules", respond(func(*gin.Context) (response, error) { return success(s.rules()), nil }))
 	group.PATCH("/rules", respond(s.changeRules))

@@ -925,6 +925,28 @@ paths:
         "204":
           description: Done
 
+  /api/v1/access/users/{user}/access-key:
+    post:
+      operationId: createAccessKey
+      summary: Give a user an access key for RocketMQ clients, in place of an earlier one
+      description: Only this response has the secret. A node without a broker answers 409.
+      parameters:
+        - {name: user, in: path, required: true, schema: {type: string}}
+      responses:
+        <<: *errors
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: "#/components/schemas/AccessKey"}}}
+    delete:
+      operationId: deleteAccessKey
+      summary: Delete the access key of a user
+      parameters:
+        - {name: user, in: path, required: true, schema: {type: string}}
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
   /api/v1/access/rules:
     get:
       operationId: listRules
@@ -2153,6 +2175,14 @@ components:
         disabled: {type: boolean}
         roles: {type: array, items: {type: string}}
         mechanisms: {type: array, items: {type: string}}
+        has_access_key: {type: boolean}
+
+    AccessKey:
+      type: object
+      required: [access_key, secret]
+      properties:
+        access_key: {type: string, description: The name of the user}
+        secret: {type: string}
 
     NewUser:
       type: object

@@ -144,19 +144,21 @@ var rights = map[string]right{
 	"DELETE /api/v1/broker/backup": {check: mayBackUp, change: "cancel-backup"},
 
 	// The store audits its changes itself.
-	"GET /api/v1/access/users":          {check: onCluster(access.Describe)},
-	"GET /api/v1/access/users/:user":    {check: onCluster(access.Describe)},
-	"POST /api/v1/access/users":         {check: onCluster(access.Alter)},
-	"PATCH /api/v1/access/users/:user":  {check: onCluster(access.Alter)},
-	"DELETE /api/v1/access/users/:user": {check: onCluster(access.Alter)},
-	"GET /api/v1/access/rules":          {check: onCluster(access.Describe)},
-	"PATCH /api/v1/access/rules":        {check: onCluster(access.Alter)},
-	"POST /api/v1/access/test":          {check: onCluster(access.Describe)},
-	"GET /api/v1/access/export":         {check: onCluster(access.Describe)},
-	"POST /api/v1/access/import":        {check: onCluster(access.Alter)},
-	"GET /api/v1/access/lint":           {check: onCluster(access.Describe)},
-	"GET /api/v1/access/audit":          {check: onCluster(access.Alter)}, // it reads all files of the log
-	"GET /api/v1/access/audit/events":   {check: onCluster(access.Alter)},
+	"GET /api/v1/access/users":                     {check: onCluster(access.Describe)},
+	"GET /api/v1/access/users/:user":               {check: onCluster(access.Describe)},
+	"POST /api/v1/access/users":                    {check: onCluster(access.Alter)},
+	"PATCH /api/v1/access/users/:user":             {check: onCluster(access.Alter)},
+	"DELETE /api/v1/access/users/:user":            {check: onCluster(access.Alter)},
+	"POST /api/v1/access/users/:user/access-key":   {check: onCluster(access.Alter)},
+	"DELETE /api/v1/access/users/:user/access-key": {check: onCluster(access.Alter)},
+	"GET /api/v1/access/rules":                     {check: onCluster(access.Describe)},
+	"PATCH /api/v1/access/rules":                   {check: onCluster(access.Alter)},
+	"POST /api/v1/access/test":                     {check: onCluster(access.Describe)},
+	"GET /api/v1/access/export":                    {check: onCluster(access.Describe)},
+	"POST /api/v1/access/import":                   {check: onCluster(access.Alter)},
+	"GET /api/v1/access/lint":                      {check: onCluster(access.Describe)},
+	"GET /api/v1/access/audit":                     {check: onCluster(access.Alter)}, // it reads all files of the log
+	"GET /api/v1/access/audit/events":              {check: onCluster(access.Alter)},
 
 	// The schema registry. A row also holds for the same path below /contexts/:context.
 	"GET /v1/metadata/version":      {check: anybody},

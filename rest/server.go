@@ -52,6 +52,9 @@ type Config struct {
 	Backups     Backups
 	ShareGroups *sharegroup.Coordinator
 
+	// SealAccessKey returns the secret of a user's access key as it is stored. It is nil if the node has no broker.
+	SealAccessKey func(user, secret string) (string, error)
+
 	HidesConsole bool // its files are not served, but the calls that it makes are
 
 	Alerts Alerts

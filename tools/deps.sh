@@ -246,6 +246,13 @@ need_rocketmq() {
   install_commands ip:iproute2
   install_jars rocketmq
 }
+need_rocketmq_clients() {
+  install_jars rocketmq-clients
+  install_python rocketmq-clients/venv rocketmq-python-client==5.1.2
+  install_commands node:nodejs npm:npm
+  [ -e "$cache/rocketmq-clients/node_modules/.package-lock.json" ] ||
+    npm install --silent --ignore-scripts --prefix "$cache/rocketmq-clients" rocketmq-client-nodejs@1.0.8
+}
 need_artemis() {
   [ ! -e "$cache/artemis/.ok" ] || return 0
   install_commands javac:default-jdk-headless mvn:maven

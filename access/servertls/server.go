@@ -63,6 +63,12 @@ func (s *Server) AsksForCertificates() bool {
 	return s.current.Load().config.ClientAuth != tls.NoClientCert
 }
 
+// RequiresCertificates reports whether a client without a certificate is refused.
+func (s *Server) RequiresCertificates() bool {
+	mode := s.current.Load().config.ClientAuth
+	return mode == tls.RequireAnyClientCert || mode == tls.RequireAndVerifyClientCert
+}
+
 // Verify returns an error if the certificates of a client are no longer trusted. A client without any passes.
 func (s *Server) Verify(certificates []*x509.Certificate) error {
 	return s.current.Load().verify(certificates)

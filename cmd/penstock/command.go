@@ -34,6 +34,11 @@ type nodeFlag struct {
 	isFor     func(parts) bool // which nodes have it; nil: all
 }
 
+const (
+	rocketMQListenKey = "broker.rocketmq.listen"
+	rocketMQListenDoc = "address for the clients of RocketMQ 5, such as 127.0.0.1:8081 (default: none)"
+)
+
 var nodeFlags = []nodeFlag{
 	{
 		name:  "data-dir",
@@ -45,6 +50,12 @@ var nodeFlags = []nodeFlag{
 		name:  "broker-listen",
 		key:   "broker.listeners",
 		doc:   "address of the broker (default 127.0.0.1:9092)",
+		isFor: func(p parts) bool { return p.broker },
+	},
+	{
+		name:  "rocketmq-listen",
+		key:   rocketMQListenKey,
+		doc:   rocketMQListenDoc,
 		isFor: func(p parts) bool { return p.broker },
 	},
 	{

@@ -36,6 +36,7 @@ func (localServer) AddFlags(command *cobra.Command, canListen bool) {
 		flags.String("rest-listen", "",
 			"address of the REST API and the console (default "+defaultRESTListener+", if it is free)")
 		flags.String("broker-listen", "", "address of the broker (default "+defaultBrokerListeners+", if it is free)")
+		flags.String("rocketmq-listen", "", rocketMQListenDoc)
 	}
 }
 
@@ -53,6 +54,7 @@ func (localServer) Prepare(command *cobra.Command, listens bool) (cli.PreparedSe
 
 	if !listens {
 		delete(s.values, "admin.listeners")
+		delete(s.values, rocketMQListenKey)
 	}
 	s.lacksRESTListener = !listens || s.values["listeners"] == "" && !isFree(defaultRESTListener)
 	s.lacksBrokerListener = !listens || s.values["broker.listeners"] == "" && !isFree(defaultBrokerListeners)

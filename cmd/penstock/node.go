@@ -155,6 +155,9 @@ func (n *node) startBroker(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	keys := newAccessKeys(n.settings)
+	cfg.OpenAccessKey, n.restConfig.SealAccessKey = keys.open, keys.seal
+
 	if n.broker, err = broker.Open(cfg, n.log.With(logging.NameKey, "broker"), n.alerts.Registerer()); err != nil {
 		return err
 	}
@@ -179,11 +182,13 @@ func (n *node) brokerConfig() (broker.Config, error) {
 	delete(brokerSettings, "listeners")
 	delete(brokerSettings, "advertised.listeners")
 	delete(brokerSettings, "backup.dirs")
+	delete(brokerSettings, "rocketmq.listen")
 
 	return broker.Config{
 		DataDir:             n.settings.get("data-dir", defaultDataDir),
 		Listeners:           listeners,
 		AdvertisedListeners: advertised,
+		RocketMQListen:      n.settings.get(rocketMQListenKey, ""),
 		Settings:            brokerSettings,
 		Security:            n.security,
 		IsSmall:             n.settings.isForOnePipeline,

@@ -74,6 +74,7 @@ func defaultValues(p parts) map[string]string {
 		defaults["broker.listeners"] = defaultBrokerListeners
 		defaults["broker.advertised.listeners"] = ""
 		defaults["broker.backup.dirs"] = ""
+		defaults[rocketMQListenKey] = ""
 		for _, key := range broker.Keys {
 			defaults["broker."+key.Name] = key.Default
 		}
@@ -109,6 +110,6 @@ func defaultValues(p parts) map[string]string {
 func isOfEveryNode(key string) bool {
 	return strings.HasPrefix(key, "rest.max.") || slices.Contains([]string{
 		"super.users", "bootstrap.user", "bootstrap.password.file", "allow.insecure.listeners", "audit.dir", "audit.allows",
-		"rest.authentication", "rest.allowed.hosts",
+		"rest.authentication", "rest.allowed.hosts", "secrets.key.file",
 	}, key)
 }

@@ -90,7 +90,7 @@ func metricCells(name, kind string, labels []string) []string {
 
 func allMetrics(t *testing.T) catalog {
 	all, log := catalog{}, slog.New(slog.DiscardHandler)
-	b, err := broker.Open(broker.Config{DataDir: t.TempDir()}, log, all)
+	b, err := broker.Open(broker.Config{DataDir: t.TempDir(), RocketMQListen: "127.0.0.1:0"}, log, all)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,6 +122,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 		{"Sinks", "sink"},
 		{"Workers", "worker|group|user"},
 		{"The broker", "broker"},
+		{"The listener for RocketMQ clients", "rocketmq"},
 		{"The broker's storage", "store|log|cold_log"},
 		{"Every node", `\w+`},
 	} {

@@ -3,6 +3,7 @@ package rocketmq
 import (
 	"cmp"
 	"crypto/tls"
+	"errors"
 	"time"
 
 	"github.com/penstockio/penstock/access"
@@ -48,7 +49,9 @@ type Config struct {
 	Logins          *login.Authenticator // default: one that names users by the subjects of their certificates
 	AllowsAnonymous bool                 // requests without credentials are those of ANONYMOUS, although there are users
 	MaxClockSkew    time.Duration        // of the time in a signature; default 15 minutes
-	SignsInUTC      bool                 // the time in a signature may not be a client's local time
+
+	// OpenAccessKey returns the secret of a user's access key. Default: none can be opened.
+	OpenAccessKey func(user, sealed string) (string, error)
 
 	Admission          admission.Limits // default: those of the package
 	ConnectionsPerUser int              // default 2,000
@@ -66,6 +69,9 @@ type Config struct {
 func (c Config) withDefaults(users *access.Store) Config {
 	if c.Logins == nil {
 		c.Logins = login.New(login.Config{Store: users})
+	}
+	if c.OpenAccessKey == nil {
+		c.OpenAccessKey = func(string, string) (string, error) { return "", errors.New("the broker has no key for secrets") }
 	}
 	if c.Admission.Connections == 0 {
 		c.Admission = admission.DefaultLimits()

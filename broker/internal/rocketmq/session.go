@@ -194,7 +194,7 @@ func (s *Server) watchSessions() {
 	for wait.Sleep(s.draining, s.config.SessionTimeout/30) {
 		for _, se := range s.sessions.list() {
 			identity := se.lastIdentity()
-			if err := identity.Ended(); err != nil {
+			if err := s.whyEnded(identity); err != nil {
 				identity.Record(audit.Session, "", err.Error())
 				s.metrics.refuse(refusedSessionEnded)
 				s.endSession(se)

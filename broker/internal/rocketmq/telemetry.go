@@ -140,7 +140,7 @@ func (t *telemetryStream) readSettings(received chan<- *v2.Settings) (err error)
 // answerSettings keeps a client's settings in its session, and sends them back with those of the server.
 func (t *telemetryStream) answerSettings(settings *v2.Settings) error {
 	c, s := t.caller, t.caller.server
-	if c.Ended() != nil {
+	if s.whyEnded(c.Session) != nil {
 		return refuse(v2.Code_UNAUTHORIZED, "the credentials are no longer valid")
 	}
 
@@ -149,7 +149,7 @@ func (t *telemetryStream) answerSettings(settings *v2.Settings) error {
 	var err error
 	switch kind := settings.GetClientType(); {
 	case kind == v2.ClientType_LITE_PUSH_CONSUMER || kind == v2.ClientType_LITE_SIMPLE_CONSUMER:
-		err = refuse(v2.Code_UNSUPPORTED, "this broker has no lite topics")
+		err = refuse(v2.Code_UNRECOGNIZED_CLIENT_TYPE, "this broker has no lite topics")
 	case answer.GetPublishing() != nil:
 		err = s.producerSettings(c, answer)
 	case answer.GetSubscription() != nil:

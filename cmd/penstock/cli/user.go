@@ -27,6 +27,7 @@ func (s *session) userCommand() *cobra.Command {
 		s.administrative(commandForUser("enable", "Enable a disabled user"), s.changeUser("enabled", api.UserChange{IsDisabled: new(false)})),
 		s.deleteUserCommand(),
 		s.roleCommand(),
+		s.accessKeyCommand(),
 	)
 }
 
@@ -154,8 +155,11 @@ func (s *session) showUser(ctx context.Context, args []string) error {
 	rules = slices.DeleteFunc(rules, func(rule access.Rule) bool { return !slices.Contains(subjects, rule.Subject) })
 
 	t := userTable(user)
+	if user.HasAccessKey {
+		t.footer = "\nThe user has an access key for RocketMQ clients.\n"
+	}
 	if len(rules) > 0 {
-		t.footer = "\n" + ruleTable(rules).String()
+		t.footer += "\n" + ruleTable(rules).String()
 	}
 	return s.print(shownUser{user, rules}, t)
 }

@@ -1,0 +1,10 @@
+<!-- RocketMQ's official gRPC client for Java. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>test</groupId>
+  <artifactId>rocketmq-clients</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-client-java</artifactId><version>5.2.0</version></dependency>
+  </dependencies>
+</project>
