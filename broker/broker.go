@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/parked"
 	"github.com/penstockio/penstock/broker/kafka"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
@@ -80,6 +81,7 @@ type Broker struct {
 	groups      *group.Coordinator
 	txns        *txn.Coordinator
 	shareGroups *sharegroup.Coordinator
+	parked      *parked.Coordinator
 	transit     *drain.Transit
 	server      *kafka.Server
 
@@ -267,6 +269,8 @@ func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer p
 		WasRepaired:    b.store.Meta().AcceptedLossEnd > 0,
 	}, log, registerer)
 
+	b.addMessageParts(values, log, registerer)
+
 	b.txns = txn.New(b.store, b.groups, txn.Config{
 		MaxTimeoutMs:              int32(values.number(txnMaxTimeoutMs)),
 		CheckInterval:             values.duration(txnCheckMs),
@@ -340,6 +344,9 @@ func (b *Broker) Start(ctx context.Context) error {
 	b.txns.Start() // after the groups, because it completes transactions that commit their offsets
 	if !b.isForTool {
 		if err := b.startAccess(ctx); err != nil {
+			return fmt.Errorf("starting the broker: %w", err)
+		}
+		if err := b.startMessageParts(); err != nil {
 			return fmt.Errorf("starting the broker: %w", err)
 		}
 		b.transit.Start(b.transitInterval)
@@ -437,6 +444,7 @@ func (b *Broker) Close(ctx context.Context) error {
 		b.following.Wait()
 	}
 	b.backups.close()
+	b.closeMessageParts()
 	b.transit.Close()
 	b.txns.Close()
 	b.groups.Close()

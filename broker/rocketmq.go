@@ -120,6 +120,7 @@ func (b *Broker) addRocketMQServer(log *slog.Logger, registerer prometheus.Regis
 		Topics:      b.topics,
 		Groups:      b.groups,
 		ShareGroups: b.shareGroups,
+		Parked:      b.parked,
 		Transit:     b.transit,
 		Access:      b.access,
 		Meter:       b.server,

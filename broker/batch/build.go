@@ -15,7 +15,7 @@ type Builder struct {
 
 	producer *producer // nil: the producer is not idempotent
 
-	records           []byte
+	records, scratch  []byte
 	count             int32
 	baseTime, maxTime int64
 }
@@ -53,6 +53,24 @@ func (bd *Builder) Add(r Record) *Builder {
 
 	bd.records = binary.AppendVarint(bd.records, int64(len(record)))
 	bd.records = append(bd.records, record...)
+	bd.count++
+	return bd
+}
+
+// AddRaw appends a record of another batch, with the timestamp r.Time.
+func (bd *Builder) AddRaw(r Raw) *Builder {
+	if bd.count == 0 {
+		bd.baseTime, bd.maxTime = r.Time, r.Time
+	}
+	bd.maxTime = max(bd.maxTime, r.Time)
+
+	bd.scratch = append(bd.scratch[:0], 0) // the attributes
+	bd.scratch = binary.AppendVarint(bd.scratch, r.Time-bd.baseTime)
+	bd.scratch = binary.AppendVarint(bd.scratch, int64(bd.count))
+	bd.scratch = appendBytes(appendBytes(bd.scratch, r.Key), r.Value)
+	bd.scratch = append(bd.scratch, r.headers...)
+
+	bd.records = appendBytes(bd.records, bd.scratch)
 	bd.count++
 	return bd
 }

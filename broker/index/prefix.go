@@ -18,4 +18,5 @@ const (
 	PrefixOffset     Prefix = 'o' // of broker/group
 	PrefixTxn        Prefix = 't' // of broker/txn
 	PrefixShare      Prefix = 'd' // of broker/sharegroup
+	PrefixParked     Prefix = 'T' // of broker/internal/parked
 )

@@ -14,7 +14,7 @@ import (
 type API interface {
 	// Append appends entries side by side: after a crash all of them are there, or none. Offsets are given, and
 	// producers' sequences checked, in the order of calls. If one record batch is refused, the other entries are
-	// appended all the same.
+	// appended all the same, except for those that depend on it.
 	//
 	// An append of record batches alone waits while the memory for what is not yet durable is full. One with
 	// a metadata record never does, so a state machine may append while it holds a lock that its Apply needs.
@@ -92,6 +92,9 @@ type Entry struct {
 	Batch      batch.Batch // of KindData. Base offset and leader epoch are written into the log's copy of it, not here
 	Payload    []byte      // of every other kind
 	FreesSpace bool        // the entry leads to free disk space, so it may use what is kept for that on a full disk
+
+	// DependsOnPrevious leaves a metadata record out if the entry before it is refused.
+	DependsOnPrevious bool
 
 	isOwn      bool // a record of the store's own kinds, which others can't append
 	dropsQueue bool // once this entry is accepted, its queue takes no others

@@ -75,6 +75,8 @@ func (s *sequencer) sequence(entries []Entry, results []AppendResult) *syncProgr
 			batches++
 		} else if e.dropsQueue {
 			p.isAccepted = s.queues.MarkDropping(e.Queue)
+		} else if e.DependsOnPrevious && i > 0 {
+			p.isAccepted = placements[i-1].isAccepted
 		}
 
 		if p.producer != nil { // at once: the next entry may be of the same producer

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -210,7 +209,7 @@ func (r *Registry) firstFreeQueueID() uint64 {
 
 // checkQueueIDs returns an error if there are not enough free ids for some new queues. firstFree is the first free id.
 func checkQueueIDs(firstFree uint64, queues int32) error {
-	if firstFree+uint64(queues) > math.MaxUint32 {
+	if firstFree+uint64(queues) > uint64(queue.FirstHidden) {
 		return fmt.Errorf("no queue ids are left: %w", kerr.PolicyViolation)
 	}
 	return nil

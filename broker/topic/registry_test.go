@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"strings"
 	"sync"
 	"testing"
@@ -452,7 +451,7 @@ func TestPartitionsNeedFreeQueueIDs(t *testing.T) {
 	r, _, _ := open(t, t.TempDir())
 	create(t, r, "a", 1)
 	r.mu.Lock()
-	r.nextQueueID = math.MaxUint32 - 1
+	r.nextQueueID = uint64(queue.FirstHidden) - 1
 	r.mu.Unlock()
 
 	if err := r.CreatePartitions(t.Context(), "a", 3, Apply); !errors.Is(err, kerr.PolicyViolation) {

@@ -50,7 +50,7 @@ var within = map[string][]string{
 		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
 		"broker/store/backup", "broker/store/maintenance", "broker/store",
 		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",
-		"broker/internal/rocketmq", "broker",
+		"broker/internal/parked", "broker/internal/rocketmq", "broker",
 	},
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/parked"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
@@ -26,6 +27,7 @@ type Backend struct {
 	Topics      *topic.Registry
 	Groups      *group.Coordinator
 	ShareGroups *sharegroup.Coordinator
+	Parked      *parked.Coordinator
 	Transit     *drain.Transit
 	Access      *access.Store
 	Meter       Meter

@@ -23,6 +23,7 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/parked"
 	"github.com/penstockio/penstock/broker/kafka"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
@@ -35,15 +36,16 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // harness runs a server on a disk in memory. It has the topic orders with one partition.
 type harness struct {
 	*Server
-	t           *testing.T
-	cfg         Config
-	shareConfig sharegroup.Config
-	logger      *slog.Logger
-	users       *access.Store
-	disk        *disk.Mem
-	address     string
-	registry    *prometheus.Registry
-	stop        func()
+	t            *testing.T
+	cfg          Config
+	shareConfig  sharegroup.Config
+	parkedConfig parked.Config
+	logger       *slog.Logger
+	users        *access.Store
+	disk         *disk.Mem
+	address      string
+	registry     *prometheus.Registry
+	stop         func()
 }
 
 // newHarness starts a server. The options may change the harness before that.
@@ -54,6 +56,14 @@ func newHarness(t *testing.T, options ...func(*harness)) *harness {
 		logger:      slog.New(slog.DiscardHandler),
 		users:       access.NewStore(access.Config{}),
 		disk:        disk.NewMem(),
+	}
+	h.parkedConfig = parked.Config{
+		MaxMessages:    1 << 20,
+		MaxBytes:       1 << 30,
+		MaxDelay:       400 * 24 * time.Hour,
+		MaxAppendBytes: 8 << 20,
+		CheckInterval:  time.Hour,
+		MaxChecks:      15,
 	}
 	for _, option := range options {
 		option(h)
@@ -76,12 +86,14 @@ func (h *harness) start() {
 	topics := topic.New(st, topic.NewDefaults(nil), log, nil)
 	groups := group.New(st, group.Config{MaxSize: 100, MaxMemory: 64 << 20, OffsetsRetention: time.Hour}, log, nil)
 	shareGroups := sharegroup.New(st, topics, h.shareConfig, log, nil)
+	waiting := parked.New(st, topics, h.parkedConfig, log, nil)
 	h.registry = prometheus.NewRegistry()
 	server := New(h.cfg, Backend{
 		Store:       st,
 		Topics:      topics,
 		Groups:      groups,
 		ShareGroups: shareGroups,
+		Parked:      waiting,
 		Transit:     drain.NewTransit(st, topics, nil, log, nil),
 		Access:      h.users,
 		Meter:       kafka.New(kafka.Config{}, kafka.Backend{Topics: topics}, log, nil),
@@ -91,6 +103,7 @@ func (h *harness) start() {
 	topics.Start()
 	groups.Start(func(topic.ID) (string, bool) { return "", true })
 	must(h.t, shareGroups.Start())
+	must(h.t, waiting.Start())
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(h.t, err)
@@ -107,6 +120,7 @@ func (h *harness) start() {
 			h.t.Errorf("the server has ended with %v, %v and %v panics", drainError, serveError, panics)
 		}
 
+		waiting.Close()
 		groups.Close()
 		shareGroups.Close()
 		_ = st.Close(context.Background()) // its disk may have failed

@@ -20,6 +20,8 @@ func (s *Server) service() *grpc.ServiceDesc {
 		Streams: []grpc.StreamDesc{
 			unary(s, "QueryRoute", s.queryRoute),
 			unary(s, "SendMessage", s.sendMessage),
+			unary(s, "RecallMessage", s.recallMessage),
+			unary(s, "EndTransaction", s.endTransaction),
 
 			{StreamName: "Telemetry", Handler: s.serveTelemetry, ClientStreams: true, ServerStreams: true},
 			unary(s, "Heartbeat", s.heartbeat),

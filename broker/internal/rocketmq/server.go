@@ -65,6 +65,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		responses:   semaphore.NewWeighted(config.ResponseMemory),
 	}
 	s.metrics = newMetrics(registerer, s)
+	s.Parked.SetProducers(&producers{server: s})
 	s.draining, s.startDraining = context.WithCancel(context.Background())
 
 	s.grpc = grpc.NewServer(

@@ -20,6 +20,12 @@ type StateMachine interface {
 	Restore(version uint8, r io.Reader, newBatch func() *index.Batch) error
 }
 
+// optional is implemented by a state machine that gets no section while it has no state. So earlier versions, which don't
+// know the machine, can read the snapshots of a broker that does not use it.
+type optional interface {
+	IsEmpty(at *index.Snapshot) (bool, error)
+}
+
 // Owner is a state machine with the prefix by which its section of a snapshot is found.
 type Owner struct {
 	Prefix index.Prefix

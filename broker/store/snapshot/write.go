@@ -25,6 +25,10 @@ func Write(
 		return nil, err
 	}
 
+	if owners, err = withoutEmpty(at, owners); err != nil {
+		return nil, err
+	}
+
 	header := Header{ID: id, Position: checkpoint.Position, Epoch: checkpoint.Epoch, Time: checkpoint.Time}
 	for _, o := range owners {
 		header.Sections = append(header.Sections, Section{o.Prefix, o.Version()})
@@ -46,6 +50,22 @@ func Write(
 
 	e := End{ID: id, Checksum: w.checksum, Size: w.size}
 	return e.encode(), nil
+}
+
+// withoutEmpty returns the owners that get a section.
+func withoutEmpty(at *index.Snapshot, owners []Owner) (kept []Owner, err error) {
+	for _, o := range owners {
+		isEmpty := false
+		if machine, isOptional := o.StateMachine.(optional); isOptional {
+			if isEmpty, err = machine.IsEmpty(at); err != nil {
+				return nil, err
+			}
+		}
+		if !isEmpty {
+			kept = append(kept, o)
+		}
+	}
+	return kept, nil
 }
 
 // sectionWriter cuts what a state machine writes into parts.

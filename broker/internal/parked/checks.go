@@ -1,0 +1,121 @@
+package parked
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/penstockio/penstock/broker/topic"
+)
+
+const (
+	// maxCheckInterval is up to where the time between two checks doubles.
+	maxCheckInterval = 10 * time.Minute
+
+	abandonedRetention = 3 * 24 * time.Hour
+
+	// Producers take few questions at once. So many orphans of a topic are read for them, every so many ms.
+	orphansAtOnce = 128
+	orphanPause   = 20
+)
+
+// Producers are the clients that can be asked for the outcome of a transaction. One goroutine calls its methods.
+type Producers interface {
+	// CanAsk reports whether a producer of a topic is connected and has room for a question.
+	CanAsk(t *topic.Topic) bool
+
+	// Ask sends a message to a producer, preferably to its sender, and reports whether there was one. It must not wait for
+	// the client, and must copy what it keeps.
+	Ask(m *Message) bool
+}
+
+// SetProducers sets whom to ask. Call it before Start.
+func (c *Coordinator) SetProducers(p Producers) { c.producers = p }
+
+func (c *Coordinator) canAsk(t *topic.Topic) bool {
+	return t != nil && c.producers != nil && c.producers.CanAsk(t)
+}
+
+// checkDue checks a page of the transactions whose time has come, and one for each topic that has a producer again. It also
+// drops abandoned messages whose time is over.
+func (c *Coordinator) checkDue(now int64) (next int64, err error) {
+	next = now + tick
+	for _, id := range c.tally.topicsWith(Orphaned) {
+		if !c.canAsk(c.topics.GetByID(id)) {
+			continue
+		}
+		again, err := c.workOff(schedule{Orphaned, id}, never, now, func(entries []entry) error {
+			return c.check(entries[:min(len(entries), orphansAtOnce)], now)
+		})
+		if err != nil {
+			return now, err
+		}
+		next = min(next, max(again, now+orphanPause))
+	}
+
+	nextCheck, err := c.workOff(schedule{state: Undecided}, now, now, func(entries []entry) error {
+		return c.check(entries, now)
+	})
+	if err != nil {
+		return now, err
+	}
+	nextExpiry, err := c.workOff(schedule{state: Abandoned}, now, now, c.expire)
+	return min(next, nextCheck, nextExpiry), err
+}
+
+// check asks producers about messages, and notes when to ask again. Only a question that was sent counts. The messages are
+// claimed meanwhile, so nobody is asked about one that is decided.
+func (c *Coordinator) check(entries []entry, now int64) error {
+	messages, release, err := c.read(entries)
+	if err != nil {
+		return err
+	}
+	defer release()
+
+	var checked change
+	for i := range messages {
+		m := &messages[i]
+		t := c.topics.GetByID(m.topic)
+		switch {
+		case m.err != nil:
+			c.setAside(&checked.record, m, Undecided, now)
+		case m.checks >= c.cfg.MaxChecks:
+			c.noteAbandoned(m.entry)
+			checked.replace(m.entry, m.with(Abandoned, now+abandonedRetention.Milliseconds()))
+		case c.canAsk(t) && c.producers.Ask(m.message(t)):
+			c.metrics.checks.Inc()
+			asked := m.with(Undecided, now+c.pauseAfterCheck(m.checks).Milliseconds())
+			asked.checks++
+			checked.replace(m.entry, asked)
+		case m.state == Undecided:
+			checked.replace(m.entry, m.with(Orphaned, m.time))
+		}
+	}
+	return c.write(&checked)
+}
+
+// pauseAfterCheck returns how long a producer has to answer a check that follows so many others.
+func (c *Coordinator) pauseAfterCheck(earlier int) time.Duration {
+	pause := c.cfg.CheckInterval
+	for ; earlier > 0 && pause < maxCheckInterval; earlier-- {
+		pause = min(2*pause, maxCheckInterval)
+	}
+	return pause
+}
+
+func (c *Coordinator) noteAbandoned(e entry) {
+	c.metrics.count(outcomeAbandoned, 1)
+	c.abandonLog.Log(c.log, slog.LevelWarn, "no producer has decided a transactional message; it is dropped in three days, "+
+		"unless `penstock message commit` publishes it", "topic", c.topicName(e.topic), "checks", e.checks)
+}
+
+// expire drops abandoned messages.
+func (c *Coordinator) expire(entries []entry) error {
+	if err := c.drop(&record{removed: entries}); err != nil {
+		return err
+	}
+	for _, e := range entries {
+		c.metrics.count(outcomeExpired, 1)
+		c.abandonLog.Log(c.log, slog.LevelWarn, "an abandoned transactional message was dropped", "topic", c.topicName(e.topic))
+	}
+	return nil
+}
