@@ -233,6 +233,13 @@ func (s *Server) describeGroupSettings(
 		configs = append(configs, config)
 	}
 
+	if lanes := s.shareGroups.Lanes(groupID); len(lanes) > 0 {
+		config := kmsg.NewDescribeConfigsResponseResourceConfig()
+		config.Name, config.Value, config.ReadOnly = lanesSetting, new(describeLanes(lanes)), true
+		config.Source, config.ConfigType = kmsg.ConfigSourceDefaultConfig, kmsg.ConfigTypeString
+		config.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{}
+		configs = append(configs, config)
+	}
 	return configs
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,6 +58,9 @@ func (s *Server) shareGroupHeartbeat(r *request) kmsg.Response {
 	if err == nil {
 		err = s.checkShareGroup(r, access.Read, req.GroupID)
 	}
+	if err == nil {
+		err = s.checkLane(req)
+	}
 
 	var result sharegroup.HeartbeatResult
 	if err == nil {
@@ -87,6 +91,27 @@ func (s *Server) shareGroupHeartbeat(r *request) kmsg.Response {
 			kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{TopicID: t.ID, Partitions: firstNumbers(t.Partitions)})
 	}
 	return resp
+}
+
+// checkLane returns an error if a heartbeat names a lane of a consumer group.
+func (s *Server) checkLane(req *kmsg.ShareGroupHeartbeatRequest) error {
+	id, lane, err := s.shareGroups.GroupOf(req.GroupID, req.MemberID, req.SubscribedTopicNames)
+	if lane != "" && s.groups.Exists(id) && !s.shareGroups.Exists(id) {
+		return fmt.Errorf("group %q is a consumer group, and only share groups have lanes: %w", id, kerr.GroupIDNotFound)
+	}
+	return err
+}
+
+// lanesSetting can only be read. A group has it while it has lanes.
+const lanesSetting = "penstock.share.lanes"
+
+// describeLanes returns the value of lanesSetting.
+func describeLanes(lanes []sharegroup.Lane) string {
+	var texts []string
+	for _, l := range lanes {
+		texts = append(texts, fmt.Sprintf("%q: %d members, %d waiting", l.Name, l.Members, l.Waiting))
+	}
+	return strings.Join(texts, "; ") + "; all others fall back to the baseline"
 }
 
 // assignmentBytes returns how much memory an assignment takes in a response.

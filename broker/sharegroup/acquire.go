@@ -34,6 +34,7 @@ const maxWalkTime = 50 * time.Millisecond
 type allowance struct {
 	Limits
 	walkTime    time.Duration
+	copiedBytes int // of the records of a receive
 	hasRead     bool
 	hasAcquired bool
 	isHeldBack  bool // the first batch is larger than MaxFirstBatch
@@ -44,52 +45,63 @@ func (a *allowance) isSpent() bool { return a.Messages <= 0 || a.hasRead && a.By
 // acquisition acquires messages of one partition for a member.
 type acquisition struct {
 	*change
+	*taker
 	allowance *allowance
-	member    string
+	selection *selection // nil: the member can have every message that is available
 	deadline  time.Duration
 	freeLocks int64
-	isBlocked bool // the group can't read on until something else changes
 
+	isBlocked        bool // the group can't read on until something else changes
+	hasLeftForOthers bool // there are messages for other lanes
+
+	// What a member of Kafka's protocol gets, and what a consumer does.
 	batches  []byte
 	acquired []Range
+	messages []Message
 }
 
-// acquire returns the messages that a member gets from the partition, with their batches. If there may be more to
-// deliver, the partition is ready afterwards.
-func (p *partition) acquire(member string, allowed *allowance) (batches []byte, acquired []Range, err error) {
+// acquire acquires messages of the partition for a member. If there may be more to deliver, the partition is ready
+// afterwards.
+func (p *partition) acquire(t *taker, allowed *allowance) (*acquisition, error) {
 	if p.isDamaged {
-		return nil, nil, errDamaged
+		return nil, errDamaged
 	}
 	g := p.group
 	bounds, err := g.coordinator.store.Bounds(p.queue)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 
 	locks, available := p.runs.count()
-	a := acquisition{
+	a := &acquisition{
 		change:    p.beginChange(),
+		taker:     t,
 		allowance: allowed,
-		member:    member,
 		deadline:  g.coordinator.uptime() + g.settings.lockDuration,
 		freeLocks: g.settings.maxLocks - locks,
 	}
+	if a.beginSelection(); a.selection != nil {
+		available = max(available-lookAhead, 0) // so many may be for others
+	}
 	if err := a.takeDue(a.freeLocks - available); err != nil {
-		return nil, nil, err
+		return nil, err
+	}
+	if err := a.takeAside(); err != nil {
+		return nil, err
 	}
 	a.dropDeleted(bounds.LogStart)
 
 	readErr := a.readAll(g.readableEnd(bounds))
 	if err := a.commit(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if allowed.isSpent() && !a.isBlocked || readErr != nil {
+	if allowed.isSpent() && !a.isBlocked || a.hasLeftForOthers || len(p.aside) > 0 || readErr != nil {
 		g.ready.putBack(p)
 	}
 	if len(a.acquired) > 0 {
 		readErr = nil // the next fetch meets it again
 	}
-	return a.batches, a.acquired, readErr
+	return a, readErr
 }
 
 // takeDue makes up to so many delayed messages available whose time has come.
@@ -100,23 +112,17 @@ func (c *change) takeDue(most int64) error {
 		return nil
 	}
 
-	due := &c.record.removedDelays
+	var due []reference
 	err := p.scanReferences(keyKindDue, func(m reference) bool {
 		c.firstDue = m
-		if m.time > now || int64(len(*due)) == most {
+		if m.time > now || int64(len(due)) == most {
 			return false
 		}
-		*due = append(*due, m)
-		c.rest = append(c.rest, run{first: m.offset, last: m.offset, deliveries: m.deliveries})
+		due = append(due, m)
 		return true
 	}, c.firstDue.time, c.firstDue.offset)
 
-	slices.SortFunc(c.rest, func(a, b run) int { return cmp.Compare(a.first, b.first) })
-	for _, r := range c.takeRest() {
-		c.rest.add(r)
-	}
-	c.delayed -= int64(len(*due))
-	c.mustBeWritten = c.mustBeWritten || len(*due) > 0
+	c.makeAvailable(due)
 	return err
 }
 
@@ -153,23 +159,27 @@ func (a *acquisition) wanted() int64 {
 	return min(a.allowance.Messages, a.freeLocks)
 }
 
-// keepAcquired passes over the messages that somebody holds, up to the next available one.
-func (a *acquisition) keepAcquired() {
-	for len(a.rest) > 0 && a.rest[0].isAcquired() {
-		a.runs.add(a.rest.takeFirst(a.rest[0].last))
-	}
+func (a *acquisition) isOutOfTime() bool {
+	return a.allowance.walkTime >= maxWalkTime && !a.partition.group.coordinator.cfg.isUnhurried
 }
 
 // readAll acquires messages below an offset, the lowest first, until there are enough.
 func (a *acquisition) readAll(end int64) error {
 	for a.wanted() > 0 && !a.allowance.isSpent() {
-		a.keepAcquired()
+		if a.passOver(); a.isBlocked {
+			return nil
+		}
 		from, count := a.next, a.wanted()
 		if len(a.rest) > 0 {
 			from, count = a.rest[0].first, min(count, a.rest[0].count())
 		}
 		if from >= end {
 			return nil
+		}
+		if kept := a.partition.decoded; a.receive != nil && len(a.rest) > 0 && kept.covers(from) {
+			a.selection.decoded = kept
+			a.takeAvailable(kept.last)
+			continue
 		}
 		if err := a.read(from, from+count); err != nil {
 			return err
@@ -197,6 +207,9 @@ func (a *acquisition) read(from, before int64) error {
 		return err
 	}
 	defer result.Release()
+	if s := a.selection; s != nil {
+		defer func() { s.batch, s.decoded = nil, nil }() // they point into the result
+	}
 
 	part := &result.Parts[0]
 	switch {
@@ -233,17 +246,20 @@ func (a *acquisition) takeBatch(b batch.Batch, isHidden bool) (err error) {
 		return nil
 	}
 
+	if a.selection != nil {
+		a.selection.batch = b
+	}
 	before := a.outcomes[outcomeDelivered]
 	a.takeAvailable(b.LastOffset())
 	for err == nil && a.wanted() > 0 && a.next <= b.LastOffset() {
 		err = a.admit(b)
 		a.takeAvailable(b.LastOffset())
-		if len(a.record.addedDelays) >= maxAtOnce || a.allowance.walkTime >= maxWalkTime {
+		if len(a.record.addedDelays)+len(a.record.addedLetters) >= maxAtOnce || a.isOutOfTime() {
 			a.allowance.Messages = 0 // the record is large enough, or the time is up
 		}
 	}
 
-	if a.outcomes[outcomeDelivered] > before {
+	if a.outcomes[outcomeDelivered] > before && a.receive == nil {
 		a.batches = append(a.batches, b...)
 	}
 	return err
@@ -305,13 +321,18 @@ func (a *acquisition) blockAt(offset int64) {
 // takeAvailable acquires the available messages up to the end of a batch, as far as the limits allow.
 func (a *acquisition) takeAvailable(batchEnd int64) {
 	limit, allowed := a.partition.group.settings.deliveryLimit, a.allowance
-	for a.keepAcquired(); a.rest.beginsBelow(batchEnd + 1); a.keepAcquired() {
+	for a.passOver(); a.rest.beginsBelow(batchEnd+1) && !a.isBlocked; a.passOver() {
 		r, last := a.rest[0], batchEnd
+		if a.selection != nil {
+			l, _ := a.labelAt(r.first)
+			last = min(last, l.last)
+		}
 
 		// A message gets its last try alone, since another one may have made the consumer fail for all.
-		if r.deliveries > 0 && r.deliveries >= limit-1 {
+		isExhausted := a.receive != nil && r.deliveries >= limit
+		if r.deliveries > 0 && r.deliveries >= limit-1 && !isExhausted {
 			if !allowed.hasAcquired {
-				a.take(r.first)
+				a.takeNext(r.first)
 			}
 			allowed.Messages = 0
 			return
@@ -323,28 +344,44 @@ func (a *acquisition) takeAvailable(batchEnd int64) {
 			}
 			last = min(last, r.first+a.wanted()-1)
 		}
+		a.takeNext(last)
+	}
+}
+
+// takeNext acquires the next available messages, up to an offset. For a receive it looks at only one.
+func (a *acquisition) takeNext(last int64) {
+	if a.receive != nil {
+		a.takeRecord()
+	} else {
 		a.take(last)
 	}
 }
 
-// take acquires the next run, up to an offset.
-func (a *acquisition) take(last int64) {
-	r := a.rest.takeFirst(last)
+// take acquires the next run, up to an offset, and returns how often it has been delivered with that.
+func (a *acquisition) take(last int64) (deliveries int16) {
+	r, limit := a.rest.takeFirst(last), a.partition.group.settings.deliveryLimit
 	r.holder, r.deadline = a.member, a.deadline
 	r.deliveries++
+	if a.lock != nil {
+		r = r.lockWith(a.lock)
+		r.deliveries = min(r.deliveries, limit+1)
+	}
 	a.runs.add(r)
-	a.note(EventDelivered, r)
+	if a.lock == nil || r.deliveries <= limit { // see Message.IsExhausted
+		a.note(EventDelivered, r)
+		a.outcomes[outcomeDelivered] += r.count()
+	}
 
 	a.allowance.hasAcquired = true
 	a.allowance.Messages -= r.count()
 	a.freeLocks -= r.count()
-	a.outcomes[outcomeDelivered] += r.count()
 
 	if n := len(a.acquired) - 1; n >= 0 && a.acquired[n].Last+1 == r.first && a.acquired[n].Deliveries == r.deliveries {
 		a.acquired[n].Last = r.last
 	} else {
 		a.acquired = append(a.acquired, Range{r.first, r.last, r.deliveries})
 	}
+	return r.deliveries
 }
 
 // abortFilter finds the batches of aborted transactions, as a consumer does.

@@ -122,7 +122,7 @@ func (c *Coordinator) Positions(id string) (positions []Position) {
 // The group will read them from their beginning.
 func (g *group) addedPositions() (positions []Position) {
 	c := g.coordinator
-	for id, known := range g.topics {
+	for id, known := range g.topics.all() {
 		t := c.topics.GetByID(id)
 		for number := known; t != nil && number < t.Partitions(); number++ {
 			q, _ := t.Queue(number)
@@ -182,7 +182,7 @@ func (c *Coordinator) Delete(id string) error {
 	}
 
 	stored := g.storedGroup
-	stored.exists = false
+	stored.exists, stored.hasConsumers, stored.aliveLanes = false, false, nil
 	if _, err = g.forgetTopics(func(topic.ID) bool { return true }); err == nil {
 		err = g.appendAndWait(&record{group: &stored})
 	}
@@ -193,7 +193,9 @@ func (c *Coordinator) Delete(id string) error {
 	for _, s := range g.sessions {
 		s.remove()
 	}
-	g.exists, g.epoch = false, 0
+	g.adopt(stored)
+	g.stopTimer()
+	g.epoch, g.lanes = 0, nil
 	return nil
 }
 
@@ -206,14 +208,14 @@ type Start struct {
 
 // Reset makes a group without members begin at other offsets, and creates the group if it does not exist. It delivers
 // all messages from there on, as if it had never read them, and of those below only the delayed ones. Dead letters
-// below stay. The errors are in the order of starts.
+// below stay. The errors are in the order of starts. Consumers need not stop for it: their receipts expire.
 func (c *Coordinator) Reset(id, user string, starts []Start) (errs []error, err error) {
 	g, err := c.lockOrCreateGroup(id, user)
 	if err != nil {
 		return nil, err
 	}
 	defer g.unlock()
-	if err := g.checkIsEmpty(); err != nil {
+	if err := g.checkIsEmpty(); err != nil && !g.hasConsumers {
 		return nil, err
 	}
 	if err := g.create(); err != nil {
@@ -269,7 +271,14 @@ func (g *group) reset(start Start) (*partition, error) {
 	return p, p.reset(offset)
 }
 
-func (p *partition) reset(offset int64) error {
+func (p *partition) reset(offset int64) (err error) {
+	var dropped int64
+	if !p.isDamaged {
+		if dropped, err = p.dropAsideBelow(offset); err != nil {
+			return err
+		}
+	}
+
 	c := p.beginChange()
 	if p.isDamaged {
 		if err := cmp.Or(p.removeOutdatedTimes(), c.adoptReferences()); err != nil {
@@ -283,14 +292,14 @@ func (p *partition) reset(offset int64) error {
 	if c.record.changesReferences() {
 		c.heldThrough = max(c.heldThrough, c.next)
 	}
-	dropped := c.dropAvailableBelow(offset)
+	dropped += c.dropAvailableBelow(offset)
 	c.next, c.runs, c.rest, c.mustBeWritten = offset, nil, nil, true
 	if err := c.commit(); err != nil {
 		return err
 	}
 
 	p.warn(&p.group.coordinator.lossLog, dropped, "a reset has dropped messages that a share group had read and was not done with")
-	p.isDamaged = false
+	p.isDamaged, p.knowsAside = false, false
 	return nil
 }
 

@@ -1,10 +1,12 @@
 package sharegroup
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 
 	"github.com/penstockio/penstock/broker/lograte"
+	"github.com/penstockio/penstock/broker/store"
 )
 
 // maxAtOnce limits how many messages one step reads from a batch or from the index, and so the size of its record.
@@ -19,7 +21,8 @@ type change struct {
 	firstDue reference
 
 	record        record
-	mustBeWritten bool // false: a restart may undo the change
+	copies        []store.Entry // of dead letters
+	mustBeWritten bool          // false: a restart may undo the change
 	outcomes      [outcomeCount]int64
 	events        []Event
 }
@@ -53,7 +56,7 @@ func (c *change) release(r run, reason Reason) {
 	} else {
 		c.note(EventAbandoned, r)
 	}
-	if r.deliveries >= g.settings.deliveryLimit {
+	if r.deliveries >= g.settings.deliveryLimit && !g.hasConsumers { // see Message.IsExhausted
 		c.giveUp(r, reason)
 		return
 	}
@@ -89,9 +92,31 @@ func (c *change) delay(m reference) {
 	}
 	c.record.addedDelays = append(c.record.addedDelays, m)
 	c.delayed++
+	c.mustBeWritten = true
+	if m.isSetAside() {
+		c.latestTime = max(c.latestTime, c.partition.group.coordinator.now())
+		return
+	}
 	c.latestTime = max(c.latestTime, m.time)
 	c.outcomes[outcomeDelayed]++
-	c.mustBeWritten = true
+}
+
+func (c *change) removeDelays(references ...reference) {
+	c.record.removedDelays = append(c.record.removedDelays, references...)
+	c.delayed -= int64(len(references))
+	c.mustBeWritten = c.mustBeWritten || len(references) > 0
+}
+
+// makeAvailable makes delayed messages available. The change must not have passed any run yet.
+func (c *change) makeAvailable(references []reference) {
+	c.removeDelays(references...)
+	for _, m := range references {
+		c.rest = append(c.rest, run{first: m.offset, last: m.offset, deliveries: m.deliveries})
+	}
+	slices.SortFunc(c.rest, func(a, b run) int { return cmp.Compare(a.first, b.first) })
+	for _, r := range c.takeRest() {
+		c.rest.add(r)
+	}
 }
 
 // giveUp makes dead letters of messages, as far as the group keeps any.
@@ -126,13 +151,14 @@ func (c *change) commit() error {
 		r := &c.record
 		c.checksum += checksumOf(r.addedDelays, r.addedLetters) - checksumOf(r.removedDelays, r.removedLetters)
 		c.record.queue, c.record.progress = p.queue, &c.progress
-		pending, err := g.append(&c.record)
+		pending, err := g.append(&c.record, c.copies...)
 		if err != nil {
 			return err
 		}
 		p.lastWrite, p.storedNext = pending, c.next
 		if c.record.changesReferences() {
 			p.referenceWrite = pending
+			p.noteAside(r)
 		}
 		g.ready.add(p)
 	}
@@ -145,6 +171,7 @@ func (c *change) commit() error {
 	} else {
 		remove(&g.locked, p)
 	}
+	p.tidyCaches()
 	p.setTimer()
 	c.report()
 	return nil

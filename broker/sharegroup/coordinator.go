@@ -34,7 +34,8 @@ type Config struct {
 	BrokerSettings map[string]string // those that the user has set; see Key.BrokerKey
 	WasRepaired    bool              // records may have been taken out of the log
 
-	Now func() time.Time // for tests; nil: the wall clock
+	Now         func() time.Time // for tests; nil: the wall clock
+	isUnhurried bool             // for tests: maxWalkTime does not apply
 }
 
 // Coordinator has all share groups of this broker. It is safe for concurrent use.
@@ -43,17 +44,20 @@ type Coordinator struct {
 	topics   *topic.Registry
 	index    *index.DB
 	cfg      Config
-	defaults *settings
 	log      *slog.Logger
 	metrics  *metrics
 	observer *observer // nil: there is none
+
+	defaults, consumerDefaults *settings
 
 	memory, delayed, deadLetters tally
 
 	createdAt     time.Time // for the monotonic clock
 	createdAtWall time.Time
 
-	limitsLog, lossLog, deadLetterLog, expiryLog, lockLog, failureLog lograte.Limiter
+	limitsLog, lossLog, deadLetterLog, expiryLog, lockLog, filterLog, failureLog lograte.Limiter
+
+	reserveUsed atomic.Int64 // bytes that were appended since the disk is full
 
 	isRunning atomic.Bool // between Start and Close
 	stop      context.CancelFunc
@@ -83,9 +87,10 @@ func New(st store.API, topics *topic.Registry, cfg Config, log *slog.Logger, reg
 	c.metrics = newMetrics(reg, c)
 
 	var err error
-	if c.defaults, err = c.resolve(nil); err != nil {
+	if c.defaults, err = c.resolve(&storedGroup{}); err != nil {
 		c.log.Warn("the broker's defaults for share groups are not valid", "error", err)
 	}
+	c.consumerDefaults, _ = c.resolve(&storedGroup{hasConsumers: true}) // with the same errors
 
 	st.Register(newStateMachine(c), index.PrefixShare, commitlog.KindShare)
 	st.SetRetentionHold(c.heldFrom)
@@ -117,6 +122,7 @@ func (c *Coordinator) Close() {
 	c.cleaning.Wait()
 
 	c.eachGroup(func(g *group) {
+		g.stopTimer()
 		for _, p := range g.partitions {
 			p.stopTimer()
 		}
@@ -235,6 +241,13 @@ func (c *Coordinator) Clean() {
 	c.eachGroup(func(g *group) {
 		g.expireMembers()
 		g.logFailure("forgetting a deleted topic", g.forgetDeletedTopics())
+
+		for _, p := range g.partitions {
+			if p.decoded != nil { // a group that still reads it decodes it again
+				p.decoded = nil
+				p.tidyCaches()
+			}
+		}
 
 		if g.deadLetters > 0 {
 			for _, p := range g.partitions {

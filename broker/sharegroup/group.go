@@ -3,12 +3,14 @@ package sharegroup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -22,6 +24,7 @@ type group struct {
 	coordinator *Coordinator
 	number      uint64 // stands for the group in the index
 	ready       readyList
+	rounds      rounds
 
 	mu sync.Mutex
 	storedGroup
@@ -34,8 +37,18 @@ type group struct {
 	epoch    int32
 	members  map[string]*member
 	sessions map[string]*Session // by the id of the member
+	lanes    map[laneKey]*lane
 
-	topics      map[topic.ID]int32 // those that it has begun to read, with how many partitions each had then
+	timer   *time.Timer   // for members and lanes that end; nil: none is running
+	timerAt time.Duration // when it fires; see Coordinator.uptime
+
+	// Of consumers: the topics of which the group reads all partitions, with their number; the append that has made it so; and
+	// the last filter for each topic.
+	openTopics   map[topic.ID]int32
+	openingWrite *store.PendingAppend
+	filters      map[topic.ID]filterUse
+
+	topics      begunTopics
 	partitions  map[PartitionID]*partition
 	locked      map[*partition]struct{} // those with acquired messages
 	delayed     int64                   // in all partitions
@@ -89,12 +102,44 @@ func (g *group) unlock() {
 	delete(g.coordinator.groups, g.id)
 }
 
-// append appends a record of the group. It returns an error if the log has refused it. If the append fails later, the
-// store refuses all further ones until a restart.
-func (g *group) append(r *record) (*store.PendingAppend, error) {
+// maxReserveBytes is how much of a full disk's reserve the groups of consumers may take, so that these can go on for a while.
+const maxReserveBytes = 2 << 20
+
+// append appends a record of the group, and other entries atomically with it. It returns an error if the log has refused
+// it. If the append fails later, the store refuses all further ones until a restart.
+func (g *group) append(r *record, others ...store.Entry) (*store.PendingAppend, error) {
+	c := g.coordinator
 	r.number = g.number
-	pending := g.coordinator.store.Append(store.Durable, store.Entry{Kind: commitlog.KindShare, Payload: r.encode()})
+	entry := store.Entry{Kind: commitlog.KindShare, Payload: r.encode()}
+	pending := c.store.Append(store.Durable, append(others, entry)...)
+
+	failure, _ := errors.AsType[*store.StorageError](pending.Err())
+	switch {
+	case failure == nil:
+		c.reserveUsed.Store(0)
+	case failure.Reason == store.NoSpace && g.hasConsumers && len(others) == 0:
+		if entry.FreesSpace = true; c.reserveUsed.Add(commitlog.FrameSize(len(entry.Payload))) <= maxReserveBytes {
+			pending = c.store.Append(store.Durable, entry)
+		}
+	}
 	return pending, pending.Err()
+}
+
+// adopt makes a stored state that of the group, with the settings that follow from it.
+func (g *group) adopt(stored storedGroup) {
+	c := g.coordinator
+	g.storedGroup, g.settings = stored, c.defaults
+	if g.hasConsumers {
+		g.settings = c.consumerDefaults
+	}
+	if len(g.ownSettings) == 0 {
+		return
+	}
+
+	var err error
+	if g.settings, err = c.resolve(&stored); err != nil {
+		c.log.Warn("the settings of a share group are not valid", "group", g.id, "error", err)
+	}
 }
 
 func (g *group) appendAndWait(r *record) error {
@@ -117,8 +162,9 @@ func (g *group) create() error {
 	return nil
 }
 
-// openPartition returns a partition of the group. If the group has not read it yet, it decides where the group begins.
-func (g *group) openPartition(t *topic.Topic, number int32) (*partition, error) {
+// openPartitionOf returns a partition of the group. If the group has not read it yet, it decides where the group begins.
+func (g *group) openPartitionOf(s Subscription, number int32) (*partition, error) {
+	t := s.Topic
 	id := PartitionID{t.ID, number}
 	if p := g.partitions[id]; p != nil {
 		return p, nil
@@ -128,7 +174,7 @@ func (g *group) openPartition(t *topic.Topic, number int32) (*partition, error) 
 	if err != nil {
 		return nil, err
 	}
-	if p.next, err = g.firstOffset(t, p); err != nil {
+	if p.next, err = g.firstOffset(s, p); err != nil {
 		return nil, err
 	}
 	return p, g.beginPartition(p)
@@ -151,25 +197,25 @@ func (g *group) newPartition(t *topic.Topic, number int32) (*partition, error) {
 
 	p := &partition{group: g, queue: q}
 	p.id, p.knownPartitions = PartitionID{t.ID, number}, t.Partitions()
-	if g.hasBegun(t.ID) {
-		p.knownPartitions = g.topics[t.ID]
+	if known, hasBegun := g.topics.get(t.ID); hasBegun {
+		p.knownPartitions = known
 	}
 	return p, g.checkMemory(partitionCost)
 }
 
 // hasBegun reports whether the group has begun to read a topic.
 func (g *group) hasBegun(id topic.ID) bool {
-	_, ok := g.topics[id]
+	_, ok := g.topics.get(id)
 	return ok
 }
 
 // firstOffset returns where the group begins to read a partition. In one that was added to a topic which the group
 // reads, all records are new, whatever the settings say. So are those that a transit topic has kept for the group.
-func (g *group) firstOffset(t *topic.Topic, p *partition) (int64, error) {
+func (g *group) firstOffset(s Subscription, p *partition) (int64, error) {
 	c := g.coordinator
 	bounds, err := c.store.Bounds(p.queue)
 	switch {
-	case err != nil, slices.Contains(t.Config.TransitGroups, g.id):
+	case err != nil, s.IsFromStart, slices.Contains(s.Topic.Config.TransitGroups, g.id):
 		return bounds.LogStart, err
 	case p.id.Partition >= p.knownPartitions:
 		return 0, nil // what was deleted meanwhile is reported as lost
@@ -198,7 +244,7 @@ func (g *group) addPartition(p *partition) {
 	p.group, p.storedNext = g, p.next
 	put(&g.partitions, p.id, p)
 	if !g.hasBegun(p.id.Topic) {
-		put(&g.topics, p.id.Topic, p.knownPartitions)
+		g.topics.add(p.id.Topic, p.knownPartitions)
 	}
 	g.count(&p.progress, 1)
 
@@ -226,6 +272,7 @@ func (g *group) removePartition(p *partition) {
 	remove(&g.partitions, p.id)
 	remove(&g.locked, p)
 	g.count(&p.progress, -1)
+	g.countMemory(-p.cacheMemory)
 
 	c := g.coordinator
 	c.mu.Lock()
@@ -239,6 +286,7 @@ func (g *group) removePartition(p *partition) {
 // tidyAfterRemovals takes removed partitions out of the ready list, and marks them as unopened in the sessions.
 func (g *group) tidyAfterRemovals() {
 	g.ready.removeGone()
+	g.openTopics, g.filters = nil, nil
 	for _, s := range g.sessions {
 		for id := range s.partitions {
 			if g.partitions[id] == nil {
@@ -272,9 +320,9 @@ func (g *group) forgetTopics(isForgotten func(topic.ID) bool) (last *store.Pendi
 		g.removePartition(p)
 	}
 
-	for id := range g.topics {
+	for id := range g.topics.all() {
 		if isForgotten(id) {
-			remove(&g.topics, id)
+			g.topics.remove(id)
 		}
 	}
 	return last, nil
@@ -285,7 +333,7 @@ func (g *group) forgetTopics(isForgotten func(topic.ID) bool) (last *store.Pendi
 func (g *group) forgetDeletedTopics() error {
 	c := g.coordinator
 	var isDeleted map[topic.ID]bool
-	for id := range g.topics {
+	for id := range g.topics.all() {
 		if c.topics.GetByID(id) == nil {
 			put(&isDeleted, id, true)
 		}

@@ -49,7 +49,7 @@ func TestIdleGroupTakesLessThanAKibibyte(t *testing.T) {
 		g, err := m.lockOrCreateGroup(fmt.Sprint("group-", i), "")
 		must(t, err)
 		must(t, g.create())
-		_, err = g.openPartition(m.jobs, 0)
+		_, err = g.openPartitionOf(Subscription{Topic: m.jobs}, 0)
 		must(t, err)
 		g.unlock()
 	}
@@ -108,7 +108,7 @@ func TestOneUserHasTheDeadLettersOfFourGroups(t *testing.T) {
 		must(t, err)
 		defer g.unlock()
 		must(t, g.create())
-		p, err := g.openPartition(m.jobs, 0)
+		p, err := g.openPartitionOf(Subscription{Topic: m.jobs}, 0)
 		must(t, err)
 		c := p.beginChange()
 		c.giveUp(run{first: 0, last: 2}, Rejected)
@@ -217,7 +217,7 @@ func TestFetchLetsGoOfTheLockWhenItsTimeIsUp(t *testing.T) {
 
 	g := m.lockGroup("g")
 	defer g.unlock()
-	_, _, err := g.partitions[PartitionID{Topic: m.jobs.ID}].acquire("a", &allowance{Limits: exactly(1), walkTime: maxWalkTime})
+	_, err := g.partitions[PartitionID{Topic: m.jobs.ID}].acquire(&taker{member: "a"}, &allowance{Limits: exactly(1), walkTime: maxWalkTime})
 
 	if err != nil || g.delayed != 1 {
 		t.Errorf("the fetch has read %d batches (%v), want one", g.delayed, err)

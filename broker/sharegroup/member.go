@@ -41,11 +41,15 @@ type member struct {
 	Member
 	previousEpoch int32
 	expiresAt     time.Duration // see Coordinator.uptime
+
+	// Of a consumer: when it has named each of its topics last, and when the old ones were removed.
+	topicsSeenAt    map[string]time.Duration
+	topicsCheckedAt time.Duration
 }
 
 // Memory returns about how many bytes the member takes.
 func (m *Member) Memory() int64 {
-	n := int64(memberCost + len(m.ClientID))
+	n := int64(memberCost + len(m.ClientID) + len(m.Lane))
 	if m.Rack != nil {
 		n += int64(len(*m.Rack))
 	}
@@ -68,13 +72,27 @@ func (c *Coordinator) Heartbeat(groupID, user string, sent Member) (HeartbeatRes
 	if err := checkHeartbeat(groupID, &sent); err != nil {
 		return HeartbeatResult{}, err
 	}
+	name := groupID
+	groupID, lane, err := c.GroupOf(name, sent.ID, sent.Topics)
+	if err != nil {
+		return HeartbeatResult{}, err
+	}
 	g, err := c.lockOrCreateGroup(groupID, user)
 	if err != nil {
 		return HeartbeatResult{}, err
 	}
 	defer g.unlock()
 
+	if err := g.serveConsumers(false); err != nil {
+		return HeartbeatResult{}, err
+	}
+	sent.Lane = lane
 	m := g.members[sent.ID]
+	if m != nil && sent.Topics == nil && g.isMisplaced(m, name) {
+		g.dismiss(m)
+		m = nil
+	}
+
 	switch {
 	case sent.Epoch == JoiningEpoch:
 		if m == nil {
@@ -94,6 +112,27 @@ func (c *Coordinator) Heartbeat(groupID, user string, sent Member) (HeartbeatRes
 			sent.ID, m.Epoch, sent.Epoch, kerr.FencedMemberEpoch)
 	}
 	return g.updateMember(m, sent)
+}
+
+// isMisplaced reports whether the name under which a member has joined stands for another group now, since one of its topics has
+// got a lane header or has lost it.
+func (g *group) isMisplaced(m *member, name string) bool {
+	return slices.ContainsFunc(m.Topics, func(topicName string) bool {
+		t := g.coordinator.topics.Get(topicName)
+		if t == nil {
+			return false
+		}
+		id, _ := GroupIn(t, name)
+		return id != g.id
+	})
+}
+
+// dismiss removes a member and its session, so that it joins again.
+func (g *group) dismiss(m *member) {
+	g.removeMember(m)
+	if s := g.sessions[m.ID]; s != nil {
+		s.close()
+	}
 }
 
 func checkHeartbeat(groupID string, sent *Member) error {
@@ -121,7 +160,12 @@ func (g *group) join(sent Member) (*member, error) {
 		return nil, err
 	}
 
+	if err := g.checkLanes(sent.Lane, sent.Topics); err != nil {
+		return nil, err
+	}
+
 	m := &member{Member: sent}
+	m.Lane = "" // it counts for its lane when it is updated
 	put(&g.members, m.ID, m)
 	g.countMemory(m.Memory())
 	return m, nil
@@ -129,28 +173,93 @@ func (g *group) join(sent Member) (*member, error) {
 
 func (g *group) updateMember(m *member, sent Member) (HeartbeatResult, error) {
 	updated := m.Member
+	updated.Lane = sent.Lane
 	if sent.Rack != nil {
 		updated.Rack = sent.Rack
 	}
 	if sent.Topics != nil {
 		updated.Topics = slices.Clone(slices.Compact(slices.Sorted(slices.Values(sent.Topics))))
 	}
-	if err := g.takeMemory(updated.Memory() - m.Memory()); err != nil {
+	updated.Assignment = g.coordinator.assignmentOf(updated.Topics)
+	hasNewEpoch := sent.Epoch == JoiningEpoch || !slices.Equal(updated.Assignment, m.Assignment)
+	if err := g.replaceMember(m, updated); err != nil {
 		return HeartbeatResult{}, err
 	}
 
-	updated.Assignment = g.coordinator.assignmentOf(updated.Topics)
-	if sent.Epoch == JoiningEpoch || !slices.Equal(updated.Assignment, m.Assignment) {
+	if hasNewEpoch {
 		g.epoch = g.epoch%math.MaxInt32 + 1
-		m.previousEpoch, updated.Epoch = sent.Epoch, g.epoch
+		m.previousEpoch, m.Epoch = sent.Epoch, g.epoch
 	}
-	m.Member, m.expiresAt = updated, g.coordinator.uptime()+g.settings.sessionTimeout
+	g.extend(m)
 
 	result := HeartbeatResult{Epoch: m.Epoch, Interval: g.settings.heartbeatInterval}
 	if sent.Epoch != m.Epoch || sent.Topics != nil {
 		result.Assignment = m.Assignment
 	}
 	return result, nil
+}
+
+// replaceMember changes what is known of a member, if there is room for that.
+func (g *group) replaceMember(m *member, updated Member) error {
+	if err := g.checkLanes(updated.Lane, updated.Topics); err != nil {
+		return err
+	}
+	if err := g.takeMemory(updated.Memory() - m.Memory()); err != nil {
+		return err
+	}
+
+	before := m.Member
+	m.Member = updated
+	if before.Lane != updated.Lane || updated.Lane != "" && !slices.Equal(before.Topics, updated.Topics) {
+		g.countLane(&before, -1)
+		g.countLane(&updated, 1)
+		g.updateLanes()
+	}
+	return nil
+}
+
+// extend lets a member stay for another session timeout.
+func (g *group) extend(m *member) {
+	m.expiresAt = g.coordinator.uptime() + g.settings.sessionTimeout
+	g.watchMember(m)
+}
+
+// watchMember makes sure that a member is removed on time if messages wait for that. Clean removes the others.
+func (g *group) watchMember(m *member) {
+	if m.Lane != "" || g.hasConsumers {
+		g.setTimerAt(m.expiresAt)
+	}
+}
+
+// setTimerAt makes sure that onTimer is called at a time or before it.
+func (g *group) setTimerAt(at time.Duration) {
+	if g.timer == nil || at < g.timerAt {
+		g.stopTimer()
+		g.timer, g.timerAt = time.AfterFunc(at-g.coordinator.uptime(), g.onTimer), at
+	}
+}
+
+func (g *group) stopTimer() {
+	if g.timer != nil {
+		g.timer.Stop()
+		g.timer = nil
+	}
+}
+
+func (g *group) onTimer() {
+	if !g.lockUnlessGone() {
+		return
+	}
+	defer g.unlock()
+	if !g.coordinator.isRunning.Load() {
+		return
+	}
+
+	g.stopTimer()
+	g.expireMembers()
+	for _, m := range g.members {
+		g.watchMember(m)
+	}
 }
 
 // assignmentOf returns those of the topics that exist. The result is not nil.
@@ -167,6 +276,19 @@ func (c *Coordinator) assignmentOf(names []string) []AssignedTopic {
 func (g *group) removeMember(m *member) {
 	remove(&g.members, m.ID)
 	g.countMemory(-m.Memory())
+	if m.Lane != "" {
+		g.countLane(&m.Member, -1)
+		g.updateLanes()
+	}
+	if !g.hasConsumers {
+		return
+	}
+
+	g.ready.wakeReceiversOf(m.ID)
+	for p := range g.locked {
+		err := p.takeBack(MemberLeft, func(r run) bool { return r.holder == m.ID && r.lock != nil && r.lock.isTied })
+		g.logFailure("releasing the locks of a consumer", err)
+	}
 }
 
 func (g *group) expireMembers() {
@@ -175,5 +297,8 @@ func (g *group) expireMembers() {
 		if m.expiresAt < now {
 			g.removeMember(m)
 		}
+	}
+	if len(g.lanes) > 0 {
+		g.updateLanes()
 	}
 }

@@ -13,11 +13,13 @@ const (
 	outcomeDeadLetter
 	outcomeDropped
 	outcomeDeleted
+	outcomeFiltered
 	outcomeCount
 )
 
 var outcomeLabels = [outcomeCount]string{
 	"delivered", "accepted", "released", "rejected", "abandoned", "delayed", "dead_letter", "dropped", "deleted",
+	"filtered",
 }
 
 type metrics struct {
@@ -29,7 +31,8 @@ func newMetrics(reg prometheus.Registerer, c *Coordinator) *metrics {
 	messages := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "penstock_broker_share_messages_total",
 		Help: "What has happened to the messages of share groups. abandoned: a lock or a session ended. dropped: given up " +
-			"without a dead letter. deleted: the record was gone before the group was done with it.",
+			"without a dead letter. deleted: the record was gone before the group was done with it. filtered: " +
+			"a RocketMQ consumer did not want it.",
 	}, []string{"outcome"})
 	m := new(metrics)
 	for i, label := range outcomeLabels {

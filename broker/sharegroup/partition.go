@@ -35,6 +35,13 @@ type partition struct {
 	// pass the keys that were deleted.
 	firstDue reference
 
+	labels      labels
+	decoded     *decodedBatch // a large batch of which consumers have not got all messages yet; nil: none
+	cacheMemory int64         // what is counted for these two
+
+	aside      map[laneID]asideList
+	knowsAside bool
+
 	lastWrite      *store.PendingAppend // nil: all is durable
 	referenceWrite *store.PendingAppend // the last one that changed references; nil: the index has them all
 
@@ -217,7 +224,7 @@ func (p *partition) takeBack(reason Reason, isAbandoned func(run) bool) error {
 		return nil
 	}
 
-	if reason == LockExpired {
+	if reason == LockExpired && !p.group.hasConsumers { // consumers retry in this way
 		p.warn(&p.group.coordinator.lockLog, count, "locks of a share group have expired, so work may be done twice: "+
 			"fetch fewer messages at once, or raise share.record.lock.duration.ms")
 	}

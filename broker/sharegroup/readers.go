@@ -99,7 +99,7 @@ func (g *group) seed(t *topic.Topic, first int32, mode topic.Mode) (*store.Pendi
 	}
 
 	p.knownPartitions = first
-	if p.next, err = g.firstOffset(t, p); err != nil {
+	if p.next, err = g.firstOffset(Subscription{Topic: t}, p); err != nil {
 		return nil, err
 	}
 	if err := g.beginPartition(p); err != nil {

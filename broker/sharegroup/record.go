@@ -42,9 +42,12 @@ type storedGroup struct {
 	id          string
 	exists      bool // false: there are only settings for it
 	ownSettings map[string]string
+
+	hasConsumers bool      // its members are consumers (consumer.go), or were the last time that it had any
+	aliveLanes   []laneKey // sorted
 }
 
-// progress says how far a group is in a partition. It survives a restart, except for the locks.
+// progress says how far a group is in a partition. It survives a restart, except for the locks of Kafka's members.
 type progress struct {
 	id              PartitionID
 	knownPartitions int32 // how many the topic had when the group began to read it
@@ -82,7 +85,21 @@ func checksumOf(lists ...[]reference) (sum uint64) {
 	return sum
 }
 
-const recordVersion = 1
+// A record has version 2 if it has something that a reader of version 1 would not know or would misread: a group of consumers,
+// lanes, a stored lock, or a message that is set aside.
+const (
+	recordVersion     = 1
+	recordVersionWide = 2
+)
+
+func (r *record) version() byte {
+	isGroupWide := r.group != nil && (r.group.hasConsumers || len(r.group.aliveLanes) > 0)
+	hasLocks := r.progress != nil && slices.ContainsFunc(r.progress.runs, func(r run) bool { return r.lock != nil })
+	if isGroupWide || hasLocks || slices.ContainsFunc(r.addedDelays, reference.isSetAside) {
+		return recordVersionWide
+	}
+	return recordVersion
+}
 
 // The fields of a record, as docs/formats/metadata.md describes them.
 const (
@@ -98,14 +115,19 @@ const (
 	fieldAddedLetters   protowire.Number = 10
 )
 
-// The fields of a group, and of each of its settings.
+// The fields of a group, and of each of its settings and lanes.
 const (
 	fieldGroupID      protowire.Number = 1
 	fieldGroupExists  protowire.Number = 2
 	fieldGroupSetting protowire.Number = 3
+	fieldHasConsumers protowire.Number = 4
+	fieldLane         protowire.Number = 5
 
 	fieldSettingName  protowire.Number = 1
 	fieldSettingValue protowire.Number = 2
+
+	fieldLaneName  protowire.Number = 1
+	fieldLaneTopic protowire.Number = 2
 )
 
 // The fields of a progress.
@@ -120,11 +142,14 @@ const (
 	fieldLatestTime      protowire.Number = 8
 	fieldChecksum        protowire.Number = 9
 	fieldHeldThrough     protowire.Number = 10
+	fieldHolder          protowire.Number = 11
+	fieldLocks           protowire.Number = 12
+	fieldLockedRuns      protowire.Number = 13
 )
 
 // encode returns the payload of a commitlog.KindShare frame.
 func (r *record) encode() []byte {
-	b := append(make([]byte, 0, 96), recordVersion)
+	b := append(make([]byte, 0, 96), r.version())
 	b = statemachine.AppendFixed64(b, fieldNumber, r.number)
 	b = statemachine.AppendNumberUnlessZero(b, fieldQueue, uint64(r.queue))
 	b = statemachine.AppendBool(b, fieldIsCleared, r.isCleared)
@@ -149,6 +174,11 @@ func (g *storedGroup) encode() []byte {
 		setting = statemachine.AppendString(setting, fieldSettingValue, g.ownSettings[name])
 		b = statemachine.AppendBytes(b, fieldGroupSetting, setting)
 	}
+	b = statemachine.AppendBool(b, fieldHasConsumers, g.hasConsumers)
+	for _, key := range g.aliveLanes {
+		name := statemachine.AppendString(nil, fieldLaneName, key.name)
+		b = statemachine.AppendBytes(b, fieldLane, statemachine.AppendString(name, fieldLaneTopic, key.topic))
+	}
 	return b
 }
 
@@ -162,14 +192,18 @@ func (p *progress) encode() []byte {
 	b = statemachine.AppendNumberUnlessZero(b, fieldDeadLetterCount, uint64(p.deadLetters))
 	b = statemachine.AppendNumberUnlessZero(b, fieldLatestTime, uint64(p.latestTime))
 	b = statemachine.AppendNumberUnlessZero(b, fieldChecksum, p.checksum)
-	return statemachine.AppendNumberUnlessZero(b, fieldHeldThrough, uint64(p.heldThrough))
+	b = statemachine.AppendNumberUnlessZero(b, fieldHeldThrough, uint64(p.heldThrough))
+	return p.runs.appendLocks(b)
 }
 
-// encode returns three numbers for each run: its distance from the one before, its length, and its deliveries that have
-// ended.
+// encode returns three numbers for each run without a stored lock: its distance from the one before, its length, and its
+// deliveries that have ended.
 func (rs runs) encode() (b []byte) {
 	var end int64
 	for _, r := range rs {
+		if r.lock != nil {
+			continue
+		}
 		if r.isAcquired() {
 			r.deliveries--
 		}
@@ -215,8 +249,11 @@ func readNumbers(b []byte, numbers []int64) (rest []byte, err error) {
 
 // decodeRecord reads the payload of a commitlog.KindShare frame. The record shares no memory with it.
 func decodeRecord(payload []byte) (*record, error) {
-	r := new(record)
-	if err := statemachine.DecodeRecord(payload, recordVersion, r.decodeField); err != nil {
+	r, version := new(record), uint8(recordVersionWide)
+	if len(payload) > 0 && payload[0] == recordVersion {
+		version = recordVersion
+	}
+	if err := statemachine.DecodeRecord(payload, version, r.decodeField); err != nil {
 		return nil, fmt.Errorf("decoding the record of a share group: %w", err)
 	}
 	return r, nil
@@ -237,7 +274,7 @@ func (r *record) decodeField(f statemachine.Field) (err error) {
 		err = statemachine.EachField(f.Bytes, r.group.decodeField)
 	case fieldProgress:
 		r.progress = new(progress)
-		err = statemachine.EachField(f.Bytes, r.progress.decodeField)
+		err = statemachine.EachField(f.Bytes, (&progressDecoder{progress: r.progress}).decodeField)
 	case fieldRemovedDelays:
 		r.removedDelays, err = decodeReferences(f.Bytes)
 	case fieldRemovedLetters:
@@ -257,18 +294,26 @@ func (g *storedGroup) decodeField(f statemachine.Field) error {
 	case fieldGroupExists:
 		g.exists = f.Value != 0
 	case fieldGroupSetting:
-		texts := map[protowire.Number]string{}
-		err := statemachine.EachField(f.Bytes, func(f statemachine.Field) error {
-			texts[f.Number] = string(f.Bytes)
-			return nil
-		})
-		if g.ownSettings == nil {
-			g.ownSettings = map[string]string{}
-		}
-		g.ownSettings[texts[fieldSettingName]] = texts[fieldSettingValue]
+		texts, err := decodeTexts(f.Bytes)
+		put(&g.ownSettings, texts[fieldSettingName], texts[fieldSettingValue])
+		return err
+	case fieldHasConsumers:
+		g.hasConsumers = f.Value != 0
+	case fieldLane:
+		texts, err := decodeTexts(f.Bytes)
+		g.aliveLanes = append(g.aliveLanes, laneKey{topic: texts[fieldLaneTopic], name: texts[fieldLaneName]})
 		return err
 	}
 	return nil
+}
+
+// decodeTexts returns the fields of a message that has only strings.
+func decodeTexts(message []byte) (map[protowire.Number]string, error) {
+	texts := map[protowire.Number]string{}
+	return texts, statemachine.EachField(message, func(f statemachine.Field) error {
+		texts[f.Number] = string(f.Bytes)
+		return nil
+	})
 }
 
 func (p *progress) decodeField(f statemachine.Field) (err error) {

@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/internal/golden"
 )
 
+var sampleLock = &lock{id: 1 << 62, holder: "a", expires: 1_800_000_000_001, isTied: true}
+
 var sampleRecords = map[string]*record{
 	"group.bin": {
 		number: 1 << 60,
@@ -17,6 +19,21 @@ var sampleRecords = map[string]*record{
 		number:   1,
 		queue:    7,
 		progress: &progress{checksum: reference{11, 2000, 1, Rejected}.checksum(), heldThrough: 12},
+	},
+	"consumers.bin": {
+		number: 1,
+		group:  &storedGroup{id: "g", exists: true, hasConsumers: true, aliveLanes: []laneKey{{topic: "jobs", name: "v2"}}},
+	},
+	"locks.bin": {
+		number: 1,
+		queue:  7,
+		progress: &progress{next: 30, delayed: 1, runs: runs{
+			run{first: 3, last: 4, deliveries: 1}.lockWith(sampleLock),
+			{first: 5, last: 9, deliveries: 1},
+			run{first: 12, last: 12, deliveries: 2}.lockWith(&lock{id: 9, holder: "b", expires: 1_800_000_000_000}),
+			run{first: 20, last: 21, deliveries: 1}.lockWith(sampleLock),
+		}},
+		addedDelays: []reference{{offset: 25, time: asideTime + int64(laneIDOf("v2"))}},
 	},
 	"partition.bin": {
 		number:    1 << 60,

@@ -7,6 +7,7 @@ type run struct {
 	first, last int64
 	holder      string        // the member that has acquired them; empty: they are available
 	deadline    time.Duration // when their lock expires; see Coordinator.uptime
+	lock        *lock         // if a consumer has acquired them
 	deliveries  int16         // including the one to the holder
 }
 

@@ -3,6 +3,8 @@ package sharegroup
 import (
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -86,7 +88,11 @@ func (c *Coordinator) Begin(r *Request) (*Call, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	g, err := c.lockExistingGroup(r.Group)
+	id, lane, err := c.groupOfRequest(r)
+	if err != nil {
+		return nil, err
+	}
+	g, err := c.lockExistingGroup(id)
 	if err != nil && r.Epoch != OpeningEpoch {
 		return nil, r.noSessionError()
 	} else if err != nil {
@@ -95,10 +101,14 @@ func (c *Coordinator) Begin(r *Request) (*Call, error) {
 	defer g.unlock()
 
 	g.claim(r.User)
+	if err := g.serveConsumers(false); err != nil {
+		return nil, err
+	}
 	s, err := g.continueSession(r)
 	if err != nil {
 		return nil, err
 	}
+	s.lane = lane
 
 	call := &Call{Session: s, LockDuration: g.settings.lockDuration, request: r, mayWait: true}
 	for _, p := range r.Partitions {
@@ -115,6 +125,19 @@ func (c *Coordinator) Begin(r *Request) (*Call, error) {
 		call.updatePartitions()
 	}
 	return call, nil
+}
+
+// groupOfRequest returns the group and the lane of a request. Those of a new session follow from its topics.
+func (c *Coordinator) groupOfRequest(r *Request) (group, lane string, err error) {
+	var topics []string
+	if r.Epoch == OpeningEpoch && strings.Contains(r.Group, LaneMark) {
+		for _, p := range r.Partitions {
+			if t := c.topics.GetByID(p.ID.Topic); t != nil && !slices.Contains(topics, t.Name) && r.CheckTopic(t) == nil {
+				topics = append(topics, t.Name)
+			}
+		}
+	}
+	return c.GroupOf(r.Group, r.Member, topics)
 }
 
 // maxMemberIDLength is the length of a UUID.
@@ -201,8 +224,15 @@ func (s *Session) close() {
 func (s *Session) Close() {
 	if g := s.group; g.lockUnlessGone() {
 		defer g.unlock()
-		if s.isOpen() {
-			s.close()
+		if !s.isOpen() {
+			return
+		}
+		s.close()
+
+		// The messages of a lane wait for its members, so one that may be dead gets only two more heartbeats.
+		if m := g.members[s.member]; m != nil && m.Lane != "" {
+			m.expiresAt = min(m.expiresAt, g.coordinator.uptime()+2*g.settings.heartbeatInterval)
+			g.watchMember(m)
 		}
 	}
 }
@@ -306,7 +336,7 @@ func (c *Call) openPartitions() {
 		var p *partition
 		t, err := c.findTopic(id)
 		if err == nil {
-			p, err = g.openPartition(t, id.Partition)
+			p, err = g.openPartitionOf(Subscription{Topic: t}, id.Partition)
 		}
 		c.result(id).FetchErr = err
 		switch {
@@ -373,12 +403,16 @@ func (c *Call) Acquire(limits Limits) Progress {
 
 // acquireFrom acquires the messages of one partition, and returns the size of their batches.
 func (c *Call) acquireFrom(p *partition, allowed *allowance) int {
-	var batches []byte
-	var acquired []Range
-	before := *allowed
-	_, err := c.findTopic(p.id)
-	if err == nil {
-		batches, acquired, err = p.acquire(c.Session.member, allowed)
+	s, before := c.Session, *allowed
+	var a *acquisition
+	t, err := c.findTopic(p.id)
+	switch {
+	case err != nil:
+	case s.lane != "" && t.Config.LaneHeader == "":
+		err = fmt.Errorf("topic %q has no %s, so it has no lanes: %w", t.Name, topic.LaneHeader, kerr.InvalidRequest)
+	default:
+		scheme := labelScheme{laneHeader: t.Config.LaneHeader}
+		a, err = p.acquire(&taker{member: s.member, lane: laneIDOf(s.lane), scheme: scheme}, allowed)
 	}
 
 	if err != nil {
@@ -386,13 +420,14 @@ func (c *Call) acquireFrom(p *partition, allowed *allowance) int {
 		p.group.ready.putBack(p)
 		c.result(p.id).FetchErr = err
 		c.failedFetches++
+		return 0
 	}
-	if len(acquired) > 0 {
+	if len(a.acquired) > 0 {
 		result := c.result(p.id)
-		result.Batches, result.Acquired, result.FetchErr = batches, acquired, nil
+		result.Batches, result.Acquired, result.FetchErr = a.batches, a.acquired, nil
 		result.fetched = unfinished(&p.lastWrite)
 	}
-	return len(batches)
+	return len(a.batches)
 }
 
 // Finish waits until the request may be answered (invariants 2 and 3). It returns the results of the partitions that the

@@ -26,6 +26,8 @@ type Key struct {
 	Doc       string
 	Min, Max  int64 // of a number
 
+	consumerDefault string // replaces Default in a group of consumers; empty: it is the same
+
 	setNumber func(*settings, int64)
 	setText   func(*settings, string) error
 }
@@ -43,6 +45,8 @@ type settings struct {
 	startsAgo         time.Duration // 0: at the latest offset, unless startsAtEarliest is set
 	retryDelays       []time.Duration
 	deadLetterAge     time.Duration // 0: the group keeps no dead letters
+	laneLinger        time.Duration
+	order             Order
 }
 
 const year = 365 * 24 * time.Hour
@@ -58,8 +62,25 @@ var Keys = []Key{
 		setNumber: func(s *settings, n int64) { s.deadLetterAge = time.Duration(n) * time.Millisecond },
 	},
 	{
-		Name: "penstock.share.retry.delays",
-		Type: topic.List,
+		Name:      "penstock.share.lane.linger.ms",
+		Type:      topic.Int,
+		Default:   "0",
+		Max:       (24 * time.Hour).Milliseconds(),
+		Doc:       "How long the messages of a lane wait after its last member has gone, before they go to the baseline.",
+		setNumber: func(s *settings, n int64) { s.laneLinger = time.Duration(n) * time.Millisecond },
+	},
+	{
+		Name:    "penstock.share.ordered",
+		Type:    topic.String,
+		Default: "auto",
+		Doc: "Which messages RocketMQ consumers get in order. auto: those with a message group, and all in a FIFO topic. " +
+			"true: all. false: none.",
+		setText: setOrder,
+	},
+	{
+		Name:            "penstock.share.retry.delays",
+		consumerDefault: "1s,5s,10s,30s,1m,2m,3m,4m,5m,6m,7m,8m,9m,10m,20m,30m,1h,2h",
+		Type:            topic.List,
 		Doc: "How long a released message waits after its first delivery, its second and so on, such as 1s,30s,10m. " +
 			"The last delay is repeated. Empty: it comes back at once.",
 		setText: setRetryDelays,
@@ -72,14 +93,15 @@ var Keys = []Key{
 		setText: setStart,
 	},
 	{
-		Name:      "share.delivery.count.limit",
-		Type:      topic.Int,
-		Default:   "5",
-		BrokerKey: "group.share.delivery.count.limit",
-		Min:       1,
-		Max:       1000,
-		Doc:       "How often a share group delivers a message before it gives up.",
-		setNumber: func(s *settings, n int64) { s.deliveryLimit = int16(n) },
+		Name:            "share.delivery.count.limit",
+		Type:            topic.Int,
+		Default:         "5",
+		consumerDefault: "17",
+		BrokerKey:       "group.share.delivery.count.limit",
+		Min:             1,
+		Max:             1000,
+		Doc:             "How often a share group delivers a message before it gives up.",
+		setNumber:       func(s *settings, n int64) { s.deliveryLimit = int16(n) },
 	},
 	{
 		Name:      "share.heartbeat.interval.ms",
@@ -92,23 +114,25 @@ var Keys = []Key{
 		setNumber: func(s *settings, n int64) { s.heartbeatInterval = time.Duration(n) * time.Millisecond },
 	},
 	{
-		Name:    "share.isolation.level",
-		Type:    topic.String,
-		Default: "read_uncommitted",
-		Doc:     "With read_committed, a share group delivers no records of open or aborted transactions.",
+		Name:            "share.isolation.level",
+		Type:            topic.String,
+		Default:         "read_uncommitted",
+		consumerDefault: "read_committed",
+		Doc:             "With read_committed, a share group delivers no records of open or aborted transactions.",
 		setText: func(s *settings, value string) error {
 			return choose(&s.readsCommitted, value, "read_committed", "read_uncommitted")
 		},
 	},
 	{
-		Name:      "share.partition.max.record.locks",
-		Type:      topic.Int,
-		Default:   "2000",
-		BrokerKey: "group.share.partition.max.record.locks",
-		Min:       1,
-		Max:       maxAtOnce,
-		Doc:       "How many messages of one partition the members of a share group may hold together.",
-		setNumber: func(s *settings, n int64) { s.maxLocks = n },
+		Name:            "share.partition.max.record.locks",
+		Type:            topic.Int,
+		Default:         "2000",
+		consumerDefault: "10000",
+		BrokerKey:       "group.share.partition.max.record.locks",
+		Min:             1,
+		Max:             maxAtOnce,
+		Doc:             "How many messages of one partition the members of a share group may hold together.",
+		setNumber:       func(s *settings, n int64) { s.maxLocks = n },
 	},
 	{
 		Name:      "share.record.lock.duration.ms",
@@ -128,14 +152,15 @@ var Keys = []Key{
 		setText: func(s *settings, value string) error { return choose(&s.allowsRenewal, value, "true", "false") },
 	},
 	{
-		Name:      "share.session.timeout.ms",
-		Type:      topic.Int,
-		Default:   "45000",
-		BrokerKey: "group.share.session.timeout.ms",
-		Min:       200,
-		Max:       (30 * time.Minute).Milliseconds(),
-		Doc:       "How long a member of a share group stays without a heartbeat.",
-		setNumber: func(s *settings, n int64) { s.sessionTimeout = time.Duration(n) * time.Millisecond },
+		Name:            "share.session.timeout.ms",
+		Type:            topic.Int,
+		Default:         "45000",
+		consumerDefault: "30000",
+		BrokerKey:       "group.share.session.timeout.ms",
+		Min:             200,
+		Max:             (30 * time.Minute).Milliseconds(),
+		Doc:             "How long a member of a share group stays without a heartbeat.",
+		setNumber:       func(s *settings, n int64) { s.sessionTimeout = time.Duration(n) * time.Millisecond },
 	},
 }
 
@@ -168,6 +193,14 @@ func (k *Key) set(s *settings, value string) error {
 func choose(flag *bool, value, yes, no string) error {
 	if *flag = strings.EqualFold(value, yes); !*flag && !strings.EqualFold(value, no) {
 		return fmt.Errorf("want %s or %s", yes, no)
+	}
+	return nil
+}
+
+func setOrder(s *settings, value string) error {
+	order, exists := map[string]Order{"auto": OrderAuto, "true": OrderAll, "false": OrderNone}[strings.ToLower(value)]
+	if s.order = order; !exists {
+		return errors.New("want auto, true or false")
 	}
 	return nil
 }
@@ -224,28 +257,30 @@ type Setting struct {
 	Source topic.SettingSource
 }
 
-// describe returns all settings of a group that has some of its own.
-func (c *Coordinator) describe(own map[string]string) []Setting {
+// describe returns all settings of a group.
+func (c *Coordinator) describe(g *storedGroup) []Setting {
 	described := make([]Setting, len(Keys))
 	for i := range Keys {
 		key := &Keys[i]
 		described[i] = Setting{key, key.Default, topic.BuiltInDefault}
+		if g.hasConsumers && key.consumerDefault != "" {
+			described[i].Value = key.consumerDefault
+		}
 		if value, isSet := c.cfg.BrokerSettings[key.BrokerKey]; isSet {
 			described[i] = Setting{key, value, topic.SetOnBroker}
 		}
-		if value, isSet := own[key.Name]; isSet {
+		if value, isSet := g.ownSettings[key.Name]; isSet {
 			described[i] = Setting{key, value, topic.SetOnTopic}
 		}
 	}
 	return described
 }
 
-// resolve returns the settings of a group that has some of its own. A value that is not valid is an error, and counts
-// as the default.
-func (c *Coordinator) resolve(own map[string]string) (*settings, error) {
+// resolve returns the settings of a group. A value that is not valid is an error, and counts as the default.
+func (c *Coordinator) resolve(g *storedGroup) (*settings, error) {
 	s := new(settings)
 	var errs []error
-	for _, setting := range c.describe(own) {
+	for _, setting := range c.describe(g) {
 		if err := setting.set(s, setting.Value); err != nil {
 			errs = append(errs, fmt.Errorf("setting %s=%.250q: %w: %w", setting.Name, setting.Value, err, kerr.InvalidConfig))
 			_ = setting.set(s, setting.Default)
@@ -262,10 +297,10 @@ func (c *Coordinator) resolve(own map[string]string) (*settings, error) {
 func (c *Coordinator) Settings(id string) []Setting {
 	g := c.lockGroup(id)
 	if g == nil {
-		return c.describe(nil)
+		return c.describe(&storedGroup{})
 	}
 	defer g.unlock()
-	return c.describe(g.ownSettings)
+	return c.describe(&g.storedGroup)
 }
 
 // AlterSettings calls change with a copy of the settings that a group has itself, and stores the result.
@@ -286,7 +321,9 @@ func (c *Coordinator) AlterSettings(id, user string, mode topic.Mode, change fun
 			return fmt.Errorf("changing settings of group %q: unknown setting %.250q: %w", id, name, kerr.InvalidConfig)
 		}
 	}
-	resolved, err := c.resolve(own)
+	stored := g.storedGroup
+	stored.ownSettings = own
+	resolved, err := c.resolve(&stored)
 	if err != nil {
 		return fmt.Errorf("changing settings of group %q: %w", id, err)
 	}
@@ -298,8 +335,6 @@ func (c *Coordinator) AlterSettings(id, user string, mode topic.Mode, change fun
 	if err := g.checkMemory(growth); err != nil {
 		return err
 	}
-	stored := g.storedGroup
-	stored.ownSettings = own
 	if err := g.appendAndWait(&record{group: &stored}); err != nil {
 		return fmt.Errorf("changing settings of group %q: %w", id, err)
 	}

@@ -105,7 +105,9 @@ func (c *Coordinator) load() error {
 			case r.group != nil:
 				byNumber[r.number] = c.restoreGroup(r.number, r.group)
 			case r.progress != nil && byNumber[r.number] != nil:
-				byNumber[r.number].addPartition(&partition{queue: r.queue, progress: *r.progress})
+				p := &partition{queue: r.queue, progress: *r.progress}
+				byNumber[r.number].addPartition(p)
+				p.group.restoreLocks(p)
 			case r.progress != nil:
 				orphans[r.number] = r.progress.id
 			}
@@ -123,12 +125,10 @@ func (c *Coordinator) load() error {
 }
 
 func (c *Coordinator) restoreGroup(number uint64, stored *storedGroup) *group {
-	g := &group{coordinator: c, number: number, storedGroup: *stored, settings: c.defaults}
-	if len(g.ownSettings) > 0 {
-		var err error
-		if g.settings, err = c.resolve(g.ownSettings); err != nil {
-			c.log.Warn("the settings of a share group are not valid", "group", g.id, "error", err)
-		}
+	g := &group{coordinator: c, number: number, settings: c.defaults}
+	g.adopt(*stored)
+	for _, key := range g.aliveLanes {
+		put(&g.lanes, key, &lane{endsAt: c.uptime() + max(g.settings.laneLinger, laneRestartGrace)})
 	}
 	g.countMemory(groupMemory(g.id) + settingsMemory(g.ownSettings))
 	c.groups[g.id] = g

@@ -35,6 +35,8 @@ type Config struct {
 
 	RocketMQMessageType string
 	RocketMQPermission  string
+
+	LaneHeader string // empty: the topic has no lanes
 }
 
 // Defaults gives settings to topics that don't set them.
@@ -96,6 +98,7 @@ func (d Defaults) resolve(own map[string]string) Config {
 		TransitGroups:        parseGroups(value(TransitGroups)),
 		RocketMQMessageType:  value(RocketMQMessageType),
 		RocketMQPermission:   value(RocketMQPermission),
+		LaneHeader:           strings.TrimSpace(value(LaneHeader)),
 	}
 }
 

@@ -22,6 +22,7 @@ const (
 	ReadPartitions  = "penstock.read.partitions"
 	WritePartitions = "penstock.write.partitions"
 	TransitGroups   = "penstock.transit.groups"
+	LaneHeader      = "penstock.lane.header"
 
 	RocketMQMessageType = "rocketmq.message.type"
 	RocketMQPermission  = "rocketmq.permission"
@@ -223,6 +224,12 @@ var Keys = []Key{
 		min:       1,
 		max:       math.MaxInt32,
 		Doc:       "Kept for other brokers: there is one replica here.",
+	},
+	{
+		Name: LaneHeader,
+		Type: String,
+		Doc: "The header that names a record's version lane, or baggage:KEY for a member of its W3C baggage; empty: the topic has " +
+			"no lanes. Not in Kafka.",
 	},
 	{
 		Name:    ReadPartitions,

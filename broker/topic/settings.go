@@ -32,7 +32,7 @@ type Key struct {
 	Doc       string
 
 	min, max float64  // the smallest and the largest number allowed
-	allowed  []string // the values of a String, or the items of a List; if it is empty, a List may have any items
+	allowed  []string // the values of a String, or the items of a List; if it is empty, they may be anything
 }
 
 // IsOnlyStored reports whether this broker accepts a setting without acting on it.
@@ -91,7 +91,7 @@ func (k *Key) accepts(value string) bool {
 		return err == nil && n >= k.min && n <= k.max
 
 	case String:
-		return slices.Contains(k.allowed, value)
+		return len(k.allowed) == 0 || slices.Contains(k.allowed, value)
 
 	case List:
 		if len(k.allowed) == 0 {

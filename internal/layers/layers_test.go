@@ -46,7 +46,7 @@ var allowed = map[string][]string{
 var within = map[string][]string{
 	"broker": {
 		"broker/buffer", "broker/lograte", "broker/disk", "broker/batch", "broker/commitlog", "broker/index", "broker/queue", "broker/statemachine",
-		"broker/compact", "broker/internal/message",
+		"broker/compact", "broker/internal/message", "broker/internal/selector",
 		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
 		"broker/store/backup", "broker/store/maintenance", "broker/store",
 		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",

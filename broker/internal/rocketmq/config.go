@@ -64,6 +64,7 @@ type Config struct {
 	RequestMemory  int64         // default 128 MiB
 	ResponseMemory int64         // for messages on their way to consumers; default 64 MiB
 	MaxSessions    int           // default 100,000
+	MaxReceives    int           // that wait at once; default 20,000
 	SessionTimeout time.Duration // without a heartbeat and a telemetry stream; default 30 s
 	StallTimeout   time.Duration // for a piece of a request to arrive, or a message to be read; default 20 s
 }
@@ -87,6 +88,7 @@ func (c Config) withDefaults(users *access.Store) Config {
 	c.RequestMemory = cmp.Or(c.RequestMemory, 128<<20)
 	c.ResponseMemory = cmp.Or(c.ResponseMemory, 64<<20)
 	c.MaxSessions = cmp.Or(c.MaxSessions, 100_000)
+	c.MaxReceives = cmp.Or(c.MaxReceives, 20_000)
 	c.SessionTimeout = cmp.Or(c.SessionTimeout, 30*time.Second)
 	c.StallTimeout = cmp.Or(c.StallTimeout, 20*time.Second)
 	return c

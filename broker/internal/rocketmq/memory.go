@@ -107,17 +107,3 @@ func (r *reservation) release() {
 		r.giveBack(r.rest)
 	}
 }
-
-// reserveResponse waits until messages of so many bytes may be held for a consumer. Call release when they are sent.
-func (s *Server) reserveResponse(ctx context.Context, bytes int64) (release func(), err error) {
-	bytes = min(bytes, s.config.ResponseMemory)
-	if err := s.responses.Acquire(ctx, bytes); err != nil {
-		return nil, err
-	}
-
-	s.metrics.responseMemory.Add(float64(bytes))
-	return func() {
-		s.metrics.responseMemory.Sub(float64(bytes))
-		s.responses.Release(bytes)
-	}, nil
-}

@@ -26,6 +26,12 @@ func (s *Server) service() *grpc.ServiceDesc {
 			{StreamName: "Telemetry", Handler: s.serveTelemetry, ClientStreams: true, ServerStreams: true},
 			unary(s, "Heartbeat", s.heartbeat),
 			unary(s, "NotifyClientTermination", s.notifyClientTermination),
+
+			unary(s, "QueryAssignment", s.queryAssignment),
+			receiving(s, s.receiveMessage),
+			unary(s, "AckMessage", s.ackMessage),
+			unary(s, "ChangeInvisibleDuration", s.changeInvisibleDuration),
+			unary(s, "ForwardMessageToDeadLetterQueue", s.forwardMessageToDeadLetterQueue),
 		},
 	}
 }

@@ -15,6 +15,7 @@ const (
 	refusedUserConnections = "connections_per_user"
 	refusedSessionEnded    = "session_ended"
 	refusedSessions        = "sessions"
+	refusedReceives        = "receives"
 	refusedSize            = "request_size"
 	refusedMemory          = "request_memory"
 	refusedUndecodable     = "request_undecodable"
@@ -66,6 +67,7 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 			func() int { return len(s.connections.list()) }),
 		gauge("penstock_rocketmq_sessions", "RocketMQ producers and consumers that are alive.",
 			func() int { return len(s.sessions.list()) }),
+		gauge("penstock_rocketmq_receives", "Receives of RocketMQ consumers that wait for messages.", s.receives.count),
 		gauge("penstock_rocketmq_request_memory_bytes", "Memory that is reserved for requests of RocketMQ clients.",
 			func() int { return int(s.requests.used()) }),
 	)

@@ -40,7 +40,8 @@ type Server struct {
 	connections connections
 	sessions    sessions
 	requests    requestMemory
-	responses   *semaphore.Weighted // see reserveResponse
+	responses   responseMemory
+	receives    waitingReceives
 
 	// turns spread the messages without a key over the partitions. Topics share them by the first byte of their ids.
 	turns [256]atomic.Uint32
@@ -62,7 +63,8 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		connections: connections{all: map[*connection]struct{}{}, byUser: map[string]int{}},
 		sessions:    sessions{all: map[sessionKey]*session{}, byUser: map[string]int{}},
 		requests:    requestMemory{poolSize: config.RequestMemory / 2},
-		responses:   semaphore.NewWeighted(config.ResponseMemory),
+		responses:   responseMemory{size: config.ResponseMemory, free: semaphore.NewWeighted(config.ResponseMemory)},
+		receives:    waitingReceives{byUser: map[string]int{}},
 	}
 	s.metrics = newMetrics(registerer, s)
 	s.Parked.SetProducers(&producers{server: s})
