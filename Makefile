@@ -108,7 +108,7 @@ chaos: deps compile ## the tests that kill processes, at full length; it continu
 oracle: deps compile ## the comparisons with other software, and other slow tests; it continues an unfinished run
 	@$(SUITE) $(SUITE_FLAGS) $@
 
-clients: deps compile ## other Kafka clients and tools on the broker, at full length; it continues an unfinished run
+clients: deps compile ## other Kafka clients and tools, and RocketMQ clients, on the broker, at full length; it continues an unfinished run
 	@$(SUITE) $(SUITE_FLAGS) $@
 
 .PHONY: matrix
@@ -156,6 +156,11 @@ demo-search: $(DEMO_PROGRAMS) build-plugin-elasticsearch deps ## the demo with a
 	@DEMO_SEARCH=1 $(SAME_FLAGS) $(GO) run ./examples/demo
 
 demo-iceberg: demo
+
+.PHONY: demo-rocketmq
+
+demo-rocketmq: build-server ## RocketMQ's client for Go on the bundled broker: FIFO, delay, transaction and dead letter
+	@$(SAME_FLAGS) $(GO) run -C examples/rocketmq ./demo $(abspath $(BIN))/penstock
 
 run: build-core java-libraries ## start the server and stay
 	bin/penstock server

@@ -249,6 +249,7 @@ need_rocketmq() {
 need_rocketmq_clients() {
   install_jars rocketmq-clients
   install_python rocketmq-clients/venv rocketmq-python-client==5.1.2
+  go -C "$here/examples/rocketmq" mod download # a test in a network namespace could not
   install_commands node:nodejs npm:npm
   [ -e "$cache/rocketmq-clients/node_modules/.package-lock.json" ] ||
     npm install --silent --ignore-scripts --prefix "$cache/rocketmq-clients" rocketmq-client-nodejs@1.0.8

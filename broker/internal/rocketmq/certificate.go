@@ -52,11 +52,11 @@ func newCertificate() (certificate, key []byte, err error) {
 		return nil, nil, err
 	}
 
+	// With a KeyUsage that does not allow signing certificates, Python's gRPC could not be told to trust it.
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: brokerName},
 		NotBefore:   time.Now().AddDate(0, 0, -1),
 		NotAfter:    time.Now().AddDate(10, 0, 0),
-		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		DNSNames:    []string{"localhost"},
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},

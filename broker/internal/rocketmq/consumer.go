@@ -145,6 +145,15 @@ func (p *groupPolicy) fillIn(settings *v2.Settings) {
 		MaxAttempts: int32(p.DeliveryLimit),
 		Strategy:    &v2.RetryPolicy_CustomizedBackoff{CustomizedBackoff: backoff},
 	}
+
+	// The client for Node.js ignores a policy with a list, and then gives up a FIFO message at its first failure.
+	if settings.UserAgent.GetLanguage() == v2.Language_NODE_JS {
+		settings.BackoffPolicy.Strategy = &v2.RetryPolicy_ExponentialBackoff{ExponentialBackoff: &v2.ExponentialBackoff{
+			Initial:    backoff.Next[0],
+			Max:        backoff.Next[len(backoff.Next)-1],
+			Multiplier: 2,
+		}}
+	}
 }
 
 // consumerIsAlive is called for each heartbeat of a consumer, and for its settings before they are answered. After a
@@ -167,7 +176,7 @@ func (s *Server) consumerIsAlive(c *caller, se *session, group *v2.Resource) err
 	case err != nil:
 		return err
 	case cs.told == nil:
-		cs.told, cs.isSerial = &policy, policy.isFIFO
+		cs.told, cs.isSerial = &policy, policy.isFIFO && keepsOrder(se.language)
 		return nil
 	}
 
@@ -182,6 +191,10 @@ func (s *Server) consumerIsAlive(c *caller, se *session, group *v2.Resource) err
 	}
 	return nil
 }
+
+// keepsOrder reports whether the push consumer of a language is known to keep the order of a receive's messages. That of Go
+// goes on with the next message while it retries one.
+func keepsOrder(language string) bool { return language == "JAVA" || language == "PYTHON" }
 
 // worksInOrder reports whether the caller is known to work on the messages of a receive one after the other.
 func (c *caller) worksInOrder() bool {

@@ -231,10 +231,18 @@ func TestWaitingReceiveGetsWhatMatchesFromAnyPartition(t *testing.T) {
 }
 
 func TestMessageGroupsKeepTheirOrderForEveryPushConsumer(t *testing.T) {
-	for topicType, want := range map[string][]string{"FIFO": {"a1", "b1", "a2"}, "MIXED": {"a1", "b1"}} {
+	for _, c := range []struct {
+		topicType, language string
+		want                []string
+	}{
+		{"FIFO", "JAVA", []string{"a1", "b1", "a2"}},
+		{"FIFO", "GO", []string{"a1", "b1"}},
+		{"MIXED", "JAVA", []string{"a1", "b1"}},
+	} {
+		topicType, want := c.topicType, c.want
 		h := newHarness(t)
 		h.createTopic("steps", 1, map[string]string{topic.RocketMQMessageType: topicType})
-		first, second := h.client("first"), h.client("second")
+		first, second := h.client("first", languageKey, c.language), h.client("second")
 		_, settings, err := first.openTelemetry(settingsOfPushConsumer("g", "steps"))
 		must(t, err)
 		for _, body := range []string{"a1", "b1", "a2"} {
@@ -255,6 +263,18 @@ func TestMessageGroupsKeepTheirOrderForEveryPushConsumer(t *testing.T) {
 		if settings.GetSubscription().GetFifo() != (topicType == "FIFO") || settings.BackoffPolicy.MaxAttempts != 17 {
 			t.Errorf("the settings for a %s topic are %v", topicType, settings)
 		}
+	}
+}
+
+func TestPushConsumerOfNodeGetsExponentialBackoff(t *testing.T) {
+	settings := settingsOfPushConsumer("g", "orders")
+	settings.UserAgent = &v2.UA{Language: v2.Language_NODE_JS}
+
+	_, answer, err := newHarness(t).client("node").openTelemetry(settings)
+
+	must(t, err)
+	if backoff := answer.BackoffPolicy.GetExponentialBackoff(); backoff.GetMax().AsDuration() != 2*time.Hour {
+		t.Errorf("the policy is %v", answer.BackoffPolicy)
 	}
 }
 

@@ -14,6 +14,7 @@ java=(java -cp "$installation/lib/*" -Duser.home="$folder" -Drocketmq.home.dir="
 printf '%s\n' bindAddress=127.0.0.1 listenPort=$((port + 3)) > "$folder/namesrv.conf"
 printf '%s\n' brokerClusterName=DefaultCluster brokerName=broker-a brokerIP1=127.0.0.1 listenPort=$((port + 1)) \
   namesrvAddr="$NAMESRV_ADDR" storePathRootDir="$folder/store" mappedFileSizeCommitLog=134217728 diskMaxUsedSpaceRatio=95 \
+  enablePropertyFilter=true recallMessageEnable=true enableMixedMessageType=true \
   > "$folder/broker.conf"
 cat > "$folder/proxy.json" << END
 {"rocketMQClusterName": "DefaultCluster", "namesrvAddr": "$NAMESRV_ADDR", "grpcServerPort": $port,
