@@ -111,6 +111,7 @@ part jdbc-sink "beside Debezium's (x-debezium: ours divided by its)" benchmark .
 part jdbc-source "bulk mode beside COPY TO STDOUT through the same driver (x-copy: our rate divided by its)" \
   benchmark ./connectors/jdbc/source BulkBesideCopy 3
 part share-groups "beside Kafka's" benchmark ./broker ShareGroupAgainstKafka 1
+part rocketmq "RocketMQ's protocol, beside RocketMQ (ratio: ours divided by its)" benchmark ./internal/e2e/rocketmq BesideRocketMQ 3
 part registry "the start of the schema registry" program registry
 part plugin-wire "host and plugin together, beside a bare go-plugin stream with the same pooled codec" program pluginwire
 part transforms "beside the classes of Kafka and Debezium" program transforms

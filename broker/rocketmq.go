@@ -84,6 +84,7 @@ func (b *Broker) rocketMQConfig(given map[string]string) (rocketmq.Config, error
 		MaxBodyBytes:       int(values.number(rocketMQMaxBodyBytes)),
 		RequestMemory:      values.number(rocketMQRequestMemory),
 		ResponseMemory:     values.number(rocketMQResponseMemory),
+		MaxReceives:        int(values.number(rocketMQMaxReceives)),
 		MaxSessions:        int(values.number(rocketMQMaxSessions)),
 	}
 	if given[keystore.KeystoreKey] == "" && given[keystore.PrivateKeyKey] == "" {

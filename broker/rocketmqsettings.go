@@ -10,6 +10,7 @@ import (
 const (
 	rocketMQAllowAnonymous = "rocketmq.allow.anonymous"
 	rocketMQMaxBodyBytes   = "rocketmq.max.body.bytes"
+	rocketMQMaxReceives    = "rocketmq.max.receives"
 	rocketMQMaxSessions    = "rocketmq.max.sessions"
 	rocketMQRequestMemory  = "rocketmq.request.memory.bytes"
 	rocketMQResponseMemory = "rocketmq.response.memory.bytes"
@@ -31,6 +32,14 @@ var rocketMQKeys = []Key{
 		min:     1,
 		max:     30 * mib,
 		Doc:     "Largest body of a RocketMQ message. The topic's max.message.bytes applies too. Not in Kafka.",
+	},
+	{
+		Name:    rocketMQMaxReceives,
+		Type:    topic.Int,
+		Default: "20000",
+		min:     1,
+		max:     math.MaxInt32,
+		Doc:     "Most receives of RocketMQ consumers that wait at once; a user who is no super user may have a quarter. Not in Kafka.",
 	},
 	{
 		Name:    rocketMQMaxSessions,

@@ -30,14 +30,30 @@
 // for reading. It tells transit topics, and whoever closes partitions, which records it still needs (readers.go).
 // After a repair of the log, it stops in the partitions of which it has lost references (damage.go).
 //
+// # Consumers
+//
+// A consumer is a member of RocketMQ's protocol (consumer.go). It has no session. A receive (receive.go) acquires messages in
+// the same way as a fetch, and gives a receipt for each (receipt.go), with which the message is settled (settle.go). The locks
+// of consumers are stored (record_locks.go). A message of theirs that has had its last delivery stays available until a receive
+// finds it, whose caller gives it up together with a copy.
+//
+// # Labels and lanes
+//
+// Not every member can have every message. A label says which lane a message names, and the key whose order it has to keep
+// (labels.go). An acquisition passes over the messages of other lanes and of busy keys, and asks a consumer's filter about the
+// rest (selection.go). The messages of a lane that is not alive belong to the baseline (lanes.go). A long backlog of one lane
+// is set aside in the index (aside.go).
+//
 // # Invariants
 //
-//  1. A message has one holder at most, and only that one can acknowledge it.
+//  1. A message has one holder at most, and only that one can acknowledge it. A receipt is good until the next delivery.
 //  2. An acknowledgement is durable before it is answered. A refused one changes nothing in its partition.
-//  3. Locks are not stored, and neither is the delivery that they belong to. All that went before a delivery is durable
-//     before the message is sent. So a crash adds one delivery at most.
+//  3. The locks of Kafka's members are not stored, and neither is the delivery that they belong to. All that went before a
+//     delivery is durable before the message is sent. So a crash adds one delivery at most, and none for a consumer.
 //  4. Locks and sessions follow the monotonic clock, delays the wall clock.
-//  5. No goroutine belongs to a group or a partition. A partition has a timer only while it has locks or delays.
+//  5. No goroutine belongs to a group or a partition. A partition has a timer only while it has locks or delays, and a group
+//     only while it has lanes or consumers.
+//  6. No message goes out while an earlier one of its key is available or held by another receive.
 //
 // # Locks
 //

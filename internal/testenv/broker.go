@@ -63,6 +63,9 @@ func (b *Broker) Start(t testing.TB) {
 	}
 }
 
+// Pid returns the id of the broker's process.
+func (b *Broker) Pid() int { return b.process.cmd.Process.Pid }
+
 // Kill ends the broker with SIGKILL.
 func (b *Broker) Kill() { b.process.kill() }
 

@@ -21,6 +21,9 @@ type restartable struct {
 // Addr returns the host and the port of the server.
 func (s *restartable) Addr() string { return "127.0.0.1:" + strconv.Itoa(s.Port) }
 
+// Pid returns the id of the server's process.
+func (s *restartable) Pid() int { return s.process.cmd.Process.Pid }
+
 // Kill ends the server with SIGKILL.
 func (s *restartable) Kill() {
 	select {

@@ -178,7 +178,7 @@ func (s *session) describeGroup(ctx context.Context, args []string) error {
 }
 
 func (s *session) resetGroupCommand() *cobra.Command {
-	command := s.commandForGroups("reset GROUP", "Move the offsets of a group that has no members", cobra.ExactArgs(1))
+	command := s.commandForGroups("reset GROUP", "Move the offsets of a group that has no members, or only RocketMQ consumers", cobra.ExactArgs(1))
 	command.Example = "  penstock group reset billing --to 2h --topic orders --dry-run"
 	to := command.Flags().String("to", "", "earliest, latest, an offset, "+timeForms)
 	topics := command.Flags().StringSlice("topic", nil, "topics to change (default: all for which the group has offsets)")
@@ -279,7 +279,7 @@ func describeMoves(group describedGroup, offsets kadm.Offsets) (moves []offsetMo
 }
 
 func (s *session) commitGroupOffsets(ctx context.Context, group describedGroup, offsets kadm.Offsets) error {
-	if group.Members > 0 {
+	if group.Members > 0 && !group.isShared() { // the broker knows whether those of a share group have to stop
 		return exitErrorf(exitRefused, "nothing was changed: group %s has members. Stop them first; "+
 			"for a sink, use penstock connector offsets set", group.Name)
 	}
@@ -292,6 +292,9 @@ func (s *session) commitGroupOffsets(ctx context.Context, group describedGroup, 
 		err = kafka.ResetShareGroup(ctx, s.brokers.Client, group.Name, offsets)
 	} else {
 		err = s.brokers.CommitAllOffsets(ctx, group.Name, offsets)
+	}
+	if errors.Is(err, kerr.NonEmptyGroup) {
+		return exitErrorf(exitRefused, "nothing was changed: group %s has members. Stop them first", group.Name)
 	}
 	if err != nil {
 		return fmt.Errorf("changing the offsets of group %s: %w", group.Name, err)
