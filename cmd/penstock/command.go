@@ -19,6 +19,8 @@ import (
 // parts says which parts of Penstock a node runs.
 type parts struct {
 	broker, worker bool
+
+	hasSmallRequests bool // its clients send a request for each message, which leaves much garbage; see tuneMemory
 }
 
 var (

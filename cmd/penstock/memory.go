@@ -24,7 +24,7 @@ const (
 	// minHeapGrowth is about how many bytes the heap of a worker may grow before it is collected, or more if
 	// minGCPercent allows more. The records that a sink reads come in buffers of a megabyte that are soon garbage. The
 	// rest of a worker's heap is small compared with them, so with a percentage alone the collector would use more
-	// CPU than the sink.
+	// CPU than the sink. The same holds for a broker with many small requests.
 	minHeapGrowth = 24 << 20
 
 	// scanFactor lets the heap grow by so many times its bytes with pointers, since those are what a collection costs.
@@ -37,7 +37,7 @@ func tuneMemory(p parts, limit int64) {
 	hasOwnLimit := os.Getenv("GOMEMLIMIT") != ""
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(minGCPercent)
-		if p.worker {
+		if p.worker || p.hasSmallRequests {
 			adjustAfterEachCollection(&collectionSentinel{leastLimit: limit, isLimitFixed: hasOwnLimit})
 		}
 	}

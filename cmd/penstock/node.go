@@ -99,10 +99,12 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 		return err
 	}
 	slog.SetDefault(n.log)
+	tuned := p
+	tuned.hasSmallRequests = s.get(rocketMQListenKey, "") != ""
 	if s.isForOnePipeline {
-		tuneMemory(p, smallMemoryLimit)
+		tuneMemory(tuned, smallMemoryLimit)
 	} else {
-		tuneMemory(p, memoryLimit)
+		tuneMemory(tuned, memoryLimit)
 	}
 	if p.worker {
 		relaxTimers()
