@@ -217,6 +217,9 @@ func TestRecordsHaveTheDocumentedFormat(t *testing.T) {
 	accesstest.Change(t, store, func(c *access.Changes) error {
 		return errors.Join(c.PutUser(user), c.AddRule(validRule), c.AddRule(denial), c.SetQuota(quota), c.RemoveRule(validRule))
 	})
+	accesstest.Change(t, store, func(c *access.Changes) error {
+		return c.PutUser(access.User{Name: "shop", AccessKey: "${sealed:0a1b2c3d:c2VhbGVk}"})
+	})
 
 	var text []byte
 	for _, r := range log.Records {

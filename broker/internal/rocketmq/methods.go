@@ -9,8 +9,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"github.com/penstockio/penstock/internal/wait"
 )
 
 // service returns the methods that the server has. gRPC answers all others with Unimplemented.
@@ -128,13 +126,25 @@ func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Co
 	return grpc.StreamDesc{StreamName: name, Handler: handler, ServerStreams: true}
 }
 
+// maxUnreadPauses limits the requests that pause before they are read. gRPC buffers a window for each.
+const maxUnreadPauses = 512
+
 // pause holds a response back, but for no more than half the time that the client still waits.
 func (c *caller) pause(d time.Duration) {
+	if c.requestBytes == 0 {
+		defer c.server.unreadPauses.Add(-1)
+		if c.server.unreadPauses.Add(1) > maxUnreadPauses {
+			return
+		}
+	}
 	if deadline, ok := c.ctx.Deadline(); ok {
 		d = min(d, time.Until(deadline)/2)
 	}
-	if c.ctx.Err() == nil {
-		wait.Sleep(c.server.draining, d)
+
+	select {
+	case <-time.After(d):
+	case <-c.ctx.Done():
+	case <-c.server.draining.Done():
 	}
 }
 

@@ -43,6 +43,8 @@ type Server struct {
 	responses   responseMemory
 	receives    waitingReceives
 
+	unreadPauses atomic.Int32 // see caller.pause
+
 	// turns spread the messages without a key over the partitions. Topics share them by the first byte of their ids.
 	turns [256]atomic.Uint32
 

@@ -3,6 +3,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.rocketmq.client.apis.*;
 import org.apache.rocketmq.client.apis.consumer.*;
 import org.apache.rocketmq.client.apis.message.*;
@@ -51,15 +52,18 @@ public class Client {
   }
 
   static void receive(SimpleConsumer consumer) {
-    try {
-      while (true) {
+    while (true) {
+      try {
         for (MessageView m : consumer.receive(16, Duration.ofMinutes(1))) {
           consumer.ack(m);
           show("simple", m);
         }
+      } catch (IllegalStateException closed) {
+        return;
+      } catch (ClientException | RuntimeException e) {
+        System.err.println("receiving has failed: " + e);
+        LockSupport.parkNanos(1_000_000_000);
       }
-    } catch (ClientException | IllegalStateException e) {
-      System.err.println("the simple consumer has ended: " + e);
     }
   }
 

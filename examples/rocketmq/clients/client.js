@@ -1,5 +1,6 @@
 // Uses each kind of message and of consumer with RocketMQ's client for Node.js. ../README.md says how it is run.
 const { once } = require('node:events');
+const { setTimeout: sleep } = require('node:timers/promises');
 const { ConsumeResult, FilterExpression, Producer, PushConsumer, SimpleConsumer } = require('rocketmq-client-nodejs');
 
 const LANGUAGE = 'node';
@@ -32,9 +33,14 @@ function newPushConsumer(role, topic, filter) {
 
 async function receive(consumer) {
   for (;;) {
-    for (const m of await consumer.receive(16, 60000)) {
-      await consumer.ack(m);
-      show('simple', m.messageId, m);
+    try {
+      for (const m of await consumer.receive(16, 60000)) {
+        await consumer.ack(m);
+        show('simple', m.messageId, m);
+      }
+    } catch (e) {
+      console.error('receiving has failed:', e.message);
+      await sleep(1000);
     }
   }
 }
@@ -73,7 +79,7 @@ async function main() {
   for (const client of clients) {
     await client.startup();
   }
-  receive(simple).catch(e => console.error('the simple consumer has ended:', e.message));
+  receive(simple);
 
   console.log('ready');
   await once(process.stdin, 'data');

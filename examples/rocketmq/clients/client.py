@@ -42,9 +42,13 @@ class Checker(TransactionChecker):
 
 def receive(consumer):
     while consumer.is_running:
-        for m in consumer.receive(16, 60) or []:
-            consumer.ack(m)
-            show("simple", m.message_id, m)
+        try:
+            for m in consumer.receive(16, 60) or []:
+                consumer.ack(m)
+                show("simple", m.message_id, m)
+        except Exception as e:
+            print("receiving has failed:", e, file=sys.stderr)
+            time.sleep(1)
 
 
 def new_message(topic, name, tag, amount):
