@@ -63,7 +63,7 @@ var rocketMQKeys = []Key{
 		Default: "67108864",
 		min:     16 * mib,
 		max:     1 << 40,
-		Doc:     "Memory for messages on their way to RocketMQ consumers; while there is too little, they wait. Not in Kafka.",
+		Doc:     "Memory for messages on their way to RocketMQ consumers; receives wait for it. Not in Kafka.",
 	},
 	{
 		Name:    rocketMQMaxSkewMs,

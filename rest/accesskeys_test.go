@@ -32,7 +32,8 @@ func TestSecretOfAccessKeyIsShownOnce(t *testing.T) {
 	files, _ := filepath.Glob(filepath.Join(cfg.Security.AuditDir, "*.jsonl"))
 	audited, _ := os.ReadFile(files[0])
 	exported := expectAnswer(t, s, requestAs("admin", "GET /api/v1/access/export", ""), 200, `"has_access_key":true`)
-	if !strings.Contains(string(audited), "set-access-key") || strings.Contains(exported.Body.String()+string(audited), key.Secret) {
+	isLeaked := strings.Contains(exported.Body.String()+string(audited), key.Secret)
+	if isLeaked || !strings.Contains(string(audited), "set-access-key") {
 		t.Errorf("the audit log must have the change, and nothing the secret:\n%s\n%s", audited, exported.Body)
 	}
 

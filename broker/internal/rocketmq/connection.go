@@ -118,7 +118,7 @@ func (cs *connections) list() []*connection {
 func (cs *connections) closeHandshaking() {
 	for _, c := range cs.list() {
 		if !c.isReady.Load() {
-			c.Close()
+			_ = c.Close()
 		}
 	}
 }

@@ -98,7 +98,7 @@ func (m *responseMemory) dropStalled() {
 
 	for _, r := range stalled {
 		r.caller.server.metrics.refuse(refusedUnread)
-		r.caller.conn.Close()
+		_ = r.caller.conn.Close()
 		r.release()
 	}
 }

@@ -118,7 +118,7 @@ func (s *Server) Drain(ctx context.Context) error {
 
 	stopCutting := context.AfterFunc(ctx, func() {
 		for _, c := range s.connections.list() {
-			c.Close()
+			_ = c.Close()
 		}
 	})
 	s.grpc.GracefulStop()

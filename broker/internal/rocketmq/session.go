@@ -46,13 +46,6 @@ func (se *session) clientSettings() *v2.Settings {
 	return se.settings
 }
 
-// lastSeen returns the time of the last heartbeat or settings.
-func (se *session) lastSeen() time.Time {
-	se.mu.Lock()
-	defer se.mu.Unlock()
-	return se.seenAt
-}
-
 // isAllowed reports whether the ACLs allow the session's user an operation. It is not audited.
 func (se *session) isAllowed(op access.Operation, t access.ResourceType, name string) bool {
 	return se.lastIdentity().IsAllowed(op, t, name)

@@ -74,11 +74,12 @@ func newProbe(t *testing.T, endpoint string) *probe {
 	must(t, err)
 	t.Cleanup(func() { conn.Close() })
 
+	addresses := []*v2.Address{{Host: "127.0.0.1", Port: 1}} // a route only repeats them
 	return &probe{
 		MessagingServiceClient: v2.NewMessagingServiceClient(conn),
 		t:                      t,
 		ctx:                    withClientID(t.Context(), rand.Text()),
-		used:                   &v2.Endpoints{Scheme: v2.AddressScheme_IPv4, Addresses: []*v2.Address{{Host: "127.0.0.1", Port: 1}}},
+		used:                   &v2.Endpoints{Scheme: v2.AddressScheme_IPv4, Addresses: addresses},
 		results:                map[string]string{},
 	}
 }

@@ -27,7 +27,8 @@ type consumer struct {
 func (p *probe) newConsumer(group, topic string) *consumer {
 	own := *p
 	own.ctx = withClientID(p.t.Context(), rand.Text())
-	c := &consumer{probe: &own, group: group, topic: topic, filter: &v2.FilterExpression{Type: v2.FilterType_TAG, Expression: group}}
+	c := &consumer{probe: &own, group: group, topic: topic}
+	c.filter = &v2.FilterExpression{Type: v2.FilterType_TAG, Expression: group}
 
 	answer, err := c.sendSettings(&v2.Settings{
 		ClientType: v2.ClientType_SIMPLE_CONSUMER.Enum(),
@@ -146,7 +147,8 @@ func (p *probe) receiveChecks() {
 		p.results["receive with "+name], _ = c.receive(change)
 	}
 
-	resp, err := p.QueryAssignment(p.ctx, &v2.QueryAssignmentRequest{Topic: resource("probe"), Group: resource(c.group), Endpoints: p.used})
+	query := &v2.QueryAssignmentRequest{Topic: resource("probe"), Group: resource(c.group), Endpoints: p.used}
+	resp, err := p.QueryAssignment(p.ctx, query)
 	p.results["assignment"] = codeOf(resp, err)
 	for _, a := range resp.GetAssignments() {
 		p.results["assignment"] += fmt.Sprint(" ", a.MessageQueue.Id)
@@ -202,14 +204,15 @@ func (p *probe) deadLetters() {
 	c := p.newConsumer("dead", "probe")
 	p.sendEntry(newMessage("probe", c.group, "body"))
 
-	p.results["forwarding of a dead letter"] = codeOf(c.ForwardMessageToDeadLetterQueue(c.ctx, &v2.ForwardMessageToDeadLetterQueueRequest{
+	resp, err := c.ForwardMessageToDeadLetterQueue(c.ctx, &v2.ForwardMessageToDeadLetterQueueRequest{
 		Group:               resource(c.group),
 		Topic:               resource(c.topic),
 		ReceiptHandle:       c.handle(),
 		MessageId:           "id",
 		DeliveryAttempt:     1,
 		MaxDeliveryAttempts: 1,
-	}))
+	})
+	p.results["forwarding of a dead letter"] = codeOf(resp, err)
 
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		if p.results["route of dead letters"] = codeOf(p.route("%DLQ%dead")); p.results["route of dead letters"] == "OK" {

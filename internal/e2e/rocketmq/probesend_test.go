@@ -67,7 +67,8 @@ func (p *probe) sessions() {
 	policy, publishing := answer.GetSettings().GetBackoffPolicy(), answer.GetSettings().GetPublishing()
 	backoff := policy.GetExponentialBackoff()
 	p.results["settings of a producer"] = fmt.Sprintln(codeOf(answer, err), publishing.GetMaxBodySize(),
-		publishing.GetValidateMessageType(), policy.GetMaxAttempts(), backoff.GetInitial().AsDuration(), backoff.GetMax().AsDuration())
+		publishing.GetValidateMessageType(), policy.GetMaxAttempts(),
+		backoff.GetInitial().AsDuration(), backoff.GetMax().AsDuration())
 
 	p.results["heartbeat"] = codeOf(p.Heartbeat(p.ctx, heartbeat))
 	p.results["empty heartbeat"] = codeOf(p.Heartbeat(p.ctx, &v2.HeartbeatRequest{}))

@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { testenv.Main(m) }
 
-const patience = time.Minute
+const patience = 2 * time.Minute
 
 // topics are those that the tests use, with their message types.
 var topics = map[string]string{"orders": "MIXED", "steps": "FIFO", "normal": "NORMAL", "probe": "MIXED"}

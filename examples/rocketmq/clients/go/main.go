@@ -80,7 +80,8 @@ func startPushConsumer(role, topic string, filter *rmq.FilterExpression) rmq.Pus
 }
 
 func show(role string, m *rmq.MessageView) {
-	fmt.Println(role, m.GetMessageId(), string(m.GetBody()), *m.GetTag(), strings.Join(m.GetKeys(), ","), m.GetProperties()["amount"])
+	keys := strings.Join(m.GetKeys(), ",")
+	fmt.Println(role, m.GetMessageId(), string(m.GetBody()), *m.GetTag(), keys, m.GetProperties()["amount"])
 }
 
 func sendAll(producer rmq.Producer) {
