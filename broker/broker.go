@@ -19,7 +19,6 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
-	"github.com/penstockio/penstock/broker/internal/parked"
 	"github.com/penstockio/penstock/broker/kafka"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
@@ -81,7 +80,7 @@ type Broker struct {
 	groups      *group.Coordinator
 	txns        *txn.Coordinator
 	shareGroups *sharegroup.Coordinator
-	parked      *parked.Coordinator
+	messages    messageParts
 	transit     *drain.Transit
 	server      *kafka.Server
 
@@ -346,7 +345,7 @@ func (b *Broker) Start(ctx context.Context) error {
 		if err := b.startAccess(ctx); err != nil {
 			return fmt.Errorf("starting the broker: %w", err)
 		}
-		if err := b.startMessageParts(); err != nil {
+		if err := b.messages.start(); err != nil {
 			return fmt.Errorf("starting the broker: %w", err)
 		}
 		b.transit.Start(b.transitInterval)
@@ -444,7 +443,7 @@ func (b *Broker) Close(ctx context.Context) error {
 		b.following.Wait()
 	}
 	b.backups.close()
-	b.closeMessageParts()
+	b.messages.close()
 	b.transit.Close()
 	b.txns.Close()
 	b.groups.Close()

@@ -8,6 +8,8 @@
 //   - broker/store keeps all records and metadata in one commit log, with an index.
 //   - broker/topic, broker/group, broker/sharegroup and broker/txn keep topics, consumer groups, share groups, and transactions
 //     with their producers. Their state is in the store.
+//   - broker/internal/parked keeps delayed and transactional messages. broker/internal/search finds messages, with the
+//     help of keyindex and trace beside it.
 //   - broker/drain deletes the records of transit topics, and says whether groups have drained partitions.
 //   - broker/kafka serves Kafka's protocol to clients.
 //   - broker/internal/rocketmq serves the protocol of RocketMQ 5, if it has a listener (rocketmq.go).

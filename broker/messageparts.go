@@ -6,19 +6,24 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/broker/internal/keyindex"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/broker/internal/search"
+	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/messages"
 )
 
 const (
 	parkedMaxMessages    = "rocketmq.parked.max.messages"
 	parkedMaxBytes       = "rocketmq.parked.max.bytes"
 	timerMaxDelayMs      = "rocketmq.timer.max.delay.ms"
+	traceMaxBytes        = "rocketmq.trace.max.bytes"
 	transactionCheckMs   = "rocketmq.transaction.check.interval.ms"
 	transactionMaxChecks = "rocketmq.transaction.max.checks"
 )
 
-// messageKeys are the settings for delayed and transactional messages.
+// messageKeys are the settings for delayed and transactional messages, and for traces.
 var messageKeys = []Key{
 	{
 		Name:    parkedMaxMessages,
@@ -45,6 +50,14 @@ var messageKeys = []Key{
 		Doc:     "How far ahead the delivery time of a message may be; the default is 400 days. Not a Kafka setting.",
 	},
 	{
+		Name:    traceMaxBytes,
+		Type:    topic.Long,
+		Default: "1073741824",
+		min:     mib,
+		max:     1 << 50,
+		Doc:     "Size of the message traces of all topics, above which the oldest are deleted. Not a Kafka setting.",
+	},
+	{
 		Name:    transactionCheckMs,
 		Type:    topic.Int,
 		Default: "30000",
@@ -63,10 +76,18 @@ var messageKeys = []Key{
 	},
 }
 
-// addMessageParts creates the part that keeps delayed and transactional messages. It also runs without a listener for
-// RocketMQ, since earlier runs may have left such messages.
+// messageParts park, index, trace and find messages. They also run without a listener for RocketMQ: earlier runs may have left
+// parked messages, and the records of Kafka clients can be found and traced too.
+type messageParts struct {
+	parked *parked.Coordinator
+	index  *keyindex.Index
+	traces *trace.Recorder
+	finder *search.Finder
+}
+
 func (b *Broker) addMessageParts(values settings, log *slog.Logger, registerer prometheus.Registerer) {
-	b.parked = parked.New(b.store, b.topics, parked.Config{
+	p := &b.messages
+	p.parked = parked.New(b.store, b.topics, parked.Config{
 		MaxMessages:    values.number(parkedMaxMessages),
 		MaxBytes:       values.number(parkedMaxBytes),
 		MaxDelay:       values.duration(timerMaxDelayMs),
@@ -75,8 +96,27 @@ func (b *Broker) addMessageParts(values settings, log *slog.Logger, registerer p
 		MaxChecks:      int(values.number(transactionMaxChecks)),
 		WasRepaired:    b.store.Meta().AcceptedLossEnd > 0,
 	}, log, registerer)
+
+	p.index = keyindex.New(b.store, b.topics, log, registerer)
+	p.traces = trace.New(trace.Backend{Store: b.store, Topics: b.topics, Index: p.index, ShareGroups: b.shareGroups},
+		values.number(traceMaxBytes), log, registerer)
+	p.finder = search.New(search.Backend{Store: b.store, Topics: b.topics, Index: p.index, Parked: p.parked, Traces: p.traces})
 }
 
-func (b *Broker) startMessageParts() error { return b.parked.Start() }
+func (p *messageParts) start() error {
+	if err := p.index.Start(); err != nil {
+		return err
+	}
+	p.traces.Start()
+	return p.parked.Start()
+}
 
-func (b *Broker) closeMessageParts() { b.parked.Close() }
+func (p *messageParts) close() {
+	p.finder.Close()
+	p.parked.Close()
+	p.traces.Close()
+	p.index.Close()
+}
+
+// Messages returns what finds messages for the REST interface. It needs a started broker.
+func (b *Broker) Messages() messages.Finder { return b.messages.finder }

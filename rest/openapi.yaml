@@ -1334,6 +1334,86 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/ReplayResult"}}}
 
+  /api/v1/topics/{topic}/messages:
+    get:
+      operationId: findMessages
+      summary: Find messages on the broker of this node by id, key or time
+      parameters:
+        - $ref: "#/components/parameters/topic"
+        - {name: id, in: query, description: A message id, schema: {type: string, minLength: 1}}
+        - {name: key, in: query, description: A key of a message, schema: {type: string, minLength: 1}}
+        - {name: from, in: query, description: The earliest store time, schema: {type: string, format: date-time}}
+        - {name: to, in: query, description: The latest store time, schema: {type: string, format: date-time}}
+        - {name: partition, in: query, schema: {type: integer, minimum: 0}}
+        - $ref: "#/components/parameters/messageCursor"
+        - $ref: "#/components/parameters/messageLimit"
+      responses:
+        <<: *errors
+        "200":
+          description: With an id or a key the newest come first, and otherwise the oldest
+          content: {application/json: {schema: {$ref: "#/components/schemas/MessagePage"}}}
+
+  /api/v1/topics/{topic}/messages/{location}:
+    get:
+      operationId: getMessage
+      summary: A whole message with its trace
+      parameters:
+        - $ref: "#/components/parameters/topic"
+        - $ref: "#/components/parameters/location"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/BrokerMessage"}}}
+
+  /api/v1/topics/{topic}/messages/{location}/commit:
+    post:
+      operationId: commitMessage
+      summary: Publish a transactional message
+      parameters:
+        - $ref: "#/components/parameters/topic"
+        - $ref: "#/components/parameters/location"
+      responses:
+        <<: *errors
+        "204": {description: Done now or before}
+
+  /api/v1/topics/{topic}/messages/{location}/rollback:
+    post:
+      operationId: rollBackMessage
+      summary: Drop a transactional message
+      parameters:
+        - $ref: "#/components/parameters/topic"
+        - $ref: "#/components/parameters/location"
+      responses:
+        <<: *errors
+        "204": {description: Done now or before}
+
+  /api/v1/topics/{topic}/messages/{location}/recall:
+    post:
+      operationId: recallMessage
+      summary: Drop a delayed message
+      parameters:
+        - $ref: "#/components/parameters/topic"
+        - $ref: "#/components/parameters/location"
+      responses:
+        <<: *errors
+        "204": {description: Done now or before}
+
+  /api/v1/parked:
+    get:
+      operationId: listParkedMessages
+      summary: The delayed and transactional messages that wait in the topics which the caller may read
+      parameters:
+        - {name: topic, in: query, schema: {type: string, minLength: 1}}
+        - {name: state, in: query, schema: {enum: [delayed, undecided, abandoned]}}
+        - $ref: "#/components/parameters/messageCursor"
+        - $ref: "#/components/parameters/messageLimit"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/MessagePage"}}}
+
   /api/v1/access/audit/events:
     get:
       operationId: searchAudit
@@ -1361,6 +1441,15 @@ components:
   parameters:
     topic: {name: topic, in: path, required: true, schema: {type: string, minLength: 1}, example: scratch}
     group: {name: group, in: path, required: true, schema: {type: string, minLength: 1}, example: connect-orders}
+    location:
+      name: location
+      in: path
+      required: true
+      description: The location of a message, which is partition:offset or the handle of a parked one
+      schema: {type: string, minLength: 1}
+      example: "0:17"
+    messageCursor: {name: cursor, in: query, description: The member next of the page before, schema: {type: string, minLength: 1}}
+    messageLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}}
     text: {name: q, in: query, description: A text to look for, schema: {type: string, minLength: 1}}
     pageOffset: {name: offset, in: query, schema: {type: integer, minimum: 0}}
     pageLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
@@ -2503,6 +2592,61 @@ components:
       type: string
       description: topic:partition:offset
       pattern: "^[^:]*:[0-9]+:[0-9]+$"
+
+    MessagePage:
+      type: object
+      required: [items]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/BrokerMessage"}}
+        next: {type: string, description: The cursor of the next page}
+        unindexed: {type: integer, description: Offsets that were left out because the index has not reached them yet}
+        trace:
+          description: What became of an id for which no message was found
+          type: array
+          items: {$ref: "#/components/schemas/MessageEvent"}
+
+    BrokerMessage:
+      type: object
+      description: In a page it has no properties and no trace, and only the beginning of its body
+      required: [topic, location, state, id, type, store_time, born_time, body, bytes]
+      properties:
+        topic: {type: string}
+        location: {type: string}
+        state: {enum: [published, delayed, undecided, abandoned]}
+        id: {type: string}
+        type: {enum: [NORMAL, FIFO, DELAY, TRANSACTION]}
+        tag: {type: string}
+        keys: {type: array, items: {type: string}}
+        group: {type: string, description: The message group or the key of the record}
+        store_time: {type: string, format: date-time}
+        born_time: {type: string, format: date-time}
+        born_host: {type: string}
+        deliver_at: {type: string, format: date-time}
+        checks: {type: integer}
+        next_check: {type: string, format: date-time}
+        drop_at: {type: string, format: date-time}
+        trace_context: {type: string}
+        properties: {type: object, additionalProperties: {type: string}}
+        body: {type: string}
+        base64: {type: boolean, description: The body is no UTF-8 and is given in base64}
+        bytes: {type: integer}
+        cut: {type: boolean}
+        traced: {type: boolean}
+        trace: {type: array, items: {$ref: "#/components/schemas/MessageEvent"}}
+        trace_cut: {type: boolean}
+
+    MessageEvent:
+      type: object
+      required: [time, event]
+      properties:
+        time: {type: string, format: date-time}
+        event: {enum: [sent, checked, committed, rolled back, recalled, delivered, acknowledged, released, lock ended, dead letter]}
+        group: {type: string}
+        lane: {type: string}
+        attempt: {type: integer}
+        client: {type: string}
+        user: {type: string}
+        address: {type: string}
 
     GroupLetters:
       type: object

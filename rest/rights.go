@@ -70,6 +70,13 @@ var rights = map[string]right{
 	"POST /api/v1/groups/:group/dlq/replay":  {check: mayChangeGroupLetters, change: "replay"},
 	"POST /api/v1/groups/:group/dlq/discard": {check: mayChangeGroupLetters, change: "discard"},
 
+	"GET /api/v1/parked":                                     {check: filtered},
+	"GET /api/v1/topics/:topic/messages":                     {check: onNamed(access.Read, access.Topic)},
+	"GET /api/v1/topics/:topic/messages/:location":           {check: onNamed(access.Read, access.Topic)},
+	"POST /api/v1/topics/:topic/messages/:location/commit":   {check: onNamed(access.Write, access.Topic), change: "commit-message"},
+	"POST /api/v1/topics/:topic/messages/:location/rollback": {check: onNamed(access.Write, access.Topic), change: "rollback-message"},
+	"POST /api/v1/topics/:topic/messages/:location/recall":   {check: onNamed(access.Write, access.Topic), change: "recall-message"},
+
 	"GET /metrics/kafka-connect":        {check: onCluster(access.Describe)},
 	"GET /api/v1/alerts":                {check: filtered},
 	"PUT /api/v1/alerts/:id/silence":    {check: maySilence, change: "silence-alert"},

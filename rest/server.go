@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/sharegroup"
+	"github.com/penstockio/penstock/internal/messages"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/worker/peer"
@@ -51,6 +52,7 @@ type Config struct {
 	// These are nil if the node has no broker.
 	Backups     Backups
 	ShareGroups *sharegroup.Coordinator
+	Messages    messages.Finder
 
 	// SealAccessKey returns the secret of a user's access key as it is stored. It is nil if the node has no broker.
 	SealAccessKey func(user, secret string) (string, error)
@@ -134,19 +136,20 @@ func New(cfg Config, worker Worker) *Server {
 func (s *Server) workerRoutes() []func(*gin.Engine) {
 	return []func(*gin.Engine){
 		s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeGroupLetters, s.routeAlerts,
-		s.routeSession, s.routeOverview, s.routeTopics, s.routePipelines,
+		s.routeSession, s.routeOverview, s.routeTopics, s.routeMessages, s.routePipelines,
 	}
 }
 
 // NewMonitor returns a server for a node without a worker. Its listeners have only /health and /metrics, and its socket has the
-// calls for users, rules and backups. health returns nil if the node works, and otherwise the reason why it does not.
+// calls for users, rules, backups and messages. health returns nil if the node works, and otherwise the reason why it does not.
 func NewMonitor(cfg Config, health func() error) *Server {
 	s := newServer(cfg, func(context.Context) (bool, error) { return true, health() })
 	for _, listener := range cfg.Listeners {
 		s.addEndpoint(&endpoint{listener: listener, tls: cfg.TLS}, s.routeMonitoring)
 	}
 	if cfg.Socket != nil {
-		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess, s.routeBackup, s.routeGroupLetters)
+		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess, s.routeBackup, s.routeGroupLetters,
+			s.routeMessages)
 	}
 	return s
 }

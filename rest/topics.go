@@ -6,7 +6,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/browse"
 )
@@ -100,7 +99,7 @@ func (s *Server) searchTopic(c *gin.Context) (response, error) {
 	defer cancel()
 	result, err := s.worker.Browser().Search(ctx, topic, search)
 	if err == nil {
-		sessionOf(c).Record(audit.Check, "topic:"+topic, "its records are read through the REST interface")
+		auditReading(c, topic)
 	}
 	return success(result), err
 }

@@ -22,7 +22,7 @@ var topicSettings = []string{
 	"message.timestamp.before.max.ms", "message.timestamp.type", "min.cleanable.dirty.ratio", "min.compaction.lag.ms",
 	"min.insync.replicas", "penstock.lane.header", "penstock.read.partitions", "penstock.transit.groups",
 	"penstock.write.partitions", "preallocate", "remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable",
-	"retention.bytes", "retention.ms", "rocketmq.message.type", "rocketmq.permission",
+	"retention.bytes", "retention.ms", "rocketmq.index.keys", "rocketmq.message.type", "rocketmq.permission", "rocketmq.trace",
 	"segment.bytes", "segment.index.bytes", "segment.jitter.ms", "segment.ms",
 	"unclean.leader.election.enable",
 }

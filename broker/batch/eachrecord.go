@@ -15,6 +15,18 @@ func (r *Raw) Header(name string) (value []byte, exists bool) {
 	return value, exists
 }
 
+// EachHeader calls f for the record's headers, in order. Nothing is copied.
+func (r *Raw) EachHeader(f func(name, value []byte)) {
+	d := fieldDecoder{b: r.headers}
+	for count := d.varint(); count > 0; count-- {
+		name, value := d.bytes(), d.bytes()
+		if d.failed {
+			break
+		}
+		f(name, value)
+	}
+}
+
 // Size returns how many bytes the key, the value and the headers of the record have together.
 func (r *Raw) Size() int { return len(r.Key) + len(r.Value) + len(r.headers) }
 

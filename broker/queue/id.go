@@ -9,5 +9,6 @@ type ID uint32
 const (
 	FirstHidden ID = 0xffff_ff00
 
-	Parked = FirstHidden // delayed and transactional messages that are not published yet
+	Parked = FirstHidden     // delayed and transactional messages that are not published yet
+	Trace  = FirstHidden + 1 // what has happened to the messages of traced topics
 )

@@ -263,6 +263,8 @@ func (c *change) hide(s *Settlement, r run) {
 		if r.deliveries >= g.settings.deliveryLimit {
 			duration = 0
 		}
+	} else if duration <= 0 {
+		c.note(EventReleased, r)
 	}
 
 	hasKey := true

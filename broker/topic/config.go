@@ -35,6 +35,8 @@ type Config struct {
 
 	RocketMQMessageType string
 	RocketMQPermission  string
+	IndexesKeys         bool
+	IsTraced            bool
 
 	LaneHeader string // empty: the topic has no lanes
 }
@@ -98,6 +100,8 @@ func (d Defaults) resolve(own map[string]string) Config {
 		TransitGroups:        parseGroups(value(TransitGroups)),
 		RocketMQMessageType:  value(RocketMQMessageType),
 		RocketMQPermission:   value(RocketMQPermission),
+		IndexesKeys:          value(RocketMQIndexKeys) == "true",
+		IsTraced:             value(RocketMQTrace) == "true",
 		LaneHeader:           strings.TrimSpace(value(LaneHeader)),
 	}
 }

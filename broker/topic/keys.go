@@ -24,6 +24,8 @@ const (
 	TransitGroups   = "penstock.transit.groups"
 	LaneHeader      = "penstock.lane.header"
 
+	RocketMQIndexKeys   = "rocketmq.index.keys"
+	RocketMQTrace       = "rocketmq.trace"
 	RocketMQMessageType = "rocketmq.message.type"
 	RocketMQPermission  = "rocketmq.permission"
 
@@ -296,6 +298,12 @@ var Keys = []Key{
 		Doc:       "How long a partition keeps records; -1: no limit.",
 	},
 	{
+		Name:    RocketMQIndexKeys,
+		Type:    Boolean,
+		Default: "false",
+		Doc:     "Whether a search by key or id also finds the records of Kafka producers. Not in Kafka.",
+	},
+	{
 		Name:    RocketMQMessageType,
 		Type:    String,
 		Default: "MIXED",
@@ -308,6 +316,12 @@ var Keys = []Key{
 		Default: "RW",
 		allowed: []string{"R", "W", "RW"},
 		Doc:     "Whether RocketMQ clients may receive (R), send (W), or both (RW). Not in Kafka.",
+	},
+	{
+		Name:    RocketMQTrace,
+		Type:    Boolean,
+		Default: "false",
+		Doc:     "Record who has sent, received and acknowledged each message, for seven days. Not in Kafka.",
 	},
 	{
 		Name:      "segment.bytes",

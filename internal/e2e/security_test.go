@@ -269,6 +269,8 @@ func TestUsersAndRulesOfABrokerAloneAreManagedThroughItsSocket(t *testing.T) {
 	t.Cleanup(func() { _ = broker.Wait() }) // the end of the test kills it
 	sh.await("user list --data-dir penstock-data", "admin")
 
+	sh.expect(0, "message parked", "LOCATION")
+	sh.expect(3, "message find orders --key a", "no topic orders")
 	sh.expect(0, "user create ann --no-password --role guests")
 	sh.expect(0, "user role ann --add operators --remove guests", "ann false false false operators")
 	sh.withInput(passwordOf("ann")).expect(0, "user passwd ann")

@@ -50,7 +50,8 @@ var within = map[string][]string{
 		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
 		"broker/store/backup", "broker/store/maintenance", "broker/store",
 		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",
-		"broker/internal/parked", "broker/internal/rocketmq", "broker",
+		"broker/internal/parked", "broker/internal/records", "broker/internal/keyindex", "broker/internal/trace",
+		"broker/internal/search", "broker/internal/rocketmq", "broker",
 	},
 }
 
@@ -58,7 +59,7 @@ var within = map[string][]string{
 var everywhere = []string{
 	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
 	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
-	"internal/kafkaclient",
+	"internal/kafkaclient", "internal/messages",
 }
 
 // outside lists folders that belong to no layer and may import anything.

@@ -97,7 +97,8 @@ func (b *Browser) isInternal(topic string) bool {
 	return slices.Contains(b.cfg.InternalTopics, topic) || topic == "__consumer_offsets" || topic == "__transaction_state"
 }
 
-func (b *Browser) refuseInternal(topic string) error {
+// RefuseInternal returns an error for a topic that callers may neither read nor change.
+func (b *Browser) RefuseInternal(topic string) error {
 	if b.isInternal(topic) {
 		return errs.Errorf(errs.Forbidden, "%s is an internal topic, which can't be read or changed here", topic)
 	}

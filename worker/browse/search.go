@@ -65,7 +65,7 @@ func (b *Browser) Search(ctx context.Context, topic string, search api.Search) (
 	if search.Limit = cmp.Or(search.Limit, defaultLimit); search.Limit < 1 || search.Limit > maxLimit {
 		return api.SearchResult{}, errs.Errorf(errs.Invalid, `"limit" must be from 1 to %d`, maxLimit)
 	}
-	if err := b.refuseInternal(topic); err != nil {
+	if err := b.RefuseInternal(topic); err != nil {
 		return api.SearchResult{}, err
 	}
 

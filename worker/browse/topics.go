@@ -118,7 +118,7 @@ func (b *Browser) changeTopic(ctx context.Context, topic string, change func(*ka
 	if err := kafka.CheckTopicName(topic); err != nil {
 		return errs.Errorf(errs.Invalid, "%v", err)
 	}
-	if err := b.refuseInternal(topic); err != nil {
+	if err := b.RefuseInternal(topic); err != nil {
 		return err
 	}
 	message, err := withAdmin(ctx, b, change)

@@ -50,7 +50,8 @@ func measureLateness(b *testing.B, messages int, span time.Duration) {
 
 	slices.Sort(lateness)
 	b.ReportMetric(0, "ns/op")
-	for unit, i := range map[string]int{"min-ms": 0, "p50-ms": messages / 2, "p99-ms": messages * 99 / 100, "max-ms": messages - 1} {
+	ranks := map[string]int{"min-ms": 0, "p50-ms": messages / 2, "p99-ms": messages * 99 / 100, "max-ms": messages - 1}
+	for unit, i := range ranks {
 		b.ReportMetric(lateness[i].Seconds()*1000, unit)
 	}
 }

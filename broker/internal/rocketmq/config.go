@@ -12,7 +12,9 @@ import (
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/keyindex"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
@@ -28,6 +30,8 @@ type Backend struct {
 	Groups      *group.Coordinator
 	ShareGroups *sharegroup.Coordinator
 	Parked      *parked.Coordinator
+	Keys        *keyindex.Index
+	Traces      *trace.Recorder
 	Transit     *drain.Transit
 	Access      *access.Store
 	Meter       Meter

@@ -61,7 +61,7 @@ func (s *Server) recallMessage(c *caller, req *v2.RecallMessageRequest) (*v2.Rec
 		return nil, refuse(v2.Code_INVALID_RECEIPT_HANDLE, "%.100q is no recall handle", req.RecallHandle)
 	}
 
-	_, err = s.Parked.Decide(t, handle, parked.Recalled)
+	err = c.decide(t, handle, parked.Recalled)
 	switch {
 	case errors.Is(err, parked.ErrUnknown):
 		return nil, refuse(v2.Code_MESSAGE_NOT_FOUND, "no such message waits in topic %s: it may have been delivered", t.Name)

@@ -23,7 +23,9 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/keyindex"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/kafka"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
@@ -87,6 +89,8 @@ func (h *harness) start() {
 	groups := group.New(st, group.Config{MaxSize: 100, MaxMemory: 64 << 20, OffsetsRetention: time.Hour}, log, nil)
 	shareGroups := sharegroup.New(st, topics, h.shareConfig, log, nil)
 	waiting := parked.New(st, topics, h.parkedConfig, log, nil)
+	keys := keyindex.New(st, topics, log, nil)
+	traces := trace.New(trace.Backend{Store: st, Topics: topics, Index: keys, ShareGroups: shareGroups}, 1<<30, log, nil)
 	h.registry = prometheus.NewRegistry()
 	server := New(h.cfg, Backend{
 		Store:       st,
@@ -94,6 +98,8 @@ func (h *harness) start() {
 		Groups:      groups,
 		ShareGroups: shareGroups,
 		Parked:      waiting,
+		Keys:        keys,
+		Traces:      traces,
 		Transit:     drain.NewTransit(st, topics, nil, log, nil),
 		Access:      h.users,
 		Meter:       kafka.New(kafka.Config{}, kafka.Backend{Topics: topics}, log, nil),
@@ -103,6 +109,8 @@ func (h *harness) start() {
 	topics.Start()
 	groups.Start(func(topic.ID) (string, bool) { return "", true })
 	must(h.t, shareGroups.Start())
+	must(h.t, keys.Start())
+	traces.Start()
 	must(h.t, waiting.Start())
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -121,6 +129,8 @@ func (h *harness) start() {
 		}
 
 		waiting.Close()
+		traces.Close()
+		keys.Close()
 		groups.Close()
 		shareGroups.Close()
 		_ = st.Close(context.Background()) // its disk may have failed

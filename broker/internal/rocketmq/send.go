@@ -43,6 +43,9 @@ func (s *Server) sendMessage(c *caller, req *v2.SendMessageRequest) (*v2.SendMes
 		return nil, err
 	}
 
+	if err := s.Keys.Include(t); err != nil {
+		return nil, err
+	}
 	entries := make([]*v2.SendResultEntry, len(messages))
 	switch first := &messages[0]; message.Type(first.Message) {
 	case v2.MessageType_DELAY:
@@ -55,6 +58,7 @@ func (s *Server) sendMessage(c *caller, req *v2.SendMessageRequest) (*v2.SendMes
 	if err != nil {
 		return nil, err
 	}
+	c.traceSent(messages, entries)
 	return &v2.SendMessageResponse{Status: statusOK, Entries: entries}, nil
 }
 

@@ -130,6 +130,9 @@ func (s *Server) copyDeadLetter(c *caller, group string, from *topic.Topic, m *s
 	if err != nil {
 		return nil, err
 	}
+	if err := s.Keys.Include(to); err != nil {
+		return nil, err
+	}
 	record, err := m.Record.Record()
 	if err != nil {
 		return nil, err

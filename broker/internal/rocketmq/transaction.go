@@ -43,7 +43,7 @@ func (s *Server) endTransaction(c *caller, req *v2.EndTransactionRequest) (*v2.E
 		return &v2.EndTransactionResponse{}, nil
 	}
 
-	_, err = s.Parked.Decide(t, handle, decision)
+	err = c.decide(t, handle, decision)
 	if errors.Is(err, parked.ErrUnknown) || errors.Is(err, parked.ErrConflict) {
 		return nil, refuse(v2.Code_INVALID_TRANSACTION_ID, "transaction %s of topic %s: %v", handle, t.Name, err)
 	}

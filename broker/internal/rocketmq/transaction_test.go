@@ -8,6 +8,9 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/broker/internal/parked"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -76,5 +79,27 @@ func TestCheckReachesAProducerThatConnectsLater(t *testing.T) {
 	expectCode(t, heir.end(check.TransactionId, commit), v2.Code_OK)
 	if records := h.records("orders", 0); len(records) != 1 {
 		t.Errorf("the topic has %v", records)
+	}
+}
+
+func TestOnlyWritersAreAskedAndMayDecide(t *testing.T) {
+	h := newHarness(t, withUsers(nil))
+	accesstest.Allow(t, h.users, "User:shop", access.Topic, "orders", access.Read)
+	admin, shop := h.clientOf("admin"), h.clientOf("shop")
+	transactionID, recallHandle := admin.send(newTransactionalMessage("secret")).TransactionId,
+		admin.send(newDelayedMessage("secret", time.Hour)).RecallHandle
+	_, _, err := shop.openTelemetry(settingsOfProducer("orders"))
+	must(t, err)
+	asked, orders := &producers{server: h.Server}, h.Topics.Get("orders")
+
+	expectCode(t, shop.end(transactionID, commit), v2.Code_FORBIDDEN)
+	expectCode(t, shop.recall("orders", recallHandle).Status, v2.Code_FORBIDDEN)
+	if asked.CanAsk(orders) || asked.Ask(&parked.Message{Topic: orders}) {
+		t.Error("a producer that may not write the topic is asked")
+	}
+
+	accesstest.Allow(t, h.users, "User:shop", access.Topic, "orders", access.Write)
+	if !asked.CanAsk(orders) {
+		t.Error("a producer that may write the topic is not asked")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -127,6 +128,14 @@ func (p *producers) send(to producer, m *parked.Message) bool {
 		return false
 	}
 
+	p.server.Traces.Note(m.Topic, trace.Event{
+		Kind:    trace.Checked,
+		Handle:  m.Handle.String(),
+		Client:  to.clientID,
+		User:    to.user,
+		Address: to.host,
+		Attempt: m.Checks + 1,
+	})
 	if p.queuedBytes == nil {
 		p.queuedBytes = map[*session]int{}
 	}

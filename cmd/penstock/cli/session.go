@@ -30,6 +30,7 @@ func Commands() []*cobra.Command {
 		s.pluginCommand(),
 		s.topicCommand(),
 		s.groupCommand(),
+		s.messageCommand(),
 		s.doctorCommand(),
 		s.dlqCommand(),
 		s.lakeCommand(),

@@ -49,6 +49,12 @@ export function moment(time: string | number) {
   return date.toLocaleString(locale(), { dateStyle: isToday ? undefined : 'medium', timeStyle: 'medium' });
 }
 
+/** localTime returns a time as a field of the type datetime-local has it. */
+export function localTime(text: string) {
+  const time = new Date(text);
+  return isNaN(+time) ? '' : new Date(+time - time.getTimezoneOffset() * 60000).toISOString().slice(0, 16);
+}
+
 /** indent lays out a text of JSON, which may be cut. It does not parse it, and so changes no number. */
 export function indent(json: string) {
   let depth = 0;

@@ -1,7 +1,7 @@
 // The records of a topic. The server searches in steps, and this page asks for one after the other.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { call, messageOf, path } from '../lib/api';
-import { bytes, count } from '../lib/format';
+import { bytes, count, localTime } from '../lib/format';
 import { t } from '../lib/language';
 import { route, setParameters } from '../lib/route';
 import type { Header } from '../lib/types';
@@ -137,12 +137,6 @@ function around(value: string, text: string) {
       {value.slice(at + text.length, at + 300)}
     </>
   );
-}
-
-/** localTime returns a time as a field of the type datetime-local has it. */
-function localTime(text: string) {
-  const time = new Date(text);
-  return isNaN(+time) ? '' : new Date(+time - time.getTimezoneOffset() * 60000).toISOString().slice(0, 16);
 }
 
 function SearchForm({ partitions, onSearch }: { partitions: number; onSearch(): void }) {

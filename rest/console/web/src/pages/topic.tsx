@@ -7,6 +7,7 @@ import { go, link } from '../lib/route';
 import { Action, Card, Dialog, Empty, Input, Loaded, open, Tabs, tell, Title } from '../parts/basics';
 import { ConnectorName } from '../parts/health';
 import { Table } from '../parts/table';
+import { Messages } from './messages';
 import { Records } from './records';
 import type { Topic } from './topics';
 
@@ -47,6 +48,7 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
               current={tab}
               tabs={[
                 tabOf('', t('Records')),
+                tabOf('messages', t('Messages')),
                 tabOf('partitions', t('Partitions')),
                 tabOf('settings', t('Settings')),
                 tabOf('connectors', t('Connectors')),
@@ -58,6 +60,7 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
                 <Empty>{t('The records of an internal topic are not shown, since they may have secrets.')}</Empty>
               </Card>
             )}
+            {tab === 'messages' && <Messages topic={name} />}
             {tab === 'partitions' && <Partitions topic={topic} />}
             {tab === 'settings' && <Settings topic={topic} />}
             {tab === 'connectors' && (

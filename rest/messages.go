@@ -1,0 +1,158 @@
+package rest
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// routeMessages adds the calls that find messages on the broker of this node, and decide on parked ones.
+func (s *Server) routeMessages(engine *gin.Engine) {
+	engine.GET("/api/v1/parked", s.requireMessages, respond(s.listParked))
+
+	group := engine.Group("/api/v1/topics/:topic/messages", s.requireMessages, s.refuseInternalTopic)
+	group.GET("", respond(s.findMessages))
+	group.GET("/:location", respond(s.showMessage))
+	for _, d := range []messages.Decision{messages.Commit, messages.Rollback, messages.Recall} {
+		group.POST("/:location/"+string(d), respond(s.decideMessage(d)))
+	}
+}
+
+func (s *Server) requireMessages(c *gin.Context) {
+	if s.cfg.Messages == nil {
+		abort(c, api.Errorf(http.StatusNotFound,
+			"Only the bundled broker finds messages, and this node has none: ask the server that runs it"))
+	}
+}
+
+// checkNotInternal refuses the topics that have the secrets of connectors. A node without a worker does not know them, but
+// serves messages only to the owner of its data directory.
+func (s *Server) checkNotInternal(topic string) error {
+	if s.worker == nil {
+		return nil
+	}
+	return s.worker.Browser().RefuseInternal(topic)
+}
+
+func (s *Server) refuseInternalTopic(c *gin.Context) {
+	if err := s.checkNotInternal(pathParam(c, "topic")); err != nil {
+		abort(c, toAPIError(err))
+	}
+}
+
+func (s *Server) findMessages(c *gin.Context) (response, error) {
+	query, err := parseMessageQuery(c, "id", "key", "from", "to", "partition")
+	if err != nil {
+		return response{}, err
+	}
+
+	topic := pathParam(c, "topic")
+	page, err := s.cfg.Messages.Find(c.Request.Context(), topic, query)
+	if err == nil {
+		auditReading(c, topic)
+	}
+	return success(page), explainMessageError(err)
+}
+
+func (s *Server) showMessage(c *gin.Context) (response, error) {
+	if err := checkQuery(c); err != nil {
+		return response{}, err
+	}
+
+	topic := pathParam(c, "topic")
+	isVisible := func(group string) bool { return sessionOf(c).IsAllowed(access.Describe, access.Group, group) }
+	details, err := s.cfg.Messages.Show(c.Request.Context(), topic, pathParam(c, "location"), isVisible)
+	if err == nil {
+		auditReading(c, topic)
+	}
+	return success(details), explainMessageError(err)
+}
+
+func (s *Server) listParked(c *gin.Context) (response, error) {
+	query, err := parseMessageQuery(c, "topic", "state")
+	if err != nil {
+		return response{}, err
+	}
+
+	wanted := c.Query("topic")
+	page, err := s.cfg.Messages.Parked(c.Request.Context(), query, func(topic string) bool {
+		isWanted := wanted == "" || wanted == topic
+		return isWanted && sessionOf(c).IsAllowed(access.Read, access.Topic, topic) && s.checkNotInternal(topic) == nil
+	})
+
+	isAudited := map[string]bool{}
+	for _, m := range page.Items {
+		if !isAudited[m.Topic] {
+			isAudited[m.Topic] = true
+			auditReading(c, m.Topic)
+		}
+	}
+	return success(page), explainMessageError(err)
+}
+
+func (s *Server) decideMessage(d messages.Decision) handler {
+	return func(c *gin.Context) (response, error) {
+		if err := checkQuery(c); err != nil {
+			return response{}, err
+		}
+		err := s.cfg.Messages.Decide(c.Request.Context(), pathParam(c, "topic"), pathParam(c, "location"), d, sessionOf(c).User)
+		return response{status: http.StatusNoContent}, explainMessageError(err)
+	}
+}
+
+func auditReading(c *gin.Context, topic string) {
+	sessionOf(c).Record(audit.Check, "topic:"+topic, "its records are read through the REST interface")
+}
+
+// parseMessageQuery parses the parameters of a page, and those that are named.
+func parseMessageQuery(c *gin.Context, names ...string) (messages.Query, error) {
+	q := messages.Query{ID: c.Query("id"), Key: c.Query("key"), State: c.Query("state"), Cursor: c.Query("cursor")}
+	err := checkQuery(c, append(names, "limit", "cursor")...)
+	if err != nil {
+		return q, err
+	}
+	if q.Limit, err = strconv.Atoi(c.DefaultQuery("limit", "50")); err != nil || q.Limit < 1 || q.Limit > messages.MaxLimit {
+		return q, api.Errorf(http.StatusBadRequest, "query parameter limit must be from 1 to %d", messages.MaxLimit)
+	}
+
+	if text, isGiven := c.GetQuery("partition"); isGiven {
+		partition, err := strconv.ParseUint(text, 10, 31)
+		if err != nil {
+			return q, api.Errorf(http.StatusBadRequest, "query parameter partition=%.50q must be a number from 0 on", text)
+		}
+		q.Partition = new(int32(partition))
+	}
+
+	for name, t := range map[string]*time.Time{"from": &q.From, "to": &q.To} {
+		if text, isGiven := c.GetQuery(name); isGiven && t.UnmarshalText([]byte(text)) != nil {
+			return q, api.Errorf(http.StatusBadRequest,
+				"query parameter %s=%.50q must be a time such as 2026-11-29T10:00:00Z; write the + of a zone as %%2B", name, text)
+		}
+	}
+	if !q.To.IsZero() && q.To.Before(q.From) {
+		return q, api.Errorf(http.StatusBadRequest, "the time in to is before that in from")
+	}
+	return q, nil
+}
+
+var messageStatuses = map[messages.ErrorKind]int{
+	messages.Invalid:     http.StatusBadRequest,
+	messages.NotFound:    http.StatusNotFound,
+	messages.Conflict:    http.StatusConflict,
+	messages.Unavailable: http.StatusServiceUnavailable,
+}
+
+func explainMessageError(err error) error {
+	if e, isForUser := errors.AsType[*messages.Error](err); isForUser {
+		return api.Errorf(messageStatuses[e.Kind], "%s", e.Text)
+	}
+	return err
+}
