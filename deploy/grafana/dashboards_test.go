@@ -155,6 +155,11 @@ var dashboards = []dashboard{
 			show("Memory of requests", "bytes", "requests", "penstock_broker_request_memory_bytes",
 				query{"fetches", "penstock_broker_fetch_memory_bytes"}),
 			show("Oldest open transaction", "s", byNode, "penstock_broker_transactions_oldest_seconds"),
+			show("Messages of share groups and RocketMQ consumers", "ops", "{{outcome}}",
+				sum("outcome", rate("penstock_broker_share_messages_total"))),
+			show("Delayed and transactional messages", "ops", "{{outcome}}",
+				sum("outcome", rate("penstock_broker_parked_outcomes_total"))),
+			show("Size of parked messages", "bytes", byNode, "penstock_broker_parked_bytes"),
 		},
 	},
 }
