@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/penstockio/penstock/internal/mqttfilter"
 )
 
 // Operation is what a request wants to do. The numbers are those of Kafka's ACLs.
@@ -59,14 +61,15 @@ const (
 	DelegationToken
 	KafkaUser
 	Connector
-	Plugin // a connector class
-	Secret // provider:path, as in a reference
+	Plugin     // a connector class
+	Secret     // provider:path, as in a reference
+	MQTTFilter // see FilterRights
 
 	resourceTypes = iota + 2
 )
 
 var resourceTypeNames = names[ResourceType]{"resource type", Topic, []string{
-	"topic", "group", "cluster", "transactional-id", "delegation-token", "user", "connector", "plugin", "secret",
+	"topic", "group", "cluster", "transactional-id", "delegation-token", "user", "connector", "plugin", "secret", "mqtt-filter",
 }}
 
 func (t ResourceType) String() string { return resourceTypeNames.of(t) }
@@ -98,6 +101,8 @@ func (t ResourceType) Operations() []Operation {
 		return []Operation{Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs}
 	case Secret:
 		return []Operation{Read}
+	case MQTTFilter:
+		return []Operation{Read, Write}
 	}
 	return nil
 }
@@ -209,6 +214,9 @@ func (r Rule) Check() error {
 	if strings.Contains(r.Name, Any) && !r.isForAnyName() {
 		return invalidf("%q: a * can only stand alone, or at the end of a name to make it a prefix", r.Name)
 	}
+	if r.Type == MQTTFilter && (r.IsPrefix || !mqttfilter.IsFilter(r.Name)) {
+		return invalidf("%q is no MQTT topic filter: it has + for one level and # for the rest, such as devices/%%c/#", r.Name)
+	}
 	if r.Type == Cluster && !r.Covers(Cluster, ClusterName) {
 		return invalidf("the only valid name for the cluster is %s", ClusterName)
 	}
@@ -257,6 +265,9 @@ func (r Rule) isForAnyName() bool { return r.Name == Any && !r.IsPrefix }
 
 // Covers reports whether a resource is one of those that the rule is about.
 func (r Rule) Covers(t ResourceType, name string) bool {
+	if t == MQTTFilter && r.Type == t && mqttfilter.Covers(r.Name, name) {
+		return true
+	}
 	return r.Type == t && (r.Name == name || r.isForAnyName() || r.IsPrefix && strings.HasPrefix(name, r.Name))
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Origin is where a client comes from. It is known from the connection alone, never from what the client says.
 type Origin struct {
-	Interface string // kafka, rocketmq, rest or local
+	Interface string // kafka, rocketmq, mqtt, rest or local
 	Listener  string
 	Address   netip.Addr // not valid for clients that use no network
 }
@@ -172,6 +172,10 @@ func (s *Session) IsAllowed(op Operation, t ResourceType, name string) bool {
 	}
 	if r.isSuper || r.isOpen {
 		return true
+	}
+
+	if t == MQTTFilter { // without a client id
+		return s.FilterRights("").Allows(op, name)
 	}
 
 	var v verdict

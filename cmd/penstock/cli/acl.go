@@ -39,6 +39,7 @@ var resourceFlags = []struct {
 	{"on-connector", "connector that is seen, operated or changed", access.Connector},
 	{"plugin", "connector class", access.Plugin},
 	{"secret", "secret, as provider:path", access.Secret},
+	{"mqtt-filter", "", access.MQTTFilter},
 }
 
 func addRuleFlags(command *cobra.Command) *ruleFlags {
@@ -48,7 +49,11 @@ func addRuleFlags(command *cobra.Command) *ruleFlags {
 	flags.StringArrayVar(&f.connectors, "connector", nil, "connector whose tasks have the permission, or * for all")
 
 	for _, flag := range resourceFlags {
-		f.names[flag.kind] = flags.StringArray(flag.name, nil, flag.doc+": a `name`, 'prefix*' or '*'")
+		doc := flag.doc + ": a `name`, 'prefix*' or '*'"
+		if flag.kind == access.MQTTFilter {
+			doc = "MQTT topics: a `filter`, in which %u is the user and %c the client id"
+		}
+		f.names[flag.kind] = flags.StringArray(flag.name, nil, doc)
 	}
 	flags.BoolVar(&f.isForCluster, "cluster", false, "the cluster as a whole")
 	flags.StringSliceVar(&f.operations, "op", nil, "read, write, create, delete, alter, describe, describe-configs, alter-configs or all")
