@@ -48,7 +48,7 @@ var within = map[string][]string{
 		"broker/buffer", "broker/lograte", "broker/disk", "broker/batch", "broker/commitlog", "broker/index", "broker/queue", "broker/statemachine",
 		"broker/compact", "broker/internal/message", "broker/internal/selector",
 		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
-		"broker/store/backup", "broker/store/maintenance", "broker/store",
+		"broker/store/backup", "broker/internal/objstore", "broker/internal/tiered", "broker/store/maintenance", "broker/store",
 		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",
 		"broker/internal/parked", "broker/internal/records", "broker/internal/keyindex", "broker/internal/trace",
 		"broker/internal/search", "broker/internal/rocketmq", "broker",
@@ -59,7 +59,7 @@ var within = map[string][]string{
 var everywhere = []string{
 	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
 	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
-	"internal/kafkaclient", "internal/messages", "internal/mqttfilter",
+	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/s3auth",
 }
 
 // outside lists folders that belong to no layer and may import anything.

@@ -6,17 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
-	"net/url"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/s3auth"
 )
-
-const credentialsTimeout = 10 * time.Second
 
 // Options describe a connection. Those that end with Key, but for the credentials, name settings for errors.
 type Options struct {
@@ -48,19 +45,19 @@ type Connection struct {
 	Stalls      *httpclient.StallWatch
 
 	options Options
-	machine *machineCredentials
+	machine *s3auth.Machine
 }
 
 // New returns a connection, also with an error. It sends no request.
 func New(o Options) (*Connection, error) {
-	c := &Connection{Stalls: &httpclient.StallWatch{}, options: o, machine: newMachineCredentials()}
+	c := &Connection{Stalls: &httpclient.StallWatch{}, options: o, machine: s3auth.NewMachine()}
 	credentialsErr := c.findCredentials()
 	return c, errors.Join(credentialsErr, c.makeClient())
 }
 
 func (c *Connection) findCredentials() error {
 	if c.options.Role.ARN == "" {
-		c.Credentials = ownCredentials(c.options, c.machine)
+		c.Credentials = c.machine.Credentials(c.options.AccessKey, string(c.options.SecretKey))
 		return nil
 	}
 
@@ -71,21 +68,13 @@ func (c *Connection) findCredentials() error {
 	return err
 }
 
-// ownCredentials returns the credentials that the connector has without assuming a role.
-func ownCredentials(o Options, machine *machineCredentials) *credentials.Credentials {
-	if o.AccessKey != "" {
-		return credentials.NewStaticV4(o.AccessKey, string(o.SecretKey), "")
-	}
-	return credentials.New(machine)
-}
-
 func (c *Connection) makeClient() error {
 	o, host := c.options, "s3.amazonaws.com"
 	options := &minio.Options{Creds: c.Credentials, Secure: true, Region: o.Region, BucketLookup: minio.BucketLookupAuto}
 
 	if o.Endpoint != "" {
-		u, err := url.Parse(o.Endpoint)
-		if err != nil || !isBareHTTPAddress(u) {
+		u, ok := s3auth.ParseEndpoint(o.Endpoint)
+		if !ok {
 			return connectapi.ConfigErrorf(o.EndpointKey, "%q is not http(s)://host:port", o.Endpoint)
 		}
 
@@ -107,19 +96,13 @@ func (c *Connection) makeClient() error {
 	return nil
 }
 
-func isBareHTTPAddress(u *url.URL) bool {
-	isHTTP := u.Scheme == "http" || u.Scheme == "https"
-	hasPath := u.Path != "" && u.Path != "/"
-	return isHTTP && u.Host != "" && !hasPath
-}
-
 // CheckBucket returns a ConfigError unless a bucket can be reached.
 func (c *Connection) CheckBucket(ctx context.Context, bucket string) error {
 	host := c.Client.EndpointURL().Host
 
 	exists, err := c.Client.BucketExists(ctx, bucket)
 	if err != nil {
-		return connectapi.ConfigErrorf(c.KeyAtFault(err), "asking %s for bucket %s: %w", host, bucket, c.machine.explain(err))
+		return connectapi.ConfigErrorf(c.KeyAtFault(err), "asking %s for bucket %s: %w", host, bucket, c.machine.Explain(err))
 	}
 	if !exists {
 		return connectapi.ConfigErrorf(c.options.BucketKey, "there is no bucket %s at %s", bucket, host)
@@ -175,7 +158,7 @@ func (c *Connection) Classify(err error) error {
 		return connectapi.Retry(err, 0)
 	case status == http.StatusForbidden, status == http.StatusUnauthorized:
 		key := c.KeyAtFault(answer)
-		return connectapi.ConfigErrorf(key, "%w; check %s, and that it may do %s", c.machine.explain(err), key, c.options.Rights)
+		return connectapi.ConfigErrorf(key, "%w; check %s, and that it may do %s", c.machine.Explain(err), key, c.options.Rights)
 	}
 	return err
 }

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/s3auth"
 )
 
 // stsOf returns the address of the STS, and the region for which its requests are signed.
@@ -43,15 +43,15 @@ type role struct {
 	key string // that names the role
 }
 
-func newRole(o Options, machine *machineCredentials) (*role, error) {
+func newRole(o Options, machine *s3auth.Machine) (*role, error) {
 	r := o.Role
-	if u, err := url.Parse(r.STSEndpoint); r.STSEndpoint != "" && (err != nil || !isBareHTTPAddress(u)) {
+	if _, ok := s3auth.ParseEndpoint(r.STSEndpoint); r.STSEndpoint != "" && !ok {
 		return nil, connectapi.ConfigErrorf("aws.sts.config.endpoint", "%q is not http(s)://host:port", r.STSEndpoint)
 	}
 
 	address, region := stsOf(o)
 	sts := &credentials.STSAssumeRole{
-		Client:      &http.Client{Timeout: credentialsTimeout},
+		Client:      &http.Client{Timeout: s3auth.Timeout},
 		STSEndpoint: address,
 		Options: credentials.STSAssumeRoleOptions{
 			RoleARN:         r.ARN,
@@ -61,7 +61,7 @@ func newRole(o Options, machine *machineCredentials) (*role, error) {
 			Location:        region,
 		},
 	}
-	return &role{sts: sts, own: ownCredentials(o, machine), key: r.Key}, nil
+	return &role{sts: sts, own: machine.Credentials(o.AccessKey, string(o.SecretKey)), key: r.Key}, nil
 }
 
 // IsExpired reports whether the session is near its end.

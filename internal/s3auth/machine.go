@@ -1,4 +1,4 @@
-package s3client
+package s3auth
 
 import (
 	"errors"
@@ -8,38 +8,44 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
+
+// Timeout bounds a request for credentials.
+const Timeout = 10 * time.Second
 
 // roleVariables are set where a pod or a container has a role.
 var roleVariables = []string{
 	"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI",
 }
 
-// machineCredentials come from AWS's environment variables, its files, or the machine's role. Where there are none,
-// requests are anonymous. Unlike the library's chain, it returns the error of a role that is known to exist.
-type machineCredentials struct {
+// Machine provides the credentials of this machine. They come from AWS's environment variables, its files, or the
+// machine's role. Where there are none, requests are anonymous. Unlike the library's chain, it returns the error of a role
+// that is known to exist.
+type Machine struct {
 	role    credentials.Provider
 	current credentials.Provider // that has given the last credentials; nil: none ever has
 
 	whyAnonymous atomic.Pointer[string] // nil while requests are signed
 }
 
-func newMachineCredentials() *machineCredentials {
-	return &machineCredentials{role: &credentials.IAM{Client: &http.Client{Timeout: credentialsTimeout}}}
+// NewMachine returns a provider that has not looked for credentials yet.
+func NewMachine() *Machine {
+	return &Machine{role: &credentials.IAM{Client: &http.Client{Timeout: Timeout}}}
 }
 
 // IsExpired reports whether the credentials have to be retrieved again.
-func (m *machineCredentials) IsExpired() bool { return m.current == nil || m.current.IsExpired() }
+func (m *Machine) IsExpired() bool { return m.current == nil || m.current.IsExpired() }
 
 // Retrieve looks for credentials.
-func (m *machineCredentials) Retrieve() (credentials.Value, error) {
+func (m *Machine) Retrieve() (credentials.Value, error) {
 	return m.RetrieveWithCredContext(nil)
 }
 
 // RetrieveWithCredContext looks for credentials.
-func (m *machineCredentials) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+func (m *Machine) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
 	hasRole := slices.ContainsFunc(roleVariables, func(name string) bool { return os.Getenv(name) != "" })
 	providers := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
 	if hasRole || !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
@@ -67,11 +73,19 @@ func (m *machineCredentials) RetrieveWithCredContext(cc *credentials.CredContext
 	return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 }
 
-// explain adds to a refusal that its request was anonymous, if that is so.
-func (m *machineCredentials) explain(refusal error) error {
+// Explain adds to a refusal that its request was anonymous, if that is so.
+func (m *Machine) Explain(refusal error) error {
 	why := m.whyAnonymous.Load()
 	if why == nil {
 		return refusal
 	}
 	return fmt.Errorf("%w (the request was anonymous, since no keys are set; %s)", refusal, *why)
+}
+
+// Credentials returns an access key with its secret, or those of the machine if the key is empty.
+func (m *Machine) Credentials(accessKey, secretKey string) *credentials.Credentials {
+	if accessKey != "" {
+		return credentials.NewStaticV4(accessKey, secretKey, "")
+	}
+	return credentials.New(m)
 }
