@@ -13,9 +13,12 @@ type SegmentFile struct {
 	Path        string
 	DurableSize int64 // so many bytes at the beginning of the file never change
 	FullSize    int64 // of the whole file
+
+	// IsEvicted means that File holds only the outlines of the segment. Rebuild returns the content.
+	IsEvicted bool
 }
 
-// PostponeRemovals makes Remove wait until resume is called.
+// PostponeRemovals makes Remove and Evict wait until resume is called.
 func (l *Log) PostponeRemovals() (resume func()) {
 	l.removing.Lock()
 	return l.removing.Unlock
@@ -30,7 +33,11 @@ func (l *Log) OpenFiles(end int64) (files []SegmentFile, err error) {
 		}
 
 		path := segmentPath(l.dir, s.First)
-		f, err := l.fs.Open(path)
+		source, isEvicted := path, l.IsEvicted(s.First)
+		if isEvicted {
+			source = outlinePath(l.dir, s.First)
+		}
+		f, err := l.fs.Open(source)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("opening a log segment: %w", err), CloseFiles(files))
 		}
@@ -39,6 +46,7 @@ func (l *Log) OpenFiles(end int64) (files []SegmentFile, err error) {
 			Path:        path,
 			DurableSize: blockSize + min(end, s.End) - s.First,
 			FullSize:    blockSize + s.End - s.First,
+			IsEvicted:   isEvicted,
 		})
 	}
 	return files, nil

@@ -17,7 +17,7 @@ func (l *Log) cutTail(scan *recoveryScan, rest remainder, rec *Recovery) error {
 	}
 
 	i := l.indexOfSegment(rec.End)
-	if i >= 0 {
+	if i >= 0 && !l.segments[i].evicted() {
 		s := l.segments[i]
 		last := min(dataEnd, s.end())
 		if last > rec.End {

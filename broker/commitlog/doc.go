@@ -20,6 +20,13 @@
 // A sync batch usually begins with a frame of KindSynced, which states up to where the log was durable before.
 // By that, recovery tells damage from the incomplete end that a crash leaves.
 //
+// # Eviction
+//
+// With tiered storage, a copy of the log is kept elsewhere. ReadStretch splits a stretch of the log for that: into the
+// frames with record batches, and an outline, which has all other frames and the headers of the batches. Evict replaces
+// the file of a full segment by its outlines. The segment still belongs to the log, and can be recovered, replayed and
+// verified, since none of that needs records. Only reading a batch returns ErrEvicted.
+//
 // # Invariants
 //
 //	I1. A position that was reported as written or durable stays so while the log is open.

@@ -52,6 +52,9 @@ var (
 	// ErrGone means that the segment was removed. Its content was relocated or is no longer kept.
 	ErrGone = errors.New("the log segment was removed")
 
+	// ErrEvicted means that the record batches of a segment are no longer on this disk. See Evict.
+	ErrEvicted = errors.New("the log segment was evicted to tiered storage")
+
 	// ErrClosed is returned by appends after Close.
 	ErrClosed = errors.New("the log is closed")
 

@@ -111,7 +111,7 @@ func (l *Log) load() error {
 
 	l.segments, l.blankFiles = nil, nil
 	for _, name := range names {
-		if !segmentName.MatchString(name) {
+		if !segmentName.MatchString(name) && !isOutlineInUse(name, names) {
 			continue
 		}
 		path := filepath.Join(l.dir, name)
@@ -132,7 +132,7 @@ func (l *Log) load() error {
 // loadSegment reads the header of a segment file and checks that it belongs to this log. It returns
 // errBlankHeader for a file that holds only zeros.
 func (l *Log) loadSegment(path string) (*segment, error) {
-	first, err := strconv.ParseInt(strings.TrimSuffix(filepath.Base(path), segmentSuffix), 10, 64)
+	first, err := strconv.ParseInt(strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)), 10, 64)
 	if err != nil {
 		return nil, &CorruptError{File: path, Reason: "its name is no log position"}
 	}
@@ -142,7 +142,10 @@ func (l *Log) loadSegment(path string) (*segment, error) {
 	}
 
 	s, err := openSegment(l.fs, path)
+	isOutline := filepath.Ext(path) == outlineSuffix
 	switch {
+	case err != nil && isOutline && !errors.Is(err, errNewerSegment):
+		return corrupt("%v", err)
 	case errors.Is(err, errBlankHeader):
 		if err := l.checkBlankFile(path); err != nil {
 			return nil, err
@@ -159,6 +162,7 @@ func (l *Log) loadSegment(path string) (*segment, error) {
 	case s.first != first:
 		return corrupt("its header says it begins at %d", s.first)
 	}
+	s.path, s.isEvicted = segmentPath(l.dir, first), isOutline
 	return s, nil
 }
 

@@ -7,7 +7,7 @@ import (
 
 // ReadBatch appends the record batch whose frame begins at a position to dst. size is the size of the batch.
 // A batch from a file is checked; one from memory need not be. The error is a *CorruptError if the bytes are not what
-// was written, and ErrGone if the segment was removed.
+// was written, ErrGone if the segment was removed, and ErrEvicted if it was evicted.
 func (l *Log) ReadBatch(dst []byte, queue uint32, position int64, size int) ([]byte, error) {
 	return l.ReadNextBatch(dst, queue, position, size, nil)
 }
@@ -25,11 +25,14 @@ func (l *Log) ReadNextBatch(dst []byte, queue uint32, position int64, size int, 
 		return dst[:n+size], nil
 	}
 
-	l.metrics.diskReads.Inc()
 	s, err := l.segmentOf(position)
 	if err != nil {
 		return dst[:n], err
 	}
+	if s.evicted() {
+		return dst[:n], ErrEvicted
+	}
+	l.metrics.diskReads.Inc()
 	if position+int64(lead+size) > s.end() {
 		return dst[:n], &CorruptError{
 			File:     s.path,

@@ -102,7 +102,7 @@ func (l *Log) Recover(cp Checkpoint) (Recovery, error) {
 // syncing them, and from now on the index relies on them.
 func (l *Log) syncLastBytes(end int64) error {
 	i := l.indexOfSegment(end - 1)
-	if i < 0 {
+	if i < 0 || l.segments[i].evicted() {
 		return nil
 	}
 
@@ -314,6 +314,7 @@ func (l *Log) fileOf(scan *recoveryScan) string {
 
 // Replay calls visit for each frame of the complete append groups from a position to the end of the log. The
 // position has to be the end of a group. isLast is true for the last frame of a group; end is where the frame ends.
+// Of the record batches in evicted segments only the headers are there, and all of a transaction marker.
 func (l *Log) Replay(from int64, visit func(f Frame, isLast bool, end int64) error) error {
 	return l.ReplayTo(from, l.nextPosition, visit)
 }

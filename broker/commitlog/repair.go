@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/penstockio/penstock/broker/disk"
@@ -22,6 +23,12 @@ func (l *Log) Repair(ctx context.Context, e EpochRecord) ([]Mended, error) {
 	report, err := l.Verify(ctx, nil)
 	if err != nil {
 		return nil, err
+	}
+
+	for _, damage := range report.Damage {
+		if filepath.Ext(damage.File) == outlineSuffix {
+			return nil, fmt.Errorf("%s; the object store has an intact copy: use `penstock restore --from`", damage)
+		}
 	}
 
 	var mended []Mended

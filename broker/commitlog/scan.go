@@ -16,11 +16,13 @@ type scanner struct {
 	segment *segment
 	window  []byte
 	first   int64 // position of the window's first byte
+
+	outline *outlineScanner // nil until the segment turns out to be evicted
 }
 
 // enter makes the scanner read another segment.
 func (s *scanner) enter(segment *segment) {
-	s.segment, s.window, s.first = segment, s.window[:0], segment.first
+	s.segment, s.window, s.first, s.outline = segment, s.window[:0], segment.first, nil
 }
 
 // bytes returns n bytes of the segment at a position. They are valid until the next call.
@@ -47,8 +49,21 @@ type invalidFrame struct{ reason string }
 
 func (e invalidFrame) Error() string { return e.reason }
 
-// frame reads and checks the frame at a position. The payload is valid until the next call.
+// frame reads and checks the frame at a position. The payload is valid until the next call. In an evicted segment,
+// record batches have zeros in the place of their records.
 func (s *scanner) frame(position int64) (frameHeader, []byte, error) {
+	if s.outline == nil {
+		h, payload, err := s.storedFrame(position)
+		if !errors.Is(err, ErrEvicted) {
+			return h, payload, err
+		}
+		s.outline = &outlineScanner{fs: s.fs, segment: s.segment}
+	}
+	return s.outline.frame(position)
+}
+
+// storedFrame is frame for a segment that is on the disk.
+func (s *scanner) storedFrame(position int64) (frameHeader, []byte, error) {
 	left := s.segment.end() - position
 	if left < HeaderSize {
 		return frameHeader{}, nil, invalidFrame{"a frame does not fit into the rest of the segment"}
@@ -90,6 +105,10 @@ func newRemainder() remainder { return remainder{synced: -1, dataEnd: -1} }
 // given writer epoch at every place where one can begin, and skips parts of the file that were never written.
 func (s *scanner) search(position int64, epoch uint32, r *remainder) error {
 	f, err := s.segment.file(s.fs)
+	if errors.Is(err, ErrEvicted) { // all of it was durable
+		r.synced = max(r.synced, s.segment.end())
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -98,6 +98,7 @@ type segment struct {
 	mu        sync.Mutex
 	openFile  disk.File
 	isRemoved bool // reads return ErrGone; the caller looks the batch up again, since it may have been relocated
+	isEvicted bool // its outline file stands for it; reads of its bytes return ErrEvicted
 	checked   checkedBatches
 
 	// Batches that are being sent from the file keep it open after the segment was closed.
@@ -115,13 +116,16 @@ func (s *segment) end() int64 { return s.first + s.capacity }
 // fileOffset returns where a position of the log is in the file.
 func (s *segment) fileOffset(position int64) int64 { return blockSize + position - s.first }
 
-// file returns the opened file, or ErrGone if the segment was removed.
+// file returns the opened file. The error is ErrGone if the segment was removed, and ErrEvicted if it was evicted.
 func (s *segment) file(fsys disk.FS) (disk.File, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	if s.isRemoved {
 		return nil, ErrGone
+	}
+	if s.isEvicted {
+		return nil, ErrEvicted
 	}
 	if s.openFile == nil {
 		f, err := fsys.Open(s.path)
@@ -164,6 +168,9 @@ func (s *segment) readAt(fsys disk.FS, b []byte, position int64) error {
 	}
 	if err != nil && s.removed() {
 		return ErrGone
+	}
+	if err != nil && s.evicted() {
+		return ErrEvicted
 	}
 	if err != nil {
 		return fmt.Errorf("reading %s at log position %d: %w", s.path, position, err)

@@ -77,9 +77,11 @@ func (l *Log) Remove(first int64) error {
 	}
 
 	s.setRemoved(true)
-	if err := l.fs.Remove(s.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.setRemoved(false)
-		return fmt.Errorf("removing the log segment %s: %w", s.path, err)
+	for _, path := range []string{s.outlinePath(), s.path} { // a crash during Evict leaves both
+		if err := l.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			s.setRemoved(false)
+			return fmt.Errorf("removing the log segment %s: %w", path, err)
+		}
 	}
 
 	l.segmentsMu.Lock()

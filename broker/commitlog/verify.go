@@ -119,7 +119,11 @@ func (v *verifier) verifySegment(s *segment) error {
 	for position := s.first; position < s.end(); {
 		h, payload, err := sc.frame(position)
 		var invalid invalidFrame
+		var corrupt *CorruptError
 		switch {
+		case errors.As(err, &corrupt): // the outline of an evicted segment
+			v.report.Damage = append(v.report.Damage, Damage{corrupt.File, position, s.end(), corrupt.Reason})
+			return nil
 		case err == nil && h.epoch < v.epoch:
 			invalid.reason = fmt.Sprintf("its writer epoch %d is older than %d", h.epoch, v.epoch)
 		case err != nil && !errors.As(err, &invalid):
@@ -141,7 +145,11 @@ func (v *verifier) verifySegment(s *segment) error {
 		}
 		v.epoch = max(v.epoch, h.epoch)
 		v.count(&h, position, payload)
-		if err := v.pause(int(h.frameSize())); err != nil {
+		bytesRead := int(h.frameSize())
+		if sc.outline != nil {
+			bytesRead = HeaderSize
+		}
+		if err := v.pause(bytesRead); err != nil {
 			return err
 		}
 		position += h.frameSize()
