@@ -125,7 +125,11 @@ func Check(cfg Config, log *slog.Logger) error {
 	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg), checkRocketMQListen(cfg)); err != nil {
 		return err
 	}
-	_, err := resolveSettings(cfg.Settings, log)
+	values, err := resolveSettings(cfg.Settings, log)
+	if err != nil {
+		return err
+	}
+	_, err = tierOptions(cfg.DataDir, values)
 	return err
 }
 
@@ -184,7 +188,12 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 		return nil, err
 	}
 
-	b.store, err = store.Open(cfg.DataDir, storeOptions(cfg, values), log, registerer)
+	options := storeOptions(cfg, values)
+	if options.Tier, err = tierOptions(cfg.DataDir, values); err != nil {
+		return nil, err
+	}
+	options.Tier.IsReadOnly = b.isForTool
+	b.store, err = store.Open(cfg.DataDir, options, log, registerer)
 	if errors.Is(err, disk.ErrLocked) {
 		return nil, fmt.Errorf("%w; stop that process or choose another data-dir", err)
 	}
@@ -244,6 +253,7 @@ func storeOptions(cfg Config, values settings) store.Options {
 // addCoordinators creates the parts that keep topics, consumer groups and transactions.
 func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer prometheus.Registerer) {
 	b.topics = topic.New(b.store, topic.NewDefaults(values.given), log, registerer)
+	b.store.SetRemoteQueues(b.remoteQueues)
 	b.topics.LimitPartitions(values.number(maxPartitions))
 	b.topics.LimitPartitionsForUsers(values.number(maxPartitionsForUsers))
 

@@ -11,21 +11,28 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/disk"
+	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/store/backup"
 )
 
 // restoringFile is in a data directory until its restore is complete. No broker serves clients from it meanwhile.
 const restoringFile = "RESTORING"
 
-// Restore says how a data directory is made from a backup.
+// Restore says how a data directory is made from a backup, or from tiered storage.
 type Restore struct {
 	Backup  string // its folder
 	DataDir string // it must be empty, or not exist
 
+	// Tier has the settings of a broker that name its tiered storage. If it is not nil, it takes the place of Backup. A
+	// broker that still writes there is fenced.
+	Tier map[string]string
+
+	KeyFile string // the key for sealed secrets, which is copied into a data directory that has none; it may be empty
+
 	IsNewCluster bool // the directory gets another cluster id
 
-	// Repair is called if the backup was made from a damaged log, to repair the data directory. nil: such a backup is
-	// refused.
+	// Repair is called if the backup was made from a damaged log, or if tiered storage has lost objects, to repair the
+	// data directory. nil: such a source is refused.
 	Repair func() error
 
 	// Prepare is called with a broker that runs on the restored data, without listeners. It may be nil.
@@ -37,6 +44,10 @@ type Restored struct {
 	Time      time.Time // of the backup
 	ClusterID string
 
+	// MayHaveLost is true if the broker of tiered storage was not stopped at Time, or if damage was given up.
+	MayHaveLost bool
+	Damage      []error // objects of tiered storage that were given up
+
 	// ExpiredTopics have a retention.ms that is shorter than the age of the backup. A broker deletes their records soon
 	// after its start.
 	ExpiredTopics []string
@@ -45,6 +56,10 @@ type Restored struct {
 // Run makes the data directory, and builds its index. Open transactions are aborted, and their producers fenced. If it
 // fails, it leaves the directory empty.
 func (r Restore) Run(ctx context.Context, log *slog.Logger) (Restored, error) {
+	if r.Tier != nil {
+		return r.runFromTier(ctx, log)
+	}
+
 	manifest, err := backup.ReadManifest(r.Backup)
 	if err != nil {
 		return Restored{}, err
@@ -53,11 +68,39 @@ func (r Restore) Run(ctx context.Context, log *slog.Logger) (Restored, error) {
 		return Restored{}, fmt.Errorf("the log was damaged when the backup was made (%s): "+
 			"use an earlier backup, or add --repair to give up the damaged records", manifest.Damage[0])
 	}
+	return r.fillDataDir(func() (Restored, error) { return r.fill(ctx, manifest, log) })
+}
+
+func (r Restore) runFromTier(ctx context.Context, log *slog.Logger) (Restored, error) {
+	if r.IsNewCluster {
+		return Restored{}, errors.New("a restore from tiered storage takes the place of the old broker, so it can't get a " +
+			"new cluster id: for a copy, use penstock backup")
+	}
+	objects, err := openTierStore(r.DataDir, r.Tier)
+	if err != nil {
+		return Restored{}, err
+	}
+	defer objects.Close()
+
+	return r.fillDataDir(func() (Restored, error) {
+		found, err := tiered.Restore{Store: objects, Path: r.DataDir, AcceptsDamage: r.Repair != nil}.Run(ctx, log)
+		if err == nil && len(found.Damage) > 0 {
+			err = r.Repair()
+		}
+		if err != nil {
+			return Restored{}, err
+		}
+		return r.finish(ctx, Restored{Time: found.Time, MayHaveLost: !found.WasStopped, Damage: found.Damage}, log)
+	})
+}
+
+// fillDataDir marks the data directory as being restored for as long as fill runs.
+func (r Restore) fillDataDir(fill func() (Restored, error)) (Restored, error) {
 	if err := r.claimDataDir(); err != nil {
 		return Restored{}, err
 	}
 
-	restored, err := r.fill(ctx, manifest, log)
+	restored, err := fill()
 	if err != nil {
 		return Restored{}, errors.Join(err, r.emptyDataDir())
 	}
@@ -126,10 +169,38 @@ func (r Restore) fill(ctx context.Context, manifest *backup.Manifest, log *slog.
 		}
 	}
 
-	restored := Restored{Time: manifest.Time}
+	return r.finish(ctx, Restored{Time: manifest.Time}, log)
+}
+
+// KeyFile returns where a data directory has the key for sealed secrets.
+func KeyFile(dataDir string) string { return filepath.Join(dataDir, "keys", "secrets.key") }
+
+// copyKey gives the data directory the key for sealed secrets, if it has none.
+func (r Restore) copyKey() error {
+	to := KeyFile(r.DataDir)
+	if own, _ := os.Stat(to); own != nil || r.KeyFile == "" {
+		return nil
+	}
+
+	key, err := os.ReadFile(r.KeyFile)
+	if err != nil {
+		return fmt.Errorf("reading the key for secrets: %w", err)
+	}
+	if err := (disk.OS{}).MkdirAll(filepath.Dir(to)); err != nil {
+		return err
+	}
+	return disk.WriteAtomic(disk.OS{}, to, key)
+}
+
+// finish builds the index of a directory that has its logs, and completes what was found.
+func (r Restore) finish(ctx context.Context, restored Restored, log *slog.Logger) (Restored, error) {
+	if err := r.copyKey(); err != nil {
+		return Restored{}, err
+	}
+
 	var prepareErr error
-	err := rebuildIndex(ctx, r.DataDir, log, func(b *Broker) {
-		restored.ClusterID, restored.ExpiredTopics = b.clusterID, b.topicsKeptShorterThan(time.Since(manifest.Time))
+	err := runStopped(ctx, Config{DataDir: r.DataDir, Settings: r.Tier, rebuildIndex: true}, log, func(b *Broker) {
+		restored.ClusterID, restored.ExpiredTopics = b.clusterID, b.topicsKeptShorterThan(time.Since(restored.Time))
 		if r.Prepare != nil {
 			prepareErr = r.Prepare(b)
 		}

@@ -271,6 +271,9 @@ func (b *Broker) Warnings() (warnings []string) {
 			warnings = append(warnings, "broker listener "+l.Name+": "+l.served.TLS.Warning())
 		}
 	}
+	if err := b.store.TierHealth(); err != nil { // as an error of Health it would take a working broker out of service
+		warnings = append(warnings, err.Error())
+	}
 	if b.txns.IsNearlyFull() {
 		warnings = append(warnings, "there are so many transactional ids that only super users may add more")
 	}

@@ -24,6 +24,7 @@ type Key struct {
 	Doc      string
 	min, max int64      // the values allowed, for the types Int and Long
 	topicKey *topic.Key // the setting of topics for which this is the default; nil: none
+	isSecret bool       // its value is not described
 }
 
 // The names of the settings that the broker uses.
@@ -435,7 +436,7 @@ var brokerKeys = []Key{
 
 // Keys lists all settings, sorted by name: those of the broker itself, and the defaults for topics and share groups.
 var Keys = func() []Key {
-	keys := slices.Concat(brokerKeys, rocketMQKeys, messageKeys)
+	keys := slices.Concat(brokerKeys, rocketMQKeys, messageKeys, tierKeys)
 	for i := range topic.Keys {
 		// log.segment.bytes is a default for topics, too, but it does more.
 		if k := &topic.Keys[i]; k.BrokerKey != "" && k.BrokerKey != segmentBytes {
@@ -466,6 +467,9 @@ func (k *Key) check(value string) error {
 		return nil
 	}
 
+	if k.Type == topic.String {
+		return nil
+	}
 	if k.Type == topic.Boolean {
 		if value != "true" && value != "false" {
 			return fmt.Errorf("broker setting %s=%q: want true or false", k.Name, value)
@@ -592,6 +596,9 @@ func (s settings) describe() []kafka.BrokerSetting {
 			Type:          int8(key.Type),
 			Documentation: key.Doc,
 			IsSet:         isGiven,
+		}
+		if key.isSecret && isGiven {
+			described[i].Value = "[hidden]"
 		}
 	}
 	return described

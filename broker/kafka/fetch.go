@@ -196,6 +196,8 @@ func (f *fetchRequest) addPartition(
 		MaxBytes:      int(reqPartition.PartitionMaxBytes),
 		ReadCommitted: f.body.IsolationLevel == readCommitted,
 		AllowFiles:    f.request.canSendFiles,
+
+		SkipsDownloads: true,
 	})
 	f.partitions = append(f.partitions, respPartition)
 	f.topics = append(f.topics, t)

@@ -111,13 +111,19 @@ func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[partitionName]bool {
 	return repeated
 }
 
+// tieredStore is a store that may have tiered storage.
+type tieredStore interface {
+	LocalStart(queue.ID) (int64, error)
+	LastUploaded(queue.ID) (int64, error)
+}
+
 // listOffset fills in the offset that is asked for.
 func (s *Server) listOffset(
 	r *request, topicName string,
 	reqPartition *kmsg.ListOffsetsRequestTopicPartition, respPartition *kmsg.ListOffsetsResponseTopicPartition,
 ) error {
 	req := r.body.(*kmsg.ListOffsetsRequest)
-	_, q, err := s.findPartition(r, access.Describe, topicName, reqPartition.Partition)
+	t, q, err := s.findPartition(r, access.Describe, topicName, reqPartition.Partition)
 	if err != nil {
 		return err
 	}
@@ -135,13 +141,21 @@ func (s *Server) listOffset(
 	if req.IsolationLevel == readCommitted {
 		end = bounds.LastStable
 	}
+	tiers, isTiered := s.store.(tieredStore)
 	offset, timestamp := int64(-1), int64(-1)
 	switch reqPartition.Timestamp {
 	case latestOffset:
 		offset = end
-	case earliestOffset, earliestLocalOffset:
+	case earliestOffset:
 		offset = bounds.LogStart
-	case latestTieredOffset: // there is no tiered storage
+	case earliestLocalOffset:
+		if offset = bounds.LogStart; isTiered {
+			offset, err = tiers.LocalStart(q)
+		}
+	case latestTieredOffset:
+		if isTiered && t.Config.RemoteStorage {
+			offset, err = tiers.LastUploaded(q)
+		}
 	case maxTimestampOffset:
 		offset, timestamp, err = s.searchByTime(r, func() (int64, int64, error) { return s.store.MaxTimestamp(r.ctx, q) })
 	default:

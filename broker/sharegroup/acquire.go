@@ -198,6 +198,8 @@ func (a *acquisition) read(from, before int64) error {
 		MaxBytes:      allowed.Bytes,
 		MaxFirstBatch: allowed.MaxFirstBatch,
 		ReadCommitted: g.settings.readsCommitted,
+
+		SkipsDownloads: true, // the group's lock is held
 	}
 	if allowed.hasRead {
 		cursor.MaxFirstBatch = allowed.Bytes
@@ -221,6 +223,9 @@ func (a *acquisition) read(from, before int64) error {
 		return nil
 	case len(part.Batches) == 0:
 		a.isBlocked = true
+		if part.Downloaded != nil {
+			a.partition.readyAfter(part.Downloaded)
+		}
 		return part.Err
 	}
 

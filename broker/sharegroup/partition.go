@@ -28,6 +28,8 @@ type partition struct {
 	isDamaged bool // see errDamaged
 	isReady   bool // guarded by the lock of the ready list
 
+	awaitsDownload bool // see readyAfter
+
 	progress
 	storedNext int64 // what next is after a restart
 

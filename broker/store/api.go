@@ -120,6 +120,10 @@ type Cursor struct {
 
 	// MaxFirstBatch is the size up to which the first batch of a result may be copied into memory; 0: any. See Part.IsHeldBack.
 	MaxFirstBatch int
+
+	// SkipsDownloads makes Read end before a batch that has to come from tiered storage, even if the part is empty then. The
+	// download goes on, and Wait waits for it. Otherwise Read does.
+	SkipsDownloads bool
 }
 
 // Bounds are the offsets at which a queue begins and ends.
@@ -167,6 +171,10 @@ type Part struct {
 	Err     error                // such as ErrNoQueue, *OffsetError or *commitlog.CorruptError; then there are no batches
 
 	IsHeldBack bool // the part is empty because its first batch is above Cursor.MaxFirstBatch
+
+	// Downloaded is not nil if the part is empty because of Cursor.SkipsDownloads. It is closed when another Read may get
+	// further. During an outage it may stay open, so wait for it no longer than DownloadRetry.
+	Downloaded <-chan struct{}
 }
 
 // Size returns how many bytes of batches the part has, and how much memory they and its aborted transactions take.

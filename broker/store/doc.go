@@ -33,6 +33,7 @@
 //     and scrubbing.
 //   - broker/store/repair verifies and repairs the data of a stopped broker.
 //   - broker/store/backup copies the logs of a running broker.
+//   - broker/internal/tiered keeps a copy of the logs in an object store, and reads the batches that have left the disk.
 //
 // # Invariants
 //

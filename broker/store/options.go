@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/broker/store/maintenance"
 )
@@ -12,6 +13,7 @@ import (
 type Options struct {
 	Directory   datadir.Options     // files, and the memory for them
 	Maintenance maintenance.Options // the work in the background
+	Tier        tiered.Options      // the copy of the logs in an object store
 
 	MaxProducers  int           // idempotent producers whose state is kept in memory; default 50,000
 	FlushLogBytes int64         // the index is flushed after so much log; default 512 MiB

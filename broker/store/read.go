@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/broker/buffer"
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/index"
+	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/batches"
 )
@@ -67,6 +68,7 @@ func (s *Store) Read(ctx context.Context, budget int, at ...Cursor) (*Result, er
 	}
 
 	r := &reading{
+		ctx:    ctx,
 		store:  s,
 		budget: budget,
 		it:     s.batches.Iterator(),
@@ -108,6 +110,7 @@ func (s *Store) beginPart(c Cursor) Part {
 
 // reading is a Read in progress.
 type reading struct {
+	ctx    context.Context
 	store  *Store
 	budget int
 	it     batches.Iterator
@@ -120,6 +123,8 @@ type reading struct {
 	abortedBytes int    // what aborted transactions count for the budget
 	stretches    []stretch
 	partStart    int // the first stretch of the current part
+
+	downloaded <-chan struct{} // see Part.Downloaded; it is from before the last attempt to read an evicted batch
 }
 
 // stretch is batches that stand side by side in the buffer, or one batch in its file.
@@ -150,6 +155,9 @@ func (r *reading) readPart(c Cursor, p *Part) {
 	readTo, p.Err = r.addBatches(c, end)
 	if errors.Is(p.Err, errHeldBack) {
 		p.IsHeldBack, p.Err = true, nil
+	}
+	if errors.Is(p.Err, tiered.ErrDownloading) {
+		p.Downloaded, p.Err = r.downloaded, nil
 	}
 	if !c.ReadCommitted || readTo <= c.Offset {
 		return
@@ -250,6 +258,9 @@ func (r *reading) addBatch(c Cursor, e *index.Entry) (bool, error) {
 		ahead = &r.coldAhead
 	}
 	grown, err := r.store.batches.LogOf(e.Store).ReadNextBatch(r.buffer, uint32(c.Queue), e.Position, e.Size, ahead)
+	if errors.Is(err, commitlog.ErrEvicted) {
+		grown, err = r.readEvicted(c, e)
+	}
 	if err != nil || !hasRecordFrom(grown[start:], e, c.Offset) {
 		return false, err
 	}

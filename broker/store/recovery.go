@@ -38,6 +38,9 @@ func (s *Store) recoverAndLoad(ctx context.Context) error {
 	if err := s.resetIndexIfSegmentsAreMissing(&r); err != nil {
 		return err
 	}
+	if err := s.prepareTier(); err != nil {
+		return err
+	}
 
 	if err := s.load(ctx, &r); err != nil {
 		return err

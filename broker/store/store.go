@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/backup"
 	"github.com/penstockio/penstock/broker/store/batches"
@@ -36,6 +37,9 @@ type Store struct {
 	maintenance *maintenance.Maintainer
 	failedDrops failedDrops
 	heldFrom    func(queue.ID) (int64, error) // set by SetRetentionHold
+
+	tier         *tiered.Tier                       // nil without tiered storage
+	remoteQueues func() map[queue.ID]LocalRetention // set by SetRemoteQueues
 
 	health    health
 	lifecycle struct {
@@ -75,12 +79,15 @@ func Open(path string, o Options, logger *slog.Logger, registerer prometheus.Reg
 		damage:   batches.NewDamage(path, logger),
 		machines: stateMachines{byKind: map[commitlog.Kind]StateMachine{}},
 		waiters:  newWaiters(),
+
+		remoteQueues: func() map[queue.ID]LocalRetention { return nil },
 	}
 	s.usage = batches.NewUsage(s.batches)
 	s.metrics = newMetrics(registerer, s)
 	s.applier = newApplier(s)
 	s.sequencer = newSequencer(s)
-	s.maintenance = maintenance.New(o.Maintenance, maintenance.Data{
+
+	data := maintenance.Data{
 		Dir:     dir,
 		Queues:  s.queues,
 		Batches: s.batches,
@@ -89,7 +96,14 @@ func Open(path string, o Options, logger *slog.Logger, registerer prometheus.Reg
 		Live:    maintainedStore{s},
 
 		SnapshotOwners: s.machines.snapshotOwners,
-	}, logger, registerer)
+		RemoteQueues:   func() map[queue.ID]LocalRetention { return s.remoteQueues() },
+	}
+	if o.Tier.Store != nil {
+		s.tier = tiered.New(dir, o.Tier, logger, registerer)
+		data.Tier = s.tier
+	}
+	s.batches.Evicted = evictedBatches{s.tier}
+	s.maintenance = maintenance.New(o.Maintenance, data, logger, registerer)
 	return s, nil
 }
 
@@ -97,7 +111,20 @@ func Open(path string, o Options, logger *slog.Logger, registerer prometheus.Reg
 func (s *Store) Meta() datadir.Meta { return s.dir.Meta }
 
 // OpenBackup returns what is durable now, to be copied. The store must have started.
-func (s *Store) OpenBackup() (*backup.Source, error) { return backup.OpenSource(s.dir) }
+func (s *Store) OpenBackup() (*backup.Source, error) {
+	if s.tier == nil {
+		return backup.OpenSource(s.dir)
+	}
+
+	resume := s.tier.PostponeDeletions()
+	source, err := backup.OpenSource(s.dir)
+	if err != nil {
+		resume()
+		return nil, err
+	}
+	source.Download, source.OnClose = s.tier.Download, resume
+	return source, nil
+}
 
 // Start recovers the store and begins to accept appends, see [API].
 func (s *Store) Start(ctx context.Context) error {
@@ -115,6 +142,11 @@ func (s *Store) Start(ctx context.Context) error {
 
 	if err := s.raiseNextOffsets(); err != nil {
 		return err
+	}
+	if s.tier != nil {
+		if err := s.tier.Start(); err != nil {
+			return err
+		}
 	}
 	s.maintenance.Start()
 	return nil
@@ -145,8 +177,16 @@ func (s *Store) Close(ctx context.Context) error {
 	s.lifecycle.phase = phaseClosed
 
 	s.waiters.close()
+	if s.tier != nil {
+		s.tier.Stop() // first, since maintenance may be waiting for a download
+	}
 	s.maintenance.Stop()
+
 	logsErr := s.dir.CloseLogs()
+	if s.tier != nil {
+		s.tier.Close()
+		_ = s.dir.CloseLogs() // the files that the last upload has opened; the first call has returned any failure
+	}
 	if errors.As(logsErr, new(*commitlog.FailedError)) {
 		logsErr = nil // a fenced log was reported when it failed
 	}

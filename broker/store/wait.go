@@ -134,7 +134,11 @@ func (s *Store) Wait(ctx context.Context, minBytes int, at ...Cursor) error {
 	}
 
 	// Bytes that come from now on are counted by the applier, those before the ends here.
-	bytes, err := s.readableBytes(at, ends, enough)
+	var downloaded <-chan struct{}
+	if s.tier != nil {
+		downloaded = s.tier.Changed()
+	}
+	bytes, hasDownloads, err := s.readableBytes(at, ends, enough)
 	if err != nil {
 		return err
 	}
@@ -142,8 +146,12 @@ func (s *Store) Wait(ctx context.Context, minBytes int, at ...Cursor) error {
 	w.count(bytes)
 	s.waiters.mu.Unlock()
 
+	if !hasDownloads {
+		downloaded = nil
+	}
 	select {
 	case <-w.woken:
+	case <-downloaded:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -206,21 +214,31 @@ func (w *waiters) remove(gone *waiter, at []Cursor) {
 	}
 }
 
-// readableBytes adds up the sizes of the batches between cursors and ends. It stops when there are enough.
-func (s *Store) readableBytes(at []Cursor, ends []int64, enough int64) (bytes int64, err error) {
+// readableBytes adds up the sizes of the batches between cursors and ends. It stops when there are enough. Cursors that
+// await a download count nothing.
+func (s *Store) readableBytes(at []Cursor, ends []int64, enough int64) (bytes int64, hasDownloads bool, err error) {
 	it := s.batches.Iterator()
 	defer it.CloseQuietly()
 	for i, c := range at {
 		if c.Offset >= ends[i] {
 			continue
 		}
+		awaits, err := s.awaitsDownload(&it, c)
+		if awaits {
+			hasDownloads = true
+			continue
+		}
+		if err != nil {
+			return bytes, hasDownloads, err
+		}
+
 		n, err := bytesBetween(&it, c.Queue, c.Offset, ends[i], enough-bytes)
 		bytes += n
 		if err != nil || bytes >= enough {
-			return bytes, err
+			return bytes, hasDownloads, err
 		}
 	}
-	return bytes, nil
+	return bytes, hasDownloads, nil
 }
 
 // bytesBetween adds up the sizes of a queue's batches between two offsets. It stops when there are enough.

@@ -29,6 +29,11 @@ type Config struct {
 	DeleteRetentionMs  int64
 	MinDirtyRatio      float64
 
+	// With RemoteStorage, records leave the disk for tiered storage by these limits. Negative ones are no limits.
+	RemoteStorage       bool
+	LocalRetentionMs    int64
+	LocalRetentionBytes int64
+
 	ReadPartitions  int32 // as it is set; the topic's record has the numbers that are in effect
 	WritePartitions int32
 	TransitGroups   []string // sorted; none: it is no transit topic
@@ -95,6 +100,9 @@ func (d Defaults) resolve(own map[string]string) Config {
 		MaxCompactionLagMs:   number(MaxCompactionLagMs),
 		DeleteRetentionMs:    number(DeleteRetentionMs),
 		MinDirtyRatio:        dirtyRatio,
+		RemoteStorage:        value(RemoteStorageEnable) == "true",
+		LocalRetentionMs:     number(LocalRetentionMs),
+		LocalRetentionBytes:  number(LocalRetentionBytes),
 		ReadPartitions:       int32(number(ReadPartitions)),
 		WritePartitions:      int32(number(WritePartitions)),
 		TransitGroups:        parseGroups(value(TransitGroups)),

@@ -15,6 +15,9 @@ const (
 	MinCompactionLagMs     = "min.compaction.lag.ms"
 	MaxCompactionLagMs     = "max.compaction.lag.ms"
 	MinCleanableDirtyRatio = "min.cleanable.dirty.ratio"
+	RemoteStorageEnable    = "remote.storage.enable"
+	LocalRetentionMs       = "local.retention.ms"
+	LocalRetentionBytes    = "local.retention.bytes"
 )
 
 // The settings that Kafka does not have.
@@ -136,22 +139,22 @@ var Keys = []Key{
 		Doc:  "Kept for other brokers.",
 	},
 	{
-		Name:      "local.retention.bytes",
+		Name:      LocalRetentionBytes,
 		Type:      Long,
 		Default:   "-2",
 		BrokerKey: "log.local.retention.bytes",
 		min:       -2,
 		max:       math.MaxInt64,
-		Doc:       "Kept for other brokers.",
+		Doc:       "With remote.storage.enable, how many bytes of a partition stay on the disk; -2: all that it keeps.",
 	},
 	{
-		Name:      "local.retention.ms",
+		Name:      LocalRetentionMs,
 		Type:      Long,
 		Default:   "-2",
 		BrokerKey: "log.local.retention.ms",
 		min:       -2,
 		max:       math.MaxInt64,
-		Doc:       "Kept for other brokers.",
+		Doc:       "With remote.storage.enable, how long records stay on the disk; -2: as long as they are kept.",
 	},
 	{
 		Name:      MaxCompactionLagMs,
@@ -274,10 +277,10 @@ var Keys = []Key{
 		Doc:     "Kept for other brokers.",
 	},
 	{
-		Name:    "remote.storage.enable",
+		Name:    RemoteStorageEnable,
 		Type:    Boolean,
 		Default: "false",
-		Doc:     "Kept for other brokers.",
+		Doc:     "Let records leave the disk for tiered storage, if the broker has that.",
 	},
 	{
 		Name:      RetentionBytes,

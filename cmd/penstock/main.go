@@ -39,6 +39,7 @@ func rootCommand() *cobra.Command {
 		nodeCommand("worker", "Run a worker that uses a Kafka cluster or a penstock broker", workerParts),
 		logCommand(),
 		restoreCommand(),
+		tierCommand(),
 		&cobra.Command{
 			Use:   "version",
 			Short: "Print version and build",

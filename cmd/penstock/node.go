@@ -309,6 +309,10 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		options.NodeCheck = n.broker.Health
 		options.DataDir = n.settings.get("data-dir", defaultDataDir)
 		options.BackupDirs = kafka.SplitList(properties["broker.backup.dirs"])
+		if folder := broker.TierFolder(properties["broker."+broker.TierURL]); folder != "" {
+			options.BackupDirs = append(options.BackupDirs, folder) // connectors must not reach it either
+		}
+		n.remindOfKey()
 		options.NewGroupConverters = newGroupConverters()
 	} else {
 		options.AccessTopic = n.accessTopic()

@@ -14,13 +14,17 @@ import (
 
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/store/backup"
+	"github.com/penstockio/penstock/cmd/penstock/cli"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker"
 )
 
 // restoreTool is the command penstock restore, with its arguments.
 type restoreTool struct {
 	backup           string
+	tierURL          string
+	keyFile          string
 	configFile       string
 	dataDir          string
 	isNewCluster     bool
@@ -32,31 +36,47 @@ type restoreTool struct {
 func restoreCommand() *cobra.Command {
 	var r restoreTool
 	command := &cobra.Command{
-		Use:   "restore FOLDER",
-		Short: "Make a new data directory from a backup",
+		Use:   "restore [FOLDER]",
+		Short: "Make a new data directory from a backup, or from tiered storage",
 		Long: `Checks a backup of penstock backup, and copies it into an empty data directory. Run it as the user of the server,
 and stop all workers of the old server first.
 
+With --from in the place of FOLDER it restores from tiered storage, with the settings broker.tier.* of the configuration.
+It fences the old broker and downloads no records. The exit status is 8 if the restore has worked, but the old broker was
+not stopped, so that its last writes may be lost.
+
 Connectors come back stopped, since their targets are ahead of the backup, and some may have been deleted since. Open
 transactions are aborted. Consumers and sinks learn from a new leader epoch that offsets come again.`,
-		Args: cobra.ExactArgs(1),
+		Args: func(command *cobra.Command, args []string) error {
+			if r.tierURL != "" {
+				return cobra.ExactArgs(0)(command, args)
+			}
+			return cobra.ExactArgs(1)(command, args)
+		},
 		RunE: func(command *cobra.Command, args []string) error {
-			r.backup = args[0]
+			if len(args) > 0 {
+				r.backup = args[0]
+			}
 			return toolFunc(r.run).run(command, args)
 		},
 	}
 
 	flags := command.Flags()
-	flags.StringVar(&r.configFile, "config", "", "configuration file of the server, for data-dir and config.storage.topic")
+	flags.StringVar(&r.tierURL, "from", "", "URL of tiered storage: s3://bucket/prefix or file:///folder")
+	flags.StringVar(&r.keyFile, "key-file", "", "copy of the old server's keys/secrets.key, which tiered storage does not have")
+	flags.StringVar(&r.configFile, "config", "", "configuration file of the server, for data-dir, config.storage.topic and broker.tier.*")
 	flags.StringVar(&r.dataDir, "data-dir", "", "empty or new folder (default: from the configuration, or ./penstock-data)")
 	flags.BoolVar(&r.isNewCluster, "new-cluster-id", false, "for a copy that runs beside the original")
 	flags.BoolVar(&r.startsConnectors, "start-connectors", false, "leave the connectors in the states that they had")
-	flags.BoolVar(&r.repairs, "repair", false, "accept a backup of a damaged log, and give up the damaged records")
+	flags.BoolVar(&r.repairs, "repair", false, "accept a damaged log or damaged objects, and give up their records")
 	flags.BoolVar(&r.onlyVerifies, "verify-only", false, "compare the backup with its checksums, and write nothing")
 	return command
 }
 
 func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) error {
+	if r.onlyVerifies && r.tierURL != "" {
+		return (&tierTool{configFile: r.configFile, url: r.tierURL}).inspectWith(broker.VerifyTier)(ctx, out, log)
+	}
 	if r.onlyVerifies {
 		return verifyBackup(ctx, out, r.backup)
 	}
@@ -69,7 +89,13 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 		r.dataDir = s.get("data-dir", defaultDataDir)
 	}
 
-	restore := broker.Restore{Backup: r.backup, DataDir: r.dataDir, IsNewCluster: r.isNewCluster}
+	if r.keyFile != "" {
+		if _, err := providers.ReadKeyring(r.keyFile); err != nil {
+			return fmt.Errorf("checking --key-file: %w", err)
+		}
+	}
+
+	restore := broker.Restore{Backup: r.backup, DataDir: r.dataDir, KeyFile: r.keyFile, IsNewCluster: r.isNewCluster}
 	if r.repairs {
 		restore.Repair = func() error { return repairLog(ctx, out, log, r.dataDir) }
 	}
@@ -81,12 +107,46 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 		}
 	}
 
-	restored, err := restore.Run(ctx, log)
+	if r.tierURL == "" {
+		restored, err := restore.Run(ctx, log)
+		if err != nil {
+			return fmt.Errorf("restoring %s: %w", r.backup, err)
+		}
+		r.report(out, restored, stopped)
+		return nil
+	}
+
+	var restored broker.Restored
+	err = s.withTierSettings(r.tierURL, func(settings map[string]string) (err error) {
+		restore.Tier = settings
+		restored, err = restore.Run(ctx, log)
+		return err
+	})
 	if err != nil {
-		return fmt.Errorf("restoring %s: %w", r.backup, err)
+		return fmt.Errorf("restoring from tiered storage: %w", err)
 	}
 	r.report(out, restored, stopped)
-	return nil
+	return r.reportTier(out, restored, s)
+}
+
+// reportTier adds what is particular to a restore from tiered storage. Its error says what may be lost.
+func (r *restoreTool) reportTier(out io.Writer, restored broker.Restored, s *settings) error {
+	fmt.Fprintf(out, "The records are still in tiered storage: start the server with broker.tier.url=%s.\n", r.tierURL)
+	if r.keyFile == "" && s.get("secrets.key.file", "") == "" {
+		fmt.Fprintf(out, "No --key-file was given. Before the start, copy the old server's key to %s, "+
+			"or its sealed secrets can't be read.\n", broker.KeyFile(r.dataDir))
+	}
+	for _, err := range restored.Damage {
+		fmt.Fprintf(out, "Given up, with all that depends on it: %v\n", err)
+	}
+
+	if !restored.MayHaveLost {
+		fmt.Fprintln(out, "The old broker was stopped then. Nothing is lost, unless it has run without tiered storage since.")
+		return nil
+	}
+	return cli.MayHaveLostf("the restore is complete, but what the old broker acknowledged after %s (%v ago) is lost. "+
+		"While its uploads worked, that is the last broker.tier.upload.ms of its writes",
+		restored.Time.Format(time.RFC3339), time.Since(restored.Time).Round(time.Second))
 }
 
 func stopConnectors(ctx context.Context, b *broker.Broker, s *settings, log *slog.Logger) ([]string, error) {

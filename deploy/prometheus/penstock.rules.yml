@@ -38,6 +38,24 @@ groups:
           summary: "An fsync of the broker takes more than 250 ms on average"
           description: "The disk of {{ $labels.instance }} is slow, and every producer waits for it."
           advice: "See what else uses the disk, and whether the volume has reached a limit of its provider."
+      - alert: PenstockTierBehind
+        expr: 'penstock_tier_upload_lag_seconds > 120'
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Uploads to tiered storage are more than two minutes behind"
+          description: "Tiered storage lacks the recent data of {{ $labels.instance }}, which a loss of its disk would lose."
+          advice: "GET /health of that node says why if uploads fail. Otherwise they are too slow, or the first one still runs."
+      - alert: PenstockTierLostObjects
+        expr: 'penstock_tier_lost_objects > 0'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Tiered storage has lost records that are no longer on the disk"
+          description: "Objects of {{ $labels.instance }} are missing in tiered storage."
+          advice: "Run penstock tier verify, put the objects back, and remove lifecycle rules from the bucket."
       - alert: PenstockWorkerOutOfGroup
         expr: 'penstock_worker_joined == 0'
         for: 3m

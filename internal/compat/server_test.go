@@ -3,6 +3,7 @@ package compat
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/api"
@@ -46,25 +48,51 @@ func TestServerOpensItsStoredData(t *testing.T) {
 	}
 
 	forEachArchive(t, "server", store, func(t *testing.T, w workspace, r release) {
-		s := startSecuredServer(t, w)
-
-		current := facts{}
-		s.continueConnectors(t, current)
-		s.continueTransactions(t, current)
-		s.continueShareGroup(t, current)
-		s.continueSchemas(t, current)
-		s.observeAccess(t, current)
-		s.observeTopics(t, current)
-
-		r.expectSame(t, "server.txt", current)
+		r.expectSame(t, "server.txt", startSecuredServer(t, w).continueAll(t))
 	})
 }
 
-func startSecuredServer(t *testing.T, w workspace) *securedServer {
+// TestStoredDataIsUploadedAndRestored switches tiered storage on for the data of each release, and loses the disk.
+func TestStoredDataIsUploadedAndRestored(t *testing.T) {
+	tier.In(t, tier.Chaos)
+	if isRecording() {
+		t.Skip("it has no archive of its own")
+	}
+
+	forEachArchive(t, "server", nil, func(t *testing.T, w workspace, r release) {
+		url := "file://" + t.TempDir()
+		check(t, startSecuredServer(t, w, "broker.tier.url="+url).Stop())
+		check(t, os.Rename(w.path("data"), w.path("lost")))
+
+		restore := broker.Restore{
+			Tier:    map[string]string{broker.TierURL: url},
+			DataDir: w.path("data"),
+			KeyFile: broker.KeyFile(w.path("lost")),
+		}
+		_, err := restore.Run(t.Context(), slog.New(slog.DiscardHandler))
+		check(t, err)
+
+		r.expectSame(t, "server.txt", startSecuredServer(t, w, "broker.tier.url="+url).continueAll(t))
+	})
+}
+
+func (s *securedServer) continueAll(t *testing.T) facts {
+	current := facts{}
+	s.continueConnectors(t, current)
+	s.continueTransactions(t, current)
+	s.continueShareGroup(t, current)
+	s.continueSchemas(t, current)
+	s.observeAccess(t, current)
+	s.observeTopics(t, current)
+	return current
+}
+
+func startSecuredServer(t *testing.T, w workspace, settings ...string) *securedServer {
 	passwordFile := filepath.Join(t.TempDir(), "password")
 	check(t, os.WriteFile(passwordFile, []byte(password), 0o600))
 
-	server := newServer(t, w, []string{"file"}, "bootstrap.user=admin", "bootstrap.password.file="+passwordFile)
+	settings = append(settings, "bootstrap.user=admin", "bootstrap.password.file="+passwordFile)
+	server := newServer(t, w, []string{"file"}, settings...)
 	server.Args = append(server.Args, "--broker-listen", "SASL_PLAINTEXT://"+server.Broker)
 	server.Start(t)
 

@@ -90,7 +90,8 @@ func metricCells(name, kind string, labels []string) []string {
 
 func allMetrics(t *testing.T) catalog {
 	all, log := catalog{}, slog.New(slog.DiscardHandler)
-	b, err := broker.Open(broker.Config{DataDir: t.TempDir(), RocketMQListen: "127.0.0.1:0"}, log, all)
+	settings := map[string]string{broker.TierURL: "file://" + t.TempDir()}
+	b, err := broker.Open(broker.Config{DataDir: t.TempDir(), RocketMQListen: "127.0.0.1:0", Settings: settings}, log, all)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,6 +125,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 		{"The broker", "broker"},
 		{"The listener for RocketMQ clients", "rocketmq"},
 		{"The broker's storage", "store|log|cold_log"},
+		{"Tiered storage", "tier"},
 		{"Every node", `\w+`},
 	} {
 		page.AddTable(section[0], "metric", "type", "labels", "meaning")

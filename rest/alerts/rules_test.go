@@ -93,6 +93,12 @@ var cases = map[string][]history{
 		{syncTime: line(0, 30), syncs: line(0, 10000)},
 		{syncTime: change(33, 0, 9), syncs: change(33, 0, 1)}, // one slow fsync of an idle broker
 	},
+	"PenstockTierBehind": {
+		{"penstock_tier_upload_lag_seconds{}": line(0, 60)},
+		{"penstock_tier_upload_lag_seconds{}": always(5)},
+		{"penstock_tier_upload_lag_seconds{}": change(39, 5, 130)},
+	},
+	"PenstockTierLostObjects": {{"penstock_tier_lost_objects{}": change(35, 0, 1)}, {"penstock_tier_lost_objects{}": always(0)}},
 	"PenstockWorkerOutOfGroup": {
 		{"penstock_worker_joined{}": change(35, 1, 0)},
 		{"penstock_worker_joined{}": change(39, 1, 0)},

@@ -2,7 +2,8 @@
 // docs/formats/backup.md describes the files.
 //
 // A backup holds what a power cut at one moment would have left of both logs. Durable bytes never change, so they are
-// copied while writers go on. The index is left out, since it follows from the logs.
+// copied while writers go on. The index is left out, since it follows from the logs. Segments that were evicted to tiered
+// storage are downloaded.
 //
 // Invariants:
 //

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/disk"
@@ -21,6 +22,11 @@ import (
 type Source struct {
 	Manifest Manifest // Write completes it
 
+	// Download returns the record batches of an evicted segment, see commitlog.SegmentFile.Rebuild. OnClose is called by
+	// Close. Both are nil without tiered storage.
+	Download func(ctx context.Context, locator []byte) ([]byte, error)
+	OnClose  func()
+
 	files []commitlog.SegmentFile // those of Manifest.Files that have not been copied yet
 }
 
@@ -30,7 +36,7 @@ func OpenSource(dir *datadir.Dir) (*Source, error) {
 	defer dir.ColdLog.PostponeRemovals()()
 
 	m := Manifest{Format: manifestFormat, Time: dir.Options().Now().UTC(), Meta: dir.Meta}
-	m.LogEnd, m.ColdLogEnd = durableEnds(dir.Log.Durable, dir.ColdLog.Durable)
+	m.LogEnd, m.ColdLogEnd = DurableEnds(dir)
 
 	main, mainErr := dir.Log.OpenFiles(m.LogEnd)
 	cold, coldErr := dir.ColdLog.OpenFiles(m.ColdLogEnd)
@@ -49,6 +55,11 @@ func OpenSource(dir *datadir.Dir) (*Source, error) {
 		s.Manifest.Files = append(s.Manifest.Files, file)
 	}
 	return s, nil
+}
+
+// DurableEnds returns the positions up to which both logs of a directory were durable at the same moment.
+func DurableEnds(dir *datadir.Dir) (main, cold int64) {
+	return durableEnds(dir.Log.Durable, dir.ColdLog.Durable)
 }
 
 // durableEnds returns the ends that both logs had at the same moment (invariant 1). The end of the cold log moves only
@@ -79,6 +90,10 @@ func openKey(dir *datadir.Dir) ([]commitlog.SegmentFile, error) {
 
 // Close closes the files that were not copied.
 func (s *Source) Close() error {
+	if s.OnClose != nil {
+		s.OnClose()
+	}
+
 	files := s.files
 	s.files = nil
 	return commitlog.CloseFiles(files)
@@ -93,8 +108,8 @@ func (s *Source) Write(ctx context.Context, folder string, progress func(int64))
 		s.files = s.files[1:]
 
 		err := createFile(filepath.Join(folder, file.Name), file.Size, func(w io.Writer) (err error) {
-			// The file of a segment may end early. The log reads zeros there.
-			content := io.MultiReader(io.NewSectionReader(source, 0, file.Size), zeros{})
+			content, release := s.contentOf(ctx, source)
+			defer release()
 			file.checksum, err = copyWithChecksum(ctx, w, io.LimitReader(content, file.Size), progress)
 			return err
 		})
@@ -107,6 +122,24 @@ func (s *Source) Write(ctx context.Context, folder string, progress func(int64))
 		return fmt.Errorf("reading the copy: %w", err)
 	}
 	return m.write(folder)
+}
+
+// contentOf returns the content of a segment's file. That of an evicted segment is downloaded, so a backup needs no tiered
+// storage. The caller calls release when it has read enough.
+func (s *Source) contentOf(ctx context.Context, f commitlog.SegmentFile) (content io.Reader, release func()) {
+	if !f.IsEvicted { // the file may end early, and the log reads zeros there
+		return io.MultiReader(io.NewSectionReader(f, 0, f.DurableSize), zeros{}), func() {}
+	}
+
+	r, w := io.Pipe()
+	var rebuilding sync.WaitGroup
+	rebuilding.Go(func() {
+		w.CloseWithError(f.Rebuild(w, func(locator []byte) ([]byte, error) { return s.Download(ctx, locator) }))
+	})
+	return r, func() {
+		r.Close()
+		rebuilding.Wait()
+	}
 }
 
 // zeros is an endless reader of zeros.

@@ -124,6 +124,18 @@ func (u *Usage) EachQueue(s Segment, f func(queue.ID, index.SegmentUsage) bool) 
 	return errors.Join(it.Error(), it.Close())
 }
 
+// Of returns what a queue has in a segment, as far as EachQueue sees it. It is safe for concurrent use.
+func (u *Usage) Of(s Segment, q queue.ID) (index.SegmentUsage, error) {
+	b := &block{blockKey: blockKey{s, q - q%index.QueuesPerSegmentKey}}
+	if err := b.read(u.reader.Index); err != nil {
+		return index.SegmentUsage{}, err
+	}
+	if i, isFound := b.find(q); isFound {
+		return b.usages[i], nil
+	}
+	return index.SegmentUsage{}, nil
+}
+
 // Add counts a batch that the index names from now on.
 func (u *Usage) Add(q queue.ID, e *index.Entry) error {
 	segment, err := u.segmentOf(e)

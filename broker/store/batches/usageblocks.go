@@ -91,7 +91,7 @@ func (c *blockCache) get(s Segment, q queue.ID) (*block, error) {
 
 	b = &block{blockKey: key}
 	if !isOfNewest || !c.hasAllNewest {
-		if err := c.read(b); err != nil {
+		if err := b.read(c.reader.Index); err != nil {
 			return nil, fmt.Errorf("reading what queue %d keeps in the segment at %d: %w", q, s.First, err)
 		}
 	}
@@ -103,8 +103,8 @@ func (c *blockCache) get(s Segment, q queue.ID) (*block, error) {
 	return b, nil
 }
 
-func (c *blockCache) read(b *block) error {
-	value, err := c.reader.Index.Get(index.SegmentKey(b.segment.Store, b.segment.First, uint32(b.firstQueue)))
+func (b *block) read(db *index.DB) error {
+	value, err := db.Get(index.SegmentKey(b.segment.Store, b.segment.First, uint32(b.firstQueue)))
 	if errors.Is(err, index.ErrNotFound) {
 		return nil
 	}

@@ -6,6 +6,7 @@
 //	meta       identities, the last writer epoch and the leader epoch, as JSON
 //	place      tells a copy of the directory from the original
 //	reserve    disk space that is kept for the time when the disk is full
+//	tier       tells its own claims of tiered storage from others, if it has ever used that
 //	log/       the segments of the main log
 //	log/cold/  the segments of the cold log
 //	index/     the index, a Pebble database

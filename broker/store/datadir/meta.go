@@ -45,6 +45,9 @@ type Meta struct {
 	AcceptedLossEnd int64 `json:"accepted,omitempty"`
 }
 
+// FeatureEviction is in Meta.Incompatible while log segments may be evicted to tiered storage.
+const FeatureEviction = "evicted-segments"
+
 // UUID is 16 random bytes, hexadecimal in text.
 type UUID [16]byte
 
@@ -93,10 +96,11 @@ func readMeta(fsys disk.FS, dir string, nodeID int32) (Meta, error) {
 	if m.Format != metaFormat {
 		return Meta{}, fmt.Errorf("opening %s: its format is %d, this version knows %d", dir, m.Format, metaFormat)
 	}
-	// No feature exists yet, so each one that is named is unknown.
 	for _, feature := range slices.Concat(m.Incompatible, m.ReadOnlyCompatible) {
-		return Meta{}, fmt.Errorf("opening %s: it uses the feature %q, which this version does not know; "+
-			"use the version that wrote it, or a newer one", dir, feature)
+		if feature != FeatureEviction {
+			return Meta{}, fmt.Errorf("opening %s: it uses the feature %q, which this version does not know; "+
+				"use the version that wrote it, or a newer one", dir, feature)
+		}
 	}
 	if m.LogUUID == (UUID{}) {
 		return Meta{}, fmt.Errorf("reading %s: it names no log_uuid; restore it from a copy", name)

@@ -1,12 +1,14 @@
 package maintenance
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/index"
+	"github.com/penstockio/penstock/broker/queue"
 )
 
 // clock is the time by which records expire. It goes no faster than the monotonic clock since it was first read, so
@@ -32,13 +34,13 @@ func (c *clock) now() int64 {
 // batchTime returns the time from which the age of a batch is counted: the highest timestamp in its queue up to this
 // batch. If a producer's clock was ahead, that is in the future and would keep all later batches too long. Then it is
 // the time of the append. So it is if no record has a timestamp (-1), since those would expire at once.
-func (c *common) batchTime(e *index.Entry, now int64) (int64, error) {
+func (c *common) batchTime(q queue.ID, e *index.Entry, now int64) (int64, error) {
 	hasTimestamp := e.MaxTime >= 0
 	if hasTimestamp && e.MaxTime <= now {
 		return e.MaxTime, nil
 	}
 
-	appended, err := c.Batches.AppendTime(e)
+	appended, err := c.appendTime(q, e)
 	if errors.Is(err, commitlog.ErrGone) || errors.As(err, new(*commitlog.CorruptError)) {
 		return max(e.MaxTime, now), nil // relocated meanwhile, or damaged: kept for now
 	}
@@ -46,4 +48,18 @@ func (c *common) batchTime(e *index.Entry, now int64) (int64, error) {
 		return appended, err
 	}
 	return min(appended, e.MaxTime), err
+}
+
+// appendTime returns when a batch was appended, in Unix ms. An evicted one is downloaded for that.
+func (c *common) appendTime(q queue.ID, e *index.Entry) (int64, error) {
+	appended, err := c.Batches.AppendTime(e)
+	if !errors.Is(err, commitlog.ErrEvicted) {
+		return appended, err
+	}
+
+	if err := c.checkCopying(e); err != nil {
+		return 0, err
+	}
+	_, appended, err = c.Batches.Evicted.Read(context.Background(), nil, q, e)
+	return appended, err
 }

@@ -176,7 +176,7 @@ func (c *compactor) measureBacklog(last backlog, q queue.ID, p queue.Policy, now
 	defer it.CloseQuietly()
 	ok, err := it.Seek(q, b.measureFrom)
 	for ; ok && err == nil && it.Entry.Last < lastStable; ok, err = it.Next() {
-		at, err := c.batchTime(&it.Entry, now)
+		at, err := c.batchTime(q, &it.Entry, now)
 		if err != nil {
 			return b, err
 		}

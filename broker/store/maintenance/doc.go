@@ -5,6 +5,8 @@
 //   - Compaction takes records out of compacted queues that a later record of the same key has replaced.
 //   - Reclaiming deletes log segments in which nothing lives any more. To get there it relocates the last live batches
 //     of a segment into the cold log, and writes snapshots, which make the metadata in older segments dispensable.
+//   - Eviction applies local retention: it takes segments off the disk that tiered storage has. All other jobs treat an
+//     evicted segment like any other, so deleting it also gives space back in the object store.
 //   - Scrubbing reads all full segments and the index once a day to find damage before somebody needs the data.
 //   - The reserve of disk space is made again after it was used.
 //   - Queues that could not be dropped while the store refused writes are dropped later.

@@ -72,6 +72,9 @@ type Data struct {
 	Live    LiveStore
 
 	SnapshotOwners func() []snapshot.Owner // the state machines whose state goes into snapshots
+
+	Tier         Tier                               // nil without tiered storage
+	RemoteQueues func() map[queue.ID]LocalRetention // the queues whose batches may be evicted to it
 }
 
 // LiveStore is the running store as maintenance uses it. Its methods are safe for concurrent use.
@@ -123,6 +126,7 @@ type Maintainer struct {
 	compactor *compactor
 	reclaimer *reclaimer
 	relocator *relocator
+	evictor   *evictor
 	snapshots *snapshotWriter
 	scrubber  *scrubber
 	reserve   *reserveKeeper
@@ -162,6 +166,7 @@ func New(o Options, d Data, logger *slog.Logger, registerer prometheus.Registere
 		reclaimer: m.reclaimer,
 		looks:     map[queue.ID]queueLook{},
 	}
+	m.evictor = &evictor{common: c, relocator: m.relocator, isAllRemote: map[batches.Segment]bool{}}
 	m.retention = &retention{common: c}
 	m.scrubber = &scrubber{common: c, limiter: rateLimiter{bytesPerSecond: o.ScrubRate}}
 	m.reserve = &reserveKeeper{common: c}
@@ -175,7 +180,7 @@ func (m *Maintainer) SetColdLogEnd(end commitlog.Recovery) { m.relocator.end = e
 
 // Start begins the work in the background. Compaction and everything else that relocates batches or writes snapshots
 // shares one goroutine (invariant 2). Retention has its own, so that it does not wait for a long compaction. So have
-// the reserve and scrubbing.
+// the reserve, scrubbing and eviction.
 func (m *Maintainer) Start() {
 	ctx, interrupt := context.WithCancel(context.Background())
 	m.interrupt = interrupt
@@ -186,6 +191,11 @@ func (m *Maintainer) Start() {
 	m.background.Go(func() {
 		m.repeat(ctx, m.common.options.CompactionInterval, &job{name: "compaction and making space", run: m.Clean})
 	})
+	if m.common.Tier != nil {
+		m.background.Go(func() {
+			m.repeat(ctx, m.common.options.CompactionInterval, &job{name: "eviction to tiered storage", run: m.Evict})
+		})
+	}
 	m.background.Go(func() { m.reserve.keep(ctx) })
 	if m.common.options.ScrubRate > 0 {
 		m.background.Go(func() { m.scrubber.repeat(ctx) })
@@ -248,11 +258,22 @@ func (c *common) try(ctx context.Context, j *job) {
 // Retain moves the log starts of all queues past the records that their policies keep no longer.
 func (m *Maintainer) Retain(ctx context.Context) error { return m.retention.run(ctx) }
 
-// Clean drops queues that could not be dropped before, compacts queues, and reclaims space. It does all three even if
-// one of them fails.
+// Clean drops queues that could not be dropped before, compacts queues, separates local from remote batches, and reclaims
+// space. It does all four even if one of them fails.
 func (m *Maintainer) Clean(ctx context.Context) error {
-	return errors.Join(m.common.Live.RetryFailedDrops(), m.Compact(ctx), m.ReclaimSpace(ctx))
+	return errors.Join(m.common.Live.RetryFailedDrops(), m.Compact(ctx), m.Separate(ctx), m.ReclaimSpace(ctx))
 }
+
+// Separate relocates batches that belong on the disk out of segments that belong in tiered storage, if there is any.
+func (m *Maintainer) Separate(ctx context.Context) error {
+	if m.common.Tier == nil {
+		return nil
+	}
+	return m.evictor.separate(ctx)
+}
+
+// Evict takes the segments off the disk whose batches have all exceeded their local retention. It needs tiered storage.
+func (m *Maintainer) Evict(ctx context.Context) error { return m.evictor.evict(ctx) }
 
 // Compact compacts the queues whose policy asks for it, if it is worth it.
 func (m *Maintainer) Compact(ctx context.Context) error { return m.compactor.run(ctx) }
@@ -285,6 +306,10 @@ func (c *common) readBatch(ctx context.Context, dst []byte, q queue.ID, e *index
 		return nil, err
 	}
 
+	if err := c.checkCopying(e); err != nil {
+		return nil, err
+	}
+
 	b, err := c.Batches.Read(dst, q, e)
 	if c.Damage.NoteUnreadable(err, e) {
 		return nil, nil
@@ -293,4 +318,12 @@ func (c *common) readBatch(ctx context.Context, dst []byte, q queue.ID, e *index
 		return nil, fmt.Errorf("reading the batch at offset %d of queue %d: %w", e.Base, q, err)
 	}
 	return b, nil
+}
+
+// checkCopying returns an error if a batch is evicted, and should not be read now.
+func (c *common) checkCopying(e *index.Entry) error {
+	if c.Tier == nil || !c.Batches.LogOf(e.Store).IsEvicted(e.Position) {
+		return nil
+	}
+	return c.Tier.CheckCopying()
 }

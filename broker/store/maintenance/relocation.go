@@ -174,7 +174,7 @@ func (c *pendingChanges) flush(ctx context.Context) error {
 // replace puts b in the place of the batch that an index entry names. b may be the same batch, which is only moved
 // then, or nil, which removes the batch.
 func (c *pendingChanges) replace(ctx context.Context, q queue.ID, e *index.Entry, b batch.Batch) error {
-	appended, err := c.relocator.Batches.AppendTime(e)
+	appended, err := c.relocator.appendTime(q, e)
 	if err != nil {
 		return err
 	}
@@ -229,9 +229,16 @@ func (c *pendingChanges) compactedTo(q queue.ID, offset int64) {
 
 // emptySegment moves all live batches of a segment to the end of the cold log.
 func (r *relocator) emptySegment(ctx context.Context, s batches.Segment) error {
+	return r.moveQueues(ctx, s, func(queue.ID) bool { return true })
+}
+
+// moveQueues moves the batches that some queues have in a segment to the end of the cold log.
+func (r *relocator) moveQueues(ctx context.Context, s batches.Segment, isWanted func(queue.ID) bool) error {
 	var inSegment []relocation.OffsetRange
 	err := r.Usage.EachQueue(s, func(q queue.ID, u index.SegmentUsage) bool {
-		inSegment = append(inSegment, relocation.OffsetRange{Queue: q, First: u.First, Last: u.Last})
+		if isWanted(q) {
+			inSegment = append(inSegment, relocation.OffsetRange{Queue: q, First: u.First, Last: u.Last})
+		}
 		return true
 	})
 	if err != nil {

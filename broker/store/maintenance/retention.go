@@ -123,7 +123,7 @@ func (r *retention) findExpired(it *batches.Iterator, q queue.ID, now int64) (mo
 	count := 0
 	ok, err = it.Seek(q, state.LogStart)
 	for ; ok && err == nil && it.Entry.Last < lastStable; ok, err = it.Next() { // open transactions don't expire
-		limit, err := r.exceededLimit(&it.Entry, policy, bytesLeft, now)
+		limit, err := r.exceededLimit(q, &it.Entry, policy, bytesLeft, now)
 		if err != nil {
 			return move, false, err
 		}
@@ -144,7 +144,9 @@ func (r *retention) findExpired(it *batches.Iterator, q queue.ID, now int64) (mo
 
 // exceededLimit returns the limit because of which the first batch of a queue is to be deleted, 0 if it is to be kept.
 // queueBytes is the size of the queue with this batch. At least retention.bytes stay without it.
-func (r *retention) exceededLimit(first *index.Entry, p queue.Policy, queueBytes, now int64) (RetentionLimit, error) {
+func (r *retention) exceededLimit(
+	q queue.ID, first *index.Entry, p queue.Policy, queueBytes, now int64,
+) (RetentionLimit, error) {
 	if p.RetentionBytes >= 0 && queueBytes-int64(first.Size) >= p.RetentionBytes {
 		return RetentionBytes, nil
 	}
@@ -152,7 +154,7 @@ func (r *retention) exceededLimit(first *index.Entry, p queue.Policy, queueBytes
 		return 0, nil
 	}
 
-	at, err := r.batchTime(first, now)
+	at, err := r.batchTime(q, first, now)
 	if err != nil || at >= now-p.RetentionMs {
 		return 0, err
 	}

@@ -26,6 +26,7 @@ const (
 	exitUnreachable exitCode = 5
 	exitTimedOut    exitCode = 6
 	exitFailed      exitCode = 7
+	exitMayHaveLost exitCode = 8 // a restore has worked, but the broker may have acknowledged more
 )
 
 // exitError is an error with the exit code that it leads to.
@@ -41,10 +42,15 @@ func exitErrorf(code exitCode, format string, args ...any) error {
 	return &exitError{code: code, cause: fmt.Errorf(format, args...)}
 }
 
+// MayHaveLostf returns the error of a restore that has worked, but may lack the last writes.
+func MayHaveLostf(format string, args ...any) error {
+	return exitErrorf(exitMayHaveLost, format, args...)
+}
+
 func usageErrorf(format string, args ...any) error { return exitErrorf(exitUsage, format, args...) }
 
 // Execute runs the command that the arguments name, prints its error, and returns the exit code. For commands of other
-// packages that is 1, whatever has failed.
+// packages that is 1, unless the error is one of MayHaveLostf.
 func Execute(root *cobra.Command) int {
 	hasStarted := false
 	beforeRun(root, func() { hasStarted = true })

@@ -1,0 +1,42 @@
+// Package tiered keeps a copy of both logs in an object store, and reads record batches from there when their segments
+// have left the disk. docs/formats/tiered-storage.md describes the bytes, and decision 031 gives the reasons.
+//
+// The object store is a second place for the bytes of the logs, and no third log: a batch keeps its position, so the
+// index, retention, compaction and relocation don't know where it is.
+//
+// # Uploads
+//
+// A pack is a stretch of one segment: its outline (see commitlog.Outline), and its record batches grouped by queue into
+// blocks. Each object holds at most one pack, and ends with a commit, which says how the set of packs has changed. A
+// full commit lists all of them.
+//
+// An upload takes a cut, which is what both logs are at one moment. It drops the packs of segments that were deleted, and
+// uploads what is missing (upload.go). Its last commit is complete: a broker can be restored from it (restore.go). So one
+// mechanism serves the first upload of a data directory, the steady state, and the time after an outage. Small packs are
+// then uploaded again as a larger one, from the disk (merge.go). Objects that nothing needs are deleted later (sweep.go).
+//
+// # Reads
+//
+// Maintenance decides which segments leave the disk. Evict reads their packs back, and leaves the outlines in their
+// place. With those the store starts and rebuilds its index without the object store. Blocks are downloaded into a
+// cache, ahead of their readers (read.go, cache.go).
+//
+// # Fencing
+//
+// Each start and each restore creates a claim with the next epoch, which is part of the names of its objects. A data
+// directory may claim only if the newest claim is its own (claim.go).
+//
+// # Invariants
+//
+//  1. An object is never overwritten. After a failed upload its name is given up, unless the object turns out to be there.
+//  2. A commit counts when no later claim was seen after its upload. So whoever claims next finds it.
+//  3. A segment is evicted only if a complete commit that counts covers it, and its packs were read back intact. The packs
+//     of an evicted segment never change.
+//  4. An object is deleted only if a complete commit that counts needs neither its pack nor its commit.
+//  5. Every frame that is read from the object store is checked like one from the disk: by its checksums, its position and
+//     its queue.
+//  6. Appends and the start never wait for the object store.
+//  7. Nothing is uploaded but the logs and the file "meta". The key for sealed secrets is in neither.
+//
+// Tests that need a running store are in broker/store.
+package tiered

@@ -1,0 +1,191 @@
+package tiered
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/broker/commitlog"
+)
+
+// maxChain is after how many commits a full one is written. A start and a restore read all commits since the last.
+const maxChain = 256
+
+// uploader writes to the bucket. One goroutine uses it at a time.
+type uploader struct {
+	tier   *Tier
+	bucket bucket
+	runs   runs
+	claim  claim
+	meta   []byte // the content of the file "meta"
+
+	isConnected bool
+	next        objectID // of the next object
+	parent      objectID // of the last commit that counts
+	unsure      *unsure  // the last upload, if it has failed
+
+	lastFull    objectID // zero if the next commit must be full
+	lastFullAt  time.Time
+	chainLength int
+
+	buffer []byte
+}
+
+// unsure is an upload that may have succeeded.
+type unsure struct {
+	commit *commit
+	size   int64
+}
+
+// upload makes the bucket hold what is durable now. With isFinal it notes that the broker has stopped.
+func (u *uploader) upload(ctx context.Context, isFinal bool) error {
+	if !u.isConnected {
+		if err := u.connect(ctx); err != nil {
+			return err
+		}
+	}
+	if err := u.resolveUnsure(ctx); err != nil {
+		return err
+	}
+
+	for {
+		c := takeCut(u.tier.dir)
+		err := u.uploadCut(ctx, &c, isFinal)
+		if errors.Is(err, commitlog.ErrGone) {
+			continue // a segment was deleted meanwhile, so only a later cut can be complete
+		}
+		if errors.Is(err, commitlog.ErrEvicted) { // since the bucket was claimed, so its packs have to be adopted
+			u.isConnected = false
+		}
+		if err != nil || isFinal {
+			return err
+		}
+		return u.merge(ctx, &c)
+	}
+}
+
+func (u *uploader) uploadCut(ctx context.Context, c *cut, isFinal bool) error {
+	missing, obsolete := c.compare(u.tier.currentPacks())
+	hasChanged := len(missing) > 0 || len(obsolete) > 0 || !u.tier.isRestorable()
+	if !hasChanged && !isFinal && !u.isFullCommitDue() {
+		if err := u.confirm(ctx); err != nil {
+			return err
+		}
+		u.tier.noteCaughtUp(c)
+		return nil
+	}
+
+	removed := obsolete.objects()
+	for isComplete := false; !isComplete; removed = nil {
+		next := &commit{removed: removed, time: c.time}
+		var content [][]byte
+		if len(missing) > 0 {
+			p, packed, err := u.readPack(missing[0])
+			if err != nil {
+				return err
+			}
+			next.added, content = []*pack{p}, packed
+			if missing[0].from = p.to; p.to == missing[0].to {
+				missing = missing[1:]
+			}
+		}
+
+		isComplete = len(missing) == 0
+		next.isComplete, next.isFinal = isComplete, isComplete && isFinal
+		if err := u.write(ctx, next, content); err != nil {
+			return err
+		}
+	}
+	u.tier.noteCaughtUp(c)
+	return nil
+}
+
+// readPack returns a pack with the beginning of a stretch, for the next object. Its content is valid until the next call.
+func (u *uploader) readPack(s stretch) (*pack, [][]byte, error) {
+	size := int(min(s.to-s.from, u.tier.options.PackBytes))
+	u.buffer = slices.Grow(u.buffer[:0], size)[:size]
+
+	log := logOf(u.tier.dir, s.segment.store)
+	outline, frames, err := log.ReadStretch(u.buffer, s.from, s.to)
+	if errors.As(err, new(*commitlog.CorruptError)) {
+		return nil, nil, fmt.Errorf("%w; stop the broker and run `penstock log verify`", err)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+
+	p, content := newPack(outline, frames)
+	p.object, p.segment, p.segmentEpoch = u.next, s.segment, log.EpochAt(s.from)
+	return p, content, nil
+}
+
+// isFullCommitDue reports whether the next commit has to list all packs. Until one does, the objects since the last one
+// are needed for their commits, even if their packs are not.
+func (u *uploader) isFullCommitDue() bool {
+	holdsGarbage, isChainBroken := u.tier.chainProblems()
+	isOld := time.Since(u.lastFullAt) >= u.tier.options.DeleteDelay
+	return u.lastFull == objectID{} || u.chainLength >= maxChain || isChainBroken || isOld && holdsGarbage
+}
+
+// write uploads an object with a commit, and with the content of its pack if it has one.
+func (u *uploader) write(ctx context.Context, c *commit, content [][]byte) error {
+	c.id, c.writer, c.parent = u.next, u.claim.Token, u.parent
+	if u.isFullCommitDue() {
+		packs, _ := u.tier.currentPacks()
+		c.isFull, c.meta, c.added, c.removed = true, u.meta, packs.with(c.added, c.removed), nil
+	}
+	content = append(content, c.encode())
+
+	u.next.sequence++
+	u.unsure = &unsure{c, int64(sizeOf(content))}
+	if err := u.bucket.create(ctx, c.id.name(), content); err != nil {
+		u.buffer = nil // the request may still be reading it
+		return err
+	}
+	return u.count(ctx)
+}
+
+// resolveUnsure finds out whether the last upload has succeeded although it returned an error. If it arrives later still,
+// no commit has it as its parent, and it is deleted.
+func (u *uploader) resolveUnsure(ctx context.Context) error {
+	if u.unsure == nil {
+		return nil
+	}
+
+	found, err := u.bucket.readCommit(ctx, u.unsure.commit.id, u.unsure.size)
+	switch {
+	case err == nil && found.writer == u.claim.Token:
+		return u.count(ctx)
+	case err == nil || errors.Is(err, errDamaged):
+		u.unsure = nil
+		return nil
+	}
+	return err
+}
+
+// count makes the commit count that was uploaded last (invariant 2).
+func (u *uploader) count(ctx context.Context) error {
+	if err := u.confirm(ctx); err != nil {
+		return err
+	}
+
+	c, size := u.unsure.commit, u.unsure.size
+	u.parent, u.unsure = c.id, nil
+	u.chainLength++
+	if c.isFull {
+		u.lastFull, u.lastFullAt, u.chainLength = c.id, time.Now(), 0
+	}
+	u.tier.apply(c, size, u.lastFull)
+	return nil
+}
+
+func (u *uploader) confirm(ctx context.Context) error {
+	err := u.bucket.confirmClaim(ctx, u.next.epoch, u.claim)
+	if errors.Is(err, errClaimLost) {
+		u.isConnected = false
+		u.tier.noteDisconnected()
+	}
+	return err
+}
