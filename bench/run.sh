@@ -118,6 +118,7 @@ part transforms "beside the classes of Kafka and Debezium" program transforms
 for section in produce client consume latency start queues; do
   part broker-$section "beside Apache Kafka (in brackets: ours divided by theirs; KLITE=/path adds klite)" program broker -only $section
 done
+part broker-tier "tiered storage on MinIO, beside a broker without it and a bare S3 client" program broker -only tier
 for section in tasks source sink; do
   part workers-$section "beside Apache Kafka Connect" workers $section
 done

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -172,14 +173,13 @@ func startPenstock() (*server, error) {
 	return startPenstockIn(dir)
 }
 
+func penstockProgram() string {
+	return cmp.Or(os.Getenv("PENSTOCK"), filepath.Join(testenv.Root(), "bin/penstock"))
+}
+
 func startPenstockIn(dir string) (*server, error) {
 	addr := freeLocalAddr()
-	bin := os.Getenv("PENSTOCK")
-	if bin == "" {
-		bin = filepath.Join(testenv.Root(), "bin/penstock")
-	}
-
-	s, err := spawn(dir, addr, nil, bin,
+	s, err := spawn(dir, addr, nil, penstockProgram(),
 		"broker", "--data-dir", filepath.Join(dir, "data"), "--broker-listen", addr, "--log-level", "warn")
 	if err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ func main() {
 	flag.IntVar(&opts.rounds, "rounds", 3, "rounds a line; medians are printed")
 	flag.DurationVar(&opts.window, "window", 2500*time.Millisecond, "how long each run is measured")
 	flag.StringVar(&opts.sectionFilter, "only", "",
-		"only sections whose name contains this: produce, client, consume, latency, start, queues")
+		"only sections whose name contains this: produce, client, consume, latency, start, queues, tier")
 	flag.StringVar(&opts.queueCounts, "queues", "10,1000,10000,100000,1000000", "the numbers of queues in section queues")
 	flag.StringVar(&opts.plotFile, "plot", "", "write the plot of section queues into this SVG file")
 	flag.StringVar(&opts.titleFilter, "lines", "", "only lines of throughput whose title contains this")
@@ -79,6 +79,7 @@ func run(opts options, armFilter string) error {
 		{"latency", benchLatency},
 		{"start", benchStart},
 		{"queues", benchQueues},
+		{"tier", benchTier},
 	} {
 		if !opts.includesSection(section.name) {
 			continue

@@ -32,13 +32,26 @@ func StartMinIO(t testing.TB, buckets ...string) *MinIO {
 }
 
 // NewMinIO is like StartMinIO outside of a test. The caller has to kill the server.
-func NewMinIO(buckets ...string) (*MinIO, error) {
+func NewMinIO(buckets ...string) (*MinIO, error) { return newMinIO(TempDir("psminio"), nil, buckets) }
+
+// NewDistantMinIO is like NewMinIO, for a server that stands for one on another machine. It keeps its data in memory, and
+// gets only the CPU time that other processes leave.
+func NewDistantMinIO(buckets ...string) (*MinIO, error) {
+	dir, err := os.MkdirTemp("/dev/shm", "psminio")
+	if err != nil {
+		return nil, err
+	}
+	OnStop(func() { _ = os.RemoveAll(dir) })
+	return newMinIO(dir, []string{"chrt", "--idle", "0"}, buckets)
+}
+
+// newMinIO starts a server with its files in a folder, through a launcher unless that is nil.
+func newMinIO(dir string, launcher, buckets []string) (*MinIO, error) {
 	if err := install("minio"); err != nil {
 		return nil, err
 	}
 	program := filepath.Join(Cache(), "minio", "bin", "minio")
 
-	dir := TempDir("psminio")
 	data := filepath.Join(dir, "data")
 	for _, bucket := range buckets { // a server with one drive takes its folders for buckets
 		if err := os.MkdirAll(filepath.Join(data, bucket), 0o755); err != nil {
@@ -48,7 +61,8 @@ func NewMinIO(buckets ...string) (*MinIO, error) {
 
 	address := "127.0.0.1:" + strconv.Itoa(FreePort())
 	s := &MinIO{URL: "http://" + address, AccessKey: "penstock", SecretKey: "penstock-secret"}
-	cmd := exec.Command(program, "server", "--address", address, "--certs-dir", filepath.Join(dir, "certs"), data)
+	words := append(launcher, program, "server", "--address", address, "--certs-dir", filepath.Join(dir, "certs"), data)
+	cmd := exec.Command(words[0], words[1:]...)
 	cmd.Env = append(os.Environ(),
 		"MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off")
 
@@ -90,6 +104,12 @@ func (s *MinIO) Kill() {
 	default:
 		s.process.kill()
 	}
+}
+
+// Remove kills the server and deletes its data.
+func (s *MinIO) Remove() {
+	s.Kill()
+	_ = os.RemoveAll(filepath.Dir(s.process.log))
 }
 
 // Restart starts a killed server again, with its address and its data.
