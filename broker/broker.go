@@ -38,6 +38,7 @@ type Config struct {
 	AdvertisedListeners []Listener
 
 	RocketMQListen string // host:port for the clients of RocketMQ 5; "": they are not served
+	MQTTListen     string // the same for MQTT clients
 
 	// OpenAccessKey returns the secret of a user's sealed access key. nil: RocketMQ clients can't log in with one.
 	OpenAccessKey func(user, sealed string) (string, error)
@@ -99,6 +100,7 @@ type Broker struct {
 
 	listeners []boundListener
 	rocketMQ  *rocketMQListener         // nil: there is none
+	mqtt      *mqttListener             // nil: there is none
 	endpoints map[string]kafka.Endpoint // the advertised address of each listener, by its name
 	inProcess *kafka.Listener           // for the connections of Dial
 	accepting sync.WaitGroup            // a goroutine for each listener
@@ -122,7 +124,7 @@ var ErrNotRunning = errors.New("the broker is not running")
 
 // Check returns an error if Open would refuse one of the settings by itself. It opens nothing, and reads no certificate.
 func Check(cfg Config, log *slog.Logger) error {
-	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg), checkRocketMQListen(cfg)); err != nil {
+	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg), checkOtherListeners(cfg)); err != nil {
 		return err
 	}
 	values, err := resolveSettings(cfg.Settings, log)
@@ -139,7 +141,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	if cfg.DataDir == "" {
 		return nil, errors.New("opening the broker: no data directory is given (data-dir)")
 	}
-	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg), checkRocketMQListen(cfg)); err != nil {
+	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg), checkOtherListeners(cfg)); err != nil {
 		return nil, err
 	}
 	if err := checkRestoreIsComplete(cfg.DataDir); err != nil && !cfg.rebuildIndex {
@@ -184,6 +186,9 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	if err := b.listenForRocketMQ(cfg); err != nil {
 		return nil, err
 	}
+	if err := b.listenForMQTT(cfg); err != nil {
+		return nil, err
+	}
 	if err := b.configureListeners(cfg.Settings); err != nil {
 		return nil, err
 	}
@@ -209,6 +214,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	b.addCoordinators(values, log, registerer)
 	b.addServer(cfg, values, log, registerer)
 	b.addRocketMQServer(log, registerer)
+	b.addMQTTServer(log, registerer)
 	if registerer != nil {
 		registerer.MustRegister(groupCollector{b})
 	}
@@ -360,6 +366,9 @@ func (b *Broker) Start(ctx context.Context) error {
 		}
 		b.transit.Start(b.transitInterval)
 	}
+	if err := b.serveMQTT(ctx); err != nil {
+		return fmt.Errorf("starting the broker: %w", err)
+	}
 	b.phase = running
 
 	for _, l := range b.listeners {
@@ -445,7 +454,7 @@ func (b *Broker) Close(ctx context.Context) error {
 	b.phase = closed
 	b.mu.Unlock()
 
-	drainError := errors.Join(b.drainServers(ctx))
+	drainError := b.drainServers(ctx)
 	b.closeListeners()
 	b.accepting.Wait()
 	if b.stopFollowing != nil {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -96,12 +97,29 @@ func (b *Broker) closeListeners() {
 	}
 }
 
-// allListeners returns the listeners of both protocols.
+// allListeners returns the listeners of all protocols.
 func (b *Broker) allListeners() []boundListener {
-	if b.rocketMQ == nil {
-		return b.listeners
+	all := slices.Clip(b.listeners)
+	if b.rocketMQ != nil {
+		all = append(all, b.rocketMQ.boundListener)
 	}
-	return append(slices.Clip(b.listeners), b.rocketMQ.boundListener)
+	if b.mqtt != nil {
+		all = append(all, b.mqtt.boundListener)
+	}
+	return all
+}
+
+// checkOtherListeners checks the listeners whose protocols are not Kafka's.
+func checkOtherListeners(cfg Config) error {
+	return errors.Join(checkRocketMQListen(cfg), checkMQTTListen(cfg))
+}
+
+// drainServers drains the servers of all protocols at the same time.
+func (b *Broker) drainServers(ctx context.Context) error {
+	drained := make(chan error)
+	go func() { drained <- b.drainRocketMQ(ctx) }()
+	go func() { drained <- b.drainMQTT(ctx) }()
+	return errors.Join(b.server.Drain(ctx), <-drained, <-drained)
 }
 
 // advertisedEndpoints returns the address that clients of each listener are told to connect to, by the listener's name.

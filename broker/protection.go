@@ -20,6 +20,7 @@ var protections = []string{
 	"max.connection.creation.rate",
 	"max.connections.per.ip",
 	"max.connections.per.ip.overrides",
+	mqttTLSRequired,
 	"password.encoder.",
 	"principal.builder.class",
 	rocketMQTLSRequired,

@@ -145,15 +145,11 @@ func (b *Broker) serveRocketMQ() {
 	b.log.Info("broker listens", "listener", rocketmq.ListenerName, "address", b.RocketMQAddr())
 }
 
-// drainServers drains the servers of both protocols at the same time.
-func (b *Broker) drainServers(ctx context.Context) (kafkaError, rocketMQError error) {
+func (b *Broker) drainRocketMQ(ctx context.Context) error {
 	if b.rocketMQ == nil {
-		return b.server.Drain(ctx), nil
+		return nil
 	}
-
-	drained := make(chan error)
-	go func() { drained <- b.rocketMQ.server.Drain(ctx) }()
-	return b.server.Drain(ctx), <-drained
+	return b.rocketMQ.server.Drain(ctx)
 }
 
 // RocketMQAddr returns the address that the listener for RocketMQ clients is bound to, or "" if there is none.

@@ -1,30 +1,27 @@
 package batch
 
+import "iter"
+
+// Headers returns the names and the values of the record's headers. Nothing is copied.
+func (r *Raw) Headers() iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, value []byte) bool) {
+		d := fieldDecoder{b: r.headers}
+		for count := d.varint(); count > 0; count-- {
+			if name, value := d.bytes(), d.bytes(); d.failed || !yield(name, value) {
+				return
+			}
+		}
+	}
+}
+
 // Header returns the value of the record's last header with a name, and whether there is one. Nothing is copied.
 func (r *Raw) Header(name string) (value []byte, exists bool) {
-	d := fieldDecoder{b: r.headers}
-	for count := d.varint(); count > 0; count-- {
-		key, v := d.bytes(), d.bytes()
-		if d.failed {
-			break
-		}
+	for key, v := range r.Headers() {
 		if string(key) == name {
 			value, exists = v, true
 		}
 	}
 	return value, exists
-}
-
-// EachHeader calls f for the record's headers, in order. Nothing is copied.
-func (r *Raw) EachHeader(f func(name, value []byte)) {
-	d := fieldDecoder{b: r.headers}
-	for count := d.varint(); count > 0; count-- {
-		name, value := d.bytes(), d.bytes()
-		if d.failed {
-			break
-		}
-		f(name, value)
-	}
 }
 
 // Size returns how many bytes the key, the value and the headers of the record have together.

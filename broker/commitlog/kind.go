@@ -26,6 +26,7 @@ const (
 	KindShare            Kind = 0x16 // a share group, or how far it is in a queue
 	KindParked           Kind = 0x17 // changes of delayed and transactional messages
 	KindIndexedTopic     Kind = 0x18 // a topic whose messages are in the key index
+	KindMQTT             Kind = 0x19 // sessions, links and retained messages of MQTT
 	KindSynced           Kind = 0x80 // the position up to which the log was synced
 	KindClosed           Kind = 0x81 // the log was closed properly
 	KindFooter           Kind = 0x82 // written by earlier versions, and never read
@@ -40,7 +41,7 @@ var supportedKinds = map[Kind]bool{
 	KindLogStart: true, KindQueue: true, KindExpired: true,
 	KindRelocation: true, KindRelocatedBatch: true, KindRelocationCommit: true,
 	KindTopic: true, KindConfig: true, KindGroup: true, KindOffset: true, KindProducer: true, KindTxn: true,
-	KindShare: true, KindParked: true, KindIndexedTopic: true,
+	KindShare: true, KindParked: true, KindIndexedTopic: true, KindMQTT: true,
 	KindSynced: true, KindClosed: true, KindFooter: true,
 	KindSnapshotBegin: true, KindSnapshotPart: true, KindSnapshotEnd: true,
 }

@@ -19,6 +19,7 @@ const (
 	PrefixTxn        Prefix = 't' // of broker/txn
 	PrefixShare      Prefix = 'd' // of broker/sharegroup
 	PrefixParked     Prefix = 'T' // of broker/internal/parked
+	PrefixMQTT       Prefix = 'M' // of broker/internal/mqtt
 
 	PrefixIndexedTopic Prefix = 'H' // of broker/internal/keyindex
 	PrefixKeys         Prefix = 'K' // of broker/internal/keyindex

@@ -1,13 +1,12 @@
 package sharegroup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/internal/aborted"
 	"github.com/penstockio/penstock/broker/store"
 )
 
@@ -231,11 +230,11 @@ func (a *acquisition) read(from, before int64) error {
 
 	allowed.hasRead = true
 	allowed.Bytes -= len(part.Batches)
-	aborted := newAbortFilter(part.Aborted)
+	hidden := aborted.NewFilter(part.Aborted)
 	for rest := part.Batches; len(rest) > 0 && a.wanted() > 0; {
 		b := batch.Batch(rest[:batch.Batch(rest).Size()])
 		rest = rest[len(b):]
-		if err := a.takeBatch(b, aborted.hides(b)); err != nil {
+		if err := a.takeBatch(b, hidden.Hides(b)); err != nil {
 			return err
 		}
 	}
@@ -387,28 +386,4 @@ func (a *acquisition) take(last int64) (deliveries int16) {
 		a.acquired = append(a.acquired, Range{r.first, r.last, r.deliveries})
 	}
 	return r.deliveries
-}
-
-// abortFilter finds the batches of aborted transactions, as a consumer does.
-type abortFilter struct {
-	ahead []store.AbortedTransaction // that have not begun yet, in order
-	open  map[int64]bool             // by producer id
-}
-
-func newAbortFilter(aborted []store.AbortedTransaction) abortFilter {
-	slices.SortFunc(aborted, func(a, b store.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
-	return abortFilter{ahead: aborted}
-}
-
-// hides reports whether the next batch is a transaction marker, or belongs to an aborted transaction.
-func (f *abortFilter) hides(b batch.Batch) bool {
-	for len(f.ahead) > 0 && f.ahead[0].FirstOffset <= b.LastOffset() {
-		put(&f.open, f.ahead[0].ProducerID, true)
-		f.ahead = f.ahead[1:]
-	}
-	if b.Control() {
-		delete(f.open, b.ProducerID())
-		return true
-	}
-	return b.Transactional() && f.open[b.ProducerID()]
 }

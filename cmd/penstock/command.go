@@ -39,6 +39,10 @@ type nodeFlag struct {
 const (
 	rocketMQListenKey = "broker.rocketmq.listen"
 	rocketMQListenDoc = "address for the clients of RocketMQ 5, such as 127.0.0.1:8081 (default: none)"
+
+	mqttListenKey = "broker.mqtt.listen"
+	mqttListenDoc = "address for MQTT clients over TCP, TLS and WebSocket, such as 127.0.0.1:1883 (default: none)"
+	mqttMapDoc    = "which topics have the messages of MQTT clients, such as 'devices/#=>devices'"
 )
 
 var nodeFlags = []nodeFlag{
@@ -58,6 +62,18 @@ var nodeFlags = []nodeFlag{
 		name:  "rocketmq-listen",
 		key:   rocketMQListenKey,
 		doc:   rocketMQListenDoc,
+		isFor: func(p parts) bool { return p.broker },
+	},
+	{
+		name:  "mqtt-listen",
+		key:   mqttListenKey,
+		doc:   mqttListenDoc,
+		isFor: func(p parts) bool { return p.broker },
+	},
+	{
+		name:  "mqtt-topic-map",
+		key:   "broker.mqtt.topic.map",
+		doc:   mqttMapDoc,
 		isFor: func(p parts) bool { return p.broker },
 	},
 	{

@@ -100,7 +100,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 	}
 	slog.SetDefault(n.log)
 	tuned := p
-	tuned.hasSmallRequests = s.get(rocketMQListenKey, "") != ""
+	tuned.hasSmallRequests = s.get(rocketMQListenKey, "") != "" || s.get(mqttListenKey, "") != ""
 	if s.isForOnePipeline {
 		tuneMemory(tuned, smallMemoryLimit)
 	} else {
@@ -186,12 +186,14 @@ func (n *node) brokerConfig() (broker.Config, error) {
 	delete(brokerSettings, "advertised.listeners")
 	delete(brokerSettings, "backup.dirs")
 	delete(brokerSettings, "rocketmq.listen")
+	delete(brokerSettings, "mqtt.listen")
 
 	return broker.Config{
 		DataDir:             n.settings.get("data-dir", defaultDataDir),
 		Listeners:           listeners,
 		AdvertisedListeners: advertised,
 		RocketMQListen:      n.settings.get(rocketMQListenKey, ""),
+		MQTTListen:          n.settings.get(mqttListenKey, ""),
 		Settings:            brokerSettings,
 		Security:            n.security,
 		IsSmall:             n.settings.isForOnePipeline,

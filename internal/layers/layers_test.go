@@ -46,12 +46,13 @@ var allowed = map[string][]string{
 var within = map[string][]string{
 	"broker": {
 		"broker/buffer", "broker/lograte", "broker/disk", "broker/batch", "broker/commitlog", "broker/index", "broker/queue", "broker/statemachine",
-		"broker/compact", "broker/internal/message", "broker/internal/selector",
+		"broker/compact", "broker/internal/partitioner", "broker/internal/message", "broker/internal/selector",
 		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
 		"broker/store/backup", "broker/internal/objstore", "broker/internal/tiered", "broker/store/maintenance", "broker/store",
+		"broker/internal/aborted",
 		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",
 		"broker/internal/parked", "broker/internal/records", "broker/internal/keyindex", "broker/internal/trace",
-		"broker/internal/search", "broker/internal/rocketmq", "broker",
+		"broker/internal/search", "broker/internal/rocketmq", "broker/internal/mqtt/packet", "broker/internal/mqtt", "broker",
 	},
 }
 

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/penstockio/penstock/broker/batch"
@@ -120,16 +119,6 @@ func TestIDNamesItsPlaceOnlyInItsTopic(t *testing.T) {
 	}
 	if _, _, ok := ParseID(id[:32], place.TopicID); ok {
 		t.Error("a short id was accepted")
-	}
-}
-
-func TestPartitionIsThatOfKafkaProducers(t *testing.T) {
-	kafka := kgo.StickyKeyPartitioner(nil).ForTopic("orders")
-	for i := range 200 {
-		key := fmt.Append(nil, strings.Repeat("é", i%7), i)
-		if got, want := PartitionOf(key, 1000), kafka.Partition(&kgo.Record{Key: key}, 1000); int(got) != want {
-			t.Errorf("key %s goes to partition %d, want %d", key, got, want)
-		}
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/internal/message"
+	"github.com/penstockio/penstock/broker/internal/partitioner"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -107,7 +108,7 @@ func (s *Server) prepare(c *caller, t *topic.Topic, given []*v2.Message) (messag
 		}
 		messages[i] = outgoing{Message: m, topic: t, partition: inTurn, record: record}
 		if record.Key != nil {
-			messages[i].partition = message.PartitionOf(record.Key, t.WritablePartitions)
+			messages[i].partition = partitioner.Of(record.Key, t.WritablePartitions)
 		}
 	}
 	return messages, size, nil

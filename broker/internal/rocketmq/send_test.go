@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/message"
+	"github.com/penstockio/penstock/broker/internal/partitioner"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -185,7 +186,7 @@ func TestMessagesGoToWritablePartitionsByGroupOrInTurn(t *testing.T) {
 
 	expectCode(t, resp.Status, v2.Code_OK)
 	for i, m := range grouped {
-		records := h.records("shop.wide", message.PartitionOf([]byte(m.SystemProperties.GetMessageGroup()), 3))
+		records := h.records("shop.wide", partitioner.Of([]byte(m.SystemProperties.GetMessageGroup()), 3))
 		if string(records[0].Value) != "in turn" || !bytes.Equal(records[resp.Entries[i].Offset].Value, m.Body) {
 			t.Errorf("message %d is not at offset %d of its partition", i, resp.Entries[i].Offset)
 		}

@@ -1,10 +1,11 @@
-package message
+// Package partitioner chooses the partitions of records as Kafka's producers do.
+package partitioner
 
 import "encoding/binary"
 
-// PartitionOf returns the partition for a record's key among so many. It is the one that Kafka's producers choose, by
+// Of returns the partition for a record's key among so many. It is the one that Kafka's producers choose, by
 // the hash murmur2, so records with one key stay in order whichever protocol has brought them.
-func PartitionOf(key []byte, partitions int32) int32 {
+func Of(key []byte, partitions int32) int32 {
 	const seed, m = 0x9747b28c, 0x5bd1e995
 
 	h := seed ^ uint32(len(key))

@@ -1,0 +1,123 @@
+package mqtt
+
+import (
+	"errors"
+	"log/slog"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/penstockio/penstock/internal/mqttfilter"
+)
+
+// retainedSizes counts what the retained messages take. They are copies in the index, since they outlast the retention of their
+// topics.
+type retainedSizes struct {
+	byName map[uint64]int32 // by the hash of the name
+	total  int64
+}
+
+// retainedOverhead is what a retained message counts for besides its bytes.
+const retainedOverhead = 64
+
+func retainedKey(name string) key { return keyOf(keyRetained).text(name) }
+
+// hasRoom reports whether the retained message of a name may have a size.
+func (r *retainedSizes) hasRoom(name string, size int, limit int64) bool {
+	growth := int64(size+len(name)+retainedOverhead) - int64(r.byName[xxhash.Sum64String(name)])
+	return growth <= 0 || r.total+growth <= limit
+}
+
+// set notes the size of the retained message of a name, 0 if there is none, and reports whether there was one.
+func (r *retainedSizes) set(name string, size int) bool {
+	hash := xxhash.Sum64String(name)
+	before := r.byName[hash]
+	if delete(r.byName, hash); size > 0 {
+		put(&r.byName, hash, int32(size+len(name)+retainedOverhead))
+	}
+	r.total += int64(r.byName[hash] - before)
+	return before > 0
+}
+
+// retain makes a message the retained one of its name. One without a payload only removes the one before, and so does one for
+// which there is no room.
+func (s *Server) retain(m *message) {
+	u, size := &s.unstored, len(m.properties)+len(m.payload)
+	if len(m.payload) > 0 && (size > s.config.MaxPacketBytes || !s.retained.hasRoom(m.name, size, s.config.MaxRetainedBytes)) {
+		s.metrics.count(outcomeNotRetained, 1)
+		s.lossLog.Log(s.log, slog.LevelWarn, "a message is not retained: see mqtt.retained.max.bytes and mqtt.max.packet.bytes")
+		size = 0
+	} else if len(m.payload) == 0 {
+		size = 0
+	}
+
+	before := len(u.retained)
+	if hadOne := s.retained.set(m.name, size); size > 0 {
+		u.retained.set(retainedKey(m.name), value{}.numbers(m.number, m.expires, int64(m.qos)).bytes(m.properties).bytes(m.payload))
+	} else if hadOne {
+		u.retained.delete(retainedKey(m.name))
+	}
+	u.size += len(u.retained) - before
+}
+
+func (s *Server) decodeRetained(name string, stored []byte) (*message, error) {
+	r := valueReader{rest: stored}
+	m := &message{name: name, route: s.config.TopicMap.find(name), isRetained: true}
+	m.number, m.expires, m.qos, m.properties, m.payload = r.number(), r.number(), byte(r.number()), r.bytes(), r.bytes()
+	return m, r.err
+}
+
+func (s *Server) loadRetained() error {
+	return s.State.scanAll(keyOf(keyRetained), func(k key, v []byte) error {
+		m, err := s.decodeRetained(string(k[keyStart:]), v)
+		s.retained.set(m.name, len(m.properties)+len(m.payload))
+		return err
+	})
+}
+
+// retainedJob is the retained messages that are still to be sent for a subscription.
+type retainedJob struct {
+	subscription *subscription
+	through      int64  // later messages come through the feed
+	from         string // the first name that is left
+}
+
+// retainedPage is what readRetained has found.
+type retainedPage struct {
+	job      *retainedJob
+	messages []*message
+	next     string // the name at which the job goes on; empty: it is done
+}
+
+// readRetained returns the next messages of a job: up to a number of them, and about so many bytes.
+func (s *Server) readRetained(job *retainedJob, from string, count, most int) (*retainedPage, error) {
+	const maxSteps = 4096
+	page, filter := &retainedPage{job: job}, job.subscription.filter
+	start, end := retainedKey(filter), retainedKey(filter).byte(0)
+	if i := strings.IndexAny(filter, "+#"); i >= 0 {
+		start = retainedKey(strings.TrimSuffix(filter[:i], "/"))
+		end = start.end()
+	}
+	it, err := s.State.db.Iter(start, end)
+	if err != nil {
+		return nil, err
+	}
+
+	ok := it.SeekGE(retainedKey(max(from, string(start[keyStart:]))))
+	for steps, size := 0, 0; ok && err == nil; steps++ {
+		name := string(it.Key()[keyStart:])
+		if steps == maxSteps || len(page.messages) == count || size >= most {
+			page.next = name
+			break
+		}
+
+		if mqttfilter.Covers(filter, name) {
+			var m *message
+			if m, err = s.decodeRetained(name, it.Value()); m.number <= job.through && m.route >= 0 {
+				page.messages, size = append(page.messages, m), size+m.size()
+			}
+		}
+		ok = it.Next()
+	}
+	return page, errors.Join(err, it.Close())
+}

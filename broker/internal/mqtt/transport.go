@@ -1,0 +1,177 @@
+package mqtt
+
+import (
+	"bufio"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// stream carries the packets of a connection. Its deadlines for reading are set on the socket.
+type stream interface {
+	io.ReadWriter
+	SetWriteDeadline(time.Time) error
+}
+
+// The first bytes of what a client can begin with.
+const (
+	firstOfTLS  = 0x16
+	firstOfHTTP = 'G'
+)
+
+// openStream finds out from the first bytes whether the client uses TLS, WebSocket, both or neither, and makes their handshakes.
+// Afterwards the connection's buffer has the first bytes of MQTT, or none.
+func (c *conn) openStream() error {
+	s := c.server
+	socket := c.socket
+	n, err := socket.Read(c.small[:])
+	if n > 0 && c.small[0] == firstOfTLS {
+		if socket, err = c.beginTLS(&prefixedConn{socket, slices.Clone(c.small[:n])}); err == nil {
+			n, err = socket.Read(c.small[:])
+		}
+	}
+
+	switch {
+	case err != nil:
+		return err
+	case s.config.RequiresTLS && !c.hasTLS:
+		s.metrics.refuse("plaintext")
+		return errors.New("the client does not use TLS, which the listener requires")
+	case c.small[0] == firstOfHTTP:
+		c.stream, err = s.upgrade(&prefixedConn{socket, slices.Clone(c.small[:n])})
+		return err
+	}
+	c.stream, c.buffer = socket, c.small[:n]
+	return nil
+}
+
+// prefixedConn is a connection from which some bytes were read that have to be read again.
+type prefixedConn struct {
+	net.Conn
+	prefix []byte
+}
+
+func (c *prefixedConn) Read(p []byte) (int, error) {
+	if len(c.prefix) == 0 {
+		return c.Conn.Read(p)
+	}
+	n := copy(p, c.prefix)
+	if c.prefix = c.prefix[n:]; len(c.prefix) == 0 {
+		c.prefix = nil
+	}
+	return n, nil
+}
+
+func (c *conn) beginTLS(socket net.Conn) (net.Conn, error) {
+	s := c.server
+	if s.config.TLS == nil {
+		s.metrics.refuse("tls_handshake")
+		return nil, errors.New("the client uses TLS, but the listener has no certificate: set broker.ssl.keystore.location")
+	}
+
+	secured := tls.Server(socket, s.config.TLS.Config())
+	if err := secured.Handshake(); err != nil {
+		if _, isNetworkError := errors.AsType[*net.OpError](err); !isNetworkError && !errors.Is(err, io.EOF) {
+			s.metrics.refuse("tls_handshake")
+			s.config.Logins.Refuse(c.origin(), "TLS", err.Error())
+		}
+		return nil, fmt.Errorf("TLS handshake: %w", err)
+	}
+	c.hasTLS, c.certificates = true, secured.ConnectionState().PeerCertificates
+	return secured, s.config.TLS.Verify(c.certificates) // the files may have changed during the handshake
+}
+
+var webSocketBuffers sync.Pool
+
+// upgrade reads a request for WebSocket, on any path, and answers it.
+func (s *Server) upgrade(socket net.Conn) (stream, error) {
+	const maxRequestBytes, bufferBytes = 16 << 10, 1 << 10
+	reader := bufio.NewReaderSize(io.LimitReader(socket, maxRequestBytes), bufferBytes)
+	request, err := http.ReadRequest(reader)
+	if err != nil {
+		return nil, fmt.Errorf("reading the request for WebSocket: %w", err)
+	}
+
+	upgrader := websocket.Upgrader{
+		Subprotocols:    []string{"mqtt", "mqttv3.1"},
+		ReadBufferSize:  bufferBytes,
+		WriteBufferSize: 16 << 10,
+		WriteBufferPool: &webSocketBuffers,
+		CheckOrigin:     s.acceptsOrigin,
+		Error: func(_ http.ResponseWriter, _ *http.Request, status int, reason error) {
+			_, _ = fmt.Fprintf(socket, "HTTP/1.1 %d %s\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"+
+				"This port serves MQTT, also to the web pages in mqtt.websocket.origins. %v\n", status, http.StatusText(status), reason)
+		},
+	}
+	upgraded, err := upgrader.Upgrade(hijacked{socket: socket, reader: reader}, request, nil)
+	if err != nil {
+		s.metrics.refuse("websocket")
+		return nil, err
+	}
+	return &webSocket{Conn: upgraded}, nil
+}
+
+// acceptsOrigin reports whether a request is not from a web page that is foreign. A browser would let any page connect to the
+// brokers that it can reach.
+func (s *Server) acceptsOrigin(r *http.Request) bool {
+	origin := r.Header.Get("Origin")
+	isListed := func(listed string) bool { return listed == "*" || strings.EqualFold(listed, origin) }
+	if origin == "" || slices.ContainsFunc(s.config.WebSocketOrigins, isListed) {
+		return true
+	}
+	parsed, err := url.Parse(origin)
+	return err == nil && strings.EqualFold(parsed.Host, r.Host)
+}
+
+// hijacked gives a socket to an upgrader, which uses it for nothing else.
+type hijacked struct {
+	http.ResponseWriter
+	socket net.Conn
+	reader *bufio.Reader
+}
+
+func (h hijacked) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return keptDeadline{h.socket}, bufio.NewReadWriter(h.reader, bufio.NewWriterSize(h.socket, 16)), nil
+}
+
+// keptDeadline keeps an upgrader from removing the deadline of the login.
+type keptDeadline struct{ net.Conn }
+
+func (keptDeadline) SetDeadline(time.Time) error { return nil }
+
+// webSocket is the payloads of binary messages as one stream.
+type webSocket struct {
+	*websocket.Conn
+	message io.Reader // nil: the next one is to be read
+}
+
+func (w *webSocket) Read(p []byte) (n int, err error) {
+	for n == 0 && err == nil {
+		if w.message == nil {
+			var kind int
+			if kind, w.message, err = w.NextReader(); err != nil {
+				return 0, err
+			} else if kind != websocket.BinaryMessage {
+				return 0, errors.New("a message of WebSocket is not binary")
+			}
+		}
+		if n, err = w.message.Read(p); errors.Is(err, io.EOF) {
+			w.message, err = nil, nil
+		}
+	}
+	return n, err
+}
+
+func (w *webSocket) Write(p []byte) (int, error) {
+	return len(p), w.WriteMessage(websocket.BinaryMessage, p)
+}
