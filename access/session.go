@@ -188,6 +188,12 @@ func (s *Session) IsAllowed(op Operation, t ResourceType, name string) bool {
 	return (v.allowed.has(op) || r.allowsByDefault) && !v.denied.has(op)
 }
 
+// IsDenied reports whether a rule denies the session an operation on a resource.
+func (s *Session) IsDenied(op Operation, t ResourceType, name string) bool {
+	r := s.rights()
+	return !r.isOpen && slices.ContainsFunc(r.indexes, func(x *ruleIndex) bool { return x.lookUp(t, name, s.Address).denied.has(op) })
+}
+
 // IsAllowedAny reports whether there is a name for which the session may do an operation.
 func (s *Session) IsAllowedAny(op Operation, t ResourceType) bool {
 	if r := s.rights(); r.isSuper || r.isOpen {

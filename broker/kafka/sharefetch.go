@@ -85,6 +85,7 @@ func (s *Server) beginShareCall(r *request, request *sharegroup.Request) (*share
 
 	request.User = r.session.limitedUser()
 	request.CheckTopic = r.newTopicCheck()
+	request.CheckLaneOf = func(group string) error { return s.checkLaneOf(r, group) }
 
 	call, err := s.shareGroups.Begin(request)
 	if err == nil && request.Epoch == sharegroup.OpeningEpoch {

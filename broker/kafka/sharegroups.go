@@ -59,7 +59,7 @@ func (s *Server) shareGroupHeartbeat(r *request) kmsg.Response {
 		err = s.checkShareGroup(r, access.Read, req.GroupID)
 	}
 	if err == nil {
-		err = s.checkLane(req)
+		err = s.checkLane(r, req)
 	}
 
 	var result sharegroup.HeartbeatResult
@@ -93,13 +93,24 @@ func (s *Server) shareGroupHeartbeat(r *request) kmsg.Response {
 	return resp
 }
 
-// checkLane returns an error if a heartbeat names a lane of a consumer group.
-func (s *Server) checkLane(req *kmsg.ShareGroupHeartbeatRequest) error {
+// checkLane returns an error if a heartbeat names a lane that it can't have.
+func (s *Server) checkLane(r *request, req *kmsg.ShareGroupHeartbeatRequest) error {
 	id, lane, err := s.shareGroups.GroupOf(req.GroupID, req.MemberID, req.SubscribedTopicNames)
-	if lane != "" && s.groups.Exists(id) && !s.shareGroups.Exists(id) {
+	if lane == "" {
+		return err
+	}
+	if s.groups.Exists(id) && !s.shareGroups.Exists(id) {
 		return fmt.Errorf("group %q is a consumer group, and only share groups have lanes: %w", id, kerr.GroupIDNotFound)
 	}
-	return err
+	return s.checkLaneOf(r, id)
+}
+
+// checkLaneOf returns an error if an ACL denies the client a group, and so its lanes.
+func (s *Server) checkLaneOf(r *request, groupID string) error {
+	if r.session.IsDenied(access.Read, access.Group, groupID) {
+		return s.checkGroup(r, access.Read, groupID) // for the audit log
+	}
+	return nil
 }
 
 // lanesSetting can only be read. A group has it while it has lanes.

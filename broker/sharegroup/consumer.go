@@ -12,8 +12,10 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-// consumerRestartGrace is how long the consumers that held messages before a start of the broker have to come back.
-const consumerRestartGrace = time.Minute
+// reconnectGrace is how long the messages that are tied to a consumer stay so after its connection has ended, or the broker has
+// restarted. The answer that had them may be lost, and then the consumer would hold them without knowing. If it settles one of
+// them meanwhile, it keeps all of that answer.
+const reconnectGrace = time.Minute
 
 // Consumer is a member that gets a receipt for each message, as those of RocketMQ's protocol do. It has no session, and its
 // locks and receipts outlast a restart of the broker.
@@ -84,6 +86,36 @@ func (c *Coordinator) Leave(consumer Consumer) {
 	c.eachMembership(consumer, (*group).removeMember)
 }
 
+// NoteDisconnect says that a connection of a consumer has ended; see reconnectGrace.
+func (c *Coordinator) NoteDisconnect(consumer Consumer) {
+	c.eachMembership(consumer, func(g *group, m *member) {
+		for p := range g.locked {
+			for i := range p.runs {
+				if p.runs[i].holder == m.ID {
+					p.runs[i].doubt(c.uptime())
+				}
+			}
+			p.setTimer()
+		}
+	})
+}
+
+// doubt shortens the lock of a run if that is tied to its holder.
+func (r *run) doubt(now time.Duration) {
+	if r.lock != nil && r.lock.isTied {
+		r.deadline = min(r.deadline, now+reconnectGrace)
+	}
+}
+
+// confirm undoes doubt for the runs with a lock.
+func (rs runs) confirm(l *lock) {
+	for i := range rs {
+		if rs[i].lock == l {
+			rs[i].deadline = l.deadline
+		}
+	}
+}
+
 // eachMembership calls f for the groups in which a consumer is a member. They are two if it names a lane, and only some of
 // its topics have lanes.
 func (c *Coordinator) eachMembership(consumer Consumer, f func(*group, *member)) {
@@ -110,6 +142,9 @@ func (c *Coordinator) lockAttendedGroup(consumer Consumer, s Subscription) (*gro
 	}
 
 	if err = g.attend(consumer, lane, s.Topic.Name); err == nil {
+		// All is new in a topic that was created, or created again, while the consumer was running.
+		first, _ := s.Topic.QueueEvenIfClosed(0)
+		s.IsFromStart = s.IsFromStart || first >= g.members[consumer.ID].firstNewQueue
 		err = g.openTopic(s)
 	}
 	if err != nil {
@@ -206,10 +241,13 @@ func (g *group) restoreLocks(p *partition) {
 		}
 		left := min(max(r.lock.expires-c.now(), 0), MaxLockDuration.Milliseconds())
 		r.deadline = c.uptime() + time.Duration(left)*time.Millisecond
+		r.lock.deadline = r.deadline
+		r.doubt(c.uptime())
 		put(&g.locked, p, struct{}{})
 
 		if r.lock.isTied && g.members[r.holder] == nil {
-			m := &member{Member: Member{ID: r.holder, ClientID: r.holder}, expiresAt: c.uptime() + consumerRestartGrace}
+			m := &member{Member: Member{ID: r.holder, ClientID: r.holder}, firstNewQueue: c.topics.NextQueue()}
+			m.expiresAt = c.uptime() + reconnectGrace
 			put(&g.members, m.ID, m)
 			g.countMemory(m.Memory())
 		}

@@ -570,3 +570,39 @@ func TestGroupServesOneProtocolAtATime(t *testing.T) {
 }
 
 func isDeliveryLimit(k Key) bool { return k.Name == "share.delivery.count.limit" }
+
+func TestAnswersThatMayBeLostAreHeldOnlyForAWhile(t *testing.T) {
+	for name, interrupt := range map[string]func(*machine){
+		"the connection ends": func(m *machine) { m.NoteDisconnect(consumerIn("", "a")) },
+		"the broker restarts": func(m *machine) { m.cutPower(rand.New(rand.NewPCG(1, 1))) },
+	} {
+		m := newLaneMachine(t, nil)
+		m.produceJobs(batch.None, job{}, job{}, job{})
+		a := consumerIn("", "a")
+		arrived := m.receive(m.newReceive(a, 2))
+		m.receive(m.newReceive(a, 1))
+
+		interrupt(m)
+		m.settleAll(a, Accept, arrived[:1])
+
+		g := m.lockGroup("g")
+		rs, soon := g.sortedPartitions()[0].runs, m.uptime()+reconnectGrace
+		if len(rs) != 2 || rs[0].deadline <= soon || rs[1].deadline > soon {
+			t.Errorf("%s: the runs are %+v", name, rs)
+		}
+		g.unlock()
+	}
+}
+
+func TestRunningConsumerGetsAllOfATopicThatIsCreatedAgain(t *testing.T) {
+	m := newMachine(t, nil)
+	a := consumerIn("", "a")
+	m.attend(a)
+	must(t, m.topics.Delete(t.Context(), []topic.ID{m.jobs.ID})[0])
+	m.jobs = m.topics.Create(t.Context(), []topic.Spec{{Name: "jobs", Partitions: 1}}, topic.Apply)[0].Topic
+
+	m.produceJobs(batch.None, job{})
+
+	expectOffsets(t, "the consumer", m.drain(a), []int64{0})
+	expectOffsets(t, "a new group", m.drain(Consumer{Group: "new", ID: "b"}), nil)
+}

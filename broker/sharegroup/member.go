@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -45,6 +46,8 @@ type member struct {
 	// Of a consumer: when it has named each of its topics last, and when the old ones were removed.
 	topicsSeenAt    map[string]time.Duration
 	topicsCheckedAt time.Duration
+
+	firstNewQueue queue.ID // of the topics that were created after it has joined
 }
 
 // Memory returns about how many bytes the member takes.
@@ -164,7 +167,7 @@ func (g *group) join(sent Member) (*member, error) {
 		return nil, err
 	}
 
-	m := &member{Member: sent}
+	m := &member{Member: sent, firstNewQueue: g.coordinator.topics.NextQueue()}
 	m.Lane = "" // it counts for its lane when it is updated
 	put(&g.members, m.ID, m)
 	g.countMemory(m.Memory())

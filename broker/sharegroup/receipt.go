@@ -17,8 +17,7 @@ var (
 	ErrStaleReceipt   = errors.New("the receipt handle has expired: the message was delivered again, or the group was reset")
 )
 
-// lock is what a receive holds its messages by. Unlike the locks of Kafka's members, it is stored. It is never modified
-// once a run has it.
+// lock is what a receive holds its messages by. Unlike the locks of Kafka's members, it is stored.
 type lock struct {
 	id       uint64 // below 1<<63
 	holder   string

@@ -50,6 +50,9 @@ type Request struct {
 
 	// CheckTopic returns an error if the client may not read a topic.
 	CheckTopic func(*topic.Topic) error
+
+	// CheckLaneOf returns an error if the client may not use the lanes of a group. It may be nil.
+	CheckLaneOf func(group string) error
 }
 
 // PartitionRequest is a partition that a request names.
@@ -89,6 +92,9 @@ func (c *Coordinator) Begin(r *Request) (*Call, error) {
 		return nil, err
 	}
 	id, lane, err := c.groupOfRequest(r)
+	if lane != "" && r.CheckLaneOf != nil {
+		err = r.CheckLaneOf(id)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -210,6 +210,10 @@ func (c *change) claim(proof receipt) (r run, isOpen bool, err error) {
 		if r.deliveries != proof.deliveries || r.isAcquired() && !isOwn {
 			return r, false, ErrStaleReceipt
 		}
+		if isOwn && r.deadline != r.lock.deadline {
+			c.runs.confirm(r.lock)
+			c.rest.confirm(r.lock)
+		}
 		return c.rest.takeFirst(offset), true, nil
 	}
 	if c.partition.delayed == 0 {

@@ -200,6 +200,9 @@ func (r *Registry) checkPartitionLimits(ctx context.Context, added int64) error 
 	return nil
 }
 
+// NextQueue returns the id of the next queue. A topic whose first queue has this or a higher one is created later.
+func (r *Registry) NextQueue() queue.ID { return queue.ID(r.firstFreeQueueID()) }
+
 // firstFreeQueueID returns the first id that no queue has ever had.
 func (r *Registry) firstFreeQueueID() uint64 {
 	r.mu.RLock()

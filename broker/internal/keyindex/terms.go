@@ -40,7 +40,7 @@ func eachTerm(r *batch.Raw, f func(Term)) {
 	}
 
 	add(Key, r.Key)
-	r.EachHeader(func(name, value []byte) {
+	for name, value := range r.Headers() {
 		switch string(name) {
 		case message.HeaderID:
 			add(ID, value)
@@ -49,7 +49,7 @@ func eachTerm(r *batch.Raw, f func(Term)) {
 				add(Key, key)
 			}
 		}
-	})
+	}
 }
 
 func (t Term) isIn(r *batch.Raw) (isFound bool) {

@@ -35,6 +35,8 @@ type connection struct {
 	lastLogin    atomic.Pointer[loginResult]
 	countedUser  string // under the lock of connections
 
+	holders holders
+
 	requestBytes atomic.Int64 // its part of requestMemory.first
 	unreadBytes  atomic.Int64 // of large responses that the client has yet to read
 }
@@ -56,6 +58,7 @@ func (c *connection) Read(p []byte) (int, error) {
 func (c *connection) Close() error {
 	c.server.connections.remove(c)
 	c.ticket.Close()
+	defer c.holders.noteDisconnect(c.server.ShareGroups)
 	return c.Conn.Close()
 }
 

@@ -55,7 +55,17 @@ func (c *caller) consumerOf(group, topicName *v2.Resource) (sharegroup.Consumer,
 		return consumer, nil, err
 	}
 	t, err := c.topic(topicName, access.Read)
+	if err == nil && c.isDeniedLane(consumer.Group, t) {
+		base, _ := sharegroup.GroupIn(t, consumer.Group)
+		err = c.require(access.Read, access.Group, base)
+	}
 	return consumer, t, err
+}
+
+// isDeniedLane reports whether a name is that of a lane in a topic, and an ACL denies the caller its group.
+func (c *caller) isDeniedLane(name string, t *topic.Topic) bool {
+	base, lane := sharegroup.GroupIn(t, name)
+	return lane != "" && c.IsDenied(access.Read, access.Group, base)
 }
 
 // subscribe returns the subscription of a consumer to a topic. Share groups and Kafka's consumer groups share their names.
@@ -85,9 +95,11 @@ func (s *Server) attend(consumer sharegroup.Consumer, topics ...*topic.Topic) (p
 // subscribedTopics returns the topics of a subscription that exist, and that the caller may read. Its receives from the others
 // get the errors.
 func (c *caller) subscribedTopics(subscription *v2.Subscription) (topics []*topic.Topic) {
+	group, _ := c.groupName(subscription.Group)
 	for _, entry := range subscription.GetSubscriptions() {
 		name, _ := c.topicName(entry.Topic)
-		if t := c.server.Topics.Get(name); t != nil && isReadable(t) && c.IsAllowed(access.Read, access.Topic, name) {
+		t := c.server.Topics.Get(name)
+		if t != nil && isReadable(t) && c.IsAllowed(access.Read, access.Topic, name) && !c.isDeniedLane(group, t) {
 			topics = append(topics, t)
 		}
 	}
@@ -195,6 +207,37 @@ func (s *Server) consumerIsAlive(c *caller, se *session, group *v2.Resource) err
 // keepsOrder reports whether the push consumer of a language is known to keep the order of a receive's messages. That of Go
 // goes on with the next message while it retries one.
 func keepsOrder(language string) bool { return language == "JAVA" || language == "PYTHON" }
+
+// holders are the push consumers that have got messages over a connection. It is safe for concurrent use.
+type holders struct {
+	mu  sync.Mutex
+	all map[sharegroup.Consumer]struct{}
+}
+
+func (h *holders) add(consumer sharegroup.Consumer) {
+	const most = 1000 // a client has one
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	if h.all == nil {
+		h.all = map[sharegroup.Consumer]struct{}{}
+	}
+	if len(h.all) < most {
+		h.all[consumer] = struct{}{}
+	}
+}
+
+// noteDisconnect tells the groups that the last answers may not have arrived.
+func (h *holders) noteDisconnect(groups *sharegroup.Coordinator) {
+	h.mu.Lock()
+	all := h.all
+	h.all = nil
+	h.mu.Unlock()
+
+	for consumer := range all {
+		groups.NoteDisconnect(consumer)
+	}
+}
 
 // worksInOrder reports whether the caller is known to work on the messages of a receive one after the other.
 func (c *caller) worksInOrder() bool {

@@ -140,7 +140,7 @@ func (s *Server) awaitMessages(
 	for c.ctx.Err() == nil { // a client that is gone would only use up a delivery
 		t := request.Topic
 		mayRead := c.IsAllowed(access.Read, access.Group, request.Group) && c.IsAllowed(access.Read, access.Topic, t.Name)
-		if !mayRead || s.Topics.Get(t.Name) != t {
+		if !mayRead || c.isDeniedLane(request.Group, t) || s.Topics.Get(t.Name) != t {
 			return nil, nil, errTopicChanged
 		}
 
@@ -211,6 +211,9 @@ func (s *Server) deliver(
 	memory.beginSending(int64(size + len(messages)*overheadOfMessage))
 	c.chargeQuota(access.ConsumerByteRate, float64(size))
 
+	if request.IsTied {
+		c.conn.holders.add(request.Consumer)
+	}
 	invisible := durationpb.New(request.LockDuration)
 	err := c.send(&v2.ReceiveMessageResponse{Content: &v2.ReceiveMessageResponse_Status{Status: statusOK}})
 	for i := 0; i < len(messages) && err == nil; i++ {

@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/topic"
@@ -376,4 +378,19 @@ func TestWaitingReceivesAreLimitedAndEndWithTheirConsumer(t *testing.T) {
 	_, err = c.NotifyClientTermination(c.ctx, &v2.NotifyClientTerminationRequest{})
 	must(t, err)
 	expectCode(t, <-ended, v2.Code_MESSAGE_NOT_FOUND)
+}
+
+func TestACLThatDeniesAGroupDeniesItsLanes(t *testing.T) {
+	h := newHarness(t, withUsers(nil))
+	h.createTopic("laned", 1, map[string]string{topic.LaneHeader: "lane"})
+	accesstest.Allow(t, h.users, "User:shop", access.Topic, access.Any, access.Read)
+	accesstest.Allow(t, h.users, "User:shop", access.Group, access.Any, access.Read)
+	accesstest.Change(t, h.users, func(c *access.Changes) error {
+		return c.AddRule(access.Rule{Subject: "User:shop", IsDenial: true, Operation: access.Read, Type: access.Group, Name: "g", From: access.Any})
+	})
+	c := h.clientOf("shop")
+
+	expectCode(t, c.ackHandles("laned", "g%lane%v2", "x").Status, v2.Code_FORBIDDEN)
+	c.expectBodies(receiveFrom("laned", "h%lane%v2"))
+	c.expectBodies(receiveFrom("orders", "g%lane%v2"))
 }
