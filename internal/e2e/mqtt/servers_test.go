@@ -1,0 +1,68 @@
+package mqtt
+
+import (
+	"bytes"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+//tier:norace What these tests check runs in other processes.
+
+func TestMain(m *testing.M) { testenv.Main(m) }
+
+const patience = 2 * time.Minute
+
+// penstock is a bundled broker that serves MQTT.
+type penstock struct {
+	*testenv.Broker
+	port int // for MQTT clients
+}
+
+// startPenstock starts a broker with a topic map. args are added to its command line.
+func startPenstock(t testing.TB, topicMap string, args ...string) *penstock {
+	p := &penstock{port: testenv.FreePort()}
+	p.Broker = testenv.NewBroker(t, append(args, "--mqtt-listen", p.endpoint(), "--mqtt-topic-map", topicMap)...)
+	p.Start(t)
+	return p
+}
+
+func (p *penstock) endpoint() string { return fmt.Sprint("127.0.0.1:", p.port) }
+
+// run runs a command of penstock through the broker's socket, and returns its output.
+func (p *penstock) run(t testing.TB, input, command string) string {
+	t.Helper()
+	socket := filepath.Join(p.Dir, "data", "admin.sock")
+	testenv.Eventually(t, patience, "the broker has its socket", func() bool {
+		found, _ := filepath.Glob(socket)
+		return len(found) > 0
+	})
+	return runPenstock(t, input, append(strings.Fields(command), "--data-dir", filepath.Dir(socket))...)
+}
+
+func runPenstock(t testing.TB, input string, args ...string) string {
+	t.Helper()
+	bin, err := testenv.Build()
+	must(t, err)
+
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "penstock"), args...)
+	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
+	output, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("penstock %s: %v\n%s", args, err, &stderr)
+	}
+	return string(output)
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
