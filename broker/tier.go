@@ -50,7 +50,8 @@ var tierKeys = []Key{
 		Name:     tierAccessKey,
 		Type:     topic.String,
 		isSecret: true,
-		Doc:      "The access key for the bucket; empty: AWS's environment variables and files, or the machine's role. Not in Kafka.",
+		Doc: "The access key for the bucket; empty: AWS's environment variables and files, or the machine's role. " +
+			"Not in Kafka.",
 	},
 	{
 		Name:     tierSecretKey,

@@ -203,7 +203,8 @@ func (l *tierLoad) checkAndRestore(t *testing.T, dir string, settings map[string
 	t.Helper()
 	restored := t.TempDir()
 	l.check(t, dir, settings)
-	if found, err := (Restore{Tier: settings, DataDir: restored}).Run(t.Context(), discardLogs()); err != nil || found.MayHaveLost {
+	found, err := Restore{Tier: settings, DataDir: restored}.Run(t.Context(), discardLogs())
+	if err != nil || found.MayHaveLost {
 		t.Fatalf("the restore returns %+v, %v", found, err)
 	}
 	l.check(t, restored, settings)
@@ -219,7 +220,8 @@ func (l *tierLoad) check(t *testing.T, dir string, settings map[string]string) {
 	missing := maps.Clone(l.acknowledged)
 	for i, r := range consume(t, b, "history", int(end)) {
 		number := int(binary.BigEndian.Uint64(r.Key))
-		if wanted, ok := missing[r.Offset]; r.Offset != int64(i) || ok && wanted != number || !bytes.Equal(r.Value, bulkyValue(number)) {
+		wanted, ok := missing[r.Offset]
+		if r.Offset != int64(i) || ok && wanted != number || !bytes.Equal(r.Value, bulkyValue(number)) {
 			t.Fatalf("record %d has offset %d and the value %.20q", i, r.Offset, r.Value)
 		}
 		delete(missing, r.Offset)
@@ -263,7 +265,9 @@ func TestATopicOfTenTimesTheLocalLimitReadsBackWhole(t *testing.T) {
 	m.Restart(t)
 	produceBulky(t, b, "history", 2*third, 3*third, began)
 
-	waitFor(t, "the log is within its local limit", func() bool { return sizeOfFolder(filepath.Join(dir, "log")) < limit+3*segment })
+	waitFor(t, "the log is within its local limit", func() bool {
+		return sizeOfFolder(filepath.Join(dir, "log")) < limit+3*segment
+	})
 	checkBulky(t, b, "history", 3*third)
 
 	stopBroker(t, b)

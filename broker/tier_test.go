@@ -104,7 +104,8 @@ func TestClientsReadWhatHasLeftTheDisk(t *testing.T) {
 		t.Fatalf("the backup is %+v", status)
 	}
 	fromBackup := t.TempDir()
-	if _, err := (Restore{Backup: filepath.Join(backups, "full"), DataDir: fromBackup}).Run(t.Context(), discardLogs()); err != nil {
+	restore := Restore{Backup: filepath.Join(backups, "full"), DataDir: fromBackup}
+	if _, err := restore.Run(t.Context(), discardLogs()); err != nil {
 		t.Fatal(err)
 	}
 	checkBulky(t, startBroker(t, fromBackup, nil), "history", records)
@@ -144,7 +145,8 @@ func TestAShareGroupGetsMessagesThatHaveLeftTheDisk(t *testing.T) {
 func TestARestoreFromTieredStorageBringsBackTopicsAndGroups(t *testing.T) {
 	tier.In(t, tier.Full)
 	settings := tierSettings("file://" + t.TempDir())
-	old := startBroker(t, t.TempDir(), settings)
+	oldDir := t.TempDir()
+	old := startBroker(t, oldDir, settings)
 	createTopic(t, old, "local", 1, "retention.ms", "-1")
 	produceBulky(t, old, "local", 0, 500, time.Now())
 	var committed kadm.Offsets
@@ -165,6 +167,11 @@ func TestARestoreFromTieredStorageBringsBackTopicsAndGroups(t *testing.T) {
 		t.Fatalf("the restore returns %+v, %v", restored, err)
 	}
 	waitFor(t, "the old broker is fenced", func() bool { return old.Health() != nil })
+	stopBroker(t, old)
+	if old = startBroker(t, oldDir, settings); old.Health() == nil {
+		t.Error("the old broker is healthy after a restart")
+	}
+	checkBulky(t, old, "local", 500)
 
 	b := startBroker(t, dir, settings)
 	admin := newAdmin(t, b)
@@ -178,7 +185,8 @@ func TestARestoreFromTieredStorageBringsBackTopicsAndGroups(t *testing.T) {
 	})
 
 	stopBroker(t, b)
-	if restored, err = (Restore{Tier: settings, DataDir: t.TempDir()}).Run(t.Context(), discardLogs()); err != nil || restored.MayHaveLost {
+	restored, err = Restore{Tier: settings, DataDir: t.TempDir()}.Run(t.Context(), discardLogs())
+	if err != nil || restored.MayHaveLost {
 		t.Errorf("after a stop the restore returns %+v, %v", restored, err)
 	}
 }

@@ -41,7 +41,7 @@ func (f *tierFigures) add(name string, value float64) {
 
 // benchTier measures what tiered storage costs: the latency of producers and the memory, beside a broker without it, and
 // uploads and cold reads, beside a bare S3 client. MinIO runs on the same machine, but in memory and with the lowest
-// priority, unless a line says otherwise.
+// priority, unless a line says otherwise. With -lines p99 it measures only the latency.
 func benchTier(opts options, _ *armSet) error {
 	figures := &tierFigures{values: map[string][]float64{}}
 	for range opts.rounds {
@@ -75,6 +75,9 @@ func tierRound(opts options, figures *tierFigures) error {
 	figures.add("produce p99 at 10 MB/s without the tier, ms", without.p99)
 	figures.add("  with / without", with.p99/without.p99)
 	figures.add("  the same if MinIO shares the disk and the cores", shared.p99/without.p99)
+	if without.rss == 0 { // only the latency was measured
+		return nil
+	}
 	figures.add("peak memory without the tier, MB", without.rss)
 	figures.add("  more with the tier, MB", with.rss-without.rss)
 	return nil
@@ -135,7 +138,7 @@ func measureTierArm(
 			return s, err
 		}
 	}
-	if s.p99, err = produceP99(a.arm, steady, 4*opts.window); err != nil || work == nil {
+	if s.p99, err = produceP99(a.arm, steady, 4*opts.window); err != nil || work == nil || opts.titleFilter == "p99" {
 		return s, err
 	}
 

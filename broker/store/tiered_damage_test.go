@@ -146,7 +146,8 @@ func TestARestoreCanGiveUpASegment(t *testing.T) {
 // without the bucket.
 func (n *tieredNode) checkFenced(q queue.ID) {
 	n.t.Helper()
-	if err := n.store.tier.Upload(n.t.Context()); err == nil || !strings.Contains(err.Error(), "has taken the object store over") {
+	err := n.store.tier.Upload(n.t.Context())
+	if err == nil || !strings.Contains(err.Error(), "has taken the object store over") {
 		n.t.Fatalf("its upload returns %v", err)
 	}
 

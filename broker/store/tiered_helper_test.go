@@ -202,7 +202,10 @@ func (n *tieredNode) largestObject() string {
 	return slices.MaxFunc(names[:len(names)/2+1], func(a, b string) int { return int(sizes[a] - sizes[b]) })
 }
 
+// flipMiddle changes more bytes than the padding of a frame has, which no checksum covers.
 func flipMiddle(b []byte) []byte {
-	b[len(b)/2] ^= 0x55
+	for i := range 8 {
+		b[len(b)/2-4+i] ^= 0x55
+	}
 	return b
 }

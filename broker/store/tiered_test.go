@@ -467,11 +467,11 @@ func TestToolsWorkOnEvictedSegmentsWithoutTheBucket(t *testing.T) {
 	}
 }
 
-// flip changes a byte of a file.
+// flip changes some bytes of a file.
 func (n *tieredNode) flip(name string, offset int64) {
 	f, err := n.disk().Open(name)
 	n.must(err)
-	b := make([]byte, 1)
+	b := make([]byte, 8)
 	_, err = f.ReadAt(b, offset)
 	n.must(err)
 	_, err = f.WriteAt(flipMiddle(b), offset)

@@ -64,7 +64,8 @@ transactions are aborted. Consumers and sinks learn from a new leader epoch that
 	flags := command.Flags()
 	flags.StringVar(&r.tierURL, "from", "", "URL of tiered storage: s3://bucket/prefix or file:///folder")
 	flags.StringVar(&r.keyFile, "key-file", "", "copy of the old server's keys/secrets.key, which tiered storage does not have")
-	flags.StringVar(&r.configFile, "config", "", "configuration file of the server, for data-dir, config.storage.topic and broker.tier.*")
+	flags.StringVar(&r.configFile, "config", "",
+		"configuration file of the server, for data-dir, config.storage.topic and broker.tier.*")
 	flags.StringVar(&r.dataDir, "data-dir", "", "empty or new folder (default: from the configuration, or ./penstock-data)")
 	flags.BoolVar(&r.isNewCluster, "new-cluster-id", false, "for a copy that runs beside the original")
 	flags.BoolVar(&r.startsConnectors, "start-connectors", false, "leave the connectors in the states that they had")

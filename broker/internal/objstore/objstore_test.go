@@ -60,7 +60,10 @@ func checkIsAway(t *testing.T, s Store) {
 	t.Helper()
 	_, listErr := s.List(t.Context())
 	for _, err := range []error{
-		listErr, s.Create(t.Context(), "a", [][]byte{{1}}), s.ReadAt(t.Context(), "a", make([]byte, 1), 0), s.Delete(t.Context(), "a"),
+		listErr,
+		s.Create(t.Context(), "a", [][]byte{{1}}),
+		s.ReadAt(t.Context(), "a", make([]byte, 1), 0),
+		s.Delete(t.Context(), "a"),
 	} {
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("a request returns %v", err)

@@ -88,7 +88,7 @@ func (s *S3) Create(ctx context.Context, name string, content [][]byte) error {
 		size += len(piece)
 	}
 	body := net.Buffers(slices.Clone(content))
-	stored, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, &body, int64(size), md5Sum, "", options)
+	stored, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, paced(ctx, &body, size), int64(size), md5Sum, "", options)
 
 	if crc != "" && refusesChecksum(err) {
 		s.needsMD5.Store(true)

@@ -282,6 +282,9 @@ func (c *cache) download(key blockKey, size int64, state blockState, ahead int) 
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		b.isDone, b.touchedAt, b.err, b.data, b.frames = true, time.Now(), err, data, frames
+		if err != nil && b.state == blockPrefetched { // its reader gets an attempt of its own
+			c.drop(b)
+		}
 		c.running--
 		c.announceChange()
 	})

@@ -19,7 +19,8 @@ import (
 func framesOf(sizes map[uint32][]int) (frames []commitlog.BatchFrame) {
 	for q, ofQueue := range sizes {
 		for i, size := range ofQueue {
-			frames = append(frames, commitlog.BatchFrame{Queue: q, Position: 4096 + int64(i)*64 + int64(q), Bytes: make([]byte, size<<10)})
+			position := 4096 + int64(i)*64 + int64(q)
+			frames = append(frames, commitlog.BatchFrame{Queue: q, Position: position, Bytes: make([]byte, size<<10)})
 		}
 	}
 	return frames

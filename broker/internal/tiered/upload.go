@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/internal/objstore"
 )
 
 // maxChain is after how many commits a full one is written. A start and a restore read all commits since the last.
@@ -94,12 +95,26 @@ func (u *uploader) uploadCut(ctx context.Context, c *cut, isFinal bool) error {
 
 		isComplete = len(missing) == 0
 		next.isComplete, next.isFinal = isComplete, isComplete && isFinal
-		if err := u.write(ctx, next, content); err != nil {
+		if err := u.write(objstore.WithPace(ctx, u.spreadFor(next, c)), next, content); err != nil {
 			return err
 		}
 	}
 	u.tier.noteCaughtUp(c)
 	return nil
+}
+
+// spreadFor returns over which time the upload of a commit may be spread: half of that in which its data has come. So
+// uploads keep up with any rate. One that is behind, or small, is not held back.
+func (u *uploader) spreadFor(next *commit, c *cut) time.Duration {
+	const (
+		slowestPace = 16 << 20 // bytes a second
+		maxSpread   = 500 * time.Millisecond
+	)
+	if !next.isComplete || next.isFinal || len(next.added) == 0 {
+		return 0
+	}
+	atSlowestPace := time.Duration(next.added[0].span()) * time.Second / slowestPace
+	return min((u.tier.lag()-time.Since(c.time))/2, atSlowestPace, maxSpread)
 }
 
 // readPack returns a pack with the beginning of a stretch, for the next object. Its content is valid until the next call.
