@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/repair"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 var objectDamages = map[string]func(n *tieredNode, name string){
@@ -23,6 +24,7 @@ var objectDamages = map[string]func(n *tieredNode, name string){
 }
 
 func TestAnObjectThatIsDamagedBeforeEvictionIsUploadedAgain(t *testing.T) {
+	tier.In(t, tier.Full)
 	for name, damage := range objectDamages {
 		t.Run(name, func(t *testing.T) {
 			n := newTieredNode(t)
@@ -47,6 +49,7 @@ func TestAnObjectThatIsDamagedBeforeEvictionIsUploadedAgain(t *testing.T) {
 }
 
 func TestAnObjectThatIsDamagedAfterEvictionIsNotServed(t *testing.T) {
+	tier.In(t, tier.Full)
 	for name, damage := range objectDamages {
 		t.Run(name, func(t *testing.T) {
 			n := newTieredNode(t)
