@@ -44,9 +44,17 @@ func (f *tierFigures) add(name string, value float64) {
 // priority, unless a line says otherwise. With -lines p99 it measures only the latency.
 func benchTier(opts options, _ *armSet) error {
 	figures := &tierFigures{values: map[string][]float64{}}
-	for range opts.rounds {
-		if err := tierRound(opts, figures); err != nil {
-			return err
+
+	// The latency comes first, since deleting the data of the other rounds keeps the disk busy.
+	kinds := []func(options, *tierFigures) error{tierLatencyRound, tierHistoryRound}
+	if opts.titleFilter == "p99" {
+		kinds = kinds[:1]
+	}
+	for _, round := range kinds {
+		for range opts.rounds {
+			if err := round(opts, figures); err != nil {
+				return err
+			}
 		}
 	}
 
@@ -58,7 +66,23 @@ func benchTier(opts options, _ *armSet) error {
 	return nil
 }
 
-func tierRound(opts options, figures *tierFigures) error {
+func tierLatencyRound(opts options, figures *tierFigures) error {
+	var p99 []float64
+	for _, startMinIO := range []minioStarter{nil, testenv.NewDistantMinIO, testenv.NewMinIO} {
+		s, err := measureTierArm(opts, startMinIO, figures, nil)
+		if err != nil {
+			return err
+		}
+		p99 = append(p99, s.p99)
+	}
+
+	figures.add("produce p99 at 10 MB/s without the tier, ms", p99[0])
+	figures.add("  with / without", p99[1]/p99[0])
+	figures.add("  the same if MinIO shares the disk and the cores", p99[2]/p99[0])
+	return nil
+}
+
+func tierHistoryRound(opts options, figures *tierFigures) error {
 	without, err := measureTierArm(opts, nil, figures, (*tierArm).fillAndRead)
 	if err != nil {
 		return err
@@ -67,21 +91,13 @@ func tierRound(opts options, figures *tierFigures) error {
 	if err != nil {
 		return err
 	}
-	shared, err := measureTierArm(opts, testenv.NewMinIO, figures, nil)
-	if err != nil {
-		return err
-	}
 
-	figures.add("produce p99 at 10 MB/s without the tier, ms", without.p99)
-	figures.add("  with / without", with.p99/without.p99)
-	figures.add("  the same if MinIO shares the disk and the cores", shared.p99/without.p99)
-	if without.rss == 0 { // only the latency was measured
-		return nil
-	}
 	figures.add("peak memory without the tier, MB", without.rss)
 	figures.add("  more with the tier, MB", with.rss-without.rss)
 	return nil
 }
+
+type minioStarter func(buckets ...string) (*testenv.MinIO, error)
 
 // tierArm is a broker whose metrics can be read.
 type tierArm struct {
@@ -116,7 +132,7 @@ func startTierArm(minio *testenv.MinIO) (*tierArm, error) {
 // measureTierArm produces at a steady rate, and then does some work with a second topic, unless that is nil. It returns
 // the p99 and the peak of the memory. Without startMinIO the broker has no tiered storage.
 func measureTierArm(
-	opts options, startMinIO func(...string) (*testenv.MinIO, error), figures *tierFigures,
+	opts options, startMinIO minioStarter, figures *tierFigures,
 	work func(a *tierArm, topic string, figures *tierFigures) error,
 ) (s sample, err error) {
 	var minio *testenv.MinIO
@@ -138,7 +154,7 @@ func measureTierArm(
 			return s, err
 		}
 	}
-	if s.p99, err = produceP99(a.arm, steady, 4*opts.window); err != nil || work == nil || opts.titleFilter == "p99" {
+	if s.p99, err = produceP99(a.arm, steady, 4*opts.window); err != nil || work == nil {
 		return s, err
 	}
 
