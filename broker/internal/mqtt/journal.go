@@ -44,6 +44,7 @@ type commit struct {
 	records [][]byte // with changes
 	answers []answer
 	size    int
+	hasWill bool
 	taken   latch // nothing is added any more
 	done    latch // its changes are in the index, and its answers are queued
 }
@@ -122,6 +123,7 @@ type publication struct {
 	record  batch.Record
 	size    int
 	changes changes
+	isWill  bool
 	answer  answer // without a connection: there is none
 }
 
@@ -134,6 +136,7 @@ func (j *journal) publish(p *publication) (_ *commit, isFull bool, err error) {
 	}
 
 	c := j.addLocked(p.size)
+	c.hasWill = c.hasWill || p.isWill
 	own := c.parts[p.queue]
 	if own == nil {
 		own = &part{topic: p.topic}
@@ -186,12 +189,7 @@ func (j *journal) run() {
 			return
 		}
 
-		j.mu.Lock()
-		c := j.open
-		j.open = newCommit()
-		j.mu.Unlock()
-		c.taken.set()
-
+		c := j.take()
 		if !j.append(c) {
 			return
 		}
@@ -199,6 +197,24 @@ func (j *journal) run() {
 		c.parts, c.records, c.answers = nil, nil, nil // connections keep the commit
 		c.done.set()
 	}
+}
+
+// take returns the open commit, and opens another. If it has a will, take waits for the server's lock, whose holder is about to
+// remove that will from its session. Otherwise a crash could come between the two, and the will would be published again.
+func (j *journal) take() *commit {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.open.hasWill {
+		j.mu.Unlock()
+		j.server.mu.Lock()
+		defer j.server.mu.Unlock()
+		j.mu.Lock()
+	}
+
+	c := j.open
+	j.open = newCommit()
+	c.taken.set()
+	return c
 }
 
 // append appends the messages of a commit once, and its changes until that succeeds. It reports false if the server has stopped
