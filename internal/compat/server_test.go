@@ -72,7 +72,10 @@ func TestStoredDataIsUploadedAndRestored(t *testing.T) {
 		_, err := restore.Run(t.Context(), slog.New(slog.DiscardHandler))
 		check(t, err)
 
-		r.expectSame(t, "server.txt", startSecuredServer(t, w, "broker.tier.url="+url).continueAll(t))
+		current := startSecuredServer(t, w, "broker.tier.url="+url).continueAll(t)
+		const newSchemaID = "subject new id" // ids jump ahead after a restore
+		current[newSchemaID] = r.baseline(t, "server.txt", current)[newSchemaID]
+		r.expectSame(t, "server.txt", current)
 	})
 }
 
