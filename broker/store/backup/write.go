@@ -137,7 +137,7 @@ func (s *Source) contentOf(ctx context.Context, f commitlog.SegmentFile) (conten
 		w.CloseWithError(f.Rebuild(w, func(locator []byte) ([]byte, error) { return s.Download(ctx, locator) }))
 	})
 	return r, func() {
-		r.Close()
+		_ = r.Close() // it never fails
 		rebuilding.Wait()
 	}
 }
