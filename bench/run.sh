@@ -112,6 +112,8 @@ part jdbc-source "bulk mode beside COPY TO STDOUT through the same driver (x-cop
   benchmark ./connectors/jdbc/source BulkBesideCopy 3
 part share-groups "beside Kafka's" benchmark ./broker ShareGroupAgainstKafka 1
 part rocketmq "RocketMQ's protocol, beside RocketMQ (ratio: ours divided by its)" benchmark ./internal/e2e/rocketmq BesideRocketMQ 3
+part mqtt "MQTT, beside mosquitto (ratio: ours divided by its)" benchmark ./internal/e2e/mqtt BesideMosquitto 3
+part mqtt-sessions "a million offline sessions" benchmark ./internal/e2e/mqtt MillionSessions 1
 part registry "the start of the schema registry" program registry
 part plugin-wire "host and plugin together, beside a bare go-plugin stream with the same pooled codec" program pluginwire
 part transforms "beside the classes of Kafka and Debezium" program transforms

@@ -99,10 +99,22 @@ func StartMosquitto(t testing.TB, lines ...string) *QueueServer {
 	t.Helper()
 	s := newQueueServer(t, "mosquitto", 1)
 	acl := s.write(t, "acl", "topic deny denied/#\ntopic readwrite #\n")
+	own := []string{"acl_file " + acl, "persistence true", "persistence_location " + s.dir + "/", "max_packet_size 1000000"}
+	own = append(own, "set_tcp_nodelay true")
+	return s.startMosquitto(t, append(own, lines...))
+}
+
+// StartBareMosquitto starts mosquitto as a peer for benchmarks: without ACLs and persistence, and with our window of messages.
+func StartBareMosquitto(t testing.TB) *QueueServer {
+	t.Helper()
+	return newQueueServer(t, "mosquitto", 1).startMosquitto(t, []string{"max_inflight_messages 256", "connection_messages false"})
+}
+
+func (s *QueueServer) startMosquitto(t testing.TB, lines []string) *QueueServer {
+	t.Helper()
 	config := s.write(t, "mosquitto.conf",
-		"listener %d 127.0.0.1\nallow_anonymous true\nuser root\nacl_file %s\npersistence true\n"+
-			"persistence_location %s/\nmax_queued_messages 0\nmax_packet_size 1000000\nset_tcp_nodelay true\n%s\n",
-		s.Port, acl, s.dir, strings.Join(lines, "\n"))
+		"listener %d 127.0.0.1\nallow_anonymous true\nuser root\nmax_queued_messages 0\n%s\n",
+		s.Port, strings.Join(lines, "\n"))
 	s.command = func() *exec.Cmd {
 		return exec.Command(filepath.Join(Cache(), "mosquitto/usr/sbin/mosquitto"), "-c", config)
 	}

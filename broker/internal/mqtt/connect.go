@@ -173,7 +173,7 @@ func (c *conn) beginSession(ctx context.Context, isClean bool, record sessionRec
 	if stored != nil && !await(stored.done, ctx.Done()) {
 		return errUnavailable
 	}
-	if err := c.write(packet.AppendConnAck(nil, c.version, hasSession, packet.Success, told)); err != nil {
+	if err := c.write(packet.AppendConnAck(nil, c.version, hasSession, packet.Success, told), s.config.StallTimeout); err != nil {
 		return err
 	}
 	c.beginSending()

@@ -87,7 +87,7 @@ func (s *Server) tryClaim(id sessionID) bool {
 // expire does what is due at a time for a session that the caller has claimed. With math.MaxInt64 it ends the session.
 func (s *Server) expire(id sessionID, at int64) (*commit, error) {
 	record, err := s.State.loadRecord(id)
-	if record == nil || err != nil {
+	if record == nil || err != nil || record.leftAt == 0 && at != math.MaxInt64 { // a shutdown has just cut it off
 		return s.journal.change(nil), err
 	}
 	se, err := s.State.loadSession(id, record)

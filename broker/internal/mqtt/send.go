@@ -121,7 +121,7 @@ func (t *turn) finish() error {
 		return errBusy
 	}
 	if size := len(t.out); size > 0 {
-		err := c.write(t.out)
+		err := c.write(t.out, t.patience())
 		if t.dropBuffer(); err != nil {
 			return err
 		}
@@ -139,8 +139,17 @@ func (t *turn) finish() error {
 	return nil
 }
 
-func (c *conn) write(packets []byte) error {
-	_ = c.stream.SetWriteDeadline(time.Now().Add(c.server.config.StallTimeout)) // Write fails too if the socket is closed
+// patience returns how long the client has for a write. That is short while it has memory that others may wait for.
+func (t *turn) patience() time.Duration {
+	s := t.conn.server
+	if t.reserved > 0 && s.outgoing.isScarce() {
+		return min(s.config.StallTimeout, 2*time.Second)
+	}
+	return s.config.StallTimeout
+}
+
+func (c *conn) write(packets []byte, patience time.Duration) error {
+	_ = c.stream.SetWriteDeadline(time.Now().Add(patience)) // Write fails too if the socket is closed
 	_, err := c.stream.Write(packets)
 	if err == nil {
 		return nil

@@ -89,6 +89,15 @@ func (b budget) reserve(ctx context.Context, size int) (int64, error) {
 	return reserved, nil
 }
 
+// isScarce reports whether more than half is reserved, or somebody waits.
+func (b budget) isScarce() bool {
+	isHalfFree := b.free.TryAcquire(b.size / 2)
+	if isHalfFree {
+		b.free.Release(b.size / 2)
+	}
+	return !isHalfFree
+}
+
 func (b budget) release(reserved int64) {
 	if reserved > 0 {
 		b.free.Release(reserved)
