@@ -108,7 +108,7 @@ chaos: deps compile ## the tests that kill processes, at full length; it continu
 oracle: deps compile ## the comparisons with other software, and other slow tests; it continues an unfinished run
 	@$(SUITE) $(SUITE_FLAGS) $@
 
-clients: deps compile ## other Kafka clients and tools, and RocketMQ clients, on the broker, at full length; it continues an unfinished run
+clients: deps compile ## other Kafka clients and tools, and RocketMQ and MQTT clients, on the broker, at full length; it continues an unfinished run
 	@$(SUITE) $(SUITE_FLAGS) $@
 
 .PHONY: matrix

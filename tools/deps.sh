@@ -241,6 +241,13 @@ need_pgsync() {
 }
 need_nats() { has nats-server || unpack_package nats-server; }
 need_mosquitto() { install_from_suite mosquitto trixie mosquitto usr/sbin/mosquitto; }
+need_mqtt_clients() {
+  install_from_suite mosquitto-clients trixie mosquitto-clients usr/bin/mosquitto_pub usr/bin/mosquitto_sub
+  install_python mqtt-clients/venv paho-mqtt==2.1.0
+  install_commands node:nodejs npm:npm
+  [ -e "$cache/mqtt-clients/node_modules/.package-lock.json" ] ||
+    npm install --silent --ignore-scripts --prefix "$cache/mqtt-clients" mqtt@5.16.0
+}
 need_rabbitmq() { install_conda rabbitmq-server rabbitmq-server=4.2.5 rabbitmq; }
 need_rocketmq() {
   install_commands ip:iproute2

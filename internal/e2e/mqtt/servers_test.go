@@ -3,6 +3,7 @@ package mqtt
 import (
 	"bytes"
 	"fmt"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -29,6 +30,11 @@ func startPenstock(t testing.TB, topicMap string, args ...string) *penstock {
 	p := &penstock{port: testenv.FreePort()}
 	p.Broker = testenv.NewBroker(t, append(args, "--mqtt-listen", p.endpoint(), "--mqtt-topic-map", topicMap)...)
 	p.Start(t)
+
+	testenv.Eventually(t, patience, "the broker has started", func() bool {
+		socket, err := net.Dial("unix", filepath.Join(p.Dir, "data", "admin.sock"))
+		return err == nil && socket.Close() == nil
+	})
 	return p
 }
 
@@ -37,25 +43,16 @@ func (p *penstock) endpoint() string { return fmt.Sprint("127.0.0.1:", p.port) }
 // run runs a command of penstock through the broker's socket, and returns its output.
 func (p *penstock) run(t testing.TB, input, command string) string {
 	t.Helper()
-	socket := filepath.Join(p.Dir, "data", "admin.sock")
-	testenv.Eventually(t, patience, "the broker has its socket", func() bool {
-		found, _ := filepath.Glob(socket)
-		return len(found) > 0
-	})
-	return runPenstock(t, input, append(strings.Fields(command), "--data-dir", filepath.Dir(socket))...)
-}
-
-func runPenstock(t testing.TB, input string, args ...string) string {
-	t.Helper()
 	bin, err := testenv.Build()
 	must(t, err)
 
+	args := append(strings.Fields(command), "--data-dir", filepath.Join(p.Dir, "data"))
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "penstock"), args...)
 	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
 	output, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("penstock %s: %v\n%s", args, err, &stderr)
+		t.Fatalf("penstock %s: %v\n%s", command, err, &stderr)
 	}
 	return string(output)
 }
