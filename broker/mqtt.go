@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/mqtt"
 	"github.com/penstockio/penstock/broker/kafka"
 	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/mqttsessions"
 )
 
 // mqttListen is the key of Config.MQTTListen in a node's configuration.
@@ -168,4 +169,13 @@ func (b *Broker) MQTTAddr() string {
 		return ""
 	}
 	return b.mqtt.socket.Addr().String()
+}
+
+// MQTTSessions returns what shows and ends sessions for the REST interface, or nil if there is no listener for MQTT clients.
+// It needs a started broker.
+func (b *Broker) MQTTSessions() mqttsessions.Admin {
+	if b.mqtt == nil {
+		return nil
+	}
+	return b.mqtt.server
 }

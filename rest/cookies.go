@@ -155,6 +155,7 @@ func (s *Server) getSession(c *gin.Context) (response, error) {
 		info.Rights = rightsOn(session, access.Cluster, access.ClusterName)
 		info.MayCreate = session.IsAllowedAny(access.Create, access.Connector)
 		info.HasSchemas = s.cfg.Schemas != nil
+		info.HasMQTT = s.cfg.MQTT != nil
 	}
 	return success(info), nil
 }

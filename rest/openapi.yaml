@@ -1414,6 +1414,53 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/MessagePage"}}}
 
+  /api/v1/mqtt/sessions:
+    get:
+      operationId: listMQTTSessions
+      summary: The sessions of MQTT clients on this node, sorted by client id and user
+      parameters:
+        - {name: prefix, in: query, description: The beginning of their client ids, schema: {type: string, minLength: 1}}
+        - $ref: "#/components/parameters/messageCursor"
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 50}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/MQTTSessionPage"}}}
+
+  /api/v1/mqtt/session:
+    get:
+      operationId: getMQTTSession
+      summary: An MQTT session with its subscriptions, and how many messages wait for it
+      parameters:
+        - $ref: "#/components/parameters/mqttClient"
+        - $ref: "#/components/parameters/mqttUser"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/MQTTSession"}}}
+    delete:
+      operationId: deleteMQTTSession
+      summary: End an MQTT session with its connection, its subscriptions and the messages that wait for it
+      parameters:
+        - $ref: "#/components/parameters/mqttClient"
+        - $ref: "#/components/parameters/mqttUser"
+      responses:
+        <<: *errors
+        "204": {description: Deleted}
+
+  /api/v1/mqtt/session/disconnect:
+    post:
+      operationId: disconnectMQTTSession
+      summary: End the connection of an MQTT session
+      parameters:
+        - $ref: "#/components/parameters/mqttClient"
+        - $ref: "#/components/parameters/mqttUser"
+      responses:
+        <<: *errors
+        "204": {description: Disconnected now or before}
+
   /api/v1/access/audit/events:
     get:
       operationId: searchAudit
@@ -1450,6 +1497,8 @@ components:
       example: "0:17"
     messageCursor: {name: cursor, in: query, description: The member next of the page before, schema: {type: string, minLength: 1}}
     messageLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}}
+    mqttClient: {name: client_id, in: query, required: true, schema: {type: string, minLength: 1}, example: sensor-7}
+    mqttUser: {name: user, in: query, description: Needed if several users have the client id, schema: {type: string, minLength: 1}}
     text: {name: q, in: query, description: A text to look for, schema: {type: string, minLength: 1}}
     pageOffset: {name: offset, in: query, schema: {type: integer, minimum: 0}}
     pageLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
@@ -2383,6 +2432,7 @@ components:
         rights: {type: array, items: {type: string}}
         may_create: {type: boolean}
         has_schemas: {type: boolean}
+        has_mqtt: {type: boolean}
 
     Traffic:
       type: object
@@ -2647,6 +2697,39 @@ components:
         client: {type: string}
         user: {type: string}
         address: {type: string}
+
+    MQTTSessionPage:
+      type: object
+      required: [items]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/MQTTSession"}}
+        next: {type: string, description: The cursor of the next page}
+
+    MQTTSession:
+      type: object
+      description: Counts of 0 are left out. In a page it has no counts and no subscriptions
+      required: [client_id, user, persistent, connected]
+      properties:
+        client_id: {type: string}
+        user: {type: string}
+        persistent: {type: boolean}
+        expires: {type: string, format: date-time, description: Only while it is offline}
+        connected: {type: boolean}
+        connected_at: {type: string, format: date-time}
+        address: {type: string}
+        version: {enum: ["3.1", "3.1.1", "5"]}
+        keep_alive_seconds: {type: integer}
+        inflight: {type: integer, description: Messages that were sent and are not acknowledged}
+        waiting: {type: integer, maximum: 10000, description: Its lag without that of shared subscriptions}
+        subscriptions:
+          type: array
+          items:
+            type: object
+            required: [filter, qos]
+            properties:
+              filter: {type: string}
+              qos: {type: integer}
+              waiting: {type: integer, maximum: 10000, description: The lag of the whole group of a shared subscription}
 
     GroupLetters:
       type: object

@@ -77,6 +77,11 @@ var rights = map[string]right{
 	"POST /api/v1/topics/:topic/messages/:location/rollback": {check: onNamed(access.Write, access.Topic), change: "rollback-message"},
 	"POST /api/v1/topics/:topic/messages/:location/recall":   {check: onNamed(access.Write, access.Topic), change: "recall-message"},
 
+	"GET /api/v1/mqtt/sessions":            {check: onCluster(access.Describe)},
+	"GET /api/v1/mqtt/session":             {check: onCluster(access.Describe)},
+	"DELETE /api/v1/mqtt/session":          {check: onCluster(access.Alter), change: "delete-mqtt-session"},
+	"POST /api/v1/mqtt/session/disconnect": {check: onCluster(access.Alter), change: "disconnect-mqtt-session"},
+
 	"GET /metrics/kafka-connect":        {check: onCluster(access.Describe)},
 	"GET /api/v1/alerts":                {check: filtered},
 	"PUT /api/v1/alerts/:id/silence":    {check: maySilence, change: "silence-alert"},

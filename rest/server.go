@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/mqttsessions"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/worker/peer"
@@ -53,6 +54,8 @@ type Config struct {
 	Backups     Backups
 	ShareGroups *sharegroup.Coordinator
 	Messages    messages.Finder
+
+	MQTT mqttsessions.Admin // nil if the node does not serve MQTT
 
 	// SealAccessKey returns the secret of a user's access key as it is stored. It is nil if the node has no broker.
 	SealAccessKey func(user, secret string) (string, error)
@@ -136,12 +139,13 @@ func New(cfg Config, worker Worker) *Server {
 func (s *Server) workerRoutes() []func(*gin.Engine) {
 	return []func(*gin.Engine){
 		s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeGroupLetters, s.routeAlerts,
-		s.routeSession, s.routeOverview, s.routeTopics, s.routeMessages, s.routePipelines,
+		s.routeSession, s.routeOverview, s.routeTopics, s.routeMessages, s.routeMQTT, s.routePipelines,
 	}
 }
 
 // NewMonitor returns a server for a node without a worker. Its listeners have only /health and /metrics, and its socket has the
-// calls for users, rules, backups and messages. health returns nil if the node works, and otherwise the reason why it does not.
+// calls for users, rules, backups, messages and MQTT sessions. health returns nil if the node works, and otherwise the
+// reason why it does not.
 func NewMonitor(cfg Config, health func() error) *Server {
 	s := newServer(cfg, func(context.Context) (bool, error) { return true, health() })
 	for _, listener := range cfg.Listeners {
@@ -149,7 +153,7 @@ func NewMonitor(cfg Config, health func() error) *Server {
 	}
 	if cfg.Socket != nil {
 		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess, s.routeBackup, s.routeGroupLetters,
-			s.routeMessages)
+			s.routeMessages, s.routeMQTT)
 	}
 	return s
 }

@@ -126,7 +126,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 		}
 		n.restConfig.Warnings = n.broker.Warnings
 		n.restConfig.Backups, n.restConfig.ShareGroups = n.broker, n.broker.ShareGroups()
-		n.restConfig.Messages = n.broker.Messages()
+		n.restConfig.Messages, n.restConfig.MQTT = n.broker.Messages(), n.broker.MQTTSessions()
 		n.openSocket()
 	}
 	if p.worker {

@@ -160,6 +160,10 @@ var dashboards = []dashboard{
 			show("Delayed and transactional messages", "ops", "{{outcome}}",
 				sum("outcome", rate("penstock_broker_parked_outcomes_total"))),
 			show("Size of parked messages", "bytes", byNode, "penstock_broker_parked_bytes"),
+			show("MQTT clients", "short", byNode+" connected", "penstock_mqtt_connections",
+				query{byNode + " stored sessions", "penstock_mqtt_sessions"}),
+			show("MQTT messages", "ops", "{{outcome}}", sum("outcome", rate("penstock_mqtt_messages_total"))),
+			show("Refusals of MQTT clients", "ops", "{{reason}}", sum("reason", rate("penstock_mqtt_refusals_total"))),
 		},
 	},
 }

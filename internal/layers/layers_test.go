@@ -60,7 +60,7 @@ var within = map[string][]string{
 var everywhere = []string{
 	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
 	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
-	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/s3auth",
+	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/mqttsessions", "internal/s3auth",
 }
 
 // outside lists folders that belong to no layer and may import anything.

@@ -212,4 +212,5 @@ type Session struct {
 	Rights     []string `json:"rights"`      // the operations on the cluster that the caller may do
 	MayCreate  bool     `json:"may_create"`  // some connector
 	HasSchemas bool     `json:"has_schemas"` // the server has a schema registry
+	HasMQTT    bool     `json:"has_mqtt"`    // the server serves MQTT
 }

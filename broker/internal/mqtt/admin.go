@@ -10,65 +10,31 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
+	"github.com/penstockio/penstock/internal/mqttsessions"
 )
 
-// ErrNoSession is returned for a session that does not exist.
-var ErrNoSession = errors.New("there is no such MQTT session")
-
-// MaxCounted is up to how many messages that wait are counted.
-const MaxCounted = 10_000
-
-// SessionKey identifies a session.
-type SessionKey struct{ ClientID, User string }
-
-// SessionInfo describes a session.
-type SessionInfo struct {
-	SessionKey
-	IsPersistent bool
-	Expires      time.Time // zero while it is connected
-
-	// These are set only while it is connected.
-	IsConnected bool
-	ConnectedAt time.Time
-	Address     string
-	Version     string
-	KeepAlive   time.Duration
-
-	// Only Session sets these.
-	Inflight      int
-	Waiting       int // up to MaxCounted, without those of shared subscriptions
-	Subscriptions []SubscriptionInfo
-}
-
-// SubscriptionInfo describes a subscription.
-type SubscriptionInfo struct {
-	Filter  string
-	QoS     int
-	Waiting int // of a shared subscription: for its whole group, up to MaxCounted
-}
-
-func (id sessionID) key() SessionKey {
+func (id sessionID) key() mqttsessions.Key {
 	clientID, user := id.parts()
-	return SessionKey{clientID, user}
+	return mqttsessions.Key{ClientID: clientID, User: user}
 }
 
-func (r *sessionRecord) describe(id sessionID) SessionInfo {
-	info := SessionInfo{SessionKey: id.key(), IsPersistent: r.expiry > 0}
+func (r *sessionRecord) describe(id sessionID) mqttsessions.Session {
+	info := mqttsessions.Session{Key: id.key(), IsPersistent: r.expiry > 0}
 	if r.leftAt != 0 {
 		info.Expires = time.UnixMilli(r.leftAt + r.expiry)
 	}
 	return info
 }
 
-func (c *conn) describe() SessionInfo {
-	return SessionInfo{
-		SessionKey:   c.session.id.key(),
-		IsPersistent: c.session.isPersistent,
-		IsConnected:  true,
-		ConnectedAt:  c.connectedAt,
-		Address:      c.socket.RemoteAddr().String(),
-		Version:      map[packet.Version]string{packet.V31: "3.1", packet.V311: "3.1.1", packet.V5: "5"}[c.version],
-		KeepAlive:    c.keepAlive,
+func (c *conn) describe() mqttsessions.Session {
+	return mqttsessions.Session{
+		Key:              c.session.id.key(),
+		IsPersistent:     c.session.isPersistent,
+		IsConnected:      true,
+		ConnectedAt:      c.connectedAt,
+		Address:          c.socket.RemoteAddr().String(),
+		Version:          map[packet.Version]string{packet.V31: "3.1", packet.V311: "3.1.1", packet.V5: "5"}[c.version],
+		KeepAliveSeconds: int(c.keepAlive.Seconds()),
 	}
 }
 
@@ -81,9 +47,9 @@ func (s *Server) liveConn(id sessionID) *conn {
 }
 
 // Sessions returns up to limit of the sessions whose client ids have a prefix, sorted by client id and user, from one on.
-func (s *Server) Sessions(prefix string, from SessionKey, limit int) (sessions []SessionInfo, err error) {
+func (s *Server) Sessions(prefix string, from mqttsessions.Key, limit int) (sessions []mqttsessions.Session, err error) {
 	first := max(newSessionID(from.ClientID, from.User), sessionID(prefix))
-	found := map[sessionID]SessionInfo{}
+	found := map[sessionID]mqttsessions.Session{}
 	if start, end := clientKey(first), clientKey(sessionID(prefix)).end(); string(start) < string(end) {
 		err = s.State.scan(start, end, func(k key, stored []byte) error {
 			if len(found) == limit {
@@ -117,9 +83,9 @@ func (s *Server) Sessions(prefix string, from SessionKey, limit int) (sessions [
 }
 
 // Session describes a session with its subscriptions, and with the messages that wait for it.
-func (s *Server) Session(ctx context.Context, k SessionKey) (SessionInfo, error) {
+func (s *Server) Session(ctx context.Context, k mqttsessions.Key) (mqttsessions.Session, error) {
 	id := newSessionID(k.ClientID, k.User)
-	var info SessionInfo
+	var info mqttsessions.Session
 	var se *session
 	record, err := s.State.loadRecord(id)
 	if record != nil && err == nil {
@@ -136,7 +102,7 @@ func (s *Server) Session(ctx context.Context, k SessionKey) (SessionInfo, error)
 	}
 	if se == nil {
 		s.mu.Unlock()
-		return info, ErrNoSession
+		return info, mqttsessions.ErrNoSession
 	}
 	lists := s.describeSubscriptions(se, &info)
 	through, stored := s.number, s.store(nil)
@@ -146,8 +112,9 @@ func (s *Server) Session(ctx context.Context, k SessionKey) (SessionInfo, error)
 		return info, ctx.Err()
 	}
 	for waiting, own := range lists {
-		links, _, err := s.State.readLinks(own, through, MaxCounted)
-		if *waiting = min(*waiting+len(links), MaxCounted); err != nil || ctx.Err() != nil {
+		links, _, err := s.State.readLinks(own, through, mqttsessions.MaxCounted)
+		*waiting = min(*waiting+len(links), mqttsessions.MaxCounted)
+		if err != nil || ctx.Err() != nil {
 			return info, errors.Join(err, ctx.Err())
 		}
 	}
@@ -155,9 +122,9 @@ func (s *Server) Session(ctx context.Context, k SessionKey) (SessionInfo, error)
 }
 
 // describeSubscriptions adds the subscriptions of a session. It returns the lists whose links have to be added to each count.
-func (s *Server) describeSubscriptions(se *session, info *SessionInfo) map[*int][]wantedList {
+func (s *Server) describeSubscriptions(se *session, info *mqttsessions.Session) map[*int][]wantedList {
 	lists, position := map[*int][]wantedList{}, min(se.position(s), s.number)
-	info.Inflight, info.Subscriptions = len(se.flights), make([]SubscriptionInfo, len(se.all))
+	info.Inflight, info.Subscriptions = len(se.flights), make([]mqttsessions.Subscription, len(se.all))
 	for i, sub := range se.sortedSubscriptions() {
 		described := &info.Subscriptions[i]
 		described.Filter, described.QoS = sub.text, int(sub.options.QoS())
@@ -173,17 +140,17 @@ func (s *Server) describeSubscriptions(se *session, info *SessionInfo) map[*int]
 var errAdministrative = packet.Errorf(packet.AdministrativeAction, "an administrator has ended the connection")
 
 // Disconnect ends the connection of a session, and waits for that. Its will is published.
-func (s *Server) Disconnect(ctx context.Context, k SessionKey) error {
+func (s *Server) Disconnect(ctx context.Context, k mqttsessions.Key) error {
 	return s.withSession(ctx, k, func(sessionID) (*commit, error) { return nil, nil })
 }
 
 // Delete ends a session with its connection, its subscriptions and the messages that wait for it. Its will is published.
-func (s *Server) Delete(ctx context.Context, k SessionKey) error {
+func (s *Server) Delete(ctx context.Context, k mqttsessions.Key) error {
 	return s.withSession(ctx, k, func(id sessionID) (*commit, error) { return s.expire(id, math.MaxInt64) })
 }
 
 // withSession ends the connection of a session that exists, and calls f with its claim.
-func (s *Server) withSession(ctx context.Context, k SessionKey, f func(sessionID) (*commit, error)) error {
+func (s *Server) withSession(ctx context.Context, k mqttsessions.Key, f func(sessionID) (*commit, error)) error {
 	id := newSessionID(k.ClientID, k.User)
 	s.mu.Lock()
 	isConnected := s.liveConn(id) != nil
@@ -191,7 +158,7 @@ func (s *Server) withSession(ctx context.Context, k SessionKey, f func(sessionID
 	if record, err := s.State.loadRecord(id); err != nil {
 		return err
 	} else if record == nil && !isConnected {
-		return ErrNoSession
+		return mqttsessions.ErrNoSession
 	}
 	if err := s.journal.problem(); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/mqttsessions"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -122,8 +123,8 @@ func TestSharedMessagesGoToAnotherMemberAndWaitForOne(t *testing.T) {
 	h.start()
 
 	eventually(t, "two messages wait", func() bool {
-		info, _ := h.Session(t.Context(), SessionKey{"away", "ANONYMOUS"})
-		return slices.Equal(info.Subscriptions, []SubscriptionInfo{{filter, 1, 2}})
+		info, _ := h.Session(t.Context(), mqttsessions.Key{ClientID: "away", User: "ANONYMOUS"})
+		return slices.Equal(info.Subscriptions, []mqttsessions.Subscription{{filter, 1, 2}})
 	})
 	away := h.connect(v5, persistent("away"))
 	away.expectMessages("jobs 2 1", "jobs 3 1")
@@ -177,22 +178,22 @@ func TestSessionsAreListedDisconnectedAndDeleted(t *testing.T) {
 	online, watcher := h.connect(packet.V311, hello{id: "d/1", will: will("w", nil)}), h.connect(v5, hello{id: "other"}).subscribe(1, "w", "a")
 	online.publish("a", "x", 1)
 	watcher.receive(1)
-	first, second := SessionKey{"d/1", "ANONYMOUS"}, SessionKey{"d/2", "ANONYMOUS"}
+	first, second := mqttsessions.Key{ClientID: "d/1", User: "ANONYMOUS"}, mqttsessions.Key{ClientID: "d/2", User: "ANONYMOUS"}
 
-	listed, err := h.Sessions("d/", SessionKey{}, 10)
+	listed, err := h.Sessions("d/", mqttsessions.Key{}, 10)
 	must(t, err)
 	rest, err := h.Sessions("", second, 1)
 	must(t, err)
 	info, err := h.Session(t.Context(), second)
 	must(t, err)
-	if len(listed) != 2 || listed[0].Version != "3.1.1" || listed[1].IsConnected || len(rest) != 1 || rest[0].SessionKey != second || info.Waiting != 1 {
+	if len(listed) != 2 || listed[0].Version != "3.1.1" || listed[1].IsConnected || len(rest) != 1 || rest[0].Key != second || info.Waiting != 1 {
 		t.Errorf("the sessions are %+v, %+v and %+v", listed, rest, info)
 	}
 
 	must(t, h.Disconnect(t.Context(), first))
 	must(t, h.Delete(t.Context(), second))
 	watcher.expectMessages("w gone 1")
-	if listed, _ = h.Sessions("d/", SessionKey{}, 10); len(listed) != 0 || h.Delete(t.Context(), second) == nil {
+	if listed, _ = h.Sessions("d/", mqttsessions.Key{}, 10); len(listed) != 0 || h.Delete(t.Context(), second) == nil {
 		t.Errorf("the sessions are %+v", listed)
 	}
 }

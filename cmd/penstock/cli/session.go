@@ -31,6 +31,7 @@ func Commands() []*cobra.Command {
 		s.topicCommand(),
 		s.groupCommand(),
 		s.messageCommand(),
+		s.mqttCommand(),
 		s.doctorCommand(),
 		s.dlqCommand(),
 		s.lakeCommand(),

@@ -14,6 +14,7 @@ import { ConnectorPage } from './pages/connector';
 import { ConnectorsPage } from './pages/connectors';
 import { GroupPage, GroupsPage } from './pages/groups';
 import { LoginPage } from './pages/login';
+import { MQTTPage, MQTTSessionPage } from './pages/mqtt';
 import { NewConnectorPage } from './pages/newconnector';
 import { OverviewPage } from './pages/overview';
 import { NewPipelinePage, PipelinePage, PipelinesPage } from './pages/pipelines';
@@ -47,6 +48,11 @@ const sections: Record<string, Section> = {
   new: { page: (plugin) => <NewConnectorPage plugin={plugin} /> },
   topics: { text: 'Topics', page: (name, tab) => (name ? <TopicPage name={name} tab={tab} /> : <TopicsPage />) },
   groups: { text: 'Groups', page: (name) => (name ? <GroupPage name={name} /> : <GroupsPage />) },
+  mqtt: {
+    text: 'MQTT',
+    isShown: () => session.value!.has_mqtt && mayDescribe(),
+    page: (name) => (name ? <MQTTSessionPage clientID={name} /> : <MQTTPage />),
+  },
   schemas: {
     text: 'Schemas',
     isShown: () => session.value!.has_schemas,

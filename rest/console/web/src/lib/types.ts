@@ -22,6 +22,7 @@ export interface Session {
   rights: string[];
   may_create: boolean;
   has_schemas: boolean;
+  has_mqtt: boolean;
 }
 
 export interface Traffic {
