@@ -225,6 +225,15 @@ need_seekdb() {
   install_python seekdb --no-deps pylibseekdb==1.4.0.post1
 }
 
+need_event_ruler() { install_jars event-ruler; }
+
+need_cloudevents() {
+  install_python cloudevents/venv cloudevents==2.2.0 standardwebhooks==1.1.0
+  install_commands node:nodejs npm:npm
+  [ -e "$cache/cloudevents/node_modules/.package-lock.json" ] ||
+    npm install --silent --ignore-scripts --prefix "$cache/cloudevents" cloudevents@10.0.0
+}
+
 need_spark() {
   install_jars spark
   install_python pyspark pyspark==3.5.6

@@ -23,10 +23,11 @@ var allowed = map[string][]string{
 	"rest/api":              {"access"},
 	"connectors":            {"connect-api", "connectors/internal/relational"},
 	"runtime":               {"access", "connect-api"},
-	"worker":                {"access", "runtime", "rest/api", "connect-api", "internal/pipelinefile"},
-	"rest":                  {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipelinefile"},
+	"worker":                {"access", "runtime", "rest/api", "connect-api", "internal/pipelinefile", "internal/eventbus"},
+	"rest":                  {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipelinefile", "internal/eventbus"},
 	"cmd/penstock":          {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipelinefile"},
 
+	"internal/eventbus":     {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
 	"internal/pipelinefile": {"runtime", "rest/api", "connect-api"},
 
 	// The driver and what is built on it know no connector.
@@ -61,6 +62,7 @@ var everywhere = []string{
 	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
 	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
 	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/mqttsessions", "internal/s3auth",
+	"internal/eventbus/rawjson", "internal/eventbus/pattern", "internal/eventbus/shape", "internal/eventbus/cloudevent",
 }
 
 // outside lists folders that belong to no layer and may import anything.
