@@ -64,12 +64,14 @@ const (
 	Plugin     // a connector class
 	Secret     // provider:path, as in a reference
 	MQTTFilter // see FilterRights
+	Bus        // an event bus
 
 	resourceTypes = iota + 2
 )
 
 var resourceTypeNames = names[ResourceType]{"resource type", Topic, []string{
 	"topic", "group", "cluster", "transactional-id", "delegation-token", "user", "connector", "plugin", "secret", "mqtt-filter",
+	"bus",
 }}
 
 func (t ResourceType) String() string { return resourceTypeNames.of(t) }
@@ -101,6 +103,8 @@ func (t ResourceType) Operations() []Operation {
 		return []Operation{Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs}
 	case Secret:
 		return []Operation{Read}
+	case Bus:
+		return []Operation{Read, Write, Create, Delete, Alter, Describe, AlterConfigs}
 	case MQTTFilter:
 		return []Operation{Read, Write}
 	}
@@ -295,7 +299,7 @@ func (r Rule) operations() operationSet {
 	}
 
 	// Kafka has no connectors. It would make no sense to have rights on one and to be told that it does not exist.
-	if r.Type == Connector && !r.IsDenial {
+	if (r.Type == Connector || r.Type == Bus) && !r.IsDenial {
 		set |= 1 << Describe
 	}
 	return set

@@ -31,7 +31,8 @@
 //   - A configuration has 3,000 settings with names of 2,000 bytes, 10,000 lines of secrets, and 1,000 references with 4
 //     MiB of values. With an owner, it has 128 KiB of regular expressions.
 //   - A user who may not alter the cluster has these concurrent requests: 2 that read connectors, 2 that change them, 1
-//     that sends a schema or asks for a format, and 2 others. The rest wait, and get 503 after 30 seconds or beyond 256.
+//     that sends a schema or asks for a format, 64 that publish events, and 2 others. The rest wait, and get 503 after
+//     30 seconds or beyond 256.
 //   - A request has 200 headers and query parameters. Workers forward 20,000 requests of a user to each other worker in two
 //     minutes, and fewer if many users do so.
 //   - A tenant's new schema above 2 KiB, with its references, is first parsed in a child process with 5 seconds of CPU and

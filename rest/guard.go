@@ -120,7 +120,8 @@ func (g *guardedCall) readBody() (release func(), err error) {
 		r.Body = http.NoBody
 		return release, nil
 	}
-	if r.ContentLength != 0 && s.needsLogin() && !g.endpoint.isLocal && !isJSON(r.Header.Get("Content-Type")) {
+	needsJSON := r.ContentLength != 0 && s.needsLogin() && !g.endpoint.isLocal && !g.right.hasEvents
+	if needsJSON && !isJSON(r.Header.Get("Content-Type")) {
 		s.countRefusal(badContentType)
 		return release, api.Errorf(http.StatusUnsupportedMediaType, "A body needs the header Content-Type: application/json")
 	}
@@ -147,6 +148,11 @@ func (g *guardedCall) readBody() (release func(), err error) {
 	}
 	if g.claim != nil && !g.claim.IsAbout(g.body) {
 		return release, g.refuseWorker(errs.Errorf(errs.Forbidden, "The body is not the one that the worker has signed"))
+	}
+
+	if g.right.hasEvents {
+		r.Body = eventBody{http.NoBody, g.body}
+		return release, nil
 	}
 
 	// Without a login, a body is only hashed until it is known to be signed by a worker. Parsing it takes much more memory.

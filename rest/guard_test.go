@@ -110,6 +110,7 @@ func allRoutes(s *Server) gin.RoutesInfo {
 
 func TestEachRouteHasARowOfRights(t *testing.T) {
 	changesNothing := regexp.MustCompile(`^GET |/validate$|/search$|/session$|^POST /compatibility/|^POST /subjects/:subject$| /api/v1/access/`)
+	onlyPublishesOrTries := regexp.MustCompile(`^POST /buses/:bus/(events|webhooks/:webhook|test)$`)
 
 	used := map[string]bool{}
 	for _, route := range allRoutes(New(newConfig(t), &fakeWorker{})) {
@@ -117,7 +118,7 @@ func TestEachRouteHasARowOfRights(t *testing.T) {
 		used[row] = true
 		if r, exists := rights[row]; !exists {
 			t.Errorf("%s has no row", row)
-		} else if r.change == "" && !changesNothing.MatchString(row) {
+		} else if r.change == "" && !changesNothing.MatchString(row) && !onlyPublishesOrTries.MatchString(row) {
 			t.Errorf("%s is not audited", row)
 		}
 	}

@@ -1399,6 +1399,230 @@ paths:
         <<: *errors
         "204": {description: Done now or before}
 
+  /buses:
+    get:
+      operationId: listBuses
+      summary: The event buses with their states
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Bus"}}}}
+
+  /buses/{bus}:
+    get:
+      operationId: getBus
+      summary: An event bus with its state
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Bus"}}}
+    put:
+      operationId: putBus
+      summary: Create or change an event bus
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Bus"}}}
+      responses:
+        <<: *errors
+        "201": {description: Created}
+        "204": {description: Done}
+    delete:
+      operationId: deleteBus
+      summary: Delete an event bus with its rules, sinks and topics
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      responses:
+        <<: *errors
+        "204": {description: Done}
+
+  /buses/{bus}/events:
+    post:
+      operationId: publishEvents
+      summary: Publish CloudEvents in the binary, structured or batched mode
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      requestBody:
+        content:
+          application/cloudevents+json: {schema: {type: object}}
+          application/cloudevents-batch+json: {schema: {type: array}}
+          "*/*": {}
+      responses:
+        <<: *errors
+        "202": {description: The events are durable}
+        "207":
+          description: Some events of a batch are refused and the others are durable
+          content: {application/json: {schema: {$ref: "#/components/schemas/PublishResult"}}}
+        "422": {$ref: "#/components/responses/Error"}
+
+  /buses/{bus}/webhooks/{webhook}:
+    post:
+      operationId: receiveWebhook
+      summary: Publish with the signature or the token of an inbound webhook instead of a login
+      parameters:
+        - $ref: "#/components/parameters/bus"
+        - {name: webhook, in: path, required: true, schema: {type: string, minLength: 1}}
+      requestBody:
+        content: {"*/*": {}}
+      responses:
+        <<: *errors
+        "202": {description: The events are durable}
+        "207":
+          description: Some events of a batch are refused and the others are durable
+          content: {application/json: {schema: {$ref: "#/components/schemas/PublishResult"}}}
+        "422": {$ref: "#/components/responses/Error"}
+
+  /buses/{bus}/test:
+    post:
+      operationId: testBus
+      summary: The rules that a sample event matches, and what their targets would get
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/BusTest"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/BusTestResult"}}}
+
+  /buses/{bus}/types:
+    get:
+      operationId: listEventTypes
+      summary: The types of events that have a schema
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/EventType"}}}}
+
+  /buses/{bus}/trace:
+    get:
+      operationId: traceEvent
+      summary: The steps of an event through rules and targets
+      parameters:
+        - $ref: "#/components/parameters/bus"
+        - {name: id, in: query, required: true, schema: {type: string, minLength: 1}}
+        - {name: from, in: query, schema: {type: string, format: date-time}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/BusStep"}}}}
+
+  /buses/{bus}/dlq:
+    get:
+      operationId: listBusDeadLetters
+      summary: The last dead letters of an event bus
+      parameters:
+        - $ref: "#/components/parameters/bus"
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/BusDeadLetter"}}}}
+
+  /buses/{bus}/rules:
+    get:
+      operationId: listBusRules
+      summary: A page of 200 rules
+      parameters:
+        - $ref: "#/components/parameters/bus"
+        - {name: after, in: query, schema: {type: string, minLength: 1}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/BusRules"}}}
+    patch:
+      operationId: putBusRules
+      summary: Create or change several rules, all or none
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/BusRules"}}}
+      responses:
+        <<: *errors
+        "204": {description: Done}
+
+  /buses/{bus}/rules/{rule}:
+    get:
+      operationId: getBusRule
+      summary: A rule with the state of its webhooks and sinks
+      parameters:
+        - $ref: "#/components/parameters/bus"
+        - {name: rule, in: path, required: true, schema: {type: string, minLength: 1}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/BusRule"}}}
+    put:
+      operationId: putBusRule
+      summary: Create or change a rule
+      parameters:
+        - $ref: "#/components/parameters/bus"
+        - {name: rule, in: path, required: true, schema: {type: string, minLength: 1}}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/BusRule"}}}
+      responses:
+        <<: *errors
+        "204": {description: Done}
+    delete:
+      operationId: deleteBusRule
+      summary: Delete a rule, and what waits for its targets
+      parameters:
+        - $ref: "#/components/parameters/bus"
+        - {name: rule, in: path, required: true, schema: {type: string, minLength: 1}}
+      responses:
+        <<: *errors
+        "204": {description: Done}
+
+  /buses/{bus}/replays:
+    get:
+      operationId: listBusReplays
+      summary: The replays with their progress
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/BusReplay"}}}}
+    post:
+      operationId: startBusReplay
+      summary: Send the events or the dead letters of a time range through some rules again
+      parameters:
+        - $ref: "#/components/parameters/bus"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/BusReplay"}}}
+      responses:
+        <<: *errors
+        "202": {description: Started}
+
+  /buses/{bus}/replays/{replay}:
+    delete:
+      operationId: deleteBusReplay
+      summary: Cancel a replay, or forget one that has ended
+      parameters:
+        - $ref: "#/components/parameters/bus"
+        - {name: replay, in: path, required: true, schema: {type: string, minLength: 1}}
+      responses:
+        <<: *errors
+        "204": {description: Done}
+
   /api/v1/parked:
     get:
       operationId: listParkedMessages
@@ -1486,6 +1710,7 @@ components:
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
 
   parameters:
+    bus: {name: bus, in: path, required: true, schema: {type: string, minLength: 1}, example: shop}
     topic: {name: topic, in: path, required: true, schema: {type: string, minLength: 1}, example: scratch}
     group: {name: group, in: path, required: true, schema: {type: string, minLength: 1}, example: connect-orders}
     location:
@@ -1597,6 +1822,135 @@ components:
       schema: {type: boolean}
 
   schemas:
+    Bus:
+      type: object
+      properties:
+        name: {type: string}
+        partitions: {type: integer}
+        sources: {type: array, items: {type: string}}
+        webhooks: {type: object, additionalProperties: {$ref: "#/components/schemas/InboundWebhook"}}
+        schemas: {enum: ["off", check, require]}
+        trace: {enum: [all, failed, "off"]}
+        rules: {type: integer, readOnly: true}
+        lag: {type: integer, readOnly: true}
+        dead_letters: {type: integer, readOnly: true}
+        problem: {type: string, readOnly: true}
+    InboundWebhook:
+      type: object
+      required: [scheme, secrets]
+      properties:
+        scheme: {enum: [standard, github, gitlab, stripe, token]}
+        secrets: {type: array, items: {type: string}}
+    BusRules:
+      type: object
+      required: [rules]
+      properties:
+        rules: {type: array, items: {$ref: "#/components/schemas/BusRule"}}
+        next: {type: string}
+    BusRule:
+      type: object
+      required: [pattern]
+      properties:
+        name: {type: string}
+        pattern: {type: object}
+        targets: {type: object, additionalProperties: {$ref: "#/components/schemas/BusTarget"}}
+        disabled: {type: boolean}
+        states: {type: object, additionalProperties: {$ref: "#/components/schemas/BusTargetState"}}
+    BusTarget:
+      type: object
+      properties:
+        webhook: {$ref: "#/components/schemas/WebhookTarget"}
+        topic: {type: string}
+        bus: {type: string}
+        sink: {$ref: "#/components/schemas/Config"}
+        transform: {$ref: "#/components/schemas/BusTransform"}
+    BusTransform:
+      type: object
+      properties:
+        path: {type: string}
+        constant: {}
+        template: {type: string}
+        variables: {type: object, additionalProperties: {type: string}}
+    WebhookTarget:
+      type: object
+      required: [url]
+      properties:
+        url: {type: string}
+        method: {enum: [POST, PUT, PATCH]}
+        mode: {enum: [binary, structured]}
+        headers: {type: object, additionalProperties: {type: string}}
+        secrets: {type: array, items: {type: string}}
+        timeout_ms: {type: integer}
+        concurrency: {type: integer}
+        attempts: {type: integer}
+        delay_ms: {type: integer}
+        max_delay_ms: {type: integer}
+        max_age_ms: {type: integer}
+    BusTargetState:
+      type: object
+      properties:
+        queue: {type: string}
+        backlog: {type: integer}
+        retrying: {type: integer}
+        connector: {type: string}
+        problem: {type: string}
+    BusTest:
+      type: object
+      required: [event]
+      properties:
+        event: {type: object}
+        rule: {$ref: "#/components/schemas/BusRule"}
+    BusTestResult:
+      type: object
+      required: [matches]
+      properties:
+        matches: {type: array, items: {type: object, properties: {rule: {type: string}, events: {type: object}}}}
+        failed_fields: {type: array, items: {type: string}}
+    BusStep:
+      type: object
+      required: [time, step]
+      properties:
+        time: {type: string, format: date-time}
+        step: {enum: [matched, unmatched, queued, delivered, failed, dead]}
+        source: {type: string}
+        replay: {type: string}
+        rule: {type: string}
+        target: {type: string}
+        attempt: {type: integer}
+        message: {type: string}
+    BusDeadLetter:
+      type: object
+      required: [offset, time, message]
+      properties:
+        offset: {type: integer}
+        time: {type: string, format: date-time}
+        rule: {type: string}
+        target: {type: string}
+        message: {type: string}
+        event: {type: object}
+    BusReplay:
+      type: object
+      required: [name, from, rules]
+      properties:
+        name: {type: string}
+        from: {type: string, format: date-time}
+        to: {type: string, format: date-time}
+        rules: {type: array, items: {type: string}}
+        dead_letters: {type: boolean}
+        rate: {type: integer}
+        remaining: {type: integer, readOnly: true}
+    EventType:
+      type: object
+      properties:
+        type: {type: string}
+        subject: {type: string}
+        version: {type: integer}
+        schema: {type: string}
+    PublishResult:
+      type: object
+      required: [failures]
+      properties:
+        failures: {type: array, items: {type: object, required: [index, status, message]}}
     StoredConfig: {type: object, additionalProperties: {type: string}}
     Config: {type: object, additionalProperties: {type: [string, number, boolean, "null"]}}
     State: {enum: [RUNNING, FAILED, PAUSED, UNASSIGNED, RESTARTING, STOPPED]}

@@ -18,6 +18,9 @@ type right struct {
 	check    check
 	change   string // the name of the call in the audit log; "": it changes nothing
 	isPublic bool   // it needs no login
+
+	// hasEvents marks a body that is passed on byte for byte, in any content type. A user's rate of bytes does not apply.
+	hasEvents bool
 }
 
 // check returns the answer to a caller who may not make a call, or nil.
@@ -146,6 +149,25 @@ var rights = map[string]right{
 	"POST /pipelines/:name/verify":   {check: onPipeline(access.Alter), change: "verify-pipeline"},
 	"GET /pipelines/:name/verify":    {check: onPipeline(access.Describe)},
 	"DELETE /pipelines/:name/verify": {check: onPipeline(access.Alter), change: "cancel-verification"},
+
+	"GET /buses":                         {check: filtered},
+	"GET /buses/:bus":                    {check: onBus(access.Describe)},
+	"PUT /buses/:bus":                    {check: mayPutBus, change: "put-bus"},
+	"DELETE /buses/:bus":                 {check: onBus(access.Delete), change: "delete-bus"},
+	"POST /buses/:bus/events":            {check: onBus(access.Write), hasEvents: true},
+	"POST /buses/:bus/webhooks/:webhook": {check: anybody, isPublic: true, hasEvents: true}, // the worker verifies it
+	"POST /buses/:bus/test":              {check: onBus(access.Describe)},
+	"GET /buses/:bus/types":              {check: onBus(access.Describe)},
+	"GET /buses/:bus/trace":              {check: onBus(access.Read)},
+	"GET /buses/:bus/dlq":                {check: onBus(access.Read)},
+	"GET /buses/:bus/rules":              {check: onBus(access.Describe)},
+	"PATCH /buses/:bus/rules":            {check: onBus(access.Alter, access.Read), change: "put-bus-rules"},
+	"GET /buses/:bus/rules/:rule":        {check: onBus(access.Describe)},
+	"PUT /buses/:bus/rules/:rule":        {check: onBus(access.Alter, access.Read), change: "put-bus-rule"},
+	"DELETE /buses/:bus/rules/:rule":     {check: onBus(access.Alter), change: "delete-bus-rule"},
+	"GET /buses/:bus/replays":            {check: onBus(access.Describe)},
+	"POST /buses/:bus/replays":           {check: onBus(access.Alter, access.Read), change: "start-bus-replay"},
+	"DELETE /buses/:bus/replays/:replay": {check: onBus(access.Alter), change: "delete-bus-replay"},
 
 	"GET /connector-plugins":                        {check: onCluster(access.Describe)},
 	"GET /connector-plugins/:class/config":          {check: mayDescribePlugin},

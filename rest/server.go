@@ -139,7 +139,7 @@ func New(cfg Config, worker Worker) *Server {
 func (s *Server) workerRoutes() []func(*gin.Engine) {
 	return []func(*gin.Engine){
 		s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeGroupLetters, s.routeAlerts,
-		s.routeSession, s.routeOverview, s.routeTopics, s.routeMessages, s.routeMQTT, s.routePipelines,
+		s.routeSession, s.routeOverview, s.routeTopics, s.routeMessages, s.routeMQTT, s.routePipelines, s.routeBuses,
 	}
 }
 

@@ -42,6 +42,7 @@ type userLimit struct {
 	bodyBytes      *rate.Limiter
 	reads, changes *semaphore.Weighted // calls about connectors
 	schemas        *semaphore.Weighted // searches, and calls that may parse a schema; one at a time
+	events         *semaphore.Weighted // calls that publish, which mostly wait for the broker
 	others         *semaphore.Weighted
 	fromWorkers    *semaphore.Weighted // others that a worker has passed on, so that workers don't wait for each other
 
@@ -63,6 +64,7 @@ func (l *userLimits) of(user string) *userLimit {
 	l.byUser[user] = &userLimit{
 		bodyBytes:   rate.NewLimiter(userBodyBytesASecond, 4*maxUserBodySize),
 		reads:       semaphore.NewWeighted(maxUserCalls),
+		events:      semaphore.NewWeighted(maxKeptConnections),
 		others:      semaphore.NewWeighted(maxUserCalls),
 		fromWorkers: semaphore.NewWeighted(maxUserCalls),
 		schemas:     semaphore.NewWeighted(1),
@@ -147,7 +149,9 @@ func (g *guardedCall) awaitTurn() (end func(), err error) {
 	}
 
 	end = sync.OnceFunc(func() {
-		limit.bodyBytes.ReserveN(time.Now(), max(len(g.body)-paid, 0))
+		if !g.right.hasEvents {
+			limit.bodyBytes.ReserveN(time.Now(), max(len(g.body)-paid, 0))
+		}
 		turns.Release(1)
 	})
 	g.c.Set(turnKey{}, end)
@@ -158,6 +162,8 @@ func (g *guardedCall) awaitTurn() (end func(), err error) {
 // quick ones.
 func (g *guardedCall) turnsIn(limit *userLimit) *semaphore.Weighted {
 	switch method, isAboutConnectors := g.c.Request.Method, strings.Contains(g.c.FullPath(), "/connector"); {
+	case g.right.hasEvents:
+		return limit.events
 	case isAboutConnectors && method == http.MethodGet:
 		return limit.reads
 	case isAboutConnectors:
@@ -181,7 +187,7 @@ func endTurn(c *gin.Context) {
 // which is a guess if the request does not tell.
 func (g *guardedCall) payForBody(bytes *rate.Limiter) (int, error) {
 	r := g.c.Request
-	if r.Method == http.MethodGet || r.ContentLength == 0 {
+	if r.Method == http.MethodGet || r.ContentLength == 0 || g.right.hasEvents {
 		return 0, nil
 	}
 	r.Body = http.MaxBytesReader(g.c.Writer, r.Body, maxUserBodySize)

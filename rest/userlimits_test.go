@@ -86,7 +86,7 @@ func TestEveryCallOfAUserNeedsATurn(t *testing.T) {
 	s := New(cfg, &fakeWorker{isReady: true})
 	expectAnswer(t, s, requestAs("shop", "GET /", ""), http.StatusOK, "") // the login is known from now on
 	limit := s.userLimits.of("shop")
-	for _, turns := range []*semaphore.Weighted{limit.reads, limit.changes, limit.schemas, limit.others} {
+	for _, turns := range []*semaphore.Weighted{limit.reads, limit.changes, limit.schemas, limit.events, limit.others} {
 		for turns.TryAcquire(1) {
 		}
 	}

@@ -49,6 +49,8 @@ type Config struct {
 	SecretRefreshInterval time.Duration
 	ShowsSecrets          bool
 
+	WebhookHosts []string // bus.webhook.allowed
+
 	AddsTraceContexts bool // tracing.records=sampled
 
 	MaxUserConnectors, MaxUserTasks int
@@ -160,6 +162,8 @@ func ParseConfig(properties map[string]string) (Config, error) {
 		KeyFile:               values.KeyFile,
 		SecretRefreshInterval: values.SecretRefreshInterval.duration(),
 		ShowsSecrets:          values.ShowsSecrets,
+
+		WebhookHosts: values.WebhookHosts,
 
 		AddsTraceContexts: values.TracingRecords == "sampled",
 

@@ -49,7 +49,11 @@ func (w *Worker) openTopics(ctx context.Context) (opened *internalTopics, err er
 	w.startup = "reading the internal topics"
 	w.mu.Unlock()
 	log := w.logger("worker.topics")
-	listener := topics.ConfigListener{Changed: w.ConfigChanged, LogLevelRequested: w.opts.LogLevelRequested}
+	listener := topics.ConfigListener{
+		Changed:           w.ConfigChanged,
+		LogLevelRequested: w.opts.LogLevelRequested,
+		BusRecord:         w.buses.Apply,
+	}
 	var opening errgroup.Group
 	opening.Go(func() (err error) {
 		t.configs, err = topics.OpenConfig(ctx, w.clients, w.cfg.ConfigTopic, log, listener)

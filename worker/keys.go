@@ -270,6 +270,10 @@ type configValues struct {
 	// Time for which such a target may hold up the others while it commits nothing. Then they go on, and it is resynced later.
 	MaxBacklogWait millis `connect:"pipeline.backlog.max.wait.ms,default=60000,min=0"`
 
+	// Hosts that the webhooks of event buses may call: names such as hooks.example.com or *.example.com, addresses, each with
+	// or without a port, and ranges such as 10.0.0.0/8. A name that leads to a private address needs an entry for that too.
+	WebhookHosts []string `connect:"bus.webhook.allowed,default="`
+
 	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.
 	ShowsSecrets bool `connect:"rest.secrets.plain,default=false"`
 

@@ -16,6 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/eventbus"
+	"github.com/penstockio/penstock/internal/eventbus/webhook"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/budget"
@@ -105,6 +107,7 @@ type Worker struct {
 	secrets      providers.Resolver
 	schemas      *registry.Registry
 	lastSchemaID *lastSchemaID
+	buses        *eventbus.Service
 	browser      *browse.Browser // nil until it is ready
 	tracer       *tracing.Tracer // set by Run; nil: tracing is off
 	groupMetrics *group.Metrics
@@ -153,6 +156,20 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
 	w.schemas.KeepLastIDIn(w.lastSchemaID)
 
+	allowlist, err := webhook.ParseAllowlist(cfg.WebhookHosts)
+	if err != nil {
+		return nil, err
+	}
+	w.buses = eventbus.New(eventbus.Config{
+		Clients:        w.clients,
+		Secrets:        w.secrets,
+		Schemas:        w.schemas,
+		Allowlist:      allowlist,
+		InternalTopics: w.internalTopics(),
+		Log:            w.logger("bus"),
+		Registry:       opts.Registry,
+	})
+
 	w.groupMetrics = group.NewMetrics(opts.Registry)
 	if opts.Registry != nil {
 		opts.Registry.MustRegister(w.Collectors()...)
@@ -164,7 +181,8 @@ func New(cfg Config, opts Options) (*Worker, error) {
 func Check(cfg Config, log *slog.Logger) error {
 	_, secretsErr := newResolver(cfg, Options{})
 	_, clientsErr := kafka.New(kafka.Config{Bootstrap: cfg.Bootstrap, Props: cfg.Properties}, log)
-	problems := []error{secretsErr, clientsErr}
+	_, allowlistErr := webhook.ParseAllowlist(cfg.WebhookHosts)
+	problems := []error{secretsErr, clientsErr, allowlistErr}
 
 	for _, key := range slices.Sorted(maps.Keys(cfg.Properties)) {
 		client, setting, _ := strings.Cut(key, ".")
@@ -180,6 +198,9 @@ func Check(cfg Config, log *slog.Logger) error {
 
 // Schemas returns the schema registry.
 func (w *Worker) Schemas() *registry.Registry { return w.schemas }
+
+// Buses returns the event buses.
+func (w *Worker) Buses() *eventbus.Service { return w.buses }
 
 // logger returns the logger of a part of the worker. The attribute gives it its name, and so its level.
 func (w *Worker) logger(name string) *slog.Logger {
@@ -282,6 +303,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		Lease:        member.Lease,
 		Rebalance:    member.Rejoin,
 		NodeCheck:    w.opts.NodeCheck,
+		Buses:        w.buses,
 
 		PipelinesReleased: w.opts.PipelinesReleased,
 		MaxBacklogBytes:   w.cfg.MaxBacklogBytes,

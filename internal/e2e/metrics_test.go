@@ -37,6 +37,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/redis"
 	"github.com/penstockio/penstock/connectors/replicator"
+	"github.com/penstockio/penstock/internal/eventbus"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -103,6 +104,7 @@ func allMetrics(t *testing.T) catalog {
 
 	runtime.New(runtime.Config{}, nil, nil, nil, log, all)
 	group.NewMetrics(all)
+	eventbus.New(eventbus.Config{Registry: all})
 	rest.NewMonitor(rest.Config{Log: log, Registerer: all}, nil)
 	alerts.New(alerts.Config{}, all, log)
 	all.MustRegister(herder.New(log).Collectors()...)
@@ -123,6 +125,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 	for _, section := range [][2]string{
 		{"Connectors and tasks", "connector|task|plugin"},
 		{"Pipelines", "pipeline"},
+		{"Event buses", "bus"},
 		{"Sources", "source"},
 		{"Sinks", "sink"},
 		{"Workers", "worker|group|user"},

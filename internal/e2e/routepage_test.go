@@ -30,7 +30,8 @@ func TestPagesListTheRoutes(t *testing.T) {
 	}{{"Kafka Connect's API, health and metrics", false}, {"Penstock's own API", true}} {
 		page.AddTable(section.title, "route", "purpose")
 		for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
-			if isOwn := strings.HasPrefix(path, "/api/") || strings.HasPrefix(path, "/pipelines"); isOwn != section.isOwn {
+			first, _, _ := strings.Cut(path[1:], "/")
+			if isOwn := slices.Contains([]string{"api", "pipelines", "buses"}, first); isOwn != section.isOwn {
 				continue
 			}
 			for _, method := range slices.Sorted(maps.Keys(document.Paths[path])) {

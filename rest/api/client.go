@@ -151,8 +151,19 @@ func (c *Client) ExpandedConnectors(ctx context.Context) (connectors map[string]
 
 func connectorPath(name string) string { return "/connectors/" + url.PathEscape(name) }
 
+// typedBody is a body that is sent as JSON under another content type.
+type typedBody struct {
+	contentType string
+	value       any
+}
+
 // do makes a call. in is its body, and the answer is decoded into out; both may be nil.
 func (c *Client) do(ctx context.Context, method, path string, in, out any) error {
+	contentType := "application/json"
+	if typed, hasType := in.(typedBody); hasType {
+		contentType, in = typed.contentType, typed.value
+	}
+
 	var requestBody io.Reader
 	if in != nil {
 		encoded, err := json.Marshal(in)
@@ -165,7 +176,7 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 	if err != nil {
 		return err
 	}
-	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Content-Type", contentType)
 
 	client := c.HTTP
 	if client == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/runtime/transform/internal/apache"
 	"github.com/penstockio/penstock/runtime/transform/internal/confluent"
 	"github.com/penstockio/penstock/runtime/transform/internal/debezium"
+	"github.com/penstockio/penstock/runtime/transform/internal/events"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -24,11 +25,12 @@ type catalog[T any] struct {
 // The catalogs are made when they are first needed, so that they do not delay the start of the program.
 var (
 	transforms = sync.OnceValue(func() catalog[smt.Transform] {
-		classes := slices.Concat(apache.Transforms(), debezium.Transforms(), confluent.Transforms())
+		classes := slices.Concat(apache.Transforms(), debezium.Transforms(), confluent.Transforms(), events.Transforms())
 		return catalog[smt.Transform]{kind: "transform", listKey: "transforms", classes: classes}
 	})
 	predicates = sync.OnceValue(func() catalog[smt.Predicate] {
-		return catalog[smt.Predicate]{kind: "predicate", listKey: "predicates", classes: apache.Predicates()}
+		classes := slices.Concat(apache.Predicates(), events.Predicates())
+		return catalog[smt.Predicate]{kind: "predicate", listKey: "predicates", classes: classes}
 	})
 )
 

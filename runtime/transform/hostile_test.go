@@ -87,6 +87,9 @@ func hostileSetups() map[string][]string {
 		"Drop":             {""},
 		"ExtractTopic":     {"field=a"},
 		"TombstoneHandler": {""},
+
+		"EventPattern": {`pattern={"data":{"a":[1]}}`, `pattern={"data":[{"wildcard":"*y*"},{"equals-ignore-case":"y"}]}`},
+		"ShapeEvent":   {"path=$.data.a[-1]", "template=" + strings.Repeat("<$>", 2000)},
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/penstockio/penstock/internal/eventbus"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/assign"
@@ -21,6 +22,7 @@ const rebalanceAgainAfter = 50 * time.Millisecond
 // scheduler follows the assignment of this worker: it tells the runners what should run here. Its units, its runners
 // and its weights belong to the goroutine of loop.
 type scheduler struct {
+	buses     *eventbus.Service // may be nil
 	configs   *topics.Config
 	rebalance func()
 	runtime   *runtime.Runtime
@@ -174,12 +176,13 @@ func (s *scheduler) OnLost(_ context.Context, cause error) {
 	}
 }
 
-// closeWhenStopped closes the channel stopped when all tasks of some connectors have stopped that are not to run here
-// any more, and their states have been written or flushTimeout has passed. It returns at once.
+// closeWhenStopped closes the channel stopped when all event buses, and all tasks of some connectors, have stopped that
+// are not to run here any more, and their states have been written or flushTimeout has passed. It returns at once.
 func (s *scheduler) closeWhenStopped(stopped chan<- struct{}, connectors map[string]bool) {
-	runners := s.runners.of(connectors)
+	runners, awaitBuses := s.runners.of(connectors), s.updateBuses()
 	go func() {
 		waitStopped(runners)
+		awaitBuses()
 		s.statusWriter.flush(connectors)
 		close(stopped)
 	}()
@@ -228,6 +231,9 @@ func (v groupView) Configured() map[string]assign.Work {
 		weight, _ := strconv.Atoi(config[runtime.TaskWeightKey]) // it was validated; without one it is 0
 		work[name] = assign.Work{Tasks: tasks, Weight: weight}
 	})
+	for _, name := range v.BusNames() {
+		work[busUnitPrefix+name] = assign.Work{}
+	}
 	return work
 }
 
@@ -267,6 +273,10 @@ func (s *scheduler) TopicUsed(connector string, task int, topic runtime.UsedTopi
 func (s *scheduler) applyChange(change topics.Change) {
 	name := change.Connector
 	switch change.Kind {
+	case topics.BusesChanged:
+		s.rebalance()
+		return
+
 	case topics.ConnectorDeleted:
 		s.deleted(name)
 		s.rebalance()

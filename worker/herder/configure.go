@@ -82,7 +82,11 @@ func (c *configurator) checkRights(caller *access.Session, class *plugins.Connec
 	if err := caller.Require(access.Describe, access.Plugin, class.Name); err != nil {
 		return err
 	}
+	return c.checkReferences(caller, config)
+}
 
+// checkReferences returns an error unless a user may read the secrets to which a configuration refers.
+func (c *configurator) checkReferences(caller *access.Session, config map[string]string) error {
 	for _, reference := range c.secrets.Providers.References(config) {
 		// A rule for the prefix /shop/ must not give /shop/../bank.
 		if p := reference.Path; p != "" && (path.Clean(p) != p || slices.Contains(strings.Split(p, "/"), "..")) {

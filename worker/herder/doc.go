@@ -24,6 +24,7 @@
 //   - rebuilder builds the targets of sinks anew, with the help of the others.
 //   - pipelineEditor stores pipelines and makes their connectors match them. Its flowSet asks their sources for barriers and
 //     loads. Package worker/internal/pipeline makes the decisions.
+//   - busHost stores what package internal/eventbus gives it. The scheduler tells that package which buses run here.
 //
 // The parts share these:
 //

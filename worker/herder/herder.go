@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/internal/eventbus"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/providers"
@@ -42,6 +43,8 @@ type Config struct {
 	ShowsSecrets bool // rest.secrets.plain
 
 	UserLimits UserLimits
+
+	Buses *eventbus.Service // the herder opens it, tells it which buses run here, and closes it; it may be nil
 
 	// ExactlyOnce makes new tasks of a source wait until the producers of the earlier ones have been fenced. It is
 	// also set while exactly-once support is only preparing.
@@ -115,6 +118,9 @@ func (h *Herder) Open(cfg Config) {
 	h.openAssignment(cfg, gate)
 	h.openWriters(cfg, gate)
 	h.openPipelines(cfg)
+	if cfg.Buses != nil {
+		cfg.Buses.Open(busHost{&h.configurator, &h.statusReader, cfg.Lease}, cfg.Admin)
+	}
 }
 
 // Run decides what runs here until ctx ends. Then it stops everything and returns.
@@ -136,6 +142,9 @@ func (h *Herder) Run(ctx context.Context) {
 	h.loop.run()
 
 	h.stopRunners()
+	if h.cfg.Buses != nil {
+		h.cfg.Buses.Close()
+	}
 	h.loop.runWhile(h.runners.areClosing)
 	verifying.Wait()
 	h.statusWriter.close()

@@ -41,6 +41,7 @@ func (h *Herder) openAssignment(cfg Config, gate *taskGate) {
 	units := unitSet{}
 
 	h.scheduler = scheduler{
+		buses:        cfg.Buses,
 		configs:      cfg.Configs,
 		rebalance:    cfg.Rebalance,
 		runtime:      cfg.Runtime,

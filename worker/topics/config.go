@@ -56,6 +56,7 @@ const (
 	TasksCommitted
 	TasksFenced
 	RestartRequested
+	BusesChanged // an event bus was created or deleted; the change has no connector
 )
 
 // ConfigListener has the functions that are called with new records of the config topic. They are called one
@@ -66,6 +67,9 @@ type ConfigListener struct {
 
 	// LogLevelRequested is called when somebody asked every worker to change the level of a logger.
 	LogLevelRequested func(logger, level string)
+
+	// BusRecord is called with every record of an event bus, also with the earlier ones. The key lacks its prefix.
+	BusRecord func(key string, value []byte)
 }
 
 // Config is the config topic with its view. It is safe for concurrent use.
@@ -88,6 +92,7 @@ type Config struct {
 	stagedTasks  map[string]map[int]map[string]string
 
 	pipelines map[string]*Pipeline
+	buses     map[string]bool
 
 	sessionKey peer.Key
 	converters map[string]string // see LoadOrRecordConverters
@@ -121,6 +126,7 @@ func newConfig(log *slog.Logger, listener ConfigListener) *Config {
 		listener:     listener,
 		connectors:   map[string]*Connector{},
 		pipelines:    map[string]*Pipeline{},
+		buses:        map[string]bool{},
 		targets:      map[string]runtime.TargetState{},
 		fencedTasks:  map[string]int{},
 		needsFencing: map[string]bool{},

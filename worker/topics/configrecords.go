@@ -35,6 +35,10 @@ func (c *Config) apply(r *kgo.Record) {
 		return
 	}
 
+	if ofBus, ok := strings.CutPrefix(key, busPrefix); ok && c.listener.BusRecord != nil {
+		c.listener.BusRecord(ofBus, r.Value)
+	}
+
 	c.mu.Lock()
 	change := c.applyToView(key, r.Value, r.Offset)
 	isNews := change != nil && c.isLive
@@ -65,6 +69,9 @@ func (c *Config) applyToView(key string, value []byte, offset int64) *Change {
 	}
 	if name, ok := strings.CutPrefix(key, fencingPrefix); ok {
 		return c.applyFencing(name, value)
+	}
+	if ofBus, ok := strings.CutPrefix(key, busPrefix); ok {
+		return c.applyBus(ofBus, value)
 	}
 
 	if name, ok := strings.CutPrefix(key, pipelinePrefix); ok {

@@ -39,6 +39,7 @@ var resourceFlags = []struct {
 	{"on-connector", "connector that is seen, operated or changed", access.Connector},
 	{"plugin", "connector class", access.Plugin},
 	{"secret", "secret, as provider:path", access.Secret},
+	{"bus", "event bus", access.Bus},
 	{"mqtt-filter", "", access.MQTTFilter},
 }
 

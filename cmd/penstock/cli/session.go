@@ -32,6 +32,7 @@ func Commands() []*cobra.Command {
 		s.groupCommand(),
 		s.messageCommand(),
 		s.mqttCommand(),
+		s.busCommand(),
 		s.doctorCommand(),
 		s.dlqCommand(),
 		s.lakeCommand(),

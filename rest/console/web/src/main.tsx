@@ -10,6 +10,7 @@ import type { Session } from './lib/types';
 import logo from './logo.svg';
 import { AlertsPage } from './pages/alerts';
 import { AuditPage } from './pages/audit';
+import { BusesPage, BusPage } from './pages/buses';
 import { ConnectorPage } from './pages/connector';
 import { ConnectorsPage } from './pages/connectors';
 import { GroupPage, GroupsPage } from './pages/groups';
@@ -46,6 +47,7 @@ const sections: Record<string, Section> = {
     page: (name, tab) => (name ? <ConnectorPage name={name} tab={tab} /> : <ConnectorsPage />),
   },
   new: { page: (plugin) => <NewConnectorPage plugin={plugin} /> },
+  buses: { text: 'Event buses', page: (name, tab) => (name ? <BusPage name={name} tab={tab} /> : <BusesPage />) },
   topics: { text: 'Topics', page: (name, tab) => (name ? <TopicPage name={name} tab={tab} /> : <TopicsPage />) },
   groups: { text: 'Groups', page: (name) => (name ? <GroupPage name={name} /> : <GroupsPage />) },
   mqtt: {

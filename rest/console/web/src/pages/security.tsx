@@ -54,6 +54,7 @@ const operations: Record<string, string[]> = {
   'transactional-id': ['write', 'describe'],
   plugin: ['describe'],
   secret: ['read'],
+  bus: ['describe', 'write', 'read', 'alter', 'create', 'delete', 'alter-configs'],
 };
 
 export function SecurityPage() {

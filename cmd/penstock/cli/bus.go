@@ -1,0 +1,224 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func (s *session) busCommand() *cobra.Command {
+	simple := func(use, short string, args int, run action) *cobra.Command {
+		return s.administrative(&cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(args)}, run)
+	}
+
+	return parentCommand("bus", "Route CloudEvents through rules to webhooks, topics and sinks",
+		s.applyBusCommand(),
+		simple("list", "List the event buses", 0, s.listBuses),
+		simple("get BUS", "Print a bus and its rules as a file for apply", 1, s.getBus),
+		simple("rules BUS", "List the rules of a bus", 1, s.listBusRules),
+		simple("status BUS RULE", "Show the backlog and the retries of a rule's targets", 2, s.showBusRule),
+		s.deleteBusCommand(),
+		s.publishCommand(),
+		s.testBusCommand(),
+		s.traceEventCommand(),
+		s.busDeadLettersCommand(),
+		s.replayBusCommand(),
+		simple("replays BUS", "List the replays of a bus", 1, s.listBusReplays),
+		simple("cancel BUS REPLAY", "Cancel a replay, or forget one that has ended", 2, s.cancelBusReplay),
+		simple("types BUS", "List the types of events that have a schema", 1, s.listEventTypes),
+		simple("register BUS TYPE FILE", "Register a JSON Schema for the data of a type of events", 3, s.registerEventType),
+	)
+}
+
+// busFile is a bus with its rules.
+type busFile struct {
+	api.Bus
+	Rules []api.BusRule `json:"rules"`
+}
+
+func (s *session) applyBusCommand() *cobra.Command {
+	command := &cobra.Command{Use: "apply -f FILE", Short: "Create or change a bus and its rules", Args: cobra.NoArgs}
+	path := command.Flags().StringP("file", "f", "", "`file` in YAML or JSON, or - for standard input")
+	prunes := command.Flags().Bool("prune", false, "delete the rules that the file does not have, and what waits for their targets")
+	_ = command.MarkFlagRequired("file") // it exists
+
+	return s.administrative(command, func(ctx context.Context, _ []string) error {
+		var file busFile
+		if err := s.decodeFile(ctx, *path, &file); err != nil {
+			return err
+		}
+		if file.Name == "" {
+			return usageErrorf("%s needs the name of the bus", *path)
+		}
+
+		// The settings come last, so that the rules are there for the first record of a new source.
+		result := "updated"
+		_, err := s.worker.Bus(ctx, file.Name)
+		if e, ok := errors.AsType[*api.Error](err); ok && e.ErrorCode == http.StatusNotFound {
+			result, err = "created", s.worker.PutBus(ctx, api.Bus{Name: file.Name, Partitions: file.Partitions})
+		}
+		if err == nil && len(file.Rules) > 0 {
+			err = s.worker.PutBusRules(ctx, file.Name, file.Rules...)
+		}
+		if err == nil && *prunes {
+			err = s.pruneRules(ctx, file)
+		}
+		if err == nil {
+			err = s.worker.PutBus(ctx, file.Bus)
+		}
+		if err != nil {
+			return err
+		}
+		return s.printOutcomes(outcome{file.Name, result})
+	})
+}
+
+func (s *session) pruneRules(ctx context.Context, file busFile) error {
+	stays := map[string]bool{}
+	for _, rule := range file.Rules {
+		stays[rule.Name] = true
+	}
+
+	rules, err := s.allBusRules(ctx, file.Name)
+	for _, rule := range rules {
+		if err == nil && !stays[rule.Name] {
+			err = s.worker.DeleteBusRule(ctx, file.Name, rule.Name)
+		}
+	}
+	return err
+}
+
+func (s *session) allBusRules(ctx context.Context, bus string) (rules []api.BusRule, _ error) {
+	for after := ""; ; {
+		page, err := s.worker.BusRules(ctx, bus, after)
+		if rules, after = append(rules, page.Rules...), page.Next; err != nil || after == "" {
+			return rules, err
+		}
+	}
+}
+
+func (s *session) listBuses(ctx context.Context, _ []string) error {
+	buses, err := s.worker.Buses(ctx)
+	if err != nil {
+		return err
+	}
+
+	t := newTable("NAME", "RULES", "LAG", "DEAD LETTERS", "SOURCES", "PROBLEM")
+	for _, b := range buses {
+		t.add(b.Name, fmt.Sprint(b.Rules), fmt.Sprint(b.Lag), fmt.Sprint(b.DeadLetters), strings.Join(b.Sources, ", "), b.Problem)
+	}
+	return s.print(buses, t)
+}
+
+func (s *session) getBus(ctx context.Context, args []string) error {
+	status, err := s.worker.Bus(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	rules, err := s.allBusRules(ctx, args[0])
+	if err != nil {
+		return err
+	}
+
+	if s.format == tableFormat {
+		s.format = yamlFormat
+	}
+	return s.print(busFile{status.Bus, rules}, &table{rows: [][]string{{status.Name}}})
+}
+
+func (s *session) listBusRules(ctx context.Context, args []string) error {
+	rules, err := s.allBusRules(ctx, args[0])
+	if err != nil {
+		return err
+	}
+
+	t := newTable("NAME", "ENABLED", "TARGETS", "PATTERN")
+	for _, r := range rules {
+		t.add(r.Name, fmt.Sprint(!r.IsDisabled), strings.Join(slices.Sorted(maps.Keys(r.Targets)), ", "), summary(string(r.Pattern)))
+	}
+	return s.print(append([]api.BusRule{}, rules...), t)
+}
+
+func (s *session) showBusRule(ctx context.Context, args []string) error {
+	status, err := s.worker.BusRule(ctx, args[0], args[1])
+	if err != nil {
+		return err
+	}
+
+	t := newTable("TARGET", "TO", "BACKLOG", "RETRYING", "PROBLEM")
+	for _, name := range slices.Sorted(maps.Keys(status.Targets)) {
+		target, state := status.Targets[name], status.States[name]
+		to := "connector " + state.Connector
+		switch {
+		case target.Webhook != nil:
+			to = target.Webhook.URL
+		case target.Topic != "":
+			to = "topic " + target.Topic
+		case target.Bus != "":
+			to = "bus " + target.Bus
+		}
+		t.add(name, to, fmt.Sprint(state.Backlog), fmt.Sprint(state.Retrying), state.Problem)
+	}
+	return s.print(status, t)
+}
+
+func (s *session) deleteBusCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "delete BUS [RULE]",
+		Short: "Delete a rule, or a bus with its rules and its events",
+		Args:  cobra.RangeArgs(1, 2),
+	}
+	s.addYesFlag(command)
+
+	return s.administrative(command, func(ctx context.Context, args []string) error {
+		deed, remove := "delete bus "+args[0]+" with its events", func() error { return s.worker.DeleteBus(ctx, args[0]) }
+		if len(args) == 2 {
+			deed = "delete rule " + args[1] + " and what waits for its targets"
+			remove = func() error { return s.worker.DeleteBusRule(ctx, args[0], args[1]) }
+		}
+
+		if err := s.confirm(ctx, deed); err != nil {
+			return err
+		}
+		if err := remove(); err != nil {
+			return err
+		}
+		return s.printOutcomes(outcome{args[len(args)-1], "deleted"})
+	})
+}
+
+func (s *session) listEventTypes(ctx context.Context, args []string) error {
+	types, err := s.worker.EventTypes(ctx, args[0])
+	if err != nil {
+		return err
+	}
+
+	t := newTable("TYPE", "VERSION", "SUBJECT")
+	for _, e := range types {
+		t.add(e.Type, fmt.Sprint(e.Version), e.Subject)
+	}
+	return s.print(types, t)
+}
+
+func (s *session) registerEventType(ctx context.Context, args []string) error {
+	var schema json.RawMessage
+	if err := s.decodeFile(ctx, args[2], &schema); err != nil {
+		return err
+	}
+	if _, err := s.worker.Bus(ctx, args[0]); err != nil {
+		return err
+	}
+	if err := s.worker.RegisterEventType(ctx, args[0], args[1], string(schema)); err != nil {
+		return err
+	}
+	return s.printOutcomes(outcome{args[1], "registered"})
+}
