@@ -64,6 +64,7 @@ type armSet struct{ list []*arm }
 const (
 	penstockArm   = "penstock"
 	controlArm    = "penstock (A/A)"
+	listenersArm  = "penstock, all on" // it also listens for RocketMQ and MQTT clients, and has none
 	kafkaArm      = "kafka"
 	kafkaFlushArm = "kafka with flush"
 	kliteArm      = "klite"
@@ -80,6 +81,7 @@ func selectArms(filter string) (*armSet, error) {
 		{name: kafkaFlushArm, start: kafka, isShared: true, topicConfig: map[string]*string{"flush.messages": &one}},
 		{name: kliteArm, start: startKlite},
 		{name: floorArm, start: startFloor},
+		{name: listenersArm, start: startPenstockWithListeners},
 		{name: controlArm, start: startPenstock},
 	}
 
@@ -173,14 +175,21 @@ func startPenstock() (*server, error) {
 	return startPenstockIn(dir)
 }
 
+func startPenstockWithListeners() (*server, error) {
+	return startPenstockWith(testenv.TempDir("psbench"),
+		"--rocketmq-listen", freeLocalAddr(), "--mqtt-listen", freeLocalAddr(), "--mqtt-topic-map", "#=>mqtt")
+}
+
 func penstockProgram() string {
 	return cmp.Or(os.Getenv("PENSTOCK"), filepath.Join(testenv.Root(), "bin/penstock"))
 }
 
-func startPenstockIn(dir string) (*server, error) {
+func startPenstockIn(dir string) (*server, error) { return startPenstockWith(dir) }
+
+func startPenstockWith(dir string, flags ...string) (*server, error) {
 	addr := freeLocalAddr()
-	s, err := spawn(dir, addr, nil, penstockProgram(),
-		"broker", "--data-dir", filepath.Join(dir, "data"), "--broker-listen", addr, "--log-level", "warn")
+	args := []string{"broker", "--data-dir", filepath.Join(dir, "data"), "--broker-listen", addr, "--log-level", "warn"}
+	s, err := spawn(dir, addr, nil, penstockProgram(), append(args, flags...)...)
 	if err != nil {
 		return nil, err
 	}
