@@ -24,7 +24,8 @@ type Restore struct {
 	DataDir string // it must be empty, or not exist
 
 	// Tier has the settings of a broker that name its tiered storage. If it is not nil, it takes the place of Backup. A
-	// broker that still writes there is fenced.
+	// broker that still writes there is fenced once the directory is ready. If it has uploaded more until then, the
+	// directory is made again, so Repair and Prepare may be called twice.
 	Tier map[string]string
 
 	KeyFile string // the key for sealed secrets, which is copied into a data directory that has none; it may be empty
@@ -82,15 +83,22 @@ func (r Restore) runFromTier(ctx context.Context, log *slog.Logger) (Restored, e
 	}
 	defer objects.Close()
 
-	return r.fillDataDir(func() (Restored, error) {
-		found, err := tiered.Restore{Store: objects, Path: r.DataDir, AcceptsDamage: r.Repair != nil}.Run(ctx, log)
-		if err == nil && len(found.Damage) > 0 {
+	var restored Restored
+	fromTier := tiered.Restore{Store: objects, Path: r.DataDir, AcceptsDamage: r.Repair != nil, Undo: r.removeData}
+	fromTier.Finish = func(asOf time.Time) (err error) {
+		if r.Repair != nil { // also for what an earlier restore has given up
 			err = r.Repair()
 		}
-		if err != nil {
-			return Restored{}, err
+		if err == nil {
+			restored, err = r.finish(ctx, Restored{Time: asOf}, log)
 		}
-		return r.finish(ctx, Restored{Time: found.Time, MayHaveLost: !found.WasStopped, Damage: found.Damage}, log)
+		return err
+	}
+
+	return r.fillDataDir(func() (Restored, error) {
+		found, err := fromTier.Run(ctx, log)
+		restored.MayHaveLost, restored.Damage = !found.WasStopped, found.Damage
+		return restored, err
 	})
 }
 
@@ -140,16 +148,21 @@ func (r Restore) claimDataDir() error {
 
 // emptyDataDir removes what a failed restore has written. The mark goes last.
 func (r Restore) emptyDataDir() error {
+	if err := r.removeData(); err != nil {
+		return err
+	}
+	return os.Remove(filepath.Join(r.DataDir, restoringFile))
+}
+
+// removeData removes all but the mark from the data directory.
+func (r Restore) removeData() error {
 	names, err := r.dataDirContent()
 	for _, name := range names {
 		if name != restoringFile {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(r.DataDir, name)))
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return os.Remove(filepath.Join(r.DataDir, restoringFile))
+	return err
 }
 
 func (r Restore) fill(ctx context.Context, manifest *backup.Manifest, log *slog.Logger) (Restored, error) {

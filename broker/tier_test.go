@@ -2,18 +2,21 @@ package broker
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -189,6 +192,48 @@ func TestARestoreFromTieredStorageBringsBackTopicsAndGroups(t *testing.T) {
 	if err != nil || restored.MayHaveLost {
 		t.Errorf("after a stop the restore returns %+v, %v", restored, err)
 	}
+}
+
+func TestARestoreThatFailsLeavesTheBucketAsItWas(t *testing.T) {
+	tier.In(t, tier.Full)
+	folder, oldDir := t.TempDir(), t.TempDir()
+	settings := tierSettings("file://" + folder)
+	old := startBroker(t, oldDir, settings)
+	produceNumbered(t, old, "events", 0, 10)
+	stopBroker(t, old)
+	before, _ := disk.OS{}.List(folder)
+
+	failure := errors.New("the last step fails")
+	restore := Restore{Tier: settings, DataDir: t.TempDir(), Prepare: func(*Broker) error { return failure }}
+	if _, err := restore.Run(t.Context(), discardLogs()); !errors.Is(err, failure) {
+		t.Fatalf("the restore returns %v", err)
+	}
+
+	if after, _ := (disk.OS{}).List(folder); len(before) == 0 || !slices.Equal(before, after) {
+		t.Errorf("the bucket had %v, and has %v", before, after)
+	}
+}
+
+func TestARestoreHasWhatTheOldBrokerUploadsMeanwhile(t *testing.T) {
+	tier.In(t, tier.Full)
+	oldDir, dir, settings := t.TempDir(), t.TempDir(), tierSettings("file://"+t.TempDir())
+	produce := func(from, to int) {
+		old := startBroker(t, oldDir, settings)
+		produceBulky(t, old, "events", from, to, time.Now())
+		stopBroker(t, old)
+	}
+	old := startBroker(t, oldDir, settings)
+	createTopic(t, old, "events", 1)
+	stopBroker(t, old)
+	produce(0, 10)
+
+	meanwhile := sync.OnceFunc(func() { produce(10, 20) })
+	restore := Restore{Tier: settings, DataDir: dir, Prepare: func(*Broker) error { meanwhile(); return nil }}
+	if restored, err := restore.Run(t.Context(), discardLogs()); err != nil || restored.MayHaveLost {
+		t.Fatalf("the restore returns %+v, %v", restored, err)
+	}
+
+	checkBulky(t, startBroker(t, dir, settings), "events", 20)
 }
 
 func TestABrokerWorksWhileItsFolderIsMissing(t *testing.T) {

@@ -12,45 +12,71 @@ import (
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// StopConnectors stops the started connectors of a group that has no workers, and returns their names. It is for a broker
-// that was restored from a backup.
+// Stopped has the names of what StopAll has found running.
+type Stopped struct {
+	Pipelines  []string // they are paused
+	Connectors []string // that belong to no pipeline
+}
+
+// StopConnectors is StopAll, but returns only the names of the connectors.
 func StopConnectors(ctx context.Context, clients *kafka.Clients, configTopic string, log *slog.Logger) ([]string, error) {
+	stopped, err := StopAll(ctx, clients, configTopic, log)
+	return stopped.Connectors, err
+}
+
+// StopAll pauses the pipelines and stops the other connectors of a group that has no workers. It is for a broker that was
+// restored.
+func StopAll(ctx context.Context, clients *kafka.Clients, configTopic string, log *slog.Logger) (stopped Stopped, err error) {
 	admin, err := clients.Admin("admin", nil)
 	if err != nil {
-		return nil, err
+		return stopped, err
 	}
 	defer admin.Close()
 	existing, err := admin.ListTopics(ctx)
 	if err != nil {
-		return nil, err
+		return stopped, err
 	}
 	if !existing.Has(configTopic) {
-		return nil, fmt.Errorf("there is no topic %s, which config.storage.topic names", configTopic)
+		return stopped, fmt.Errorf("there is no topic %s, which config.storage.topic names", configTopic)
 	}
 
 	configs, err := topics.OpenConfig(ctx, clients, kafka.TopicSpec{Name: configTopic}, log, topics.ConfigListener{})
 	if err != nil {
-		return nil, err
+		return stopped, err
 	}
 	defer configs.Close()
 	writer, err := configs.AcquireWriter(ctx, "penstock-restore")
 	if err != nil {
-		return nil, err
+		return stopped, err
 	}
 	defer writer.Close()
 
-	var stopped []string
-	for _, name := range configs.Names() {
-		if connector, _ := configs.Get(name); connector.Target != runtime.TargetStarted {
+	for _, name := range configs.PipelineNames() {
+		p, _ := configs.Pipeline(name)
+		if p.IsPaused || p.IsDeleting || p.Problem != nil {
 			continue
 		}
-		if err := configs.PutTargetState(ctx, name, runtime.TargetStopped); err != nil {
-			return nil, err
+		p.IsPaused = true
+		if err := writer.PutPipeline(ctx, p); err != nil {
+			return stopped, err
 		}
-		if err := writer.PutTasks(ctx, name, nil); err != nil {
-			return nil, err
+		stopped.Pipelines = append(stopped.Pipelines, name)
+	}
+
+	for _, name := range configs.Names() {
+		switch connector, _ := configs.Get(name); {
+		case connector.Target != runtime.TargetStarted:
+		case configs.PipelineOf(name) != "":
+			err = configs.PutTargetState(ctx, name, runtime.TargetPaused)
+		default:
+			stopped.Connectors = append(stopped.Connectors, name)
+			if err = configs.PutTargetState(ctx, name, runtime.TargetStopped); err == nil {
+				err = writer.PutTasks(ctx, name, nil)
+			}
 		}
-		stopped = append(stopped, name)
+		if err != nil {
+			return stopped, err
+		}
 	}
 	return stopped, nil
 }

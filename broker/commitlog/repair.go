@@ -207,11 +207,20 @@ func (l *Log) createPadSegment(first, capacity int64, epoch uint32) error {
 
 	f, err := s.file(l.fs)
 	if err == nil {
-		w := repairWriter{segment: s, file: f, position: first, epoch: epoch}
-		err = w.pad(s.end())
+		err = (&repairWriter{segment: s, file: f, position: first, epoch: epoch}).fillSegment()
 	}
 	if err == nil {
 		err = f.SyncData()
 	}
 	return errors.Join(err, s.close())
+}
+
+// fillSegment fills a new segment with padding. An epoch frame comes first, since the one that has begun the epoch of the
+// following frames may be among what is missing.
+func (w *repairWriter) fillSegment() error {
+	begin := EpochRecord{Epoch: w.epoch, PreviousEnd: w.position, Reason: ReasonRepair}
+	if err := w.write(KindEpoch, begin.AppendTo(nil)); err != nil {
+		return err
+	}
+	return w.pad(w.segment.end())
 }

@@ -111,6 +111,28 @@ func TestSegmentLostWithTheIndex(t *testing.T) {
 	}
 }
 
+func TestRepairFillsInForASegmentInWhichTheStoreWasStarted(t *testing.T) {
+	o, d := filledDirectory(t)
+	s := start(t, "/data", o)
+	for range 40 {
+		put(t, s, 2, newBatch(t, 1, strings.Repeat("x", int(o.Directory.SegmentBytes/10))))
+	}
+	stop(t, s)
+	if err := d.Remove(findFrame(t, o, commitlog.KindEpoch, 0, 1).file()); err != nil {
+		t.Fatal(err)
+	}
+	o.Directory.IndexFS = vfs.NewMem()
+
+	if result := repairDirectory(t, o); len(result.Filled) != 1 {
+		t.Fatalf("the repair did %+v", result)
+	}
+
+	got := consume(t, start(t, "/data", o), 2, 0)
+	if _, hasLast := got[79]; !hasLast || len(got) < 40 {
+		t.Fatalf("%d of 80 records are left", len(got))
+	}
+}
+
 // checkStartNamesLoss checks that a start is refused because of a lost segment, and what the error says.
 func checkStartNamesLoss(t *testing.T, o Options, lost frameAt) {
 	t.Helper()

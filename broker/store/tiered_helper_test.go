@@ -158,6 +158,7 @@ func (n *tieredNode) fork(bucket *objstore.Mem) *tieredNode {
 
 func (n *tieredNode) tryRestore(acceptsDamage bool) (tiered.Restored, error) {
 	r := tiered.Restore{Store: n.bucket, Path: "/data", Options: n.options.Directory, AcceptsDamage: acceptsDamage}
+	r.Finish = func(time.Time) error { return nil }
 	return r.Run(n.t.Context(), slog.New(slog.DiscardHandler))
 }
 

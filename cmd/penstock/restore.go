@@ -100,7 +100,7 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 	if r.repairs {
 		restore.Repair = func() error { return repairLog(ctx, out, log, r.dataDir) }
 	}
-	var stopped []string
+	var stopped worker.Stopped
 	if !r.startsConnectors {
 		restore.Prepare = func(b *broker.Broker) (err error) {
 			stopped, err = stopConnectors(ctx, b, s, log)
@@ -119,6 +119,9 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 
 	var restored broker.Restored
 	err = s.withTierSettings(r.tierURL, func(settings map[string]string) (err error) {
+		if size := s.get("broker.log.segment.bytes", ""); size != "" { // the restore begins a segment
+			settings["log.segment.bytes"] = size
+		}
 		restore.Tier = settings
 		restored, err = restore.Run(ctx, log)
 		return err
@@ -141,6 +144,9 @@ func (r *restoreTool) reportTier(out io.Writer, restored broker.Restored, s *set
 		fmt.Fprintf(out, "Given up, with all that depends on it: %v\n", err)
 	}
 
+	if len(restored.Damage) > 0 {
+		return cli.MayHaveLostf("the restore is complete as of %s, but for what was given up", restored.Time.Format(time.RFC3339))
+	}
 	if !restored.MayHaveLost {
 		fmt.Fprintln(out, "The old broker was stopped then. Nothing is lost, unless it has run without tiered storage since.")
 		return nil
@@ -150,23 +156,23 @@ func (r *restoreTool) reportTier(out io.Writer, restored broker.Restored, s *set
 		restored.Time.Format(time.RFC3339), time.Since(restored.Time).Round(time.Second))
 }
 
-func stopConnectors(ctx context.Context, b *broker.Broker, s *settings, log *slog.Logger) ([]string, error) {
+func stopConnectors(ctx context.Context, b *broker.Broker, s *settings, log *slog.Logger) (worker.Stopped, error) {
 	clients, err := kafka.New(kafka.Config{
 		Bootstrap: []string{b.AdvertisedAddr()},
 		Dialer:    func(ctx context.Context, _, _ string) (net.Conn, error) { return b.Dial(ctx, "restore") },
 	}, log)
 	if err != nil {
-		return nil, err
+		return worker.Stopped{}, err
 	}
 
-	stopped, err := worker.StopConnectors(ctx, clients, s.workerValue("config.storage.topic"), log)
+	stopped, err := worker.StopAll(ctx, clients, s.workerValue("config.storage.topic"), log)
 	if err != nil {
-		return nil, fmt.Errorf("stopping the connectors: %w; give the server's --config, or --start-connectors", err)
+		return stopped, fmt.Errorf("stopping the connectors: %w; give the server's --config, or --start-connectors", err)
 	}
 	return stopped, nil
 }
 
-func (r *restoreTool) report(out io.Writer, restored broker.Restored, stopped []string) {
+func (r *restoreTool) report(out io.Writer, restored broker.Restored, stopped worker.Stopped) {
 	fmt.Fprintf(out, "%s now holds cluster %s as of %s.\n", r.dataDir, restored.ClusterID, restored.Time.Format(time.RFC3339))
 	fmt.Fprintln(out, "Users, passwords and ACLs are those of that time, too: repeat later changes.")
 
@@ -175,9 +181,14 @@ func (r *restoreTool) report(out io.Writer, restored broker.Restored, stopped []
 			"5 minutes after its start: %q\nTo have time to raise it, start with a larger broker.log.retention.check.interval.ms.\n",
 			topics)
 	}
-	if len(stopped) > 0 {
-		fmt.Fprintf(out, "These connectors were running, and are stopped now. Start the server, and then those that you want:\n"+
-			"  penstock connector resume %s\n", strings.Join(quotedForShell(stopped), " "))
+	if len(stopped.Pipelines)+len(stopped.Connectors) > 0 {
+		fmt.Fprintln(out, "These were running, and are stopped now. Start the server, and then those that you want:")
+	}
+	for _, name := range quotedForShell(stopped.Pipelines) {
+		fmt.Fprintln(out, "  penstock pipeline resume", name)
+	}
+	if len(stopped.Connectors) > 0 {
+		fmt.Fprintln(out, "  penstock connector resume", strings.Join(quotedForShell(stopped.Connectors), " "))
 	}
 }
 

@@ -23,6 +23,11 @@ type Restore struct {
 
 	// AcceptsDamage gives up what is in damaged or missing objects: the commits after them, or their segments.
 	AcceptsDamage bool
+
+	// Finish is called when the directory has its logs as of a time, before anything is written to the object store. If the
+	// old broker uploads more meanwhile, Undo has to empty the directory, and Finish is called once more.
+	Finish func(asOf time.Time) error
+	Undo   func() error
 }
 
 // Restored says what a restore has found.
@@ -32,53 +37,69 @@ type Restored struct {
 	Damage     []error   // what was given up; the directory needs a repair then
 }
 
-// Run fences the broker that writes to the object store, and makes a data directory of evicted segments. It downloads
-// their outlines, and no record. The first start builds the index.
-func (r Restore) Run(ctx context.Context, logger *slog.Logger) (_ Restored, err error) {
-	b := newBucket(r.Store)
-	before, s, _, err := r.load(ctx, b) // nobody is fenced by a restore that can't work
+// Run makes a data directory of evicted segments. It downloads their outlines, and no record. Only then does it fence the
+// broker that writes to the object store, so a restore that can't work changes nothing there.
+func (r Restore) Run(ctx context.Context, logger *slog.Logger) (Restored, error) {
+	b, token := newBucket(r.Store), rand.Text()
+	s, damage, err := r.load(ctx, b)
+	if err != nil {
+		return Restored{}, err
+	}
+	c, damage, err := r.fill(ctx, b, s, damage, token, logger)
 	if err != nil {
 		return Restored{}, err
 	}
 
-	id := objectID{epoch: before.nextEpoch(), sequence: 1}
-	own := claim{Format: claimFormat, Cluster: s.meta.ClusterUUID, Token: rand.Text()}
+	before, err := b.list(ctx)
+	if err != nil {
+		return Restored{}, err
+	}
+	id, own := objectID{epoch: before.nextEpoch(), sequence: 1}, claim{Format: claimFormat, Cluster: s.meta.ClusterUUID, Token: token}
 	if err := b.createClaim(ctx, id.epoch, own); err != nil {
 		return Restored{}, err
 	}
-	_, s, damage, err := r.load(ctx, b)
-	if err != nil {
-		return Restored{}, err
-	}
 
+	last, lastDamage, err := r.load(ctx, b)
+	if err == nil && last.head.id != s.head.id { // the old broker has uploaded more meanwhile
+		if s, err = last, r.Undo(); err == nil {
+			c, damage, err = r.fill(ctx, b, s, lastDamage, token, logger)
+		}
+	}
+	if err == nil {
+		// This commit is newer than all that the fenced broker may still upload.
+		c.id, c.isFinal = id, s.wasStopped(&before) && len(damage) == 0
+		err = b.create(ctx, id.name(), [][]byte{c.encode()})
+	}
+	if err != nil {
+		return Restored{}, fmt.Errorf("%w; the old broker is fenced already, so restore again", err)
+	}
+	return Restored{Time: s.head.time, WasStopped: c.isFinal, Damage: damage}, b.confirmClaim(ctx, id.epoch, own)
+}
+
+// fill makes the data directory from a state. It returns the commit that describes it, and adds to what was given up.
+func (r Restore) fill(
+	ctx context.Context, b bucket, s *state, damage []error, token string, logger *slog.Logger,
+) (*commit, []error, error) {
 	if err := s.meta.WriteRestoredTo(r.Options, r.Path, s.head.time); err != nil {
-		return Restored{}, err
+		return nil, nil, err
 	}
 	dir, err := datadir.Open(r.Path, r.Options, logger, nil)
 	if err != nil {
-		return Restored{}, err
-	}
-	defer func() { err = errors.Join(err, dir.Close()) }()
-
-	restored := Restored{Time: s.head.time, WasStopped: s.wasStopped(before) && len(damage) == 0, Damage: damage}
-	kept, err := r.addSegments(ctx, b, dir, s.packs, &restored)
-	if err != nil {
-		return Restored{}, err
-	}
-	if err := (&runs{Format: runsFormat, Runs: []run{{Token: own.Token}}}).save(dir); err != nil {
-		return Restored{}, err
+		return nil, nil, err
 	}
 
-	// This commit is newer than all that the fenced broker may still upload.
-	c := &commit{id: id, writer: own.Token, isFull: true, added: kept, isComplete: true, time: s.head.time}
-	c.isFinal = restored.WasStopped
-	if c.meta, err = json.Marshal(dir.Meta); err != nil {
-		return Restored{}, err
+	c := &commit{writer: token, isFull: true, isComplete: true, time: s.head.time}
+	c.added, err = r.addSegments(ctx, b, dir, s.packs, &damage)
+	if err == nil {
+		err = (&runs{Format: runsFormat, Runs: []run{{Token: token}}}).save(dir)
 	}
-	if err := b.create(ctx, id.name(), [][]byte{c.encode()}); err != nil {
-		return Restored{}, err
+	if err == nil {
+		c.meta, err = json.Marshal(dir.Meta)
 	}
-	return restored, b.confirmClaim(ctx, id.epoch, own)
+	if err = errors.Join(err, dir.Close()); err != nil {
+		return nil, nil, err
+	}
+	return c, damage, r.Finish(s.head.time)
 }
 
 // wasStopped reports whether the state is that of a broker which has stopped, and has not been seen since.
@@ -86,20 +107,20 @@ func (s *state) wasStopped(l *listing) bool {
 	return s.head.isFinal && s.head.id.epoch == l.newestClaim
 }
 
-func (r Restore) load(ctx context.Context, b bucket) (*listing, *state, []error, error) {
+func (r Restore) load(ctx context.Context, b bucket) (*state, []error, error) {
 	l, err := b.list(ctx)
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
 	s, damage, err := b.loadRestorePoint(ctx, &l)
 	if err != nil || r.AcceptsDamage {
-		return &l, s, damage, err
+		return s, damage, err
 	}
 
 	if damage = append(damage, b.missingPacks(&l, s.packs)...); len(damage) > 0 {
-		return nil, nil, nil, refuseDamage(damage[0])
+		return nil, nil, refuseDamage(damage[0])
 	}
-	return &l, s, nil, nil
+	return s, nil, nil
 }
 
 func refuseDamage(err error) error {
@@ -108,7 +129,7 @@ func refuseDamage(err error) error {
 
 // addSegments gives a directory the segments of packs, and returns the packs of those that it has not given up.
 func (r Restore) addSegments(
-	ctx context.Context, b bucket, dir *datadir.Dir, packs packSet, restored *Restored,
+	ctx context.Context, b bucket, dir *datadir.Dir, packs packSet, damage *[]error,
 ) (kept packSet, err error) {
 	for ofSegment := range packs.bySegment() {
 		first := ofSegment[0]
@@ -123,7 +144,7 @@ func (r Restore) addSegments(
 		case !r.AcceptsDamage:
 			return nil, refuseDamage(err)
 		default:
-			restored.Damage, restored.WasStopped = append(restored.Damage, err), false
+			*damage = append(*damage, err)
 		}
 	}
 	return kept, nil
