@@ -5,10 +5,10 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/kafkatest"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
-	"github.com/penstockio/penstock/internal/kafkatest"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

@@ -119,8 +119,10 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 
 	var restored broker.Restored
 	err = s.withTierSettings(r.tierURL, func(settings map[string]string) (err error) {
-		if size := s.get("broker.log.segment.bytes", ""); size != "" { // the restore begins a segment
-			settings["log.segment.bytes"] = size
+		for _, key := range []string{"log.segment.bytes", "message.max.bytes"} { // the restore begins a segment
+			if size := s.get("broker."+key, ""); size != "" {
+				settings[key] = size
+			}
 		}
 		restore.Tier = settings
 		restored, err = restore.Run(ctx, log)
