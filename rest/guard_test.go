@@ -391,6 +391,7 @@ func TestForgedOldAndReplayedCallsOfWorkersAreRefused(t *testing.T) {
 	expect(sign(key, line, time.Now().Add(-2*time.Minute)), line, body, 403, "too old")
 	expect(sign(peer.Default.NewKey(key.Created), line, time.Now()), line, body, 403, "does not hold")
 	expect(sign(key, "POST /api/v1/access/users", time.Now()), "POST /api/v1/access/users", body, 403, "do not forward")
+	expect(sign(key, "GET /pipelines?forward=true", time.Now()), "GET /pipelines?forward=true", body, 200, "[]")
 	expect("v1 nonsense", line, body, 403, "malformed")
 }
 

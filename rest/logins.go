@@ -146,7 +146,8 @@ func (g *guardedCall) checkCredentials() (*access.Session, error) {
 
 // forwardedPaths are the beginnings of the paths that workers call.
 var forwardedPaths = []string{
-	"/connectors", "/api/v1/connectors/", "/api/v1/logs", "/api/v1/alerts", "/api/v1/series", "/api/v1/node", "/buses/",
+	"/connectors", "/api/v1/connectors/", "/api/v1/logs", "/api/v1/alerts", "/api/v1/series", "/api/v1/node",
+	"/pipelines", "/buses/",
 }
 
 // trustWorker logs in the caller for whom another worker makes a call. None of its errors has the status 401; see Server.callPeer.

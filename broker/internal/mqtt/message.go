@@ -122,16 +122,16 @@ func (m *message) size() int {
 
 // newMessage returns the message for a record of a topic, or nil if it has no name there. The payload is not copied. A record
 // that names no QoS is sent with that of each subscription.
-func (routes TopicMap) newMessage(topicName string, r *batch.Raw) *message {
-	m := &message{qos: 2, payload: r.Value}
+func (m TopicMap) newMessage(topicName string, r *batch.Raw) *message {
+	made := &message{qos: 2, payload: r.Value}
 	var name []byte
 	var seen [packet.UserProperty]bool
 	for key, value := range r.Headers() {
 		if string(key) == headerTopic {
 			name = value
-		} else if id := m.addHeader(key, value); id != 0 && !seen[id] {
+		} else if id := made.addHeader(key, value); id != 0 && !seen[id] {
 			seen[id] = true
-			m.addProperty(id, value)
+			made.addProperty(id, value)
 		}
 	}
 
@@ -139,15 +139,15 @@ func (routes TopicMap) newMessage(topicName string, r *batch.Raw) *message {
 	if !hasOwnName {
 		name = r.Key
 	}
-	m.name = string(name)
-	if m.route = routes.routeIn(topicName, m.name); m.route < 0 && !hasOwnName {
-		m.name = routes.nameOfKey(topicName, m.name)
-		m.route = routes.routeIn(topicName, m.name)
+	made.name = string(name)
+	if made.route = m.routeIn(topicName, made.name); made.route < 0 && !hasOwnName {
+		made.name = m.nameOfKey(topicName, made.name)
+		made.route = m.routeIn(topicName, made.name)
 	}
-	if m.route < 0 || !utf8.ValidString(m.name) {
+	if made.route < 0 || !utf8.ValidString(made.name) {
 		return nil
 	}
-	return m
+	return made
 }
 
 // addHeader reads a header into the message. For a property that may be there only once it returns the id instead.

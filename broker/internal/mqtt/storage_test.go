@@ -29,7 +29,7 @@ func TestMessageIsOneRecord(t *testing.T) {
 
 	records := h.records("commands")
 	want := `"cmd/1/set" "" [{"mqtt.q" "2r"} {"mqtt.pf" "1"} {"unit" "°C"} {"mqtt.user.mqtt.q" "0"}]`
-	if len(records) != 1 || fmt.Sprintf("%q %q %q", records[0].Key, records[0].Value, records[0].Headers) != want || records[0].Value == nil {
+	if len(records) != 1 || fmt.Sprintf("%q %q %v", records[0].Key, records[0].Value, records[0].Headers) != want || records[0].Value == nil {
 		t.Errorf("the records are %q", records)
 	}
 	if h.sources.awaitDispatch(nil); h.countKeys(keyLinks) > 2 || len(h.records("devices")) != 0 {
