@@ -3,8 +3,10 @@ package eventbus
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
-	"net/http/httptest"
+	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -17,11 +19,7 @@ import (
 // and stores nothing. The bus makes each event durable before it responds, and routes it.
 func BenchmarkIngestBesidePlainHandler(b *testing.B) {
 	s := startServer(b)
-	plain := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.ReadAll(r.Body)
-		w.WriteHeader(http.StatusAccepted)
-	}))
-	defer plain.Close()
+	plainURL := startPlainHandler(b)
 	data := `{"note":"` + strings.Repeat("x", 389) + `"}`
 	batch := "[" + strings.Join(slices.Repeat([]string{event("1", "order", data)}, 100), ",") + "]"
 
@@ -33,7 +31,7 @@ func BenchmarkIngestBesidePlainHandler(b *testing.B) {
 
 			var theirs, ours []float64
 			for b.Loop() {
-				theirs = append(theirs, requestRate(b, plain.URL, data, binary("1")))
+				theirs = append(theirs, requestRate(b, plainURL, data, binary("1")))
 				ours = append(ours, requestRate(b, url, data, binary("1")))
 			}
 			median := func(rates []float64) float64 { return slices.Sorted(slices.Values(rates))[len(rates)/2] }
@@ -44,6 +42,36 @@ func BenchmarkIngestBesidePlainHandler(b *testing.B) {
 			s.expect(b, 204, "DELETE", "/buses/"+trace, "")
 		})
 	}
+}
+
+// plainHandlerVariable makes the test program serve the plain handler, on the listener that it inherits.
+const plainHandlerVariable = "PENSTOCK_TEST_PLAIN_HANDLER"
+
+// startPlainHandler runs it in a process of its own, as the server has, and returns its URL.
+func startPlainHandler(b *testing.B) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(b, err)
+	defer listener.Close()
+	socket, err := listener.(*net.TCPListener).File()
+	must(b, err)
+	defer socket.Close()
+
+	cmd := exec.CommandContext(b.Context(), os.Args[0])
+	cmd.Env, cmd.ExtraFiles = append(os.Environ(), plainHandlerVariable+"=1"), []*os.File{socket}
+	must(b, cmd.Start())
+	b.Cleanup(func() { _ = cmd.Wait() }) // it is killed when the context ends
+	return "http://" + listener.Addr().String()
+}
+
+func servePlainHandler() error {
+	listener, err := net.FileListener(os.NewFile(3, "listener"))
+	if err != nil {
+		return err
+	}
+	return http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.ReadAll(r.Body)
+		w.WriteHeader(http.StatusAccepted)
+	}))
 }
 
 // requestRate returns the requests that are accepted in a second.

@@ -21,7 +21,12 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func TestMain(m *testing.M) { testenv.Main(m) }
+func TestMain(m *testing.M) {
+	if os.Getenv(plainHandlerVariable) != "" {
+		panic(servePlainHandler())
+	}
+	testenv.Main(m)
+}
 
 const (
 	patience = time.Minute
