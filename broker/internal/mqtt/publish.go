@@ -225,8 +225,11 @@ func (c *conn) releaseReceived(encoded []byte) error {
 	s.mu.Lock()
 	if _, exists := se.received[id]; !exists {
 		a.reason = packet.PacketIDNotFound
-	} else if delete(se.received, id); se.isPersistent {
-		all.delete(se.number.key(ofReceived).packet(id))
+	} else {
+		put(&c.completing, id, struct{}{})
+		if delete(se.received, id); se.isPersistent {
+			all.delete(se.number.key(ofReceived).packet(id))
+		}
 	}
 	s.mu.Unlock()
 	return c.answerInOrder(a, all)
@@ -239,12 +242,18 @@ func (s *Server) answer(answers []answer) {
 
 	for _, a := range answers {
 		c := a.conn
-		if a.kind == packet.TypePubAck {
+		switch a.kind {
+		case packet.TypePubAck:
 			c.unacknowledged--
+		case packet.TypePubComp:
+			delete(c.completing, a.packetID)
 		}
 
 		var refusal *packet.Error
 		_, isReceived := c.session.received[a.packetID]
+		if !isReceived { // the PUBREL may have come right after a repeated PUBLISH
+			_, isReceived = c.completing[a.packetID]
+		}
 		if a.part != nil && a.part.err != nil {
 			refusal = refusalOf(a.part.err)
 		} else if a.kind == packet.TypePubRec && a.part == nil && !a.reason.IsFailure() && !isReceived {

@@ -82,6 +82,31 @@ type retainedJob struct {
 	from         string // the first name that is left
 }
 
+// storeJobs adds the change that stores the jobs of a persistent session, so that they go on after a reconnect.
+func (se *session) storeJobs(c *changes) {
+	var v value
+	for _, job := range se.jobs {
+		v = v.bytes([]byte(job.subscription.text)).numbers(job.through).bytes([]byte(job.from))
+	}
+
+	if len(v) > 0 {
+		c.set(se.number.key(ofJobs), v)
+	} else if se.hasStoredJobs {
+		c.delete(se.number.key(ofJobs))
+	}
+	se.hasStoredJobs = len(v) > 0
+}
+
+// decodeJobs needs the subscriptions. It leaves out the jobs of those that have ended.
+func (se *session) decodeJobs(v *valueReader) {
+	for se.hasStoredJobs = len(v.rest) > 0; len(v.rest) > 0 && v.err == nil; {
+		job := &retainedJob{subscription: se.all[string(v.bytes())], through: v.number(), from: string(v.bytes())}
+		if job.subscription != nil {
+			se.jobs = append(se.jobs, job)
+		}
+	}
+}
+
 // retainedPage is what readRetained has found.
 type retainedPage struct {
 	job      *retainedJob

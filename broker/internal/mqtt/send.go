@@ -27,6 +27,10 @@ type sending struct {
 	releases       []uint16 // for which PUBREL is to be sent, once the session's progress is durable
 	unacknowledged int      // the client's messages of QoS 1
 
+	completing map[uint16]struct{} // the identifiers that the client has released, until PUBCOMP is queued
+
+	waitsForRoom, hasWaitedForRoom bool // see turn.isWorthReading
+
 	since      int64 // the number of the last message before it has connected
 	window     int   // how many messages may be in flight to the client
 	maxPacket  int

@@ -121,10 +121,11 @@ type session struct {
 	hasRecord    bool
 	conn         *conn
 
-	all         map[string]*subscription // by their texts, with the shared ones
-	textBytes   int
-	memberships []*membership
-	jobs        []*retainedJob
+	all           map[string]*subscription // by their texts, with the shared ones
+	textBytes     int
+	memberships   []*membership
+	jobs          []*retainedJob
+	hasStoredJobs bool
 
 	flights   []flight // in the order in which they were sent first
 	unsent    int      // of them
@@ -142,12 +143,15 @@ func (s *State) loadSession(id sessionID, r *sessionRecord) (*session, error) {
 	se := &session{id: id, number: r.number, expiry: r.expiry, hasRecord: true}
 	se.cursor = math.MaxInt64 // unless it has a progress
 	const kindAt = keyStart + 8
+	var jobs valueReader
 	err := s.scanAll(keyOf(keySession).number(uint64(r.number)), func(k key, stored []byte) error {
 		se.isPersistent = true
 		v := valueReader{rest: stored}
 		switch rest := k[kindAt+1:]; k[kindAt] {
 		case ofProgress:
 			se.decodeProgress(&v)
+		case ofJobs:
+			jobs.rest = slices.Clone(stored)
 		case ofReceived:
 			put(&se.received, uint16(rest[0])<<8|uint16(rest[1]), struct{}{})
 		case ofSubscription:
@@ -158,7 +162,8 @@ func (s *State) loadSession(id sessionID, r *sessionRecord) (*session, error) {
 		}
 		return v.err
 	})
-	return se, err
+	se.decodeJobs(&jobs)
+	return se, cmp.Or(err, jobs.err)
 }
 
 // addProgress adds the change that stores how far a session is, unless it is not persistent.
@@ -173,6 +178,7 @@ func (s *Server) addProgress(se *session, c *changes) {
 		}
 	}
 	c.set(se.number.key(ofProgress), v)
+	se.storeJobs(c)
 }
 
 func (se *session) decodeProgress(v *valueReader) {
@@ -219,6 +225,9 @@ func (s *Server) unstoreSession(se *session, c *changes) {
 		c.delete(se.number.key(ofReceived).packet(id))
 	}
 	c.delete(se.number.key(ofProgress))
+	if se.hasStoredJobs {
+		c.delete(se.number.key(ofJobs))
+	}
 	se.isPersistent = false
 }
 

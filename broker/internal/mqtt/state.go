@@ -38,6 +38,7 @@ const (
 	keyMapped     = 'm' // name of a topic that has been dispatched from
 
 	ofProgress     = 'p'
+	ofJobs         = 'r' // the retained messages that are still to be sent
 	ofSubscription = 's' // text: its options
 	ofReceived     = 'i' // the packet identifier of a QoS 2 message that is not released
 )

@@ -29,8 +29,8 @@ func TestMessageIsOneRecord(t *testing.T) {
 
 	records := h.records("commands")
 	want := `"cmd/1/set" "" [{"mqtt.q" "2r"} {"mqtt.pf" "1"} {"unit" "°C"} {"mqtt.user.mqtt.q" "0"}]`
-	if len(records) != 1 || fmt.Sprintf("%q %q %v", records[0].Key, records[0].Value, records[0].Headers) != want || records[0].Value == nil {
-		t.Errorf("the records are %q", records)
+	if len(records) != 1 || fmt.Sprintf("%q %q %q", records[0].Key, records[0].Value, records[0].Headers) != want || records[0].Value == nil {
+		t.Errorf("the records are %+v", records)
 	}
 	if h.sources.awaitDispatch(nil); h.countKeys(keyLinks) > 2 || len(h.records("devices")) != 0 {
 		t.Errorf("there are %d chunks of links", h.countKeys(keyLinks))
@@ -207,6 +207,7 @@ func TestStoredBytes(t *testing.T) {
 	shared, _ := newSubscription("$share/g/a/#")
 	plain.options, plain.identifier, plain.since = 1, 9, 3
 	se.cursor, se.flights = 4, []flight{{link: link{4, 2, 100}, packetID: 8, qos: 2, isReleased: true}, {retained: "a/b", packetID: 9, qos: 1}}
+	se.jobs = []*retainedJob{{subscription: plain, through: 3, from: "a/c"}}
 
 	var c changes
 	s.replaceRecord(se.id, nil, &sessionRecord{number: 5, expiry: 1000, leftAt: 2000, will: will("w", number(packet.WillDelay, 1))}, &c)

@@ -58,12 +58,16 @@ func (t *turn) messageOfFlight(flights []flight) (*message, bool) {
 	m, isLoaded := t.loaded[-first.number]
 	if !isLoaded {
 		t.readLater(nil, func(context.Context) error {
-			job := &retainedJob{subscription: &subscription{filter: first.retained}, through: first.number}
+			job := &retainedJob{subscription: &subscription{filter: first.retained}, through: math.MaxInt64}
 			page, err := s.readRetained(job, "", 1, loadBytes)
-			if t.loaded = map[int64]*message{-first.number: nil}; err == nil && len(page.messages) > 0 {
-				t.loaded[-first.number] = page.messages[0]
+			if t.loaded = map[int64]*message{-first.number: nil}; err != nil || len(page.messages) == 0 {
+				return err
 			}
-			return err
+			// If it was replaced, the successor takes its place, unless that comes through the feed.
+			if m := page.messages[0]; m.number == first.number || m.qos == 0 {
+				t.loaded[-first.number] = m
+			}
+			return nil
 		})
 	}
 	return m, isLoaded
@@ -86,7 +90,7 @@ func (t *turn) sendRetained() bool {
 		return true
 	}
 
-	if job, free := se.jobs[0], t.freeWindow(); free > 0 && free >= t.conn.window/2 && t.load == nil {
+	if job, free := se.jobs[0], t.freeWindow(); t.load == nil && t.isWorthReading(math.MaxInt) {
 		var stored *commit
 		if job.from == "" { // the index must have all that were retained before the subscription
 			stored = s.store(nil)
@@ -103,6 +107,7 @@ func (t *turn) sendRetained() bool {
 func (t *turn) sendPage(page *retainedPage) {
 	se, sub := t.conn.session, page.job.subscription
 	t.hasWorked = true
+	t.conn.server.noteProgress(se, nil)
 	for _, m := range page.messages {
 		if page.job.from = m.name; !t.hasRoom() || !t.fits(m) {
 			return

@@ -3,6 +3,7 @@ package mqtt
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 )
@@ -188,9 +189,7 @@ func (t *turn) messageOf(links []link) (*message, bool) {
 		return m, true
 	}
 
-	// Acknowledgements come one by one. It is not worth to read a batch for each.
-	free := t.freeWindow()
-	if t.load == nil && free >= min(len(links), t.conn.window/2) {
+	if free := t.freeWindow(); t.load == nil && t.isWorthReading(len(links)) {
 		if len(t.conn.session.flights) == 0 && t.sent > 0 { // those of QoS 0 take no room
 			free = linksAtOnce
 		}
@@ -201,4 +200,26 @@ func (t *turn) messageOf(links []link) (*message, bool) {
 		})
 	}
 	return nil, false
+}
+
+// isWorthReading reports whether to read from the disk now, where so many messages wait. Acknowledgements come one by one, and
+// a read for each would cost too much. So it waits for half of the window, but only for a moment, since a client may keep more.
+func (t *turn) isWorthReading(waiting int) bool {
+	const patience = 10 * time.Millisecond
+	c, free := t.conn, t.freeWindow()
+	if free > 0 && (c.hasWaitedForRoom || free >= min(waiting, c.window/2)) {
+		c.hasWaitedForRoom = false
+		return true
+	}
+
+	if free > 0 && !c.waitsForRoom {
+		c.waitsForRoom = true
+		time.AfterFunc(patience, func() {
+			c.server.mu.Lock()
+			defer c.server.mu.Unlock()
+			c.waitsForRoom, c.hasWaitedForRoom = false, true
+			c.kick()
+		})
+	}
+	return false
 }

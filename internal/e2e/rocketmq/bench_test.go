@@ -3,6 +3,7 @@ package rocketmq
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -99,6 +100,9 @@ var body = make([]byte, 1024)
 
 func (a *arm) measure(b *testing.B) {
 	const sends, flowing = 30_000, 10_000
+	_, err := a.messages.Heartbeat(b.Context(), &v2.HeartbeatRequest{Group: a.messages.group, ClientType: v2.ClientType_SIMPLE_CONSUMER})
+	must(b, errors.Join(err, a.messages.subscribe())) // RocketMQ forgets a client after two minutes without a heartbeat
+
 	cpu, start := process.CPU(a.pid), time.Now()
 	must(b, sendMany(a.backlog, sends, 256))
 	rate, cpuOfSends := sends/time.Since(start).Seconds(), process.CPU(a.pid)-cpu
