@@ -79,6 +79,22 @@ func (b Batch) EachRaw(limit int64, f func(Raw) error) error {
 	return nil
 }
 
+// Uncompressed returns a batch with the same records and no compression, for those who read it many times. Its checksum does
+// not hold. It returns an error if the records have more than limit bytes.
+func (b Batch) Uncompressed(limit int64) (Batch, error) {
+	records, err := b.decompressed(limit)
+	if err != nil {
+		return nil, err
+	}
+
+	plain := append(b[:HeaderSize:HeaderSize], records...)
+	if len(records) > 0 { // otherwise it shares its header with b
+		binary.BigEndian.PutUint16(plain[offsetAttributes:], uint16(b.Attributes()&^CodecMask))
+		binary.BigEndian.PutUint32(plain[offsetLength:], uint32(len(plain)-lengthStart))
+	}
+	return plain, nil
+}
+
 // decompressed returns the bytes of all records. They are a part of b if it is not compressed.
 func (b Batch) decompressed(limit int64) ([]byte, error) {
 	records := []byte(b[HeaderSize:])

@@ -171,9 +171,11 @@ func (c *conn) handle(p []byte) error {
 	}
 }
 
-// awaitPacket reads until the buffer begins with a whole packet, and returns its size. The deadline may be zero.
+// awaitPacket reads until the buffer begins with a whole packet, and returns its size. The deadline may be zero. A client that
+// is logged in gets more time while it gets on with a large packet, within which it can't send PINGREQ.
 func (c *conn) awaitPacket(limit int, deadline time.Time) (int, error) {
-	for {
+	const progressBytes = 4 << 10
+	for progress := 0; ; {
 		size, err := packet.Size(c.buffer)
 		switch {
 		case err != nil:
@@ -184,10 +186,10 @@ func (c *conn) awaitPacket(limit int, deadline time.Time) (int, error) {
 			return size, nil
 		}
 
-		if size > readBufferBytes && len(c.buffer) == readBufferBytes {
-			if stall := time.Now().Add(c.server.config.StallTimeout); deadline.IsZero() || stall.Before(deadline) {
-				deadline = stall
-			}
+		if c.session != nil && len(c.buffer) >= progress+progressBytes {
+			progress, deadline = len(c.buffer), time.Now().Add(c.server.config.StallTimeout)
+		}
+		if len(c.buffer) >= readBufferBytes && len(c.buffer) == cap(c.buffer) {
 			if err := c.growBuffer(size, deadline); err != nil {
 				return 0, err
 			}
@@ -216,18 +218,21 @@ func (c *conn) moveBuffer(size int) {
 	c.buffer = moved
 }
 
-// growBuffer makes room for a large packet, of which the client has sent as much as the usual buffer takes.
+// growBuffer makes room for more of a large packet that has filled the buffer. It doubles the buffer, so that a client takes
+// no memory by only announcing a size. While memory is scarce it waits for all the rest, or nobody might get to an end.
 func (c *conn) growBuffer(size int, deadline time.Time) error {
-	if cap(c.buffer) >= size {
-		return nil
-	}
 	ctx, cancel := context.WithDeadline(c.server.draining, deadline)
 	defer cancel()
 
-	var err error
-	if c.reserved, err = c.server.incoming.reserve(ctx, size); err != nil {
+	memory := c.server.incoming
+	if !memory.isScarce() {
+		size = min(size, 2*len(c.buffer))
+	}
+	more, err := memory.reserve(ctx, min(size, int(memory.size))-int(c.reserved))
+	if err != nil {
 		return packet.Errorf(packet.ServerBusy, "too many large packets are on their way (mqtt.memory.bytes)")
 	}
+	c.reserved += more
 	c.buffer = append(make([]byte, 0, size), c.buffer...)
 	return nil
 }
@@ -245,6 +250,9 @@ func (c *conn) dropBuffer() {
 }
 
 func (c *conn) read(deadline time.Time) error {
+	if c.reserved > 0 && c.server.incoming.isScarce() && time.Until(deadline) > scarcePatience {
+		deadline = time.Now().Add(scarcePatience)
+	}
 	_ = c.socket.SetReadDeadline(deadline) // Read fails too if the socket is closed
 	if wait.IsClosed(c.ended) {            // end may have set its deadline before
 		return net.ErrClosed

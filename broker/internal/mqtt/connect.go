@@ -307,7 +307,11 @@ func (c *conn) storeEnd() *commit {
 	if !c.isAccepted { // its record may still be on its way
 		await(s.journal.change(nil).done, s.stopped.Done())
 	}
-	old, err := s.State.loadRecord(se.id) // it has the will
+	old, err := s.State.loadRecord(se.id)           // it has the will
+	if c.hasWill && old != nil && old.will != nil { // the rights may have changed since the login
+		_, refusal := c.routeToPublish("will", old.will.Topic)
+		c.hasWill = refusal == nil && c.user.Ended() == nil
+	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

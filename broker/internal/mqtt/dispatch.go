@@ -354,7 +354,8 @@ func (s *Server) readBatch(ctx context.Context, src *source, links []link, found
 	}
 
 	b := batch.Batch(part.Batches)
-	_ = b[:b.Size()].EachRaw(maxDecodedBytes, func(r batch.Raw) error { // the dispatcher has decoded it, so the only error is errStop
+	b = s.plainBatches.of(src.queue, b[:b.Size()])
+	_ = b.EachRaw(maxDecodedBytes, func(r batch.Raw) error { // the dispatcher has decoded it, so the only error is errStop
 		offset := b.BaseOffset() + int64(r.Delta)
 		for len(links) > 0 && (links[0].queue != src.queue || links[0].offset < offset) {
 			links = links[1:]

@@ -27,6 +27,26 @@ func idOf(filter string) (id filterID) {
 	return id
 }
 
+// shape says at which levels a filter has which wildcards, and is 0 if it has none. Of the filters with one shape, only one can
+// match a name. So a limit on shapes is one on the work that a session causes for a message.
+type shape uint64
+
+const maxShapesOfSession = 100
+
+func shapeOf(filter string) (s shape) {
+	at := shape(1)
+	for level := range strings.SplitSeq(filter, "/") {
+		switch level {
+		case "+":
+			s |= at
+		case "#":
+			s |= at << maxLevels
+		}
+		at <<= 1
+	}
+	return s
+}
+
 // filterIndex finds the filters that match a name. It has only their hashes, so a filter takes little memory whatever its
 // length, and the garbage collector need not look at those of offline sessions.
 type filterIndex struct {

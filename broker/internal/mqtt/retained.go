@@ -13,8 +13,9 @@ import (
 // retainedSizes counts what the retained messages take. They are copies in the index, since they outlast the retention of their
 // topics.
 type retainedSizes struct {
-	byName map[uint64]int32 // by the hash of the name
-	total  int64
+	byName  map[uint64]int32 // by the hash of the name
+	expires map[uint64]int64 // likewise, of those that do
+	total   int64
 }
 
 // retainedOverhead is what a retained message counts for besides its bytes.
@@ -28,12 +29,15 @@ func (r *retainedSizes) hasRoom(name string, size int, limit int64) bool {
 	return growth <= 0 || r.total+growth <= limit
 }
 
-// set notes the size of the retained message of a name, 0 if there is none, and reports whether there was one.
-func (r *retainedSizes) set(name string, size int) bool {
+// set notes the size of the retained message of a name, 0 if there is none, and when it expires. It reports whether there was one.
+func (r *retainedSizes) set(name string, size int, expires int64) bool {
 	hash := xxhash.Sum64String(name)
 	before := r.byName[hash]
 	if delete(r.byName, hash); size > 0 {
 		put(&r.byName, hash, int32(size+len(name)+retainedOverhead))
+	}
+	if delete(r.expires, hash); size > 0 && expires != 0 {
+		put(&r.expires, hash, expires)
 	}
 	r.total += int64(r.byName[hash] - before)
 	return before > 0
@@ -52,7 +56,7 @@ func (s *Server) retain(m *message) {
 	}
 
 	before := len(u.retained)
-	if hadOne := s.retained.set(m.name, size); size > 0 {
+	if hadOne := s.retained.set(m.name, size, m.expires); size > 0 {
 		u.retained.set(retainedKey(m.name), value{}.numbers(m.number, m.expires, int64(m.qos)).bytes(m.properties).bytes(m.payload))
 	} else if hadOne {
 		u.retained.delete(retainedKey(m.name))
@@ -70,8 +74,31 @@ func (s *Server) decodeRetained(name string, stored []byte) (*message, error) {
 func (s *Server) loadRetained() error {
 	return s.State.scanAll(keyOf(keyRetained), func(k key, v []byte) error {
 		m, err := s.decodeRetained(string(k[keyStart:]), v)
-		s.retained.set(m.name, len(m.properties)+len(m.payload))
+		s.retained.set(m.name, len(m.properties)+len(m.payload), m.expires)
 		return err
+	})
+}
+
+// removeExpiredRetained gives back the room of the retained messages that have expired at a time.
+func (s *Server) removeExpiredRetained(at int64) error {
+	s.mu.Lock()
+	someExpire := len(s.retained.expires) > 0
+	s.mu.Unlock()
+	if !someExpire {
+		return nil
+	}
+
+	return s.State.scanAll(keyOf(keyRetained), func(k key, _ []byte) error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+
+		// The index may be behind, so only the memory knows when the present message of this name expires.
+		if expires := s.retained.expires[xxhash.Sum64(k[keyStart:])]; expires != 0 && expires <= at {
+			if s.retain(&message{name: string(k[keyStart:])}); s.unstored.size >= maxUnstoredBytes {
+				s.store(nil)
+			}
+		}
+		return s.draining.Err()
 	})
 }
 

@@ -125,7 +125,7 @@ func (t *turn) finish() error {
 		return errBusy
 	}
 	if size := len(t.out); size > 0 {
-		err := c.write(t.out, t.patience())
+		err := t.write()
 		if t.dropBuffer(); err != nil {
 			return err
 		}
@@ -143,11 +143,21 @@ func (t *turn) finish() error {
 	return nil
 }
 
+// write sends the packets in pieces, so that a client on a slow link only has to get on.
+func (t *turn) write() error {
+	for piece := range slices.Chunk(t.out, 2*turnBytes) {
+		if err := t.conn.write(piece, t.patience()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // patience returns how long the client has for a write. That is short while it has memory that others may wait for.
 func (t *turn) patience() time.Duration {
 	s := t.conn.server
 	if t.reserved > 0 && s.outgoing.isScarce() {
-		return min(s.config.StallTimeout, 2*time.Second)
+		return min(s.config.StallTimeout, scarcePatience)
 	}
 	return s.config.StallTimeout
 }

@@ -41,6 +41,7 @@ type Server struct {
 
 	incoming, outgoing budget
 	readers            *semaphore.Weighted // turns at reading links and records
+	plainBatches       plainBatches
 
 	draining, stopped   context.Context // the first ends when no more clients are served, the second with the journal
 	startDraining, stop context.CancelFunc
@@ -67,41 +68,6 @@ type Server struct {
 	firstDue        int64 // no session is due before it
 
 	liveBytes, clientBytes int64
-}
-
-// budget is memory for large packets. It is safe for concurrent use.
-type budget struct {
-	size int64
-	free *semaphore.Weighted
-}
-
-func newBudget(size int64) budget { return budget{size, semaphore.NewWeighted(size)} }
-
-// reserve waits for memory, and returns how much has to be released.
-func (b budget) reserve(ctx context.Context, size int) (int64, error) {
-	reserved := min(int64(size), b.size)
-	if reserved == 0 {
-		return 0, nil
-	}
-	if err := b.free.Acquire(ctx, reserved); err != nil {
-		return 0, err
-	}
-	return reserved, nil
-}
-
-// isScarce reports whether more than half is reserved, or somebody waits.
-func (b budget) isScarce() bool {
-	isHalfFree := b.free.TryAcquire(b.size / 2)
-	if isHalfFree {
-		b.free.Release(b.size / 2)
-	}
-	return !isHalfFree
-}
-
-func (b budget) release(reserved int64) {
-	if reserved > 0 {
-		b.free.Release(reserved)
-	}
 }
 
 // New returns a server. The store must not have been started. Call Drain in the end, also without Start.

@@ -122,6 +122,7 @@ type session struct {
 	conn         *conn
 
 	all           map[string]*subscription // by their texts, with the shared ones
+	shapes        map[shape]int32          // of those with wildcards, while it is connected
 	textBytes     int
 	memberships   []*membership
 	jobs          []*retainedJob
@@ -239,6 +240,9 @@ const subscriptionOverhead = 300
 // activate makes a connected session get the messages of a subscription.
 func (s *Server) activate(se *session, sub *subscription) {
 	s.clientBytes += subscriptionMemory(sub)
+	if shape := shapeOf(sub.filter); shape != 0 {
+		put(&se.shapes, shape, se.shapes[shape]+1)
+	}
 	if sub.options.IsNoLocal() {
 		se.conn.namesSender = true
 	}
@@ -251,6 +255,9 @@ func (s *Server) activate(se *session, sub *subscription) {
 
 func (s *Server) deactivate(se *session, sub *subscription) {
 	s.clientBytes -= subscriptionMemory(sub)
+	if shape := shapeOf(sub.filter); shape != 0 {
+		add(se.shapes, shape, -1)
+	}
 	if !sub.isShared() {
 		s.filters.removeFeed(&se.feed, sub)
 		return

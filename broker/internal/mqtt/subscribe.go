@@ -141,6 +141,8 @@ func (s *Server) hasRoomFor(se *session, sub *subscription) bool {
 	switch {
 	case len(se.all) >= s.config.MaxSubscriptions || se.textBytes+len(sub.text) > maxSubscriptionText:
 		return false
+	case len(se.shapes) >= maxShapesOfSession && shapeOf(sub.filter) != 0 && se.shapes[shapeOf(sub.filter)] == 0:
+		return false
 	case !s.filters.has(sub.id) && s.filters.size() >= s.config.MaxFilters:
 		return false
 	case sub.isShared() && s.groups[sub.text] == nil && len(s.groups) >= maxGroups:

@@ -8,12 +8,13 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// sweepRegularly removes the links that nobody needs, until the server drains. It takes a fiftieth of the time at most.
+// sweepRegularly removes what nobody needs any more, until the server drains. It takes a fiftieth of the time at most.
 func (s *Server) sweepRegularly() {
 	for pause := s.config.SweepInterval; wait.Sleep(s.draining, pause); {
 		began := time.Now()
-		if err := s.sweep(); err != nil && s.draining.Err() == nil {
-			s.failureLog.Log(s.log, slog.LevelError, "old links can't be removed", "error", err)
+		s.plainBatches.forget()
+		if err := errors.Join(s.removeExpiredRetained(now()), s.sweep()); err != nil && s.draining.Err() == nil {
+			s.failureLog.Log(s.log, slog.LevelError, "old links or retained messages can't be removed", "error", err)
 		}
 		pause = max(s.config.SweepInterval, 50*time.Since(began))
 	}

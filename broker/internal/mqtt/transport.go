@@ -48,7 +48,7 @@ func (c *conn) openStream() error {
 		s.metrics.refuse("plaintext")
 		return errors.New("the client does not use TLS, which the listener requires")
 	case c.small[0] == firstOfHTTP:
-		c.stream, err = s.upgrade(&prefixedConn{socket, slices.Clone(c.small[:n])})
+		c.stream, err = s.upgrade(&prefixedConn{socket, slices.Clone(c.small[:n])}, c.hasTLS)
 		return err
 	}
 	c.stream, c.buffer = socket, c.small[:n]
@@ -94,7 +94,7 @@ func (c *conn) beginTLS(socket net.Conn) (net.Conn, error) {
 var webSocketBuffers sync.Pool
 
 // upgrade reads a request for WebSocket, on any path, and answers it.
-func (s *Server) upgrade(socket net.Conn) (stream, error) {
+func (s *Server) upgrade(socket net.Conn, hasTLS bool) (stream, error) {
 	const maxRequestBytes, bufferBytes = 16 << 10, 1 << 10
 	reader := bufio.NewReaderSize(io.LimitReader(socket, maxRequestBytes), bufferBytes)
 	request, err := http.ReadRequest(reader)
@@ -107,7 +107,7 @@ func (s *Server) upgrade(socket net.Conn) (stream, error) {
 		ReadBufferSize:  bufferBytes,
 		WriteBufferSize: 16 << 10,
 		WriteBufferPool: &webSocketBuffers,
-		CheckOrigin:     s.acceptsOrigin,
+		CheckOrigin:     func(r *http.Request) bool { return s.acceptsOrigin(r, hasTLS) },
 		Error: func(_ http.ResponseWriter, _ *http.Request, status int, reason error) {
 			_, _ = fmt.Fprintf(socket, "HTTP/1.1 %d %s\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"+
 				"This port serves MQTT, also to the web pages in mqtt.websocket.origins. %v\n", status, http.StatusText(status), reason)
@@ -123,14 +123,20 @@ func (s *Server) upgrade(socket net.Conn) (stream, error) {
 
 // acceptsOrigin reports whether a request is not from a web page that is foreign. A browser would let any page connect to the
 // brokers that it can reach.
-func (s *Server) acceptsOrigin(r *http.Request) bool {
+func (s *Server) acceptsOrigin(r *http.Request, hasTLS bool) bool {
 	origin := r.Header.Get("Origin")
 	isListed := func(listed string) bool { return listed == "*" || strings.EqualFold(listed, origin) }
 	if origin == "" || slices.ContainsFunc(s.config.WebSocketOrigins, isListed) {
 		return true
 	}
 	parsed, err := url.Parse(origin)
-	return err == nil && strings.EqualFold(parsed.Host, r.Host)
+	if err != nil || !strings.EqualFold(parsed.Host, r.Host) {
+		return false
+	}
+
+	// Some libraries send the broker's own address. But a page can have its name point here, unless TLS or a login is in its way.
+	isOwnName := net.ParseIP(parsed.Hostname()) != nil || parsed.Hostname() == "localhost"
+	return isOwnName || hasTLS || !s.config.AllowsAnonymous && !s.Access.IsOpen()
 }
 
 // hijacked gives a socket to an upgrader, which uses it for nothing else.
