@@ -11,11 +11,23 @@ import (
 	"net/http"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
 	"github.com/penstockio/penstock/rest/api"
 )
+
+// The bodies of the calls of one webhook may have maxBodyBytes together. Each counts with largestBody at most, which is the
+// limit of a transform.
+const (
+	maxBodyBytes = 16 << 20
+	largestBody  = 4 << 20
+)
+
+// maxRetryAfter is the longest pause that a receiver can ask for at a time.
+const maxRetryAfter = 10 * time.Minute
 
 // outcome is the result of an attempt.
 type outcome struct {
@@ -42,7 +54,7 @@ func (d *delivery) plan(w api.WebhookTarget, now time.Time, retryAfter time.Dura
 }
 
 // attempt makes one attempt, and reports its outcome when that is durable (I1, I2).
-func (r *runner) attempt(ctx context.Context, t *target, d *delivery, outcomes chan<- outcome) (err error) {
+func (r *runner) attempt(ctx context.Context, t *target, d *delivery, bodies *semaphore.Weighted, outcomes chan<- outcome) (err error) {
 	w, isInLedger := withDefaults(*t.Webhook), d.attempts > 0
 	o := outcome{delivery: d}
 	switch now := time.Now(); {
@@ -52,7 +64,7 @@ func (r *runner) attempt(ctx context.Context, t *target, d *delivery, outcomes c
 		o.problem = errExpired
 	default:
 		d.attempts++
-		o = r.call(ctx, t, d)
+		o = r.call(ctx, t, d, bodies)
 	}
 	if o.problem != nil && ctx.Err() != nil { // the attempt does not count
 		return ctx.Err()
@@ -80,8 +92,14 @@ func (r *runner) attempt(ctx context.Context, t *target, d *delivery, outcomes c
 }
 
 // call sends one request. Nothing of the response but its status is kept, since it may repeat a secret.
-func (r *runner) call(ctx context.Context, t *target, d *delivery) outcome {
+func (r *runner) call(ctx context.Context, t *target, d *delivery, bodies *semaphore.Weighted) outcome {
+	if err := bodies.Acquire(ctx, largestBody); err != nil { // the size is only known afterwards
+		return outcome{delivery: d, problem: err, isUnavailable: true}
+	}
 	e, err := t.render(r.bus.name, d.event)
+	size := min(int64(len(e.Data)), largestBody)
+	bodies.Release(largestBody - size)
+	defer bodies.Release(size)
 	if err != nil {
 		return outcome{delivery: d, problem: err}
 	}
@@ -102,14 +120,18 @@ func (r *runner) call(ctx context.Context, t *target, d *delivery) outcome {
 
 	o := outcome{delivery: d, problem: response.Err()}
 	if status, hasFailed := errors.AsType[*httpclient.StatusError](o.problem); hasFailed {
-		o.isUnavailable, o.retryAfter = status.IsTransient() || status.Code == http.StatusConflict, status.RetryAfter
+		o.isUnavailable, o.retryAfter = status.IsTransient() || status.Code == http.StatusConflict, min(status.RetryAfter, maxRetryAfter)
 	}
 	return o
 }
 
 // messageID returns the id by which a receiver can tell a repeated delivery. A replay has ids of its own.
 func messageID(queue string, e cloudevent.Event) string {
-	sum := sha256.Sum256([]byte(queue + "\n" + e.Get("source") + "\n" + e.Get("id") + "\n" + e.Get(replayAttribute)))
+	identity := queue + "\n" + e.Get("source") + "\n" + e.Get("id") + "\n" + e.Get(replayAttribute)
+	if e.Get("type") == cloudevent.RecordType { // a topic that is created again has the same offsets
+		identity += "\n" + e.Get("time")
+	}
+	sum := sha256.Sum256([]byte(identity))
 	return "msg_" + hex.EncodeToString(sum[:16])
 }
 

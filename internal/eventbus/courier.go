@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/rest/api"
@@ -27,7 +28,8 @@ type courier struct {
 	retries  schedule
 	inFlight map[int64]bool // by offset: whether the event is in the ledger
 
-	failures int // in a row
+	target   *target // to which the rest applies
+	failures int     // in a row
 	resumeAt time.Time
 	problem  string
 }
@@ -65,6 +67,13 @@ func (c *courier) next(w api.WebhookTarget, now time.Time) (d *delivery, pause t
 		c.resumeAt = now.Add(min(maxProbeInterval, millis(w.MaxDelayMs)))
 	}
 	return d, 0
+}
+
+// follow ends a pause when the rule was stored again, since it may call another receiver now.
+func (c *courier) follow(t *target) {
+	if c.target != t {
+		c.target, c.failures, c.resumeAt = t, 0, time.Time{}
+	}
 }
 
 func (c *courier) takeHead() *delivery {
@@ -146,19 +155,20 @@ func (r *runner) deliver(ctx context.Context, queue string) error {
 	arrivals, start := make(chan *delivery, 16), progress.get()
 	work.Go(func() error { return r.readQueue(ctx, start, arrivals) })
 
-	outcomes := make(chan outcome, maxConcurrency)
+	outcomes, bodies := make(chan outcome, maxConcurrency), semaphore.NewWeighted(maxBodyBytes)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		progress.update(c.report)
 		timer.Reset(time.Second)
 		for t := r.bus.targetOf(queue); t != nil && t.Webhook != nil; {
+			c.follow(t)
 			d, pause := c.next(withDefaults(*t.Webhook), time.Now())
 			if d == nil {
 				timer.Reset(pause)
 				break
 			}
-			work.Go(func() error { return r.attempt(ctx, t, d, outcomes) })
+			work.Go(func() error { return r.attempt(ctx, t, d, bodies, outcomes) })
 		}
 
 		incoming := arrivals

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/worker/errs"
@@ -47,6 +48,12 @@ func (s *Service) StartReplay(ctx context.Context, name string, replay api.BusRe
 		} else if readable, denial := readableInputs(record, s.sessionOf(name, record.Owner)); denial != "" {
 			topics = readable
 		}
+		for _, source := range topics[1:] { // the range may begin before it was added to the bus
+			if err := require(ctx, access.Topic, source, access.Read); err != nil {
+				return err
+			}
+		}
+
 		positions, err := s.locateRange(ctx, topics, replay.From, replay.To.Add(replayOverlap))
 		if err != nil {
 			return err

@@ -238,7 +238,7 @@ func (c *change) acceptSink(ctx context.Context, t, old *target) error {
 
 	stored, err := c.host.AcceptSink(ctx, config)
 	c.setConnector(name, stored)
-	t.Sink = api.Config{"connector.class": config["connector.class"]}
+	t.Sink = api.Config{"connector.class": config["connector.class"], "value.converter": config["value.converter"]}
 	return err
 }
 

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -123,18 +123,18 @@ func (s *Service) ParseWebhook(ctx context.Context, bus, name string, header htt
 		return nil, err
 	}
 
-	if header.Get("Ce-Specversion") != "" || strings.Contains(header.Get("Content-Type"), "cloudevents") {
-		return cloudevent.ParseRequest(header, body)
+	events, err := request.Events(record.Bus.Webhooks[name].Scheme, "/webhooks/"+name, time.Now())
+	for i := range events {
+		if e := &events[i]; e.Err == nil {
+			e.Event = e.With(webhookAttribute, name)
+			e.Err = e.Check() // it may have too many attributes now
+		}
 	}
-	if len(body) > cloudevent.MaxBytes {
-		return nil, fmt.Errorf("%w: it may have %d MiB", cloudevent.ErrTooLarge, cloudevent.MaxBytes>>20)
-	}
-	e, err := request.Event(record.Bus.Webhooks[name].Scheme, "/webhooks/"+name, time.Now())
-	return []cloudevent.Parsed{{Event: e, Err: err}}, nil
+	return events, err
 }
 
 func (s *Service) verify(record *busRecord, name string, request webhook.Request) error {
-	if record == nil || record.secrets[name] == nil {
+	if record == nil || record.secrets[name] == nil || !s.ownerMayPublish(record) {
 		return webhook.ErrUnverified
 	}
 
@@ -143,4 +143,9 @@ func (s *Service) verify(record *busRecord, name string, request webhook.Request
 		return fmt.Errorf("%w: the secrets of the webhook can't be read", ErrUnavailable) // the status of the bus says why
 	}
 	return request.Verify(record.Bus.Webhooks[name].Scheme, w.Secrets, time.Now())
+}
+
+// ownerMayPublish reports whether the owner of a bus still has the right that the secrets of its webhooks pass on (I6).
+func (s *Service) ownerMayPublish(record *busRecord) bool {
+	return record.Owner == "" || s.sessionOf(record.Bus.Name, record.Owner).IsAllowed(access.Write, access.Bus, record.Bus.Name)
 }

@@ -36,7 +36,8 @@ type busRecord struct {
 	secrets map[string]*secretCache // of its webhooks
 }
 
-// ruleRecord is a rule in the config topic. Its secrets are sealed, and of a sink it has only the class.
+// ruleRecord is a rule in the config topic. Its secrets are sealed, and of a sink it has only the class
+// and the converter of values.
 type ruleRecord struct {
 	header
 	Rule   api.BusRule       `json:"rule"`

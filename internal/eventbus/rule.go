@@ -2,12 +2,14 @@ package eventbus
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/net/http/httpguts"
 
@@ -26,8 +28,9 @@ const (
 
 // The attributes that a bus adds.
 const (
-	viaAttribute    = "penstockvia" // the buses that an event has passed, separated by commas
-	replayAttribute = "penstockreplay"
+	viaAttribute     = "penstockvia" // the buses that an event has passed, separated by commas
+	replayAttribute  = "penstockreplay"
+	webhookAttribute = "penstockwebhook" // the inbound webhook whose secret a request has proved
 )
 
 // rule is a rule of the catalog. It never changes; a new one takes its place.
@@ -174,7 +177,20 @@ func (t *target) render(bus string, e cloudevent.Event) (cloudevent.Event, error
 		}
 		e = e.WithData(contentType, data)
 	}
+	if strings.HasSuffix(t.Sink["value.converter"], "JsonConverter") && e.Data != nil && !e.HasJSON() {
+		e = e.WithData(cloudevent.JSONType, asJSONString(e.Data))
+	}
 	return e.With(viaAttribute, strings.TrimPrefix(e.Get(viaAttribute)+","+bus, ",")), nil
+}
+
+// asJSONString returns a text as a JSON string, and other bytes as one in base64.
+func asJSONString(data []byte) []byte {
+	var value any = data
+	if utf8.Valid(data) {
+		value = string(data)
+	}
+	encoded, _ := json.Marshal(value) // both always can be
+	return encoded
 }
 
 // checkVia returns an error for an event that is in a loop (I5).

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -63,6 +64,11 @@ func (s *Service) describeBus(ctx context.Context, b *bus, record *busRecord) ap
 		status.Problem = positions[i].note.Problem
 	} else {
 		status.Problem = "its topic is missing: store the bus again to create it"
+	}
+	for _, topic := range record.Bus.Sources {
+		if status.Problem == "" && !slices.Contains(topicsOf(positions), topic) {
+			status.Problem = "the source " + topic + " does not exist yet"
+		}
 	}
 	if problem != nil {
 		status.Problem = problem.Error()
@@ -147,6 +153,9 @@ func (s *Service) describeTarget(ctx context.Context, bus string, t *target) api
 		state.Connector = nameOfTarget(bus, t.rule.name, t.name)
 		_, state.Problem = s.visibleSink(ctx, bus, t)
 		group = "connect-" + state.Connector
+		if letters, _ := s.locate(ctx, "", sinkDeadTopicOf(t.queue)); lagOf(letters) > 0 && state.Problem == "" {
+			state.Problem = fmt.Sprintf("%d events are in the connector's dead letter queue: see `penstock dlq list`", lagOf(letters))
+		}
 	}
 
 	switch positions, err := s.locate(ctx, group, t.queue); {

@@ -1,9 +1,7 @@
 package eventbus
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,12 +9,9 @@ import (
 	"sync"
 	"time"
 
-	validator "github.com/santhosh-tekuri/jsonschema/v6"
-
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 )
 
@@ -32,7 +27,7 @@ type typeCache struct {
 
 type eventType struct {
 	id     int
-	schema *jsonschema.Schema
+	schema *boundedSchema
 	err    error // why the schema can't be used
 }
 
@@ -92,7 +87,7 @@ func (s *Service) typesOf(ctx context.Context, b *bus) (map[string]*eventType, e
 	return byType, nil
 }
 
-func (s *Service) parseSchema(ctx context.Context, schema schemas.Schema) (*jsonschema.Schema, error) {
+func (s *Service) parseSchema(ctx context.Context, schema schemas.Schema) (*boundedSchema, error) {
 	dependencies, err := schemas.Dependencies(schema, func(ref schemas.Reference) (schemas.Schema, error) {
 		v, err := s.cfg.Schemas.ByVersion(ctx, ref.Subject, ref.Version)
 		return v.Schema, err
@@ -100,7 +95,7 @@ func (s *Service) parseSchema(ctx context.Context, schema schemas.Schema) (*json
 	if err != nil {
 		return nil, err
 	}
-	return jsonschema.Parse(schema.Text, dependencies)
+	return newBoundedSchema(schema.Text, dependencies)
 }
 
 // checkTypes sets the error of each event whose data does not fit the schema of its type.
@@ -115,6 +110,8 @@ func (s *Service) checkTypes(ctx context.Context, b *bus, mode string, events []
 
 	for i, e := range events {
 		switch name := e.Get("type"); {
+		case ctx.Err() != nil:
+			return fmt.Errorf("%w: validating the batch takes too long", ErrUnavailable)
 		case e.Err != nil:
 		case types[name] != nil:
 			events[i].Err = types[name].check(e.Event)
@@ -134,15 +131,8 @@ func (t *eventType) check(e cloudevent.Event) error {
 		return fmt.Errorf("%w: its data must be JSON", ErrSchema)
 	}
 
-	data, err := validator.UnmarshalJSON(bytes.NewReader(e.Data))
-	if err == nil {
-		err = t.schema.Root.Validate(data)
+	if err := t.schema.validate(e.Data); err != nil {
+		return fmt.Errorf("%w: data %w", ErrSchema, err)
 	}
-	if found, ok := errors.AsType[*validator.ValidationError](err); ok {
-		for len(found.Causes) > 0 {
-			found = found.Causes[0]
-		}
-		return fmt.Errorf("%w: data %.500s", ErrSchema, found.Error())
-	}
-	return err
+	return nil
 }

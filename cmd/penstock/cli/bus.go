@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,11 +46,23 @@ type busFile struct {
 	Rules []api.BusRule `json:"rules"`
 }
 
+// keepOmitted takes the settings that the file leaves out from the present ones. Masks stand for the stored secrets.
+func (f *busFile) keepOmitted(present api.Bus) {
+	f.Schemas, f.Trace = cmp.Or(f.Schemas, present.Schemas), cmp.Or(f.Trace, present.Trace)
+	if f.Sources == nil {
+		f.Sources = present.Sources
+	}
+	if f.Webhooks == nil {
+		f.Webhooks = present.Webhooks
+	}
+}
+
 func (s *session) applyBusCommand() *cobra.Command {
 	command := &cobra.Command{Use: "apply -f FILE", Short: "Create or change a bus and its rules", Args: cobra.NoArgs}
 	path := command.Flags().StringP("file", "f", "", "`file` in YAML or JSON, or - for standard input")
-	prunes := command.Flags().Bool("prune", false, "delete the rules that the file does not have, and what waits for their targets")
+	prunes := command.Flags().Bool("prune", false, "remove the settings and rules that the file does not have, and what waits for their targets")
 	_ = command.MarkFlagRequired("file") // it exists
+	s.addYesFlag(command)
 
 	return s.administrative(command, func(ctx context.Context, _ []string) error {
 		var file busFile
@@ -62,9 +75,15 @@ func (s *session) applyBusCommand() *cobra.Command {
 
 		// The settings come last, so that the rules are there for the first record of a new source.
 		result := "updated"
-		_, err := s.worker.Bus(ctx, file.Name)
+		present, err := s.worker.Bus(ctx, file.Name)
+		if !*prunes {
+			file.keepOmitted(present.Bus)
+		}
 		if e, ok := errors.AsType[*api.Error](err); ok && e.ErrorCode == http.StatusNotFound {
 			result, err = "created", s.worker.PutBus(ctx, api.Bus{Name: file.Name, Partitions: file.Partitions})
+		}
+		if err == nil {
+			err = s.confirmDroppedTargets(ctx, file)
 		}
 		if err == nil && len(file.Rules) > 0 {
 			err = s.worker.PutBusRules(ctx, file.Name, file.Rules...)
@@ -80,6 +99,36 @@ func (s *session) applyBusCommand() *cobra.Command {
 		}
 		return s.printOutcomes(outcome{file.Name, result})
 	})
+}
+
+// confirmDroppedTargets asks before a rule loses a target for which events wait, as it does when that is renamed.
+func (s *session) confirmDroppedTargets(ctx context.Context, file busFile) error {
+	targetsOf := map[string]map[string]api.BusTarget{}
+	for _, rule := range file.Rules {
+		targetsOf[rule.Name] = rule.Targets
+	}
+	rules, err := s.allBusRules(ctx, file.Name)
+	if err != nil {
+		return err
+	}
+
+	for _, rule := range rules {
+		for name, old := range rule.Targets {
+			targets, isChanged := targetsOf[rule.Name]
+			if t := targets[name]; !isChanged || (t.Webhook != nil) == (old.Webhook != nil) && (t.Sink != nil) == (old.Sink != nil) {
+				continue
+			}
+
+			status, err := s.worker.BusRule(ctx, file.Name, rule.Name)
+			if waiting := status.States[name].Backlog + int64(status.States[name].Retrying); waiting > 0 {
+				err = s.confirm(ctx, fmt.Sprintf("drop the %d events that wait for target %s of rule %s", waiting, name, rule.Name))
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (s *session) pruneRules(ctx context.Context, file busFile) error {

@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -224,7 +225,7 @@ func (s *session) replayBusCommand() *cobra.Command {
 			return err
 		}
 		if replay.Name == "" {
-			replay.Name = time.Now().UTC().Format("20060102-150405")
+			replay.Name = time.Now().UTC().Format("20060102-150405-") + strings.ToLower(rand.Text()[:4])
 		}
 
 		if err := s.worker.StartBusReplay(ctx, args[0], replay); err != nil {

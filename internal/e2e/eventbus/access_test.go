@@ -57,4 +57,12 @@ func TestACLsLimitBusesAndTheirRules(t *testing.T) {
 	if letter := ann.awaitDeadLetters(t, "shop", 1)[0]; !strings.Contains(letter.Message, "write on topic out") {
 		t.Errorf("the dead letter is %+v", letter)
 	}
+
+	admin.expect(t, 204, "PUT", "/buses/shop", `{"sources": ["payments"]}`)
+	ann.expect(t, 403, "POST", "/buses/shop/replays", `{"name": "old", "from": "2020-01-01T00:00:00Z", "rules": ["r"]}`)
+
+	ann.expect(t, 204, "PUT", "/buses/shop", `{"webhooks": {"in": {"scheme": "token", "secrets": ["hers"]}}}`)
+	s.expect(t, 202, "POST", "/buses/shop/webhooks/in", "{}", "X-Webhook-Token", "hers")
+	acl("add", "--deny", "--bus", "shop", "--op", "write")
+	s.expect(t, 401, "POST", "/buses/shop/webhooks/in", "{}", "X-Webhook-Token", "hers")
 }

@@ -32,6 +32,10 @@ var scenarios = map[string]func(t *testing.T, s server, bus string){
 	"types":    schemasRefuseEvents,
 	"refusals": badInputIsRefused,
 	"deletion": deletedBusLeavesNothing,
+	"renamed":  applyAsksBeforeItDropsEvents,
+	"text":     textReachesASink,
+	"moved":    changedWebhookIsCalledAtOnce,
+	"services": headersDoNotChangeWhatAServiceHasSigned,
 }
 
 func runScenarios(t *testing.T, s server) {

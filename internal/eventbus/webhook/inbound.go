@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -73,10 +74,25 @@ func isRecent(timestamp string, now time.Time) bool {
 	return err == nil && now.Add(-tolerance).Unix() <= seconds && seconds <= now.Add(tolerance).Unix()
 }
 
+// Events returns the events of a request. The services that have a scheme of their own send no CloudEvents, so with those the
+// headers of one, which no signature covers, are ignored.
+func (r Request) Events(scheme, source string, now time.Time) ([]cloudevent.Parsed, error) {
+	isCloudEvent := r.Header.Get("Ce-Specversion") != "" || strings.Contains(r.Header.Get("Content-Type"), "cloudevents")
+	if isCloudEvent && (scheme == "standard" || scheme == "token") {
+		return cloudevent.ParseRequest(r.Header, r.Body)
+	}
+	if len(r.Body) > cloudevent.MaxBytes {
+		return nil, fmt.Errorf("%w: it may have %d MiB", cloudevent.ErrTooLarge, cloudevent.MaxBytes>>20)
+	}
+
+	e, err := r.Event(scheme, source, now)
+	return []cloudevent.Parsed{{Event: e, Err: err}}, nil
+}
+
 // Event returns the event of a request that is no CloudEvent itself. Its data is the body, which must be JSON.
 func (r Request) Event(scheme, source string, now time.Time) (cloudevent.Event, error) {
 	if err := rawjson.Check(r.Body); err != nil {
-		return cloudevent.Event{}, err
+		return cloudevent.Event{}, fmt.Errorf("%w; set the sender's content type to application/json", err)
 	}
 
 	var id, eventType string
