@@ -128,6 +128,8 @@ var provocations = map[string]struct {
 	"a disk that fills":        {provokeFillingDisk, []string{"DiskWillFill"}},
 	"a disk that is slow":      {provokeSlowDisk, []string{"SlowDisk"}},
 	"a disk that fails":        {provokeFailingDisk, []string{"StorageFails", "OffsetCommitsFail out"}},
+	"a bucket that is gone":    {provokeMissingBucket, []string{"TierBehind"}},
+	"an object that is gone":   {provokeMissingObject, []string{"TierLostObjects"}},
 	"endless changes":          {provokeRebalances, []string{"RebalanceStorm"}},
 	"a worker that crashes":    {provokeLostWorker, []string{"Down", "TasksUnassigned out"}},
 	"a broker that crashes":    {provokeLostBroker, []string{"WorkerOutOfGroup"}},

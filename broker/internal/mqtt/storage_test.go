@@ -165,10 +165,13 @@ func TestSweepKeepsWhatSessionsNeedUpToTheLimit(t *testing.T) {
 	sub := h.connect(v5, persistent("s"))
 	sub.expectMessages("a 2 1", "a 3 1", "a 4 1")
 	sub.disconnect()
-	must(t, h.sweep())
 
-	if left, dropped := h.countKeys(keyLinks), h.metric("messages_total", "dropped"); left != 0 || dropped != 2 {
-		t.Errorf("%d chunks are left, and %v messages were dropped", left, dropped)
+	eventually(t, "no chunk is left", func() bool { // the client sees the end of its connection before its progress is stored
+		must(t, h.sweep())
+		return h.countKeys(keyLinks) == 0
+	})
+	if dropped := h.metric("messages_total", "dropped"); dropped != 2 {
+		t.Errorf("%v messages were dropped", dropped)
 	}
 }
 
@@ -179,6 +182,12 @@ func TestSessionsAreListedDisconnectedAndDeleted(t *testing.T) {
 	online.publish("a", "x", 1)
 	watcher.receive(1)
 	first, second := mqttsessions.Key{ClientID: "d/1", User: "ANONYMOUS"}, mqttsessions.Key{ClientID: "d/2", User: "ANONYMOUS"}
+
+	eventually(t, "the end of the first connection is stored", func() bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.claims[newSessionID("d/2", "ANONYMOUS")] == nil
+	})
 
 	listed, err := h.Sessions("d/", mqttsessions.Key{}, 10)
 	must(t, err)
