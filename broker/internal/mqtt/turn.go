@@ -143,12 +143,13 @@ func (t *turn) later(f func(context.Context) error) {
 	if t.load != nil {
 		return
 	}
+	c := t.conn // the goroutine may outlast the turn
 	t.load = func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), 2*t.conn.server.config.StallTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), 2*c.server.config.StallTimeout)
 		defer cancel()
 		go func() {
 			select {
-			case <-t.conn.ended:
+			case <-c.ended:
 				cancel()
 			case <-ctx.Done():
 			}
