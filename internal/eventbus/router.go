@@ -262,7 +262,7 @@ func (r *router) checkOwner(t *target) error {
 		r.sessions[t.rule.owner] = session
 	}
 
-	lack := ""
+	var lack string
 	switch {
 	case t.rule.owner != "" && !session.IsAllowed(access.Read, access.Bus, r.bus.name):
 		lack = "read on bus " + r.bus.name

@@ -124,7 +124,7 @@ func TestSharedMessagesGoToAnotherMemberAndWaitForOne(t *testing.T) {
 
 	eventually(t, "two messages wait", func() bool {
 		info, _ := h.Session(t.Context(), mqttsessions.Key{ClientID: "away", User: "ANONYMOUS"})
-		return slices.Equal(info.Subscriptions, []mqttsessions.Subscription{{filter, 1, 2}})
+		return slices.Equal(info.Subscriptions, []mqttsessions.Subscription{{Filter: filter, QoS: 1, Waiting: 2}})
 	})
 	away := h.connect(v5, persistent("away"))
 	away.expectMessages("jobs 2 1", "jobs 3 1")
