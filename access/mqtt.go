@@ -8,7 +8,7 @@ import (
 	"github.com/penstockio/penstock/internal/mqttfilter"
 )
 
-// FilterRights says what an MQTT client may publish and subscribe to, by the rules of one moment. It is safe for concurrent use.
+// FilterRights is a snapshot of the ACLs on topic filters for one MQTT client. It is safe for concurrent use.
 type FilterRights struct {
 	session        *Session
 	isUnrestricted bool

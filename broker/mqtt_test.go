@@ -126,7 +126,8 @@ func TestMQTTListenerHasSettingsOfItsOwn(t *testing.T) {
 		"listener.name.mqtt.ssl.client.auth":             "required",
 		"listener.name.mqtt.ssl.principal.mapping.rules": "RULE:^CN=(.*)$/$1/",
 		"listener.name.mqtt.max.connections.per.user":    "1",
-		mqttMaxInflight:                                  "7",
+
+		mqttMaxInflight: "7",
 	}))
 	accesstest.PutUser(t, b.Access(), access.User{Name: "admin", IsSuper: true})
 	admin, fleet := authority.ClientConfig(authority.Issue("admin")), authority.ClientConfig(authority.Issue("fleet"))

@@ -18,7 +18,7 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-// bareFigures says what minio-go does by itself, with objects and ranges of the sizes that the broker has.
+// bareFigures are the speed and the CPU time of minio-go alone, with the broker's sizes of objects and ranges.
 type bareFigures struct {
 	readRate float64 // MB/s
 	cpuPerGB float64 // seconds for uploading, and reading once

@@ -68,7 +68,7 @@ func (l *Log) Evict(first int64, outlines iter.Seq2[Outline, error]) error {
 	return nil
 }
 
-// AddEvicted gives a log that was not recovered yet an evicted segment, which was made in a writer epoch.
+// AddEvicted adds an evicted segment with its writer epoch. It must be called before the log is recovered.
 func (l *Log) AddEvicted(s Segment, epoch uint32, outlines iter.Seq2[Outline, error]) error {
 	return l.writeOutlineFile(segmentHeader{
 		logUUID:  l.options.LogUUID,

@@ -62,7 +62,7 @@ func decodeVarints(b []byte, numbers ...*int64) (rest []byte, err error) {
 	return b, nil
 }
 
-// posting says that the record at an offset has a term with a hash.
+// posting is an entry of the index: the hash of a term, and the offset of a record that has it.
 type posting struct {
 	hash   uint32
 	offset int64

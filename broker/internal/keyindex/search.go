@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 )
 
-// Query says which records of a queue are wanted.
+// Query selects records of a queue.
 type Query struct {
 	Queue queue.ID
 	Term  Term

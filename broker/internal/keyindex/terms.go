@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/message"
 )
 
-// TermKind says which field of a record a term is. The numbers go into the stored hashes.
+// TermKind is the field of a record from which a term comes. The numbers go into the stored hashes.
 type TermKind uint32
 
 // The kinds of terms.

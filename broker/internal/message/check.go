@@ -30,7 +30,7 @@ const (
 	maxOtherBytes = 16 << 10 // born host, trace context and the origin of a dead letter together
 )
 
-// Error says why a message was refused. Its reason is meant for the producer.
+// Error is the refusal of a message. Its reason is meant for the producer.
 type Error struct {
 	Code   v2.Code
 	Reason string

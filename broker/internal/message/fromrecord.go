@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 )
 
-// Place says where a record is stored.
+// Place is the location of a stored record.
 type Place struct {
 	Topic       *v2.Resource // as the client has named it
 	TopicID     [16]byte

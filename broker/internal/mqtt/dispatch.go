@@ -338,7 +338,9 @@ func (s *Server) readMessages(ctx context.Context, links []link, most int) (map[
 }
 
 // readBatch adds the messages of those links that are in the batch of the first one, until they have so many bytes.
-func (s *Server) readBatch(ctx context.Context, src *source, links []link, found map[int64]*message, most int) (size int, err error) {
+func (s *Server) readBatch(
+	ctx context.Context, src *source, links []link, found map[int64]*message, most int,
+) (size int, err error) {
 	result, err := s.Store.Read(ctx, 1, store.Cursor{Queue: src.queue, Offset: links[0].offset, MaxBytes: 1})
 	if err != nil {
 		return 0, err

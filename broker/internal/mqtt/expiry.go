@@ -116,8 +116,8 @@ func (s *Server) advance(se *session, old *sessionRecord, r sessionRecord, at in
 	return c
 }
 
-// publishWill publishes a will. Its client was allowed to when it was last connected. The caller holds the server's lock until it has
-// stored that the session no longer has the will.
+// publishWill publishes a will. Its client was allowed to when it was last connected.
+// The caller holds the server's lock until it has stored that the session no longer has the will.
 func (s *Server) publishWill(will *packet.Publish) {
 	p, refusal := s.newPublication(will, s.config.TopicMap.find(will.Topic), nil, 0)
 	if refusal == nil {

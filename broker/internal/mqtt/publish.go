@@ -100,7 +100,8 @@ func (c *conn) expectAnswer(a answer) (isRepeated bool, err error) {
 		if a.kind == packet.TypePubRec && !isRepeated {
 			delete(se.received, a.packetID)
 		}
-		return false, packet.Errorf(packet.ReceiveMaximumExceeded, "the client has more than %d messages in flight", s.config.MaxInflight)
+		return false, packet.Errorf(packet.ReceiveMaximumExceeded,
+			"the client has more than %d messages in flight", s.config.MaxInflight)
 	}
 	return isRepeated, nil
 }

@@ -29,7 +29,8 @@ func (r *retainedSizes) hasRoom(name string, size int, limit int64) bool {
 	return growth <= 0 || r.total+growth <= limit
 }
 
-// set notes the size of the retained message of a name, 0 if there is none, and when it expires. It reports whether there was one.
+// set notes the size of the retained message of a name, 0 if there is none, and when it expires.
+// It reports whether there was one.
 func (r *retainedSizes) set(name string, size int, expires int64) bool {
 	hash := xxhash.Sum64String(name)
 	before := r.byName[hash]

@@ -53,7 +53,8 @@ func dueKey(due int64, id sessionID) key { return keyOf(keyDue).number(uint64(du
 func (r *sessionRecord) encode() value {
 	v := value{}.numbers(int64(r.number), r.expiry, r.leftAt)
 	if w := r.will; w != nil {
-		v = v.numbers(r.willDelay, r.notBefore, int64(w.QoS), flag(w.IsRetained)).bytes([]byte(w.Topic)).bytes(w.Properties).bytes(w.Payload)
+		v = v.numbers(r.willDelay, r.notBefore, int64(w.QoS), flag(w.IsRetained))
+		v = v.bytes([]byte(w.Topic)).bytes(w.Properties).bytes(w.Payload)
 	}
 	return v
 }
@@ -143,6 +144,7 @@ func newSession(id sessionID) *session {
 func (s *State) loadSession(id sessionID, r *sessionRecord) (*session, error) {
 	se := &session{id: id, number: r.number, expiry: r.expiry, hasRecord: true}
 	se.cursor = math.MaxInt64 // unless it has a progress
+
 	const kindAt = keyStart + 8
 	var jobs valueReader
 	err := s.scanAll(keyOf(keySession).number(uint64(r.number)), func(k key, stored []byte) error {
@@ -163,6 +165,7 @@ func (s *State) loadSession(id sessionID, r *sessionRecord) (*session, error) {
 		}
 		return v.err
 	})
+
 	se.decodeJobs(&jobs)
 	return se, cmp.Or(err, jobs.err)
 }
