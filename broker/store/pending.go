@@ -29,9 +29,6 @@ func (p *PendingAppend) Done() <-chan struct{} {
 // OnDone calls f once when the append is done: at once if it is done already, else from a goroutine of the store. So f
 // must not block. It must not append record batches either: that may wait for memory which is only freed after f has
 // returned.
-//
-// It exists for the crash tests, which must note each acknowledgement at the moment when it is given. A goroutine that
-// waits for Done could miss the last ones before a crash.
 func (p *PendingAppend) OnDone(f func()) {
 	p.mu.Lock()
 	if !p.isDone {

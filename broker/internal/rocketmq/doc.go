@@ -12,7 +12,8 @@
 // A client has a session from its first settings or heartbeat until it says goodbye or falls silent (session.go). Its
 // telemetry stream carries settings to the server, and settings and commands back (telemetry.go).
 //
-// SendMessage turns messages into records (package message) and answers when they are durable (send.go).
+// SendMessage turns messages into records (package message) and answers when they are durable (send.go). Small
+// messages of concurrent requests share record batches (gather.go).
 //
 // # Invariants
 //

@@ -68,6 +68,7 @@ func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 	}
 
 	handler := func(_ any, stream grpc.ServerStream) error {
+		growStack(0)
 		c := s.newCaller(name, stream)
 		defer c.memory.release()
 
@@ -82,6 +83,18 @@ func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 		return c.respond(resp)
 	}
 	return grpc.StreamDesc{StreamName: name, Handler: handler}
+}
+
+// growStack makes the stack large enough for a request in one step, while it has few frames to copy. The garbage collector
+// shrinks the stacks of idle stream workers, and growing them deep in a handler takes 5% of the CPU. Call it with 0.
+//
+//go:noinline
+func growStack(index int) byte {
+	var frame [6 << 10]byte
+	if index > 0 { // the compiler can't tell, so it keeps the frame
+		return frame[index]
+	}
+	return 0
 }
 
 // refusalDelay is how long a refusal of ReceiveMessage is held back. Go's push consumer asks again after 20 ms.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -27,6 +28,13 @@ type outgoing struct {
 	topic     *topic.Topic
 	partition int32
 	record    batch.Record
+}
+
+// turns spread the messages without a key over the partitions. Topics share a counter by the first byte of their ids.
+type turns [256]atomic.Uint32
+
+func (counters *turns) next(t *topic.Topic) (partition int32) {
+	return int32(counters[t.ID[0]].Add(1) % uint32(t.WritablePartitions))
 }
 
 // sendMessage stores the messages of a request, all or none, and answers when they are durable.
@@ -92,7 +100,7 @@ func (c *caller) topicToSend(messages []*v2.Message) (*topic.Topic, error) {
 
 // prepare checks messages, and gives each its record and its partition. It also returns the size of their bodies.
 func (s *Server) prepare(c *caller, t *topic.Topic, given []*v2.Message) (messages []outgoing, size int, err error) {
-	inTurn := int32(s.turns[t.ID[0]].Add(1) % uint32(t.WritablePartitions))
+	inTurn := s.turns.next(t)
 	messages = make([]outgoing, len(given))
 	for i, m := range given {
 		record, err := s.toRecord(c, t, m)
@@ -160,7 +168,13 @@ var batchBuffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 // appendMessages appends messages to their partitions, waits until they are durable, and fills in their entries.
 // Neighbours with the same partition share a batch.
 func (s *Server) appendMessages(c *caller, messages []outgoing, entries []*v2.SendResultEntry) error {
-	t := messages[0].topic
+	if len(messages) == 1 {
+		if offset, isAppended, err := s.appendShared(c, &messages[0]); isAppended {
+			entries[0] = messages[0].entryAt(offset)
+			return err
+		}
+	}
+
 	pending, size, err := s.beginAppend(messages)
 	if err != nil {
 		return err
@@ -178,15 +192,23 @@ func (s *Server) appendMessages(c *caller, messages []outgoing, entries []*v2.Se
 			}
 			offset, results = results[0].BaseOffset, results[1:]
 		}
-		entries[i] = &v2.SendResultEntry{Status: statusOK, MessageId: m.SystemProperties.MessageId, Offset: offset}
+		entries[i] = m.entryAt(offset)
 		offset++
 	}
 
-	s.Meter.CountProduced(t.Name, len(messages), size)
+	s.countProduced(messages[0].topic, len(messages), size)
+	return nil
+}
+
+func (m *outgoing) entryAt(offset int64) *v2.SendResultEntry {
+	return &v2.SendResultEntry{Status: statusOK, MessageId: m.SystemProperties.MessageId, Offset: offset}
+}
+
+func (s *Server) countProduced(t *topic.Topic, messages, size int) {
+	s.Meter.CountProduced(t.Name, messages, size)
 	if t.Config.IsTransit() {
 		s.Transit.NoteAppended(size)
 	}
-	return nil
 }
 
 // beginAppend gives the batches of messages to the store, and returns their size.
@@ -217,9 +239,17 @@ func (s *Server) beginAppend(messages []outgoing) (pending *store.PendingAppend,
 
 // awaitAppend waits until an append is done, and returns its error. It gives up when the client does.
 func (c *caller) awaitAppend(pending *store.PendingAppend) error {
+	if err := c.await(pending.Done()); err != nil {
+		return err
+	}
+	return pending.Err()
+}
+
+// await waits for the end of a write. It returns an error if the client gives up first.
+func (c *caller) await(done <-chan struct{}) error {
 	select {
-	case <-pending.Done():
-		return pending.Err()
+	case <-done:
+		return nil
 	case <-c.ctx.Done():
 		return refuse(v2.Code_MASTER_PERSISTENCE_TIMEOUT, "the write is not durable yet, but may become so")
 	}

@@ -45,8 +45,8 @@ type Server struct {
 
 	unreadPauses atomic.Int32 // see caller.pause
 
-	// turns spread the messages without a key over the partitions. Topics share them by the first byte of their ids.
-	turns [256]atomic.Uint32
+	turns    turns
+	gatherer gatherer
 
 	draining      context.Context // ends when the server takes no more requests
 	startDraining context.CancelFunc

@@ -1,0 +1,186 @@
+package rocketmq
+
+import (
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/buffer"
+	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/topic"
+)
+
+const (
+	// A consumer reads a whole batch for one message that comes again, so shared batches are small.
+	maxSharedBatchBytes = 32 << 10
+
+	// maxGatherBytes is the size at which a round takes no further message.
+	maxGatherBytes = 1 << 20
+
+	// maxGatherTime is how long a round waits for the one before it.
+	maxGatherTime = 20 * time.Millisecond
+)
+
+// roundBuffers hold the batches of a round until the log has copied them.
+var roundBuffers = buffer.NewPool(4 * maxGatherBytes)
+
+// gatherer lets the small messages of concurrent requests share record batches. Clients send a request for each message,
+// and most work of the log, the indexes and consumers is for a batch. It is safe for concurrent use.
+//
+// While one round is made durable, the next one gathers. So a message that comes alone does not wait.
+type gatherer struct {
+	mu       sync.Mutex
+	current  *round // nil if none takes messages
+	lastDone <-chan struct{}
+	turns    turns // of batches; those of messages could give each batch the same partition
+}
+
+// round is the batches that are appended together. The request that has begun it does that.
+type round struct {
+	batches []*sharedBatch
+	open    map[batchKey]*sharedBatch
+	bytes   int
+
+	previous <-chan struct{}
+	appended chan struct{} // is closed when the log has copied the batches
+	done     chan struct{}
+}
+
+// batchKey says which messages may share a batch.
+type batchKey struct {
+	topic     *topic.Topic
+	partition int32 // anyPartition for messages without a key
+}
+
+const anyPartition = -1
+
+type sharedBatch struct {
+	topic     *topic.Topic
+	partition int32
+	records   []batch.Record
+	bytes     int
+
+	// These are valid when the round is done.
+	baseOffset int64
+	err        error
+	isRefused  bool // one of the records is not valid, and none was appended
+}
+
+// sizeInBatch returns about how many bytes a record takes, and rather more.
+func sizeInBatch(r *batch.Record) int {
+	const overheadOfRecord, overheadOfHeader = 32, 10
+
+	size := overheadOfRecord + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += overheadOfHeader + len(h.Key) + len(h.Value)
+	}
+	return size
+}
+
+// appendShared appends a message in a batch with others, and waits until it is durable. It reports false, and has appended
+// nothing, if the message has to go alone.
+func (s *Server) appendShared(c *caller, m *outgoing) (offset int64, isAppended bool, err error) {
+	size := sizeInBatch(&m.record)
+	if size > maxSharedBatchBytes/4 {
+		return 0, false, nil
+	}
+
+	r, b, index, isFirst := s.gather(m, size)
+	if isFirst {
+		s.gatherer.finish(r)
+		s.appendRound(r)
+	}
+	if err := c.await(r.done); err != nil {
+		<-r.appended // until then the message takes memory, which has to stay reserved
+		return 0, true, err
+	}
+
+	m.partition = b.partition
+	return b.baseOffset + int64(index), !b.isRefused, b.err
+}
+
+// gather adds a message to the current round, and returns its place. If it is the first, the caller must append the round.
+func (s *Server) gather(m *outgoing, size int) (r *round, b *sharedBatch, index int, isFirst bool) {
+	g := &s.gatherer
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	if isFirst = g.current == nil || g.current.bytes >= maxGatherBytes; isFirst {
+		g.current = &round{
+			open:     map[batchKey]*sharedBatch{},
+			previous: g.lastDone,
+			appended: make(chan struct{}),
+			done:     make(chan struct{}),
+		}
+		g.lastDone = g.current.done
+	}
+	r = g.current
+
+	key := batchKey{m.topic, m.partition}
+	if m.record.Key == nil {
+		key.partition = anyPartition
+	}
+	b = r.open[key]
+	if b == nil || b.bytes+size > min(maxSharedBatchBytes, m.topic.Config.MaxMessageBytes) {
+		b = &sharedBatch{topic: m.topic, partition: m.partition, bytes: batch.HeaderSize}
+		if key.partition == anyPartition {
+			b.partition = g.turns.next(m.topic)
+		}
+		r.open[key], r.batches = b, append(r.batches, b)
+	}
+
+	b.records, b.bytes, r.bytes = append(b.records, m.record), b.bytes+size, r.bytes+size
+	return r, b, len(b.records) - 1, isFirst
+}
+
+// finish lets a round gather until the previous one is done. Afterwards no message joins it.
+func (g *gatherer) finish(r *round) {
+	if r.previous != nil {
+		select {
+		case <-r.previous:
+		case <-time.After(maxGatherTime):
+		}
+	}
+	runtime.Gosched() // so that the requests which have been read already get in
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.current == r {
+		g.current = nil
+	}
+}
+
+// appendRound appends the batches of a round. It does not wait until they are durable.
+func (s *Server) appendRound(r *round) {
+	defer close(r.appended)
+	pooled := roundBuffers.Take(r.bytes + len(r.batches)*batch.HeaderSize)
+	defer roundBuffers.Give(pooled)
+
+	free := pooled[:cap(pooled)]
+	entries, appended := make([]store.Entry, 0, len(r.batches)), make([]*sharedBatch, 0, len(r.batches))
+	for _, b := range r.batches {
+		encoded, err := encodeBatch(free, b.topic, b.records...)
+		if b.isRefused = err != nil; b.isRefused {
+			continue
+		}
+
+		q, _ := b.topic.Queue(b.partition)
+		entries, appended = append(entries, store.Entry{Kind: commitlog.KindData, Queue: q, Batch: encoded}), append(appended, b)
+		free, b.bytes = free[min(len(encoded), len(free)):], len(encoded)
+	}
+
+	pending := s.Store.Append(store.Durable, entries...)
+	pending.OnDone(func() {
+		defer close(r.done)
+		for i, b := range appended {
+			if b.err = pending.Err(); b.err == nil {
+				b.baseOffset, b.err = pending.Results()[i].BaseOffset, pending.Results()[i].Err
+			}
+			if b.err == nil {
+				s.countProduced(b.topic, len(b.records), b.bytes)
+			}
+		}
+	})
+}
