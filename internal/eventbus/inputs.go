@@ -18,7 +18,10 @@ const (
 	routerFetchBytes = 1 << 20
 
 	// minRoundTime lets events collect while they come fast, since each round takes several requests to the broker.
-	minRoundTime = 5 * time.Millisecond
+	// Above some thousand events a second, that is busyRoundTime.
+	minRoundTime    = 5 * time.Millisecond
+	busyRoundTime   = 20 * time.Millisecond
+	busyRoundEvents = 20
 
 	// inputCheckInterval is the time in which a router notices new topics, new partitions and changed ACLs.
 	inputCheckInterval = 2 * time.Second
@@ -143,9 +146,25 @@ func (r *router) follow(ctx, polling context.Context, c *cursor) error {
 				consumer.PauseFetchPartitions(map[string][]int32{p.Topic: {p.Partition}})
 			}
 		})
-		wait.Sleep(polling, minRoundTime-time.Since(began))
+		wait.Sleep(polling, roundTimeAfter(fetches)-time.Since(began))
 	}
 	return nil
+}
+
+// roundTimeAfter returns the least time from the start of a round to the next. A router with a backlog is never held back
+// for long.
+func roundTimeAfter(fetches kgo.Fetches) time.Duration {
+	hasBacklog := false
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		if last := len(p.Records) - 1; last >= 0 && p.Records[last].Offset+1 < p.HighWatermark {
+			hasBacklog = true
+		}
+	})
+
+	if hasBacklog || fetches.NumRecords() < busyRoundEvents {
+		return minRoundTime
+	}
+	return busyRoundTime
 }
 
 // advance moves a cursor past some records.

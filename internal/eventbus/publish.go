@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,46 +13,13 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
-	"github.com/penstockio/penstock/runtime/kafka"
 )
-
-// publishTimeout is how long a request waits for the broker.
-const publishTimeout = 20 * time.Second
 
 // Kinds of errors for which an event is refused, besides those of package cloudevent.
 var (
 	ErrSchema      = errors.New("the event does not fit its type")
 	ErrUnavailable = errors.New("the event may not be stored; send it again")
 )
-
-// publisher has the producer with which this worker writes to the topic of a bus. The first event opens it.
-type publisher struct {
-	mu     sync.Mutex
-	client *kgo.Client
-}
-
-func (p *publisher) open(clients *kafka.Clients, bus string) (_ *kgo.Client, err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	if p.client == nil {
-		p.client, err = clients.Internal(topicOf(bus)+"-publisher",
-			kgo.MaxBufferedBytes(64<<20),
-			kgo.MaxBufferedRecords(100_000),
-			kgo.RecordDeliveryTimeout(publishTimeout))
-	}
-	return p.client, err
-}
-
-func (p *publisher) close() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	if p.client != nil {
-		go p.client.Close()
-		p.client = nil
-	}
-}
 
 // findQuickly is like find, but asks the broker only about a bus that this worker does not know.
 func (s *Service) findQuickly(ctx context.Context, name string) (*bus, *busRecord, error) {
@@ -69,44 +35,59 @@ func (s *Service) Publish(ctx context.Context, name string, events []cloudevent.
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
-	defer cancel()
 	if err := s.checkTypes(ctx, b, record.Bus.Schemas, events); err != nil {
 		return err
 	}
-	client, err := b.publisher.open(s.cfg.Clients, name)
+
+	topic := topicOf(name)
+	records := make([]*kgo.Record, 0, len(events))
+	for _, e := range events {
+		if e.Err == nil {
+			records = append(records, e.Record(topic))
+		}
+	}
+	if len(records) == 0 {
+		return nil
+	}
+
+	failures, err := b.publisher.write(func() (producer, error) { return s.newProducer(topic) }, records)
 	if err != nil {
 		return err
 	}
 
-	// The records do not end with ctx, since the client would then fail those of other requests too.
-	var w writes
-	topic, outcomes := topicOf(name), make([]error, len(events))
-	for i, e := range events {
-		if e.Err == nil {
-			client.TryProduce(context.Background(), e.Record(topic), w.promise(&outcomes[i]))
-		}
-	}
-	if w.await(ctx) != nil {
-		return fmt.Errorf("%w: the broker has not responded within %v", ErrUnavailable, publishTimeout)
-	}
-
 	accepted := 0
-	for i, err := range outcomes {
-		switch {
-		case errors.Is(err, kerr.MessageTooLarge):
-			events[i].Err = fmt.Errorf("%w for the max.message.bytes of topic %s", cloudevent.ErrTooLarge, topic)
-		case errors.Is(err, kerr.UnknownTopicID): // the topic was replaced, and only a new client accepts that
-			b.publisher.close()
-			fallthrough
-		case err != nil:
-			events[i].Err = fmt.Errorf("%w: writing to topic %s: %w", ErrUnavailable, topic, err)
-		case events[i].Err == nil:
+	for i := range events {
+		if events[i].Err != nil {
+			continue
+		}
+		if events[i].Err = b.refusalFor(failures[records[0]]); events[i].Err == nil {
 			accepted++
 		}
+		records = records[1:]
 	}
 	s.steps.WithLabelValues(name, stepAccepted).Add(float64(accepted))
 	return nil
+}
+
+// newProducer returns the client of a publisher. It lingers so that a group becomes one batch, and never blocks.
+func (s *Service) newProducer(topic string) (producer, error) {
+	return s.cfg.Clients.Internal(topic+"-publisher",
+		kgo.ProducerLinger(maxGatherTime),
+		kgo.MaxBufferedRecords(maxPendingRecords),
+		kgo.RecordDeliveryTimeout(publishTimeout))
+}
+
+// refusalFor returns the error of an event whose record was written with some outcome.
+func (b *bus) refusalFor(outcome error) error {
+	switch {
+	case outcome == nil:
+		return nil
+	case errors.Is(outcome, kerr.MessageTooLarge):
+		return fmt.Errorf("%w for the max.message.bytes of topic %s", cloudevent.ErrTooLarge, topicOf(b.name))
+	case errors.Is(outcome, kerr.UnknownTopicID): // the topic was replaced, and only a new client accepts that
+		b.publisher.close()
+	}
+	return fmt.Errorf("%w: writing to topic %s: %w", ErrUnavailable, topicOf(b.name), outcome)
 }
 
 // ParseWebhook verifies a request to an inbound webhook, and returns its events. For a bus or a webhook that does not

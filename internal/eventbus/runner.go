@@ -2,7 +2,6 @@ package eventbus
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -21,17 +20,6 @@ import (
 // stopTimeout bounds each of the last writes of a job that is stopped.
 const stopTimeout = 2 * time.Second
 
-// The steps of a trace.
-const (
-	stepAccepted  = "accepted" // only counted
-	stepMatched   = "matched"
-	stepUnmatched = "unmatched"
-	stepQueued    = "queued"
-	stepDelivered = "delivered"
-	stepFailed    = "failed"
-	stepDead      = "dead"
-)
-
 // The headers that a dead letter has besides those of its event. A ledger has the attempts too.
 const (
 	ruleHeader     = "penstock.rule"
@@ -47,6 +35,7 @@ type runner struct {
 
 	own     *kgo.Client // writes to the topics of buses
 	foreign *kgo.Client // writes to other topics, in batches that these accept by default
+	tracer  *kgo.Client // writes traces, which can wait for large batches
 
 	// producing is the context of all records. If one ended with its job, the client would fail those of other jobs too.
 	producing context.Context
@@ -68,6 +57,15 @@ func (s *Service) runBus(ctx context.Context, b *bus, group string) (err error) 
 		return err
 	}
 	defer r.foreign.Close()
+	r.tracer, err = s.cfg.Clients.Internal(group+"-trace",
+		kgo.DefaultProduceTopic(traceTopicOf(b.name)),
+		kgo.MaxBufferedBytes(maxBufferedBytes),
+		kgo.UnknownTopicRetries(newTopicRetries),
+		kgo.ProducerLinger(traceLinger))
+	if err != nil {
+		return err
+	}
+	defer r.tracer.Close()
 
 	var stopProducing context.CancelFunc
 	r.producing, stopProducing = context.WithCancel(context.Background())
@@ -84,7 +82,7 @@ func (s *Service) runBus(ctx context.Context, b *bus, group string) (err error) 
 
 	defer time.AfterFunc(stopTimeout, stopProducing).Stop()
 	jobs.set(nil)()
-	_ = r.own.Flush(r.producing) // only steps of traces are left, or records that will be written again
+	_ = r.tracer.Flush(r.producing) // a trace may lack steps
 	return nil
 }
 
@@ -180,27 +178,6 @@ func (w *writes) await(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	return ctx.Err()
-}
-
-// trace counts a step, and writes it into the trace without waiting. t may be nil.
-func (r *runner) trace(e cloudevent.Event, t *target, step api.BusStep) {
-	r.steps.WithLabelValues(r.bus.name, step.Step).Inc()
-
-	record := r.bus.record.Load()
-	isFailure := step.Step == stepFailed || step.Step == stepDead
-	if record == nil || record.Bus.Trace == "off" || record.Bus.Trace == "failed" && !isFailure {
-		return
-	}
-
-	if step.Time.IsZero() {
-		step.Time = time.Now()
-	}
-	if t != nil {
-		step.Rule, step.Target = t.rule.name, t.name
-	}
-	step.Time, step.Source, step.Replay = step.Time.UTC(), e.Get("source"), e.Get(replayAttribute)
-	value, _ := json.Marshal(step) // texts and numbers always can be
-	r.own.Produce(r.producing, &kgo.Record{Topic: traceTopicOf(r.bus.name), Key: []byte(e.Get("id")), Value: value}, nil)
 }
 
 // failure is an event that is given up.

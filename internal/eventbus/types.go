@@ -103,6 +103,9 @@ func (s *Service) checkTypes(ctx context.Context, b *bus, mode string, events []
 	if mode == "" || mode == "off" {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
+	defer cancel()
+
 	types, err := s.typesOf(ctx, b)
 	if err != nil {
 		return err

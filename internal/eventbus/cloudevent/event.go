@@ -163,7 +163,7 @@ func (a Attribute) check() error {
 			return fmt.Errorf("only 1.0 is supported, not %.20q", a.Value)
 		}
 	case "source", "dataschema":
-		if _, err := url.Parse(a.Value); err != nil {
+		if !isURIReference(a.Value) {
 			return errors.New("it must be a URI reference, such as /shop/orders")
 		}
 	case "time", "expirytime":
@@ -172,4 +172,13 @@ func (a Attribute) check() error {
 		}
 	}
 	return nil
+}
+
+func isURIReference(text string) bool {
+	isPlainPath := len(text) > 1 && text[0] == '/' && text[1] != '/' && strings.IndexByte(text, '%') < 0
+	if isPlainPath { // as most are; parsing would take longer than all other checks
+		return true
+	}
+	_, err := url.Parse(text)
+	return err == nil
 }

@@ -2,6 +2,7 @@ package cloudevent
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -49,6 +50,15 @@ func TestMalformedEventsAreRefused(t *testing.T) {
 		if _, err := ParseJSON([]byte("{" + required + more + "}")); err == nil {
 			t.Errorf("%.80s is accepted", more)
 		}
+	}
+}
+
+func TestCompressedBodyIsRefused(t *testing.T) {
+	header := http.Header{"Content-Encoding": {"gzip"}}
+	New("1", "/s", "t").WithData(TextType, nil).SetHeaders(header)
+
+	if _, err := ParseRequest(header, []byte("\x1f\x8b")); !errors.Is(err, ErrFormat) {
+		t.Errorf("the error is %v", err)
 	}
 }
 

@@ -31,6 +31,10 @@ func IsBatch(header http.Header) bool { return mediaType(header.Get("Content-Typ
 
 // ParseRequest returns the events of a request in any mode. An error is about the request as a whole.
 func ParseRequest(header http.Header, body []byte) ([]Parsed, error) {
+	if encoding := header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
+		return nil, fmt.Errorf("%w: send the body without the Content-Encoding %.20q", ErrFormat, encoding)
+	}
+
 	var p Parsed
 	switch name := mediaType(header.Get("Content-Type")); {
 	case name == BatchType:
@@ -78,7 +82,7 @@ func parseBinary(header http.Header, body []byte) (Event, error) {
 		if !isAttribute {
 			continue
 		}
-		if name = strings.ToLower(name); name == ContentType {
+		if name = toAttributeName(name); name == ContentType {
 			return e, errors.New("the header ce-datacontenttype is not allowed: use Content-Type")
 		}
 		for _, value := range values {
@@ -98,6 +102,16 @@ func parseBinary(header http.Header, body []byte) (Event, error) {
 	}
 	err := e.checkWithData()
 	return e, err
+}
+
+// toAttributeName returns the part of a header's name after Ce- in small letters. The usual ones take no memory.
+func toAttributeName(name string) string {
+	for _, usual := range [...]string{"id", "type", "source", "specversion", "subject", "time"} {
+		if len(name) == len(usual) && strings.EqualFold(name, usual) {
+			return usual
+		}
+	}
+	return strings.ToLower(name)
 }
 
 // decodeHeader removes quotes and one round of percent-encoding. A value with a stray percent sign stays as it is,

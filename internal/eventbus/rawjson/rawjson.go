@@ -157,15 +157,21 @@ func valueEnd(text []byte, start int) int {
 
 // stringEnd returns the position after the string that begins at start, or the end of a text in which it is not closed.
 func stringEnd(text []byte, start int) int {
-	for i := start + 1; i < len(text); i++ {
-		switch text[i] {
-		case '"':
+	for i := start + 1; ; i++ {
+		length := bytes.IndexByte(text[i:], '"')
+		if length < 0 {
+			return len(text)
+		}
+		i += length
+
+		backslashes := 0 // the first quote ends them
+		for text[i-1-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
 			return i + 1
-		case '\\':
-			i++
 		}
 	}
-	return len(text)
 }
 
 func scalarEnd(text []byte, i int) int {
