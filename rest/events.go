@@ -75,10 +75,20 @@ func (s *Server) publish(c *gin.Context, events []cloudevent.Parsed) (response, 
 		failures = append(failures, api.PublishFailure{Index: i, Status: refusal.ErrorCode, Message: refusal.Message})
 	}
 
+	if conn := connectionOf(connOf(c.Request)); conn != nil {
+		conn.publishesTo = c.Request.URL.Path
+	}
 	if len(failures) > 0 {
 		return response{status: http.StatusMultiStatus, body: api.PublishResult{Failures: failures}}, nil
 	}
 	return response{status: http.StatusAccepted}, nil
+}
+
+// isFromPublisher reports whether a request comes over a connection that has published events to the same path. Such a
+// client has logged in, and mostly goes on publishing. So package leanhttp serves it.
+func isFromPublisher(r *http.Request) bool {
+	conn := connectionOf(connOf(r))
+	return conn != nil && conn.publishesTo != "" && conn.publishesTo == r.URL.Path
 }
 
 func refuseEvent(c *gin.Context, err error) *api.Error {

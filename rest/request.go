@@ -76,9 +76,8 @@ func isQueryTrue(c *gin.Context, name string) bool {
 
 func readBody(c *gin.Context) ([]byte, error) {
 	body, err := io.ReadAll(c.Request.Body)
-	var tooLarge *http.MaxBytesError
-	switch {
-	case errors.As(err, &tooLarge):
+	switch tooLarge, isTooLarge := errors.AsType[*http.MaxBytesError](err); {
+	case isTooLarge:
 		return nil, api.Errorf(http.StatusRequestEntityTooLarge, "the request's body is larger than %d bytes",
 			tooLarge.Limit)
 	case err != nil:
