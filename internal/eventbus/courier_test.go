@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -87,5 +89,17 @@ func TestEntryOfAnEventWithoutDataIsNoTombstone(t *testing.T) {
 
 	if d.entry("q").Value == nil || read.event.Data != nil || read.attempts != 3 || !read.due.Equal(d.due) || offset != 7 || removed != nil {
 		t.Errorf("the entry is read as %+v, and the tombstone as %d, %+v", read, offset, removed)
+	}
+}
+
+func TestRecordsOfATopicThatWasCreatedAgainHaveOtherMessageIDs(t *testing.T) {
+	idAt := func(at time.Time) string {
+		return messageID("q", cloudevent.Wrap(&kgo.Record{Topic: "t", Offset: 7, Timestamp: at}, nil, nil))
+	}
+
+	first, repeated, recreated := idAt(start), idAt(start), idAt(start.Add(time.Second))
+
+	if first != repeated || first == recreated {
+		t.Errorf("the ids are %s, %s and %s", first, repeated, recreated)
 	}
 }

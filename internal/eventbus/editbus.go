@@ -23,6 +23,7 @@ import (
 
 const (
 	maxPartitions = 256
+	maxBatchBytes = 16 << 20 // of the records of a bus, if the cluster allows that
 	maxSources    = 100
 	maxInbound    = 100
 )
@@ -212,7 +213,7 @@ func expiring(retention time.Duration) map[string]string {
 func (s *Service) ensureTopic(ctx context.Context, name string, partitions int32, settings map[string]string) error {
 	spec := kafka.TopicSpec{Name: name, Partitions: partitions, Replication: 3, AllowFewerReplicas: true}
 	spec.Settings = maps.Clone(settings)
-	spec.Settings["max.message.bytes"] = strconv.Itoa(16 << 20) // the largest batch of the worker's producers
+	spec.Settings["max.message.bytes"] = strconv.Itoa(maxBatchBytes)
 
 	_, err := kafka.EnsureTopic(ctx, s.admin, spec)
 	if errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidConfig) { // hosted clusters have lower limits
@@ -220,6 +221,25 @@ func (s *Service) ensureTopic(ctx context.Context, name string, partitions int32
 		_, err = kafka.EnsureTopic(ctx, s.admin, spec)
 	}
 	return err
+}
+
+// batchLimitOf returns how large the batches for a topic of a bus may be. A hosted cluster or an operator may allow less
+// than ensureTopic asks for.
+func (s *Service) batchLimitOf(ctx context.Context, topic string) (int32, error) {
+	const leastOfClient = 512
+
+	all, err := s.admin.DescribeTopicConfigs(ctx, topic)
+	described, topicErr := all.On(topic, nil)
+	if err = cmp.Or(err, topicErr, described.Err); err != nil && !kafka.IsDenied(err) {
+		return 0, fmt.Errorf("reading the settings of topic %s: %w", topic, err)
+	}
+
+	for _, setting := range described.Configs {
+		if limit, err := strconv.ParseInt(setting.MaybeValue(), 10, 32); err == nil && setting.Key == "max.message.bytes" {
+			return int32(min(max(limit, leastOfClient), maxBatchBytes)), nil
+		}
+	}
+	return maxBatchBytes, nil
 }
 
 // DeleteBus deletes a bus with its rules, replays, sinks and topics. Its schemas and its sources stay.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -39,40 +40,59 @@ func (s *Service) Publish(ctx context.Context, name string, events []cloudevent.
 		return err
 	}
 
-	topic := topicOf(name)
-	records := make([]*kgo.Record, 0, len(events))
-	for _, e := range events {
-		if e.Err == nil {
-			records = append(records, e.Record(topic))
+	valid := make([]*cloudevent.Parsed, 0, len(events))
+	for i := range events {
+		if events[i].Err == nil {
+			valid = append(valid, &events[i])
 		}
 	}
-	if len(records) == 0 {
-		return nil
+	if err := s.store(b, valid); err != nil {
+		return err
 	}
 
-	failures, err := b.publisher.write(func() (producer, error) { return s.newProducer(topic) }, records)
+	// A broker refuses a batch as a whole. Once the client knows the topic's limit, it refuses only what exceeds that.
+	refused := slices.DeleteFunc(valid, func(e *cloudevent.Parsed) bool { return !errors.Is(e.Err, cloudevent.ErrTooLarge) })
+	if len(refused) == 0 {
+		return nil
+	}
+	limit, err := s.batchLimitOf(ctx, topicOf(name))
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	b.publisher.setBatchLimit(limit)
+	return s.store(b, refused)
+}
+
+// store writes events to the topic of a bus, and sets the error of each.
+func (s *Service) store(b *bus, events []*cloudevent.Parsed) error {
+	if len(events) == 0 {
+		return nil
+	}
+	topic, records := topicOf(b.name), make([]*kgo.Record, len(events))
+	for i, e := range events {
+		records[i] = e.Record(topic)
+	}
+
+	failures, err := b.publisher.write(func(limit int32) (producer, error) { return s.newProducer(topic, limit) }, records)
 	if err != nil {
 		return err
 	}
 
 	accepted := 0
-	for i := range events {
-		if events[i].Err != nil {
-			continue
-		}
-		if events[i].Err = b.refusalFor(failures[records[0]]); events[i].Err == nil {
+	for i, e := range events {
+		if e.Err = b.refusalFor(failures[records[i]]); e.Err == nil {
 			accepted++
 		}
-		records = records[1:]
 	}
-	s.steps.WithLabelValues(name, stepAccepted).Add(float64(accepted))
+	s.steps.WithLabelValues(b.name, stepAccepted).Add(float64(accepted))
 	return nil
 }
 
 // newProducer returns the client of a publisher. It lingers so that a group becomes one batch, and never blocks.
-func (s *Service) newProducer(topic string) (producer, error) {
+func (s *Service) newProducer(topic string, batchLimit int32) (producer, error) {
 	return s.cfg.Clients.Internal(topic+"-publisher",
 		kgo.ProducerLinger(maxGatherTime),
+		kgo.ProducerBatchMaxBytes(batchLimit),
 		kgo.MaxBufferedRecords(maxPendingRecords),
 		kgo.RecordDeliveryTimeout(publishTimeout))
 }

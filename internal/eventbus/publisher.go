@@ -1,6 +1,7 @@
 package eventbus
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -33,6 +34,9 @@ type producer interface {
 	Close()
 }
 
+// opener returns a producer whose batches have at most so many bytes.
+type opener func(batchLimit int32) (producer, error)
+
 // publisher writes the events that this worker accepts to the topic of a bus. It is safe for concurrent use.
 //
 // It uses group commit: while one group of records is on its way, those of further requests gather in the next. A
@@ -42,6 +46,8 @@ type publisher struct {
 	client    producer     // the first event opens it
 	gathering *commitGroup // nil if no group takes records
 	lastDone  <-chan struct{}
+
+	batchLimit int32 // of the topic; 0 until a broker has refused a batch
 
 	pendingBytes, pendingRecords int
 }
@@ -58,7 +64,7 @@ type commitGroup struct {
 
 // write waits until records are durable. The map has the error of each that is not, besides those of other requests.
 // Records may still be stored after an error.
-func (p *publisher) write(open func() (producer, error), records []*kgo.Record) (map[*kgo.Record]error, error) {
+func (p *publisher) write(open opener, records []*kgo.Record) (map[*kgo.Record]error, error) {
 	group, err := p.add(open, records)
 	if err != nil {
 		return nil, err
@@ -69,7 +75,7 @@ func (p *publisher) write(open func() (producer, error), records []*kgo.Record) 
 }
 
 // add puts records into the group that gathers, and begins one if there is none.
-func (p *publisher) add(open func() (producer, error), records []*kgo.Record) (*commitGroup, error) {
+func (p *publisher) add(open opener, records []*kgo.Record) (*commitGroup, error) {
 	size := 0
 	for _, r := range records {
 		size += sizeOf(r)
@@ -82,7 +88,7 @@ func (p *publisher) add(open func() (producer, error), records []*kgo.Record) (*
 		return nil, errBacklog
 	}
 	if p.client == nil {
-		client, err := open()
+		client, err := open(cmp.Or(p.batchLimit, maxBatchBytes))
 		if err != nil {
 			return nil, err
 		}
@@ -137,7 +143,21 @@ func (p *publisher) commit(client producer, group *commitGroup, previous <-chan 
 func (p *publisher) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.closeLocked()
+}
 
+// setBatchLimit makes later records keep to a limit. If it is a new one, the records that wait fail.
+func (p *publisher) setBatchLimit(limit int32) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if limit != cmp.Or(p.batchLimit, maxBatchBytes) {
+		p.batchLimit = limit
+		p.closeLocked()
+	}
+}
+
+func (p *publisher) closeLocked() {
 	if p.client != nil {
 		go p.client.Close()
 		p.client, p.gathering = nil, nil

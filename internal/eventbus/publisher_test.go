@@ -42,7 +42,7 @@ func (heldProducer) Close() {}
 func (h heldProducer) publish(p *publisher, r *kgo.Record) chan error {
 	outcome := make(chan error, 1)
 	go func() {
-		failures, err := p.write(func() (producer, error) { return h, nil }, []*kgo.Record{r})
+		failures, err := p.write(func(int32) (producer, error) { return h, nil }, []*kgo.Record{r})
 		outcome <- errors.Join(err, failures[r])
 	}()
 	synctest.Wait()

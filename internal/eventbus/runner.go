@@ -46,8 +46,19 @@ func (s *Service) runBus(ctx context.Context, b *bus, group string) (err error) 
 	const maxBufferedBytes = 32 << 20
 	const newTopicRetries = 12 // a cluster may take seconds until all its brokers know a new queue
 
+	batchLimit, err := s.batchLimitOf(ctx, deadTopicOf(b.name)) // all topics of a bus are created alike
+	if isTopicMissing(err) {
+		batchLimit = maxBatchBytes
+	} else if err != nil {
+		return err
+	}
+	ofOwnTopics := func(more ...kgo.Opt) []kgo.Opt {
+		return append(more,
+			kgo.MaxBufferedBytes(maxBufferedBytes), kgo.ProducerBatchMaxBytes(batchLimit), kgo.UnknownTopicRetries(newTopicRetries))
+	}
+
 	r := &runner{Service: s, bus: b}
-	r.own, err = s.cfg.Clients.Internal(group, kgo.MaxBufferedBytes(maxBufferedBytes), kgo.UnknownTopicRetries(newTopicRetries))
+	r.own, err = s.cfg.Clients.Internal(group, ofOwnTopics()...)
 	if err != nil {
 		return err
 	}
@@ -58,10 +69,7 @@ func (s *Service) runBus(ctx context.Context, b *bus, group string) (err error) 
 	}
 	defer r.foreign.Close()
 	r.tracer, err = s.cfg.Clients.Internal(group+"-trace",
-		kgo.DefaultProduceTopic(traceTopicOf(b.name)),
-		kgo.MaxBufferedBytes(maxBufferedBytes),
-		kgo.UnknownTopicRetries(newTopicRetries),
-		kgo.ProducerLinger(traceLinger))
+		ofOwnTopics(kgo.DefaultProduceTopic(traceTopicOf(b.name)), kgo.ProducerLinger(traceLinger))...)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package rocketmq
 
 import (
+	"errors"
 	"runtime"
 	"sync"
 	"time"
@@ -65,7 +66,7 @@ type sharedBatch struct {
 	// These are valid when the round is done.
 	baseOffset int64
 	err        error
-	isRefused  bool // one of the records is not valid, and none was appended
+	isRefused  bool // no record was appended, but some may be if they go alone
 }
 
 // sizeInBatch returns about how many bytes a record takes, and rather more.
@@ -178,6 +179,7 @@ func (s *Server) appendRound(r *round) {
 			if b.err = pending.Err(); b.err == nil {
 				b.baseOffset, b.err = pending.Results()[i].BaseOffset, pending.Results()[i].Err
 			}
+			b.isRefused = errors.Is(b.err, store.ErrTooLarge) // the log's segments are too small for the round
 			if b.err == nil {
 				s.countProduced(b.topic, len(b.records), b.bytes)
 			}

@@ -84,3 +84,19 @@ func TestSharedBatchesAreSmallAndTakeTurns(t *testing.T) {
 		t.Errorf("%d batches go to %d partitions, want %d of each", len(r.batches), len(isUsed), partitions)
 	}
 }
+
+func TestMessagesOfARoundThatTheLogRefusesGoAlone(t *testing.T) {
+	h := newHarness(t)
+	r := &round{appended: make(chan struct{}), done: make(chan struct{})}
+	records := []batch.Record{{Value: make([]byte, 1<<19)}}
+	for range 17 { // more than a quarter of a segment
+		r.batches = append(r.batches, &sharedBatch{topic: h.Topics.Get("orders"), records: records})
+	}
+
+	h.appendRound(r)
+	<-r.done
+
+	if b := r.batches[0]; !b.isRefused || len(h.records("orders", 0)) > 0 {
+		t.Errorf("the batch is not to be sent again, and has the error %v", b.err)
+	}
+}

@@ -1,6 +1,7 @@
 package eventbus
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
@@ -31,6 +33,7 @@ var scenarios = map[string]func(t *testing.T, s server, bus string){
 	"replays":  replayCoversItsRangeAndRules,
 	"types":    schemasRefuseEvents,
 	"refusals": badInputIsRefused,
+	"limit":    topicLimitRefusesOnlyEventsThatExceedIt,
 	"deletion": deletedBusLeavesNothing,
 	"renamed":  applyAsksBeforeItDropsEvents,
 	"text":     textReachesASink,
@@ -282,6 +285,39 @@ func schemasRefuseEvents(t *testing.T, s server, bus string) {
 	if f := result.Failures; err != nil || len(f) != 2 || f[0].Status != 422 || !strings.Contains(f[0].Message, "/total") {
 		t.Errorf("got %+v, %v", result, err)
 	}
+}
+
+func topicLimitRefusesOnlyEventsThatExceedIt(t *testing.T, s server, bus string) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Broker))
+	must(t, err)
+	defer client.Close()
+	setLimit := func(limit string) {
+		change := []kadm.AlterConfig{{Name: "max.message.bytes", Value: &limit}}
+		_, err := kadm.NewClient(client).AlterTopicConfigs(t.Context(), change, "bus."+bus)
+		must(t, err)
+	}
+	sized := func(texts int) string { // it can't be compressed
+		var data strings.Builder
+		for range texts {
+			data.WriteString(rand.Text())
+		}
+		return event("1", "order", `"`+data.String()+`"`)
+	}
+	batch := "[" + sized(1000)
+	for range 100 {
+		batch += "," + sized(20)
+	}
+	answers := func(status int, refusals int) func() bool {
+		return func() bool {
+			got, text, _ := s.send("POST", "/buses/"+bus+"/events", batch+"]", batched...)
+			return got == status && strings.Count(text, `"status":413`) == refusals
+		}
+	}
+
+	setLimit("10000")
+	testenv.Eventually(t, patience, "only the large event is refused", answers(207, 1))
+	setLimit("100000")
+	testenv.Eventually(t, patience, "all events are accepted", answers(202, 0))
 }
 
 func badInputIsRefused(t *testing.T, s server, bus string) {
