@@ -93,7 +93,9 @@ func (r *Receiver) compareFilter() {
 		return
 	}
 	use := filterUse{xxhash.Sum64String(request.ID), xxhash.Sum64String(request.FilterText)}
-	if last, exists := g.filters[request.Topic.ID]; exists && last.member != use.member && last.filter != use.filter && len(g.members) > 1 {
+	last, exists := g.filters[request.Topic.ID]
+	isConflict := exists && last.member != use.member && last.filter != use.filter
+	if isConflict && len(g.members) > 1 {
 		g.coordinator.filterLog.Log(g.coordinator.log, slog.LevelWarn, "the consumers of a group have different filters, so each "+
 			"drops messages that another one wants: give them the same filter, or groups of their own",
 			"group", g.id, "topic", request.Topic.Name)

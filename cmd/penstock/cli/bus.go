@@ -60,7 +60,8 @@ func (f *busFile) keepOmitted(present api.Bus) {
 func (s *session) applyBusCommand() *cobra.Command {
 	command := &cobra.Command{Use: "apply -f FILE", Short: "Create or change a bus and its rules", Args: cobra.NoArgs}
 	path := command.Flags().StringP("file", "f", "", "`file` in YAML or JSON, or - for standard input")
-	prunes := command.Flags().Bool("prune", false, "remove the settings and rules that the file does not have, and what waits for their targets")
+	prunes := command.Flags().Bool("prune", false,
+		"remove the settings and rules that the file does not have, and what waits for their targets")
 	_ = command.MarkFlagRequired("file") // it exists
 	s.addYesFlag(command)
 

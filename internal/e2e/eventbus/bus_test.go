@@ -27,6 +27,7 @@ var scenarios = map[string]func(t *testing.T, s server, bus string){
 	"targets":  eventsReachAllKindsOfTargets,
 	"retries":  failuresAreRetriedAndThenBuried,
 	"isolated": hangingWebhookDelaysNoOther,
+	"bodies":   largeBodiesLimitTheCallsAtATime,
 	"sources":  topicsFeedTheBus,
 	"inbound":  signedWebhooksAreAccepted,
 	"loops":    loopsEndAsDeadLetters,
@@ -148,6 +149,34 @@ func failuresAreRetriedAndThenBuried(t *testing.T, s server, bus string) {
 	if c := hook.await(t, 4)["broken"]; c.body != "2" || c.Get("Ce-Penstockreplay") != "again" {
 		t.Errorf("the replay has sent %v", c)
 	}
+}
+
+func largeBodiesLimitTheCallsAtATime(t *testing.T, s server, bus string) {
+	const events, surelyFit, atMostFit = 24, 12, 16
+	var calls atomic.Int64
+	release := make(chan struct{})
+	hook, marker := newReceiver(t, func(_ http.ResponseWriter, r *http.Request) int {
+		calls.Add(1)
+		select {
+		case <-release:
+		case <-r.Context().Done():
+		}
+		return 200
+	}), newReceiver(t, nil)
+	s.putRule(t, bus, "all", `{"type": ["order"]}`,
+		`{"held": `+hook.target(`"timeout_ms": 60000`, `"concurrency": 64`)+`, "marker": `+marker.target()+`}`)
+
+	for i := range events {
+		s.publish(t, bus, event(fmt.Sprint(i), "order", `"`+strings.Repeat("x", 1_000_000)+`"`))
+	}
+	marker.await(t, events)
+	testenv.Eventually(t, patience, "the webhook is called", func() bool { return calls.Load() >= surelyFit })
+
+	if n := calls.Load(); n > atMostFit {
+		t.Errorf("%d calls of 1 MB run at a time", n)
+	}
+	close(release)
+	hook.await(t, events)
 }
 
 func hangingWebhookDelaysNoOther(t *testing.T, s server, bus string) {
