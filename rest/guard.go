@@ -97,6 +97,7 @@ func (g *guardedCall) admit() error {
 	case conn == nil:
 	case g.isLoggedIn:
 		conn.ticket.EndLogin()
+	case isFromPublisher(g.c.Request): // of a webhook; a wrong signature closes the connection
 	case !conn.anonymousCalls.Allow():
 		s.countRefusal(tooFastAnonymous)
 		return conn.anonymousCalls.Wait(g.c.Request.Context())

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/time/rate"
 
@@ -55,7 +56,7 @@ type router struct {
 type handover struct {
 	event  cloudevent.Event
 	target *target
-	topic  string
+	record *kgo.Record
 	began  time.Time
 	err    error
 }
@@ -210,7 +211,7 @@ func (r *router) handOver(ctx context.Context, e cloudevent.Event, t *target, ca
 	if cause != nil {
 		r.failures = append(r.failures, failure{event: e, target: t, cause: cause})
 	} else {
-		h := &handover{event: e, target: t, topic: record.Topic, began: time.Now()}
+		h := &handover{event: e, target: t, record: record, began: time.Now()}
 		r.unsettled, r.unsettledBytes = append(r.unsettled, h), r.unsettledBytes+len(record.Value)
 		r.writes.start(r.producing, r.clientFor(t), record, &h.err)
 	}
@@ -283,6 +284,13 @@ func (r *router) settle(ctx context.Context) error {
 	}
 
 	for _, h := range r.unsettled {
+		if isRefusalOfBatch(h.err) { // perhaps because of another record
+			r.writes.start(r.producing, r.clientFor(h.target), h.record, &h.err)
+			if err := r.writes.await(ctx); err != nil {
+				return err
+			}
+		}
+
 		switch {
 		case h.err == nil && h.target.queue != "":
 			r.trace(h.event, h.target, api.BusStep{Step: stepQueued, Time: h.began})
@@ -299,12 +307,19 @@ func (r *router) settle(ctx context.Context) error {
 	return err
 }
 
+// isRefusalOfBatch reports whether a broker has refused a record batch for its size or for one of its records. The client
+// then also fails the later records for that partition.
+func isRefusalOfBatch(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) || errors.Is(err, kerr.InvalidRecord)
+}
+
 func (r *router) noteFailure(h *handover) {
-	cause := fmt.Errorf("writing to topic %s: %w", h.topic, h.err)
+	topic := h.record.Topic
+	cause := fmt.Errorf("writing to topic %s: %w", topic, h.err)
 	r.failures = append(r.failures, failure{event: h.event, target: h.target, attempts: 1, cause: cause})
 
-	if isTopicMissing(h.err) && r.missingSince[h.topic].Before(h.began) {
-		r.missingSince[h.topic] = time.Now()
-		r.clientFor(h.target).PurgeTopicsFromProducing(h.topic) // or it would not accept a new topic of this name
+	if isTopicMissing(h.err) && r.missingSince[topic].Before(h.began) {
+		r.missingSince[topic] = time.Now()
+		r.clientFor(h.target).PurgeTopicsFromProducing(topic) // or it would not accept a new topic of this name
 	}
 }

@@ -24,7 +24,12 @@ func TestACLsLimitBusesAndTheirRules(t *testing.T) {
 	acl("add", "--allow", "--bus", "shop", "--op", "all")
 
 	s.expect(t, 401, "POST", "/buses/bank/events", "1", binary("1")...)
-	s.expect(t, 202, "POST", "/buses/bank/webhooks/in", "{}", "X-Webhook-Token", "t0ken")
+	for range 60 { // more than a connection without a login may send at once
+		s.expect(t, 202, "POST", "/buses/bank/webhooks/in", "{}", "X-Webhook-Token", "t0ken")
+	}
+	if !strings.Contains(admin.expect(t, 200, "GET", "/metrics", ""), `reason="request_rate_before_login"} 0`) {
+		t.Error("signed requests were held back")
+	}
 	ann.expect(t, 404, "POST", "/buses/bank/events", "1", binary("1")...)
 	ann.expect(t, 403, "PUT", "/buses/bank", "{}")
 	ann.expect(t, 403, "PUT", "/buses/shop", `{"sources": ["payments"]}`)

@@ -35,6 +35,7 @@ var scenarios = map[string]func(t *testing.T, s server, bus string){
 	"types":    schemasRefuseEvents,
 	"refusals": badInputIsRefused,
 	"limit":    topicLimitRefusesOnlyEventsThatExceedIt,
+	"strict":   targetTopicRefusesOnlyTheEventsThatItMust,
 	"deletion": deletedBusLeavesNothing,
 	"renamed":  applyAsksBeforeItDropsEvents,
 	"text":     textReachesASink,
@@ -347,6 +348,28 @@ func topicLimitRefusesOnlyEventsThatExceedIt(t *testing.T, s server, bus string)
 	testenv.Eventually(t, patience, "only the large event is refused", answers(207, 1))
 	setLimit("100000")
 	testenv.Eventually(t, patience, "all events are accepted", answers(202, 0))
+}
+
+func targetTopicRefusesOnlyTheEventsThatItMust(t *testing.T, s server, bus string) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Broker))
+	must(t, err)
+	defer client.Close()
+	settings := map[string]*string{"cleanup.policy": new("compact"), "max.message.bytes": new("1000")}
+	_, err = kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, settings, "strict")
+	must(t, err)
+	s.putRule(t, bus, "all", `{"type": ["order"]}`, `{"t": {"topic": "strict"}}`)
+
+	events := []string{event("keyless", "order", "1")}
+	for i := range 30 {
+		events = append(events, `{"subject":"`+rand.Text()+`",`+event(fmt.Sprint(i), "order", `"`+rand.Text()+`"`)[1:])
+	}
+	s.publish(t, bus, events...)
+
+	missing := 30
+	s.consume(t, "strict", func(*kgo.Record) bool { missing--; return missing == 0 })
+	if letters := s.awaitDeadLetters(t, bus, 1); len(letters) != 1 || !strings.Contains(string(letters[0].Event), "keyless") {
+		t.Errorf("the dead letters are %+v", letters)
+	}
 }
 
 func badInputIsRefused(t *testing.T, s server, bus string) {

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -300,6 +301,28 @@ func TestLoopClosesTheConnectionOfASilentClient(t *testing.T) {
 		_, _ = readResponse(in) // on a busy machine, even that may be too late
 		expectClosed(t, in)
 	}
+}
+
+func TestIdleTimeDoesNotCountForTheNextRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, conn := net.Pipe()
+		defer client.Close()
+		s := New(&http.Server{Handler: http.HandlerFunc(echo), IdleTimeout: time.Minute}, nil)
+		go newLoop(s, conn).run(httptest.NewRequest(http.MethodPost, "/events", nil))
+		in := bufio.NewReader(client)
+		_, err := readResponse(in)
+		must(t, err)
+
+		for _, piece := range []string{"POST /events HTTP/1.1\r\nHost: example.com\r\n", "Content-Length: 0\r\n\r\n"} {
+			time.Sleep(50 * time.Second)
+			_, err = io.WriteString(client, piece)
+			must(t, err)
+		}
+
+		if got, err := readResponse(in); !strings.HasPrefix(got, "200 ") {
+			t.Errorf("the response is %q, %v", got, err)
+		}
+	})
 }
 
 func sendOnNewConnection(t *testing.T, s *testServer, text string) *bufio.Reader {

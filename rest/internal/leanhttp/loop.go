@@ -20,6 +20,8 @@ type loop struct {
 	body     body
 	response response
 
+	extendedAt time.Time // when the deadline was last set
+
 	mu     sync.Mutex
 	isIdle bool // it waits for the first bytes of a request
 }
@@ -89,7 +91,7 @@ func (l *loop) serve(r *http.Request) error {
 	if err := l.extendDeadline(); err != nil {
 		return err
 	}
-	if _, err := l.conn.Write(l.response.encode(time.Now())); err != nil {
+	if _, err := l.conn.Write(l.response.encode(l.extendedAt)); err != nil {
 		return err
 	}
 	if l.response.closesConnection() {
@@ -99,7 +101,8 @@ func (l *loop) serve(r *http.Request) error {
 }
 
 func (l *loop) extendDeadline() error {
-	return l.conn.SetDeadline(time.Now().Add(l.server.IdleTimeout))
+	l.extendedAt = time.Now()
+	return l.conn.SetDeadline(l.extendedAt.Add(l.server.IdleTimeout))
 }
 
 // awaitRequest waits for the first bytes of a request, unless the server stops. Like net/http, it skips the line ends that
@@ -112,8 +115,15 @@ func (l *loop) awaitRequest() error {
 		return err
 	}
 	first, err := l.in.Peek(4)
+	if err != nil {
+		return err
+	}
 	_, _ = l.in.Discard(len(first) - len(bytes.TrimLeft(first, "\r\n"))) // they are there
-	return err
+
+	if time.Since(l.extendedAt) > l.server.IdleTimeout/10 { // the idle time does not count for the request
+		return l.extendDeadline()
+	}
+	return nil
 }
 
 func (l *loop) setIdle(isIdle bool) {
