@@ -33,7 +33,7 @@ type Restore struct {
 	IsNewCluster bool // the directory gets another cluster id
 
 	// Repair is called if the backup was made from a damaged log, or if tiered storage has lost objects, to repair the
-	// data directory. nil: such a source is refused.
+	// data directory. nil: such a source is refused, unless an earlier restore has given up those objects.
 	Repair func() error
 
 	// Prepare is called with a broker that runs on the restored data, without listeners. It may be nil.
@@ -85,13 +85,15 @@ func (r Restore) runFromTier(ctx context.Context, log *slog.Logger) (Restored, e
 
 	var restored Restored
 	fromTier := tiered.Restore{Store: objects, Path: r.DataDir, AcceptsDamage: r.Repair != nil, Undo: r.removeData}
+	if fromTier.Repair = r.Repair; r.Repair == nil {
+		fromTier.Repair = func() error {
+			log.Warn("repeating the repair of an earlier restore with --repair: what that has given up stays lost")
+			_, err := Repair(ctx, r.DataDir, log)
+			return err
+		}
+	}
 	fromTier.Finish = func(asOf time.Time) (err error) {
-		if r.Repair != nil { // also for what an earlier restore has given up
-			err = r.Repair()
-		}
-		if err == nil {
-			restored, err = r.finish(ctx, Restored{Time: asOf}, log)
-		}
+		restored, err = r.finish(ctx, Restored{Time: asOf}, log)
 		return err
 	}
 

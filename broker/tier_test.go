@@ -236,6 +236,59 @@ func TestARestoreHasWhatTheOldBrokerUploadsMeanwhile(t *testing.T) {
 	checkBulky(t, startBroker(t, dir, settings), "events", 20)
 }
 
+func TestWhatARestoreHasGivenUpNeedsNoSecondRepair(t *testing.T) {
+	tier.In(t, tier.Full)
+	folder := t.TempDir()
+	settings := tierSettings("file://" + folder)
+	old := startBroker(t, t.TempDir(), settings)
+	createTopic(t, old, "events", 1)
+	produceBulky(t, old, "events", 0, 900, time.Now())
+	stopBroker(t, old)
+	removeObjectsWith(t, folder, bulkyValue(400))
+
+	dir := t.TempDir()
+	withRepair := Restore{Tier: settings, DataDir: dir, Repair: func() error {
+		_, err := Repair(t.Context(), dir, discardLogs())
+		return err
+	}}
+	if restored, err := withRepair.Run(t.Context(), discardLogs()); err != nil || len(restored.Damage) == 0 {
+		t.Fatalf("the restore with a repair returns %+v, %v", restored, err)
+	}
+
+	for range 2 {
+		if status, err := VerifyTier(t.Context(), settings); err != nil || len(status.Damage) > 0 {
+			t.Fatalf("verify returns %+v, %v", status, err)
+		}
+		dir = t.TempDir()
+		restored, err := Restore{Tier: settings, DataDir: dir}.Run(t.Context(), discardLogs())
+		if err != nil || !restored.MayHaveLost {
+			t.Fatalf("a later restore returns %+v, %v", restored, err)
+		}
+	}
+	b := startBroker(t, dir, settings)
+	if end := offsetOf(t, "events")(newAdmin(t, b).ListEndOffsets(t.Context(), "events")); end != 900 {
+		t.Errorf("the topic ends at %d", end)
+	}
+	stopBroker(t, b)
+	if _, err := (Restore{Tier: settings, DataDir: t.TempDir()}).Run(t.Context(), discardLogs()); err != nil {
+		t.Errorf("after a start the restore returns %v", err)
+	}
+}
+
+// removeObjectsWith removes the files of a folder that hold a value.
+func removeObjectsWith(t *testing.T, folder string, value []byte) {
+	t.Helper()
+	names, err := disk.OS{}.List(folder)
+	for _, name := range names {
+		if content, _ := os.ReadFile(filepath.Join(folder, name)); bytes.Contains(content, value) {
+			err = errors.Join(err, os.Remove(filepath.Join(folder, name)))
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestABrokerWorksWhileItsFolderIsMissing(t *testing.T) {
 	tier.In(t, tier.Full)
 	folder := filepath.Join(t.TempDir(), "mounted")

@@ -24,6 +24,10 @@ type Restore struct {
 	// AcceptsDamage gives up what is in damaged or missing objects: the commits after them, or their segments.
 	AcceptsDamage bool
 
+	// Repair repairs the directory before Finish. It is called if AcceptsDamage is set, or if the object store still is as
+	// an earlier restore with a repair has left it. It may be nil.
+	Repair func() error
+
 	// Finish is called when the directory has its logs as of a time, before anything is written to the object store. If the
 	// old broker uploads more meanwhile, Undo has to empty the directory, and Finish is called once more.
 	Finish func(asOf time.Time) error
@@ -80,7 +84,11 @@ func (r Restore) Run(ctx context.Context, logger *slog.Logger) (Restored, error)
 func (r Restore) fill(
 	ctx context.Context, b bucket, s *state, damage []error, token string, logger *slog.Logger,
 ) (*commit, []error, error) {
-	if err := s.meta.WriteRestoredTo(r.Options, r.Path, s.head.time); err != nil {
+	meta, repeatsRepair := s.meta, r.Repair != nil && s.awaitsRepair()
+	if repeatsRepair {
+		meta.AcceptedLossEnd = 0 // otherwise the repair would take its work for done
+	}
+	if err := meta.WriteRestoredTo(r.Options, r.Path, s.head.time); err != nil {
 		return nil, nil, err
 	}
 	dir, err := datadir.Open(r.Path, r.Options, logger, nil)
@@ -93,13 +101,39 @@ func (r Restore) fill(
 	if err == nil {
 		err = (&runs{Format: runsFormat, Runs: []run{{Token: token}}}).save(dir)
 	}
-	if err == nil {
-		c.meta, err = json.Marshal(dir.Meta)
-	}
+	meta = dir.Meta
 	if err = errors.Join(err, dir.Close()); err != nil {
 		return nil, nil, err
 	}
+
+	if repeatsRepair || r.Repair != nil && r.AcceptsDamage {
+		// The commit keeps the history of its packs, so that the first start uploads what the repair has changed.
+		if meta.AcceptedLossEnd, err = r.repair(logger); err != nil {
+			return nil, nil, err
+		}
+	}
+	if c.meta, err = json.Marshal(meta); err != nil {
+		return nil, nil, err
+	}
 	return c, damage, r.Finish(s.head.time)
+}
+
+// repair repairs the directory, and returns the position below which it accepts that records are missing.
+func (r Restore) repair(logger *slog.Logger) (acceptedLossEnd int64, err error) {
+	if err := r.Repair(); err != nil {
+		return 0, err
+	}
+	dir, err := datadir.OpenExisting(r.Path, r.Options, logger)
+	if err != nil {
+		return 0, err
+	}
+	return dir.Meta.AcceptedLossEnd, dir.Close()
+}
+
+// awaitsRepair reports whether a repair has accepted the losses of exactly this log. Its changes are only on the disk of
+// that restore until a broker starts there, so another restore has to repeat them.
+func (s *state) awaitsRepair() bool {
+	return s.meta.AcceptedLossEnd > 0 && s.meta.AcceptedLossEnd == s.packs.ends()[commitlog.StoreMain]
 }
 
 // wasStopped reports whether the state is that of a broker which has stopped, and has not been seen since.
