@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -27,16 +28,11 @@ func StopConnectors(ctx context.Context, clients *kafka.Clients, configTopic str
 // StopAll pauses the pipelines and stops the other connectors of a group that has no workers. It is for a broker that was
 // restored.
 func StopAll(ctx context.Context, clients *kafka.Clients, configTopic string, log *slog.Logger) (stopped Stopped, err error) {
-	admin, err := clients.Admin("admin", nil)
+	exists, err := hasTopic(ctx, clients, configTopic)
 	if err != nil {
 		return stopped, err
 	}
-	defer admin.Close()
-	existing, err := admin.ListTopics(ctx)
-	if err != nil {
-		return stopped, err
-	}
-	if !existing.Has(configTopic) {
+	if !exists {
 		return stopped, fmt.Errorf("there is no topic %s, which config.storage.topic names", configTopic)
 	}
 
@@ -79,6 +75,38 @@ func StopAll(ctx context.Context, clients *kafka.Clients, configTopic string, lo
 		}
 	}
 	return stopped, nil
+}
+
+// SealingKeyIDs returns the ids of the keys with which secrets are sealed, for each connector that has any. There are none
+// if the config topic does not exist.
+func SealingKeyIDs(ctx context.Context, clients *kafka.Clients, configTopic string, log *slog.Logger) (map[string][]string, error) {
+	if exists, err := hasTopic(ctx, clients, configTopic); err != nil || !exists {
+		return nil, err
+	}
+	configs, err := topics.OpenConfig(ctx, clients, kafka.TopicSpec{Name: configTopic}, log, topics.ConfigListener{})
+	if err != nil {
+		return nil, err
+	}
+	defer configs.Close()
+
+	byConnector := map[string][]string{}
+	configs.Each(func(name string, config map[string]string, _ int) {
+		if ids := providers.SealingKeyIDs(config); len(ids) > 0 {
+			byConnector[name] = ids
+		}
+	})
+	return byConnector, nil
+}
+
+func hasTopic(ctx context.Context, clients *kafka.Clients, name string) (bool, error) {
+	admin, err := clients.Admin("admin", nil)
+	if err != nil {
+		return false, err
+	}
+	defer admin.Close()
+
+	existing, err := admin.ListTopics(ctx)
+	return existing.Has(name), err
 }
 
 // skipSchemaIDsOfLostHistory keeps the registry from giving ids again that it gave after the backup from which the broker

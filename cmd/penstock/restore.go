@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,8 +91,9 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 		r.dataDir = s.get("data-dir", defaultDataDir)
 	}
 
+	var keyring *providers.Keyring
 	if r.keyFile != "" {
-		if _, err := providers.ReadKeyring(r.keyFile); err != nil {
+		if keyring, err = providers.ReadKeyring(r.keyFile); err != nil {
 			return fmt.Errorf("checking --key-file: %w", err)
 		}
 	}
@@ -100,12 +102,10 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 	if r.repairs {
 		restore.Repair = func() error { return repairLog(ctx, out, log, r.dataDir) }
 	}
-	var stopped worker.Stopped
-	if !r.startsConnectors {
-		restore.Prepare = func(b *broker.Broker) (err error) {
-			stopped, err = stopConnectors(ctx, b, s, log)
-			return err
-		}
+	var prepared preparation
+	restore.Prepare = func(b *broker.Broker) (err error) {
+		prepared, err = r.prepare(ctx, b, s.workerValue("config.storage.topic"), keyring, log)
+		return err
 	}
 
 	if r.tierURL == "" {
@@ -113,7 +113,7 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 		if err != nil {
 			return fmt.Errorf("restoring %s: %w", r.backup, err)
 		}
-		r.report(out, restored, stopped)
+		r.report(out, restored, prepared)
 		return nil
 	}
 
@@ -131,7 +131,7 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 	if err != nil {
 		return fmt.Errorf("restoring from tiered storage: %w", err)
 	}
-	r.report(out, restored, stopped)
+	r.report(out, restored, prepared)
 	return r.reportTier(out, restored, s)
 }
 
@@ -158,23 +158,64 @@ func (r *restoreTool) reportTier(out io.Writer, restored broker.Restored, s *set
 		restored.Time.Format(time.RFC3339), time.Since(restored.Time).Round(time.Second))
 }
 
-func stopConnectors(ctx context.Context, b *broker.Broker, s *settings, log *slog.Logger) (worker.Stopped, error) {
+// preparation is what a restore has found out about the connectors.
+type preparation struct {
+	stopped    worker.Stopped
+	withoutKey []string // the connectors with secrets whose key is not in --key-file
+}
+
+// prepare checks the keyring, unless that is nil, and stops the connectors of a restored broker.
+func (r *restoreTool) prepare(
+	ctx context.Context, b *broker.Broker, configTopic string, keyring *providers.Keyring, log *slog.Logger,
+) (p preparation, err error) {
 	clients, err := kafka.New(kafka.Config{
 		Bootstrap: []string{b.AdvertisedAddr()},
 		Dialer:    func(ctx context.Context, _, _ string) (net.Conn, error) { return b.Dial(ctx, "restore") },
 	}, log)
 	if err != nil {
-		return worker.Stopped{}, err
+		return p, err
 	}
 
-	stopped, err := worker.StopAll(ctx, clients, s.workerValue("config.storage.topic"), log)
-	if err != nil {
-		return stopped, fmt.Errorf("stopping the connectors: %w; give the server's --config, or --start-connectors", err)
+	if keyring != nil {
+		keyIDs, err := worker.SealingKeyIDs(ctx, clients, configTopic, log)
+		if err != nil {
+			return p, fmt.Errorf("reading the connectors to check --key-file: %w", err)
+		}
+		if p.withoutKey, err = r.checkKeys(keyring, keyIDs); err != nil {
+			return p, err
+		}
 	}
-	return stopped, nil
+
+	if !r.startsConnectors {
+		if p.stopped, err = worker.StopAll(ctx, clients, configTopic, log); err != nil {
+			return p, fmt.Errorf("stopping the connectors: %w; give the server's --config, or --start-connectors", err)
+		}
+	}
+	return p, nil
 }
 
-func (r *restoreTool) report(out io.Writer, restored broker.Restored, stopped worker.Stopped) {
+// checkKeys returns the sorted names of the connectors that need a key which the keyring lacks. It returns an error only if
+// the keyring has none of the keys, since the old server too may have lacked some after a rotation.
+func (r *restoreTool) checkKeys(keyring *providers.Keyring, keyIDs map[string][]string) (withoutKey []string, err error) {
+	hasAny := false
+	for connector, ids := range keyIDs {
+		hasAny = hasAny || slices.ContainsFunc(ids, keyring.HasKey)
+		if slices.ContainsFunc(ids, func(id string) bool { return !keyring.HasKey(id) }) {
+			withoutKey = append(withoutKey, connector)
+		}
+	}
+	slices.Sort(withoutKey)
+
+	if len(withoutKey) > 0 && !hasAny {
+		first := withoutKey[0]
+		return nil, fmt.Errorf("--key-file %s opens none of the sealed secrets: those of connector %q need the key %s. "+
+			"Give the old server's keys/secrets.key, or its secrets.key.file. If that is lost, restore without --key-file, "+
+			"and set the secrets again", r.keyFile, first, keyIDs[first][0])
+	}
+	return withoutKey, nil
+}
+
+func (r *restoreTool) report(out io.Writer, restored broker.Restored, prepared preparation) {
 	fmt.Fprintf(out, "%s now holds cluster %s as of %s.\n", r.dataDir, restored.ClusterID, restored.Time.Format(time.RFC3339))
 	fmt.Fprintln(out, "Users, passwords and ACLs are those of that time, too: repeat later changes.")
 
@@ -183,6 +224,13 @@ func (r *restoreTool) report(out io.Writer, restored broker.Restored, stopped wo
 			"5 minutes after its start: %q\nTo have time to raise it, start with a larger broker.log.retention.check.interval.ms.\n",
 			topics)
 	}
+	if len(prepared.withoutKey) > 0 {
+		fmt.Fprintf(out, "%s lacks the key for the secrets of the connectors %q.\n"+
+			"Add that key as a further line to the server's key file before the start, or set those secrets again.\n",
+			r.keyFile, prepared.withoutKey)
+	}
+
+	stopped := prepared.stopped
 	if len(stopped.Pipelines)+len(stopped.Connectors) > 0 {
 		fmt.Fprintln(out, "These were running, and are stopped now. Start the server, and then those that you want:")
 	}

@@ -223,6 +223,22 @@ func HasSealed(cfg map[string]string) bool {
 	return false
 }
 
+// SealingKeyIDs returns the sorted ids of the keys with which the secrets of a configuration are sealed.
+func SealingKeyIDs(cfg map[string]string) (ids []string) {
+	for key, value := range cfg {
+		for _, groups := range sealedReference.FindAllStringSubmatch(key+" "+value, -1) {
+			ids = append(ids, groups[1])
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// HasKey reports whether the keyring has the key with an id.
+func (k *Keyring) HasKey(id string) bool {
+	return k != nil && slices.ContainsFunc(k.keys, func(key sealingKey) bool { return key.id == id })
+}
+
 // HasLiteralSecrets reports whether Seal would change a configuration.
 func HasLiteralSecrets(cfg map[string]string, keys *connectapi.ConfigDef) bool {
 	for key, value := range cfg {
