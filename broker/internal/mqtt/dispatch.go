@@ -174,13 +174,18 @@ func (s *Server) dispatchAll() {
 	const maxWaiting = 1000 // during a long backlog; the others give up by themselves
 	var waiting []latch
 	for {
+		isTick := false
 		select {
 		case <-s.draining.Done():
 			return
 		case <-ss.work:
 		case <-ticks.C:
+			isTick = true
 		}
 		s.findSources(func(string, queue.ID) int64 { return 0 })
+		if isTick {
+			s.releaseStaleReservations()
+		}
 
 		ss.mu.Lock()
 		news := slices.Collect(maps.Keys(ss.news))
@@ -306,6 +311,7 @@ func (s *Server) dispatch(src *source, messages []*message, position int64) {
 	}
 
 	src.position = position
+	s.retained.releaseBefore(src.queue, position)
 	put(&s.unstored.moved, src, struct{}{})
 	if s.unstored.size >= maxUnstoredBytes {
 		s.store(nil)

@@ -54,7 +54,9 @@ type part struct {
 	topic     string
 	batches   []*batch.Builder
 	lastBytes int
-	changes   changes // that are applied only if the messages are stored
+	changes   changes  // that are applied only if the messages are stored
+	reserved  []uint64 // see retainedSizes.reserve
+	end       int64    // the offset after its messages, once they are stored
 	err       error
 }
 
@@ -118,13 +120,14 @@ func (j *journal) answer(a answer, c changes) *commit {
 
 // publication is a message on its way into the journal.
 type publication struct {
-	topic   string
-	queue   queue.ID
-	record  batch.Record
-	size    int
-	changes changes
-	isWill  bool
-	answer  answer // without a connection: there is none
+	topic    string
+	queue    queue.ID
+	record   batch.Record
+	size     int
+	changes  changes
+	reserved []uint64 // see retainedSizes.reserve
+	isWill   bool
+	answer   answer // without a connection: there is none
 }
 
 // publish adds a message, which it copies. It also reports whether the caller should wait until the commit is taken.
@@ -148,6 +151,7 @@ func (j *journal) publish(p *publication) (_ *commit, isFull bool, err error) {
 	own.batches[len(own.batches)-1].Add(p.record)
 	own.lastBytes += p.size
 	own.changes = append(own.changes, p.changes...)
+	own.reserved = append(own.reserved, p.reserved...)
 
 	if p.answer.conn != nil {
 		p.answer.part = own
@@ -193,6 +197,7 @@ func (j *journal) run() {
 		if !j.append(c) {
 			return
 		}
+		j.server.settleReservations(c.parts)
 		j.server.answer(c.answers)
 		c.parts, c.records, c.answers = nil, nil, nil // connections keep the commit
 		c.done.set()
@@ -278,7 +283,8 @@ func (j *journal) noteResults(entries []store.Entry, owners []*part, pending *st
 		}
 		p, err, count := owners[i], pending.Err(), int(e.Batch.Count())
 		if err == nil {
-			err = pending.Results()[i].Err
+			result := pending.Results()[i]
+			err, p.end = result.Err, result.BaseOffset+int64(count)
 		}
 		i++
 

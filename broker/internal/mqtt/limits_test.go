@@ -5,12 +5,15 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
+	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -55,6 +58,62 @@ func TestExpiredRetainedMessagesGiveTheirRoomBack(t *testing.T) {
 	c.subscribe(1, "+").expectMessages("long x 1r")
 	if keys := h.countKeys(keyRetained); keys != 1 {
 		t.Errorf("%d messages are stored", keys)
+	}
+}
+
+func TestABurstOfRetainedMessagesIsRefusedBeyondTheLimit(t *testing.T) {
+	h := newHarness(t, func(h *harness) { h.cfg.MaxRetainedBytes = 1000 })
+	c, payload := h.connect(v5, hello{}), strings.Repeat("x", 400)
+	var burst []byte
+	for _, name := range []string{"a", "a", "a", "b", "c", "b", "d"} {
+		p := packet.Publish{Topic: name, Payload: []byte(payload), QoS: 1, IsRetained: true, PacketID: c.nextID()}
+		burst = p.AppendTo(burst, v5)
+	}
+
+	c.write(burst)
+
+	for i, want := range []packet.Reason{0, 0, 0, 0, packet.QuotaExceeded, 0, packet.QuotaExceeded} {
+		if got := c.expect(packet.TypePubAck); got.reason != want {
+			t.Errorf("PUBACK %d has %v, want %v", i, got.reason, want)
+		}
+	}
+	c.subscribe(1, "+").expectMessages("a "+payload+" 1r", "b "+payload+" 1r")
+	c.expectNothing()
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r := &h.retained; r.reserved != 0 || len(r.reservations)+len(r.undispatched) > 0 {
+		t.Errorf("reservations are left: %+v", r)
+	}
+}
+
+func TestARetainedMessageThatIsNotStoredGivesItsRoomBack(t *testing.T) {
+	h := newHarness(t, func(h *harness) { h.cfg.MaxRetainedBytes = 1000 })
+	c := h.connect(v5, hello{})
+	h.disk.SetFault(func(disk.Op, string) error { return syscall.EIO })
+
+	if reason := c.send(packet.Publish{Topic: "a", Payload: make([]byte, 800), QoS: 1, IsRetained: true}); !reason.IsFailure() {
+		t.Fatalf("the PUBACK has %v", reason)
+	}
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.retained.hasRoom("b", 800, h.config.MaxRetainedBytes) {
+		t.Error("the room is still taken")
+	}
+}
+
+func TestARetainedMessageOfADeletedTopicGivesItsRoomBack(t *testing.T) {
+	const deleted queue.ID = 1000
+	h := newHarness(t, func(h *harness) { h.cfg.MaxRetainedBytes = 1000 })
+	reserved := h.reserveRetained(&packet.Publish{Topic: "a", Payload: make([]byte, 800)})
+	h.settleReservations(map[queue.ID]*part{deleted: {reserved: reserved, end: 1}})
+
+	h.releaseStaleReservations()
+
+	c := h.connect(v5, hello{})
+	if reason := c.send(packet.Publish{Topic: "b", Payload: make([]byte, 800), QoS: 1, IsRetained: true}); reason != 0 {
+		t.Errorf("the PUBACK has %v", reason)
 	}
 }
 

@@ -113,9 +113,6 @@ func (c *conn) store(p *packet.Publish, a answer) *packet.Error {
 	if refusal != nil {
 		return refusal
 	}
-	if p.IsRetained && len(p.Payload) > 0 && !s.hasRoomToRetain(p) {
-		return packet.Errorf(packet.QuotaExceeded, "the retained messages take mqtt.retained.max.bytes")
-	}
 
 	var sender sessionNumber
 	if c.namesSender {
@@ -124,6 +121,11 @@ func (c *conn) store(p *packet.Publish, a answer) *packet.Error {
 	publication, refusal := s.newPublication(p, route, c.headers[:0], sender)
 	if refusal != nil {
 		return refusal
+	}
+	if p.IsRetained && len(p.Payload) > 0 {
+		if publication.reserved = s.reserveRetained(p); publication.reserved == nil {
+			return packet.Errorf(packet.QuotaExceeded, "the retained messages take mqtt.retained.max.bytes")
+		}
 	}
 	if publication.answer = a; p.QoS == 2 && c.session.isPersistent {
 		publication.changes.set(c.session.number.key(ofReceived).packet(p.PacketID), nil)
@@ -135,6 +137,9 @@ func (c *conn) store(p *packet.Publish, a answer) *packet.Error {
 	}
 	clear(c.headers) // they point into the buffer
 	if err != nil {
+		s.mu.Lock()
+		s.retained.release(publication.reserved)
+		s.mu.Unlock()
 		return refusalOf(err)
 	}
 	if c.lastCommit = added; isFull {
@@ -143,10 +148,16 @@ func (c *conn) store(p *packet.Publish, a answer) *packet.Error {
 	return nil
 }
 
-func (s *Server) hasRoomToRetain(p *packet.Publish) bool {
+// reserveRetained keeps room to retain a message. It returns what has to be released, or nil if there is no room.
+func (s *Server) reserveRetained(p *packet.Publish) []uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.retained.hasRoom(p.Topic, len(p.Properties)+len(p.Payload), s.config.MaxRetainedBytes)
+
+	size := len(p.Properties) + len(p.Payload)
+	if !s.retained.hasRoom(p.Topic, size, s.config.MaxRetainedBytes) {
+		return nil
+	}
+	return []uint64{s.retained.reserve(p.Topic, size)}
 }
 
 // newPublication returns the record for a message with its partition. The record points into the packet, and the headers are

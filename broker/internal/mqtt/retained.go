@@ -3,10 +3,12 @@ package mqtt
 import (
 	"errors"
 	"log/slog"
+	"math"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/internal/mqttfilter"
 )
 
@@ -16,6 +18,23 @@ type retainedSizes struct {
 	byName  map[uint64]int32 // by the hash of the name
 	expires map[uint64]int64 // likewise, of those that do
 	total   int64
+
+	reservations map[uint64]reservation // by the hash of the name
+	reserved     int64                  // what they take beyond total
+	undispatched map[queue.ID][]storedReservations
+}
+
+// reservation is the room for the retained publishes of a name that were accepted, and are not dispatched yet. They are
+// acknowledged before the dispatcher retains them, so nothing else may take it meanwhile.
+type reservation struct {
+	size  int32 // what the largest one counts for
+	count int32
+}
+
+// storedReservations are those of the messages that one commit has appended to a partition.
+type storedReservations struct {
+	names []uint64 // a hash for each message
+	end   int64    // the offset after the last message
 }
 
 // retainedOverhead is what a retained message counts for besides its bytes.
@@ -25,15 +44,86 @@ func retainedKey(name string) key { return keyOf(keyRetained).text(name) }
 
 // hasRoom reports whether the retained message of a name may have a size.
 func (r *retainedSizes) hasRoom(name string, size int, limit int64) bool {
-	growth := int64(size+len(name)+retainedOverhead) - int64(r.byName[xxhash.Sum64String(name)])
-	return growth <= 0 || r.total+growth <= limit
+	hash := xxhash.Sum64String(name)
+	growth := int64(size+len(name)+retainedOverhead) - int64(max(r.byName[hash], r.reservations[hash].size))
+	return growth <= 0 || r.total+r.reserved+growth <= limit
+}
+
+// reservedFor returns what the reservation of a name takes beyond its retained message.
+func (r *retainedSizes) reservedFor(hash uint64) int64 {
+	return int64(max(r.reservations[hash].size-r.byName[hash], 0))
+}
+
+// reserve keeps room for a message of a name, and returns the hash that has to be released.
+func (r *retainedSizes) reserve(name string, size int) uint64 {
+	hash := xxhash.Sum64String(name)
+	before, reservedBefore := r.reservations[hash], r.reservedFor(hash)
+	put(&r.reservations, hash, reservation{max(before.size, int32(size+len(name)+retainedOverhead)), before.count + 1})
+	r.reserved += r.reservedFor(hash) - reservedBefore
+	return hash
+}
+
+// release ends the reservation of one message for each hash.
+func (r *retainedSizes) release(hashes []uint64) {
+	for _, hash := range hashes {
+		if left := r.reservations[hash]; left.count > 1 {
+			r.reservations[hash] = reservation{left.size, left.count - 1}
+		} else {
+			r.reserved -= r.reservedFor(hash)
+			delete(r.reservations, hash)
+		}
+	}
+}
+
+// releaseBefore ends the reservations of a partition's messages before an offset.
+func (r *retainedSizes) releaseBefore(q queue.ID, offset int64) {
+	for len(r.undispatched[q]) > 0 && r.undispatched[q][0].end <= offset {
+		r.release(r.undispatched[q][0].names)
+		if r.undispatched[q] = r.undispatched[q][1:]; len(r.undispatched[q]) == 0 {
+			delete(r.undispatched, q)
+		}
+	}
+}
+
+// settleReservations ends the reservations of the messages that a commit could not store, and leaves the others to the
+// dispatcher, unless that was faster.
+func (s *Server) settleReservations(parts map[queue.ID]*part) {
+	for q, p := range parts {
+		if len(p.reserved) == 0 {
+			continue
+		}
+
+		src, r := s.sources.all()[q], &s.retained
+		s.mu.Lock()
+		if p.err != nil || src != nil && src.position >= p.end {
+			r.release(p.reserved)
+		} else {
+			put(&r.undispatched, q, append(r.undispatched[q], storedReservations{p.reserved, p.end}))
+		}
+		s.mu.Unlock()
+	}
+}
+
+// releaseStaleReservations ends the reservations that no dispatch will end, as those in a topic that was deleted.
+func (s *Server) releaseStaleReservations() {
+	sources := s.sources.all()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for q := range s.retained.undispatched {
+		position := int64(math.MaxInt64)
+		if src := sources[q]; src != nil {
+			position = src.position
+		}
+		s.retained.releaseBefore(q, position)
+	}
 }
 
 // set notes the size of the retained message of a name, 0 if there is none, and when it expires.
 // It reports whether there was one.
 func (r *retainedSizes) set(name string, size int, expires int64) bool {
 	hash := xxhash.Sum64String(name)
-	before := r.byName[hash]
+	before, reservedBefore := r.byName[hash], r.reservedFor(hash)
 	if delete(r.byName, hash); size > 0 {
 		put(&r.byName, hash, int32(size+len(name)+retainedOverhead))
 	}
@@ -41,6 +131,7 @@ func (r *retainedSizes) set(name string, size int, expires int64) bool {
 		put(&r.expires, hash, expires)
 	}
 	r.total += int64(r.byName[hash] - before)
+	r.reserved += r.reservedFor(hash) - reservedBefore
 	return before > 0
 }
 
