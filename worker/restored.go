@@ -79,7 +79,9 @@ func StopAll(ctx context.Context, clients *kafka.Clients, configTopic string, lo
 
 // SealingKeyIDs returns the ids of the keys with which secrets are sealed, for each connector that has any. There are none
 // if the config topic does not exist.
-func SealingKeyIDs(ctx context.Context, clients *kafka.Clients, configTopic string, log *slog.Logger) (map[string][]string, error) {
+func SealingKeyIDs(
+	ctx context.Context, clients *kafka.Clients, configTopic string, log *slog.Logger,
+) (map[string][]string, error) {
 	if exists, err := hasTopic(ctx, clients, configTopic); err != nil || !exists {
 		return nil, err
 	}

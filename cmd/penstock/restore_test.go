@@ -62,7 +62,8 @@ func sealedConnector(t *testing.T, name, keyFile string) *kgo.Record {
 		t.Fatal(err)
 	}
 	sealed := ring.Seal(name, map[string]string{"password": "onlyfortests"}, nil)["password"]
-	return &kgo.Record{Topic: "configs", Key: []byte("connector-" + name), Value: []byte(`{"properties":{"password":"` + sealed + `"}}`)}
+	value := `{"properties":{"password":"` + sealed + `"}}`
+	return &kgo.Record{Topic: "configs", Key: []byte("connector-" + name), Value: []byte(value)}
 }
 
 // uploadConfigs leaves tiered storage in a folder, with records in the topic configs.
@@ -71,7 +72,11 @@ func uploadConfigs(t *testing.T, folder string, records ...*kgo.Record) {
 	b, err := broker.Open(broker.Config{
 		DataDir:   t.TempDir(),
 		Listeners: []broker.Listener{{Name: "PLAINTEXT", Host: "127.0.0.1"}},
-		Settings:  map[string]string{broker.TierURL: "file://" + folder, "log.segment.bytes": "262144", "message.max.bytes": "65536"},
+		Settings: map[string]string{
+			broker.TierURL:      "file://" + folder,
+			"log.segment.bytes": "262144",
+			"message.max.bytes": "65536",
+		},
 	}, slog.New(slog.DiscardHandler), nil)
 	if err != nil {
 		t.Fatal(err)
