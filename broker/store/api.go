@@ -96,6 +96,10 @@ type Entry struct {
 	// DependsOnPrevious leaves a metadata record out if the entry before it is refused.
 	DependsOnPrevious bool
 
+	// GetsAppendTime gives the records of a batch the time of the append, whatever the queue's policy is. That time never
+	// goes back.
+	GetsAppendTime bool
+
 	isOwn      bool // a record of the store's own kinds, which others can't append
 	dropsQueue bool // once this entry is accepted, its queue takes no others
 }

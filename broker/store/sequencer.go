@@ -161,10 +161,10 @@ func (s *sequencer) decide(e *Entry, r *AppendResult) placement {
 	p.patch = commitlog.Patch{
 		BaseOffset:  state.NextOffset,
 		LeaderEpoch: leaderEpoch(s.dir, &state),
-		AppendTime:  policy.LogAppendTime,
+		AppendTime:  policy.LogAppendTime || e.GetsAppendTime,
 	}
 	r.BaseOffset = state.NextOffset
-	if policy.LogAppendTime {
+	if p.patch.AppendTime {
 		r.AppendTime = s.log.Now()
 	}
 	return p

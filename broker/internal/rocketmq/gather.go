@@ -8,7 +8,6 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/buffer"
-	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -168,7 +167,7 @@ func (s *Server) appendRound(r *round) {
 		}
 
 		q, _ := b.topic.Queue(b.partition)
-		entries, appended = append(entries, store.Entry{Kind: commitlog.KindData, Queue: q, Batch: encoded}), append(appended, b)
+		entries, appended = append(entries, entryOf(q, encoded)), append(appended, b)
 		free, b.bytes = free[min(len(encoded), len(free)):], len(encoded)
 	}
 

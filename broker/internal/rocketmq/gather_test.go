@@ -1,8 +1,10 @@
 package rocketmq
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -42,7 +44,11 @@ func TestConcurrentSendsGetTheirOwnOffsetsAndErrors(t *testing.T) {
 	stored := map[string]place{}
 	for _, name := range []string{"small", "large"} {
 		for partition := range partitions {
-			for offset, r := range h.records(name, int32(partition)) {
+			records := h.records(name, int32(partition))
+			if !slices.IsSortedFunc(records, func(a, b batch.Record) int { return cmp.Compare(a.Time, b.Time) }) {
+				t.Errorf("store times go back in partition %d of %s", partition, name)
+			}
+			for offset, r := range records {
 				id := string(message.Header(r, message.HeaderID))
 				stored[id] = place{partition, offset, stored[id].copies + 1}
 			}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -15,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/internal/partitioner"
+	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -30,11 +30,23 @@ type outgoing struct {
 	record    batch.Record
 }
 
-// turns spread the messages without a key over the partitions. Topics share a counter by the first byte of their ids.
-type turns [256]atomic.Uint32
+// turns spread the messages without a key over the partitions. It is safe for concurrent use.
+type turns struct {
+	mu      sync.Mutex
+	byTopic map[topic.ID]uint32
+}
 
-func (counters *turns) next(t *topic.Topic) (partition int32) {
-	return int32(counters[t.ID[0]].Add(1) % uint32(t.WritablePartitions))
+func (ts *turns) next(t *topic.Topic) (partition int32) {
+	const maxTopics = 100_000 // deleted ones stay until then
+
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+
+	if ts.byTopic == nil || len(ts.byTopic) > maxTopics {
+		ts.byTopic = map[topic.ID]uint32{}
+	}
+	ts.byTopic[t.ID]++
+	return int32(ts.byTopic[t.ID] % uint32(t.WritablePartitions))
 }
 
 // sendMessage stores the messages of a request, all or none, and answers when they are durable.
@@ -162,6 +174,11 @@ func encodeBatch(buffer []byte, t *topic.Topic, records ...batch.Record) (batch.
 	return b, err
 }
 
+// entryOf returns the entry that appends a batch. The log sets its store time, so that these are in order.
+func entryOf(q queue.ID, b batch.Batch) store.Entry {
+	return store.Entry{Kind: commitlog.KindData, Queue: q, Batch: b, GetsAppendTime: true}
+}
+
 // batchBuffers hold a batch until the log has copied it.
 var batchBuffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 
@@ -230,7 +247,7 @@ func (s *Server) beginAppend(messages []outgoing) (pending *store.PendingAppend,
 			return nil, 0, err
 		}
 		q, _ := m.topic.Queue(m.partition)
-		batches = append(batches, store.Entry{Kind: commitlog.KindData, Queue: q, Batch: b})
+		batches = append(batches, entryOf(q, b))
 		free, records = free[min(len(b), len(free)):], records[:0]
 		size += len(b)
 	}

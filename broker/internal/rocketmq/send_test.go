@@ -219,3 +219,16 @@ func TestClientNeverSeesTextOfUnknownError(t *testing.T) {
 		t.Errorf("the status is %v", status)
 	}
 }
+
+func TestEachTopicHasItsOwnTurns(t *testing.T) {
+	var ts turns
+	a, b := &topic.Topic{}, &topic.Topic{}
+	a.ID, b.ID = topic.ID{1, 1}, topic.ID{1, 2}
+	a.WritablePartitions, b.WritablePartitions = 2, 2
+
+	first, _, second := ts.next(a), ts.next(b), ts.next(a)
+
+	if first == second {
+		t.Errorf("two messages of a topic go to partition %d", first)
+	}
+}

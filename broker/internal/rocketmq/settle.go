@@ -13,7 +13,6 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
@@ -160,7 +159,7 @@ func (s *Server) copyDeadLetter(c *caller, group string, from *topic.Topic, m *s
 		return nil, err
 	}
 	q, _ := to.Queue(0)
-	return &store.Entry{Kind: commitlog.KindData, Queue: q, Batch: b}, nil
+	return new(entryOf(q, b)), nil
 }
 
 // deadLetterTopic returns a group's topic of dead letters, which it creates if there is none.
