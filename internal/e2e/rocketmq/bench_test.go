@@ -56,6 +56,11 @@ func BenchmarkBesideRocketMQ(b *testing.B) {
 		must(b, a.flow(warmUpMessages))
 	}
 	for b.Loop() {
+		for range sendTurns {
+			for _, a := range arms {
+				a.measureSends(b)
+			}
+		}
 		for _, a := range arms {
 			a.measure(b)
 		}
@@ -98,16 +103,30 @@ func newArm(b *testing.B, name, endpoint string, pid int) *arm {
 
 var body = make([]byte, 1024)
 
-func (a *arm) measure(b *testing.B) {
-	const sends, flowing = 30_000, 10_000
-	_, err := a.messages.Heartbeat(b.Context(), &v2.HeartbeatRequest{Group: a.messages.group, ClientType: v2.ClientType_SIMPLE_CONSUMER})
-	must(b, errors.Join(err, a.messages.subscribe())) // RocketMQ forgets a client after two minutes without a heartbeat
+// sendTurns is how often sends are measured in a round. They take only a second or two, and machines are noisy.
+const sendTurns = 5
+
+func (a *arm) measureSends(b *testing.B) {
+	const sends = 30_000
+	time.Sleep(time.Second) // so that the arm before has flushed its log
 
 	cpu, start := process.CPU(a.pid), time.Now()
 	must(b, sendMany(a.backlog, sends, 256))
-	rate, cpuOfSends := sends/time.Since(start).Seconds(), process.CPU(a.pid)-cpu
+	a.note(units[:2], sends/time.Since(start).Seconds(), float64((process.CPU(a.pid)-cpu).Microseconds())/sends)
+}
 
-	cpu = process.CPU(a.pid)
+func (a *arm) note(units []string, figures ...float64) {
+	for i, figure := range figures {
+		a.figures[units[i]] = append(a.figures[units[i]], figure)
+	}
+}
+
+func (a *arm) measure(b *testing.B) {
+	const flowing = 10_000
+	_, err := a.messages.Heartbeat(b.Context(), &v2.HeartbeatRequest{Group: a.messages.group, ClientType: v2.ClientType_SIMPLE_CONSUMER})
+	must(b, errors.Join(err, a.messages.subscribe())) // RocketMQ forgets a client after two minutes without a heartbeat
+
+	cpu := process.CPU(a.pid)
 	must(b, a.flow(flowing))
 	cpuOfFlow := process.CPU(a.pid) - cpu
 
@@ -116,18 +135,13 @@ func (a *arm) measure(b *testing.B) {
 	resident, err := process.ResidentMB(a.pid)
 	must(b, err)
 
-	for i, figure := range []float64{
-		rate,
-		float64(cpuOfSends.Microseconds()) / sends,
-		float64(cpuOfFlow.Microseconds()) / flowing,
+	a.note(units[2:],
+		float64(cpuOfFlow.Microseconds())/flowing,
 		percentile(sendTimes, 50),
 		percentile(wakeTimes, 50),
 		percentile(wakeTimes, 99),
 		percentile(lateness, 99),
-		resident,
-	} {
-		a.figures[units[i]] = append(a.figures[units[i]], figure)
-	}
+		resident)
 }
 
 // percentile returns a percentile in milliseconds.
