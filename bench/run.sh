@@ -117,7 +117,7 @@ part mqtt-sessions "a million offline sessions" benchmark ./internal/e2e/mqtt Mi
 part bus-match "patterns beside event-ruler (x-ruler: our rate divided by its)" benchmark ./internal/eventbus/pattern BesideRuler 2
 part bus-memory "the memory of 100,000 rules" benchmark ./internal/eventbus MemoryOfRules 1
 part bus-ingest "durable ingest beside a plain HTTP handler (x-plain: our rate divided by its)" \
-  benchmark ./internal/e2e/eventbus BesidePlainHandler 3
+  benchmark ./internal/e2e/eventbus BesidePlainHandler 5
 part registry "the start of the schema registry" program registry
 part plugin-wire "host and plugin together, beside a bare go-plugin stream with the same pooled codec" program pluginwire
 part transforms "beside the classes of Kafka and Debezium" program transforms
