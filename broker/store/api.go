@@ -96,8 +96,8 @@ type Entry struct {
 	// DependsOnPrevious leaves a metadata record out if the entry before it is refused.
 	DependsOnPrevious bool
 
-	// GetsAppendTime gives the records of a batch the time of the append, whatever the queue's policy is. That time never
-	// goes back.
+	// GetsAppendTime makes the log set the batch's timestamp, as it does for a queue with LogAppendTime. Such timestamps
+	// are in the order of the offsets.
 	GetsAppendTime bool
 
 	isOwn      bool // a record of the store's own kinds, which others can't append

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/runtime/kafka"
 )
 
 const (
@@ -78,7 +80,7 @@ func (p *publisher) write(open opener, records []*kgo.Record) (map[*kgo.Record]e
 func (p *publisher) add(open opener, records []*kgo.Record) (*commitGroup, error) {
 	size := 0
 	for _, r := range records {
-		size += sizeOf(r)
+		size += kafka.BatchSize(r)
 	}
 
 	p.mu.Lock()
@@ -175,12 +177,4 @@ func failuresIn(results kgo.ProduceResults) (failures map[*kgo.Record]error) {
 		failures[result.Record] = result.Err
 	}
 	return failures
-}
-
-func sizeOf(r *kgo.Record) int {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
-	return size
 }

@@ -79,7 +79,7 @@ func TestPublisherIsBoundedWhileTheBrokerHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p publisher
 		h := newHeldProducer()
-		half := make([]byte, maxPendingBytes/2)
+		half := make([]byte, maxPendingBytes/2-100) // a record counts with the header of a batch
 		first, second := h.publish(&p, &kgo.Record{Value: half}), h.publish(&p, &kgo.Record{Value: half})
 
 		time.Sleep(2 * maxGatherTime)
@@ -89,7 +89,7 @@ func TestPublisherIsBoundedWhileTheBrokerHangs(t *testing.T) {
 		if a, b := <-first, <-second; !errors.Is(a, errTimeout) || !errors.Is(b, errTimeout) {
 			t.Errorf("the outcomes are %v and %v, want timeouts", a, b)
 		}
-		if err := <-h.publish(&p, &kgo.Record{Value: half[:1]}); !errors.Is(err, errBacklog) {
+		if err := <-h.publish(&p, &kgo.Record{Value: half[:200]}); !errors.Is(err, errBacklog) {
 			t.Errorf("beyond the limit the outcome is %v", err)
 		}
 

@@ -34,10 +34,13 @@ type gatherer struct {
 	mu       sync.Mutex
 	current  *round // nil if none takes messages
 	lastDone <-chan struct{}
-	turns    turns // of batches; those of messages could give each batch the same partition
+
+	// turns advance once for each batch. If they advanced for each message, batches of equal size could all get the same
+	// partition.
+	turns turns
 }
 
-// round is the batches that are appended together. The request that has begun it does that.
+// round is the batches of one append. The request whose message came first makes that append.
 type round struct {
 	batches []*sharedBatch
 	open    map[batchKey]*sharedBatch
@@ -48,7 +51,7 @@ type round struct {
 	done     chan struct{}
 }
 
-// batchKey says which messages may share a batch.
+// batchKey is the destination of a message. Messages with the same one may share a batch.
 type batchKey struct {
 	topic     *topic.Topic
 	partition int32 // anyPartition for messages without a key
@@ -68,7 +71,7 @@ type sharedBatch struct {
 	isRefused  bool // no record was appended, but some may be if they go alone
 }
 
-// sizeInBatch returns about how many bytes a record takes, and rather more.
+// sizeInBatch returns an upper bound for the bytes that a record takes in a batch.
 func sizeInBatch(r *batch.Record) int {
 	const overheadOfRecord, overheadOfHeader = 32, 10
 
@@ -118,21 +121,31 @@ func (s *Server) gather(m *outgoing, size int) (r *round, b *sharedBatch, index 
 	}
 	r = g.current
 
-	key := batchKey{m.topic, m.partition}
+	b = g.batchFor(m, size)
+	b.records = append(b.records, m.record)
+	b.bytes += size
+	r.bytes += size
+	return r, b, len(b.records) - 1, isFirst
+}
+
+// batchFor returns the batch of the current round that has room for a message, and begins one if there is none. The
+// caller holds g.mu.
+func (g *gatherer) batchFor(m *outgoing, size int) *sharedBatch {
+	r, key := g.current, batchKey{m.topic, m.partition}
 	if m.record.Key == nil {
 		key.partition = anyPartition
 	}
-	b = r.open[key]
-	if b == nil || b.bytes+size > min(maxSharedBatchBytes, m.topic.Config.MaxMessageBytes) {
-		b = &sharedBatch{topic: m.topic, partition: m.partition, bytes: batch.HeaderSize}
-		if key.partition == anyPartition {
-			b.partition = g.turns.next(m.topic)
-		}
-		r.open[key], r.batches = b, append(r.batches, b)
+	if b := r.open[key]; b != nil && b.bytes+size <= min(maxSharedBatchBytes, m.topic.Config.MaxMessageBytes) {
+		return b
 	}
 
-	b.records, b.bytes, r.bytes = append(b.records, m.record), b.bytes+size, r.bytes+size
-	return r, b, len(b.records) - 1, isFirst
+	b := &sharedBatch{topic: m.topic, partition: m.partition, bytes: batch.HeaderSize}
+	if key.partition == anyPartition {
+		b.partition = g.turns.next(m.topic)
+	}
+	r.open[key] = b
+	r.batches = append(r.batches, b)
+	return b
 }
 
 // finish lets a round gather until the previous one is done. Afterwards no message joins it.
@@ -167,21 +180,33 @@ func (s *Server) appendRound(r *round) {
 		}
 
 		q, _ := b.topic.Queue(b.partition)
-		entries, appended = append(entries, entryOf(q, encoded)), append(appended, b)
-		free, b.bytes = free[min(len(encoded), len(free)):], len(encoded)
+		entries = append(entries, entryOf(q, encoded))
+		appended = append(appended, b)
+		b.bytes = len(encoded)
+		free = free[min(len(encoded), len(free)):]
 	}
 
 	pending := s.Store.Append(store.Durable, entries...)
 	pending.OnDone(func() {
-		defer close(r.done)
-		for i, b := range appended {
-			if b.err = pending.Err(); b.err == nil {
-				b.baseOffset, b.err = pending.Results()[i].BaseOffset, pending.Results()[i].Err
-			}
-			b.isRefused = errors.Is(b.err, store.ErrTooLarge) // the log's segments are too small for the round
-			if b.err == nil {
-				s.countProduced(b.topic, len(b.records), b.bytes)
-			}
-		}
+		s.noteResults(appended, pending)
+		close(r.done)
 	})
+}
+
+// noteResults sets the offset or the error of each batch of an append that is done, and counts those that were stored.
+func (s *Server) noteResults(batches []*sharedBatch, pending *store.PendingAppend) {
+	err := pending.Err()
+	for i, b := range batches {
+		if err != nil {
+			b.err = err
+			b.isRefused = errors.Is(err, store.ErrTooLarge) // the log's segments are too small for the round
+			continue
+		}
+
+		result := pending.Results()[i]
+		b.baseOffset, b.err = result.BaseOffset, result.Err
+		if b.err == nil {
+			s.countProduced(b.topic, len(b.records), b.bytes)
+		}
+	}
 }

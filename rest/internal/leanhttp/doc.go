@@ -2,7 +2,7 @@
 // net/http does.
 //
 // For every request, net/http starts a goroutine that watches for a disconnect, moves eight deadlines, and allocates a
-// context, a header and a response. For a small body that is more than all the work of the handler. So a [Server] hijacks
+// context, a header and a response. For a small body that is about as much as the work of the handler. So a [Server] hijacks
 // the connection of a request that its owner selects, and serves that request and its repetitions in a loop (loop.go).
 // They go to the same handler.
 //

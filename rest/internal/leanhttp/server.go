@@ -24,9 +24,9 @@ type Server struct {
 	loops sync.WaitGroup
 }
 
-// New takes over an HTTP server that is not serving yet. It must have a Handler and an IdleTimeout, which also limits the
-// time to send a request or to read a response in the loop. selects reports whether a request begins a loop, and
-// must not read its body.
+// New returns a Server that wraps an HTTP server, whose Handler it replaces. That server must not be serving yet, and needs
+// an IdleTimeout, which in the loop also limits the time to send a request or to read a response. selects reports whether
+// a request begins a loop, and must not read its body.
 //
 // The server's hooks see a connection that was handed back as a new one. [Unwrap] returns the original.
 func New(server *http.Server, selects func(*http.Request) bool) *Server {
