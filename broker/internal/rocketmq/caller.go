@@ -6,12 +6,10 @@ import (
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/broker/internal/leangrpc"
 )
 
 // The metadata of a request.
@@ -31,11 +29,10 @@ type caller struct {
 	clientID        string
 	namespace       string // for resources that name none
 
-	ctx    context.Context // ends when the client stops waiting
 	method string
 	server *Server
 	conn   *connection
-	stream grpc.ServerStream
+	stream *leangrpc.Stream
 
 	memory       reservation
 	requestBytes int
@@ -43,19 +40,18 @@ type caller struct {
 }
 
 // newCaller returns a caller who is not identified yet.
-func (s *Server) newCaller(method string, stream grpc.ServerStream) *caller {
-	ctx := stream.Context()
-	from, _ := peer.FromContext(ctx)
-	conn := from.AuthInfo.(*connection)
+func (c *connection) newCaller(method string, stream *leangrpc.Stream) *caller {
 	return &caller{
-		ctx:    ctx,
 		method: method,
-		server: s,
-		conn:   conn,
+		server: c.server,
+		conn:   c,
 		stream: stream,
-		memory: reservation{memory: &s.requests, conn: conn},
+		memory: reservation{memory: &c.server.requests, conn: c},
 	}
 }
+
+// ctx returns a context that ends when the client stops waiting.
+func (c *caller) ctx() context.Context { return c.stream.Context() }
 
 // begin identifies the caller, and then reads a request of at most limit bytes.
 func (c *caller) begin(req proto.Message, limit int) error {
@@ -83,12 +79,7 @@ func (c *caller) identify() error {
 	return nil
 }
 
-func (c *caller) metadata(key string) string {
-	if values := metadata.ValueFromIncomingContext(c.ctx, key); len(values) > 0 {
-		return values[0]
-	}
-	return ""
-}
+func (c *caller) metadata(key string) string { return c.stream.Metadata(key) }
 
 // language returns the programming language that the client names, such as JAVA.
 func (c *caller) language() string { return c.metadata(languageKey) }

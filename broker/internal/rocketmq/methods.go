@@ -1,37 +1,61 @@
 package rocketmq
 
 import (
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/penstockio/penstock/broker/internal/leangrpc"
 )
 
-// service returns the methods that the server has. gRPC answers all others with Unimplemented.
-func (s *Server) service() *grpc.ServiceDesc {
-	return &grpc.ServiceDesc{
-		ServiceName: v2.MessagingService_ServiceDesc.ServiceName,
-		Streams: []grpc.StreamDesc{
-			unary(s, "QueryRoute", s.queryRoute),
-			unary(s, "SendMessage", s.sendMessage),
-			unary(s, "RecallMessage", s.recallMessage),
-			unary(s, "EndTransaction", s.endTransaction),
+const sendMethod = "SendMessage"
 
-			{StreamName: "Telemetry", Handler: s.serveTelemetry, ClientStreams: true, ServerStreams: true},
-			unary(s, "Heartbeat", s.heartbeat),
-			unary(s, "NotifyClientTermination", s.notifyClientTermination),
+// method serves a stream. Its error is a status of gRPC.
+type method struct {
+	name  string
+	serve func(*caller) error
+}
 
-			unary(s, "QueryAssignment", s.queryAssignment),
-			receiving(s, s.receiveMessage),
-			unary(s, "AckMessage", s.ackMessage),
-			unary(s, "ChangeInvisibleDuration", s.changeInvisibleDuration),
-			unary(s, "ForwardMessageToDeadLetterQueue", s.forwardMessageToDeadLetterQueue),
-		},
+// newMethods returns the methods that the server has, by their paths.
+func (s *Server) newMethods() map[string]method {
+	byPath := map[string]method{}
+	for _, m := range []method{
+		unary(s, "QueryRoute", s.queryRoute),
+		unary(s, sendMethod, s.sendMessage),
+		unary(s, "RecallMessage", s.recallMessage),
+		unary(s, "EndTransaction", s.endTransaction),
+
+		{"Telemetry", s.serveTelemetry},
+		unary(s, "Heartbeat", s.heartbeat),
+		unary(s, "NotifyClientTermination", s.notifyClientTermination),
+
+		unary(s, "QueryAssignment", s.queryAssignment),
+		receiving(s, s.receiveMessage),
+		unary(s, "AckMessage", s.ackMessage),
+		unary(s, "ChangeInvisibleDuration", s.changeInvisibleDuration),
+		unary(s, "ForwardMessageToDeadLetterQueue", s.forwardMessageToDeadLetterQueue),
+	} {
+		byPath["/"+v2.MessagingService_ServiceDesc.ServiceName+"/"+m.name] = m
 	}
+	return byPath
+}
+
+func (c *connection) handle(stream *leangrpc.Stream) error {
+	m, exists := c.server.methods[stream.Method]
+	if !exists {
+		return status.Errorf(codes.Unimplemented, "this broker has no method %.200q", stream.Method)
+	}
+	if m.name != sendMethod { // most sends never wait, see gatherer
+		stream.Detach()
+	}
+	return m.serve(c.newCaller(m.name, stream))
 }
 
 // pointerTo is a message of the protocol whose struct is T.
@@ -47,13 +71,13 @@ type response[T any] interface {
 }
 
 // unary returns a method with one request and one response. A response without a status gets OK. If the handler returns an
-// error, the client gets a response that has only its status.
+// error, the client gets a response that has only its status. With leangrpc.ErrLater it takes over the caller.
 func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 	s *Server, name string, handle func(*caller, ReqPtr) (RespPtr, error),
-) grpc.StreamDesc {
+) method {
 	count := s.metrics.counterFor(name)
 	limit := maxRequestBytes
-	if name == "SendMessage" {
+	if name == sendMethod {
 		limit = maxSendBytes
 	}
 
@@ -67,12 +91,13 @@ func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 		return handle(c, req)
 	}
 
-	handler := func(_ any, stream grpc.ServerStream) error {
-		growStack(0)
-		c := s.newCaller(name, stream)
-		defer c.memory.release()
-
+	handler := func(c *caller) error {
 		resp, err := serve(c)
+		if errors.Is(err, leangrpc.ErrLater) {
+			return err
+		}
+
+		defer c.memory.release()
 		if err != nil {
 			resp = new(Resp)
 		}
@@ -82,19 +107,7 @@ func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 		count(resp.GetStatus().Code)
 		return c.respond(resp)
 	}
-	return grpc.StreamDesc{StreamName: name, Handler: handler}
-}
-
-// growStack makes the stack large enough for a request in one step, while it has few frames to copy. The garbage collector
-// shrinks the stacks of idle stream workers, and growing them deep in a handler takes 5% of the CPU. Call it with 0.
-//
-//go:noinline
-func growStack(index int) byte {
-	var frame [6 << 10]byte
-	if index > 0 { // the compiler can't tell, so it keeps the frame
-		return frame[index]
-	}
-	return 0
+	return method{name, handler}
 }
 
 // refusalDelay is how long a refusal of ReceiveMessage is held back. Go's push consumer asks again after 20 ms.
@@ -103,7 +116,7 @@ const refusalDelay = time.Second
 // receiving returns the method ReceiveMessage. The handler sends its responses with caller.send, the status first, and
 // returns the code of that status. If it returns an error instead, it must not have sent anything: the client gets the
 // error's status after refusalDelay.
-func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Code, error)) grpc.StreamDesc {
+func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Code, error)) method {
 	const name = "ReceiveMessage"
 	count := s.metrics.counterFor(name)
 
@@ -121,8 +134,7 @@ func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Co
 		return handle(c, req)
 	}
 
-	handler := func(_ any, stream grpc.ServerStream) error {
-		c := s.newCaller(name, stream)
+	handler := func(c *caller) error {
 		defer c.memory.release()
 
 		code, err := serve(c)
@@ -131,15 +143,15 @@ func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Co
 			return nil
 		}
 
-		status := s.statusOf(err)
-		count(status.Code)
+		refusal := s.statusOf(err)
+		count(refusal.Code)
 		c.pause(refusalDelay)
-		return c.send(&v2.ReceiveMessageResponse{Content: &v2.ReceiveMessageResponse_Status{Status: status}})
+		return c.send(&v2.ReceiveMessageResponse{Content: &v2.ReceiveMessageResponse_Status{Status: refusal}})
 	}
-	return grpc.StreamDesc{StreamName: name, Handler: handler, ServerStreams: true}
+	return method{name, handler}
 }
 
-// maxUnreadPauses limits the requests that pause before they are read. gRPC buffers a window for each.
+// maxUnreadPauses limits the requests that pause before they are read. Their streams buffer a window each.
 const maxUnreadPauses = 512
 
 // pause holds a response back, but for no more than half the time that the client still waits.
@@ -150,20 +162,20 @@ func (c *caller) pause(d time.Duration) {
 			return
 		}
 	}
-	if deadline, ok := c.ctx.Deadline(); ok {
+	if deadline, ok := c.ctx().Deadline(); ok {
 		d = min(d, time.Until(deadline)/2)
 	}
 
 	select {
 	case <-time.After(d):
-	case <-c.ctx.Done():
+	case <-c.ctx().Done():
 	case <-c.server.draining.Done():
 	}
 }
 
-func setStatus(resp proto.Message, status *v2.Status) {
+func setStatus(resp proto.Message, to *v2.Status) {
 	m := resp.ProtoReflect()
-	m.Set(m.Descriptor().Fields().ByName("status"), protoreflect.ValueOfMessage(status.ProtoReflect()))
+	m.Set(m.Descriptor().Fields().ByName("status"), protoreflect.ValueOfMessage(to.ProtoReflect()))
 }
 
 // catchPanic turns a panic into an error, so that it ends one request and not the broker. It must be deferred.

@@ -2,6 +2,7 @@ package rocketmq
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,19 +13,16 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/keepalive"
 
 	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/broker/internal/leangrpc"
 	"github.com/penstockio/penstock/broker/lograte"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 const (
 	// maxStreams is per connection. A push consumer has a stream for each of its queues.
 	maxStreams = 10_000
-
-	// streamWorkers is how many goroutines are kept for requests, so that their stacks need not grow each time.
-	streamWorkers = 512
 
 	maxMetadataBytes = 8 << 10
 )
@@ -35,7 +33,9 @@ type Server struct {
 	config  Config
 	log     *slog.Logger
 	metrics *metrics
-	grpc    *grpc.Server
+	tls     *tls.Config
+	grpc    leangrpc.Config
+	methods map[string]method // by their paths
 
 	connections connections
 	sessions    sessions
@@ -72,26 +72,17 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 	s.Parked.SetProducers(&producers{server: s})
 	s.draining, s.startDraining = context.WithCancel(context.Background())
 
-	s.grpc = grpc.NewServer(
-		grpc.Creds(newHandshaker(s)),
-		grpc.ForceServerCodecV2(codec{}),
-		grpc.ConnectionTimeout(config.LoginTimeout),
-		grpc.MaxConcurrentStreams(maxStreams),
-		grpc.MaxHeaderListSize(maxMetadataBytes),
-		grpc.StaticStreamWindowSize(streamWindow),
-		grpc.StaticConnWindowSize(16<<20),
-		grpc.NumStreamWorkers(streamWorkers),
-		grpc.WaitForHandlers(true),
-		// By default gRPC would close the connections of clients that ping more often than every five minutes.
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
-		// The server's own pings end the telemetry stream of a dead client within 30 seconds.
-		grpc.KeepaliveParams(keepalive.ServerParameters{
-			MaxConnectionIdle: 2 * time.Minute,
-			Time:              15 * time.Second,
-			Timeout:           15 * time.Second,
-		}),
-	)
-	s.grpc.RegisterService(s.service(), nil)
+	s.tls = s.newTLSConfig()
+	s.grpc = leangrpc.Config{
+		MetadataKeys:     []string{clientIDKey, languageKey, namespaceKey, dateTimeKey, authorizationKey},
+		MaxMetadataBytes: maxMetadataBytes,
+		MaxStreams:       maxStreams,
+		HandshakeTimeout: config.LoginTimeout,
+		StallTimeout:     config.StallTimeout,
+		PingInterval:     15 * time.Second, // so the telemetry stream of a dead client ends within 30 seconds
+		IdleTimeout:      2 * time.Minute,
+	}
+	s.methods = s.newMethods()
 
 	s.background.Go(s.watchSessions)
 	if config.TLS != nil {
@@ -102,26 +93,36 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 
 // Serve accepts the connections of a listener. It returns nil after Drain, and an error if the listener fails.
 func (s *Server) Serve(listener net.Listener) error {
+	defer context.AfterFunc(s.draining, func() { listener.Close() })()
 	gate := admission.NewGate(s.config.Admission, s.metrics.refuse)
-	err := s.grpc.Serve(admittingListener{Listener: listener, server: s, gate: gate})
-	if err == nil || errors.Is(err, grpc.ErrServerStopped) {
-		return nil
+	for {
+		socket, err := listener.Accept()
+		switch {
+		case err == nil:
+			s.admit(gate, socket)
+		case s.draining.Err() != nil:
+			return nil
+		case errors.Is(err, net.ErrClosed):
+			return fmt.Errorf("accepting RocketMQ clients: %w", err)
+		default: // such as too many open files
+			s.failureLog.Log(s.log, slog.LevelError, "a connection could not be accepted", "error", err)
+			wait.Sleep(s.draining, 100*time.Millisecond)
+		}
 	}
-	return fmt.Errorf("accepting RocketMQ clients: %w", err)
 }
 
 // Drain asks clients to connect again, answers the requests in flight, and closes all connections. When ctx ends, it
 // closes the remaining ones without answering, and returns an error.
 func (s *Server) Drain(ctx context.Context) error {
 	s.startDraining()
-	s.connections.closeHandshaking()
+	s.connections.stopAdding()
 
 	stopCutting := context.AfterFunc(ctx, func() {
 		for _, c := range s.connections.list() {
 			_ = c.Close()
 		}
 	})
-	s.grpc.GracefulStop()
+	s.connections.serving.Wait()
 	s.background.Wait()
 
 	if !stopCutting() {

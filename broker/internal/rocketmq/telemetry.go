@@ -7,7 +7,6 @@ import (
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -29,9 +28,9 @@ type telemetryStream struct {
 }
 
 // serveTelemetry serves the method Telemetry. Clients learn of an error there only from the status of gRPC.
-func (s *Server) serveTelemetry(_ any, stream grpc.ServerStream) error {
+func (s *Server) serveTelemetry(c *caller) error {
 	t := &telemetryStream{
-		caller:   s.newCaller("Telemetry", stream),
+		caller:   c,
 		commands: make(chan *v2.TelemetryCommand, maxQueuedCommands),
 		replaced: wait.NewSignal(),
 	}
@@ -83,7 +82,7 @@ func (t *telemetryStream) serve() (err error) {
 			}
 
 		case err := <-failed:
-			if errors.Is(err, io.EOF) || c.ctx.Err() != nil {
+			if errors.Is(err, io.EOF) || c.ctx().Err() != nil {
 				return nil
 			}
 			return err
@@ -113,22 +112,23 @@ func (t *telemetryStream) readSettings(received chan<- *v2.Settings) (err error)
 		return c.refuseForMemory()
 	}
 	for isFirst := true; ; isFirst = false {
+		if err := c.stream.Await(); err != nil {
+			return err
+		}
 		size, err := c.readSize(maxRequestBytes)
 		if err != nil {
 			return err
 		}
-		command, watchdog := &v2.TelemetryCommand{}, c.newWatchdog(refusedReadTimeout)
-		err = c.readBody(command, size, watchdog)
-		watchdog.Stop()
-		if err != nil {
+		command := &v2.TelemetryCommand{}
+		if err := c.readBody(command, size); err != nil {
 			return err
 		}
 
 		if settings := command.GetSettings(); settings != nil {
 			select {
 			case received <- settings:
-			case <-c.ctx.Done():
-				return c.ctx.Err()
+			case <-c.ctx().Done():
+				return c.ctx().Err()
 			}
 		} else if isFirst {
 			return refuse(v2.Code_BAD_REQUEST, "a telemetry stream must begin with settings")

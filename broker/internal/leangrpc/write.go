@@ -1,0 +1,126 @@
+package leangrpc
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"runtime"
+	"sync"
+	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+)
+
+const (
+	// maxDataBytes is the size of the buffer from which on messages wait.
+	maxDataBytes = 64 << 10
+
+	// maxBufferBytes is the size of the buffer from which on the client's frames wait, since most cause a reply.
+	maxBufferBytes = 4 * maxDataBytes
+)
+
+var buffers = sync.Pool{New: func() any { return new([maxDataBytes + 2*maxFrameBytes]byte) }}
+
+// writer is the part of a connection that sends. The connection's lock guards it.
+type writer struct {
+	out     *http2.Framer // writes to buffer, which can't fail
+	encoder *hpack.Encoder
+	block   bytes.Buffer // of the encoder
+
+	buffer      []byte
+	pooled      *[maxDataBytes + 2*maxFrameBytes]byte // where buffer began
+	isFlushing  bool
+	isLingering bool
+	hasRoom     *sync.Cond
+
+	sendWindow   int64
+	streamWindow int64   // for new streams
+	first, last  *Stream // of the queue of streams that have something to send
+}
+
+// bufferWriter appends frames to the buffer, and sees to it that they are flushed.
+type bufferWriter struct{ *Conn }
+
+func (w bufferWriter) Write(frame []byte) (int, error) {
+	if w.phase == closed {
+		return len(frame), nil
+	}
+
+	if w.pooled == nil {
+		w.pooled = buffers.Get().(*[maxDataBytes + 2*maxFrameBytes]byte)
+		w.buffer = w.pooled[:0]
+	}
+	w.buffer = append(w.buffer, frame...)
+	if !w.isFlushing {
+		w.isFlushing = true
+		w.tasks.Go(w.flush)
+	}
+	return len(frame), nil
+}
+
+// enqueue gives a stream a turn, if it has something to send.
+func (w *writer) enqueue(s *Stream) {
+	if s.isQueued || len(s.unsent) == 0 {
+		return
+	}
+
+	if w.first == nil {
+		w.first = s
+	} else {
+		w.last.next = s
+	}
+	w.last, s.isQueued = s, true
+}
+
+// writeData writes a frame for one stream after the other, while the windows and the buffer have room.
+func (w *writer) writeData() {
+	for w.first != nil && w.sendWindow > 0 && len(w.buffer) < maxDataBytes {
+		s := w.first
+		w.first, s.next, s.isQueued = s.next, nil, false
+		n := min(int64(len(s.unsent)), s.sendWindow, w.sendWindow, maxFrameBytes)
+		if n <= 0 { // it has ended, or is queued again when its window grows
+			continue
+		}
+
+		_ = w.out.WriteData(s.id, false, s.unsent[:n])
+		s.unsent = s.unsent[n:]
+		s.sendWindow -= n
+		w.sendWindow -= n
+		if w.enqueue(s); len(s.unsent) == 0 {
+			s.unsent = nil
+			s.sent.raise()
+		}
+	}
+}
+
+// flush writes the buffer to the socket until it stays empty.
+func (c *Conn) flush() {
+	var err error
+	for {
+		runtime.Gosched() // so that the handlers which are about to respond share the system call
+
+		c.mu.Lock()
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			c.close(ErrWriteStalled)
+		} else if err != nil {
+			c.close(err)
+		}
+		frames, pooled := c.buffer, c.pooled
+		c.buffer, c.pooled = nil, nil
+		c.hasRoom.Broadcast()
+		if len(frames) == 0 || c.phase == closed {
+			c.isFlushing = false
+			c.closeIfDrained()
+			c.mu.Unlock()
+			return
+		}
+		c.writeData()
+		c.mu.Unlock()
+
+		if err = c.socket.SetWriteDeadline(time.Now().Add(c.config.StallTimeout)); err == nil {
+			_, err = c.socket.Write(frames)
+		}
+		buffers.Put(pooled)
+	}
+}
