@@ -240,9 +240,17 @@ func TestWhatARestoreHasGivenUpNeedsNoSecondRepair(t *testing.T) {
 	tier.In(t, tier.Full)
 	folder := t.TempDir()
 	settings := tierSettings("file://" + folder)
-	old := startBroker(t, t.TempDir(), settings)
+	settings[tierDeleteDelayMs] = "3600000"
+
+	// The records are there before the first upload, so timing does not decide which objects hold them.
+	oldDir, withoutTier := t.TempDir(), maps.Clone(settings)
+	delete(withoutTier, TierURL)
+	old := startBroker(t, oldDir, withoutTier)
 	createTopic(t, old, "events", 1)
 	produceBulky(t, old, "events", 0, 900, time.Now())
+	stopBroker(t, old)
+	old = startBroker(t, oldDir, settings)
+	waitFor(t, "the first upload is complete", func() bool { _, err := InspectTier(t.Context(), settings); return err == nil })
 	stopBroker(t, old)
 	removeObjectsWith(t, folder, bulkyValue(400))
 

@@ -84,28 +84,21 @@ func TestAnObjectThatIsDamagedAfterEvictionIsNotServed(t *testing.T) {
 func TestTheAuditHealsAChainOfCommits(t *testing.T) {
 	n := newTieredNode(t, func(o *Options) { o.Tier.DeleteDelay = 1 << 60 })
 	q := n.openRemote(forever, keepNothing)
-	var early *tieredNode
-	var lost string
-	for i := range 5 {
+	var names []string
+	for range 5 {
 		n.append(q)
-		n.upload()
-		if names, _ := n.objects(); i == 2 {
-			early = n.fork(nil)
-		} else if i == 3 {
-			lost = names[len(names)-1]
-		}
+		names = append(names, n.uploadAndName())
 	}
-	n.must(n.bucket.Delete(t.Context(), lost))
+	n.must(n.bucket.Delete(t.Context(), names[3]))
 
-	early = early.fork(n.bucket.Clone())
-	if _, err := early.tryRestore(false); err == nil || !strings.Contains(err.Error(), "--repair") {
+	if _, err := n.without().tryRestore(false); err == nil || !strings.Contains(err.Error(), "--repair") {
 		t.Fatalf("a restore returns %v", err)
 	}
-	if restored, err := early.tryRestore(true); err != nil || len(restored.Damage) != 1 {
-		t.Fatalf("a restore that accepts damage returns %+v, %v", restored, err)
+	restored, found, err := n.restoreWithRepair()
+	if err != nil || len(found.Damage) != 1 {
+		t.Fatalf("a restore that accepts damage returns %+v, %v", found, err)
 	}
-	early.start()
-	early.check()
+	restored.checkNoWrongRecord(q)
 
 	n.must(n.store.tier.Audit(t.Context()))
 	n.upload()

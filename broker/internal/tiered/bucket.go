@@ -110,6 +110,14 @@ func (l *listing) newest() objectID {
 	return l.ids[len(l.ids)-1]
 }
 
+// before returns the id of the newest object that is older than an id, the zero value if there is none.
+func (l *listing) before(id objectID) objectID {
+	if i, _ := slices.BinarySearchFunc(l.ids, id, objectID.compare); i > 0 {
+		return l.ids[i-1]
+	}
+	return objectID{}
+}
+
 // has reports whether the object of a pack is there, and not too short.
 func (l *listing) has(p *pack) bool { return l.sizes[p.object] >= p.size()+footerSize }
 

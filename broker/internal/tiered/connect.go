@@ -73,7 +73,10 @@ func (u *uploader) inspect(ctx context.Context) (i *inspection, s *state, err er
 		return i, nil, nil
 	}
 
-	s, err = u.bucket.loadState(ctx, &i.listing, i.newest())
+	s, err = u.bucket.history(&i.listing).loadState(ctx, i.newest())
+	if err == nil && len(s.lost) > 0 {
+		err = s.lost[0]
+	}
 	if errors.Is(err, errDamaged) && i.newestClaim > 0 {
 		u.tier.logger.Error("a commit of tiered storage is lost; all that is on the disk is uploaded again", "error", err)
 		return i, nil, nil

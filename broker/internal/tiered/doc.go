@@ -8,7 +8,8 @@
 //
 // A pack is a stretch of one segment: its outline (see commitlog.Outline), and its record batches grouped by queue into
 // blocks. Each object holds at most one pack, and ends with a commit, which says how the set of packs has changed. A
-// full commit lists all of them.
+// full commit lists all of them. Full commits are written in pairs, so that a restore can do without any one commit
+// (state.go), and keep the packs around those that are lost (salvage.go).
 //
 // An upload takes a cut, which is what both logs are at one moment. It drops the packs of segments that were deleted, and
 // uploads what is missing (upload.go). Its last commit is complete: a broker can be restored from it (restore.go). So one
@@ -32,7 +33,8 @@
 //  2. A commit counts when no later claim was seen after its upload. So whoever claims next finds it.
 //  3. A segment is evicted only if a complete commit that counts covers it, and its packs were read back intact. The packs
 //     of an evicted segment never change.
-//  4. An object is deleted only if a complete commit that counts needs neither its pack nor its commit.
+//  4. An object is deleted only if a complete commit that counts needs neither its pack nor its commit, and two
+//     full commits and two complete ones follow it.
 //  5. Every frame that is read from the object store is checked like one from the disk: by its checksums, its position and
 //     its queue.
 //  6. Appends and the start never wait for the object store.

@@ -48,7 +48,7 @@ func (b bucket) inspect(ctx context.Context) (Status, packSet, error) {
 		Time:       s.head.time,
 		WasStopped: s.wasStopped(&l),
 		Objects:    len(s.packs),
-		Damage:     append(damage, b.missingPacks(&l, s.packs)...),
+		Damage:     addDamage(damage, b.missingPacks(&l, s.packs)...),
 	}
 	for _, p := range s.packs {
 		status.Bytes += l.sizes[p.object]

@@ -21,7 +21,7 @@ type Restore struct {
 	Path    string // of the directory, which must be empty
 	Options datadir.Options
 
-	// AcceptsDamage gives up what is in damaged or missing objects: the commits after them, or their segments.
+	// AcceptsDamage gives up what is in damaged or missing objects, and keeps the rest.
 	AcceptsDamage bool
 
 	// Repair repairs the directory before Finish. It is called if AcceptsDamage is set, or if the object store still is as
@@ -84,6 +84,15 @@ func (r Restore) Run(ctx context.Context, logger *slog.Logger) (Restored, error)
 func (r Restore) fill(
 	ctx context.Context, b bucket, s *state, damage []error, token string, logger *slog.Logger,
 ) (*commit, []error, error) {
+	packs := s.packs
+	if r.AcceptsDamage {
+		kept, givenUp, err := b.salvage(ctx, packs)
+		if err != nil {
+			return nil, nil, err
+		}
+		packs, damage = kept, addDamage(damage, givenUp...)
+	}
+
 	meta, repeatsRepair := s.meta, r.Repair != nil && s.awaitsRepair()
 	if repeatsRepair {
 		meta.AcceptedLossEnd = 0 // otherwise the repair would take its work for done
@@ -96,8 +105,7 @@ func (r Restore) fill(
 		return nil, nil, err
 	}
 
-	c := &commit{writer: token, isFull: true, isComplete: true, time: s.head.time}
-	c.added, err = r.addSegments(ctx, b, dir, s.packs, &damage)
+	err = addSegments(ctx, b, dir, packs)
 	if err == nil {
 		err = (&runs{Format: runsFormat, Runs: []run{{Token: token}}}).save(dir)
 	}
@@ -109,9 +117,10 @@ func (r Restore) fill(
 	if repeatsRepair || r.Repair != nil && r.AcceptsDamage {
 		// The commit keeps the history of its packs, so that the first start uploads what the repair has changed.
 		if meta.AcceptedLossEnd, err = r.repair(logger); err != nil {
-			return nil, nil, err
+			return nil, nil, explainFailedRepair(err, damage)
 		}
 	}
+	c := &commit{writer: token, isFull: true, added: packs, isComplete: true, time: s.head.time}
 	if c.meta, err = json.Marshal(meta); err != nil {
 		return nil, nil, err
 	}
@@ -128,6 +137,15 @@ func (r Restore) repair(logger *slog.Logger) (acceptedLossEnd int64, err error) 
 		return 0, err
 	}
 	return dir.Meta.AcceptedLossEnd, dir.Close()
+}
+
+// explainFailedRepair adds to the error of a repair which objects it had to do without.
+func explainFailedRepair(err error, damage []error) error {
+	if len(damage) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w; the repair had to do without these objects, so put them back or restore a backup: %w",
+		err, errors.Join(damage...))
 }
 
 // awaitsRepair reports whether a repair has accepted the losses of exactly this log. Its changes are only on the disk of
@@ -161,27 +179,20 @@ func refuseDamage(err error) error {
 	return fmt.Errorf("%w; put the object back, or add --repair to give up what depends on it", err)
 }
 
-// addSegments gives a directory the segments of packs, and returns the packs of those that it has not given up.
-func (r Restore) addSegments(
-	ctx context.Context, b bucket, dir *datadir.Dir, packs packSet, damage *[]error,
-) (kept packSet, err error) {
+// addSegments gives a directory the segments of packs.
+func addSegments(ctx context.Context, b bucket, dir *datadir.Dir, packs packSet) error {
 	for ofSegment := range packs.bySegment() {
 		first := ofSegment[0]
 		s := commitlog.Segment{First: first.segment.first, End: ofSegment[len(ofSegment)-1].to}
 		err := logOf(dir, first.segment.store).AddEvicted(s, first.segmentEpoch, b.readOutlines(ctx, ofSegment))
-
-		switch {
-		case err == nil:
-			kept = append(kept, ofSegment...)
-		case !errors.Is(err, errDamaged):
-			return nil, err
-		case !r.AcceptsDamage:
-			return nil, refuseDamage(err)
-		default:
-			*damage = append(*damage, err)
+		if errors.Is(err, errDamaged) {
+			return refuseDamage(err)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return kept, nil
+	return nil
 }
 
 // readOutlines returns the outlines of packs in order. It downloads several at once.

@@ -19,6 +19,8 @@ type garbage struct {
 	doomed  map[objectID]doomed
 	counted objectID // earlier objects that are not in a commit will never be
 
+	lastComplete objectID // of the last complete commit that counts
+
 	needsFull     bool // some that wait take much space, and only a full commit lets them go
 	isChainBroken bool // an object is lost, and a restore may need its commit
 	postponement  int  // how many backups need all objects
@@ -44,12 +46,15 @@ func (g *garbage) add(id objectID, size int64) {
 	}
 }
 
-func (g *garbage) noteCommit(c *commit, size int64) {
+func (g *garbage) noteCommit(c *commit, size int64, lastFull objectID) {
 	g.counted = c.id
+	if c.isComplete {
+		g.lastComplete = c.id
+	}
 	if hasPack := slices.ContainsFunc(c.added, func(p *pack) bool { return p.object == c.id }); !hasPack {
 		g.waiting[c.id] = size
 	}
-	if c.isFull {
+	if c.id == lastFull {
 		g.needsFull, g.isChainBroken = g.needsFull && !c.isComplete, false
 	}
 }

@@ -217,7 +217,7 @@ func (t *Tier) beginWith(packs packSet, l *listing, next objectID) {
 	t.audit(packs, l)
 }
 
-// apply takes over a commit that counts, whose object has a size.
+// apply takes over a commit that counts, whose object has a size. lastFull is the first of the last pair of full commits.
 func (t *Tier) apply(c *commit, size int64, lastFull objectID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -237,8 +237,11 @@ func (t *Tier) apply(c *commit, size int64, lastFull objectID) {
 			delete(t.progress.damaged, p.object)
 		}
 	}
-	t.garbage.noteCommit(c, size)
-	if c.isComplete {
+
+	// Should this commit be lost, a restore goes back to the complete one before it.
+	hasFallback := t.garbage.lastComplete.compare(lastFull) >= 0
+	t.garbage.noteCommit(c, size, lastFull)
+	if c.isComplete && hasFallback {
 		t.garbage.release(t.packs, lastFull, time.Now().Add(t.options.DeleteDelay))
 	}
 }

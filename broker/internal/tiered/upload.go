@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/objstore"
 )
 
-// maxChain is after how many commits a full one is written. A start and a restore read all commits since the last.
+// maxChain is after how many commits a pair of full ones is written. A start and a restore read all commits since the last.
 const maxChain = 256
 
 // uploader writes to the bucket. One goroutine uses it at a time.
@@ -27,7 +27,7 @@ type uploader struct {
 	parent      objectID // of the last commit that counts
 	unsure      *unsure  // the last upload, if it has failed
 
-	lastFull    objectID // zero if the next commit must be full
+	lastFull    objectID // the first of the last pair of full commits; zero if the next commit must be full
 	lastFullAt  time.Time
 	chainLength int
 
@@ -141,8 +141,13 @@ func (u *uploader) readPack(s stretch) (*pack, [][]byte, error) {
 func (u *uploader) isFullCommitDue() bool {
 	holdsGarbage, isChainBroken := u.tier.chainProblems()
 	isOld := time.Since(u.lastFullAt) >= u.tier.options.DeleteDelay
-	return u.lastFull == objectID{} || u.chainLength >= maxChain || isChainBroken || isOld && holdsGarbage
+	return u.lastFull == objectID{} || u.awaitsSecondFull() || u.chainLength >= maxChain || isChainBroken ||
+		isOld && holdsGarbage
 }
+
+// awaitsSecondFull reports whether the last commit is the first of a pair of full ones. Only full commits have the file
+// "meta" and the list of older packs, so the loss of a single one would cost the whole bucket.
+func (u *uploader) awaitsSecondFull() bool { return u.lastFull != objectID{} && u.lastFull == u.parent }
 
 // write uploads an object with a commit, and with the content of its pack if it has one.
 func (u *uploader) write(ctx context.Context, c *commit, content [][]byte) error {
@@ -187,11 +192,11 @@ func (u *uploader) count(ctx context.Context) error {
 	}
 
 	c, size := u.unsure.commit, u.unsure.size
-	u.parent, u.unsure = c.id, nil
 	u.chainLength++
-	if c.isFull {
+	if c.isFull && !u.awaitsSecondFull() {
 		u.lastFull, u.lastFullAt, u.chainLength = c.id, time.Now(), 0
 	}
+	u.parent, u.unsure = c.id, nil
 	u.tier.apply(c, size, u.lastFull)
 	return nil
 }
