@@ -4,9 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"math"
 	"net"
 	"os"
 	"sync"
@@ -85,7 +83,7 @@ type Conn struct {
 	phase      phase
 	err        error // why it was closed
 	streams    map[uint32]*Stream
-	running    int     // streams that are not finished, even if they have ended
+	running    int     // streams that are open, or whose handlers are not done
 	attached   *Stream // whose handler runs in the goroutine that reads
 	acceptedID uint32
 	idleSince  time.Time
@@ -124,49 +122,6 @@ func (c *Conn) Serve(ctx context.Context) error {
 	})
 	c.tasks.Wait()
 	return c.err
-}
-
-// stopReading closes the connection after an error of the goroutine that reads.
-func (c *Conn) stopReading(err error) {
-	if errors.Is(err, io.EOF) {
-		err = nil
-	} else if code, isViolation := violationIn(err); isViolation {
-		err = fmt.Errorf("%w: %w", ErrProtocol, err)
-		c.sayWhy(code, err)
-	}
-
-	c.mu.Lock()
-	c.close(err)
-	c.mu.Unlock()
-	c.startHandlers()
-}
-
-// violationIn reports whether an error of reading is the client's fault, and returns its code.
-func violationIn(err error) (http2.ErrCode, bool) {
-	if e, ok := errors.AsType[http2.ConnectionError](err); ok {
-		return http2.ErrCode(e), true
-	}
-	if e, ok := errors.AsType[http2.StreamError](err); ok {
-		return e.Code, true
-	}
-	return http2.ErrCodeFrameSize, errors.Is(err, http2.ErrFrameTooLarge)
-}
-
-// violation returns the error for a client that has broken a rule.
-func violation(code http2.ErrCode, what string) error {
-	return fmt.Errorf("%s: %w", what, http2.ConnectionError(code))
-}
-
-// sayWhy sends the last frame of a connection that has failed, and waits a moment until it is written.
-func (c *Conn) sayWhy(code http2.ErrCode, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	_ = c.out.WriteGoAway(c.acceptedID, code, []byte(err.Error()))
-	c.after(lingerTime, func() { c.close(err) })
-	for c.isFlushing && c.phase != closed {
-		c.hasRoom.Wait()
-	}
 }
 
 // handshake sends the server's settings, and reads the client's preface and settings.
@@ -237,69 +192,4 @@ func (r socketReader) Read(p []byte) (int, error) {
 			return n, err
 		}
 	}
-}
-
-// goAwayPing follows the first GOAWAY. When the client has answered it, all its streams have arrived.
-var goAwayPing = [8]byte{'g', 'o', 'a', 'w', 'a', 'y'}
-
-// goAway begins to close the connection without losing a request. The caller holds c.mu, as for all methods below.
-func (c *Conn) goAway() {
-	const pingTimeout = 5 * time.Second
-
-	if c.phase == handshaking {
-		c.close(nil)
-	} else if c.phase == open {
-		c.phase = announcing
-		_ = c.out.WriteGoAway(math.MaxInt32, http2.ErrCodeNo, nil)
-		_ = c.out.WritePing(false, goAwayPing)
-		c.after(pingTimeout, c.refuseNewStreams)
-	}
-}
-
-func (c *Conn) refuseNewStreams() {
-	if c.phase == announcing {
-		c.phase = draining
-		_ = c.out.WriteGoAway(c.acceptedID, http2.ErrCodeNo, nil)
-	}
-}
-
-// closeIfDrained gives the client a moment to close a connection that has nothing left to do. If the server closed it first,
-// unread frames would make TCP drop the last responses.
-func (c *Conn) closeIfDrained() {
-	if c.phase == draining && c.running == 0 && !c.isFlushing && !c.isLingering {
-		c.isLingering = true
-		c.after(lingerTime, func() { c.close(nil) })
-	}
-}
-
-// after calls f with c.mu held after a time, in the place of what it was last told to call.
-func (c *Conn) after(d time.Duration, f func()) {
-	if c.closeTimer != nil {
-		c.closeTimer.Stop()
-	}
-	if c.phase == closed {
-		return
-	}
-	c.closeTimer = time.AfterFunc(d, func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		f()
-	})
-}
-
-// close ends all streams and closes the socket. Only the first call counts.
-func (c *Conn) close(err error) {
-	if c.phase == closed {
-		return
-	}
-
-	c.phase, c.err = closed, err
-	if c.closeTimer != nil {
-		c.closeTimer.Stop()
-	}
-	for _, s := range c.streams {
-		s.end()
-	}
-	c.hasRoom.Broadcast()
-	c.tasks.Go(func() { _ = c.socket.Close() }) // with TLS it writes
 }

@@ -207,3 +207,50 @@ func TestTimeoutsAreParsed(t *testing.T) {
 		}
 	}
 }
+
+func TestResponsesThatTheClientHoldsUpKeepNeitherHandlersNorRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, returned := newConfig(), 0
+		config.Handle = func(s *Stream) error {
+			err := errors.Join(s.Send(messageOf(10)), s.Send(messageOf(20)))
+			returned++
+			return err
+		}
+		p := connect(t, config, windowOf(0))
+
+		for _, id := range []uint32{1, 3} {
+			p.open(id, "any")
+			p.take()
+			_ = p.WriteData(id, false, messageOf(1000))
+			p.take()
+		}
+		_ = p.WriteRSTStream(1, http2.ErrCodeCancel)
+
+		p.expect()
+		if c := p.server; returned != 2 || c.running != 1 || len(c.streams[3].unread) > 0 {
+			t.Errorf("%d handlers have returned, and %d streams count", returned, c.running)
+		}
+		_ = p.WriteWindowUpdate(3, 30)
+		p.expect("DATA 3 30", "HEADERS 3 grpc-status=0", "RST_STREAM 3 NO_ERROR")
+	})
+}
+
+func TestResetStreamsLeaveTheQueueForTheConnectionsWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := connect(t, newConfig())
+		for id := uint32(1); id <= 15; id += 2 {
+			p.call(id, "echo", messageOf(initialWindow/5))
+			p.take()
+		}
+
+		_ = p.WriteRSTStream(13, http2.ErrCodeCancel)
+		_ = p.WriteRSTStream(15, http2.ErrCodeCancel)
+
+		p.expect()
+		if c := p.server; c.first != c.last || c.first.id != 11 {
+			t.Errorf("the queue goes from stream %d to %d", c.first.id, c.last.id)
+		}
+		_ = p.WriteWindowUpdate(0, initialWindow)
+		p.expect("DATA 11 13107", "HEADERS 11 grpc-status=0")
+	})
+}

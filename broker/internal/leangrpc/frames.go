@@ -145,9 +145,11 @@ func (c *Conn) onData(f *http2.DataFrame) error {
 	}
 
 	s.receiveWindow -= size
-	s.unread = append(s.unread, f.Data()...)
+	if s.outcome == nil {
+		s.unread = append(s.unread, f.Data()...)
+	}
 	s.isComplete = f.StreamEnded()
-	s.readable.raise()
+	s.wake()
 	if s.isComplete && !s.isStarted {
 		s.isStarted, c.completed, c.attached = true, s, s
 	}

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"slices"
+	"sync"
 	"time"
 
-	"golang.org/x/net/http2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -39,18 +38,19 @@ type Stream struct {
 	hasEnded bool
 	ctx      context.Context // nil until it is asked for
 	cancel   context.CancelFunc
+	changed  *sync.Cond // nil until somebody waits
 
 	unread        []byte
 	isComplete    bool // the client sends no more
 	receiveWindow int
-	readable      signal
 
-	hasHeaders bool
-	unsent     []byte
-	sendWindow int64
-	isQueued   bool
-	next       *Stream // in the queue
-	sent       signal
+	hasHeaders     bool
+	unsent         []byte
+	sendWindow     int64
+	isQueued       bool
+	previous, next *Stream        // in the queue
+	sendStall      *time.Timer    // runs while something is unsent
+	outcome        *status.Status // is set when the handler is done, and sent after unsent
 }
 
 func newStream(c *Conn, r *request) *Stream {
@@ -112,20 +112,21 @@ func (s *Stream) Context() context.Context {
 
 // Await waits until the client has sent a byte that is not discarded, for however long. If none will come, it returns io.EOF.
 func (s *Stream) Await() error {
-	_, err := s.peek(1, &stallTimer{})
+	_, err := s.peek(1, nil)
 	return err
 }
 
 // Peek lets the client send the next n bytes, waits for them, and returns them. They never change afterwards. If there are
 // fewer, the error is io.ErrUnexpectedEOF, or io.EOF for none.
-func (s *Stream) Peek(n int) ([]byte, error) { return s.peek(n, &stallTimer{err: ErrReadStalled}) }
+func (s *Stream) Peek(n int) ([]byte, error) { return s.peek(n, ErrReadStalled) }
 
-func (s *Stream) peek(n int, timer *stallTimer) ([]byte, error) {
+// peek ends the connection with onStall if it waits too long, unless that is nil.
+func (s *Stream) peek(n int, onStall error) ([]byte, error) {
 	c := s.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer timer.stop()
 
+	var stall *time.Timer
 	for {
 		switch {
 		case s.hasEnded:
@@ -143,7 +144,11 @@ func (s *Stream) peek(n int, timer *stallTimer) ([]byte, error) {
 			s.receiveWindow += more
 			_ = c.out.WriteWindowUpdate(s.id, uint32(more))
 		}
-		s.wait(&s.readable, timer)
+		if stall == nil && onStall != nil {
+			stall = c.closeOnStall(onStall)
+			defer stall.Stop()
+		}
+		s.wait()
 	}
 }
 
@@ -157,34 +162,6 @@ func (s *Stream) Discard(n int) {
 		rest = append([]byte(nil), rest...)
 	}
 	s.unread = rest
-}
-
-// Send sends messages, each with its prefix. It waits until the client's windows have let it copy them.
-func (s *Stream) Send(messages []byte) error {
-	c := s.conn
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s.beginSending(messages)
-	return s.awaitSent()
-}
-
-// Reply sends the last messages and the status OK, for a handler that returns ErrLater. It does not wait.
-func (s *Stream) Reply(messages []byte) {
-	c := s.conn
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	if s.beginSending(messages); len(s.unsent) == 0 {
-		s.finish(statusOK)
-		return
-	}
-	s.unsent = slices.Clone(s.unsent)
-	go func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		_ = s.awaitSent() // after an error the stream has ended
-		s.finish(statusOK)
-	}()
 }
 
 // serve runs the handler, and sends its status.
@@ -201,64 +178,31 @@ func (s *Stream) serve() {
 	s.finish(outcome)
 }
 
-// beginSending writes as much of messages as there is room for. The caller holds the lock, as for all methods below.
-func (s *Stream) beginSending(messages []byte) {
-	c := s.conn
-	if s.hasEnded {
-		return
+// wait releases the lock until the stream has changed. The caller holds the lock, as for all methods below.
+func (s *Stream) wait() {
+	s.detach()
+	if s.changed == nil {
+		s.changed = sync.NewCond(&s.conn.mu)
 	}
-
-	if !s.hasHeaders {
-		s.hasHeaders = true
-		c.writeHeaders(s.id, http.StatusOK, nil)
-	}
-	s.unsent = messages
-	c.enqueue(s)
-	c.writeData()
+	s.changed.Wait()
 }
 
-func (s *Stream) awaitSent() error {
-	timer := stallTimer{err: ErrWriteStalled}
-	defer timer.stop()
-
-	for len(s.unsent) > 0 {
-		s.wait(&s.sent, &timer)
+func (s *Stream) wake() {
+	if s.changed != nil {
+		s.changed.Broadcast()
 	}
-	if s.hasEnded {
-		return context.Canceled
-	}
-	return nil
 }
 
-// finish sends the status, unless the stream has ended. From then on the stream does not count.
-func (s *Stream) finish(outcome *status.Status) {
-	c := s.conn
-	if !s.hasEnded {
-		httpStatus := http.StatusOK
-		if s.hasHeaders {
-			httpStatus = 0
-		}
-		c.writeHeaders(s.id, httpStatus, outcome)
-		if !s.isComplete {
-			_ = c.out.WriteRSTStream(s.id, http2.ErrCodeNo)
-		}
-		s.end()
-	}
-
-	if c.running--; c.running == 0 {
-		c.idleSince = time.Now()
-		c.closeIfDrained()
-	}
-	c.tasks.Done()
-}
-
-// end drops what the stream holds, and wakes whoever waits for it.
+// end drops what the stream holds, and wakes whoever waits for it. It is called once.
 func (s *Stream) end() {
 	delete(s.conn.streams, s.id)
-	s.hasEnded, s.unread, s.unsent = true, nil, nil
-	s.readable.raise()
-	s.sent.raise()
+	s.conn.dequeue(s)
+	s.hasEnded, s.unread = true, nil
+	s.clearUnsent()
 	if s.cancel != nil {
 		s.cancel()
+	}
+	if s.outcome != nil {
+		s.conn.forgetStream()
 	}
 }

@@ -20,7 +20,9 @@ const (
 	maxBufferBytes = 4 * maxDataBytes
 )
 
-var buffers = sync.Pool{New: func() any { return new([maxDataBytes + 2*maxFrameBytes]byte) }}
+type pooledBuffer [maxDataBytes + 2*maxFrameBytes]byte
+
+var buffers = sync.Pool{New: func() any { return new(pooledBuffer) }}
 
 // writer is the part of a connection that sends. The connection's lock guards it.
 type writer struct {
@@ -29,7 +31,7 @@ type writer struct {
 	block   bytes.Buffer // of the encoder
 
 	buffer      []byte
-	pooled      *[maxDataBytes + 2*maxFrameBytes]byte // where buffer began
+	pooled      *pooledBuffer // where buffer began
 	isFlushing  bool
 	isLingering bool
 	hasRoom     *sync.Cond
@@ -48,7 +50,7 @@ func (w bufferWriter) Write(frame []byte) (int, error) {
 	}
 
 	if w.pooled == nil {
-		w.pooled = buffers.Get().(*[maxDataBytes + 2*maxFrameBytes]byte)
+		w.pooled = buffers.Get().(*pooledBuffer)
 		w.buffer = w.pooled[:0]
 	}
 	w.buffer = append(w.buffer, frame...)
@@ -70,27 +72,41 @@ func (w *writer) enqueue(s *Stream) {
 	} else {
 		w.last.next = s
 	}
-	w.last, s.isQueued = s, true
+	w.last, s.previous, s.isQueued = s, w.last, true
+}
+
+func (w *writer) dequeue(s *Stream) {
+	if !s.isQueued {
+		return
+	}
+
+	if s.previous == nil {
+		w.first = s.next
+	} else {
+		s.previous.next = s.next
+	}
+	if s.next == nil {
+		w.last = s.previous
+	} else {
+		s.next.previous = s.previous
+	}
+	s.previous, s.next, s.isQueued = nil, nil, false
 }
 
 // writeData writes a frame for one stream after the other, while the windows and the buffer have room.
 func (w *writer) writeData() {
 	for w.first != nil && w.sendWindow > 0 && len(w.buffer) < maxDataBytes {
 		s := w.first
-		w.first, s.next, s.isQueued = s.next, nil, false
+		w.dequeue(s)
 		n := min(int64(len(s.unsent)), s.sendWindow, w.sendWindow, maxFrameBytes)
-		if n <= 0 { // it has ended, or is queued again when its window grows
+		if n <= 0 { // it is queued again when its window grows
 			continue
 		}
 
 		_ = w.out.WriteData(s.id, false, s.unsent[:n])
-		s.unsent = s.unsent[n:]
 		s.sendWindow -= n
 		w.sendWindow -= n
-		if w.enqueue(s); len(s.unsent) == 0 {
-			s.unsent = nil
-			s.sent.raise()
-		}
+		s.noteSent(int(n))
 	}
 }
 

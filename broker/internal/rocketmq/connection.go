@@ -162,7 +162,7 @@ func (s *Server) admit(gate *admission.Gate, socket net.Conn) {
 // serve serves the connection until it ends.
 func (c *connection) serve() {
 	s := c.server
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	socket, err := c.handshake()
 	if err != nil {
 		return

@@ -159,6 +159,20 @@ func TestStalledRequestEndsItsConnection(t *testing.T) {
 	})
 }
 
+func TestRequestThatItsClientGivesUpIsNotCountedAsBad(t *testing.T) {
+	const requests = "penstock_rocketmq_requests_total"
+	h := newHarness(t)
+	conn := h.announce(1, 100)
+	eventually(t, "it has arrived", func() bool { return h.requests.used() == 100+requestOverhead })
+
+	conn.Close()
+
+	eventually(t, "it is counted", func() bool { return h.metric(requests, "SendMessage") == 1 })
+	if h.metric(requests, v2.Code_PROXY_TIMEOUT.String()) != 1 {
+		t.Error("it does not count as PROXY_TIMEOUT")
+	}
+}
+
 func TestLargeRequestsTakeTurnsWhenMemoryIsShort(t *testing.T) {
 	h := newHarness(t, func(h *harness) { h.cfg.RequestMemory = 4 << 20 })
 
