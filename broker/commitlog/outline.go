@@ -160,6 +160,28 @@ func (o *Outline) decode() (outlineFrames, error) {
 	return outlineFrames{rest: frames, position: o.From, end: o.To}, err
 }
 
+// Edges returns the writer epoch of the outline's first frame, and whether its last frame leaves an append group incomplete.
+func (o *Outline) Edges() (firstEpoch uint32, endsInGroup bool, err error) {
+	frames, err := o.decode()
+	if err != nil {
+		return 0, false, err
+	}
+
+	for frames.position < frames.end {
+		h, _, err := frames.next()
+		if err != nil {
+			return 0, false, err
+		}
+		if h.position == o.From {
+			firstEpoch = h.epoch
+		}
+		if h.kind != KindPad {
+			endsInGroup = h.flags&FlagMore != 0
+		}
+	}
+	return firstEpoch, endsInGroup, nil
+}
+
 var errInvalidOutline = errors.New("a frame of the outline makes no sense")
 
 // next returns the frame at f.position, with what was kept of its payload. The header has no checksums.

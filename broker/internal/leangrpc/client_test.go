@@ -89,7 +89,9 @@ func dial(t *testing.T, options ...grpc.DialOption) *grpc.ClientConn {
 	server.Go(func() {
 		socket, err := listener.Accept()
 		if err == nil {
-			err = NewConn(socket, newConfig()).Serve(t.Context())
+			config := newConfig()
+			config.MaxStreams = 1000 // cancelled calls count for a moment, and none may be refused
+			err = NewConn(socket, config).Serve(t.Context())
 		}
 		if errors.Is(err, ErrProtocol) {
 			t.Error(err)
@@ -114,7 +116,7 @@ func TestConcurrentCallsOfGRPCGoGetTheirOwnResponses(t *testing.T) {
 		conn := dial(t, options...)
 
 		var callers sync.WaitGroup
-		for caller := range 30 { // more than the server takes at once
+		for caller := range 30 {
 			random := rand.New(rand.NewPCG(uint64(seed), uint64(caller)))
 			callers.Go(func() {
 				for call := range 20 {
@@ -149,23 +151,16 @@ func callAtRandom(ctx context.Context, conn *grpc.ClientConn, random *rand.Rand)
 		if random.IntN(10) == 0 {
 			return nil // which cancels it
 		}
-		if err := stream.RecvMsg(got); isRefused(err) {
-			return nil
-		} else if err != nil || !bytes.Equal(got.Value, sent) {
+		if err := stream.RecvMsg(got); err != nil || !bytes.Equal(got.Value, sent) {
 			return fmt.Errorf("%s returns %d bytes for %d, and %w", method, len(got.Value), len(sent), err)
 		}
 	}
 
 	_ = stream.CloseSend()
-	if err := stream.RecvMsg(&wrapperspb.BytesValue{}); !errors.Is(err, io.EOF) && !isRefused(err) {
+	if err := stream.RecvMsg(&wrapperspb.BytesValue{}); !errors.Is(err, io.EOF) {
 		return fmt.Errorf("%s ends with %w", method, err)
 	}
 	return nil
-}
-
-// isRefused reports whether a call came while the handlers of cancelled ones still counted.
-func isRefused(err error) bool {
-	return status.Convert(err).Message() == "stream terminated by RST_STREAM with error code: REFUSED_STREAM"
 }
 
 func TestClientGetsTheStatusOfAHandler(t *testing.T) {

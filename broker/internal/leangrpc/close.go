@@ -16,7 +16,7 @@ func (c *Conn) stopReading(err error) {
 		err = nil
 	} else if code, isViolation := violationIn(err); isViolation {
 		err = fmt.Errorf("%w: %w", ErrProtocol, err)
-		c.sayWhy(code, err)
+		c.sendLastGoAway(code, err)
 	}
 
 	c.mu.Lock()
@@ -41,8 +41,8 @@ func violation(code http2.ErrCode, what string) error {
 	return fmt.Errorf("%s: %w", what, http2.ConnectionError(code))
 }
 
-// sayWhy sends the last frame of a connection that has failed, and waits a moment until it is written.
-func (c *Conn) sayWhy(code http2.ErrCode, err error) {
+// sendLastGoAway tells the client why the connection ends, and waits a moment until it is written.
+func (c *Conn) sendLastGoAway(code http2.ErrCode, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -86,8 +86,8 @@ func (c *Conn) forgetStream() {
 	c.tasks.Done()
 }
 
-// closeIfDrained gives the client a moment to close a connection that has nothing left to do. If the server closed it first,
-// unread frames would make TCP drop the last responses.
+// closeIfDrained closes a draining connection lingerTime after its last response. The delay lets the client close it
+// first. Otherwise unread frames could make TCP drop the last responses.
 func (c *Conn) closeIfDrained() {
 	if c.phase == draining && c.running == 0 && !c.isFlushing && !c.isLingering {
 		c.isLingering = true

@@ -247,8 +247,8 @@ func TestResetStreamsLeaveTheQueueForTheConnectionsWindow(t *testing.T) {
 		_ = p.WriteRSTStream(15, http2.ErrCodeCancel)
 
 		p.expect()
-		if c := p.server; c.first != c.last || c.first.id != 11 {
-			t.Errorf("the queue goes from stream %d to %d", c.first.id, c.last.id)
+		if queued := p.server.queue.Len(); queued != 1 {
+			t.Errorf("%d streams are queued, want only stream 11", queued)
 		}
 		_ = p.WriteWindowUpdate(0, initialWindow)
 		p.expect("DATA 11 13107", "HEADERS 11 grpc-status=0")

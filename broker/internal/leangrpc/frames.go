@@ -27,7 +27,8 @@ func (c *Conn) readFrames() {
 	}
 }
 
-// runAttached runs a handler in the goroutine that reads, and reports whether that is still the one afterwards.
+// runAttached runs a handler in the goroutine that reads, and reports whether the handler has stayed attached. If
+// not, another goroutine reads now.
 func (c *Conn) runAttached(s *Stream) bool {
 	s.serve()
 
@@ -79,7 +80,7 @@ func (c *Conn) handle(frame http2.Frame) error {
 	return nil
 }
 
-// startHandlers starts the handlers that have waited in vain for their whole requests.
+// startHandlers starts a goroutine for each new stream whose handler has not run yet.
 func (c *Conn) startHandlers() {
 	for _, s := range c.unstarted {
 		if !s.isStarted {

@@ -49,7 +49,8 @@ func (h *headerReader) init(config *Config) {
 func (h *headerReader) read(f headerFragment) error {
 	if first, ok := f.(*http2.HeadersFrame); ok {
 		h.blockBytes = 0
-		h.request = request{id: first.StreamID, isComplete: first.StreamEnded(), metadata: make([]string, len(h.config.MetadataKeys))}
+		h.request = request{id: first.StreamID, isComplete: first.StreamEnded()}
+		h.request.metadata = make([]string, len(h.config.MetadataKeys))
 	}
 
 	// A block that is too large has to be decoded all the same, since it changes the table. Empty frames count too.
@@ -139,7 +140,13 @@ func (c *Conn) writeHeaders(id uint32, httpStatus int, end *status.Status) {
 			add("grpc-message", encodeMessage(text))
 		}
 	}
-	_ = c.out.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: end != nil})
+
+	_ = c.out.WriteHeaders(http2.HeadersFrameParam{
+		StreamID:      id,
+		BlockFragment: c.block.Bytes(),
+		EndHeaders:    true,
+		EndStream:     end != nil,
+	})
 }
 
 // encodeMessage returns a text as the value of grpc-message. It cuts long ones, so that the block fits into one frame.

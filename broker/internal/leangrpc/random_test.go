@@ -111,7 +111,7 @@ func FuzzFrames(f *testing.F) {
 			<-p.served
 
 			synctest.Wait()
-			if c := p.server; c.running != 0 || len(c.streams) > 0 || c.isFlushing || c.first != nil {
+			if c := p.server; c.running != 0 || len(c.streams) > 0 || c.isFlushing || c.queue.Len() > 0 {
 				t.Errorf("%d handlers and %d streams are left", c.running, len(c.streams))
 			}
 		})

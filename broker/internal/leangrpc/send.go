@@ -88,7 +88,7 @@ func (s *Stream) clearUnsent() {
 	s.wake()
 }
 
-// finish says that the handler is done. The status follows when all messages are sent.
+// finish records the handler's status, and sends it as soon as all messages are sent.
 func (s *Stream) finish(outcome *status.Status) {
 	s.outcome, s.unread = outcome, nil
 	if s.hasEnded {

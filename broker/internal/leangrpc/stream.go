@@ -1,6 +1,7 @@
 package leangrpc
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"io"
@@ -44,13 +45,12 @@ type Stream struct {
 	isComplete    bool // the client sends no more
 	receiveWindow int
 
-	hasHeaders     bool
-	unsent         []byte
-	sendWindow     int64
-	isQueued       bool
-	previous, next *Stream        // in the queue
-	sendStall      *time.Timer    // runs while something is unsent
-	outcome        *status.Status // is set when the handler is done, and sent after unsent
+	hasHeaders bool
+	unsent     []byte
+	sendWindow int64
+	place      *list.Element  // in the connection's queue, or nil
+	sendStall  *time.Timer    // runs while something is unsent
+	outcome    *status.Status // is set when the handler is done, and sent after unsent
 }
 
 func newStream(c *Conn, r *request) *Stream {
@@ -110,7 +110,7 @@ func (s *Stream) Context() context.Context {
 	return s.ctx
 }
 
-// Await waits until the client has sent a byte that is not discarded, for however long. If none will come, it returns io.EOF.
+// Await waits without a timeout until there is something to read. At the end of the request it returns io.EOF.
 func (s *Stream) Await() error {
 	_, err := s.peek(1, nil)
 	return err

@@ -2,6 +2,7 @@ package leangrpc
 
 import (
 	"bytes"
+	"container/list"
 	"errors"
 	"os"
 	"runtime"
@@ -13,10 +14,10 @@ import (
 )
 
 const (
-	// maxDataBytes is the size of the buffer from which on messages wait.
+	// maxDataBytes limits the buffer for messages. When it has so many bytes, they wait.
 	maxDataBytes = 64 << 10
 
-	// maxBufferBytes is the size of the buffer from which on the client's frames wait, since most cause a reply.
+	// maxBufferBytes limits the buffer for all frames. Beyond it the server stops reading, since most frames cause a reply.
 	maxBufferBytes = 4 * maxDataBytes
 )
 
@@ -37,8 +38,8 @@ type writer struct {
 	hasRoom     *sync.Cond
 
 	sendWindow   int64
-	streamWindow int64   // for new streams
-	first, last  *Stream // of the queue of streams that have something to send
+	streamWindow int64     // for new streams
+	queue        list.List // of *Stream, which take turns at sending
 }
 
 // bufferWriter appends frames to the buffer, and sees to it that they are flushed.
@@ -61,42 +62,24 @@ func (w bufferWriter) Write(frame []byte) (int, error) {
 	return len(frame), nil
 }
 
-// enqueue gives a stream a turn, if it has something to send.
+// enqueue adds a stream to the end of the queue, if it has unsent bytes and is not there yet.
 func (w *writer) enqueue(s *Stream) {
-	if s.isQueued || len(s.unsent) == 0 {
-		return
+	if s.place == nil && len(s.unsent) > 0 {
+		s.place = w.queue.PushBack(s)
 	}
-
-	if w.first == nil {
-		w.first = s
-	} else {
-		w.last.next = s
-	}
-	w.last, s.previous, s.isQueued = s, w.last, true
 }
 
 func (w *writer) dequeue(s *Stream) {
-	if !s.isQueued {
-		return
+	if s.place != nil {
+		w.queue.Remove(s.place)
+		s.place = nil
 	}
-
-	if s.previous == nil {
-		w.first = s.next
-	} else {
-		s.previous.next = s.next
-	}
-	if s.next == nil {
-		w.last = s.previous
-	} else {
-		s.next.previous = s.previous
-	}
-	s.previous, s.next, s.isQueued = nil, nil, false
 }
 
 // writeData writes a frame for one stream after the other, while the windows and the buffer have room.
 func (w *writer) writeData() {
-	for w.first != nil && w.sendWindow > 0 && len(w.buffer) < maxDataBytes {
-		s := w.first
+	for w.queue.Len() > 0 && w.sendWindow > 0 && len(w.buffer) < maxDataBytes {
+		s := w.queue.Front().Value.(*Stream)
 		w.dequeue(s)
 		n := min(int64(len(s.unsent)), s.sendWindow, w.sendWindow, maxFrameBytes)
 		if n <= 0 { // it is queued again when its window grows

@@ -223,7 +223,8 @@ func (s *Server) respondToRound(r *round) {
 				from.reply(nil, b.err)
 			default:
 				m.partition = b.partition
-				from.reply(from.noteSent([]outgoing{*m}, []*v2.SendResultEntry{m.entryAt(b.baseOffset + int64(i))}), nil)
+				entry := m.entryAt(b.baseOffset + int64(i))
+				from.reply(from.noteSent([]outgoing{*m}, []*v2.SendResultEntry{entry}), nil)
 			}
 		}
 	}

@@ -71,7 +71,8 @@ type response[T any] interface {
 }
 
 // unary returns a method with one request and one response. A response without a status gets OK. If the handler returns an
-// error, the client gets a response that has only its status. With leangrpc.ErrLater it takes over the caller.
+// error, the client gets a response that has only its status. A handler that returns leangrpc.ErrLater must send
+// the response, count it and release its memory itself.
 func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 	s *Server, name string, handle func(*caller, ReqPtr) (RespPtr, error),
 ) method {

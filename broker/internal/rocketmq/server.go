@@ -3,7 +3,6 @@ package rocketmq
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -15,9 +14,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/broker/internal/accept"
 	"github.com/penstockio/penstock/broker/internal/leangrpc"
 	"github.com/penstockio/penstock/broker/lograte"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
 const (
@@ -93,22 +92,16 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 
 // Serve accepts the connections of a listener. It returns nil after Drain, and an error if the listener fails.
 func (s *Server) Serve(listener net.Listener) error {
-	defer context.AfterFunc(s.draining, func() { listener.Close() })()
 	gate := admission.NewGate(s.config.Admission, s.metrics.refuse)
-	for {
-		socket, err := listener.Accept()
-		switch {
-		case err == nil:
-			s.admit(gate, socket)
-		case s.draining.Err() != nil:
-			return nil
-		case errors.Is(err, net.ErrClosed):
-			return fmt.Errorf("accepting RocketMQ clients: %w", err)
-		default: // such as too many open files
-			s.failureLog.Log(s.log, slog.LevelError, "a connection could not be accepted", "error", err)
-			wait.Sleep(s.draining, 100*time.Millisecond)
-		}
+	admit := func(socket net.Conn) { s.admit(gate, socket) }
+	logFailure := func(err error) {
+		s.failureLog.Log(s.log, slog.LevelError, "a connection could not be accepted", "error", err)
 	}
+
+	if err := accept.Loop(s.draining, listener, admit, logFailure); err != nil {
+		return fmt.Errorf("accepting RocketMQ clients: %w", err)
+	}
+	return nil
 }
 
 // Drain asks clients to connect again, answers the requests in flight, and closes all connections. When ctx ends, it

@@ -21,7 +21,7 @@ type Restore struct {
 	Path    string // of the directory, which must be empty
 	Options datadir.Options
 
-	// AcceptsDamage gives up what is in damaged or missing objects, and keeps the rest.
+	// AcceptsDamage lets the restore skip damaged or missing objects instead of failing. Their data is lost.
 	AcceptsDamage bool
 
 	// Repair repairs the directory before Finish. It is called if AcceptsDamage is set, or if the object store still is as
@@ -179,7 +179,7 @@ func refuseDamage(err error) error {
 	return fmt.Errorf("%w; put the object back, or add --repair to give up what depends on it", err)
 }
 
-// addSegments gives a directory the segments of packs.
+// addSegments adds the segments of packs to a directory, as evicted segments.
 func addSegments(ctx context.Context, b bucket, dir *datadir.Dir, packs packSet) error {
 	for ofSegment := range packs.bySegment() {
 		first := ofSegment[0]

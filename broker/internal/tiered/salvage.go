@@ -2,13 +2,9 @@ package tiered
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-
-	"github.com/klauspost/compress/zstd"
 
 	"github.com/penstockio/penstock/broker/commitlog"
 )
@@ -17,19 +13,13 @@ import (
 var minGap = commitlog.FrameSize(len(new(commitlog.EpochRecord).AppendTo(nil))) + commitlog.HeaderSize
 
 // salvage returns the packs from which a directory can be made although objects are lost, and an error for each pack that
-// it gives up. It downloads all outlines.
+// is left out. It downloads all outlines.
 //
 // A segment has no gaps, so the packs after a gap become a segment of their own. To a repair the gap is a missing segment.
 func (b bucket) salvage(ctx context.Context, packs packSet) (kept packSet, damage []error, err error) {
-	decoder, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(math.MaxInt32))
-	if err != nil {
-		return nil, nil, err
-	}
-	defer decoder.Close()
-
 	for _, store := range stores {
 		ofLog := slices.DeleteFunc(slices.Clone(packs), func(p *pack) bool { return p.segment.store != store })
-		s := salvagedLog{bucket: b, decoder: decoder}
+		s := salvagedLog{bucket: b}
 		for outline, err := range b.readOutlines(ctx, ofLog) {
 			if err == nil {
 				err = s.add(*ofLog[0], outline)
@@ -53,8 +43,7 @@ func (b bucket) salvage(ctx context.Context, packs packSet) (kept packSet, damag
 
 // salvagedLog gathers the intact packs of one log.
 type salvagedLog struct {
-	bucket  bucket
-	decoder *zstd.Decoder
+	bucket bucket
 
 	packs    packSet
 	complete int // the number of packs up to the last one that ends with an append group
@@ -63,7 +52,7 @@ type salvagedLog struct {
 // add adds the next intact pack. The error wraps errDamaged if it has to be given up all the same.
 func (s *salvagedLog) add(p pack, outline commitlog.Outline) error {
 	url := s.bucket.url(p.object.name())
-	firstEpoch, endsInGroup, err := s.edgesOf(outline)
+	firstEpoch, endsInGroup, err := outline.Edges()
 	if err != nil {
 		return fmt.Errorf("%s: decoding its outline: %w", url, err)
 	}
@@ -87,36 +76,4 @@ func (s *salvagedLog) add(p pack, outline commitlog.Outline) error {
 		s.complete = len(s.packs)
 	}
 	return nil
-}
-
-// edgesOf returns the writer epoch of the first frame of an outline, and whether more frames of an append group follow the
-// last one.
-func (s *salvagedLog) edgesOf(outline commitlog.Outline) (firstEpoch uint32, endsInGroup bool, err error) {
-	frames, err := s.decoder.DecodeAll(outline.Frames, nil)
-	if err != nil {
-		return 0, false, err
-	}
-
-	r := numberReader{rest: frames}
-	for isFirst := true; len(r.rest) >= 2; isFirst = false {
-		kind, flags := commitlog.Kind(r.rest[0]), r.rest[1]
-		r.rest = r.rest[2:]
-		epoch := r.next(math.MaxUint32)
-		r.next(math.MaxUint32) // the queue
-		r.next(math.MaxUint32) // the size of the payload
-		keptSize := r.next(math.MaxUint32)
-		_, timeSize := binary.Varint(r.rest)
-		if r.isInvalid || timeSize <= 0 || keptSize > int64(len(r.rest)-timeSize) {
-			return 0, false, errors.New("a frame makes no sense")
-		}
-		r.rest = r.rest[int64(timeSize)+keptSize:]
-
-		if isFirst {
-			firstEpoch = uint32(epoch)
-		}
-		if kind != commitlog.KindPad {
-			endsInGroup = flags&commitlog.FlagMore != 0
-		}
-	}
-	return firstEpoch, endsInGroup, nil
 }

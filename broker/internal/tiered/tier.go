@@ -217,7 +217,8 @@ func (t *Tier) beginWith(packs packSet, l *listing, next objectID) {
 	t.audit(packs, l)
 }
 
-// apply takes over a commit that counts, whose object has a size. lastFull is the first of the last pair of full commits.
+// apply updates the packs and the garbage after a commit that counts. size is that of its object, and lastFull is the
+// first of the last pair of full commits.
 func (t *Tier) apply(c *commit, size int64, lastFull objectID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
