@@ -29,6 +29,8 @@
 //     warnings, and the targets of all sinks. The tests compare the key bytes, partition and events of each row, the rows,
 //     ids and mappings in the targets, the fields of source offsets, warnings, and the metric names of Kafka Connect and
 //     Debezium.
+//   - pipelines.tar.zst has a pipeline with a target in each mode, a masked column, a table without a key and joined
+//     documents, and another pipeline in the middle of a load. The test compares the rows of all targets.
 //
 // The keys are integers, decimals, texts with emoji, UUIDs, bytes, dates, timestamps and composites. They go to topics with
 // five partitions, through the default converter and those for Avro, Protobuf, JSON Schema, JSON with and without schemas,

@@ -121,7 +121,7 @@ func (m *mariaDB) dump(t *testing.T) string {
 
 func (m *mariaDB) restore(t *testing.T, w workspace) int {
 	m.startEmpty(t)
-	m.exec(t, "SET sql_log_bin = 0;\n"+createMariaDBSchemas+string(readFile(t, w.path("mariadb.sql"))))
+	m.exec(t, "SET sql_log_bin = 0, foreign_key_checks = 0;\n"+createMariaDBSchemas+string(readFile(t, w.path("mariadb.sql"))))
 
 	m.server.Stop()
 	copyBinlog(t, string(w), filepath.Join(m.server.Dir, "data"))
@@ -143,12 +143,19 @@ func (m *mariaDB) exec(t *testing.T, statements string) {
 	m.server.Exec(t, statements)
 }
 
-func (m *mariaDB) query(t *testing.T, statement string) (rows [][]string) {
+// connect returns a session, which the caller closes.
+func (m *mariaDB) connect(t *testing.T) *client.Conn {
 	t.Helper()
 	conn, err := client.Connect(fmt.Sprint("127.0.0.1:", m.server.Port), "penstock", password, "")
 	check(t, err)
-	defer conn.Close()
 	check(t, conn.SetCharset("utf8mb4"))
+	return conn
+}
+
+func (m *mariaDB) query(t *testing.T, statement string) (rows [][]string) {
+	t.Helper()
+	conn := m.connect(t)
+	defer conn.Close()
 	result, err := conn.Execute(statement)
 	check(t, err)
 
