@@ -40,4 +40,7 @@ const (
 
 	// CodeRuleUnmatched says that a rule matches no table, or names a column that no table of it has.
 	CodeRuleUnmatched = "rule-unmatched"
+
+	// CodeNotReplicated names a table, a file or a column that the rules match, but that the source does not send.
+	CodeNotReplicated = "not-replicated"
 )
