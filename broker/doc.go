@@ -12,8 +12,7 @@
 //     help of keyindex and trace beside it.
 //   - broker/drain deletes the records of transit topics, and says whether groups have drained partitions.
 //   - broker/kafka serves Kafka's protocol to clients.
-//   - broker/internal/rocketmq serves the protocol of RocketMQ 5, if it has a listener (rocketmq.go), on the
-//     connections of broker/internal/leangrpc.
+//   - broker/internal/rocketmq serves the protocol of RocketMQ 5, if it has a listener (rocketmq.go).
 //   - access says who may do what. Its users and rules are in a topic (accesstopic.go), and security.go reads how the
 //     clients of each listener log in.
 //

@@ -85,7 +85,7 @@ func (s *Server) publish(c *gin.Context, events []cloudevent.Parsed) (response, 
 }
 
 // isFromPublisher reports whether a request comes over a connection that has published events to the same path. Such a
-// client has logged in or signed a request, and mostly goes on publishing. So package leanhttp serves it.
+// client has logged in or signed a request, so the rate limit for anonymous requests does not apply to it.
 func isFromPublisher(r *http.Request) bool {
 	conn := connectionOf(connOf(r))
 	return conn != nil && conn.publishesTo != "" && conn.publishesTo == r.URL.Path

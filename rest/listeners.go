@@ -18,7 +18,6 @@ import (
 	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/access/localsocket"
 	"github.com/penstockio/penstock/access/servertls"
-	"github.com/penstockio/penstock/rest/internal/leanhttp"
 )
 
 // Listen opens listeners. addresses is a comma separated list of host:port, http://host:port or https://host:port. Without a
@@ -100,9 +99,8 @@ func IsLoopback(listener net.Listener) bool {
 
 // endpoint is a listener with the server that serves it.
 type endpoint struct {
-	*leanhttp.Server
+	*http.Server
 	listener net.Listener
-	name     string // the address of the listener
 
 	tls     *servertls.Server // nil: it serves plain HTTP
 	isAdmin bool              // it is one of Config.AdminListeners
@@ -201,7 +199,6 @@ func (s *Server) admitting(e *endpoint) net.Listener {
 
 // noteState notices the requests and handshakes that the HTTP server refuses by itself, without calling a handler.
 func (s *Server) noteState(e *endpoint, conn net.Conn, state http.ConnState) {
-	conn = leanhttp.Unwrap(conn)
 	c := connectionOf(conn)
 	if c == nil {
 		return
@@ -225,7 +222,7 @@ func (s *Server) noteState(e *endpoint, conn net.Conn, state http.ConnState) {
 
 // originOf returns where a client of the endpoint comes from. conn is nil for a call that was made without a network.
 func (e *endpoint) originOf(conn net.Conn) access.Origin {
-	origin := access.Origin{Interface: "rest", Listener: e.name}
+	origin := access.Origin{Interface: "rest", Listener: e.listener.Addr().String()}
 	if conn != nil {
 		origin.Address = admission.AddressOf(conn)
 	}
@@ -237,9 +234,10 @@ type connKey struct{}
 // withConn returns the context of a connection's calls. It ends when the gate closes the connection, which the HTTP
 // server does not notice while a call with a body waits for its password to be checked.
 func withConn(ctx context.Context, conn net.Conn) context.Context {
-	conn = leanhttp.Unwrap(conn)
 	if c := connectionOf(conn); c != nil {
-		ctx = c.open
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		context.AfterFunc(c.open, cancel)
 	}
 	return context.WithValue(ctx, connKey{}, conn)
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/internal/messages"
 	"github.com/penstockio/penstock/internal/mqttsessions"
-	"github.com/penstockio/penstock/rest/internal/leanhttp"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/worker/peer"
@@ -289,15 +288,13 @@ func (s *Server) addEndpoint(e *endpoint, routes ...func(*gin.Engine)) {
 		e.tls = nil
 	}
 
-	e.name = e.listener.Addr().String()
-
 	engine := s.newEngine()
 	engine.Use(s.calls.observe, s.guard(e))
 	for _, add := range routes {
 		add(engine)
 	}
 
-	server := &http.Server{
+	e.Server = &http.Server{
 		Handler:           s.protect(e, trimSlash(headAsGet(engine))),
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       requestTimeout,
@@ -308,7 +305,6 @@ func (s *Server) addEndpoint(e *endpoint, routes ...func(*gin.Engine)) {
 		ConnContext:       withConn,
 		ConnState:         func(conn net.Conn, state http.ConnState) { s.noteState(e, conn, state) },
 	}
-	e.Server = leanhttp.New(server, isFromPublisher)
 	s.endpoints = append(s.endpoints, e)
 }
 

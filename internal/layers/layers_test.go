@@ -53,7 +53,7 @@ var within = map[string][]string{
 		"broker/internal/aborted",
 		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",
 		"broker/internal/parked", "broker/internal/records", "broker/internal/keyindex", "broker/internal/trace",
-		"broker/internal/search", "broker/internal/accept", "broker/internal/leangrpc", "broker/internal/rocketmq",
+		"broker/internal/search", "broker/internal/rocketmq",
 		"broker/internal/mqtt/packet", "broker/internal/mqtt", "broker",
 	},
 }

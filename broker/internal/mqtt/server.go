@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/broker/internal/accept"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 	"github.com/penstockio/penstock/broker/lograte"
 	"github.com/penstockio/penstock/broker/topic"
@@ -198,16 +197,22 @@ func (s *Server) storeAll(includesPositions bool) *commit {
 
 // Serve accepts the connections of a listener. It returns nil after Drain, and an error if the listener fails.
 func (s *Server) Serve(listener net.Listener) error {
+	defer context.AfterFunc(s.draining, func() { listener.Close() })()
 	gate := admission.NewGate(s.config.Admission, s.metrics.refuse)
-	admit := func(socket net.Conn) { s.admit(gate, socket) }
-	logFailure := func(err error) {
-		s.failureLog.Log(s.log, slog.LevelError, "a connection could not be accepted", "error", err)
+	for {
+		socket, err := listener.Accept()
+		switch {
+		case err == nil:
+			s.admit(gate, socket)
+		case s.draining.Err() != nil:
+			return nil
+		case errors.Is(err, net.ErrClosed):
+			return fmt.Errorf("accepting MQTT clients: %w", err)
+		default: // such as too many open files
+			s.failureLog.Log(s.log, slog.LevelError, "a connection could not be accepted", "error", err)
+			wait.Sleep(s.draining, 100*time.Millisecond)
+		}
 	}
-
-	if err := accept.Loop(s.draining, listener, admit, logFailure); err != nil {
-		return fmt.Errorf("accepting MQTT clients: %w", err)
-	}
-	return nil
 }
 
 func (s *Server) admit(gate *admission.Gate, socket net.Conn) {

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/broker/internal/leangrpc"
 )
 
 // The metadata of a request.
@@ -29,10 +31,11 @@ type caller struct {
 	clientID        string
 	namespace       string // for resources that name none
 
+	ctx    context.Context // ends when the client stops waiting
 	method string
 	server *Server
 	conn   *connection
-	stream *leangrpc.Stream
+	stream grpc.ServerStream
 
 	memory       reservation
 	requestBytes int
@@ -40,18 +43,19 @@ type caller struct {
 }
 
 // newCaller returns a caller who is not identified yet.
-func (c *connection) newCaller(method string, stream *leangrpc.Stream) *caller {
+func (s *Server) newCaller(method string, stream grpc.ServerStream) *caller {
+	ctx := stream.Context()
+	from, _ := peer.FromContext(ctx)
+	conn := from.AuthInfo.(*connection)
 	return &caller{
+		ctx:    ctx,
 		method: method,
-		server: c.server,
-		conn:   c,
+		server: s,
+		conn:   conn,
 		stream: stream,
-		memory: reservation{memory: &c.server.requests, conn: c},
+		memory: reservation{memory: &s.requests, conn: conn},
 	}
 }
-
-// ctx returns a context that ends when the client stops waiting.
-func (c *caller) ctx() context.Context { return c.stream.Context() }
 
 // begin identifies the caller, and then reads a request of at most limit bytes.
 func (c *caller) begin(req proto.Message, limit int) error {
@@ -79,7 +83,12 @@ func (c *caller) identify() error {
 	return nil
 }
 
-func (c *caller) metadata(key string) string { return c.stream.Metadata(key) }
+func (c *caller) metadata(key string) string {
+	if values := metadata.ValueFromIncomingContext(c.ctx, key); len(values) > 0 {
+		return values[0]
+	}
+	return ""
+}
 
 // language returns the programming language that the client names, such as JAVA.
 func (c *caller) language() string { return c.metadata(languageKey) }

@@ -1,8 +1,13 @@
 package rocketmq
 
 import (
+	"bytes"
+	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -10,13 +15,14 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"google.golang.org/grpc/credentials"
+
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/access/audit"
-	"github.com/penstockio/penstock/broker/internal/leangrpc"
 )
 
-// connection is a client's socket, with what the server knows about it.
+// connection is a client's socket, with what the server knows about it. gRPC gives it to handlers as their AuthInfo.
 type connection struct {
 	net.Conn
 	server *Server
@@ -34,6 +40,9 @@ type connection struct {
 	requestBytes atomic.Int64 // its part of requestMemory.first
 	unreadBytes  atomic.Int64 // of large responses that the client has yet to read
 }
+
+// AuthType implements credentials.AuthInfo.
+func (c *connection) AuthType() string { return "rocketmq" }
 
 func (c *connection) Read(p []byte) (int, error) {
 	if len(c.peeked) == 0 {
@@ -56,15 +65,10 @@ func (c *connection) Close() error {
 // abort closes the connection because of what its client has done. The reason is a label of the metric of refusals.
 func (c *connection) abort(reason string) {
 	if c.Close() == nil {
-		c.noteAbort(reason)
+		c.server.metrics.refuse(reason)
+		c.server.refusalLog.Log(c.server.log, slog.LevelWarn, "ending a connection",
+			"peer", c.RemoteAddr().String(), "reason", reason)
 	}
-}
-
-func (c *connection) noteAbort(reason string, details ...any) {
-	s := c.server
-	s.metrics.refuse(reason)
-	details = append([]any{"peer", c.RemoteAddr().String(), "reason", reason}, details...)
-	s.refusalLog.Log(s.log, slog.LevelWarn, "ending a connection", details...)
 }
 
 // connections has the open connections. It is safe for concurrent use.
@@ -72,27 +76,12 @@ type connections struct {
 	mu     sync.Mutex
 	all    map[*connection]struct{}
 	byUser map[string]int
-
-	isDraining bool
-	serving    sync.WaitGroup
 }
 
-// add begins to serve a connection. It returns false after stopAdding.
-func (cs *connections) add(c *connection) bool {
+func (cs *connections) add(c *connection) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-
-	if !cs.isDraining {
-		cs.all[c] = struct{}{}
-		cs.serving.Go(c.serve)
-	}
-	return !cs.isDraining
-}
-
-func (cs *connections) stopAdding() {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	cs.isDraining = true
+	cs.all[c] = struct{}{}
 }
 
 func (cs *connections) remove(c *connection) {
@@ -128,6 +117,15 @@ func (cs *connections) list() []*connection {
 	return slices.Collect(maps.Keys(cs.all))
 }
 
+// closeHandshaking closes the connections that can't have a request yet. gRPC would wait for their timeout.
+func (cs *connections) closeHandshaking() {
+	for _, c := range cs.list() {
+		if !c.isReady.Load() {
+			_ = c.Close()
+		}
+	}
+}
+
 // closeUntrustedConnections closes the connections whose certificates are not trusted any more.
 func (s *Server) closeUntrustedConnections() {
 	for _, c := range s.connections.list() {
@@ -143,39 +141,131 @@ func (s *Server) closeUntrustedConnections() {
 	}
 }
 
-// admit serves a socket in a new goroutine, if it is within the limits.
-func (s *Server) admit(gate *admission.Gate, socket net.Conn) {
-	origin := access.Origin{Interface: "rocketmq", Listener: ListenerName, Address: admission.AddressOf(socket)}
-	ticket, err := gate.Admit(s.draining, socket, origin.Address)
-	if err != nil {
-		socket.Close()
-		s.refusalLog.Log(s.log, slog.LevelWarn, "refusing a connection", "peer", socket.RemoteAddr().String(), "error", err)
-		return
-	}
+// admittingListener returns only the connections that are within the limits.
+type admittingListener struct {
+	net.Listener
+	server *Server
+	gate   *admission.Gate
+}
 
-	c := &connection{Conn: socket, server: s, ticket: ticket, origin: origin}
-	if !s.connections.add(c) {
-		_ = c.Close()
+func (l admittingListener) Accept() (net.Conn, error) {
+	s := l.server
+	for {
+		socket, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+
+		origin := access.Origin{Interface: "rocketmq", Listener: ListenerName, Address: admission.AddressOf(socket)}
+		ticket, err := l.gate.Admit(s.draining, socket, origin.Address)
+		if err != nil {
+			socket.Close()
+			s.refusalLog.Log(s.log, slog.LevelWarn, "refusing a connection", "peer", socket.RemoteAddr().String(), "error", err)
+			continue
+		}
+
+		c := &connection{Conn: socket, server: s, ticket: ticket, origin: origin}
+		s.connections.add(c)
+		return c, nil
 	}
 }
 
-// serve serves the connection until it ends.
-func (c *connection) serve() {
-	s := c.server
-	defer func() { _ = c.Close() }()
-	socket, err := c.handshake()
+// handshaker lets one port take both TLS and plain HTTP/2. It implements credentials.TransportCredentials.
+type handshaker struct {
+	server *Server
+	tls    *tls.Config
+}
+
+func newHandshaker(s *Server) handshaker {
+	config := &tls.Config{Certificates: []tls.Certificate{s.config.SelfSigned}, MinVersion: tls.VersionTLS12}
+	if s.config.TLS != nil {
+		config = s.config.TLS.Config()
+	}
+	return handshaker{server: s, tls: withHTTP2(config)}
+}
+
+// withHTTP2 returns a configuration that agrees on HTTP/2 with ALPN, which gRPC's clients demand.
+func withHTTP2(config *tls.Config) *tls.Config {
+	config = config.Clone()
+	config.NextProtos = []string{"h2"}
+	if current := config.GetConfigForClient; current != nil {
+		config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			chosen, err := current(hello)
+			if chosen == nil {
+				return nil, err
+			}
+			return withHTTP2(chosen), err
+		}
+	}
+	return config
+}
+
+// The first byte of TLS, and the first bytes of HTTP/2.
+const (
+	tlsHandshake = 0x16
+	http2Preface = "PRI "
+)
+
+func (h handshaker) ServerHandshake(socket net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	s, c := h.server, socket.(*connection)
+	c.ticket.BeginLogin(nil)
+	defer c.ticket.EndLogin()
+
+	first := make([]byte, len(http2Preface))
+	if _, err := io.ReadFull(c.Conn, first); err != nil {
+		return nil, nil, err
+	}
+	c.peeked = first
+
+	var err error
+	switch {
+	case first[0] == tlsHandshake:
+		socket, err = h.beginTLS(c)
+	case first[0] <= 1: // a frame of that protocol begins with its length, which is at most 16 MiB
+		s.metrics.refuse(refusedProtocol)
+		err = errors.New("the client seems to use the remoting protocol of RocketMQ 4.x, or Kafka's; " +
+			"this port serves only the gRPC clients of RocketMQ 5")
+	case !bytes.Equal(first, []byte(http2Preface)):
+		s.metrics.refuse(refusedProtocol)
+		err = errors.New("the client uses neither TLS nor HTTP/2; this port serves only the gRPC clients of RocketMQ 5")
+	case s.config.RequiresTLS:
+		s.metrics.refuse(refusedPlaintext)
+		err = errors.New("the client does not use TLS, which the listener requires")
+	}
 	if err != nil {
-		return
+		s.refusalLog.Log(s.log, slog.LevelWarn, "refusing a connection", "peer", c.RemoteAddr().String(), "error", err)
+		return nil, nil, err
 	}
 
-	config := s.grpc
-	config.Handle = c.handle
-	switch err := leangrpc.NewConn(socket, &config).Serve(s.draining); {
-	case errors.Is(err, leangrpc.ErrReadStalled):
-		c.noteAbort(refusedReadTimeout, "error", err)
-	case errors.Is(err, leangrpc.ErrWriteStalled):
-		c.noteAbort(refusedWriteTimeout, "error", err)
-	case errors.Is(err, leangrpc.ErrProtocol):
-		c.noteAbort(refusedProtocol, "error", err)
-	}
+	c.isReady.Store(true)
+	return socket, c, nil
 }
+
+func (h handshaker) beginTLS(c *connection) (net.Conn, error) {
+	secured := tls.Server(c, h.tls)
+	if err := secured.Handshake(); err != nil {
+		if _, isNetworkError := errors.AsType[*net.OpError](err); !isNetworkError && !errors.Is(err, io.EOF) {
+			h.server.metrics.refuse(refusedHandshake)
+			h.server.config.Logins.Refuse(c.origin, "TLS", err.Error())
+		}
+		return nil, fmt.Errorf("TLS handshake: %w", err)
+	}
+
+	c.certificates = secured.ConnectionState().PeerCertificates
+	if len(c.certificates) > 0 { // the files may have changed during the handshake
+		return secured, h.server.config.TLS.Verify(c.certificates)
+	}
+	return secured, nil
+}
+
+func (handshaker) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return nil, nil, errors.ErrUnsupported
+}
+
+func (handshaker) Info() credentials.ProtocolInfo {
+	return credentials.ProtocolInfo{SecurityProtocol: "tls"}
+}
+
+func (h handshaker) Clone() credentials.TransportCredentials { return h }
+
+func (handshaker) OverrideServerName(string) error { return nil }

@@ -22,12 +22,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 
 	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/broker/internal/leangrpc"
 )
 
 const refusals = "penstock_rocketmq_refusals_total"
@@ -135,7 +133,7 @@ func TestAnnouncedRequestsTakeLittleMemoryAndHoldUpNobody(t *testing.T) {
 	}
 	h.announce(1, 1<<31)
 	eventually(t, "all have arrived", func() bool {
-		return h.requests.used() == 100*(2*leangrpc.Window+requestOverhead) && h.metric(refusals, refusedSize) == 1
+		return h.requests.used() == 100*(2*streamWindow+requestOverhead) && h.metric(refusals, refusedSize) == 1
 	})
 
 	if grown := heap() - before; grown > 32<<20 {
@@ -193,9 +191,9 @@ func TestLargeRequestsTakeTurnsWhenMemoryIsShort(t *testing.T) {
 }
 
 // rawCodec sends bytes as they are.
-type rawCodec struct{ encoding.CodecV2 }
+type rawCodec struct{ codec }
 
-func (rawCodec) Marshal(v any) (mem.BufferSlice, error) { return mem.BufferSlice{v.(mem.Buffer)}, nil }
+func (rawCodec) Unmarshal(data mem.BufferSlice, v any) error { return protobufCodec.Unmarshal(data, v) }
 
 func TestUndecodableRequestGetsStatus(t *testing.T) {
 	const service = "/apache.rocketmq.v2.MessagingService/"
@@ -206,7 +204,7 @@ func TestUndecodableRequestGetsStatus(t *testing.T) {
 		v2.Code_PAYLOAD_TOO_LARGE: make([]byte, maxRequestBytes+1),
 	} {
 		resp := &v2.QueryRouteResponse{}
-		must(t, c.conn.Invoke(c.ctx, service+"QueryRoute", mem.SliceBuffer(request), resp, grpc.ForceCodecV2(rawCodec{encoding.GetCodecV2("proto")})))
+		must(t, c.conn.Invoke(c.ctx, service+"QueryRoute", mem.SliceBuffer(request), resp, grpc.ForceCodecV2(rawCodec{})))
 		expectCode(t, resp.Status, want)
 	}
 

@@ -12,11 +12,11 @@ import (
 
 // sendDelayed stores a message with a delivery time. It has passed all checks but those of encodeBatch and of that time.
 // One whose time has come is published at once, and gets no recall handle.
-func (s *Server) sendDelayed(m *outgoing) (*v2.SendResultEntry, error) {
+func (s *Server) sendDelayed(c *caller, m *outgoing) (*v2.SendResultEntry, error) {
 	deliverAt := m.SystemProperties.DeliveryTimestamp.AsTime().UnixMilli()
 	if deliverAt <= time.Now().UnixMilli() {
 		entries := make([]*v2.SendResultEntry, 1)
-		err := s.appendMessages([]outgoing{*m}, entries)
+		err := s.appendMessages(c, []outgoing{*m}, entries)
 		return entries[0], err
 	}
 

@@ -3,10 +3,8 @@
 //
 // # How a request is served
 //
-// One port takes TLS and plain HTTP/2; the first bytes of a connection decide (handshake.go). Package leangrpc serves
-// its streams, and methods.go has the table of the methods.
-//
-// For each request the server finds out who the caller is (caller.go, login.go), reads the request within
+// One port takes TLS and plain HTTP/2; the first bytes of a connection decide (connection.go). methods.go has the table
+// of the methods. For each request the server finds out who the caller is (caller.go, login.go), reads the request within
 // the limits of memory (request.go, memory.go), and calls the method's handler. A handler returns a response or an error.
 // An error becomes the status inside the response (status.go), while the status of gRPC stays OK. Only Telemetry ends with
 // an error of gRPC, as it does in RocketMQ.
@@ -15,8 +13,7 @@
 // telemetry stream carries settings to the server, and settings and commands back (telemetry.go).
 //
 // SendMessage turns messages into records (package message) and answers when they are durable (send.go). Small
-// messages of concurrent requests share record batches (gather.go). Their handlers run in the goroutine that reads
-// the connection, so that path must call Stream.Detach before anything that may take long. caller.ctx does so.
+// messages of concurrent requests share record batches (gather.go).
 //
 // # Invariants
 //

@@ -3,15 +3,11 @@ package rocketmq
 import (
 	"errors"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
 
-	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/buffer"
-	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -44,19 +40,14 @@ type gatherer struct {
 	turns turns
 }
 
-// sender is a request with one message, whose handler has returned.
-type sender struct {
-	*caller
-	message *outgoing
-}
-
-// round is the batches of one append. It has a goroutine, and its requests have none.
+// round is the batches of one append. The request whose message came first makes that append.
 type round struct {
 	batches []*sharedBatch
 	open    map[batchKey]*sharedBatch
 	bytes   int
 
 	previous <-chan struct{}
+	appended chan struct{} // is closed when the log has copied the batches
 	done     chan struct{}
 }
 
@@ -71,7 +62,7 @@ const anyPartition = -1
 type sharedBatch struct {
 	topic     *topic.Topic
 	partition int32
-	senders   []sender
+	records   []batch.Record
 	bytes     int
 
 	// These are valid when the round is done.
@@ -91,41 +82,50 @@ func sizeInBatch(r *batch.Record) int {
 	return size
 }
 
-// canShare reports whether a message may be in a batch with those of other requests.
-func canShare(m *outgoing) bool {
-	messageType := message.Type(m.Message)
-	isParked := messageType == v2.MessageType_DELAY || messageType == v2.MessageType_TRANSACTION
-	return !isParked && sizeInBatch(&m.record) <= maxSharedBatchBytes/4
-}
-
-// appendShared adds the one message of a request to the current round, which responds to it.
-func (s *Server) appendShared(c *caller, m *outgoing) {
-	if r, isNew := s.gatherer.add(sender{c, m}); isNew {
-		go func() {
-			s.gatherer.finish(r)
-			s.appendRound(r)
-			close(r.done)
-			s.respondToRound(r)
-		}()
+// appendShared appends a message in a batch with others, and waits until it is durable. It reports false, and has appended
+// nothing, if the message has to go alone.
+func (s *Server) appendShared(c *caller, m *outgoing) (offset int64, isAppended bool, err error) {
+	size := sizeInBatch(&m.record)
+	if size > maxSharedBatchBytes/4 {
+		return 0, false, nil
 	}
+
+	r, b, index, isFirst := s.gather(m, size)
+	if isFirst {
+		s.gatherer.finish(r)
+		s.appendRound(r)
+	}
+	if err := c.await(r.done); err != nil {
+		<-r.appended // until then the message takes memory, which has to stay reserved
+		return 0, true, err
+	}
+
+	m.partition = b.partition
+	return b.baseOffset + int64(index), !b.isRefused, b.err
 }
 
-// add adds a message to the current round. If that is new, the caller must have it appended.
-func (g *gatherer) add(from sender) (r *round, isNew bool) {
-	size := sizeInBatch(&from.message.record)
+// gather adds a message to the current round, and returns its place. If it is the first, the caller must append the round.
+func (s *Server) gather(m *outgoing, size int) (r *round, b *sharedBatch, index int, isFirst bool) {
+	g := &s.gatherer
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
-	if isNew = g.current == nil || g.current.bytes >= maxGatherBytes; isNew {
-		g.current = &round{open: map[batchKey]*sharedBatch{}, previous: g.lastDone, done: make(chan struct{})}
+	if isFirst = g.current == nil || g.current.bytes >= maxGatherBytes; isFirst {
+		g.current = &round{
+			open:     map[batchKey]*sharedBatch{},
+			previous: g.lastDone,
+			appended: make(chan struct{}),
+			done:     make(chan struct{}),
+		}
 		g.lastDone = g.current.done
 	}
+	r = g.current
 
-	b := g.batchFor(from.message, size)
-	b.senders = append(b.senders, from)
+	b = g.batchFor(m, size)
+	b.records = append(b.records, m.record)
 	b.bytes += size
-	g.current.bytes += size
-	return g.current, isNew
+	r.bytes += size
+	return r, b, len(b.records) - 1, isFirst
 }
 
 // batchFor returns the batch of the current round that has room for a message, and begins one if there is none. The
@@ -165,19 +165,16 @@ func (g *gatherer) finish(r *round) {
 	}
 }
 
-// appendRound appends the batches of a round, and waits until they are durable.
+// appendRound appends the batches of a round. It does not wait until they are durable.
 func (s *Server) appendRound(r *round) {
+	defer close(r.appended)
 	pooled := roundBuffers.Take(r.bytes + len(r.batches)*batch.HeaderSize)
+	defer roundBuffers.Give(pooled)
 
 	free := pooled[:cap(pooled)]
 	entries, appended := make([]store.Entry, 0, len(r.batches)), make([]*sharedBatch, 0, len(r.batches))
-	var records []batch.Record
 	for _, b := range r.batches {
-		records = slices.Grow(records[:0], len(b.senders))
-		for _, from := range b.senders {
-			records = append(records, from.message.record)
-		}
-		encoded, err := encodeBatch(free, b.topic, records...)
+		encoded, err := encodeBatch(free, b.topic, b.records...)
 		if b.isRefused = err != nil; b.isRefused {
 			continue
 		}
@@ -190,13 +187,15 @@ func (s *Server) appendRound(r *round) {
 	}
 
 	pending := s.Store.Append(store.Durable, entries...)
-	roundBuffers.Give(pooled)
-	s.noteResults(appended, pending)
+	pending.OnDone(func() {
+		s.noteResults(appended, pending)
+		close(r.done)
+	})
 }
 
-// noteResults waits for an append, sets the offset or the error of each batch, and counts those that were stored.
+// noteResults sets the offset or the error of each batch of an append that is done, and counts those that were stored.
 func (s *Server) noteResults(batches []*sharedBatch, pending *store.PendingAppend) {
-	err := pending.Wait()
+	err := pending.Err()
 	for i, b := range batches {
 		if err != nil {
 			b.err = err
@@ -207,39 +206,7 @@ func (s *Server) noteResults(batches []*sharedBatch, pending *store.PendingAppen
 		result := pending.Results()[i]
 		b.baseOffset, b.err = result.BaseOffset, result.Err
 		if b.err == nil {
-			s.countProduced(b.topic, len(b.senders), b.bytes)
+			s.countProduced(b.topic, len(b.records), b.bytes)
 		}
 	}
-}
-
-// respondToRound responds to the requests of a round that is done.
-func (s *Server) respondToRound(r *round) {
-	for _, b := range r.batches {
-		for i, from := range b.senders {
-			switch m := from.message; {
-			case b.isRefused:
-				go func() { from.reply(s.sendAlone(from.caller, []outgoing{*m})) }()
-			case b.err != nil:
-				from.reply(nil, b.err)
-			default:
-				m.partition = b.partition
-				entry := m.entryAt(b.baseOffset + int64(i))
-				from.reply(from.noteSent([]outgoing{*m}, []*v2.SendResultEntry{entry}), nil)
-			}
-		}
-	}
-}
-
-// reply ends the request with a response, or else with the status of an error.
-func (from sender) reply(resp *v2.SendMessageResponse, err error) {
-	if err != nil {
-		resp = &v2.SendMessageResponse{Status: from.server.statusOf(err)}
-	}
-	from.server.metrics.countSend(resp.Status.Code)
-	from.memory.release()
-
-	buffer := responseBuffers.Get().(*responseBuffer)
-	defer responseBuffers.Put(buffer)
-	data, _ := buffer.encode(resp) // it fails only for a text that is not UTF-8, and those of requests are checked
-	from.stream.Reply(data)
 }

@@ -76,13 +76,13 @@ func TestSharedBatchesAreSmallAndTakeTurns(t *testing.T) {
 
 	var r *round
 	for range 120 {
-		r, _ = h.gatherer.add(sender{message: m})
+		r, _, _, _ = h.gather(m, sizeInBatch(&m.record))
 	}
 
 	isUsed := map[int32]bool{}
 	for _, b := range r.batches {
 		isUsed[b.partition] = true
-		if size := len(batch.Encode(nil, 0, slices.Repeat([]batch.Record{m.record}, len(b.senders))...)); size > maxSharedBatchBytes {
+		if size := len(batch.Encode(nil, 0, b.records...)); size > maxSharedBatchBytes {
 			t.Errorf("a batch has %d bytes", size)
 		}
 	}
@@ -93,13 +93,14 @@ func TestSharedBatchesAreSmallAndTakeTurns(t *testing.T) {
 
 func TestMessagesOfARoundThatTheLogRefusesGoAlone(t *testing.T) {
 	h := newHarness(t)
-	r := &round{}
-	senders := []sender{{message: &outgoing{record: batch.Record{Value: make([]byte, 1<<19)}}}}
+	r := &round{appended: make(chan struct{}), done: make(chan struct{})}
+	records := []batch.Record{{Value: make([]byte, 1<<19)}}
 	for range 17 { // more than a quarter of a segment
-		r.batches = append(r.batches, &sharedBatch{topic: h.Topics.Get("orders"), senders: senders})
+		r.batches = append(r.batches, &sharedBatch{topic: h.Topics.Get("orders"), records: records})
 	}
 
 	h.appendRound(r)
+	<-r.done
 
 	if b := r.batches[0]; !b.isRefused || len(h.records("orders", 0)) > 0 {
 		t.Errorf("the batch is not to be sent again, and has the error %v", b.err)

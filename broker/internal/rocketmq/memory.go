@@ -4,13 +4,11 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-
-	"github.com/penstockio/penstock/broker/internal/leangrpc"
 )
 
 // requestMemory limits the bytes of all requests that are being read or served. It has two pools of the same size.
 //
-// A request first takes what its client can send without being asked for more. Its stream buffers that much anyway, so waiting
+// A request first takes what its client can send without being asked for more. gRPC buffers that much anyway, so waiting
 // would save nothing, and a request that does not fit is refused. One connection gets a quarter of this pool. Large requests
 // leave a quarter to small ones.
 //
@@ -42,7 +40,7 @@ type reservation struct {
 // takeFirst takes bytes from the first pool, and reports whether it had them. They count until release in either case.
 func (r *reservation) takeFirst(n int64) bool {
 	limit := r.memory.poolSize
-	if n > leangrpc.Window {
+	if n > streamWindow {
 		limit -= limit / 4
 	}
 

@@ -1,61 +1,37 @@
 package rocketmq
 
 import (
-	"errors"
 	"fmt"
 	"runtime/debug"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"github.com/penstockio/penstock/broker/internal/leangrpc"
 )
 
-const sendMethod = "SendMessage"
+// service returns the methods that the server has. gRPC answers all others with Unimplemented.
+func (s *Server) service() *grpc.ServiceDesc {
+	return &grpc.ServiceDesc{
+		ServiceName: v2.MessagingService_ServiceDesc.ServiceName,
+		Streams: []grpc.StreamDesc{
+			unary(s, "QueryRoute", s.queryRoute),
+			unary(s, "SendMessage", s.sendMessage),
+			unary(s, "RecallMessage", s.recallMessage),
+			unary(s, "EndTransaction", s.endTransaction),
 
-// method serves a stream. Its error is a status of gRPC.
-type method struct {
-	name  string
-	serve func(*caller) error
-}
+			{StreamName: "Telemetry", Handler: s.serveTelemetry, ClientStreams: true, ServerStreams: true},
+			unary(s, "Heartbeat", s.heartbeat),
+			unary(s, "NotifyClientTermination", s.notifyClientTermination),
 
-// newMethods returns the methods that the server has, by their paths.
-func (s *Server) newMethods() map[string]method {
-	byPath := map[string]method{}
-	for _, m := range []method{
-		unary(s, "QueryRoute", s.queryRoute),
-		unary(s, sendMethod, s.sendMessage),
-		unary(s, "RecallMessage", s.recallMessage),
-		unary(s, "EndTransaction", s.endTransaction),
-
-		{"Telemetry", s.serveTelemetry},
-		unary(s, "Heartbeat", s.heartbeat),
-		unary(s, "NotifyClientTermination", s.notifyClientTermination),
-
-		unary(s, "QueryAssignment", s.queryAssignment),
-		receiving(s, s.receiveMessage),
-		unary(s, "AckMessage", s.ackMessage),
-		unary(s, "ChangeInvisibleDuration", s.changeInvisibleDuration),
-		unary(s, "ForwardMessageToDeadLetterQueue", s.forwardMessageToDeadLetterQueue),
-	} {
-		byPath["/"+v2.MessagingService_ServiceDesc.ServiceName+"/"+m.name] = m
+			unary(s, "QueryAssignment", s.queryAssignment),
+			receiving(s, s.receiveMessage),
+			unary(s, "AckMessage", s.ackMessage),
+			unary(s, "ChangeInvisibleDuration", s.changeInvisibleDuration),
+			unary(s, "ForwardMessageToDeadLetterQueue", s.forwardMessageToDeadLetterQueue),
+		},
 	}
-	return byPath
-}
-
-func (c *connection) handle(stream *leangrpc.Stream) error {
-	m, exists := c.server.methods[stream.Method]
-	if !exists {
-		return status.Errorf(codes.Unimplemented, "this broker has no method %.200q", stream.Method)
-	}
-	if m.name != sendMethod { // most sends never wait, see gatherer
-		stream.Detach()
-	}
-	return m.serve(c.newCaller(m.name, stream))
 }
 
 // pointerTo is a message of the protocol whose struct is T.
@@ -71,14 +47,13 @@ type response[T any] interface {
 }
 
 // unary returns a method with one request and one response. A response without a status gets OK. If the handler returns an
-// error, the client gets a response that has only its status. A handler that returns leangrpc.ErrLater must send
-// the response, count it and release its memory itself.
+// error, the client gets a response that has only its status.
 func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 	s *Server, name string, handle func(*caller, ReqPtr) (RespPtr, error),
-) method {
+) grpc.StreamDesc {
 	count := s.metrics.counterFor(name)
 	limit := maxRequestBytes
-	if name == sendMethod {
+	if name == "SendMessage" {
 		limit = maxSendBytes
 	}
 
@@ -92,13 +67,12 @@ func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 		return handle(c, req)
 	}
 
-	handler := func(c *caller) error {
-		resp, err := serve(c)
-		if errors.Is(err, leangrpc.ErrLater) {
-			return err
-		}
-
+	handler := func(_ any, stream grpc.ServerStream) error {
+		growStack(0)
+		c := s.newCaller(name, stream)
 		defer c.memory.release()
+
+		resp, err := serve(c)
 		if err != nil {
 			resp = new(Resp)
 		}
@@ -108,7 +82,19 @@ func unary[Req, Resp any, ReqPtr pointerTo[Req], RespPtr response[Resp]](
 		count(resp.GetStatus().Code)
 		return c.respond(resp)
 	}
-	return method{name, handler}
+	return grpc.StreamDesc{StreamName: name, Handler: handler}
+}
+
+// growStack makes the stack large enough for a request in one step, while it has few frames to copy. The garbage collector
+// shrinks the stacks of idle stream workers, and growing them deep in a handler takes 5% of the CPU. Call it with 0.
+//
+//go:noinline
+func growStack(index int) byte {
+	var frame [6 << 10]byte
+	if index > 0 { // the compiler can't tell, so it keeps the frame
+		return frame[index]
+	}
+	return 0
 }
 
 // refusalDelay is how long a refusal of ReceiveMessage is held back. Go's push consumer asks again after 20 ms.
@@ -117,7 +103,7 @@ const refusalDelay = time.Second
 // receiving returns the method ReceiveMessage. The handler sends its responses with caller.send, the status first, and
 // returns the code of that status. If it returns an error instead, it must not have sent anything: the client gets the
 // error's status after refusalDelay.
-func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Code, error)) method {
+func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Code, error)) grpc.StreamDesc {
 	const name = "ReceiveMessage"
 	count := s.metrics.counterFor(name)
 
@@ -135,7 +121,8 @@ func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Co
 		return handle(c, req)
 	}
 
-	handler := func(c *caller) error {
+	handler := func(_ any, stream grpc.ServerStream) error {
+		c := s.newCaller(name, stream)
 		defer c.memory.release()
 
 		code, err := serve(c)
@@ -144,15 +131,15 @@ func receiving(s *Server, handle func(*caller, *v2.ReceiveMessageRequest) (v2.Co
 			return nil
 		}
 
-		refusal := s.statusOf(err)
-		count(refusal.Code)
+		status := s.statusOf(err)
+		count(status.Code)
 		c.pause(refusalDelay)
-		return c.send(&v2.ReceiveMessageResponse{Content: &v2.ReceiveMessageResponse_Status{Status: refusal}})
+		return c.send(&v2.ReceiveMessageResponse{Content: &v2.ReceiveMessageResponse_Status{Status: status}})
 	}
-	return method{name, handler}
+	return grpc.StreamDesc{StreamName: name, Handler: handler, ServerStreams: true}
 }
 
-// maxUnreadPauses limits the requests that pause before they are read. Their streams buffer a window each.
+// maxUnreadPauses limits the requests that pause before they are read. gRPC buffers a window for each.
 const maxUnreadPauses = 512
 
 // pause holds a response back, but for no more than half the time that the client still waits.
@@ -163,20 +150,20 @@ func (c *caller) pause(d time.Duration) {
 			return
 		}
 	}
-	if deadline, ok := c.ctx().Deadline(); ok {
+	if deadline, ok := c.ctx.Deadline(); ok {
 		d = min(d, time.Until(deadline)/2)
 	}
 
 	select {
 	case <-time.After(d):
-	case <-c.ctx().Done():
+	case <-c.ctx.Done():
 	case <-c.server.draining.Done():
 	}
 }
 
-func setStatus(resp proto.Message, to *v2.Status) {
+func setStatus(resp proto.Message, status *v2.Status) {
 	m := resp.ProtoReflect()
-	m.Set(m.Descriptor().Fields().ByName("status"), protoreflect.ValueOfMessage(to.ProtoReflect()))
+	m.Set(m.Descriptor().Fields().ByName("status"), protoreflect.ValueOfMessage(status.ProtoReflect()))
 }
 
 // catchPanic turns a panic into an error, so that it ends one request and not the broker. It must be deferred.

@@ -30,7 +30,6 @@ type metrics struct {
 	refusals       *prometheus.CounterVec
 	responseMemory prometheus.Gauge
 	panics         prometheus.Counter
-	countSend      func(v2.Code)
 }
 
 func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
@@ -52,7 +51,6 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 			Help: "Requests of RocketMQ clients whose handler has panicked. Each is a bug.",
 		}),
 	}
-	m.countSend = m.counterFor(sendMethod)
 	if registerer == nil {
 		return m
 	}

@@ -118,7 +118,7 @@ func (c *caller) pollTime(req *v2.ReceiveMessageRequest) time.Duration {
 	} else if se := c.server.sessions.of(c); se != nil {
 		reserve = max(reserve, se.clientSettings().GetRequestTimeout().AsDuration()/2)
 	}
-	if deadline, ok := c.ctx().Deadline(); ok {
+	if deadline, ok := c.ctx.Deadline(); ok {
 		poll = min(poll, time.Until(deadline)-reserve)
 	}
 	return poll
@@ -137,7 +137,7 @@ func (s *Server) awaitMessages(
 	}
 	defer receiver.Close()
 
-	for c.ctx().Err() == nil { // a client that is gone would only use up a delivery
+	for c.ctx.Err() == nil { // a client that is gone would only use up a delivery
 		t := request.Topic
 		mayRead := c.IsAllowed(access.Read, access.Group, request.Group) && c.IsAllowed(access.Read, access.Topic, t.Name)
 		if !mayRead || c.isDeniedLane(request.Group, t) || s.Topics.Get(t.Name) != t {
@@ -163,7 +163,7 @@ func (s *Server) awaitMessages(
 			if s.draining.Err() != nil {
 				return nil, nil, nil
 			}
-		case <-c.ctx().Done():
+		case <-c.ctx.Done():
 		}
 	}
 	return nil, nil, nil
@@ -222,11 +222,11 @@ func (s *Server) deliver(
 		err = c.send(&v2.ReceiveMessageResponse{Content: &v2.ReceiveMessageResponse_Message{Message: m}})
 	}
 	if err == nil {
-		err = c.send(deliveryTime())
+		err = c.sendLast(deliveryTime(), memory)
 	}
-	memory.release()
 
 	if err != nil {
+		memory.release()
 		s.handBack(request, messages)
 		return v2.Code_PROXY_TIMEOUT
 	}

@@ -8,6 +8,8 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/penstockio/penstock/broker/sharegroup"
@@ -75,10 +77,10 @@ func (m *responseMemory) reserve(c *caller, size int64) (*responseReservation, e
 	size = min(size, m.size)
 	for isReserved := m.free.TryAcquire(size); !isReserved; {
 		m.dropStalled()
-		ctx, cancel := context.WithTimeout(c.ctx(), maxHoldTime/4)
+		ctx, cancel := context.WithTimeout(c.ctx, maxHoldTime/4)
 		isReserved = m.free.Acquire(ctx, size) == nil
 		cancel()
-		if err := c.ctx().Err(); err != nil && !isReserved {
+		if err := c.ctx.Err(); err != nil && !isReserved {
 			return nil, err
 		}
 	}
@@ -128,6 +130,23 @@ func (r *responseReservation) shrinkLocked(size int64) {
 		s.metrics.responseMemory.Sub(float64(r.size - size))
 		r.size = size
 	}
+}
+
+// Get and Put make a reservation the mem.BufferPool of the last message of its response. gRPC keeps messages after the
+// handler has returned, and calls Put when it has written or dropped that one.
+func (*responseReservation) Get(length int) *[]byte { return new(make([]byte, length)) }
+
+func (r *responseReservation) Put(*[]byte) { r.release() }
+
+// sendLast sends the last message of a response, and releases its memory when that has left the broker.
+func (c *caller) sendLast(m proto.Message, memory *responseReservation) error {
+	const pooledSize = 1<<10 + 1 // gRPC gives no smaller buffer back
+	data, err := proto.MarshalOptions{}.MarshalAppend(make([]byte, 0, pooledSize), m)
+	if err != nil {
+		return err
+	}
+	defer c.newWatchdog(refusedWriteTimeout).Stop()
+	return c.stream.SendMsg(mem.NewBuffer(&data, memory))
 }
 
 func deliveryTime() *v2.ReceiveMessageResponse {

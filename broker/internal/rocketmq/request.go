@@ -5,19 +5,23 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"github.com/penstockio/penstock/broker/internal/leangrpc"
 )
 
 const (
 	maxSendBytes           = 32 << 20
 	maxRequestBytes        = 1 << 20
 	maxReceiveRequestBytes = 64 << 10
+
+	// streamWindow is how much a client may send on a stream before the server reads it. HTTP/2 allows no less.
+	streamWindow = 64 << 10
 
 	// pieceBytes is how much of a large request is reserved and read at once.
 	pieceBytes = 256 << 10
@@ -32,7 +36,22 @@ const (
 	bytesOfField      = 200
 )
 
+// rawStream is the stream of gRPC's transport. RecvMsg would read a whole request before the server knows its size, so
+// the memory of all requests together could not be limited. gRPC does not promise these methods; every test fails if an
+// upgrade removes them.
+type rawStream interface {
+	ReadMessageHeader(header []byte) error
+	Read(n int) (mem.BufferSlice, error)
+}
+
+func (c *caller) rawStream() rawStream {
+	return grpc.ServerTransportStreamFromContext(c.ctx).(rawStream)
+}
+
 var errBrokenRequest = refuse(v2.Code_BAD_REQUEST, "the request is incomplete, or not a message of the protocol")
+
+// readError returns the error for a read that has failed. A request that its client has given up is not a bad one.
+func (c *caller) readError() error { return cmp.Or(c.ctx.Err(), errBrokenRequest) }
 
 // read reads the request of a method that has one.
 func (c *caller) read(req proto.Message, limit int) error {
@@ -40,27 +59,29 @@ func (c *caller) read(req proto.Message, limit int) error {
 		return c.refuseForMemory()
 	}
 
+	watchdog := c.newWatchdog(refusedReadTimeout)
+	defer watchdog.Stop()
 	size, err := c.readSize(limit)
-	if err != nil {
+	if errors.Is(err, io.EOF) {
+		return errBrokenRequest
+	} else if err != nil {
 		return err
 	}
-	return c.readBody(req, size)
+	return c.readBody(req, size, watchdog)
 }
 
-// peek waits for the next bytes of a request.
-func (c *caller) peek(n int) ([]byte, error) {
-	data, err := c.stream.Peek(n)
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, errBrokenRequest
-	}
-	return data, err
+// newWatchdog returns a timer that ends the connection unless it is stopped in time. Nothing else ends a read or a write.
+func (c *caller) newWatchdog(reason string) *time.Timer {
+	return time.AfterFunc(c.server.config.StallTimeout, func() { c.conn.abort(reason) })
 }
 
-// readSize waits for the prefix of the next message, and returns the size in it.
+// readSize waits for the next message of a stream, and returns its size. At the end of the stream the error is io.EOF.
 func (c *caller) readSize(limit int) (int, error) {
-	header, err := c.peek(leangrpc.PrefixBytes)
-	if err != nil {
-		return 0, err
+	var header [5]byte
+	if err := c.rawStream().ReadMessageHeader(header[:]); errors.Is(err, io.EOF) {
+		return 0, io.EOF
+	} else if err != nil {
+		return 0, c.readError()
 	}
 	if header[0] != 0 {
 		return 0, refuse(v2.Code_UNSUPPORTED, "requests must not be compressed")
@@ -78,29 +99,38 @@ func (c *caller) readSize(limit int) (int, error) {
 	return 0, refuse(code, "the request has %d bytes, and the limit is %d", size, limit)
 }
 
-// readBody reads and decodes the message whose size readSize has returned.
-func (c *caller) readBody(req proto.Message, size int) error {
+// readBody reads and decodes a message whose size was read.
+func (c *caller) readBody(req proto.Message, size int, watchdog *time.Timer) error {
 	c.requestBytes = size
-	if !c.memory.takeFirst(int64(min(size, 2*leangrpc.Window))) { // one window is read, and the client sends the next
+	if !c.memory.takeFirst(int64(min(size, 2*streamWindow))) { // one window is read, and the client sends the next
 		return c.refuseForMemory()
 	}
 
-	for read := min(size, leangrpc.Window); ; {
-		data, err := c.peek(leangrpc.PrefixBytes + read)
-		if err != nil {
-			return err
-		}
-		if read == size {
-			c.stream.Discard(len(data))
-			return c.decode(req, data[leangrpc.PrefixBytes:])
-		}
-
-		piece := min(size-read, pieceBytes)
-		if err := c.memory.takeMore(c.ctx(), int64(piece)); err != nil {
-			return err
-		}
-		read += piece
+	raw := c.rawStream()
+	pieces, err := raw.Read(min(size, streamWindow))
+	if err != nil {
+		return c.readError()
 	}
+	defer func() { pieces.Free() }()
+
+	for left := size - streamWindow; left > 0; left -= pieceBytes {
+		watchdog.Stop()
+		if err := c.memory.takeMore(c.ctx, int64(min(left, pieceBytes))); err != nil {
+			return err
+		}
+		watchdog.Reset(c.server.config.StallTimeout)
+
+		piece, err := raw.Read(min(left, pieceBytes))
+		if err != nil {
+			return c.readError()
+		}
+		pieces = append(pieces, piece...)
+	}
+	watchdog.Stop()
+
+	whole := pieces.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer whole.Free()
+	return c.decode(req, whole.ReadOnlyData())
 }
 
 func (c *caller) decode(req proto.Message, data []byte) error {
@@ -110,8 +140,8 @@ func (c *caller) decode(req proto.Message, data []byte) error {
 			c.server.metrics.refuse(refusedSize)
 			return refuse(v2.Code_PAYLOAD_TOO_LARGE, "the request has more than %d fields", maxFields)
 		}
-		if decoded := fields * bytesOfField; decoded > leangrpc.Window {
-			if err := c.memory.takeMore(c.ctx(), int64(decoded)); err != nil {
+		if decoded := fields * bytesOfField; decoded > streamWindow {
+			if err := c.memory.takeMore(c.ctx, int64(decoded)); err != nil {
 				return err
 			}
 		}
@@ -146,10 +176,12 @@ func countFields(of protoreflect.MessageDescriptor, data []byte) (count int) {
 	return count
 }
 
-// expectEnd returns an error if more follows the request. The stream would keep that for as long as the request waits.
+// expectEnd returns an error if more follows the request. gRPC would keep that for as long as the request waits.
 func (c *caller) expectEnd() error {
-	if _, err := c.stream.Peek(1); !errors.Is(err, io.EOF) {
-		return cmp.Or(err, errBrokenRequest)
+	defer c.newWatchdog(refusedReadTimeout).Stop()
+
+	if _, err := c.readSize(maxRequestBytes); !errors.Is(err, io.EOF) {
+		return errBrokenRequest
 	}
 	return nil
 }

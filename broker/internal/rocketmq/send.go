@@ -12,7 +12,6 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/internal/leangrpc"
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/internal/partitioner"
 	"github.com/penstockio/penstock/broker/queue"
@@ -68,36 +67,20 @@ func (s *Server) sendMessage(c *caller, req *v2.SendMessageRequest) (*v2.SendMes
 	if err := s.Keys.Include(t); err != nil {
 		return nil, err
 	}
-	if len(messages) == 1 && canShare(&messages[0]) {
-		s.appendShared(c, &messages[0])
-		return nil, leangrpc.ErrLater
-	}
-	return s.sendAlone(c, messages)
-}
-
-// sendAlone stores the messages of a request in an append of their own.
-func (s *Server) sendAlone(c *caller, messages []outgoing) (_ *v2.SendMessageResponse, err error) {
-	c.stream.Detach()
-
 	entries := make([]*v2.SendResultEntry, len(messages))
 	switch first := &messages[0]; message.Type(first.Message) {
 	case v2.MessageType_DELAY:
-		entries[0], err = s.sendDelayed(first)
+		entries[0], err = s.sendDelayed(c, first)
 	case v2.MessageType_TRANSACTION:
 		entries[0], err = s.sendTransactional(c, first)
 	default:
-		err = s.appendMessages(messages, entries)
+		err = s.appendMessages(c, messages, entries)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return c.noteSent(messages, entries), nil
-}
-
-// noteSent traces messages that are durable, and returns the response to their request.
-func (c *caller) noteSent(messages []outgoing, entries []*v2.SendResultEntry) *v2.SendMessageResponse {
 	c.traceSent(messages, entries)
-	return &v2.SendMessageResponse{Status: statusOK, Entries: entries}
+	return &v2.SendMessageResponse{Status: statusOK, Entries: entries}, nil
 }
 
 // topicToSend returns the one topic of a request's messages.
@@ -154,7 +137,7 @@ func (s *Server) prepare(c *caller, t *topic.Topic, given []*v2.Message) (messag
 func (s *Server) toRecord(c *caller, t *topic.Topic, m *v2.Message) (record batch.Record, err error) {
 	rules := message.Rules{MaxBodyBytes: s.config.MaxBodyBytes, IsCompacted: t.Config.Compact}
 	if m.GetSystemProperties().GetBodyEncoding() == v2.Encoding_GZIP {
-		if err := c.memory.takeMore(c.ctx(), int64(rules.MaxBodyBytes)); err != nil {
+		if err := c.memory.takeMore(c.ctx, int64(rules.MaxBodyBytes)); err != nil {
 			return record, err
 		}
 		defer func() { c.memory.giveBack(int64(rules.MaxBodyBytes - len(record.Value))) }()
@@ -201,12 +184,19 @@ var batchBuffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 
 // appendMessages appends messages to their partitions, waits until they are durable, and fills in their entries.
 // Neighbours with the same partition share a batch.
-func (s *Server) appendMessages(messages []outgoing, entries []*v2.SendResultEntry) error {
+func (s *Server) appendMessages(c *caller, messages []outgoing, entries []*v2.SendResultEntry) error {
+	if len(messages) == 1 {
+		if offset, isAppended, err := s.appendShared(c, &messages[0]); isAppended {
+			entries[0] = messages[0].entryAt(offset)
+			return err
+		}
+	}
+
 	pending, size, err := s.beginAppend(messages)
 	if err != nil {
 		return err
 	}
-	if err := pending.Wait(); err != nil {
+	if err := c.awaitAppend(pending); err != nil {
 		return err
 	}
 
@@ -262,4 +252,22 @@ func (s *Server) beginAppend(messages []outgoing) (pending *store.PendingAppend,
 		size += len(b)
 	}
 	return s.Store.Append(store.Durable, batches...), size, nil
+}
+
+// awaitAppend waits until an append is done, and returns its error. It gives up when the client does.
+func (c *caller) awaitAppend(pending *store.PendingAppend) error {
+	if err := c.await(pending.Done()); err != nil {
+		return err
+	}
+	return pending.Err()
+}
+
+// await waits for the end of a write. It returns an error if the client gives up first.
+func (c *caller) await(done <-chan struct{}) error {
+	select {
+	case <-done:
+		return nil
+	case <-c.ctx.Done():
+		return refuse(v2.Code_MASTER_PERSISTENCE_TIMEOUT, "the write is not durable yet, but may become so")
+	}
 }

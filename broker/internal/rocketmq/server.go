@@ -2,7 +2,7 @@ package rocketmq
 
 import (
 	"context"
-	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -12,16 +12,19 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/keepalive"
 
 	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/broker/internal/accept"
-	"github.com/penstockio/penstock/broker/internal/leangrpc"
 	"github.com/penstockio/penstock/broker/lograte"
 )
 
 const (
 	// maxStreams is per connection. A push consumer has a stream for each of its queues.
 	maxStreams = 10_000
+
+	// streamWorkers is how many goroutines are kept for requests, so that their stacks need not grow each time.
+	streamWorkers = 512
 
 	maxMetadataBytes = 8 << 10
 )
@@ -32,9 +35,7 @@ type Server struct {
 	config  Config
 	log     *slog.Logger
 	metrics *metrics
-	tls     *tls.Config
-	grpc    leangrpc.Config
-	methods map[string]method // by their paths
+	grpc    *grpc.Server
 
 	connections connections
 	sessions    sessions
@@ -71,17 +72,26 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 	s.Parked.SetProducers(&producers{server: s})
 	s.draining, s.startDraining = context.WithCancel(context.Background())
 
-	s.tls = s.newTLSConfig()
-	s.grpc = leangrpc.Config{
-		MetadataKeys:     []string{clientIDKey, languageKey, namespaceKey, dateTimeKey, authorizationKey},
-		MaxMetadataBytes: maxMetadataBytes,
-		MaxStreams:       maxStreams,
-		HandshakeTimeout: config.LoginTimeout,
-		StallTimeout:     config.StallTimeout,
-		PingInterval:     15 * time.Second, // so the telemetry stream of a dead client ends within 30 seconds
-		IdleTimeout:      2 * time.Minute,
-	}
-	s.methods = s.newMethods()
+	s.grpc = grpc.NewServer(
+		grpc.Creds(newHandshaker(s)),
+		grpc.ForceServerCodecV2(codec{}),
+		grpc.ConnectionTimeout(config.LoginTimeout),
+		grpc.MaxConcurrentStreams(maxStreams),
+		grpc.MaxHeaderListSize(maxMetadataBytes),
+		grpc.StaticStreamWindowSize(streamWindow),
+		grpc.StaticConnWindowSize(16<<20),
+		grpc.NumStreamWorkers(streamWorkers),
+		grpc.WaitForHandlers(true),
+		// By default gRPC would close the connections of clients that ping more often than every five minutes.
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
+		// The server's own pings end the telemetry stream of a dead client within 30 seconds.
+		grpc.KeepaliveParams(keepalive.ServerParameters{
+			MaxConnectionIdle: 2 * time.Minute,
+			Time:              15 * time.Second,
+			Timeout:           15 * time.Second,
+		}),
+	)
+	s.grpc.RegisterService(s.service(), nil)
 
 	s.background.Go(s.watchSessions)
 	if config.TLS != nil {
@@ -93,29 +103,25 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 // Serve accepts the connections of a listener. It returns nil after Drain, and an error if the listener fails.
 func (s *Server) Serve(listener net.Listener) error {
 	gate := admission.NewGate(s.config.Admission, s.metrics.refuse)
-	admit := func(socket net.Conn) { s.admit(gate, socket) }
-	logFailure := func(err error) {
-		s.failureLog.Log(s.log, slog.LevelError, "a connection could not be accepted", "error", err)
+	err := s.grpc.Serve(admittingListener{Listener: listener, server: s, gate: gate})
+	if err == nil || errors.Is(err, grpc.ErrServerStopped) {
+		return nil
 	}
-
-	if err := accept.Loop(s.draining, listener, admit, logFailure); err != nil {
-		return fmt.Errorf("accepting RocketMQ clients: %w", err)
-	}
-	return nil
+	return fmt.Errorf("accepting RocketMQ clients: %w", err)
 }
 
 // Drain asks clients to connect again, answers the requests in flight, and closes all connections. When ctx ends, it
 // closes the remaining ones without answering, and returns an error.
 func (s *Server) Drain(ctx context.Context) error {
 	s.startDraining()
-	s.connections.stopAdding()
+	s.connections.closeHandshaking()
 
 	stopCutting := context.AfterFunc(ctx, func() {
 		for _, c := range s.connections.list() {
 			_ = c.Close()
 		}
 	})
-	s.connections.serving.Wait()
+	s.grpc.GracefulStop()
 	s.background.Wait()
 
 	if !stopCutting() {

@@ -79,7 +79,7 @@ func (s *Server) forwardMessageToDeadLetterQueue(
 	}
 	defer memory.release()
 
-	m, exists, err := s.ShareGroups.Lookup(c.ctx(), consumer, t, req.ReceiptHandle)
+	m, exists, err := s.ShareGroups.Lookup(c.ctx, consumer, t, req.ReceiptHandle)
 	switch {
 	case exists:
 		err = s.giveUp(c, consumer, t, sharegroup.Rejected, m)
@@ -169,7 +169,7 @@ func (s *Server) deadLetterTopic(c *caller, group string) (*topic.Topic, error) 
 		return t, nil
 	}
 
-	ctx := context.WithoutCancel(c.ctx())
+	ctx := context.WithoutCancel(c.ctx)
 	if !c.IsUnrestricted() {
 		ctx = topic.ForUser(ctx)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -28,9 +29,9 @@ type telemetryStream struct {
 }
 
 // serveTelemetry serves the method Telemetry. Clients learn of an error there only from the status of gRPC.
-func (s *Server) serveTelemetry(c *caller) error {
+func (s *Server) serveTelemetry(_ any, stream grpc.ServerStream) error {
 	t := &telemetryStream{
-		caller:   c,
+		caller:   s.newCaller("Telemetry", stream),
 		commands: make(chan *v2.TelemetryCommand, maxQueuedCommands),
 		replaced: wait.NewSignal(),
 	}
@@ -82,7 +83,7 @@ func (t *telemetryStream) serve() (err error) {
 			}
 
 		case err := <-failed:
-			if errors.Is(err, io.EOF) || c.ctx().Err() != nil {
+			if errors.Is(err, io.EOF) || c.ctx.Err() != nil {
 				return nil
 			}
 			return err
@@ -112,23 +113,22 @@ func (t *telemetryStream) readSettings(received chan<- *v2.Settings) (err error)
 		return c.refuseForMemory()
 	}
 	for isFirst := true; ; isFirst = false {
-		if err := c.stream.Await(); err != nil {
-			return err
-		}
 		size, err := c.readSize(maxRequestBytes)
 		if err != nil {
 			return err
 		}
-		command := &v2.TelemetryCommand{}
-		if err := c.readBody(command, size); err != nil {
+		command, watchdog := &v2.TelemetryCommand{}, c.newWatchdog(refusedReadTimeout)
+		err = c.readBody(command, size, watchdog)
+		watchdog.Stop()
+		if err != nil {
 			return err
 		}
 
 		if settings := command.GetSettings(); settings != nil {
 			select {
 			case received <- settings:
-			case <-c.ctx().Done():
-				return c.ctx().Err()
+			case <-c.ctx.Done():
+				return c.ctx.Err()
 			}
 		} else if isFirst {
 			return refuse(v2.Code_BAD_REQUEST, "a telemetry stream must begin with settings")
