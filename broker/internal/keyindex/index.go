@@ -27,6 +27,8 @@ type Index struct {
 	log    *slog.Logger
 	behind prometheus.Gauge
 
+	marking sync.Mutex // held while a new mark is written; it is taken before mu
+
 	mu    sync.RWMutex
 	since map[topic.ID]int64 // the marks
 

@@ -294,3 +294,37 @@ func BenchmarkIndex(b *testing.B) {
 	b.ReportMetric(float64(perMessage.Nanoseconds()), "index-ns/message")
 	b.ReportMetric(float64(len(strings.Join(lines, ""))/2)/messages, "index-B/message")
 }
+
+// stalledStore holds appends up until resume is closed.
+type stalledStore struct {
+	store.API
+	entered, resume chan struct{}
+}
+
+func (s stalledStore) Append(d store.Durability, entries ...store.Entry) *store.PendingAppend {
+	close(s.entered)
+	<-s.resume
+	return s.API.Append(d, entries...)
+}
+
+func TestFirstMessageOfATopicHoldsUpNoOtherTopic(t *testing.T) {
+	m := newMachine(t)
+	must(t, m.Include(m.orders()))
+	fresh := m.topics.Create(t.Context(), []topic.Spec{{Name: "fresh", Partitions: 1}}, topic.Apply)[0].Topic
+	stalled := stalledStore{m.store, make(chan struct{}), make(chan struct{})}
+	m.store = stalled
+	first, other := make(chan error, 1), make(chan error, 1)
+
+	go func() { first <- m.Include(fresh) }()
+	<-stalled.entered
+	go func() { other <- m.Include(m.orders()) }()
+
+	select {
+	case err := <-other:
+		must(t, err)
+	case <-time.After(30 * time.Second):
+		t.Error("a topic that has its mark waits for the mark of another")
+	}
+	close(stalled.resume)
+	must(t, <-first)
+}

@@ -99,18 +99,22 @@ func (x *Index) Include(t *topic.Topic) error {
 		return nil
 	}
 
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if _, isMarked := x.since[t.ID]; isMarked {
+	// The lock keeps the topic's other messages behind the mark, so it is durable whenever one of them is. Topics that have
+	// their marks do not wait for it.
+	x.marking.Lock()
+	defer x.marking.Unlock()
+	if _, isMarked := x.markOf(t.ID); isMarked {
 		return nil
 	}
 
-	// The lock keeps other messages behind the mark, so it is durable whenever one of them is.
 	m := mark{t.ID, max(time.Now().Add(-clockMargin).UnixMilli(), 1)}
 	if err := x.store.Append(store.Buffered, m.entry()).Wait(); err != nil {
 		return err
 	}
+
+	x.mu.Lock()
 	x.since[t.ID] = m.since
+	x.mu.Unlock()
 	x.hasNewWork.Set()
 	return nil
 }
