@@ -206,6 +206,15 @@ var rules = []*rule{
 		advice:   "See them with penstock dlq list --group, fix the cause, and replay or discard them.",
 	},
 	{
+		name:     "PenstockTransactionsUndecided",
+		severity: api.Warning,
+		when:     metric("penstock_broker_parked_messages", matches("state", "orphaned|abandoned")).above(0),
+		lasting:  15 * time.Minute,
+		summary:  "No producer decides transactional RocketMQ messages",
+		message:  "Topic {topic} has {state} transactional messages, which consumers do not get.",
+		advice:   "Start a producer with a transaction checker for the topic, or decide them with penstock message commit or rollback.",
+	},
+	{
 		name:     "PenstockRecordsDropped",
 		severity: api.Warning,
 		when:     skippedLately("dropped"),

@@ -142,6 +142,11 @@ var cases = map[string][]history{
 		{`penstock_broker_group_dead_letters{group="g"}`: change(39, 0, 1)},
 		{`penstock_broker_group_dead_letters{group="g"}`: change(39, 1, 0)},
 	},
+	"PenstockTransactionsUndecided": {
+		{`penstock_broker_parked_messages{state="orphaned",topic="orders"}`: always(1)},
+		{`penstock_broker_parked_messages{state="orphaned",topic="orders"}`: change(30, 0, 1)},
+		{`penstock_broker_parked_messages{state="undecided",topic="orders"}`: always(1)},
+	},
 	"PenstockWebhookFails": {
 		{"penstock_alerts_webhook_failing{}": always(1)},
 		{"penstock_alerts_webhook_failing{}": change(38, 0, 1)},
