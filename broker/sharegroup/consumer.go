@@ -12,9 +12,9 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-// reconnectGrace is how long the messages that are tied to a consumer stay so after its connection has ended, or the broker has
-// restarted. The answer that had them may be lost, and then the consumer would hold them without knowing. If it settles one of
-// them meanwhile, it keeps all of that answer.
+// reconnectGrace is how long the messages that are tied to a consumer stay so after its connection has ended, its receive
+// has timed out, or the broker has restarted. The answer that had them may be lost, and then the consumer would hold them
+// without knowing. If it settles one of them meanwhile, it keeps all of that answer.
 const reconnectGrace = time.Minute
 
 // Consumer is a member that gets a receipt for each message, as those of RocketMQ's protocol do. It has no session, and its
@@ -88,10 +88,22 @@ func (c *Coordinator) Leave(consumer Consumer) {
 
 // NoteDisconnect says that a connection of a consumer has ended; see reconnectGrace.
 func (c *Coordinator) NoteDisconnect(consumer Consumer) {
+	c.doubtRuns(consumer, func(*run) bool { return true })
+}
+
+// NoteTimeout says that a consumer may have given up the receive with an attempt id before the answer reached it, and will
+// not repeat that id; see reconnectGrace.
+func (c *Coordinator) NoteTimeout(consumer Consumer, attemptID string) {
+	id := lockIDOf(consumer, attemptID)
+	c.doubtRuns(consumer, func(r *run) bool { return r.lock != nil && r.lock.id == id })
+}
+
+// doubtRuns shortens the locks of those runs of a consumer that may be lost.
+func (c *Coordinator) doubtRuns(consumer Consumer, mayBeLost func(*run) bool) {
 	c.eachMembership(consumer, func(g *group, m *member) {
 		for p := range g.locked {
 			for i := range p.runs {
-				if p.runs[i].holder == m.ID {
+				if p.runs[i].holder == m.ID && mayBeLost(&p.runs[i]) {
 					p.runs[i].doubt(c.uptime())
 				}
 			}

@@ -575,12 +575,15 @@ func TestAnswersThatMayBeLostAreHeldOnlyForAWhile(t *testing.T) {
 	for name, interrupt := range map[string]func(*machine){
 		"the connection ends": func(m *machine) { m.NoteDisconnect(consumerIn("", "a")) },
 		"the broker restarts": func(m *machine) { m.cutPower(rand.New(rand.NewPCG(1, 1))) },
+		"a receive times out": func(m *machine) { m.NoteTimeout(consumerIn("", "a"), "lost") },
 	} {
 		m := newLaneMachine(t, nil)
 		m.produceJobs(batch.None, job{}, job{}, job{})
 		a := consumerIn("", "a")
 		arrived := m.receive(m.newReceive(a, 2))
-		m.receive(m.newReceive(a, 1))
+		lost := m.newReceive(a, 1)
+		lost.AttemptID = "lost"
+		m.receive(lost)
 
 		interrupt(m)
 		m.settleAll(a, Accept, arrived[:1])

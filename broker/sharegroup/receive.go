@@ -77,10 +77,14 @@ func (c *Coordinator) BeginReceive(request *Receive) (*Receiver, error) {
 	r := &Receiver{request: request, group: g, lockID: rand.Uint64() >> 1, changed: make(chan struct{}, 1)}
 	_, r.lane = GroupIn(request.Topic, request.Group)
 	if request.AttemptID != "" {
-		r.lockID = xxhash.Sum64String(request.ID+"\x00"+request.AttemptID) >> 1
+		r.lockID = lockIDOf(request.Consumer, request.AttemptID)
 	}
 	r.compareFilter()
 	return r, nil
+}
+
+func lockIDOf(consumer Consumer, attemptID string) uint64 {
+	return xxhash.Sum64String(consumer.ID+"\x00"+attemptID) >> 1
 }
 
 // filterUse says who has read a topic in a lane last, and with which filter.

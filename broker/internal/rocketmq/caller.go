@@ -72,6 +72,7 @@ func (c *caller) begin(req proto.Message, limit int) error {
 func (c *caller) identify() error {
 	c.clientID, c.namespace = c.metadata(clientIDKey), c.metadata(namespaceKey)
 	if strings.TrimSpace(c.clientID) == "" || len(c.clientID) > maxClientIDBytes {
+		c.conn.noteUnidentified()
 		return refuse(v2.Code_CLIENT_ID_REQUIRED, "the metadata needs an %s of 1 to %d bytes", clientIDKey, maxClientIDBytes)
 	}
 

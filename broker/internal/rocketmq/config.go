@@ -61,7 +61,7 @@ type Config struct {
 
 	Admission          admission.Limits // default: those of the package
 	ConnectionsPerUser int              // default 2,000
-	LoginTimeout       time.Duration    // for the handshakes of TLS and HTTP/2; default 10 s
+	LoginTimeout       time.Duration    // for the handshakes and the first authenticated request; default 10 s
 	FailedLoginDelay   time.Duration
 
 	MaxBodyBytes   int           // default 4 MiB

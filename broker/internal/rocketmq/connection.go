@@ -35,7 +35,9 @@ type connection struct {
 	lastLogin    atomic.Pointer[loginResult]
 	countedUser  string // under the lock of connections
 
-	holders holders
+	pending     pendingLogin
+	holders     holders
+	unconfirmed unconfirmedResponses
 
 	requestBytes atomic.Int64 // its part of requestMemory.first
 	unreadBytes  atomic.Int64 // of large responses that the client has yet to read
@@ -57,6 +59,7 @@ func (c *connection) Read(p []byte) (int, error) {
 // Close closes the socket, and stops counting it for the limits.
 func (c *connection) Close() error {
 	c.server.connections.remove(c)
+	c.endPendingLogin()
 	c.ticket.Close()
 	defer c.holders.noteDisconnect(c.server.ShareGroups)
 	return c.Conn.Close()
@@ -208,8 +211,7 @@ const (
 
 func (h handshaker) ServerHandshake(socket net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	s, c := h.server, socket.(*connection)
-	c.ticket.BeginLogin(nil)
-	defer c.ticket.EndLogin()
+	c.beginPendingLogin()
 
 	first := make([]byte, len(http2Preface))
 	if _, err := io.ReadFull(c.Conn, first); err != nil {
@@ -238,6 +240,9 @@ func (h handshaker) ServerHandshake(socket net.Conn) (net.Conn, credentials.Auth
 	}
 
 	c.isReady.Store(true)
+	if s.allowsAnonymous() {
+		c.endPendingLogin()
+	}
 	return socket, c, nil
 }
 

@@ -28,6 +28,13 @@ type consumerSession struct {
 	isSerial bool         // it works on messages in their order. Clients go by the first settings that they get
 }
 
+// wasTold reports whether the client has got settings from this session.
+func (cs *consumerSession) wasTold() bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return cs.told != nil
+}
+
 // groupPolicy is what a consumer is told about its group.
 type groupPolicy struct {
 	sharegroup.ConsumerSettings

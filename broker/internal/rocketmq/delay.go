@@ -63,8 +63,8 @@ func (s *Server) recallMessage(c *caller, req *v2.RecallMessageRequest) (*v2.Rec
 
 	err = c.decide(t, handle, parked.Recalled)
 	switch {
-	case errors.Is(err, parked.ErrUnknown):
-		return nil, refuse(v2.Code_MESSAGE_NOT_FOUND, "no such message waits in topic %s: it may have been delivered", t.Name)
+	case errors.Is(err, parked.ErrUnknown): // the clients for Python and Node.js take MESSAGE_NOT_FOUND for a success
+		return nil, refuse(v2.Code_NOT_FOUND, "no such message waits in topic %s: it may have been delivered", t.Name)
 	case errors.Is(err, parked.ErrConflict):
 		return nil, refuse(v2.Code_INVALID_RECEIPT_HANDLE, "the handle is that of a transactional message")
 	case err != nil:

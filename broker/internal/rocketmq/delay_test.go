@@ -38,7 +38,7 @@ func TestDelayedMessageAppearsAtItsTime(t *testing.T) {
 		t.Errorf("the message was stored %d ms early", due-records[0].Time)
 	}
 	if entry.RecallHandle != "" { // a slow machine may have sent it after its time
-		expectCode(t, c.recall("orders", entry.RecallHandle).Status, v2.Code_MESSAGE_NOT_FOUND)
+		expectCode(t, c.recall("orders", entry.RecallHandle).Status, v2.Code_NOT_FOUND)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestRecallIsIdempotentAndBoundToItsTopic(t *testing.T) {
 	entry := c.send(newDelayedMessage("never", time.Hour))
 	transactionID := c.send(newTransactionalMessage("open")).TransactionId
 
-	expectCode(t, c.recall("other", entry.RecallHandle).Status, v2.Code_MESSAGE_NOT_FOUND)
+	expectCode(t, c.recall("other", entry.RecallHandle).Status, v2.Code_NOT_FOUND)
 	for _, handle := range []string{"", "garbage", transactionID} {
 		expectCode(t, c.recall("orders", handle).Status, v2.Code_INVALID_RECEIPT_HANDLE)
 	}

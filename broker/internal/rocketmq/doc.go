@@ -7,10 +7,12 @@
 // of the methods. For each request the server finds out who the caller is (caller.go, login.go), reads the request within
 // the limits of memory (request.go, memory.go), and calls the method's handler. A handler returns a response or an error.
 // An error becomes the status inside the response (status.go), while the status of gRPC stays OK. Only Telemetry ends with
-// an error of gRPC, as it does in RocketMQ.
+// an error of gRPC, as it does in RocketMQ. A connection on which no request is authenticated is soon closed
+// (pendinglogin.go).
 //
 // A client has a session from its first settings or heartbeat until it says goodbye or falls silent (session.go). Its
-// telemetry stream carries settings to the server, and settings and commands back (telemetry.go).
+// telemetry stream carries settings to the server, and settings and commands back (telemetry.go). clientfaults.go has
+// the workarounds for faults of particular clients.
 //
 // SendMessage turns messages into records (package message) and answers when they are durable (send.go). Small
 // messages of concurrent requests share record batches (gather.go).

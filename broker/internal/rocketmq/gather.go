@@ -168,6 +168,28 @@ func (g *gatherer) finish(r *round) {
 // appendRound appends the batches of a round. It does not wait until they are durable.
 func (s *Server) appendRound(r *round) {
 	defer close(r.appended)
+
+	pending, appended, err := s.beginRound(r)
+	if err != nil {
+		r.end(err)
+		return
+	}
+	pending.OnDone(func() { r.end(s.noteResults(appended, pending)) })
+}
+
+// end wakes the requests of a round. If err is not nil, all of them fail with it.
+func (r *round) end(err error) {
+	if err != nil {
+		for _, b := range r.batches {
+			b.err, b.isRefused = err, false
+		}
+	}
+	close(r.done)
+}
+
+// beginRound gives the batches of a round to the store, and returns those that were valid. The error is that of a panic.
+func (s *Server) beginRound(r *round) (_ *store.PendingAppend, _ []*sharedBatch, err error) {
+	defer s.catchPanic(&err)
 	pooled := roundBuffers.Take(r.bytes + len(r.batches)*batch.HeaderSize)
 	defer roundBuffers.Give(pooled)
 
@@ -186,15 +208,14 @@ func (s *Server) appendRound(r *round) {
 		free = free[min(len(encoded), len(free)):]
 	}
 
-	pending := s.Store.Append(store.Durable, entries...)
-	pending.OnDone(func() {
-		s.noteResults(appended, pending)
-		close(r.done)
-	})
+	return s.Store.Append(store.Durable, entries...), appended, nil
 }
 
 // noteResults sets the offset or the error of each batch of an append that is done, and counts those that were stored.
-func (s *Server) noteResults(batches []*sharedBatch, pending *store.PendingAppend) {
+// It returns the error of a panic, which would otherwise end the process: it runs in a goroutine of the store.
+func (s *Server) noteResults(batches []*sharedBatch, pending *store.PendingAppend) (panicked error) {
+	defer s.catchPanic(&panicked)
+
 	err := pending.Err()
 	for i, b := range batches {
 		if err != nil {
@@ -209,4 +230,5 @@ func (s *Server) noteResults(batches []*sharedBatch, pending *store.PendingAppen
 			s.countProduced(b.topic, len(b.records), b.bytes)
 		}
 	}
+	return nil
 }

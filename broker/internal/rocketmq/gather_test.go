@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -14,7 +15,9 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/internal/partitioner"
+	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 func TestConcurrentSendsGetTheirOwnOffsetsAndErrors(t *testing.T) {
@@ -104,5 +107,47 @@ func TestMessagesOfARoundThatTheLogRefusesGoAlone(t *testing.T) {
 
 	if b := r.batches[0]; !b.isRefused || len(h.records("orders", 0)) > 0 {
 		t.Errorf("the batch is not to be sent again, and has the error %v", b.err)
+	}
+}
+
+// faultyBackend panics once in a part of a shared send.
+type faultyBackend struct {
+	store.API
+	Meter
+	panicsInAppend, panicsInCount atomic.Bool
+}
+
+func (f *faultyBackend) Append(d store.Durability, entries ...store.Entry) *store.PendingAppend {
+	if f.panicsInAppend.Swap(false) {
+		panic("in the append")
+	}
+	return f.API.Append(d, entries...)
+}
+
+func (f *faultyBackend) CountProduced(string, int, int) {
+	if f.panicsInCount.Swap(false) {
+		panic("after the append")
+	}
+}
+
+func TestPanicInASharedSendFailsOnlyItsRound(t *testing.T) {
+	faulty := &faultyBackend{}
+	h := newHarness(t, func(h *harness) {
+		h.expectedPanics = 2
+		h.editBackend = func(b *Backend) { faulty.API, faulty.Meter, b.Store, b.Meter = b.Store, b.Meter, faulty, faulty }
+	})
+	c := h.client("producer")
+
+	for _, fault := range []*atomic.Bool{&faulty.panicsInAppend, &faulty.panicsInCount} {
+		fault.Store(true)
+
+		expectCode(t, c.trySend(newMessage("orders", "fails")).Status, v2.Code_INTERNAL_SERVER_ERROR)
+		h.gatherer.mu.Lock()
+		done := h.gatherer.lastDone
+		h.gatherer.mu.Unlock()
+		if !wait.IsClosed(done) {
+			t.Error("the other requests of the round would wait for ever")
+		}
+		c.send(newMessage("orders", "works"))
 	}
 }

@@ -48,6 +48,9 @@ type harness struct {
 	address      string
 	registry     *prometheus.Registry
 	stop         func()
+
+	editBackend    func(*Backend) // may be nil
+	expectedPanics float64
 }
 
 // newHarness starts a server. The options may change the harness before that.
@@ -92,7 +95,7 @@ func (h *harness) start() {
 	keys := keyindex.New(st, topics, log, nil)
 	traces := trace.New(trace.Backend{Store: st, Topics: topics, Index: keys, ShareGroups: shareGroups}, 1<<30, log, nil)
 	h.registry = prometheus.NewRegistry()
-	server := New(h.cfg, Backend{
+	backend := Backend{
 		Store:       st,
 		Topics:      topics,
 		Groups:      groups,
@@ -103,7 +106,11 @@ func (h *harness) start() {
 		Transit:     drain.NewTransit(st, topics, nil, log, nil),
 		Access:      h.users,
 		Meter:       kafka.New(kafka.Config{}, kafka.Backend{Topics: topics}, log, nil),
-	}, log, h.registry)
+	}
+	if h.editBackend != nil {
+		h.editBackend(&backend)
+	}
+	server := New(h.cfg, backend, log, h.registry)
 
 	must(h.t, st.Start(h.t.Context()))
 	topics.Start()
@@ -124,7 +131,7 @@ func (h *harness) start() {
 		defer cancel()
 		drainError, serveError := server.Drain(ctx), <-served
 		panics := h.metric("penstock_rocketmq_panics_total", "")
-		if drainError != nil || serveError != nil || panics > 0 {
+		if drainError != nil || serveError != nil || panics != h.expectedPanics {
 			h.t.Errorf("the server has ended with %v, %v and %v panics", drainError, serveError, panics)
 		}
 

@@ -66,16 +66,18 @@ func (c *caller) authenticate(result loginResult) (_ *loginResult, err error) {
 		if result.session, err = s.config.Logins.Certificate(from, c.conn.certificates[0]); err != nil {
 			err = errBadCredentials
 		}
-	case s.Access.IsOpen() || s.config.AllowsAnonymous:
+	case s.allowsAnonymous():
 		result.session = s.Access.NewSession(from, access.Identity{User: access.Anonymous})
 	default:
 		s.metrics.refuse(refusedNoLogin)
 		s.config.Logins.Refuse(from, "", "the client has sent a request without credentials")
+		c.conn.noteUnidentified()
 		return nil, refuse(v2.Code_UNAUTHORIZED, "the broker has users, so the client needs an access key: "+
 			"penstock user access-key create USER")
 	}
 	if err != nil {
 		s.metrics.refuse(refusedLogin)
+		c.conn.noteUnidentified()
 		c.pause(s.config.FailedLoginDelay)
 		return nil, err
 	}
@@ -83,12 +85,17 @@ func (c *caller) authenticate(result loginResult) (_ *loginResult, err error) {
 	name := result.session.User
 	if name != access.Anonymous && !s.connections.countFor(name, c.conn, s.config.ConnectionsPerUser) {
 		s.metrics.refuse(refusedUserConnections)
+		c.conn.noteUnidentified()
 		return nil, refuse(v2.Code_TOO_MANY_REQUESTS, "the user has too many connections (max.connections.per.user)")
 	}
 	result.limits = s.Access.ClientLimits(name, c.clientID)
 	c.conn.lastLogin.Store(&result)
+	c.conn.endPendingLogin()
 	return &result, nil
 }
+
+// allowsAnonymous reports whether requests without credentials are served.
+func (s *Server) allowsAnonymous() bool { return s.config.AllowsAnonymous || s.Access.IsOpen() }
 
 var errBadCredentials = refuse(v2.Code_UNAUTHORIZED, "the credentials are not valid")
 
@@ -146,7 +153,7 @@ func (s *Server) whyEnded(identity *access.Session) error {
 	switch {
 	case hasPassed(identity.Until):
 		return errors.New("the certificate has expired")
-	case identity.User == access.Anonymous && !s.config.AllowsAnonymous && !s.Access.IsOpen():
+	case identity.User == access.Anonymous && !s.allowsAnonymous():
 		return errors.New("the broker has users now, and the client has no credentials")
 	}
 	return identity.Ended()

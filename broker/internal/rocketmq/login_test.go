@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/access/audit"
 )
 
@@ -135,4 +136,50 @@ func TestLimitsOfUserApply(t *testing.T) {
 	}
 	expectCode(t, c.route("orders", nil).Status, v2.Code_OK)
 	expectCode(t, h.clientOf("admin").route("orders", nil).Status, v2.Code_TOO_MANY_REQUESTS)
+}
+
+func TestConnectionWithoutLoginIsClosed(t *testing.T) {
+	const connections = "penstock_rocketmq_connections"
+	refuseOne := func(c *client) { _, _ = c.QueryRoute(c.ctx, &v2.QueryRouteRequest{Topic: resource("orders")}) }
+
+	t.Run("after the login timeout", func(t *testing.T) {
+		h := newHarness(t, withUsers(nil), func(h *harness) { h.cfg.LoginTimeout = 200 * time.Millisecond })
+
+		refuseOne(h.client("stranger"))
+
+		eventually(t, "it is closed", func() bool {
+			return h.metric(refusals, refusedLoginTimeout) > 0 && h.metric(connections, "") == 0
+		})
+	})
+
+	t.Run("when too many logins are pending", func(t *testing.T) {
+		h := newHarness(t, withUsers(nil), func(h *harness) {
+			h.cfg.Admission, h.cfg.LoginTimeout = admission.DefaultLimits(), time.Hour
+			h.cfg.Admission.Pending = 2
+		})
+		h.clientOf("admin").send(newMessage("orders", "body"))
+
+		for range 5 {
+			refuseOne(h.client("stranger"))
+		}
+
+		eventually(t, "two strangers and the user are left", func() bool { return h.metric(connections, "") == 3 })
+		if got := h.metric(refusals, admission.TooManyPending); got != 3 {
+			t.Errorf("%v connections were closed, want 3", got)
+		}
+	})
+
+	t.Run("after many refusals, also if its login has ended", func(t *testing.T) {
+		h := newHarness(t, withUsers(nil), func(h *harness) { h.cfg.LoginTimeout = time.Hour })
+		shop := h.clientOf("shop")
+		expectCode(t, shop.route("orders", nil).Status, v2.Code_FORBIDDEN)
+		accesstest.EditUser(t, h.users, "shop", func(u *access.User) { u.AccessKey = "" })
+
+		for range maxRefusalsBeforeLogin {
+			expectCode(t, shop.route("orders", nil).Status, v2.Code_UNAUTHORIZED)
+		}
+		refuseOne(shop)
+
+		eventually(t, "it is closed", func() bool { return h.metric(connections, "") == 0 })
+	})
 }

@@ -12,6 +12,7 @@ const (
 	refusedHandshake       = "tls_handshake"
 	refusedLogin           = "login_failed"
 	refusedNoLogin         = "login_missing"
+	refusedLoginTimeout    = "login_timeout"
 	refusedUserConnections = "connections_per_user"
 	refusedSessionEnded    = "session_ended"
 	refusedSessions        = "sessions"
@@ -29,6 +30,7 @@ type metrics struct {
 	requests       *prometheus.CounterVec
 	refusals       *prometheus.CounterVec
 	responseMemory prometheus.Gauge
+	lostResponses  prometheus.Counter
 	panics         prometheus.Counter
 }
 
@@ -46,6 +48,10 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 			Name: "penstock_rocketmq_response_memory_bytes",
 			Help: "Memory that is reserved for messages on their way to RocketMQ consumers.",
 		}),
+		lostResponses: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "penstock_rocketmq_lost_responses_total",
+			Help: "Responses with messages that a Go push consumer has probably missed, because its receive timed out.",
+		}),
 		panics: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "penstock_rocketmq_panics_total",
 			Help: "Requests of RocketMQ clients whose handler has panicked. Each is a bug.",
@@ -62,6 +68,7 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 		m.requests,
 		m.refusals,
 		m.responseMemory,
+		m.lostResponses,
 		m.panics,
 		gauge("penstock_rocketmq_connections", "Open connections of RocketMQ clients.",
 			func() int { return len(s.connections.list()) }),

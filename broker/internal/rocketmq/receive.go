@@ -32,6 +32,10 @@ func (s *Server) receiveMessage(c *caller, req *v2.ReceiveMessageRequest) (v2.Co
 	if err != nil {
 		return 0, err
 	}
+	if attemptID, mayBeLost := c.conn.unconfirmed.take(c, req); mayBeLost {
+		s.metrics.lostResponses.Inc()
+		s.ShareGroups.NoteTimeout(request.Consumer, attemptID)
+	}
 	if err := c.checkQuota(access.ConsumerByteRate); err != nil {
 		return 0, err
 	}
@@ -213,6 +217,7 @@ func (s *Server) deliver(
 
 	if request.IsTied {
 		c.conn.holders.add(request.Consumer)
+		c.conn.unconfirmed.add(c, req)
 	}
 	invisible := durationpb.New(request.LockDuration)
 	err := c.send(&v2.ReceiveMessageResponse{Content: &v2.ReceiveMessageResponse_Status{Status: statusOK}})

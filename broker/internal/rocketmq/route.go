@@ -31,6 +31,10 @@ func (s *Server) queryRoute(c *caller, req *v2.QueryRouteRequest) (*v2.QueryRout
 		return nil, err
 	}
 
+	if se := s.sessions.of(c); se != nil {
+		se.noteRoute(req.Topic)
+	}
+
 	queues := make([]*v2.MessageQueue, min(t.Partitions(), maxRouteQueues))
 	types := acceptedTypes(t)
 	for i := range queues {

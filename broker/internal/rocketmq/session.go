@@ -16,8 +16,13 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// maxSettingsBytes limits the encoded settings of all sessions together.
-const maxSettingsBytes = 32 << 20
+const (
+	// maxSettingsBytes limits the encoded settings of all sessions together.
+	maxSettingsBytes = 32 << 20
+
+	// usualSettingsBytes is the size up to which settings are always taken, since the number of sessions limits them.
+	usualSettingsBytes = 1 << 10
+)
 
 type sessionKey struct{ user, clientID string }
 
@@ -35,6 +40,7 @@ type session struct {
 	identity      *access.Session // of the last heartbeat or settings
 	settings      *v2.Settings    // as the client has sent them; nil if it has only sent heartbeats
 	settingsBytes int             // under the lock of sessions instead
+	routed        routedTopics
 	telemetry     *telemetryStream
 	seenAt        time.Time
 }
@@ -139,9 +145,7 @@ func (s *Server) keepAlive(c *caller, settings *v2.Settings) (*session, error) {
 		se = &session{sessionKey: key, namespace: c.namespace, language: shorten.Cut(c.language(), 32), host: c.host()}
 	}
 
-	// Settings of the usual size are always taken, since the number of sessions limits them.
-	const usualBytes = 1 << 10
-	if size > usualBytes && ss.settingsBytes-se.settingsBytes+size > maxSettingsBytes {
+	if size > usualSettingsBytes && ss.settingsBytes-se.settingsBytes+size > maxSettingsBytes {
 		s.metrics.refuse(refusedSessions)
 		return nil, refuse(v2.Code_TOO_MANY_REQUESTS, "the settings of all clients together are too large")
 	}
@@ -209,6 +213,10 @@ func (s *Server) heartbeat(c *caller, req *v2.HeartbeatRequest) (*v2.HeartbeatRe
 	se, err := s.keepAlive(c, nil)
 	if err != nil {
 		return nil, err
+	}
+
+	if req.ClientType == v2.ClientType_PRODUCER {
+		se.noteProducer()
 	}
 
 	settings, group := se.clientSettings(), req.Group

@@ -23,10 +23,17 @@ const maxQueuedCommands = 16
 // telemetryStream is the stream on which a client sends its settings, and gets settings and commands.
 type telemetryStream struct {
 	caller   *caller
-	session  *session // nil until the first settings
+	session  *session // nil until the first settings, or until the stream is adopted
 	commands chan *v2.TelemetryCommand
 	replaced wait.Signal // the client has opened another stream
+
+	lastSettings *v2.TelemetryCommand // that were sent; nil: none
+	repeatDelay  time.Duration
+	repeat       <-chan time.Time // when lastSettings are sent again; see missesEarlySettings
 }
+
+// errStreamSpent ends a telemetry stream without an error for the client.
+var errStreamSpent = errors.New("the client is gone, or reads no further command")
 
 // serveTelemetry serves the method Telemetry. Clients learn of an error there only from the status of gRPC.
 func (s *Server) serveTelemetry(_ any, stream grpc.ServerStream) error {
@@ -35,7 +42,11 @@ func (s *Server) serveTelemetry(_ any, stream grpc.ServerStream) error {
 		commands: make(chan *v2.TelemetryCommand, maxQueuedCommands),
 		replaced: wait.NewSignal(),
 	}
-	outcome := s.statusOf(t.serve())
+	err := t.serve()
+	if errors.Is(err, errStreamSpent) {
+		err = nil
+	}
+	outcome := s.statusOf(err)
 	if t.session != nil {
 		t.session.detach(t)
 	}
@@ -78,8 +89,12 @@ func (t *telemetryStream) serve() (err error) {
 			}
 			noSettings, sessionEnded = nil, t.session.ctx.Done()
 		case command := <-t.commands:
-			if c.send(command) != nil {
-				return nil // the client is gone
+			if err := t.send(command); err != nil {
+				return err
+			}
+		case <-t.repeat:
+			if err := t.send(t.lastSettings); err != nil {
+				return err
 			}
 
 		case err := <-failed:
@@ -88,7 +103,10 @@ func (t *telemetryStream) serve() (err error) {
 			}
 			return err
 		case <-noSettings:
-			return refuse(v2.Code_REQUEST_TIMEOUT, "the client has sent no settings")
+			if !t.adopt() {
+				return refuse(v2.Code_REQUEST_TIMEOUT, "the client has sent no settings")
+			}
+			sessionEnded = t.session.ctx.Done()
 		case <-sessionEnded:
 			return nil
 		case <-t.replaced:
@@ -100,6 +118,34 @@ func (t *telemetryStream) serve() (err error) {
 			return nil
 		}
 	}
+}
+
+// adopt gives a stream without settings to the session that its client keeps alive with heartbeats, and reports whether there
+// is one. Python's client opens a stream like that when its last one has broken, and writes settings five minutes later.
+func (t *telemetryStream) adopt() bool {
+	if t.session = t.caller.server.sessions.of(t.caller); t.session == nil {
+		return false
+	}
+	t.session.attach(t)
+	return true
+}
+
+// send sends a command. It returns errStreamSpent if the stream is of no further use.
+func (t *telemetryStream) send(command *v2.TelemetryCommand) error {
+	settings := command.GetSettings()
+	if t.caller.send(command) != nil || readsSettingsOnce(settings) {
+		return errStreamSpent
+	}
+
+	if missesEarlySettings(settings) {
+		t.lastSettings, t.repeat = command, nil
+		if t.repeatDelay = max(2*t.repeatDelay, firstRepeatDelay); t.repeatDelay <= lastRepeatDelay {
+			t.repeat = time.After(t.repeatDelay)
+		} else {
+			t.repeatDelay = lastRepeatDelay
+		}
+	}
+	return nil
 }
 
 // readSettings passes on the settings that the client sends, until the stream ends. The other things that a client can
@@ -167,15 +213,17 @@ func (t *telemetryStream) answerSettings(settings *v2.Settings) error {
 	}
 	t.session = se
 	se.attach(t)
+	hadSettings := se.consumer.wasTold()
 	if subscription := settings.GetSubscription(); subscription != nil {
 		if err := s.consumerIsAlive(c, se, subscription.Group); err != nil {
 			return err
 		}
 	}
 
-	// If the client is gone, the reader of the stream finds that out too.
-	_ = c.send(&v2.TelemetryCommand{Status: statusOK, Command: &v2.TelemetryCommand_Settings{Settings: answer}})
-	return nil
+	if hadSettings && readsSettingsOnce(settings) {
+		return nil // consumerIsAlive has queued new settings if they have changed
+	}
+	return t.send(&v2.TelemetryCommand{Status: statusOK, Command: &v2.TelemetryCommand_Settings{Settings: answer}})
 }
 
 // recordOverhead is about what a batch with one message without properties takes besides the body.

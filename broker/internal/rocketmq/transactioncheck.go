@@ -32,14 +32,14 @@ type producers struct {
 	queuedBytes map[*session]int // of the checks since each session's queue was last seen empty
 }
 
-// producer is a session whose settings name a topic.
+// producer is a session that sends to a topic.
 type producer struct {
 	*session
-	topic  *v2.Resource // as the settings have it
+	topic  *v2.Resource // as the client names it
 	sender parked.Sender
 }
 
-// of returns the producers whose settings name a topic.
+// of returns the producers of a topic.
 func (p *producers) of(t *topic.Topic) []producer {
 	if time.Since(p.listedAt) < producersMaxAge {
 		return p.byTopic[t.Name]
@@ -48,7 +48,7 @@ func (p *producers) of(t *topic.Topic) []producer {
 	p.byTopic, p.listedAt = map[string][]producer{}, time.Now()
 	for _, se := range p.server.sessions.list() {
 		names := caller{namespace: se.namespace}
-		for _, r := range se.clientSettings().GetPublishing().GetTopics() {
+		for _, r := range se.producedTopics() {
 			if name, err := names.topicName(r); err == nil {
 				p.byTopic[name] = append(p.byTopic[name], producer{se, r, parked.SenderOf(se.clientID)})
 			}
