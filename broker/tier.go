@@ -22,6 +22,7 @@ const TierURL = "tier.url"
 const (
 	tierEndpoint      = "tier.s3.endpoint"
 	tierRegion        = "tier.s3.region"
+	tierDualStack     = "tier.s3.dualstack.enabled"
 	tierAccessKey     = "tier.s3.access.key.id"
 	tierSecretKey     = "tier.s3.secret.access.key"
 	tierUploadMs      = "tier.upload.ms"
@@ -45,6 +46,12 @@ var tierKeys = []Key{
 		Name: tierRegion,
 		Type: topic.String,
 		Doc:  "The region of the bucket; empty: the server is asked. Not in Kafka.",
+	},
+	{
+		Name:    tierDualStack,
+		Type:    topic.Boolean,
+		Default: "true",
+		Doc:     "Use the dual-stack host names of Amazon S3. Set false behind a VPC endpoint that has only IPv4. Not in Kafka.",
 	},
 	{
 		Name:     tierAccessKey,
@@ -112,6 +119,8 @@ func tierOptions(dataDir string, values settings) (tiered.Options, error) {
 		Region:    values.values[tierRegion],
 		AccessKey: values.values[tierAccessKey],
 		SecretKey: values.values[tierSecretKey],
+
+		AvoidsDualStack: !values.isTrue(tierDualStack),
 	})
 	if err != nil {
 		return o, fmt.Errorf("broker.tier.*: %w", err)

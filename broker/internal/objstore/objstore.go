@@ -42,6 +42,8 @@ type Config struct {
 	Region    string // empty: it is asked for
 	AccessKey string // empty: the machine's credentials
 	SecretKey string
+
+	AvoidsDualStack bool // the host names of Amazon S3 are those that have only IPv4
 }
 
 // Open returns the store at a URL. It sends no request, and touches no file.

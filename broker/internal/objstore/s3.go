@@ -61,6 +61,7 @@ func newS3(c Config, bucket, prefix string) (*S3, error) {
 	if s.client.Client, err = minio.New(host, options); err != nil {
 		return nil, fmt.Errorf("making a client of %s: %w", host, err)
 	}
+	s.client.SetS3EnableDualstack(!c.AvoidsDualStack)
 	return s, nil
 }
 
