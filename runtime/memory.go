@@ -58,7 +58,7 @@ func (e *environment) checkTransformMemory(cfg map[string]string) error {
 func (e *environment) startPlugin(
 	ctx context.Context, class *plugins.ConnectorClass, owner string, log *slog.Logger,
 ) (*host.Process, error) {
-	process, err := e.plugins.Start(ctx, class, log)
+	process, err := e.plugins.StartRestricted(ctx, class, e.allowlistOf(owner), log)
 	if err != nil {
 		return nil, err
 	}

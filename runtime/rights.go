@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/sink"
@@ -40,6 +41,15 @@ func OwnerOf(cfg map[string]string) access.Identity {
 // count for its owner.
 func (e *environment) clientsFor(cfg map[string]string) *kafka.Clients {
 	return e.clients.OwnedBy(OwnerOf(cfg).User)
+}
+
+// allowlistOf returns the hosts that may be called with the URLs of a connector's owner. It returns nil, which allows all
+// hosts, for a connector without an owner.
+func (e *environment) allowlistOf(owner string) *httpclient.Allowlist {
+	if owner == "" {
+		return nil
+	}
+	return e.cfg.TenantHosts
 }
 
 // right is an operation on a resource.

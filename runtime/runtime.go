@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -46,6 +47,9 @@ type Config struct {
 	// Secrets resolves references in configurations. Its store also has the rights of connectors; nil: an open one.
 	Secrets               providers.Resolver
 	SecretRefreshInterval time.Duration // secrets.refresh.interval.ms; 0: never
+
+	// TenantHosts has the hosts that connectors with an owner may call over HTTP. nil: any.
+	TenantHosts *httpclient.Allowlist
 
 	// UserMemory bounds what the connectors of each owner take together.
 	UserMemory budget.Config

@@ -23,7 +23,12 @@ func (e *environment) schemasFor(rights registry.Rights) schemas.Registry {
 }
 
 func (e *environment) converterOptions(rights registry.Rights, account *budget.Account) convert.Options {
-	return convert.Options{Registry: e.schemasFor(rights), LimitedUser: rights.LimitedUser(), Account: account}
+	return convert.Options{
+		Registry:    e.schemasFor(rights),
+		LimitedUser: rights.LimitedUser(),
+		Allowlist:   e.allowlistOf(rights.LimitedUser()),
+		Account:     account,
+	}
 }
 
 // NewReader returns a reader of records for the caller in ctx. It uses the schemas that the caller may read.

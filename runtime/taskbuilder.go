@@ -379,19 +379,27 @@ func newConverters(connector, worker map[string]string, options convert.Options)
 		}
 	}
 
+	optionsOf := func(key string) convert.Options {
+		own := options
+		if connector[key] == "" { // the operator has chosen the registry of the worker's converter
+			own.Allowlist = nil
+		}
+		return own
+	}
+
 	class, config := converterConfig(connector, worker, "key.converter")
-	key, err := convert.New(class, options.Of(convert.Key), config)
+	key, err := convert.New(class, optionsOf("key.converter").Of(convert.Key), config)
 	addProblem("key.converter", err)
 
 	class, config = converterConfig(connector, worker, "value.converter")
 	if unpacksPayload(connector) {
 		config["envelopes.pass"] = "true"
 	}
-	value, err := convert.New(class, options.Of(convert.Value), config)
+	value, err := convert.New(class, optionsOf("value.converter").Of(convert.Value), config)
 	addProblem("value.converter", err)
 
 	class, config = converterConfig(connector, worker, "header.converter")
-	header, err := convert.NewHeader(class, options, config)
+	header, err := convert.NewHeader(class, optionsOf("header.converter"), config)
 	addProblem("header.converter", err)
 
 	inherited := inheritedSettings(connector, worker)

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -121,7 +122,7 @@ func (val *validator) Validate(ctx context.Context, cfg map[string]string) (*Val
 	}
 
 	if resolveErr == nil && val.checkOverrides(resolved.Values) == nil { // the worker's policy may forbid the files
-		v.warnOfUnusableRegistries(ctx, resolved.Values)
+		v.checkRegistries(ctx, resolved.Values, val.allowlistOf(OwnerOf(cfg).User))
 	}
 
 	v.item(plugins.VersionKey).Value.Recommended = val.plugins.Versions(plugins.SelectorOf(cfg))
@@ -357,9 +358,9 @@ func (val *validator) validateConvertersAndTopics(v *Validation, cfg map[string]
 	return nil
 }
 
-// warnOfUnusableRegistries calls the external schema registries of the converters. A failure is no error, since a task
-// waits for its registry.
-func (v *Validation) warnOfUnusableRegistries(ctx context.Context, cfg map[string]string) {
+// checkRegistries calls the external schema registries of the converters. A host that is not allowed is an error. Other
+// failures are only warnings, since a task waits for its registry.
+func (v *Validation) checkRegistries(ctx context.Context, cfg map[string]string, hosts *httpclient.Allowlist) {
 	const timeout = 2 * time.Second
 
 	for _, converter := range []string{"key.converter", "value.converter"} {
@@ -369,9 +370,11 @@ func (v *Validation) warnOfUnusableRegistries(ctx context.Context, cfg map[strin
 		}
 
 		ctx, cancel := context.WithTimeout(ctx, timeout)
-		err := convert.CheckRegistry(ctx, cfg[converter], keysUnder(cfg, converter+"."))
+		err := convert.CheckAllowedRegistry(ctx, cfg[converter], keysUnder(cfg, converter+"."), hosts)
 		cancel()
-		if err != nil {
+		if errors.Is(err, httpclient.ErrNotAllowed) {
+			v.addError(key, err.Error())
+		} else if err != nil {
 			item := v.item(key)
 			item.Value.Warnings = append(item.Value.Warnings,
 				fmt.Sprintf("%v. Fix that, or remove %s to use the registry that is part of Penstock", err, key))

@@ -50,6 +50,7 @@ type Config struct {
 	ShowsSecrets          bool
 
 	WebhookHosts []string // bus.webhook.allowed
+	TenantHosts  []string // tenant.http.allowed
 
 	AddsTraceContexts bool // tracing.records=sampled
 
@@ -164,6 +165,7 @@ func ParseConfig(properties map[string]string) (Config, error) {
 		ShowsSecrets:          values.ShowsSecrets,
 
 		WebhookHosts: values.WebhookHosts,
+		TenantHosts:  values.TenantHosts,
 
 		AddsTraceContexts: values.TracingRecords == "sampled",
 

@@ -247,7 +247,7 @@ type configValues struct {
 	OverrideURLs []string `connect:"connector.client.config.override.allowed.urls,default="`
 
 	// File with the key that seals the secrets of connectors in the config topic. All workers of a group need the same.
-	// Without it, a server uses keys/secrets.key in its data directory once there are users.
+	// Without it, a server uses keys/secrets.key in its data directory.
 	KeyFile string `connect:"secrets.key.file,default="`
 
 	// Time after which the values of references are read again; 0: never. A connector restarts if one has changed.
@@ -273,6 +273,10 @@ type configValues struct {
 	// Hosts that the webhooks of event buses may call: names such as hooks.example.com or *.example.com, addresses, each with
 	// or without a port, and ranges such as 10.0.0.0/8. A name that leads to a private address needs an entry for that too.
 	WebhookHosts []string `connect:"bus.webhook.allowed,default="`
+
+	// Hosts that the HTTP sinks, HTTP sources and schema.registry.url of users who are no super users may call, written as in
+	// bus.webhook.allowed. Empty: any host.
+	TenantHosts []string `connect:"tenant.http.allowed,default="`
 
 	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.
 	ShowsSecrets bool `connect:"rest.secrets.plain,default=false"`

@@ -54,12 +54,7 @@ func startSecuredWorker(t *testing.T) *securedWorker {
 
 // startSecuredWorkerAlone is for a test that must not run in parallel with others.
 func startSecuredWorkerAlone(t *testing.T) *securedWorker {
-	cluster, _ := kafkatest.NewCluster(t, kfake.AllowAutoTopicCreation(), kfake.SeedTopics(1, "shop.a", "shop.b", "bank", access.DefaultTopic))
-	w := &securedWorker{t: t, dir: t.TempDir(), brokers: cluster.ListenAddrs()[0]}
-	for _, dir := range []string{"plugins", "secrets/shop"} {
-		w.check(os.MkdirAll(w.path(dir), 0o700))
-	}
-	w.check(os.Link(plugintest.Build(t, "connectors/file/plugin"), w.path("plugins/file")))
+	w := newWorkerWithFilePlugin(t)
 
 	w.store, _ = accesstest.NewStore(access.Config{SuperUsers: []string{"admin"}})
 	w.admin = access.NewContext(t.Context(), w.store.NewSession(access.Origin{}, access.Identity{User: "admin"}))
@@ -70,6 +65,17 @@ func startSecuredWorkerAlone(t *testing.T) *securedWorker {
 	accesstest.Allow(t, w.store, "Role:sales", access.Topic, "shop*", access.Read, access.Write)
 
 	w.start(w.path("data"), nil)
+	return w
+}
+
+// newWorkerWithFilePlugin returns a worker that has no store of users yet, and is not started.
+func newWorkerWithFilePlugin(t *testing.T) *securedWorker {
+	cluster, _ := kafkatest.NewCluster(t, kfake.AllowAutoTopicCreation(), kfake.SeedTopics(1, "shop.a", "shop.b", "bank", access.DefaultTopic))
+	w := &securedWorker{t: t, dir: t.TempDir(), brokers: cluster.ListenAddrs()[0]}
+	for _, dir := range []string{"plugins", "secrets/shop"} {
+		w.check(os.MkdirAll(w.path(dir), 0o700))
+	}
+	w.check(os.Link(plugintest.Build(t, "connectors/file/plugin"), w.path("plugins/file")))
 	return w
 }
 

@@ -16,8 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/eventbus"
-	"github.com/penstockio/penstock/internal/eventbus/webhook"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/budget"
@@ -82,7 +82,7 @@ type Options struct {
 	// configuration names none either. Nil: those of Kafka Connect.
 	NewGroupConverters map[string]string
 
-	// AlwaysSeals has secrets sealed with the key in DataDir even while there are no users.
+	// AlwaysSeals has secrets sealed with the key in DataDir even while there are no users and another worker lacks that key.
 	AlwaysSeals bool
 
 	// PipelinesReleased keeps the tasks of pipelines from starting until it is closed, so that a pipeline can be changed before it
@@ -108,8 +108,10 @@ type Worker struct {
 	schemas      *registry.Registry
 	lastSchemaID *lastSchemaID
 	buses        *eventbus.Service
-	browser      *browse.Browser // nil until it is ready
-	tracer       *tracing.Tracer // set by Run; nil: tracing is off
+
+	tenantHosts  *httpclient.Allowlist // nil: any
+	browser      *browse.Browser       // nil until it is ready
+	tracer       *tracing.Tracer       // set by Run; nil: tracing is off
 	groupMetrics *group.Metrics
 
 	accessTable   atomic.Pointer[table.Table] // nil unless the worker follows the topic of users and rules
@@ -156,8 +158,11 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
 	w.schemas.KeepLastIDIn(w.lastSchemaID)
 
-	allowlist, err := webhook.ParseAllowlist(cfg.WebhookHosts)
+	allowlist, err := httpclient.ParseAllowlist(eventbus.AllowlistKey, cfg.WebhookHosts)
 	if err != nil {
+		return nil, err
+	}
+	if w.tenantHosts, err = cfg.tenantAllowlist(); err != nil {
 		return nil, err
 	}
 	w.buses = eventbus.New(eventbus.Config{
@@ -181,8 +186,9 @@ func New(cfg Config, opts Options) (*Worker, error) {
 func Check(cfg Config, log *slog.Logger) error {
 	_, secretsErr := newResolver(cfg, Options{})
 	_, clientsErr := kafka.New(kafka.Config{Bootstrap: cfg.Bootstrap, Props: cfg.Properties}, log)
-	_, allowlistErr := webhook.ParseAllowlist(cfg.WebhookHosts)
-	problems := []error{secretsErr, clientsErr, allowlistErr}
+	_, allowlistErr := httpclient.ParseAllowlist(eventbus.AllowlistKey, cfg.WebhookHosts)
+	_, tenantsErr := cfg.tenantAllowlist()
+	problems := []error{secretsErr, clientsErr, allowlistErr, tenantsErr}
 
 	for _, key := range slices.Sorted(maps.Keys(cfg.Properties)) {
 		client, setting, _ := strings.Cut(key, ".")
@@ -194,6 +200,14 @@ func Check(cfg Config, log *slog.Logger) error {
 		}
 	}
 	return errors.Join(problems...)
+}
+
+// tenantAllowlist returns the hosts that the connectors of tenants may call, or nil if they may call any.
+func (c Config) tenantAllowlist() (*httpclient.Allowlist, error) {
+	if len(c.TenantHosts) == 0 {
+		return nil, nil
+	}
+	return httpclient.ParseAllowlist(httpclient.TenantAllowlistKey, c.TenantHosts)
 }
 
 // Schemas returns the schema registry.
@@ -342,6 +356,7 @@ func (w *Worker) newMember(topics *internalTopics) (*group.Member, error) {
 		HeartbeatInterval: w.cfg.HeartbeatInterval,
 		RebalanceTimeout:  w.cfg.RebalanceTimeout,
 		MaxRebalanceDelay: w.cfg.MaxRebalanceDelay,
+		KeyIDs:            w.secrets.Keyring.KeyIDs(),
 		View:              herder.NewView(topics.configs, topics.statuses),
 		Metrics:           w.groupMetrics,
 		BeforeJoin:        w.BeforeJoin,
@@ -369,6 +384,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		Tracer:                   w.tracer,
 		UserMemory:               budget.Config{Bytes: w.cfg.MaxUserMemory, Tasks: w.cfg.MaxUserTasks},
 
+		TenantHosts:           w.tenantHosts,
 		Secrets:               w.secrets,
 		SecretRefreshInterval: w.cfg.SecretRefreshInterval,
 

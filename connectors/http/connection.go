@@ -155,11 +155,30 @@ func (c Connection) newClient() (*client, error) {
 		transport.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: net.JoinHostPort(c.ProxyHost, strconv.Itoa(int(c.ProxyPort)))})
 	}
 
+	hosts, err := httpclient.TenantAllowlist()
+	if err != nil {
+		return nil, err
+	}
+	hosts.Restrict(transport, timeout)
+
 	k := &client{http: httpclient.Client{Transport: transport, Timeout: timeout}, transport: transport, cfg: c}
 	if c.Auth == "oauth2" {
 		k.oauth = c.newOAuth(k.http)
 	}
 	return k, nil
+}
+
+// checkHost returns an error if the worker does not allow the connector's owner to call the host of a URL. The transport
+// would refuse the request too, but only when a task sends it. A URL that is not valid is left to other checks.
+func checkHost(url string) error {
+	hosts, err := httpclient.TenantAllowlist()
+	if err != nil {
+		return err
+	}
+	if err := hosts.CheckURL(url); errors.Is(err, httpclient.ErrNotAllowed) {
+		return err
+	}
+	return nil
 }
 
 func (c Connection) checkAuth() error {
@@ -175,6 +194,9 @@ func (c Connection) checkAuth() error {
 	}
 
 	if _, err := httpclient.URLTemplate(c.TokenURL); err != nil && c.Auth == "oauth2" {
+		return connectapi.ConfigError("oauth2.access.token.url", err)
+	}
+	if err := checkHost(c.TokenURL); err != nil && c.Auth == "oauth2" {
 		return connectapi.ConfigError("oauth2.access.token.url", err)
 	}
 	if !httpguts.ValidHeaderFieldValue(string(c.Authorization)) {
@@ -293,7 +315,7 @@ func classify(err error) error {
 	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
 
 	switch {
-	case err == nil, errors.Is(err, errBadURL), errors.Is(err, httpclient.ErrTooLarge):
+	case err == nil, errors.Is(err, errBadURL), errors.Is(err, httpclient.ErrTooLarge), errors.Is(err, httpclient.ErrNotAllowed):
 		return err
 	case isOfProvider && status.IsTransient():
 		return connectapi.Retry(err, status.RetryAfter)

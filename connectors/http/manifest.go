@@ -155,6 +155,9 @@ func (s *streamSpec) prepare(common []header) (err error) {
 	if s.url, err = httpclient.URLTemplate(s.URL); err != nil {
 		return fmt.Errorf("url: %w", err)
 	}
+	if err := checkHost(s.URL); err != nil {
+		return fmt.Errorf("url: %w", err)
+	}
 	for name, value := range s.Headers {
 		h, isValid := newHeader(name, value)
 		if !isValid {

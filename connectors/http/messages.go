@@ -51,6 +51,9 @@ func newEncoder(cfg SinkConfig) (e *encoder, err error) {
 	if e.url, err = httpclient.URLTemplate(cfg.URL); err != nil {
 		return nil, connectapi.ConfigError("http.url", err)
 	}
+	if err := checkHost(cfg.URL); err != nil {
+		return nil, connectapi.ConfigError("http.url", err)
+	}
 	if e.headers, err = cfg.headers(); err != nil {
 		return nil, err
 	}

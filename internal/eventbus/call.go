@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
@@ -93,6 +94,9 @@ func (r *runner) attempt(ctx context.Context, t *target, d *delivery, bodies *se
 
 // call sends one request. Nothing of the response but its status is kept, since it may repeat a secret.
 func (r *runner) call(ctx context.Context, t *target, d *delivery, bodies *semaphore.Weighted) outcome {
+	if err := r.checkWebhookOwner(r.bus.name, t.rule.owner, access.Read); err != nil {
+		return outcome{delivery: d, problem: fmt.Errorf("the rule's webhook is not called, since %w", err), isUnavailable: true}
+	}
 	if err := bodies.Acquire(ctx, largestBody); err != nil { // the size is only known afterwards
 		return outcome{delivery: d, problem: err, isUnavailable: true}
 	}

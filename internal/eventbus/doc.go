@@ -23,5 +23,6 @@
 //	I3  A rule that was stored before an event was accepted applies to that event, as a whole.
 //	I4  The router never waits for a webhook or a sink, and a courier waits only for its own webhook.
 //	I5  An event passes a bus at most once, as long as it keeps its attribute penstockvia.
-//	I6  A bus and a rule use only the topics, buses and secrets that their owners may use at the time.
+//	I6  A bus and a rule use only the topics, buses and secrets that their owners may use at the time. Their webhooks also
+//	    need an owner who is neither deleted nor disabled.
 package eventbus

@@ -77,7 +77,7 @@ func (s *Service) PutBus(ctx context.Context, given api.Bus) (isNew bool, err er
 		return false, err
 	}
 
-	after := &busRecord{header: header{recordVersion, ownerOf(ctx)}, ID: before.ID, Bus: given}
+	after := &busRecord{header: header{recordVersion, s.ownerOf(ctx)}, ID: before.ID, Bus: given}
 	if err := s.acceptBus(ctx, before, after); err != nil {
 		return false, err
 	}

@@ -90,7 +90,7 @@ func ruleNotFound(name string) error {
 }
 
 func (c *change) putRule(ctx context.Context, given api.BusRule) error {
-	record := ruleRecord{header: header{recordVersion, ownerOf(ctx)}, Rule: given, Queues: map[string]string{}}
+	record := ruleRecord{header: header{recordVersion, c.ownerOf(ctx)}, Rule: given, Queues: map[string]string{}}
 	added, _, err := compileRule(record)
 	if err != nil {
 		return err

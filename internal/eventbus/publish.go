@@ -135,7 +135,7 @@ func (s *Service) ParseWebhook(ctx context.Context, bus, name string, header htt
 }
 
 func (s *Service) verify(record *busRecord, name string, request webhook.Request) error {
-	if record == nil || record.secrets[name] == nil || !s.ownerMayPublish(record) {
+	if record == nil || record.secrets[name] == nil || s.checkWebhookOwner(record.Bus.Name, record.Owner, access.Write) != nil {
 		return webhook.ErrUnverified
 	}
 
@@ -144,9 +144,4 @@ func (s *Service) verify(record *busRecord, name string, request webhook.Request
 		return fmt.Errorf("%w: the secrets of the webhook can't be read", ErrUnavailable) // the status of the bus says why
 	}
 	return request.Verify(record.Bus.Webhooks[name].Scheme, w.Secrets, time.Now())
-}
-
-// ownerMayPublish reports whether the owner of a bus still has the right that the secrets of its webhooks pass on (I6).
-func (s *Service) ownerMayPublish(record *busRecord) bool {
-	return record.Owner == "" || s.sessionOf(record.Bus.Name, record.Owner).IsAllowed(access.Write, access.Bus, record.Bus.Name)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -14,7 +15,9 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/worker/errs"
 )
 
 // The parts of a webhook that may be secret are sealed, masked and resolved as the settings of a connector, under names
@@ -136,4 +139,88 @@ func (c *secretCache) get(s *Service, h secretHolder) (*openWebhook, error) {
 		c.readAt = time.Now()
 	}
 	return c.webhook, c.err
+}
+
+// SealSecrets seals the secrets of all webhooks that were stored in clear. This worker must lead, and have a key.
+func (s *Service) SealSecrets(ctx context.Context) error {
+	s.mu.RLock()
+	names := slices.Collect(maps.Keys(s.buses))
+	s.mu.RUnlock()
+
+	var problems []error
+	for _, name := range names {
+		err := s.editExisting(ctx, name, func(b *bus, record *busRecord) error {
+			records, err := s.sealedRecords(b, record)
+			if err != nil || len(records) == 0 {
+				return err
+			}
+			return s.host.Store(ctx, records, nil)
+		})
+		if err != nil && errs.KindOf(err) != errs.NotFound {
+			problems = append(problems, fmt.Errorf("bus %s: %w", name, err))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// sealed returns a stored webhook with its literal secrets sealed, and reports whether it had any.
+func (s *Service) sealed(h secretHolder) (_ api.WebhookTarget, hasChanged bool) {
+	before := settingsOf(h.stored)
+	after := s.cfg.Secrets.Keyring.Seal(h.name, before, nil)
+	return withSettings(h.stored, after), !maps.Equal(before, after)
+}
+
+// sealedRecords returns new records for a bus and for its rules, as far as they have literal secrets.
+func (s *Service) sealedRecords(b *bus, record *busRecord) ([]table.Record, error) {
+	changed := map[string]any{} // by key
+
+	sealedBus := *record
+	sealedBus.Bus.Webhooks = maps.Clone(record.Bus.Webhooks)
+	for name, inbound := range record.Bus.Webhooks {
+		if w, hasChanged := s.sealed(record.holder(name)); hasChanged {
+			inbound.Secrets = w.Secrets
+			sealedBus.Bus.Webhooks[name], changed[b.name] = inbound, &sealedBus
+		}
+	}
+
+	b.mu.RLock()
+	queued := slices.Collect(maps.Values(b.queued))
+	b.mu.RUnlock()
+	for _, t := range queued {
+		if t.Webhook == nil {
+			continue
+		}
+		if _, hasChanged := s.sealed(t.holder(b.name)); hasChanged {
+			changed[b.name+ruleKeyPart+t.rule.name] = s.sealedRule(b.name, t.rule)
+		}
+	}
+
+	var records []table.Record
+	for key, value := range changed {
+		encoded, err := newRecord(key, value)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, encoded)
+	}
+	return records, nil
+}
+
+func (s *Service) sealedRule(bus string, r *rule) ruleRecord {
+	record := ruleRecord{
+		header: header{recordVersion, r.owner},
+		Rule:   api.BusRule{Name: r.name, Pattern: []byte(r.pattern), Targets: map[string]api.BusTarget{}, IsDisabled: r.isDisabled},
+		Queues: map[string]string{},
+	}
+	for _, t := range r.targets {
+		stored := t.BusTarget
+		if t.Webhook != nil {
+			w, _ := s.sealed(t.holder(bus))
+			stored.Webhook = &w
+		}
+		if record.Rule.Targets[t.name] = stored; t.queue != "" {
+			record.Queues[t.name] = t.queue
+		}
+	}
+	return record
 }

@@ -2,8 +2,10 @@ package eventbus
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,7 +14,6 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
-	"github.com/penstockio/penstock/internal/eventbus/webhook"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/convert"
@@ -22,13 +23,16 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 )
 
+// AllowlistKey is the worker's setting with the hosts that webhooks may call.
+const AllowlistKey = "bus.webhook.allowed"
+
 // Config is what a service gets from its worker.
 type Config struct {
 	Clients        *kafka.Clients
 	Secrets        providers.Resolver // it also has the users and ACLs
 	Schemas        *registry.Registry
-	Allowlist      webhook.Allowlist
-	InternalTopics []string // of the workers
+	Allowlist      *httpclient.Allowlist // of webhooks; nil: they call nothing
+	InternalTopics []string              // of the workers
 	Log            *slog.Logger
 	Registry       prometheus.Registerer // may be nil
 }
@@ -77,10 +81,13 @@ type Service struct {
 
 // New returns a service without buses. Only Apply may be called before Open.
 func New(cfg Config) *Service {
+	if cfg.Allowlist == nil {
+		cfg.Allowlist, _ = httpclient.ParseAllowlist(AllowlistKey, nil) // only an entry can be wrong
+	}
 	s := &Service{cfg: cfg, buses: map[string]*bus{}, runners: jobSet{log: cfg.Log}}
 
 	s.transport = httpclient.NewTransport(nil, 10*time.Second)
-	s.transport.DialContext = cfg.Allowlist.DialContext
+	cfg.Allowlist.Restrict(s.transport, 30*time.Second)
 	s.transport.MaxIdleConnsPerHost, s.transport.MaxResponseHeaderBytes = maxConcurrency, 64<<10
 	s.transport.ReadBufferSize, s.transport.WriteBufferSize = 0, 0 // the defaults, since there may be many connections
 
@@ -147,12 +154,42 @@ func require(ctx context.Context, t access.ResourceType, name string, operations
 	return nil
 }
 
+// storedOwner ends an owner who was a stored user. Users of certificates and tokens need not be stored, so only this tells
+// that a missing user was deleted.
+const storedOwner = "&stored=true"
+
 // ownerOf returns the owner of what a caller stores. What a super user stores has none.
-func ownerOf(ctx context.Context) string {
-	if caller := limitedCaller(ctx); caller != nil {
-		return runtime.FormatOwner(caller.Identity)
+func (s *Service) ownerOf(ctx context.Context) string {
+	caller := limitedCaller(ctx)
+	if caller == nil {
+		return ""
 	}
-	return ""
+	if _, isStored := s.cfg.Secrets.Access.User(caller.User); isStored {
+		return runtime.FormatOwner(caller.Identity) + storedOwner
+	}
+	return runtime.FormatOwner(caller.Identity)
+}
+
+// checkWebhookOwner returns an error unless the owner of a webhook is still a user who may do an operation on its bus (I6).
+//
+// Connectors and other targets go on when their owner leaves. A webhook does not, because its other end is outside the
+// server, and may be in the hands of that user.
+func (s *Service) checkWebhookOwner(bus, owner string, op access.Operation) error {
+	if owner == "" {
+		return nil
+	}
+
+	session := s.sessionOf(bus, owner)
+	switch user, isStored := s.cfg.Secrets.Access.User(session.User); {
+	case user.IsDisabled:
+		return fmt.Errorf("its owner %s is disabled: enable that user, or store it again as another", session.User)
+	case !isStored && strings.HasSuffix(owner, storedOwner):
+		return fmt.Errorf("its owner %s was deleted: store it again as another user", session.User)
+	case !session.IsAllowed(op, access.Bus, bus):
+		return fmt.Errorf("its owner %s lacks the right %s on bus %s: allow that, or store it again as another user",
+			session.User, op, bus)
+	}
+	return nil
 }
 
 // sessionOf returns the session with which a bus acts for an owner. ACLs know the bus as the connector bus.NAME.

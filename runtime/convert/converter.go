@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
@@ -53,6 +54,9 @@ type Options struct {
 
 	// LimitedUser is the owner of the connector, or the caller, unless that is a super user.
 	LimitedUser string
+
+	// Allowlist has the hosts at which an external schema registry may be. nil: any.
+	Allowlist *httpclient.Allowlist
 
 	// Account is charged with the caches. It may be nil.
 	Account *budget.Account

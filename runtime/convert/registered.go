@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/runtime/convert/avrorow"
 	"github.com/penstockio/penstock/runtime/convert/protorow"
 	"github.com/penstockio/penstock/runtime/schemas"
@@ -141,7 +142,7 @@ func newRegistered(options Options, cfg map[string]any, format schemaFormat) (Co
 		return nil, err
 	}
 	if url := cfg["schema.registry.url"].(string); url != "" {
-		c.registry, err = newRegistryClient(url, cfg)
+		c.registry, err = newRegistryClient(url, cfg, options.Allowlist)
 		c.trialUser = options.LimitedUser // the worker's own registry has tried its schemas
 	}
 	return c, err
@@ -326,7 +327,7 @@ func registryError(err error) error {
 	switch code := schemas.CodeOf(err); {
 	case slices.Contains(recordFaults, code):
 		return connectapi.DataError(err)
-	case code == schemas.AccessDenied:
+	case code == schemas.AccessDenied, errors.Is(err, httpclient.ErrNotAllowed):
 		return connectapi.ConfigError("schema.registry.url", err)
 	default:
 		return connectapi.NotConnectedError(err)

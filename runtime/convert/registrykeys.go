@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/schemas/client"
 )
@@ -123,7 +124,7 @@ func registryKeys() []connectapi.ConfigKey {
 	return keys
 }
 
-func newRegistryClient(urls string, cfg map[string]any) (*client.Client, error) {
+func newRegistryClient(urls string, cfg map[string]any, hosts *httpclient.Allowlist) (*client.Client, error) {
 	text := func(key string) string {
 		if password, ok := cfg[key].(connectapi.Password); ok {
 			return string(password)
@@ -132,7 +133,7 @@ func newRegistryClient(urls string, cfg map[string]any) (*client.Client, error) 
 		return value
 	}
 
-	config := client.Config{URLs: strings.Split(urls, ","), Token: text("bearer.auth.token")}
+	config := client.Config{URLs: strings.Split(urls, ","), Token: text("bearer.auth.token"), Allowlist: hosts}
 	userInfo := text("basic.auth.user.info")
 	if userInfo == "" {
 		userInfo = text("schema.registry.basic.auth.user.info")
@@ -160,6 +161,11 @@ func newRegistryClient(urls string, cfg map[string]any) (*client.Client, error) 
 
 // CheckRegistry calls the external registry that a converter's keys name, if any, and returns why it can't be used.
 func CheckRegistry(ctx context.Context, class string, cfg map[string]string) error {
+	return CheckAllowedRegistry(ctx, class, cfg, nil)
+}
+
+// CheckAllowedRegistry is like CheckRegistry, but calls only the hosts of a list. A nil list allows all.
+func CheckAllowedRegistry(ctx context.Context, class string, cfg map[string]string, hosts *httpclient.Allowlist) error {
 	definition, err := Definition(class)
 	if err != nil {
 		return err
@@ -170,7 +176,7 @@ func CheckRegistry(ctx context.Context, class string, cfg map[string]string) err
 		return err
 	}
 
-	registry, err := newRegistryClient(urls, parsed)
+	registry, err := newRegistryClient(urls, parsed, hosts)
 	if err != nil {
 		return err
 	}

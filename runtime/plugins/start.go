@@ -16,6 +16,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/textfile"
 )
 
@@ -72,9 +73,16 @@ func (r *Registry) commandOf(c *ConnectorClass) (command, error) {
 }
 
 // Start starts a process of the plugin that has a connector class. The caller stops it.
+func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logger) (*host.Process, error) {
+	return r.StartRestricted(ctx, c, nil, log)
+}
+
+// StartRestricted is like Start, and tells the plugin which hosts it may call. A nil list allows all.
 //
 // It is the only place that starts plugins (I1). Limits for their processes, or a sandbox, would belong here.
-func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logger) (*host.Process, error) {
+func (r *Registry) StartRestricted(
+	ctx context.Context, c *ConnectorClass, hosts *httpclient.Allowlist, log *slog.Logger,
+) (*host.Process, error) {
 	command, err := r.commandOf(c)
 	if err != nil {
 		return nil, err
@@ -97,7 +105,7 @@ func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logge
 	return host.Start(ctx, host.Options{
 		Path:       command.path,
 		Args:       append(command.args, settings.Args...),
-		Env:        env,
+		Env:        append(env, hosts.Environment()...),
 		Dir:        r.sockets,
 		Log:        log,
 		MaxSilence: timeout,

@@ -234,6 +234,16 @@ func SealingKeyIDs(cfg map[string]string) (ids []string) {
 	return slices.Compact(ids)
 }
 
+// KeyIDs returns the ids of the keys. The first is that of the key which seals.
+func (k *Keyring) KeyIDs() (ids []string) {
+	if k != nil {
+		for _, key := range k.keys {
+			ids = append(ids, key.id)
+		}
+	}
+	return ids
+}
+
 // HasKey reports whether the keyring has the key with an id.
 func (k *Keyring) HasKey(id string) bool {
 	return k != nil && slices.ContainsFunc(k.keys, func(key sealingKey) bool { return key.id == id })

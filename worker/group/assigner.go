@@ -24,6 +24,8 @@ type assigner struct {
 	owners  map[assign.Unit]string
 	revoked map[assign.Unit]bool
 
+	sharedKeyIDs []string // see Assignment
+
 	// delayEnds is the time until which the work of a crashed worker is kept for it; zero if there is no such
 	// work. Every member notes it, so that a new leader goes on with the same delay.
 	delayEnds time.Time
@@ -33,7 +35,7 @@ type assigner struct {
 
 // resign forgets what only the leader knows.
 func (a *assigner) resign() {
-	a.owners, a.revoked = nil, nil
+	a.owners, a.revoked, a.sharedKeyIDs = nil, nil, nil
 }
 
 // assign returns the assignments of all members that have joined.
@@ -46,6 +48,11 @@ func (a *assigner) assign(
 		return nil, err
 	}
 	a.warnOfSharedURLs(members)
+
+	a.sharedKeyIDs = slices.Clone(a.cfg.KeyIDs)
+	for _, member := range members {
+		a.sharedKeyIDs = slices.DeleteFunc(a.sharedKeyIDs, func(id string) bool { return !slices.Contains(member.KeyIDs, id) })
+	}
 
 	highestOffset, lowestOffset := int64(0), int64(math.MaxInt64)
 	for _, member := range members {

@@ -65,3 +65,22 @@ func TestWorkersWithTheSameAddressAreNamedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderKnowsTheKeysThatEveryMemberHas(t *testing.T) {
+	for want, ofOther := range map[string][]string{"": nil, "old": {"other", "old"}, "new old": {"old", "new"}} {
+		own := []string{"new", "old"}
+		a := &assigner{cfg: Config{View: &fakeView{offset: 7}, KeyIDs: own}, log: slog.New(slog.DiscardHandler)}
+		joined := kmsg.NewPtrJoinGroupResponse()
+		for id, keyIDs := range map[string][]string{"leader": own, "other": ofOther} {
+			member := kmsg.NewJoinGroupResponseMember()
+			member.MemberID, member.ProtocolMetadata = id, metadataMessage{URL: id, KeyIDs: keyIDs}.encode(versionSessioned)
+			joined.Members = append(joined.Members, member)
+		}
+
+		_, err := a.assign(t.Context(), joined)
+
+		if got := strings.Join(a.sharedKeyIDs, " "); err != nil || got != want {
+			t.Errorf("with a member that has %q, all have %q, %v; want %q", ofOther, got, err, want)
+		}
+	}
+}

@@ -28,6 +28,9 @@ type Config struct {
 	View              View
 	Metrics           *Metrics // nil: they are not shown
 
+	// KeyIDs are the ids of the keys with which this worker can open sealed secrets.
+	KeyIDs []string
+
 	// BeforeJoin is called before the worker joins a rebalance. It reads the config topic to its end, waits until
 	// this worker has stopped all tasks that the topic has replaced or removed, and returns the config offset up
 	// to which that is so. If it fails, or ctx ends before that, it returns the last stable offset.
@@ -80,6 +83,9 @@ type Assignment struct {
 	// Owners has the URL of the worker that runs each unit after this rebalance. It is nil unless this worker
 	// leads.
 	Owners map[assign.Unit]string
+
+	// SharedKeyIDs are the ids of the keys for secrets that every member has. It is nil unless this worker leads.
+	SharedKeyIDs []string
 }
 
 // Member is a worker's membership in its group.
@@ -225,6 +231,7 @@ func (m *Member) runGeneration(ctx context.Context) error {
 		Add:          assigned.Assigned,
 		Revoke:       assigned.Revoked,
 		Owners:       m.assigner.owners,
+		SharedKeyIDs: m.assigner.sharedKeyIDs,
 	})
 	if len(assigned.Revoked) > 0 {
 		m.Rejoin() // the next rebalance hands out what was revoked
@@ -344,7 +351,7 @@ const protocolType = "connect"
 // join asks to take part in the next generation. It returns when that has begun: when all members have asked, or the
 // coordinator has removed those that have not.
 func (m *Member) join(ctx context.Context, configOffset int64) (*kmsg.JoinGroupResponse, error) {
-	metadata := metadataMessage{URL: m.cfg.URL, ConfigOffset: configOffset, Running: m.running}
+	metadata := metadataMessage{URL: m.cfg.URL, ConfigOffset: configOffset, Running: m.running, KeyIDs: m.cfg.KeyIDs}
 	protocol := kmsg.NewJoinGroupRequestProtocol()
 	protocol.Name = protocolName
 	protocol.Metadata = metadata.encode(versionSessioned)

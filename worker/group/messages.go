@@ -11,7 +11,7 @@ import (
 // The messages of Kafka Connect's group protocol (ConnectProtocol and IncrementalCooperativeConnectProtocol)
 // consist of big-endian numbers, and of strings and arrays with their length in front:
 //
-//	metadata:   int16 version, string URL, int64 config offset, nullable bytes assignment
+//	metadata:   int16 version, string URL, int64 config offset, nullable bytes assignment, array of string key ids
 //	assignment: int16 version, int16 error, string leader, string URL of the leader, int64 config offset,
 //	            array of assigned units, nullable array of revoked units, int32 delay in ms, int64 stable offset
 //	units:      string connector, array of int32 tasks
@@ -19,7 +19,8 @@ import (
 // Task -1 is the connector itself. The assignment in the metadata has the units that the member runs.
 //
 // Java's protocol has no stable offset, and its decoder does not read that far. 0 is not written. If the stable
-// offset is missing, the config offset is taken for it.
+// offset is missing, the config offset is taken for it. Nor does Java's protocol have the ids of the keys for secrets. An
+// empty array is not written.
 const (
 	versionCompatible int16 = 1
 	versionSessioned  int16 = 2
@@ -34,6 +35,7 @@ type metadataMessage struct {
 	URL          string
 	ConfigOffset int64
 	Running      []assign.Unit
+	KeyIDs       []string // see Config
 }
 
 // assignmentMessage is what the leader assigns to a member.
@@ -55,12 +57,19 @@ func (m metadataMessage) encode(version int16) []byte {
 	b = appendString(b, m.URL)
 	b = binary.BigEndian.AppendUint64(b, uint64(m.ConfigOffset))
 	if m.Running == nil {
-		return binary.BigEndian.AppendUint32(b, nullLength)
+		b = binary.BigEndian.AppendUint32(b, nullLength)
+	} else {
+		running := assignmentMessage{ConfigOffset: m.ConfigOffset, Assigned: m.Running}.encode(version)
+		b = append(binary.BigEndian.AppendUint32(b, uint32(len(running))), running...)
 	}
 
-	running := assignmentMessage{ConfigOffset: m.ConfigOffset, Assigned: m.Running}.encode(version)
-	b = binary.BigEndian.AppendUint32(b, uint32(len(running)))
-	return append(b, running...)
+	if len(m.KeyIDs) > 0 {
+		b = binary.BigEndian.AppendUint32(b, uint32(len(m.KeyIDs)))
+		for _, id := range m.KeyIDs {
+			b = appendString(b, id)
+		}
+	}
+	return b
 }
 
 func (a assignmentMessage) encode(version int16) []byte {
@@ -131,6 +140,12 @@ func decodeMetadata(b []byte) (metadataMessage, error) {
 				}
 				m.Running = assigned.Assigned
 			}
+		}
+	}
+
+	if len(r.rest) > 0 {
+		for n := r.int32(); n > 0 && r.err == nil; n-- {
+			m.KeyIDs = append(m.KeyIDs, r.string())
 		}
 	}
 

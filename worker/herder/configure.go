@@ -20,13 +20,17 @@ import (
 // A configuration is stored with its owner and with its secrets sealed. Users see it without the one, and with masks in place of
 // the others. This file has the way from their form to the stored one, and catalog.go the way back.
 
-// keyring returns what seals new secrets, or nil if they are stored as they are.
+// keyring returns what seals new secrets, or nil if they are stored as they are. A server makes its key without being
+// asked, so it does not use the key while that would break the connectors on another worker of a group without users.
 func (c *configurator) keyring() *providers.Keyring {
-	if !c.alwaysSeals && c.secrets.Access.IsOpen() {
-		return nil
+	if keyring := c.secrets.Keyring; keyring != nil && (c.mustSeal() || c.membership.allHaveKey(keyring)) {
+		return keyring
 	}
-	return c.secrets.Keyring
+	return nil
 }
+
+// mustSeal reports whether the operator has asked for sealed secrets, by naming a key or by creating a user.
+func (c *configurator) mustSeal() bool { return c.alwaysSeals || !c.secrets.Access.IsOpen() }
 
 // configToStore returns the form in which a configuration that a user has sent is stored, if the user may configure that. It
 // resolves nothing, and starts no plugin for it. stored is nil for a new connector.
@@ -153,7 +157,14 @@ func checkChanges(changed []string, hasKeptSecrets bool) error {
 // checkSealed is called before a configuration is stored. A worker that can't seal its secrets refuses it if other workers
 // do seal theirs. Otherwise it warns, once.
 func (c *configurator) checkSealed(config map[string]string) error {
-	if c.secrets.Keyring != nil || !providers.HasLiteralSecrets(config, c.runtime.KeysOf(config)) {
+	if c.keyring() != nil || !providers.HasLiteralSecrets(config, c.runtime.KeysOf(config)) {
+		return nil
+	}
+	if c.secrets.Keyring != nil {
+		c.unsealedWarning.Do(func() {
+			c.log.Warn("secrets of connectors are stored in the config topic as they are, since another worker lacks the key of " +
+				"this server: set secrets.key.file there to a copy of keys/secrets.key")
+		})
 		return nil
 	}
 

@@ -27,6 +27,7 @@ type configurator struct {
 	workerID    string
 
 	log          *slog.Logger
+	membership   *membership
 	statusWriter *statusWriter
 	writeGate    *writeGate
 	catalog      *catalog

@@ -36,8 +36,8 @@ type Config struct {
 	Signing      peer.Signing   // of calls between workers
 	PeerTLS      peer.TLSConfig // of calls to other workers; nil: the system's authorities
 
-	// Secrets has the providers, the keyring, and the users and rules. The keyring seals secrets once there are users, or from
-	// the start with AlwaysSeals.
+	// Secrets has the providers, the keyring, and the users and rules. The keyring seals secrets if all workers have its key,
+	// and in any case once there are users, or with AlwaysSeals.
 	Secrets      providers.Resolver
 	AlwaysSeals  bool
 	ShowsSecrets bool // rest.secrets.plain
@@ -138,6 +138,7 @@ func (h *Herder) Run(ctx context.Context) {
 	go h.releasePipelines(h.cfg.PipelinesReleased)
 	var verifying sync.WaitGroup
 	verifying.Go(func() { h.followSchedules(h.loop.ctx) })
+	go h.sealEarlierSecrets(h.loop.ctx)
 
 	h.loop.run()
 

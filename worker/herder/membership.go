@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/assign"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/group"
@@ -34,6 +36,8 @@ type membership struct {
 	isLeader  bool
 	leaderURL string
 	owners    map[assign.Unit]string // see group.Assignment
+
+	sharedKeyIDs []string // of the last rebalance, also after the membership was lost; see group.Assignment
 
 	// askBroker returns nil if the broker answers. workerCtx ends when the worker stops.
 	askBroker func(context.Context) error
@@ -63,6 +67,16 @@ func (m *membership) assigned(a group.Assignment) {
 
 	m.state, m.cause = joined, nil
 	m.isLeader, m.leaderURL, m.owners = a.IsLeader, a.LeaderURL, a.Owners
+	m.sharedKeyIDs = a.SharedKeyIDs
+}
+
+// allHaveKey reports whether every member can open what a keyring seals. Only the leader can tell.
+func (m *membership) allHaveKey(keyring *providers.Keyring) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	ids := keyring.KeyIDs()
+	return len(ids) > 0 && slices.Contains(m.sharedKeyIDs, ids[0])
 }
 
 // lost notes that the worker is no member any more.

@@ -110,6 +110,7 @@ func (h *Herder) openWriters(cfg Config, gate *taskGate) {
 		userLimits:   cfg.UserLimits,
 		workerID:     cfg.WorkerID,
 		log:          h.log,
+		membership:   h.membership,
 		statusWriter: h.statusWriter,
 		writeGate:    h.writeGate,
 		catalog:      &h.catalog,

@@ -1,9 +1,12 @@
 package eventbus
 
 import (
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -70,4 +73,42 @@ func TestACLsLimitBusesAndTheirRules(t *testing.T) {
 	s.expect(t, 202, "POST", "/buses/shop/webhooks/in", "{}", "X-Webhook-Token", "hers")
 	acl("add", "--deny", "--bus", "shop", "--op", "write")
 	s.expect(t, 401, "POST", "/buses/shop/webhooks/in", "{}", "X-Webhook-Token", "hers")
+}
+
+func TestWebhooksStopWithTheirOwner(t *testing.T) {
+	tier.In(t, tier.Full)
+	const password = "a-long-password-1"
+	s := startServer(t)
+	s.command(t, password, "user", "create", "admin", "--super")
+	admin := server{s.Penstock, []string{"admin", password}}
+
+	for user, revoke := range map[string][]string{
+		"disabled": {"user", "disable", "disabled"},
+		"deleted":  {"user", "delete", "deleted", "--yes"},
+		"denied":   {"acl", "add", "--deny", "--user", "denied", "--bus", "denied", "--op", "all"},
+	} {
+		s.command(t, password, "user", "create", user)
+		s.command(t, "", "acl", "add", "--allow", "--user", user, "--bus", user, "--op", "all")
+		owner, bus := server{s.Penstock, []string{user, password}}, "/buses/"+user
+		var isUp atomic.Bool
+		hook := newReceiver(t, func(http.ResponseWriter, *http.Request) int {
+			return map[bool]int{false: http.StatusServiceUnavailable, true: http.StatusNoContent}[isUp.Load()]
+		})
+		targets := `{"t": ` + hook.target(`"delay_ms": 20, "max_delay_ms": 100, "attempts": 1000`) + `}`
+		owner.expect(t, 201, "PUT", bus, `{"webhooks": {"in": {"scheme": "token", "secrets": ["t0ken"]}}}`)
+		owner.putRule(t, user, "r", `{"source": ["/webhooks/in"]}`, targets)
+		s.expect(t, 202, "POST", bus+"/webhooks/in", "{}", "X-Webhook-Token", "t0ken")
+		testenv.Eventually(t, patience, "the event is queued", func() bool { return len(hook.all()) > 0 })
+
+		s.command(t, "", revoke...)
+
+		s.expect(t, 401, "POST", bus+"/webhooks/in", "{}", "X-Webhook-Token", "t0ken")
+		testenv.Eventually(t, patience, "the rule says why it calls nothing", func() bool {
+			return strings.Contains(admin.expect(t, 200, "GET", bus+"/rules/r", ""), "its owner "+user)
+		})
+
+		isUp.Store(true)
+		admin.putRule(t, user, "r", `{"source": ["/webhooks/in"]}`, targets)
+		hook.await(t, 1)
+	}
 }

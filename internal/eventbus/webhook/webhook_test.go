@@ -2,80 +2,9 @@ package webhook
 
 import (
 	"net/http"
-	"net/netip"
 	"testing"
 	"time"
 )
-
-func allowlist(t *testing.T, entries ...string) Allowlist {
-	list, err := ParseAllowlist(entries)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return list
-}
-
-// Check and CheckURL only compare: these tests open no socket and look up no name.
-func TestOnlyListedAddressesAreAllowed(t *testing.T) {
-	list := allowlist(t, "hooks.example.com", "*.example.org:443", "10.1.0.0/16", "127.0.0.1:9000")
-	for _, c := range []struct {
-		host, to  string
-		isAllowed bool
-	}{
-		{"hooks.example.com", "203.0.113.7:80", true},
-		{"HOOKS.example.com.", "203.0.113.7:80", true},
-		{"hooks.example.com", "10.1.2.3:80", true},
-		{"hooks.example.com", "10.2.2.3:80", false}, // the name has got another address
-		{"hooks.example.com", "127.0.0.1:80", false},
-		{"hooks.example.com", "[::1]:80", false},
-		{"hooks.example.com", "100.64.0.1:80", false},
-		{"hooks.example.com", "[fc00::1]:80", false},
-		{"a.example.org", "203.0.113.7:443", true},
-		{"a.example.org", "203.0.113.7:80", false},
-		{"badexample.org", "203.0.113.7:443", false},
-		{"other.example.com", "10.1.2.3:80", false},
-		{"203.0.113.7", "203.0.113.7:80", false},
-		{"127.0.0.1", "127.0.0.1:9000", true},
-		{"127.0.0.1", "127.0.0.1:8083", false},
-	} {
-		to := netip.MustParseAddrPort(c.to)
-		if err := list.Check(c.host, to); (err == nil) != c.isAllowed {
-			t.Errorf("%s at %s: got %v", c.host, c.to, err)
-		}
-		if (Allowlist{}).Check(c.host, to) == nil {
-			t.Errorf("an empty list allows %s at %s", c.host, c.to)
-		}
-	}
-}
-
-func TestNoListAllowsReservedAddresses(t *testing.T) {
-	list := allowlist(t, "*", "0.0.0.0/0", "::/0")
-	for _, text := range []string{"169.254.1.1", "0.0.0.0", "::", "224.0.0.1", "fe80::1", "::ffff:127.0.0.1", "64:ff9b::a00:1", "fc00::1%a"} {
-		to := netip.AddrPortFrom(netip.MustParseAddr(text), 80)
-		if list.Check("example.com", to) == nil || list.Check(text, to) == nil {
-			t.Errorf("%s is allowed", text)
-		}
-	}
-}
-
-func TestURLsAreCheckedByTheirHosts(t *testing.T) {
-	list := allowlist(t, "example.com:443")
-	for url, isAllowed := range map[string]bool{
-		"https://example.com/a?b":           true,
-		"http://example.com/":               false,
-		"https://example.com@other.example": false,
-		"https://2130706433/":               false,
-		"ftp://example.com:443/":            false,
-		"https://example.com:65979/":        false,
-	} {
-		if err := list.CheckURL(url); (err == nil) != isAllowed {
-			t.Errorf("%s: got %v", url, err)
-		}
-	}
-	if _, err := ParseAllowlist([]string{"https://example.com"}); err == nil {
-		t.Error("a URL is accepted as an entry")
-	}
-}
 
 // The signatures were made with Python's hmac.
 func TestRequestsOfServicesAreVerifiedAndNamed(t *testing.T) {

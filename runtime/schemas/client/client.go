@@ -17,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -31,6 +32,8 @@ type Config struct {
 	TLS *tls.Config // nil means the system's defaults
 
 	Timeout time.Duration // for each request; 0 means 15 s
+
+	Allowlist *httpclient.Allowlist // the hosts that may be called; nil means any
 }
 
 // Client calls an external registry. It is safe for concurrent use.
@@ -50,6 +53,9 @@ func New(cfg Config) (*Client, error) {
 			return nil, fmt.Errorf("schema.registry.url must be a list of URLs such as http://localhost:8081; " +
 				"one of them is not")
 		}
+		if err := cfg.Allowlist.CheckURL(parsed.String()); err != nil {
+			return nil, fmt.Errorf("schema.registry.url: %w", err)
+		}
 		if parsed.User != nil && cfg.User == "" {
 			cfg.User = parsed.User.Username()
 			cfg.Password, _ = parsed.User.Password()
@@ -59,22 +65,23 @@ func New(cfg Config) (*Client, error) {
 		shown = append(shown, parsed.Scheme+"://"+parsed.Host) // paths and queries can have secrets
 	}
 
+	const connectTimeout = 5 * time.Second
+	transport := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSClientConfig:     cfg.TLS,
+		TLSHandshakeTimeout: 5 * time.Second,
+		MaxIdleConnsPerHost: 1,
+		IdleConnTimeout:     30 * time.Second,
+
+		MaxResponseHeaderBytes: maxHeaderSize,
+	}
+	cfg.Allowlist.Restrict(transport, connectTimeout)
+
 	options := []sr.ClientOpt{
 		sr.URLs(urls...),
 		sr.UserAgent("penstock"),
-		sr.HTTPClient(&http.Client{
-			Timeout: cmp.Or(cfg.Timeout, 15*time.Second),
-			Transport: limitedTransport{&http.Transport{
-				Proxy:               http.ProxyFromEnvironment,
-				DialContext:         (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
-				TLSClientConfig:     cfg.TLS,
-				TLSHandshakeTimeout: 5 * time.Second,
-				MaxIdleConnsPerHost: 1,
-				IdleConnTimeout:     30 * time.Second,
-
-				MaxResponseHeaderBytes: maxHeaderSize,
-			}},
-		}),
+		sr.HTTPClient(&http.Client{Timeout: cmp.Or(cfg.Timeout, 15*time.Second), Transport: limitedTransport{transport}}),
 	}
 	if cfg.User != "" {
 		options = append(options, sr.BasicAuth(cfg.User, cfg.Password))
