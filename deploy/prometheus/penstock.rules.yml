@@ -155,6 +155,15 @@ groups:
           summary: "A share group has dead letters"
           description: "Share group {{ $labels.group }} has given up messages, which expire unless they are replayed."
           advice: "See them with penstock dlq list --group, fix the cause, and replay or discard them."
+      - alert: PenstockTransactionsUndecided
+        expr: 'penstock_broker_parked_messages{state=~"orphaned|abandoned"} > 0'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No producer decides transactional RocketMQ messages"
+          description: "Topic {{ $labels.topic }} has {{ $labels.state }} transactional messages, which consumers do not get."
+          advice: "Start a producer with a transaction checker for the topic, or decide them with penstock message commit or rollback."
       - alert: PenstockRecordsDropped
         expr: '(time() - penstock_task_last_skip_timestamp_seconds{outcome="dropped"}) < 3600'
         for: 0s
