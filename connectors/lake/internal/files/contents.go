@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
+	"github.com/penstockio/penstock/internal/parquetfile"
 )
 
 // The keys under which a file says what it holds: in the footer of Parquet, and in the label of any file.
@@ -132,9 +134,9 @@ func readParquetContents(in store.File, path string) (*Published, error) {
 		return nil, nil
 	}
 
-	offsets, err := readOffsets(f)
+	offsets, err := readOffsets(reader, in.Size())
 	if err != nil {
-		return nil, fmt.Errorf("reading offsets of file %s: %w", path, err)
+		return nil, fmt.Errorf("reading offsets of file %s: %w", path, cmp.Or(reader.err, err))
 	}
 	return &Published{Contents: c, Path: path, Offsets: offsets}, nil
 }
@@ -154,7 +156,13 @@ func (r *errorKeepingReader) ReadAt(b []byte, offset int64) (int, error) {
 }
 
 // readOffsets returns the values of the column __offset.
-func readOffsets(f *parquet.File) (offsets []int64, err error) {
+func readOffsets(in io.ReaderAt, size int64) (offsets []int64, err error) {
+	f, err := parquetfile.Open(in, size, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+
 	leaf, ok := f.Schema().Lookup(encoding.OffsetColumn)
 	if !ok {
 		return nil, fmt.Errorf("there is no column %s", encoding.OffsetColumn)
