@@ -21,7 +21,7 @@ const (
 	avroSyncBytes = 16
 )
 
-var errLargeBlock = fmt.Errorf("a block or page has more than %d MiB; write the file with smaller ones", maxBlockBytes>>20)
+var errLargeBlock = fmt.Errorf("a block has more than %d MiB; write the file with smaller ones", maxBlockBytes>>20)
 
 // avroDecoder reads an object container file. goavro's reader tells no offsets, and allocates what a file asks for.
 type avroDecoder struct {

@@ -22,7 +22,7 @@ const (
 	// readBytes is how much is asked of a file at once. Each read may be a request.
 	readBytes = 1 << 20
 
-	// maxBlockBytes limits what is decompressed as a whole: a block of Avro, a page of Parquet, and the window of zstd.
+	// maxBlockBytes limits what is decompressed as a whole: a block of Avro, and the window of zstd.
 	maxBlockBytes = 64 << 20
 )
 
@@ -83,7 +83,7 @@ func (f *file) openZip() (io.ReadCloser, error) {
 // checkExpansion returns an error if the file is too small for so many decompressed bytes.
 func (f *file) checkExpansion(bytes int64) error {
 	factor := int64(cmp.Or(f.MaxExpansion, 200))
-	if (bytes-maxBlockBytes)/factor > f.Size {
+	if (bytes-maxBlockBytes)/factor > f.storedSize {
 		return fmt.Errorf("the file expands to more than %d times its size; if that is right, raise file.max.expansion", factor)
 	}
 	return nil

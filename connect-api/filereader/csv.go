@@ -18,6 +18,8 @@ type csvRows struct {
 
 	row  []byte // the last one, as it is in the file
 	line int64  // on which it begins
+
+	hasSwallowedRows bool
 }
 
 // nextCells returns a cell for each column. It skips blank rows, and the header where files were joined.
@@ -39,6 +41,12 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		if len(cells) < width || filled > width {
 			return nil, r.errWidth(len(cells))
 		}
+		if r.at.Row > r.line {
+			r.checkSwallowedRows()
+			if bytes.Contains(bytes.TrimRight(r.row, "\r\n"), []byte{'\r'}) {
+				r.file.note("line ends within cells are read as LF")
+			}
+		}
 		for i := 0; i < width && r.layout.isPadded; i++ {
 			if !cells[i].isQuoted {
 				cells[i].text = trim(cells[i].text)
@@ -46,6 +54,24 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		}
 		return cells[:width], nil
 	}
+}
+
+// checkSwallowedRows warns of a row of several lines that would each be a whole row without quotes. Its quotes are then likely
+// to be part of the values, as in 7", and the program that wrote the file does not quote at all.
+func (r *csvRows) checkSwallowedRows() {
+	separators := len(r.layout.names) - 1
+	if separators == 0 || r.hasSwallowedRows || r.file.Part.Sheet != "" {
+		return
+	}
+	for line := range bytes.SplitSeq(bytes.TrimRight(r.row, "\r\n"), []byte{r.lineEnd}) {
+		if len(trim(line)) > 0 && bytes.Count(line, []byte{r.layout.separator}) != separators {
+			return
+		}
+	}
+
+	r.hasSwallowedRows = true
+	r.file.noteGuess(fmt.Sprintf("lines %d to %d are read as one row, since a quoted cell spans them, but each looks like a "+
+		"whole row; if quotes are part of the values, set csv.quote.char to 0", r.line, r.at.Row))
 }
 
 func (r *csvRows) errWidth(cells int) error {
@@ -138,7 +164,7 @@ func openCSV(f *file) (decoder, error) {
 		isQuotedNull: f.Nulls != "NEITHER" && f.Nulls != "EMPTY_SEPARATORS",
 	}
 
-	if f.Profile == nil && (f.InfersTypes || f.Schema != nil) {
+	if f.Profile == nil && (f.InfersTypes || f.Schema != nil || f.NeedsColumns) {
 		if f.Profile, err = profileCSV(&d.csvRows); err != nil {
 			return nil, err
 		}

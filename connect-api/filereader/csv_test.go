@@ -108,7 +108,7 @@ func TestTypesOfColumns(t *testing.T) {
 		{"12345678901234567890", `"12345678901234567890"`, ""},
 		{"123456789012345678.123 -0.5", "123456789012345678.123 -0.500", ""},
 		{"192.168.100.200", `"192.168.100.200"`, "groups of digits"},
-		{"1 n/a", "1 null", ""},
+		{"1 n/a", "1 null", "read as null"},
 		{"NA", `"NA"`, ""},
 		{"TRUE false", "true false", ""},
 		{"1 2 #DIV/0!", `"1" "2" "#DIV/0!"`, "line 4"},
@@ -228,6 +228,37 @@ func TestRandomTextIsReadOrRefused(t *testing.T) {
 			} else if got.problem() < 0 {
 				t.Fatalf("%q as %s: %v", content, format, got.err)
 			}
+		}
+	}
+}
+
+func TestGuessesThatCanChangeValuesAreWarnings(t *testing.T) {
+	for _, c := range []struct {
+		content, warning string
+		answer           Config
+		want             string
+	}{
+		{"lat;price\n52.520;1,50\n", `column "lat" may have fractions`, Config{DecimalMark: "comma"}, `{"lat":52520,"price":1.50}`},
+		{"n,price\n\"1,234\",1.50\n", `column "n" may have fractions`, Config{DecimalMark: "point"}, `{"n":1234,"price":1.50}`},
+		{"a\tb\n\"x\t1\ny\"\t2\n", "lines 2 to 3 are read as one row", Config{Quote: "0"}, `{"a":"\"x","b":1} {"a":"y\"","b":2}`},
+		{"a,b\r\n\"x,1\r\ny\",2\r\n", "lines 2 to 3 are read as one row", Config{Quote: "0"}, `{"a":"\"x","b":1} {"a":"y\"","b":2}`},
+		{"Report,March\nid,name\n1,Ann\n", "csv.skip.lines to 1", Config{SkipLines: 1}, `{"id":1,"name":"Ann"}`},
+		{"part,mass\n,kg\nnut,2\n", "looks like a header too", Config{HasHeader: "true"}, `{"part":null,"mass":"kg"} {"part":"nut","mass":"2"}`},
+	} {
+		o := named("a.csv")
+		if got := readAll(t, c.content, o); !strings.Contains(got.notes, c.warning) || !strings.Contains(got.notes, "true}") {
+			t.Errorf("%q has the notes %s, want the warning %q", c.content, got.notes, c.warning)
+		}
+
+		o.Config, o.InfersTypes = c.answer, true
+		if got := readAll(t, c.content, o); strings.Join(got.rows, " ") != c.want || strings.Contains(got.notes, "true}") {
+			t.Errorf("%q with %+v gives %s, %v and the notes %s", c.content, c.answer, got, got.err, got.notes)
+		}
+	}
+
+	for _, content := range []string{"n,price\n1.234,1.50\n", "a,b\n\"x\ny\",2\n", "a,b\nx,\ny,1\n"} {
+		if got := readAll(t, content, named("a.csv")); got.notes != "" {
+			t.Errorf("%q has the notes %s", content, got.notes)
 		}
 	}
 }

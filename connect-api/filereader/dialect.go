@@ -199,6 +199,11 @@ func (l *layout) takeHeader(t *text, rows []sampledRow, first int) error {
 			"set csv.skip.lines to confirm or correct that", t.at.Row))
 	}
 
+	if !isCertain && mayBeTitle(rows[at:]) {
+		f.noteGuess(fmt.Sprintf("line %d is taken for the header, but the next row looks like a header too; set csv.skip.lines "+
+			"to %d if line %[1]d is a title, or else csv.first.row.as.header to true", t.at.Row, t.at.Row))
+	}
+
 	l.header = row.cells
 	for last := len(l.header) - 1; isBlankColumn(rows[at:], last); last-- {
 		l.header = l.header[:last]
@@ -223,6 +228,34 @@ func isBlankColumn(rows []sampledRow, column int) bool {
 func mayBeHeader(rows []sampledRow) bool {
 	hasData := func(r sampledRow) bool { return slices.ContainsFunc(r.cells, looksLikeData) }
 	return rows[0].filled > 0 && len(rows[0].cells) == len(rows[1].cells) && !slices.ContainsFunc(rows[1:], hasData)
+}
+
+// mayBeTitle reports whether the second row that is not blank looks like a header: it has only words, and one of those stands
+// above a column of numbers or dates.
+func mayBeTitle(rows []sampledRow) bool {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r sampledRow) bool { return r.filled == 0 })
+	if len(rows) < 3 || slices.ContainsFunc(rows[1].cells, looksLikeData) {
+		return false
+	}
+
+	isValue := func(text []byte) bool { return isNumber(text) || isMoment(text) }
+	for column, name := range rows[1].cells {
+		word, values, others := trim([]byte(name)), 0, 0
+		for _, row := range rows[2:] {
+			if column >= len(row.cells) {
+				continue
+			}
+			if text := trim([]byte(row.cells[column])); isValue(text) {
+				values++
+			} else if !isNullWord(text) {
+				others++
+			}
+		}
+		if !isNullWord(word) && !isValue(word) && values > 0 && others == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // summaryRows returns the size of a short block above the table, as banks write it, or 0. A blank row ends it, and all its rows

@@ -1,4 +1,4 @@
-// Package filereader reads the records of a file in CSV, JSON Lines, plain lines, Avro or Parquet, and can resume inside it.
+// Package filereader reads the records of a file in CSV, JSON, plain lines, Avro, Parquet or Excel, and can resume inside it.
 //
 // A source embeds [Config] in its configuration, calls [Open] for each file, and stores [Reader.Position] as its offset.
 // Records come encoded, ready for a [connectapi.Batch].
@@ -11,6 +11,13 @@
 // The first rows of a CSV file show its separator, its title and its header (dialect.go). The types of its columns come from a
 // pass over all rows (profile.go), because any sample can be contradicted by a later row. What that pass leaves open, such as
 // the order in 01/02/2024, is an error that names the setting. What is assumed is listed in [Reader.Notes].
+//
+// JSON has a record in each line, or is an array or indented (jsondocument.go).
+//
+// # Archives and workbooks
+//
+// [ListParts] returns the files of a zip archive and the sheets of a workbook, and [Open] reads one of them, from a temporary
+// file (parts.go). A sheet is converted to CSV (workbook.go), so it gets its header and its types in the same way.
 //
 // # Errors
 //

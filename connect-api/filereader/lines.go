@@ -55,10 +55,15 @@ func (d lineDecoder) next(r *Record) error {
 	return nil
 }
 
-// jsonDecoder reads JSON Lines. Without a target it only checks each line.
+// jsonDecoder reads JSON Lines, and the other forms of jsondocument.go. Without a target it only checks each record.
 type jsonDecoder struct {
 	*text
 	parser jsonvalue.Parser
+	line   int64 // on which the last record begins
+
+	form      jsonForm
+	isInArray bool
+	compacted bytes.Buffer
 
 	target     *connectapi.Schema
 	converters []converter
@@ -66,38 +71,46 @@ type jsonDecoder struct {
 }
 
 func openJSONLines(f *file) (_ decoder, err error) {
-	d := &jsonDecoder{target: f.Schema}
-	if d.target == nil && f.NeedsColumns {
+	target := f.Schema
+	if target == nil && f.NeedsColumns {
 		if f.Profile == nil {
 			if f.Profile, err = profileJSON(f); err != nil {
 				return nil, err
 			}
 		}
-		d.target = f.Profile.schema
+		target = f.Profile.schema
 	}
 
-	if d.target != nil {
-		d.values = make([][]byte, len(d.target.Fields()))
-		for _, field := range d.target.Fields() {
+	var converters []converter
+	if target != nil {
+		for _, field := range target.Fields() {
 			c, err := newConverter(field)
 			if err != nil {
 				return nil, err
 			}
-			d.converters = append(d.converters, c)
+			converters = append(converters, c)
 		}
 	}
 
-	d.text, err = resume(f, Position{})
-	return d, err
+	d, err := openJSONText(f)
+	if err != nil {
+		return nil, err
+	}
+	d.target, d.converters, d.values = target, converters, make([][]byte, len(converters))
+	return d, nil
 }
 
 func (d *jsonDecoder) schema() *connectapi.Schema { return d.target }
 
-// nextValue returns the next line that is not blank, and is valid JSON.
+// nextValue returns the next record, which is valid JSON. It skips blank lines.
 func (d *jsonDecoder) nextValue() ([]byte, error) {
+	if d.form != jsonLines {
+		return d.nextOfDocument()
+	}
+
 	for {
 		line, isEnded, err := d.nextLine()
-		if err != nil {
+		if d.line = d.at.Row; err != nil {
 			return nil, err
 		}
 		if line = trim(bytes.TrimPrefix(line, []byte(byteOrderMark))); len(line) == 0 {
@@ -108,19 +121,22 @@ func (d *jsonDecoder) nextValue() ([]byte, error) {
 		switch {
 		case err != nil:
 			return nil, brokenRow(d.at.Row, line, err)
-		case d.at.Row == 1 && (string(line) == "[" || string(line) == "{" || bytes.HasPrefix(line, []byte("[{"))):
-			return nil, errors.New("the JSON is an array or is indented; write one object in each line, as jq -c does")
 		case json.Valid(converted):
 			return converted, nil
 		}
 
 		err = json.Unmarshal(converted, new(json.RawMessage))
-		if !isEnded {
+		if !isEnded && !beginsWithValue(converted) {
 			err = fmt.Errorf("the file is cut off, or is still being written: %w", err)
 			return nil, &Error{Problem: Incomplete, Line: d.at.Row, Err: err}
 		}
 		return nil, brokenRow(d.at.Row, line, fmt.Errorf("it is not JSON: %w", err))
 	}
+}
+
+// beginsWithValue reports whether a text begins with a whole value, so that no continuation can make it valid.
+func beginsWithValue(text []byte) bool {
+	return json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage)) == nil
 }
 
 func (d *jsonDecoder) nextMembers() (line []byte, members []jsonvalue.Member, err error) {
@@ -129,12 +145,12 @@ func (d *jsonDecoder) nextMembers() (line []byte, members []jsonvalue.Member, er
 	}
 
 	if line[0] != '{' {
-		err = errors.New("it is not an object, so it has no columns; write one object in each line")
+		err = errors.New("it is not an object, so it has no columns; write one object for each row")
 	} else {
 		members, err = d.parser.Members(line)
 	}
 	if err != nil {
-		return nil, nil, brokenRow(d.at.Row, line, err)
+		return nil, nil, brokenRow(d.line, line, err)
 	}
 	return line, members, nil
 }
@@ -152,7 +168,7 @@ func (d *jsonDecoder) next(r *Record) error {
 	}
 	clear(d.values)
 	for _, m := range members {
-		if i := d.target.FieldIndex(m.Name); i >= 0 {
+		if i := d.target.FieldIndex(d.file.fieldOf(m.Name)); i >= 0 {
 			d.values[i] = m.Value
 		} else {
 			d.file.note("members that the schema lacks are left out")
@@ -166,13 +182,13 @@ func (d *jsonDecoder) next(r *Record) error {
 		}
 		if c.kind >= dateKind && !isNull {
 			if m, ok := parseMoment(text); ok && m.isUnordered {
-				return brokenRow(d.at.Row, line, fmt.Errorf("the date of %q does not begin with its year", c.field.Name))
+				return brokenRow(d.line, line, fmt.Errorf("the date of %q does not begin with its year", c.field.Name))
 			}
 		}
 
 		value, err := c.append(r.Value, text, isNull)
 		if err != nil {
-			return brokenRow(d.at.Row, line, err)
+			return brokenRow(d.line, line, err)
 		}
 		r.endField(value)
 	}
@@ -191,15 +207,16 @@ func unquoteJSON(text []byte) []byte {
 
 // profileJSON finds a column for each member of the objects.
 func profileJSON(f *file) (*Profile, error) {
-	t, err := openText(f)
-	if err != nil {
+	from := f.From
+	f.From = Position{}
+	d, err := openJSONText(f)
+	if f.From = from; err != nil {
 		return nil, err
 	}
-	defer t.close()
+	defer d.close()
 
-	d := &jsonDecoder{text: t}
 	var names []string
-	schemas := map[string]*connectapi.Schema{}
+	schemas, hasLongInteger := map[string]*connectapi.Schema{}, map[string]bool{}
 	for {
 		_, members, err := d.nextMembers()
 		if err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end
@@ -216,6 +233,9 @@ func profileJSON(f *file) (*Profile, error) {
 			if s := schemaOfJSON(m.Value); s != schemas[m.Name] {
 				schemas[m.Name] = widen(schemas[m.Name], s)
 			}
+			if isRoundedAsFloat(m.Value) {
+				hasLongInteger[m.Name] = true
+			}
 		}
 		if len(names) > maxColumns {
 			return nil, fmt.Errorf("the objects have more than %d different members", maxColumns)
@@ -224,10 +244,22 @@ func profileJSON(f *file) (*Profile, error) {
 
 	b := connectapi.NewStruct("")
 	for _, name := range names {
-		b.Field(name, schemas[name])
+		if b.Field(name, schemas[name]); hasLongInteger[name] && schemas[name].Type() == connectapi.TypeFloat64 {
+			f.noteGuess(fmt.Sprintf("column %.100q has floats, so its longest integers are rounded; write those as strings", name))
+		}
 	}
 	s, err := b.Build()
 	return &Profile{schema: s}, err
+}
+
+// isRoundedAsFloat reports whether a value is an integer that no float64 has.
+func isRoundedAsFloat(value []byte) bool {
+	const floatDigits = 15
+	if len(value) <= floatDigits || value[0] != '-' && value[0]-'0' > 9 {
+		return false
+	}
+	n, err := strconv.ParseInt(string(value), 10, 64)
+	return err == nil && strconv.FormatFloat(float64(n), 'f', 0, 64) != string(value)
 }
 
 // jsonNumberSchemas has the schemas of numbers with a fraction, by their scales.

@@ -71,6 +71,14 @@ func holds(wide, narrow *connectapi.Schema) bool {
 	return wide.Name() == jsonName && narrow.Type().Primitive()
 }
 
+// fieldOf returns the name of the field that a column belongs in.
+func (f *file) fieldOf(column string) string {
+	if alias, isSet := f.Aliases[column]; isSet {
+		return alias
+	}
+	return column
+}
+
 // projection is a decoder that maps the records of an Avro or Parquet file to another struct, by the names of their fields.
 type projection struct {
 	decoder
@@ -88,7 +96,7 @@ func (f *file) project(d decoder) (decoder, error) {
 
 	p := &projection{decoder: d, target: target}
 	for _, field := range target.Fields() {
-		i := d.schema().FieldIndex(field.Name)
+		i := slices.IndexFunc(d.schema().Fields(), func(column connectapi.Field) bool { return f.fieldOf(column.Name) == field.Name })
 		if p.sources = append(p.sources, i); i < 0 && field.Schema.Optional() {
 			continue
 		}

@@ -3,12 +3,15 @@ package filereader
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"math/big"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -81,8 +84,11 @@ func (t *parquetType) around(c *parquet.Column, b *connectapi.Builder) (outer *p
 	return outer, err
 }
 
-func parquetField(c *parquet.Column) (*parquetType, error) {
-	t, err := parquetValue(c)
+// parquetLeaves has the definitions of the leaf columns.
+type parquetLeaves []format.SchemaElement
+
+func (l parquetLeaves) fieldOf(c *parquet.Column) (*parquetType, error) {
+	t, err := l.valueOf(c)
 	switch {
 	case err != nil:
 		return nil, err
@@ -94,10 +100,10 @@ func parquetField(c *parquet.Column) (*parquetType, error) {
 	return t, nil
 }
 
-// parquetValue returns the type of one value of a column that is there.
-func parquetValue(c *parquet.Column) (*parquetType, error) {
+// valueOf returns the type of one value of a column that is there.
+func (l parquetLeaves) valueOf(c *parquet.Column) (*parquetType, error) {
 	if c.Leaf() {
-		s, leaf, err := parquetLeaf(c.Type())
+		s, leaf, err := parquetLeaf(l[c.Index()], c.Type())
 		if err != nil {
 			return nil, fmt.Errorf("column %q: %w", c.Name(), err)
 		}
@@ -105,7 +111,7 @@ func parquetValue(c *parquet.Column) (*parquetType, error) {
 	}
 
 	if len(c.Columns()) != 1 || !c.Columns()[0].Repeated() {
-		return parquetStruct(c)
+		return l.structOf(c)
 	}
 	repeated := c.Columns()[0]
 	parts := repeated.Columns()
@@ -114,9 +120,9 @@ func parquetValue(c *parquet.Column) (*parquetType, error) {
 	case *format.ListType:
 		isOldList := len(parts) != 1 || repeated.Name() == "array" || strings.HasSuffix(repeated.Name(), "_tuple")
 		if isOldList {
-			return parquetField(repeated)
+			return l.fieldOf(repeated)
 		}
-		element, err := parquetField(parts[0])
+		element, err := l.fieldOf(parts[0])
 		if err != nil {
 			return nil, err
 		}
@@ -124,17 +130,17 @@ func parquetValue(c *parquet.Column) (*parquetType, error) {
 
 	case *format.MapType:
 		if len(parts) == 2 {
-			entry, err := parquetStruct(repeated)
+			entry, err := l.structOf(repeated)
 			if err != nil {
 				return nil, err
 			}
 			return entry.around(repeated, connectapi.NewMap(entry.children[0].schema, entry.children[1].schema))
 		}
 	}
-	return parquetStruct(c)
+	return l.structOf(c)
 }
 
-func parquetStruct(c *parquet.Column) (t *parquetType, err error) {
+func (l parquetLeaves) structOf(c *parquet.Column) (t *parquetType, err error) {
 	if len(c.Columns()) == 0 {
 		return nil, fmt.Errorf("the group %q has no columns", c.Name())
 	}
@@ -142,7 +148,7 @@ func parquetStruct(c *parquet.Column) (t *parquetType, err error) {
 	t = &parquetType{}
 	b := connectapi.NewStruct(strings.Join(c.Path(), "_"))
 	for _, column := range c.Columns() {
-		child, err := parquetField(column)
+		child, err := l.fieldOf(column)
 		if err != nil {
 			return nil, err
 		}
@@ -183,7 +189,54 @@ func appendParquetDecimal(dst []byte, v parquet.Value) []byte {
 	return connectapi.AppendBytes(dst, connectapi.AppendUnscaled(nil, connectapi.ParseUnscaled(v.ByteArray())))
 }
 
-func parquetLeaf(t parquet.Type) (*connectapi.Schema, appendLeaf, error) {
+func isFloat16(e format.SchemaElement) bool {
+	_, is := e.LogicalType.Value.(*format.Float16Type)
+	return is
+}
+
+// appendFloat16 appends a half-precision float of IEEE 754. Each is also a float32.
+func appendFloat16(dst []byte, v parquet.Value) []byte {
+	bits := binary.LittleEndian.Uint16(v.ByteArray())
+	exponent, fraction := int(bits>>10&0x1f), float64(bits&0x3ff)
+
+	value := math.Ldexp(0x400+fraction, exponent-25)
+	switch {
+	case exponent == 0:
+		value = math.Ldexp(fraction, -24)
+	case exponent == 0x1f && fraction == 0:
+		value = math.Inf(1)
+	case exponent == 0x1f:
+		value = math.NaN()
+	}
+	if bits&0x8000 != 0 {
+		value = -value
+	}
+	return connectapi.AppendFloat32(dst, float32(value))
+}
+
+func isInterval(e format.SchemaElement) bool {
+	return e.ConvertedType.Valid && e.ConvertedType.V == deprecated.Interval
+}
+
+// appendInterval appends months, days and milliseconds in the notation of ISO 8601, as Debezium writes it.
+func appendInterval(dst []byte, v parquet.Value) []byte {
+	b := v.ByteArray()
+	months, days := int32(binary.LittleEndian.Uint32(b)), int32(binary.LittleEndian.Uint32(b[4:])) // DuckDB's may be negative
+	millis := binary.LittleEndian.Uint32(b[8:])
+
+	seconds := strconv.FormatFloat(float64(millis%60_000)/1000, 'f', -1, 64)
+	text := fmt.Sprintf("P%dY%dM%dDT%dH%dM%sS", months/12, months%12, days, millis/3_600_000, millis/60_000%60, seconds)
+	return connectapi.AppendString(dst, text)
+}
+
+func parquetLeaf(e format.SchemaElement, t parquet.Type) (*connectapi.Schema, appendLeaf, error) {
+	switch {
+	case isFloat16(e):
+		return connectapi.Float32Schema, appendFloat16, nil
+	case isInterval(e):
+		return logical(connectapi.TypeString, "io.debezium.time.Interval"), appendInterval, nil
+	}
+
 	switch l := logicalTypeOf(t).(type) {
 	case *format.StringType, *format.EnumType, *format.NullType:
 		return connectapi.StringSchema, appendByteArray, nil
@@ -272,6 +325,10 @@ func parquetPhysical(kind parquet.Kind) (*connectapi.Schema, appendLeaf) {
 func appendInt96(dst []byte, v parquet.Value) []byte {
 	const julianDayOf1970, secondsPerDay = 2_440_588, 24 * 60 * 60
 	b := v.ByteArray()
-	days := int64(binary.LittleEndian.Uint32(b[8:])) - julianDayOf1970
-	return appendInstant(dst, time.Unix(days*secondsPerDay, int64(binary.LittleEndian.Uint64(b))))
+	nanos, julianDay := int64(binary.LittleEndian.Uint64(b)), int64(int32(binary.LittleEndian.Uint32(b[8:])))
+	seconds := (julianDay - julianDayOf1970) * secondsPerDay
+	if julianDay < 0 { // Spark's microseconds have overflowed, and overflow back
+		return appendInstant(dst, time.UnixMicro(seconds*1e6+nanos/1e3))
+	}
+	return appendInstant(dst, time.Unix(seconds, nanos))
 }

@@ -61,7 +61,7 @@ func profileCSV(rows *csvRows) (*Profile, error) {
 		cells, err := rows.nextCells()
 		if err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end
 			if totalLabel.Match(lastLabel) {
-				rows.file.note("the last row looks like a total, and is read like the others")
+				rows.file.noteGuess("the last row looks like a total, and is read like the others; if it is one, remove it")
 			}
 			return p, nil
 		}
@@ -73,7 +73,11 @@ func profileCSV(rows *csvRows) (*Profile, error) {
 			lastLabel = append(lastLabel[:0], cells[0].text...)
 		}
 		for i := range cells {
-			p.columns[i].add(trim(cells[i].text), rows.line, rows.file.Schema != nil)
+			text := trim(cells[i].text)
+			if rows.file.Part.Sheet != "" && cells[i].isQuoted && !isNullWord(text) { // a sheet knows which cells are text
+				p.columns[i].point.isRefuted, p.columns[i].comma.isRefuted = true, true
+			}
+			p.columns[i].add(text, rows.line, rows.file.Schema != nil)
 		}
 	}
 }
@@ -193,6 +197,8 @@ func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 		return emptySchema
 	case !c.isNoBoolean:
 		return connectapi.OptionalBooleanSchema
+	case c.firstTextLine > 0 && c.sampledTyped == c.sampled && f.Part.Sheet != "" && m.isRefuted:
+		return staysText("it has numbers that are stored as text")
 	case c.firstTextLine > 0 && 2*c.sampledTyped > c.sampled:
 		return staysText(fmt.Sprintf("line %d does not have a number or a date like its other lines", c.firstTextLine))
 	case m.isRefuted:
@@ -282,15 +288,24 @@ func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 		return &Error{Line: c.exampleLine, Err: fmt.Errorf(message, c.example, p.names[column], question, setting)}
 	}
 
+	if c.hasNullWords && to.kind != textKind {
+		f.note(fmt.Sprintf("words such as N/A in column %.100q are read as null", p.names[column]))
+	}
+
 	var isKnown bool
 	switch {
 	case to.kind >= dateKind:
 		if to.isMonthFirst, isKnown = p.dateOrderOf(f, c); !isKnown {
-			return isOpen("the day or the month first", "csv.date.order")
+			return isOpen("the day or the month first", "csv.date.order to day-first or month-first")
 		}
 	case to.kind >= integerKind && to.kind <= decimalKind:
 		if to.decimalMark, isKnown = p.decimalMarkOf(f, c); !isKnown && c.hasTwoNumbers() {
-			return isOpen("a fraction or thousands", "csv.decimal.separator")
+			return isOpen("a fraction or thousands", "csv.decimal.separator to point or comma")
+		}
+		isPlainCSV := p.separator == ',' && to.decimalMark == '.' && c.point.scale > 0
+		if isSet := f.DecimalMark == "point" || f.DecimalMark == "comma"; c.hasTwoNumbers() && !isSet && !isPlainCSV {
+			f.noteGuess(fmt.Sprintf("column %.100q may have fractions or thousands, and is read with %q as its decimal separator, "+
+				"as other columns show; set csv.decimal.separator to confirm or correct that", p.names[column], to.decimalMark))
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -15,12 +16,19 @@ type Options struct {
 
 	Name string // whose extension shows the format
 	Size int64
+	Part Part // of an archive or a workbook; see [ListParts]
 
 	// Schema is the struct that the records get, whose fields are matched with the columns by their names. Nil: the file decides.
 	Schema *connectapi.Schema
 
 	// NeedsColumns makes structs of JSON Lines and of plain lines, too. Otherwise they are JSON without a schema, and strings.
 	NeedsColumns bool
+
+	// Aliases has the fields of Schema for the columns that the file spells in another case.
+	Aliases map[string]string
+
+	// NeedsJSONLines refuses JSON arrays and indented JSON with [ErrJSONDocument].
+	NeedsJSONLines bool
 
 	// Profile is that of an earlier reader of the same bytes, with the same Config. It saves a pass over the file.
 	Profile *Profile
@@ -117,9 +125,10 @@ func Open(in io.ReaderAt, o Options) (*Reader, error) {
 		return nil, err
 	}
 
-	f := &file{in: in, Options: o}
+	f := &file{in: in, Options: o, storedSize: o.Size}
 	d, err := f.openDecoder()
 	if err != nil {
+		f.removeSpools()
 		return nil, f.classify(err)
 	}
 	return &Reader{file: f, decoder: d}, nil
@@ -156,8 +165,14 @@ type Note struct {
 // Notes returns what the reader has assumed so far.
 func (r *Reader) Notes() []Note { return r.file.notes }
 
+// Correction names what the file has that the first release of this package read as wrong values. It is empty for most files.
+func (r *Reader) Correction() string { return r.file.correction }
+
 // Close frees the reader.
-func (r *Reader) Close() { r.decoder.close() }
+func (r *Reader) Close() {
+	r.decoder.close()
+	r.file.removeSpools()
+}
 
 // file is a file with its options. It tells errors of the storage from those of the content, which libraries mix.
 type file struct {
@@ -165,6 +180,12 @@ type file struct {
 	in    io.ReaderAt
 	err   error // the first of in
 	notes []Note
+
+	storedSize int64      // of the file that was opened; Size becomes that of its part
+	spools     []*os.File // the temporary files of parts
+
+	correction         string
+	resumesWithinLines bool // its records need not end with a line
 }
 
 func (f *file) ReadAt(b []byte, offset int64) (int, error) {
@@ -208,6 +229,10 @@ func (f *file) classify(err error) error {
 }
 
 func (f *file) openDecoder() (d decoder, err error) {
+	if err := f.enterPart(); err != nil {
+		return nil, err
+	}
+
 	format, _ := f.FormatOf(f.Name)
 	if f.MayHaveChanged && (format == Avro || format == Parquet) {
 		f.From = Position{}

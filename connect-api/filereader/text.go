@@ -170,7 +170,7 @@ func (t *text) skipTo(offset int64) (isBetweenLines bool, err error) {
 	}
 
 	rest := t.unread()
-	return last == t.lineEnd || len(rest) == 0 || rest[0] == '\n' || rest[0] == '\r', nil
+	return t.file.resumesWithinLines || last == t.lineEnd || len(rest) == 0 || rest[0] == '\n' || rest[0] == '\r', nil
 }
 
 // nextLine returns the next line without its end, and whether it has one.
@@ -230,7 +230,8 @@ func (f *file) toUTF8(row []byte) ([]byte, error) {
 		return nil, errors.New("the text is not in UTF-8; set file.charset to its encoding, such as windows-1251 or Shift_JIS")
 	}
 
-	f.noteGuess("text that is not UTF-8 is read as Windows-1252; set file.charset to confirm or correct that")
+	f.noteGuess("text that is not UTF-8 is read as Windows-1252; set file.charset to confirm that, " +
+		"or to another encoding such as macintosh or windows-1250")
 	return charmap.Windows1252.NewDecoder().Bytes(row)
 }
 
