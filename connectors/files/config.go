@@ -64,6 +64,8 @@ type Config struct {
 	RoleSeconds    int                 `connect:"aws.sts.role.session.duration,default=3600,min=900,max=43200,importance=low,group=S3" doc:"Seconds that a session lasts."`
 	STSEndpoint    string              `connect:"aws.sts.config.endpoint,default=,importance=low,group=S3" doc:"Address of the STS."`
 
+	ReadsNewFormats bool `connect:"input.new.formats,default=false,group=Replica,importance=low" doc:"Whether a pipeline that began with a release without workbooks, zip archives and JSON arrays reads them from now on. Other pipelines always do."`
+
 	// Package cdc reads these.
 	IsReplica   bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
 	TopicPrefix string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
@@ -79,7 +81,7 @@ var Source = connectapi.Source[Config]{
 	Info: connectapi.Info{
 		Name:         "files",
 		Version:      "1.0.0",
-		Doc:          "Reads files of CSV, JSON Lines, Avro or Parquet from a folder, an SFTP server or a bucket.",
+		Doc:          "Reads files of CSV, JSON, Avro or Parquet from a folder, an SFTP server or a bucket.",
 		Aliases:      aliases(),
 		OtherKeys:    otherKeys,
 		Metrics:      cdc.Metrics,
@@ -99,19 +101,47 @@ var Source = connectapi.Source[Config]{
 	},
 }
 
+// urlParameters has the parameters of a pipeline's URL by the settings that they stand for.
+var urlParameters = map[string]string{
+	"input.file.pattern":      "pattern",
+	"input.format":            "format",
+	"input.new.formats":       "new_formats",
+	"file.charset":            "charset",
+	"file.max.expansion":      "max_expansion",
+	"record.max.bytes":        "max_record_bytes",
+	"csv.separator.char":      "separator",
+	"csv.quote.char":          "quote",
+	"csv.escape.char":         "escape",
+	"csv.skip.lines":          "skip_lines",
+	"csv.first.row.as.header": "header",
+	"csv.infer.types":         "infer_types",
+	"csv.date.order":          "date_order",
+	"csv.decimal.separator":   "decimal_separator",
+}
+
+// inURLTerms returns a message that names the parameters of a pipeline's URL in the place of settings.
+func inURLTerms(message string) string {
+	replaced := message
+	for key, parameter := range urlParameters { // no key contains another
+		replaced = strings.ReplaceAll(replaced, key, parameter)
+	}
+	if replaced == message {
+		return message
+	}
+	return replaced + " (in the query of the source's URL)"
+}
+
+// urlError is an error whose message is [inURLTerms].
+type urlError struct{ error }
+
+func (e urlError) Error() string { return inURLTerms(e.error.Error()) }
+func (e urlError) Unwrap() error { return e.error }
+
 func capabilities() *connectapi.Capabilities {
 	endpoint := func(scheme, example, need string, settings map[string]string) connectapi.Endpoint {
-		maps.Copy(settings, map[string]string{
-			"input.file.pattern":      "{query.pattern}",
-			"input.format":            "{query.format}",
-			"file.charset":            "{query.charset}",
-			"csv.separator.char":      "{query.separator}",
-			"csv.skip.lines":          "{query.skip_lines}",
-			"csv.first.row.as.header": "{query.header}",
-			"csv.infer.types":         "{query.infer_types}",
-			"csv.date.order":          "{query.date_order}",
-			"csv.decimal.separator":   "{query.decimal_separator}",
-		})
+		for key, parameter := range urlParameters {
+			settings[key] = "{query." + parameter + "}"
+		}
 		return connectapi.Endpoint{Schemes: []string{scheme}, Example: example, Needs: []string{need}, Settings: settings}
 	}
 
@@ -277,6 +307,7 @@ func (s *settings) idleKeys() []idlekeys.Condition {
 	return []idlekeys.Condition{
 		idlekeys.When(s.IsReplica, "in a pipeline", "topic", "error.topic", "error.path", "halt.on.error", "behavior.on.error",
 			"key.schema", "schema.generation.key.fields", "metadata.location"),
+		idlekeys.When(!s.IsReplica, "outside a pipeline", "input.new.formats"),
 		idlekeys.When(!s.moves(), "with cleanup.policy="+s.Cleanup, "finished.path"),
 		idlekeys.When(s.Host == "", "without sftp.host", withPrefix("sftp.", "tls.")...),
 		idlekeys.When(s.Bucket == "", "without aws.s3.bucket.name", withPrefix("aws.")...),

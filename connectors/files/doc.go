@@ -7,7 +7,12 @@
 //	records.go             their keys, headers and schemas, and dead letters
 //	cleanup.go             moving or deleting a file that was read
 //	tables.go, load.go     the files as the tables of a pipeline
+//	containers.go          which tables there are, also in zip archives and workbooks
 //	partitions.go          their columns that are in the names of folders
+//	spellings.go           their columns that files spell differently
+//	keys.go                whether the key of a rule is unique
+//	unread.go              the files that are in no table
+//	upgrade.go             the tables that an earlier release has loaded
 //
 // # Into a topic
 //
@@ -24,4 +29,5 @@
 //	I1  A file is moved or deleted only when its last position is durable, and only if it is still the one that was read.
 //	I2  A file of which anything was not sent is never deleted.
 //	I3  A load ends only if each of its files was the same before and after it was read.
+//	I4  An upgrade loads a table again only if its values were wrong, and adds tables only on request.
 package files

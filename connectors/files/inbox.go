@@ -19,6 +19,7 @@ import (
 // The codes of the connector's conditions.
 const (
 	codeAssumed    = "file-assumption"
+	codeCorrected  = "file-values-corrected"
 	codeIgnored    = "files-ignored"
 	codeIncomplete = "file-incomplete"
 	codeSkipped    = "file-skipped"
@@ -32,6 +33,11 @@ type inboxFile struct {
 	storage.Entry
 	name      string // its path in the folder
 	isSettled bool   // it has not changed for file.minimum.age.ms
+
+	// These are set for containers; see containers.go.
+	part    filereader.Part
+	base    string // what the names of its tables begin with
+	problem error  // why its parts are not known
 }
 
 // inbox lists the folder. It goes by its own clock for the age of a file, since that of a server may differ, and a copy may
@@ -42,6 +48,11 @@ type inbox struct {
 
 	sightings map[string]sighting
 	nextList  time.Time
+
+	// These are for pipelines.
+	readsNewFormats bool
+	unread          []unreadFile // of the last listing
+	contents        map[fileVersion]contents
 }
 
 // sighting is when a version of a file was first listed.
@@ -71,25 +82,33 @@ func (in *inbox) selects(e storage.Entry) bool {
 	}
 
 	base := path.Base(e.Path)
-	return !workName.MatchString(base) && in.pattern.MatchString(base) && !strings.HasSuffix(e.Path, "/")
+	isWanted := !workName.MatchString(base) || in.IsReplica && isSetAside(base) // which is only reported
+	return isWanted && in.pattern.MatchString(base) && !strings.HasSuffix(e.Path, "/")
 }
 
 // list returns the files in the order of their names.
 func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 	began := time.Now()
 	var ignored []string
+	in.unread = nil
 	err = in.store.List(ctx, in.Folder, in.enters, func(e storage.Entry) {
 		if !in.selects(e) {
-			return
-		}
-		if format, _ := in.FormatOf(e.Path); format == "" {
-			ignored = append(ignored, e.Path)
 			return
 		}
 
 		name := in.nameOf(e.Path)
 		if !utf8.ValidString(name) { // an offset could not have it
 			name = (&url.URL{Path: name}).EscapedPath()
+		}
+		table, _ := in.topOf(name)
+		format, _ := in.FormatOf(e.Path)
+		switch {
+		case isSetAside(path.Base(e.Path)):
+			in.unread = append(in.unread, unreadFile{name, table, causeSetAside})
+			return
+		case format == "" && (!in.readsNewFormats || !filereader.HasParts(name)):
+			ignored, in.unread = append(ignored, e.Path), append(in.unread, unreadFile{name, table, whyIgnored(name)})
+			return
 		}
 		files = append(files, inboxFile{Entry: e, name: name})
 	})
@@ -172,7 +191,7 @@ func (s *settings) open(ctx context.Context, f inboxFile, o filereader.Options) 
 		return nil, err
 	}
 
-	o.Config, o.Name, o.Size = s.formatConfig, f.name, f.Size
+	o.Config, o.Name, o.Size, o.Part = s.formatConfig, f.name, f.Size, f.part
 	reader, err := filereader.Open(content, o)
 	if err != nil {
 		_ = content.Close() // nothing was written
@@ -193,5 +212,8 @@ func (s *settings) explain(ctx context.Context, f inboxFile, err error) error {
 			err = changed
 		}
 	}
-	return fmt.Errorf("reading file %s: %w", f.Path, err)
+	if s.IsReplica {
+		err = urlError{err}
+	}
+	return fmt.Errorf("reading file %s%s: %w", f.Path, describePart(f.part), err)
 }

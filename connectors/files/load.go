@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
 )
 
@@ -25,17 +27,28 @@ type table struct {
 	inFiles  *connectapi.Schema // the first fields of schema
 	inPaths  []string           // the names of the others, see partitions.go
 	profiles map[fileVersion]fileProfile
+	aliases  map[string]string // see spellings.go
+	notes    []filereader.Note
+
+	correction string // see [filereader.Reader.Correction]
 
 	problem error // that a load has found in its files
 }
 
-type fileVersion struct{ name, version string }
+type fileVersion struct {
+	name, version string
+	part          filereader.Part
+}
+
+func (f inboxFile) version() fileVersion { return fileVersion{f.name, f.Version, f.part} }
 
 // fileProfile is what a file has shown of its columns.
 type fileProfile struct {
 	schema  *connectapi.Schema
 	profile *filereader.Profile
 	notes   []filereader.Note
+
+	correction string
 }
 
 func isOfContent(err error) bool {
@@ -49,51 +62,110 @@ func (t *tables) describe(next *table) (err error) {
 		return nil
 	}
 
-	var merged *connectapi.Schema
-	var notes []filereader.Note
-	next.profiles = map[fileVersion]fileProfile{}
+	var schemas []*connectapi.Schema
+	next.profiles, next.notes = map[fileVersion]fileProfile{}, nil
 	for _, f := range next.files {
 		p, err := t.profileOf(next.id, f)
 		if err != nil {
-			return t.explain(t.ctx, f, err)
+			return err
 		}
-		if merged, err = filereader.Merge(merged, p.schema); err != nil {
-			return &filereader.Error{Err: err}
-		}
-		next.profiles[fileVersion{f.name, f.Version}] = p
-		notes = append(notes, p.notes...)
+		next.profiles[f.version()], schemas = p, append(schemas, p.schema)
+		next.notes, next.correction = append(next.notes, p.notes...), cmp.Or(next.correction, p.correction)
 	}
 
-	if next.inFiles = merged; merged != nil {
-		if next.schema, next.inPaths, err = withPartitions(merged, next.files); err != nil {
-			return &filereader.Error{Err: err}
-		}
+	if err := next.merge(schemas); err != nil {
+		return &filereader.Error{Err: err}
 	}
-	t.reportNotes(next.id, notes)
+	t.reportAssumed(next.id, next.note())
 	next.rows, err = t.newRows(next.id, next.schema)
 	return err
 }
 
+// merge finds the columns of a table in the schemas of its files.
+func (t *table) merge(schemas []*connectapi.Schema) (err error) {
+	var merged *connectapi.Schema
+	t.aliases = aliasesOf(schemas, t.schema)
+	for i := range schemas {
+		if schemas[i], err = withAliases(schemas[i], t.aliases); err != nil {
+			return err
+		}
+		if merged, err = filereader.Merge(merged, schemas[i]); err != nil {
+			return err
+		}
+	}
+
+	if t.inFiles = merged; merged == nil || len(merged.Fields()) == 0 && t.schema != nil { // such as an empty JSON array
+		return nil
+	}
+	t.notes = append(t.notes, noteSimilarColumns(merged, schemas)...)
+	t.schema, t.inPaths, err = withPartitions(merged, t.files)
+	return err
+}
+
 func (t *tables) profileOf(id cdc.TableID, f inboxFile) (fileProfile, error) {
+	if f.problem != nil {
+		return fileProfile{}, f.problem
+	}
 	if last := t.byID[id]; last != nil {
-		if p, isKnown := last.profiles[fileVersion{f.name, f.Version}]; isKnown {
+		if p, isKnown := last.profiles[f.version()]; isKnown {
 			return p, nil
 		}
 	}
 
-	file, err := t.open(t.ctx, f, filereader.Options{Schema: t.valueSchema, NeedsColumns: true})
+	p, err := t.readProfile(f)
+	if errors.Is(err, filereader.ErrJSONDocument) {
+		err = fmt.Errorf("%w, and %s", err, causeNewFormat)
+	}
+	if err != nil {
+		return p, t.explain(t.ctx, f, err)
+	}
+	return p, nil
+}
+
+func (t *tables) readProfile(f inboxFile) (fileProfile, error) {
+	file, err := t.open(t.ctx, f, filereader.Options{Schema: t.valueSchema, NeedsColumns: true, NeedsJSONLines: !t.readsNewFormats})
 	if err != nil {
 		return fileProfile{}, err
 	}
 	defer file.close()
-	return fileProfile{file.Schema(), file.Profile(), file.Notes()}, nil
+
+	// If no row has shown a column, the first one tells why. Plain lines have no profile, so only reading them finds the notes.
+	if format, _ := t.FormatOf(f.name); len(file.Schema().Fields()) == 0 || format == filereader.Lines {
+		for err == nil {
+			_, err = file.Next()
+		}
+		if err != io.EOF { //nolint:errorlint // a wrapped one is not the regular end
+			return fileProfile{}, err
+		}
+	}
+	return fileProfile{file.Schema(), file.Profile(), file.Notes(), file.Correction()}, nil
 }
 
-func (t *tables) reportNotes(id cdc.TableID, notes []filereader.Note) {
-	if len(notes) == 0 {
-		t.status.Clear(codeAssumed, connectapi.Subject{Table: id.String()})
+// note returns what is stored of a table that is described.
+func (t *table) note() note {
+	n := note{Digest: t.digest, Schema: tablestream.Schema{Schema: t.schema}, Revision: revision}
+	for _, f := range t.files {
+		n.Base = cmp.Or(n.Base, f.base)
+	}
+
+	if len(t.notes) > 0 {
+		c := assumptions("table", t.id.String(), t.notes)
+		n.Assumed = fmt.Sprintf("%.*s", connectapi.MaxConditionBytes, inURLTerms(c.Message))
+		n.IsGuess = c.Severity == connectapi.SeverityWarning
+	}
+	return n
+}
+
+func (t *tables) reportAssumed(id cdc.TableID, n note) {
+	c := connectapi.Condition{Code: codeAssumed, Subject: connectapi.Subject{Table: id.String()}, Message: n.Assumed}
+	if n.IsGuess {
+		c.Severity = connectapi.SeverityWarning
+	}
+
+	if n.Assumed == "" || !t.cdc.Captures(id) {
+		t.status.Clear(c.Code, c.Subject)
 	} else {
-		t.status.Set(assumptions("table", id.String(), notes))
+		t.status.Set(c)
 	}
 }
 
@@ -117,7 +189,7 @@ func (t *tables) newRows(id cdc.TableID, s *connectapi.Schema) (*cdc.Table, erro
 
 // version returns the definition of a table that is described.
 func (t *table) version() cdc.Version {
-	v := cdc.Version{ID: t.id, Table: t.rows, IsRewritten: true, IsGuessed: true}
+	v := cdc.Version{ID: t.id, Table: t.rows, IsRewritten: true, IsGuessed: true, Note: t.note().String()}
 	for _, field := range t.schema.Fields() {
 		v.Columns = append(v.Columns, cdc.ColumnVersion{ID: field.Name, Name: field.Name})
 	}
@@ -140,8 +212,29 @@ type snapshot struct{ *tables }
 
 func (s snapshot) Close() {}
 
-// DefineTables implements [cdc.TableDefiner].
-func (s snapshot) DefineTables() error { return s.catchUp() }
+// DefineTables implements [cdc.TableDefiner]. It pauses the tables that are to be loaded and whose keys are not unique.
+func (s snapshot) DefineTables() error {
+	if err := s.catchUp(); err != nil {
+		return err
+	}
+
+	for _, job := range s.replicas.Jobs() {
+		table, err := s.described(job.Table)
+		if err != nil { // Plan reports it
+			continue
+		}
+
+		switch err := s.checkKey(table); {
+		case isOfContent(err):
+			s.pause(table.id, err, table.digest)
+		case s.Classify(err) != cdc.Fatal:
+			return err
+		case err != nil:
+			s.replicas.Fail(table.id, 0, err, "")
+		}
+	}
+	return nil
+}
 
 func (s snapshot) Plan(context.Context) (plan cdc.Plan, _ error) {
 	for _, job := range s.state.ConsistentJobs {
@@ -192,15 +285,22 @@ func (s scan) readFiles(ctx context.Context, emit func(*cdc.Table, *cdc.Row) err
 }
 
 func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *cdc.Row) error) error {
-	profile := s.table.profiles[fileVersion{f.name, f.Version}].profile
-	file, err := s.settings.open(ctx, f, filereader.Options{Schema: s.table.inFiles, NeedsColumns: true, Profile: profile})
+	if len(s.table.inFiles.Fields()) == 0 {
+		return nil
+	}
+	file, err := s.settings.open(ctx, f, filereader.Options{
+		Schema:       s.table.inFiles,
+		Aliases:      s.table.aliases,
+		NeedsColumns: true,
+		Profile:      s.table.profiles[f.version()].profile,
+	})
 	if err != nil {
 		return err
 	}
 	defer file.close()
 
 	var row cdc.Row
-	ofPath := encodePartitions(f.name, s.table.inPaths)
+	ofPath := encodePartitions(f.path(), s.table.inPaths)
 	for {
 		record, err := file.Next()
 		if err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end

@@ -41,7 +41,7 @@ func withPartitions(inFiles *connectapi.Schema, files []inboxFile) (_ *connectap
 	}
 
 	for _, f := range files {
-		for column := range partitionsOf(f.name) {
+		for column := range partitionsOf(f.path()) {
 			if inFiles.FieldIndex(column) < 0 && !slices.Contains(added, column) {
 				added = append(added, column)
 				b.Field(column, connectapi.OptionalStringSchema)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -27,7 +26,8 @@ type tables struct {
 	driver   *cdc.Driver
 	replicas *cdc.Replicator
 
-	byID map[cdc.TableID]*table
+	byID     map[cdc.TableID]*table
+	reported map[string]bool // the files that have the condition not-replicated
 
 	// These are the offset. The position is the time of the last change in microseconds, so it grows even after a crash.
 	position int64
@@ -38,7 +38,18 @@ type tables struct {
 type note struct {
 	Digest string             `json:"digest"` // of its files and the settings; empty: it is to be looked at again
 	Schema tablestream.Schema `json:"schema,omitzero"`
+
+	Revision int    `json:"revision,omitzero"` // see upgrade.go
+	Base     string `json:"base,omitzero"`     // that of its containers
+
+	// These are its condition file-assumption, which a task shows without reading the files again.
+	Assumed string `json:"assumed,omitzero"`
+	IsGuess bool   `json:"guess,omitzero"`
 }
+
+// newFormatsField is in the offset of a pipeline that reads containers and JSON arrays. That is for good, since their tables
+// would be emptied otherwise.
+const newFormatsField = "new_formats"
 
 func newDriverSettings(s *settings) (*cdc.Settings, error) {
 	cfg, err := cdc.NormalizeModes[cdc.Config](s.Raw)
@@ -54,7 +65,10 @@ func openTables(ctx context.Context, s *settings, host connectapi.SourceContext)
 		return nil, err
 	}
 
+	t.readsNewFormats = true
 	if offset := host.Committed()[t.cdc.Partition()]; offset != "" {
+		fields, _ := offset.Fields() // Int64 reports its error
+		t.readsNewFormats = s.ReadsNewFormats || fields[newFormatsField] == true
 		t.position, err = offset.Int64("position")
 		if err := errors.Join(err, t.state.Decode(offset, nil)); err != nil {
 			return nil, fmt.Errorf("the committed offset can't be read: %w. Correct or delete it", err)
@@ -80,32 +94,19 @@ func checkTables(ctx context.Context, s *settings) error {
 	if err != nil {
 		return err
 	}
-	groups, err := (&inbox{settings: s}).listTables(ctx)
+	l, err := (&inbox{settings: s, readsNewFormats: true}).listTables(ctx)
 	if err != nil {
 		return connectapi.ConfigError("input.path", err)
 	}
 
 	var outlines []cdc.Outline
-	for id := range groups {
+	for id := range l.tables {
 		outlines = append(outlines, cdc.Outline{ID: id})
 	}
-	return driverSettings.CheckRules(outlines)
-}
-
-// listTables returns the files by their tables. The namespace of those is the name of the folder.
-func (in *inbox) listTables(ctx context.Context) (map[cdc.TableID][]inboxFile, error) {
-	files, err := in.list(ctx)
-	groups := map[cdc.TableID][]inboxFile{}
-	for _, f := range files {
-		name, _, isInFolder := strings.Cut(strings.TrimLeft(f.name, "/"), "/")
-		if !isInFolder {
-			_, name = in.FormatOf(name)
-		}
-
-		id := cdc.TableID{Namespace: path.Base(in.location), Name: name}
-		groups[id] = append(groups[id], f)
+	for _, f := range l.unopened {
+		outlines = append(outlines, cdc.Outline{ID: s.tableID(f.base)})
 	}
-	return groups, err
+	return driverSettings.CheckRules(outlines)
 }
 
 func (t *tables) advance() { t.position = max(t.position+1, time.Now().UnixMicro()) }
@@ -115,10 +116,13 @@ var errNoFiles = errors.New("the folder has no files at all, as when a mount is 
 
 // survey defines the tables whose files have changed, and returns those that have to wait for file.minimum.age.ms.
 func (t *tables) survey() (unsettled []cdc.TableID, err error) {
-	groups, err := t.listTables(t.ctx)
+	l, err := t.listTables(t.ctx)
 	if err != nil {
 		return nil, err
 	}
+	t.addUnopened(l)
+	t.reportUnread(append(l.unread, l.emptyFiles()...))
+	groups := l.tables
 
 	isEmpty := len(groups) == 0
 	for id := range t.replicas.Tables() {
@@ -141,6 +145,29 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 	return unsettled, nil
 }
 
+// addUnopened adds each container whose parts are not known to the tables that it may have had, or else to one of its own. So
+// those wait or pause, and are not emptied.
+func (t *tables) addUnopened(l *listing) {
+	if len(l.unopened) == 0 {
+		return
+	}
+	byBase := map[string][]cdc.TableID{}
+	for id := range t.replicas.Tables() {
+		_, n := t.known(id)
+		byBase[n.Base] = append(byBase[n.Base], id)
+	}
+
+	for _, f := range l.unopened {
+		ids := byBase[f.base]
+		if len(ids) == 0 {
+			ids = []cdc.TableID{t.tableID(f.base)}
+		}
+		for _, id := range ids {
+			l.tables[id] = append(l.tables[id], f)
+		}
+	}
+}
+
 // follow brings a table in line with its files, unless one of them is not settled.
 func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err error) {
 	isSettled = !slices.ContainsFunc(files, func(f inboxFile) bool { return !f.isSettled })
@@ -148,7 +175,7 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 	known, before := t.known(id)
 	next := &table{id: id, files: files, digest: t.digestOf(files), schema: before.Schema.Schema}
 
-	isSame := before.Digest == next.digest
+	isSame := before.Digest == next.digest || before.Digest == t.pausedDigest(next.digest)
 	isLoading := func() bool {
 		return slices.ContainsFunc(t.replicas.Jobs(), func(job cdc.Job) bool { return job.Table == id })
 	}
@@ -158,8 +185,11 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 		t.status.Clear(codeAssumed, connectapi.Subject{Table: id.String()})
 		delete(t.byID, id)
 		return isSettled, nil
+	case isSame && before.Revision < revision:
+		return t.review(next, known)
 	case isSame && last == nil:
 		t.byID[id] = next
+		t.reportAssumed(id, before)
 	case isSame && last.problem != nil && known.Problem == "":
 		t.pause(id, last.problem, last.digest)
 	case isSame:
@@ -186,28 +216,41 @@ func (t *tables) digestOf(files []inboxFile) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %v", t.ValueSchema, t.formatConfig)
 	for _, f := range files {
-		fmt.Fprintf(h, " %q %q", f.name, f.Version)
+		fmt.Fprintf(h, " %q %q%s", f.name, f.Version, describePart(f.part))
 	}
 	return fmt.Sprintf("%.16x", h.Sum(nil))
 }
 
+// pausedDigest is the digest of a table that is paused. It also covers the settings that can end a pause, but that are no
+// reason to load a table again.
+func (t *tables) pausedDigest(digest string) string {
+	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%s %q %t", digest, t.Rules, t.readsNewFormats)))
+}
+
 // define has a table loaded with other files, or pauses it if they can't be read.
 func (t *tables) define(next *table) (isSettled bool, err error) {
-	switch err := t.describe(next); {
-	case errors.Is(err, storage.ErrChanged):
+	if err := t.describe(next); err != nil {
+		return t.refuse(next, err)
+	}
+
+	t.advance()
+	t.replicas.Define(next.version())
+	t.replicas.Doubt(next.id, 0)
+	t.byID[next.id] = next
+	return true, nil
+}
+
+// refuse pauses a table whose files can't be read, unless the cause may pass by itself.
+func (t *tables) refuse(next *table, cause error) (isSettled bool, err error) {
+	switch {
+	case errors.Is(cause, storage.ErrChanged):
 		return false, nil
-	case t.ctx.Err() != nil, t.Classify(err) == cdc.Transient:
-		return false, errors.Join(err, t.ctx.Err())
-	case isOfContent(err):
-		t.pause(next.id, err, next.digest)
-	case err != nil: // such as a missing permission, which changes no version
-		t.pause(next.id, err, "")
-	default:
-		v := next.version()
-		v.Note = note{next.digest, tablestream.Schema{Schema: next.schema}}.String()
-		t.advance()
-		t.replicas.Define(v)
-		t.replicas.Doubt(next.id, 0)
+	case t.ctx.Err() != nil, t.Classify(cause) == cdc.Transient:
+		return false, errors.Join(cause, t.ctx.Err())
+	case isOfContent(cause):
+		t.pause(next.id, cause, next.digest)
+	default: // such as a missing permission, which changes no version
+		t.pause(next.id, cause, "")
 	}
 
 	t.byID[next.id] = next
@@ -217,7 +260,9 @@ func (t *tables) define(next *table) (isSettled bool, err error) {
 // pause leaves the targets of a table as they are, until its files have another digest.
 func (t *tables) pause(id cdc.TableID, cause error, digest string) {
 	_, n := t.known(id)
-	n.Digest = digest
+	if n.Digest, n.Revision = "", revision; digest != "" {
+		n.Digest = t.pausedDigest(digest)
+	}
 	if t.replicas.Define(cdc.Version{ID: id, Problem: fmt.Sprintf("%.1000s", cause), Note: n.String()}) {
 		t.advance()
 	}
@@ -272,6 +317,9 @@ func (t *tables) EstimateRows(cdc.TableID) (int64, error) { return 0, nil }
 func (t *tables) Checkpoint() cdc.Checkpoint {
 	if t.position == 0 {
 		return cdc.Checkpoint{}
+	}
+	if t.readsNewFormats {
+		return cdc.Checkpoint{Offset: t.state.Encode(nil, "position", t.position, newFormatsField, true)}
 	}
 	return cdc.Checkpoint{Offset: t.state.Encode(nil, "position", t.position)}
 }

@@ -157,7 +157,7 @@ func TestPipelineFollowsTheFiles(t *testing.T) {
 		p.remove("in/many/a.csv")
 		run.expectAfterRun(one, "x", many, "2 2.5")
 
-		for content, message := range map[string]string{"n,m\ny,1\nz\n": "line 3", "n\n01/02/2024\n": "csv.date.order"} {
+		for content, message := range map[string]string{"n,m\ny,1\nz\n": "line 3", "n\n01/02/2024\n": "date_order"} {
 			p.put("in/one.csv", content)
 			if output, err := run.once(); err == nil || !strings.Contains(output, message) || run.query(one) != "x" {
 				t.Fatalf("a broken file gives %s and %v: %s", run.query(one), err, output)

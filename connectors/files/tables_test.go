@@ -1,0 +1,350 @@
+package files
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"fmt"
+	"iter"
+	"log/slog"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress"
+	"github.com/xuri/excelize/v2"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// tableSource runs the source of a pipeline in this process, and keeps its offset, its stored tables and what it reports.
+type tableSource struct {
+	*fakeWorker
+	place  *place
+	stored [][2]string // the keys and values in its topic of tables
+	runs   int
+
+	mu     sync.Mutex
+	log    bytes.Buffer
+	report connectapi.StatusReport
+}
+
+func newTableSource(t *testing.T, files ...string) *tableSource {
+	s := &tableSource{place: localPlace(t), fakeWorker: &fakeWorker{t: t, offsets: map[connectapi.Partition]connectapi.Offset{}}}
+	for pair := range slices.Chunk(files, 2) {
+		s.place.put("in/"+pair[0], pair[1])
+	}
+	return s
+}
+
+func (s *tableSource) Log() *slog.Logger { return slog.New(slog.NewTextHandler(s, nil)) }
+
+func (s *tableSource) Write(line []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.log.Write(line)
+}
+
+func (s *tableSource) ReportStatus(report connectapi.StatusReport) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.report = report
+}
+
+func (s *tableSource) ReadTopic(_ context.Context, topic string, _ bool) iter.Seq2[connectapi.Record, error] {
+	return func(yield func(connectapi.Record, error) bool) {
+		if !strings.HasSuffix(topic, ".replica-state") {
+			return
+		}
+		s.mu.Lock()
+		stored := slices.Clone(s.stored)
+		s.mu.Unlock()
+
+		for _, r := range stored {
+			key, value := connectapi.NewValue(connectapi.BytesSchema, []byte(r[0])), connectapi.NewValue(connectapi.BytesSchema, []byte(r[1]))
+			if !yield(connectapi.Record{Key: key, Value: value}, nil) {
+				return
+			}
+		}
+	}
+}
+
+// outcome is what a run has done.
+type outcome struct {
+	loads      string // like "a=2 b=0", with the rows of each table
+	log        string
+	conditions string
+}
+
+var loadLine = regexp.MustCompile(`msg="a table is loaded" table="?in\.([^"]+?)"? rows=(\d+)`)
+
+// run runs a task until it has done all loads. For that it adds a table whose load comes last.
+func (s *tableSource) run(settings ...string) (o outcome) {
+	s.t.Helper()
+	s.runs++
+	s.log.Reset()
+	s.place.put("in/~last.csv", "n\n"+strconv.Itoa(s.runs)+"\n")
+
+	config, err := newSettings(with(s.place.config, append(settings, "replica.enabled", "true", "topic.prefix", "p")...))
+	must(s.t, err)
+	task, err := openTables(s.t.Context(), config, s)
+	must(s.t, err)
+	catalog, names := connectapi.NewCatalog(), connectapi.NewDirectory()
+	batch := connectapi.NewBatch(catalog)
+
+	testenv.Eventually(s.t, time.Minute, "the last table is loaded", func() bool {
+		ctx, cancel := context.WithTimeout(s.t.Context(), 20*time.Millisecond)
+		defer cancel()
+		if err := task.Read(ctx, batch); ctx.Err() == nil {
+			must(s.t, err)
+		}
+
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.store(batch, catalog, names)
+		o.log = s.log.String()
+		return strings.Contains(o.log, "table=in.~last") && strings.HasPrefix(s.report.Activity, "streaming") && !s.hasJobs()
+	})
+	must(s.t, task.Close(s.t.Context()))
+
+	var loads []string
+	for _, match := range loadLine.FindAllStringSubmatch(o.log, -1) {
+		if match[1] != "~last" {
+			loads = append(loads, match[1]+"="+match[2])
+		}
+	}
+	o.loads = strings.Join(slices.Sorted(slices.Values(loads)), " ")
+	for _, c := range s.report.Conditions {
+		o.conditions += fmt.Sprintf("%s %s %s: %s\n", c.Severity, c.Code, c.Subject.Table, c.Message)
+	}
+	return o
+}
+
+func (s *tableSource) hasJobs() bool {
+	return len(s.offsets) == 0 || strings.Contains(fmt.Sprint(s.offsets), "~last")
+}
+
+func (s *tableSource) store(batch *connectapi.Batch, catalog *connectapi.Catalog, names *connectapi.Directory) {
+	defer batch.Reset()
+	schemas, routes := catalog.Announce()
+	for _, schema := range schemas {
+		must(s.t, names.AddSchema(schema.ID, schema.Schema))
+	}
+	for _, route := range routes {
+		must(s.t, names.AddRoute(route.ID, route.Route))
+	}
+
+	var row connectapi.RawRow
+	for rows := connectapi.NewRows(batch.Encoded(), batch.Base(), names); rows.Next(&row); {
+		if strings.HasSuffix(row.Route.Topic, ".replica-state") && !row.Value.IsNull() {
+			s.stored = append(s.stored, [2]string{string(row.Key.Encoded()), string(row.Value.Encoded())})
+		}
+	}
+	for _, mark := range batch.Marks() {
+		s.offsets[mark.Partition] = mark.Offset
+	}
+}
+
+// backdate leaves the state as the first release would have stored it.
+func (s *tableSource) backdate() {
+	for i := range s.stored {
+		s.stored[i][1] = regexp.MustCompile(`,\\"revision\\":.*?}"`).ReplaceAllString(s.stored[i][1], `}"`)
+	}
+	for partition, offset := range maps.Clone(s.offsets) {
+		s.offsets[partition] = connectapi.Offset(strings.Replace(string(offset), `"new_formats":true,`, "", 1))
+	}
+}
+
+func (o outcome) expect(t *testing.T, loads string, conditions ...string) {
+	t.Helper()
+	if o.loads != loads {
+		t.Errorf("the loads are %q, want %q\n%s", o.loads, loads, o.log)
+	}
+	for _, want := range conditions {
+		expectText(t, o.conditions, want)
+	}
+}
+
+// workbookOf returns a workbook with a row in each sheet. A sheet whose name begins with "hidden" is hidden.
+func workbookOf(t *testing.T, sheets ...string) string {
+	book := excelize.NewFile() // its first sheet stays empty
+	defer book.Close()
+	for _, sheet := range sheets {
+		_, err := book.NewSheet(sheet)
+		must(t, err)
+		must(t, book.SetSheetCol(sheet, "A1", &[]any{"id", 1}))
+		must(t, book.SetSheetVisible(sheet, !strings.HasPrefix(sheet, "hidden")))
+	}
+
+	content, err := book.WriteToBuffer()
+	must(t, err)
+	return content.String()
+}
+
+func zipOf(t *testing.T, pairs ...string) string {
+	var b bytes.Buffer
+	archive := zip.NewWriter(&b)
+	for pair := range slices.Chunk(pairs, 2) {
+		w, err := archive.Create(pair[0])
+		must(t, err)
+		_, err = w.Write([]byte(pair[1]))
+		must(t, err)
+	}
+	must(t, archive.Close())
+	return b.String()
+}
+
+const oneRow = "id\n1\n"
+
+func TestArchivesAndWorkbooksBecomeTables(t *testing.T) {
+	s := newTableSource(t,
+		"book.xlsx", workbookOf(t, "a", "hidden"),
+		"shop.xlsx", workbookOf(t, "carts", "orders"),
+		"same.xlsx", workbookOf(t, "a"), "same.csv", oneRow,
+		"one.zip", zipOf(t, "x.csv", oneRow, "__MACOSX/._x.csv", "junk"),
+		"all.zip", zipOf(t, "top/a.csv", oneRow, "top/b/1.csv", oneRow, "top/b/2.json", `[{"id":1}]`, "top/c.pdf", "x"),
+		"sales/jan.xlsx", workbookOf(t, "a"), "sales/rest.zip", zipOf(t, "feb.csv", oneRow, "mar.csv", oneRow),
+		"old.csv.zip", zipOf(t, "rows", oneRow),
+	)
+
+	s.run().expect(t, "all_a=1 all_b=2 book=1 old=1 one=1 sales=3 same=1 same_xlsx=1 shop_carts=1 shop_orders=1",
+		"not-replicated book.xlsx/hidden", "not-replicated all.zip/top/c.pdf")
+	s.run().expect(t, "")
+}
+
+func TestABrokenWorkbookPausesItsTablesAndEmptiesNone(t *testing.T) {
+	book := workbookOf(t, "carts", "orders")
+	s := newTableSource(t, "shop.xlsx", book)
+	s.run()
+
+	s.place.put("in/shop.xlsx", book[:len(book)/2])
+	s.run().expect(t, "", "table-paused in.shop_carts", "table-paused in.shop_orders", "cut off")
+
+	s.place.put("in/shop.xlsx", workbookOf(t, "carts", "memos"))
+	s.run().expect(t, "shop_carts=1 shop_memos=1 shop_orders=0")
+}
+
+func TestEachFileThatIsNotReadIsNamed(t *testing.T) {
+	s := newTableSource(t, "a.xls", "x", "notes.pdf", "x", "_orders.csv", oneRow, "empty.csv", "", "sales/b.ods", "x",
+		"_SUCCESS", "", "other.pdf", "x")
+	rules := []string{"replica.rules", `[{"match":"a"},{"match":"n*"},{"match":"_*"},{"match":"e*"},{"match":"s*"},{"match":"~*"}]`}
+
+	o := s.run(rules...)
+
+	o.expect(t, "", "warning not-replicated a.xls", "save it as .xlsx", "notes.pdf", "_orders.csv", "empty.csv", "sales/b.ods")
+	if count := strings.Count(o.conditions, tablestream.CodeNotReplicated); count != 5 {
+		t.Errorf("there are %d conditions:\n%s", count, o.conditions)
+	}
+}
+
+func TestMessagesNameTheCauseInTheTermsOfAPipeline(t *testing.T) {
+	s := newTableSource(t, "dates.csv", "d\n01/02/2024\n", "broken.jsonl", `{"a":1}{"a":2}`, "long.jsonl", `{"a":"`+strings.Repeat("x", 2000)+`"}`,
+		"dotted.csv", "d\n01.02.2024\n", "roman.csv", "name\rM\x9fller\r")
+	conditions := []string{
+		"set date_order to", "broken.jsonl: line 1: it is not JSON", "long.jsonl: line 1: the row has more than 1024 bytes",
+		"warning file-assumption in.dotted", "warning file-assumption in.roman",
+	}
+
+	s.run("record.max.bytes", "1024").expect(t, "dotted=1 roman=1", conditions...)
+	s.run("record.max.bytes", "1024").expect(t, "", conditions...)
+}
+
+func TestAnEmptyArrayEmptiesItsTable(t *testing.T) {
+	s := newTableSource(t, "a.json", `[{"id":1},{"id":2}]`)
+	s.run().expect(t, "a=2")
+
+	s.place.put("in/a.json", "[]\n")
+	s.run().expect(t, "a=0")
+}
+
+func TestARepeatedKeyPausesItsTable(t *testing.T) {
+	s := newTableSource(t, "t/a.csv", "id,v\n1,a\n2,b\n", "t/b.csv", "id,v\n2,c\n3,d\n", "u.csv", "id,v\n1,a\n,b\n")
+	rules := func(rest string) []string {
+		return []string{"replica.rules", `[{"match":"~*"},{"match":"*",` + rest + `}]`}
+	}
+
+	s.run(rules(`"key":["id"]`)...).expect(t, "",
+		"table-paused in.t", "the key (id) of table in.t is not unique: row 1 of file t/b.csv has the same key as row 2 of file t/a.csv",
+		"table-paused in.u", "u.csv: row 2")
+	s.run(rules(`"key":["id"],"where":"row.v != 'b'"`)...).expect(t, "t=4 u=2")
+}
+
+func TestRepeatedKeysAreFoundInShares(t *testing.T) {
+	for _, repeated := range []int64{0, 1, 500, 999} {
+		_, second, err := findRepeatedKey(64, func(each func([]byte, rowPlace) error) (err error) {
+			for row := int64(1); row <= 1000 && err == nil; row++ {
+				key := row
+				if row == 1000 && repeated > 0 {
+					key = repeated
+				}
+				err = each(strconv.AppendInt(nil, key, 10), rowPlace{row: row})
+			}
+			return err
+		})
+
+		if (second.row == 1000) != (repeated > 0) || err != nil {
+			t.Errorf("the key %d is found in row %d, %v", repeated, second.row, err)
+		}
+	}
+}
+
+func TestColumnsThatDifferInCaseAreOneUnlessTheyWereTwo(t *testing.T) {
+	structOf := func(names string) *connectapi.Schema {
+		b := connectapi.NewStruct("")
+		for name := range strings.FieldsSeq(names) {
+			b.Field(name, connectapi.OptionalStringSchema)
+		}
+		return b.MustBuild()
+	}
+
+	for _, c := range []struct {
+		first, second, before, want string
+		warns                       bool
+	}{
+		{"id Name", "name id", "", "id Name", false},
+		{"Name", "name", "name", "name", false},
+		{"Name", "name", "Name name", "Name name", true},
+		{"a A", "a", "", "a A", false},
+		{"first_name", "FirstName", "", "first_name FirstName", true},
+	} {
+		merged := &table{schema: structOf(c.before)}
+
+		must(t, merged.merge([]*connectapi.Schema{structOf(c.first), structOf(c.second)}))
+
+		if !merged.schema.Equal(structOf(c.want)) || (len(merged.notes) > 0) != c.warns {
+			t.Errorf("%+v gives %v and %v", c, merged.schema.Fields(), merged.notes)
+		}
+	}
+}
+
+func TestAnUpgradeResyncsOnlyWrongTablesAndReadsNewFormatsOnRequest(t *testing.T) {
+	parquetWith := func(codec compress.Codec) string {
+		var b bytes.Buffer
+		must(t, parquet.Write(&b, []struct{ ID int64 }{{1}}, parquet.Compression(codec)))
+		return b.String()
+	}
+	s := newTableSource(t, "lz4.parquet", parquetWith(&parquet.Lz4Raw), "zstd.parquet", parquetWith(&parquet.Zstd),
+		"places.csv", "lat;price\n52.520;1,50\n")
+	s.run()
+	s.backdate()
+	s.place.put("in/book.xlsx", workbookOf(t, "a"))
+	s.place.put("in/export.zip", zipOf(t, "a.csv", oneRow))
+	s.place.put("in/array.json", `[{"id":1}]`)
+	reports := []string{"not-replicated book.xlsx", "not-replicated export.zip", "table-paused in.array", "set new_formats=true"}
+
+	o := s.run()
+	o.expect(t, "lz4=1", append(reports, "file-values-corrected in.lz4", "file-assumption in.places")...)
+	expectText(t, o.log, `reason="an earlier release has loaded wrong values from Parquet that is compressed with LZ4"`)
+	s.run().expect(t, "", reports...)
+
+	s.run("input.new.formats", "true").expect(t, "array=1 book=1 export=1")
+	s.run().expect(t, "")
+}

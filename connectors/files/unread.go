@@ -1,0 +1,72 @@
+package files
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// These say why a file is not read, and what to do about it.
+const (
+	causeEmpty    = "it has no bytes; fill or remove it"
+	causeSetAside = "its name begins with _, as those of work files do; rename it to have it read"
+
+	causeNewFormat = "it can be read now, but the pipeline began with a release that could not read it; " +
+		"set input.new.formats=true to have it read"
+)
+
+// whyIgnored returns the cause and the remedy for a file whose name shows no format.
+func whyIgnored(name string) string {
+	switch strings.ToLower(path.Ext(name)) {
+	case ".xls", ".xlsb", ".ods", ".numbers":
+		return "this kind of workbook is not supported; save it as .xlsx or as CSV"
+	case ".tar", ".tgz", ".7z", ".rar", ".xz":
+		return "this kind of archive is not supported; unpack it, or use zip or gzip"
+	}
+	if filereader.HasParts(name) {
+		return causeNewFormat
+	}
+	return "its name shows no format; give it an extension such as .csv, set input.format, or leave it out with input.file.pattern"
+}
+
+// isSetAside reports whether a file looks like data, and is taken for a work file only because of its first character.
+func isSetAside(name string) bool {
+	rest, hasUnderscore := strings.CutPrefix(path.Base(name), "_")
+	format, _ := new(filereader.Config).FormatOf(rest)
+	isInWorkFolder := slices.ContainsFunc(strings.Split(path.Dir("/"+name), "/"), workName.MatchString)
+	return hasUnderscore && !isInWorkFolder && !workName.MatchString(rest) && (format != "" || filereader.HasParts(rest))
+}
+
+// reportUnread keeps a condition for each file that the rules match and that is not read.
+func (t *tables) reportUnread(files []unreadFile) {
+	const maxNamed = connectapi.MaxConditions / 2 // the others need room too
+	files = slices.DeleteFunc(files, func(f unreadFile) bool { return !t.cdc.Captures(t.tableID(f.table)) })
+	slices.SortFunc(files, func(a, b unreadFile) int { return strings.Compare(a.name, b.name) })
+
+	reported := map[string]bool{}
+	for i, f := range files[:min(len(files), maxNamed)] {
+		c := connectapi.Condition{
+			Code:     tablestream.CodeNotReplicated,
+			Subject:  connectapi.Subject{Table: f.name},
+			Severity: connectapi.SeverityWarning,
+			Message:  inURLTerms(fmt.Sprintf("file %q is not read: %s", f.name, f.cause)),
+		}
+		if more := len(files) - maxNamed; i == maxNamed-1 && more > 0 {
+			c.Message += fmt.Sprintf(". %d more files are not read, up to %q", more, files[len(files)-1].name)
+		}
+		t.status.Set(c)
+		reported[f.name] = true
+	}
+
+	for name := range t.reported {
+		if !reported[name] {
+			t.status.Clear(tablestream.CodeNotReplicated, connectapi.Subject{Table: name})
+		}
+	}
+	t.reported = reported
+}
