@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -71,11 +72,12 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 	if s.State.Revision != 1 {
 		return replica.ErrConflict
 	}
-	return explain(t.create(ctx, s.Table, stored{Revision: s.State.Revision, State: s.State.Data}))
+	return explain(t.create(ctx, s.Table, stored{Revision: s.State.Revision, State: s.State.Data}, nil))
 }
 
-// create creates an empty table. It replaces one with the revision 0, which counts as none.
-func (t *Target) create(ctx context.Context, of *replica.Table, state stored) error {
+// create creates an empty table. It replaces one with the revision 0, which counts as none. A table that is renamed brings
+// its partition fields, which the settings for the new name replace only if they fit its columns.
+func (t *Target) create(ctx context.Context, of *replica.Table, state stored, renamed *tables.Table) error {
 	name := of.Name.String()
 	switch left, err := t.catalog.Load(ctx, name, icebergtable.MainBranch); {
 	case errors.Is(err, tables.ErrNoSuchTable):
@@ -97,8 +99,11 @@ func (t *Target) create(ctx context.Context, of *replica.Table, state stored) er
 		return err
 	}
 	spec, err := rows.NewPartitionSpec(schema, fields)
+	if renamed != nil && (err != nil || len(fields) == 0) {
+		spec, err = rows.NewPartitionSpec(schema, partitionFieldsOf(renamed, schema))
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("%w. Correct iceberg.table.%s.partition-by or iceberg.tables.default-partition-by", err, name)
 	}
 
 	properties := state.properties()
@@ -109,6 +114,20 @@ func (t *Target) create(ctx context.Context, of *replica.Table, state stored) er
 	return err
 }
 
+// partitionFieldsOf returns those partition fields of a table that another schema has the columns for, by their names.
+func partitionFieldsOf(t *tables.Table, other *iceberg.Schema) (fields []rows.PartitionField) {
+	spec := t.Spec()
+	for _, field := range spec.Fields() {
+		name, _ := t.Schema().FindColumnName(field.SourceID())
+		column, exists := other.FindFieldByName(name)
+		namesake, isTaken := other.FindFieldByName(field.Name)
+		if exists && field.Transform.CanTransform(column.Type) && (!isTaken || namesake.ID == column.ID) {
+			fields = append(fields, rows.PartitionField{Column: name, Name: field.Name, Transform: field.Transform})
+		}
+	}
+	return fields
+}
+
 // Stage empties the staging branch, and gives it the schema. Columns keep their ids where they can, so partitions and sort orders stay valid.
 func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 	return t.run(ctx, s.Table, s.State, func(c *commit) error {
@@ -116,6 +135,9 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 			return columnNamed(c.table.Table.Schema(), of.Name)
 		})
 		c.Schema = c.table.NewSchema(identifiers, columns)
+		if err := c.table.CheckRefs(c.Schema); err != nil {
+			return err
+		}
 		return c.removeAll(ctx)
 	})
 }
@@ -128,8 +150,36 @@ func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 		if c.Publishes = true; c.table.Head() == nil {
 			return errNoStaging
 		}
-		return nil
+		if err := c.table.CheckRefs(c.table.Schema()); err != nil {
+			return err
+		}
+		return c.repartition(ctx, s.Table)
 	})
+}
+
+// repartition plans to write the staged rows again if they are not in the partitions that the table is going to have.
+func (c *commit) repartition(ctx context.Context, of *replica.Table) error {
+	c.Spec = new(c.table.PublishedSpec())
+	contents, err := c.contentsOf(ctx, c.table)
+	if err != nil {
+		return err
+	}
+
+	isMisplaced := func(f *tables.File) bool { return int(f.SpecID()) != c.Spec.ID() }
+	if len(c.table.SpecsToRemove(c.table.Schema())) == 0 || !slices.ContainsFunc(contents.All(), isMisplaced) {
+		return nil
+	}
+
+	a := &adder{commit: c}
+	if a.layout, err = layoutOf(c.table, of); err != nil {
+		return err
+	}
+	err = c.scan(ctx, c.table, a.layout, func(_ *tables.File, _ uint32, row rows.Row) error { return a.add(bytes.Clone(row)) })
+	if err != nil {
+		return err
+	}
+	c.Removed = contents.All()
+	return a.flush()
 }
 
 var errNoStaging = fmt.Errorf("%w: somebody has removed its branch %s", replica.ErrNeedsLoad, tables.StagingBranch)
@@ -156,7 +206,13 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 				return fmt.Errorf("%w: Iceberg can't give column %s the type %s", replica.ErrNeedsLoad, of.Name, of.Native)
 			}
 		}
+
 		c.Schema = c.table.NewSchema(identifiers, columns)
+		if before := c.table.Misfits(c.table.Schema()); slices.ContainsFunc(c.table.Misfits(c.Schema), func(id int) bool {
+			return !slices.Contains(before, id)
+		}) {
+			return fmt.Errorf("%w: a partition field loses its column, or a column gets its name", replica.ErrNeedsLoad)
+		}
 		return nil
 	})
 }
@@ -170,7 +226,7 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 	if before, _, err := storedIn(from); err != nil || before.Revision != s.State.Revision-1 {
 		return errors.Join(replica.ErrConflict, err)
 	}
-	if err := t.create(ctx, s.Table, stored{}); err != nil {
+	if err := t.create(ctx, s.Table, stored{}, from); err != nil {
 		return explain(err)
 	}
 

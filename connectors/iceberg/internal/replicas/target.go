@@ -42,6 +42,7 @@ type Target struct {
 	catalog  *tables.Catalog
 	contents *lru.Cache[[2]string, *tables.Contents] // by table and branch
 	losses   sync.Map                                // by table, the location of the metadata for which isFirstLoss was called last
+	damaged  sync.Map                                // the names of the tables for which isFirstDamage has returned true
 
 	indexing sync.Mutex
 	indexes  *keyindex.Store // nil until it is needed

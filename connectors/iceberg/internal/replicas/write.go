@@ -35,6 +35,8 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 		switch {
 		case s.Table.IsStaged && c.table.Head() == nil && (len(batches) > 0 || t.isFirstLoss(c.table)):
 			return errNoStaging
+		case !s.Table.IsStaged && t.isFirstDamage(c.table):
+			return errLostPartitionColumn
 		case len(batches) == 0:
 			return nil
 		}
@@ -59,6 +61,19 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 		}
 		return c.addRows(layout, ch.added)
 	})
+}
+
+// errLostPartitionColumn is for a table that an earlier release has left unreadable. A load repairs it.
+var errLostPartitionColumn = fmt.Errorf("%w: it is partitioned by a column that it no longer has", replica.ErrNeedsLoad)
+
+// isFirstDamage reports whether a table lacks a partition column, and that is yet to be reported. Later steps without rows must
+// succeed, since they store that the table needs a load.
+func (t *Target) isFirstDamage(version *tables.Table) bool {
+	if tables.HasSources(version.Spec(), version.Schema()) {
+		return false
+	}
+	_, isReported := t.damaged.LoadOrStore(version.Name, true)
+	return !isReported
 }
 
 func keyOf(layout *rows.Layout, t *replica.Table) (*rows.Projection, error) {
@@ -160,7 +175,14 @@ func (c *commit) deletePositions(ctx context.Context, byFile map[*tables.File][]
 }
 
 func (c *commit) addRows(layout *rows.Layout, all []rows.Row) error {
-	files, err := c.tx.WriteRows(c.table, c.table.Metadata().DefaultPartitionSpec(), iceberg.EntryContentData, layout, all)
+	if c.Spec == nil {
+		c.Spec = new(c.table.BranchSpec())
+	}
+	if !tables.HasSources(*c.Spec, c.table.Schema()) {
+		return errLostPartitionColumn
+	}
+
+	files, err := c.tx.WriteRows(c.table.WithSpec(c.Spec), c.Spec.ID(), iceberg.EntryContentData, layout, all)
 	c.Added = append(c.Added, files...)
 	return err
 }

@@ -80,7 +80,8 @@ func (t *Table) lackingBounds(manifests []iceberg.ManifestFile) (map[string]bool
 
 // unboundedFields returns the ids of the partition fields with strings whose summary in a manifest lacks a bound.
 func (t *Table) unboundedFields(m iceberg.ManifestFile) (ids []int) {
-	fields := t.Metadata().PartitionSpecByID(int(m.PartitionSpecID())).PartitionType(t.Schema()).FieldList
+	spec := t.SpecByID(int(m.PartitionSpecID()))
+	fields := spec.PartitionType(t.schemaFor(*spec)).FieldList
 	summaries := m.Partitions()
 	if len(summaries) != len(fields) { // summaries are optional
 		return nil

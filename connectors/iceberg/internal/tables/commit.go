@@ -35,9 +35,10 @@ type Change struct {
 	Properties map[string]string // are set in the table and in the summary of the snapshot
 
 	// These are for replicas, whose commits fail if either the main or the staging branch has moved.
-	TableProperties map[string]string // are set in the table, and Properties then only in the summary
-	Schema          *iceberg.Schema   // that of the branch from now on; nil: it stays
-	Publishes       bool              // the staging branch becomes the main one, with its schema
+	TableProperties map[string]string      // are set in the table, and Properties then only in the summary
+	Schema          *iceberg.Schema        // that of the branch from now on; nil: it stays
+	Spec            *iceberg.PartitionSpec // that of the added data files, see [Table.WithSpec]; with Publishes, [Table.PublishedSpec]
+	Publishes       bool                   // the staging branch becomes the main one, with its schema
 }
 
 // NewSnapshotID returns a random id for a snapshot.
@@ -48,7 +49,11 @@ func NewSnapshotID() int64 {
 // Commit adds a snapshot to the branch. After an error the snapshot may be there, or may still come. [Attempt.IsRejected]
 // can rule that out.
 func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
-	w := &snapshotWriter{Table: t.withSchema(change.Schema), change: change, attempt: &Attempt{base: t.HeadID(), snapshot: change.SnapshotID}}
+	w := &snapshotWriter{
+		Table:   t.withSchema(change.Schema).WithSpec(change.Spec),
+		change:  change,
+		attempt: &Attempt{base: t.HeadID(), snapshot: change.SnapshotID},
+	}
 	snapshot, err := w.write()
 	if err != nil {
 		t.Remove(w.attempt.Written...)
@@ -220,11 +225,11 @@ func (w *snapshotWriter) plan(
 }
 
 func (w *snapshotWriter) writeManifest(kind manifestKind, plan newManifest) (iceberg.ManifestFile, error) {
-	path, spec := w.newMetadataPath(), w.Metadata().PartitionSpecByID(int(kind.spec))
+	path, spec := w.newMetadataPath(), w.SpecByID(int(kind.spec))
 
 	var manifest *iceberg.ManifestWriter
 	size, err := w.create(path, func(out io.Writer) (err error) {
-		manifest, err = iceberg.NewManifestWriter(w.Metadata().Version(), out, *spec, w.Schema(), w.change.SnapshotID,
+		manifest, err = iceberg.NewManifestWriter(w.Metadata().Version(), out, *spec, w.schemaFor(*spec), w.change.SnapshotID,
 			iceberg.WithManifestWriterContent(kind.content))
 		if err != nil {
 			return err

@@ -62,7 +62,7 @@ func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
 
 	args := table.DataFileArgs{
 		Schema:          f.Layout.Schema,
-		Spec:            *t.Metadata().PartitionSpecByID(f.Partition.Spec),
+		Spec:            *t.SpecByID(f.Partition.Spec),
 		Format:          iceberg.ParquetFile,
 		FilePath:        t.locations.NewDataLocation(t.newFileName(".parquet")),
 		Content:         f.Content,

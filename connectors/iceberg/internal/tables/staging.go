@@ -65,11 +65,25 @@ func (t *Table) replicaUpdates(change Change, snapshot *table.Snapshot) (updates
 	if change.Publishes {
 		branch, updates = table.MainBranch, append(updates, table.NewRemoveSnapshotRefUpdate(StagingBranch))
 	}
-	if branch == table.MainBranch && *snapshot.SchemaID != t.Table.Schema().ID {
-		updates = append(updates, table.NewSetCurrentSchemaUpdate(*snapshot.SchemaID))
+
+	schema := t.withSchema(change.Schema).Schema()
+	before, after := t.specUpdates(change, schema)
+	if updates = append(updates, before...); branch == table.MainBranch && schema.ID != t.Table.Schema().ID {
+		updates = append(updates, table.NewSetCurrentSchemaUpdate(schema.ID))
+	}
+	if len(before) > 0 {
+		requirements = append(requirements,
+			table.AssertDefaultSpecID(t.Metadata().DefaultPartitionSpec()), table.AssertLastAssignedPartitionID(valueOf(t.Metadata().LastPartitionSpecID())))
 	}
 
-	return append(updates,
-		table.NewAddSnapshotUpdate(snapshot), t.moveBranch(branch, snapshot.SnapshotID), table.NewSetPropertiesUpdate(change.TableProperties),
-	), requirements
+	updates = append(append(updates, after...),
+		table.NewAddSnapshotUpdate(snapshot), t.moveBranch(branch, snapshot.SnapshotID), table.NewSetPropertiesUpdate(change.TableProperties))
+	if change.Publishes && len(t.SpecsToRemove(schema)) > 0 {
+		var earlier []int64
+		for _, s := range t.Metadata().Snapshots() {
+			earlier = append(earlier, s.SnapshotID)
+		}
+		updates = append(updates, table.NewRemoveSnapshotsUpdate(earlier, false))
+	}
+	return updates, requirements
 }

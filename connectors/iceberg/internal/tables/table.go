@@ -26,7 +26,8 @@ type Table struct {
 	Name   string
 	Branch string
 
-	schema    *iceberg.Schema // nil: the table's current one
+	schema    *iceberg.Schema        // nil: the table's current one
+	addedSpec *iceberg.PartitionSpec // see WithSpec
 	catalog   *Catalog
 	fs        iceio.WriteFileIO
 	locations table.LocationProvider

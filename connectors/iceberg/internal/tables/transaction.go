@@ -49,7 +49,7 @@ func (tx *Transaction) Keep(f iceberg.DataFile, err error) (iceberg.DataFile, er
 func (tx *Transaction) WriteRows(
 	t *Table, specID int, content iceberg.ManifestEntryContent, layout *rows.Layout, all []rows.Row,
 ) (files []iceberg.DataFile, err error) {
-	spec := t.Metadata().PartitionSpecByID(specID)
+	spec := t.SpecByID(specID)
 	if spec == nil {
 		return nil, fmt.Errorf("the partition spec %d of table %s was removed, which is %w while it is written",
 			specID, t.Name, ErrUnsupported)
