@@ -30,13 +30,17 @@ type member struct {
 	encoder *table.JSONEncoder
 }
 
-// append appends the row of a change. For a delete without one, that is its key.
-func (e *rowEncoder) append(dst []byte, c *table.Change) ([]byte, error) {
-	row := c.Row
-	if row.IsNull() {
-		row = c.Key
+// rowOf returns the row of a change. For a delete without one, that is its key.
+func rowOf(c *table.Change) connectapi.Value {
+	if c.Row.IsNull() {
+		return c.Key
 	}
+	return c.Row
+}
 
+// append appends the row of a change.
+func (e *rowEncoder) append(dst []byte, c *table.Change) ([]byte, error) {
+	row := rowOf(c)
 	switch s := row.Schema(); {
 	case row.IsNull():
 		return dst, table.Reject(errors.New("the record has neither a row nor a key"))

@@ -126,7 +126,44 @@ func (s *settings) setCommon(c Common) (err error) {
 			}
 		}
 	}
+	if c.AppliesDeletes {
+		problems = append(problems, s.includeDeleteMark())
+	}
 	return errors.Join(problems...)
+}
+
+// parenthesized matches the innermost arguments of a function, whose commas separate no columns.
+var parenthesized = regexp.MustCompile(`\([^()]*\)`)
+
+// includeDeleteMark makes sure that the server reads the delete mark although the user lists what it is to read. Otherwise it
+// would take each delete for an upsert.
+func (s *settings) includeDeleteMark() error {
+	hasMark := func(header string) bool {
+		return strings.Contains(strings.ToLower(header), strings.ToLower(s.deleteMark))
+	}
+	columns, paths := s.loadHeaders["columns"], s.loadHeaders["jsonpaths"]
+	switch {
+	case hasMark(columns) && paths == "", hasMark(paths), s.loadHeaders["delete"] != "":
+		return nil
+	case paths != "" && s.appliesDeletes && !hasMark(columns): // paths and columns are matched by their positions
+		return connectapi.ConfigErrorf("sink.properties.jsonpaths", "deletes would become upserts: add $.%s to "+
+			"sink.properties.jsonpaths, and %[1]s at the same place to sink.properties.columns", s.deleteMark)
+	case paths != "", s.deleteHeaders == nil: // StarRocks adds its mark to the columns itself
+		return nil
+	}
+
+	// Doris ignores hidden_columns if columns names any field, and not only expressions.
+	entries := columns
+	for parenthesized.MatchString(entries) {
+		entries = parenthesized.ReplaceAllString(entries, "")
+	}
+	for entry := range strings.SplitSeq(entries, ",") {
+		if strings.TrimSpace(entry) != "" && !strings.Contains(entry, "=") {
+			s.loadHeaders["columns"] = columns + "," + s.deleteMark
+			break
+		}
+	}
+	return nil
 }
 
 // setProperty adds a header to each load.

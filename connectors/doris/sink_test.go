@@ -122,6 +122,65 @@ func TestDeletesThatAreNotEnabledAreReported(t *testing.T) {
 	k.AwaitCondition(table.CodeDeletesLost, "enable.delete=true")
 }
 
+func TestDeletesWorkWithAListOfColumns(t *testing.T) {
+	tier.In(t, tier.Full)
+	s := newSystem(t, "doris")
+	k := s.start(append(appliesChanges, "sink.properties.columns=id,note,day=ifnull(note,id)")...)
+
+	k.Write(event("c", 1, "gone"), event("c", 2, "kept"), event("d", 1, "gone"))
+
+	s.expectRows("id=2 note=kept")
+}
+
+func TestFieldsFillColumnsInAnotherCase(t *testing.T) {
+	tier.In(t, tier.Full)
+	onEach(t, func(t *testing.T, s *system) {
+		s.Columns = map[string]string{"customerid": "INT", "Note": "VARCHAR"}
+		schema := connectapi.NewStruct("row").Field("CustomerID", connectapi.Int32Schema).MustBuild()
+		k := s.start()
+
+		k.Write(row(`{"CustomerId":1,"note":"a"}`), record{Value: sinktest.Struct(t, schema, map[string]any{"CustomerID": int32(2)})},
+			row(`{"NOTE":"other","Note":"exact"}`))
+
+		s.expectRows("Note=a customerid=1", "Note=exact", "customerid=2")
+	})
+}
+
+func TestColumnsThatCantBeReadAreReported(t *testing.T) {
+	tier.In(t, tier.Full)
+	s := newSystem(t, "doris")
+	k := s.start()
+
+	k.Write(row(`{"n":0}`))
+
+	s.expectRows("n=0")
+	k.AwaitCondition(codeColumnsUnknown, "privilege")
+}
+
+func TestBytesForABinaryColumnAreReported(t *testing.T) {
+	tier.In(t, tier.Full)
+	s := newSystem(t, "starrocks")
+	s.Columns = map[string]string{"image": "VARBINARY"}
+	schema := connectapi.NewStruct("row").Field("image", connectapi.BytesSchema).MustBuild()
+	k := s.start()
+
+	k.Write(record{Value: sinktest.Struct(t, schema, map[string]any{"image": []byte{1}})})
+
+	k.AwaitCondition(codeBytesAsText, "column image of table shop.t")
+}
+
+func TestRecordsWaitForTheirPartition(t *testing.T) {
+	tier.In(t, tier.Full)
+	onEach(t, func(t *testing.T, s *system) {
+		k := s.start()
+
+		k.Write(row(`{"n":"now"}`), row(`{"n":"later"}`))
+
+		k.AwaitCondition(table.CodeTableSuspended, "no partition")
+		k.Expect(0)
+	})
+}
+
 func TestValuesAreWrittenAsSQLHasThem(t *testing.T) {
 	tier.In(t, tier.Full)
 	s := newSystem(t, "starrocks")
@@ -238,11 +297,12 @@ func TestValidationNamesTheWrongSetting(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	config := sinktest.With(map[string]string{"doris.urls": "host", "doris.user": "root"}, appliesChanges...)
 	for _, setting := range []string{
 		"doris.urls=root:secret@host", "doris.topic2table.map=a", "database.time_zone=Mars", "sink.properties.format=csv",
-		"sink.properties.group_commit=async_mode", "sink.properties.where=a\nb",
+		"sink.properties.group_commit=async_mode", "sink.properties.where=a\nb", `sink.properties.jsonpaths=["$.id"]`,
 	} {
-		findings, err := definition.Validate(t.Context(), sinktest.With(map[string]string{"doris.urls": "host", "doris.user": "root"}, setting))
+		findings, err := definition.Validate(t.Context(), sinktest.With(config, setting))
 
 		if key, _, _ := strings.Cut(setting, "="); err != nil || len(findings) != 1 || findings[0].Key != key {
 			t.Errorf("%s: got %+v, %v", setting, findings, err)

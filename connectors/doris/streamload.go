@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -24,7 +25,8 @@ const loadTimeout = 11 * time.Minute
 type loader struct {
 	*settings
 	transport *http.Transport
-	server    int // the index of the frontend that is used
+	server    int      // the index of the frontend that is used
+	backend   *url.URL // that has responded to the last load
 }
 
 // loadResult is the response to a load.
@@ -32,6 +34,7 @@ type loadResult struct {
 	Status             string
 	ExistingJobStatus  string
 	Message            string
+	FirstErrorMsg      string
 	ErrorURL           string
 	NumberFilteredRows int64
 
@@ -59,7 +62,50 @@ func (l *loader) load(ctx context.Context, name tableName, label string, body []
 		return 0, fmt.Errorf("%s responds with %d and no result of a load. Check that this is the HTTP port of a frontend: %.300q",
 			frontend.Host, response.StatusCode, response.Body)
 	}
-	return result.NumberFilteredRows, l.errorOf(result, label)
+
+	err = l.errorOf(result, label)
+	if table.IsRejection(err) && l.lacksPartition(ctx, result) {
+		err = fmt.Errorf("the table has no partition for some rows. Add it, and the rows are loaded; see %.300s", result.ErrorURL)
+	}
+	return result.NumberFilteredRows, err
+}
+
+// noPartition matches what Doris and StarRocks say of a row that no partition takes.
+var noPartition = regexp.MustCompile(`no partition for this tuple|The row is out of partition ranges`)
+
+// lacksPartition reports whether a load has failed because of the table's partitions. The servers count such rows as bad ones,
+// and most versions name the cause only in the error log of the backend.
+func (l *loader) lacksPartition(ctx context.Context, r loadResult) bool {
+	if noPartition.MatchString(r.Message + r.FirstErrorMsg) {
+		return true
+	}
+	log, err := url.Parse(r.ErrorURL)
+	if err != nil || !strings.HasPrefix(log.Path, "/api/") {
+		return false
+	}
+
+	// The backend may name an address that only its own network knows, and no other host may get the password.
+	response, err := l.get(ctx, &url.URL{Scheme: l.backend.Scheme, Host: l.backend.Host, Path: log.Path, RawQuery: log.RawQuery})
+	return err == nil && noPartition.Match(response.Body)
+}
+
+func (l *loader) get(ctx context.Context, address *url.URL) (*httpclient.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	return l.do(request, httpclient.Client{Transport: l.transport, Timeout: time.Minute, MaxBodyBytes: 8 << 20})
+}
+
+func (l *loader) do(request *http.Request, client httpclient.Client) (*httpclient.Response, error) {
+	request.SetBasicAuth(l.user, l.password)
+	response, err := client.Do(request)
+	if _, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err); isUntrusted {
+		return nil, connectapi.ConfigErrorf("tls.ca", "set tls.ca to the authority of the server's certificate: %w", err)
+	} else if err != nil {
+		return nil, connectapi.Retry(fmt.Errorf("reaching %s at %s: %w", l.product, request.URL.Host, err), 0)
+	}
+	return response, nil
 }
 
 func (l *loader) errorOf(r loadResult, label string) error {
@@ -96,15 +142,13 @@ func (l *loader) put(ctx context.Context, address *url.URL, label string, body [
 		}
 		request.Header["label"] = []string{label}
 		request.Header.Set("Expect", "100-continue")
-		request.SetBasicAuth(l.user, l.password)
 
-		response, err := httpclient.Client{Transport: l.transport, Timeout: loadTimeout, MaxBodyBytes: 1 << 20}.Do(request)
-		if _, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err); isUntrusted {
-			return nil, connectapi.ConfigErrorf("tls.ca", "set tls.ca to the authority of the server's certificate: %w", err)
-		} else if err != nil {
-			return nil, connectapi.Retry(fmt.Errorf("reaching %s at %s: %w", l.product, address.Host, err), 0)
+		response, err := l.do(request, httpclient.Client{Transport: l.transport, Timeout: loadTimeout, MaxBodyBytes: 1 << 20})
+		if err != nil {
+			return nil, err
 		}
 		if response.StatusCode != http.StatusTemporaryRedirect {
+			l.backend = address
 			return response, nil
 		}
 

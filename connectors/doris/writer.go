@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
@@ -28,7 +29,9 @@ type writer struct {
 	buffers       map[tableName]*buffer
 	bufferedBytes int
 	lastDeletes   connectapi.Offsets // of delete events, whose tombstones follow
+	columns       map[tableName]knownColumns
 	row           []byte
+	parser        jsonvalue.Parser
 }
 
 // buffer has the rows of a table that wait.
@@ -41,6 +44,9 @@ type buffer struct {
 	data      []byte
 	size      int
 	anyRecord connectapi.Record // an empty copy of one, through which others are failed
+
+	members    map[string]bool    // the names in its rows, each with whether it has bytes
+	lastSchema *connectapi.Schema // whose fields were added to members last
 
 	loads []load // that remain; nil until the first attempt (I1)
 }
@@ -72,6 +78,7 @@ func open(ctx context.Context, host connectapi.SinkContext, s *settings) (connec
 			encoder:     rowEncoder{settings: s, reader: task.Reader, members: map[*connectapi.Schema][]member{}},
 			buffers:     map[tableName]*buffer{},
 			lastDeletes: connectapi.Offsets{},
+			columns:     map[tableName]knownColumns{},
 		}, nil
 	})
 }
@@ -139,7 +146,7 @@ func (w *writer) add(name tableName, c *table.Change) {
 	if b == nil {
 		b = &buffer{name: name, hold: w.task.NewHold(name.String()), due: time.Now().Add(w.linger), anyRecord: *c.Record}
 		b.anyRecord.Key, b.anyRecord.Value, b.anyRecord.Headers = connectapi.Value{}, connectapi.Value{}, connectapi.Headers{}
-		w.buffers[name] = b
+		w.buffers[name], b.members = b, map[string]bool{}
 		w.task.FlushAt(b.due)
 	}
 
@@ -150,6 +157,8 @@ func (w *writer) add(name tableName, c *table.Change) {
 	if e.isDelete && c.Form != table.Tombstone {
 		w.lastDeletes[c.Partition()] = e.origin.Offset
 	}
+
+	b.noteMembers(rowOf(c).Schema(), w.row, &w.parser)
 
 	size := len(w.row) + len(e.key) + entryOverhead
 	b.entries, b.data, b.size = append(b.entries, e), append(b.data, w.row...), b.size+size
@@ -224,6 +233,11 @@ func (w *writer) send(ctx context.Context, b *buffer, l load) error {
 	if len(entries) == 0 {
 		return nil
 	}
+	spellings, err := w.spellingsFor(ctx, b)
+	if err != nil {
+		return err
+	}
+
 	last := map[string]int{}
 	for i, e := range entries {
 		last[e.key] = i
@@ -239,7 +253,7 @@ func (w *writer) send(ctx context.Context, b *buffer, l load) error {
 		if rows++; rows == 1 {
 			separator = w.begin
 		}
-		if body = append(append(body, separator...), b.data[e.start:e.end]...); e.isDelete {
+		if body = appendRespelled(append(body, separator...), b.data[e.start:e.end], spellings, &w.parser); e.isDelete {
 			deletes++
 		}
 	}

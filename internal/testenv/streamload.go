@@ -2,24 +2,32 @@ package testenv
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 )
 
 // StreamLoad is a stand-in for a frontend and a backend of Doris or StarRocks, as their documentation describes Stream Load. Its
 // user is root with the password secret. All tables of the database shop exist. A table's key is the column id, and a row without
-// one is appended. No column holds the text "bad".
+// one is appended. No column holds the text "bad", and no partition takes the text "later".
 type StreamLoad struct {
 	Address string // of the frontend
 
 	// Intercept may respond to a request in the backend's place. serve does what the backend does. It must be set before any request.
 	Intercept func(w http.ResponseWriter, serve func(http.ResponseWriter))
+
+	// Columns has the type of each column that all tables have, by its name. Nil: they have those of their rows, and the user may not
+	// read them. It must be set before any request.
+	Columns map[string]string
 
 	isDoris bool
 
@@ -44,6 +52,10 @@ func StartStreamLoad(t testing.TB, product string) *StreamLoad {
 				handle(w, r)
 			}
 		})
+		routes.HandleFunc("GET /api/{database}/{table}/_schema", s.serveColumns)
+		routes.HandleFunc("GET /api/_load_error_log", func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.WriteString(w, r.FormValue("file"))
+		})
 		server := httptest.NewServer(routes)
 		t.Cleanup(server.Close)
 		return server
@@ -60,6 +72,23 @@ func StartStreamLoad(t testing.TB, product string) *StreamLoad {
 	})
 	s.Address = frontend.Listener.Addr().String()
 	return s
+}
+
+func (s *StreamLoad) serveColumns(w http.ResponseWriter, _ *http.Request) {
+	if s.Columns == nil {
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
+
+	var properties []map[string]string
+	for name, kind := range s.Columns {
+		properties = append(properties, map[string]string{"name": name, "type": kind})
+	}
+	response := map[string]any{"status": http.StatusOK, "properties": properties}
+	if s.isDoris {
+		response = map[string]any{"msg": "success", "code": 0, "data": response}
+	}
+	_ = json.NewEncoder(w).Encode(response)
 }
 
 func (s *StreamLoad) load(r *http.Request, body []byte) (result map[string]any) {
@@ -81,18 +110,27 @@ func (s *StreamLoad) load(r *http.Request, body []byte) (result map[string]any) 
 		return map[string]any{"Status": "Label Already Exists", "ExistingJobStatus": "FINISHED"}
 	case err != nil:
 		return map[string]any{"Status": "Fail", "Message": err.Error()}
+	case bytes.Contains(body, []byte(`"later"`)):
+		log := map[bool]string{true: "no partition for this tuple", false: "The row is out of partition ranges"}[s.isDoris]
+		address := "http://" + r.Host + "/api/_load_error_log?file=" + url.QueryEscape(log)
+		return map[string]any{"Status": "Fail", "Message": "too many filtered rows", "NumberFilteredRows": 1, "ErrorURL": address}
 	case filtered > 0 && r.Header.Get("max_filter_ratio") != "1":
 		return map[string]any{"Status": "Fail", "Message": "too many filtered rows", "NumberFilteredRows": filtered}
 	}
 
 	mark := "__op"
 	if s.isDoris {
-		mark = r.Header.Get("hidden_columns")
+		mark = "__DORIS_DELETE_SIGN__"
+		if !strings.Contains(cmp.Or(r.Header.Get("columns"), r.Header.Get("hidden_columns")), mark) {
+			for _, row := range good {
+				delete(row, mark)
+			}
+		}
 	}
 	for _, row := range slices.Backward(good) { // the order within a load is not promised
 		s.tables[name] = slices.DeleteFunc(s.tables[name], func(old map[string]any) bool { return old["id"] != nil && old["id"] == row["id"] })
 		if row[mark] != json.Number("1") {
-			delete(row, mark)
+			maps.DeleteFunc(row, func(name string, _ any) bool { return name == mark || s.Columns != nil && s.Columns[name] == "" })
 			s.tables[name] = append(s.tables[name], row)
 		}
 	}
