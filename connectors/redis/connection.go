@@ -157,6 +157,17 @@ func classify(err error) error {
 	return err
 }
 
+// leaveReplica makes the client close the connection on which a transaction has failed because the server is read-only. The
+// client does that by itself only outside of transactions. Otherwise it would stay on a demoted primary after a failover by DNS.
+// ownKey is one that the user may write.
+func leaveReplica(ctx context.Context, session goredis.Cmdable, err error, ownKey string) {
+	if hasCode(err, "READONLY") {
+		pipe := session.Pipeline() // which has a pool of its own
+		pipe.Del(ctx, ownKey+":absent")
+		_, _ = pipe.Exec(ctx) // it is meant to fail, and deletes nothing otherwise
+	}
+}
+
 // causeOf returns the error of a pipeline. For a transaction that the server has discarded, that is the reason.
 func causeOf(commands []goredis.Cmder, err error) error {
 	if hasCode(err, "EXECABORT") {

@@ -110,7 +110,9 @@ func (t *target) transact(ctx context.Context, f fence, fill func(goredis.Pipeli
 		if revision != f.revision {
 			return fmt.Errorf("%w, or the server has lost data", replica.ErrConflict)
 		}
-		return causeOf(tx.TxPipelined(ctx, fill))
+		err = causeOf(tx.TxPipelined(ctx, fill))
+		leaveReplica(ctx, tx, err, f.key)
+		return err
 	}, f.key)
 
 	switch {

@@ -91,6 +91,7 @@ func (w *writer) EndBatch(ctx context.Context, err error) error {
 	count := pipe.Incr(ctx, w.counterKey())
 	results, err := execute(ctx, pipe)
 	if err != nil {
+		leaveReplica(ctx, session, err, w.counterKey())
 		return err
 	}
 	if err := count.Err(); err != nil {
