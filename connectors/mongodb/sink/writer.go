@@ -166,9 +166,13 @@ func (w *writer) send(ctx context.Context, collection *mongo.Collection, b *bulk
 // refusalsIn returns the writes that the server has refused for their content, unless the error also has another cause.
 func refusalsIn(err error) []mongo.BulkWriteError {
 	failure, isOfWrites := errors.AsType[mongo.BulkWriteException](err)
-	isOfServer := connectapi.KindOf(server.Classify(err)) != connectapi.System || server.HasCode(err, server.Unauthorized)
-	if !isOfWrites || isOfServer || failure.WriteConcernError != nil {
+	if !isOfWrites || failure.WriteConcernError != nil || connectapi.KindOf(server.Classify(err)) != connectapi.System {
 		return nil
+	}
+	for _, refusal := range failure.WriteErrors {
+		if !server.IsOfContent(refusal.Code) {
+			return nil
+		}
 	}
 	return failure.WriteErrors
 }

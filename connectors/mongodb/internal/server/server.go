@@ -111,10 +111,33 @@ const (
 // passingCodes are those of a shutdown, an election, a lost cursor, a slow replica and a full disk.
 var passingCodes = []int{6, 7, 43, 50, 64, 89, 91, 133, 134, 175, 189, 237, 262, 9001, 10107, 11600, 11601, 11602, 13435, 13436, 14031}
 
+// clusterCodes are those of a migration, of stale routing, of a lock and of a server under pressure. mongos reports them for single
+// writes, which succeed when they are tried again.
+var clusterCodes = []int{24, 46, 63, 70, 71, 82, 83, 90, 112, 117, 150, 202, 215, 216, 246, 249, 250, 13388}
+
+// contentCodes are those of a document or an update that the server refuses whenever it is sent.
+var contentCodes = []int{
+	2, 9, 10, 14, 15, 16, 20, 21, 22, 28, 29, 30, 34, 40, 52, 53, 54, 55, 56, 57, 61, 66, 72, 111, 116, 121, 171, 201, 241,
+}
+
+// IsOfContent reports whether the code of a write error blames the document, and not the server or the cluster. The codes from
+// 10000 on mostly have no names, and each stands for one check of a value, such as that of a GeoJSON polygon. Callers rule out
+// the few others with [Classify].
+func IsOfContent(code int) bool {
+	const firstUnnamed, quotaExceeded = 10_000, 12501
+	return slices.Contains(contentCodes, code) || code >= firstUnnamed && code != quotaExceeded
+}
+
 // HasCode reports whether an error is a response of the server with one of some codes.
 func HasCode(err error, codes ...int) bool {
 	response, isResponse := errors.AsType[mongo.ServerError](err)
 	return isResponse && slices.ContainsFunc(codes, response.HasErrorCode)
+}
+
+func hasClusterFault(err error) bool {
+	_, isOfWrites := errors.AsType[mongo.BulkWriteException](err)
+	_, isOfWrite := errors.AsType[mongo.WriteException](err)
+	return (isOfWrites || isOfWrite) && HasCode(err, clusterCodes...)
 }
 
 // FindsNoServer reports whether an error says that the client has found no server for a request in time.
@@ -142,7 +165,7 @@ func Classify(err error) error {
 	case HasCode(err, Unauthorized):
 		return fmt.Errorf("the user lacks a privilege; a source needs the role read, and a sink readWrite: %w", err)
 	case FindsNoServer(err), isOfConnection, isOfPool, mongo.IsNetworkError(err), mongo.IsTimeout(err),
-		errors.Is(err, mongo.ErrClientDisconnected), HasCode(err, passingCodes...):
+		errors.Is(err, mongo.ErrClientDisconnected), HasCode(err, passingCodes...), hasClusterFault(err):
 		return connectapi.Retry(fmt.Errorf("MongoDB is unreachable or busy: %w", err), 0)
 	}
 	return err
