@@ -290,7 +290,7 @@ func (f *file) enterSheet() (err error) {
 	if err != nil {
 		return err
 	}
-	defer book.Close()
+	defer func() { _ = book.Close() }() // it only removes temporary files
 
 	err = f.become(f.Name, func(out io.Writer) error { return w.writeCSV(out, book, w.sheets[i], first, last) })
 	f.Format, f.Charset, f.Separator, f.Quote, f.Escape, f.DecimalMark = CSV, "", ",", `"`, "", "point"
@@ -351,7 +351,7 @@ func (w *workbook) writeCSV(to io.Writer, book *excelize.File, sheet worksheet, 
 	if err != nil {
 		return err
 	}
-	defer rows.Close()
+	defer func() { _ = rows.Close() }() // nothing was written
 
 	out := bufio.NewWriter(to)
 	var line []byte

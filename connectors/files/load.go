@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -97,9 +98,24 @@ func (t *table) merge(schemas []*connectapi.Schema) (err error) {
 	if t.inFiles = merged; merged == nil || len(merged.Fields()) == 0 && t.schema != nil { // such as an empty JSON array
 		return nil
 	}
-	t.notes = append(t.notes, noteSimilarColumns(merged, schemas)...)
+	t.notes = slices.Concat(t.notes, noteSimilarColumns(merged, schemas), noteFloats(merged, schemas))
 	t.schema, t.inPaths, err = withPartitions(merged, t.files)
 	return err
+}
+
+// noteFloats names the columns that are floats in the table, and exact numbers in some of its files.
+func noteFloats(merged *connectapi.Schema, files []*connectapi.Schema) (notes []filereader.Note) {
+	for _, field := range merged.Fields() {
+		isExact := func(s *connectapi.Schema) bool {
+			inFile, exists := s.Field(field.Name)
+			return exists && (inFile.Schema.Type() == connectapi.TypeInt64 || inFile.Schema.Name() == connectapi.DecimalName)
+		}
+		if field.Schema.Type() == connectapi.TypeFloat64 && slices.ContainsFunc(files, isExact) {
+			notes = append(notes, filereader.Note{Text: fmt.Sprintf("column %.100q has floats in some files, so numbers with more "+
+				"than 15 digits in the others are rounded", field.Name)})
+		}
+	}
+	return notes
 }
 
 func (t *tables) profileOf(id cdc.TableID, f inboxFile) (fileProfile, error) {

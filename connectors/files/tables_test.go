@@ -257,6 +257,12 @@ func TestMessagesNameTheCauseInTheTermsOfAPipeline(t *testing.T) {
 	s.run("record.max.bytes", "1024").expect(t, "", conditions...)
 }
 
+func TestFilesOfATableShareItsColumns(t *testing.T) {
+	s := newTableSource(t, "t/a.csv", "Size\n9007199254740993\n", "t/b.jsonl", `{"size":1e5}`)
+
+	s.run("replica.rules", `[{"match":"t","key":["Size"]},{"match":"*"}]`).expect(t, "t=2", `column "Size" has floats in some files`)
+}
+
 func TestAnEmptyArrayEmptiesItsTable(t *testing.T) {
 	s := newTableSource(t, "a.json", `[{"id":1},{"id":2}]`)
 	s.run().expect(t, "a=2")

@@ -62,7 +62,8 @@ func (c *pageCodecs) decompress(codec format.CompressionCodec, page, stored []by
 		err = errPageSize
 	}
 	if err != nil {
-		return fmt.Errorf("a page can't be decompressed with %s: %s", codec, err.Error()) // a wrapped io.EOF would end the chunk
+		//nolint:errorlint // a wrapped io.EOF would end the chunk
+		return fmt.Errorf("a page can't be decompressed with %s: %s", codec, err.Error())
 	}
 	return nil
 }

@@ -60,7 +60,8 @@ func Open(in io.ReaderAt, size int64, checkExpansion func(bytes int64) error) (*
 	f.File, err = parquet.OpenFile(f.plain, f.plain.size(),
 		parquet.SkipMagicBytes(true), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
 	if err != nil {
-		return nil, fmt.Errorf("the schema of Parquet can't be read: %s", err.Error()) // a wrapped io.EOF would mean a missing footer
+		//nolint:errorlint // a wrapped io.EOF would mean a missing footer
+		return nil, fmt.Errorf("the schema of Parquet can't be read: %s", err.Error())
 	}
 	return f, nil
 }
@@ -125,7 +126,8 @@ func readFooter(stored *io.SectionReader) (*footer, error) {
 	}
 	var f footer
 	if err := thrift.NewDecoder(new(thrift.CompactProtocol).NewReaderFromBytes(encoded)).Decode(&f); err != nil {
-		return nil, fmt.Errorf("the footer of Parquet is damaged: %s", err.Error()) // a wrapped io.EOF would mean a missing footer
+		//nolint:errorlint // a wrapped io.EOF would mean a missing footer
+		return nil, fmt.Errorf("the footer of Parquet is damaged: %s", err.Error())
 	}
 	if f.Encryption.Valid {
 		return nil, &RefusalError{errors.New("the Parquet file has encrypted columns; write it without encryption")}

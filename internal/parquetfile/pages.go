@@ -141,7 +141,8 @@ func (p *plainFile) readPage(s *pageStream) ([]byte, error) {
 
 	var header format.PageHeader
 	if err := s.headers.Decode(&header); err != nil {
-		return nil, fmt.Errorf("the header of a page can't be read: %s", err.Error()) // a wrapped io.EOF would end the chunk
+		//nolint:errorlint // a wrapped io.EOF would end the chunk
+		return nil, fmt.Errorf("the header of a page can't be read: %s", err.Error())
 	}
 	stored, err := p.readStored(s, &header)
 	if err != nil {
