@@ -31,6 +31,8 @@
 //     Debezium.
 //   - pipelines.tar.zst has a pipeline with a target in each mode, a masked column, a table without a key and joined
 //     documents, and another pipeline in the middle of a load. The test compares the rows of all targets.
+//   - messaging.tar.zst has RocketMQ messages of each kind, an access key, MQTT sessions and retained messages, a bus with
+//     pending deliveries, and a bucket with evicted segments. The test continues from the data directory and from a restore.
 //
 // The keys are integers, decimals, texts with emoji, UUIDs, bytes, dates, timestamps and composites. They go to topics with
 // five partitions, through the default converter and those for Avro, Protobuf, JSON Schema, JSON with and without schemas,
