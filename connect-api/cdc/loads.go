@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/uniqueness"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -188,11 +189,16 @@ func (r *Replicator) readLoads(ctx context.Context, snapshot Snapshot) error {
 		return d.out.Flush(ctx)
 	}
 
-	if failed, ok := errors.AsType[*JobError](err); ok && d.endsOnlyJob(failed) {
+	failed, isOfJob := errors.AsType[*JobError](err)
+	switch repeated, isRepeated := errors.AsType[*repeatedKeyError](err); {
+	case isOfJob && isRepeated:
+		r.pauseForRepeatedKey(r.streams[failed.Job.Load.Topic], repeated)
+	case isOfJob && d.endsOnlyJob(failed):
 		r.failLoads(Jobs{failed.Job}, errors.New(failed.cause()), failed.Statement)
-		return d.out.Flush(ctx)
+	default:
+		return err
 	}
-	return err
+	return d.out.Flush(ctx)
 }
 
 // loadWriter makes the records of loads.
@@ -205,6 +211,9 @@ type loadWriter struct {
 	stream *tableStream // that of the table, or of the documents whose root it is
 	source []byte       // the source block of its events; nil if none are sent
 	row    []byte       // reused
+
+	keys *uniqueness.Check // nil unless only a rule names the table's key
+	key  []byte            // reused
 }
 
 func (r *Replicator) newLoadWriter(p progress) *loadWriter {
@@ -236,6 +245,7 @@ func (w *loadWriter) enter(job *Job) error {
 	if s := w.streams[job.Load.Topic]; s != nil && s.document != nil {
 		w.stream = s
 	}
+	w.beginKeyCheck()
 	if w.driver.settings.SendsEvents {
 		w.source = w.driver.db.SnapshotSource(job.Table, "true")
 	}
@@ -290,7 +300,7 @@ func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row 
 	}
 
 	if w.row, err = p.AppendRow(w.row[:0], row.forRules()); err == nil {
-		err = w.checkSize(&w.row)
+		err = cmp.Or(w.checkSize(&w.row), w.checkKey(row))
 	}
 	if err == nil && w.source != nil {
 		err = w.addEventWithRow(w.table, event{operation: Read, source: connectapi.NewValue(t.source, w.source)}, row, w.row)
@@ -327,6 +337,9 @@ func (w *loadWriter) endChunk(ctx context.Context, c *plannedChunk) error {
 	job.UseOrder(c.job.Order)
 	job.After, job.Rows = c.Last, job.Rows+c.rows
 	if c.Last == nil {
+		if err := w.finishKeyCheck(); err != nil {
+			return errorOf(*c.job, err)
+		}
 		*jobs = (*jobs)[1:]
 		s := w.stream
 		if !s.isMerged || !slices.ContainsFunc(*jobs, func(job Job) bool { return job.Load.Topic == s.route.Topic }) {
@@ -357,7 +370,7 @@ func (w *loadWriter) endLoad(s *tableStream) {
 }
 
 func (w *loadWriter) finish(ctx context.Context, readErr error) error {
-	if readErr != nil {
+	if w.keys.Close(); readErr != nil {
 		return readErr
 	}
 

@@ -47,6 +47,7 @@ type Replicator struct {
 	board     board
 	cascades  cascades
 	documents documentSet
+	omissions omissions
 
 	errands   errands
 	repairing wait.Mutex

@@ -80,8 +80,9 @@ type scanSession struct {
 	replicator *Replicator
 
 	openTable
-	limits []table.Limits
-	watch  *watch // nil before OpWatch
+	limits  []table.Limits
+	encoder *tablescan.Encoder // of the last read
+	watch   *watch             // nil before OpWatch
 
 	hasEnded atomic.Bool
 }
@@ -93,6 +94,7 @@ type openTable struct {
 	digest     string
 	members    []openMember
 	plan       *documents.Plan // nil unless it has documents
+	uncompared []tablescan.Exception
 }
 
 type openMember struct {
@@ -130,7 +132,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 	case tablescan.OpLimit:
 		s.limits = r.Limits
 	case tablescan.OpDigests, tablescan.OpRows:
-		err = s.sendRows(ctx, r, out)
+		result.Exceptions, err = s.sendRows(ctx, r, out)
 	case tablescan.OpWatch:
 		s.watch.end()
 		s.watch, err = s.beginWatch(ctx)
@@ -223,7 +225,7 @@ func (r *Replicator) openTable(s *tableStream) openTable {
 		tables = append(tables, &t.Table)
 	}
 
-	opened := openTable{topic: s.route.Topic, definition: s.definition, digest: s.digest}
+	opened := openTable{topic: s.route.Topic, definition: s.definition, digest: s.digest, uncompared: r.uncomparedColumns(s)}
 	for i, projection := range r.rules.Plan(s.name, tables).Projections {
 		t := s.members[i]
 		source := sourceTable{Table: rules.Table{Name: t.Name, Columns: slices.Clone(t.Columns)}, Number: t.Number}
@@ -232,13 +234,18 @@ func (r *Replicator) openTable(s *tableStream) openTable {
 	return opened
 }
 
-func (s *scanSession) sendRows(ctx context.Context, r *tablescan.Request, out *tablescan.Output) error {
+// sendRows returns what a comparison of the rows with those of the target does not cover.
+func (s *scanSession) sendRows(ctx context.Context, r *tablescan.Request, out *tablescan.Output) ([]tablescan.Exception, error) {
 	filter, err := out.Begin(s.definition)
 	if err != nil {
-		return err
+		return nil, err
 	}
+
 	read := TableRead{NeedsStreamed: r.Op == tablescan.OpRows, filter: filter}
-	return s.read(ctx, read, r.RowsPerSecond, func(_ []byte, row *tablescan.Row) error { return out.Add(row) })
+	if err := s.read(ctx, read, r.RowsPerSecond, func(_ []byte, row *tablescan.Row) error { return out.Add(row) }); err != nil {
+		return nil, err
+	}
+	return slices.Concat(s.uncompared, s.encoder.Exceptions()), nil
 }
 
 // read calls each with the replicated rows that pass a filter, both encoded and as texts.
@@ -251,6 +258,7 @@ func (s *scanSession) read(ctx context.Context, read TableRead, rowsPerSecond in
 	if err != nil {
 		return err
 	}
+	s.encoder = encoder
 
 	pace := throttle{rowsPerSecond: rowsPerSecond, due: time.Now()}
 	offer := func(encoded []byte) error {

@@ -49,7 +49,7 @@ type obstacle struct {
 	cause, statement string
 }
 
-// failure is an obstacle that may go away by itself.
+// failure is an obstacle that a load has met. Unless it pauses the table, the load is tried again.
 type failure struct {
 	obstacle // zero while the table is tried again
 	at       time.Time
@@ -312,7 +312,7 @@ func (r *Replicator) retryFailed(now time.Time) {
 	r.retryAt = time.Time{}
 	for _, s := range r.streams {
 		switch f := &s.failure; {
-		case f.cause == "":
+		case f.cause == "", f.state == connectapi.TablePaused:
 		case now.Sub(f.at) >= f.pause:
 			f.obstacle = obstacle{}
 			r.touchStream(s)

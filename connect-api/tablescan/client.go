@@ -82,15 +82,23 @@ func (c Client) Limit(ctx context.Context, limits []table.Limits) error {
 // Digests calls each with the key and the hash of all rows, in any order. The key is valid during the call. The rows need not
 // be those of one moment.
 func (c Client) Digests(ctx context.Context, rowsPerSecond int, each func(key []byte, hash uint64) error) error {
+	_, err := c.DigestsWithExceptions(ctx, rowsPerSecond, each)
+	return err
+}
+
+// DigestsWithExceptions is like Digests. It also returns what the digests of a source do not cover.
+func (c Client) DigestsWithExceptions(
+	ctx context.Context, rowsPerSecond int, each func(key []byte, hash uint64) error,
+) ([]Exception, error) {
 	const hashBytes = 8
-	_, err := c.do(ctx, Request{Op: OpDigests, Query: Query{RowsPerSecond: rowsPerSecond}}, func(in *connectapi.Reader) error {
+	result, err := c.do(ctx, Request{Op: OpDigests, Query: Query{RowsPerSecond: rowsPerSecond}}, func(in *connectapi.Reader) error {
 		key, hash := in.Bytes(), in.Rest()
 		if in.Advance(hashBytes); in.Err() != nil {
 			return in.Err()
 		}
 		return each(key, binary.LittleEndian.Uint64(hash))
 	})
-	return err
+	return result.Exceptions, err
 }
 
 // Rows calls each with the rows of a query, in any order. Its match must not have a tuple twice. Those of a source have all

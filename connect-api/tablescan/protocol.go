@@ -84,6 +84,7 @@ type Result struct {
 	Cascade    *Cascade                `json:"cascade,omitempty"`    // of OpNextCascade
 	IsAwaited  bool                    `json:"awaited,omitempty"`    // of OpEndCascade
 	Preview    *Preview                `json:"preview,omitempty"`    // of OpPreview
+	Exceptions []Exception             `json:"exceptions,omitempty"` // of OpDigests and OpRows in a source
 }
 
 // Problem is why a request can't be carried out, although nothing has failed. Its message has no value of any row.

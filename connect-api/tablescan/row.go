@@ -126,6 +126,8 @@ type Encoder struct {
 	whole      *table.RowFitter
 	types      []*table.Type // of fitted values
 
+	replaced []Exception // for each column
+
 	fitted []byte
 	row    Row
 }
@@ -139,7 +141,7 @@ func NewEncoder(d *tablestream.Definition, limits []table.Limits) (*Encoder, err
 		return nil, fmt.Errorf("table %s has %d columns, and the request has limits for %d", d.Name, len(d.Columns), len(limits))
 	}
 
-	e := &Encoder{definition: d}
+	e := &Encoder{definition: d, replaced: make([]Exception, len(d.Columns))}
 	for i, c := range d.Columns {
 		fitter, err := limits[i].NewFitter(d.Name.String(), c.Name, table.TypeOf(c.Schema.Schema), false)
 		if err != nil {
@@ -177,12 +179,29 @@ func (e *Encoder) Key(encoded []byte) (*Row, error) {
 func (e *Encoder) fit(values []connectapi.Value, err error) (*Row, error) {
 	e.fitted = e.fitted[:0]
 	for i := 0; i < len(values) && err == nil; i++ {
-		e.fitted, _, err = e.fitters[i].Append(e.fitted, values[i])
+		var replacements []connectapi.Condition
+		if e.fitted, replacements, err = e.fitters[i].Append(e.fitted, values[i]); len(replacements) > 0 {
+			e.replaced[i] = Exception{Replaced, e.definition.Columns[i].Name, replacements[0].Message, e.replaced[i].Count + 1}
+		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	return e.readFitted()
+}
+
+// Exceptions returns the columns in which the encoder has replaced values, and those whose texts lack a part of each value.
+func (e *Encoder) Exceptions() (exceptions []Exception) {
+	for i, t := range e.types {
+		if e.replaced[i].Count > 0 {
+			exceptions = append(exceptions, e.replaced[i])
+		}
+		if t.Kind == table.Geometry {
+			const reason = "its geometries are compared without their SRID"
+			exceptions = append(exceptions, Exception{Kind: LeftOut, Column: e.definition.Columns[i].Name, Reason: reason})
+		}
+	}
+	return exceptions
 }
 
 func (e *Encoder) readFitted() (*Row, error) {

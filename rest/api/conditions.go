@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -23,6 +24,25 @@ type ConditionGroup struct {
 	StoredAt string `json:"stored_at,omitempty"`
 
 	Remedy *Remedy `json:"remedy,omitempty"` // only if the connector is capable of it
+}
+
+// MessageAbout returns the message about one of the group's subjects.
+func (g ConditionGroup) MessageAbout(subject ConditionSubject) string {
+	if subject.Message == "" {
+		return g.Message
+	}
+	return subject.Message
+}
+
+// Messages returns the different messages of the group's conditions.
+func (g ConditionGroup) Messages() []string {
+	messages := []string{g.Message}
+	for _, subject := range g.Subjects {
+		if message := g.MessageAbout(subject); !slices.Contains(messages, message) {
+			messages = append(messages, message)
+		}
+	}
+	return messages
 }
 
 // ConditionSubject is something that a condition concerns.

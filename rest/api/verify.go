@@ -47,6 +47,9 @@ type Verification struct {
 	IsEqual bool `json:"equal"`
 
 	Tables []TableVerification `json:"tables,omitempty"` // none while it runs
+
+	// NotReplicated has a message for the tables, files and columns that the rules match, but that the source does not send.
+	NotReplicated []string `json:"not_replicated,omitempty"`
 }
 
 // The verdicts about a table in a target.
@@ -85,8 +88,24 @@ type TableVerification struct {
 	Columns map[string]int64 `json:"columns,omitempty"` // in how many of the changed rows each differs
 	Rows    []RowDifference  `json:"rows,omitempty"`    // some of them
 
+	Exceptions []Exception `json:"exceptions,omitempty"` // what the verdict does not cover
+
 	WasResynced bool `json:"resynced,omitempty"`
 	HidesValues bool `json:"values_hidden,omitempty"` // the caller may not read the table's topic, so Rows is empty
+}
+
+// The kinds of an [Exception].
+const (
+	ExceptionLeftOut  = "left-out" // a column, or a part of each of its values, was not compared
+	ExceptionReplaced = "replaced" // the target has other values than the source, because they were changed on the way
+)
+
+// Exception is a way in which a table may differ from its source, although it is called equal.
+type Exception struct {
+	Kind   string `json:"kind"`
+	Column string `json:"column,omitempty"` // empty: it concerns the whole table
+	Reason string `json:"reason"`
+	Count  int64  `json:"count,omitempty"` // of the values that were replaced; 0 if the scan could not count them
 }
 
 // The kinds of a [RowDifference].

@@ -217,7 +217,9 @@ func tablesTable(status api.PipelineStatus) *table {
 			notes = append(notes, c.Name+": "+c.Problem)
 		}
 		for _, condition := range c.Conditions {
-			notes = append(notes, fmt.Sprintf("%s: %s (%s): %s", c.Name, condition.Severity, condition.Code, condition.Message))
+			for _, message := range condition.Messages() {
+				notes = append(notes, fmt.Sprintf("%s: %s (%s): %s", c.Name, condition.Severity, condition.Code, message))
+			}
 		}
 	}
 

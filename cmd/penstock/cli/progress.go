@@ -15,6 +15,7 @@ import (
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
 
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -115,8 +116,15 @@ func describeCounts(status api.PipelineStatus) string {
 func warningsOf(status api.PipelineStatus) (warnings []string) {
 	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
 		for _, condition := range c.Conditions {
-			if condition.Severity != "info" {
-				warnings = append(warnings, c.Name+": "+condition.Message)
+			messages := condition.Messages()
+			switch {
+			case condition.Severity == "info" && condition.Code != tablestream.CodeNotReplicated:
+				messages = nil
+			case condition.Severity == "error": // the line of each table has its cause
+				messages = messages[:1]
+			}
+			for _, message := range messages {
+				warnings = append(warnings, c.Name+": "+message)
 			}
 		}
 	}

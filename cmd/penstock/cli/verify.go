@@ -187,11 +187,18 @@ func verificationTable(v api.Verification, request api.VerifyRequest) *table {
 	var details strings.Builder
 	isRepairable := false
 	for _, r := range v.Tables {
-		t.add(r.Table, r.Target, r.Verdict, r.SourceRows, r.Missing, r.Extra, r.Changed, r.Undecided)
+		t.add(r.Table, r.Target, describeVerdict(r), r.SourceRows, r.Missing, r.Extra, r.Changed, r.Undecided)
 		if lines := describeFindings(r); len(lines) > 0 {
 			fmt.Fprintf(&details, "\n%s in %s:\n  %s\n", oneLine(r.Table), r.Target, strings.Join(lines, "\n  "))
 		}
 		isRepairable = isRepairable || slices.Contains([]string{api.VerdictDiffers, api.VerdictAltered, api.VerdictMissing}, r.Verdict)
+	}
+
+	if len(v.NotReplicated) > 0 {
+		details.WriteString("\nNot compared:\n")
+	}
+	for _, message := range v.NotReplicated {
+		fmt.Fprintf(&details, "  %s\n", oneLine(message))
 	}
 
 	if isRepairable && !request.Repairs {
@@ -199,6 +206,25 @@ func verificationTable(v api.Verification, request api.VerifyRequest) *table {
 	}
 	t.footer = details.String()
 	return t
+}
+
+// describeVerdict marks a good verdict that does not cover the whole table. The lines below the table say what it leaves out.
+func describeVerdict(r api.TableVerification) string {
+	if isGood := r.Verdict == api.VerdictEqual || r.Verdict == api.VerdictRepaired; isGood && len(r.Exceptions) > 0 {
+		return r.Verdict + "*"
+	}
+	return r.Verdict
+}
+
+func describeException(e api.Exception) string {
+	switch column, reason := oneLine(e.Column), oneLine(e.Reason); {
+	case e.Kind == api.ExceptionLeftOut:
+		return fmt.Sprintf("* column %s: %s", column, reason)
+	case e.Count > 0:
+		return fmt.Sprintf("* column %s: values were replaced in %d of the rows: %s", column, e.Count, reason)
+	default:
+		return "* values were replaced: " + reason
+	}
 }
 
 func describeFindings(r api.TableVerification) (lines []string) {
@@ -229,6 +255,10 @@ func describeFindings(r api.TableVerification) (lines []string) {
 	}
 	if len(columns) > 0 {
 		lines = append(lines, "columns that differ: "+strings.Join(columns, ", "))
+	}
+
+	for _, e := range r.Exceptions {
+		lines = append(lines, describeException(e))
 	}
 	return lines
 }

@@ -133,6 +133,15 @@ func (s *Status) ShowWorkTables(skipped []cdc.TableID) {
 	s.SetWarning(CodeWorkTablesSkipped, NoRemedy, describeWorkTables(skipped))
 }
 
+// OmitWorkTables returns the omissions of a pipeline for the tables that are skipped as work tables.
+func OmitWorkTables(skipped []cdc.TableID) (omissions []cdc.Omission) {
+	const reason = "such a name belongs to the work tables of migration tools. List an ordinary table in table.independent.list"
+	for _, id := range skipped {
+		omissions = append(omissions, cdc.Omission{Table: id, Reason: reason})
+	}
+	return omissions
+}
+
 // ShowInheritedMasks names the columns that only a former name hides, if there are any.
 func (s *Status) ShowInheritedMasks(rules *ColumnRules) {
 	if text := rules.describeInherited(); text != "" {

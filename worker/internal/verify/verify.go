@@ -145,6 +145,7 @@ func (v verification) resync(ctx context.Context, report api.TableVerification) 
 		return after
 	}
 	report.Verdict, report.WasResynced, report.SourceRows = api.VerdictRepaired, true, after.SourceRows
+	report.Exceptions = after.Exceptions
 	return report
 }
 
@@ -163,7 +164,14 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 	defer source.close()
 	defer target.close()
 	scans, scanCtx := errgroup.WithContext(ctx)
-	scans.Go(func() error { return inSource(f.Source.Digests(scanCtx, rowsPerSecond, source.add)) })
+	scans.Go(func() error {
+		exceptions, err := f.Source.DigestsWithExceptions(scanCtx, rowsPerSecond, source.add)
+		for _, e := range exceptions {
+			described := api.Exception{Kind: string(e.Kind), Column: e.Column, Reason: e.Reason, Count: e.Count}
+			f.report.Exceptions = append(f.report.Exceptions, described)
+		}
+		return inSource(err)
+	})
 	scans.Go(func() error { return inTarget(f.Target.Digests(scanCtx, 0, target.add)) })
 	if err := scans.Wait(); err != nil {
 		return err

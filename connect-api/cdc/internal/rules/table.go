@@ -82,6 +82,11 @@ func (s *Set) Hides(t *Table, column int) bool {
 	return s.hidingOf(t, &t.Columns[column]) != shown
 }
 
+// Withholds reports whether a column is excluded or set to null, so that no target has anything of its values.
+func (s *Set) Withholds(t *Table, column int) bool {
+	return s.hidingOf(t, &t.Columns[column]) > hashed
+}
+
 // hiddenNamesOf returns the names under which a column is hidden.
 func (s *Set) hiddenNamesOf(t *Table, c *Column) []string {
 	return slices.DeleteFunc(c.names(), func(name string) bool {
