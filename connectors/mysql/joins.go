@@ -56,7 +56,6 @@ type joinSession struct {
 	settings     *config.Settings
 	conn         *server.Conn
 	stopAborting func() bool
-	lockClause   string
 }
 
 func joinOver(s *config.Settings, connect func(context.Context) (*server.Conn, error)) cdc.OpenJoin {
@@ -89,13 +88,7 @@ func (j *joinSession) Tables() (tables []cdc.TableID, _ error) {
 	return tables, err
 }
 
-func (j *joinSession) AwaitCommits() error {
-	isVisible, err := j.conn.AwaitLoggedCommits()
-	if j.lockClause = ""; !isVisible { // a transaction keeps the locks on its rows until it is committed
-		j.lockClause = " LOCK IN SHARE MODE"
-	}
-	return err
-}
+func (j *joinSession) AwaitCommits() error { return j.conn.AwaitVisible() }
 
 func (j *joinSession) Open(v cdc.Version) (*cdc.JoinedTable, error) {
 	t, err := j.open(v.ID)
@@ -127,7 +120,7 @@ func (j *joinSession) open(id cdc.TableID) (*cdc.JoinedTable, error) {
 	t := &cdc.JoinedTable{Table: scan.capture.Events, Key: definition.Key, Indexes: indexesOf(definition), Quote: server.QuoteName}
 	t.Scan = func(r cdc.TableRead) cdc.Scan {
 		lookup := joinScan{scan}
-		lookup.filter, lookup.lockClause = lookupCondition(r, scan.capture, scan.chunker), j.lockClause
+		lookup.filter = lookupCondition(r, scan.capture, scan.chunker)
 		return lookup
 	}
 	for _, key := range keys {

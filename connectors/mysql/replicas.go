@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -116,6 +117,7 @@ func (s *snapshot) DefineTables() error {
 			s.defineReplica(definition.Table, nil)
 		}
 	}
+	s.failInexactLoads()
 	return nil
 }
 
@@ -154,6 +156,21 @@ func (s *sender) replicateStatement(query binlog.Query, before map[schema.TableI
 			s.replicas.Invalidate(schema.ToCDC(table.ID), 0, "a statement such as DROP PARTITION has changed rows without logging them")
 		}
 	}
+}
+
+// showOmissions names what the rules match, but is not replicated.
+func (t *task) showOmissions(workTables []cdc.TableID) error {
+	others, err := t.conn.ViewsAndSequences(t.settings.IsCaptured)
+	if err != nil {
+		return err
+	}
+
+	omissions := relational.OmitWorkTables(workTables)
+	for _, id := range others {
+		omissions = append(omissions, cdc.Omission{Table: schema.ToCDC(id), Reason: "pipelines copy neither views nor sequences"})
+	}
+	t.replicas.ShowOmissions(omissions)
+	return nil
 }
 
 func (t *task) doubtReplica(id schema.TableID) {

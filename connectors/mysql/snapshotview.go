@@ -1,13 +1,10 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -15,7 +12,6 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
 // errSchemaChanged means that a view can't be used any more. The snapshot goes on with a new one.
@@ -28,6 +24,12 @@ type view struct {
 	position    binlog.Position
 	gtids       mysql.GTIDSet
 	definitions definitions
+
+	// Without a lock, the readers may also see some of the changes between position and latest. See keyless.go.
+	latest      binlog.Position
+	mustBeExact []schema.TableID // tables without a key that are about to be loaded
+	inexact     []schema.TableID // tables without a key that have such changes
+	lockErr     error            // why those could not be locked
 }
 
 func (v *view) unlock() {
@@ -47,8 +49,9 @@ func (v *view) close() {
 
 // openView returns a view with so many readers, and with the definitions of the wanted tables.
 //
-// Writers are stopped as briefly as possible: on MySQL while the transactions begin, and on MariaDB not at all. Only if
-// the server is too busy for that are they stopped until the definitions are read, too.
+// If the configuration allows a global lock, writers are stopped as briefly as possible: on MySQL while the transactions
+// begin, and on MariaDB not at all. Only if the server is too busy for that are they stopped until the definitions are
+// read, too.
 func (t *task) openView(ctx context.Context, readers int, isWanted func(schema.TableID) bool) (_ *view, err error) {
 	v := &view{}
 	defer func() {
@@ -76,7 +79,7 @@ func (t *task) openView(ctx context.Context, readers int, isWanted func(schema.T
 				return nil, err
 			}
 		}
-		if err := t.beginView(ctx, v); err != nil {
+		if err := t.beginExactView(ctx, v); err != nil {
 			return nil, err
 		}
 		if !keepsLock {
@@ -89,78 +92,29 @@ func (t *task) openView(ctx context.Context, readers int, isWanted func(schema.T
 		if !isExtended {
 			v.unlock()
 		}
-		if !slices.ContainsFunc(v.definitions.changed, t.settings.IsCaptured) {
+		if slices.ContainsFunc(v.definitions.changed, t.settings.IsCaptured) {
+			continue
+		}
+
+		if isUsable, err := t.settleKeylessTables(ctx, v); err != nil {
+			return nil, err
+		} else if isUsable {
 			return v, nil
 		}
 	}
 	return nil, errSchemaChanged
 }
 
-// lock stops writers, unless the configuration forbids it. It takes the global read lock, or if the user may not, locks
-// on the captured tables.
-func (t *task) lock(ctx context.Context, v *view) (err error) {
-	if t.settings.LockingMode == "none" || v.locker != nil {
-		return nil
-	}
-	if v.locker, err = t.conn.Another(ctx); err != nil {
-		return err
-	}
-	t.status.SetWaiting("a read lock for the snapshot")
-	defer t.status.SetWaiting("")
-
-	err = v.locker.Exec(lockTimeoutSQL(t.settings), "FLUSH TABLES WITH READ LOCK")
-	if server.IsDenied(err) && t.settings.LockingMode != "minimal_percona_no_table_locks" {
-		t.log.Info("the user may not take the global read lock, so the captured tables are locked instead")
-		err = t.lockTables(v.locker)
-	}
-
-	isOptional := t.conn.Dialect.IsMariaDB && t.settings.LockingMode != "extended"
-	switch {
-	case server.IsDenied(err) && isOptional:
-		v.unlock()
-		return nil
-	case server.IsDenied(err):
-		return fmt.Errorf("the user may not lock tables: %w. Run %s, or set snapshot.locking.mode=none",
-			err, t.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
-	case server.Code(err) == mysql.ER_LOCK_WAIT_TIMEOUT:
-		// This is not tried again at once, because writers have waited, too.
-		return fmt.Errorf("the read lock was not granted within snapshot.lock.timeout.ms: %s",
-			cmp.Or(t.conn.LongestQuery(), "a long query may be in the way, see SHOW PROCESSLIST"))
-	}
-	return err
-}
-
 func lockTimeoutSQL(s *config.Settings) string {
 	return fmt.Sprintf("SET lock_wait_timeout=%.0f", max(s.LockTimeout.Seconds(), 1))
-}
-
-// unlockableTables are the server's own tables that it refuses to lock. It does not log what it writes to them.
-var unlockableTables = []string{"mysql.general_log", "mysql.slow_log", "mysql.innodb_index_stats", "mysql.innodb_table_stats"}
-
-func (t *task) lockTables(locker *server.Conn) error {
-	ids, err := locker.Tables(func(id schema.TableID) bool {
-		return t.settings.IsCaptured(id) && !slices.Contains(unlockableTables, id.String())
-	})
-	if err != nil || len(ids) == 0 {
-		return err
-	}
-
-	locks := make([]string, len(ids))
-	for i, id := range ids {
-		locks[i] = server.QuoteTable(id) + " READ"
-	}
-
-	err = locker.Exec("LOCK TABLES " + strings.Join(locks, ", "))
-	if server.IsMissing(err) { // the next attempt lists the tables again
-		return fmt.Errorf("%w: %w", errSchemaChanged, err)
-	}
-	return err
 }
 
 // beginView starts the transactions of the readers, and notes their position.
 func (t *task) beginView(ctx context.Context, v *view) error {
 	if t.conn.Dialect.IsMariaDB {
-		return t.beginMariaDBView(ctx, v)
+		err := t.beginMariaDBView(ctx, v)
+		v.latest = v.position
+		return err
 	}
 
 	// Without a lock the position is taken first. The readers may then see later changes, which are sent twice.
@@ -174,13 +128,9 @@ func (t *task) beginView(ctx context.Context, v *view) error {
 		return err
 	}
 
-	if v.locker == nil {
-		isCertain, err := t.conn.AwaitLoggedCommits()
-		if err != nil {
+	if holdsGlobalLock := v.locker != nil && t.settings.TakesGlobalLock(); !holdsGlobalLock {
+		if err := t.conn.AwaitVisible(); err != nil {
 			return err
-		}
-		if !isCertain && len(v.readers) > 0 {
-			wait.Sleep(ctx, time.Second)
 		}
 	}
 	for _, reader := range v.readers {
@@ -188,7 +138,9 @@ func (t *task) beginView(ctx context.Context, v *view) error {
 			return err
 		}
 	}
-	return nil
+
+	v.latest, err = t.conn.LogEnd()
+	return err
 }
 
 // beginMariaDBView needs no lock if nothing is committed while the transactions begin.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
 // PrepareRead implements [cdc.TableReader].
@@ -51,25 +49,14 @@ func readTable(ctx context.Context, r cdc.TableRead, scan *tableScan, emit func(
 	if scan.chunker, err = server.NewChunker(conn, definition, definition.Key, ""); err != nil {
 		return explainRead(conn, definition, err)
 	}
-	isVisible := !r.NeedsStreamed
-	if !isVisible {
-		if isVisible, err = conn.AwaitLoggedCommits(); err != nil {
+	if r.NeedsStreamed {
+		if err := conn.AwaitVisible(); err != nil {
 			return err
 		}
 	}
 
 	if scan.filter = lookupCondition(r, scan.capture, scan.chunker); scan.filter == "" {
-		if !isVisible { // as for a snapshot without a lock
-			wait.Sleep(ctx, time.Second)
-		}
 		return explainRead(conn, definition, cdc.ReadChunks(ctx, scan, r.ChunkRows, emit))
-	}
-
-	if !isVisible { // a transaction keeps the locks on its rows until it is committed
-		scan.lockClause = " LOCK IN SHARE MODE"
-		if err := conn.Exec("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"); err != nil {
-			return err
-		}
 	}
 	err = scan.Read(ctx, cdc.Chunk{}, emit)
 	if slices.Contains(refusalsOfLookups, server.Code(err)) {

@@ -10,10 +10,13 @@ import (
 // showWorkTables names the server's tables that are skipped as work tables, since one may be an ordinary table.
 func (t *task) showWorkTables() error {
 	skipped, err := t.tablesWhere(t.settings.SkipsAsWorkTable)
-	if err == nil {
-		t.status.ShowWorkTables(skipped)
+	if err != nil {
+		return err
 	}
-	return err
+	if t.status.ShowWorkTables(skipped); t.replicas == nil {
+		return nil
+	}
+	return t.showOmissions(skipped)
 }
 
 // observeWorkTables logs the work tables that a statement names. They may be gone before the status shows them.

@@ -36,7 +36,7 @@ type Options struct {
 	IgnoresGTIDs      bool   `connect:"gtid.ignore.on.recovery,default=false,importance=low" doc:"Whether the task resumes by file and position only."`
 
 	SnapshotMode      string        `connect:"snapshot.mode,default=initial,selects,suggest=initial|initial_only|no_data|when_needed|always|recovery|configuration_based|never|schema_only|schema_only_recovery" doc:"When the tables are read."`
-	LockingMode       string        `connect:"snapshot.locking.mode,default=minimal,importance=low,suggest=minimal|extended|none|minimal_percona|minimal_percona_no_table_locks|minimal_at_least_once" doc:"Whether a snapshot stops writers for a moment, all the time, or never."`
+	LockingMode       string        `connect:"snapshot.locking.mode,default=minimal,importance=low,suggest=minimal|extended|none|minimal_percona|minimal_percona_no_table_locks|minimal_at_least_once" doc:"Whether a snapshot stops writers for a moment, all the time, or never. A pipeline takes no global lock unless this is set."`
 	LockTimeout       time.Duration `connect:"snapshot.lock.timeout.ms,default=10000,min=0,importance=low" doc:"How long a snapshot waits for a lock."`
 	SnapshotChunkRows int           `connect:"snapshot.chunk.size,default=0,min=0,importance=low" doc:"Rows after which a snapshot can be resumed; 0: about 8 MB."`
 	IsReadOnly        bool          `connect:"read.only,default=false,importance=low" doc:"Whether the connector must not write to the signal table. It only does on MySQL without GTIDs."`

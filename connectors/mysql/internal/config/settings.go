@@ -108,6 +108,12 @@ func (s *Settings) readConverters() error {
 	return nil
 }
 
+// TakesGlobalLock reports whether a snapshot may stop all writers. That of a pipeline does so only if the user has asked for it.
+func (s *Settings) TakesGlobalLock() bool {
+	isChosen := strings.TrimSpace(s.Raw["snapshot.locking.mode"]) != ""
+	return s.LockingMode != "none" && (isChosen || !s.IsReplica)
+}
+
 // ValueOptions returns how values are sent. Problems with values are ignored until the caller sets the callbacks.
 func (s *Settings) ValueOptions(dialect schema.Dialect) *values.Options {
 	return &values.Options{

@@ -147,18 +147,15 @@ var ownerPattern = regexp.MustCompile(`#\d+`)
 // transaction first and commits it afterwards, with semi-synchronous replication much later. It reports false if the
 // server can't tell, which is so for MySQL without GTIDs.
 func (c *Conn) AwaitLoggedCommits() (bool, error) {
-	const limit = 10 * time.Second
-	tooLong := mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT, "a transaction in the binlog is not committed after "+limit.String())
-
 	if c.Dialect.IsMariaDB {
 		end, err := c.LogEnd()
-		for deadline := time.Now().Add(limit); err == nil; time.Sleep(time.Millisecond) {
+		for deadline := time.Now().Add(commitPatience); err == nil; time.Sleep(time.Millisecond) {
 			var visible binlog.Position
 			if visible, err = c.BeginView(); err == nil && !visible.IsBefore(end) {
 				return true, c.Exec("ROLLBACK")
 			}
 			if time.Now().After(deadline) {
-				err = tooLong
+				err = errUncommitted
 			}
 		}
 		return false, err
@@ -169,7 +166,7 @@ func (c *Conn) AwaitLoggedCommits() (bool, error) {
 		return row[0] == "ON", err
 	}
 	underWay := QuoteText(ownerPattern.ReplaceAllString(row[1], ""))
-	for deadline := time.Now().Add(limit); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(commitPatience); time.Now().Before(deadline); {
 		timedOut, err := c.Value("WAIT_FOR_EXECUTED_GTID_SET(" + underWay + ", 1)")
 		if timedOut != "1" {
 			return true, err
@@ -180,7 +177,7 @@ func (c *Conn) AwaitLoggedCommits() (bool, error) {
 			return true, err
 		}
 	}
-	return true, tooLong
+	return true, errUncommitted
 }
 
 // isLogCommitted reports whether MySQL has committed all transactions that were in its log at the call.

@@ -59,6 +59,11 @@ func (c *Conn) TablesAndSequences(isWanted func(schema.TableID) bool) ([]schema.
 	return c.list("'BASE TABLE', 'SYSTEM VERSIONED', 'SEQUENCE'", isWanted)
 }
 
+// ViewsAndSequences returns the wanted objects that can be read like tables, but are none.
+func (c *Conn) ViewsAndSequences(isWanted func(schema.TableID) bool) ([]schema.TableID, error) {
+	return c.list("'VIEW', 'SEQUENCE'", isWanted)
+}
+
 func (c *Conn) list(types string, isWanted func(schema.TableID) bool) ([]schema.TableID, error) {
 	rows, err := c.Rows(2, "SELECT table_schema, table_name FROM information_schema.tables "+
 		"WHERE table_type IN ("+types+") "+
@@ -219,14 +224,4 @@ func (c *Conn) ForeignKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
 func HasCascades(sql string) bool {
 	_, actions, _ := strings.Cut(strings.ToUpper(sql), "REFERENCES")
 	return strings.Contains(actions, "CASCADE") || strings.Contains(actions, "SET NULL")
-}
-
-// LongestQuery describes the query that has run longest, without its text. It is empty if the user can see none.
-func (c *Conn) LongestQuery() string {
-	row, err := c.Row(3, "SELECT id, user, time FROM information_schema.processlist "+
-		"WHERE command IN ('Query', 'Execute') AND id <> CONNECTION_ID() ORDER BY time DESC LIMIT 1")
-	if err != nil || row[0] == "" {
-		return ""
-	}
-	return fmt.Sprintf("the query of connection %s (user %s) has run for %s s", row[0], row[1], row[2])
 }

@@ -166,7 +166,7 @@ var globalLockGrant = regexp.MustCompile(`^GRANT .*(ALL PRIVILEGES|RELOAD|FLUSH_
 
 // checkLockPrivileges only warns: taking the lock to try it would stop writers, and the snapshot may be over.
 func (c *checker) checkLockPrivileges(captured []schema.TableID) {
-	takesLock := c.LockingMode == "extended" || c.LockingMode != "none" && !c.conn.Dialect.IsMariaDB
+	takesLock := c.TakesGlobalLock() && (c.LockingMode == "extended" || !c.conn.Dialect.IsMariaDB)
 	if !c.ReadsRows || !takesLock {
 		return
 	}
@@ -185,7 +185,7 @@ func (c *checker) checkLockPrivileges(captured []schema.TableID) {
 	switch {
 	case !slices.ContainsFunc(slices.Compact(databases), isDenied):
 	case c.IsReplica:
-		c.refuse("database.user", "tables can't be loaded, because the user may not lock them for a moment. Run: %s",
+		c.refuse("database.user", "tables can't be loaded, because the user may not lock them. Remove snapshot.locking.mode, or run: %s",
 			c.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
 	default:
 		c.warn("database.user", "a snapshot will fail, because the user may not lock tables. "+

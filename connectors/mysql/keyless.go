@@ -1,0 +1,118 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+// Without the global read lock, MySQL does not tell at which position of the binlog a transaction begins. The task only
+// knows that it is between the end of the binlog before and the end after. The view takes the earlier position, so the
+// changes in between may be in the load and in the stream. That does no harm to a table with a key, whose changes are
+// upserts. But a table without a key would get such rows twice.
+//
+// So the task reads that short stretch of the binlog. If it has no change of such a table, the view is exact for that table.
+// Otherwise the task begins the view again. If the table is never quiet for long enough, the task locks that table alone,
+// for the moment in which the transactions begin.
+
+const (
+	exactAttempts     = 60
+	attemptsPerLock   = 10
+	tableLockPatience = 200 * time.Millisecond
+)
+
+// settleKeylessTables notes in a view for which tables without a key it is not exact. It reports whether the view can be
+// used. If not, the next one is made exact for the tables that are about to be loaded.
+func (t *task) settleKeylessTables(ctx context.Context, v *view) (isUsable bool, err error) {
+	if t.replicas == nil {
+		return true, nil
+	}
+
+	var keyless []schema.TableID
+	for _, definition := range v.definitions.tables {
+		if table := definition.Table; len(table.Key) == 0 && !table.IsSequence && t.settings.IsCaptured(table.ID) {
+			keyless = append(keyless, table.ID)
+		}
+	}
+	if v.inexact, err = t.conn.WrittenAmong(ctx, keyless, v.position, v.latest); err != nil {
+		return false, err
+	}
+
+	jobs := t.replicas.Jobs()
+	isLoaded := func(id schema.TableID) bool {
+		hasJob := slices.ContainsFunc(jobs, func(job cdc.Job) bool { return job.Table == schema.ToCDC(id) })
+		return hasJob || !t.replicas.Wants(schema.ToCDC(id), 0)
+	}
+	if hasTried := v.mustBeExact != nil; hasTried || !slices.ContainsFunc(v.inexact, isLoaded) {
+		return true, nil
+	}
+
+	v.mustBeExact = slices.DeleteFunc(keyless, func(id schema.TableID) bool { return !isLoaded(id) })
+	return false, nil
+}
+
+// beginExactView begins the transactions of a view, and repeats that until it is exact for the tables that need it.
+func (t *task) beginExactView(ctx context.Context, v *view) error {
+	var busy []schema.TableID
+	for attempt := 1; ; attempt++ {
+		mayLock := attempt%attemptsPerLock == 0 && t.settings.LockingMode != "none" && !server.IsDenied(v.lockErr)
+		if mayLock {
+			if err := t.lockBusyTables(ctx, v, busy); err != nil {
+				return err
+			}
+		}
+		err := t.beginView(ctx, v)
+		if mayLock {
+			v.unlock()
+		}
+		if err != nil {
+			return err
+		}
+
+		written, err := t.conn.WrittenAmong(ctx, v.mustBeExact, v.position, v.latest)
+		if len(written) == 0 || attempt == exactAttempts {
+			return err
+		}
+		for _, id := range written {
+			if !slices.Contains(busy, id) {
+				busy = append(busy, id)
+			}
+		}
+	}
+}
+
+// lockBusyTables tries to stop the writers of some tables. It notes in the view why that has failed.
+func (t *task) lockBusyTables(ctx context.Context, v *view, tables []schema.TableID) (err error) {
+	if v.locker, err = t.conn.Another(ctx); err != nil {
+		return err
+	}
+
+	if v.lockErr = t.conn.LockWithin(v.locker, server.LockTablesSQL(tables), tableLockPatience); v.lockErr != nil {
+		v.unlock()
+	}
+	return nil
+}
+
+// failInexactLoads fails the loads that would get rows twice. They are tried again later, and hold up no other table.
+func (s *snapshot) failInexactLoads() {
+	const problem = "it has no key, and was written during each attempt to begin its load"
+
+	for _, job := range s.replicas.Jobs() {
+		id := schema.FromCDC(job.Table)
+		switch grant := s.conn.Grant("LOCK TABLES", server.QuoteName(id.Database)+".*"); {
+		case !slices.Contains(s.view.inexact, id):
+		case server.IsDenied(s.view.lockErr):
+			s.replicas.Fail(job.Table, 0, fmt.Errorf("%s. Give it a key, or allow a short lock on it: %s", problem, grant), grant)
+		case s.settings.LockingMode == "none":
+			s.replicas.Fail(job.Table, 0, errors.New(problem+". Give it a key, or remove snapshot.locking.mode=none"), "")
+		default:
+			s.replicas.Fail(job.Table, 0, errors.New(problem+". Give it a key, or keep its transactions short"), "")
+		}
+	}
+}
