@@ -163,6 +163,8 @@ need_postgres_versions() { # beside the system's own
   bash "$parts/postgres/fetch.sh" "$cache/postgres/18" sid 18
 }
 
+need_timescaledb() { bash "$parts/postgres/fetch.sh" "$cache/timescaledb" trixie 17 postgresql-17-timescaledb; }
+
 need_mysql_5_7() { install_conda mysqld mysql=5.7.20 mysql-5.7; }
 need_mysql_8_0() { install_conda mysqld mysql-server=8.0.33 mysql-8.0; }
 need_mysql_8_4() { install_conda mysqld mysql-server=8.4.2 mysql-8.4; }

@@ -13,6 +13,9 @@
 //
 // Masks and exclusions follow renames, copies and partitions of tables (lineage.go).
 //
+// For a pipeline, the rows of partitions that are published by themselves become those of their root, and generated columns
+// that the stream lacks are computed (arrangement.go).
+//
 // A second goroutine watches the slot over a connection of its own, also while the task is paused.
 //
 // The packages under internal are these:

@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
+	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -145,6 +146,10 @@ func (j *joinSession) planTable(table *server.Table, v cdc.Version) (scan joinSc
 	filter, err := j.conn.RowFilter(publication, table)
 	if err != nil {
 		return scan, err
+	}
+
+	if d.ComputesGenerated = versions.NoteOf(v).ComputesGenerated; v.Note == "" { // no task has seen the table yet
+		d.ComputesGenerated = j.settings.Generated != "omit"
 	}
 
 	scan = joinScan{tableScan: tableScan{conn: j.conn, table: table}, definition: d}

@@ -45,6 +45,7 @@ func (t *task) syncTables() error {
 		return err
 	}
 	t.hasPublishingFailed = err != nil
+	t.noteSeamlessLeaves(changed)
 	t.status.SetWarning(conditions.PublicationNotChanged, publications.RemedyFor(err),
 		errorText("changes of some tables are not sent: ", err))
 	if changed != c {
@@ -66,7 +67,7 @@ func errorText(prefix string, err error) string {
 func (t *task) showCoverage() {
 	c := t.coverage
 	if t.replicas != nil { // the tables have conditions of their own
-		t.showProblem(conditions.UpdatesRefused, c.DescribeRefusedUpdates())
+		t.showProblem(conditions.UpdatesRefused, cmp.Or(c.DescribeRefusedUpdates(), c.DescribeRiskyRoots()))
 		return
 	}
 

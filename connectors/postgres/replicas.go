@@ -27,6 +27,8 @@ type look struct {
 	present map[uint32]bool
 	changed []*lookedTable // since the last look that was applied
 
+	omittedTables []cdc.Omission
+
 	position  pgoutput.LSN // after all transactions that it has seen
 	flushedAt time.Time    // see placeFence; zero once the position is on disk
 	overtaken []uint32     // tables that the stream has redefined in a way that the look does not cover
@@ -74,11 +76,16 @@ func (t *task) lookAt(conn *server.Conn, isDue func(oid uint32) bool) (*look, er
 	}
 
 	l := &look{present: map[uint32]bool{}}
+	if l.omittedTables, err = t.findOmittedTables(conn, c); err != nil {
+		return nil, err
+	}
+
 	var oids []uint32
 	for _, table := range tables {
 		oid := table.Table.OID
 		l.present[oid] = true
-		if applied, isKnown := t.looked[oid]; !isKnown || applied != (lookedMark{table.fingerprint, table.problem}) || isDue(oid) {
+		applied, isKnown := t.looked[oid]
+		if !isKnown || applied.fingerprint != table.fingerprint || applied.problem != table.problem || isDue(oid) {
 			l.changed, oids = append(l.changed, table), append(oids, oid)
 		}
 	}
@@ -97,8 +104,9 @@ func (t *task) lookAt(conn *server.Conn, isDue func(oid uint32) bool) (*look, er
 
 // lookedMark tells whether a table has changed since a look.
 type lookedMark struct {
-	fingerprint uint64
-	problem     publications.Problem
+	fingerprint    uint64
+	problem        publications.Problem
+	omittedColumns []cdc.Omission
 }
 
 // catalogsOf returns the captured tables of a survey, without their definitions.
@@ -125,6 +133,11 @@ func (t *task) catalogsOf(conn *server.Conn, c *publications.Coverage) (tables [
 			continue
 		}
 
+		isStuck := func(leaf *server.Table) bool { return t.hasPublishingFailed || !c.WillPublish(leaf) }
+		if c.IsPublishedByLeaves(table) && slices.ContainsFunc(c.Unpublished(table), isStuck) {
+			publication = nil
+		}
+
 		looked := &lookedTable{problem: c.DescribeUnreplicable(table, publication)}
 		looked.Table, looked.Publication, looked.Labels, looked.Storage = table, publication, labels, storage[table.OID]
 		looked.Partitions = map[uint32]*server.Storage{}
@@ -133,10 +146,33 @@ func (t *task) catalogsOf(conn *server.Conn, c *publications.Coverage) (tables [
 				looked.Partitions[partition.OID] = storage[partition.OID]
 			}
 		}
+		if c.IsPublishedByLeaves(table) {
+			t.describeLeaves(looked, c)
+		}
 		looked.fingerprint = looked.Fingerprint()
 		tables = append(tables, looked)
 	}
 	return tables, nil
+}
+
+// describeLeaves adds to a look how the leaves of a table are published. A leaf that is about to be published counts from then on.
+func (t *task) describeLeaves(looked *lookedTable, c *publications.Coverage) {
+	looked.Leaves, looked.Seamless = map[uint32]uint32{}, t.seamless
+	for _, leaf := range looked.Table.WithPartitions() {
+		switch {
+		case leaf.IsPartitioned:
+		case c.Main.Covers(leaf):
+			looked.Leaves[leaf.OID] = c.Main.AddedAs(leaf)
+		default:
+			delete(looked.Partitions, leaf.OID)
+		}
+	}
+}
+
+// noteSeamlessLeaves remembers which leaves were published without a gap, so that a look need not resync their tables.
+func (t *task) noteSeamlessLeaves(c *publications.Coverage) {
+	maps.DeleteFunc(t.seamless, func(oid uint32, _ publications.Seamless) bool { return c.Table(oid) == nil })
+	maps.Copy(t.seamless, c.Seamless)
 }
 
 func (t *task) captureLooked(conn *server.Conn, table *lookedTable) (err error) {
@@ -145,6 +181,8 @@ func (t *task) captureLooked(conn *server.Conn, table *lookedTable) (err error) 
 		publication = &server.Publication{}
 	}
 
+	known, _ := t.replicas.Known(table.Table.ID, table.Table.OID)
+	table.Definition.ComputesGenerated = versions.ComputesGenerated(t.settings.Generated, known, table.Definition)
 	table.relation = table.Definition.Relation(table.Table, publication)
 	if len(table.relation.Columns) == 0 {
 		return nil
@@ -185,7 +223,7 @@ func (t *task) applyLook(l *look) {
 		if slices.Contains(l.overtaken, oid) {
 			continue
 		}
-		t.looked[oid] = lookedMark{table.fingerprint, table.problem}
+		t.looked[oid] = lookedMark{table.fingerprint, table.problem, table.omittedColumns()}
 
 		known, _ := t.replicas.Known(id, oid)
 		v := cdc.Version{ID: id, Number: oid, Note: known.Note, Problem: fmt.Sprintf("table %s has no column to send", id)}
@@ -198,6 +236,7 @@ func (t *task) applyLook(l *look) {
 		}
 		t.replicas.Define(v)
 	}
+	t.showOmissions(l)
 }
 
 // DefineTables implements [cdc.TableDefiner].
@@ -324,10 +363,18 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 	}
 
 	known, _ := s.replicas.Known(table.id, oid)
-	catalog, isVisible, err := s.readCatalog(ctx, oid, slices.Collect(maps.Keys(versions.NoteOf(known).Partitions)))
+	catalog, own, isVisible, err := s.readCatalog(ctx, table, slices.Collect(maps.Keys(versions.NoteOf(known).Partitions)))
+	if err == nil {
+		err = s.arrange(table, catalog.Definition, own, known)
+	}
+	if errors.Is(err, errUnarranged) {
+		s.replicas.Doubt(table.id, oid)
+		return false, nil
+	}
 	if err != nil {
 		return false, err
 	}
+
 	v, isSettled := catalog.Settle(table.Relation, known)
 	isUnchanged := v.ID == known.ID && slices.Equal(v.Key, known.Key) &&
 		slices.EqualFunc(v.Columns, known.Columns, func(a, b cdc.ColumnVersion) bool { return a.ID == b.ID && a.Name == b.Name })
@@ -345,26 +392,33 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 	return s.replicas.Wants(table.id, oid), nil
 }
 
-// readCatalog reads what the catalog says of a table now, and reports whether that has seen the present transaction.
-func (s *stream) readCatalog(ctx context.Context, oid uint32, partitions []uint32) (c versions.Catalog, isVisible bool, err error) {
+// readCatalog reads what the catalog says of a replicated table now, and reports whether that has seen the present transaction.
+// own defines the table that the stream has described, which may be a leaf of it.
+func (s *stream) readCatalog(
+	ctx context.Context, table *streamedTable, partitions []uint32,
+) (c versions.Catalog, own *server.Definition, isVisible bool, err error) {
+	oid := table.Relation.OID
 	isVisible, err = s.afterCommit(ctx, s.sender.tx.XID, func() error {
-		definitions, err := s.conn.Definitions(oid)
+		definitions, err := s.conn.Definitions(oid, table.described.OID)
 		if err != nil {
 			return err
 		}
 
 		c.Partitions, err = s.conn.StorageOf(append(partitions, oid)...)
-		c.Definition, c.Storage = definitions[oid], c.Partitions[oid]
+		c.Definition, own, c.Storage = definitions[oid], definitions[table.described.OID], c.Partitions[oid]
 		delete(c.Partitions, oid)
 		return err
 	})
-	return c, isVisible, err
+	return c, own, isVisible, err
 }
 
 // skipReplicaRow handles the error of reading a row of the stream. It returns nil if only the table is concerned.
 func (s *stream) skipReplicaRow(table *streamedTable, err error) error {
 	bad, isBadValue := errors.AsType[*captures.ValueError](err)
+	_, isUncomputed := errors.AsType[*computeError](err)
 	switch oid := table.Relation.OID; {
+	case isUncomputed:
+		s.replicas.Fail(table.id, oid, err, "")
 	case errors.Is(err, server.ErrTableChanged): // while a value was fetched
 		s.replicas.Invalidate(table.id, oid, "the table was altered before an unchanged TOAST value could be read")
 	case !isBadValue:
@@ -457,6 +511,9 @@ func (s *sender) replicateRow(ctx context.Context, table *streamedTable, m *pgou
 		return err
 	}
 
+	if table.arrangement != nil {
+		m = table.arrangement.apply(m)
+	}
 	change, err := s.readChange(ctx, table, m)
 	if err != nil {
 		return s.skipReplicaRow(table, err)

@@ -54,7 +54,7 @@ func (s *tableScan) selectRows(conn *server.Conn, c cdc.Chunk, emit func(*cdc.Ta
 	}
 
 	var row cdc.Row
-	return conn.Select(query, formats, findPlaces, func(cells [][]byte) error {
+	return conn.SelectAnyText(query, formats, findPlaces, func(cells [][]byte) error {
 		table, err := s.capture.ReadRow(&row, cells, places, formats != nil)
 		if err == nil {
 			err = emit(table, &row)

@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
 	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
+	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
 )
 
 // FirstSnapshot implements [cdc.Snapshots].
@@ -283,6 +284,11 @@ func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (
 	d = cmp.Or(d, &server.Definition{}) // the table has no columns
 	if publication == nil && t.settings.Streams {
 		t.offset.Tables.AddFormer(table.OID)
+	}
+
+	if t.replicas != nil {
+		known, _ := t.replicas.Known(table.ID, table.OID)
+		d.ComputesGenerated = versions.NoteOf(known).ComputesGenerated
 	}
 
 	plan := &tableScan{conn: conn, job: job, table: table}

@@ -238,7 +238,35 @@ func (s *stream) next(ctx context.Context, patience time.Duration) (*pgoutput.Me
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	return s.in.Next(patience)
+
+	m, err := s.in.Next(patience)
+	if err == nil && s.conn.Charset != nil {
+		decodeTexts(m, s.conn.Charset)
+	}
+	return m, err
+}
+
+// decodeTexts converts a message that is in the encoding of the database.
+func decodeTexts(m *pgoutput.Message, charset *server.Charset) {
+	switch m.Kind {
+	case pgoutput.TypeName, pgoutput.Origin, pgoutput.Logical:
+		m.Name = charset.DecodeName(m.Name)
+
+	case pgoutput.Insert, pgoutput.Update, pgoutput.Delete:
+		for i := 0; m.HasOld && i < len(m.Old); i++ {
+			m.Old[i].Text = charset.Decode(m.Old[i].Text)
+		}
+		for i := 0; m.Kind != pgoutput.Delete && i < len(m.New); i++ {
+			m.New[i].Text = charset.Decode(m.New[i].Text)
+		}
+
+	case pgoutput.Describe:
+		r := m.Relation
+		r.Schema, r.Name = charset.DecodeName(r.Schema), charset.DecodeName(r.Name)
+		for i := range r.Columns {
+			r.Columns[i].Name = charset.DecodeName(r.Columns[i].Name)
+		}
+	}
 }
 
 // advance moves the offset to a position before which all transactions were sent.

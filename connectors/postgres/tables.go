@@ -20,6 +20,9 @@ import (
 // streamedTable is a table as the stream has last described it.
 type streamedTable struct {
 	shapes.Shape
+	described   *pgoutput.Relation // as the stream has it, which for a pipeline may differ from the shape's; see arrangement.go
+	arrangement *arrangement       // nil if the rows need none
+
 	id                   cdc.TableID
 	isCaptured, isSignal bool
 
@@ -30,15 +33,23 @@ type streamedTable struct {
 	goneAt pgoutput.LSN // where the log ended when a survey first lacked the table
 }
 
+// isLeaf reports whether the stream has described a partition or a chunk whose changes are sent as those of its root.
+func (t *streamedTable) isLeaf() bool {
+	return t.described.OID != t.Relation.OID
+}
+
 // describeTable notes the shape that the following changes of a table have.
-func (s *stream) describeTable(r *pgoutput.Relation) {
+func (s *stream) describeTable(described *pgoutput.Relation) {
+	r := described
 	if s.replicas != nil {
-		s.notePartition(r)
+		s.notePartition(described)
+		r = s.asRoot(described)
 	}
 
 	id := shapes.IDOf(r)
 	table := &streamedTable{
 		Shape:      shapes.Shape{Relation: r},
+		described:  described,
 		id:         id,
 		isCaptured: s.settings.IsCaptured(id),
 		isSignal:   s.settings.IsSignalTable(id),
@@ -48,8 +59,8 @@ func (s *stream) describeTable(r *pgoutput.Relation) {
 		s.status.WarnOfWorkTable(id)
 	}
 
-	before := s.tables[r.OID]
-	s.tables[r.OID] = table
+	before := s.tables[described.OID]
+	s.tables[described.OID] = table
 	if before == nil {
 		return
 	}
@@ -98,7 +109,7 @@ func (s *stream) checkSchemaNames() error {
 
 	for oid, table := range s.tables {
 		present := s.coverage.Table(oid)
-		if present == nil || present.ID.Namespace == table.id.Namespace {
+		if present == nil || table.isLeaf() || present.ID.Namespace == table.id.Namespace {
 			continue
 		}
 		if table.isCaptured || s.settings.IsCaptured(present.ID) {

@@ -158,7 +158,7 @@ func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bo
 	if err != nil {
 		return err
 	}
-	columns := len(table.Relation.Columns)
+	columns := len(table.described.Columns)
 	oldFits, newFits := !m.HasOld || len(m.Old) == columns, m.Kind == pgoutput.Delete || len(m.New) == columns
 	if !oldFits || !newFits {
 		return fmt.Errorf("%w: a row of %s at %s does not have %d columns", pgoutput.ErrMalformed, table.id, m.LSN, columns)
@@ -231,6 +231,9 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 		if err := s.completeRow(ctx, table, m); err != nil {
 			return change, err
 		}
+	}
+	if err := s.computeColumns(ctx, table, m); err != nil {
+		return change, err
 	}
 
 	for s.capture = table.capture; ; {
@@ -330,7 +333,9 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 	var tables []*streamedTable
 	for _, oid := range m.OIDs {
 		table, err := s.tableOf(oid)
-		if err == nil && s.replicas != nil {
+		if err == nil && table.isLeaf() {
+			s.replicas.Invalidate(table.id, table.Relation.OID, "a partition was truncated")
+		} else if err == nil && s.replicas != nil {
 			var isSent bool
 			if isSent, err = s.prepareReplica(ctx, table); isSent {
 				tables = append(tables, table)

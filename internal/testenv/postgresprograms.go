@@ -93,6 +93,25 @@ func programsOfPostgres(version int) (*postgresPrograms, error) {
 	return programs.(*postgresPrograms), nil
 }
 
+// timescalePrograms returns a PostgreSQL 17 that has TimescaleDB, once that is installed.
+var timescalePrograms = sync.OnceValue(func() *postgresPrograms {
+	dir := filepath.Join(Cache(), "timescaledb", "usr/lib/postgresql/17/bin")
+	return &postgresPrograms{version: 17, dir: dir, template: sync.OnceValues(func() (string, error) { return initPostgres(dir) })}
+})
+
+// StartTimescaleDB starts a server in which the extension timescaledb can be created. It is stopped when the test ends.
+func StartTimescaleDB(t testing.TB) *Postgres {
+	t.Helper()
+	Need(t, "timescaledb")
+	settings := []string{"shared_preload_libraries=timescaledb", "timescaledb.telemetry_level=off"}
+	s, err := startPostgres(timescalePrograms(), PostgresOptions{Settings: settings})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.remove)
+	return s
+}
+
 // initPostgres creates a data directory and returns its path.
 func initPostgres(programsDir string) (string, error) {
 	dir := postgresTempDir()

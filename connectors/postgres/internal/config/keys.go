@@ -55,6 +55,7 @@ type Options struct {
 	AllowsBreaking  bool   `connect:"publication.allow.breaking,default=false,importance=low" doc:"Whether all_tables is used although it makes updates and deletes fail on tables without a replica identity."`
 	IsViaRoot       bool   `connect:"publish.via.partition.root,default=false,affects=topics" doc:"Whether a new publication sends the changes of partitions under the name of the partitioned table."`
 	ReplicaIdentity string `connect:"replica.identity,default=manual,suggest=manual|auto,group=Replica,importance=low" doc:"With auto, a table stream gives REPLICA IDENTITY FULL to a table that has none. Otherwise it pauses the table."`
+	Generated       string `connect:"replica.generated.columns,default=auto,suggest=auto|compute|omit,group=Replica,importance=low" doc:"Whether a table stream has the server compute the generated columns that the WAL lacks. With auto it does, except in tables that it already replicates without them."`
 	Identities      string `connect:"replica.identity.autoset.values,default=,importance=low" doc:"Replica identities that the connector sets, as table:FULL,table:INDEX name. A table is a regular expression."`
 
 	SnapshotMode      string        `connect:"snapshot.mode,default=initial,selects,suggest=initial|initial_only|no_data|when_needed|always|configuration_based|never" doc:"When the tables are read."`

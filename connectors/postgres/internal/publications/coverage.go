@@ -16,11 +16,16 @@ type Coverage struct {
 	settings *config.Settings
 
 	Main, Inserts *server.Publication // nil if they do not exist
+
+	Seamless map[uint32]Seamless // by the OIDs of the leaves that Publish has just added
 }
 
 // Survey reads the tables, the configured publications, and other ones that the stream still names.
 func Survey(s *config.Settings, conn *server.Conn, others []string) (*Coverage, error) {
 	survey, err := conn.Survey(s.Publication, append([]string{s.InsertPublication()}, others...)...)
+	if err == nil && s.IsReplica {
+		err = conn.FoldHypertables(survey)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +51,7 @@ func (c *Coverage) PublicationNames() []string {
 // PublicationOf returns the first of some publications that sends changes under the name of a table, or nil.
 func (c *Coverage) PublicationOf(t *server.Table, names []string) *server.Publication {
 	for _, name := range names {
-		if p := c.Publications[name]; p.Sends(t) {
+		if p := c.Publications[name]; p.Sends(t) || p != nil && p == c.Main && c.IsPublishedByLeaves(t) {
 			return p
 		}
 	}
@@ -62,11 +67,11 @@ func (c *Coverage) isViaRoot() bool {
 
 // wants reports whether there should be events under the name of a table. Each row belongs to only one such table.
 func (c *Coverage) wants(t *server.Table) bool {
-	if !c.settings.IsCaptured(t.ID) {
+	if !c.settings.IsCaptured(t.ID) || t.IsChunk() {
 		return false
 	}
 	if !c.isViaRoot() {
-		return !t.IsPartitioned
+		return !t.IsPartitioned || t.IsHypertable
 	}
 
 	for ancestor := range t.Parent.Lineage() {
@@ -102,6 +107,13 @@ func (c *Coverage) Missing() (forMain, forInserts []*server.Table) {
 			forMain = append(forMain, t)
 		}
 		if t.IsUnlogged || c.Main.Covers(t) {
+			continue
+		}
+
+		if c.RootOfLeaf(t) != nil {
+			if !t.IsPartitioned && t.HasIdentity() {
+				forMain = append(forMain, t)
+			}
 			continue
 		}
 

@@ -46,6 +46,7 @@ type publisher struct {
 	mayAdd func(*server.Table) bool
 
 	hasChanged bool // the coverage is out of date
+	seamless   map[uint32]Seamless
 }
 
 // Publish brings the server in line with the configuration. It returns the new coverage, also with an error. streamed
@@ -53,10 +54,12 @@ type publisher struct {
 func (c *Coverage) Publish(
 	conn *server.Conn, status *relational.Status, streamed []string, mayAdd func(*server.Table) bool,
 ) (*Coverage, error) {
-	p := &publisher{Coverage: c, conn: conn, status: status, mayAdd: mayAdd}
+	p := &publisher{Coverage: c, conn: conn, status: status, mayAdd: mayAdd, seamless: map[uint32]Seamless{}}
 
 	var problems []error
-	for _, step := range []func() error{p.setIdentities, p.sendGeneratedColumns, p.dropWithoutIdentity, p.createMain, p.addTables} {
+	for _, step := range []func() error{
+		p.setIdentities, p.sendGeneratedColumns, p.replaceRootsByLeaves, p.dropWithoutIdentity, p.createMain, p.addTables,
+	} {
 		problems = append(problems, step())
 		if !p.hasChanged {
 			continue
@@ -68,6 +71,7 @@ func (c *Coverage) Publish(
 		}
 		p.Coverage, p.hasChanged = changed, false
 	}
+	p.Seamless = p.seamlessAdditions()
 	return p.Coverage, errors.Join(problems...)
 }
 
@@ -82,7 +86,7 @@ func (p *publisher) run(statement string) error {
 		return &refusedError{fmt.Errorf("the server is a standby, so run this on its primary: %.1000s", statement), statement}
 	}
 
-	err := p.conn.Exec(statement)
+	err := p.conn.ExecUnlessLocked(statement)
 	p.hasChanged = p.hasChanged || err == nil
 
 	const duplicateObject, uniqueViolation = "42710", "23505"
@@ -154,8 +158,7 @@ func (p *publisher) dropWithoutIdentity() error {
 		if _, isMember := p.Main.Members[t.OID]; !isMember || t.HasIdentity() {
 			continue
 		}
-		statement := "ALTER PUBLICATION " + server.QuoteName(p.Main.Name) + " DROP TABLE ONLY " + server.QuoteTable(t.ID)
-		if err := p.run(statement); err != nil {
+		if err := p.run(removalOf(p.Main.Name, t)); err != nil {
 			return err
 		}
 		p.status.ShowWrongRows(conditions.ReplicaIdentityLost, t.ID, relational.Run(FullIdentitySQL(t)),
@@ -263,6 +266,7 @@ func (p *publisher) addTo(publication string, tables []*server.Table) error {
 			if err := p.run(AdditionOf(publication, some)); err != nil {
 				return err
 			}
+			p.noteEmptyLeaves(some)
 		}
 	}
 	return nil
@@ -271,6 +275,10 @@ func (p *publisher) addTo(publication string, tables []*server.Table) error {
 // AdditionOf returns the statement that adds tables to a publication.
 func AdditionOf(publication string, tables []*server.Table) string {
 	return "ALTER PUBLICATION " + server.QuoteName(publication) + " ADD TABLE " + server.ListTables(tables)
+}
+
+func removalOf(publication string, t *server.Table) string {
+	return "ALTER PUBLICATION " + server.QuoteName(publication) + " DROP TABLE ONLY " + server.QuoteTable(t.ID)
 }
 
 // FullIdentitySQL returns the statement that makes the server log whole old rows of a table.

@@ -13,9 +13,16 @@ import (
 // old rows that a table stream needs.
 func withoutIdentity(t *server.Table) []*server.Table {
 	isNotFull := func(member *server.Table) bool { return member.Identity != pgoutput.IdentityFull }
-	isKeyless := t.Identity == pgoutput.IdentityFull && !t.HasPrimaryKey
-	if t.HasIdentity() && t.MismatchedPartition() == nil && (!isKeyless || t.FirstLeaf(isNotFull) == nil) {
+
+	// The stream lacks a generated column of the key, so that has to be computed from the rest of the old row.
+	needsWholeRows := t.Identity == pgoutput.IdentityFull && !t.HasPrimaryKey || t.HasGeneratedKey
+	isWhole := !isNotFull(t) && t.FirstLeaf(isNotFull) == nil
+	if t.HasIdentity() && t.MismatchedPartition() == nil && (!needsWholeRows || isWhole) {
 		return nil
+	}
+
+	if t.IsHypertable { // TimescaleDB passes the replica identity on to the chunks
+		return []*server.Table{t}
 	}
 	return slices.DeleteFunc(t.WithPartitions(), func(member *server.Table) bool { return !isNotFull(member) })
 }
@@ -42,6 +49,11 @@ func (c *Coverage) DescribeUnreplicable(t *server.Table, p *server.Publication) 
 		return Problem{Text: fmt.Sprintf("table %s is unlogged. Leave it out, or run %s", unlogged.ID, statement), Statement: statement}
 	}
 
+	if t.IsCompressed {
+		return Problem{Text: fmt.Sprintf("hypertable %s has compression enabled, and the WAL lacks changes of compressed rows. "+
+			"Leave it out, or decompress its chunks and turn compression off", t.ID)}
+	}
+
 	var statements []string
 	for _, member := range withoutIdentity(t) {
 		statements = append(statements, FullIdentitySQL(member))
@@ -50,14 +62,17 @@ func (c *Coverage) DescribeUnreplicable(t *server.Table, p *server.Publication) 
 
 	var text string
 	switch {
+	case statement != "" && t.HasGeneratedKey:
+		text = fmt.Sprintf("the key of table %s has a generated column, which the WAL lacks. To have it computed, set "+
+			"replica_identity: auto, or run %.1000s", t.ID, statement)
 	case statement != "":
 		text = fmt.Sprintf("table %s has no usable replica identity, so the WAL lacks its updates and deletes. Give it a primary "+
 			"key, or set replica_identity: auto, or run %.1000s", t.ID, statement)
 	case !t.HasIdentity():
 		text = fmt.Sprintf("table %s has no usable replica identity. %s", t.ID, c.IdentityAdvice(t))
 	case p == nil:
-		statement = AdditionOf(c.settings.Publication, []*server.Table{t})
-		text = fmt.Sprintf("table %s is not published. Unless the connector does so soon, let its owner run %s", t.ID, statement)
+		statement = AdditionOf(c.settings.Publication, c.Unpublished(t))
+		text = fmt.Sprintf("table %s is not published. Unless the connector does so soon, let its owner run %.1000s", t.ID, statement)
 	case !p.HasInserts || !p.HasUpdates || !p.HasDeletes || !p.HasTruncates:
 		statement = "ALTER PUBLICATION " + server.QuoteName(p.Name) + " SET (publish = 'insert, update, delete, truncate')"
 		text = fmt.Sprintf("publication %s leaves out some changes of table %s. Run %s", p.Name, t.ID, statement)

@@ -34,7 +34,8 @@ const pageBytes = 8192
 const filesQuery = `
 WITH RECURSIVE tree(oid) AS (
 	SELECT %d::oid
-	UNION SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid WHERE c.relispartition
+	UNION SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
+	WHERE c.relispartition OR %t AND c.relkind = 'r'
 ) SELECT string_agg(oid || ':' || relfilenode, ' ' ORDER BY oid) FROM tree JOIN pg_class USING (oid)`
 
 // NewChunker returns the chunker for the rows that meet all conditions. Empty ones are ignored. The session must be in
@@ -50,7 +51,7 @@ func (c *Conn) NewChunker(t *Table, d *Definition, key []int, conditions ...stri
 		}
 	}
 
-	if k.files, err = c.Value(fmt.Sprintf(filesQuery, t.OID)); err != nil {
+	if k.files, err = c.Value(fmt.Sprintf(filesQuery, t.OID, t.IsHypertable)); err != nil {
 		return nil, err
 	}
 	return k, nil
@@ -219,7 +220,10 @@ func (k *Chunker) Hold(c *Conn, columns []string) error {
 	}
 
 	tables := "(SELECT %s::regclass) t(relid)"
-	if k.table.IsPartitioned {
+	if k.table.IsHypertable {
+		tables = `(SELECT %[1]s::regclass UNION ALL SELECT inhrelid FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
+			WHERE inhparent = %[1]s::regclass AND c.relkind = 'r') t(relid)`
+	} else if k.table.IsPartitioned {
 		tables = "pg_partition_tree(%s::regclass)"
 	}
 	files, err := c.Value("SELECT string_agg(relid::oid || ':' || coalesce(pg_relation_filenode(relid), 0), ' ' ORDER BY relid::oid) FROM " +

@@ -34,6 +34,7 @@ const (
 type Conn struct {
 	Version   int // the major version
 	IsStandby bool
+	Charset   *Charset // nil if the server converts all text to UTF-8
 
 	target     *Target
 	host       host
@@ -182,7 +183,12 @@ func (c *Conn) setUp(isReplication bool) error {
 	if c.Version >= 17 {
 		settings += "; SET transaction_timeout = 0"
 	}
-	return c.Exec(settings)
+	if err := c.Exec(settings); err != nil {
+		return err
+	}
+
+	c.Charset, err = c.readCharset(c.pg.ParameterStatus("server_encoding"))
+	return err
 }
 
 func lockTimeoutSQL(timeout time.Duration) string {
@@ -234,6 +240,15 @@ func (c *Conn) IsBroken() bool {
 func (c *Conn) Exec(sql string) error {
 	_, err := c.query(sql)
 	return err
+}
+
+// ExecUnlessLocked is like Exec for statements that lock tables. The application's statements queue behind a request for an
+// exclusive lock, so it gives up such a request after a moment.
+func (c *Conn) ExecUnlessLocked(sql string) error {
+	if isExclusive := strings.HasPrefix(sql, "ALTER TABLE "); isExclusive {
+		sql = "SET LOCAL lock_timeout = 100; " + sql
+	}
+	return c.Exec(sql)
 }
 
 // Query returns the rows of a query about the catalog, with an empty text for NULL. Names mean the server's own

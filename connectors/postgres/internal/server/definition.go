@@ -17,6 +17,9 @@ type Definition struct {
 	ImmediateKey    []int // like Key, but never a deferrable one
 	HasPrimaryKey   bool
 	IsKeyDeferrable bool
+
+	// ComputesGenerated is set by the caller if it adds generated columns that the stream lacks. See [Generator].
+	ComputesGenerated bool
 }
 
 // Column is a column of a table.
@@ -32,6 +35,9 @@ type Column struct {
 	Default    string
 	Comment    string
 
+	Inputs                []int64 // the numbers of the columns that a generated one is made of
+	hasHarmlessExpression bool
+
 	// These name the type below all domains. They are empty for one that users have put together, such as a composite
 	// type or an array of a domain. Not every such value can be written as a literal, and reading one may run their code.
 	baseSchema, baseName string
@@ -44,7 +50,10 @@ SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod, a.attcollation,
 		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum
 	), t.typtype = 'd',
 	a.attgenerated, CASE WHEN a.attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, c.description,
-	base.nspname, base.typname, base.typtype = 'e'
+	base.nspname, base.typname, base.typtype = 'e',
+	CASE WHEN a.attgenerated <> '' THEN (
+		SELECT string_agg(DISTINCT m[1], ' ') FROM regexp_matches(d.adbin::text, ':varattno (\d+)', 'g') m) END,
+	CASE WHEN a.attgenerated <> '' THEN ` + isHarmlessExpression + ` END
 FROM pg_attribute a
 JOIN pg_type t ON t.oid = a.atttypid
 LEFT JOIN LATERAL (
@@ -102,6 +111,9 @@ func (c *Conn) readColumns(definitions map[uint32]*Definition, oids string) erro
 			baseSchema: f.text(),
 			baseName:   f.text(),
 			isEnum:     f.flag(),
+			Inputs:     f.numbers(),
+
+			hasHarmlessExpression: f.flag(),
 		})
 	}
 	return err
@@ -160,8 +172,8 @@ func (d *Definition) Relation(t *Table, p *Publication) *pgoutput.Relation {
 		if len(listed) > 0 {
 			isSent = slices.Contains(listed, c.Number)
 		}
-		if isSent {
-			isInIdentity := t.Identity == pgoutput.IdentityFull || slices.Contains(d.IdentityKey, i)
+		if isSent || len(listed) == 0 && d.ComputesGenerated && d.CanCompute(&c) {
+			isInIdentity := t.Identity == pgoutput.IdentityFull || isSent && slices.Contains(d.IdentityKey, i)
 			r.Columns = append(r.Columns, pgoutput.Column{Name: c.Name, Type: c.Type, Modifier: c.Modifier, IsInIdentity: isInIdentity})
 		}
 	}

@@ -106,7 +106,8 @@ type StreamRequest struct {
 	pgoutput.Options
 }
 
-// Stream turns the session into a stream. That ends at the latest when ctx does.
+// Stream turns the session into a stream. That ends at the latest when ctx does. If the session has a Charset, the texts in the
+// stream need to be decoded with it.
 func (r *Replication) Stream(ctx context.Context, request StreamRequest) (*pgoutput.Stream, error) {
 	text, err := r.Setting("wal_sender_timeout")
 	if err != nil {
@@ -131,6 +132,15 @@ func (r *Replication) Stream(ctx context.Context, request StreamRequest) (*pgout
 	if err := r.Exec(lockTimeoutSQL(0)); err != nil {
 		return nil, err
 	}
+
+	command := fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (%s)", QuoteName(request.Slot), request.Start, options)
+	if encoded, isEncoded := r.Charset.encode(command); isEncoded {
+		if err := r.setClientEncoding(r.Charset.name); err != nil {
+			return nil, err
+		}
+		command = encoded
+	}
+
 	if err := r.pg.SyncConn(ctx); err != nil {
 		return nil, err
 	}
@@ -138,8 +148,6 @@ func (r *Replication) Stream(ctx context.Context, request StreamRequest) (*pgout
 	if err != nil {
 		return nil, err
 	}
-
-	command := fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (%s)", QuoteName(request.Slot), request.Start, options)
 	return pgoutput.Start(ctx, hijacked.Conn, command, request.Options)
 }
 

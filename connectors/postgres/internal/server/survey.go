@@ -35,6 +35,11 @@ type Table struct {
 	// identity. UnsentColumn is such a column. The table then counts as one without a replica identity.
 	UnsentColumn string
 
+	HasGeneratedKey bool // before version 18, its primary key or replica identity has a generated column
+
+	// These are only set by [Conn.FoldHypertables].
+	IsHypertable, IsCompressed bool
+
 	Parent     *Table // if it is a partition
 	Partitions []*Table
 
@@ -116,7 +121,7 @@ func (p *Publication) includes(t *Table) bool {
 
 // Covers reports whether the publication has the changes of a table, under whatever name. It may be nil.
 func (p *Publication) Covers(t *Table) bool {
-	return p != nil && t != nil && !t.IsUnlogged && (p.includes(t) || p.Covers(t.Parent))
+	return p != nil && t != nil && !t.IsUnlogged && (p.includes(t) || !t.IsChunk() && p.Covers(t.Parent))
 }
 
 // Sends reports whether changes are sent under the name of a table. The publication may be nil.
@@ -140,6 +145,9 @@ func (p *Publication) AddedAs(t *Table) uint32 {
 		member, isMember := p.Members[t.OID]
 		if isFilterLifted := member.HasFilter && p.hasSchemaOf(t); isMember && !isFilterLifted {
 			oids = append(oids, member.OID)
+		}
+		if t.IsChunk() {
+			break
 		}
 	}
 
@@ -185,19 +193,22 @@ const tablesQuery = `
 SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', c.relreplident, x.identity_index,
 	x.has_primary_key, x.has_key, pg_has_role(c.relowner, 'USAGE'),
 	CASE WHEN c.relkind = 'r' THEN greatest(c.reltuples, 0)::int8 END, greatest(c.relpages, 0)::int8 * 8192,
-	g.attname, g.attgenerated = 'v', h.inhparent
+	g.attname, g.attgenerated = 'v', NOT %[1]t AND x.has_generated_key, h.inhparent
 FROM pg_class c
 JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_inherits h ON h.inhrelid = c.oid AND c.relispartition
 LEFT JOIN (
 	SELECT i.indrelid, bool_or(i.indisprimary AND i.indimmediate) AS has_primary_key, true AS has_key,
-		min(r.relname::text) FILTER (WHERE i.indisreplident) AS identity_index
+		min(r.relname::text) FILTER (WHERE i.indisreplident) AS identity_index,
+		bool_or((i.indisprimary OR i.indisreplident) AND EXISTS (
+			SELECT FROM pg_attribute WHERE attrelid = i.indrelid AND attgenerated <> ''
+				AND attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]))) AS has_generated_key
 	FROM pg_index i JOIN pg_class r ON r.oid = i.indexrelid
 	WHERE i.indrelid >= 16384 AND r.relnamespace <> 'pg_toast'::regnamespace AND ` + isUsableKey + ` GROUP BY 1
 ) x ON x.indrelid = c.oid
 LEFT JOIN LATERAL (
 	SELECT attname, attgenerated FROM pg_attribute
-	WHERE %t AND attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND (c.relreplident = 'f' OR EXISTS (
+	WHERE %[1]t AND attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND (c.relreplident = 'f' OR EXISTS (
 		SELECT FROM pg_index WHERE indrelid = c.oid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
 			AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END))
 	ORDER BY attgenerated DESC LIMIT 1
@@ -256,6 +267,7 @@ func (c *Conn) surveyTables(s *Survey) error {
 			UnsentColumn:  f.text(),
 
 			isUnsentColumnVirtual: f.flag(),
+			HasGeneratedKey:       f.flag(),
 		}
 		t.hasOwnIdentity = t.Identity == 'f' || t.Identity == 'd' && t.HasPrimaryKey || t.Identity == 'i' && t.IdentityIndex != ""
 		s.Tables, s.byOID[t.OID], s.byID[t.ID], parents[i] = append(s.Tables, t), t, t, f.oid()
@@ -330,6 +342,32 @@ func (c *Conn) readMembers(p *Publication) error {
 		}
 	}
 	return err
+}
+
+// ViewsAndForeignTables returns what can be queried like a table, but has no rows in the WAL. It leaves out what belongs to the
+// server or to an extension.
+func (c *Conn) ViewsAndForeignTables() (ids []cdc.TableID, _ error) {
+	rows, err := c.Query(`SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+		WHERE c.relkind IN ('v', 'm', 'f') AND c.relpersistence <> 't' AND c.oid >= 16384 AND NOT EXISTS (
+			SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')
+		ORDER BY 1, 2`)
+	if err != nil {
+		return nil, fmt.Errorf("listing the views: %w", err)
+	}
+
+	for _, row := range rows {
+		f := fields(row)
+		if id := (cdc.TableID{Namespace: f.text(), Name: f.text()}); !isTimescaleSchema(id.Namespace) {
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
+}
+
+// IsEmpty reports whether the file of a table is known to have no pages.
+func (c *Conn) IsEmpty(t *Table) bool {
+	size, err := c.Value(fmt.Sprintf("SELECT pg_relation_size(%d)", t.OID))
+	return err == nil && size == "0"
 }
 
 // RowFilter returns the condition for the rows of a table that a publication sends, or "" if it sends all. Unlike the

@@ -163,7 +163,7 @@ func (t *tableChecker) warn(key, format string, args ...any) {
 }
 
 func (t *tableChecker) checkRights(table *server.Table, facts server.Facts) {
-	if facts.HasChildren {
+	if facts.HasChildren && !table.IsHypertable {
 		t.warn("table.include.list", "the rows of the tables that inherit from %s are sent under their own names, if those are captured", table.ID)
 	}
 	if table.IsPartitioned && t.Streams && !t.IsReplica {
@@ -198,6 +198,7 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 		publication = cmp.Or(t.coverage.PublicationOf(table, t.coverage.PublicationNames()), t.coverage.Main, toBeMade)
 	}
 
+	d.ComputesGenerated = t.IsReplica && t.Generated != "omit"
 	relation := d.Relation(table, publication)
 	sh := shapes.Shape{Relation: relation, Definition: d}
 	rules := t.RulesFor(table.ID, sh.Names(), relational.Lineage{Relatives: t.coverage.RelativesOf(table.OID)})
@@ -275,6 +276,7 @@ func (t *tableChecker) checkTypes(c *captures.Capture, r *pgoutput.Relation, d *
 		case isStreamed:
 			t.warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
 				"include.unknown.datatypes=true", id, column.Name, t.factory.TypeOf(column.Type).Name)
+		case t.IsReplica: // the running task names what it leaves out
 		case column.Generated == 'v':
 			t.warn("table.include.list", "column %s.%s is left out, since the WAL has no virtual columns", id, column.Name)
 		case column.Generated == 's':

@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
@@ -23,6 +24,9 @@ type Note struct {
 	Indexes    string           `json:"indexes,omitempty"` // if the key is not the replica identity
 
 	Partitions map[uint32]string `json:"partitions,omitempty"` // their files and attachments; "" for one that no look has seen
+	Leaves     map[uint32]uint32 `json:"leaves,omitempty"`     // see [Catalog]
+
+	ComputesGenerated bool `json:"computes_generated,omitempty"` // see [server.Definition]
 
 	// Labels is a hash of the labels of the table's enums, of which the one with the OID LastLabel is the newest.
 	Labels    uint64 `json:"labels,omitempty"`
@@ -50,6 +54,24 @@ type Catalog struct {
 	Definition  *server.Definition
 	Storage     *server.Storage
 	Partitions  map[uint32]*server.Storage // at all levels
+
+	// If the table is published by its leaves, Leaves has the OID of each one's place in the publication. Otherwise it is nil.
+	Leaves   map[uint32]uint32
+	Seamless map[uint32]publications.Seamless
+}
+
+// ComputesGenerated reports whether the next version of a table has the generated columns that the stream lacks. mode is
+// replica.generated.columns. With auto, a table that is replicated without them keeps its columns: one of them may be made of a
+// masked column, and no rule would hide it.
+func ComputesGenerated(mode string, known cdc.Version, d *server.Definition) bool {
+	note := NoteOf(known)
+	wasLeftOut := func(c server.Column) bool { return c.Generated != ' ' && c.Number <= note.LastColumn }
+	isKeyGenerated := slices.ContainsFunc(d.Key, func(i int) bool { return d.Columns[i].Generated != ' ' })
+
+	if mode != "auto" {
+		return mode == "compute"
+	}
+	return note.ComputesGenerated || !slices.ContainsFunc(d.Columns, wasLeftOut) || isKeyGenerated && known.Problem != ""
 }
 
 // Fingerprint returns a number that changes whenever the table may have another version. It needs no Definition.
@@ -57,7 +79,7 @@ func (c *Catalog) Fingerprint() uint64 {
 	h := fnv.New64a()
 	t := c.Table
 	fmt.Fprint(h, t.ID, t.Identity, t.IdentityIndex, *c.Storage, c.membership(), c.hashLabels(^uint32(0)))
-	fmt.Fprint(h, c.Publication != nil && c.Publication.HasGenerated)
+	fmt.Fprint(h, c.Publication != nil && c.Publication.HasGenerated, c.Leaves)
 	for _, oid := range slices.Sorted(maps.Keys(c.Partitions)) {
 		fmt.Fprint(h, oid, *c.Partitions[oid])
 	}
@@ -194,7 +216,10 @@ func (c *Catalog) note(before Note) Note {
 		LastColumn: c.Storage.LastColumn,
 		Writers:    map[int64]uint32{},
 		Partitions: map[uint32]string{},
+		Leaves:     c.Leaves,
 		JSONArrays: before.JSONArrays,
+
+		ComputesGenerated: c.Definition.ComputesGenerated,
 	}
 	if c.Table.Identity == pgoutput.IdentityFull && len(c.Definition.ImmediateKey) > 0 {
 		n.Indexes = c.Storage.Indexes
@@ -222,10 +247,26 @@ func (c *Catalog) isRewritten(before, now Note, knownNumbers, numbers []int64) b
 	}
 
 	hasRenamedLabel := c.hashLabels(before.LastLabel) != before.Labels
-	if before.Membership != now.Membership || before.Indexes != now.Indexes || hasRenamedLabel {
+	if c.hasLeftPublication(before, now) || before.Indexes != now.Indexes || hasRenamedLabel {
 		return true
 	}
 	return before.File != now.File && !c.isOnlyMoved(before, now) || c.hasOtherPartitions(before)
+}
+
+// hasLeftPublication reports whether the table, or one of its leaves, may have been written while it was not published.
+func (c *Catalog) hasLeftPublication(before, now Note) bool {
+	if c.Leaves == nil {
+		return before.Membership != now.Membership
+	}
+
+	for oid, membership := range c.Leaves {
+		earlier, wasThere := before.Leaves[oid]
+		addition, isSeamless := c.Seamless[oid]
+		if !wasThere && (!isSeamless || addition.Membership != membership) || wasThere && earlier != membership {
+			return true
+		}
+	}
+	return before.Membership[0] != now.Membership[0]
 }
 
 // isOnlyMoved reports whether a table has a new file because of TRUNCATE, which is logged, or of something like VACUUM FULL.
@@ -248,7 +289,7 @@ func (c *Catalog) hasOtherPartitions(before Note) bool {
 	}
 
 	for oid, partition := range c.Partitions {
-		isCreated := partition.IsNative && cmp.Or(partition.File, oid) == oid
+		isCreated := partition.IsNative && cmp.Or(partition.File, oid) == oid || c.Seamless[oid].WasEmpty
 		if mark := before.Partitions[oid]; mark != markOf(partition) && (mark != "" || !isCreated) {
 			return true
 		}

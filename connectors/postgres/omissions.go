@@ -1,0 +1,57 @@
+package postgres
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+// findOmittedTables returns what the rules match and can be queried like a table, but is not replicated.
+func (t *task) findOmittedTables(conn *server.Conn, c *publications.Coverage) ([]cdc.Omission, error) {
+	const reason = "the WAL has no changes of views, materialized views and foreign tables"
+	others, err := conn.ViewsAndForeignTables()
+
+	omissions := relational.OmitWorkTables(c.WorkTables())
+	for _, id := range others {
+		if t.settings.IsCaptured(id) {
+			omissions = append(omissions, cdc.Omission{Table: id, Reason: reason})
+		}
+	}
+	return omissions, err
+}
+
+// omittedColumns returns the columns of a table that are not replicated.
+func (table *lookedTable) omittedColumns() (omissions []cdc.Omission) {
+	if table.capture == nil {
+		return nil
+	}
+
+	d, sent := table.Definition, table.capture.Names()
+	for _, column := range d.Columns {
+		reason := "the publication has a list of columns. Remove that list"
+		switch {
+		case slices.Contains(sent, column.Name):
+			continue
+		case column.Generated == ' ':
+		case !d.CanCompute(&column):
+			reason = "the connector can't compute a generated column that uses a domain, a composite type or a function of another role"
+		case !d.ComputesGenerated:
+			reason = "the WAL lacks generated columns. Set replica.generated.columns=compute to add them, which resyncs their tables"
+		}
+		omissions = append(omissions, cdc.Omission{Table: table.Table.ID, Column: column.Name, Reason: reason})
+	}
+	return omissions
+}
+
+// showOmissions passes on what a look has found, together with the columns of the tables that it has found unchanged.
+func (t *task) showOmissions(l *look) {
+	all := l.omittedTables
+	for _, oid := range slices.Sorted(maps.Keys(t.looked)) {
+		all = append(all, t.looked[oid].omittedColumns...)
+	}
+	t.replicas.ShowOmissions(all)
+}
