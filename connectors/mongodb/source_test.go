@@ -2,6 +2,7 @@ package mongodb
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -224,6 +225,28 @@ func TestStreamOutlastsTheDropOfItsDatabase(t *testing.T) {
 	must(t, c.Await(func() bool { return len(c.Records()) == 4 }))
 	if last := awaitKey(t, c, "3")[3]; last.Text("key/id") != "2" || last.Text("value/op") != "r" {
 		t.Errorf("the signal has led to %v", last.Content)
+	}
+}
+
+func TestStreamResumesAtAnEventThatTheListsNoLongerInclude(t *testing.T) {
+	tier.In(t, tier.Full)
+	server := mongotest.Start(t, mongotest.Options{})
+	shop := server.Client.Database("shop")
+	insertID(t, server, "1")
+	events, err := shop.Watch(t.Context(), mongo.Pipeline{})
+	must(t, err)
+	run(t, shop, `{"insert": "old", "documents": [{"_id": 1}]}`)
+	if !events.Next(t.Context()) {
+		t.Fatal(events.Err())
+	}
+	insertID(t, server, "2")
+
+	c := newSource(t, with(sourceConfig(server), "collection.include.list", "shop.c"))
+	c.Commit(`{"server_id":"p"}`, connectapi.Offset(`{"resume_token":"`+base64.StdEncoding.EncodeToString(events.ResumeToken())+`"}`))
+	c.Start()
+
+	if records := awaitKey(t, c, "2"); len(records) != 1 {
+		t.Errorf("the records are %v, want only the insert after the offset", records)
 	}
 }
 

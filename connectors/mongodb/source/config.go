@@ -223,7 +223,7 @@ func validate(ctx context.Context, cfg Config) error {
 		}
 		server.Close(changes)
 
-		captured, err := d.capturedCollections(ctx)
+		captured, err := d.listCaptured(ctx, collectionType)
 		if err != nil {
 			return err
 		}

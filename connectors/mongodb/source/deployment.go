@@ -67,7 +67,15 @@ func (d deployment) identify(ctx context.Context) (id identity, err error) {
 	return id, nil // it takes a privilege, and mongos lacks the command
 }
 
-func (d deployment) capturedCollections(ctx context.Context) (captured []cdc.TableID, err error) {
+// These are the types of what a database lists.
+const (
+	collectionType = "collection"
+	timeSeriesType = "timeseries"
+	viewType       = "view"
+)
+
+// listCaptured returns the captured collections of one type.
+func (d deployment) listCaptured(ctx context.Context, kind string) (captured []cdc.TableID, err error) {
 	databases := []string{d.database}
 	if d.database == "" {
 		if databases, err = d.client.ListDatabaseNames(ctx, bson.D{}); err != nil {
@@ -81,7 +89,7 @@ func (d deployment) capturedCollections(ctx context.Context) (captured []cdc.Tab
 			continue
 		}
 		ownOnly := options.ListCollections().SetAuthorizedCollections(true)
-		names, err := d.client.Database(database).ListCollectionNames(ctx, bson.M{"type": "collection"}, ownOnly)
+		names, err := d.client.Database(database).ListCollectionNames(ctx, bson.M{"type": kind}, ownOnly)
 		if err != nil {
 			return nil, err
 		}
@@ -138,16 +146,19 @@ func (d deployment) watch(ctx context.Context, p position) (*mongo.ChangeStream,
 
 	switch {
 	case d.collection != "":
-		return d.client.Database(d.database).Collection(d.collection).Watch(ctx, d.stages(), o)
+		return d.client.Database(d.database).Collection(d.collection).Watch(ctx, d.stages(p), o)
 	case d.database != "":
-		return d.client.Database(d.database).Watch(ctx, d.stages(), o)
+		return d.client.Database(d.database).Watch(ctx, d.stages(p), o)
 	}
-	return d.client.Watch(ctx, d.stages(), o)
+	return d.client.Watch(ctx, d.stages(p), o)
 }
 
 // stages spare the server from sending what is not needed. Table streams get all events, so that their places do not depend on
 // the settings.
-func (d deployment) stages() (stages []bson.M) {
+//
+// A stream can only resume at an event that it would send. The lists may have changed since the position was stored, so the
+// events at that position always pass.
+func (d deployment) stages(p position) (stages []bson.M) {
 	if d.IsReplica {
 		return []bson.M{{"$project": bson.M{"updateDescription": 0}}}
 	}
@@ -155,8 +166,11 @@ func (d deployment) stages() (stages []bson.M) {
 	include := func(list string, name any) {
 		if patterns := cdc.SplitPatterns(list); len(patterns) > 0 {
 			match := bson.M{"input": name, "regex": "^(?:" + strings.Join(patterns, "|") + ")$", "options": "i"}
-			either := bson.A{bson.M{"operationType": "invalidate"}, bson.M{"$expr": bson.M{"$regexMatch": match}}}
-			stages = append(stages, bson.M{"$match": bson.M{"$or": either}}) // a stream that has ended resumes only after that event
+			stages = append(stages, bson.M{"$match": bson.M{"$or": bson.A{
+				bson.M{"$expr": bson.M{"$regexMatch": match}},
+				bson.M{"clusterTime": p.time},
+				bson.M{"operationType": "invalidate"}, // a stream that has ended resumes only after that event
+			}}})
 		}
 	}
 	include(d.DatabaseInclude, "$ns.db")

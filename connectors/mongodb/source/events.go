@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
 
 // columnNames are those of a collection in a table stream.
@@ -267,8 +269,15 @@ func (s *stream) addChange(id cdc.TableID, operation cdc.Operation, e *event) er
 			s.define(c)
 		}
 		return nil
-	case operation == cdc.Update && e.after == nil: // it was deleted since, or its collection was dropped or renamed
-		return nil
+	case e.mayHaveMoved(operation):
+		if e.after, err = s.findByID(id, e); e.after != nil {
+			operation = cdc.Update
+		}
+	}
+
+	// The document of such an update was deleted since, or its collection was dropped or renamed.
+	if isGone := s.replicas != nil && operation == cdc.Update && e.after == nil; isGone || err != nil {
+		return err
 	}
 
 	w := &s.writer
@@ -286,6 +295,25 @@ func (s *stream) addChange(id cdc.TableID, operation cdc.Operation, e *event) er
 	s.driver.Writer().AddChange(&w.change)
 	s.driver.Writer().EndTransaction()
 	return nil
+}
+
+// mayHaveMoved reports whether a document of a sharded collection may still exist under another shard key, although the event
+// says that it is gone. The server looks an updated document up by its old shard key, and finds none if that has changed. A
+// move to another shard is a delete and an insert in one transaction, which the stream may have in either order.
+func (e *event) mayHaveMoved(operation cdc.Operation) bool {
+	fields, _ := e.key.Elements()
+	hasShardKey := len(fields) > 1
+	return hasShardKey && (operation == cdc.Update && e.after == nil || operation == cdc.Delete && e.session != nil)
+}
+
+// findByID returns the document of an event as it is now, or nil.
+func (s *stream) findByID(id cdc.TableID, e *event) (found bsoncore.Document, err error) {
+	byID := server.Query{Filter: bson.M{"_id": bson.M{"$eq": bson.Raw(e.key).Lookup("_id")}}, Options: options.Find().SetLimit(1)}
+	err = s.find(s.ctx, id, e.time, byID, func(document bson.Raw) error {
+		found = slices.Clone(bsoncore.Document(document))
+		return nil
+	})
+	return found, err
 }
 
 // rename has a collection loaded under its new name. The lookups of its last updates have failed under the old one.

@@ -85,8 +85,11 @@ func (s snapshot) DefineTables() error {
 	for _, id := range captured {
 		isThere[id] = true
 	}
-	s.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool { return isThere[id] })
-	return s.defineAll(captured)
+	s.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool { return isThere[id] || s.isTimeSeries(id) })
+	if err := s.defineAll(captured); err != nil {
+		return err
+	}
+	return s.showUnreplicable()
 }
 
 func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {

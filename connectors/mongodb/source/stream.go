@@ -153,12 +153,15 @@ func (s *stream) FindEnd() (func() (bool, error), error) {
 	}
 	end, err := s.clusterTime(s.ctx)
 
+	isDefined := false
 	return func() (bool, error) {
 		if !s.hasRead(end) {
 			return false, nil
 		}
-		found := captured
-		captured = nil // they may be dropped before the next call
-		return true, s.defineAll(found)
+		if isDefined { // they may have been dropped since
+			return true, nil
+		}
+		isDefined = true
+		return true, cmp.Or(s.defineAll(captured), s.showUnreplicable())
 	}, err
 }

@@ -185,7 +185,7 @@ func classify(err error) cdc.Failure {
 }
 
 // Tables implements [cdc.Catalog].
-func (t *task) Tables() ([]cdc.TableID, error) { return t.capturedCollections(t.ctx) }
+func (t *task) Tables() ([]cdc.TableID, error) { return t.listCaptured(t.ctx, collectionType) }
 
 // EstimateRows implements [cdc.Catalog].
 func (t *task) EstimateRows(id cdc.TableID) (int64, error) {

@@ -1,6 +1,7 @@
 package mongotest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ type Server struct {
 	*testenv.Mongod
 	Client *mongo.Client // with all privileges
 
+	set        string
 	needsLogin bool
 }
 
@@ -28,15 +30,17 @@ type Server struct {
 type Options struct {
 	NeedsLogin bool     // it has the user root, whose password is root
 	Args       []string // further arguments of mongod
+	Set        string   // the name of the replica set; empty: rs0
 }
 
 // New starts a server. The caller has to stop it.
 func New(o Options) (*Server, error) {
-	process, err := testenv.NewMongod(o.NeedsLogin, o.Args...)
+	set := cmp.Or(o.Set, "rs0")
+	process, err := testenv.NewMongod(set, o.NeedsLogin, o.Args...)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Mongod: process, needsLogin: o.NeedsLogin}
+	s := &Server{Mongod: process, set: set, needsLogin: o.NeedsLogin}
 	return s, s.startEmpty()
 }
 
@@ -50,6 +54,28 @@ func Start(t testing.TB, o Options) *Server {
 	}
 	t.Cleanup(s.Stop)
 	return s
+}
+
+// StartSharded starts a cluster with the shards "config" and "second", and returns its router.
+func StartSharded(t testing.TB) *Server {
+	t.Helper()
+	// Both let the cluster time advance each second, without which a change stream of the cluster waits for an idle shard.
+	const frequentWrites = "--setParameter=periodicNoopIntervalSecs=1"
+	config := Start(t, Options{Set: "first", Args: []string{"--configsvr", frequentWrites}})
+	shard := Start(t, Options{Set: "second", Args: []string{"--shardsvr", frequentWrites}})
+
+	router := &Server{Mongod: testenv.NewMongos("first/" + config.Addr())}
+	if err := errors.Join(router.Launch(), router.connect("")); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(router.Stop)
+
+	for _, command := range []bson.E{{Key: "transitionFromDedicatedConfigServer", Value: 1}, {Key: "addShard", Value: "second/" + shard.Addr()}} {
+		if _, err := router.run(bson.D{command}); err != nil {
+			t.Fatalf("%s: %v", command.Key, err)
+		}
+	}
+	return router
 }
 
 // URI returns the connection string, without a user.
@@ -77,7 +103,7 @@ func (s *Server) startEmpty() error {
 	if err := errors.Join(s.RemoveData(), s.Launch(), s.connect("")); err != nil {
 		return err
 	}
-	config := bson.M{"_id": "rs0", "members": bson.A{bson.M{"_id": 0, "host": s.Addr()}}}
+	config := bson.M{"_id": s.set, "members": bson.A{bson.M{"_id": 0, "host": s.Addr()}}}
 	if _, err := s.run(bson.D{{Key: "replSetInitiate", Value: config}}); err != nil {
 		return fmt.Errorf("initiating the replica set: %w", err)
 	}
