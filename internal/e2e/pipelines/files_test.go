@@ -2,8 +2,10 @@ package pipelines
 
 import (
 	"database/sql"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/internal/testenv"
@@ -30,5 +32,26 @@ func TestExampleFilesBecomeTables(t *testing.T) {
 	var got string
 	if must(t, db.QueryRow(query).Scan(&got)); got != "Noël 19.99 2024-03-26" {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestSyncWarnsOfEachTableAndNamesEachFileThatItLeavesOut(t *testing.T) {
+	tier.In(t, tier.Full)
+	bin, err := testenv.Build("files", "jdbc")
+	must(t, err)
+	dir, folder := t.TempDir(), t.TempDir()
+	for name, content := range map[string]string{
+		"dotted.csv": "day\n01.02.2024\n", "roman.csv": "name\rM\x9fller\r", "old.xls": "x", "notes.pdf": "x",
+	} {
+		must(t, os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600))
+	}
+
+	sync := exec.Command(filepath.Join(bin, "penstock"), "sync", "file://"+folder, "sqlite://"+dir+"/shop.db", "--data-dir", dir+"/state", "--once")
+	output, err := sync.CombinedOutput()
+
+	for _, want := range []string{"set date_order", "set charset", `"old.xls" is not read`, `"notes.pdf" is not read`} {
+		if err != nil || !strings.Contains(string(output), want) {
+			t.Errorf("%q is missing after %v: %s", want, err, output)
+		}
 	}
 }
