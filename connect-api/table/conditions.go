@@ -17,6 +17,7 @@ const (
 	CodeInvalidDate    = "invalid-date"
 	CodeNotTimeOfDay   = "not-time-of-day"
 	CodeTooManyDigits  = "too-many-digits"
+	CodeShapeChanged   = "shape-changed"
 
 	CodeTableSuspended = "table-suspended"   // it makes no progress, see [Options.IsolatesTables] and [Task.SuspendKeyless]
 	CodeTargetLost     = "target-lost"       // it was dropped, emptied or restored, and lacks earlier rows

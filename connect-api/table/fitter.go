@@ -29,6 +29,9 @@ func (l Limits) NewFitter(table, column string, t *Type, isKey bool) (*Fitter, e
 
 	schema, err := builder.BuildWithDefault(nil)
 	names := UnfitError{Table: table, Column: column}
+	if isKey && !l.OnlyShowsYears {
+		names.Advice = "The column is part of the key, so rows whose keys differ only in such values become one row"
+	}
 	f := &Fitter{Schema: wire.Share(schema), typ: t, limits: l, isLimited: t.Contains(l.concerns), names: names}
 	f.isRelaxed = (t.Kind == Array || t.Kind == Map || t.Kind == Struct) && t.Contains(l.mayNull)
 	return f, err
@@ -43,7 +46,9 @@ func (f *Fitter) Append(dst []byte, v connectapi.Value) ([]byte, []connectapi.Co
 			return dst, nil, w.err
 		}
 		for _, r := range w.replaced {
-			conditions = append(conditions, f.names.condition(r))
+			if r.excess != otherEncoding {
+				conditions = append(conditions, f.names.condition(r))
+			}
 		}
 	}
 

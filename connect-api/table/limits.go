@@ -26,6 +26,17 @@ type Limits struct {
 
 	// MaxWholeDigits is how many digits a Decimal may have before its point. A larger one becomes null. 0: there is no limit.
 	MaxWholeDigits int
+
+	// OnlyPlainShapes removes the reference system from within the well-known binary of a Geometry, and all coordinates but x and y.
+	// Curves, surfaces and empty shapes other than collections become null.
+	OnlyPlainShapes bool
+
+	// The rest leave the values as they are, and only have a [Fitter] report those that the target changes.
+	OnlyShowsYears      bool // dates outside MinYear and MaxYear are stored, but shown as others
+	OnlyMicroseconds    bool // finer fractions of a second are lost
+	RoundsJSONNumbers   bool // as MySQL does, which keeps integers of 64 bits, and makes doubles of other numbers
+	MisreadsJSONNumbers bool // those doubles are not always the nearest ones, as in MySQL 8
+	NoReferenceSystems  bool // only the well-known binary of a Geometry is stored
 }
 
 // UnfitError is what a [Writer] returns if it can't convert a value. The toolkit replaces the values in the column that are
@@ -64,11 +75,27 @@ var (
 	invalidDate   = &excess{CodeInvalidDate, "invalid dates such as 0000-00-00", "null"}
 	notTimeOfDay  = &excess{CodeNotTimeOfDay, "times that are negative or have 24 hours or more", "null"}
 	tooManyDigits = &excess{CodeTooManyDigits, "numbers that are so large", "null"}
+	hiddenDate    = &excess{CodeDateOutOfRange, "infinite or very distant dates that queries can show", "values that show as other dates"}
+	nanoseconds   = &excess{CodeValueRounded, "nanoseconds", "microseconds"}
+	roundedNumber = &excess{CodeValueRounded, "numbers with so many digits in JSON", "doubles"}
+	hugeNumber    = &excess{CodeTooManyDigits, "JSON with numbers that are so large", "null"}
+	moreAxes      = &excess{CodeShapeChanged, "shapes with Z or M coordinates", "shapes with only x and y"}
+	unusualShape  = &excess{CodeShapeChanged, "curves, surfaces or empty shapes", "null"}
+	lostReference = &excess{CodeShapeChanged, "reference systems (SRID)", "shapes without one"}
+
+	// otherEncoding is for a value that is encoded again, and stays the same. It has no condition.
+	otherEncoding = &excess{}
 )
 
 // concerns reports whether a value of a type that has no parts can be beyond the limits.
 func (l Limits) concerns(t *Type) bool {
-	return l.mayNull(t) || l.NoNULCharacters && t.IsText() || t.Kind.HasDate() && (l.OnlyFiniteDates || l.MaxYear != 0)
+	switch {
+	case l.mayNull(t), l.NoNULCharacters && t.IsText(), l.OnlyMicroseconds && t.Unit == time.Nanosecond:
+		return true
+	case t.Kind == Geometry:
+		return l.NoReferenceSystems
+	}
+	return t.Kind.HasDate() && (l.OnlyFiniteDates || l.MaxYear != 0)
 }
 
 // mayNull reports whether a value of a type that has no parts can become null.
@@ -82,6 +109,10 @@ func (l Limits) mayNull(t *Type) bool {
 		return l.OnlyTimesOfDay
 	case Decimal:
 		return l.MaxWholeDigits > 0
+	case JSON:
+		return l.RoundsJSONNumbers
+	case Geometry:
+		return l.OnlyPlainShapes && !t.IsPoint
 	}
 	return t.Kind.HasDate() && t.Unit == 0
 }
@@ -90,8 +121,14 @@ func (l Limits) mayNull(t *Type) bool {
 // null. The excess is nil if the value is within the limits, or is malformed.
 func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 	switch k := t.Kind; {
+	case l.OnlyMicroseconds && t.hasNanoseconds(v):
+		return nanoseconds, v.Encoded()
 	case k.HasDate():
 		return l.replacementOfTime(t, v)
+	case k == Geometry:
+		return l.replacementOfShape(t, v)
+	case k == JSON && l.RoundsJSONNumbers:
+		return l.replacementOfJSONNumbers(v.Encoded())
 	case k == Time && l.OnlyTimesOfDay:
 		if n, unit, err := t.Ticks(v); err == nil && !IsTimeOfDay(n, unit) {
 			return notTimeOfDay, nil
@@ -115,6 +152,15 @@ func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 		}
 	}
 	return nil, nil
+}
+
+// hasNanoseconds reports whether a value is a time that is no whole number of microseconds.
+func (t *Type) hasNanoseconds(v connectapi.Value) bool {
+	if t.Unit != time.Nanosecond {
+		return false
+	}
+	n, _ := v.Int64()
+	return n%1000 != 0 && !t.IsInfinite(n)
 }
 
 // withoutNUL returns a text with U+FFFD for each NUL, or nil if it has none.
@@ -153,6 +199,10 @@ func (l Limits) replacementOfTime(t *Type, v connectapi.Value) (*excess, []byte)
 	isDistant := l.MaxYear != 0 && (year < l.MinYear || year > l.MaxYear)
 	if isBeyond := isDistant || isInfinite && l.OnlyFiniteDates; err != nil || !isBeyond {
 		return nil, nil
+	}
+
+	if l.OnlyShowsYears {
+		return hiddenDate, v.Encoded()
 	}
 
 	first, last := 1, 9999

@@ -85,6 +85,8 @@ func (f *Fitter) usualIntegers() (lowest, highest int64) {
 	switch t, l := f.typ, f.limits; {
 	case !f.isLimited:
 		return math.MinInt64, math.MaxInt64
+	case l.OnlyMicroseconds && t.Unit == time.Nanosecond:
+		return 1, 0
 	case t.Kind == Time:
 		return 0, int64(day/t.Unit) - 1
 	case t.Kind.HasDate():
