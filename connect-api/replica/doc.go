@@ -22,6 +22,11 @@
 // place. In the other modes it writes into the table too, so that past rows stay.
 // A target that writes files should be a [Spooler].
 //
+// # Adoption
+//
+// An adopted table that has the past rows of another pipeline is continued, or archived if it had another mode. Any other gets its
+// rows from a staging table. If the target is an [Adopter], a table that a user has prepared keeps its types and constraints.
+//
 // # Verification
 //
 // A target that holds current rows should be a [Scanner], and its sink should offer [NewScanner].
@@ -34,4 +39,5 @@
 //	I3  An offset is committed only after a State with it, if the table exists. So a gap in the offsets means lost records.
 //	I4  No error of one table stops another, unless it is one of the connection.
 //	I5  A task holds at most Traits.BatchBytes of rows, and one record more.
+//	I6  The past rows of the modes soft_delete and history are never removed.
 package replica

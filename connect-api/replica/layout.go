@@ -29,9 +29,9 @@ type layout struct {
 	parts map[string]*Batch // without rows, by the columns that they lack
 }
 
-func (w *writer) newLayout(name Name, s *shape, isStaged bool) (*layout, error) {
+func (t *replica) newLayout(name Name, s *shape, isStaged bool) (*layout, error) {
 	l := &layout{
-		Table:    &Table{Name: name, Key: s.key(), IsStaged: isStaged},
+		Table:    &Table{Name: name, Key: s.key(), IsStaged: isStaged, IsPrepared: t.state.IsPrepared},
 		shape:    s,
 		integers: make([][]byte, len(s.Columns)),
 		values:   make([]connectapi.Value, len(s.Columns)),
@@ -40,7 +40,8 @@ func (w *writer) newLayout(name Name, s *shape, isStaged bool) (*layout, error) 
 
 	for i, stored := range s.Columns {
 		c := stored.column()
-		_, limits := w.target.ColumnType(Column{ID: c.ID, Name: c.Name, Type: c.Type, Role: c.Role, IsKey: c.IsKey})
+		c.IsCompact = s.IsCompact
+		_, limits := t.target.ColumnType(Column{ID: c.ID, Name: c.Name, Type: c.Type, Role: c.Role, IsKey: c.IsKey})
 		fitter, err := limits.NewFitter(name.String(), c.Name, c.Type, c.IsKey)
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", c.Name, err)

@@ -2,7 +2,9 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -25,6 +27,7 @@ func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
 		}
 	}
 
+	t.topics[t.state.Topic].loadBeganAt = time.Now()
 	next := t.state
 	if !next.NeedsLoad || next.IsRejected {
 		next.Cause = r.Reason
@@ -36,10 +39,14 @@ func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
 	switch {
 	case !t.exists:
 		next.Live = t.evolve(nil, r.Definition).next
-		return t.unlessRejected(ctx, t.change(ctx, next, nil, t.target.Create))
+		return t.unlessRejected(ctx, t.define(ctx, next, nil, t.target.Create))
 	case next.Mode == Mirror || next.Live == nil:
 		next.Staged = t.evolve(next.Live, r.Definition).next
-		return t.unlessRejected(ctx, t.change(ctx, next, nil, t.target.Stage))
+		var from *shape
+		if next.IsPrepared {
+			from = next.Live
+		}
+		return t.unlessRejected(ctx, t.define(ctx, next, from, t.target.Stage))
 	}
 
 	next.MayOverlap = true
@@ -55,12 +62,8 @@ func (t *replica) unlessRejected(ctx context.Context, err error) error {
 		return err
 	}
 
-	if !t.exists { // Create may have stored its state
-		_, stored, err := t.target.Inspect(ctx, t.name)
-		if err != nil {
-			return err
-		}
-		t.revision = stored.Revision
+	if err := t.rereadRevision(ctx); err != nil {
+		return err
 	}
 	t.giveUpRows(err)
 	return nil
@@ -101,14 +104,28 @@ func (t *replica) endLoad(ctx context.Context, r *tablestream.Record) error {
 	switch {
 	case before.Staged != nil:
 		next.Live, next.Staged = before.Staged, nil
-		if err := t.guard(ctx); err != nil {
-			return err
-		}
-		return t.unlessLoadIsNeeded(t.change(ctx, next, before.Live, t.target.Swap))
+		return t.swap(ctx, next)
 	case next.Mode == SoftDelete && before.MayOverlap:
 		return t.change(ctx, next, nil, func(ctx context.Context, s *Step) error { return t.target.Sweep(ctx, s, next.Generation) })
 	}
 
 	t.state = next
 	return nil
+}
+
+// swap puts the staging table in the place of the table, which then has the state next.
+func (t *replica) swap(ctx context.Context, next state) error {
+	before := t.state
+	if err := t.guard(ctx); err != nil {
+		return err
+	}
+	err := t.change(ctx, next, before.Live, t.target.Swap)
+
+	// A prepared table that refuses the rows is as it was. Without the guard, it stays paused at this step.
+	if _, isBlocked := errors.AsType[*BlockedError](err); isBlocked && before.IsPrepared && t.state.NeedsLoad {
+		if err := t.write(ctx, before, nil); err != nil {
+			return err
+		}
+	}
+	return t.unlessLoadIsNeeded(err)
 }

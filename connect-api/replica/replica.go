@@ -1,11 +1,13 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -46,7 +48,7 @@ func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definiti
 		case err != nil:
 			return nil, err
 		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic == topic && t.exists:
-			return t, t.resume()
+			return t, t.resume(ctx)
 		case first != nil || obstacle != nil || w.isOfNamesake(name, d):
 		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic != topic: // another of our tables has the name
 		case !t.exists || matchesAny(w.cfg.Adopted, source) && !slices.Contains(s.FormerOwners, w.cfg.Owner):
@@ -62,13 +64,21 @@ func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definiti
 	case first == nil:
 		return nil, &BlockedError{Err: errors.New("other tables have all names that it can get. Give it another with \"to\" in its rule")}
 	}
+	if first.exists {
+		return first, first.adopt(ctx, topic, d)
+	}
 	first.begin(topic)
 	return first, nil
 }
 
 // isOfNamesake reports whether a name belongs to an older table of the source.
 func (w *writer) isOfNamesake(name Name, d *tablestream.Definition) bool {
-	return slices.ContainsFunc(d.Namesakes, func(older Name) bool { return !w.ignores(older) && w.names.tableNames(older)[0] == name })
+	folder, mayFold := w.target.(CaseFolder)
+	return slices.ContainsFunc(d.Namesakes, func(older Name) bool {
+		taken := w.names.tableNames(older)[0]
+		isAlike := mayFold && folder.FoldsTableNames() && strings.EqualFold(taken.String(), name.String())
+		return !w.ignores(older) && (taken == name || isAlike)
+	})
 }
 
 // ignores reports whether replica.tables leaves a table out.
@@ -97,24 +107,32 @@ func (t *replica) notOurs() error {
 	if t.state.Version != 0 {
 		who = fmt.Sprintf("belongs to another pipeline or target (%.200s)", t.state.Owner)
 	}
-	return &BlockedError{Err: fmt.Errorf("the target has a table %s that %s. Drop or rename it, or name it in the target's "+
-		"\"adopt\" (replica.adopt) to have its rows replaced", t.name, who)}
+	remedy, effect := "Drop or rename it", "have its rows replaced"
+	if t.state.Live != nil && t.state.Mode != Mirror {
+		remedy, effect = "Rename it", "take it over. Its past rows stay"
+	}
+	return &BlockedError{Err: fmt.Errorf("the target has a table %s that %s. %s, or name it in the target's "+
+		"\"adopt\" (replica.adopt) to %s", t.name, who, remedy, effect)}
 }
 
 // resume goes on with a table that is ours.
-func (t *replica) resume() error {
+func (t *replica) resume(ctx context.Context) error {
 	if t.state.Mode != t.cfg.Mode {
-		return &BlockedError{Err: fmt.Errorf("it has the mode %s, which can't become %s. Set the mode back, or drop the table",
+		return &BlockedError{Err: fmt.Errorf("it has the mode %s, which can't become %s. Set the mode back, or rename the table",
 			t.state.Mode, t.cfg.Mode)}
 	}
 	t.stored = t.state
-	return t.useShape()
+	if err := t.useShape(); err != nil {
+		return err
+	}
+	return t.audit(ctx)
 }
 
 // begin makes the state that of a table which has yet to be created or adopted.
 func (t *replica) begin(topic string) {
 	former := t.state
 	t.state = state{Version: stateVersion, Owner: t.cfg.Owner, Mode: t.cfg.Mode, Topic: topic, Offset: unknownOffset}
+	t.state.Fidelity = t.fidelity()
 	t.state.needLoad("")
 	if t.exists && former.Version != 0 {
 		t.state.FormerOwners = append(former.FormerOwners, former.Owner)
@@ -148,12 +166,28 @@ func (t *replica) store(ctx context.Context, s state, step Step, run func(contex
 	}
 	step.State, step.IsLoading = State{Revision: t.revision + 1, Data: data}, s.IsLoading
 	if err := run(ctx, &step); err != nil {
-		return err
+		return t.interpret(err)
 	}
 
 	t.stored, t.revision = s, t.revision+1
 	t.noteStatusChange()
 	return nil
+}
+
+// errWaiting is the error of a table that is tried again, and has not failed so far.
+var errWaiting = errors.New("it waits")
+
+// patience is how long a table waits for another.
+const patience = 30 * time.Second
+
+// interpret returns what the error of a step means for this table now.
+func (t *replica) interpret(err error) error {
+	if topic := t.topics[t.state.Topic]; topic != nil && errors.Is(err, ErrPending) {
+		if topic.pendingFrom = cmp.Or(topic.pendingFrom, time.Now()); time.Since(topic.pendingFrom) < patience {
+			return fmt.Errorf("%w: %s", errWaiting, err.Error()) // what the error wraps does not count yet
+		}
+	}
+	return t.unlessMisfit(err)
 }
 
 // showIfSlow shows a step in the status if it has not ended soon. A wait means that the target does not respond. But a step of a
@@ -208,6 +242,36 @@ func (t *replica) change(ctx context.Context, next state, from *shape, run func(
 	}
 	t.state, t.exists, t.layout, t.fitted = next, true, to, nil
 	return nil
+}
+
+// define is like change for a step that defines the columns of next.current(). It makes them compact if they are too wide.
+func (t *replica) define(ctx context.Context, next state, from *shape, run func(context.Context, *Step) error) error {
+	err := t.change(ctx, next, from, run)
+	if !errors.Is(err, ErrTooWide) || next.current().IsCompact || next.IsPrepared {
+		return err
+	}
+	if err := t.rereadRevision(ctx); err != nil {
+		return err
+	}
+
+	if next.Staged != nil {
+		next.Staged = t.compact(next.Staged)
+	} else {
+		next.Live = t.compact(next.Live)
+	}
+	return t.change(ctx, next, from, run)
+}
+
+// rereadRevision is called after a step has failed. If that was Create, it may have stored its state.
+func (t *replica) rereadRevision(ctx context.Context) error {
+	if t.exists {
+		return nil
+	}
+	_, stored, err := t.target.Inspect(ctx, t.name)
+	if err == nil {
+		t.revision = stored.Revision
+	}
+	return err
 }
 
 // guard makes sure that the table is loaded again if the next step is interrupted (I1).
@@ -338,6 +402,7 @@ func (t *replica) countBuffer() {
 }
 
 func (t *replica) countReplaced(c connectapi.Condition) {
+	c.Subject.Topic = t.state.Topic
 	key := conditionKey{c.Code, c.Subject}
 	if t.replaced[key] == nil {
 		t.replaced[key] = &c

@@ -90,7 +90,7 @@ func (s *scanSession) findLayout(ctx context.Context) (*layout, error) {
 		case state.NeedsLoad || state.IsLoading || state.Live == nil || !state.Live.isFor(s.definition):
 			return nil, tablescan.ErrChanged
 		default:
-			return s.newLayout(name, state.Live, false)
+			return t.newLayout(name, state.Live, false)
 		}
 	}
 	return nil, tablescan.ErrMissing

@@ -83,7 +83,7 @@ func (t *replica) alter(ctx context.Context, d *tablestream.Definition) error {
 		next.needLoad(e.whyLoad)
 	}
 	if !slices.Equal(old.keyIDs(old.key()), e.next.keyIDs(e.next.key())) {
-		return t.archive(ctx)
+		return t.archiveForSchemaChange(ctx)
 	}
 
 	if step := (Step{From: old.table(), Table: e.next.table()}); len(step.Alterations()) == 0 {
@@ -94,9 +94,9 @@ func (t *replica) alter(ctx context.Context, d *tablestream.Definition) error {
 		return err
 	}
 
-	err := t.change(ctx, next, old, t.target.Alter)
+	err := t.define(ctx, next, old, t.target.Alter)
 	if errors.Is(err, ErrNeedsLoad) && next.Mode != Mirror {
-		return t.archive(ctx)
+		return t.archiveForSchemaChange(ctx)
 	}
 	return t.unlessLoadIsNeeded(err)
 }
@@ -132,8 +132,13 @@ func (t *replica) rename(ctx context.Context, name Name, next state) error {
 	return t.store(ctx, next, Step{Table: to.Table, From: from.Table}, t.target.Rename)
 }
 
-// archive renames a table whose past rows can't get its new columns or key, and makes way for a new one.
-func (t *replica) archive(ctx context.Context) error {
+// archiveForSchemaChange archives a table whose past rows can't get its new columns or key.
+func (t *replica) archiveForSchemaChange(ctx context.Context) error {
+	return t.archive(ctx, "can't follow a schema change in place")
+}
+
+// archive renames a table with past rows, and makes way for a new one. The reason follows the table's name in a sentence.
+func (t *replica) archive(ctx context.Context, reason string) error {
 	name := t.name
 	for number, isTaken := 1, true; isTaken; number++ {
 		name.Table = t.names.withSuffix(t.name.Table, "_archived_"+strconv.Itoa(number))
@@ -149,22 +154,21 @@ func (t *replica) archive(ctx context.Context) error {
 	if err := t.rename(ctx, name, archived); err != nil {
 		return fmt.Errorf("renaming it to %s: %w", name, err)
 	}
-	t.task.Status.Set(connectapi.Condition{
-		Code:     CodeArchived,
-		Subject:  connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
-		Severity: connectapi.SeverityInfo,
-		Message:  fmt.Sprintf("table %s can't follow a schema change in place. Its past rows are now in %s", t.name, name),
+	t.announce(connectapi.Condition{
+		Code:    CodeArchived,
+		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+		Message: fmt.Sprintf("table %s %s. Its past rows are now in %s", t.name, reason, name),
 	})
 
 	t.exists, t.revision, t.layout, t.fitted = false, 0, nil, nil
-	t.state.Live, t.state.Staged = nil, nil
+	t.state.Live, t.state.Staged, t.state.IsPrepared = nil, nil, false
 	t.state.needLoad("the table has another key, or columns that the target can't alter")
 	t.stored = t.state
 	return nil
 }
 
 // errRenamePending makes a table wait for the records of its former name.
-var errRenamePending = errors.New("it waits for the last changes under its former name")
+var errRenamePending = fmt.Errorf("%w for the last changes under its former name", errWaiting)
 
 // takeOver renames the table of a former name, if it has all changes up to the rename. It is called for the first record after
 // that. Otherwise the table stays, and the new name is loaded.

@@ -18,7 +18,8 @@ type shape struct {
 	Epoch     string        `json:"epoch"`
 	Columns   []shapeColumn `json:"columns"`
 	SourceKey []int         `json:"source_key,omitempty"`
-	LastID    int           `json:"last_id"` // of a column
+	LastID    int           `json:"last_id"`           // of a column
+	IsCompact bool          `json:"compact,omitempty"` // see ErrTooWide
 }
 
 type shapeColumn struct {
@@ -129,7 +130,7 @@ func (w *writer) evolve(old *shape, d *tablestream.Definition) evolution {
 	if old == nil {
 		old = &shape{Epoch: d.Epoch}
 	}
-	e := evolution{next: &shape{Epoch: d.Epoch, SourceKey: d.Key, LastID: old.LastID}}
+	e := evolution{next: &shape{Epoch: d.Epoch, SourceKey: d.Key, LastID: old.LastID, IsCompact: old.IsCompact}}
 	if old.Epoch != d.Epoch {
 		e.needLoad("the source's table was replaced or rewritten, or its rule was edited")
 	}
@@ -213,9 +214,22 @@ func (w *writer) addColumn(s *shape, c shapeColumn) {
 		c.ID = s.LastID
 	}
 	if c.Native == "" {
-		c.Native, _ = w.target.ColumnType(c.column())
+		column := c.column()
+		column.IsCompact = s.IsCompact
+		c.Native, _ = w.target.ColumnType(column)
 	}
 	s.Columns = append(s.Columns, c)
+}
+
+// compact returns a shape whose columns have the smallest types.
+func (w *writer) compact(wide *shape) *shape {
+	compact := *wide
+	compact.Columns, compact.IsCompact = nil, true
+	for _, c := range wide.Columns {
+		c.Native = ""
+		w.addColumn(&compact, c)
+	}
+	return &compact
 }
 
 // holdsAllOf reports whether each value of one type is the same value in a wider one.

@@ -59,7 +59,7 @@ func (t *replica) spoolRows(ctx context.Context) (isFull bool, err error) {
 		t.spools++
 	}
 
-	if err := t.drainIntoSpool(ctx); table.IsRejection(err) {
+	if err := t.drainIntoSpool(ctx); table.IsRejection(err) || errors.Is(err, ErrNeedsLoad) {
 		t.giveUpRows(err)
 		return true, nil
 	} else if err != nil {
@@ -81,8 +81,8 @@ func (t *replica) drainIntoSpool(ctx context.Context) error {
 	if len(batches) == 0 || err != nil {
 		return err
 	}
-	if err := b.spool.Add(ctx, batches[0]); table.IsRejection(err) {
-		return err
+	if err := b.spool.Add(ctx, batches[0]); table.IsRejection(err) || errors.Is(err, ErrPending) {
+		return t.interpret(err)
 	} else if err != nil {
 		return errors.New(err.Error())
 	}

@@ -17,6 +17,9 @@ type state struct {
 	FormerOwners []string `json:"former_owners,omitempty"` // from which it was adopted
 	Mode         string   `json:"mode"`
 
+	IsPrepared bool   `json:"prepared,omitempty"` // see Table.IsPrepared
+	Fidelity   string `json:"fidelity,omitempty"` // see Auditor
+
 	Topic    string               `json:"topic"`
 	History  string               `json:"history,omitempty"`
 	Offset   int64                `json:"offset"` // of the next record

@@ -69,7 +69,7 @@ func TestTheStateOfVersion1(t *testing.T) {
 		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
 	}
 
-	l, err := w.newLayout(Name{Table: "t"}, got.Live, false)
+	l, err := (&replica{writer: w}).newLayout(Name{Table: "t"}, got.Live, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,12 @@ import (
 // CodeArchived is that of the condition which names the table that has the past rows of another.
 const CodeArchived = "table-archived"
 
+// CodeContinued is that of the condition which says that an adopted table keeps its past rows.
+const CodeContinued = "table-continued"
+
+// CodeCorrected is that of the condition which says that a table is resynced after an upgrade, see [Auditor].
+const CodeCorrected = "table-corrected"
+
 const (
 	rowsMetric     = "replica_rows"
 	deletesMetric  = "replica_deletes"
@@ -32,6 +38,36 @@ func Metrics() []connectapi.Metric {
 type conditionKey struct {
 	code    string
 	subject connectapi.Subject
+}
+
+// announcement is a condition that needs no action, and is a warning for a while.
+type announcement struct {
+	condition connectapi.Condition
+	endsAt    time.Time
+}
+
+// announce tells the user what has happened to a table. Commands only print warnings, so the condition is one at first.
+func (w *writer) announce(c connectapi.Condition) {
+	const duration = time.Minute
+	c.Severity = connectapi.SeverityWarning
+	w.task.Status.Set(c)
+
+	isSame := func(a announcement) bool { return a.condition.Code == c.Code && a.condition.Subject == c.Subject }
+	w.announcements = slices.DeleteFunc(w.announcements, isSame)
+	w.announcements = append(w.announcements, announcement{c, time.Now().Add(duration)})
+}
+
+// endAnnouncements turns the warnings that have lasted long enough into information.
+func (w *writer) endAnnouncements() {
+	for ; len(w.announcements) > 0; w.announcements = w.announcements[1:] {
+		a := w.announcements[0]
+		if time.Now().Before(a.endsAt) {
+			w.task.FlushAt(a.endsAt)
+			return
+		}
+		a.condition.Severity = connectapi.SeverityInfo
+		w.task.Status.Set(a.condition)
+	}
 }
 
 // noteStatusChange has the tables reported soon.
@@ -55,6 +91,7 @@ func (w *writer) report() {
 		w.task.Status.Add(*c)
 	}
 	clear(w.replaced)
+	w.endAnnouncements()
 	w.task.Meter.Set(bufferedMetric, float64(w.bufferedBytes))
 	if !w.hasFreshStatus {
 		return
@@ -80,7 +117,7 @@ func (t *topic) status(name string) connectapi.TableStatus {
 	approval, isUnapproved := errors.AsType[approvalError](t.failure)
 	_, isBlocked := errors.AsType[*BlockedError](t.failure)
 	switch {
-	case t.failure == nil, errors.Is(t.failure, ErrConflict), errors.Is(t.failure, errRenamePending):
+	case t.failure == nil, errors.Is(t.failure, ErrConflict), errors.Is(t.failure, errWaiting):
 		return status
 	case isUnapproved:
 		status.State, status.Approval = connectapi.TablePaused, approval.approval

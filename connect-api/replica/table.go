@@ -30,6 +30,8 @@ type Column struct {
 	Type   *table.Type
 	Role   Role
 	IsKey  bool // its values are never null. The target must tell them apart by their bytes, whatever their case
+
+	IsCompact bool // it needs the smallest type that holds its values, see [ErrTooWide]
 }
 
 // Table describes a replica. It must not be changed. A target may keep what it derives from one, by its pointer, for the last
@@ -40,6 +42,9 @@ type Table struct {
 	Key      []int              // indexes of Columns, in the order of the source's key; never empty
 	Schema   *connectapi.Schema // that of a [Batch] with all columns
 	IsStaged bool               // it is the staging table of that name
+
+	// IsPrepared says that a user has created the table, see [Adopter]. Its columns may have other types than their Native.
+	IsPrepared bool
 }
 
 // ColumnWith returns the column with a role, or nil.

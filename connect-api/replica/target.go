@@ -22,6 +22,8 @@ type Name = tablestream.Name
 //	connectapi.Retry   the system is away or busy. The call is repeated, or the table is inspected again
 //	ErrConflict        the stored State is not the one before that of the step. Nothing was changed
 //	ErrNeedsLoad       the step can't be done in place, or the table was dropped or altered by somebody else
+//	ErrTooWide         Create, Stage or Alter can't define so many columns. The step is repeated with compact ones
+//	ErrPending         the obstacle may go by itself. The table waits for a while, and then the rest of the error counts
 //	table.Reject       the system refuses a row, or in Create and Stage a definition. The table fails, and is loaded again with backoff
 //	*BlockedError      a user has to remove an obstacle. The table pauses, and the step is tried again with backoff
 //
@@ -75,6 +77,12 @@ type Target interface {
 	Close(ctx context.Context) error
 }
 
+// CaseFolder is a [Target] in which the names of two tables may collide if they differ only in case.
+type CaseFolder interface {
+	// FoldsTableNames reports whether they do. It is called after Inspect.
+	FoldsTableNames() bool
+}
+
 // Traits say what a target can do, and what suits it.
 type Traits struct {
 	MaxNameBytes int  // of tables and columns; 0: there is no limit
@@ -109,7 +117,7 @@ type State struct {
 // Step is one change of a table.
 type Step struct {
 	Table *Table // as it is after the step; for Stage, the staging table
-	From  *Table // as it is before Swap, Alter and Rename
+	From  *Table // as it is before Swap, Alter and Rename, and before Stage if it is prepared
 
 	IsLoading bool // more rows of a load follow. A target may favor speed until a step without it
 
@@ -122,6 +130,8 @@ type Step struct {
 var (
 	ErrConflict  = errors.New("another task has written the table")
 	ErrNeedsLoad = errors.New("the table can't be changed in place")
+	ErrTooWide   = errors.New("the table is too wide")
+	ErrPending   = errors.New("the table can't be written yet")
 )
 
 // BlockedError says that something of the user's is in the way of a step, such as a view. It names that.

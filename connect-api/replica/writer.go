@@ -47,6 +47,7 @@ type writer struct {
 	turn *sync.Mutex // while several goroutines flush, each holds it except during Target.Write; else nil
 
 	replaced       map[conditionKey]*connectapi.Condition // since the last report
+	announcements  []announcement                         // the oldest is first
 	hasFreshStatus bool
 	reportedAt     time.Time
 	checkAt        time.Time // see Traits.CheckInterval
@@ -63,6 +64,9 @@ type topic struct {
 	failure   error // until the table has got past failedAt
 	failedAt  int64
 	waitsFrom time.Time // for its former name
+
+	pendingFrom time.Time // of the first ErrPending since the table last got past its failure
+	loadBeganAt time.Time // zero if no load has begun in this task
 }
 
 // Write takes a record.
@@ -117,7 +121,6 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 }
 
 func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r *tablestream.Record) (err error) {
-	const renamePatience = 30 * time.Second
 	d := r.Definition
 	if t.replica == nil {
 		if t.replica, err = w.open(ctx, origin.Topic, d); err != nil {
@@ -129,7 +132,7 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 
 	if origin.Offset == 0 && d.FormerTopic != "" && !t.replica.exists && t.replica.state.Offset == unknownOffset {
 		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
-		if err := t.replica.takeOver(ctx, origin, d, time.Since(t.waitsFrom) < renamePatience); err != nil {
+		if err := t.replica.takeOver(ctx, origin, d, time.Since(t.waitsFrom) < patience); err != nil {
 			t.replica = nil // the table may have got its new name all the same
 			return err
 		}
@@ -186,7 +189,7 @@ func (w *writer) flush(ctx context.Context, t *topic) error {
 		t.hold = nil
 	}
 	if t.failure != nil && t.last >= t.failedAt {
-		t.failure = nil
+		t.failure, t.pendingFrom = nil, time.Time{}
 		w.noteStatusChange()
 	}
 	return nil

@@ -1,0 +1,127 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Adopter is a [Target] in which users can prepare a table with types and constraints of their own. It must keep those in each step
+// of a table with [Table.IsPrepared], and return a [BlockedError] if they do not fit. Stage then also gets the table in Step.From.
+type Adopter interface {
+	// Survey describes a table that exists, and is about to be adopted.
+	Survey(ctx context.Context, name Name) (Survey, error)
+}
+
+// Survey describes a table that a user may have prepared.
+type Survey struct {
+	Columns []string
+	HasRows bool
+}
+
+// has reports whether the table has a column, in any case.
+func (s Survey) has(column string) bool {
+	return slices.ContainsFunc(s.Columns, func(name string) bool { return strings.EqualFold(name, column) })
+}
+
+// hasPastRows reports whether the table has rows, and the columns of a history or of the mode soft_delete.
+func (s Survey) hasPastRows() bool {
+	hasRoles := func(a, b Role) bool { return s.has("_"+string(a)) && s.has("_"+string(b)) }
+	return s.HasRows && (hasRoles(RoleOp, RoleID) || hasRoles(RoleDeleted, RoleGeneration))
+}
+
+// adopt makes a table ours that exists. Past rows exist nowhere else (I6), so a table that has some is continued in the same
+// mode, and archived in another.
+func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Definition) error {
+	former := t.state
+	t.begin(topic)
+
+	switch {
+	case former.Live == nil:
+		return t.survey(ctx, d)
+	case former.Mode == Mirror && (former.IsPrepared || t.isAltered(ctx, former.Live)):
+		return t.survey(ctx, d)
+	case former.Mode == Mirror:
+		return nil
+	}
+
+	// The ids of columns mean nothing in another pipeline. Without an epoch, the columns are matched by their names.
+	live := *former.Live
+	live.Epoch = ""
+	t.state.Live, t.state.LastID, t.state.IsPrepared = &live, former.LastID, former.IsPrepared
+	if former.Mode != t.cfg.Mode {
+		t.state.Mode = former.Mode
+		err := t.archive(ctx, fmt.Sprintf("was adopted in the mode %s, and had the mode %s", t.cfg.Mode, former.Mode))
+		t.begin(topic)
+		return err
+	}
+
+	t.stored = t.state
+	t.announce(connectapi.Condition{
+		Code:    CodeContinued,
+		Subject: connectapi.Subject{Topic: topic, Table: t.name.String()},
+		Message: fmt.Sprintf("table %s was adopted with its past rows, which stay. It lacks the changes that no pipeline "+
+			"has read, and is resynced", t.name),
+	})
+	return t.useShape()
+}
+
+// isAltered reports whether the table no longer has the columns that a pipeline has given it, as when a user has created it again.
+func (t *replica) isAltered(ctx context.Context, s *shape) bool {
+	scanner, canScan := t.target.(Scanner)
+	l, err := t.newLayout(t.name, s, false)
+	return canScan && err == nil && errors.Is(scanner.CheckColumns(ctx, l.Table, l.Columns), tablescan.ErrAltered)
+}
+
+// survey finds out whether a user has prepared the table for a definition. A table that has none of its columns only has
+// the same name, and is replaced.
+func (t *replica) survey(ctx context.Context, d *tablestream.Definition) error {
+	adopter, isAdopter := t.target.(Adopter)
+	if !isAdopter {
+		return nil
+	}
+	found, err := adopter.Survey(ctx, t.name)
+	if err != nil {
+		return err
+	}
+	if found.hasPastRows() {
+		return &BlockedError{Err: fmt.Errorf("table %s has the past rows of a pipeline, but not its state, so adopting it would "+
+			"erase them. Rename the table", t.name)}
+	}
+
+	isShared := func(c shapeColumn) bool { return found.has(c.Name) }
+	t.state.IsPrepared = slices.ContainsFunc(t.evolve(nil, d).next.sourceColumns(), isShared)
+	t.stored = t.state
+	return nil
+}
+
+// misfitPause is how long after the start of its load a mirror waits for a user to alter a prepared table that refuses a row.
+const misfitPause = 10 * time.Minute
+
+// unlessMisfit returns the error of a step, unless a prepared table has refused a row.
+//
+// The user can alter the table, or correct the row in the source. The table pauses, and tries the row again, which serves the
+// first remedy. Only a load gets past the row after the second. So a mirror is loaded again, unless its last load is recent.
+func (t *replica) unlessMisfit(err error) error {
+	if !t.state.IsPrepared || !table.IsRejection(err) {
+		return err
+	}
+
+	// The text is not wrapped, since the error must no longer count as a rejection.
+	text := "a row does not fit the types or constraints that the table was prepared with: " + err.Error()
+	if t.state.Mode != Mirror {
+		return &BlockedError{Err: errors.New(text + ". Alter the table so that it holds the row")}
+	}
+	if topic := t.topics[t.state.Topic]; topic == nil || time.Since(topic.loadBeganAt) > misfitPause {
+		return fmt.Errorf("%w: %s", ErrNeedsLoad, text)
+	}
+	return &BlockedError{Err: errors.New(text + ". Alter the table so that it holds the row, or correct the row in the source")}
+}

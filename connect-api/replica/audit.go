@@ -1,0 +1,53 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Auditor is a [Target] that stores some values better than an earlier release did, or than it did on an older server. A table is
+// audited once after such a change, and only resynced if it has such values.
+type Auditor interface {
+	// Fidelity names how well values are stored now. It is called after Inspect, and stored with each table.
+	Fidelity() string
+
+	// Audit looks for wrong values in a table that was written with another fidelity, which is empty if none was stored. It returns
+	// what it has found, as in "column born has dates that were replaced", or "".
+	Audit(ctx context.Context, t *Table, fidelity string) (finding string, err error)
+}
+
+// fidelity returns that of the target, or "".
+func (w *writer) fidelity() string {
+	if auditor, isAuditor := w.target.(Auditor); isAuditor {
+		return auditor.Fidelity()
+	}
+	return ""
+}
+
+// audit makes a table wait for a load if it has values that would be stored better now.
+func (t *replica) audit(ctx context.Context) error {
+	auditor, isAuditor := t.target.(Auditor)
+	if !isAuditor || t.layout == nil || t.state.Fidelity == auditor.Fidelity() || t.state.IsDropped {
+		return nil
+	}
+
+	var finding string
+	if isRebuilt := t.state.NeedsLoad && t.state.Mode == Mirror; !isRebuilt {
+		var err error
+		if finding, err = auditor.Audit(ctx, t.layout.Table, t.state.Fidelity); err != nil {
+			return fmt.Errorf("looking for values that an earlier release has replaced: %w", err)
+		}
+	}
+
+	if t.state.Fidelity = auditor.Fidelity(); finding != "" {
+		t.state.needLoad("after an upgrade, the target holds more values: " + finding)
+		t.announce(connectapi.Condition{
+			Code:    CodeCorrected,
+			Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+			Message: fmt.Sprintf("table %s is resynced after an upgrade, since %s", t.name, finding),
+		})
+	}
+	return nil
+}
