@@ -40,3 +40,14 @@ func TestTableWhoseNameConfluentsSinkHasCutIsFound(t *testing.T) {
 	db.expect("SELECT v FROM "+old[:63], "old")
 	db.expect("SELECT v FROM "+withHash(fresh, 54), "fresh")
 }
+
+func TestATableNamedExcludedTakesUpserts(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		r := db.start(keepsCopy + "table.name.format=excluded")
+
+		r.write(row(1, "old"))
+		r.write(row(1, "new"))
+
+		db.expect("SELECT v FROM excluded", "new")
+	}, sqldb.PostgreSQL, sqldb.SQLite)
+}

@@ -1,7 +1,9 @@
 package sink
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -30,10 +32,13 @@ type replicaTarget struct {
 	batch  *batches.Batch     // only encodes and writes rows
 	values []connectapi.Value // of the current row
 
-	spools    int // that are open
-	layouts   map[sqldb.TableName]*replicaLayouts
-	hasKey    map[sqldb.TableName]bool // see ensureKey
-	collation string                   // see KeyCollation; empty until it is needed
+	spools  int // that are open
+	layouts map[sqldb.TableName]*replicaLayouts
+	hasKey  map[sqldb.TableName]bool // see ensureKey
+	server  mySQLServer
+
+	// spellings has the names under which states are stored, where they differ in case from those that were inspected.
+	spellings map[replica.Name]string
 }
 
 func newReplicaTarget(cfg Config) (*replicaTarget, error) {
@@ -51,7 +56,7 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 	batch := batches.New(db, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})
 	return &replicaTarget{
 		db: db, user: cfg.User, batch: batch,
-		layouts: map[sqldb.TableName]*replicaLayouts{}, hasKey: map[sqldb.TableName]bool{},
+		layouts: map[sqldb.TableName]*replicaLayouts{}, hasKey: map[sqldb.TableName]bool{}, spellings: map[replica.Name]string{},
 	}, nil
 }
 
@@ -85,8 +90,12 @@ func (r *replicaTarget) TableName(source replica.Name) replica.Name {
 
 var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 
+// reservedInMySQL are the columns that InnoDB and the sink keep for themselves, in lower case.
+var reservedInMySQL = []string{"db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id", keyHashColumn}
+
 func (r *replicaTarget) ColumnName(source string) string {
-	if r.db.Dialect == sqldb.PostgreSQL && slices.Contains(systemColumns, source) {
+	d := r.db.Dialect
+	if d == sqldb.PostgreSQL && slices.Contains(systemColumns, source) || d.IsMySQL() && slices.Contains(reservedInMySQL, strings.ToLower(source)) {
 		return source + "_"
 	}
 	return r.allowedName(source)
@@ -115,7 +124,17 @@ func (r *replicaTarget) ColumnType(c replica.Column) (string, table.Limits) {
 	case c.Role == replica.RoleHash && d.IsMySQL():
 		return "CHAR(32) CHARACTER SET ascii", table.Limits{}
 	}
-	return cells.ReplicaType(d, c.Type, c.IsKey), cells.ReplicaLimits(d)
+
+	if r.server.isMariaDB {
+		d = sqldb.MariaDB
+	}
+	native := cells.ReplicaType(d, c.Type, c.IsKey)
+	if c.IsCompact && native != cells.KeyText && native != cells.KeyBytes {
+		native = cmp.Or(cells.CompactType(c.Type), native)
+	}
+	limits := cells.ReplicaLimits(d, c.Type, native)
+	limits.MisreadsJSONNumbers = limits.RoundsJSONNumbers && r.server.misreadsNumbers
+	return native, limits
 }
 
 // ownPrefix begins the names of the tables and indexes that the sink needs for itself.
@@ -146,11 +165,21 @@ func (r *replicaTarget) quoted(t *replica.Table) string {
 
 // inTransaction runs a step, and says what its error means.
 func (r *replicaTarget) inTransaction(ctx context.Context, run func(*batches.Transaction) error) error {
-	tx, err := r.begin(ctx)
+	conn, err := r.db.Conn(ctx)
 	if err != nil {
 		return r.explain(err)
 	}
-	defer release(tx)
+	defer func() { _ = conn.Close() }()
+	return r.transact(ctx, conn, run)
+}
+
+// transact is like inTransaction with a connection that the caller closes.
+func (r *replicaTarget) transact(ctx context.Context, conn *sql.Conn, run func(*batches.Transaction) error) error {
+	tx, err := r.beginOn(ctx, conn)
+	if err != nil {
+		return r.explain(err)
+	}
+	defer func() { _ = tx.Rollback() }()
 
 	if err = run(tx); err == nil {
 		err = tx.Commit()
@@ -164,9 +193,16 @@ func (r *replicaTarget) begin(ctx context.Context) (*batches.Transaction, error)
 	if err != nil {
 		return nil, err
 	}
+	tx, err := r.beginOn(ctx, conn)
+	if err != nil {
+		_ = conn.Close()
+	}
+	return tx, err
+}
+
+func (r *replicaTarget) beginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transaction, err error) {
 	tx := &batches.Transaction{Conn: conn}
 	if tx.Tx, err = conn.BeginTx(ctx, nil); err != nil {
-		_ = conn.Close()
 		return nil, err
 	}
 
@@ -178,7 +214,7 @@ func (r *replicaTarget) begin(ctx context.Context) (*batches.Transaction, error)
 		_, err = tx.ExecContext(ctx, "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5")
 	}
 	if err != nil {
-		release(tx)
+		_ = tx.Rollback()
 		return nil, err
 	}
 	return tx, nil
@@ -195,6 +231,9 @@ func (r *replicaTarget) explain(err error) error {
 		return nil
 	}
 	clear(r.layouts)
+	if explained := explainForeignKey(err); explained != nil {
+		return explained
+	}
 
 	const dependentObjects, notSupported = "2BP01", "0A000"
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code == dependentObjects || e.Code == notSupported && e.Detail != "") {

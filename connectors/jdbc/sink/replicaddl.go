@@ -3,42 +3,26 @@ package sink
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/go-sql-driver/mysql"
+
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
-	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
-// readCollation is called before a transaction that defines columns.
-func (r *replicaTarget) readCollation(ctx context.Context) (err error) {
-	if r.collation == "" {
-		r.collation, err = catalog.KeyCollation(ctx, r.db)
-	}
-	return r.explain(err)
-}
-
 // defineColumn returns the name and the type of a column.
 func (r *replicaTarget) defineColumn(t *replica.Table, c *replica.Column) string {
-	const maxMySQLKeyBytes, maxFixedBytes, bytesPerCharacter = 3072, 32, 4
 	declaration := c.Native
-	if c.Native == cells.KeyText || c.Native == cells.KeyBytes {
-		room, sharers := maxMySQLKeyBytes, 0
-		for _, i := range t.Key {
-			if native := t.Columns[i].Native; native == cells.KeyText || native == cells.KeyBytes {
-				sharers++
-			} else {
-				room -= maxFixedBytes
-			}
-		}
-
-		declaration = fmt.Sprintf("%s(%d)", c.Native, room/sharers)
-		if c.Native == cells.KeyText {
-			declaration = fmt.Sprintf("%s(%d) %s COLLATE %s", c.Native, room/sharers/bytesPerCharacter, cells.KeyCharacterSet, r.collation)
+	if r.db.Dialect.IsMySQL() && hasVariableLength(*c) {
+		if declaration += fmt.Sprintf("(%d)", keyLength(t, c)); c.Native == cells.KeyText {
+			declaration += " " + cells.KeyCharacterSet + " COLLATE " + r.server.collation
 		}
 	}
 
@@ -58,11 +42,16 @@ func (r *replicaTarget) primaryKey(t *replica.Table) string {
 
 // createTable returns the statements that create a table with its index.
 func (r *replicaTarget) createTable(t *replica.Table) []string {
+	define, key := r.defineColumn, []string{r.primaryKey(t)}
+	if r.db.Dialect.IsMySQL() && len(t.Key) > maxMySQLKeyColumns {
+		define, key = r.defineUnlimited, r.hashedKey(t)
+	}
+
 	var parts []string
 	for i := range t.Columns {
-		parts = append(parts, r.defineColumn(t, &t.Columns[i]))
+		parts = append(parts, define(t, &t.Columns[i]))
 	}
-	parts = append(parts, r.primaryKey(t))
+	parts = append(parts, key...)
 
 	hash, options := t.ColumnWith(replica.RoleHash), ""
 	if r.db.Dialect.IsMySQL() {
@@ -81,11 +70,56 @@ func (r *replicaTarget) createTable(t *replica.Table) []string {
 // createHashIndex returns a statement for PostgreSQL or SQLite, whose indexes need names that no other in the namespace has.
 func (r *replicaTarget) createHashIndex(t *replica.Table) string {
 	column := r.db.Dialect.Quote(t.ColumnWith(replica.RoleHash).Name)
-	return "CREATE INDEX " + ownPrefix + strings.ToLower(rand.Text()) + " ON " + r.quoted(t) + " (" + column + ")"
+	return "CREATE INDEX " + newIndexName() + " ON " + r.quoted(t) + " (" + column + ")"
+}
+
+func newIndexName() string { return ownPrefix + strings.ToLower(rand.Text()) }
+
+// allowingWidth runs statements that define a table, and says what to do if MySQL finds that too wide.
+//
+// InnoDB refuses a table whose largest possible row does not fit into half a page. If even compact types are too wide, the check is
+// turned off, which leaves that of each row. MySQL allows that only with a privilege.
+func (r *replicaTarget) allowingWidth(ctx context.Context, tx *batches.Transaction, t *replica.Table, run func() error) error {
+	const tooManyColumns, rowTooLarge, tooManyFields = 1117, 1118, 1005
+	isCompact := t.Columns[0].IsCompact
+	if r.db.Dialect.IsMySQL() && (isCompact || t.IsPrepared) {
+		if restore, err := turnOff(ctx, tx, "innodb_strict_mode"); err == nil {
+			defer restore()
+		}
+	}
+
+	err := run()
+	switch e, isOfMySQL := errors.AsType[*mysql.MySQLError](err); {
+	case !isOfMySQL || table.IsRejection(err):
+	case e.Number == rowTooLarge && !isCompact && !t.IsPrepared:
+		return fmt.Errorf("%w: %w", replica.ErrTooWide, err)
+	case e.Number == rowTooLarge:
+		return table.Reject(fmt.Errorf("its %d columns are too wide for InnoDB's check of the largest possible row. Run GRANT "+
+			"SESSION_VARIABLES_ADMIN ON *.* TO %s so that only real rows are checked, or exclude columns in its rule",
+			len(t.Columns), r.db.Dialect.Quote(r.user)))
+	case e.Number == tooManyColumns, e.Number == tooManyFields && strings.Contains(e.Message, "errno: 185"):
+		return table.Reject(fmt.Errorf("it has %d columns, and InnoDB allows 1,017. Exclude columns in its rule", len(t.Columns)))
+	}
+	return err
+}
+
+// freeName renames the index of a replica's primary key in PostgreSQL if it has the name that a table needs, such as orders_pkey.
+func (r *replicaTarget) freeName(ctx context.Context, tx *batches.Transaction, name replica.Name) error {
+	if r.db.Dialect != sqldb.PostgreSQL {
+		return nil
+	}
+
+	quoted := r.db.Dialect.QuoteTable(r.sqlName(name))
+	indexes, err := sqldb.Texts(ctx, tx, "SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid WHERE indexrelid = to_regclass($1) "+
+		"AND indisprimary AND relname IN (SELECT name FROM "+r.states(name)+" WHERE state NOT LIKE '%\"prepared\":true%')", quoted)
+	if err != nil || len(indexes) == 0 {
+		return err
+	}
+	return tx.ExecAll(ctx, "ALTER INDEX "+quoted+" RENAME TO "+newIndexName())
 }
 
 func (r *replicaTarget) Create(ctx context.Context, s *replica.Step) error {
-	if err := r.readCollation(ctx); err != nil {
+	if err := r.readServer(ctx); err != nil {
 		return err
 	}
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
@@ -95,28 +129,44 @@ func (r *replicaTarget) Create(ctx context.Context, s *replica.Step) error {
 		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
 			return err
 		}
-		return tx.ExecAll(ctx, r.createTable(s.Table)...)
+		if err := r.freeName(ctx, tx, s.Table.Name); err != nil {
+			return err
+		}
+		return r.allowingWidth(ctx, tx, s.Table, func() error { return tx.ExecAll(ctx, r.createTable(s.Table)...) })
 	})
 }
 
 func (r *replicaTarget) Stage(ctx context.Context, s *replica.Step) error {
-	if err := r.readCollation(ctx); err != nil {
+	if err := r.readServer(ctx); err != nil {
 		return err
 	}
 	return r.define(ctx, s, func(tx *batches.Transaction) error {
-		return tx.ExecAll(ctx, slices.Insert(r.createTable(s.Table), 0, "DROP TABLE IF EXISTS "+r.quoted(s.Table))...)
+		staged := s.Table
+		if staged.IsPrepared {
+			f, err := r.fit(ctx, tx, s)
+			if err != nil {
+				return err
+			}
+			if staged, err = f.stagingTable(ctx, tx); err != nil {
+				return err
+			}
+		}
+		return tx.ExecAll(ctx, slices.Insert(r.createTable(staged), 0, "DROP TABLE IF EXISTS "+r.quoted(s.Table))...)
 	})
 }
 
 func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
-	if err := r.readCollation(ctx); err != nil {
+	if err := r.readServer(ctx); err != nil {
 		return err
 	}
 
 	d, alterations := r.db.Dialect, s.Alterations()
 	return r.define(ctx, s, func(tx *batches.Transaction) error {
-		if d.IsMySQL() {
-			return tx.ExecAll(ctx, r.alterMySQL(s.Table, alterations))
+		switch {
+		case s.Table.IsPrepared:
+			return r.alterPrepared(ctx, tx, s)
+		case d.IsMySQL():
+			return r.alterInMySQL(ctx, tx, s.Table, alterations)
 		}
 
 		alter := "ALTER TABLE " + r.quoted(s.Table) + " "
@@ -136,6 +186,29 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 		}
 		return tx.ExecAll(ctx, slices.Concat(drops, r.renameColumns(s.Table, alterations), others)...)
 	})
+}
+
+func (r *replicaTarget) alterInMySQL(ctx context.Context, tx *batches.Transaction, t *replica.Table, alterations []replica.Alteration) error {
+	if slices.ContainsFunc(alterations, func(a replica.Alteration) bool { return a.From != nil && a.From.IsKey }) {
+		if present, err := r.describe(ctx, tx, r.nameOf(t)); err != nil {
+			return err
+		} else if present.Columns[keyHashColumn] != nil {
+			return fmt.Errorf("%w: the hash of its key depends on the altered column", replica.ErrNeedsLoad)
+		}
+	}
+
+	err := tx.ExecAll(ctx, r.alterMySQL(t, alterations))
+	if t.Columns[0].IsCompact && isBadValue(err) { // older rows may not fit a compact type
+		return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
+	}
+	return err
+}
+
+// isBadValue reports whether a value does not fit its column. MySQL has the same class for a table that is too wide.
+func isBadValue(err error) bool {
+	const rowTooLarge = 1118
+	e, isOfMySQL := errors.AsType[*mysql.MySQLError](err)
+	return sqldb.Classify(err) == sqldb.BadValue && (!isOfMySQL || e.Number != rowTooLarge)
 }
 
 // alterMySQL returns one statement for all alterations, in which columns may swap their names.
@@ -188,6 +261,7 @@ func (r *replicaTarget) Rename(ctx context.Context, s *replica.Step) error {
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		for _, step := range []func() error{
 			func() error { return r.prepareNamespace(ctx, tx, to) },
+			func() error { return r.freeName(ctx, tx, to) },
 			func() error { return r.checkRevision(ctx, tx, from, s.State) },
 			func() error { return r.deleteState(ctx, tx, to) },
 			func() error { return r.insertState(ctx, tx, to, s.State) },

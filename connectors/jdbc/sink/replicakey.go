@@ -18,7 +18,7 @@ import (
 // postponeKey drops the primary key of an empty table in PostgreSQL.
 func (r *replicaTarget) postponeKey(ctx context.Context, t *replica.Table) error {
 	const query = "SELECT conname FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p' AND pg_relation_size(conrelid) = 0"
-	if r.db.Dialect != sqldb.PostgreSQL || t.IsStaged { // a swap reads the key of the staging table
+	if r.db.Dialect != sqldb.PostgreSQL || t.IsStaged || t.IsPrepared { // a swap reads the key of the staging table
 		return nil
 	}
 
@@ -37,7 +37,7 @@ func (r *replicaTarget) ensureKey(ctx context.Context, t *replica.Table) error {
 	const query = `SELECT relname FROM pg_class c WHERE oid = to_regclass($1) AND relkind = 'r'
 		AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p')`
 	name := r.nameOf(t)
-	if r.db.Dialect != sqldb.PostgreSQL || r.hasKey[name] {
+	if r.db.Dialect != sqldb.PostgreSQL || r.hasKey[name] || t.IsPrepared {
 		return nil
 	}
 

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -39,6 +40,17 @@ func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, all []*repli
 		}
 	}
 
+	err := r.write(ctx, s, all)
+	if !r.isKeyTooLong(s.Table, err) {
+		return err
+	}
+	if isAltered, hashErr := r.hashKey(ctx, s.Table); !isAltered {
+		return cmp.Or(hashErr, err)
+	}
+	return r.write(ctx, s, all)
+}
+
+func (r *replicaTarget) write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
 			return err
@@ -68,7 +80,7 @@ func (r *replicaTarget) layoutOf(ctx context.Context, tx *batches.Transaction, t
 	name := r.nameOf(t)
 	known := r.layouts[name]
 	if known == nil || known.of != t || len(known.bySchema) > maxLayouts {
-		target, err := r.describe(ctx, tx, name)
+		target, err := r.describeForRows(ctx, tx, t)
 		if err != nil {
 			return nil, err
 		}
@@ -100,12 +112,30 @@ func (r *replicaTarget) newLayout(target *catalog.Table, b *replica.Batch) (*bat
 	var encoders []*cells.Encoder
 	for _, f := range slices.Concat(key, others) {
 		c := target.Columns[f.Name]
-		if c == nil {
-			return nil, fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, f.Name)
+		if similar := target.Description.Column(f.Name); c == nil && similar != nil && target.Columns[similar.Name].IsPrepared {
+			c = target.Columns[similar.Name]
 		}
-		encoders = append(encoders, cells.NewEncoder(r.db, f, c))
+
+		switch {
+		case c == nil:
+			return nil, fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, f.Name)
+		case !c.IsGenerated || !c.IsPrepared:
+			encoders = append(encoders, cells.NewEncoder(r.db, f, c))
+		}
 	}
 	return new(batches.NewLayout(target, encoders, len(key))), nil
+}
+
+// describeForRows describes the table that the rows of a replica are written to.
+func (r *replicaTarget) describeForRows(ctx context.Context, tx *batches.Transaction, t *replica.Table) (*catalog.Table, error) {
+	target, err := r.describe(ctx, tx, r.nameOf(t))
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range target.Columns {
+		c.IsPrepared = t.IsPrepared
+	}
+	return target, nil
 }
 
 func (r *replicaTarget) describe(ctx context.Context, tx *batches.Transaction, name sqldb.TableName) (*catalog.Table, error) {
@@ -131,6 +161,10 @@ func (r *replicaTarget) describe(ctx context.Context, tx *batches.Transaction, n
 func (r *replicaTarget) encodeSome(into *batches.Batch, l *batches.Layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
 	into.Reset()
 	statement := statements.Statement{Verb: replicaVerbs[b.Op], Shape: l.Shape}
+	if b.Op == replica.Patch && l.Shape.Columns[0].IsPrepared { // an upsert would be refused for the columns that allow no null
+		statement.Verb = statements.Patch
+	}
+
 	for ; len(rows) > 0 && !into.IsFull(); rows = rows[1:] {
 		var err error
 		if r.values, err = appendValues(r.values[:0], connectapi.NewValue(b.Schema, rows[0]), true); err != nil {
@@ -156,7 +190,13 @@ func runBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) er
 			}
 		}
 
-		if _, err := b.Run(ctx, tx, first.Statement, changes[:alike]); err != nil {
+		var err error
+		if first.Verb == statements.Patch {
+			err = b.Patch(ctx, tx, first.Shape, changes[:alike])
+		} else {
+			_, err = b.Run(ctx, tx, first.Statement, changes[:alike])
+		}
+		if err != nil {
 			return err
 		}
 		changes = changes[alike:]
@@ -166,10 +206,13 @@ func runBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) er
 
 func (r *replicaTarget) Truncate(ctx context.Context, s *replica.Step) error {
 	return r.define(ctx, s, func(tx *batches.Transaction) error {
-		if r.db.Dialect == sqldb.SQLite {
+		switch r.db.Dialect {
+		case sqldb.PostgreSQL:
+			return r.truncateInPostgreSQL(ctx, tx, s.Table)
+		case sqldb.SQLite:
 			return tx.ExecAll(ctx, "DELETE FROM "+r.quoted(s.Table))
 		}
-		return tx.ExecAll(ctx, "TRUNCATE "+r.quoted(s.Table))
+		return r.withoutForeignKeys(ctx, tx, "TRUNCATE "+r.quoted(s.Table))
 	})
 }
 

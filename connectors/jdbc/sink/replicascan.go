@@ -51,6 +51,16 @@ func (r *replicaTarget) CheckColumns(ctx context.Context, t *replica.Table, colu
 			return fmt.Errorf("%w: it lacks the column %s", tablescan.ErrAltered, c.Name)
 		}
 
+		if t.IsPrepared {
+			if !cells.Fits(r.db.Dialect, c.Type, c.Native, cells.NewColumn(r.db.Dialect, *found)) {
+				return fmt.Errorf("%w: its column %s has the type %s, and the source has %s", tablescan.ErrAltered, c.Name, found.Declaration, c.Type)
+			}
+			continue
+		}
+		if hasVariableLength(c) && description.Column(keyHashColumn) != nil {
+			c.Native = map[string]string{cells.KeyText: "LONGTEXT", cells.KeyBytes: "LONGBLOB"}[c.Native]
+		}
+
 		declaration, _, _ := strings.Cut(c.Native, " CHARACTER SET")
 		name, size, scale := sqldb.ParseType(declaration)
 		element, brackets, _ := strings.Cut(name, "[")
@@ -74,6 +84,25 @@ func (r *replicaTarget) Scan(
 	for _, c := range columns {
 		selected = append(selected, cells.Selection(d, c.Name, c.Type))
 		decoders = append(decoders, cells.NewDecoder(d, c.Native, c.Type))
+	}
+	if t.IsPrepared {
+		description, err := r.db.Describe(ctx, r.db, r.nameOf(t))
+		if description == nil {
+			return cmp.Or(r.explain(err), error(tablescan.ErrChanged))
+		}
+
+		columns = slices.Clone(columns)
+		for i, c := range columns {
+			found := description.Column(c.Name)
+			if found == nil {
+				return tablescan.ErrChanged
+			}
+			present := cells.NewColumn(d, *found)
+			selected[i], decoders[i] = cells.PreparedReading(d, c.Type, c.Native, present)
+			if columns[i].Name, columns[i].Native = present.Name, present.Declaration; present.Kind != cells.Declare(d, c.Name, c.Native).Kind {
+				columns[i].Native = "" // the database can't compare it with the source's values
+			}
+		}
 	}
 	query := "SELECT " + strings.Join(selected, ", ") + " FROM " + r.quoted(t) + r.whereClause(columns, f)
 
@@ -110,7 +139,7 @@ func (r *replicaTarget) whereClause(columns []replica.Column, f *tablescan.Filte
 	d := r.db.Dialect
 	lookup := f.Lookup(func(column int, t *table.Type) bool {
 		isTextOfNumber := t.Kind == table.Decimal && !strings.Contains(columns[column].Native, "(") && d != sqldb.PostgreSQL
-		return !isTextOfNumber && (d != sqldb.SQLite || !t.Kind.HasDate() && t.Kind != table.Decimal)
+		return columns[column].Native != "" && !isTextOfNumber && (d != sqldb.SQLite || !t.Kind.HasDate() && t.Kind != table.Decimal)
 	})
 	if lookup == nil {
 		return ""

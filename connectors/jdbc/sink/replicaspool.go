@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"golang.org/x/sync/errgroup"
 
@@ -24,6 +25,7 @@ func maxSpools(d sqldb.Dialect) int {
 // spool is an open transaction. The database inserts one piece of its rows while the task reads and encodes the next.
 type spool struct {
 	target *replicaTarget
+	of     *replica.Table
 	tx     *batches.Transaction
 	table  *catalog.Table
 	layout *batches.Layout // nil before the first row
@@ -41,7 +43,7 @@ func (r *replicaTarget) OpenSpool(ctx context.Context, t *replica.Table) (replic
 	}
 	_ = r.postponeKey(ctx, t) // if a reader or a foreign key is in the way, the load is only slower
 
-	s := &spool{target: r, inserted: batches.New(r.db, r.batch.Options), next: batches.New(r.db, r.batch.Options)}
+	s := &spool{target: r, of: t, inserted: batches.New(r.db, r.batch.Options), next: batches.New(r.db, r.batch.Options)}
 	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, s.cancel)()
 
@@ -51,15 +53,37 @@ func (r *replicaTarget) OpenSpool(ctx context.Context, t *replica.Table) (replic
 		return nil, err
 	}
 	r.spools++
-	if s.table, err = r.describe(s.ctx, s.tx, r.nameOf(t)); err != nil {
+	if s.table, err = r.describeForRows(s.ctx, s.tx, t); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *spool) Add(ctx context.Context, b *replica.Batch) (err error) {
+func (s *spool) Add(ctx context.Context, b *replica.Batch) error {
 	defer context.AfterFunc(ctx, s.cancel)()
+	return s.unlessKeyIsTooLong(ctx, s.add(b))
+}
+
+// unlessKeyIsTooLong returns an error of the spool's rows, unless they fit a table with a hashed key. The table then gets one,
+// for which the transaction has to end, and the rows are read again.
+func (s *spool) unlessKeyIsTooLong(ctx context.Context, err error) error {
+	if !s.target.isKeyTooLong(s.of, err) {
+		return err
+	}
+
+	_ = s.inserting.Wait()
+	_ = s.tx.Rollback()
+	switch isAltered, hashErr := s.target.hashKey(ctx, s.of); {
+	case hashErr != nil:
+		return errors.New(hashErr.Error()) // another call could not help
+	case isAltered:
+		return fmt.Errorf("%w: it has got room for longer keys", replica.ErrPending)
+	}
+	return err
+}
+
+func (s *spool) add(b *replica.Batch) (err error) {
 	if s.layout == nil {
 		if s.layout, err = s.target.newLayout(s.table, b); err != nil {
 			return err
@@ -83,7 +107,7 @@ func (s *spool) Add(ctx context.Context, b *replica.Batch) (err error) {
 func (s *spool) Commit(ctx context.Context, step *replica.Step) error {
 	defer context.AfterFunc(ctx, s.cancel)()
 
-	err := s.inserting.Wait()
+	err := s.unlessKeyIsTooLong(ctx, s.inserting.Wait())
 	if err == nil {
 		err = s.target.storeState(s.ctx, s.tx, step.Table.Name, step.State)
 	}

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -19,17 +20,35 @@ func (r *replicaTarget) states(of replica.Name) string {
 }
 
 func (r *replicaTarget) Inspect(ctx context.Context, name replica.Name) (exists bool, state replica.State, err error) {
+	if err := r.readServer(ctx); err != nil {
+		return false, state, err
+	}
 	description, err := r.db.Describe(ctx, r.db, r.sqlName(name))
 	if err != nil {
 		return false, state, r.explain(err)
 	}
 
-	query := "SELECT revision, state FROM " + r.states(name) + " WHERE name = " + r.db.Dialect.Param(1)
-	err = r.db.QueryRowContext(ctx, query, name.Table).Scan(&state.Revision, &state.Data)
+	var spelling string
+	query := "SELECT name, revision, state FROM " + r.states(name) + " WHERE "
+	read := func(condition string) error {
+		return r.db.QueryRowContext(ctx, query+condition, name.Table).Scan(&spelling, &state.Revision, &state.Data)
+	}
+	delete(r.spellings, name)
+	if err = read("name = " + r.db.Dialect.Param(1)); errors.Is(err, sql.ErrNoRows) && r.server.foldsNames {
+		if err = read("CAST(LOWER(CONVERT(name USING utf8mb4)) AS BINARY) = CAST(LOWER(?) AS BINARY)"); err == nil {
+			r.spellings[name] = spelling
+		}
+	}
+
 	if errors.Is(err, sql.ErrNoRows) || sqldb.Classify(err) == sqldb.Missing || isUnknownDatabase(err, name) {
 		err = nil
 	}
 	return description != nil, state, r.explain(err)
+}
+
+// spellingOf returns the name under which the state of a table is stored.
+func (r *replicaTarget) spellingOf(name replica.Name) string {
+	return cmp.Or(r.spellings[name], name.Table)
 }
 
 func isUnknownDatabase(err error, name replica.Name) bool {
@@ -76,7 +95,7 @@ func (r *replicaTarget) storeState(ctx context.Context, tx *batches.Transaction,
 
 	p := r.db.Dialect.Param
 	query := fmt.Sprintf("UPDATE %s SET revision = %s, state = %s WHERE name = %s AND revision = %s", r.states(name), p(1), p(2), p(3), p(4))
-	result, err := tx.ExecContext(ctx, query, s.Revision, string(s.Data), name.Table, s.Revision-1)
+	result, err := tx.ExecContext(ctx, query, s.Revision, string(s.Data), r.spellingOf(name), s.Revision-1)
 	if sqldb.Classify(err) == sqldb.Missing {
 		return replica.ErrConflict
 	} else if err != nil {
@@ -93,12 +112,12 @@ func (r *replicaTarget) storeState(ctx context.Context, tx *batches.Transaction,
 func (r *replicaTarget) insertState(ctx context.Context, tx *batches.Transaction, name replica.Name, s replica.State) error {
 	p := r.db.Dialect.Param
 	query := fmt.Sprintf("INSERT INTO %s (name, revision, state) VALUES (%s, %s, %s)", r.states(name), p(1), p(2), p(3))
-	_, err := tx.ExecContext(ctx, query, name.Table, s.Revision, string(s.Data))
+	_, err := tx.ExecContext(ctx, query, r.spellingOf(name), s.Revision, string(s.Data))
 	return err
 }
 
 func (r *replicaTarget) deleteState(ctx context.Context, tx *batches.Transaction, name replica.Name) error {
-	_, err := tx.ExecContext(ctx, "DELETE FROM "+r.states(name)+" WHERE name = "+r.db.Dialect.Param(1), name.Table)
+	_, err := tx.ExecContext(ctx, "DELETE FROM "+r.states(name)+" WHERE name = "+r.db.Dialect.Param(1), r.spellingOf(name))
 	return err
 }
 
@@ -106,7 +125,7 @@ func (r *replicaTarget) deleteState(ctx context.Context, tx *batches.Transaction
 func (r *replicaTarget) checkRevision(ctx context.Context, tx *batches.Transaction, name replica.Name, s replica.State) error {
 	var revision int64
 	query := "SELECT revision FROM " + r.states(name) + " WHERE name = " + r.db.Dialect.Param(1)
-	if err := tx.QueryRowContext(ctx, query, name.Table).Scan(&revision); err != nil && !errors.Is(err, sql.ErrNoRows) {
+	if err := tx.QueryRowContext(ctx, query, r.spellingOf(name)).Scan(&revision); err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return err
 	}
 	if revision != s.Revision-1 {
@@ -119,7 +138,21 @@ func (r *replicaTarget) checkRevision(ctx context.Context, tx *batches.Transacti
 func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*batches.Transaction) error) error {
 	clear(r.layouts)
 	delete(r.hasKey, r.nameOf(s.Table))
-	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
+	conn, err := r.db.Conn(ctx)
+	if err != nil {
+		return r.explain(err)
+	}
+	defer func() { _ = conn.Close() }()
+
+	if r.db.Dialect == sqldb.SQLite {
+		restore, err := turnOffForeignKeysInSQLite(ctx, conn)
+		if err != nil {
+			return r.explain(err)
+		}
+		defer restore()
+	}
+
+	return r.transact(ctx, conn, func(tx *batches.Transaction) error {
 		name := s.Table.Name
 		if s.State.Revision == 1 {
 			if err := r.prepareNamespace(ctx, tx, name); err != nil {
@@ -129,7 +162,7 @@ func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*b
 		if err := r.checkRevision(ctx, tx, name, s.State); err != nil {
 			return err
 		}
-		if err := run(tx); err != nil {
+		if err := r.allowingWidth(ctx, tx, s.Table, func() error { return run(tx) }); err != nil {
 			return err
 		}
 		return r.storeState(ctx, tx, name, s.State)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
@@ -44,10 +45,12 @@ func (r *replicaTarget) Swap(ctx context.Context, step *replica.Step) error {
 		}
 
 		switch {
+		case step.Table.IsPrepared:
+			return s.swapPrepared(ctx)
 		case d == sqldb.PostgreSQL:
 			return s.replaceRows(ctx)
 		case d.IsMySQL():
-			return s.renameInMySQL(ctx)
+			return s.swapInMySQL(ctx, present)
 		}
 		return s.renameInSQLite(ctx)
 	})
@@ -55,14 +58,34 @@ func (r *replicaTarget) Swap(ctx context.Context, step *replica.Step) error {
 
 // replaceRows alters the table and copies the rows into it. Views of PostgreSQL would follow a rename.
 func (s swap) replaceRows(ctx context.Context) error {
+	found, err := s.findReferences(ctx, s.tx, s.Table)
+	if err != nil {
+		return err
+	}
+	if found.inUse == nil {
+		if err := s.tx.ExecAll(ctx, "DELETE FROM "+s.live); err != nil {
+			return err
+		}
+	}
+
+	if err := s.alterInPostgreSQL(ctx, found); err != nil && found.inUse != nil {
+		return blockedByForeignKey(found.inUse.String(), err)
+	} else if err != nil {
+		return err
+	}
+	return s.copyRows(ctx, found)
+}
+
+// alterInPostgreSQL gives the table the columns and the key of its staging table. It has no rows unless others refer to them.
+func (s swap) alterInPostgreSQL(ctx context.Context, found references) error {
 	quote, alter := s.db.Dialect.Quote, "ALTER TABLE "+s.live+" "
-	statements := []string{"DELETE FROM " + s.live}
+	var statements []string
 	for _, a := range s.alterations {
 		if a.To == nil {
 			statements = append(statements, alter+"DROP COLUMN "+quote(a.From.Name))
 		}
 	}
-	losesAllColumns := len(statements)-1 == s.columns
+	losesAllColumns := len(statements) == s.columns
 	if err := s.tx.ExecAll(ctx, append(statements, s.renameColumns(s.Table, s.alterations)...)...); err != nil {
 		return err
 	}
@@ -77,22 +100,70 @@ func (s swap) replaceRows(ctx context.Context) error {
 			return err
 		}
 	}
-	if statements, err = s.matchColumns(ctx, present, staged); err != nil {
+	if statements, err = s.matchColumns(ctx, present, staged, found); err != nil {
+		return err
+	}
+	return s.tx.ExecAll(ctx, statements...)
+}
+
+// rowCopy has the parts of the statements that copy the rows of a staging table. All names are in quotes.
+type rowCopy struct {
+	insert      string
+	key         []string // of the table
+	keyMatches  []string // the conditions for a row n of the staging table with the key of a row t
+	assignments []string // of an upsert
+}
+
+// copyRows replaces the rows of a table that has all columns of its staging table, and drops that.
+func (s swap) copyRows(ctx context.Context, found references) error {
+	present, err := s.describe(ctx, s.tx, s.nameOf(s.Table))
+	if err != nil {
 		return err
 	}
 
-	var names []string
-	for _, c := range s.Table.Columns {
-		names = append(names, quote(c.Name))
+	var c rowCopy
+	var into, from []string
+	for _, column := range s.Table.Columns {
+		to := present.Description.Column(column.Name)
+		if to == nil {
+			return fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, column.Name)
+		}
+
+		name, stagedName := s.db.Dialect.Quote(to.Name), s.db.Dialect.Quote(column.Name)
+		switch {
+		case to.IsGenerated:
+			continue
+		case column.IsKey:
+			c.key, c.keyMatches = append(c.key, name), append(c.keyMatches, "n."+stagedName+" = t."+name)
+		default:
+			c.assignments = append(c.assignments, name+" = excluded."+name)
+		}
+		into, from = append(into, name), append(from, stagedName)
 	}
-	list := strings.Join(names, ", ")
-	copyRows := "INSERT INTO " + s.live + " (" + list + ") OVERRIDING SYSTEM VALUE SELECT " + list + " FROM " + s.staged
-	return s.tx.ExecAll(ctx, append(statements, copyRows, "DROP TABLE "+s.staged)...)
+
+	format := "INSERT INTO %s (%s) SELECT %s FROM %s"
+	if s.db.Dialect == sqldb.PostgreSQL {
+		format = "INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s"
+	}
+	c.insert = fmt.Sprintf(format, s.live, strings.Join(into, ", "), strings.Join(from, ", "), s.staged)
+
+	if found.inUse != nil {
+		err = s.mergeRows(ctx, c)
+	} else {
+		err = s.withoutForeignKeys(ctx, s.tx, "DELETE FROM "+s.live, c.insert)
+	}
+	switch class := sqldb.Classify(err); {
+	case err == nil:
+		return s.tx.ExecAll(ctx, "DROP TABLE "+s.staged)
+	case (class == sqldb.BadValue || class == sqldb.Constraint) && explainForeignKey(err) == nil:
+		return table.Reject(err)
+	}
+	return err
 }
 
-// matchColumns returns the statements that give an empty table of PostgreSQL the columns and the key of another. Columns that a user has
+// matchColumns returns the statements that give a table of PostgreSQL the columns and the key of another. Columns that a user has
 // added stay, and allow null.
-func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table) (statements []string, err error) {
+func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table, found references) (statements []string, err error) {
 	quote, alter := s.db.Dialect.Quote, "ALTER TABLE "+s.live+" "
 	hasOtherKey := !slices.Equal(present.Description.Key, staged.Description.Key)
 	if hasOtherKey {
@@ -118,7 +189,11 @@ func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table) 
 				statements = append(statements, s.createHashIndex(s.Table))
 			}
 		case was.Declaration != staged.Columns[c.Name].Declaration:
-			statements = append(statements, alter+"ALTER COLUMN "+quote(c.Name)+" TYPE "+c.Native+" USING NULL")
+			value := "NULL"
+			if c.IsKey && found.inUse != nil {
+				value = quote(c.Name) + "::text::" + c.Native
+			}
+			statements = append(statements, alter+"ALTER COLUMN "+quote(c.Name)+" TYPE "+c.Native+" USING "+value)
 		}
 	}
 
@@ -132,8 +207,82 @@ const mySQLIndexesQuery = `
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), index_type, IF(non_unique, '', 'UNIQUE')),
 	COALESCE(column_name, ''), COALESCE(CONCAT('(', sub_part, ')'), ''), IF(collation = 'D', ' DESC', '')
 FROM information_schema.statistics
-WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND index_name NOT IN ('PRIMARY', '` + ownPrefix + `hash')
+WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND index_name <> 'PRIMARY'
+	AND INSTR(index_name, '` + ownPrefix + `') <> 1
 ORDER BY index_name, seq_in_index`
+
+// swapInMySQL renames the staging table, unless the table has foreign keys. Those of other tables would follow the old table, and its
+// own would be lost. Such a table is altered, and gets a copy of the rows.
+func (s swap) swapInMySQL(ctx context.Context, present *catalog.Table) error {
+	foreignKeys, err := foreignKeysInMySQL(ctx, s.tx, s.Table.Name)
+	switch {
+	case err != nil:
+		return err
+	case len(foreignKeys) == 0:
+		return s.renameInMySQL(ctx)
+	}
+
+	staged, err := s.describe(ctx, s.tx, s.ownName("new", s.Table.Name))
+	if err != nil {
+		return err
+	}
+	if err := s.alterLikeInMySQL(ctx, present, staged); err != nil {
+		return blockedByForeignKey(foreignKeys[0], err)
+	}
+	return s.copyRows(ctx, references{})
+}
+
+// alterLikeInMySQL gives a table that has rows the columns of its staging table.
+func (s swap) alterLikeInMySQL(ctx context.Context, present, staged *catalog.Table) error {
+	alterations := slices.DeleteFunc(slices.Clone(s.alterations), func(a replica.Alteration) bool { return a.To != nil })
+	var key, retyped []string
+	for i := range s.Table.Columns {
+		c, was := &s.Table.Columns[i], s.columnBefore(&s.Table.Columns[i], present)
+		if was == nil {
+			alterations = append(alterations, replica.Alteration{To: c})
+			continue
+		}
+
+		isRetyped := was.Declaration != staged.Columns[c.Name].Declaration
+		if isRetyped || was.Name != c.Name {
+			alterations = append(alterations, replica.Alteration{From: &replica.Column{Name: was.Name}, To: c})
+		}
+		if c.IsKey {
+			key = append(key, was.Name)
+		} else if isRetyped {
+			retyped = append(retyped, s.db.Dialect.Quote(was.Name)+" = NULL")
+		}
+	}
+
+	hasHash := func(t *catalog.Table) bool { return t.Columns[keyHashColumn] != nil }
+	hasKey := len(key) == len(s.Table.Key) && slices.Equal(slices.Sorted(slices.Values(key)), slices.Sorted(slices.Values(present.Description.Key)))
+	switch {
+	case hasHash(staged) != hasHash(present), !hasHash(present) && !hasKey:
+		return errors.New("it needs another primary key")
+	case len(alterations) == 0:
+		return nil
+	}
+
+	alter := s.alterMySQL(s.Table, alterations)
+	err := s.tx.ExecAll(ctx, alter)
+	if isBadValue(err) && len(retyped) > 0 { // the old values can't be converted, and are not needed
+		if err = s.withoutForeignKeys(ctx, s.tx, "UPDATE "+s.live+" SET "+strings.Join(retyped, ", ")); err == nil {
+			err = s.tx.ExecAll(ctx, alter)
+		}
+	}
+	return err
+}
+
+// columnBefore returns the column of the table that becomes a column of the staging table, or nil.
+func (s swap) columnBefore(c *replica.Column, present *catalog.Table) *sqldb.Column {
+	if i := slices.IndexFunc(s.alterations, func(a replica.Alteration) bool { return a.To != nil && a.To.ID == c.ID }); i >= 0 {
+		return present.Description.Column(s.alterations[i].From.Name)
+	}
+	if slices.ContainsFunc(s.alterations, func(a replica.Alteration) bool { return strings.EqualFold(a.From.Name, c.Name) }) {
+		return nil // the column with its name is dropped or renamed
+	}
+	return present.Description.Column(c.Name)
+}
 
 // renameInMySQL gives the staging table the indexes that a user has made, and then the name. Grants and views go by names there.
 func (s swap) renameInMySQL(ctx context.Context) error {

@@ -59,6 +59,11 @@ func (b *Batch) patch(ctx context.Context, tx *Transaction, s step) error {
 	return b.patch(ctx, tx, step{Statement: s.Statement, rows: s.rows[half:]})
 }
 
+// Patch updates some columns of rows, and inserts the rows that are missing.
+func (b *Batch) Patch(ctx context.Context, tx *Transaction, shape *catalog.Shape, rows []*Change) error {
+	return b.patch(ctx, tx, step{Statement: statements.Statement{Verb: statements.Patch, Shape: shape}, rows: rows})
+}
+
 // Run runs a statement for rows, and returns how many it has found.
 func (b *Batch) Run(ctx context.Context, tx *Transaction, s statements.Statement, rows []*Change) (found int64, err error) {
 	s.IsForOceanBase = b.db.IsOceanBase()

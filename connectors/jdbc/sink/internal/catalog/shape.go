@@ -84,16 +84,10 @@ func (s *Shape) CheckUniqueKey(ctx context.Context, db *sqldb.DB) error {
 		return nil
 	}
 
-	parts, err := sqldb.Texts(ctx, db, uniqueKeysOfMySQL, s.Table.Name.Catalog, s.Table.Name.Table)
+	indexes, err := UniqueKeys(ctx, db, db.Dialect, s.Table.Name)
 	if err != nil {
 		return err
 	}
-	indexes := map[string][]string{}
-	for _, part := range parts {
-		index, column := part[0], part[1]
-		indexes[index] = append(indexes[index], column)
-	}
-
 	for _, names := range indexes {
 		if hasSameNames(NamesOf(s.KeyShape.Columns), names) {
 			return nil

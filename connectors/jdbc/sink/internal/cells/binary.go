@@ -58,7 +58,7 @@ func ArrayType(c *Column, areBinary bool) BinaryType {
 
 // BinaryEncoder returns the encoder for PostgreSQL's binary format, or nil if the values need text.
 func (e *Encoder) BinaryEncoder() BinaryEncoder {
-	if e.dialect != sqldb.PostgreSQL {
+	if e.dialect != sqldb.PostgreSQL || e.needsCheck() {
 		return nil
 	}
 

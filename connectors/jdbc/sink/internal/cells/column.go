@@ -18,6 +18,7 @@ type Column struct {
 
 	IsExactText  bool // its texts are only equal if their bytes are
 	ReplacesNull bool // the database may store the current time in place of a null
+	IsPrepared   bool // a user has made it for a replica, so a value that it would change is refused
 	MoneyScale   int  // of PostgreSQL's money, which depends on lc_monetary
 }
 

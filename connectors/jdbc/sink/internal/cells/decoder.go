@@ -86,6 +86,12 @@ func appendPointText(dst, stored []byte) []byte {
 	return hex.AppendEncode(dst, wkb)
 }
 
+// appendPlainShape appends a value of PostGIS, which is read as BYTEA, as plain well-known binary.
+func appendPlainShape(dst, stored []byte) []byte {
+	extended, _ := hex.AppendDecode(nil, bytes.TrimPrefix(stored, []byte(`\x`)))
+	return hex.AppendEncode(dst, table.PlainWKB(extended))
+}
+
 // appendArrayText appends an array of one dimension as PostgreSQL prints it, such as {1,NULL,"a b"}.
 func appendArrayText(dst, stored []byte, decode Decoder) []byte {
 	rest, isPlain := bytes.CutPrefix(stored, []byte("{"))

@@ -113,7 +113,10 @@ func (e *Encoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 	case e.makesNumbers && hasStrings && isChangedAsNumber(cell):
 		err = errBecomesNumber
 	case e.losesSpaces(cell):
-		err = errTooLong
+		err = ErrTooLong
+	}
+	if err == nil && e.column.IsPrepared {
+		err = e.checkKept(cell)
 	}
 	return dst[:start+len(cell)], err
 }
@@ -203,7 +206,7 @@ func (e *Encoder) appendGeometry(dst []byte, v connectapi.Value) ([]byte, error)
 	case e.column.Kind == table.Bytes:
 		return append(dst, wkb...), err
 	case e.column.Kind == table.Geometry && e.dialect.IsMySQL():
-		return append(binary.LittleEndian.AppendUint32(dst, uint32(srid)), wkb...), err
+		return append(binary.LittleEndian.AppendUint32(dst, uint32(srid)), table.PlainWKB(wkb)...), err
 	case srid != 0:
 		dst = fmt.Appendf(dst, "SRID=%d;", srid)
 	}

@@ -19,7 +19,8 @@ import (
 // float64Digits is the number of digits that a float64 always keeps.
 const float64Digits = 15
 
-var errTooLong = errors.New("it is too long, and its last spaces would be lost")
+// ErrTooLong is the error for a text whose column would cut it without an error.
+var ErrTooLong = errors.New("it is too long, and its last spaces would be lost")
 
 var (
 	errBecomesNumber = errors.New("SQLite would make a number of it, as 7 of 007; use a column of type TEXT")

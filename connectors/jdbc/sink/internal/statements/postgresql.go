@@ -58,7 +58,7 @@ func (w *sqlWriter) withArrays() string {
 	}
 
 	return fmt.Sprintf("INSERT INTO %s (%s)%s SELECT %s FROM %s%s",
-		w.name, w.list(w.Columns, "#", ", "), w.overriding(), w.list(w.Columns, "?", ", "), rows, w.onConflict())
+		w.insertTarget(), w.list(w.Columns, "#", ", "), w.overriding(), w.list(w.Columns, "?", ", "), rows, w.onConflict())
 }
 
 // overriding returns what lets PostgreSQL take the values of a column that it would count itself.

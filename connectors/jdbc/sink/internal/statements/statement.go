@@ -151,7 +151,16 @@ func (w *sqlWriter) remove(rows int) string {
 
 func (w *sqlWriter) insert(rows int) string {
 	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s%s",
-		w.name, w.list(w.Columns, "#", ", "), w.tuples(rows), w.onConflict())
+		w.insertTarget(), w.list(w.Columns, "#", ", "), w.tuples(rows), w.onConflict())
+}
+
+// insertTarget returns the table of an insert. In an upsert of PostgreSQL or SQLite, excluded stands for the new row, so a table
+// with that name gets an alias.
+func (w *sqlWriter) insertTarget() string {
+	if w.Verb == Upsert && !w.dialect.IsMySQL() && strings.EqualFold(w.Table.Name.Table, "excluded") {
+		return w.name + " AS t"
+	}
+	return w.name
 }
 
 // tuples returns the values of rows. With more than one row, the parameters must have no numbers.
@@ -183,7 +192,11 @@ func (w *sqlWriter) onDuplicateKey() string {
 	if w.IsForOceanBase {
 		guard = "IF(IF(%[2]s, 0, 1) + " + MaxUnsigned + " > 0, %[1]s, NULL)"
 	}
-	clause := fmt.Sprintf(" ON DUPLICATE KEY UPDATE %[1]s = "+guard, first, w.list(w.keyColumns(), "# = VALUES(#)", " AND "))
+	isSame := "# = VALUES(#)"
+	if w.Columns[0].IsPrepared { // its collation may take different keys for equal
+		isSame += " AND CAST(# AS BINARY) = CAST(VALUES(#) AS BINARY)"
+	}
+	clause := fmt.Sprintf(" ON DUPLICATE KEY UPDATE %[1]s = "+guard, first, w.list(w.keyColumns(), isSame, " AND "))
 	return clause + w.list(w.otherColumns(), ", # = VALUES(#)", "")
 }
 

@@ -1,0 +1,148 @@
+package cells
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// A column that a user has prepared for a replica may have another type than ReplicaType returns. It fits if it holds the same
+// kind of values. It may be narrower, since each value that it would change is refused.
+
+var (
+	errRounded    = errors.New("it would be rounded")
+	errPadding    = errors.New("the column pads or trims its end")
+	errNoLabel    = errors.New("it is none of the column's labels")
+	errOtherUUID  = errors.New("it is no UUID in lower case with hyphens")
+	plainTextType = regexp.MustCompile(`char|text|clob`)
+)
+
+// Fits reports whether a prepared column holds the values of a type, for which a replica would have the type native.
+func Fits(d sqldb.Dialect, t *table.Type, native string, c *Column) bool {
+	own, holdsText := Declare(d, c.Name, native), c.Kind == table.String && plainTextType.MatchString(c.Type)
+	isTextOr := func(kinds ...table.Kind) bool { return holdsText || slices.Contains(kinds, c.Kind) }
+
+	switch k := t.Kind; {
+	case c.Type == own.Type, c.isUntyped(d):
+		return true
+	case k.IsInteger():
+		return isTextOr(table.Int64, table.Decimal, table.Bool)
+	case k == table.Bool:
+		return isTextOr(table.Bool, table.Int64, table.Bits)
+	case k == table.Decimal:
+		return isTextOr(table.Decimal, table.Int64)
+	case k == table.Float32:
+		return isTextOr(table.Float64)
+	case k == table.Float64:
+		return holdsText || floatBits(d, c) == 64
+	case k == table.Date:
+		return isTextOr(table.Date, table.Timestamp)
+	case k.HasDate():
+		return isTextOr(table.Timestamp, table.Instant)
+	case k == table.Time:
+		return isTextOr(table.Time, table.Duration)
+	case k == table.Bytes, k == table.Bits:
+		return c.Kind == own.Kind
+	case k == table.Geometry:
+		return c.Kind == own.Kind || c.isOfPostGIS(d)
+	case c.Kind == table.Array:
+		return own.Kind == table.Array && Fits(d, t.Elem, strings.TrimSuffix(native, "[]"), c.element(d))
+	case k == table.JSON, isDocument(k):
+		return isTextOr(table.JSON)
+	case own.Kind == table.String:
+		return c.Kind == table.String && c.Type != "money"
+	}
+	return isTextOr(own.Kind)
+}
+
+func (c *Column) isOfPostGIS(d sqldb.Dialect) bool {
+	return d == sqldb.PostgreSQL && c.Kind == table.Geometry && c.Type != "point"
+}
+
+// isPadded reports whether the column has texts of a fixed length, so that the spaces at their ends mean nothing.
+func (c *Column) isPadded(d sqldb.Dialect) bool {
+	return d != sqldb.SQLite && (c.Type == "char" || c.Type == "character")
+}
+
+// isPaddedInSource reports whether the source fills the texts of a type with spaces, as PostgreSQL does for CHAR.
+func isPaddedInSource(t *table.Type) bool { return t.SourceType() == "BPCHAR" }
+
+// needsCheck reports whether the cells of a prepared column must be texts, so that checkKept sees them.
+func (e *Encoder) needsCheck() bool {
+	c := e.column
+	return c.IsPrepared && (c.isPadded(e.dialect) || c.Type == "uuid" && e.field.Kind != table.UUID || IsTemporal(c.Kind) && c.Size >= 0)
+}
+
+// checkKept returns an error if the database would store another value than that of a cell, and not refuse it.
+func (e *Encoder) checkKept(cell []byte) error {
+	const microsecondDigits = 6
+	switch c := e.column; {
+	case e.isRounded, e.element != nil && e.element.isRounded:
+		return errRounded
+	case e.dialect == sqldb.SQLite:
+	case c.isPadded(e.dialect) && bytes.HasSuffix(cell, []byte(" ")) && !isPaddedInSource(e.field.Type):
+		return errPadding
+	case c.Type == "binary" && len(cell) < c.Size:
+		return errPadding
+	case c.Type == "uuid" && !isUsualUUID(cell):
+		return errOtherUUID
+	case c.Type == "enum" && len(cell) > 0 && !strings.Contains(c.Declaration, "'"+labelEscaper.Replace(string(cell))+"'"):
+		return errNoLabel // MySQL would take it for a label in another case, or for the number of one
+	case IsTemporal(c.Kind) && c.Size < microsecondDigits && (c.Size >= 0 || e.dialect.IsMySQL()):
+		_, fraction, _ := bytes.Cut(cell, []byte("."))
+		fraction = fraction[:len(fraction)-len(bytes.TrimLeft(fraction, "0123456789"))]
+		if len(bytes.TrimRight(fraction, "0")) > max(c.Size, 0) {
+			return errRounded
+		}
+	}
+	return nil
+}
+
+// labelEscaper writes a label as MySQL prints it in a type.
+var labelEscaper = strings.NewReplacer(`\`, `\\`, "'", "''", "\n", `\n`, "\r", `\r`)
+
+// PreparedReading is like [Selection] and [NewDecoder] for a prepared column that fits.
+func PreparedReading(d sqldb.Dialect, t *table.Type, native string, c *Column) (selection string, _ Decoder) {
+	selection, isPostgreSQL := Selection(d, c.Name, t), d == sqldb.PostgreSQL
+	if c.Kind != table.Array {
+		native = strings.TrimSuffix(native, "[]")
+	}
+	length, hasLength := sourceLength(t)
+
+	switch {
+	case t.Kind.IsInteger() && c.Kind == table.Bool && isPostgreSQL:
+		selection += "::int"
+	case t.Kind.IsInteger() && c.Kind == table.Decimal && d != sqldb.SQLite:
+		selection = "FLOOR(" + selection + ")"
+	case d.IsMySQL() && (t.Kind == table.Bool && c.Kind == table.Bits || strings.HasSuffix(c.Declaration, "zerofill")):
+		selection += " + 0"
+	case c.isPadded(d) && isPaddedInSource(t) && hasLength:
+		selection = fmt.Sprintf("RPAD(%s, %d, ' ')", selection, length)
+	case c.isPadded(d) && isPostgreSQL:
+		selection += "::text"
+	case c.isOfPostGIS(d):
+		// Only PostgreSQL tells a length for a geometry, and its values have their reference system within them.
+		if _, isOfPostGIS := t.Schema.Parameter(lengthParameter); isOfPostGIS && !t.IsPoint {
+			return selection + "::bytea", NewDecoder(d, "BYTEA", t)
+		}
+		return selection + "::bytea", appendPlainShape
+	}
+	return selection, NewDecoder(d, native, t)
+}
+
+const lengthParameter = "__debezium.source.column.length"
+
+// sourceLength returns the length that the source has declared for a column, unless that has no real limit.
+func sourceLength(t *table.Type) (length int, isKnown bool) {
+	const maxLength = 1 << 24
+	text, _ := t.Schema.Parameter(lengthParameter)
+	length, err := strconv.Atoi(text)
+	return length, err == nil && 0 <= length && length < maxLength
+}
