@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"fmt"
+	"path"
 	"strings"
 	"testing"
 
@@ -45,7 +46,6 @@ func TestClickHouseUnderRandomChangesAndFiftyKills(t *testing.T) {
 func TestClickHouseFollowsOrdinaryChanges(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	db := newShop(t, mariaDB)
-	db.exec("UPDATE customers SET born = '1915-12-10' WHERE born < '1900-01-01'") // it would become 1900-01-01
 	followChanges(db, newPipeline(db, clickHouse), ordinaryChanges, 7)
 }
 
@@ -72,4 +72,83 @@ func TestTheExampleForClickHouseRuns(t *testing.T) {
 	g := clickHouseTarget(t, testenv.SharedClickHouse(t))
 	_, address, _ := strings.Cut(g.url, "://")
 	runExample(t, "examples/clickhouse/warehouse.yaml", g, "default@127.0.0.1:8123/shop", address)
+}
+
+func TestFarDatesKeepTheirValuesInClickHouse(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db := newDatabase(t, postgres)
+	db.exec(`CREATE TABLE price (sku INT, valid_to DATE, at TIMESTAMP, PRIMARY KEY (sku, valid_to));
+		INSERT INTO price VALUES (1, '2999-12-31', '0001-01-01'), (1, '9999-12-31', '9999-12-31 23:59:59.999999');
+		CREATE TABLE open (until TIMESTAMPTZ PRIMARY KEY); INSERT INTO open VALUES ('infinity'), ('9999-12-31 23:59:59.999999'), ('12000-01-01')`)
+	p := newPipeline(db, clickHouse)
+	p.once()
+
+	db.exec("INSERT INTO price VALUES (2, '2999-12-31'), (2, '9999-12-31'); DELETE FROM price WHERE sku = 2 AND valid_to = '2999-12-31'")
+	p.once()
+
+	p.expectVerified()
+	if _, rows := p.targets[0].read(sourceTable{name: "open"}); len(rows) != 3 {
+		t.Errorf("three keys have become %v", rows)
+	}
+	if got := fmt.Sprint(p.countLosses()); got != "map[date-out-of-range open.until:1]" {
+		t.Errorf("the conditions are %s", got)
+	}
+	db.exec("DROP TABLE open")
+	expectEqual(db, p.targets...)
+}
+
+func TestAnUpgradeResyncsOnlyTablesWithReplacedDatesInClickHouse(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db, server := newDatabase(t, mariaDB), testenv.SharedClickHouse(t)
+	db.exec(`CREATE TABLE far (id INT PRIMARY KEY, day DATE); INSERT INTO far VALUES (1, '9999-12-31');
+		CREATE TABLE near (id INT PRIMARY KEY, day DATE); INSERT INTO near VALUES (1, '2024-02-29')`)
+	p := newPipeline(db, clickHouse)
+	p.once()
+	database := path.Base(p.targets[0].url)
+	for _, change := range []string{ // as an earlier release has left them
+		"far UPDATE day = '2299-12-31'",
+		`_penstock_tables UPDATE state = replaceRegexpOne(state, '"fidelity":"[^"]*",', '')`,
+	} {
+		server.MustQuery(t, "ALTER TABLE "+database+"."+change+" WHERE 1 SETTINGS mutations_sync = 1")
+	}
+	versionOfNear := func() string { return server.MustQuery(t, "SELECT _version FROM "+database+".near FINAL")[0]["_version"] }
+	before := versionOfNear()
+
+	p.once()
+
+	expectEqual(db, p.targets...)
+	p.expectOutput("table far is resynced after an upgrade")
+	if versionOfNear() != before {
+		t.Error("the table without far dates was resynced")
+	}
+}
+
+func TestPreparedTablesInClickHouseKeepTheirDefinitions(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db, server := newDatabase(t, mariaDB), testenv.SharedClickHouse(t)
+	db.exec(`CREATE TABLE visits (id INT UNSIGNED PRIMARY KEY, ok BOOLEAN, land CHAR(2), at DATETIME, n INT);
+		INSERT INTO visits VALUES (1, 1, 'de', '2024-02-29 10:00:00', 1), (2, 0, 'fr', '2024-03-01 10:00:00', 2);
+		CREATE TABLE plain (id INT PRIMARY KEY)`)
+	p := withOptions(db, newPipeline(db, clickHouse), "adopt: true")
+	database := path.Base(p.targets[0].url)
+	server.MustQuery(t, "CREATE DATABASE "+database)
+	server.MustQuery(t, "CREATE TABLE "+database+".plain (id Int32) ENGINE = MergeTree ORDER BY id")
+	server.MustQuery(t, "CREATE TABLE "+database+`.visits (id UInt32, ok Bool, land LowCardinality(String), at DateTime64(6), n Nullable(Int64),
+		_version UInt64, _deleted UInt8) ENGINE = ReplacingMergeTree(_version, _deleted) PARTITION BY id % 2 ORDER BY id`)
+
+	p.expectFailure("is paused", "ReplacingMergeTree(_version, _deleted) ORDER BY (id)")
+	server.MustQuery(t, "DROP TABLE "+database+".plain")
+	db.exec("DELETE FROM visits WHERE id = 1; ALTER TABLE visits RENAME COLUMN n TO m")
+	p.once()
+	db.exec("ALTER TABLE visits ADD level INT DEFAULT 3")
+	p.once()
+
+	expectEqual(db, p.targets...)
+	p.expectVerified()
+	definition := server.MustQuery(t, "SHOW CREATE TABLE "+database+".visits")[0]["statement"]
+	for _, part := range []string{"`id` UInt32", "`ok` Bool", "LowCardinality(String)", "`m` Nullable(Int64)", "PARTITION BY id % 2"} {
+		if !strings.Contains(definition, part) {
+			t.Errorf("the table has lost %s: %s", part, definition)
+		}
+	}
 }

@@ -49,6 +49,9 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 		if err := t.dropStagingTable(ctx, s.Table.Name); err != nil {
 			return err
 		}
+		if s.Table.IsPrepared {
+			return t.stagePrepared(ctx, s)
+		}
 		if err := t.create(ctx, s.Table); err != nil {
 			return err
 		}
@@ -111,9 +114,9 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 
 // describe returns the columns of a table with their names and types, and with ids if they have some.
 func (t *Target) describe(ctx context.Context, name string) (columns []replica.Column, err error) {
-	rows, err := t.client.Query(ctx, "SELECT name, type, comment FROM system.columns WHERE "+t.isTable("table", name))
+	rows, err := t.client.Query(ctx, "SELECT name, type, comment, toString(is_in_sorting_key) FROM system.columns WHERE "+t.isTable("table", name))
 	for _, row := range rows {
-		c := replica.Column{Name: row[0], Native: row[1]}
+		c := replica.Column{Name: row[0], Native: row[1], IsKey: row[3] == "1"}
 		if id, hasID := strings.CutPrefix(row[2], idPrefix); hasID {
 			c.ID = id
 		}
@@ -124,6 +127,10 @@ func (t *Target) describe(ctx context.Context, name string) (columns []replica.C
 
 // Alter implements [replica.Target]. The columns of a sorting key can get neither another name nor another type.
 func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
+	if s.Table.IsPrepared {
+		return t.step(ctx, s, func(uint64) error { return t.alterPrepared(ctx, s) })
+	}
+
 	alterations := s.Alterations()
 	for _, a := range alterations {
 		if a.From != nil && a.From.IsKey {
@@ -140,14 +147,18 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		if err != nil {
 			return err
 		}
-
-		for _, command := range commands {
-			if err := t.client.Exec(ctx, "ALTER TABLE "+t.client.Table(nameOf(s.Table))+" "+command); err != nil {
-				return err
-			}
-		}
-		return nil
+		return t.alter(ctx, s.Table, commands)
 	})
+}
+
+// alter runs commands of ALTER TABLE one by one.
+func (t *Target) alter(ctx context.Context, of *replica.Table, commands []string) error {
+	for _, command := range commands {
+		if err := t.client.Exec(ctx, "ALTER TABLE "+t.client.Table(nameOf(of))+" "+command); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // commandsFor returns the commands of ALTER TABLE for what is not yet done of some alterations (I2).

@@ -2,6 +2,7 @@ package replicas
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -51,12 +52,14 @@ type codec struct {
 	size       int           // in bytes; 0 for a string
 	scale      int           // of a decimal
 	tick       time.Duration // of a time
+	bounds     [2]int64      // of a signed integer
 	appendText table.AppendFunc
 	scratch    []byte
 }
 
 var sizes = map[string]int{
 	"Bool": 1, "Int8": 1, "Int16": 2, "Int32": 4, "Int64": 8, "UInt64": 8, "Float32": 4, "Float64": 8, "Date32": 4, "DateTime64": 8,
+	"UInt8": 1, "UInt16": 2, "UInt32": 4,
 }
 
 func codecsOf(columns []replica.Column) []codec {
@@ -72,7 +75,7 @@ func codecsOf(columns []replica.Column) []codec {
 		case kind == table.Bool:
 			c.form = boolForm
 		case kind.IsInteger():
-			c.form = integerForm
+			c.form, c.bounds = integerForm, cmp.Or(server.IntegerRanges[native.Name], [2]int64{0, 1}) // or it is a Bool
 		case kind == table.Decimal:
 			c.form, c.size = decimalForm, sizeOfDecimal(native.Precision)
 		case kind == table.Date:
@@ -146,7 +149,7 @@ func usualSize(rows [][]byte, codecs []codec) (size int) {
 func (c *codec) append(dst []byte, v connectapi.Value) (_ []byte, err error) {
 	switch {
 	case v.IsNull() && !c.isNullable:
-		return dst, errors.New("it is part of the key, and a row has null in it")
+		return dst, errors.New("a row has null in it, which it does not allow")
 	case v.IsNull():
 		return append(dst, nullMark), nil
 	case c.isNullable:
@@ -181,14 +184,51 @@ func (c *codec) bitsOf(v connectapi.Value) (int64, error) {
 			return int64(math.Float32bits(float32(f))), err
 		}
 		return int64(math.Float64bits(f)), err
-	case dateForm:
+	case dateForm, timeForm:
 		at, err := c.typ.Time(v)
-		return at.Truncate(secondsOfDay*time.Second).Unix() / secondsOfDay, err
-	case timeForm:
-		at, err := c.typ.Time(v)
-		return at.Unix()*int64(time.Second/c.tick) + int64(at.Nanosecond())/int64(c.tick), err
+		return c.ticksOf(at), err
 	}
-	return v.Int64()
+
+	n, err := v.Int64()
+	if !c.typ.IsUnsigned && (n < c.bounds[0] || n > c.bounds[1]) {
+		return 0, errors.New("a value is out of its range")
+	}
+	return n, err
+}
+
+// infinity returns the number that stands for it in a key. That of -infinity is its negative.
+func (c *codec) infinity() int64 {
+	if c.form == dateForm {
+		return math.MaxInt32
+	}
+	return math.MaxInt64
+}
+
+// ticksOf returns the number for a date or a timestamp.
+func (c *codec) ticksOf(at time.Time) int64 {
+	switch {
+	case at.Equal(table.Infinity):
+		return c.infinity()
+	case at.Equal(table.NegativeInfinity):
+		return -c.infinity()
+	case c.form == dateForm:
+		return at.Truncate(secondsOfDay*time.Second).Unix() / secondsOfDay
+	}
+	return at.Unix()*int64(time.Second/c.tick) + int64(at.Nanosecond())/int64(c.tick)
+}
+
+// timeAt undoes ticksOf.
+func (c *codec) timeAt(n int64) time.Time {
+	switch {
+	case n == c.infinity():
+		return table.Infinity
+	case n == -c.infinity():
+		return table.NegativeInfinity
+	case c.form == dateForm:
+		return time.Unix(n*secondsOfDay, 0).UTC()
+	}
+	perSecond := int64(time.Second / c.tick)
+	return time.Unix(n/perSecond, n%perSecond*int64(c.tick)).UTC()
 }
 
 // appendDecimal appends digits that are a big-endian two's complement.
@@ -261,11 +301,8 @@ func (c *codec) appendCanonical(dst, data []byte) []byte {
 	switch n := integerOf(data); {
 	case c.form == boolForm:
 		return strconv.AppendBool(dst, n != 0)
-	case c.form == dateForm:
-		return tablescan.AppendTime(dst, c.typ, time.Unix(n*secondsOfDay, 0).UTC())
-	case c.form == timeForm:
-		perSecond := int64(time.Second / c.tick)
-		return tablescan.AppendTime(dst, c.typ, time.Unix(n/perSecond, n%perSecond*int64(c.tick)).UTC())
+	case c.form == dateForm, c.form == timeForm:
+		return tablescan.AppendTime(dst, c.typ, c.timeAt(n))
 	case c.form == floatForm && c.size == 4:
 		return tablescan.AppendFloat(dst, c.typ, float64(math.Float32frombits(uint32(n))))
 	case c.form == floatForm:

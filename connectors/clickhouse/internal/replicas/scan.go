@@ -29,7 +29,8 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 	}
 
 	for _, c := range columns {
-		if !slices.ContainsFunc(present, func(other replica.Column) bool { return other.Name == c.Name && other.Native == c.Native }) {
+		found := columnNamed(present, c.Name)
+		if isRight := found != nil && (found.Native == c.Native || of.IsPrepared && fits(c, found.Native)); !isRight {
 			return fmt.Errorf("%w: it has no column %s of the type %s", tablescan.ErrAltered, c.Name, c.Native)
 		}
 	}

@@ -18,6 +18,9 @@ func (t *Target) Inspect(ctx context.Context, name replica.Name) (exists bool, s
 	if err := t.client.Check(ctx, true); err != nil {
 		return false, state, err
 	}
+	if err := t.readYears(ctx); err != nil {
+		return false, state, err
+	}
 	tables, err := t.client.Query(ctx, "SELECT name FROM system.tables WHERE "+t.isTable("name", name.Table))
 	if err != nil {
 		return false, state, err
@@ -87,6 +90,7 @@ func (t *Target) store(ctx context.Context, name replica.Name, state replica.Sta
 		Columns: []string{"name", "revision", "state", server.VersionColumn, server.DeletedColumn},
 		Format:  "JSONCompactEachRow",
 		Data:    row,
+		Key:     []string{"name"},
 	})
 }
 

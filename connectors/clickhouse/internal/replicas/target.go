@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -24,7 +25,8 @@ var reservedColumns = []string{server.VersionColumn, server.DeletedColumn, "_row
 // Target implements [replica.Scanner].
 type Target struct {
 	client *server.Client
-	bodies sync.Pool // of *[]byte
+	bodies sync.Pool             // of *[]byte
+	years  atomic.Pointer[years] // nil before the first Inspect
 }
 
 // New returns a target, which closes the client with itself.
@@ -59,11 +61,11 @@ func withoutOwnPrefix(name string) string {
 }
 
 // ColumnType implements [replica.Target].
-func (*Target) ColumnType(c replica.Column) (native string, limits table.Limits) {
+func (t *Target) ColumnType(c replica.Column) (native string, limits table.Limits) {
 	native = server.TypeFor(c.Type)
 	switch parsed := server.ParseType(native); {
 	case c.Type.Kind.HasDate():
-		limits = server.Limits
+		limits = t.limitsOfDates(c)
 	case server.IsStoredAsJSON(c.Type):
 		limits.OnlyFiniteNumbers = true
 	case parsed.Name == "Decimal" && c.Type.Precision == 0:
@@ -105,6 +107,13 @@ func keyOf(of *replica.Table) (names []string) {
 
 // Write implements [replica.Target].
 func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
+	if s.Table.IsPrepared && len(batches) > 0 {
+		var err error
+		if batches, err = t.withPreparedTypes(ctx, s.Table, batches); err != nil {
+			return err
+		}
+	}
+
 	return t.step(ctx, s, func(version uint64) error {
 		for _, b := range batches {
 			if err := t.insert(ctx, s.Table, b, version); err != nil {
@@ -147,7 +156,7 @@ func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 	others := server.List(slices.DeleteFunc(namesOf(s.Table.Columns), func(name string) bool { return name == mark }))
 
 	return t.step(ctx, s, func(version uint64) error {
-		return t.client.Exec(ctx, fmt.Sprintf(
+		return t.client.InsertSelected(ctx, nameOf(s.Table), fmt.Sprintf(
 			"INSERT INTO %s (%s, %s, %s) SELECT %[2]s, true, %[5]d %s AND NOT ifNull(%[3]s, false) AND ifNull(%[7]s != %d, true)",
 			t.client.Table(nameOf(s.Table)), others, server.Quote(mark), server.VersionColumn, version, t.fromRowsOf(s.Table),
 			server.Quote(loaded), generation))
@@ -161,7 +170,7 @@ func (t *Target) fromRowsOf(of *replica.Table) string {
 
 // Truncate implements [replica.Target].
 func (t *Target) Truncate(ctx context.Context, s *replica.Step) error {
-	return t.step(ctx, s, func(uint64) error { return t.client.Exec(ctx, "TRUNCATE TABLE "+t.client.Table(nameOf(s.Table))) })
+	return t.step(ctx, s, func(uint64) error { return t.client.Truncate(ctx, nameOf(s.Table)) })
 }
 
 // Close implements [replica.Target].

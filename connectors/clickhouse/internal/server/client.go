@@ -55,6 +55,7 @@ type Client struct {
 	mu          sync.Mutex
 	release     []int // the year and the month; nil until it is known
 	lastVersion uint64
+	engines     map[string]knownEngine // by table
 }
 
 // New returns a client, which connects when it is first used.
@@ -124,15 +125,19 @@ func (c *Client) settings(ctx context.Context) (url.Values, error) {
 
 // Exec runs a statement, which may take long.
 func (c *Client) Exec(ctx context.Context, statement string) error {
-	const usualMaxBytes = 256 << 10
 	values, err := c.settings(ctx)
 	if err != nil {
 		return err
 	}
+	return c.exec(ctx, values, statement)
+}
+
+func (c *Client) exec(ctx context.Context, values url.Values, statement string) error {
+	const usualMaxBytes = 256 << 10
 	if len(statement) >= usualMaxBytes {
 		values.Set("max_query_size", strconv.Itoa(len(statement)+1))
 	}
-	_, err = c.call(ctx, values, []byte(statement), longTimeout)
+	_, err := c.call(ctx, values, []byte(statement), longTimeout)
 	return err
 }
 
@@ -184,6 +189,16 @@ func (c *Client) Stream(ctx context.Context, query string, readRow func(*bufio.R
 			return err
 		}
 	}
+}
+
+// Search reports whether the clauses of a query, which may take long, select any row.
+func (c *Client) Search(ctx context.Context, clauses string) (isFound bool, err error) {
+	err = c.Stream(ctx, "SELECT toUInt8(1) "+clauses+" LIMIT 1", func(in *bufio.Reader) error {
+		isFound = true
+		_, err := in.ReadByte()
+		return err
+	})
+	return isFound, err
 }
 
 // ClockSQL is an expression for [Client.VersionAt].

@@ -16,7 +16,7 @@ import (
 // The numbers of ClickHouse's errors, by what they mean for a task.
 var (
 	// Timeouts, a lack of memory or disk, too many parts or queries, and replicas or Keeper that are away.
-	transientCodes = []int{3, 107, 159, 164, 202, 203, 209, 210, 225, 236, 241, 242, 243, 252, 285, 289, 319, 394, 425, 473, 517, 999}
+	transientCodes = []int{3, 107, 159, 164, 202, 203, 209, 210, 225, 236, 241, 242, 243, 252, 285, 286, 289, 319, 394, 425, 473, 517, 999}
 
 	// A value that can't be parsed or converted, or that violates a constraint.
 	dataCodes = []int{6, 25, 26, 27, 38, 41, 53, 69, 70, 72, 117, 128, 130, 131, 190, 321, 349, 376, 407, 467, 469, 675, 676, 691}
@@ -24,9 +24,18 @@ var (
 	loginCodes         = []int{192, 193, 194, 195, 516}
 	missingTableCodes  = []int{60, 81}
 	missingColumnCodes = []int{10, 16, 47}
+	lockedSettingCodes = []int{452}
 )
 
-const unknownSettingCode, accessDeniedCode = 115, 497
+const unknownSettingCode, tooManyPartsCode, accessDeniedCode = 115, 252, 497
+
+// partitionLimit is the setting that bounds the partitions of one insert.
+const partitionLimit = "max_partitions_per_insert_block"
+
+// isAboutPartitions reports whether an insert has exceeded partitionLimit. That has the code of too many parts, but never passes.
+func isAboutPartitions(err error) bool {
+	return hasCode(err, []int{tooManyPartsCode}) && strings.Contains(err.Error(), partitionLimit)
+}
 
 // Error is an error that the server has sent.
 type Error struct {
@@ -50,7 +59,7 @@ func errorOf(status int, body []byte) error {
 		return connectapi.ConfigErrorf("password", "the login was refused, so check username and password: %w", e)
 	case e.Code == unknownSettingCode:
 		return connectapi.ConfigError("clickhouseSettings", e)
-	case slices.Contains(transientCodes, e.Code), isProxyBusy:
+	case slices.Contains(transientCodes, e.Code) && !isAboutPartitions(e), isProxyBusy:
 		return connectapi.Retry(e, 0)
 	}
 	return e

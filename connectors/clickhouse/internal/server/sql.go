@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -65,30 +66,65 @@ type Insert struct {
 	Format  string
 	Data    []byte
 
+	Key []string // of the table; empty if rows are only appended
+
 	// Kept are columns that the rows lack, and that are copied from the present rows with the same Key. The other fields are only
 	// needed with them.
 	Kept    []string
-	Key     []string
 	Types   []string // of Columns
 	Deleted string   // the column that marks deleted rows
 }
 
 // Insert inserts rows. If the server refuses one, it has inserted none, and the error is marked with table.Reject.
 func (c *Client) Insert(ctx context.Context, in Insert) error {
-	values, err := c.settings(ctx)
-	switch {
-	case err != nil:
-	case len(in.Kept) > 0:
-		err = c.Exec(ctx, c.patchStatement(in))
-	default:
+	err := c.insert(ctx, in.Table, len(in.Key) > 0, func(values url.Values) error {
+		if len(in.Kept) > 0 {
+			return c.exec(ctx, values, c.patchStatement(in))
+		}
 		values.Set("query", fmt.Sprintf("INSERT INTO %s (%s) FORMAT %s", c.Table(in.Table), List(in.Columns), in.Format))
-		_, err = c.call(ctx, values, in.Data, c.options.Timeout)
-	}
+		_, err := c.call(ctx, values, in.Data, c.options.Timeout)
+		return err
+	})
 
 	if hasCode(err, dataCodes) {
 		return table.Reject(err)
 	}
 	return err
+}
+
+// InsertSelected runs an INSERT with a SELECT for a table that has a key.
+func (c *Client) InsertSelected(ctx context.Context, table, statement string) error {
+	return c.insert(ctx, table, true, func(values url.Values) error { return c.exec(ctx, values, statement) })
+}
+
+// insert calls send with the settings for an insert.
+//
+// The server refuses rows for more than 100 partitions at once, as a backfill of a table partitioned by day has. Smaller inserts would
+// make at least as many parts, so the rows are sent again without that limit.
+func (c *Client) insert(ctx context.Context, table string, hasKey bool, send func(url.Values) error) error {
+	values, err := c.settings(ctx)
+	if err == nil && hasKey {
+		err = c.addQuorum(ctx, values, table)
+	}
+	if err != nil {
+		return err
+	}
+
+	refusal := send(values)
+	if !isAboutPartitions(refusal) {
+		return refusal
+	}
+	values.Set(partitionLimit, "0")
+	if err = send(values); hasCode(err, lockedSettingCodes) || isAboutPartitions(err) {
+		return fmt.Errorf("the rows belong to more partitions than %s allows. Let the user raise that setting, remove it from "+
+			"clickhouseSettings, or give the table larger partitions: %w", partitionLimit, refusal)
+	}
+	return err
+}
+
+// Truncate removes all rows of a table, whatever its size.
+func (c *Client) Truncate(ctx context.Context, table string) error {
+	return c.Exec(ctx, "TRUNCATE TABLE "+c.Table(table)+" SETTINGS max_table_size_to_drop = 0")
 }
 
 // patchStatement returns a statement that has the rows in it, and joins them to those of the table.

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -81,4 +82,16 @@ func ParseType(native string) (t Type) {
 		_, _ = fmt.Sscanf(arguments, "%d", &t.Scale)
 	}
 	return t
+}
+
+// IntegerRanges has the lowest and the highest int64 that the types hold.
+var IntegerRanges = map[string][2]int64{
+	"Int8":   {math.MinInt8, math.MaxInt8},
+	"Int16":  {math.MinInt16, math.MaxInt16},
+	"Int32":  {math.MinInt32, math.MaxInt32},
+	"Int64":  {math.MinInt64, math.MaxInt64},
+	"UInt8":  {0, math.MaxUint8},
+	"UInt16": {0, math.MaxUint16},
+	"UInt32": {0, math.MaxUint32},
+	"UInt64": {0, math.MaxInt64},
 }

@@ -142,7 +142,7 @@ func (t *Target) Alter(ctx context.Context, name string, a table.Alteration) err
 
 // Truncate implements [table.Target].
 func (t *Target) Truncate(ctx context.Context, name string) error {
-	return t.client.Exec(ctx, "TRUNCATE TABLE "+t.client.Table(name))
+	return t.client.Truncate(ctx, name)
 }
 
 // Close implements [table.Target].

@@ -16,18 +16,6 @@ import (
 
 var errOutOfRange = errors.New("the value is out of its range. Give the column a wider type")
 
-// integerRanges has the lowest and the highest int64 that the types hold.
-var integerRanges = map[string][2]int64{
-	"Int8":   {math.MinInt8, math.MaxInt8},
-	"Int16":  {math.MinInt16, math.MaxInt16},
-	"Int32":  {math.MinInt32, math.MaxInt32},
-	"Int64":  {math.MinInt64, math.MaxInt64},
-	"UInt8":  {0, math.MaxUint8},
-	"UInt16": {0, math.MaxUint16},
-	"UInt32": {0, math.MaxUint32},
-	"UInt64": {0, math.MaxInt64},
-}
-
 // yearRanges has the first and the last year that the types hold wholly.
 var yearRanges = map[string][2]int{
 	"Date":       {1970, 2148},
@@ -38,7 +26,7 @@ var yearRanges = map[string][2]int{
 
 // encoderFor returns the function that appends the values of a type as JSON for a column.
 func encoderFor(t *table.Type, column server.Type) table.AppendFunc {
-	_, isInteger := integerRanges[column.Name]
+	_, isInteger := server.IntegerRanges[column.Name]
 	_, hasDate := yearRanges[column.Name]
 	isEncodedAsInteger := t.Kind.IsInteger() || t.Unit > 0
 
@@ -86,7 +74,7 @@ func appendString(dst, text []byte) []byte {
 
 // integerEncoder writes a date or a time as the number that the record has.
 func integerEncoder(t *table.Type, column string) table.AppendFunc {
-	bounds := integerRanges[column]
+	bounds := server.IntegerRanges[column]
 	return func(dst []byte, v connectapi.Value) ([]byte, error) {
 		n, isBeyondInt64, err := integerOf(t, v)
 		switch {
