@@ -31,6 +31,9 @@ type TableStatus struct {
 	// NeedsLoad says that a sink waits for all rows of the table. The worker then asks the source for them.
 	NeedsLoad bool
 
+	// LoadsFor names the targets of the load that a source has queued or is reading, with commas between them, or is AllTargets.
+	LoadsFor string
+
 	// Barrier is the last one that a source has sent for the table, or that a sink has committed.
 	Barrier int64
 
@@ -44,6 +47,9 @@ type TableStatus struct {
 	// old the last one was at its commit.
 	Lag time.Duration
 }
+
+// AllTargets is the [TableStatus.LoadsFor] of a load that all targets take.
+const AllTargets = "*"
 
 // SameTableStates reports whether two lists differ in nothing but rows and lag. A nil list differs from an empty one.
 func SameTableStates(a, b []TableStatus) bool {

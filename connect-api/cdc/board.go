@@ -17,6 +17,7 @@ type board struct {
 	isOutdated      bool
 	shownAt         time.Time
 	areRulesChecked bool
+	loadsWaitFor    string
 }
 
 func (r *Replicator) showTablesIfDue(now time.Time) {
@@ -71,6 +72,13 @@ func (r *Replicator) statusOf(s *tableStream) connectapi.TableStatus {
 		status.State, status.Cause = connectapi.TableResyncing, s.load.Reason
 	case s.load.isQueued:
 		status.State = connectapi.TableLoading
+	}
+
+	if status.State == connectapi.TableLoading || status.State == connectapi.TableResyncing {
+		status.LoadsFor = cmp.Or(strings.Join(s.load.Targets, ","), connectapi.AllTargets)
+		if r.board.loadsWaitFor != "" {
+			status.Cause = "its load waits for " + r.board.loadsWaitFor
+		}
 	}
 	return status
 }

@@ -20,6 +20,7 @@ type plannedChunk struct {
 	Chunk
 	job      *Job // as it was planned; the same pointer for all its chunks
 	scan     Scan
+	watcher  LockWatcher
 	boundErr error // why its upper bound is not known
 	rows     int64 // that were passed on
 }
@@ -133,8 +134,31 @@ func newChunkPipe(chunk *plannedChunk, readers int) *chunkPipe {
 func (p *chunkPipe) fill(ctx context.Context, reader int) {
 	defer close(p.blocks)
 
-	c, b := p.chunk, freeBlocks.Get().(*block)
+	c := p.chunk
+	err := c.boundErr
+	var last *block
+	if err == nil {
+		err = readYielding(ctx, c.watcher, func(ctx context.Context, hasLock func()) (err error) {
+			last, err = p.read(ctx, reader, hasLock)
+			return err
+		})
+	}
+
+	if err != nil {
+		p.err = errorOf(*c.job, err)
+	} else if last.rows > 0 {
+		p.err = p.send(ctx, last)
+	}
+}
+
+// read sends the full blocks of the chunk, and returns the last one. It calls begin at the first row.
+func (p *chunkPipe) read(ctx context.Context, reader int, begin func()) (*block, error) {
+	c, b, hasBegun := p.chunk, freeBlocks.Get().(*block), false
 	emit := func(t *Table, row *Row) error {
+		if !hasBegun {
+			hasBegun = true
+			begin()
+		}
 		if len(row.Ends) != len(t.columns) {
 			return fmt.Errorf("the connector has read %d values for %d columns", len(row.Ends), len(t.columns))
 		}
@@ -153,15 +177,8 @@ func (p *chunkPipe) fill(ctx context.Context, reader int) {
 		return p.send(ctx, full)
 	}
 
-	err := c.boundErr
-	if err == nil {
-		err = c.scan.Read(ctx, Chunk{After: c.After, Last: c.Last, Reader: reader}, emit)
-	}
-	if err != nil {
-		p.err = errorOf(*c.job, err)
-	} else if b.rows > 0 {
-		p.err = p.send(ctx, b)
-	}
+	err := c.scan.Read(ctx, Chunk{After: c.After, Last: c.Last, Reader: reader}, emit)
+	return b, err
 }
 
 func (p *chunkPipe) send(ctx context.Context, b *block) error {

@@ -82,6 +82,8 @@ type TablePlan struct {
 	// HasIntegerKey is true if each bound is one unique integer, in decimal digits. The driver then computes most bounds
 	// instead of having the database count rows, so chunks may have fewer than ChunkRows.
 	HasIntegerKey bool
+
+	watcher LockWatcher // nil unless the chunks give way to other sessions
 }
 
 // ChunkBytes is the size that the chunks of a consistent snapshot should have.

@@ -47,6 +47,14 @@ func (r *Replicator) Jobs() Jobs {
 	return slices.Clone(r.driver.state.ConsistentJobs)
 }
 
+// SetLoadsWaiting shows in the status of the tables what their queued loads wait for, such as "the end of transaction 7". With an
+// empty text they wait for nothing.
+func (r *Replicator) SetLoadsWaiting(reason string) {
+	if reason != r.board.loadsWaitFor {
+		r.board.loadsWaitFor, r.board.isOutdated = reason, true
+	}
+}
+
 // cancelLoad removes the jobs of a stream.
 func (r *Replicator) cancelLoad(s *tableStream) {
 	if s.load.isQueued {
@@ -182,8 +190,15 @@ func (r *Replicator) readLoads(ctx context.Context, snapshot Snapshot) error {
 		return nil
 	}
 	if err == nil {
+		for i := range plan.Tables {
+			plan.Tables[i].watcher, _ = plan.Tables[i].Scan.(LockWatcher)
+		}
 		defer r.joinScans(plan)()
 		err = d.readPlan(ctx, plan)
+	}
+	if errors.Is(err, errYielded) {
+		d.status.log.Info("a load has given way to a statement that needs its table, and resumes afterwards")
+		return d.out.Flush(ctx)
 	}
 	if r.retriesLoad(err) {
 		return d.out.Flush(ctx)

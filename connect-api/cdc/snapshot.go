@@ -165,7 +165,7 @@ func divideTables(jobs Jobs, tables []TablePlan) iter.Seq[*plannedChunk] {
 
 			bounds := boundFinder{TablePlan: table}
 			for after := job.After; ; {
-				c := &plannedChunk{Chunk: Chunk{After: after}, job: job, scan: table.Scan}
+				c := &plannedChunk{Chunk: Chunk{After: after}, job: job, scan: table.Scan, watcher: table.watcher}
 				c.Last, c.boundErr = bounds.next(after)
 				if !yield(c) || c.boundErr != nil {
 					return

@@ -168,3 +168,25 @@ func TestViewsAreNamedAsNotReplicated(t *testing.T) {
 		}
 	})
 }
+
+func TestAStalledLoadGivesWayToAlterTable(t *testing.T) {
+	tier.In(t, tier.Full)
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		f.session.Exec("CREATE TABLE big (id int PRIMARY KEY, v text)", "INSERT INTO big VALUES (0, REPEAT('x', 30000))")
+		for count := 1; count < 1000; count *= 2 {
+			f.session.Exec(fmt.Sprintf("INSERT INTO big SELECT id + %d, v FROM big", count))
+		}
+		f.configureReplicas("")
+		f.Config["snapshot.chunk.size"] = "5000"
+		begun, end := f.StallAfter(3)
+		f.Start()
+		<-begun
+
+		f.session.Exec("ALTER TABLE big ADD y int", "UPDATE big SET y = 1 WHERE id = 1000")
+
+		end()
+		r := replicas{cdctest.NewTables(f.Connector.Connector), f}
+		r.Sync()
+		r.wantEqual("big")
+	})
+}

@@ -3,13 +3,16 @@ package mysql
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // tableScan is the [cdc.Scan] for one definition of a table.
@@ -109,6 +112,34 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 	return conn.Exec("ROLLBACK TO SAVEPOINT no_tables")
 }
 
+// AwaitLockRequest implements [cdc.LockWatcher]. A query of the table has to wait only if such a request is queued before it.
+func (s *viewScan) AwaitLockRequest(ctx context.Context) error {
+	const interval = 100 * time.Millisecond
+	conn, err := s.conn.Another(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+
+	err = conn.UnlessLocked(func() error {
+		for wait.Sleep(ctx, interval) {
+			if err := conn.Exec(touchTableSQL(s.capture.Definition.ID)); err != nil {
+				return err
+			}
+		}
+		return ctx.Err()
+	})
+	if errors.Is(err, server.ErrLocked) {
+		return nil
+	}
+	return err
+}
+
+// touchTableSQL returns a query that takes the metadata lock of a table, and reads no row.
+func touchTableSQL(id schema.TableID) string {
+	return "SELECT 1 FROM " + server.QuoteTable(id) + " LIMIT 0"
+}
+
 func (s *viewScan) selectRows(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row) error) error {
 	if s.ownSelect == "" {
 		return s.selectRange(conn, c, each)
@@ -126,7 +157,7 @@ func (s *viewScan) selectRows(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row
 // under the present definition.
 func (s *viewScan) holdDefinition(ctx context.Context, conn *server.Conn) error {
 	planned := s.capture.Definition
-	if err := conn.Exec("SELECT 1 FROM " + server.QuoteTable(planned.ID) + " LIMIT 0"); server.IsMissing(err) {
+	if err := conn.Exec(touchTableSQL(planned.ID)); server.IsMissing(err) {
 		return errSchemaChanged
 	} else if err != nil {
 		return err

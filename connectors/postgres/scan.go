@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // tableScan is the [cdc.Scan] for one definition of a table, within the transaction that a session is in.
@@ -113,6 +115,28 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 
 	// An ALTER TABLE that waits for the snapshot would make all writers wait, so the table is released after each chunk.
 	return conn.ReleaseLocks()
+}
+
+// AwaitLockRequest implements [cdc.LockWatcher].
+func (s *viewScan) AwaitLockRequest(ctx context.Context) error {
+	const interval = 100 * time.Millisecond
+	if s.task.settings.LockingMode == "shared" { // the user wants the lock to be kept
+		<-ctx.Done()
+		return ctx.Err()
+	}
+
+	conn, err := s.task.conn.Sibling(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+
+	for wait.Sleep(ctx, interval) {
+		if isAwaited, err := conn.IsAwaited(s.table); isAwaited || err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
 }
 
 // hold locks the table against changes of its definition. Except for a table stream, it waits as long as that takes, and

@@ -204,6 +204,7 @@ func (t *task) wantsView() bool {
 
 // IsSnapshotDue implements [cdc.SnapshotScheduler].
 func (s *stream) IsSnapshotDue() (_ bool, err error) {
+	defer s.showViewWait()
 	if !s.wantsView() {
 		s.viewWait = nil
 		return false, nil
@@ -232,6 +233,17 @@ func (s *stream) IsSnapshotDue() (_ bool, err error) {
 		w.blockers, _, err = s.conn.OldestTransactions()
 	}
 	return len(w.open) == 0 && s.offset.Position >= w.logEnd && !s.replay.isRunning, err
+}
+
+// showViewWait tells the tables of a pipeline what their loads wait for.
+func (s *stream) showViewWait() {
+	switch w := s.viewWait; {
+	case s.replicas == nil:
+	case w == nil || w.blockers == "":
+		s.replicas.SetLoadsWaiting("")
+	default:
+		s.replicas.SetLoadsWaiting("the end of open transactions: " + w.blockers)
+	}
 }
 
 // describe returns a part of the task's activity. The wait may be nil.

@@ -56,6 +56,7 @@ type storedTable struct {
 	State        connectapi.TableState `json:"state"`
 	Cause        string                `json:"cause,omitempty"`
 	NeedsLoad    bool                  `json:"needs_load,omitempty"`
+	LoadsFor     string                `json:"loads_for,omitempty"`
 	Barrier      int64                 `json:"barrier,omitempty"`
 	Approval     string                `json:"approval,omitempty"`
 	Rows         int64                 `json:"rows,omitempty"`
@@ -120,6 +121,7 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 			State:        t.State,
 			Cause:        strings.ToValidUTF8(t.Cause[:min(len(t.Cause), maxCauseBytes)], ""),
 			NeedsLoad:    t.NeedsLoad,
+			LoadsFor:     t.LoadsFor,
 			Barrier:      t.Barrier,
 			Approval:     t.Approval,
 			Rows:         t.Rows,
@@ -170,6 +172,7 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 			State:        t.State,
 			Cause:        t.Cause,
 			NeedsLoad:    t.NeedsLoad,
+			LoadsFor:     t.LoadsFor,
 			Barrier:      t.Barrier,
 			Approval:     t.Approval,
 			Rows:         t.Rows,

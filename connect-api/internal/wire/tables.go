@@ -31,6 +31,7 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 			State:        string(t.State),
 			Cause:        t.Cause,
 			NeedsLoad:    t.NeedsLoad,
+			LoadsFor:     t.LoadsFor,
 			Barrier:      t.Barrier,
 			Approval:     t.Approval,
 			Rows:         t.Rows,
@@ -57,6 +58,7 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 			State:        connectapi.TableState(t.State),
 			Cause:        t.Cause,
 			NeedsLoad:    t.NeedsLoad,
+			LoadsFor:     t.LoadsFor,
 			Barrier:      t.Barrier,
 			Approval:     t.Approval,
 			Rows:         t.Rows,
@@ -71,6 +73,7 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 func boundedTable(t connectapi.TableStatus, room *int) connectapi.TableStatus {
 	t.Topic, t.Table = prefixOf(t.Topic, maxTableTextBytes), prefixOf(t.Table, maxTableTextBytes)
 	t.Approval = prefixOf(t.Approval, maxTableTextBytes)
+	t.LoadsFor = prefixOf(t.LoadsFor, maxTableTextBytes-len(t.Approval)) // only a sink has the one, and a source the other
 	t.Cause = prefixOf(t.Cause, min(max(*room, shortCauseBytes), connectapi.MaxConditionBytes))
 	*room -= len(t.Cause)
 	t.Rows, t.ExpectedRows, t.Lag = max(t.Rows, 0), max(t.ExpectedRows, 0), max(t.Lag, 0)

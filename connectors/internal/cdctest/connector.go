@@ -75,6 +75,7 @@ type Connector struct {
 	hasListedNone bool
 
 	isWithholdingAcks bool
+	stall             *stall // nil unless the task is about to be held up
 }
 
 // NewConnector returns a stopped connector with a copy of config. If the test fails, the connector's log is printed.

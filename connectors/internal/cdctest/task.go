@@ -72,6 +72,7 @@ func (c *Connector) runTask(ctx context.Context, config map[string]string) error
 		if err := c.acknowledge(ctx, task, batch); err != nil {
 			return err
 		}
+		c.awaitEndOfStall(ctx)
 	}
 	return ctx.Err()
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -70,14 +71,24 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 	case !isReported && source.State == connectapi.TableDropped:
 		state.State = api.TableDropped
 	case !isReported:
-		state.State, state.Cause = api.TableLoading, "the target has not reported it yet"
+		state.State, state.Cause = api.TableLoading, cmp.Or(source.Cause, "the target has not reported it yet")
 	case hasFailed && sink.NeedsLoad:
 		state.State = api.TableFailed
 		state.Cause = fmt.Sprintf("it still needs a load after %d in a row, and is tried again with backoff: %s", MaxLoads, sink.Cause)
 	case sink.NeedsLoad && sink.State == connectapi.TableStreaming:
 		state.State = api.TableResyncing
 	}
+
+	// A sink learns of a load only when that begins.
+	if isLoadedFor(source, target) && (state.State == api.TableStreaming || state.State == api.TableResyncing && sink.NeedsLoad) {
+		state.State, state.Cause = api.TableResyncing, cmp.Or(source.Cause, state.Cause)
+	}
 	return state
+}
+
+// isLoadedFor reports whether a source has queued or is reading a load that a target has to take.
+func isLoadedFor(source connectapi.TableStatus, target Side) bool {
+	return source.LoadsFor == connectapi.AllTargets || slices.Contains(strings.Split(source.LoadsFor, ","), target.Name)
 }
 
 // Summarize sets the state, the counts and the lag of a status from its connectors and tables.

@@ -163,6 +163,14 @@ func (c *Conn) LockHolders(t *Table) string {
 	return text
 }
 
+// IsAwaited reports whether a session waits to lock a table, or one of its partitions, against all readers.
+func (c *Conn) IsAwaited(t *Table) (bool, error) {
+	oids := join(t.WithPartitions(), func(member *Table) string { return formatOID(member.OID) })
+	text, err := c.Value(`SELECT 'yes' FROM pg_locks JOIN pg_database d ON d.oid = database AND datname = current_database()
+		WHERE NOT granted AND mode = 'AccessExclusiveLock' AND relation IN (` + oids + ")")
+	return text != "", err
+}
+
 // WithPartitions returns the table, and then its partitions at all levels.
 func (t *Table) WithPartitions() []*Table {
 	tables := []*Table{t}

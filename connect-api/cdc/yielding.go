@@ -1,0 +1,55 @@
+package cdc
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+// While a chunk is read, its table can't be altered. An ALTER TABLE then waits for the load, and all of the application's statements
+// on that table wait behind the ALTER TABLE. A usual chunk takes a fraction of a second. But its reader also waits for the worker,
+// which takes no rows while a target is down or a disk is full, and a table without a key may be a single chunk. So a load watches
+// for such a statement during each slow chunk, and gives the chunk up for it. The load then resumes with a new snapshot.
+
+// LockWatcher is a [Scan] that locks its table while it reads a chunk. Its Read must release that lock when its ctx ends.
+type LockWatcher interface {
+	// AwaitLockRequest returns nil as soon as another session waits for a lock that conflicts with that of Read. It runs beside
+	// Read, so it needs a connection of its own. It must return when ctx ends.
+	AwaitLockRequest(ctx context.Context) error
+}
+
+// errYielded ends a chunk whose lock another session has asked for.
+var errYielded = errors.New("another session has waited for the table")
+
+// readYielding calls read, which reads a chunk. If watcher is not nil, it ends the context of that call when another session
+// asks for the table's lock, and returns errYielded. read must call hasLock once it has its first row. Before that, it may
+// itself be waiting for the lock of another session.
+func readYielding(ctx context.Context, watcher LockWatcher, read func(ctx context.Context, hasLock func()) error) error {
+	if watcher == nil {
+		return read(ctx, func() {})
+	}
+
+	ctx, end := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer end(nil)
+
+	err := read(ctx, func() { watching.Go(func() { watchLock(ctx, watcher, end) }) })
+	if context.Cause(ctx) == errYielded {
+		return errYielded
+	}
+	return err
+}
+
+// watchLock ends a read when its lock is asked for. After an error of its own connection, it tries again.
+func watchLock(ctx context.Context, watcher LockWatcher, end context.CancelCauseFunc) {
+	const usualChunkTime = 500 * time.Millisecond
+	for wait.Sleep(ctx, usualChunkTime) {
+		if watcher.AwaitLockRequest(ctx) == nil {
+			end(errYielded)
+		}
+	}
+}
