@@ -119,6 +119,7 @@ func appendJSONParts(dst []byte, t *table.Type, text []byte) []byte {
 		elements []json.RawMessage
 		members  map[string]json.RawMessage
 		pairs    []struct{ Key, Value json.RawMessage }
+		tuples   [][2]json.RawMessage // JsonConverter's form of a map whose keys are not strings
 	)
 	entries := map[string][]byte{}
 	switch {
@@ -141,6 +142,10 @@ func appendJSONParts(dst []byte, t *table.Type, text []byte) []byte {
 	case t.Kind == table.Map && json.Unmarshal(text, &pairs) == nil:
 		for _, pair := range pairs {
 			entries[string(textOf(t.Key, pair.Key))] = textOf(t.Elem, pair.Value)
+		}
+	case t.Kind == table.Map && json.Unmarshal(text, &tuples) == nil:
+		for _, tuple := range tuples {
+			entries[string(textOf(t.Key, tuple[0]))] = textOf(t.Elem, tuple[1])
 		}
 	default:
 		return append(dst, text...)

@@ -48,6 +48,10 @@ func TestTheFormsOfAValueHaveOneText(t *testing.T) {
 		{logical(connectapi.TypeString, "time.Interval"), "P10M3DT-3600.5S", []string{"P1Y-2M3DT-1H0M-0.5S", "10 mons 3 days -01:00:00.5"}},
 		{document, `{"a":[100,1.5],"b":"é"}`, []string{`{"b": "\u00e9", "a": [1e2, 1.50]}`}},
 		{connectapi.NewArray(price.AsOptional()).MustBuild(), `["1.5",null]`, []string{`[1.50, null]`, `["1.50",null]`}},
+		{
+			connectapi.NewMap(small, small.AsOptional()).MustBuild(), `{"1":"2","3":null}`,
+			[]string{`[[3,null],[1,2]]`, `[{"key":1,"value":2},{"key":3,"value":null}]`},
+		},
 		{date, "soon", nil},
 		{document, `{} {}`, nil},
 	} {
