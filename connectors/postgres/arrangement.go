@@ -50,7 +50,12 @@ func (s *stream) asRoot(r *pgoutput.Relation) *pgoutput.Relation {
 	if known, isKnown := s.replicas.Known(id, root.OID); isKnown { // the stream may not have reached a rename yet
 		id = known.ID
 	}
-	return &pgoutput.Relation{OID: root.OID, Schema: id.Namespace, Name: id.Name, Identity: root.Identity, Columns: r.Columns}
+
+	identity := root.Identity
+	if identity == pgoutput.IdentityFull { // only the leaf's own identity says whether its old rows are whole
+		identity = r.Identity
+	}
+	return &pgoutput.Relation{OID: root.OID, Schema: id.Namespace, Name: id.Name, Identity: identity, Columns: r.Columns}
 }
 
 // arrange gives a table its arrangement and the relation that results from it, if it needs one. d defines the replicated table,
@@ -152,7 +157,8 @@ type computeError struct{ code string }
 
 func (e *computeError) Error() string { // the server's text may quote a value
 	return fmt.Sprintf("the server could not compute its generated columns, and has responded with the code %s. "+
-		"To leave them out, set replica.generated.columns=omit", e.code)
+		"If their functions use names without a schema, give those functions a search_path. To leave the columns out, set "+
+		"replica.generated.columns=omit", e.code)
 }
 
 // computeColumns fills in the computed columns of the new row, and of the old one if the stream has all its other values.

@@ -122,6 +122,41 @@ func TestAKeyMayHaveAGeneratedColumn(t *testing.T) {
 	r.WantLoads("t", 1)
 }
 
+// A new partition inherits the primary key, but not the REPLICA IDENTITY FULL that its generated column needs.
+func TestNewPartitionsMayHaveAGeneratedColumnInTheirKey(t *testing.T) {
+	r := replicate(t, autoIdentity, `CREATE TABLE t (a int, day int, id int GENERATED ALWAYS AS (coalesce(10 * a, 0)) STORED,
+		PRIMARY KEY (id, day)) PARTITION BY LIST (day)`, "CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1)")
+
+	r.applyWhileDown("CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2)", "INSERT INTO t VALUES (1, 2), (2, 2), (3, 2)",
+		"DELETE FROM t WHERE a = 2", "UPDATE t SET a = 7 WHERE a = 3")
+	r.wantEqual("t")
+
+	r.applyWhileDown("ALTER TABLE t2 REPLICA IDENTITY DEFAULT", "UPDATE t SET a = 8 WHERE a = 7")
+	r.wantEqual("t")
+}
+
+func TestAGeneratedPrimaryKeyNeedsNoWholeRowsIfAnIndexIsTheReplicaIdentity(t *testing.T) {
+	r := replicate(t, nil, "CREATE TABLE t (a int NOT NULL UNIQUE, id int GENERATED ALWAYS AS (10 * a) STORED PRIMARY KEY)",
+		"ALTER TABLE t REPLICA IDENTITY USING INDEX t_a_key", "INSERT INTO t VALUES (1), (2)")
+
+	r.apply("UPDATE t SET a = 3 WHERE a = 1", "DELETE FROM t WHERE a = 2")
+
+	r.wantEqual("t")
+	r.WantLoads("t", 1)
+}
+
+func TestTheFunctionOfAGeneratedColumnMayCallOthersWithoutTheirSchema(t *testing.T) {
+	r := replicate(t, nil, "REVOKE CREATE ON SCHEMA public FROM PUBLIC",
+		"CREATE FUNCTION twice(n int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 2 * n'",
+		"CREATE FUNCTION f(n int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT twice(n)'",
+		"CREATE TABLE t (id int PRIMARY KEY, g int GENERATED ALWAYS AS (f(id)) STORED)")
+
+	r.apply("INSERT INTO t VALUES (1)")
+
+	r.wantEqual("t")
+	r.WantLoads("t", 1)
+}
+
 func TestATableGetsTheGeneratedColumnsThatItLacksOnlyOnRequest(t *testing.T) {
 	if testenv.DefaultPostgresVersion(t) >= 18 {
 		t.Skip("the server publishes stored generated columns")

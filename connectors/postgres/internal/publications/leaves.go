@@ -14,6 +14,7 @@ import (
 //
 // A pipeline therefore publishes such a table by its leaves, which are the partitions that hold rows, and adds each leaf only
 // when it has a replica identity. The stream then names the leaves, and the task sends their changes as those of the root.
+// A table whose key has a generated column is published so too, since each of its partitions needs REPLICA IDENTITY FULL.
 // The chunks of a hypertable are published in the same way, since a publication never takes them from their root.
 //
 // The stream lacks what was written to a leaf before it was added, so that leads to a resync of the root. A [Seamless] addition
@@ -31,7 +32,8 @@ func (c *Coverage) IsPublishedByLeaves(t *server.Table) bool {
 }
 
 func (c *Coverage) needsLeaves(t *server.Table) bool {
-	return c.settings.IsReplica && t.IsPartitioned && (t.IsHypertable || !t.HasPrimaryKey) && c.wants(t)
+	passesIdentityOn := t.HasPrimaryKey && !t.HasGeneratedKey && !t.IsHypertable
+	return c.settings.IsReplica && t.IsPartitioned && !passesIdentityOn && c.wants(t)
 }
 
 // RootOfLeaf returns the table above or at t that is published by its leaves, or nil. t may be nil.
@@ -57,14 +59,14 @@ func (c *Coverage) Unpublished(t *server.Table) []*server.Table {
 	return slices.DeleteFunc(tables, c.Main.Covers)
 }
 
-// riskyRoots returns the tables whose new partitions would be published without a replica identity.
+// riskyRoots returns the tables whose new partitions would be published without the replica identity that they need.
 func (c *Coverage) riskyRoots() []*server.Table {
 	return c.TablesWhere(func(t *server.Table) bool { return c.needsLeaves(t) && !c.IsPublishedByLeaves(t) })
 }
 
 // DescribeRiskyRoots returns the problem with the tables whose new partitions the publication would make refuse updates.
 func (c *Coverage) DescribeRiskyRoots() Problem {
-	roots := c.riskyRoots()
+	roots := slices.DeleteFunc(c.riskyRoots(), func(t *server.Table) bool { return t.HasPrimaryKey })
 	if len(roots) == 0 {
 		return Problem{}
 	}

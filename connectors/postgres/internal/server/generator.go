@@ -12,7 +12,8 @@ import (
 // are immutable, so the result is what the row had at that change, whatever the table has by now.
 type Generator struct {
 	Inputs []string // the names of the columns that the expressions use
-	query  string
+
+	query, searchPath string
 }
 
 // isHarmlessExpression is the condition that the expression d may be evaluated with the connector's privileges. It must run no
@@ -26,6 +27,18 @@ SELECT a.attnum, nullif(a.attcollation, 0)::regcollation, format_type(a.atttypid
 	CASE WHEN a.attgenerated <> '' AND ` + isHarmlessExpression + ` THEN pg_get_expr(d.adbin, d.adrelid) END
 FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
 WHERE a.attrelid = %d AND a.attnum > 0 AND NOT a.attisdropped`
+
+// The body of a function may name other functions without their schema, which the application finds on its search path. So the
+// path has public and the schemas of the table's functions, except those in which a less privileged role could put its own code.
+const searchPathQuery = `
+SELECT concat_ws(', ', 'pg_catalog', string_agg(quote_ident(n.nspname), ', ' ORDER BY n.nspname = 'public', n.nspname), 'pg_temp')
+FROM pg_namespace n
+WHERE n.nspname <> 'pg_catalog' AND (n.nspname = 'public' OR n.oid IN (
+	SELECT p.pronamespace FROM pg_attrdef d, regexp_matches(d.adbin::text, 'funcid (\d+)', 'g') m, pg_proc p
+	WHERE d.adrelid = %d AND p.oid = m[1]::oid
+)) AND NOT EXISTS (
+	SELECT FROM pg_roles r WHERE r.rolname <> 'pg_database_owner' AND NOT pg_has_role(r.oid, current_user, 'USAGE')
+		AND (has_schema_privilege(r.oid, n.oid, 'CREATE') OR pg_has_role(r.oid, n.nspowner, 'MEMBER')))`
 
 // CanCompute reports whether a [Generator] can compute a column.
 func (d *Definition) CanCompute(c *Column) bool {
@@ -56,7 +69,12 @@ func (c *Conn) NewGenerator(table uint32, d *Definition, columns []*Column) (*Ge
 		byNumber[number] = details{f.text(), f.text(), f.text()}
 	}
 
-	g := &Generator{}
+	paths, err := c.Query(fmt.Sprintf(searchPathQuery, table))
+	if err != nil {
+		return nil, fmt.Errorf("reading the schemas of the functions of generated columns: %w", err)
+	}
+
+	g := &Generator{searchPath: paths[0][0]}
 	var outputs, inputs []string
 	for _, column := range columns {
 		own := byNumber[column.Number]
@@ -87,7 +105,7 @@ func (c *Conn) NewGenerator(table uint32, d *Definition, columns []*Column) (*Ge
 // Compute returns the texts of the generated columns for the inputs of some rows, in one round trip. Nil is NULL.
 func (g *Generator) Compute(c *Conn, rows ...[][]byte) (computed [][][]byte, err error) {
 	var batch pgconn.Batch
-	batch.ExecParams("SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true)", nil, nil, nil, nil)
+	batch.ExecParams("SELECT pg_catalog.set_config('search_path', $1, true)", [][]byte{[]byte(g.searchPath)}, nil, nil, nil)
 	for _, inputs := range rows {
 		batch.ExecParams(g.query, inputs, nil, nil, nil)
 	}

@@ -35,7 +35,7 @@ type Table struct {
 	// identity. UnsentColumn is such a column. The table then counts as one without a replica identity.
 	UnsentColumn string
 
-	HasGeneratedKey bool // before version 18, its primary key or replica identity has a generated column
+	HasGeneratedKey bool // before version 18, the index of its replica identity, or else its primary key, has a generated column
 
 	// These are only set by [Conn.FoldHypertables].
 	IsHypertable, IsCompressed bool
@@ -200,9 +200,10 @@ LEFT JOIN pg_inherits h ON h.inhrelid = c.oid AND c.relispartition
 LEFT JOIN (
 	SELECT i.indrelid, bool_or(i.indisprimary AND i.indimmediate) AS has_primary_key, true AS has_key,
 		min(r.relname::text) FILTER (WHERE i.indisreplident) AS identity_index,
-		bool_or((i.indisprimary OR i.indisreplident) AND EXISTS (
+		(array_agg(EXISTS (
 			SELECT FROM pg_attribute WHERE attrelid = i.indrelid AND attgenerated <> ''
-				AND attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]))) AS has_generated_key
+				AND attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1])
+		) ORDER BY i.indisreplident DESC) FILTER (WHERE i.indisprimary OR i.indisreplident))[1] AS has_generated_key
 	FROM pg_index i JOIN pg_class r ON r.oid = i.indexrelid
 	WHERE i.indrelid >= 16384 AND r.relnamespace <> 'pg_toast'::regnamespace AND ` + isUsableKey + ` GROUP BY 1
 ) x ON x.indrelid = c.oid
