@@ -213,6 +213,19 @@ func TestACharacterThatUnicodeLacksIsReplaced(t *testing.T) {
 	}
 }
 
+func TestACharacterThatUnicodeLacksMayBeInTheCatalogOrInAnUnchangedTOASTValue(t *testing.T) {
+	const large = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 300) n)"
+	db := pgtest.NewDatabase(t, testenv.SharedPostgres(t), "ENCODING 'WIN1252' LOCALE 'C'")
+	r := replicateIn(t, db, nil, "SET client_encoding = UTF8", `CREATE TYPE mark AS ENUM ('größe', E'a\x9d')`,
+		`CREATE TABLE "bücher" (id int PRIMARY KEY, m mark, v text DEFAULT E'b\x9d')`, `COMMENT ON COLUMN "bücher".v IS E'c\x9d'`,
+		"CREATE TABLE t (id int PRIMARY KEY, body text)", `INSERT INTO t VALUES (1, E'\x9d' || `+large+")")
+
+	r.apply("SET client_encoding = UTF8", `INSERT INTO "bücher" VALUES (1, 'größe'), (2, E'a\x9d')`, "UPDATE t SET id = 2")
+
+	r.Want("bücher", "id,m,v", "1,größe,b\uFFFD", "2,a\uFFFD,b\uFFFD")
+	r.WantLoads("t", 1)
+}
+
 func TestHypertablesAreReplicatedAsOneTable(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

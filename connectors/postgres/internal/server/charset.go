@@ -120,7 +120,7 @@ func (s *Charset) Decode(text []byte) []byte {
 	return decoded
 }
 
-// DecodeName is like Decode for the name of a table, a column or a type.
+// DecodeName is like Decode for a name or another text of the catalog. It returns valid UTF-8.
 func (s *Charset) DecodeName(name string) string {
 	return strings.ToValidUTF8(string(s.Decode([]byte(name))), "\uFFFD")
 }
@@ -148,6 +148,24 @@ func (c *Conn) setClientEncoding(name string) error {
 	return c.Exec("SET client_encoding = " + QuoteText(name))
 }
 
+// queryAnyText is like query, but replaces characters that Unicode lacks. One in the comment of a column would otherwise fail
+// the query for the definitions of all tables.
+func (c *Conn) queryAnyText(sql string) ([][]string, error) {
+	if c.Charset == nil {
+		return c.query(sql)
+	}
+
+	// The server converts the statements before it runs the first, so they stay in UTF-8. After an error, the rollback
+	// restores the setting.
+	rows, err := c.query("SET client_encoding = " + QuoteText(c.Charset.name) + "; " + sql + "; SET client_encoding = UTF8")
+	for _, row := range rows {
+		for i, text := range row {
+			row[i] = c.Charset.DecodeName(text)
+		}
+	}
+	return rows, err
+}
+
 // SelectAnyText is like Select, but does not fail at a character that Unicode lacks. See [Charset.Decode].
 func (c *Conn) SelectAnyText(query string, formats []int16, begin func(columns []string) error, each func(values [][]byte) error) error {
 	encoded, isEncoded := c.Charset.encode(query)
@@ -159,6 +177,9 @@ func (c *Conn) SelectAnyText(query string, formats []int16, begin func(columns [
 	}
 
 	decodeNames := func(columns []string) error {
+		if begin == nil {
+			return nil
+		}
 		for i, name := range columns {
 			columns[i] = c.Charset.DecodeName(name)
 		}

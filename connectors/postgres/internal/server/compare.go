@@ -70,7 +70,7 @@ func (c *Conn) Fetch(l Lookup) (texts [][]byte, err error) {
 	query := "SELECT " + join(l.Columns, QuoteName) + from(l.Table) + " WHERE " + compare(l.Key, "=", l.Texts) + " LIMIT 1"
 
 	err = c.ReadBriefly(func() error {
-		err := c.Select(query, nil, nil, func(values [][]byte) error {
+		err := c.SelectAnyText(query, nil, nil, func(values [][]byte) error {
 			for _, value := range values {
 				texts = append(texts, slices.Clone(value))
 			}

@@ -254,7 +254,7 @@ func (c *Conn) ExecUnlessLocked(sql string) error {
 // Query returns the rows of a query about the catalog, with an empty text for NULL. Names mean the server's own
 // functions and operators, whatever other users have put on the search path.
 func (c *Conn) Query(sql string) ([][]string, error) {
-	return c.query("SET search_path = pg_catalog, pg_temp; " + sql +
+	return c.queryAnyText("SET search_path = pg_catalog, pg_temp; " + sql +
 		"; SELECT set_config('search_path', " + QuoteText(c.searchPath) + ", false)")
 }
 
