@@ -170,6 +170,9 @@ func TestATableGetsTheGeneratedColumnsThatItLacksOnlyOnRequest(t *testing.T) {
 	r.WantLoads("t", 1)
 	r.wantOmission(connectapi.Subject{Table: "public.t", Column: "twice"}, "replica.generated.columns=compute")
 
+	r.apply("CREATE TABLE copy (LIKE t INCLUDING ALL); INSERT INTO copy VALUES (1); DROP TABLE t; ALTER TABLE copy RENAME TO t")
+	r.Want("t", "id", "1")
+
 	r.c.Config["replica.generated.columns"] = "compute"
 	r.applyWhileDown("INSERT INTO t VALUES (3)")
 	r.wantEqual("t")

@@ -181,7 +181,10 @@ func (t *task) captureLooked(conn *server.Conn, table *lookedTable) (err error) 
 		publication = &server.Publication{}
 	}
 
-	known, _ := t.replicas.Known(table.Table.ID, table.Table.OID)
+	known, isKnown := t.replicas.Known(table.Table.ID, table.Table.OID)
+	if !isKnown { // it may have replaced a table
+		known, _ = t.replicas.Known(table.Table.ID, 0)
+	}
 	table.Definition.ComputesGenerated = versions.ComputesGenerated(t.settings.Generated, known, table.Definition)
 	table.relation = table.Definition.Relation(table.Table, publication)
 	if len(table.relation.Columns) == 0 {
