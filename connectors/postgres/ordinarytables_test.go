@@ -254,4 +254,7 @@ func TestHypertablesAreReplicatedAsOneTable(t *testing.T) {
 	if listed := r.c.Statuses(); len(listed) != 2 {
 		t.Errorf("the source lists %v", listed)
 	}
+
+	_, warnings := findings(t, r.c)
+	wantFinding(t, warnings, "create_hypertable")
 }

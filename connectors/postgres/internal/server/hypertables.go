@@ -25,9 +25,10 @@ func isTimescaleSchema(name string) bool {
 // FoldHypertables makes a survey show each hypertable as a partitioned table, with its chunks as the partitions. It removes the
 // extension's own tables.
 func (c *Conn) FoldHypertables(s *Survey) error {
-	if s.byID[hypertableCatalog] == nil {
+	if s.HasTimescaleDB = s.byID[hypertableCatalog] != nil; !s.HasTimescaleDB {
 		return nil
 	}
+
 	rows, err := c.Query(hypertablesQuery)
 	if err != nil {
 		return fmt.Errorf("listing the hypertables of TimescaleDB: %w", err)

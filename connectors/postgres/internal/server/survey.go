@@ -14,6 +14,8 @@ type Survey struct {
 	Tables       []*Table // in the order of their names
 	Publications map[string]*Publication
 
+	HasTimescaleDB bool // only set by [Conn.FoldHypertables]
+
 	byOID map[uint32]*Table
 	byID  map[cdc.TableID]*Table
 }

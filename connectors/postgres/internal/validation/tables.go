@@ -244,6 +244,11 @@ func (t *tableChecker) checkReplicas(definitions map[uint32]*server.Definition) 
 		}
 	}
 	t.succeeded(t.CheckRules(outlines))
+
+	if t.coverage.HasTimescaleDB {
+		t.warn("publication.name", "TimescaleDB refuses create_hypertable for a table that is in a publication, and the pipeline "+
+			"publishes new tables within seconds. Call create_hypertable in the transaction that creates the table")
+	}
 }
 
 func (t *tableChecker) checkNames(events *cdc.Table) {
