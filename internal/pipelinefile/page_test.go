@@ -1,0 +1,167 @@
+package pipelinefile
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/keypage"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// keyDoc is what the reference says about a key. The key's name, its place and its kind of value come from package api.
+type keyDoc struct{ byDefault, meaning string }
+
+// sectionDoc describes the keys of one struct of package api.
+type sectionDoc struct {
+	title string
+	path  string // in front of each key
+	keys  map[string]keyDoc
+}
+
+const required = "required"
+
+var sectionDocs = map[reflect.Type]sectionDoc{
+	reflect.TypeFor[api.Pipeline](): {"Top level", "", map[string]keyDoc{
+		"name":   {required, "The name of the pipeline. It has up to 48 letters, digits, `_` and `-`, and begins with a letter or a digit."},
+		"source": {required, "The [database that is read](#source)."},
+		"tables": {"all tables", "The [rules](#tables) that select and change tables. A table follows the first rule that " +
+			"matches it, and is not copied if no rule does."},
+		"documents": {"", "[Documents](#documents) that join several tables, each under the name that its table or index " +
+			"gets. A file with `documents` and without `tables` copies only the documents."},
+		"targets": {required, "From 1 to 32 [targets](#targets), each under a name that you choose. The name `source` is reserved."},
+		"schema_changes": {"`evolve`", "With `evolve`, the targets [follow schema changes](pipelines.md#what-happens-on-alter-table). " +
+			"`keep_columns` does the same, but a dropped column stays in the targets, and keeps its values until the next resync. " +
+			"With `pause`, a changed table waits until you approve the change with `penstock pipeline resume`."},
+		"topics": {"", "With `debezium`, each change is also written as a Debezium event in JSON, for other programs to read. " +
+			"The rules apply to these events too. Their topic is `NAME.ID.DATABASE.TABLE`, where Penstock chooses the id."},
+		"verify": {"", "A [schedule](#verify) on which the targets are compared with the source."},
+	}},
+
+	reflect.TypeFor[api.PipelineSource](): {"Source", "source.", map[string]keyDoc{
+		"url": {required, "The address of the source. [Sources and targets](sources-and-targets.md#sources) lists the forms."},
+		"replica_identity": {"`manual`", "Only for PostgreSQL, which can't report the updates and deletes of a table that has " +
+			"neither a primary key nor a replica identity. With `auto`, Penstock sets `REPLICA IDENTITY FULL` on such a table. " +
+			"With `manual`, the table is paused until you do that."},
+		"config": {"", "Further settings of the source's connector, as its page lists them. Settings that the pipeline has to " +
+			"decide itself, such as `transforms`, are refused."},
+	}},
+
+	reflect.TypeFor[api.TableRule](): {"Tables", "tables[].", map[string]keyDoc{
+		"match": {required, "The name of a table, or a pattern such as `orders_*`."},
+		"to": {"the table's name", "The name of the table in the targets. If the rule matches several tables, they are merged " +
+			"by the names of their columns. They must have the same key, to which Penstock adds the column `_shard`."},
+		"where": {"all rows", "A condition in the Common Expression Language (CEL), such as `row.status != \"draft\"`. A row that " +
+			"stops meeting it is deleted from the targets. If the condition fails on a row, as when it compares null with a " +
+			"number, the row is left out and the status warns."},
+		"exclude": {"", "Columns that are [left out](pipelines.md#hidden-columns)."},
+		"mask": {"", "Columns whose values are replaced, as in `{email: hash, phone: \"null\"}`. `hash` is a keyed hash with a " +
+			"secret that the pipeline stores, so equal values get equal hashes. A column of the key can only be hashed."},
+		"add": {"", "New columns, each with an expression in CEL, as in `{domain: 'row.email.split(\"@\")[1]'}`. An expression " +
+			"sees the values before they are masked. If it fails on a row, the column is null there and the status warns."},
+		"key": {"", "The columns that identify a row, for a table that has neither a primary key nor a unique index without " +
+			"nulls. Each load checks that they are unique, and pauses the table otherwise. If a duplicate is inserted later, it " +
+			"replaces the earlier row in the targets, and `penstock verify` reports that."},
+	}},
+
+	reflect.TypeFor[api.Document](): {"Documents", "documents.NAME.", map[string]keyDoc{
+		"root":    {required, "The table that has one row for each [document](documents.md), as `TABLE` or `SCHEMA.TABLE`."},
+		"columns": {"all columns", "The columns of the root table that the document has. It always has the key."},
+		"embed": {"", "[Fields](#embedded-fields) that hold the rows of other tables, each under its name. A field replaces a " +
+			"column with the same name."},
+		"mapping": {"", "Elasticsearch's mapping parameters for each field, as in `{status: {type: keyword}}`. Write a nested " +
+			"parameter with dots, as in `fields.raw.type`."},
+		"index_settings": {"", "Settings of the Elasticsearch index, as in `{analysis.analyzer.names.tokenizer: standard}`. Write " +
+			"a list as one text with commas."},
+		"max_bytes": {"1 MiB", "The size above which a document is left out, measured in Penstock's own encoding. It can be at most 15 MB."},
+	}},
+
+	reflect.TypeFor[api.Embedding](): {"Embedded fields", "embed.FIELD.", map[string]keyDoc{
+		"table": {required, "The table whose rows the field holds, as `TABLE` or `SCHEMA.TABLE`."},
+		"on": {"the only foreign key", "The join, as in `{customer_id: id}`. Each pair has a column of the enclosing table, and " +
+			"then a column of the embedded table. With `through`, the second column belongs to the table in between."},
+		"through": {"", "For a many-to-many relation, the table in between, such as `order_tags`."},
+		"through_on": {"the only foreign key", "The join from the table in between to the embedded table, as in " +
+			"`{tag_id: id}`."},
+		"columns": {"all columns", "The columns of the embedded table that the field has."},
+		"order_by": {"the key", "The columns by which an array is sorted, from the embedded table or the table in between. Write " +
+			"`desc` after a column to reverse its order. Null comes first, texts and the labels of enums are ordered by their " +
+			"bytes, and the key breaks ties."},
+		"embed":   {"", "Further fields within each embedded row. They have the keys of this table."},
+		"mapping": {"", "Elasticsearch's mapping parameters for the fields of an embedded row, as in `{title: {analyzer: english}}`."},
+	}},
+
+	reflect.TypeFor[api.PipelineTarget](): {"Targets", "targets.NAME.", map[string]keyDoc{
+		"url": {required, "The address of the target. [Sources and targets](sources-and-targets.md#targets) lists the forms."},
+		"mode": {"`mirror`; for Parquet `history`", "`mirror`, `soft_delete` or `history`. The [mode](pipelines.md#modes) says " +
+			"whether the target keeps deleted rows and old versions. You can't change it later."},
+		"tables": {"all tables", "Patterns of the tables and documents that this target gets."},
+		"adopt": {"", "`true`, or patterns of tables. It lets the pipeline take over existing tables that it has not created, " +
+			"and **replace their rows.** A table that another pipeline has written in the mode `soft_delete` or `history` keeps " +
+			"its past rows. In [SQL databases](connectors/jdbc-sink.md#tables-that-you-have-prepared) and ClickHouse, a table that " +
+			"you have prepared keeps its definition."},
+		"tasks": {"1", "The number of tasks that share this target's tables. One table is always written by one task. Raise " +
+			"the number to use several workers."},
+		"config": {"", "Further settings of the target's connector, as its page lists them. Settings that the pipeline has to " +
+			"decide itself, such as `transforms`, are refused."},
+	}},
+
+	reflect.TypeFor[api.VerifySchedule](): {"Verify", "verify.", map[string]keyDoc{
+		"every":           {required, "How often each table is [verified](verify.md#schedule), such as `30m`, `12h` or `7d`."},
+		"rows_per_second": {"no limit", "How many rows a second a verification reads from the source at most."},
+		"repair": {"`false`", "Whether the rows that differ are repaired. A repair that would delete more than 1,000 rows and " +
+			"also more than half of a table is not made."},
+	}},
+}
+
+func TestPageListsEveryKeyOfTheFile(t *testing.T) {
+	var page keypage.Page
+
+	addSection(t, &page, reflect.TypeFor[api.Pipeline](), map[reflect.Type]bool{})
+
+	page.Compare(t, "pipeline-file.md", "go test ./internal/pipelinefile -run Page -update")
+}
+
+// addSection adds a table with the keys of a struct, and then those of the structs within it.
+func addSection(t *testing.T, page *keypage.Page, section reflect.Type, isAdded map[reflect.Type]bool) {
+	doc := sectionDocs[section]
+	if len(doc.keys) != section.NumField() {
+		t.Errorf("%s has %d keys, but sectionDocs describes %d", section, section.NumField(), len(doc.keys))
+	}
+
+	isAdded[section] = true
+	page.AddTable(doc.title, "key", "value", "default", "meaning")
+	for field := range section.Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		key, isDescribed := doc.keys[name]
+		if !isDescribed {
+			t.Errorf("describe the key %s of %s in sectionDocs", name, section)
+		}
+		page.AddRow("`"+doc.path+name+"`", kindOfValue(field.Type), key.byDefault, key.meaning)
+	}
+
+	for field := range section.Fields() {
+		inner := field.Type
+		if inner.Kind() == reflect.Slice || inner.Kind() == reflect.Map {
+			inner = inner.Elem()
+		}
+		if inner.Kind() == reflect.Struct && !isAdded[inner] {
+			addSection(t, page, inner, isAdded)
+		}
+	}
+}
+
+func kindOfValue(value reflect.Type) string {
+	switch value.Kind() {
+	case reflect.String:
+		return "text"
+	case reflect.Bool:
+		return "boolean"
+	case reflect.Slice:
+		return "list"
+	case reflect.Map, reflect.Struct:
+		return "mapping"
+	default:
+		return "number"
+	}
+}
