@@ -28,14 +28,23 @@ func TestTheCommandsOfTheManual(t *testing.T) {
 	address := strings.TrimPrefix(db.url, "mysql://root@")
 
 	for document, kind := range map[string]string{"README.md": iceberg, "docs/quickstart.md": postgres} {
-		command := regexp.MustCompile(`(?m)^    bin/penstock sync (\S+@)\S+ (\w+)://\S+$`).FindStringSubmatch(readFile(t, document))
+		command := regexp.MustCompile(`(?m)^    bin/penstock sync (\S+@)\S+ (\w+)://\S+(?: --once)?$`).FindStringSubmatch(readFile(t, document))
 		if command == nil || command[2] != kind {
 			t.Fatalf("%s has the command %q, want one into %s", document, command, kind)
 		}
 
 		p := newPipeline(db, kind)
 		p.args[0] = command[1] + address
-		p.once()
+		code, printed := p.tryOnce()
+		if code != 0 {
+			t.Fatalf("the command of %s has exited with %d", document, code)
+		}
+		for _, block := range fencedBlock.FindAllStringSubmatch(readFile(t, document), -1) {
+			if block[2] == "text" && !hasLines(printed, block[3]) {
+				t.Errorf("%s shows other lines than its command prints:\n%s", document, printed)
+			}
+		}
+
 		db.exec("UPDATE customers SET name = CONCAT(name, '!')")
 		p.once()
 		expectEqual(db, p.targets...)
