@@ -42,7 +42,7 @@ func (n namer) nameColumns(columns []shapeColumn) {
 	taken := map[string]bool{}
 	take := func(name string) bool {
 		if n.traits.IgnoresCase {
-			name = strings.ToLower(name)
+			name = strings.ToLower(strings.ToUpper(name)) // MariaDB also takes a dotless ı for an i
 		}
 		isFree := !taken[name]
 		taken[name] = true
@@ -51,7 +51,9 @@ func (n namer) nameColumns(columns []shapeColumn) {
 
 	isNamed := make([]bool, len(columns))
 	for i, c := range columns {
-		isNamed[i] = c.Name != "" && !c.IsKept && take(c.Name)
+		if isNamed[i] = c.Name != "" && !c.IsKept; isNamed[i] {
+			take(c.Name)
+		}
 	}
 	for i, c := range columns {
 		isAllowed := n.withSuffix(n.target.ColumnName(c.Source), "") == c.Source

@@ -103,6 +103,14 @@ func TestColumnsGetNamesOfTheirOwn(t *testing.T) {
 	}
 }
 
+func TestColumnsThatOnlyMatchInUpperCaseCollide(t *testing.T) {
+	s := newWriter(Config{}).evolve(nil, define("1:i", "2:ı")).next
+
+	if got := s.Columns[1].Name; got != "ı_2" {
+		t.Errorf("the second column is named %s", got)
+	}
+}
+
 func TestATableWhoseNameMustChangeTakesNoOtherOnesName(t *testing.T) {
 	names := newWriter(Config{}).names
 	for source, count := range map[string]int{"Orders": 2, "order items": 1, "seventeen_letters": 1} {

@@ -4,11 +4,17 @@ import (
 	"bytes"
 	"math"
 	"strconv"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// replacementOfJSONNumbers is replacement for JSON in a column that rounds its numbers.
-func (l Limits) replacementOfJSONNumbers(text []byte) (*excess, []byte) {
-	isRounded := false
+// replacementOfJSONNumbers is replacement for JSON, or for a number within a value that becomes JSON, in a column that rounds numbers.
+func (l Limits) replacementOfJSONNumbers(t *Type, v connectapi.Value) (*excess, []byte) {
+	text, isRounded := v.Encoded(), false
+	if t.Kind != JSON {
+		text, _ = t.AppendText(nil, v) // a malformed value has no text, and fails when it is written
+	}
+
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '"':
@@ -28,7 +34,7 @@ func (l Limits) replacementOfJSONNumbers(text []byte) (*excess, []byte) {
 	}
 
 	if isRounded {
-		return roundedNumber, text
+		return roundedNumber, v.Encoded()
 	}
 	return nil, nil
 }

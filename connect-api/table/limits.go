@@ -34,7 +34,7 @@ type Limits struct {
 	// The rest leave the values as they are, and only have a [Fitter] report those that the target changes.
 	OnlyShowsYears      bool // dates outside MinYear and MaxYear are stored, but shown as others
 	OnlyMicroseconds    bool // finer fractions of a second are lost
-	RoundsJSONNumbers   bool // as MySQL does, which keeps integers of 64 bits, and makes doubles of other numbers
+	RoundsJSONNumbers   bool // the column has JSON, in which numbers become doubles unless they are integers of 64 bits
 	MisreadsJSONNumbers bool // those doubles are not always the nearest ones, as in MySQL 8
 	NoReferenceSystems  bool // only the well-known binary of a Geometry is stored
 }
@@ -92,6 +92,8 @@ func (l Limits) concerns(t *Type) bool {
 	switch {
 	case l.mayNull(t), l.NoNULCharacters && t.IsText(), l.OnlyMicroseconds && t.Unit == time.Nanosecond:
 		return true
+	case t.Kind == Float64:
+		return l.MisreadsJSONNumbers
 	case t.Kind == Geometry:
 		return l.NoReferenceSystems
 	}
@@ -108,7 +110,7 @@ func (l Limits) mayNull(t *Type) bool {
 	case Time:
 		return l.OnlyTimesOfDay
 	case Decimal:
-		return l.MaxWholeDigits > 0
+		return l.MaxWholeDigits > 0 || l.RoundsJSONNumbers
 	case JSON:
 		return l.RoundsJSONNumbers
 	case Geometry:
@@ -127,14 +129,14 @@ func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 		return l.replacementOfTime(t, v)
 	case k == Geometry:
 		return l.replacementOfShape(t, v)
-	case k == JSON && l.RoundsJSONNumbers:
-		return l.replacementOfJSONNumbers(v.Encoded())
+	case l.RoundsJSONNumbers && (k == JSON || k == Decimal), l.MisreadsJSONNumbers && k == Float64 && isFiniteFloat(v):
+		return l.replacementOfJSONNumbers(t, v)
 	case k == Time && l.OnlyTimesOfDay:
 		if n, unit, err := t.Ticks(v); err == nil && !IsTimeOfDay(n, unit) {
 			return notTimeOfDay, nil
 		}
 	case (k == Float32 || k == Float64) && l.OnlyFiniteNumbers:
-		if f, _ := v.Float64(); !IsFinite(f) {
+		if !isFiniteFloat(v) {
 			return notFinite, nil
 		}
 	case t.IsUnsigned && l.OnlySignedIntegers:
@@ -152,6 +154,11 @@ func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 		}
 	}
 	return nil, nil
+}
+
+func isFiniteFloat(v connectapi.Value) bool {
+	f, _ := v.Float64()
+	return IsFinite(f)
 }
 
 // hasNanoseconds reports whether a value is a time that is no whole number of microseconds.

@@ -199,11 +199,12 @@ func (g *generator) createTable() {
 	}
 }
 
-// name returns an awkward name that the source keeps as it is, if it takes it. PostgreSQL cuts long ones, and MySQL replaces emoji.
+// name returns an awkward name that the source keeps as it is, if it takes it. PostgreSQL cuts long ones, MySQL replaces emoji,
+// and the queries of MariaDB take a dotless ı for a column with an i.
 func (g *generator) name() string {
 	for {
 		name := oneOf(g, awkwardNames)
-		if isPostgres := g.db.kind == postgres; isPostgres && len(name) < 64 || !isPostgres && !strings.ContainsAny(name, "😀😁") {
+		if isPostgres := g.db.kind == postgres; isPostgres && len(name) < 64 || !isPostgres && !strings.ContainsAny(name, "😀😁ı") {
 			return name
 		}
 	}

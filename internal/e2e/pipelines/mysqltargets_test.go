@@ -60,6 +60,23 @@ func TestWideTablesGoIntoTheServerThatHoldsThem(t *testing.T) {
 	}
 }
 
+func TestManyColumnsOfUnlimitedTextGoIntoMySQL(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied, user := newDatabase(t, postgres), newDatabase(t, mySQL), newName()
+	db.exec("CREATE TABLE survey (id INT PRIMARY KEY, " + repeated("q# TEXT", 500) + "); INSERT INTO survey (id, q499) VALUES (1, 'yes')")
+	copied.exec("CREATE USER "+user+" IDENTIFIED BY 'secret'", "GRANT ALL ON "+copied.name+".* TO "+user)
+	g := targetIn(copied)
+	g.url = strings.Replace(g.url, "root@", user+":secret@", 1)
+	p := newPipelineOf(t, db.url, postgres, g)
+	grant := "GRANT SESSION_VARIABLES_ADMIN ON *.* TO `" + user + "`"
+
+	p.expectFailure(grant)
+	copied.exec(grant)
+	p.once()
+
+	expectEqual(db, g)
+}
+
 func TestLongKeysGoIntoMySQL(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -105,16 +122,19 @@ func TestNumbersThatMySQLRoundsInJSONAreReported(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, random := newDatabase(t, postgres), rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	numbers := []string{"12345678901234567890123", "1234567890123456.78", "18446744073709551615", "0.5", `"12345678901234567890123"`, "1e22"}
-	for range 30 { // MySQL changes the last digit of some doubles
+	for range 30 { // MySQL 8 changes the last digit of some doubles
 		numbers = append(numbers, strconv.FormatFloat(random.NormFloat64()*1000, 'f', -1, 64))
 	}
-	db.exec("CREATE TABLE pay (id INT PRIMARY KEY, " + repeated("doc# JSON", len(numbers)) + ")")
-	db.exec("INSERT INTO pay VALUES (1, '[" + strings.Join(numbers, "]', '[") + "]')")
+	db.exec("CREATE TABLE pay (id INT PRIMARY KEY, " + repeated("doc# JSON", len(numbers)) + ", exact NUMERIC[], short NUMERIC[])")
+	db.exec("INSERT INTO pay VALUES (1, '[" + strings.Join(numbers, "]', '[") + "]', '{1234567890123456.78}', '{1.50}')")
 	p, targets := newSQLPipeline(db, mySQL, mariaDB)
 
 	p.once()
 
 	report := p.countLosses()
+	if report["value-rounded pay.exact"] != 1 || report["value-rounded pay.short"] != 0 {
+		t.Errorf("for arrays the conditions are %v", report)
+	}
 	_, stored := query(t, targets[0].DB, "SELECT * FROM pay")
 	for i, number := range numbers {
 		name := "doc" + strconv.Itoa(i)

@@ -110,7 +110,8 @@ func ReplicaLimits(d sqldb.Dialect, t *table.Type, native string) table.Limits {
 	}
 
 	limits.OnlyMicroseconds = d != sqldb.SQLite && IsTemporal(t.Kind)
-	limits.RoundsJSONNumbers = d == sqldb.MySQL && t.Kind == table.JSON && native == "JSON"
+	hasJSONAsText := isDocument(t.Kind) && t.Contains(func(part *table.Type) bool { return part.Kind == table.JSON })
+	limits.RoundsJSONNumbers = d == sqldb.MySQL && native == "JSON" && !hasJSONAsText
 	limits.OnlyPlainShapes = d.IsMySQL() && t.Kind == table.Geometry
 	limits.NoReferenceSystems = !d.IsMySQL() && t.Kind == table.Geometry
 	return limits
