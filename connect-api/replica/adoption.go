@@ -15,7 +15,7 @@ import (
 )
 
 // Adopter is a [Target] in which users can prepare a table with types and constraints of their own. It must keep those in each step
-// of a table with [Table.IsPrepared], and return a [BlockedError] if they do not fit. Stage then also gets the table in Step.From.
+// of a table with [Table.IsPrepared], and return the error of [Misfit] if they do not fit. Stage then also gets the table in Step.From.
 type Adopter interface {
 	// Survey describes a table that exists, and is about to be adopted.
 	Survey(ctx context.Context, name Name) (Survey, error)
@@ -103,25 +103,55 @@ func (t *replica) survey(ctx context.Context, d *tablestream.Definition) error {
 	return nil
 }
 
-// misfitPause is how long after the start of its load a mirror waits for a user to alter a prepared table that refuses a row.
+// definitionError says why the definition of a prepared table does not fit.
+type definitionError struct{ problems []string }
+
+func (e definitionError) Error() string {
+	const maxProblems = 5
+	return strings.Join(e.problems[:min(len(e.problems), maxProblems)], "; ")
+}
+
+// Misfit returns the error of an [Adopter] for a prepared table whose definition does not fit, or nil if there are no problems. Each
+// of those is a clause such as "column id has the type text, and the source has int32".
+func Misfit(problems []string) error {
+	if len(problems) == 0 {
+		return nil
+	}
+	return table.Reject(definitionError{problems})
+}
+
+// misfitPause is how long after the start of its load a table waits for a user to alter it.
 const misfitPause = 10 * time.Minute
 
-// unlessMisfit returns the error of a step, unless a prepared table has refused a row.
+// unlessMisfit returns the error of a step, unless a prepared table has refused a row or a definition.
 //
-// The user can alter the table, or correct the row in the source. The table pauses, and tries the row again, which serves the
-// first remedy. Only a load gets past the row after the second. So a mirror is loaded again, unless its last load is recent.
+// The user can alter the table, or correct the source. The table pauses, and tries the step again, which serves the first remedy.
+// Only a load gets past the step after the second. So the table is loaded again, unless its last load is recent, or it would
+// miss changes that it keeps as past rows.
 func (t *replica) unlessMisfit(err error) error {
 	if !t.state.IsPrepared || !table.IsRejection(err) {
 		return err
 	}
 
-	// The text is not wrapped, since the error must no longer count as a rejection.
-	text := "a row does not fit the types or constraints that the table was prepared with: " + err.Error()
-	if t.state.Mode != Mirror {
-		return &BlockedError{Err: errors.New(text + ". Alter the table so that it holds the row")}
+	// The error is not wrapped, since it must no longer count as a rejection.
+	text, remedy := "a row does not fit the prepared table: "+err.Error(), "Alter the table so that it holds the row"
+	if _, isOfDefinition := errors.AsType[definitionError](err); isOfDefinition {
+		text = "the prepared table does not fit its source: " + err.Error()
+		remedy = "The pipeline does not change its types or constraints. Alter the table, or rename it to have a new one created"
 	}
-	if topic := t.topics[t.state.Topic]; topic == nil || time.Since(topic.loadBeganAt) > misfitPause {
+
+	if topic := t.topics[t.state.Topic]; topic != nil && !t.state.keepsPastRows() && time.Since(topic.loadBeganAt) > misfitPause {
+		topic.awaitsLoad = true
 		return fmt.Errorf("%w: %s", ErrNeedsLoad, text)
 	}
-	return &BlockedError{Err: errors.New(text + ". Alter the table so that it holds the row, or correct the row in the source")}
+	return &BlockedError{Err: errors.New(text + ". " + remedy)}
+}
+
+// noteLoad notes when a load has begun that shows the source as it is now. One from before the task was opened may not.
+func (t *replica) noteLoad(r *tablestream.Record) {
+	topic := t.topics[t.state.Topic]
+	if r.Generation != topic.generation && (topic.awaitsLoad || r.Time().After(t.openedAt)) {
+		topic.loadBeganAt, topic.awaitsLoad = time.Now(), false
+	}
+	topic.generation = r.Generation
 }

@@ -14,8 +14,14 @@ type Auditor interface {
 	Fidelity() string
 
 	// Audit looks for wrong values in a table that was written with another fidelity, which is empty if none was stored. It returns
-	// what it has found, as in "column born has dates that were replaced", or "".
-	Audit(ctx context.Context, t *Table, fidelity string) (finding string, err error)
+	// nil if there are none.
+	Audit(ctx context.Context, t *Table, fidelity string) (*Finding, error)
+}
+
+// Finding describes the wrong values of a table.
+type Finding struct {
+	Code string // of the conditions that have reported them
+	Text string // such as "column born has dates that were replaced"
 }
 
 // fidelity returns that of the target, or "".
@@ -33,21 +39,22 @@ func (t *replica) audit(ctx context.Context) error {
 		return nil
 	}
 
-	var finding string
-	if isRebuilt := t.state.NeedsLoad && t.state.Mode == Mirror; !isRebuilt {
-		var err error
-		if finding, err = auditor.Audit(ctx, t.layout.Table, t.state.Fidelity); err != nil {
-			return fmt.Errorf("looking for values that an earlier release has replaced: %w", err)
-		}
+	finding, err := auditor.Audit(ctx, t.layout.Table, t.state.Fidelity)
+	if err != nil {
+		return fmt.Errorf("looking for values that an earlier release has replaced: %w", err)
+	}
+	if t.state.Fidelity = auditor.Fidelity(); finding == nil {
+		return nil
 	}
 
-	if t.state.Fidelity = auditor.Fidelity(); finding != "" {
-		t.state.needLoad("after an upgrade, the target holds more values: " + finding)
-		t.announce(connectapi.Condition{
-			Code:    CodeCorrected,
-			Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
-			Message: fmt.Sprintf("table %s is resynced after an upgrade, since %s", t.name, finding),
-		})
+	t.state.needLoad("after an upgrade, the target holds more values: " + finding.Text)
+	t.announce(connectapi.Condition{
+		Code:    CodeCorrected,
+		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+		Message: fmt.Sprintf("table %s is resynced after an upgrade, since %s", t.name, finding.Text),
+	})
+	if t.state.Mode == Mirror { // the load reports the values again that are still replaced. Past rows would stay wrong
+		t.task.Status.Resolve(connectapi.Resolution{Code: finding.Code, Subject: connectapi.Subject{Table: t.name.String()}})
 	}
 	return nil
 }

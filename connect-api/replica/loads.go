@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -27,7 +26,7 @@ func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
 		}
 	}
 
-	t.topics[t.state.Topic].loadBeganAt = time.Now()
+	t.noteLoad(r)
 	next := t.state
 	if !next.NeedsLoad || next.IsRejected {
 		next.Cause = r.Reason
@@ -58,7 +57,7 @@ func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
 
 // unlessRejected skips a load whose definition the target has refused, so that a later one with a corrected definition is reached.
 func (t *replica) unlessRejected(ctx context.Context, err error) error {
-	if !table.IsRejection(err) {
+	if isMisfit := t.state.IsPrepared && errors.Is(err, ErrNeedsLoad); !isMisfit && !table.IsRejection(err) {
 		return err
 	}
 

@@ -108,7 +108,7 @@ func (t *replica) notOurs() error {
 		who = fmt.Sprintf("belongs to another pipeline or target (%.200s)", t.state.Owner)
 	}
 	remedy, effect := "Drop or rename it", "have its rows replaced"
-	if t.state.Live != nil && t.state.Mode != Mirror {
+	if t.state.keepsPastRows() {
 		remedy, effect = "Rename it", "take it over. Its past rows stay"
 	}
 	return &BlockedError{Err: fmt.Errorf("the target has a table %s that %s. %s, or name it in the target's "+
@@ -363,7 +363,7 @@ func (t *replica) giveUpRows(cause error) {
 	t.dropBuffer()
 	t.state.NeedsLoad = false
 	t.state.needLoad(fmt.Sprintf("%.1000s", cause))
-	t.state.IsRejected = !errors.Is(cause, ErrNeedsLoad) || t.state.Mode != Mirror
+	t.state.IsRejected = !errors.Is(cause, ErrNeedsLoad) || t.state.keepsPastRows()
 }
 
 func (t *replica) dropBuffer() {

@@ -60,6 +60,9 @@ func (s *state) current() *shape {
 	return s.Live
 }
 
+// keepsPastRows reports whether the table may have rows that the source no longer has.
+func (s *state) keepsPastRows() bool { return s.Mode != Mirror && s.Live != nil }
+
 // isFollowing reports whether changes are written. A mirror that waits for a load does not need them, while the other
 // modes keep them as past rows.
 func (s *state) isFollowing() bool {

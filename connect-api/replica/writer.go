@@ -26,6 +26,7 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target T
 			cfg:      cfg,
 			target:   target,
 			names:    namer{target, traits},
+			openedAt: time.Now(),
 			topics:   map[string]*topic{},
 			replaced: map[conditionKey]*connectapi.Condition{},
 		}, nil
@@ -34,10 +35,11 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target T
 
 // writer passes the records of each topic to its replica, and decides when those are flushed.
 type writer struct {
-	task   *table.Task
-	cfg    Config
-	target Target
-	names  namer
+	task     *table.Task
+	cfg      Config
+	target   Target
+	names    namer
+	openedAt time.Time
 
 	topics        map[string]*topic
 	bufferedBytes int
@@ -66,7 +68,11 @@ type topic struct {
 	waitsFrom time.Time // for its former name
 
 	pendingFrom time.Time // of the first ErrPending since the table last got past its failure
-	loadBeganAt time.Time // zero if no load has begun in this task
+
+	// These are for a prepared table, see replica.unlessMisfit.
+	generation  int64     // of the last load
+	loadBeganAt time.Time // zero if no load has begun since the task was opened
+	awaitsLoad  bool
 }
 
 // Write takes a record.

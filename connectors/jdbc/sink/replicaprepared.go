@@ -48,7 +48,7 @@ type fitting struct {
 	renames []replica.Alteration // of those columns
 }
 
-// fit matches the columns of a step with those of its prepared table. It returns a BlockedError if they do not fit.
+// fit matches the columns of a step with those of its prepared table. It returns an error if they do not fit.
 func (r *replicaTarget) fit(ctx context.Context, tx *batches.Transaction, s *replica.Step) (*fitting, error) {
 	live := *s.Table
 	live.IsStaged = false
@@ -63,13 +63,7 @@ func (r *replicaTarget) fit(ctx context.Context, tx *batches.Transaction, s *rep
 
 	f := &fitting{target: r, table: &live, present: present, columns: make([]*cells.Column, len(live.Columns))}
 	f.matchColumns(s)
-	if problems := slices.Concat(f.checkColumns(), f.checkKey(uniqueKeys)); len(problems) > 0 {
-		const maxProblems = 5
-		return nil, &replica.BlockedError{Err: fmt.Errorf("the prepared table %s does not fit its source: %s. The pipeline does not "+
-			"change its types or constraints. Alter the table, or rename it to have a new one created",
-			present.Name, strings.Join(problems[:min(len(problems), maxProblems)], "; "))}
-	}
-	return f, nil
+	return f, replica.Misfit(slices.Concat(f.checkColumns(), f.checkKey(uniqueKeys)))
 }
 
 // matchColumns goes by former names first, then by exact names, and then by names in another case.

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 )
@@ -46,31 +44,4 @@ func (r *replicaTarget) readServer(ctx context.Context) error {
 // FoldsTableNames implements [replica.CaseFolder].
 func (r *replicaTarget) FoldsTableNames() bool {
 	return r.server.foldsNames || r.db.Dialect == sqldb.SQLite
-}
-
-// Fidelity implements [replica.Auditor]. MariaDB takes any bytes for a shape, so it may have some in the extended form of PostGIS.
-func (r *replicaTarget) Fidelity() string {
-	if r.server.isMariaDB {
-		return "plain shapes"
-	}
-	return ""
-}
-
-// Audit implements [replica.Auditor].
-func (r *replicaTarget) Audit(ctx context.Context, t *replica.Table, _ string) (finding string, err error) {
-	const placeOfFlags = 9 // after the reference system, the byte order, and the three lower bytes of the type
-	for _, c := range t.Columns {
-		if !r.server.isMariaDB || c.Type.Kind != table.Geometry {
-			continue
-		}
-
-		flags := fmt.Sprintf("SUBSTRING(HEX(%s), %d, 2)", r.db.Dialect.Quote(c.Name), 2*placeOfFlags-1)
-		switch isExtended, err := hasRows(ctx, r.db, "FROM "+r.quoted(t)+" WHERE "+flags+" <> '00'"); {
-		case err != nil && sqldb.Classify(err) != sqldb.Missing: // the next write notices what is missing
-			return "", r.explain(err)
-		case isExtended:
-			return "column " + c.Name + " has shapes in the form of PostGIS, which MariaDB can't read", nil
-		}
-	}
-	return "", nil
 }

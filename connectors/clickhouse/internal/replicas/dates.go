@@ -73,7 +73,7 @@ func (t *Target) Fidelity() string {
 
 // Audit implements [replica.Auditor]. It looks for the dates that others were replaced with, also in rows that are deleted: a
 // delete may have hit another row with the same replacement.
-func (t *Target) Audit(ctx context.Context, of *replica.Table, fidelity string) (finding string, err error) {
+func (t *Target) Audit(ctx context.Context, of *replica.Table, fidelity string) (*replica.Finding, error) {
 	for _, c := range of.Columns {
 		holds, part := t.holdsAllYears(c.Type.Kind)
 		if c.IsKey {
@@ -95,10 +95,11 @@ func (t *Target) Audit(ctx context.Context, of *replica.Table, fidelity string) 
 		switch {
 		case server.IsMissingTable(err), server.IsMissingColumn(err): // the next write notices that
 		case err != nil:
-			return "", err
+			return nil, err
 		case found:
-			return "column " + c.Name + " may have dates before 1900 or after 2299 that were replaced", nil
+			text := "column " + c.Name + " may have dates before 1900 or after 2299 that were replaced"
+			return &replica.Finding{Code: table.CodeDateOutOfRange, Text: text}, nil
 		}
 	}
-	return "", nil
+	return nil, nil
 }

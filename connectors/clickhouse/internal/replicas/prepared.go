@@ -47,7 +47,7 @@ func fits(c replica.Column, native string) bool {
 // ownEngine also matches the replicated engines, whose first arguments are strings.
 var ownEngine = regexp.MustCompile(`^\w*ReplacingMergeTree\((?:'[^']*', )*` + server.VersionColumn + ", " + server.DeletedColumn + `\)`)
 
-// fit returns the commands of ALTER TABLE that give a prepared table the columns of a step, or a BlockedError if it does not fit.
+// fit returns the commands of ALTER TABLE that give a prepared table the columns of a step, or an error if it does not fit.
 func (t *Target) fit(ctx context.Context, s *replica.Step) (commands []string, err error) {
 	name := s.Table.Name.Table
 	present, err := t.describe(ctx, name)
@@ -79,14 +79,7 @@ func (t *Target) fit(ctx context.Context, s *replica.Step) (commands []string, e
 			problems = append(problems, fmt.Sprintf("column %s has the type %s, and needs %s", c.Name, found.Native, c.Native))
 		}
 	}
-
-	if len(problems) > 0 {
-		const maxProblems = 5
-		return nil, &replica.BlockedError{Err: fmt.Errorf("the prepared table %s does not fit its source: %s. The pipeline does not "+
-			"change its types or constraints. Alter the table, or rename it to have a new one created",
-			name, strings.Join(problems[:min(len(problems), maxProblems)], "; "))}
-	}
-	return commands, nil
+	return commands, replica.Misfit(problems)
 }
 
 // renamesFor returns the commands for the columns that a step renames, and gives the present ones their new names.
