@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -205,13 +206,34 @@ func TestAPreparedTableThatDoesNotFitPauses(t *testing.T) {
 	}
 
 	// Either side can be corrected.
-	db.exec("UPDATE required SET v = 1; UPDATE short SET v = 'ok'; UPDATE seconds SET v = '2024-02-29 10:00:00'")
+	db.exec("ALTER TABLE typed ALTER v TYPE INT USING 1; UPDATE required SET v = 1; UPDATE short SET v = 'ok'; UPDATE seconds SET v = '2024-02-29 10:00:00'")
 	for _, g := range targets {
-		g.run(`ALTER TABLE @typed DROP v; ALTER TABLE @keyless ADD UNIQUE (id); ALTER TABLE @extra DROP w;
+		g.run(`ALTER TABLE @keyless ADD UNIQUE (id); ALTER TABLE @extra DROP w;
 			ALTER TABLE @coarse DROP v; ALTER TABLE @coarse ADD v NUMERIC(9,2)`)
 	}
 	p.once()
 	p.expectVerified()
+}
+
+func TestAPreparedDeltaTableKeepsItsTypes(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db, folder := newDatabase(t, postgres), t.TempDir()
+	db.exec("CREATE TABLE fits (id INT PRIMARY KEY, v INT); INSERT INTO fits VALUES (1, 1); CREATE TABLE typed (id INT PRIMARY KEY, v TEXT)")
+	p := withOptions(db, newPipelineOf(t, db.url, postgres, lakeTarget(t, delta, folder)), "adopt: true")
+	_, err := testenv.RunLakeScript(`
+import deltalake, pyarrow
+result = pyarrow.table({"id": pyarrow.array([9], "int32"), "v": pyarrow.array([9], "int32")})
+for name in ("fits", "typed"):
+    deltalake.write_deltalake(location + "/public/" + name, result)`, folder, nil)
+	must(t, err)
+
+	p.expectFailure("typed is paused", "column v has the type int, and needs string")
+	db.exec("ALTER TABLE typed ALTER v TYPE INT USING 1")
+	p.once()
+	expectEqual(db, p.targets...)
+
+	db.exec("ALTER TABLE fits ALTER v TYPE BIGINT")
+	p.expectFailure("fits is paused", "column v has the type int, and needs long")
 }
 
 func TestAPreparedTableTakesSoftDeletes(t *testing.T) {

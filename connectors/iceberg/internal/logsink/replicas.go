@@ -71,6 +71,19 @@ func (r *Replicas) Inspect(ctx context.Context, name replica.Name) (bool, replic
 	return v.Exists(), stateOf(v), nil
 }
 
+// Survey implements [replica.Adopter].
+func (r *Replicas) Survey(ctx context.Context, name replica.Name) (replica.Survey, error) {
+	v, err := r.table(name).Load(ctx)
+	if err != nil {
+		return replica.Survey{}, err
+	}
+	return replicarows.Survey(v.Columns, len(v.Files) > 0), nil
+}
+
+func checkPrepared(s *replica.Step, v *logtables.Version) error {
+	return replicarows.CheckPrepared(s, v.Columns, func(c replica.Column) iceberg.Type { return logtables.TypeOf(c.Type) })
+}
+
 func stateOf(v *logtables.Version) replica.State {
 	if v.Replica == nil {
 		return replica.State{}
@@ -176,6 +189,9 @@ func (r *Replicas) create(ctx context.Context, s *replica.Step, fill func(*logta
 // Stage begins an empty staging table.
 func (r *Replicas) Stage(ctx context.Context, s *replica.Step) error {
 	return r.run(ctx, s, func(e *logtables.Edit) error {
+		if err := checkPrepared(s, e.Version); err != nil {
+			return err
+		}
 		e.Replica.Staged = new(newContents(s.Table))
 		return table.Reject(e.CheckNames(e.Replica.Staged.Columns))
 	})
@@ -247,6 +263,9 @@ func (r *Replicas) Alter(ctx context.Context, s *replica.Step) error {
 	}
 
 	return r.run(ctx, s, func(e *logtables.Edit) error {
+		if err := checkPrepared(s, e.Version); err != nil {
+			return err
+		}
 		c, err := contentsOf(e.Version, s.From)
 		if err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	icebergtable "github.com/apache/iceberg-go/table"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -128,9 +129,27 @@ func partitionFieldsOf(t *tables.Table, other *iceberg.Schema) (fields []rows.Pa
 	return fields
 }
 
+// Survey implements [replica.Adopter].
+func (t *Target) Survey(ctx context.Context, name replica.Name) (replica.Survey, error) {
+	loaded, err := t.load(ctx, &replica.Table{Name: name})
+	if err != nil {
+		return replica.Survey{}, err
+	}
+	return replicarows.Survey(loaded.Schema().Fields(), loaded.Head() != nil), nil
+}
+
+func checkPrepared(s *replica.Step, present *iceberg.Schema) error {
+	typeOf := func(c replica.Column) iceberg.Type { return rows.ExactType(c.Type, func() int { return 0 }) }
+	return replicarows.CheckPrepared(s, present.Fields(), typeOf)
+}
+
 // Stage empties the staging branch, and gives it the schema. Columns keep their ids where they can, so partitions and sort orders stay valid.
 func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 	return t.run(ctx, s.Table, s.State, func(c *commit) error {
+		if err := checkPrepared(s, c.table.Table.Schema()); err != nil {
+			return err
+		}
+
 		columns, identifiers := columnsOf(s.Table, c.table.Metadata().LastColumnID(), func(of replica.Column) (iceberg.NestedField, bool) {
 			return columnNamed(c.table.Table.Schema(), of.Name)
 		})
@@ -187,6 +206,10 @@ var errNoStaging = fmt.Errorf("%w: somebody has removed its branch %s", replica.
 // Alter changes the schema, if Iceberg can read the files with the new one.
 func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 	return t.run(ctx, s.Table, s.State, func(c *commit) error {
+		if err := checkPrepared(s, c.table.Schema()); err != nil {
+			return err
+		}
+
 		lastID := c.table.Metadata().LastColumnID()
 		formerName := func(of replica.Column) (name string, existed bool) {
 			i := slices.IndexFunc(s.From.Columns, func(was replica.Column) bool { return was.ID == of.ID })
