@@ -25,6 +25,8 @@ type Adopter interface {
 type Survey struct {
 	Columns []string
 	HasRows bool
+
+	HasConstraints bool // it is prepared whatever its columns are, for a target that can't list those
 }
 
 // has reports whether the table has a column, in any case.
@@ -98,7 +100,7 @@ func (t *replica) survey(ctx context.Context, d *tablestream.Definition) error {
 	}
 
 	isShared := func(c shapeColumn) bool { return found.has(c.Name) }
-	t.state.IsPrepared = slices.ContainsFunc(t.evolve(nil, d).next.sourceColumns(), isShared)
+	t.state.IsPrepared = found.HasConstraints || slices.ContainsFunc(t.evolve(nil, d).next.sourceColumns(), isShared)
 	t.stored = t.state
 	return nil
 }

@@ -98,9 +98,53 @@ func (t *target) step(ctx context.Context, s *replica.Step, change func(*mongo.C
 	return t.storeState(ctx, s, stored.Collection)
 }
 
+// validation has the options with which a user has prepared a collection. Its staging collection gets them too.
+type validation struct {
+	Validator bson.Raw `bson:"validator"`
+	Level     string   `bson:"validationLevel"`
+	Action    string   `bson:"validationAction"`
+}
+
+func (t *target) readValidation(ctx context.Context, name replica.Name) (v validation, err error) {
+	found, err := t.db().ListCollectionSpecifications(ctx, bson.M{"name": name.Table})
+	if len(found) > 0 && found[0].Options != nil {
+		err = bson.Unmarshal(found[0].Options, &v)
+	}
+	return v, err
+}
+
+// Survey implements [replica.Adopter]. The fields of one document stand for the columns.
+func (t *target) Survey(ctx context.Context, name replica.Name) (found replica.Survey, err error) {
+	v, err := t.readValidation(ctx, name)
+	if err != nil {
+		return found, t.classify(err)
+	}
+	found.HasConstraints = v.Validator != nil
+
+	var document bson.D
+	if err = t.collection(name.Table).FindOne(ctx, bson.M{}).Decode(&document); errors.Is(err, mongo.ErrNoDocuments) {
+		return found, nil
+	}
+	for _, field := range document {
+		found.Columns, found.HasRows = append(found.Columns, field.Key), true
+	}
+	return found, t.classify(err)
+}
+
 func (t *target) create(ctx context.Context, described *replica.Table) error {
 	collection := t.collectionOf(described)
-	err := t.db().CreateCollection(ctx, collection.Name())
+	settings := options.CreateCollection()
+	if described.IsPrepared {
+		v, err := t.readValidation(ctx, described.Name)
+		if err != nil {
+			return err
+		}
+		if v.Validator != nil {
+			settings.SetValidator(v.Validator).SetValidationLevel(cmp.Or(v.Level, "strict")).SetValidationAction(cmp.Or(v.Action, "error"))
+		}
+	}
+
+	err := t.db().CreateCollection(ctx, collection.Name(), settings)
 	if hash := described.ColumnWith(replica.RoleHash); err == nil && hash != nil {
 		index := mongo.IndexModel{Keys: bson.D{{Key: hash.Name, Value: 1}}, Options: options.Index().SetName(hashIndex)}
 		_, err = collection.Indexes().CreateOne(ctx, index)

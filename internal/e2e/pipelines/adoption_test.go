@@ -3,10 +3,15 @@ package pipelines
 import (
 	"database/sql"
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/testenv/mongotest"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -70,11 +75,11 @@ func newSQLPipeline(db *database, kinds ...string) (*pipeline, []*sqlTarget) {
 }
 
 // withOptions returns a pipeline with a new data directory, and the targets of another. Those have the options in turn.
-func withOptions(db *database, other *pipeline, options ...string) *pipeline {
+func withOptions(db *database, other *pipeline, inTurn ...string) *pipeline {
 	p := newPipelineOf(db.t, db.url, db.either(mySQL, postgres), other.targets...)
 	file := "name: shop\nsource: {url: SOURCE}\ntargets:\n"
 	for i := range p.targets {
-		file += fmt.Sprintf("  copy%d: {url: 'TARGET%[1]d', %s}\n", i, options[i%len(options)])
+		file += fmt.Sprintf("  copy%d: {url: 'TARGET%[1]d', %s}\n", i, inTurn[i%len(inTurn)])
 	}
 	p.useFile(db, file)
 	return p
@@ -234,6 +239,30 @@ for name in ("fits", "typed"):
 
 	db.exec("ALTER TABLE fits ALTER v TYPE BIGINT")
 	p.expectFailure("fits is paused", "column v has the type int, and needs long")
+}
+
+func TestPreparedIndicesAndCollectionsKeepTheirDefinitions(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db, mongo, search := newDatabase(t, mariaDB), mongotest.Start(t, mongotest.Options{}), newTarget(t, elasticsearch)
+	db.exec("CREATE TABLE hosts (id INT PRIMARY KEY, address TEXT); INSERT INTO hosts VALUES (1, '10.0.0.1')")
+	documents := mongoTarget(t, mongo)
+	address, err := url.Parse(documents.url)
+	must(t, err)
+	validator := options.CreateCollection().SetValidator(bson.M{"address": bson.M{"$regex": "^10"}})
+	must(t, mongo.Client.Database(address.Path[1:]).CreateCollection(t.Context(), "hosts", validator))
+	_, _, err = search.server.Do("PUT", "/hosts", `{"mappings": {"properties": {"address": {"type": "ip"}}}}`)
+	must(t, err)
+	p := withOptions(db, newPipelineOf(t, db.url, mySQL, documents, search), "adopt: true")
+
+	p.once()
+	db.exec("ALTER TABLE hosts ADD port INT DEFAULT 22")
+	p.once()
+	db.exec("ALTER TABLE hosts ADD note TEXT; UPDATE hosts SET note = 'a'")
+	p.once()
+	p.expectVerified()
+
+	db.exec("UPDATE hosts SET address = 'unknown'")
+	p.expectFailure("is paused in target copy0: a row does not fit", "is paused in target copy1: a row does not fit")
 }
 
 func TestAPreparedTableTakesSoftDeletes(t *testing.T) {

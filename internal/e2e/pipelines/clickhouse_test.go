@@ -111,7 +111,9 @@ func TestAnUpgradeResyncsOnlyTablesWithReplacedDatesInClickHouse(t *testing.T) {
 	} {
 		server.MustQuery(t, "ALTER TABLE "+database+"."+change+" WHERE 1 SETTINGS mutations_sync = 1")
 	}
-	versionOfNear := func() string { return server.MustQuery(t, "SELECT _version FROM "+database+".near FINAL")[0]["_version"] }
+	versionOfNear := func() string {
+		return server.MustQuery(t, "SELECT _version FROM "+database+".near FINAL")[0]["_version"]
+	}
 	before := versionOfNear()
 
 	p.once()

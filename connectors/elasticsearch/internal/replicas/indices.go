@@ -134,6 +134,11 @@ func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, erro
 	}
 
 	definition := definitionOf(table, present)
+	fields := fieldsOf(table.Columns)
+	if err := t.keepPreparedFields(ctx, table, fields); err != nil {
+		return nil, err
+	}
+	definition.Mappings["properties"] = fields
 	definition.Settings[hiddenSetting] = true // searches with a wildcard must not find each document twice
 	definition.Aliases = map[string]map[string]any{stagingAlias(name): {"is_hidden": true}}
 	return present, blameUser(table, t.createIndex(ctx, newIndexName(name), definition))

@@ -37,7 +37,7 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 			if wanted == nativeDecimal {
 				wanted = "double"
 			}
-			if field, exists := index.Mappings.Properties[c.Name]; !exists || cmp.Or(field.Type, "object") != wanted {
+			if field, exists := index.Mappings.Properties[c.Name]; !exists || !of.IsPrepared && cmp.Or(field.Type, "object") != wanted {
 				return fmt.Errorf("%w: it has no field %s of the type %s", tablescan.ErrAltered, c.Name, wanted)
 			}
 		}

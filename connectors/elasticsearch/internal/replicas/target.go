@@ -196,7 +196,12 @@ func (t *Target) addFields(ctx context.Context, s *replica.Step, index string) e
 		added = append(added, *a.To)
 	}
 
-	body := object{"_meta": metaOf(s.Table.Columns), "properties": fieldsOf(added)}
+	fields := fieldsOf(added)
+	if err := t.keepPreparedFields(ctx, s.Table, fields); err != nil {
+		return err
+	}
+
+	body := object{"_meta": metaOf(s.Table.Columns), "properties": fields}
 	request := esapi.IndicesPutMappingRequest{Index: cluster.InPath(index), Body: cluster.JSONBody(body)}
 	return t.call(ctx, "adding fields to index "+index, request, nil)
 }
