@@ -98,8 +98,9 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"tables": {"all tables", "Patterns of the tables and documents that this target gets."},
 		"adopt": {"", "`true`, or patterns of tables. It lets the pipeline take over existing tables that it has not created, " +
 			"and **replace their rows.** A table that another pipeline has written in the mode `soft_delete` or `history` keeps " +
-			"its past rows. In [SQL databases](connectors/jdbc-sink.md#tables-that-you-have-prepared) and ClickHouse, a table that " +
-			"you have prepared keeps its definition."},
+			"its past rows. A table that you have prepared keeps its types and constraints, and is paused if the source's rows do " +
+			"not fit them. The page of each target has the details, such as that of " +
+			"[SQL databases](connectors/jdbc-sink.md#tables-that-you-have-prepared)."},
 		"tasks": {"1", "The number of tasks that share this target's tables. One table is always written by one task. Raise " +
 			"the number to use several workers."},
 		"config": {"", "Further settings of the target's connector, as its page lists them. Settings that the pipeline has to " +
