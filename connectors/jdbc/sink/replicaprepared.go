@@ -198,14 +198,30 @@ func (f *fitting) stagingTable(ctx context.Context, tx *batches.Transaction) (*r
 	staged.IsStaged, staged.Columns = true, slices.Clone(staged.Columns)
 
 	for i, present := range f.columns {
-		if present == nil {
-			continue
-		}
-		if staged.Columns[i].Native = present.Declaration; collations[present.Name] != "" {
-			staged.Columns[i].Native += " COLLATE " + collations[present.Name]
+		if present != nil {
+			staged.Columns[i].Native = f.target.typeLike(present, collations)
 		}
 	}
 	return &staged, err
+}
+
+// typeLike returns the type for a column that holds the values of a prepared one.
+func (r *replicaTarget) typeLike(c *cells.Column, collations map[string]string) string {
+	switch {
+	case collations[c.Name] != "":
+		return c.Declaration + " COLLATE " + collations[c.Name]
+	case r.isMySQLTimestamp(c) && !c.IsNullable:
+		return c.Declaration + " NOT NULL DEFAULT '2000-01-01'" // the default is never used, but some servers need one
+	case r.isMySQLTimestamp(c):
+		return c.Declaration + " NULL"
+	}
+	return c.Declaration
+}
+
+// isMySQLTimestamp reports whether a column has the type that stores the current time in place of a null, unless it allows null.
+// MariaDB always does that, and MySQL without explicit_defaults_for_timestamp.
+func (r *replicaTarget) isMySQLTimestamp(c *cells.Column) bool {
+	return r.db.Dialect.IsMySQL() && c.Type == "timestamp"
 }
 
 // alterPrepared follows a schema change. A column that the source has dropped stays, since its constraints would go with it.

@@ -134,6 +134,7 @@ func (r *replicaTarget) describeForRows(ctx context.Context, tx *batches.Transac
 	}
 	for _, c := range target.Columns {
 		c.IsPrepared = t.IsPrepared
+		c.ReplacesNull = t.IsPrepared && r.isMySQLTimestamp(c) && !c.IsNullable
 	}
 	return target, nil
 }

@@ -150,7 +150,7 @@ func (s swap) copyRows(ctx context.Context, found references) error {
 	if found.inUse != nil {
 		err = s.mergeRows(ctx, c)
 	} else {
-		err = s.withoutForeignKeys(ctx, s.tx, "DELETE FROM "+s.live, c.insert)
+		err = s.runAtomically(ctx, "DELETE FROM "+s.live, c.insert)
 	}
 	switch class := sqldb.Classify(err); {
 	case err == nil:
@@ -159,6 +159,15 @@ func (s swap) copyRows(ctx context.Context, found references) error {
 		return table.Reject(err)
 	}
 	return err
+}
+
+// runAtomically runs statements that replace rows. In MySQL, an earlier statement that defines a table has ended the transaction of
+// the step. Without a new one, the table would be left empty if it refused a row.
+func (s swap) runAtomically(ctx context.Context, statements ...string) error {
+	if s.db.Dialect.IsMySQL() {
+		statements = slices.Insert(statements, 0, "START TRANSACTION")
+	}
+	return s.withoutForeignKeys(ctx, s.tx, statements...)
 }
 
 // matchColumns returns the statements that give a table of PostgreSQL the columns and the key of another. Columns that a user has

@@ -265,6 +265,26 @@ func TestPreparedIndicesAndCollectionsKeepTheirDefinitions(t *testing.T) {
 	p.expectFailure("is paused in target copy0: a row does not fit", "is paused in target copy1: a row does not fit")
 }
 
+func TestAPreparedTableThatRefusesALoadKeepsItsRows(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec(`CREATE TABLE checked (id INT PRIMARY KEY, v INT, more INT); INSERT INTO checked VALUES (1, -1, 1);
+		CREATE TABLE stamped (id INT PRIMARY KEY, at TIMESTAMP); INSERT INTO stamped VALUES (1, NULL)`)
+	p, targets := newSQLPipeline(db, postgres, mariaDB)
+	for _, g := range targets {
+		g.run(`CREATE TABLE @checked (id INT PRIMARY KEY, v INT CHECK (v > 0)); INSERT INTO @checked VALUES (7, 7);
+			CREATE TABLE @stamped (id INT PRIMARY KEY, at TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP); INSERT INTO @stamped (id) VALUES (7)`)
+	}
+	p = withOptions(db, p, "adopt: true")
+
+	p.expectFailure("a row does not fit")
+
+	for _, g := range targets {
+		g.expectRows("SELECT id, v FROM @checked", "7,7")
+		g.expectRows("SELECT id FROM @stamped", "7")
+	}
+}
+
 func TestAPreparedTableTakesSoftDeletes(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)

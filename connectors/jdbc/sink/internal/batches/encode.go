@@ -63,6 +63,8 @@ func (b *Batch) encodeText(c *Change, l *Layout, values []connectapi.Value, unav
 			leftOut = append(leftOut, encoder.Column())
 		case v.IsNull() && f.IsKey:
 			return NullKeyError(f.Name)
+		case v.IsNull() && encoder.Column().ReplacesNull && encoder.Column().IsPrepared:
+			return fmt.Errorf("column %s does not allow null", encoder.Column().Name)
 		case v.IsNull() && encoder.Column().ReplacesNull:
 			return fmt.Errorf("the field %q is null, which its column in table %s does not allow. Let the column "+
 				"allow null, or leave the field out with field.exclude.list", f.Name, c.Table.Name)
