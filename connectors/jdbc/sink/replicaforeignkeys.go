@@ -108,7 +108,7 @@ func (s swap) mergeRows(ctx context.Context, c rowCopy) error {
 	}
 	statements := []string{
 		"DELETE FROM " + s.live + " t" + isGone, // first, since that may free values for a unique index
-		c.insert + " ON CONFLICT (" + strings.Join(c.key, ", ") + ") DO " + action,
+		s.insert(c) + " ON CONFLICT (" + strings.Join(c.key, ", ") + ") DO " + action,
 	}
 	if slices.ContainsFunc(all, func(k reference) bool { return k.isOfOwn }) { // a cascade would reach rows that stay
 		slices.Reverse(statements)

@@ -108,10 +108,20 @@ func (s swap) alterInPostgreSQL(ctx context.Context, found references) error {
 
 // rowCopy has the parts of the statements that copy the rows of a staging table. All names are in quotes.
 type rowCopy struct {
-	insert      string
+	into        []string // the columns of the table
+	from        []string // their values, for a row n of the staging table
 	key         []string // of the table
 	keyMatches  []string // the conditions for a row n of the staging table with the key of a row t
 	assignments []string // of an upsert
+}
+
+// insert returns the statement that copies all rows. Joins and conditions may be appended to it.
+func (s swap) insert(c rowCopy) string {
+	format := "INSERT INTO %s (%s) SELECT %s FROM %s n"
+	if s.db.Dialect == sqldb.PostgreSQL {
+		format = "INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s n"
+	}
+	return fmt.Sprintf(format, s.live, strings.Join(c.into, ", "), strings.Join(c.from, ", "), s.staged)
 }
 
 // copyRows replaces the rows of a table that has all columns of its staging table, and drops that.
@@ -122,7 +132,6 @@ func (s swap) copyRows(ctx context.Context, found references) error {
 	}
 
 	var c rowCopy
-	var into, from []string
 	for _, column := range s.Table.Columns {
 		to := present.Description.Column(column.Name)
 		if to == nil {
@@ -138,20 +147,20 @@ func (s swap) copyRows(ctx context.Context, found references) error {
 		default:
 			c.assignments = append(c.assignments, name+" = excluded."+name)
 		}
-		into, from = append(into, name), append(from, stagedName)
+		c.into, c.from = append(c.into, name), append(c.from, "n."+stagedName)
 	}
 
-	format := "INSERT INTO %s (%s) SELECT %s FROM %s"
-	if s.db.Dialect == sqldb.PostgreSQL {
-		format = "INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s"
-	}
-	c.insert = fmt.Sprintf(format, s.live, strings.Join(into, ", "), strings.Join(from, ", "), s.staged)
-
-	if found.inUse != nil {
+	own, err := s.ownColumns(ctx, present)
+	switch {
+	case err != nil:
+	case found.inUse != nil:
 		err = s.mergeRows(ctx, c)
-	} else {
-		err = s.runAtomically(ctx, "DELETE FROM "+s.live, c.insert)
+	case len(own) > 0:
+		err = s.replaceKeeping(ctx, c, present, own)
+	default:
+		err = s.runAtomically(ctx, "DELETE FROM "+s.live, s.insert(c))
 	}
+
 	switch class := sqldb.Classify(err); {
 	case err == nil:
 		return s.tx.ExecAll(ctx, "DROP TABLE "+s.staged)

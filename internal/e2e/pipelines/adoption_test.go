@@ -285,6 +285,33 @@ func TestAPreparedTableThatRefusesALoadKeepsItsRows(t *testing.T) {
 	}
 }
 
+func TestALoadKeepsTheValuesOfAUsersOwnColumns(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TABLE t (code TEXT PRIMARY KEY, place INT, boss TEXT); INSERT INTO t VALUES ('a', 1, 'b'), ('b', 2, NULL)")
+	p, targets := newSQLPipeline(db, postgres, mySQL, mariaDB, sqlite)
+	for _, g := range targets {
+		g.run(`CREATE TABLE @t (Code VARCHAR(9) PRIMARY KEY, place INT UNIQUE, boss VARCHAR(9), note VARCHAR(9) NOT NULL DEFAULT 'none',
+				FOREIGN KEY (boss) REFERENCES @t (Code));
+			INSERT INTO @t VALUES ('a', 2, NULL, 'first'), ('gone', 1, NULL, 'gone')`)
+	}
+	targets[1].run("ALTER TABLE t ADD seen DATETIME DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP; UPDATE t SET seen = '2001-01-01'")
+	p = withOptions(db, p, "adopt: true")
+
+	p.once()
+	targets[1].expectRows("SELECT count(*) FROM t WHERE seen = '2001-01-01'", "0")
+	for _, g := range targets {
+		g.expectRows("SELECT code, place, note FROM @t ORDER BY code", "a,1,first b,2,none")
+		g.run("UPDATE @t SET note = 'second' WHERE code = 'b'")
+	}
+
+	db.exec("ALTER TABLE t ALTER place TYPE BIGINT USING 3 - place")
+	p.once()
+	for _, g := range targets {
+		g.expectRows("SELECT code, place, note FROM @t ORDER BY code", "a,2,first b,1,second")
+	}
+}
+
 func TestAPreparedTableTakesSoftDeletes(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
