@@ -103,7 +103,7 @@ func (in *inbox) listTables(ctx context.Context) (*listing, error) {
 			if f.problem = c.err; c.err == nil || isOfContent(c.err) { // a permission can change without the version
 				in.contents[f.version()] = c
 			}
-			isContainer = !in.isCompressedFile(f, c.parts)
+			isContainer = c.err != nil || !in.isCompressedFile(f, c.parts)
 		}
 
 		if isContainer {
@@ -127,10 +127,11 @@ func (in *inbox) plainTableOf(f inboxFile) string {
 	return name
 }
 
-// isCompressedFile reports whether an archive is like orders.csv.zip, which is read as orders.csv.gz is.
+// isCompressedFile reports whether an archive is like orders.csv.zip, which is read as orders.csv.gz is. It has no parts
+// if its one file has the name of a work file, as when it was written as orders.csv.tmp and then renamed.
 func (in *inbox) isCompressedFile(f inboxFile, parts []filereader.ListedPart) bool {
 	format, _ := in.FormatOf(f.name)
-	return format != "" && len(parts) == 1 && parts[0].Sheet == ""
+	return format != "" && (len(parts) == 0 || len(parts) == 1 && parts[0].Sheet == "")
 }
 
 func (in *inbox) listParts(ctx context.Context, f inboxFile) ([]filereader.ListedPart, error) {

@@ -220,6 +220,12 @@ func TestArchivesAndWorkbooksBecomeTables(t *testing.T) {
 	s.run().expect(t, "")
 }
 
+func TestACompressedFileIsReadWhateverItsNameInTheArchive(t *testing.T) {
+	s := newTableSource(t, "a.csv.zip", zipOf(t, "a.csv.tmp", oneRow), "b.csv.zip", zipOf(t, ".b", oneRow))
+
+	s.run().expect(t, "a=1 b=1")
+}
+
 func TestABrokenWorkbookPausesItsTablesAndEmptiesNone(t *testing.T) {
 	book := workbookOf(t, "carts", "orders")
 	s := newTableSource(t, "shop.xlsx", book)
