@@ -35,6 +35,9 @@ const (
 type workbook struct {
 	file   *file
 	sheets []worksheet
+
+	sharedStrings *zip.File // nil if it has none
+	sharedSizes   []uint32  // set when a sheet is entered; see workbooktexts.go
 }
 
 type worksheet struct {
@@ -71,7 +74,7 @@ func (f *file) openWorkbook() (*workbook, error) {
 		return nil, errors.New("the file is damaged or is no Excel workbook; open it and save it as .xlsx")
 	}
 
-	w := &workbook{file: f}
+	w := &workbook{file: f, sharedStrings: members["xl/sharedstrings.xml"]}
 	for _, sheet := range book.Sheets {
 		i := slices.IndexFunc(links.All, func(l workbookLink) bool { return l.ID == sheet.ID })
 		if i >= 0 && path.Base(links.All[i].Type) != "worksheet" { // such as a chart
@@ -165,7 +168,11 @@ type sheetCell struct {
 	style        int
 	isFormula    bool
 	isCalculated bool // it has a value
+	index        int  // of its shared string; negative if that is no number
 }
+
+// isShared reports whether the value of a cell is a shared string.
+func (c sheetCell) isShared() bool { return c.kind == "s" && c.isCalculated }
 
 // scan calls each with the rows of a sheet and those of their cells that are not empty, until it returns false. Unlike
 // excelize, it reports XML that is damaged or cut off, and it limits the size of a row.
@@ -181,7 +188,7 @@ func (w *workbook) scan(sheet worksheet, each func(row int, cells []sheetCell) (
 	var row sheetRow
 	for {
 		token, err := decoder.Token()
-		isRowEnded := false
+		isRowEnded, wasInData := false, row.isInData
 		if err == nil {
 			isRowEnded, err = row.add(token)
 		}
@@ -198,6 +205,9 @@ func (w *workbook) scan(sheet worksheet, each func(row int, cells []sheetCell) (
 				return err
 			}
 			limited.N = int64(w.file.maxRecordBytes()) + readBytes
+		case wasInData && !row.isInData: // links and merged cells follow, which only matter for the checksum
+			_, err := io.Copy(io.Discard, content)
+			return err
 		}
 	}
 }
@@ -219,6 +229,11 @@ func (r *sheetRow) add(token xml.Token) (isEnded bool, err error) {
 		}
 	case xml.CharData:
 		r.cell.isCalculated = r.cell.isCalculated || r.isInValue
+		if r.isInValue && r.cell.isShared() {
+			if r.cell.index, err = strconv.Atoi(string(bytes.TrimSpace(t))); err != nil {
+				r.cell.index = -1
+			}
+		}
 	case xml.EndElement:
 		r.isInValue, r.isInData = false, r.isInData && t.Name.Local != "sheetData"
 		if r.isInData && t.Name.Local == "c" && (r.cell.isCalculated || r.cell.isFormula) {
@@ -281,6 +296,9 @@ func (f *file) enterSheet() (err error) {
 	if i < 0 {
 		return fmt.Errorf("the workbook lacks the sheet %.100q", f.Part.Sheet)
 	}
+	if w.sharedSizes, err = f.measureSharedStrings(w.sharedStrings); err != nil {
+		return err
+	}
 	first, last, err := w.measure(w.sheets[i])
 	if err != nil {
 		return err
@@ -297,7 +315,7 @@ func (f *file) enterSheet() (err error) {
 	return err
 }
 
-// measure returns the first and the last column that a sheet uses.
+// measure returns the first and the last column that a sheet uses, and checks its shared strings.
 func (w *workbook) measure(sheet worksheet) (first, last int, err error) {
 	first, rows, hasUncalculated := math.MaxInt, 0, false
 	err = w.scan(sheet, func(row int, cells []sheetCell) (bool, error) {
@@ -311,7 +329,7 @@ func (w *workbook) measure(sheet worksheet) (first, last int, err error) {
 			}
 		}
 		rows += min(len(cells), 1)
-		return true, nil
+		return true, w.checkSharedStrings(row, cells)
 	})
 	if err != nil {
 		return 0, 0, err
@@ -367,6 +385,9 @@ func (w *workbook) writeCSV(to io.Writer, book *excelize.File, sheet worksheet, 
 		}
 		if err != nil || present != row {
 			return false, errors.Join(fmt.Errorf("row %d of the sheet can't be read", row), err)
+		}
+		if err := w.checkTexts(cells, texts); err != nil {
+			return false, err
 		}
 
 		if len(cells) > 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -48,13 +49,18 @@ func zipOf(t *testing.T, pairs ...string) string {
 
 // withSheetXML returns a workbook in which the XML of the first sheet is changed.
 func withSheetXML(t *testing.T, content string, change func(string) string) string {
+	return withXML(t, content, "xl/worksheets/sheet1.xml", change)
+}
+
+// withXML returns a workbook in which one file is changed.
+func withXML(t *testing.T, content, name string, change func(string) string) string {
 	archive, err := zip.NewReader(strings.NewReader(content), int64(len(content)))
 	must(t, err)
 	var pairs []string
 	for _, z := range archive.File {
 		var text strings.Builder
 		must(t, unpack(z)(&text))
-		if pairs = append(pairs, z.Name, text.String()); z.Name == "xl/worksheets/sheet1.xml" {
+		if pairs = append(pairs, z.Name, text.String()); z.Name == name {
 			pairs[len(pairs)-1] = change(text.String())
 		}
 	}
@@ -188,6 +194,70 @@ func TestWhatIsWrongWithAWorkbookIsNamed(t *testing.T) {
 		if got := readAll(t, content, o); !strings.Contains(fmt.Sprint(got.err), want) {
 			t.Errorf("got %.100s, %v; want %q", got, got.err, want)
 		}
+	}
+}
+
+func TestATextThatAWorkbookLacksIsNoEmptyCell(t *testing.T) {
+	good := workbookOf(t, [][]any{{"id", "name"}, {1, "first"}, {2, "last"}}, nil)
+	for _, padding := range []int{0, maxUnpackedBytes} { // excelize keeps many texts in another way than a few
+		for name, damage := range map[string]func(string) string{
+			"missing": func(text string) string { return text[:strings.LastIndex(text, "<si>")] + "</sst>" },
+			"cut off": func(text string) string { return text[:strings.LastIndex(text, "ast")] },
+		} {
+			content := withXML(t, good, "xl/sharedStrings.xml", func(text string) string {
+				return strings.Replace(damage(text), "<si>", strings.Repeat(" ", padding)+"<si>", 1)
+			})
+
+			if got := readAll(t, content, firstSheet()); !strings.Contains(fmt.Sprint(got.err), "is damaged") {
+				t.Errorf("a text that is %s after %d bytes gives %s, %v", name, padding, got, got.err)
+			}
+		}
+	}
+}
+
+func TestEmojiThatAreLostAreReported(t *testing.T) {
+	content := withXML(t, workbookOf(t, [][]any{{"id", "mood"}, {1, "smile"}}, nil), "xl/sharedStrings.xml", func(text string) string {
+		return strings.Replace(text, "smile", "_xD83D__xDE00_", 1)
+	})
+
+	if got := readAll(t, content, firstSheet()); got.err != nil || !strings.Contains(got.notes, "emoji") {
+		t.Errorf("got %s, %v and the notes %s", got, got.err, got.notes)
+	}
+}
+
+// allocatedBy returns how many bytes a function allocates.
+func allocatedBy(run func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	run()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}
+
+func TestARowThatRepeatsALongTextIsRefusedBeforeItIsBuilt(t *testing.T) {
+	content := workbookOf(t, [][]any{slices.Repeat([]any{"long"}, 100)}, nil)
+	content = withXML(t, content, "xl/sharedStrings.xml", func(text string) string {
+		return strings.Replace(text, "long", strings.Repeat("x", maxUnpackedBytes), 1)
+	})
+
+	var err error
+	allocated := allocatedBy(func() { err = readAll(t, content, firstSheet()).err })
+
+	if !strings.Contains(fmt.Sprint(err), "record.max.bytes") || allocated > 200<<20 {
+		t.Errorf("got %v after %d MiB", err, allocated>>20)
+	}
+}
+
+func TestWhatFollowsTheRowsOfASheetMayBeLong(t *testing.T) {
+	content := withSheetXML(t, workbookOf(t, [][]any{{"id"}, {1}}, nil), func(text string) string {
+		merged := strings.Repeat(`<mergeCell ref="F1:G1"/>`, 100_000)
+		return strings.Replace(text, "</sheetData>", "</sheetData><mergeCells>"+merged+"</mergeCells>", 1)
+	})
+	o := firstSheet()
+	o.MaxRecordBytes = 1024
+
+	if got := readAll(t, content, o); got.String() != `{"id":1}` {
+		t.Errorf("got %s, %v", got, got.err)
 	}
 }
 
