@@ -109,7 +109,7 @@ func (d *parquetDecoder) next(r *Record) (err error) {
 		return true
 	})
 	for _, field := range d.root.children {
-		r.endField(field.append(r.Value, d.columns))
+		r.endField(field.append(r.Value, d.columns, d.file.maxRecordBytes()))
 	}
 
 	d.pending = d.pending[1:]

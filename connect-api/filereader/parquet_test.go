@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,6 +70,21 @@ func randomParquet(t *testing.T, random *rand.Rand, rows int, options ...parquet
 	}
 	must(t, w.Close())
 	return b.String(), strings.Join(lines, "\n")
+}
+
+func TestAListThatRepeatsALongValueIsRefusedBeforeItIsBuilt(t *testing.T) {
+	type row struct {
+		Texts []string `parquet:"texts,dict"`
+	}
+	var b bytes.Buffer
+	must(t, parquet.Write(&b, []row{{slices.Repeat([]string{strings.Repeat("x", 100_000)}, 2000)}, {[]string{"short"}}}))
+
+	var got result
+	allocated := allocatedBy(func() { got = readAll(t, b.String(), named("a.parquet")) })
+
+	if !strings.Contains(got.String(), "record.max.bytes") || !strings.Contains(got.String(), "short") || allocated > 200<<20 {
+		t.Errorf("got %.300s, %v after %d MiB", got, got.err, allocated>>20)
+	}
 }
 
 func TestEachCodecOfParquetGivesTheValues(t *testing.T) {

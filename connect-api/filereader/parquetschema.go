@@ -35,10 +35,15 @@ type parquetType struct {
 
 type appendLeaf func(dst []byte, v parquet.Value) []byte
 
-func (t *parquetType) append(dst []byte, columns parquetColumns) []byte {
+// append appends the next value. Once dst has more than maxBytes, the values of leaves are left out, and the row is to be refused.
+// A list may repeat a long value of a dictionary any number of times.
+func (t *parquetType) append(dst []byte, columns parquetColumns, maxBytes int) []byte {
 	if t.leaf != nil {
 		v := columns[t.first][0]
 		columns[t.first] = columns[t.first][1:]
+		if len(dst) > maxBytes {
+			return dst
+		}
 		return t.leaf(dst, v)
 	}
 
@@ -54,7 +59,7 @@ func (t *parquetType) append(dst []byte, columns parquetColumns) []byte {
 
 	if t.isRepeated {
 		for hasMore := true; hasMore; {
-			dst = t.children[0].append(connectapi.AppendBlock(dst, 1), columns)
+			dst = t.children[0].append(connectapi.AppendBlock(dst, 1), columns, maxBytes)
 			hasMore = len(columns[t.first]) > 0 && columns[t.first][0].RepetitionLevel() >= t.repetition
 		}
 		return connectapi.AppendEnd(dst)
@@ -64,7 +69,7 @@ func (t *parquetType) append(dst []byte, columns parquetColumns) []byte {
 		dst = connectapi.AppendNotNull(dst)
 	}
 	for _, child := range t.children {
-		dst = child.append(dst, columns)
+		dst = child.append(dst, columns, maxBytes)
 	}
 	return dst
 }
