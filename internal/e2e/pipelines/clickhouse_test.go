@@ -154,3 +154,26 @@ func TestPreparedTablesInClickHouseKeepTheirDefinitions(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletesReachAPreparedTableWithATTL(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db, server := newDatabase(t, mariaDB), testenv.SharedClickHouse(t)
+	db.exec(`CREATE TABLE visits (id INT PRIMARY KEY, at DATETIME NOT NULL, page TEXT);
+		INSERT INTO visits VALUES (1, NOW(), 'a'), (2, NOW(), 'b'), (3, NOW(), NULL)`)
+	p := withOptions(db, newPipeline(db, clickHouse), "adopt: true")
+	database := path.Base(p.targets[0].url)
+	server.MustQuery(t, "CREATE DATABASE "+database)
+	server.MustQuery(t, "CREATE TABLE "+database+`.visits (id Int32, at DateTime64(6), day Date MATERIALIZED toDate(at),
+		page LowCardinality(Nullable(String)), _version UInt64, _deleted UInt8)
+		ENGINE = ReplacingMergeTree(_version, _deleted) PARTITION BY toYYYYMM(day) ORDER BY id TTL day + INTERVAL 5 YEAR`)
+	p.once()
+
+	db.exec("DELETE FROM visits WHERE id <> 2; INSERT INTO visits VALUES (4, NOW(), 'd'); DELETE FROM visits WHERE id = 4")
+	p.once()
+
+	server.MustQuery(t, "OPTIMIZE TABLE "+database+".visits FINAL")
+	if rows := server.MustQuery(t, "SELECT page FROM "+database+".visits FINAL"); len(rows) != 1 || rows[0]["page"] != "b" {
+		t.Errorf("the table has the rows %v", rows)
+	}
+	p.expectVerified()
+}

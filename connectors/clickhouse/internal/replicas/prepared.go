@@ -158,3 +158,10 @@ func (t *Target) withPreparedTypes(ctx context.Context, of *replica.Table, batch
 	}
 	return typed, nil
 }
+
+// hasTTL reports whether the rows of a prepared table expire. Its deletes must then keep the values of their rows. A delete with
+// only a key has dates in 1970, so it would expire at once, and its row would stay.
+func (t *Target) hasTTL(ctx context.Context, of *replica.Table) (bool, error) {
+	rows, err := t.client.Query(ctx, "SELECT name FROM system.tables WHERE engine_full LIKE '% TTL %' AND "+t.isTable("name", nameOf(of)))
+	return len(rows) > 0, err
+}

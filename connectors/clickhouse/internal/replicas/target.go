@@ -130,7 +130,14 @@ func (t *Target) insert(ctx context.Context, into *replica.Table, b *replica.Bat
 		in.Columns, in.Types = append(in.Columns, c.Name), append(in.Types, c.Native)
 	}
 	in.Columns, in.Types = append(in.Columns, server.VersionColumn, server.DeletedColumn), append(in.Types, "UInt64", "UInt8")
-	if b.Op == replica.Patch {
+
+	keepsValues := b.Op == replica.Patch
+	if b.Op == replica.Delete && into.IsPrepared {
+		if keepsValues, err = t.hasTTL(ctx, into); err != nil {
+			return err
+		}
+	}
+	if keepsValues {
 		in.Kept = slices.DeleteFunc(namesOf(into.Columns), func(name string) bool { return slices.Contains(in.Columns, name) })
 	}
 
