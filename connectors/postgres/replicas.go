@@ -185,7 +185,7 @@ func (t *task) captureLooked(conn *server.Conn, table *lookedTable) (err error) 
 	if !isKnown { // it may have replaced a table
 		known, _ = t.replicas.Known(table.Table.ID, 0)
 	}
-	table.Definition.ComputesGenerated = versions.ComputesGenerated(t.settings.Generated, known, table.Definition)
+	table.Definition.ComputesGenerated = versions.ComputesGenerated(t.settings.Generated, known, table.Table.OID, table.Definition)
 	table.relation = table.Definition.Relation(table.Table, publication)
 	if len(table.relation.Columns) == 0 {
 		return nil

@@ -63,9 +63,12 @@ type Catalog struct {
 // ComputesGenerated reports whether the next version of a table has the generated columns that the stream lacks. mode is
 // replica.generated.columns. With auto, a table that is replicated without them keeps its columns: one of them may be made of a
 // masked column, and no rule would hide it. known may also be the last version of a table that this one has replaced.
-func ComputesGenerated(mode string, known cdc.Version, d *server.Definition) bool {
+func ComputesGenerated(mode string, known cdc.Version, oid uint32, d *server.Definition) bool {
 	note := NoteOf(known)
-	wasLeftOut := func(c server.Column) bool { return c.Generated != ' ' && c.Number <= note.LastColumn }
+	isReplacement := known.Number != 0 && known.Number != oid // the numbers of its columns say nothing about their age
+	wasLeftOut := func(c server.Column) bool {
+		return c.Generated != ' ' && (isReplacement || c.Number <= note.LastColumn)
+	}
 	isKeyGenerated := slices.ContainsFunc(d.Key, func(i int) bool { return d.Columns[i].Generated != ' ' })
 
 	if mode != "auto" {
