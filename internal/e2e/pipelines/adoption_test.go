@@ -265,6 +265,23 @@ func TestPreparedIndicesAndCollectionsKeepTheirDefinitions(t *testing.T) {
 	p.expectFailure("is paused in target copy0: a row does not fit", "is paused in target copy1: a row does not fit")
 }
 
+func TestAPreparedColumnRefusesAValueThatItWouldRewrite(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec(`CREATE TABLE a (id INT PRIMARY KEY, span INTERVAL, year INT); INSERT INTO a VALUES (1, '1.5 s', 24);
+		CREATE TABLE b (id INT PRIMARY KEY, name TEXT, tags TEXT); INSERT INTO b VALUES (1, repeat('x', 64), 'q,p')`)
+	p, targets := newSQLPipeline(db, postgres, mariaDB)
+	targets[0].run("CREATE TABLE @a (id INT PRIMARY KEY, span INTERVAL(0)); CREATE TABLE @b (id INT PRIMARY KEY, name NAME)")
+	targets[1].run("CREATE TABLE a (id INT PRIMARY KEY, year YEAR); CREATE TABLE b (id INT PRIMARY KEY, tags SET('p', 'q'))")
+	p = withOptions(db, p, "adopt: true")
+
+	p.expectFailure("column span", "column name", "column year", "column tags")
+
+	db.exec("UPDATE a SET span = '1 day 2 s', year = 2024; UPDATE b SET name = repeat('x', 63), tags = 'p,q'")
+	p.once()
+	p.expectVerified()
+}
+
 func TestAPreparedTableThatRefusesALoadKeepsItsRows(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)

@@ -20,6 +20,8 @@ var (
 	errRounded    = errors.New("it would be rounded")
 	errPadding    = errors.New("the column pads or trims its end")
 	errNoLabel    = errors.New("it is none of the column's labels")
+	errShortYear  = errors.New("it would become a year with four digits")
+	errOtherSet   = errors.New("it is no list of the column's labels in their order")
 	errOtherUUID  = errors.New("it is no UUID in lower case with hyphens")
 	plainTextType = regexp.MustCompile(`char|text|clob`)
 )
@@ -77,12 +79,15 @@ func isPaddedInSource(t *table.Type) bool { return t.SourceType() == "BPCHAR" }
 // needsCheck reports whether the cells of a prepared column must be texts, so that checkKept sees them.
 func (e *Encoder) needsCheck() bool {
 	c := e.column
-	return c.IsPrepared && (c.isPadded(e.dialect) || c.Type == "uuid" && e.field.Kind != table.UUID || IsTemporal(c.Kind) && c.Size >= 0)
+	mayChangeTexts := c.isPadded(e.dialect) || c.Type == "name" || c.Type == "uuid" && e.field.Kind != table.UUID
+	return c.IsPrepared && (mayChangeTexts || c.hasSeconds() && c.Size >= 0)
 }
+
+func (c *Column) hasSeconds() bool { return IsTemporal(c.Kind) || c.Kind == table.Duration }
 
 // checkKept returns an error if the database would store another value than that of a cell, and not refuse it.
 func (e *Encoder) checkKept(cell []byte) error {
-	const microsecondDigits = 6
+	const microsecondDigits, maxNameBytes = 6, 63
 	switch c := e.column; {
 	case e.isRounded, e.element != nil && e.element.isRounded:
 		return errRounded
@@ -95,7 +100,13 @@ func (e *Encoder) checkKept(cell []byte) error {
 		return errOtherUUID
 	case c.Type == "enum" && len(cell) > 0 && !strings.Contains(c.Declaration, "'"+labelEscaper.Replace(string(cell))+"'"):
 		return errNoLabel // MySQL would take it for a label in another case, or for the number of one
-	case IsTemporal(c.Kind) && c.Size < microsecondDigits && (c.Size >= 0 || e.dialect.IsMySQL()):
+	case c.Type == "set" && !c.hasLabelsInOrder(cell):
+		return errOtherSet
+	case c.Type == "year" && len(cell) < len("1901") && string(cell) != "0":
+		return errShortYear
+	case c.Type == "name" && len(cell) > maxNameBytes:
+		return errPadding
+	case c.hasSeconds() && c.Size < microsecondDigits && (c.Size >= 0 || e.dialect.IsMySQL()):
 		_, fraction, _ := bytes.Cut(cell, []byte("."))
 		fraction = fraction[:len(fraction)-len(bytes.TrimLeft(fraction, "0123456789"))]
 		if len(bytes.TrimRight(fraction, "0")) > max(c.Size, 0) {
@@ -103,6 +114,17 @@ func (e *Encoder) checkKept(cell []byte) error {
 		}
 	}
 	return nil
+}
+
+// hasLabelsInOrder reports whether a SET stores a cell as it is.
+func (c *Column) hasLabelsInOrder(cell []byte) bool {
+	rest, isFound := c.Declaration, true
+	for label := range strings.SplitSeq(string(cell), ",") {
+		if _, rest, isFound = strings.Cut(rest, "'"+labelEscaper.Replace(label)+"'"); !isFound {
+			return len(cell) == 0
+		}
+	}
+	return true
 }
 
 // labelEscaper writes a label as MySQL prints it in a type.
