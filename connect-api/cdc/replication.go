@@ -84,6 +84,9 @@ type ColumnVersion struct {
 	ID           string // stays when the column is renamed, and is never given to another column of the table
 	Name         string
 	IsBackfilled bool // it is new, and older rows may have got a value other than null
+
+	// Fill is the encoded field that all older rows got, if the column is backfilled and that is known exactly.
+	Fill tablestream.Fill
 }
 
 func (id TableID) name() tablestream.Name {

@@ -207,6 +207,9 @@ func (v *Version) columns() []rules.Column {
 			Schema:       tablestream.Schema{Schema: wire.Share(schema)},
 			IsBackfilled: c.IsBackfilled,
 		}
+		if len(c.Fill) <= tablestream.MaxFillBytes {
+			columns[i].Fill = c.Fill
+		}
 	}
 	return columns
 }

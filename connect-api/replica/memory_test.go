@@ -38,7 +38,7 @@ type memoryTable struct {
 
 func newMemory(isAtomic bool) *memory {
 	return &memory{
-		traits: replica.Traits{MaxNameBytes: 40, IgnoresCase: true, HasAtomicWrites: isAtomic, HasAtomicDDL: isAtomic},
+		traits: replica.Traits{MaxNameBytes: 40, IgnoresCase: true, HasAtomicWrites: isAtomic, HasAtomicDDL: isAtomic, FillsColumns: true},
 		tables: map[replica.Name]*memoryTable{},
 		staged: map[replica.Name]*memoryTable{},
 		states: map[replica.Name]replica.State{},
@@ -205,6 +205,10 @@ func (m *memory) Alter(_ context.Context, s *replica.Step) error {
 				} else if to != "" {
 					t.rows[key][to] = value
 				}
+			}
+			for c, v := range s.Fills() {
+				text, _ := c.Type.AppendText(nil, v)
+				t.rows[key][c.Name] = string(text)
 			}
 		}
 		return nil

@@ -76,6 +76,7 @@ func (t *replica) alter(ctx context.Context, d *tablestream.Definition) error {
 	}
 
 	e, next := t.evolve(old, d), t.state
+	fill := t.fillFor(&e, d)
 	if next.Live = e.next; e.whyLoad != "" {
 		if t.state.needLoad(e.whyLoad); next.Mode == Mirror {
 			return nil
@@ -94,7 +95,10 @@ func (t *replica) alter(ctx context.Context, d *tablestream.Definition) error {
 		return err
 	}
 
-	err := t.define(ctx, next, old, t.target.Alter)
+	err := t.define(ctx, next, old, func(ctx context.Context, s *Step) error {
+		s.Fill = fill
+		return t.target.Alter(ctx, s)
+	})
 	if errors.Is(err, ErrNeedsLoad) && next.Mode != Mirror {
 		return t.archiveForSchemaChange(ctx)
 	}

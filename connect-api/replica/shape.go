@@ -117,6 +117,9 @@ type evolution struct {
 
 	// whyLoad says why the rows that the table has are not those of the source any more. It is empty if they are.
 	whyLoad string
+
+	// backfilled has the new columns in which older rows have values, by their indexes. See [replica.fillFor].
+	backfilled []int
 }
 
 func (e *evolution) needLoad(format string, args ...any) {
@@ -181,7 +184,7 @@ func (w *writer) addSourceColumn(e *evolution, old *shape, d *tablestream.Defini
 	})
 	if at < 0 {
 		if of.IsBackfilled {
-			e.needLoad("the new column %s has values in older rows", of.Name)
+			e.backfilled = append(e.backfilled, index)
 		}
 		w.addColumn(e.next, c)
 		return

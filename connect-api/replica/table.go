@@ -90,7 +90,7 @@ func (s *Step) Alterations() []Alteration {
 
 // NewFieldNames is for the Alter of a target whose rows name their own fields. It returns the new names of the columns that are
 // renamed, and "" for those that are dropped. Applying them to a row twice does no harm. It returns ErrNeedsLoad if a column gets
-// another native type, or the former name of another.
+// another native type, or if a renamed or filled one gets the former name of another.
 func (s *Step) NewFieldNames() (map[string]string, error) {
 	newNames := map[string]string{}
 	for _, a := range s.Alterations() {
@@ -104,6 +104,12 @@ func (s *Step) NewFieldNames() (map[string]string, error) {
 			return nil, fmt.Errorf("%w: a column gets the name %s from another", ErrNeedsLoad, a.To.Name)
 		default:
 			newNames[a.From.Name] = a.To.Name
+		}
+	}
+
+	for c := range s.Fills() {
+		if _, wasTaken := newNames[c.Name]; wasTaken {
+			return nil, fmt.Errorf("%w: a new column gets the name %s from another", ErrNeedsLoad, c.Name)
 		}
 	}
 	return newNames, nil

@@ -96,6 +96,9 @@ type Traits struct {
 	// interrupted. Create and Rename must then store the new State first.
 	HasAtomicDDL bool
 
+	// FillsColumns says that Alter gives the table's rows the values in [Step.Fill]. Otherwise a new column with a default needs a load.
+	FillsColumns bool
+
 	// Writers is the number of tables that are written at once when many are due; 0: one. With more, any method may be called
 	// during a Write of another table.
 	Writers int
@@ -120,6 +123,10 @@ type Step struct {
 	From  *Table // as it is before Swap, Alter and Rename, and before Stage if it is prepared
 
 	IsLoading bool // more rows of a load follow. A target may favor speed until a step without it
+
+	// Fill has the values that all rows get in some of the columns that Alter adds. It is a Patch with one row and without the key,
+	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad.
+	Fill *Batch
 
 	// State is to be stored. If the stored one, which for Rename is that of From, does not have the revision before it, the step fails
 	// with ErrConflict. That stops a task which has lost the table to another.

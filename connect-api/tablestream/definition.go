@@ -1,6 +1,7 @@
 package tablestream
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -38,6 +39,35 @@ type Column struct {
 
 	// IsBackfilled says that older rows may have got a value other than null when the column was added.
 	IsBackfilled bool `json:"backfilled,omitempty"`
+
+	// Fill is the value that all older rows got when the column was added, if that is known exactly. A sink that gives it to its
+	// own rows needs no load. IsBackfilled is set too.
+	Fill Fill `json:"fill,omitempty"`
+}
+
+// Fill is an encoded field of a column's schema. It is empty if the value is not known. In JSON it is base64.
+type Fill string
+
+// MaxFillBytes limits a [Fill], since every record of the table repeats it.
+const MaxFillBytes = 256
+
+// MarshalText implements [encoding.TextMarshaler].
+func (f Fill) MarshalText() ([]byte, error) {
+	return base64.StdEncoding.AppendEncode(nil, []byte(f)), nil
+}
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (f *Fill) UnmarshalText(text []byte) error {
+	decoded, err := base64.StdEncoding.AppendDecode(nil, text)
+	*f = Fill(decoded)
+	return err
+}
+
+// FillValue returns the value of the column's Fill, and whether it has a valid one.
+func (c Column) FillValue() (_ connectapi.Value, isKnown bool) {
+	in := connectapi.NewReader([]byte(c.Fill))
+	v := in.Value(c.Schema.Schema)
+	return v, c.Fill != "" && in.Err() == nil && in.Len() == 0
 }
 
 // Schema is a schema that can be stored as JSON.

@@ -3,6 +3,7 @@ package tablestream_test
 import (
 	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -192,5 +193,22 @@ func TestTopicsAreValidAndDoNotCollide(t *testing.T) {
 			t.Fatalf("%+v has the topic %s, which is not valid or belongs to %+v", name, topic, other)
 		}
 		names[folded] = name
+	}
+}
+
+func TestTheFillOfAStoredColumnIsRead(t *testing.T) {
+	column := definition(t).Columns[1]
+	for stored, want := range map[string]string{`"AghmcmVl"`: "free", `"AgA="`: "", `""`: "unknown", `"Aghm"`: "unknown", `"AgAA"`: "unknown"} {
+		if err := json.Unmarshal([]byte(`{"fill":`+stored+`}`), &column); err != nil {
+			t.Fatal(err)
+		}
+
+		got := "unknown"
+		if v, isKnown := column.FillValue(); isKnown {
+			got = string(v.Encoded())
+		}
+		if got != want {
+			t.Errorf("the fill %s is %q, want %q", stored, got, want)
+		}
 	}
 }

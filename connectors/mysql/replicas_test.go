@@ -75,7 +75,11 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 			{"ALTER TABLE t DROP c, ADD c int", false},
 			{"ALTER TABLE t MODIFY n bigint, MODIFY d decimal(9,2), MODIFY b text, MODIFY e enum('x','y','z')", false},
 			{"ALTER TABLE t ADD INDEX (n), ALTER n SET DEFAULT 4", false},
-			{"ALTER TABLE t ADD f int DEFAULT 7", true},
+			{"ALTER TABLE t ADD f int DEFAULT 7", false},
+			{"ALTER TABLE t ADD h char(5) DEFAULT 'a ', ADD i decimal(4,1) DEFAULT 1.25, ADD j text NOT NULL, ADD k int NOT NULL", false},
+			{"ALTER TABLE t ADD l int DEFAULT (id * 3)", true},
+			{"ALTER TABLE t ADD m varchar(9) DEFAULT 1.50", true},
+			{"ALTER TABLE t DROP m, DROP l, DROP j", false},
 			{"ALTER TABLE t MODIFY b varchar(1)", true},
 			{"ALTER TABLE t MODIFY a varchar(9) NOT NULL", true},
 			{"ALTER TABLE t MODIFY e enum('y','w')", true},
@@ -216,6 +220,21 @@ func TestMasksOfReplicasFailClosed(t *testing.T) {
 		r.wantEqual("people")
 		r.WantState("backup", connectapi.TablePaused, "may be a copy")
 	})
+}
+
+func TestTheDefaultOfAHiddenColumnIsNotSent(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
+	r := f.replicate(`[{"match": "*", "mask": {"email": "hash", "note": "null"}}]`,
+		"CREATE TABLE people (id int PRIMARY KEY)", "INSERT INTO people VALUES (1)")
+
+	r.apply("ALTER TABLE people ADD email varchar(9) DEFAULT 'secret', ADD note varchar(9) DEFAULT 'secret'")
+
+	r.Want("people", "id,email,note", "1,25cf3c44c8f39313e8cbf7c23e22fe8b2ee8b288ee5206b0a6397583a1f7f0ef,NULL")
+	for _, c := range r.Table("people").Definition.Columns {
+		if c.Fill != "" {
+			t.Errorf("the definition has the value %q of column %s", c.Fill, c.Name)
+		}
+	}
 }
 
 func TestBadRulesAreRefused(t *testing.T) {

@@ -216,6 +216,15 @@ func withJSONArrays(sh shapes.Shape, known cdc.Version) shapes.Shape {
 	return sh
 }
 
+// addFills gives the new columns of a version the values that older rows have in them, as far as the catalog says.
+func addFills(v, known cdc.Version, catalog *versions.Catalog, c *captures.Capture) {
+	for i, column := range v.Columns {
+		if column.IsBackfilled {
+			v.Columns[i].Fill = c.Columns[i].Fill(catalog.MissingValue(column.ID, known))
+		}
+	}
+}
+
 // applyLook tells the replicator what a look has found.
 func (t *task) applyLook(l *look) {
 	t.replicas.DropUnless(func(_ cdc.TableID, oid uint32) bool { return l.present[oid] || slices.Contains(l.overtaken, oid) })
@@ -233,6 +242,7 @@ func (t *task) applyLook(l *look) {
 		if table.capture != nil {
 			v = table.Next(table.relation, known)
 			v.Table = table.capture.Events
+			addFills(v, known, &table.Catalog, table.capture)
 		}
 		if table.problem.Text != "" {
 			v.Problem, v.Statement = table.problem.Text, table.problem.Statement
@@ -391,6 +401,7 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 		return false, err
 	}
 	v.Table, table.capture.Key = table.capture.Events, v.Key
+	addFills(v, known, &catalog, table.capture)
 	s.defineFromStream(v)
 	return s.replicas.Wants(table.id, oid), nil
 }

@@ -84,7 +84,9 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 		{"VACUUM FULL t", false},
 		{"ALTER TYPE mood ADD VALUE 'bad'", false},
 		{"ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'", true},
-		{"ALTER TABLE t ADD f int DEFAULT 7", true},
+		{"ALTER TABLE t ADD f int DEFAULT 7; ALTER TABLE t ALTER f SET DEFAULT 8", false},
+		{"ALTER TABLE t ADD h text DEFAULT '', ADD i mood DEFAULT 'bad', ADD j numeric(4,1) DEFAULT 1.25", false},
+		{"ALTER TABLE t ADD k text DEFAULT repeat('long', 100)", true},
 		{"ALTER TABLE t ADD g int DEFAULT random() * 100", true},
 		{"ALTER TABLE t ALTER f TYPE int USING f + id", true},
 		{"ALTER TABLE t DROP g, ADD g int", true},
@@ -127,7 +129,7 @@ func TestPartitionsAreReplicatedAsTheirRoot(t *testing.T) {
 	r := replicate(t, nil, "CREATE TABLE t (id int PRIMARY KEY, v int) PARTITION BY LIST (id)",
 		"CREATE TABLE p1 PARTITION OF t FOR VALUES IN (1)", "INSERT INTO t VALUES (1, 1)")
 
-	r.apply("CREATE TABLE p2 PARTITION OF t FOR VALUES IN (2)", "INSERT INTO t VALUES (2, 2)", "ALTER TABLE t ADD w int")
+	r.apply("CREATE TABLE p2 PARTITION OF t FOR VALUES IN (2)", "INSERT INTO t VALUES (2, 2)", "ALTER TABLE t ADD w int, ADD y int DEFAULT 4")
 	r.wantEqual("t")
 	r.WantLoads("t", 1)
 

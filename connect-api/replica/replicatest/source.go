@@ -45,6 +45,7 @@ type sourceColumn struct {
 	id, name     string
 	typ          int
 	isBackfilled bool
+	fill         tablestream.Fill
 }
 
 type sourceRow map[string]int64 // by the ids of columns; a null has no entry
@@ -188,6 +189,7 @@ func (s *source) send(t *sourceTable, h tablestream.Header, data []byte) {
 	}
 	for _, c := range t.columns {
 		column := tablestream.Column{ID: c.id, Name: c.name, Schema: tablestream.Schema{Schema: c.schema()}, IsBackfilled: c.isBackfilled}
+		column.Fill = c.fill
 		d.Columns = append(d.Columns, column)
 	}
 	must(s.t, d.Seal())
@@ -313,8 +315,12 @@ func (s *source) alter(t *sourceTable) {
 	case n < 2 && len(t.columns) < 7:
 		added := s.newColumn(s.random.IntN(finerMoney))
 		if added.isBackfilled = n == 0; added.isBackfilled {
+			value := s.random.Int64N(3) - 1
 			for _, row := range t.rows {
-				row[added.id] = 1
+				row[added.id] = value
+			}
+			if s.random.IntN(3) > 0 {
+				added.fill = tablestream.Fill(s.encode([]sourceColumn{added}, sourceRow{added.id: value}))
 			}
 		}
 		t.columns, what = append(t.columns, added), "add"
@@ -323,9 +329,9 @@ func (s *source) alter(t *sourceTable) {
 	case n == 3:
 		c.name, last.name, what = last.name, c.name, "swap names"
 	case n == 4 && (c.typ == smallInt || c.typ == money):
-		c.typ, what = c.typ+1, "widen"
+		c.typ, c.fill, what = c.typ+1, "", "widen"
 	case n == 5 && at > 0:
-		c.typ, what = (c.typ+2)%finerMoney, "convert"
+		c.typ, c.fill, what = (c.typ+2)%finerMoney, "", "convert"
 	case n == 6 && at > 0:
 		for _, row := range t.rows {
 			row[c.id] = 0

@@ -210,10 +210,16 @@ func (t *Table) follow(d *tablestream.Definition) {
 	}
 	fits := d.Epoch == old.Epoch && slices.Equal(keyOf(d), keyOf(old)) && t.current() != nil && !t.IsDropped
 
+	fills := row{}
 	for _, c := range d.Columns {
 		i := slices.IndexFunc(old.Columns, func(other tablestream.Column) bool { return other.ID == c.ID })
 		if i < 0 {
-			fits = fits && !c.IsBackfilled
+			fill, isKnown := c.FillValue()
+			if isKnown {
+				text, _ := table.TypeOf(c.Schema.Schema).AppendText(nil, fill)
+				fills[c.ID] = string(text)
+			}
+			fits = fits && (isKnown || !c.IsBackfilled)
 			continue
 		}
 		from, to := table.TypeOf(old.Columns[i].Schema.Schema), table.TypeOf(c.Schema.Schema)
@@ -236,6 +242,7 @@ func (t *Table) follow(d *tablestream.Definition) {
 		maps.DeleteFunc(r, func(id, _ string) bool {
 			return !slices.ContainsFunc(d.Columns, func(c tablestream.Column) bool { return c.ID == id })
 		})
+		maps.Copy(r, fills)
 		t.current()[t.keyOf(r)] = append(t.current()[t.keyOf(r)], r)
 	}
 }

@@ -65,11 +65,11 @@ func (r *replicaTarget) Close(context.Context) error { return r.db.Close() }
 func (r *replicaTarget) Traits() replica.Traits {
 	switch d := r.db.Dialect; {
 	case d == sqldb.PostgreSQL:
-		return replica.Traits{MaxNameBytes: 63, HasAtomicWrites: true, HasAtomicDDL: true, Linger: 20 * time.Millisecond}
+		return replica.Traits{MaxNameBytes: 63, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true, Linger: 20 * time.Millisecond}
 	case d.IsMySQL():
-		return replica.Traits{MaxNameBytes: 64, IgnoresCase: true, HasAtomicWrites: true}
+		return replica.Traits{MaxNameBytes: 64, IgnoresCase: true, HasAtomicWrites: true, FillsColumns: true}
 	}
-	return replica.Traits{IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true}
+	return replica.Traits{IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true}
 }
 
 // TableName keeps the namespace in PostgreSQL, and in MySQL if the URL names no database.

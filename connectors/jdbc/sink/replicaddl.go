@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
 )
 
@@ -160,13 +161,18 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
+	defaults, err := r.defaultsFor(s)
+	if err != nil {
+		return err
+	}
+
 	d, alterations := r.db.Dialect, s.Alterations()
 	return r.define(ctx, s, func(tx *batches.Transaction) error {
 		switch {
 		case s.Table.IsPrepared:
 			return r.alterPrepared(ctx, tx, s)
 		case d.IsMySQL():
-			return r.alterInMySQL(ctx, tx, s.Table, alterations)
+			return r.alterInMySQL(ctx, tx, s.Table, alterations, defaults)
 		}
 
 		alter := "ALTER TABLE " + r.quoted(s.Table) + " "
@@ -176,7 +182,10 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 			case a.To == nil:
 				drops = append(drops, alter+"DROP COLUMN "+d.Quote(a.From.Name))
 			case a.From == nil:
-				others = append(others, alter+"ADD COLUMN "+r.defineColumn(s.Table, a.To))
+				others = append(others, alter+"ADD COLUMN "+r.defineColumn(s.Table, a.To)+defaults[a.To.ID])
+				if defaults[a.To.ID] != "" && d == sqldb.PostgreSQL { // older rows keep the value, and no default is in the way of a new type
+					others = append(others, alter+"ALTER COLUMN "+d.Quote(a.To.Name)+" DROP DEFAULT")
+				}
 			case a.From.Native != a.To.Native && d == sqldb.SQLite:
 				return fmt.Errorf("%w: SQLite can't change the type of column %s", replica.ErrNeedsLoad, a.To.Name)
 			case a.From.Native != a.To.Native:
@@ -188,7 +197,22 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 	})
 }
 
-func (r *replicaTarget) alterInMySQL(ctx context.Context, tx *batches.Transaction, t *replica.Table, alterations []replica.Alteration) error {
+// defaultsFor returns the clauses that give older rows the values of a step's fills, by the IDs of their columns.
+func (r *replicaTarget) defaultsFor(s *replica.Step) (map[string]string, error) {
+	clauses := map[string]string{}
+	for c, v := range s.Fills() {
+		constant, isExact := catalog.Constant(r.db, cells.Declare(r.db.Dialect, c.Name, c.Native), v)
+		if !isExact {
+			return nil, fmt.Errorf("%w: the value of the new column %s can't be a default", replica.ErrNeedsLoad, c.Name)
+		}
+		clauses[c.ID] = " DEFAULT " + constant
+	}
+	return clauses, nil
+}
+
+func (r *replicaTarget) alterInMySQL(
+	ctx context.Context, tx *batches.Transaction, t *replica.Table, alterations []replica.Alteration, defaults map[string]string,
+) error {
 	if slices.ContainsFunc(alterations, func(a replica.Alteration) bool { return a.From != nil && a.From.IsKey }) {
 		if present, err := r.describe(ctx, tx, r.nameOf(t)); err != nil {
 			return err
@@ -197,11 +221,19 @@ func (r *replicaTarget) alterInMySQL(ctx context.Context, tx *batches.Transactio
 		}
 	}
 
-	err := tx.ExecAll(ctx, r.alterMySQL(t, alterations))
-	if t.Columns[0].IsCompact && isBadValue(err) { // older rows may not fit a compact type
+	err := tx.ExecAll(ctx, r.alterMySQL(t, alterations, defaults))
+	mayNotFit := t.Columns[0].IsCompact || len(defaults) > 0
+	if mayNotFit && isBadValue(err) || len(defaults) > 0 && refusesDefault(err) {
 		return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
 	}
 	return err
+}
+
+// refusesDefault reports whether a server may not allow a column's default, as MySQL before 8.0.13 does for texts.
+func refusesDefault(err error) bool {
+	const syntax, invalidDefault, textWithDefault, notSupported, unsafeToLog = 1064, 1067, 1101, 1235, 1674
+	e, isOfMySQL := errors.AsType[*mysql.MySQLError](err)
+	return isOfMySQL && slices.Contains([]uint16{syntax, invalidDefault, textWithDefault, notSupported, unsafeToLog}, e.Number)
 }
 
 // isBadValue reports whether a value does not fit its column. MySQL has the same class for a table that is too wide.
@@ -212,14 +244,14 @@ func isBadValue(err error) bool {
 }
 
 // alterMySQL returns one statement for all alterations, in which columns may swap their names.
-func (r *replicaTarget) alterMySQL(t *replica.Table, alterations []replica.Alteration) string {
+func (r *replicaTarget) alterMySQL(t *replica.Table, alterations []replica.Alteration, defaults map[string]string) string {
 	var clauses []string
 	for _, a := range alterations {
 		switch {
 		case a.To == nil:
 			clauses = append(clauses, "DROP COLUMN "+r.db.Dialect.Quote(a.From.Name))
 		case a.From == nil:
-			clauses = append(clauses, "ADD COLUMN "+r.defineColumn(t, a.To))
+			clauses = append(clauses, "ADD COLUMN "+r.defineColumn(t, a.To)+defaults[a.To.ID])
 		default:
 			clauses = append(clauses, "CHANGE COLUMN "+r.db.Dialect.Quote(a.From.Name)+" "+r.defineColumn(t, a.To))
 		}

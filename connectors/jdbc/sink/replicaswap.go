@@ -281,7 +281,7 @@ func (s swap) alterLikeInMySQL(ctx context.Context, present, staged *catalog.Tab
 		return nil
 	}
 
-	alter := s.alterMySQL(s.Table, alterations)
+	alter := s.alterMySQL(s.Table, alterations, nil)
 	err := s.tx.ExecAll(ctx, alter)
 	if isBadValue(err) && len(retyped) > 0 { // the old values can't be converted, and are not needed
 		if err = s.withoutForeignKeys(ctx, s.tx, "UPDATE "+s.live+" SET "+strings.Join(retyped, ", ")); err == nil {

@@ -11,6 +11,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 	"go.mongodb.org/mongo-driver/v2/mongo/readpref"
+	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
@@ -258,9 +259,18 @@ func (t *target) Alter(ctx context.Context, s *replica.Step) error {
 			renamed[name], renamed[nanosPrefix+name] = newName, nanosPrefix+newName
 		}
 	}
+
+	start, filled := bsoncore.AppendDocumentStart(nil)
+	for c, v := range s.Fills() {
+		if filled, err = appendColumn(filled, c, v); err != nil {
+			return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
+		}
+	}
+	update := bson.M{"$rename": renamed, "$unset": dropped, "$set": bson.Raw(endDocument(filled, start))}
+
 	return t.step(ctx, s, func(collection *mongo.Collection) (err error) {
-		if len(newNames) > 0 {
-			_, err = collection.UpdateMany(ctx, bson.M{}, bson.M{"$rename": renamed, "$unset": dropped})
+		if len(newNames) > 0 || s.Fill != nil {
+			_, err = collection.UpdateMany(ctx, bson.M{}, update)
 		}
 		return err
 	})

@@ -371,7 +371,7 @@ func TestForeignKeysInATargetRemoveNoRows(t *testing.T) {
 	}
 
 	db.exec("ALTER TABLE par ADD n INT NOT NULL DEFAULT 5; DELETE FROM par WHERE id = 3; UPDATE par SET v = id; ALTER TABLE par MODIFY v INT")
-	db.exec("ALTER TABLE kid ADD n INT DEFAULT 6")
+	db.exec("ALTER TABLE kid ADD n INT DEFAULT (2 * 3)")
 	expectAllRows()
 
 	db.exec("TRUNCATE par; INSERT INTO par VALUES (1, 7, 7), (2, 8, 8)")

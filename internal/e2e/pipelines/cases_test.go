@@ -224,7 +224,7 @@ func TestWhatUsersPutOnATargetStays(t *testing.T) {
 	exec("CREATE INDEX by_name ON customers (name); CREATE VIEW faxes AS SELECT fax FROM customers; CREATE ROLE " + role +
 		"; GRANT SELECT ON customers TO " + role + "; DROP TABLE clicks")
 
-	db.exec("ALTER TABLE customers ADD level INT DEFAULT 3; INSERT INTO clicks VALUES ('new', 1)")
+	db.exec("ALTER TABLE customers ADD level INT DEFAULT random() * 9; INSERT INTO clicks VALUES ('new', 1)")
 	p.once()
 	expectEqual(db, p.targets...)
 	expectRows(t, copied, "SELECT count(*), to_regclass('by_name'), has_table_privilege('"+role+"', 'customers', 'SELECT') FROM faxes", "3,by_name,true")

@@ -238,7 +238,7 @@ func (g *generator) change(table *generatedTable) {
 		g.try(fmt.Sprintf("UPDATE %s SET %s = %s WHERE %s %% 6 = %d", name, g.db.quote(c.name), g.value(c), number, remainder))
 	}
 
-	if g.IntN(4) == 0 && g.try("ALTER TABLE "+name+" ADD added INT DEFAULT 5") {
+	if g.IntN(4) == 0 && g.try("ALTER TABLE "+name+" ADD added INT DEFAULT "+g.db.either("(2 + 3)", "random() * 9")) {
 		table.columns = append(table.columns, generatedColumn{name: "added", columnType: typeOf("INT", numberValue, false)})
 	}
 }

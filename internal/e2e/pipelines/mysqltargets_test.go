@@ -94,7 +94,7 @@ func TestLongKeysGoIntoMySQL(t *testing.T) {
 	p.once()
 	expectEqual(db, p.targets...)
 
-	db.exec("ALTER TABLE later RENAME url TO address; DELETE FROM later WHERE address LIKE '%A'; ALTER TABLE many ADD w INT DEFAULT 1")
+	db.exec("ALTER TABLE later RENAME url TO address; DELETE FROM later WHERE address LIKE '%A'; ALTER TABLE many ADD w INT DEFAULT random() * 9")
 	p.once()
 	expectEqual(db, p.targets...)
 	p.expectVerified()

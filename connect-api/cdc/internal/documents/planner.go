@@ -70,7 +70,9 @@ func (p *planner) addContent(n *node, c Content) (fields []tablestream.Column, e
 	}
 	replicated := p.replicated[n.index]
 	for _, output := range n.outputs {
-		fields = append(fields, replicated.Definition.Columns[output])
+		field := replicated.Definition.Columns[output]
+		field.Fill = "" // documents are made from the present rows, so some may be newer than the column
+		fields = append(fields, field)
 		if replicated.Projections[0].IsMasked(output) {
 			p.noteMasked(n.path + "." + fields[len(fields)-1].Name)
 		}

@@ -94,6 +94,9 @@ func (s *Set) project(p *Plan, t *Table) *Projection {
 		if o.isHashed {
 			p.identity = append(p.identity, textForm(o.from), projection.mac.Sum(nil))
 		}
+		if hidden != shown || slices.Contains(key, i) { // such a new column needs a load, and a hidden value must not be sent
+			o.Fill = ""
+		}
 		if inKey := slices.Index(key, i); inKey >= 0 {
 			projection.key[inKey], o.Schema.Schema = len(projection.outputs), o.Schema.AsRequired()
 		}

@@ -120,6 +120,9 @@ func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 			t.Dropped = addTo(t.Dropped, s.hiddenNamesOf(t, &old)...)
 		default:
 			columns[i].IsBackfilled, columns[i].FormerNames = old.IsBackfilled, old.FormerNames
+			if columns[i].Fill = ""; old.Fill != "" && columns[i].Schema.Equal(old.Schema.Schema) {
+				columns[i].Fill = old.Fill
+			}
 			if columns[i].Name != old.Name {
 				columns[i].FormerNames = addTo(old.FormerNames, old.Name)
 			}

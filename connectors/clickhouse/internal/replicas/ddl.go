@@ -1,13 +1,16 @@
 package replicas
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
 )
 
@@ -137,18 +140,46 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 			return fmt.Errorf("%w: ClickHouse can't alter the column %s of its key", replica.ErrNeedsLoad, a.From.Name)
 		}
 	}
+	defaults, err := defaultsFor(s)
+	if err != nil {
+		return err
+	}
 
 	return t.step(ctx, s, func(uint64) error {
 		present, err := t.describe(ctx, nameOf(s.Table))
 		if err != nil {
 			return err
 		}
-		commands, err := commandsFor(alterations, present)
+		commands, err := commandsFor(alterations, present, defaults)
 		if err != nil {
 			return err
 		}
 		return t.alter(ctx, s.Table, commands)
 	})
+}
+
+// defaultsFor returns the clauses that give older rows the values of a step's fills, by the IDs of their columns. ClickHouse
+// evaluates a default when it reads a part that lacks the column, so it rewrites nothing.
+func defaultsFor(s *replica.Step) (map[string]string, error) {
+	clauses := map[string]string{}
+	for c, v := range s.Fills() {
+		text, err := server.TextOf(c.Type)(nil, v)
+		switch c.Type.Kind {
+		case table.Bytes:
+			text = v.Encoded()
+		case table.Timestamp, table.Instant:
+			text = bytes.TrimSuffix(text, []byte("Z"))
+		case table.Float32, table.Float64: // ClickHouse may round others wrongly when it parses them
+			if _, err = strconv.ParseInt(string(text), 10, 24); string(text) == "-0" {
+				err = strconv.ErrRange
+			}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: the value of the new column %s can't be a default", replica.ErrNeedsLoad, c.Name)
+		}
+		clauses[c.ID] = fmt.Sprintf(" DEFAULT CAST(unhex('%x'), %s)", text, server.Literal(c.Native))
+	}
+	return clauses, nil
 }
 
 // alter runs commands of ALTER TABLE one by one.
@@ -162,7 +193,7 @@ func (t *Target) alter(ctx context.Context, of *replica.Table, commands []string
 }
 
 // commandsFor returns the commands of ALTER TABLE for what is not yet done of some alterations (I2).
-func commandsFor(alterations []replica.Alteration, present []replica.Column) ([]string, error) {
+func commandsFor(alterations []replica.Alteration, present []replica.Column, defaults map[string]string) ([]string, error) {
 	find := func(id string) int {
 		return slices.IndexFunc(present, func(c replica.Column) bool { return c.ID == id })
 	}
@@ -180,7 +211,9 @@ func commandsFor(alterations []replica.Alteration, present []replica.Column) ([]
 			continue
 		case a.From == nil:
 			if find(a.To.ID) < 0 {
-				last = append(last, "ADD COLUMN "+definitionOf(*a.To))
+				added := *a.To
+				added.Native += defaults[added.ID]
+				last = append(last, "ADD COLUMN "+definitionOf(added))
 			}
 			continue
 		case find(a.To.ID) < 0:

@@ -230,7 +230,7 @@ func TestAnInterruptedSwapOfNamesGoesOn(t *testing.T) {
 		{"b", "_penstock_2"}: {"RENAME COLUMN `_penstock_2` TO `a`"},
 		{"b", "a"}:           nil,
 	} {
-		got, err := commandsFor(alterations, []replica.Column{*column("1", names[0]), *column("2", names[1])})
+		got, err := commandsFor(alterations, []replica.Column{*column("1", names[0]), *column("2", names[1])}, nil)
 
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("from %v: got %q, %v", names, got, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 )
@@ -39,7 +40,9 @@ func New(client *cluster.Client, options Options) *Target {
 }
 
 // Traits says that nothing is atomic.
-func (*Target) Traits() replica.Traits { return replica.Traits{MaxNameBytes: maxTableBytes} }
+func (*Target) Traits() replica.Traits {
+	return replica.Traits{MaxNameBytes: maxTableBytes, FillsColumns: true}
+}
 
 // TableName returns the name of a table's alias.
 func (*Target) TableName(source replica.Name) replica.Name {
@@ -182,7 +185,10 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 			if err := t.addFields(ctx, rest, index); err != nil {
 				return err
 			}
-			return t.show(ctx, index) // an interrupted swap may have left it hidden
+			if err := t.show(ctx, index); err != nil { // an interrupted swap may have left it hidden
+				return err
+			}
+			return t.fill(ctx, s)
 		case hasPastRows:
 			return t.replace(ctx, s.Table, func(b *bulk) error { return t.copyRenamed(ctx, rest, b) })
 		}
@@ -204,6 +210,19 @@ func (t *Target) addFields(ctx context.Context, s *replica.Step, index string) e
 	body := object{"_meta": metaOf(s.Table.Columns), "properties": fields}
 	request := esapi.IndicesPutMappingRequest{Index: cluster.InPath(index), Body: cluster.JSONBody(body)}
 	return t.call(ctx, "adding fields to index "+index, request, nil)
+}
+
+// fill gives all documents the values of a step's new columns, if it has some.
+func (t *Target) fill(ctx context.Context, s *replica.Step) error {
+	if s.Fill == nil {
+		return nil
+	}
+
+	e := newEncoder(&replica.Table{}, s.Fill.Columns)
+	if err := e.encode(cluster.OpUpdate, s.Fill.Rows[0]); err != nil {
+		return table.Reject(err)
+	}
+	return t.updateAll(ctx, s.Table, object{"match_all": object{}}, e.source)
 }
 
 // copyRenamed adds the documents of a table to a bulk, with the names that their fields have after a step.
@@ -275,20 +294,21 @@ func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 		return err
 	}
 	unmarked := object{"must_not": []object{term(deleted, true), term(s.Table.ColumnWith(replica.RoleGeneration).Name, generation)}}
-	request := object{"size": idsInPage, "_source": false, "query": object{"bool": unmarked}}
+	return t.step(ctx, s, func(*slot) error { return t.updateAll(ctx, s.Table, object{"bool": unmarked}, mark) })
+}
 
-	return t.step(ctx, s, func(*slot) error {
-		return t.bulk(ctx, aliasOf(s.Table), func(b *bulk) error {
-			for h, err := range t.search(ctx, b.alias, request) {
-				if err != nil {
-					return err
-				}
-				if err := b.add(cluster.OpUpdate, []byte(h.ID), mark); err != nil {
-					return err
-				}
+// updateAll sets some fields, which are given as a JSON object, in the documents that a query matches.
+func (t *Target) updateAll(ctx context.Context, of *replica.Table, query object, fields []byte) error {
+	return t.bulk(ctx, aliasOf(of), func(b *bulk) error {
+		for h, err := range t.search(ctx, b.alias, object{"size": idsInPage, "_source": false, "query": query}) {
+			if err != nil {
+				return err
 			}
-			return nil
-		})
+			if err := b.add(cluster.OpUpdate, []byte(h.ID), fields); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 

@@ -32,7 +32,7 @@ func (r *Replicas) Close(context.Context) error { return r.Warehouse.Close() }
 // Traits returns traits in which names ignore case, as they do in Spark.
 func (r *Replicas) Traits() replica.Traits {
 	return replica.Traits{
-		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true,
+		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Writers:    3, // a small commit mostly waits for its files
 		BatchBytes: r.BatchBytes, Linger: r.Linger,
 
@@ -247,7 +247,7 @@ func addBatch(changes *logtables.Changes, t *replica.Table, b *replica.Batch) (e
 	return nil
 }
 
-// Alter changes the schema, and rewrites the files if they can't be read with the new one.
+// Alter changes the schema, and rewrites the files if they can't be read with the new one, or lack the values of a new column.
 func (r *Replicas) Alter(ctx context.Context, s *replica.Step) error {
 	altered, former := newContents(s.Table), make([]string, len(s.Table.Columns))
 	for i, c := range s.Table.Columns {
@@ -262,6 +262,11 @@ func (r *Replicas) Alter(ctx context.Context, s *replica.Step) error {
 		}
 	}
 
+	fill, err := replicarows.Filler(s)
+	if err != nil {
+		return err
+	}
+
 	return r.run(ctx, s, func(e *logtables.Edit) error {
 		if err := checkPrepared(s, e.Version); err != nil {
 			return err
@@ -271,7 +276,7 @@ func (r *Replicas) Alter(ctx context.Context, s *replica.Step) error {
 			return err
 		}
 		c.Key = altered.Key
-		return e.Alter(ctx, c, altered.Columns, former)
+		return e.Alter(ctx, c, altered.Columns, former, fill)
 	})
 }
 

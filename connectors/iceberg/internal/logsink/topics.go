@@ -130,7 +130,7 @@ func (t *topics) Alter(ctx context.Context, name string, a table.Alteration) err
 		default:
 			return errChanged
 		}
-		return e.Alter(ctx, &e.Contents, columns, former)
+		return e.Alter(ctx, &e.Contents, columns, former, nil)
 	})
 }
 

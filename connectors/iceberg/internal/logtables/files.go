@@ -164,8 +164,8 @@ func (e *Edit) withOrigin(columns Columns) Columns {
 }
 
 // Alter replaces the columns of c, and rewrites its files unless columns are only added. former[i] is the old name of
-// columns[i], or "" for a new column. A type may only be widened.
-func (e *Edit) Alter(ctx context.Context, c *Contents, columns Columns, former []string) error {
+// columns[i], or "" for a new column. A type may only be widened. Unless fill is nil, each row is replaced by what it returns.
+func (e *Edit) Alter(ctx context.Context, c *Contents, columns Columns, former []string, fill func(rows.Row) rows.Row) error {
 	if err := e.CheckNames(columns); err != nil {
 		return err
 	}
@@ -178,12 +178,15 @@ func (e *Edit) Alter(ctx context.Context, c *Contents, columns Columns, former [
 		}
 	}
 	onlyAdds := unchanged == len(c.Columns)
-	if c.Columns = Number(columns); onlyAdds {
+	if c.Columns = Number(columns); onlyAdds && fill == nil {
 		return nil
+	}
+	if fill == nil {
+		fill = func(row rows.Row) rows.Row { return row }
 	}
 
 	for _, f := range inOrder(c.Files) { // I3
-		if err := e.rewrite(ctx, c, f, read, func(_ uint32, row rows.Row) rows.Row { return row }); err != nil {
+		if err := e.rewrite(ctx, c, f, read, func(_ uint32, row rows.Row) rows.Row { return fill(row) }); err != nil {
 			return err
 		}
 	}

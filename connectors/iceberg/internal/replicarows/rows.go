@@ -2,6 +2,7 @@ package replicarows
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -23,6 +24,20 @@ func ConverterOf(columns []replica.Column, b *replica.Batch) (converter *rows.Ro
 		}
 	}
 	return converter, isGiven
+}
+
+// Filler returns a function that gives a row of a step's table the values of [replica.Step.Fill]. It is nil if there are none.
+func Filler(s *replica.Step) (func(rows.Row) rows.Row, error) {
+	if s.Fill == nil {
+		return nil, nil
+	}
+
+	converter, isGiven := ConverterOf(s.Table.Columns, s.Fill)
+	values, err := converter.Append(nil, s.Fill.Rows[0])
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
+	}
+	return func(row rows.Row) rows.Row { return values.Complete(row, isGiven) }, nil
 }
 
 var isTrue = []byte{1}

@@ -188,12 +188,21 @@ func (c *commit) repartition(ctx context.Context, of *replica.Table) error {
 	if len(c.table.SpecsToRemove(c.table.Schema())) == 0 || !slices.ContainsFunc(contents.All(), isMisplaced) {
 		return nil
 	}
+	return c.rewriteAll(ctx, of, func(row rows.Row) rows.Row { return bytes.Clone(row) })
+}
+
+// rewriteAll plans to replace each row by the new one that change returns for it.
+func (c *commit) rewriteAll(ctx context.Context, of *replica.Table, change func(rows.Row) rows.Row) error {
+	contents, err := c.contentsOf(ctx, c.table)
+	if err != nil {
+		return err
+	}
 
 	a := &adder{commit: c}
 	if a.layout, err = layoutOf(c.table, of); err != nil {
 		return err
 	}
-	err = c.scan(ctx, c.table, a.layout, func(_ *tables.File, _ uint32, row rows.Row) error { return a.add(bytes.Clone(row)) })
+	err = c.scan(ctx, c.table, a.layout, func(_ *tables.File, _ uint32, row rows.Row) error { return a.add(change(row)) })
 	if err != nil {
 		return err
 	}
@@ -203,8 +212,14 @@ func (c *commit) repartition(ctx context.Context, of *replica.Table) error {
 
 var errNoStaging = fmt.Errorf("%w: somebody has removed its branch %s", replica.ErrNeedsLoad, tables.StagingBranch)
 
-// Alter changes the schema, if Iceberg can read the files with the new one.
+// Alter changes the schema, if Iceberg can read the files with the new one. To fill a new column it rewrites them, since
+// only format version 3 has defaults, and not all readers apply those.
 func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
+	fill, err := replicarows.Filler(s)
+	if err != nil {
+		return err
+	}
+
 	return t.run(ctx, s.Table, s.State, func(c *commit) error {
 		if err := checkPrepared(s, c.table.Schema()); err != nil {
 			return err
@@ -236,7 +251,12 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		}) {
 			return fmt.Errorf("%w: a partition field loses its column, or a column gets its name", replica.ErrNeedsLoad)
 		}
-		return nil
+
+		if fill == nil {
+			return nil
+		}
+		c.table = c.table.WithSchema(c.Schema)
+		return c.rewriteAll(ctx, s.Table, fill)
 	})
 }
 

@@ -64,7 +64,7 @@ func (t *Target) Close(context.Context) error {
 // Traits says that names ignore case, since they do in Spark.
 func (t *Target) Traits() replica.Traits {
 	return replica.Traits{
-		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true,
+		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Writers:    3, // a small commit mostly waits for its files
 		BatchBytes: t.options.BatchBytes, Linger: t.options.Linger,
 	}

@@ -50,7 +50,7 @@ func NewSnapshotID() int64 {
 // can rule that out.
 func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
 	w := &snapshotWriter{
-		Table:   t.withSchema(change.Schema).WithSpec(change.Spec),
+		Table:   t.WithSchema(change.Schema).WithSpec(change.Spec),
 		change:  change,
 		attempt: &Attempt{base: t.HeadID(), snapshot: change.SnapshotID},
 	}

@@ -36,8 +36,8 @@ func (t *Table) NewSchema(identifiers []int, columns []iceberg.NestedField) *ice
 	return schema
 }
 
-// withSchema returns the table as it is written with a schema, unless that is nil.
-func (t *Table) withSchema(schema *iceberg.Schema) *Table {
+// WithSchema returns the table as it is read and written with a schema, unless that is nil.
+func (t *Table) WithSchema(schema *iceberg.Schema) *Table {
 	if schema == nil {
 		return t
 	}
@@ -66,7 +66,7 @@ func (t *Table) replicaUpdates(change Change, snapshot *table.Snapshot) (updates
 		branch, updates = table.MainBranch, append(updates, table.NewRemoveSnapshotRefUpdate(StagingBranch))
 	}
 
-	schema := t.withSchema(change.Schema).Schema()
+	schema := t.WithSchema(change.Schema).Schema()
 	before, after := t.specUpdates(change, schema)
 	if updates = append(updates, before...); branch == table.MainBranch && schema.ID != t.Table.Schema().ID {
 		updates = append(updates, table.NewSetCurrentSchemaUpdate(schema.ID))

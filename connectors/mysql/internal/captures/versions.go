@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -34,7 +35,7 @@ func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
 	}
 
 	var taken []string
-	for _, index := range c.Events.Columns {
+	for place, index := range c.Events.Columns {
 		now := table.Columns[index]
 		origin := a.originOf(now.Name)
 		i := slices.IndexFunc(known.Columns, func(old cdc.ColumnVersion) bool { return old.Name == origin })
@@ -47,6 +48,9 @@ func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
 			last++
 			column.ID = strconv.Itoa(last)
 			column.IsBackfilled = !now.IsNullable || now.Default.Kind != schema.NoDefault || now.IsGenerated || now.IsAutoIncrement
+			if isAdded := a != nil && origin == ""; isAdded && column.IsBackfilled {
+				column.Fill = tablestream.Fill(c.Values.Fill(place))
+			}
 		}
 		v.Columns = append(v.Columns, column)
 	}

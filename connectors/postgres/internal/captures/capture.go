@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
@@ -268,6 +269,18 @@ func (c *Column) AppendWithin(row, text []byte, limit int) ([]byte, error) {
 		return c.AppendAbsent(row), errTooLarge
 	}
 	return extended, err
+}
+
+// Fill encodes the value of older rows. It returns none if that has another type than the column, or can't be sent exactly.
+func (c *Column) Fill(missing server.MissingValue) tablestream.Fill {
+	if missing.Type != c.definition.Type.OID {
+		return ""
+	}
+	field, err := c.Append(nil, append([]byte{}, missing.Text...)) // nil would be null
+	if err != nil {
+		return ""
+	}
+	return tablestream.Fill(field)
 }
 
 // Formats returns the format in which each column is read fastest.

@@ -25,6 +25,14 @@ type StoredColumn struct {
 	Writer     uint32 // the transaction that has last changed its definition
 	HasMissing bool   // it was added with a default, which older rows show without having it
 	Enum       uint32 // its type, or that of its elements, if that is an enum
+
+	Missing MissingValue // zero unless it HasMissing, and the value is short
+}
+
+// MissingValue is the value that older rows show in a column that was added with a default.
+type MissingValue struct {
+	Type uint32
+	Text string
 }
 
 // The row for ctid in pg_attribute is written with the table, and never again. Attaching a partition writes those of its
@@ -41,8 +49,12 @@ FROM pg_class c WHERE c.oid IN (%s)`
 const storedColumnsQuery = `
 SELECT a.attrelid, a.attnum, a.attname, a.xmin, a.atthasmissing, CASE WHEN a.atttypid >= 16384 THEN (
 	WITH RECURSIVE chain(oid) AS (SELECT a.atttypid UNION SELECT greatest(typbasetype, typelem) FROM chain JOIN pg_type USING (oid))
-	SELECT min(oid::int8) FROM chain JOIN pg_type USING (oid) WHERE typtype = 'e') END
-FROM pg_attribute a WHERE a.attrelid IN (%s) AND a.attnum > 0 AND NOT a.attisdropped`
+	SELECT min(oid::int8) FROM chain JOIN pg_type USING (oid) WHERE typtype = 'e') END,
+	missing.type, missing.text
+FROM pg_attribute a LEFT JOIN LATERAL (
+	SELECT a.atttypid AS type, text FROM array_to_string(a.attmissingval, '') text WHERE a.atthasmissing AND octet_length(text) <= 1024
+) missing ON true
+WHERE a.attrelid IN (%s) AND a.attnum > 0 AND NOT a.attisdropped`
 
 // StorageOf returns the storage of tables by their OIDs. That of a table that does not exist is missing.
 func (c *Conn) StorageOf(oids ...uint32) (map[uint32]*Storage, error) {
@@ -73,7 +85,10 @@ func (c *Conn) StorageOf(oids ...uint32) (map[uint32]*Storage, error) {
 		for _, row := range columns {
 			f := fields(row)
 			if s, number := storage[f.oid()], f.number(); s != nil {
-				s.Columns[number] = StoredColumn{Name: f.text(), Writer: f.xid(), HasMissing: f.flag(), Enum: f.oid()}
+				s.Columns[number] = StoredColumn{
+					Name: f.text(), Writer: f.xid(), HasMissing: f.flag(), Enum: f.oid(),
+					Missing: MissingValue{Type: f.oid(), Text: f.text()},
+				}
 			}
 		}
 	}

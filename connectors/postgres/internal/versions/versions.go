@@ -159,6 +159,35 @@ func (c *Catalog) isBackfilled(number int64, before Note) bool {
 	return false
 }
 
+// MissingValue returns the value that all older rows got when a column was added after the known version. It is zero if they may
+// have different ones, or if a rewrite has removed the value from the catalog.
+func (c *Catalog) MissingValue(id string, known cdc.Version) (shared server.MissingValue) {
+	number, _ := strconv.ParseInt(id, 10, 64)
+	before := NoteOf(known)
+	if c.Storage == nil || len(known.Columns) == 0 || number <= before.LastColumn || c.Storage.File != before.File {
+		return shared
+	}
+
+	name := c.Storage.Columns[number].Name
+	for _, member := range append(slices.Collect(maps.Values(c.Partitions)), c.Storage) {
+		if member.File == 0 { // it is partitioned, and has no rows of its own
+			continue
+		}
+
+		var own server.MissingValue
+		for _, column := range member.Columns {
+			if column.Name == name {
+				own = column.Missing
+			}
+		}
+		if own.Type == 0 || shared.Type != 0 && own != shared {
+			return server.MissingValue{}
+		}
+		shared = own
+	}
+	return shared
+}
+
 func markOf(partition *server.Storage) string {
 	return fmt.Sprint(partition.File, " ", partition.Attachment)
 }

@@ -1,10 +1,12 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -102,6 +104,24 @@ func DefineColumn(db *sqldb.DB, f cells.Field, keyColumns int) (definition strin
 		return definition, false
 	}
 	return definition + " DEFAULT " + literal(db.Dialect, c, string(cell)), true
+}
+
+// Constant returns a value as the default of a column of a replica. It reports false if no constant has exactly that value.
+func Constant(db *sqldb.DB, c *cells.Column, v connectapi.Value) (_ string, isExact bool) {
+	d, f := db.Dialect, cells.NewField(c.Name, v.Schema())
+	cell, err := cells.NewEncoder(db, f, c).Append(nil, v)
+	if err != nil || c.IsBinary(d) || !utf8.Valid(cell) || bytes.IndexByte(cell, 0) >= 0 {
+		return "", false
+	}
+
+	switch {
+	case !d.IsMySQL():
+	case c.Kind == table.JSON:
+		return fmt.Sprintf("(CONVERT(X'%x' USING utf8mb4))", cell), true
+	case c.Kind == table.Bits:
+		return "", false
+	}
+	return literal(d, c, string(cell)), true
 }
 
 var unusualCharacter = regexp.MustCompile(`[^a-zA-Z0-9_]`)

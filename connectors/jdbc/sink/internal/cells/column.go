@@ -34,8 +34,8 @@ func Declare(d sqldb.Dialect, name, declaration string) *Column {
 	return NewColumn(d, c)
 }
 
-// isBinary reports whether the cells of the column are bytes, and not text.
-func (c *Column) isBinary(d sqldb.Dialect) bool {
+// IsBinary reports whether the cells of the column are bytes, and not text.
+func (c *Column) IsBinary(d sqldb.Dialect) bool {
 	return c.Kind == table.Bytes || c.Kind == table.Geometry && d.IsMySQL()
 }
 
@@ -116,15 +116,15 @@ func StoredKey(d sqldb.Dialect, c *Column, arg any) any {
 // Argument returns a cell for a driver. Numbers are no strings there, since MySQL would compare those as doubles.
 func Argument(d sqldb.Dialect, c *Column, cell []byte, isNull bool) any {
 	switch {
-	case isNull && c.isBinary(d) && d == sqldb.SQLServer: // its nulls have types
+	case isNull && c.IsBinary(d) && d == sqldb.SQLServer: // its nulls have types
 		return []byte(nil)
 	case isNull:
 		return nil
 	case c.isUntyped(d):
 		return Argument(d, typedColumns[table.Kind(cell[0])], cell[1:], false)
-	case c.isBinary(d) && len(cell) == 0: // nil would be null
+	case c.IsBinary(d) && len(cell) == 0: // nil would be null
 		return []byte{}
-	case c.isBinary(d):
+	case c.IsBinary(d):
 		return cell
 	case c.Kind == table.Float64:
 		if f, err := strconv.ParseFloat(string(cell), 64); err == nil {

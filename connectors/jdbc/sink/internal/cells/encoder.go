@@ -91,7 +91,7 @@ func (e *Encoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 	cell, k := dst[start:], e.field.Kind
 	hasStrings := k == table.String || k == table.UUID || k == table.JSON && !e.field.IsJSONText()
 	switch {
-	case e.field.Kind.IsInteger() && e.column.Kind == table.Int64, e.column.isBinary(e.dialect):
+	case e.field.Kind.IsInteger() && e.column.Kind == table.Int64, e.column.IsBinary(e.dialect):
 	case e.column.Kind == table.Bits && e.field.Kind != table.Bits:
 		return e.appendAsBits(dst[:start], cell)
 	case e.column.Kind == table.Int64:

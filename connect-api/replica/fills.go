@@ -1,0 +1,75 @@
+package replica
+
+import (
+	"iter"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Fills yields the columns of s.Fill with their values, none of which is null.
+func (s *Step) Fills() iter.Seq2[Column, connectapi.Value] {
+	return func(yield func(Column, connectapi.Value) bool) {
+		if s.Fill == nil {
+			return
+		}
+
+		in := connectapi.NewReader(s.Fill.Rows[0])
+		for _, c := range s.Fill.Columns {
+			if !yield(c, in.Value(c.Type.Schema)) {
+				return
+			}
+		}
+	}
+}
+
+// fillFor returns the batch for [Step.Fill]. If older rows have values in a new column that can't be filled in, it notes that the
+// evolution needs a load, and returns nil.
+//
+// Only a mirror is filled. In the other modes the table also has rows that the source had deleted before it got the column. A table
+// without a key finds its rows by a hash of all their values, which would be outdated. And the columns of a prepared table are its
+// user's.
+func (t *replica) fillFor(e *evolution, d *tablestream.Definition) *Batch {
+	if len(e.backfilled) == 0 {
+		return nil
+	}
+	mayFill := t.names.traits.FillsColumns && t.state.Mode == Mirror && len(d.Key) > 0 && !t.state.IsPrepared
+
+	fill, schema := &Batch{Op: Patch, Rows: [][]byte{nil}}, connectapi.NewStruct("")
+	for _, i := range e.backfilled {
+		c := e.next.Columns[i].column()
+		field := t.fitFill(&c, d.Columns[i])
+		if !mayFill || field == nil {
+			e.needLoad("the new column %s has values in older rows", d.Columns[i].Name)
+			return nil
+		}
+
+		fill.Columns, fill.Rows[0] = append(fill.Columns, c), append(fill.Rows[0], field...)
+		schema.Field(c.Name, c.Type.Schema)
+	}
+	fill.Schema = schema.MustBuild() // the names of a shape differ
+	return fill
+}
+
+// fitFill returns the fill of a source's column as a field of the target's column c, and gives c the type of that field. It returns
+// nil unless the value is known, and the target holds it unchanged. Any other value is left to a load, which raises its condition.
+func (t *replica) fitFill(c *Column, of tablestream.Column) []byte {
+	v, isKnown := of.FillValue()
+	if !isKnown || v.IsNull() {
+		return nil
+	}
+
+	_, limits := t.target.ColumnType(Column{ID: c.ID, Name: c.Name, Type: c.Type, IsKey: c.IsKey})
+	fitter, err := limits.NewFitter(t.name.String(), c.Name, c.Type, c.IsKey)
+	if err != nil {
+		return nil
+	}
+	field, conditions, err := fitter.Append(nil, v)
+	if err != nil || len(conditions) > 0 {
+		return nil
+	}
+
+	c.Type = table.TypeOf(fitter.Schema)
+	return field
+}
