@@ -253,7 +253,7 @@ that pause ends.`,
 func (s *session) pipelineResyncCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "resync NAME [TABLE...]",
-		Short:   "Resync tables, while readers see the old ones",
+		Short:   "Load all rows of some tables again",
 		Example: "  penstock pipeline resync shop orders --target lake",
 		Args:    cobra.MinimumNArgs(1),
 	}
