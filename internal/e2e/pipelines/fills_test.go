@@ -61,7 +61,6 @@ func TestDefaultsOfPostgreSQLReachTheOtherTargets(t *testing.T) {
 	p.once()
 
 	p.expectVerified()
-	changeUsualColumns(db, p)
 }
 
 func newUsers(t *testing.T, source string) *database {

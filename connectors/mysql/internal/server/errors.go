@@ -152,7 +152,7 @@ func (c *Config) explain(err error) error {
 		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf("%s: %w", attempt, err)))
 	case isLoginRefused(err):
 		return connectapi.ConfigError("database.password", fmt.Errorf(
-			"%s: the server refused user or password: %w. Check database.user and database.password; "+
+			"%s: the server refused user or password: %w. Check database.user and database.password (in a pipeline, its URL); "+
 				"the account may require TLS or a certificate (database.ssl.mode, database.ssl.keystore); "+
 				"an anonymous user ''@'localhost' may stand in front of '%s'@'%%'", attempt, err, c.User))
 	}

@@ -62,6 +62,9 @@ func (c *Coverage) DescribeUnreplicable(t *server.Table, p *server.Publication) 
 
 	var text string
 	switch {
+	case statement != "" && t.IsOwned && c.settings.ReplicaIdentity == "auto":
+		text = fmt.Sprintf("table %s has no usable replica identity yet. The pipeline keeps trying to set one, but it does not wait "+
+			"while other transactions use the table. To set it yourself, run %.1000s", t.ID, statement)
 	case statement != "" && t.HasGeneratedKey:
 		text = fmt.Sprintf("the key of table %s has a generated column, which the WAL lacks. To have it computed, set "+
 			"replica_identity: auto, or run %.1000s", t.ID, statement)
