@@ -37,6 +37,7 @@ type progress struct {
 
 	printed  map[string]string // the last line about each subject
 	loadLine time.Time
+	rates    loadRates
 }
 
 // bar is a line on a terminal. It shows different tables over time.
@@ -139,6 +140,7 @@ func (p *progress) warn(warnings []string) {
 
 func (p *progress) update(status api.PipelineStatus, now time.Time) {
 	lines, rows := map[string]string{}, rowsOf(status)
+	p.rates = p.rates.next(rows, now)
 	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
 		if c.Problem != "" {
 			lines["0 "+c.Name] = c.Name + ": " + c.Problem
@@ -155,7 +157,7 @@ func (p *progress) update(status api.PipelineStatus, now time.Time) {
 			lines[subject] = line
 		}
 		if isLoadLineDue && r.isLoading() && r.Rows > 0 {
-			lines[subject+" rows"] = line + ", " + r.describeRows() + " rows"
+			lines[subject+" rows"] = line + ", " + p.rates.describe(r, now)
 		}
 	}
 	if isLoadLineDue {
@@ -164,7 +166,7 @@ func (p *progress) update(status api.PipelineStatus, now time.Time) {
 
 	p.printNew(lines, status)
 	if p.bars != nil {
-		p.updateBars(rows, status)
+		p.updateBars(rows, status, now)
 	}
 }
 
@@ -191,7 +193,7 @@ func (p *progress) printNew(lines map[string]string, status api.PipelineStatus) 
 	}
 }
 
-func (p *progress) updateBars(rows []tableRow, status api.PipelineStatus) {
+func (p *progress) updateBars(rows []tableRow, status api.PipelineStatus, now time.Time) {
 	if len(rows) > maxBars {
 		urgency := func(r tableRow) int {
 			return slices.Index([]bool{r.isHalted(), r.isLoading() && r.Rows > 0, r.isLoading(), true}, true)
@@ -220,7 +222,7 @@ func (p *progress) updateBars(rows []tableRow, status api.PipelineStatus) {
 		}
 		detail := fmt.Sprintf("%-9s lag %s", r.State, describeLag(r.LagMillis))
 		if r.isLoading() || r.isHalted() {
-			detail = fmt.Sprintf("%-9s %s rows", r.State, r.describeRows())
+			detail = fmt.Sprintf("%-9s %s", r.State, p.rates.describe(r, now))
 			done = min(barSteps*r.Rows/max(r.ExpectedRows, r.Rows, 1), barSteps-1)
 		}
 		p.slots[i].show(oneLine(name), detail, done)
