@@ -3,6 +3,7 @@ package captures
 import (
 	"fmt"
 	"hash/fnv"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,7 +49,7 @@ func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
 			last++
 			column.ID = strconv.Itoa(last)
 			column.IsBackfilled = !now.IsNullable || now.Default.Kind != schema.NoDefault || now.IsGenerated || now.IsAutoIncrement
-			if isAdded := a != nil && origin == ""; isAdded && column.IsBackfilled {
+			if isAdded := a != nil && origin == ""; isAdded && column.IsBackfilled && !a.convertsLiterals() {
 				column.Fill = tablestream.Fill(c.Values.Fill(place))
 			}
 		}
@@ -92,6 +93,15 @@ func (a *Alteration) originOf(column string) string {
 		return ""
 	}
 	return a.Before.Columns[i].Name
+}
+
+var introducer = regexp.MustCompile(`(?i)\b_([a-z0-9]+)\s*(?:['"]|x'|0x)`)
+
+// convertsLiterals reports whether the statement may have a literal such as _latin1'é', whose value is not the text that it shows.
+func (a *Alteration) convertsLiterals() bool {
+	return slices.ContainsFunc(introducer.FindAllStringSubmatch(a.Statement.Text, -1), func(match []string) bool {
+		return !strings.HasPrefix(strings.ToLower(match[1]), "utf8")
+	})
 }
 
 // rewritesAll reports whether rows may have changed, whatever has become of their columns.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -273,7 +275,8 @@ func (c *Column) AppendWithin(row, text []byte, limit int) ([]byte, error) {
 
 // Fill encodes the value of older rows. It returns none if that has another type than the column, or can't be sent exactly.
 func (c *Column) Fill(missing server.MissingValue) tablestream.Fill {
-	if missing.Type != c.definition.Type.OID {
+	mayBeReplaced := strings.ContainsRune(missing.Text, utf8.RuneError) // a load raises the condition for that
+	if missing.Type != c.definition.Type.OID || mayBeReplaced {
 		return ""
 	}
 	field, err := c.Append(nil, append([]byte{}, missing.Text...)) // nil would be null
