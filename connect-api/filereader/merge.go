@@ -73,7 +73,10 @@ func holds(wide, narrow *connectapi.Schema) bool {
 
 // fieldOf returns the name of the field that a column belongs in.
 func (f *file) fieldOf(column string) string {
-	if alias, isSet := f.Aliases[column]; isSet {
+	if f.Aliases == nil {
+		return column
+	}
+	if alias, isSet := (*f.Aliases)[column]; isSet {
 		return alias
 	}
 	return column

@@ -25,7 +25,7 @@ type Options struct {
 	NeedsColumns bool
 
 	// Aliases has the fields of Schema for the columns that the file spells in another case.
-	Aliases map[string]string
+	Aliases *Aliases
 
 	// NeedsJSONLines refuses JSON arrays and indented JSON with [ErrJSONDocument].
 	NeedsJSONLines bool
@@ -38,6 +38,9 @@ type Options struct {
 	From           Position
 	MayHaveChanged bool
 }
+
+// Aliases maps the names of a file's columns to those of fields. [Options] has a pointer to it, so that options can be compared.
+type Aliases map[string]string
 
 // Position is the place between two records. The zero value is the start of a file.
 type Position struct {

@@ -28,7 +28,7 @@ type table struct {
 	inFiles  *connectapi.Schema // the first fields of schema
 	inPaths  []string           // the names of the others, see partitions.go
 	profiles map[fileVersion]fileProfile
-	aliases  map[string]string // see spellings.go
+	aliases  filereader.Aliases // see spellings.go
 	notes    []filereader.Note
 
 	correction string // see [filereader.Reader.Correction]
@@ -306,7 +306,7 @@ func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *
 	}
 	file, err := s.settings.open(ctx, f, filereader.Options{
 		Schema:       s.table.inFiles,
-		Aliases:      s.table.aliases,
+		Aliases:      &s.table.aliases,
 		NeedsColumns: true,
 		Profile:      s.table.profiles[f.version()].profile,
 	})
