@@ -21,7 +21,7 @@ type loadSample struct {
 
 // next returns the rates after another status. A resync that waits for its turn shows the rows of the last load, so the measurement
 // begins when the count grows.
-func (before loadRates) next(rows []tableRow, now time.Time) loadRates {
+func (l loadRates) next(rows []tableRow, now time.Time) loadRates {
 	rates := loadRates{}
 	for _, r := range rows {
 		if !r.isLoading() {
@@ -29,7 +29,7 @@ func (before loadRates) next(rows []tableRow, now time.Time) loadRates {
 		}
 
 		key, sample := [2]string{r.name, r.target}, loadSample{r.Rows, now}
-		s, isKnown := before[key]
+		s, isKnown := l[key]
 		switch {
 		case !isKnown || r.Rows < s.last.rows:
 			s = loadSamples{last: sample}

@@ -74,7 +74,7 @@ func addUsualColumns(db *database) {
 	db.exec(`ALTER TABLE users ADD plan VARCHAR(10) NOT NULL DEFAULT 'free'; UPDATE users SET plan = 'paid' WHERE id = 1;
 		ALTER TABLE users ADD points INT DEFAULT -7, ADD is_active BOOLEAN NOT NULL DEFAULT true; INSERT INTO users (id, points) VALUES (4, NULL);
 		ALTER TABLE users ADD credit DECIMAL(8,2) DEFAULT 1.5, ADD note VARCHAR(20) NOT NULL DEFAULT '', ADD title VARCHAR(9) DEFAULT 'it''s 无?',
-			ADD since DATE DEFAULT '2020-01-01', ADD score FLOAT8 DEFAULT 0`)
+			ADD since DATE DEFAULT '2020-12-31', ADD score FLOAT8 DEFAULT 0`)
 	db.exec(db.either(
 		"ALTER TABLE users ADD visits INT NOT NULL, ADD state ENUM('new', 'old') DEFAULT 'old', ADD seen DATETIME DEFAULT '2020-01-02 03:04:05'",
 		`ALTER TABLE users ADD seen TIMESTAMPTZ DEFAULT now(), ADD options JSONB DEFAULT '{"a": 1}'`))

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -41,7 +42,6 @@ var (
 	plainInteger = regexp.MustCompile(`^-?\d+$`)
 	plainDecimal = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
 	plainFloat   = regexp.MustCompile(`^(0|-?[1-9]\d{0,5})(\.0+)?$`)
-	plainDate    = regexp.MustCompile(`^[1-9]\d{3}-(0[1-9]|1[0-2])-(0[1-9]|1\d|2[0-8])( \d\d:\d\d:\d\d)?$`)
 	plainASCII   = regexp.MustCompile(`^[ -\[\]-~]*$`) // without the backslash
 	plainText    = regexp.MustCompile(`^[ -\[\]-~\x{a0}-\x{fffc}]*$`)
 )
@@ -66,7 +66,8 @@ func (c *column) hasPlainDefault() bool {
 	case floatFamily:
 		return plainFloat.MatchString(text)
 	case dateFamily:
-		return isString && plainDate.MatchString(text) && (c.Type == "datetime" || c.Type == "date" && !strings.Contains(text, " "))
+		isDate := isWrittenAs(time.DateOnly, text)
+		return isString && (c.Type == "date" && isDate || c.Type == "datetime" && (isDate || isWrittenAs(time.DateTime, text)))
 	case enumFamily:
 		return isString && slices.Contains(c.Labels, text)
 	case textFamily:
@@ -76,4 +77,10 @@ func (c *column) hasPlainDefault() bool {
 		return isString && isStorable && !isCut && !mayBeNull
 	}
 	return false
+}
+
+// isWrittenAs reports whether a text is a valid time from the year 1000 on, with exactly the given layout.
+func isWrittenAs(layout, text string) bool {
+	at, err := time.Parse(layout, text)
+	return err == nil && at.Year() >= 1000 && at.Format(layout) == text
 }

@@ -118,8 +118,9 @@ func (e *Encoder) checkKept(cell []byte) error {
 
 // hasLabelsInOrder reports whether a SET stores a cell as it is.
 func (c *Column) hasLabelsInOrder(cell []byte) bool {
-	rest, isFound := c.Declaration, true
+	rest := c.Declaration
 	for label := range strings.SplitSeq(string(cell), ",") {
+		var isFound bool
 		if _, rest, isFound = strings.Cut(rest, "'"+labelEscaper.Replace(label)+"'"); !isFound {
 			return len(cell) == 0
 		}
