@@ -174,6 +174,7 @@ func defaultsFor(s *replica.Step) (map[string]string, error) {
 				err = strconv.ErrRange
 			}
 		}
+
 		if err != nil {
 			return nil, fmt.Errorf("%w: the value of the new column %s can't be a default", replica.ErrNeedsLoad, c.Name)
 		}

@@ -43,6 +43,7 @@ func (c *Conn) LockWithin(locker *Conn, statement string, patience time.Duration
 	}
 
 	_ = c.Exec(fmt.Sprint("KILL QUERY ", toNumber(id))) // if that fails, the server's timeout ends the statement
+
 	<-result //nolint:errcheck // even if the statement has got its lock by now, it was too late
 	return ErrLocked
 }
