@@ -164,7 +164,6 @@ func TestSparksTimestampsMayOverflow(t *testing.T) {
 
 func python(t *testing.T, script string, args ...string) {
 	t.Helper()
-	tier.In(t, tier.Full)
 	testenv.NeedServers(t)
 	output, err := exec.Command(filepath.Join(testenv.Cache(), "venv", "bin", "python"), append([]string{"-c", script}, args...)...).CombinedOutput()
 	if err != nil {
@@ -179,6 +178,7 @@ func readFile(t *testing.T, path string) string {
 }
 
 func TestEachCodecAndEncodingOfArrowAndDuckDB(t *testing.T) {
+	tier.In(t, tier.Full)
 	const script = `
 import sys, os, json, random, duckdb, pyarrow as pa, pyarrow.parquet as pq
 os.chdir(sys.argv[1])
@@ -219,6 +219,7 @@ for codec in "none snappy gzip brotli zstd lz4".split():
 }
 
 func TestHalfFloatsAndIntervalsAreNotBytes(t *testing.T) {
+	tier.In(t, tier.Full)
 	const script = `
 import sys, os, struct, duckdb, pyarrow as pa, pyarrow.parquet as pq
 os.chdir(sys.argv[1])
