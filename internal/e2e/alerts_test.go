@@ -119,6 +119,7 @@ var provocations = map[string]struct {
 		"TaskFailed strict", "DeadLetters queue", "RecordsDropped lax", "DataMissingOrWrong lax", "DataMissingOrWrong queue",
 	}},
 	"a message that fails":     {provokeRejection, []string{"ShareGroupDeadLetters"}},
+	"a producer that is gone":  {provokeUndecidedTransaction, []string{"TransactionsUndecided"}},
 	"a plugin that is gone":    {provokeMissingPlugin, []string{"ConnectorFailed out", "TaskFailed out", "WebhookFails"}},
 	"a plugin that crashes":    {provokeCrashes, []string{"TaskFlapping out"}},
 	"a target that hangs":      {provokeHangingTarget, []string{"TaskStalled out", "LagGrowing out"}},
