@@ -140,8 +140,8 @@ func (s *scheduler) applyAssignment(a group.Assignment, stopped chan<- struct{})
 		s.deleteObsoleteStates()
 		s.keys.fenceAndRenewKey()
 		s.fencer.fenceBeforeStart(s.configs.Names()...)
-		s.fencer.fenceRemovedTasks()
 	}
+	s.fencer.fenceRemovedTasks(func(name string) bool { return a.IsLeader || s.units.hasAnyOf(name) })
 	s.fencer.fencing.forgetStable(s.fencer.isStable)
 
 	s.closeWhenStopped(stopped, revoked)

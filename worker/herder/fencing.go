@@ -153,15 +153,17 @@ func (f *fencer) fenceEarlierTasks(ctx context.Context, name string, connector t
 	})
 }
 
-// fenceRemovedTasks fences the tasks that connectors no longer have. With exactly-once support fenceBeforeStart does
+// fenceRemovedTasks fences the tasks that some connectors no longer have. With exactly-once support fenceBeforeStart does
 // that.
-func (f *fencer) fenceRemovedTasks() {
+//
+// The remaining tasks do not wait for it. So the workers that run them fence too, in case the leader hangs before it has.
+func (f *fencer) fenceRemovedTasks(isResponsibleFor func(connector string) bool) {
 	if f.exactlyOnce {
 		return
 	}
 	for name, tasksBefore := range f.fencing.tasksBefore {
 		connector, exists := f.configs.Get(name)
-		hasRemovedTasks := exists && tasksBefore > len(connector.Tasks)
+		hasRemovedTasks := exists && tasksBefore > len(connector.Tasks) && isResponsibleFor(name)
 		if hasRemovedTasks && !f.taskGate.holdsBack(connector) && f.catalog.typeOf(connector.Config) == "source" {
 			go f.fenceTasksFrom(name, tasksBefore-1)
 		}
