@@ -195,7 +195,8 @@ func (s *replicaServer) observe(t *testing.T) facts {
 		}
 		addRows(current, "mariadb "+table, s.db.query(t, "SELECT * FROM replica."+table))
 		addRows(current, "mariadb columns of "+table, s.db.query(t, "SHOW COLUMNS FROM replica."+table))
-		addLake("iceberg "+table, "SELECT * FROM iceberg_scan('"+s.workspace.path("iceberg/shop/"+table)+"')")
+		// Which of two equal rows a delete removes depends on the order of the files.
+		addLake("iceberg "+table, "SELECT COLUMNS(lambda c: c != '_row_number') FROM iceberg_scan('"+s.workspace.path("iceberg/shop/"+table)+"')")
 		addLake("parquet "+table,
 			"SELECT _row_number, _op FROM read_parquet('"+s.workspace.path("parquet/shop/"+table)+"/*.parquet', union_by_name = true)")
 	}
