@@ -9,10 +9,12 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// While a chunk is read, its table can't be altered. An ALTER TABLE then waits for the load, and all of the application's statements
-// on that table wait behind the ALTER TABLE. A usual chunk takes a fraction of a second. But its reader also waits for the worker,
-// which takes no rows while a target is down or a disk is full, and a table without a key may be a single chunk. So a load watches
-// for such a statement during each slow chunk, and gives the chunk up for it. The load then resumes with a new snapshot.
+// While a chunk is read, its table can't be altered. An ALTER TABLE then waits for the load, and all of the application's
+// statements on that table wait behind the ALTER TABLE.
+//
+// A usual chunk takes a fraction of a second. But its reader also waits for the worker, which accepts no rows while a target
+// is down or a disk is full. And a table without a key may be a single chunk. So during each slow chunk, a load watches for a
+// statement that waits for the table, and cancels the chunk if it finds one. The load then resumes with a new snapshot.
 
 // LockWatcher is a [Scan] that locks its table while it reads a chunk. Its Read must release that lock when its ctx ends.
 type LockWatcher interface {

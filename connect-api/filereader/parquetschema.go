@@ -35,8 +35,8 @@ type parquetType struct {
 
 type appendLeaf func(dst []byte, v parquet.Value) []byte
 
-// append appends the next value. Once dst has more than maxBytes, the values of leaves are left out, and the row is to be refused.
-// A list may repeat a long value of a dictionary any number of times.
+// append appends the next value. Once dst has more than maxBytes, it leaves out the values of leaves, and the caller must
+// refuse the row. The limit is needed because a list may repeat a long value of a dictionary any number of times.
 func (t *parquetType) append(dst []byte, columns parquetColumns, maxBytes int) []byte {
 	if t.leaf != nil {
 		v := columns[t.first][0]

@@ -349,7 +349,8 @@ func (f *file) openWithExcelize() (*excelize.File, error) {
 	}
 
 	// openArchive has limited the size of all parts.
-	book, err := excelize.OpenFile(spool.Name(), excelize.Options{UnzipSizeLimit: math.MaxInt64, UnzipXMLSizeLimit: maxUnpackedBytes})
+	limits := excelize.Options{UnzipSizeLimit: math.MaxInt64, UnzipXMLSizeLimit: maxUnpackedBytes}
+	book, err := excelize.OpenFile(spool.Name(), limits)
 	if err != nil {
 		if book != nil {
 			_ = book.Close() // it only removes temporary files

@@ -10,9 +10,10 @@ import (
 	"regexp"
 )
 
-// A workbook stores each text once, as a shared string, and its cells have the index. excelize does not report a shared string that
-// it can't read: the cell is then empty, or has the index as its text. It also builds a whole row at once, however often that repeats
-// a long text. So the shared strings are checked and measured first, and each row is checked against their sizes.
+// A workbook stores each text once, as a shared string, and its cells have the index. excelize does not report a shared
+// string that it can't read: the cell is then empty, or has the index as its text. It also builds a whole row at once, however
+// often the row repeats a long text. So the shared strings are checked and measured first, and each row is checked against
+// their sizes.
 
 // maxSharedStrings limits the index that excelize keeps in memory, which takes 40 bytes for each.
 const maxSharedStrings = 16 << 20

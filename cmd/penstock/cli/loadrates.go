@@ -19,8 +19,8 @@ type loadSample struct {
 	at   time.Time
 }
 
-// next returns the rates after another status. A resync that waits for its turn shows the rows of the last load, so the measurement
-// begins when the count grows.
+// next returns the rates after another status. A resync that waits for its turn shows the rows of the last load, so the
+// measurement begins when the count grows.
 func (l loadRates) next(rows []tableRow, now time.Time) loadRates {
 	rates := loadRates{}
 	for _, r := range rows {

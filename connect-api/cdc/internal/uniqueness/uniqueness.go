@@ -25,7 +25,7 @@ type hash [16]byte
 
 func compare(a, b hash) int { return bytes.Compare(a[:], b[:]) }
 
-// Check takes the keys of one sequence. It must be closed.
+// Check finds repeated keys in one sequence. It must be closed.
 type Check struct {
 	runLength int
 	seeds     [2]maphash.Seed
