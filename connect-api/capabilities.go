@@ -18,6 +18,10 @@ type Capabilities struct {
 	// sink can keep replicas of one.
 	Endpoints []Endpoint `json:"endpoints,omitempty"`
 
+	// LoadsRanges is true if the connector can load the tables of a pipeline in ranges, beside their streams. A source then reads
+	// ranges, and a sink writes them, in the sessions of its OpenScanner. A pipeline does so if all its connectors can.
+	LoadsRanges bool `json:"loads_ranges,omitempty"`
+
 	// Resources are what the connector must not share with another one.
 	Resources []Resource `json:"resources,omitempty"`
 

@@ -34,6 +34,9 @@ type TableStatus struct {
 	// LoadsFor names the targets of the load that a source has queued or is reading, with commas between them, or is AllTargets.
 	LoadsFor string
 
+	// Loads describes the progress of loads in ranges, as JSON that only the toolkits and the worker read.
+	Loads string
+
 	// Barrier is the last one that a source has sent for the table, or that a sink has committed.
 	Barrier int64
 
@@ -51,10 +54,10 @@ type TableStatus struct {
 // AllTargets is the [TableStatus.LoadsFor] of a load that all targets take.
 const AllTargets = "*"
 
-// SameTableStates reports whether two lists differ in nothing but rows and lag. A nil list differs from an empty one.
+// SameTableStates reports whether two lists differ in nothing but progress and lag. A nil list differs from an empty one.
 func SameTableStates(a, b []TableStatus) bool {
 	return (a == nil) == (b == nil) && slices.EqualFunc(a, b, func(a, b TableStatus) bool {
-		a.Rows, a.ExpectedRows, a.Lag = b.Rows, b.ExpectedRows, b.Lag
+		a.Rows, a.ExpectedRows, a.Lag, a.Loads = b.Rows, b.ExpectedRows, b.Lag, b.Loads
 		return a == b
 	})
 }

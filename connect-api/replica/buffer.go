@@ -23,6 +23,9 @@ type buffer struct {
 	isSealed                  bool // a commit of the spool has failed, and must be repeated before anything is added
 	isSpoolRefused            bool
 
+	receipts   [][]byte // of ranges that the target has to commit. There are no rows beside them
+	mayOverlap bool     // see Load.MayOverlap
+
 	// These are for a table whose rows are found by their hashes.
 	inserted    map[string][]int64
 	unfound     map[string]int // how many older rows are to be deleted
@@ -49,6 +52,9 @@ func (b *buffer) size() int {
 func (b *buffer) hasLoadedRows() bool {
 	return b != nil && (len(b.loaded) > 0 || b.spool != nil)
 }
+
+// hasReceipts reports whether ranges wait. The buffer may be nil.
+func (b *buffer) hasReceipts() bool { return b != nil && len(b.receipts) > 0 }
 
 // addLoaded takes the row at the end of data as one that no other has the key of. The buffer must have no entries.
 func (b *buffer) addLoaded() {

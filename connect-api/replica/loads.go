@@ -11,41 +11,16 @@ import (
 
 // beginLoad prepares the table that the blocks of a load go into.
 func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
-	if err := t.awaitApproval(r.Definition); err != nil {
+	if err := t.abandonRanges(r.Reason); err != nil {
 		return err
 	}
-	if err := t.flushRows(ctx); err != nil {
+	next, err := t.prepareLoad(ctx, r)
+	if err != nil {
 		return err
-	}
-	if err := t.checkExistence(ctx); err != nil {
-		return err
-	}
-	if t.state.Mode != Mirror && t.state.Live != nil {
-		if err := t.alter(ctx, r.Definition); err != nil {
-			return err
-		}
 	}
 
-	t.noteLoad(r)
-	next := t.state
-	if !next.NeedsLoad || next.IsRejected {
-		next.Cause = r.Reason
-	}
-	next.Generation, next.Position, next.Rows, next.ExpectedRows = r.Generation, r.Position, 0, r.ExpectedRows
-	next.IsLoading, next.MayOverlap, next.NeedsLoad, next.IsRejected = true, false, false, false
-	next.IsDropped, next.MovedTo = false, ""
-
-	switch {
-	case !t.exists:
-		next.Live = t.evolve(nil, r.Definition).next
-		return t.unlessRejected(ctx, t.define(ctx, next, nil, t.target.Create))
-	case next.Mode == Mirror || next.Live == nil:
-		next.Staged = t.evolve(next.Live, r.Definition).next
-		var from *shape
-		if next.IsPrepared {
-			from = next.Live
-		}
-		return t.unlessRejected(ctx, t.define(ctx, next, from, t.target.Stage))
+	if next.IsLoading = true; !t.exists || next.Mode == Mirror || next.Live == nil {
+		return t.createOrStage(ctx, next, r.Definition)
 	}
 
 	next.MayOverlap = true
@@ -53,6 +28,49 @@ func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
 		t.fill(r, t.addTruncation)
 	}
 	return nil
+}
+
+// prepareLoad does what precedes a load of either kind, and returns the state with which that begins.
+func (t *replica) prepareLoad(ctx context.Context, r *tablestream.Record) (next state, err error) {
+	if err := t.awaitApproval(r.Definition); err != nil {
+		return next, err
+	}
+	if err := t.flushRows(ctx); err != nil {
+		return next, err
+	}
+	if err := t.checkExistence(ctx); err != nil {
+		return next, err
+	}
+	if t.state.Mode != Mirror && t.state.Live != nil {
+		if err := t.alter(ctx, r.Definition); err != nil {
+			return next, err
+		}
+	}
+
+	t.noteLoad(r)
+	next = t.state
+	if !next.NeedsLoad || next.IsRejected {
+		next.Cause = r.Reason
+	}
+	next.Generation, next.Position, next.Rows, next.ExpectedRows = r.Generation, r.Position, 0, r.ExpectedRows
+	next.Load, next.IsLoading, next.MayOverlap, next.NeedsLoad, next.IsRejected = nil, false, false, false, false
+	next.IsDropped, next.MovedTo = false, ""
+	return next, nil
+}
+
+// createOrStage makes the empty table that a load fills.
+func (t *replica) createOrStage(ctx context.Context, next state, d *tablestream.Definition) error {
+	if !t.exists {
+		next.Live = t.evolve(nil, d).next
+		return t.unlessRejected(ctx, t.define(ctx, next, nil, t.target.Create))
+	}
+
+	next.Staged = t.evolve(next.Live, d).next
+	var from *shape
+	if next.IsPrepared {
+		from = next.Live
+	}
+	return t.unlessRejected(ctx, t.define(ctx, next, from, t.target.Stage))
 }
 
 // unlessRejected skips a load whose definition the target has refused, so that a later one with a corrected definition is reached.

@@ -16,27 +16,45 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		return nil
 	}
 	if !isSameTopic || origin.Offset > s.Offset { // I3
-		s.needLoad("the topic no longer has records that the target lacks")
+		const cause = "the topic no longer has records that the target lacks"
+		_ = t.abandonRanges(cause) // the changes that have waited are gone too
+		s.needLoad(cause)
 		s.History, s.Offset = origin.History, origin.Offset
 	}
 
-	if err := t.apply(ctx, r); err != nil {
+	if err := t.apply(ctx, origin.Offset, r); err != nil {
 		return err
 	}
-	s.Offset, s.Barrier, t.isDirty = origin.Offset+1, max(s.Barrier, r.Barrier), true
+	if s.Offset, t.isDirty = origin.Offset+1, true; !t.awaitsLoadIn(r) {
+		s.Barrier = max(s.Barrier, r.Barrier)
+	}
 	return nil
 }
 
+// awaitsLoadIn reports whether a record says that a load in ranges is due for this target.
+func (t *replica) awaitsLoadIn(r *tablestream.Record) bool {
+	return tablestream.NamesTarget(r.LoadsFor, t.cfg.TargetName)
+}
+
 // apply does what a record says. A step that it stores has the offset of the record, so it has no effect when that comes again.
-func (t *replica) apply(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record) error {
+	if r.Ranges != nil {
+		return t.takeMark(ctx, offset, r)
+	}
+	t.noteForReplay(r)
+
 	s := &t.state
 	order := r.Position.Compare(s.Position)
 	switch r.Kind {
 	case tablestream.Changes:
 		return t.takeChanges(ctx, r)
 	case tablestream.Describe:
-		if order >= 0 && r.IsSettled && s.IsLoading {
-			s.needLoad("the source was restarted, and has not resumed the load")
+		if order >= 0 && r.IsSettled && !t.awaitsLoadIn(r) && (s.IsLoading || s.Load != nil) {
+			const cause = "the source was restarted, and has not resumed the load"
+			if err := t.abandonRanges(cause); err != nil {
+				return err
+			}
+			s.needLoad(cause)
 		}
 		if order >= 0 {
 			return t.follow(ctx, r)
@@ -47,6 +65,9 @@ func (t *replica) apply(ctx context.Context, r *tablestream.Record) error {
 		}
 	case tablestream.Drop:
 		if order > 0 || order == 0 && r.Barrier != 0 {
+			if err := t.abandonRanges("the table was dropped or renamed during its load"); err != nil {
+				return err
+			}
 			s.Position, s.IsDropped, s.MovedTo = r.Position, true, r.MovedTo
 		}
 	case tablestream.LoadBegin:
@@ -71,7 +92,7 @@ func (t *replica) apply(ctx context.Context, r *tablestream.Record) error {
 // wants reports whether a load is for this table. One that comes during another has taken its place in the source.
 func (t *replica) wants(r *tablestream.Record) bool {
 	s := &t.state
-	return len(r.Targets) == 0 || slices.Contains(r.Targets, t.cfg.TargetName) || s.NeedsLoad || s.IsLoading || s.IsDropped
+	return len(r.Targets) == 0 || slices.Contains(r.Targets, t.cfg.TargetName) || s.NeedsLoad || s.IsLoading || s.IsDropped || s.Load != nil
 }
 
 func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record) error {
@@ -87,7 +108,8 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record) error 
 		return nil // its definition may be outdated
 	}
 
-	if t.state.Mode != History && t.buffer.hasLoadedRows() { // a change may name one of those rows
+	mayNameLoadedRow := t.state.Mode != History && t.buffer.hasLoadedRows()
+	if mayNameLoadedRow || t.buffer.hasReceipts() && t.state.isFollowing() {
 		if err := t.flush(ctx); err != nil {
 			return err
 		}

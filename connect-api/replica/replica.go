@@ -3,7 +3,6 @@ package replica
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -149,22 +148,29 @@ const unknownOffset = -1
 // useShape makes the layout that of the state.
 func (t *replica) useShape() (err error) {
 	s := t.state.current()
-	if s != nil && (t.layout == nil || t.layout.shape != s || t.layout.Name != t.name || t.layout.IsStaged != (t.state.Staged != nil)) {
+	if s != nil && (t.layout == nil || t.layout.shape != s || t.layout.Name != t.name || t.layout.IsStaged != t.state.isStaging()) {
 		t.fitted = nil
-		t.layout, err = t.newLayout(t.name, s, t.state.Staged != nil)
+		t.layout, err = t.newLayout(t.name, s, t.state.isStaging())
 	}
 	return err
 }
 
+// stepFunc is a call of the target.
+type stepFunc = func(context.Context, *Step) error
+
 // store runs a step that stores a state.
-func (t *replica) store(ctx context.Context, s state, step Step, run func(context.Context, *Step) error) error {
+func (t *replica) store(ctx context.Context, s state, step Step, run stepFunc) error {
 	defer t.showIfSlow(&step)()
 
-	data, err := json.Marshal(s)
+	data, err := encodeState(s)
 	if err != nil {
 		return err
 	}
 	step.State, step.IsLoading = State{Revision: t.revision + 1, Data: data}, s.IsLoading
+	if s.takesRanges() {
+		step.IsLoading = step.Table.IsStaged || !s.isFollowing()
+		step.AwaitsRanges, step.ExpectedRows = step.Table.IsStaged || s.Staged == nil, s.ExpectedRows
+	}
 	if err := run(ctx, &step); err != nil {
 		return t.interpret(err)
 	}
@@ -195,7 +201,7 @@ func (t *replica) interpret(err error) error {
 func (t *replica) showIfSlow(step *Step) (end func()) {
 	const slowAfter = 3 * time.Second
 	name := step.Table.Name
-	if !t.stored.IsLoading && step.From == nil {
+	if !t.stored.IsLoading && t.stored.Load == nil && step.From == nil {
 		return t.task.Meter.IfSlow(slowAfter, func() string { return "the target to write table " + name.String() })
 	}
 
@@ -213,21 +219,43 @@ func (t *replica) showIfSlow(step *Step) (end func()) {
 }
 
 func (t *replica) write(ctx context.Context, s state, batches []*Batch) error {
-	return t.store(ctx, s, Step{Table: t.layout.Table}, func(ctx context.Context, step *Step) error {
-		if turn := t.turn; turn != nil {
+	return t.store(ctx, s, Step{Table: t.layout.Table}, t.asWrite(func(ctx context.Context, step *Step) error {
+		return t.target.Write(ctx, step, batches)
+	}))
+}
+
+// asWrite returns a call of the target during which other tables are written, if several are flushed at once or it is slow.
+func (t *replica) asWrite(call stepFunc) stepFunc {
+	turn := t.turn
+	switch {
+	case turn != nil:
+		return func(ctx context.Context, step *Step) error {
 			turn.Unlock()
 			defer turn.Lock()
+			return call(ctx, step)
 		}
-		return t.target.Write(ctx, step, batches)
-	})
+	case t.state.Load != nil:
+		return t.inBackgroundIfSlow(loadWritePatience, call)
+	}
+	return call
+}
+
+// stages reports whether the step that leads to a state makes a new staging table.
+func (t *replica) stages(next *state) bool {
+	return next.Staged != nil && next.Staged != t.state.Staged
 }
 
 // change runs a step after which the table has the state next. Its buffer must be empty. from is the table's shape before, or nil.
-func (t *replica) change(ctx context.Context, next state, from *shape, run func(context.Context, *Step) error) error {
-	to, err := t.newLayout(t.name, next.current(), next.Staged != nil)
+func (t *replica) change(ctx context.Context, next state, from *shape, run stepFunc) error {
+	changed, isStaged := next.current(), next.isStaging()
+	if t.stages(&next) {
+		changed, isStaged = next.Staged, true
+	}
+	to, err := t.newLayout(t.name, changed, isStaged)
 	if err != nil {
 		return err
 	}
+
 	step := Step{Table: to.Table}
 	if from != nil {
 		l, err := t.newLayout(t.name, from, false)
@@ -237,28 +265,29 @@ func (t *replica) change(ctx context.Context, next state, from *shape, run func(
 		step.From = l.Table
 	}
 
-	if err := t.store(ctx, next, step, run); err != nil {
+	if err := t.store(ctx, next, step, t.inBackgroundIfSlow(definitionPatience, run)); err != nil {
 		return err
 	}
 	t.state, t.exists, t.layout, t.fitted = next, true, to, nil
-	return nil
+	return t.useShape()
 }
 
-// define is like change for a step that defines the columns of next.current(). It makes them compact if they are too wide.
-func (t *replica) define(ctx context.Context, next state, from *shape, run func(context.Context, *Step) error) error {
+// define is like change for a step that defines the columns of a table. It makes them compact if they are too wide.
+func (t *replica) define(ctx context.Context, next state, from *shape, run stepFunc) error {
+	defined := &next.Live
+	if t.stages(&next) {
+		defined = &next.Staged
+	}
+
 	err := t.change(ctx, next, from, run)
-	if !errors.Is(err, ErrTooWide) || next.current().IsCompact || next.IsPrepared {
+	if !errors.Is(err, ErrTooWide) || (*defined).IsCompact || next.IsPrepared {
 		return err
 	}
 	if err := t.rereadRevision(ctx); err != nil {
 		return err
 	}
 
-	if next.Staged != nil {
-		next.Staged = t.compact(next.Staged)
-	} else {
-		next.Live = t.compact(next.Live)
-	}
+	*defined = t.compact(*defined)
 	return t.change(ctx, next, from, run)
 }
 
@@ -293,14 +322,18 @@ func (t *replica) guard(ctx context.Context) error {
 func (t *replica) flush(ctx context.Context) error {
 	err := t.writeBuffer(ctx)
 	if table.IsRejection(err) || errors.Is(err, ErrNeedsLoad) {
-		t.giveUpRows(err)
+		if isOfOldTable := t.state.isFollowing() && !t.buffer.hasReceipts(); isOfOldTable {
+			t.giveUpRows(err)
+		} else if err := t.giveUpRanges(err); err != nil {
+			return err
+		}
 		err = t.writeBuffer(ctx)
 	}
 	if err != nil {
 		return err
 	}
 
-	if t.buffer != nil {
+	if t.buffer != nil && !t.buffer.hasReceipts() {
 		t.lag = max(time.Since(t.oldest), 0)
 	}
 	t.dropBuffer()
@@ -326,6 +359,8 @@ func (t *replica) writeBuffer(ctx context.Context) error {
 		return t.write(ctx, t.state, nil)
 	case t.buffer.spool != nil:
 		return t.commitSpool(ctx)
+	case t.buffer.hasReceipts():
+		return t.commitReceipts(ctx)
 	}
 
 	if err := t.findRows(ctx); err != nil {

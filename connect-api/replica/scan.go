@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
 )
 
 // Scanner is a [Target] whose rows can be read, so that they can be verified.
@@ -24,25 +26,44 @@ type Scanner interface {
 	Scan(ctx context.Context, t *Table, columns []Column, f *tablescan.Filter, emit func(*tablescan.Row) error) error
 }
 
-// NewScanner returns a session for [connectapi.Sink.OpenScanner], which closes the target with itself. It changes nothing.
-func NewScanner(cfg Config, target Scanner) connectapi.Scanner {
-	return &scanSession{scanner: target, writer: &writer{cfg: cfg, target: target, names: namer{target, target.Traits()}}}
+// NewScanner is [NewSession] for a target that can be read.
+func NewScanner(cfg Config, target Scanner) connectapi.Scanner { return NewSession(cfg, target) }
+
+// NewSession returns a session for [connectapi.Sink.OpenScanner], which closes the target with itself. If the target is a
+// [Scanner], the worker can verify its tables in the session. If it is a [Loader], the worker can write ranges.
+func NewSession(cfg Config, target Target) connectapi.Scanner {
+	cfg.Mode = cmp.Or(cfg.Mode, Mirror)
+	w := &writer{cfg: cfg, target: target, names: namer{target, target.Traits()}, replaced: map[conditionKey]*connectapi.Condition{}}
+
+	s := &scanSession{writer: w, ranges: rangeSession{writer: w}}
+	s.scanner, _ = target.(Scanner)
+	return s
 }
 
 type scanSession struct {
 	*writer
-	scanner Scanner
+	scanner Scanner // nil if the target can't be read
+	ranges  rangeSession
 
 	topic      string
 	definition *tablestream.Definition
 }
 
 func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	if load.IsMessage(request) {
+		return load.ServeWriter(ctx, &s.ranges, request)
+	}
+
 	result, err := tablescan.Serve(ctx, request, send, s.handle)
 	if connectapi.IsUnreachable(err) {
 		err = connectapi.NotConnectedError(err)
 	}
 	return result, err
+}
+
+func (s *scanSession) Close(ctx context.Context) error {
+	s.ranges.Discard()
+	return s.target.Close(ctx)
 }
 
 func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
@@ -77,8 +98,11 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 
 // findLayout returns the layout of the replica, if that follows the session's definition.
 func (s *scanSession) findLayout(ctx context.Context) (*layout, error) {
-	if s.cfg.Mode == History {
+	switch {
+	case s.cfg.Mode == History:
 		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
+	case s.scanner == nil:
+		return nil, fmt.Errorf("%w: its plugin reads no current rows", tablescan.ErrUnsupported)
 	}
 
 	for _, name := range s.names.tableNames(s.definition.Name) {
@@ -87,7 +111,7 @@ func (s *scanSession) findLayout(ctx context.Context) (*layout, error) {
 		case err != nil:
 			return nil, err
 		case !t.exists || state.Owner != s.cfg.Owner || state.Topic != s.topic:
-		case state.NeedsLoad || state.IsLoading || state.Live == nil || !state.Live.isFor(s.definition):
+		case state.NeedsLoad || state.IsLoading || state.Load != nil || state.Live == nil || !state.Live.isFor(s.definition):
 			return nil, tablescan.ErrChanged
 		default:
 			return t.newLayout(name, state.Live, false)

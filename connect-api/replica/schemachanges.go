@@ -192,6 +192,9 @@ func (t *replica) takeOver(ctx context.Context, origin connectapi.Origin, d *tab
 			continue
 		}
 
+		if s.takesRanges() {
+			s.forgetRanges("the table was renamed during its load")
+		}
 		if s.IsLoading {
 			s.needLoad("the table was renamed during its load")
 		}

@@ -7,8 +7,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// stateVersion is that of the format in docs/formats/replica-state.md.
-const stateVersion = 1
+// These are the versions of the format in docs/formats/replica-state.md. A state has the later one only during a load in ranges,
+// which a plugin that knows only the first would misread.
+const stateVersion, rangesVersion = 1, 2
 
 // state is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
 type state struct {
@@ -37,6 +38,9 @@ type state struct {
 	Rows         int64 `json:"rows,omitempty"`
 	ExpectedRows int64 `json:"expected_rows,omitempty"`
 
+	Load *rangeLoad `json:"load,omitempty"` // nil unless a load in ranges is under way. IsLoading is set only in its replay
+
+	// NeedsLoad says that the table lacks rows or changes. Unless it takes ranges, it waits for a load.
 	NeedsLoad  bool   `json:"needs_load,omitempty"`
 	IsRejected bool   `json:"rejected,omitempty"` // that is because a row could not be written
 	Cause      string `json:"cause,omitempty"`    // of the load that is needed or running
@@ -45,16 +49,23 @@ type state struct {
 	MovedTo   string `json:"moved_to,omitempty"`
 }
 
-// needLoad ends the present load, and makes the table wait for another. The first cause stays.
+// needLoad notes that the table which gets the changes needs a load. The first cause stays. It ends the present load, unless
+// that takes ranges: its replay will then meet the same cause if that concerns the new table too.
 func (s *state) needLoad(cause string) {
+	if !s.takesRanges() {
+		s.Load = nil
+	}
 	if !s.NeedsLoad {
 		s.NeedsLoad, s.IsLoading, s.Cause = true, false, cause
 	}
 }
 
-// current returns the shape of the table that rows are written to, or nil if there is none.
+// isStaging reports whether changes are written to the staging table.
+func (s *state) isStaging() bool { return s.Staged != nil && (!s.takesRanges() || s.Live == nil) }
+
+// current returns the shape of the table that changes are written to, or nil if there is none.
 func (s *state) current() *shape {
-	if s.Staged != nil {
+	if s.isStaging() {
 		return s.Staged
 	}
 	return s.Live
@@ -64,20 +75,30 @@ func (s *state) current() *shape {
 func (s *state) keepsPastRows() bool { return s.Mode != Mirror && s.Live != nil }
 
 // isFollowing reports whether changes are written. A mirror that waits for a load does not need them, while the other
-// modes keep them as past rows.
+// modes keep them as past rows. While writers store ranges, only an old table beside a staging table gets them.
 func (s *state) isFollowing() bool {
+	if s.takesRanges() {
+		return s.Staged != nil && s.Live != nil && !s.NeedsLoad
+	}
 	if s.NeedsLoad {
 		return s.Mode != Mirror && s.Live != nil && s.Staged == nil && !s.IsRejected
 	}
 	return s.current() != nil
 }
 
+func encodeState(s state) ([]byte, error) {
+	if s.Version = stateVersion; s.Load != nil {
+		s.Version = rangesVersion
+	}
+	return json.Marshal(s)
+}
+
 func decodeState(data []byte) (s state, err error) {
 	if err := json.Unmarshal(data, &s); err != nil {
 		return s, fmt.Errorf("its stored state is damaged: %w. Drop the table, and it is resynced", err)
 	}
-	if s.Version != stateVersion {
-		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, stateVersion)
+	if s.Version != stateVersion && s.Version != rangesVersion {
+		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, rangesVersion)
 	}
 	return s, nil
 }

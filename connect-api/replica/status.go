@@ -135,19 +135,23 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 	s := cmp.Or(t.shown, &t.stored)
 	status.Table, status.Barrier, status.Cause = t.name.String(), s.Barrier, s.Cause
 	status.Rows, status.ExpectedRows, status.NeedsLoad = s.Rows, s.ExpectedRows, s.NeedsLoad && !s.IsDropped
-	if status.Lag = t.lag; t.buffer != nil {
+	if status.Lag = t.lag; t.buffer != nil && !t.buffer.hasReceipts() {
 		status.Lag = max(time.Since(t.oldest), 0)
 		if t.state.IsLoading {
 			status.Rows += int64(t.buffer.spooledRows)
 		}
 	}
 
+	if s.Load != nil {
+		status.NeedsLoad, status.Loads = false, t.describeLoad(s)
+	}
+
 	switch {
 	case s.IsDropped:
 		status.State, status.Cause = connectapi.TableDropped, ""
-	case s.IsRejected:
+	case s.IsRejected && s.Load == nil:
 		status.State = connectapi.TableFailed
-	case !s.NeedsLoad && !s.IsLoading:
+	case !s.NeedsLoad && !s.IsLoading && s.Load == nil:
 		status.State = connectapi.TableStreaming
 	case s.HasLoaded:
 		status.State = connectapi.TableResyncing

@@ -124,6 +124,11 @@ type Step struct {
 
 	IsLoading bool // more rows of a load follow. A target may favor speed until a step without it
 
+	// AwaitsRanges says that the writers of a [Loader] fill the table, with about ExpectedRows. After Create or Stage, a target may
+	// leave its indexes to [Indexer.EndRanges].
+	AwaitsRanges bool
+	ExpectedRows int64
+
 	// Fill has the values that all rows get in some of the columns that Alter adds. It is a Patch with one row and without the key,
 	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad.
 	Fill *Batch

@@ -28,6 +28,7 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target T
 			names:    namer{target, traits},
 			openedAt: time.Now(),
 			topics:   map[string]*topic{},
+			busy:     map[*topic]bool{},
 			replaced: map[conditionKey]*connectapi.Condition{},
 		}, nil
 	})
@@ -46,7 +47,8 @@ type writer struct {
 	spools        int    // that are open
 	spareData     []byte // for the next buffer
 
-	turn *sync.Mutex // while several goroutines flush, each holds it except during Target.Write; else nil
+	busy map[*topic]bool // those whose step goes on in the background
+	turn *sync.Mutex     // while several goroutines flush, each holds it except during Target.Write; else nil
 
 	replaced       map[conditionKey]*connectapi.Condition // since the last report
 	announcements  []announcement                         // the oldest is first
@@ -57,11 +59,15 @@ type writer struct {
 
 // topic is what lasts of a table while its topic is assigned.
 type topic struct {
+	partition  connectapi.TopicPartition
 	definition *tablestream.Definition // of the last record
 	isIgnored  bool                    // replica.tables does not name it
 	replica    *replica                // nil before the first record, and after an error
 	hold       *table.Hold             // nil if all records are durable
 	last       int64                   // the offset of the last record
+
+	record *tablestream.Record // that is being taken, or nil
+	work   *coroutine          // nil unless it runs or is suspended
 
 	failure   error // until the table has got past failedAt
 	failedAt  int64
@@ -83,7 +89,7 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	}
 	t := w.topics[origin.Topic]
 	if t == nil {
-		t = &topic{}
+		t = &topic{partition: origin.TopicPartition()}
 	}
 	r, err := tablestream.Decode(c.Row.Encoded(), t.definition)
 	if err != nil {
@@ -110,9 +116,16 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	}
 	t.hold.Add(origin)
 	t.last = origin.Offset
-	if err := w.take(ctx, t, origin, r); err != nil {
-		return w.fail(t, err)
+
+	hasEnded, err := w.run(ctx, t, origin.Offset, func(ctx context.Context) error { return w.take(ctx, t, origin, r) })
+	if !hasEnded {
+		return nil
 	}
+	if err != nil {
+		return w.settle(t, err)
+	}
+	w.moveHoldToLoad(t, origin)
+
 	if isFull, err := t.replica.spoolRows(ctx); err != nil {
 		return w.fail(t, err)
 	} else if isFull {
@@ -127,6 +140,9 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 }
 
 func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r *tablestream.Record) (err error) {
+	t.record = r
+	defer func() { t.record = nil }()
+
 	d := r.Definition
 	if t.replica == nil {
 		if t.replica, err = w.open(ctx, origin.Topic, d); err != nil {
@@ -146,6 +162,30 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 	return t.replica.take(ctx, origin, r)
 }
 
+// moveHoldToLoad lets the offset pass the records before a mark with which a round of ranges has begun. Its state is stored then.
+func (w *writer) moveHoldToLoad(t *topic, origin connectapi.Origin) {
+	if s := &t.replica.stored; s.takesRanges() && s.Load.Start == origin.Offset+1 {
+		earlier := t.hold
+		t.hold = w.task.NewHold(t.definition.Name.String())
+		t.hold.Add(origin)
+		earlier.Release()
+	}
+}
+
+// settle handles the result of some work on a table. It only returns errors of the connection.
+func (w *writer) settle(t *topic, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, errRewound):
+		w.task.Postpone(t.partition, t.replica.state.Offset)
+		w.task.Resume(t.partition)
+		w.flushAt(t, time.Now())
+		return nil
+	}
+	return w.fail(t, err)
+}
+
 // schedule sets the time at which a table is flushed. It flushes at once after a drop, or if there is nothing to store.
 func (w *writer) schedule(ctx context.Context, t *topic, r *tablestream.Record) error {
 	const lingersInLoad = 20
@@ -157,13 +197,22 @@ func (w *writer) schedule(ctx context.Context, t *topic, r *tablestream.Record) 
 		linger = 0
 	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
 		linger *= lingersInLoad
+	case r.Ranges != nil: // after the last mark, a table should soon show as streaming
+		linger = min(linger, maxMarkLinger)
 	}
 
-	if due := time.Now().Add(linger); t.replica.due.IsZero() || due.Before(t.replica.due) {
-		t.replica.due = due
-		w.task.FlushAt(due)
-	}
+	w.flushAt(t, time.Now().Add(linger))
 	return nil
+}
+
+const maxMarkLinger = 100 * time.Millisecond
+
+// flushAt has a table flushed at a time, or earlier.
+func (w *writer) flushAt(t *topic, due time.Time) {
+	if t.replica.due.IsZero() || due.Before(t.replica.due) {
+		t.replica.due = due
+	}
+	w.task.FlushAt(t.replica.due)
 }
 
 // makeRoom flushes the largest buffers until the rest are within their bound (I5).
@@ -171,7 +220,7 @@ func (w *writer) makeRoom(ctx context.Context) error {
 	for w.bufferedBytes >= w.names.traits.BatchBytes {
 		var largest *topic
 		for _, t := range w.topics {
-			if t.replica != nil && (largest == nil || t.replica.counted > largest.replica.counted) {
+			if t.replica != nil && !t.isBusy() && (largest == nil || t.replica.counted > largest.replica.counted) {
 				largest = t
 			}
 		}
@@ -182,15 +231,16 @@ func (w *writer) makeRoom(ctx context.Context) error {
 	return nil
 }
 
-// flush makes the records of a table durable. It only returns errors of the connection.
+// flush makes the records of a table durable, or leaves that to the background. It only returns errors of the connection.
 func (w *writer) flush(ctx context.Context, t *topic) error {
 	if t.replica.isDirty {
-		if err := t.replica.flush(ctx); err != nil {
-			return w.fail(t, err)
+		// The last record comes again after a flush in the background, so that this is then called once more.
+		if hasEnded, err := w.run(ctx, t, min(t.last, t.replica.state.Offset), t.replica.flush); !hasEnded || err != nil {
+			return w.settle(t, err)
 		}
 	}
 
-	if t.hold != nil {
+	if t.hold != nil && !t.replica.state.takesRanges() { // else the replay needs the records
 		t.hold.Release()
 		t.hold = nil
 	}
@@ -201,9 +251,14 @@ func (w *writer) flush(ctx context.Context, t *topic) error {
 	return nil
 }
 
+func isOfConnection(err error) bool {
+	kind := connectapi.KindOf(err)
+	return kind == connectapi.Transient || kind == connectapi.NotConnected
+}
+
 // fail makes a table begin again from its stored state, after a pause (I4). It returns an error of the connection instead.
 func (w *writer) fail(t *topic, err error) error {
-	if kind := connectapi.KindOf(err); kind == connectapi.Transient || kind == connectapi.NotConnected {
+	if isOfConnection(err) {
 		return err
 	}
 
@@ -229,6 +284,9 @@ func (t *topic) forget() {
 // Flush flushes the tables that are due, or all.
 func (w *writer) Flush(ctx context.Context, all bool) error {
 	defer w.report()
+	if err := w.resumeFinished(ctx); err != nil {
+		return err
+	}
 	if !all {
 		w.checkIdleTables(ctx)
 	}
@@ -236,14 +294,22 @@ func (w *writer) Flush(ctx context.Context, all bool) error {
 	var due []*topic
 	for _, t := range w.topics {
 		switch {
-		case t.replica == nil || !t.replica.isDirty:
+		case t.replica == nil || !t.replica.isDirty || t.isBusy():
 		case !all && time.Now().Before(t.replica.due):
 			w.task.FlushAt(t.replica.due)
+		case t.replica.state.Load != nil: // it may go on in the background
+			if err := w.flush(ctx, t); err != nil {
+				return err
+			}
 		default:
 			due = append(due, t)
 		}
 	}
+	return w.flushTogether(ctx, due)
+}
 
+// flushTogether flushes tables, as many at once as the target allows.
+func (w *writer) flushTogether(ctx context.Context, due []*topic) error {
 	var err error
 	w.turn = &sync.Mutex{}
 	defer func() { w.turn = nil }()
@@ -320,6 +386,7 @@ func (w *writer) remove(name string) {
 		return
 	}
 
+	w.leave(t)
 	if t.hold != nil {
 		t.hold.Release()
 	}
@@ -331,6 +398,7 @@ func (w *writer) remove(name string) {
 // Close closes the target. The rows that wait were not reported as durable.
 func (w *writer) Close(ctx context.Context) error {
 	for _, t := range w.topics {
+		w.leave(t)
 		t.forget()
 	}
 	return w.target.Close(ctx)

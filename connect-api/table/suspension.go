@@ -17,6 +17,7 @@ const (
 	seeking                         // the worker was asked for them again
 	retrying                        // they are written again, and the offset has not passed the failure yet
 	parked                          // they are ignored until it is assigned again, since another attempt would fail too
+	postponed                       // they are ignored until Resume, and nothing has failed
 )
 
 // suspension is a partition whose records wait in their topic, because one of them could not be written.
@@ -59,6 +60,32 @@ func (t *Task) Abandon(h *Hold, err error) error {
 	return nil
 }
 
+// Postpone makes the task ignore the records of a partition until [Task.Resume]. They then come again from an offset, which may be
+// that of a record which the writer has taken, and no committed offset passes it meanwhile. It is for a writer that is busy with a
+// table, or that needs records twice, and so it raises no condition.
+func (t *Task) Postpone(tp connectapi.TopicPartition, offset int64) {
+	s := t.suspensions[tp]
+	if s == nil {
+		s = newSuspension()
+		t.suspensions[tp] = s
+	} else if s.isWaiting() {
+		offset = min(offset, s.from)
+	}
+	s.phase, s.from = postponed, offset
+}
+
+// Resume asks for the records of a partition that is postponed. Without that it does nothing.
+func (t *Task) Resume(tp connectapi.TopicPartition) {
+	if s := t.suspensions[tp]; s != nil && s.phase == postponed {
+		s.phase, s.retryAt = waiting, time.Now()
+		t.FlushAt(s.retryAt)
+	}
+}
+
+func newSuspension() *suspension {
+	return &suspension{delays: backoff.Backoff{First: time.Second, Max: time.Minute}}
+}
+
 // SuspendKeyless is for a record that the writer refuses because it has no key. One table without a key must not stop all others of
 // its database. So if the record is a change event and would end the task, only its partition waits, with the condition
 // [CodeTableSuspended], until the task is restarted.
@@ -91,10 +118,12 @@ func (t *Task) suspend(tp connectapi.TopicPartition, offset int64, cause error) 
 	s := t.suspensions[tp]
 	switch {
 	case s == nil:
-		s = &suspension{delays: backoff.Backoff{First: time.Second, Max: time.Minute}}
+		s = newSuspension()
 		t.suspensions[tp] = s
-	case s.isWaiting() && s.from <= offset:
+	case s.isWaiting() && s.from <= offset && s.subject != (connectapi.Subject{}):
 		return
+	case s.isWaiting(): // it was only postponed
+		offset = min(offset, s.from)
 	}
 
 	c := connectapi.Condition{

@@ -21,4 +21,7 @@
 //	    had, also after a restart. Changes may come between the blocks, and all blocks after them, or after a restart, have
 //	    MayOverlap. A table without a key has no such blocks: its load begins again.
 //	S5  A barrier comes after all changes that were committed before its signal was sent, and after the loads that were due then.
+//	    The exception is a load in ranges, whose targets the barrier names in LoadsFor.
+//	S6  Each range of a load in ranges was read after the position of its StepBegin, and before that of its StepRanges. The ranges
+//	    are disjoint, and a number always means the same range.
 package tablestream

@@ -67,6 +67,13 @@ type Header struct {
 	ExpectedRows int64    `json:"expected_rows,omitempty"`
 	MayOverlap   bool     `json:"may_overlap,omitempty"` // of Block: replicas may have some of its rows already
 	Rows         int      `json:"rows,omitempty"`        // of Block
+
+	// Ranges makes a Describe a step of a load in ranges.
+	Ranges *RangeMark `json:"ranges,omitempty"`
+
+	// LoadsFor names the targets for which a load in ranges is queued or under way, with commas between them, or is
+	// [connectapi.AllTargets]. They ignore the Barrier and IsSettled of a Describe, and get another when their load has ended.
+	LoadsFor string `json:"loads_for,omitempty"`
 }
 
 // Time returns Millis as a time.

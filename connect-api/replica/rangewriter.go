@@ -1,0 +1,195 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
+)
+
+// rangeSession is the [load.Writer] for a target. It makes rows for the target in the same way as the sink's task does.
+type rangeSession struct {
+	*writer
+
+	// These are for the present commit.
+	replica *replica // only encodes rows; nil if no commit is open
+	ranges  RangeWriter
+	op      Op
+	number  int64 // of the range whose rows are coming, or noRange
+	receipt tablestream.Receipt
+	began   tablestream.Record // has the time for the rows of a history
+}
+
+const noRange = -1
+
+// Open implements [load.Writer].
+func (s *rangeSession) Open(ctx context.Context, d load.Destination) error {
+	s.Discard()
+	loader, isLoader := s.target.(Loader)
+	if !isLoader {
+		return errors.New("its plugin can't load tables in ranges. Apply the pipeline again")
+	}
+
+	t, err := s.findLoad(ctx, d)
+	if err != nil {
+		return err
+	}
+	loaded, isStaged := t.state.loaded()
+	if t.layout, err = t.newLayout(t.name, loaded, isStaged); err != nil {
+		return err
+	}
+
+	l, round := &Load{Table: t.layout.Table, Generation: d.Generation}, t.state.Load.Round
+	l.MayOverlap = t.state.Load.MayOverlap && len(loaded.SourceKey) > 0
+	l.IsCurrent = func(stored State) bool {
+		now, err := decodeState(stored.Data)
+		return err == nil && now.Generation == d.Generation && now.takesRanges() && now.Load.Round == round
+	}
+	if s.ranges, err = loader.OpenRanges(ctx, l); err != nil {
+		return t.failureOf(err)
+	}
+
+	t.buffer, t.state.Rows, t.state.MayOverlap = newBuffer(t.layout), 0, false
+	t.buffer.data = s.spareData
+	s.replica, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{}, Append
+	if l.MayOverlap {
+		s.op = Upsert
+	}
+	return nil
+}
+
+// findLoad returns the table of a load, or the failure that says why it takes no ranges.
+func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*replica, error) {
+	for _, name := range s.names.tableNames(d.Name) {
+		t, err := s.inspect(ctx, name)
+		switch state := &t.state; {
+		case err != nil:
+			return nil, t.failureOf(err)
+		case state.Owner != s.cfg.Owner || state.Topic != d.Topic || state.Generation < d.Generation:
+		case !t.exists && state.Load != nil && state.Load.Done.count() == 0: // some targets store the state before they create the table
+		case state.Generation == d.Generation && t.exists && state.Load == nil && !state.NeedsLoad:
+			return nil, &load.Failure{Kind: load.TargetDone}
+		case state.Generation > d.Generation || !t.exists || state.Load == nil:
+			return nil, &load.Failure{Kind: load.TargetLost, Message: cmp.Or(state.Cause, "it no longer has the rows that were loaded")}
+		case !state.takesRanges() || state.Load.Round < d.Round:
+			return nil, &load.Failure{Kind: load.TargetBusy, Message: "it applies the changes that have come so far"}
+		default:
+			return t, nil
+		}
+	}
+	return nil, &load.Failure{Kind: load.TargetBehind, Message: "it has not prepared the table yet"}
+}
+
+// failureOf returns what the error of a writer means for its load.
+func (t *replica) failureOf(err error) error {
+	if err == nil {
+		return nil
+	}
+
+	err = t.unlessMisfit(err)
+	_, isBlocked := errors.AsType[*BlockedError](err)
+	switch {
+	case isOfConnection(err), connectapi.IsUnreachable(err):
+		return load.Fail(load.TargetAway, err)
+	case errors.Is(err, ErrLoadEnded), errors.Is(err, ErrPending), errors.Is(err, ErrConflict): // the next attempt finds out more
+		return load.Fail(load.TargetBusy, err)
+	case isBlocked:
+		return load.Fail(load.TargetBlocked, err)
+	case errors.Is(err, ErrNeedsLoad):
+		return load.Fail(load.TargetLost, err)
+	}
+	return load.Fail(load.TargetFailed, err)
+}
+
+var errNotOpen = errors.New("the session has no load")
+
+// Add implements [load.Writer].
+func (s *rangeSession) Add(ctx context.Context, number int64, rows []byte) error {
+	t := s.replica
+	if t == nil {
+		return errNotOpen
+	}
+	s.enter(number)
+
+	b := t.buffer
+	b.data, b.loaded, s.began.Data = b.data[:0], b.loaded[:0], rows
+	if err := t.addBlock(&s.began); err != nil {
+		return t.failureOf(table.Reject(err))
+	}
+	if isKeyed := len(t.layout.shape.SourceKey) > 0; isKeyed && number > 0 && t.state.LastID > s.firstID(number+1) {
+		return t.failureOf(fmt.Errorf("%w: a range has more than %d rows", ErrNeedsLoad, idsPerRange))
+	}
+
+	batches, err := b.batches()
+	if err != nil || len(batches) == 0 {
+		return err
+	}
+	batches[0].Op = s.op
+	return t.failureOf(s.ranges.Add(ctx, number, batches[0]))
+}
+
+// enter begins a range, unless that has begun.
+func (s *rangeSession) enter(number int64) {
+	if s.number != number {
+		s.number, s.replica.state.LastID, s.began.Millis = number, s.firstID(number), time.Now().UnixMilli()
+	}
+}
+
+// firstID returns the number before that of a range's first row.
+func (s *rangeSession) firstID(number int64) int64 {
+	return s.replica.state.Load.FirstID + number*idsPerRange
+}
+
+// EndRange implements [load.Writer].
+func (s *rangeSession) EndRange(ctx context.Context, end load.RangeEnd) (wantsMore bool, err error) {
+	t := s.replica
+	if t == nil {
+		return false, errNotOpen
+	}
+	s.enter(end.Number)
+
+	if t.layout.indexOf(RoleID) != none {
+		if end.IsRepeated {
+			t.state.LastID += idsPerRange
+		}
+		s.receipt.LastID = max(s.receipt.LastID, t.state.LastID)
+	}
+	wantsMore, err = s.ranges.EndRange(ctx, end.Number)
+	return wantsMore, t.failureOf(err)
+}
+
+// Commit implements [load.Writer].
+func (s *rangeSession) Commit(ctx context.Context) (_ tablestream.Receipt, err error) {
+	t := s.replica
+	if t == nil {
+		return tablestream.Receipt{}, errNotOpen
+	}
+	defer s.Discard()
+
+	s.receipt.Rows = t.state.Rows
+	for _, c := range s.replaced {
+		s.receipt.Replaced = append(s.receipt.Replaced, *c)
+	}
+	s.receipt.Data, err = s.ranges.Commit(ctx)
+	return s.receipt, t.failureOf(err)
+}
+
+// Discard implements [load.Writer].
+func (s *rangeSession) Discard() {
+	if s.replica == nil {
+		return
+	}
+
+	s.ranges.Close()
+	if data := s.replica.buffer.data; cap(data) <= maxSpareBytes {
+		s.spareData = data[:0]
+	}
+	s.replica, s.ranges, s.began.Data = nil, nil, nil
+	clear(s.replaced)
+}

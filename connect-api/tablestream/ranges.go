@@ -1,0 +1,60 @@
+package tablestream
+
+import (
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// LoadsKey is the setting of a source that says how it loads tables. With [InRanges], workers copy the rows to the targets while
+// the stream goes on, and the topic only has a [RangeMark] for each step. Otherwise the rows are sent in blocks.
+const LoadsKey = "replica.loads"
+
+// InRanges is a value of [LoadsKey].
+const InRanges = "ranges"
+
+// Step is what a [RangeMark] says.
+type Step string
+
+// The steps of a load in ranges.
+const (
+	// StepBegin precedes the read of each range. A sink prepares a table for the rows, and keeps the later changes in the topic.
+	StepBegin Step = "begin"
+
+	// StepRanges says that writers have stored some ranges, or have prepared them for the sink's commit.
+	StepRanges Step = "ranges"
+
+	// StepReplay ends a round, since the changes that wait have become too many. The sink applies them to the ranges that it has.
+	StepReplay Step = "replay"
+
+	// StepEnd follows the last range. When the sink has applied the changes up to here, its table equals the source.
+	StepEnd Step = "end"
+)
+
+// RangeMark is a step of a load in ranges. Its record has the kind [Describe], and names the generation and the targets.
+type RangeMark struct {
+	Step  Step `json:"step"`
+	Round int  `json:"round,omitempty"` // of StepReplay: the round that it ends, counted from 0
+
+	Ranges   []int64            `json:"ranges,omitempty"`   // of StepRanges: their numbers, which count from 0
+	Receipts map[string]Receipt `json:"receipts,omitempty"` // of StepRanges, by target
+
+	Count int64 `json:"count,omitempty"` // of StepEnd: the number of all ranges
+
+	// Snapshot is the position at which a table without a key was read. It is set in StepEnd, and only later changes are applied.
+	Snapshot Position `json:"snapshot,omitzero"`
+}
+
+// Receipt is what a writer tells the sink about the ranges that it has written.
+type Receipt struct {
+	Data     []byte                 `json:"data,omitempty"` // what the target needs to commit them, such as the names of files
+	Rows     int64                  `json:"rows,omitempty"`
+	LastID   int64                  `json:"last_id,omitempty"`  // the highest _row_number that they may have
+	Replaced []connectapi.Condition `json:"replaced,omitempty"` // for the values that the target can't hold
+}
+
+// NamesTarget reports whether a list of targets, as in [Header.LoadsFor], includes a target.
+func NamesTarget(list, target string) bool {
+	return list == connectapi.AllTargets || list != "" && slices.Contains(strings.Split(list, ","), target)
+}

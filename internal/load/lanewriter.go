@@ -1,0 +1,212 @@
+package load
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+const (
+	// maxCommitTime bounds how much of a load is read again after a kill.
+	maxCommitTime = time.Minute
+
+	// readyPatience is how long a lane waits for a sink to prepare a table, before it turns to other tables.
+	readyPatience = time.Second
+
+	// A target that does not respond to a message for writeTimeout counts as away. Opening a table takes less than writing rows.
+	writeTimeout, openTimeout = 5 * time.Minute, 30 * time.Second
+
+	// idleTime is how long a lane without work keeps its sessions.
+	idleTime = 5 * time.Second
+)
+
+// laneWriter writes the jobs of a lane. It collects successive jobs of one load into a commit, for as long as a target wants more.
+type laneWriter struct {
+	*lane
+	targets map[string]*session
+
+	open     []*job // the jobs of the present commit; nil if the writers are not open
+	openedAt time.Time
+	outcome  outcome
+}
+
+func newLaneWriter(l *lane) *laneWriter {
+	return &laneWriter{lane: l, targets: map[string]*session{}}
+}
+
+func (w *laneWriter) run(ctx context.Context) {
+	defer w.closeTargets()
+
+	for {
+		select {
+		case j, isOpen := <-w.jobs:
+			if w.open != nil && (j == nil || j.IsAlone || j.Load != w.open[0].Load) {
+				w.commit(ctx)
+			}
+			if !isOpen {
+				return
+			}
+			if j != nil {
+				w.take(ctx, j)
+			}
+		case <-time.After(idleTime):
+			if w.open == nil {
+				w.closeTargets()
+			}
+		}
+	}
+}
+
+func (w *laneWriter) closeTargets() {
+	for _, s := range w.targets {
+		s.close()
+	}
+	clear(w.targets)
+}
+
+// take writes a job, and commits it if no target wants more.
+func (w *laneWriter) take(ctx context.Context, j *job) {
+	wantsMore, failure := w.write(j)
+	switch {
+	case failure != nil:
+		j.cancel()
+		for data := range j.pieces {
+			w.room.Release(weightOf(data))
+		}
+		w.discard(ctx, failure)
+	case !wantsMore || j.IsAlone || time.Since(w.openedAt) > maxCommitTime:
+		w.commit(ctx)
+	}
+}
+
+// write passes the rows of a job to the targets, as soon as the scheduler allows that.
+func (w *laneWriter) write(j *job) (wantsMore bool, failure *Failure) {
+	if w.open = append(w.open, j); len(w.open) == 1 {
+		w.openedAt, w.outcome = time.Now(), outcome{Seconds: map[string]float64{}}
+		w.continues.CompareAndSwap(anyLoad, j.Load)
+		if failure := w.openTargets(j); failure != nil {
+			return false, failure
+		}
+	}
+
+	close(j.ready)
+	if <-j.cleared; j.refusal != nil {
+		return false, j.refusal
+	}
+
+	for data := range j.pieces {
+		w.outcome.HasWritten = true
+		_, failure := w.sendToAll(j.ctx, data, writeTimeout)
+		if w.room.Release(weightOf(data)); failure != nil {
+			return false, failure
+		}
+	}
+	if j.failure != nil {
+		return false, j.failure
+	}
+
+	w.outcome.HasWritten = true
+	results, failure := w.sendToAll(j.ctx, encode(nil, opEndRange, RangeEnd{j.Read.Range.Number, j.IsRepeated}), writeTimeout)
+	for _, result := range results {
+		wantsMore = wantsMore || result.WantsMore
+	}
+	j.isWritten.Store(failure == nil)
+	return wantsMore, failure
+}
+
+// openTargets begins a commit in each target. A sink prepares a table a moment after its load has begun, so this waits for that.
+func (w *laneWriter) openTargets(j *job) *Failure {
+	pauses := wait.Backoff{First: 5 * time.Millisecond, Max: 50 * time.Millisecond}
+	for {
+		_, failure := w.sendToAll(j.ctx, encode(nil, opOpen, j.Table), openTimeout)
+		isEarly := failure != nil && failure.Kind == TargetBehind && !j.WasBehind && time.Since(w.openedAt) < readyPatience
+		if !isEarly || !wait.Sleep(j.ctx, pauses.Next()) {
+			return failure
+		}
+	}
+}
+
+func (w *laneWriter) commit(ctx context.Context) {
+	first := w.open[0]
+	results, failure := w.sendToAll(first.ctx, encode(nil, opCommit, struct{}{}), writeTimeout)
+	if failure != nil {
+		w.discard(ctx, failure)
+		return
+	}
+
+	w.outcome.Receipts = map[string]tablestream.Receipt{}
+	for i, target := range first.Targets {
+		w.outcome.Receipts[target] = results[i].Receipt
+	}
+	w.end(ctx)
+}
+
+// discard gives up the present commit.
+func (w *laneWriter) discard(ctx context.Context, failure *Failure) {
+	discardCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), openTimeout)
+	defer cancel()
+	for _, target := range w.open[0].Targets {
+		if s := w.targets[target]; s != nil && s.scanner != nil {
+			_ = s.request(discardCtx, encode(nil, opDiscard, struct{}{}), refuseData, &writeResult{}) // a closed session discards too
+		}
+	}
+
+	w.outcome.Failure = failure
+	w.end(ctx)
+}
+
+func (w *laneWriter) end(ctx context.Context) {
+	w.continues.CompareAndSwap(w.open[0].Load, anyLoad)
+	w.giveBack(ctx, w.open, w.outcome)
+	w.open = nil
+}
+
+func refuseData([]byte) error { return errors.New("the writer has sent data that was not asked for") }
+
+// sendToAll sends a message to all targets of the present commit at once. It returns their results, or the first failure.
+func (w *laneWriter) sendToAll(ctx context.Context, message []byte, timeout time.Duration) ([]writeResult, *Failure) {
+	if ctx.Err() != nil || !w.holdsLeases() {
+		return nil, Fail(Released, errRevoked)
+	}
+	requestCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	targets := w.open[0].Targets
+	results, taken := make([]writeResult, len(targets)), make([]time.Duration, len(targets))
+	var sending sync.WaitGroup
+	for i, target := range targets {
+		s := w.sessionOf(target)
+		sending.Go(func() {
+			began := time.Now()
+			if err := s.request(requestCtx, message, refuseData, &results[i]); err != nil {
+				results[i].Failure = Fail(TargetAway, err)
+			}
+			results[i].Failure, taken[i] = s.hide(results[i].Failure), time.Since(began)
+		})
+	}
+	sending.Wait()
+
+	var failure *Failure
+	for i, target := range targets {
+		w.outcome.Seconds[target] += taken[i].Seconds()
+		if f := results[i].Failure; f != nil && (failure == nil || failure.Kind == TargetBehind) {
+			failure, f.Target = f, target
+		}
+	}
+	if failure != nil && ctx.Err() != nil {
+		return nil, Fail(Released, errRevoked)
+	}
+	return results, failure
+}
+
+func (w *laneWriter) sessionOf(target string) *session {
+	if w.targets[target] == nil {
+		w.targets[target] = &session{open: func(ctx context.Context) (connectapi.Scanner, error) { return w.OpenTarget(ctx, target) }}
+	}
+	return w.targets[target]
+}

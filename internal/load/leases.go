@@ -1,0 +1,447 @@
+package load
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// leaseTime is how long a range belongs to a worker that does not renew it. A worker stops writing after two thirds of that.
+	leaseTime = 15 * time.Second
+
+	// callPatience is how long the scheduler keeps a call that has to wait.
+	callPatience = time.Second
+
+	// workerPatience is how long a worker that is silent keeps its share of the readers.
+	workerPatience = 3 * time.Second
+
+	// rangeBytes is the size that a range should not exceed.
+	rangeBytes = 8 << 20
+)
+
+// lease gives a range to a lane.
+type lease struct {
+	id   int64
+	load *load
+	open *openRange // nil while its lane finds the end of the range
+	lane laneID
+
+	grantedAt, renewedAt time.Time
+	isRevoked            bool
+	isReturned           bool
+
+	start     Start
+	startedAt time.Time // zero until the lane has asked for clearance
+	isPassed  bool      // the stream has passed start.Place
+	failure   *Failure  // why it never will
+	rows      int64     // that were read
+	charged   int64     // the rows that count against RowsPerSecond so far
+}
+
+type laneID struct {
+	worker string
+	index  int
+}
+
+// returnedLeases wait for the next step.
+type returnedLeases struct {
+	leases []*lease
+	outcome
+}
+
+// Serve responds to a request of a lane.
+func (s *Scheduler) Serve(ctx context.Context, request []byte) ([]byte, error) {
+	m, err := decode(request)
+	if err != nil {
+		return nil, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch m.op {
+	case opClaim:
+		return handle(m, func(c claim) (assignment, error) { return s.claim(ctx, c), nil })
+	case opClear:
+		return handle(m, func(c clearance) (verdict, error) { return s.clear(ctx, c), nil })
+	case opRenew:
+		return handle(m, func(r renewal) ([]int64, error) { return s.renew(r), nil })
+	case opReturn:
+		return handle(m, func(o outcome) (struct{}, error) { s.takeBack(o); return struct{}{}, nil })
+	}
+	return nil, fmt.Errorf("the scheduler of loads has no operation %.40q", m.op)
+}
+
+// await calls isDone until it returns true, or until a call has waited for long enough. The caller holds the lock.
+func (s *Scheduler) await(ctx context.Context, isDone func(now time.Time) bool) {
+	const pollInterval = 20 * time.Millisecond // since pauses end without an event
+	deadline := time.Now().Add(callPatience)
+
+	for now := time.Now(); ctx.Err() == nil && !isDone(now) && now.Before(deadline); now = time.Now() {
+		changed := s.changed
+		s.unlocked(func() {
+			select {
+			case <-changed:
+			case <-time.After(pollInterval):
+			case <-ctx.Done():
+			}
+		})
+	}
+}
+
+// claim returns a range for a lane. It returns none at once if the lane should commit the ranges that it has.
+func (s *Scheduler) claim(ctx context.Context, c claim) (a assignment) {
+	if c.Settings.Version >= s.settings.Version {
+		if s.settings.Targets == nil {
+			s.reviewAt = time.Time{}
+		}
+		s.settings = c.Settings
+	}
+
+	s.await(ctx, func(now time.Time) bool {
+		s.workers[c.Worker] = now
+		var l *load
+		if c.Lane < s.lanesOf(c.Worker, now) {
+			l = s.choose(laneID{c.Worker, c.Lane}, c.Continues, now)
+		}
+
+		a.HasMore = l != nil && l.id == c.Continues
+		if l == nil || !l.hasFreeRange() || now.Before(s.claimAt) {
+			return c.Continues != 0 && !a.HasMore
+		}
+		a = s.grant(l, c, now)
+		return true
+	})
+	return a
+}
+
+// lanesOf returns how many lanes of a worker get ranges. The pipeline's readers are shared out evenly.
+func (s *Scheduler) lanesOf(worker string, now time.Time) int {
+	if s.settings.Readers == 0 {
+		return MaxReaders
+	}
+
+	maps.DeleteFunc(s.workers, func(_ string, calledAt time.Time) bool { return now.Sub(calledAt) > workerPatience })
+	rank := slices.Index(slices.Sorted(maps.Keys(s.workers)), worker)
+	return (s.settings.Readers + len(s.workers) - 1 - rank) / len(s.workers)
+}
+
+// choose returns the load that a lane should work on next, or nil.
+//
+// One lane is kept for small tables. The others stay with their loads until they commit. They then take the oldest load of those
+// targets that have the fewest lanes, so that few tables are loaded at once, and a slow target does not get all lanes.
+func (s *Scheduler) choose(lane laneID, continues int64, now time.Time) (best *load) {
+	lanes, isSmallServed := map[string]map[laneID]bool{}, false
+	for _, le := range s.leases {
+		if key := le.load.targetsKey(); le.lane != lane {
+			if lanes[key] == nil {
+				lanes[key] = map[laneID]bool{}
+			}
+			lanes[key][le.lane], isSmallServed = true, isSmallServed || le.load.isSmall()
+		}
+	}
+
+	var continued, large *load
+	for _, l := range s.begun {
+		switch {
+		case !s.hasWork(l, now):
+			continue
+		case l.id == continues:
+			continued = l
+		case l.isSmall() && !isSmallServed && l.hasFreeRange():
+			return l
+		}
+
+		if best == nil || len(lanes[l.targetsKey()]) < len(lanes[best.targetsKey()]) {
+			best = l
+		}
+		if !l.isSmall() && (large == nil || len(lanes[l.targetsKey()]) < len(lanes[large.targetsKey()])) {
+			large = l
+		}
+	}
+
+	switch {
+	case continued != nil:
+		return continued
+	case large != nil:
+		return large
+	}
+	return best
+}
+
+func (l *load) targetsKey() string {
+	if len(l.Targets) == 1 {
+		return l.Targets[0]
+	}
+	return strings.Join(l.Targets, ",")
+}
+
+// hasWork reports whether a load has a range to hand out now, or is about to have one.
+func (s *Scheduler) hasWork(l *load, now time.Time) bool {
+	const planningPatience = 500 * time.Millisecond
+	isWaiting := now.Before(l.problem.retryAt) || l.problem.isLasting() && l.leases > 0 || s.awaitsTarget(l, now)
+	if l.table.description == nil || l.table.revoked > 0 || isWaiting || s.isRoundOver(l, now) || l.isSpoiled() {
+		return false
+	}
+
+	// The first range of a small table is probably all of it.
+	isAboutToHaveRange := l.planner != nil && !l.isSmall() && now.Sub(l.planner.grantedAt) < planningPatience
+	return l.hasFreeRange() || isAboutToHaveRange
+}
+
+func (l *load) hasFreeRange() bool {
+	return l.freeRange() != nil || !l.IsPlanned && l.planner == nil && len(l.Open) < MaxOpenRanges
+}
+
+// freeRange returns a range that has bounds and no lease, or nil.
+func (l *load) freeRange() *openRange {
+	if i := slices.IndexFunc(l.Open, func(r *openRange) bool { return r.lease == nil }); i >= 0 {
+		return l.Open[i]
+	}
+	return nil
+}
+
+// grant gives a lane a range that has failed before, or else the next one.
+func (s *Scheduler) grant(l *load, c claim, now time.Time) assignment {
+	t := l.table
+	le := &lease{id: s.newID(), load: l, open: l.freeRange(), lane: laneID{c.Worker, c.Lane}, grantedAt: now, renewedAt: now}
+	s.leases[le.id] = le
+	if l.leases++; !l.isTried {
+		l.isTried, s.reviewAt = true, time.Time{}
+	}
+
+	a := assignment{
+		Lease:   le.id,
+		Load:    l.id,
+		Targets: l.Targets,
+		Table:   Destination{Topic: l.Topic, Name: t.name, Generation: l.Generation, Round: l.Round},
+		Read:    ReadRequest{PlanID: t.planID, RowsPerSecond: s.settings.RowsPerSecond},
+		IsProbe: s.probeOutages(l, now) || l.problem.Target != "" || t.description.IsExact,
+
+		WasBehind: l.problem.Kind == TargetBehind,
+	}
+	if c.KnownPlan != t.planID {
+		a.Read.Plan = t.description.Plan
+	}
+
+	maxRows := s.maxRows(l)
+	if r := le.open; r != nil {
+		a.Read.Range, a.IsAlone, a.IsRepeated = r.Range, r.isRestored, r.isRepeated
+		r.lease = le
+	} else {
+		l.planner = le
+		a.Read.Range = Range{Number: l.Planned, Member: l.Member, After: l.After, Order: l.Order}
+		a.Read.IsOpenEnded, a.Read.MaxRows, a.Read.Hint = true, maxRows, l.hint
+	}
+
+	s.charge(le, min(int64(maxRows), t.expectedRows), now)
+	return a
+}
+
+// maxRows returns how many rows the next range of a load may have, or 0 if the reader decides. Towards the end of a table, ranges
+// get shorter, so that all lanes finish together.
+func (s *Scheduler) maxRows(l *load) int {
+	const rangesPerLane, minRows, rangesPerSecond = 2, 10_000, 4
+	rows := l.rangeRows
+	limit := func(to int) {
+		if rows == 0 || to < rows {
+			rows = max(to, 1)
+		}
+	}
+
+	if left := l.table.expectedRows - l.PlannedRows; left > 0 {
+		limit(max(int(left)/(rangesPerLane*max(s.settings.Readers, defaultLanes()*len(s.workers), 1)), minRows))
+	}
+	if rate := s.settings.RowsPerSecond; rate > 0 {
+		limit(rate / rangesPerSecond)
+	}
+	return rows
+}
+
+// charge counts the rows of a lease against RowsPerSecond. The next claim waits until they are paid for.
+func (s *Scheduler) charge(le *lease, rows int64, now time.Time) {
+	if rate := s.settings.RowsPerSecond; rate > 0 && rows != le.charged {
+		if s.claimAt.Before(now) {
+			s.claimAt = now
+		}
+		s.claimAt = s.claimAt.Add(time.Duration(rows-le.charged) * time.Second / time.Duration(rate))
+	}
+	le.charged = rows
+}
+
+var errRevoked = errors.New("the range belongs to another lane now")
+
+// clear notes the bounds of a range, and waits until its rows may be written.
+func (s *Scheduler) clear(ctx context.Context, c clearance) (v verdict) {
+	le := s.leases[c.Lease]
+	if le != nil && !le.isRevoked && le.startedAt.IsZero() {
+		le.start, le.startedAt = c.Start, time.Now()
+		if le.open == nil {
+			s.plan(le)
+		}
+	}
+
+	s.await(ctx, func(time.Time) bool {
+		switch {
+		case le == nil || le.isRevoked || le.isReturned:
+			v.Failure = Fail(Released, errRevoked)
+		case le.failure != nil:
+			v.Failure = le.failure
+		default:
+			l := le.load
+			isStored := !l.hasSeveralRanges() || l.version <= s.journal.stored
+			v.IsCleared = le.isPassed && isStored && l.table.description != nil
+		}
+		return v.IsCleared || v.Failure != nil
+	})
+	return v
+}
+
+// plan adds the range whose end a lane has found.
+func (s *Scheduler) plan(le *lease) {
+	l, start := le.load, le.start
+	le.open = &openRange{Range: Range{Number: l.Planned, Member: l.Member, After: l.After, Last: start.Last, Order: start.Order}, lease: le}
+	l.Open, l.Planned, l.PlannedRows = append(l.Open, le.open), l.Planned+1, l.PlannedRows+int64(start.Rows)
+
+	l.planner, l.After, l.Order, l.hint = nil, start.Last, start.Order, start.Hint
+	if start.Last == nil {
+		l.Member, l.Order, l.hint = l.Member+1, "", 0
+		l.IsPlanned = l.Member >= l.Members
+	}
+
+	s.journal.notePlan(l)
+	s.wake()
+}
+
+// passFences notes which ranges the stream has passed (I1).
+func (s *Scheduler) passFences(stream Stream) {
+	for _, le := range s.leases {
+		if le.startedAt.IsZero() || le.isPassed || le.failure != nil {
+			continue
+		}
+
+		var err error
+		le.isPassed, err = stream.HasPassed(le.start.Place)
+		if le.failure = failureOf(err, SourceAway); le.isPassed || err != nil {
+			s.wake()
+		}
+	}
+}
+
+// renew returns the leases that a worker has to give up.
+func (s *Scheduler) renew(r renewal) (lost []int64) {
+	now := time.Now()
+	s.workers[r.Worker] = now
+
+	for id, rows := range r.Rows {
+		le := s.leases[id]
+		if le == nil || le.isRevoked {
+			lost = append(lost, id)
+			continue
+		}
+
+		le.renewedAt, le.rows = now, rows
+		s.charge(le, max(rows, le.charged), now)
+
+		// A commit may take a minute, and the other lanes need not wait for it. But it may be the commit that keeps failing.
+		if l := le.load; slices.Contains(r.Written, id) && l.problem.Kind != TargetFailed && l.problem.Kind != TargetBlocked {
+			s.noteSuccess(l)
+		}
+	}
+	return lost
+}
+
+// takeBack leaves the outcome of some leases to the next step.
+func (s *Scheduler) takeBack(o outcome) {
+	var leases []*lease
+	for id, report := range o.Reports {
+		if le := s.leases[id]; le != nil && !le.isReturned {
+			le.isReturned, leases = true, append(leases, le)
+			s.charge(le, report.Rows, time.Now())
+		}
+	}
+
+	if len(leases) > 0 {
+		s.returned = append(s.returned, returnedLeases{leases, o})
+	}
+}
+
+// takeReturned publishes the ranges that are written, and handles the failures of the others.
+func (s *Scheduler) takeReturned(now time.Time, stream Stream) error {
+	for len(s.returned) > 0 {
+		r := s.returned[0]
+		s.returned = s.returned[1:]
+
+		l, isRevoked := r.leases[0].load, false
+		isWhole := len(r.leases) == len(r.Reports) // else a lease has expired, and a commit has rows that another lane has too
+		for _, le := range r.leases {
+			isRevoked, isWhole = isRevoked || le.isRevoked, isWhole && le.load == l && le.open != nil
+			s.release(le, r.Failure == nil || r.HasWritten)
+		}
+
+		switch {
+		case isRevoked:
+		case r.Failure == nil && isWhole:
+			s.publish(l, r.leases, r.outcome, stream)
+		case r.Failure != nil:
+			if err := s.fail(l, r.outcome, now, stream); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// release ends a lease. mayHaveWritten says that a target may have got rows under it.
+func (s *Scheduler) release(le *lease, mayHaveWritten bool) {
+	delete(s.leases, le.id)
+	s.wake()
+
+	l := le.load
+	if le.isRevoked {
+		l.table.revoked--
+		s.forgetIfIdle(l.table)
+		s.reviewAt = time.Time{}
+		return
+	}
+
+	l.leases--
+	if le.open != nil {
+		le.open.lease, le.open.isRepeated = nil, le.open.isRepeated || mayHaveWritten
+	} else {
+		l.planner = nil
+	}
+}
+
+// revoke takes all ranges of a load away from their lanes.
+func (s *Scheduler) revoke(l *load) {
+	if l.id = s.newID(); l.leases == 0 {
+		return
+	}
+
+	for _, le := range s.leases {
+		if le.load == l && !le.isRevoked {
+			le.isRevoked = true
+			l.table.revoked++
+			if le.open != nil {
+				le.open.lease, le.open.isRepeated = nil, true
+			}
+		}
+	}
+	l.leases, l.planner = 0, nil
+	s.wake()
+}
+
+// expireLeases frees the ranges of workers that are gone.
+func (s *Scheduler) expireLeases(now time.Time) {
+	for _, le := range s.leases {
+		if !le.isReturned && now.Sub(le.renewedAt) > leaseTime {
+			le.isReturned = true
+			s.release(le, true)
+		}
+	}
+}

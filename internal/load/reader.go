@@ -1,0 +1,150 @@
+package load
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+// pieceBytes is the size at which a reader passes rows on.
+const pieceBytes = 512 << 10
+
+// Reader reads ranges of a source's tables. It may run in any process, since a request has all that it needs.
+type Reader interface {
+	// Read calls out.Start once, and then out.Add for each row. An error that is no [Failure] counts as SourceFailed.
+	Read(ctx context.Context, r *ReadRequest, out *Output) (Report, error)
+}
+
+// ReadRequest asks for the rows of a range.
+type ReadRequest struct {
+	// Plan describes the table to the reader. It is left out if the reader has got the plan with the same ID before.
+	PlanID int64           `json:"plan_id"`
+	Plan   json.RawMessage `json:"plan,omitempty"`
+
+	Range Range `json:"range"`
+
+	// IsOpenEnded says that the reader has to find the range's last key, about MaxRows after its first. MaxRows is 0 if the reader's
+	// own estimate is good enough. Hint is that of the range before.
+	IsOpenEnded bool `json:"open_ended,omitempty"`
+	MaxRows     int  `json:"max_rows,omitempty"`
+	Hint        int  `json:"hint,omitempty"`
+
+	RowsPerSecond int `json:"rows_per_second,omitempty"` // for a range that is too long to be throttled between ranges
+}
+
+// Start describes a read that holds its table, and is about to send rows.
+type Start struct {
+	Last  []string `json:"last,omitempty"`
+	Order string   `json:"order,omitempty"`
+	Rows  int      `json:"rows,omitempty"` // that the range was meant to have
+	Hint  int      `json:"hint,omitempty"`
+
+	// Place is at or after all transactions that the read sees. For a table without a key, it sees exactly those before it.
+	Place Place `json:"place"`
+}
+
+// Report describes a read that has ended.
+type Report struct {
+	Rows    int64   `json:"rows,omitempty"` // before the rule's filter
+	Bytes   int64   `json:"bytes,omitempty"`
+	Seconds float64 `json:"seconds,omitempty"`
+
+	// Notes is what the reader has for the source's task, such as the conditions about values that it has replaced.
+	Notes json.RawMessage `json:"notes,omitempty"`
+}
+
+// readResult is the response to opRead.
+type readResult struct {
+	Report  Report   `json:"report"`
+	Failure *Failure `json:"failure,omitempty"`
+}
+
+// piece is the body of opRows. A lane passes the reader's message on to the writers as it is.
+type piece struct {
+	Range int64 `json:"range"`
+	Read  int64 `json:"read"` // how many rows of the range were read before this piece
+}
+
+// Output collects the rows of a range into messages.
+type Output struct {
+	// Rows has the present message. A reader appends each encoded row to it, and then calls Add.
+	Rows []byte
+
+	send   func([]byte) error
+	header int // the length of the message without rows
+	number int64
+	rows   int64
+	bytes  int64
+	waited time.Duration
+}
+
+// Waited returns how long Add has waited for the lane. That time does not count toward [Report.Seconds].
+func (o *Output) Waited() time.Duration { return o.waited }
+
+// Start tells the lane that the read has begun.
+func (o *Output) Start(s Start) error {
+	if err := o.send(encode(nil, opStart, s)); err != nil {
+		return err
+	}
+
+	o.beginPiece()
+	return nil
+}
+
+func (o *Output) beginPiece() {
+	o.Rows = encode(o.Rows[:0], opRows, piece{Range: o.number, Read: o.rows})
+	o.header = len(o.Rows)
+}
+
+// Add is called for each row that was read, also if a filter has left it out. It waits while the lane has no room.
+func (o *Output) Add() error {
+	if o.rows++; len(o.Rows) < pieceBytes {
+		return nil
+	}
+	return o.flush()
+}
+
+func (o *Output) flush() error {
+	if len(o.Rows) <= o.header {
+		return nil
+	}
+
+	began := time.Now()
+	err := o.send(o.Rows)
+	o.waited += time.Since(began)
+	o.bytes += int64(len(o.Rows) - o.header)
+	o.beginPiece()
+	return err
+}
+
+// ReaderSession serves the messages for a reader.
+type ReaderSession struct {
+	Reader Reader
+	buffer []byte
+}
+
+// Scan does the work of [connectapi.Scanner.Scan] for a message of this package.
+func (s *ReaderSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	m, err := decode(request)
+	if err != nil {
+		return nil, err
+	}
+	if m.op != opRead {
+		return nil, fmt.Errorf("a reader has no operation %.40q", m.op)
+	}
+
+	return handle(m, func(r ReadRequest) (readResult, error) {
+		out := &Output{Rows: s.buffer[:0], send: send, number: r.Range.Number}
+		report, err := s.Reader.Read(ctx, &r, out)
+		if err == nil {
+			err = out.flush()
+		}
+		if cap(out.Rows) <= 4*pieceBytes {
+			s.buffer = out.Rows
+		}
+
+		report.Rows, report.Bytes = out.rows, out.bytes
+		return readResult{Report: report, Failure: failureOf(err, SourceFailed)}, nil
+	})
+}

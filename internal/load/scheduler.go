@@ -1,0 +1,544 @@
+package load
+
+import (
+	"cmp"
+	"encoding/json"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+const (
+	// A table with at most smallRows is small. Small tables are loaded beside large ones, so that they need not wait for hours.
+	smallRows = 100_000
+
+	// These limit the loads that have begun, and that no lane has tried yet. A sink needs a moment to create a table, so loads
+	// begin ahead of the lanes. But the changes of a table wait from its beginning, so few large ones do.
+	maxSmallAhead, maxLargeAhead = 128, 1
+
+	// MaxOpenRanges limits the ranges of a load that have bounds, and are not published yet.
+	MaxOpenRanges = 4096
+
+	// maxRoundTime ends a round before the retention of a Kafka cluster removes its first changes.
+	maxRoundTime = 24 * time.Hour
+
+	reviewInterval = 100 * time.Millisecond
+	stepBudget     = 20 * time.Millisecond // for questions to the database, since the stream waits meanwhile
+)
+
+// Stream is the source's task, as a scheduler sees it. It is only called from [Scheduler.Step].
+type Stream interface {
+	// EstimateRows returns about how many rows a table has, or 0 if that is not known.
+	EstimateRows(topic string) (int64, error)
+
+	// Describe returns what readers need to know about a table as it is now. It returns nil if the table can't be read yet.
+	Describe(topic string) (*Description, error)
+
+	// HasPassed reports whether the stream has passed a place. It returns an error if that is in another log.
+	HasPassed(p Place) (bool, error)
+
+	// Send adds a mark to the topic of a table, at the stream's position. snapshot is nil unless the table has no key.
+	Send(topic string, h tablestream.Header, snapshot *Place)
+
+	// Note passes on the notes of a reader.
+	Note(topic string, notes json.RawMessage)
+
+	// Fail passes on a failure of the kind SourceChanged, SourceFailed or KeyRepeated. It may call the scheduler.
+	Fail(topic string, f *Failure) error
+}
+
+// Description is what a source says about a table that is loaded.
+type Description struct {
+	Plan    json.RawMessage // for a Reader
+	Digest  string          // if it changes, the ranges so far are void
+	Members int             // the number of its source tables
+	IsExact bool            // it has no key, so all its rows must be read at one position
+}
+
+// Scheduler decides which ranges are loaded when. Serve and Acknowledge may be called from any goroutine. The other methods belong
+// to the goroutine of the stream, and only they begin, publish or end anything. So the marks and the offset always agree.
+type Scheduler struct {
+	log *slog.Logger
+
+	mu      sync.Mutex
+	changed chan struct{} // closed and replaced when a waiting call may be able to go on
+	lastID  int64         // of loads, plans, leases and generations, which never repeat one of an earlier task
+
+	settings Settings
+	workers  map[string]time.Time // when each has last called
+	outages  map[string]*problem  // by the name of a target that is away
+	claimAt  time.Time            // the earliest for the next claim, under RowsPerSecond
+
+	tables      map[string]*table // by topic
+	unsized     []*load           // queued, without an estimate
+	small       []*load           // queued, the oldest first
+	large       []*load           // queued, the largest first
+	begun       []*load           // the oldest first
+	undescribed []*table
+	leases      map[int64]*lease
+	returned    []returnedLeases
+	reviewAt    time.Time
+
+	journal journal
+}
+
+// table is a table that has loads. No two of them have the same target.
+type table struct {
+	topic string
+	name  tablestream.Name
+	loads []*load
+
+	expectedRows int64
+	description  *Description // nil while it is outdated
+	planID       int64
+	revoked      int // leases that their lanes may still write (I4)
+}
+
+// load is the load of a table into some targets.
+type load struct {
+	progress
+	table *table
+	id    int64 // changes when its open commits can't go on
+
+	isEnded bool
+	isTried bool // a lane has had a range of it
+	leases  int
+	planner *lease // that is finding the end of the next range
+	version int64  // of the journal, which must be stored before a range is written (I2)
+
+	rangeRows, hint int // for the next range; see ReadRequest
+	snapshot        *Place
+	seconds         map[string]float64 // that each target has taken
+
+	problem  problem
+	restarts int // in a row
+}
+
+// NewScheduler returns a scheduler without loads.
+func NewScheduler(log *slog.Logger) *Scheduler {
+	s := &Scheduler{
+		log:     log,
+		changed: make(chan struct{}),
+		workers: map[string]time.Time{},
+		outages: map[string]*problem{},
+		tables:  map[string]*table{},
+		leases:  map[int64]*lease{},
+		journal: journal{queue: map[string]bool{}},
+	}
+	s.journal.version = s.newID()
+	s.journal.stored = s.journal.version
+	return s
+}
+
+// newID returns the time in microseconds, and never the same twice.
+func (s *Scheduler) newID() int64 {
+	s.lastID = max(s.lastID+1, time.Now().UnixMicro())
+	return s.lastID
+}
+
+// wake lets the calls that wait look again.
+func (s *Scheduler) wake() {
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+// IsBusy reports whether Step should be called every few milliseconds.
+func (s *Scheduler) IsBusy() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.tables) > 0
+}
+
+// Queue has a table loaded from its start. Without targets it is loaded into all. A target leaves the load that it is in.
+func (s *Scheduler) Queue(topic string, name tablestream.Name, r Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue(s.tableFor(topic, name), r)
+}
+
+func (s *Scheduler) tableFor(topic string, name tablestream.Name) *table {
+	if s.tables[topic] == nil {
+		s.tables[topic] = &table{topic: topic, name: name}
+	}
+	return s.tables[topic]
+}
+
+func (s *Scheduler) queue(t *table, r Request) *load {
+	var queued *load
+	for _, l := range slices.Clone(t.loads) {
+		if l.Generation == 0 && l.problem.Kind == "" {
+			queued = l
+		} else {
+			s.removeTargets(l, r.Targets)
+		}
+	}
+
+	if queued == nil {
+		queued = &load{progress: progress{Topic: t.topic, Request: r}, table: t}
+		t.loads, s.unsized = append(t.loads, queued), append(s.unsized, queued)
+	}
+	queued.Request = queued.join(r)
+	s.tables[t.topic] = t
+	s.journal.noteQueue(t.topic)
+	return queued
+}
+
+// Restart makes the loads of a table begin again, if it has any.
+func (s *Scheduler) Restart(topic string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if t := s.tables[topic]; t != nil && len(t.loads) > 0 {
+		s.restart(t)
+	}
+}
+
+func (s *Scheduler) restart(t *table) {
+	r := t.request()
+	for _, l := range slices.Clone(t.loads) {
+		s.end(l)
+	}
+	t.description = nil
+	s.queue(t, r)
+}
+
+// Refresh has a table described again before another of its ranges is handed out or written.
+func (s *Scheduler) Refresh(topic string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if t := s.tables[topic]; t != nil && t.description != nil {
+		t.description, s.undescribed = nil, append(s.undescribed, t)
+	}
+}
+
+// Cancel ends the loads of a table.
+func (s *Scheduler) Cancel(topic string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if t := s.tables[topic]; t != nil {
+		for _, l := range slices.Clone(t.loads) {
+			s.end(l)
+		}
+	}
+}
+
+// NoteChanges counts the bytes of changes that the stream has sent for a table.
+func (s *Scheduler) NoteChanges(topic string, bytes int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if t := s.tables[topic]; t != nil {
+		for _, l := range t.loads {
+			l.ChangeBytes += int64(bytes)
+		}
+	}
+}
+
+// removeTargets takes some targets out of a load, or all if there are none. The load ends if it has no others.
+func (s *Scheduler) removeTargets(l *load, names []string) {
+	left := slices.DeleteFunc(slices.Clone(l.Targets), func(name string) bool { return slices.Contains(names, name) })
+	switch {
+	case len(names) == 0 || len(left) == 0:
+		s.end(l)
+	case len(left) < len(l.Targets):
+		l.Targets = left
+		s.revoke(l)
+		s.journal.noteQueue(l.Topic)
+		s.journal.noteProgress(l)
+	}
+}
+
+// end forgets a load.
+func (s *Scheduler) end(l *load) {
+	isSame := func(other *load) bool { return other == l }
+	l.isEnded, l.table.loads, s.begun = true, slices.DeleteFunc(l.table.loads, isSame), slices.DeleteFunc(s.begun, isSame)
+	s.revoke(l)
+	s.journal.noteQueue(l.Topic)
+	s.journal.noteProgress(l)
+	s.forgetIfIdle(l.table)
+	s.reviewAt = time.Time{}
+}
+
+func (s *Scheduler) forgetIfIdle(t *table) {
+	if len(t.loads) == 0 && t.revoked == 0 && s.tables[t.topic] == t {
+		delete(s.tables, t.topic)
+	}
+}
+
+// Step does the work that is due. It is called between two transactions of the stream, and reports whether the task should flush.
+func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.tables) == 0 && len(s.returned) == 0 {
+		return s.journal.needsFlush(), nil
+	}
+
+	if err := s.takeReturned(now, stream); err != nil {
+		return false, err
+	}
+	if err := s.estimate(now, stream); err != nil {
+		return false, err
+	}
+	if err := s.describeAgain(stream); err != nil {
+		return false, err
+	}
+	s.passFences(stream)
+
+	if !now.Before(s.reviewAt) {
+		s.reviewAt = now.Add(reviewInterval)
+		s.expireLeases(now)
+		for _, l := range slices.Clone(s.begun) {
+			s.review(l, now, stream)
+		}
+		if err := s.beginQueued(now, stream); err != nil {
+			return false, err
+		}
+	}
+	return s.journal.needsFlush(), nil
+}
+
+// unlocked runs a call of the stream that may take a while, or that may call the scheduler.
+func (s *Scheduler) unlocked(call func()) {
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	call()
+}
+
+// estimate sorts queued loads by their sizes.
+func (s *Scheduler) estimate(now time.Time, stream Stream) (err error) {
+	for ; len(s.unsized) > 0 && time.Since(now) < stepBudget; s.unsized = s.unsized[1:] {
+		l := s.unsized[0]
+		if l.isEnded {
+			continue
+		}
+
+		var rows int64
+		if s.unlocked(func() { rows, err = stream.EstimateRows(l.Topic) }); err != nil {
+			return err
+		}
+
+		l.table.expectedRows, s.reviewAt = rows, time.Time{}
+		switch {
+		case l.Generation != 0: // it was restored
+		case rows <= smallRows:
+			s.small = append(s.small, l)
+		default:
+			at, _ := slices.BinarySearchFunc(s.large, rows, func(other *load, rows int64) int {
+				return cmp.Or(cmp.Compare(rows, other.table.expectedRows), -1)
+			})
+			s.large = slices.Insert(s.large, at, l)
+		}
+	}
+	return nil
+}
+
+// describeAgain renews the descriptions that are outdated, and restarts the loads whose ranges no longer fit them.
+func (s *Scheduler) describeAgain(stream Stream) error {
+	for _, t := range slices.Clone(s.undescribed) {
+		if len(t.loads) == 0 || t.description != nil {
+			continue
+		}
+		if err := s.describe(t, stream); err != nil {
+			return err
+		}
+
+		if t.description == nil {
+			continue
+		}
+		if slices.ContainsFunc(t.loads, func(l *load) bool { return l.Generation != 0 && l.Digest != t.description.Digest }) {
+			s.restart(t)
+		}
+		s.wake()
+	}
+
+	s.undescribed = slices.DeleteFunc(s.undescribed, func(t *table) bool {
+		return t.description != nil || !slices.ContainsFunc(t.loads, func(l *load) bool { return l.Generation != 0 })
+	})
+	return nil
+}
+
+func (s *Scheduler) describe(t *table, stream Stream) (err error) {
+	var d *Description
+	if s.unlocked(func() { d, err = stream.Describe(t.topic) }); err == nil {
+		t.description, t.planID = d, s.newID()
+	}
+	if t.description == nil && !slices.Contains(s.undescribed, t) {
+		s.undescribed = append(s.undescribed, t)
+	}
+	return err
+}
+
+// beginQueued begins loads until enough of them wait for lanes. None begins before a worker has named the targets.
+func (s *Scheduler) beginQueued(now time.Time, stream Stream) (err error) {
+	if s.settings.Targets == nil {
+		return nil
+	}
+
+	smallAhead, largeAhead := 0, 0
+	for _, l := range s.begun {
+		switch {
+		case l.isTried || s.hasOnlyAbsentTargets(l):
+		case l.isSmall():
+			smallAhead++
+		default:
+			largeAhead++
+		}
+	}
+
+	if s.large, err = s.beginSome(s.large, maxLargeAhead-largeAhead, now, stream); err == nil {
+		s.small, err = s.beginSome(s.small, maxSmallAhead-smallAhead, now, stream)
+	}
+	return err
+}
+
+// beginSome begins up to so many loads of a queue, and returns the rest.
+func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream Stream) (_ []*load, err error) {
+	var postponed []*load
+	for ; len(queue) > 0 && count > 0 && err == nil; queue = queue[1:] {
+		switch l := queue[0]; {
+		case l.isEnded:
+		case l.table.revoked > 0 || now.Before(l.problem.retryAt):
+			postponed = append(postponed, l)
+		default:
+			if err = s.begin(l, now, stream); l.Generation == 0 && !l.isEnded {
+				postponed = append(postponed, l)
+			}
+			count--
+		}
+	}
+
+	if len(postponed) == 0 {
+		return queue, err
+	}
+	return append(postponed, queue...), err
+}
+
+// begin sends the first mark of a load. The table is described only now, so that readers prove that they see all before the mark.
+func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
+	t := l.table
+	if l.Targets = s.targetsAmong(l.Targets, t); len(l.Targets) == 0 {
+		s.end(l)
+		return nil
+	}
+	if err := s.describe(t, stream); err != nil || t.description == nil {
+		return err
+	}
+
+	l.id, l.Generation, l.Digest, l.Members = s.newID(), s.newID(), t.description.Digest, t.description.Members
+	l.ChangeBytes, l.RoundMillis = 0, now.UnixMilli()
+	if t.description.IsExact {
+		l.Open, l.Planned, l.IsPlanned = []*openRange{{Range: Range{Member: AllMembers}}}, 1, true
+	}
+
+	s.begun = append(s.begun, l)
+	s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepBegin})
+	s.wake()
+	return nil
+}
+
+// targetsAmong returns those of some targets that exist and keep a table. Without names, it returns all that keep it.
+func (s *Scheduler) targetsAmong(names []string, t *table) (targets []string) {
+	matches := func(pattern string) bool { return tablestream.Matches(pattern, t.name) }
+	for _, target := range s.settings.Targets {
+		keeps := len(target.Patterns) == 0 || slices.ContainsFunc(target.Patterns, matches)
+		if keeps && (len(names) == 0 || slices.Contains(names, target.Name)) {
+			targets = append(targets, target.Name)
+		}
+	}
+	return targets
+}
+
+func (s *Scheduler) send(l *load, stream Stream, mark tablestream.RangeMark) {
+	h := tablestream.Header{Kind: tablestream.Describe, Generation: l.Generation, Targets: l.Targets, Ranges: &mark}
+	if mark.Step == tablestream.StepBegin {
+		h.Reason, h.ExpectedRows = l.Reason, l.table.expectedRows
+	}
+
+	stream.Send(l.Topic, h, l.snapshot)
+	s.journal.hasMarks = true
+}
+
+// review ends the round of a load if that is due, and follows edits of the pipeline's targets.
+func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
+	if s.settings.Targets != nil {
+		kept := s.targetsAmong(l.Targets, l.table)
+		if gone := slices.DeleteFunc(slices.Clone(l.Targets), func(name string) bool { return slices.Contains(kept, name) }); len(gone) > 0 {
+			s.removeTargets(l, gone)
+		}
+	}
+	if l.isEnded {
+		return
+	}
+	if l.isSpoiled() {
+		s.beginAgain(l, now)
+		return
+	}
+	s.detachAbsent(l, now)
+
+	if s.isRoundOver(l, now) && l.leases == 0 && l.table.revoked == 0 {
+		s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepReplay, Round: l.Round})
+		l.id, l.Round, l.ChangeBytes, l.RoundMillis = s.newID(), l.Round+1, 0, now.UnixMilli()
+		l.hasProgressed = false
+		s.journal.noteProgress(l)
+		s.wake()
+	}
+}
+
+// isRoundOver reports whether the changes that wait for a load should be applied before its next range. Each round has at least
+// one commit, so that a load ends even if its table changes faster than a target can follow.
+func (s *Scheduler) isRoundOver(l *load, now time.Time) bool {
+	isTooMuch := s.settings.BacklogBytes > 0 && l.ChangeBytes > s.settings.BacklogBytes
+	isTooOld := now.Sub(time.UnixMilli(l.RoundMillis)) > maxRoundTime
+	return (isTooMuch || isTooOld) && l.hasProgressed
+}
+
+func (l *load) isSmall() bool { return l.table.expectedRows <= smallRows && l.Rows <= smallRows }
+
+// publish tells the sinks that some ranges are written, and ends the load after the last one.
+func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) {
+	mark := tablestream.RangeMark{Step: tablestream.StepRanges, Receipts: o.Receipts}
+	for _, le := range leases {
+		report := o.Reports[le.id]
+		mark.Ranges, l.Rows = append(mark.Ranges, le.open.Number), l.Rows+report.Rows
+		l.Open = slices.DeleteFunc(l.Open, func(r *openRange) bool { return r == le.open })
+		l.adapt(le.start, report)
+
+		if le.open.Member == AllMembers {
+			l.snapshot = &le.start.Place
+		}
+		if report.Notes != nil {
+			stream.Note(l.Topic, report.Notes)
+		}
+	}
+	slices.Sort(mark.Ranges)
+	s.send(l, stream, mark)
+
+	l.restarts, l.hasProgressed = 0, true
+	s.noteSuccess(l)
+	s.journal.noteProgress(l)
+
+	if !l.IsPlanned || len(l.Open) > 0 {
+		s.detachSlow(l, o.Seconds)
+		return
+	}
+	s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepEnd, Count: l.Planned})
+	s.log.Info("a table is loaded", "table", l.table.name.String(), "rows", l.Rows, "ranges", l.Planned, "reason", l.Reason)
+	s.end(l)
+}
+
+// adapt sizes the next ranges by one that was read. They should take about a second, and fit into the memory of a lane.
+func (l *load) adapt(start Start, r Report) {
+	const wantedSeconds, minRows = 1.0, 100
+	if start.Rows == 0 {
+		return
+	}
+
+	const maxGrowth = 2
+	excess := max(r.Seconds/wantedSeconds, float64(r.Bytes)/rangeBytes, 1.0/maxGrowth)
+	l.rangeRows = max(int(float64(start.Rows)/excess), min(minRows, start.Rows))
+}

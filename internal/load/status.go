@@ -1,0 +1,149 @@
+package load
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Progress describes a load to users. A list of them, as JSON, is [connectapi.TableStatus.Loads].
+type Progress struct {
+	Targets []string `json:"targets,omitempty"` // none: all, or in the status of a sink its own
+
+	Rows           int64 `json:"rows,omitempty"`
+	Ranges         int64 `json:"ranges,omitempty"` // that are written
+	ExpectedRanges int64 `json:"expected_ranges,omitempty"`
+
+	// State is set if the load makes the table fail or pause. Cause says why, or what the load waits for.
+	State connectapi.TableState `json:"state,omitempty"`
+	Cause string                `json:"cause,omitempty"`
+}
+
+// EncodeProgress returns the text for [connectapi.TableStatus.Loads].
+func EncodeProgress(loads ...Progress) string {
+	if len(loads) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(loads) // texts and numbers always can be
+	return string(text)
+}
+
+// ProgressOf returns the load of a target in [connectapi.TableStatus.Loads], and whether it has one.
+func ProgressOf(text, target string) (Progress, bool) {
+	var loads []Progress
+	if text == "" || json.Unmarshal([]byte(text), &loads) != nil {
+		return Progress{}, false
+	}
+
+	i := slices.IndexFunc(loads, func(p Progress) bool { return len(p.Targets) == 0 || slices.Contains(p.Targets, target) })
+	if i < 0 {
+		return Progress{}, false
+	}
+	return loads[i], true
+}
+
+// Status describes the loads of a table.
+type Status struct {
+	For    string // see connectapi.TableStatus.LoadsFor; empty if the table has no load
+	Reason string
+
+	IsEverywhere bool // one load has all targets that keep the table
+	Rows         int64
+	ExpectedRows int64
+	Loads        []Progress // of those that have begun, or have a problem
+}
+
+// LoadsFor returns the targets of a table's loads as in [Status.For], without the cost of a whole status.
+func (s *Scheduler) LoadsFor(topic string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tables[topic].loadsFor()
+}
+
+func (t *table) loadsFor() string {
+	if t == nil || len(t.loads) == 0 {
+		return ""
+	}
+	return cmp.Or(strings.Join(t.request().Targets, ","), connectapi.AllTargets)
+}
+
+// Status returns the status of a table's loads.
+func (s *Scheduler) Status(topic string, now time.Time) (status Status) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	t := s.tables[topic]
+	if status.For = t.loadsFor(); status.For == "" {
+		return status
+	}
+
+	status.Reason, status.ExpectedRows = t.request().Reason, t.expectedRows
+	for _, l := range t.loads {
+		status.IsEverywhere = status.IsEverywhere || len(l.Targets) == 0 || len(l.Targets) == len(s.targetsAmong(nil, t))
+		if p := s.progressOf(l, now); l.isTried || l.Planned > 0 || p.Cause != "" {
+			status.Loads, status.Rows = append(status.Loads, p), max(status.Rows, p.Rows)
+		}
+	}
+	return status
+}
+
+func (s *Scheduler) progressOf(l *load, now time.Time) Progress {
+	const noticeableWait = 3 * time.Second
+	p := Progress{Targets: l.Targets, Rows: l.Rows, Ranges: l.Planned - int64(len(l.Open)), ExpectedRanges: l.Planned}
+	if !l.IsPlanned && l.PlannedRows > 0 {
+		p.ExpectedRanges += max(1, (l.table.expectedRows-l.PlannedRows)*l.Planned/l.PlannedRows)
+	}
+
+	if l.leases > 0 {
+		for _, le := range s.leases {
+			if le.load != l || le.isRevoked {
+				continue
+			}
+			if p.Rows += le.rows; !le.startedAt.IsZero() && !le.isPassed && now.Sub(le.startedAt) > noticeableWait {
+				p.Cause = "its load waits for the stream of changes to catch up"
+			}
+		}
+	}
+
+	problem := &l.problem
+	for _, target := range l.Targets {
+		problem = cmp.Or(s.outages[target], problem)
+	}
+	switch {
+	case problem.Kind != "" && (problem.isLasting() || l.restarts > 0 || problem.Kind == TargetBlocked || problem.Kind == TargetFailed):
+		p.State, p.Cause = problem.describe(l, now)
+	case !l.isTried && !l.isSmall() && len(s.leases) > 0:
+		p.Cause = "its load waits for a reader (loads.readers)"
+	}
+	return p
+}
+
+// describe returns what a problem means for the tables of a load.
+func (p *problem) describe(l *load, now time.Time) (connectapi.TableState, string) {
+	const maxRestarts = 5
+	isLong := now.Sub(p.since) > outagePatience
+
+	subject := "the source"
+	if p.Target != "" {
+		subject = "target " + p.Target
+	}
+	waits := fmt.Sprintf("its load waits for %s: %s", subject, p.Message)
+	if len(l.Targets) > 1 && p.Target != "" { // the other targets are about to go on without it
+		return "", waits
+	}
+
+	switch {
+	case p.Kind == TargetBlocked:
+		return connectapi.TablePaused, p.Message
+	case p.Kind == TargetFailed, p.Kind == TargetLost && l.restarts >= maxRestarts:
+		return connectapi.TableFailed, p.Message
+	case isLong && (p.Kind == TargetAway || p.Kind == SourceAway):
+		return connectapi.TableFailed, waits
+	}
+	return "", waits
+}

@@ -1,0 +1,172 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+// MaxReaders is the highest value of [Settings.Readers].
+const MaxReaders = 256
+
+// defaultLanes returns how many ranges a worker loads at once unless the pipeline says how many readers it has.
+func defaultLanes() int { return min(max(runtime.NumCPU(), 2), 4) }
+
+// Worker loads ranges of one pipeline on one worker of the group.
+type Worker struct {
+	ID       string
+	Settings Settings
+	Log      *slog.Logger
+
+	Scheduler  Call
+	OpenSource func(ctx context.Context) (connectapi.Scanner, error)
+	OpenTarget func(ctx context.Context, name string) (connectapi.Scanner, error)
+
+	mu        sync.Mutex
+	jobs      map[int64]*job // by lease
+	renewedAt time.Time
+}
+
+// Run loads the ranges that the scheduler hands out, until ctx ends.
+func (w *Worker) Run(ctx context.Context) {
+	w.jobs = map[int64]*job{}
+
+	var running sync.WaitGroup
+	for index := range cmp.Or(w.Settings.Readers, defaultLanes()) {
+		running.Go(func() { newLane(w, index).run(ctx) })
+	}
+
+	const renewalInterval = 500 * time.Millisecond
+	for wait.Sleep(ctx, renewalInterval) {
+		w.renew(ctx)
+	}
+	running.Wait()
+}
+
+// renew extends the leases of all lanes, and cancels the jobs whose leases are lost. If the scheduler does not respond, it
+// cancels all jobs before their leases can expire there (I4).
+func (w *Worker) renew(ctx context.Context) {
+	const timeout = leaseTime / 5
+	r, began := renewal{Worker: w.ID, Rows: map[int64]int64{}}, time.Now()
+	w.mu.Lock()
+	for id, j := range w.jobs {
+		if r.Rows[id] = j.rows.Load(); j.isWritten.Load() {
+			r.Written = append(r.Written, id)
+		}
+	}
+	w.mu.Unlock()
+
+	var lost []int64
+	var err error
+	if len(r.Rows) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		lost, err = call[[]int64](ctx, w.Scheduler, opRenew, r)
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err == nil {
+		w.renewedAt = began
+	}
+	for id, j := range w.jobs {
+		if slices.Contains(lost, id) || !w.holdsLeasesLocked() {
+			j.cancel()
+		}
+	}
+}
+
+// holdsLeases reports whether the scheduler still counts this worker's leases. It does not after the process was frozen.
+func (w *Worker) holdsLeases() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.holdsLeasesLocked()
+}
+
+func (w *Worker) holdsLeasesLocked() bool { return time.Since(w.renewedAt) < leaseTime*2/3 }
+
+func (w *Worker) add(j *job) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if len(w.jobs) == 0 {
+		w.renewedAt = time.Now()
+	}
+	w.jobs[j.Lease] = j
+}
+
+// giveBack returns the leases of some jobs. If that fails, they expire.
+func (w *Worker) giveBack(ctx context.Context, jobs []*job, o outcome) {
+	const timeout = 5 * time.Second
+	o.Reports = map[int64]Report{}
+	for _, j := range jobs {
+		o.Reports[j.Lease] = j.report
+		j.cancel()
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	if _, err := call[struct{}](ctx, w.Scheduler, opReturn, o); err != nil {
+		w.Log.Debug("ranges of a load could not be returned", "error", err)
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, j := range jobs {
+		delete(w.jobs, j.Lease)
+	}
+}
+
+// session is a session with a plugin, which is opened when it is needed.
+type session struct {
+	open    func(context.Context) (connectapi.Scanner, error)
+	scanner connectapi.Scanner
+}
+
+// SecretHider is a session that knows the secrets in the configuration of its plugin.
+type SecretHider interface {
+	// Hide returns an error without those secrets.
+	Hide(err error) error
+}
+
+// request sends a message, and decodes the response. After an error the session is closed, and can be used again.
+func (s *session) request(ctx context.Context, message []byte, each func([]byte) error, response any) (err error) {
+	if s.scanner == nil {
+		if s.scanner, err = s.open(ctx); err != nil {
+			s.scanner = nil
+			return err
+		}
+	}
+
+	text, err := s.scanner.Scan(ctx, message, each)
+	if err == nil {
+		err = json.Unmarshal(text, response)
+	}
+	if err != nil {
+		s.close()
+	}
+	return err
+}
+
+// hide removes secrets from the message of a failure that the plugin has returned. The failure may be nil.
+func (s *session) hide(f *Failure) *Failure {
+	if hider, canHide := s.scanner.(SecretHider); canHide && f != nil {
+		f.Message = hider.Hide(f).Error()
+	}
+	return f
+}
+
+func (s *session) close() {
+	if s.scanner != nil {
+		_ = s.scanner.Close(context.Background()) // it has nothing left to store
+		s.scanner = nil
+	}
+}

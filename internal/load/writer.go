@@ -1,0 +1,78 @@
+package load
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Writer writes ranges into one target. It may run in any process. An error that is no [Failure] counts as TargetFailed. After any
+// error, the lane calls Discard.
+type Writer interface {
+	// Open begins a commit, which has one range or several.
+	Open(ctx context.Context, d Destination) error
+
+	// Add writes encoded rows of a range. All rows of one range come before those of the next.
+	Add(ctx context.Context, number int64, rows []byte) error
+
+	// EndRange follows the last rows of each range, also of one that has none. It reports whether the commit should wait for more
+	// ranges, as it should while a file in a lake is small.
+	EndRange(ctx context.Context, end RangeEnd) (wantsMore bool, err error)
+
+	// Commit makes the ranges since Open durable.
+	Commit(ctx context.Context) (tablestream.Receipt, error)
+
+	// Discard ends a commit. It does nothing if none is open.
+	Discard()
+}
+
+// Destination names the table that ranges are written to.
+type Destination struct {
+	Topic      string           `json:"topic"`
+	Name       tablestream.Name `json:"name"`
+	Generation int64            `json:"generation"`
+	Round      int              `json:"round,omitempty"`
+}
+
+// RangeEnd is the end of a range.
+type RangeEnd struct {
+	Number     int64 `json:"number"`
+	IsRepeated bool  `json:"repeated,omitempty"` // the target may have had the range before, with another number of rows
+}
+
+// writeResult is a writer's response to any message.
+type writeResult struct {
+	WantsMore bool                `json:"wants_more,omitempty"`
+	Receipt   tablestream.Receipt `json:"receipt,omitzero"`
+	Failure   *Failure            `json:"failure,omitempty"`
+}
+
+// ServeWriter does the work of [connectapi.Scanner.Scan] for a message to a writer.
+func ServeWriter(ctx context.Context, w Writer, request []byte) ([]byte, error) {
+	m, err := decode(request)
+	if err != nil {
+		return nil, err
+	}
+	result := func(wantsMore bool, err error) (writeResult, error) {
+		return writeResult{WantsMore: wantsMore, Failure: failureOf(err, TargetFailed)}, nil
+	}
+
+	switch m.op {
+	case opOpen:
+		return handle(m, func(d Destination) (writeResult, error) { return result(false, w.Open(ctx, d)) })
+	case opRows:
+		return handle(m, func(p piece) (writeResult, error) { return result(false, w.Add(ctx, p.Range, m.rows)) })
+	case opEndRange:
+		return handle(m, func(end RangeEnd) (writeResult, error) { return result(w.EndRange(ctx, end)) })
+	case opCommit:
+		return handle(m, func(struct{}) (writeResult, error) {
+			receipt, err := w.Commit(ctx)
+			return writeResult{Receipt: receipt, Failure: failureOf(err, TargetFailed)}, nil
+		})
+	case opDiscard:
+		w.Discard()
+		return []byte("{}"), nil
+	}
+	return nil, fmt.Errorf("a writer has no operation %.40q", m.op)
+}
