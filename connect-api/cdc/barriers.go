@@ -91,6 +91,9 @@ func (r *Replicator) describeChanged(ctx context.Context) error {
 		}
 
 		header := tablestream.Header{Kind: tablestream.Describe, Position: r.out.position(describeSlot), Barrier: r.barrierOf(s)}
+		if s.owesBarrier {
+			header.Barrier, s.owesBarrier = max(header.Barrier, s.ownBarrier), false
+		}
 		if s.isDropped() {
 			header.Kind = tablestream.Drop
 		} else {

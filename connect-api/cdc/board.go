@@ -22,7 +22,8 @@ type board struct {
 
 func (r *Replicator) showTablesIfDue(now time.Time) {
 	const minInterval, maxInterval = 250 * time.Millisecond, 5 * time.Second
-	if age := now.Sub(r.board.shownAt); r.board.isOutdated && age >= minInterval || age >= maxInterval {
+	isOutdated := r.board.isOutdated || r.ranges != nil && r.ranges.IsBusy()
+	if age := now.Sub(r.board.shownAt); isOutdated && age >= minInterval || age >= maxInterval {
 		r.showTables()
 	}
 }
@@ -72,6 +73,9 @@ func (r *Replicator) statusOf(s *tableStream) connectapi.TableStatus {
 		status.State, status.Cause = connectapi.TableResyncing, s.load.Reason
 	case s.load.isQueued:
 		status.State = connectapi.TableLoading
+	case r.ranges != nil:
+		r.describeRanges(s, &status)
+		return status
 	}
 
 	if status.State == connectapi.TableLoading || status.State == connectapi.TableResyncing {

@@ -53,6 +53,9 @@ type cascade struct {
 	Values   []tablescan.Tuple `json:"values,omitempty"`
 	IsUpdate bool              `json:"update,omitempty"` // its parents have got other values
 
+	// Loaded names the targets whose load of a table that it reaches has ended since it was queued.
+	Loaded []string `json:"loaded,omitempty"`
+
 	origin
 	bytes             int
 	isNoted           map[tablescan.Tuple]bool
@@ -338,6 +341,19 @@ func (r *Replicator) noteReplaced(id TableID) bool {
 	return slices.ContainsFunc(q.queue, func(c *cascade) bool { return q.reaches(c, id) })
 }
 
+// noteLoaded is called when the ranges of a table are stored in some targets. Each range was read before or after a cascade that
+// is queued, so those targets can't tell what the others lack.
+func (r *Replicator) noteLoaded(id TableID, targets []string) {
+	r.noteReplaced(id)
+
+	q := &r.cascades
+	for _, c := range q.queue {
+		if q.reaches(c, id) {
+			c.Loaded, q.isChanged = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Loaded, targets)))), true
+		}
+	}
+}
+
 // storeCascades puts the queue into the state that the next offset has.
 func (r *Replicator) storeCascades() {
 	q := &r.cascades
@@ -350,7 +366,7 @@ func (r *Replicator) storeCascades() {
 	room := maxStoredBytes
 	for _, c := range q.queue {
 		if c.bytes > room {
-			c = &cascade{Table: c.Table}
+			c = &cascade{Table: c.Table, Loaded: c.Loaded}
 		}
 		stored, room = append(stored, c), room-c.bytes
 	}
@@ -375,6 +391,9 @@ func (r *Replicator) restoreCascades() error {
 		}
 		for _, value := range c.Values {
 			r.cascades.add(cascade{Table: c.Table, Parent: c.Parent, Columns: c.Columns, IsUpdate: c.IsUpdate}, value)
+		}
+		for _, queued := range r.cascades.queue {
+			queued.Loaded = slices.Compact(slices.Sorted(slices.Values(slices.Concat(queued.Loaded, c.Loaded))))
 		}
 	}
 	return nil

@@ -37,11 +37,16 @@ func (r *Replicator) dueCascade(now time.Time) (due *cascade) {
 
 		isRipe := now.After(q.restUntil[c.Table]) && (now.Sub(c.notedAt) >= cascadeQuiet || now.Sub(c.queuedAt) >= cascadeLinger)
 		isAwaited := c.barrier < r.state.Barrier || c.serial <= q.awaited
-		if (isRipe || isAwaited) && now.Sub(c.failedAt) >= cascadeRetryPause {
+		if (isRipe || isAwaited) && now.Sub(c.failedAt) >= cascadeRetryPause && !r.awaitsLoad(c) {
 			due = c
 		}
 	}
 	return due
+}
+
+// awaitsLoad reports whether a cascade reaches a table that is being loaded into all its targets, so that none can be compared.
+func (r *Replicator) awaitsLoad(c *cascade) bool {
+	return r.ranges != nil && r.ranges.IsBusy() && slices.ContainsFunc(r.topicsReachedBy(c), r.ranges.IsLoadingEverywhere)
 }
 
 // offerCascade wakes the session that waits for one.
@@ -75,14 +80,20 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 		}
 		c.taker, c.takenAt = s, time.Now()
 
-		if planned := r.planDocumentCascade(c); planned != nil {
-			return planned, nil
-		}
-		if links := r.cascades.linksOf(c); len(links) == 1 && slices.Equal(links[0].Columns, c.Columns) && links[0].Parent == c.Parent {
-			return &tablescan.Cascade{Links: r.planCascade(c, links[0]), Values: slices.Clone(c.Values)}, nil
-		}
-		return &tablescan.Cascade{Links: []tablescan.Link{{Whole: r.topicsReachedBy(c)}}}, nil
+		planned := r.planRepair(c)
+		planned.Loaded = slices.Clone(c.Loaded)
+		return planned, nil
 	})
+}
+
+func (r *Replicator) planRepair(c *cascade) *tablescan.Cascade {
+	if planned := r.planDocumentCascade(c); planned != nil {
+		return planned
+	}
+	if links := r.cascades.linksOf(c); len(links) == 1 && slices.Equal(links[0].Columns, c.Columns) && links[0].Parent == c.Parent {
+		return &tablescan.Cascade{Links: r.planCascade(c, links[0]), Values: slices.Clone(c.Values)}
+	}
+	return &tablescan.Cascade{Links: []tablescan.Link{{Whole: r.topicsReachedBy(c)}}}
 }
 
 func (r *Replicator) topicsReachedBy(c *cascade) []string {

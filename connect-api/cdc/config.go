@@ -59,6 +59,7 @@ type Config struct {
 	ReplicaRules  string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables, with match, to, where, exclude, mask, add and key; default: all tables as they are."`
 	Documents     string              `connect:"replica.documents,default=,group=Replica,importance=low" doc:"JSON object with the joined documents that are sent as tables, as in a pipeline file. With it and without replica.rules, no other table is sent."`
 	ReplicaSecret connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
+	Loads         string              `connect:"replica.loads,default=blocks,suggest=blocks|ranges,group=Replica,importance=low" doc:"How tables are loaded. With ranges, workers copy the rows to the targets while the changes keep streaming. With blocks, the rows pass through the topics, and the changes wait. Pipelines set it."`
 	SendsEvents   bool                `connect:"replica.debezium.topics,default=false,group=Replica,importance=low,affects=topics" doc:"Whether each row of a table stream is also sent as an event to its usual topic, after the rules, as JSON without a schema."`
 	MaxRowBytes   int                 `connect:"replica.max.row.bytes,default=15000000,min=1,max=60000000,group=Replica,importance=low" doc:"Size of a row above which its table fails. Keep it below what the topics accept, since a record that they refuse stops all tables."`
 }

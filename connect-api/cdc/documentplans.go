@@ -151,6 +151,8 @@ func (r *Replicator) refreshDocument(d *document) {
 		r.reloadDocument(d, "the documents are new, or their definition or one of their tables has changed")
 	case isRedefined || s.load.isQueued && !r.hasJobsForMembers(s):
 		r.restartLoad(s)
+	default:
+		r.refreshRanges(s)
 	}
 }
 

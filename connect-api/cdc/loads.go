@@ -9,8 +9,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc/internal/uniqueness"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
 )
 
 // A load is a consistent job for each source table of a stream. Its jobs have the SignalID NewTableSignal if the source
@@ -30,8 +30,8 @@ type Load struct {
 	Definition string `json:"definition,omitempty"` // its digest
 }
 
-// load is what a stream knows of its load.
-type load struct {
+// loadState is what a stream knows of its load. Of a load in ranges, the scheduler knows the rest.
+type loadState struct {
 	Load
 	isQueued   bool
 	isNeeded   bool // see askedLoadSignal
@@ -55,18 +55,24 @@ func (r *Replicator) SetLoadsWaiting(reason string) {
 	}
 }
 
-// cancelLoad removes the jobs of a stream.
+// cancelLoad ends the load of a stream, if it has one.
 func (r *Replicator) cancelLoad(s *tableStream) {
+	if r.ranges != nil {
+		r.ranges.Cancel(s.route.Topic)
+	}
 	if s.load.isQueued {
 		jobs := &r.driver.state.ConsistentJobs
 		*jobs = slices.DeleteFunc(*jobs, func(job Job) bool { return job.Load.Topic == s.route.Topic })
-		s.load = load{}
+		s.load = loadState{}
 	}
 }
 
 // queueLoad has a stream loaded from its start. A load that is queued already is joined with it.
 func (r *Replicator) queueLoad(s *tableStream, l Load, signalID string) {
 	old := s.load
+	if request, isLoading := r.rangeRequest(s); isLoading {
+		old.isQueued, old.Targets, old.Reason = true, request.Targets, request.Reason
+	}
 	if old.isQueued {
 		if len(l.Targets) == 0 || len(old.Targets) == 0 {
 			l.Targets = nil
@@ -81,7 +87,7 @@ func (r *Replicator) queueLoad(s *tableStream, l Load, signalID string) {
 	r.cancelLoad(s)
 
 	l = Load{Topic: s.route.Topic, Targets: l.Targets, Reason: fmt.Sprintf("%.200s", l.Reason)}
-	s.load = load{Load: l, isQueued: true, isNeeded: signalID == NewTableSignal, isRepeated: s.isSent}
+	s.load = loadState{Load: l, isQueued: true, isNeeded: signalID == NewTableSignal, isRepeated: s.isSent}
 	if old.isQueued {
 		s.load.isRepeated = old.isRepeated
 	}
@@ -100,6 +106,8 @@ func (r *Replicator) queueLoad(s *tableStream, l Load, signalID string) {
 func (r *Replicator) restartLoad(s *tableStream) {
 	if s.load.isQueued {
 		r.queueLoad(s, s.load.Load, askedLoadSignal)
+	} else if r.ranges != nil {
+		r.ranges.Restart(s.route.Topic)
 	}
 }
 
@@ -116,7 +124,13 @@ func (r *Replicator) hasJobsForMembers(s *tableStream) bool {
 
 // askForLoad queues a load, unless the stream has no rows to send now.
 func (r *Replicator) askForLoad(s *tableStream, targets []string, reason string) {
-	if !s.isDropped() && !s.isSilent && s.obstacle.cause == "" {
+	switch {
+	case s.isDropped() || s.isSilent || s.obstacle.cause != "":
+	case r.ranges != nil && !s.load.isQueued && (s.canBeRead() || s.document != nil):
+		s.load.isRepeated = s.load.isRepeated || r.loadsFor(s) == ""
+		r.ranges.Queue(s.route.Topic, s.name, load.Request{Targets: targets, Reason: fmt.Sprintf("%.200s", reason)})
+		r.board.isOutdated = true
+	default:
 		r.queueLoad(s, Load{Targets: targets, Reason: reason}, askedLoadSignal)
 	}
 }
@@ -131,7 +145,7 @@ func (r *Replicator) adoptJobs() {
 			return true
 		}
 
-		s.load = load{Load: job.Load, isQueued: true, isNeeded: job.SignalID == NewTableSignal, rows: s.load.rows + job.Rows}
+		s.load = loadState{Load: job.Load, isQueued: true, isNeeded: job.SignalID == NewTableSignal, rows: s.load.rows + job.Rows}
 		return false
 	})
 }
@@ -177,6 +191,9 @@ func (r *Replicator) failLoads(jobs Jobs, cause error, statement string) {
 func (r *Replicator) readLoads(ctx context.Context, snapshot Snapshot) error {
 	if err := r.prepareLoads(ctx, snapshot); err != nil {
 		return err
+	}
+	if r.ranges != nil {
+		return r.handOverLoads(ctx)
 	}
 
 	d := r.driver
@@ -226,9 +243,7 @@ type loadWriter struct {
 	stream *tableStream // that of the table, or of the documents whose root it is
 	source []byte       // the source block of its events; nil if none are sent
 	row    []byte       // reused
-
-	keys *uniqueness.Check // nil unless only a rule names the table's key
-	key  []byte            // reused
+	keys   *keyCheck
 }
 
 func (r *Replicator) newLoadWriter(p progress) *loadWriter {
@@ -260,7 +275,10 @@ func (w *loadWriter) enter(job *Job) error {
 	if s := w.streams[job.Load.Topic]; s != nil && s.document != nil {
 		w.stream = s
 	}
-	w.beginKeyCheck()
+	w.keys.close()
+	if w.keys = nil; w.stream.document == nil {
+		w.keys = newKeyCheck(t)
+	}
 	if w.driver.settings.SendsEvents {
 		w.source = w.driver.db.SnapshotSource(job.Table, "true")
 	}
@@ -315,7 +333,7 @@ func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row 
 	}
 
 	if w.row, err = p.AppendRow(w.row[:0], row.forRules()); err == nil {
-		err = cmp.Or(w.checkSize(&w.row), w.checkKey(row))
+		err = cmp.Or(w.checkSize(&w.row), w.keys.add(row))
 	}
 	if err == nil && w.source != nil {
 		err = w.addEventWithRow(w.table, event{operation: Read, source: connectapi.NewValue(t.source, w.source)}, row, w.row)
@@ -352,7 +370,7 @@ func (w *loadWriter) endChunk(ctx context.Context, c *plannedChunk) error {
 	job.UseOrder(c.job.Order)
 	job.After, job.Rows = c.Last, job.Rows+c.rows
 	if c.Last == nil {
-		if err := w.finishKeyCheck(); err != nil {
+		if err := w.keys.finish(); err != nil {
 			return errorOf(*c.job, err)
 		}
 		*jobs = (*jobs)[1:]
@@ -378,14 +396,14 @@ func (w *loadWriter) endLoad(s *tableStream) {
 		w.driver.status.log.Info("a table is loaded", "table", s.name.String(), "rows", l.rows, "reason", l.Reason)
 	}
 
-	s.load = load{rows: l.rows, expectedRows: l.rows}
+	s.load = loadState{rows: l.rows, expectedRows: l.rows}
 	if w.state.Barrier != 0 {
 		w.describeLater(s)
 	}
 }
 
 func (w *loadWriter) finish(ctx context.Context, readErr error) error {
-	if w.keys.Close(); readErr != nil {
+	if w.keys.close(); readErr != nil {
 		return readErr
 	}
 

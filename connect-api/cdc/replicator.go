@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -30,6 +31,7 @@ type Replicator struct {
 	state  *replicaState
 	store  *tableStore
 	out    *streamWriter
+	ranges *load.Scheduler // nil if tables are loaded in blocks
 
 	tables   map[int64]*sourceTable // by their serials
 	byName   map[TableID]*sourceTable
@@ -69,6 +71,10 @@ type replicaState struct {
 
 	Cascades  string `json:"cascades,omitzero"`  // those that are queued, as JSON
 	Documents string `json:"documents,omitzero"` // a storedDocument for each, as JSON
+
+	// These are from [load.Checkpoint].
+	Loads        string `json:"loads,omitzero"`
+	LoadsVersion int64  `json:"loads_version,omitzero"`
 
 	HasBegun bool `json:"begun,omitzero"` // tables that are found from now on are new
 	HasGap   bool `json:"gap,omitzero"`   // the position has moved without the table streams
@@ -118,6 +124,9 @@ func newReplicator(d *Driver) *Replicator {
 	if len(d.settings.documents) > 0 {
 		r.cascades.missedDocuments = r.documentsMissedBy
 	}
+	if d.options.ReadsRanges && d.settings.Loads == tablestream.InRanges && !d.settings.SendsEvents {
+		r.ranges = load.NewScheduler(d.status.log)
+	}
 	r.store, r.out = newTableStore(d), &streamWriter{Replicator: r}
 	return r
 }
@@ -144,12 +153,16 @@ func (r *Replicator) Known(id TableID, number uint32) (v Version, isKnown bool) 
 	if t == nil {
 		return v, false
 	}
+	return t.version(), true
+}
 
-	v = Version{ID: t.id(), Number: t.Number, Key: t.Key, Problem: t.Problem, Statement: t.Statement, Note: t.Note}
+// version returns the table's last version, without a Table.
+func (t *sourceTable) version() Version {
+	v := Version{ID: t.id(), Number: t.Number, Key: t.Key, Problem: t.Problem, Statement: t.Statement, Note: t.Note}
 	for _, c := range t.Columns {
 		v.Columns = append(v.Columns, ColumnVersion{ID: c.ID, Name: c.Name, IsBackfilled: c.IsBackfilled})
 	}
-	return v, true
+	return v
 }
 
 // Wants reports whether the changes of a table are sent. The source need not read the others, since a load follows.

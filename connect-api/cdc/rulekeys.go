@@ -23,48 +23,56 @@ func (e *repeatedKeyError) Error() string {
 		"and resume the table", strings.Join(e.columns, ", "), e.table)
 }
 
-// beginKeyCheck is called when the rows of another job come.
-func (w *loadWriter) beginKeyCheck() {
-	const hashesInMemory = 1 << 18
-	w.keys.Close()
-	if w.keys = nil; w.stream.document == nil && len(w.table.Key) == 0 && w.table.projection.HasKey() {
-		w.keys = uniqueness.New(hashesInMemory)
-	}
+// keyCheck checks the key of one table. A nil check accepts all rows.
+type keyCheck struct {
+	table *sourceTable
+	keys  *uniqueness.Check
+	key   []byte // reused
 }
 
-// checkKey is called for each row that is sent.
-func (w *loadWriter) checkKey(row *Row) (err error) {
-	if w.keys == nil {
+// newKeyCheck returns nil unless only a rule names the key of a table.
+func newKeyCheck(t *sourceTable) *keyCheck {
+	const hashesInMemory = 1 << 18
+	if len(t.Key) > 0 || !t.projection.HasKey() {
 		return nil
 	}
-	if w.key, err = w.table.projection.AppendKey(w.key[:0], row.forRules()); err != nil {
+	return &keyCheck{table: t, keys: uniqueness.New(hashesInMemory)}
+}
+
+// add is called for each row that is sent.
+func (c *keyCheck) add(row *Row) (err error) {
+	if c == nil {
+		return nil
+	}
+	if c.key, err = c.table.projection.AppendKey(c.key[:0], row.forRules()); err != nil {
 		return err
 	}
-	return w.explainKeyCheck(w.keys.Add(w.key))
+	return c.explain(c.keys.Add(c.key))
 }
 
-// finishKeyCheck is called after the last row of a job.
-func (w *loadWriter) finishKeyCheck() error {
-	if w.keys == nil {
+// finish is called after the last row.
+func (c *keyCheck) finish() error {
+	if c == nil {
 		return nil
 	}
-	return w.explainKeyCheck(w.keys.Finish())
+	return c.explain(c.keys.Finish())
 }
 
-func (w *loadWriter) explainKeyCheck(err error) error {
+func (c *keyCheck) close() {
+	if c != nil {
+		c.keys.Close()
+	}
+}
+
+func (c *keyCheck) explain(err error) error {
 	if !errors.Is(err, uniqueness.ErrRepeated) {
 		return err
 	}
-
-	repeated := &repeatedKeyError{table: w.table.Name.String()}
-	for _, i := range w.stream.definition.Key {
-		repeated.columns = append(repeated.columns, w.stream.definition.Columns[i].Name)
-	}
-	return repeated
+	return &repeatedKeyError{table: c.table.Name.String(), columns: c.table.projection.KeyNames()}
 }
 
 // pauseForRepeatedKey stops a stream until a user resumes it, or the task starts again.
-func (r *Replicator) pauseForRepeatedKey(s *tableStream, cause *repeatedKeyError) {
+func (r *Replicator) pauseForRepeatedKey(s *tableStream, cause error) {
 	s.failure = failure{obstacle: obstacle{state: connectapi.TablePaused, cause: cause.Error()}}
 	r.touchStream(s)
 	r.settle()

@@ -163,6 +163,21 @@ func (s *Status) Count(counter string, w Warning, details ...any) (hasLogged boo
 	return true
 }
 
+func (s *Status) copyCounters() map[string]float64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.counters)
+}
+
+// addCounters adds what another status has counted.
+func (s *Status) addCounters(counters map[string]float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, count := range counters {
+		s.counters[name] += count
+	}
+}
+
 // Warn logs the same warning at most once in ten minutes.
 func (s *Status) Warn(w Warning, details ...any) {
 	s.mu.Lock()

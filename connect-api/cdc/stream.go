@@ -40,6 +40,9 @@ func (d *Driver) follow(ctx context.Context, s Stream) error {
 			if err := r.awaitEnd(ctx, s); err != nil {
 				return err
 			}
+			if err := r.stepRanges(ctx, s); err != nil {
+				return err
+			}
 			if err := r.runErrands(ctx, s); err != nil {
 				return err
 			}
@@ -69,6 +72,7 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 	if replicator != nil {
 		replicator.barriers.isReached = nil // so does an end
 		replicator.errands.forgetEnds()
+		replicator.forgetMismatchEnds()
 		defer replicator.leaveDocuments()
 		if err := replicator.surveyDocuments(ctx, false); err != nil {
 			return err
@@ -119,7 +123,7 @@ func (d *Driver) readNext(ctx context.Context, s Stream) error {
 	}
 	if r := d.Replicator(); r != nil {
 		defer r.endTransaction()
-		if r.errands.areFrequent() || r.documents.areBusy() {
+		if r.errands.areFrequent() || r.documents.areBusy() || r.ranges != nil && r.ranges.IsBusy() {
 			patience = min(patience, flushInterval)
 		}
 	}

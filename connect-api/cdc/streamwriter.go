@@ -84,6 +84,9 @@ func (w *streamWriter) enterLog(place Place) bool {
 
 	isOther := w.state.Log != ""
 	w.state.Era, w.state.Log = w.state.Era+1, place.Log
+	if w.ranges != nil {
+		w.ranges.RefreshAll() // their readers compare their servers with a place in the log
+	}
 	return isOther
 }
 
@@ -153,6 +156,9 @@ func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []by
 
 	if s.document != nil && header.Kind != tablestream.Changes {
 		header.Position = w.aboveFloor(header.Position)
+	}
+	if header.Kind == tablestream.Describe && header.Ranges == nil {
+		header.LoadsFor = w.loadsFor(s)
 	}
 	if header.Millis == 0 {
 		header.Millis = w.commitMillis()
@@ -330,8 +336,12 @@ func (w *streamWriter) checkSize(row *[]byte) error {
 	}
 
 	*row = nil
+	return w.driver.settings.rowTooLarge(size)
+}
+
+func (s *Settings) rowTooLarge(size int) error {
 	return fmt.Errorf("a row has %d bytes, and replica.max.row.bytes is %d. Exclude its large column, or raise that limit "+
-		"together with the topic's max.message.bytes", size, w.driver.settings.MaxRowBytes)
+		"together with the topic's max.message.bytes", size, s.MaxRowBytes)
 }
 
 func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot uint64) {
@@ -343,6 +353,9 @@ func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot 
 	size := len(p.data)
 	p.data = tablestream.AppendChange(p.data, c)
 	w.pendingBytes += len(p.data) - size
+	if w.ranges != nil {
+		w.ranges.NoteChanges(s.route.Topic, len(p.data)-size)
+	}
 }
 
 // NeedsWholeRows reports whether the source should fetch the values that the log has left out of an update. It must do so

@@ -12,10 +12,14 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
 )
 
 const (
-	tableStoreVersion = 1
+	// A record has the later of these versions only if it is about loads in ranges.
+	tableStoreVersion, loadsStoreVersion = 1, 2
+
+	storedLoadsPerRecord = 500
 
 	// storedColumnsPerRecord keeps a record well below Kafka's limit of 1 MB, unless it has a single table.
 	storedColumnsPerRecord = 500
@@ -34,6 +38,9 @@ type tableStore struct {
 	length int // of the chain
 
 	changed map[int64]*sourceTable // since the last record, by their serials; nil for one that is removed
+
+	loads        map[string]load.Request // those in ranges, by topic
+	changedLoads map[string]bool
 }
 
 // storedTables is the value of a record.
@@ -41,12 +48,16 @@ type storedTables struct {
 	Version int            `json:"version"`
 	Tables  []*sourceTable `json:"tables,omitempty"`
 	Removed []int64        `json:"removed,omitempty"`
+
+	Loads map[string]*load.Request `json:"loads,omitempty"` // by topic; null for a table that has no load any more
 }
 
 func newTableStore(d *Driver) *tableStore {
 	return &tableStore{
-		driver:  d,
-		changed: map[int64]*sourceTable{},
+		driver:       d,
+		changed:      map[int64]*sourceTable{},
+		loads:        map[string]load.Request{},
+		changedLoads: map[string]bool{},
 		route: &connectapi.Route{
 			Topic:       d.settings.Prefix + replicaStateSuffix,
 			Key:         connectapi.BytesSchema,
@@ -60,13 +71,50 @@ func newTableStore(d *Driver) *tableStore {
 func (s *tableStore) note(t *sourceTable)        { s.changed[t.Serial] = t }
 func (s *tableStore) noteRemoved(t *sourceTable) { s.changed[t.Serial] = nil }
 
-// write adds records for the tables that have changed, and moves the offset after them.
+// noteLoad sets the loads in ranges that a table has. The request is nil if it has none.
+func (s *tableStore) noteLoad(topic string, request *load.Request) {
+	old, wasQueued := s.loads[topic]
+	switch {
+	case request == nil && wasQueued:
+		delete(s.loads, topic)
+	case request != nil && (!wasQueued || old.Reason != request.Reason || !slices.Equal(old.Targets, request.Targets)):
+		s.loads[topic] = *request
+	default:
+		return
+	}
+	s.changedLoads[topic] = true
+}
+
+// write adds records for the tables and the loads that have changed, and moves the offset after them.
 func (s *tableStore) write(all map[int64]*sourceTable) {
-	if len(s.changed) == 0 {
+	if len(s.changed) == 0 && len(s.changedLoads) == 0 {
 		return
 	}
 	if s.length > len(all)+maxExtraRecords {
 		s.changed, s.length, s.driver.state.Replica.Tables = maps.Clone(all), 0, ""
+		for topic := range s.loads {
+			s.changedLoads[topic] = true
+		}
+	}
+
+	s.writeTables()
+	for topics := range slices.Chunk(slices.Sorted(maps.Keys(s.changedLoads)), storedLoadsPerRecord) {
+		next := storedTables{Loads: map[string]*load.Request{}}
+		for _, topic := range topics {
+			if request, isQueued := s.loads[topic]; isQueued {
+				next.Loads[topic] = &request
+			} else {
+				next.Loads[topic] = nil
+			}
+		}
+		s.add(next)
+	}
+	clear(s.changedLoads)
+}
+
+func (s *tableStore) writeTables() {
+	if len(s.changed) == 0 {
+		return
 	}
 
 	var next storedTables
@@ -89,7 +137,9 @@ func (s *tableStore) write(all map[int64]*sourceTable) {
 }
 
 func (s *tableStore) add(stored storedTables) {
-	stored.Version = tableStoreVersion
+	if stored.Version = tableStoreVersion; stored.Loads != nil {
+		stored.Version = loadsStoreVersion
+	}
 	value, _ := json.Marshal(stored) // strings, numbers and schemas always can be
 
 	last, id := &s.driver.state.Replica.Tables, rand.Text()[:16]
@@ -134,7 +184,7 @@ func (s *tableStore) read(ctx context.Context) (map[int64]*sourceTable, error) {
 			return nil
 		}
 		delete(chain, id) // a producer may have written it twice
-		return applyStored(tables, value.Encoded())
+		return applyStored(tables, s.loads, value.Encoded())
 	})
 	if err != nil {
 		return nil, err
@@ -146,12 +196,12 @@ func (s *tableStore) read(ctx context.Context) (map[int64]*sourceTable, error) {
 	return tables, nil
 }
 
-func applyStored(tables map[int64]*sourceTable, value []byte) error {
+func applyStored(tables map[int64]*sourceTable, loads map[string]load.Request, value []byte) error {
 	var stored storedTables
 	if err := json.Unmarshal(value, &stored); err != nil {
 		return err
 	}
-	if stored.Version > tableStoreVersion {
+	if stored.Version > loadsStoreVersion {
 		return errors.New("a newer version of Penstock has written it; upgrade this one")
 	}
 
@@ -163,6 +213,11 @@ func applyStored(tables map[int64]*sourceTable, value []byte) error {
 	}
 	for _, serial := range stored.Removed {
 		delete(tables, serial)
+	}
+	for topic, request := range stored.Loads {
+		if delete(loads, topic); request != nil {
+			loads[topic] = *request
+		}
 	}
 	return nil
 }
@@ -205,6 +260,9 @@ func (r *Replicator) open(ctx context.Context) error {
 		return err
 	}
 	r.adoptJobs()
+	if err := r.restoreRanges(); err != nil {
+		return err
+	}
 
 	for _, t := range r.liveTables() {
 		if !r.driver.settings.needs(t.Name) {

@@ -15,7 +15,7 @@ func TestStoredTablesAreReadWhole(t *testing.T) {
 	}
 
 	tables := map[int64]*sourceTable{1: {}}
-	if err := applyStored(tables, stored); err != nil || len(tables) != 1 {
+	if err := applyStored(tables, nil, stored); err != nil || len(tables) != 1 {
 		t.Fatalf("got the tables %v: %v", tables, err)
 	}
 
@@ -28,7 +28,7 @@ func TestStoredTablesAreReadWhole(t *testing.T) {
 }
 
 func TestStoredTablesOfLaterVersionAreRefused(t *testing.T) {
-	if err := applyStored(nil, []byte(`{"version": 2}`)); err == nil || !strings.Contains(err.Error(), "newer version") {
+	if err := applyStored(nil, nil, []byte(`{"version": 3}`)); err == nil || !strings.Contains(err.Error(), "newer version") {
 		t.Errorf("got %v", err)
 	}
 }

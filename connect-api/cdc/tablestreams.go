@@ -28,7 +28,8 @@ type tableStream struct {
 
 	obstacle obstacle // why no rows are sent; zero if there is none
 	failure  failure
-	load     load
+	load     loadState
+	mismatch mismatch
 
 	isSent    bool // sinks may know it
 	isInvalid bool // Invalid was sent, and no load has begun since
@@ -39,8 +40,9 @@ type tableStream struct {
 
 	pending pendingRows
 
-	watches    []*watch
-	ownBarrier int64 // the last that was sent for this table alone
+	watches     []*watch
+	ownBarrier  int64 // the last that was sent for this table alone
+	owesBarrier bool  // targets have ignored ownBarrier during their load
 }
 
 // obstacle is why a table is paused or has failed.
@@ -170,7 +172,7 @@ func (r *Replicator) move(t *sourceTable, from *tableStream) {
 	}
 
 	from.movedTo, to.isSent, t.FormerStream = to.route.Topic, true, from.name
-	t.IsStale = t.IsStale || from.load.isQueued
+	t.IsStale = t.IsStale || from.load.isQueued || r.loadsFor(from) != ""
 	for _, left := range r.tables {
 		if left.IsGone && left.Stream == from.name {
 			left.Stream = tablestream.Name{}
@@ -220,6 +222,8 @@ func (r *Replicator) refresh(s *tableStream) {
 		r.queueLoad(s, Load{Reason: "the table is new"}, NewTableSignal)
 	case isRedefined || s.hasOtherMembers || s.load.isQueued && !r.hasJobsForMembers(s):
 		r.restartLoad(s)
+	default:
+		r.refreshRanges(s)
 	}
 }
 

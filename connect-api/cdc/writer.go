@@ -137,6 +137,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	canResume := true
 	if r := w.replicator; r != nil {
 		r.settle()
+		r.storeRanges()
 		r.store.write(r.tables)
 		r.storeCascades()
 		canResume = r.storeDocuments()

@@ -7,6 +7,9 @@ type Cascade struct {
 	// Links has the foreign key whose rows have or had one of Values, and after it those that the changes may have spread through.
 	Links  []Link  `json:"links"`
 	Values []Tuple `json:"values,omitempty"`
+
+	// Loaded names the targets that have been loaded meanwhile. They may have any part of the changes already.
+	Loaded []string `json:"loaded,omitempty"`
 }
 
 // Link is a foreign key that changes rows.

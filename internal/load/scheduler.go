@@ -210,9 +210,36 @@ func (s *Scheduler) Refresh(topic string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if t := s.tables[topic]; t != nil && t.description != nil {
+	if t := s.tables[topic]; t != nil {
+		s.refresh(t)
+	}
+}
+
+// RefreshAll is like Refresh for all tables.
+func (s *Scheduler) RefreshAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, t := range s.tables {
+		s.refresh(t)
+	}
+}
+
+func (s *Scheduler) refresh(t *table) {
+	if t.description != nil {
 		t.description, s.undescribed = nil, append(s.undescribed, t)
 	}
+}
+
+// RequestOf returns for whom a table is loaded, and whether it has a load.
+func (s *Scheduler) RequestOf(topic string) (Request, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if t := s.tables[topic]; t != nil && len(t.loads) > 0 {
+		return t.request(), true
+	}
+	return Request{}, false
 }
 
 // Cancel ends the loads of a table.

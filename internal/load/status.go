@@ -52,7 +52,6 @@ type Status struct {
 	For    string // see connectapi.TableStatus.LoadsFor; empty if the table has no load
 	Reason string
 
-	IsEverywhere bool // one load has all targets that keep the table
 	Rows         int64
 	ExpectedRows int64
 	Loads        []Progress // of those that have begun, or have a problem
@@ -72,6 +71,15 @@ func (t *table) loadsFor() string {
 	return cmp.Or(strings.Join(t.request().Targets, ","), connectapi.AllTargets)
 }
 
+// IsLoadingEverywhere reports whether all targets that keep a table have a load of it.
+func (s *Scheduler) IsLoadingEverywhere(topic string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	t := s.tables[topic]
+	return t != nil && len(t.loads) > 0 && len(s.targetsAmong(t.request().Targets, t)) == len(s.targetsAmong(nil, t))
+}
+
 // Status returns the status of a table's loads.
 func (s *Scheduler) Status(topic string, now time.Time) (status Status) {
 	s.mu.Lock()
@@ -84,7 +92,6 @@ func (s *Scheduler) Status(topic string, now time.Time) (status Status) {
 
 	status.Reason, status.ExpectedRows = t.request().Reason, t.expectedRows
 	for _, l := range t.loads {
-		status.IsEverywhere = status.IsEverywhere || len(l.Targets) == 0 || len(l.Targets) == len(s.targetsAmong(nil, t))
 		if p := s.progressOf(l, now); l.isTried || l.Planned > 0 || p.Cause != "" {
 			status.Loads, status.Rows = append(status.Loads, p), max(status.Rows, p.Rows)
 		}

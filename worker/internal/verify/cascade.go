@@ -25,7 +25,7 @@ const (
 
 // RepairCascade repairs a cascade that a session with the source has taken, and tells the session its outcome.
 func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c *tablescan.Cascade) error {
-	r := &cascadeRepair{pipeline: p, links: c.Links, followed: map[linkValue]bool{}, repaired: map[string]bool{}}
+	r := &cascadeRepair{pipeline: p, links: c.Links, loaded: c.Loaded, followed: map[linkValue]bool{}, repaired: map[string]bool{}}
 	if err := r.follow(ctx, 0, c.Values, 0); err != nil {
 		r.outcome.Failure = err.Error()
 	}
@@ -44,6 +44,7 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 type cascadeRepair struct {
 	pipeline Pipeline
 	links    []tablescan.Link
+	loaded   []string // see tablescan.Cascade
 	outcome  tablescan.Outcome
 
 	followed map[linkValue]bool
@@ -71,10 +72,7 @@ func (r *cascadeRepair) follow(ctx context.Context, index int, values []tablesca
 	case level >= maxCascadeLevels || len(r.followed) >= 4*maxCascadeRows:
 		err = errTooManyRows
 	case l.Topic != "":
-		err = r.inSomeTarget(ctx, l.Topic, func(t *Table) (err error) {
-			changed, err = r.compare(ctx, t, l, values)
-			return err
-		})
+		err = r.inSomeTarget(ctx, l.Topic, func(t *Table) error { return r.compare(ctx, t, l, values, &changed) })
 	}
 	if errors.Is(err, errTooManyRows) {
 		return r.repairWhole(ctx, r.topicsFrom(index)...)
@@ -124,30 +122,40 @@ func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
 }
 
 // inSomeTarget calls use with a table in one target after another, until that succeeds. All targets follow the same stream, so any
-// one tells what they lack. It returns nil, and notes that, if none has current rows.
+// one tells what they lack. But a target that has been loaded meanwhile only tells what it lacks itself, so those come last, and
+// use is then called for each. It returns nil, and notes that, if none has current rows.
 func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, use func(*Table) error) (failure error) {
 	flow, _ := r.pipeline.Observe()
-	isKept := false
+	var names, loaded []string
 	for _, target := range flow.Targets {
-		if source, isListed := flow.Source.Tables[topic]; isListed && !flow.Keeps(target, source) {
-			continue
+		switch source, isListed := flow.Source.Tables[topic]; {
+		case isListed && !flow.Keeps(target, source):
+		case slices.Contains(r.loaded, target.Name):
+			loaded = append(loaded, target.Name)
+		default:
+			names = append(names, target.Name)
 		}
-		isKept = true
+	}
+	names = append(names, loaded...)
 
-		t, err := Open(ctx, r.pipeline, topic, target.Name)
+	hasSucceeded := false
+	for _, name := range names {
+		t, err := Open(ctx, r.pipeline, topic, name)
 		if err == nil {
 			err = use(t)
 			t.Close()
 		}
 		switch {
+		case err == nil && slices.Contains(r.loaded, name):
+			hasSucceeded = true
 		case err == nil, errors.Is(err, errTooManyRows), ctx.Err() != nil:
 			return err
 		case failure == nil && !errors.Is(err, tablescan.ErrUnsupported) && !errors.Is(err, host.ErrCannotScan):
-			failure = fmt.Errorf("with target %s: %w", target.Name, err)
+			failure = fmt.Errorf("with target %s: %w", name, err)
 		}
 	}
 
-	if failure == nil && isKept && !slices.Contains(r.outcome.Missed, topic) {
+	if failure == nil && len(names) > 0 && !hasSucceeded && !slices.Contains(r.outcome.Missed, topic) {
 		r.outcome.Missed = append(r.outcome.Missed, topic)
 	}
 	return failure
@@ -174,23 +182,23 @@ type linkedRow struct {
 
 var errTooManyRows = errors.New("the cascade has too many rows")
 
-// compare finds the rows of a link that differ.
-func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link, values []tablescan.Tuple) (c changedRows, _ error) {
+// compare adds the rows of a link that differ to c.
+func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link, values []tablescan.Tuple, c *changedRows) error {
 	if err := t.AwaitBarrier(ctx); err != nil { // a row of the parent may still be in the topic
-		return c, err
+		return err
 	}
 	match, seed := matchFor(l, values), maphash.MakeSeed()
 	t.Target.AvoidsLookups = match.IgnoresCase
 	target, err := r.readLinked(ctx, t, t.Target, l, match, seed)
 	if err != nil {
-		return c, inTarget(err)
+		return inTarget(err)
 	}
 	source, err := r.readLinked(ctx, t, t.Source, l, match, seed)
 	if err != nil {
-		return c, inSource(err)
+		return inSource(err)
 	}
 
-	for range l.Next {
+	for len(c.values) < len(l.Next) {
 		c.values = append(c.values, map[tablescan.Tuple]bool{})
 	}
 	all := maps.Clone(target)
@@ -209,7 +217,9 @@ func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link,
 			}
 		}
 	}
-	return c, nil
+	slices.Sort(c.keys)
+	c.keys = slices.Compact(c.keys)
+	return nil
 }
 
 // matchFor returns the match for the rows that refer to some values. Ignoring case costs a scan of the target's table. That is

@@ -44,6 +44,19 @@ func (l *LeftOut) Clear() {
 	}
 }
 
+// Add adds the keys that another tracker has found.
+func (l *LeftOut) Add(found LeftOutKeys) {
+	for _, key := range found.Keys {
+		l.note(true, func() string { return key })
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if found.HasMore && !l.now.HasMore {
+		l.set(LeftOutKeys{Keys: l.now.Keys, HasMore: true})
+	}
+}
+
 // note records how the size of a document has turned out. It calls keyOf only if that matters.
 func (l *LeftOut) note(isTooLarge bool, keyOf func() string) {
 	l.mu.Lock()

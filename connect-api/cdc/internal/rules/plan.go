@@ -155,7 +155,8 @@ func (p *Projection) indexOf(name string) int {
 	return slices.IndexFunc(p.outputs, func(o output) bool { return o.Name == name })
 }
 
-func (p *Projection) keyNames() (names []string) {
+// KeyNames returns the names of the columns in the key.
+func (p *Projection) KeyNames() (names []string) {
 	for _, i := range p.key {
 		names = append(names, p.outputs[i].Name)
 	}
@@ -164,14 +165,14 @@ func (p *Projection) keyNames() (names []string) {
 
 // merge aligns the columns of all projections by name, and adds the shard column.
 func (p *Plan) merge(name tablestream.Name, tables []*Table) {
-	keyNames := p.Projections[0].keyNames()
+	keyNames := p.Projections[0].KeyNames()
 	columns := []tablestream.Column{{ID: shardColumn, Name: shardColumn, Schema: tablestream.Schema{Schema: connectapi.StringSchema}}}
 	indexes := map[string]int{shardColumn: 0}
 
 	for i, projection := range p.Projections {
 		t := tables[i]
 		p.identity = append(p.identity, t.Name, t.Reshapes)
-		if own := projection.keyNames(); !slices.Equal(own, keyNames) {
+		if own := projection.KeyNames(); !slices.Equal(own, keyNames) {
 			p.note(fmt.Errorf("the tables %s and %s can't be merged, since they have the keys %q and %q. Give them the same key",
 				tables[0].Name, t.Name, keyNames, own))
 		}

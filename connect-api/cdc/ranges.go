@@ -1,0 +1,92 @@
+package cdc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+)
+
+// A source that can load tables in ranges, beside its stream, sets [Options.ReadsRanges], declares
+// [connectapi.Capabilities.LoadsRanges], and returns [Settings.NewSession] from its OpenScanner. If its task is not the driver
+// itself, it also passes on [Driver.Ack]. Its snapshots then only define tables, and their Plan is never called.
+
+// OpenRanges opens a session, which stops its work when ctx ends. The session may run in any process, so it has no task. What it
+// reports to the status reaches that of the task.
+type OpenRanges func(ctx context.Context, status *Status) (RangeSession, error)
+
+// RangeSession reads ranges of tables over a connection of its own. After an error it is closed without further use.
+//
+// Its errors mean this:
+//
+//	tablescan.ErrChanged  a table is gone, or does not have the definition that the stream has
+//	*WaitError            it would have to wait for a lock or a transaction. It should not do so for more than a few seconds
+//	*RangeError           the table can't be read, with details
+//
+// After any other error the range is read again if Classify says Transient or Unclear. Outdated counts as ErrChanged, and Fatal
+// fails the table.
+type RangeSession interface {
+	// Open returns the scan of a table. It proves that the server shows all transactions up to the table's Place.
+	Open(ctx context.Context, t RangeTable) (RangeScan, error)
+
+	// Begin begins the transaction for one range. The transaction keeps the table from being altered, and Begin checks that it still
+	// has the definition of the scan. It returns a place at or after all transactions that the reads will see, and after each
+	// change of the definition so far. The stream must be able to reach that place without further writes to the database.
+	Begin(ctx context.Context, s RangeScan) (Place, error)
+
+	// BeginExact is like Begin for tables without a key. The reads see exactly the transactions before the place that it returns.
+	BeginExact(ctx context.Context, scans []RangeScan) (Place, error)
+
+	// End ends the transaction.
+	End() error
+
+	Classify(err error) Failure
+	Close()
+}
+
+// RangeTable describes a source table as the stream has it.
+type RangeTable struct {
+	Version                 // without a Table. Of its columns, the IDs and the names are set
+	Place   Place           // of the stream, when the table was described
+	Details json.RawMessage // from [RangeStream.DescribeRanges], or nil
+}
+
+// RangeScan reads a table in a [RangeSession].
+type RangeScan struct {
+	// Scan is ordered by the Key of the table's version, so that a row which keeps that key stays in its range. NextBound is called
+	// outside a transaction, and Read within one. Read must release the table when its ctx ends, even while emit is waiting. The
+	// scan may be a [LockWatcher].
+	Scan Scan
+
+	Order         string // describes the columns that bounds refer to
+	Rows          int    // should make about ChunkBytes. No range is given more
+	HasIntegerKey bool   // see [TablePlan]
+}
+
+// RangeError is the error of a table that can't be read.
+type RangeError struct {
+	Err       error
+	Statement string // that a user can run to fix it, such as a GRANT; may be empty
+	Detail    []byte // for [RangeStream.NoteRangeError]; may be nil
+}
+
+func (e *RangeError) Error() string { return e.Err.Error() }
+func (e *RangeError) Unwrap() error { return e.Err }
+
+// RangeStream is a [Stream] that has more to do with loads in ranges than the driver does by default.
+type RangeStream interface {
+	// DescribeRanges returns what a [RangeSession] needs to know about a table besides its version. It must have no secrets.
+	DescribeRanges(id TableID, number uint32) (json.RawMessage, error)
+
+	// HasPassed reports whether the stream has passed a place in its own log. It must not wait. By default the place is compared
+	// with that of the [Placer].
+	HasPassed(p Place) bool
+
+	// NoteRangeError gets the Detail of a [RangeError]. It reports whether it has dealt with the error, as by giving the table
+	// another definition. Otherwise the table fails.
+	NoteRangeError(detail []byte) (isHandled bool)
+}
+
+// LoadsRanges reports whether tables are loaded in ranges. A snapshot then needs no readers, and need not be exact.
+func (r *Replicator) LoadsRanges() bool { return r.ranges != nil }
+
+var errOtherLog = errors.New("a reader has connected to another server than the one whose changes are streamed")
