@@ -18,6 +18,7 @@ var capabilities = &connectapi.Capabilities{
 	AppendsOnly: "iceberg.tables.write-mode=append or connector.class=*IcebergSinkConnector and " +
 		"iceberg.tables.write-mode= and iceberg.tables.upsert-mode-enabled!=true and iceberg.tables.cdc-field=",
 	StoresOffsets: connectapi.Always,
+	LoadsRanges:   true,
 
 	Advice: []connectapi.Advice{
 		{

@@ -45,7 +45,7 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 }
 
 func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
-	if os.Getenv("GOGC") == "" { // as for a task, since the process only scans
+	if os.Getenv("GOGC") == "" { // as for a task, since the process only scans and loads
 		debug.SetGCPercent(40)
 	}
 
@@ -58,5 +58,5 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 	options := replicas.Options{Namespace: s.Namespace, LowersNames: s.LowersNames, OnClose: func() {}}
-	return replica.NewScanner(s.ReplicaConfig, replicas.New(catalog, options)), nil
+	return replica.NewSession(s.ReplicaConfig, replicas.New(catalog, options)), nil
 }

@@ -38,6 +38,7 @@ var Sink = connectapi.Sink[Config]{
 		_, sinkTask, err := open(ctx, cfg, host, time.Now)
 		return sinkTask, err
 	},
+	OpenScanner: openSession,
 }
 
 var capabilities = &connectapi.Capabilities{
@@ -51,6 +52,7 @@ var capabilities = &connectapi.Capabilities{
 
 	AppendsOnly:   connectapi.Always,
 	StoresOffsets: "replica.enabled=true",
+	LoadsRanges:   true,
 }
 
 // setup is what a task makes of a configuration before it writes anything.

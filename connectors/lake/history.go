@@ -32,3 +32,13 @@ func openHistory(ctx context.Context, cfg Config, host connectapi.SinkContext) (
 	cfg.Mode = replica.History
 	return replica.Open(ctx, host, cfg.Config, history.New(folder, Version))
 }
+
+// openSession returns a session in which the worker writes the ranges of loads.
+func openSession(_ context.Context, cfg Config) (connectapi.Scanner, error) {
+	folder, err := historyFolder(cfg)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Mode = replica.History
+	return replica.NewSession(cfg.Config, history.New(folder, Version)), nil
+}

@@ -37,7 +37,8 @@ func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
 	expiry := now.Add(-max(retention, logtables.MinOrphanAge))
 	err = objects.RemoveFiles(ctx, l.folder, "", func(e objects.Entry) bool {
 		isOurs := strings.HasSuffix(e.Name, dataSuffix) || strings.HasPrefix(e.Name, vectorPrefix) || e.IsUnfinished()
-		return isOurs && !isNeeded[e.Name] && e.Modified.Before(expiry)
+		isAwaited := v.IsLoading() && strings.HasSuffix(e.Name, loadSuffix)
+		return isOurs && !isNeeded[e.Name] && !isAwaited && e.Modified.Before(expiry)
 	})
 	if err != nil || strings.EqualFold(l.metadata.Configuration["delta.enableExpiredLogCleanup"], "false") {
 		return err

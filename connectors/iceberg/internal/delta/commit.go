@@ -25,13 +25,17 @@ import (
 // dataSuffix ends the names of the sink's data files, which need no escapes in a URI.
 const dataSuffix = ".penstock.zstd.parquet"
 
+// loadSuffix ends the names of the files that the writers of a load have written.
+const loadSuffix = ".load" + dataSuffix
+
 // NewFile returns a name that sorts behind those of earlier files.
 func (*tableLog) NewFile(c *logtables.Contents, _ time.Time, _ *logtables.File) logtables.FilePlan {
-	columns := c.Columns
+	columns, name := c.Columns, "part-"+uuid.Must(uuid.NewV7()).String()
 	return logtables.FilePlan{
-		Path:    "part-" + uuid.Must(uuid.NewV7()).String() + dataSuffix,
-		Columns: columns,
-		Stats:   func(footer *parquetmetadata.FileMetaData) string { return statsOf(columns, footer) },
+		Path:     name + dataSuffix,
+		LoadPath: name + loadSuffix,
+		Columns:  columns,
+		Stats:    func(footer *parquetmetadata.FileMetaData) string { return statsOf(columns, footer) },
 	}
 }
 

@@ -210,7 +210,7 @@ func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
 			return isInstant && instant < cleaned || isLeftOver(e) // I3
 		}),
 		objects.RemoveFiles(ctx, l.folder, pendingFolder, func(e objects.Entry) bool {
-			return isOrphan(e) && v.StagedFiles()[path.Join(pendingFolder, e.Name)] == nil
+			return isOrphan(e) && !v.IsLoading() // which it is while it has staged files
 		}),
 		objects.RemoveFiles(ctx, l.log, "", isLeftOver),
 	)

@@ -140,7 +140,7 @@ func (r *Replicas) run(ctx context.Context, s *replica.Step, change func(*logtab
 		}
 
 		e.Replica = cmp.Or(e.Replica, &logtables.Replica{})
-		e.Replica.Revision, e.Replica.State = s.State.Revision, s.State.Data
+		e.Replica.Revision, e.Replica.State, e.Replica.AwaitsRanges = s.State.Revision, s.State.Data, s.AwaitsRanges
 		return change(e)
 	})
 	return needingLoad(err)
@@ -178,7 +178,8 @@ func (r *Replicas) create(ctx context.Context, s *replica.Step, fill func(*logta
 			return replica.ErrConflict
 		}
 
-		e.Contents, e.Replica = newContents(s.Table), &logtables.Replica{Revision: s.State.Revision, State: s.State.Data}
+		e.Contents = newContents(s.Table)
+		e.Replica = &logtables.Replica{Revision: s.State.Revision, State: s.State.Data, AwaitsRanges: s.AwaitsRanges}
 		if err := e.CheckNames(e.Columns); err != nil {
 			return table.Reject(err)
 		}

@@ -61,7 +61,7 @@ type Options struct {
 
 // Sink returns a connector. It completes the info.
 func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) connectapi.Sink[C] {
-	info.Version, info.Metrics = "1.0.0", table.TargetMetrics()
+	info.Version, info.Metrics, info.Capabilities.LoadsRanges = "1.0.0", table.TargetMetrics(), true
 	for _, m := range replica.Metrics() {
 		if !slices.ContainsFunc(info.Metrics, func(other connectapi.Metric) bool { return other.Name == m.Name }) {
 			info.Metrics = append(info.Metrics, m)
@@ -97,7 +97,7 @@ func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) conne
 			if err != nil {
 				return nil, err
 			}
-			return replica.NewScanner(o.ReplicaConfig, &Replicas{Warehouse: w}), nil
+			return replica.NewSession(o.ReplicaConfig, &Replicas{Warehouse: w}), nil
 		},
 	}
 }

@@ -2,6 +2,7 @@ package logtables
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -21,9 +22,10 @@ const maxFileBytes = 64 << 20
 
 // FileWriter adds rows to contents, in new files. It must be closed.
 type FileWriter struct {
-	edit     *Edit
-	contents *Contents
-	replaces *File // if set, all rows go into one file
+	edit      *Edit
+	contents  *Contents
+	replaces  *File // if set, all rows go into one file
+	isForLoad bool
 
 	upload   objects.Upload // nil between files
 	plan     FilePlan
@@ -65,13 +67,17 @@ func (w *FileWriter) Add(ctx context.Context, row rows.Row) error {
 
 func (w *FileWriter) beginFile() error {
 	w.plan = w.edit.table.NewFile(w.contents, w.edit.Time, w.replaces)
+	w.key, w.keyRange = w.contents.KeyIndexes(), keyRange{}
+	if w.isForLoad {
+		w.plan.Path, w.plan.Columns, w.key = cmp.Or(w.plan.LoadPath, w.plan.Path), w.contents.Columns, nil
+	}
+
 	upload, err := w.edit.table.folder.Create(w.plan.Path)
 	if err != nil {
 		return err
 	}
 
 	w.upload, w.counter, w.rowBytes = upload, countingWriter{out: upload}, 0
-	w.key, w.keyRange = w.contents.KeyIndexes(), keyRange{}
 	w.buffered = bufio.NewWriterSize(&w.counter, 64<<10)
 	w.parquet, err = rows.NewWriter(w.buffered, w.plan.Columns.Layout(), compress.Codecs.Zstd)
 	return err

@@ -50,8 +50,9 @@ const MinOrphanAge = time.Hour
 
 // FilePlan describes a data file that is about to be written.
 type FilePlan struct {
-	Path    string
-	Columns Columns
+	Path     string
+	LoadPath string // for a writer of a load, if Log.Clean needs another path to spare the file
+	Columns  Columns
 
 	// Encode appends the file's row for one of the table. The fields of [Format.Origin] follow those of a row that is only
 	// copied. Nil: the file has the rows as they are.
@@ -85,6 +86,8 @@ type Replica struct {
 	Revision int64           `json:"revision"` // 0: the table is being dropped, and counts as none
 	State    json.RawMessage `json:"state,omitempty"`
 	Staged   *Contents       `json:"staged,omitempty"`
+
+	AwaitsRanges bool `json:"awaits_ranges,omitempty"` // see replica.Step
 }
 
 // Contents are the schema and the rows of a table, or of its staging table.

@@ -201,8 +201,12 @@ func (t *Table) read(ctx context.Context, f *File, layout *rows.Layout, visit fu
 			err = in.err
 		}
 	}
+	return readError(f, err)
+}
 
-	if err != nil && errors.Is(err, fs.ErrNotExist) {
+// readError explains why a file can't be read. It returns nil for nil.
+func readError(f *File, err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w, so the table needs a resync: %w", ErrFileLost, err)
 	}
 	if err != nil {

@@ -78,11 +78,12 @@ type commit struct {
 }
 
 // run commits a step to the branch of a table. plan is called again if a compaction has come between.
-func (t *Target) run(ctx context.Context, of *replica.Table, state replica.State, plan func(*commit) error) error {
-	return t.runAfter(ctx, of, state.Revision-1, state, plan)
+func (t *Target) run(ctx context.Context, of *replica.Table, s *replica.Step, plan func(*commit) error) error {
+	return t.runAfter(ctx, of, s.State.Revision-1, s, plan)
 }
 
-func (t *Target) runAfter(ctx context.Context, of *replica.Table, revision int64, state replica.State, plan func(*commit) error) error {
+func (t *Target) runAfter(ctx context.Context, of *replica.Table, revision int64, s *replica.Step, plan func(*commit) error) error {
+	state := s.State
 	loaded, err := t.load(ctx, of)
 	if err != nil {
 		return err
@@ -111,10 +112,13 @@ func (t *Target) runAfter(ctx context.Context, of *replica.Table, revision int64
 			after.Stamp = state.Revision
 		}
 		c.Properties, c.TableProperties = map[string]string{stampProperty: strconv.FormatInt(state.Revision, 10)}, after.properties()
+		if s.AwaitsRanges || version.Properties()[tables.LoadingProperty] == "true" {
+			c.TableProperties[tables.LoadingProperty] = strconv.FormatBool(s.AwaitsRanges)
+		}
 		return c.Change, nil
 	})
 
-	if err == nil && isMain {
+	if err == nil && isMain && !s.AwaitsRanges { // table maintenance would slow a load down
 		t.options.OnCommit(loaded.Name)
 	}
 	return explain(err)
@@ -144,5 +148,5 @@ func (c *commit) removeAll(ctx context.Context) error {
 
 // Truncate removes all files in one snapshot.
 func (t *Target) Truncate(ctx context.Context, s *replica.Step) error {
-	return t.run(ctx, s.Table, s.State, func(c *commit) error { return c.removeAll(ctx) })
+	return t.run(ctx, s.Table, s, func(c *commit) error { return c.removeAll(ctx) })
 }

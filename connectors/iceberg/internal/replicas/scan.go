@@ -78,7 +78,7 @@ func (c *commit) copyTable(ctx context.Context, from *tables.Table, s *replica.S
 // Sweep replaces the rows that it marks.
 func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	sweep := replicarows.Sweeper(s.Table, generation)
-	return t.run(ctx, s.Table, s.State, func(c *commit) (err error) {
+	return t.run(ctx, s.Table, s, func(c *commit) (err error) {
 		a, replaced := &adder{commit: c}, map[*tables.File][]uint32{}
 		if a.layout, err = layoutOf(c.table, s.Table); err != nil {
 			return err

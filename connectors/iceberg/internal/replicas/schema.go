@@ -73,12 +73,17 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 	if s.State.Revision != 1 {
 		return replica.ErrConflict
 	}
-	return explain(t.create(ctx, s.Table, stored{Revision: s.State.Revision, State: s.State.Data}, nil))
+
+	properties := stored{Revision: s.State.Revision, State: s.State.Data}.properties()
+	if s.AwaitsRanges {
+		properties[tables.LoadingProperty] = "true"
+	}
+	return explain(t.create(ctx, s.Table, properties, nil))
 }
 
 // create creates an empty table. It replaces one with the revision 0, which counts as none. A table that is renamed brings
 // its partition fields, which the settings for the new name replace only if they fit its columns.
-func (t *Target) create(ctx context.Context, of *replica.Table, state stored, renamed *tables.Table) error {
+func (t *Target) create(ctx context.Context, of *replica.Table, properties map[string]string, renamed *tables.Table) error {
 	name := of.Name.String()
 	switch left, err := t.catalog.Load(ctx, name, icebergtable.MainBranch); {
 	case errors.Is(err, tables.ErrNoSuchTable):
@@ -107,7 +112,6 @@ func (t *Target) create(ctx context.Context, of *replica.Table, state stored, re
 		return fmt.Errorf("%w. Correct iceberg.table.%s.partition-by or iceberg.tables.default-partition-by", err, name)
 	}
 
-	properties := state.properties()
 	maps.Copy(properties, t.options.Properties)
 	if err = t.catalog.CreateNew(ctx, name, schema, spec, properties); errors.Is(err, tables.ErrTableExists) {
 		return replica.ErrConflict
@@ -145,7 +149,7 @@ func checkPrepared(s *replica.Step, present *iceberg.Schema) error {
 
 // Stage empties the staging branch, and gives it the schema. Columns keep their ids where they can, so partitions and sort orders stay valid.
 func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
-	return t.run(ctx, s.Table, s.State, func(c *commit) error {
+	return t.run(ctx, s.Table, s, func(c *commit) error {
 		if err := checkPrepared(s, c.table.Table.Schema()); err != nil {
 			return err
 		}
@@ -165,7 +169,7 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 	staged := *s.Table
 	staged.IsStaged = true
-	return t.run(ctx, &staged, s.State, func(c *commit) error {
+	return t.run(ctx, &staged, s, func(c *commit) error {
 		if c.Publishes = true; c.table.Head() == nil {
 			return errNoStaging
 		}
@@ -220,7 +224,7 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	return t.run(ctx, s.Table, s.State, func(c *commit) error {
+	return t.run(ctx, s.Table, s, func(c *commit) error {
 		if err := checkPrepared(s, c.table.Schema()); err != nil {
 			return err
 		}
@@ -269,11 +273,11 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 	if before, _, err := storedIn(from); err != nil || before.Revision != s.State.Revision-1 {
 		return errors.Join(replica.ErrConflict, err)
 	}
-	if err := t.create(ctx, s.Table, stored{}, from); err != nil {
+	if err := t.create(ctx, s.Table, stored{}.properties(), from); err != nil {
 		return explain(err)
 	}
 
-	err = t.runAfter(ctx, s.Table, 0, s.State, func(c *commit) error { return c.copyTable(ctx, from, s) })
+	err = t.runAfter(ctx, s.Table, 0, s, func(c *commit) error { return c.copyTable(ctx, from, s) })
 	if err != nil {
 		return err
 	}

@@ -144,6 +144,12 @@ func (p *Pack) Add(converter *RowConverter, encoded []byte) error {
 	return err
 }
 
+// Size returns about how many bytes the rows take, with what it needs to sort them.
+func (p *Pack) Size() int {
+	const bytesPerRow = 56
+	return len(p.data) + bytesPerRow*len(p.ends)
+}
+
 // All returns the rows, which are valid until Reset.
 func (p *Pack) All() iter.Seq[Row] {
 	return func(yield func(Row) bool) {

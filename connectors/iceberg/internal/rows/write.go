@@ -63,6 +63,8 @@ type Writer struct {
 	leaves  []*leaf
 	arrays  arrays
 	bytes   int // of the rows in the leaves
+	drained int // of the rows before them
+	field   Row // see addUnusual
 
 	group      file.BufferedRowGroupWriter // nil before the first one
 	groupBytes int                         // of its rows
@@ -132,9 +134,12 @@ func (w *Writer) drain() (err error) {
 			return err
 		}
 	}
-	w.groupBytes, w.bytes = w.groupBytes+w.bytes, 0
+	w.groupBytes, w.drained, w.bytes = w.groupBytes+w.bytes, w.drained+w.bytes, 0
 	return nil
 }
+
+// RowBytes returns about how many bytes the rows so far have before compression.
+func (w *Writer) RowBytes() int { return w.drained + w.bytes }
 
 // Finish ends the file, and returns its footer.
 func (w *Writer) Finish() (*metadata.FileMetaData, error) {

@@ -50,8 +50,40 @@ func (t *Table) WriteProperties() iceberg.Properties {
 	return properties
 }
 
+// TargetFileSize returns the size that data files should have.
+func (t *Table) TargetFileSize() int64 {
+	const usual = 128 << 20
+	return int64(t.WriteProperties().GetInt(table.WriteTargetFileSizeBytesKey, usual))
+}
+
 // Write writes a file. It becomes part of the table with a commit.
 func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
+	w, err := t.NewFileWriter(f.Content, f.Partition, f.Layout)
+	if err != nil {
+		return nil, err
+	}
+
+	for row, err := range f.Rows {
+		if err == nil {
+			err = w.Rows.Add(row)
+		}
+		if err != nil {
+			return nil, w.out.end(err)
+		}
+	}
+	return w.Finish()
+}
+
+// FileWriter writes a Parquet file. It must be finished or discarded.
+type FileWriter struct {
+	Rows *rows.Writer
+
+	out  *output
+	args table.DataFileArgs
+}
+
+// NewFileWriter begins a file.
+func (t *Table) NewFileWriter(content iceberg.ManifestEntryContent, partition Partition, layout *rows.Layout) (_ *FileWriter, err error) {
 	properties := t.WriteProperties()
 	codecName := properties.Get(table.ParquetCompressionKey, table.ParquetCompressionDefault)
 	codec, isKnown := rows.Codecs[strings.ToLower(codecName)]
@@ -60,38 +92,49 @@ func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
 			t.Name, table.ParquetCompressionKey, codecName, ErrUnsupported)
 	}
 
-	args := table.DataFileArgs{
-		Schema:          f.Layout.Schema,
-		Spec:            *t.SpecByID(f.Partition.Spec),
+	w := &FileWriter{args: table.DataFileArgs{
+		Schema:          layout.Schema,
+		Spec:            *t.SpecByID(partition.Spec),
 		Format:          iceberg.ParquetFile,
 		FilePath:        t.locations.NewDataLocation(t.newFileName(".parquet")),
-		Content:         f.Content,
-		PartitionValues: f.Partition.Values,
+		Content:         content,
+		PartitionValues: partition.Values,
 		Properties:      properties,
 		FormatVersion:   t.Metadata().Version(),
-	}
-	switch f.Content {
+	}}
+	switch content {
 	case iceberg.EntryContentEqDeletes:
-		args.EqualityFieldIDs = f.Layout.IDs()
+		w.args.EqualityFieldIDs = layout.IDs()
 	case iceberg.EntryContentPosDeletes: // with whole paths as bounds, readers can skip the file for other data files
-		args.Properties = iceberg.Properties{table.DefaultWriteMetricsModeKey: "full"}
+		w.args.Properties = iceberg.Properties{table.DefaultWriteMetricsModeKey: "full"}
 	}
 
-	var err error
-	args.FileSize, err = t.create(args.FilePath, func(out io.Writer) error {
-		footer, err := rows.Write(out, f.Layout, codec, f.Rows)
-		if err != nil {
-			return err
-		}
-		args.Metadata = footer
-		omitPartialBounds(args.Properties, args.Schema, footer)
-		return nil
-	})
-	if err != nil {
+	if w.out, err = t.begin(w.args.FilePath); err != nil {
 		return nil, err
 	}
-	return table.DataFileFromMetadata(args)
+	if w.Rows, err = rows.NewWriter(w.out, layout, codec); err != nil {
+		return nil, w.out.end(err)
+	}
+	return w, nil
 }
+
+// Size returns the bytes of the row groups that are complete.
+func (w *FileWriter) Size() int64 { return w.out.size }
+
+// Finish makes the file durable.
+func (w *FileWriter) Finish() (iceberg.DataFile, error) {
+	footer, err := w.Rows.Finish()
+	if err = w.out.end(err); err != nil {
+		return nil, err
+	}
+
+	w.args.Metadata, w.args.FileSize = footer, w.out.size
+	omitPartialBounds(w.args.Properties, w.args.Schema, footer)
+	return table.DataFileFromMetadata(w.args)
+}
+
+// Discard removes the file.
+func (w *FileWriter) Discard() { _ = w.out.end(context.Canceled) }
 
 // WriteOwnFile writes a file beside the table's metadata that no snapshot will have, and returns its path. It is removed
 // as an orphan when it is old.
@@ -108,32 +151,47 @@ func (t *Table) OpenOwnFile(path string) (io.ReadCloser, error) {
 
 // create writes a new file, and returns its size.
 func (t *Table) create(path string, write func(io.Writer) error) (size int64, err error) {
+	out, err := t.begin(path)
+	if err != nil {
+		return 0, err
+	}
+	err = out.end(write(out))
+	return out.size, err
+}
+
+// output is a new file.
+type output struct {
+	table    *Table
+	path     string
+	file     io.Closer
+	buffered *bufio.Writer
+	size     int64
+}
+
+func (t *Table) begin(path string) (*output, error) {
 	file, err := t.fs.Create(path)
 	if err != nil {
-		return 0, fmt.Errorf("creating %s: %w", path, err)
+		return nil, fmt.Errorf("creating %s: %w", path, err)
 	}
-
-	counter := &countingWriter{out: file}
-	buffered := bufio.NewWriterSize(counter, 64<<10)
-	if err = write(buffered); err == nil {
-		err = buffered.Flush()
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		t.Remove(path)
-		return 0, fmt.Errorf("writing %s: %w", path, err)
-	}
-	return counter.size, nil
+	return &output{table: t, path: path, file: file, buffered: bufio.NewWriterSize(file, 16<<10)}, nil
 }
 
-type countingWriter struct {
-	out  io.Writer
-	size int64
-}
-
-func (w *countingWriter) Write(b []byte) (int, error) {
-	n, err := w.out.Write(b)
-	w.size += int64(n)
+func (o *output) Write(b []byte) (int, error) {
+	n, err := o.buffered.Write(b)
+	o.size += int64(n)
 	return n, err
+}
+
+// end closes the file. It removes the file if that fails, or if writing it has ended with an error.
+func (o *output) end(err error) error {
+	if err == nil {
+		err = o.buffered.Flush()
+	}
+	if err = errors.Join(err, o.file.Close()); err != nil {
+		o.table.Remove(o.path)
+		return fmt.Errorf("writing %s: %w", o.path, err)
+	}
+	return nil
 }
 
 // Read calls visit for all rows of a file, also for deleted ones. See [rows.Read].

@@ -26,11 +26,12 @@ type Table struct {
 	Name   string
 	Branch string
 
-	schema    *iceberg.Schema        // nil: the table's current one
-	addedSpec *iceberg.PartitionSpec // see WithSpec
-	catalog   *Catalog
-	fs        iceio.WriteFileIO
-	locations table.LocationProvider
+	schema     *iceberg.Schema        // nil: the table's current one
+	addedSpec  *iceberg.PartitionSpec // see WithSpec
+	namePrefix string                 // see ForLoad
+	catalog    *Catalog
+	fs         iceio.WriteFileIO
+	locations  table.LocationProvider
 }
 
 func newTable(ctx context.Context, c *Catalog, loaded *table.Table, branch string) (_ *Table, err error) {
@@ -94,7 +95,7 @@ func (t *Table) FilePrefix() string {
 }
 
 func (t *Table) newFileName(extension string) string {
-	return t.FilePrefix() + uuid.NewString() + extension
+	return t.FilePrefix() + t.namePrefix + uuid.NewString() + extension
 }
 
 // Alter sets properties, and makes a schema the current one unless it is nil. It fails if the table's schema has changed.

@@ -8,13 +8,10 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 	"github.com/apache/iceberg-go"
-	"github.com/apache/iceberg-go/table"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
-
-const defaultTargetSize = 128 << 20
 
 // Compaction says what a compaction has done.
 type Compaction struct {
@@ -34,7 +31,7 @@ func Compact(ctx context.Context, t *tables.Table, maxBytes int64) (Compaction, 
 		start:      t,
 		contents:   contents,
 		tx:         t.Begin(),
-		targetSize: int64(t.WriteProperties().GetInt(table.WriteTargetFileSizeBytesKey, defaultTargetSize)),
+		targetSize: t.TargetFileSize(),
 	}
 	defer c.tx.End()
 

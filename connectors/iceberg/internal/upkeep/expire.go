@@ -69,7 +69,7 @@ func RemoveOrphans(ctx context.Context, t *tables.Table, minAge time.Duration) (
 	}
 
 	orphans := slices.DeleteFunc(plan.Files(), func(file string) bool {
-		return !strings.HasPrefix(path.Base(file), t.FilePrefix())
+		return !strings.HasPrefix(path.Base(file), t.FilePrefix()) || t.MayAwait(file)
 	})
 	t.Remove(orphans...)
 	return len(orphans), nil

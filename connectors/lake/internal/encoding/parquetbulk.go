@@ -55,5 +55,8 @@ func (p *BulkParquet) Add(rows [][]byte) error {
 	return e.Spill()
 }
 
+// Size returns about how many bytes the file would have if it ended now.
+func (p *BulkParquet) Size() int64 { return p.encoder.out.count + p.encoder.buffered }
+
 // Close completes the file.
 func (p *BulkParquet) Close() error { return p.encoder.Close(nil) }

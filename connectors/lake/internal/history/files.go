@@ -30,8 +30,10 @@ func statePath(folder string, name replica.Name) string {
 type storedState struct {
 	Revision int64           `json:"revision"`
 	State    json.RawMessage `json:"state"`
+	Loaded   []string        `json:"loaded,omitempty"` // the files in loadFolder that the step has committed
 }
 
+// readState returns the state of a table, and completes its step.
 func readState(folder string, name replica.Name) (replica.State, error) {
 	text, err := os.ReadFile(statePath(folder, name))
 	if errors.Is(err, os.ErrNotExist) {
@@ -45,13 +47,24 @@ func readState(folder string, name replica.Name) (replica.State, error) {
 	if err != nil {
 		return replica.State{}, fmt.Errorf("reading %s: %w", statePath(folder, name), err)
 	}
-	return replica.State{Revision: stored.Revision, Data: stored.State}, nil
+	return replica.State{Revision: stored.Revision, Data: stored.State}, moveLoaded(folder, stored)
 }
 
-func writeState(folder string, name replica.Name, s replica.State) error {
-	return publish(statePath(folder, name), func(out io.Writer) error {
-		return json.NewEncoder(out).Encode(storedState{s.Revision, s.Data})
-	})
+// writeState commits a step, with the files of a load if it has any.
+func writeState(folder string, step *replica.Step, loaded []string) error {
+	s := storedState{Revision: step.State.Revision, State: step.State.Data, Loaded: loaded}
+	err := publish(statePath(folder, step.Table.Name), func(out io.Writer) error { return json.NewEncoder(out).Encode(s) })
+	if err != nil {
+		return err
+	}
+	if err := moveLoaded(folder, s); err != nil {
+		return err
+	}
+
+	if !step.AwaitsRanges {
+		_ = os.RemoveAll(filepath.Join(folder, loadFolder)) // the next step tries again
+	}
+	return nil
 }
 
 // publish writes a file durably. Readers see all of it or nothing.

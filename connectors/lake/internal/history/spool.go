@@ -61,9 +61,14 @@ func (s *spool) Commit(_ context.Context, step *replica.Step) error {
 	return s.target.step(step.Table.Name, step, func(folder string) error { return s.publish(dataPath(folder, step.State.Revision)) })
 }
 
+// complete writes the rest of the file, and makes its contents durable.
+func (s *spool) complete() error {
+	return errors.Join(s.encoder.Close(), s.out.Flush(), s.file.Sync())
+}
+
 // publish completes the file, and gives it its name durably.
 func (s *spool) publish(path string) error {
-	if err := errors.Join(s.encoder.Close(), s.out.Flush(), s.file.Sync()); err != nil {
+	if err := s.complete(); err != nil {
 		return err
 	}
 	if err := os.Rename(s.file.Name(), path); err != nil {

@@ -86,7 +86,7 @@ func (t *Target) Create(_ context.Context, s *replica.Step) error {
 	if err := t.writeFile(unfinished, s, nil); err != nil {
 		return err
 	}
-	if err := writeState(unfinished, s.Table.Name, s.State); err != nil {
+	if err := writeState(unfinished, s, nil); err != nil {
 		return err
 	}
 	return moveFolder(unfinished, folder)
@@ -129,6 +129,11 @@ func (t *Target) Rename(_ context.Context, s *replica.Step) error {
 
 // step checks the revision of a table, runs a change in its folder, and stores the state for the table of the step.
 func (t *Target) step(name replica.Name, s *replica.Step, change func(folder string) error) error {
+	return t.stepWith(nil, name, s, change)
+}
+
+// stepWith is like step, and also commits some files of a load.
+func (t *Target) stepWith(loaded []string, name replica.Name, s *replica.Step, change func(folder string) error) error {
 	folder := t.folder(name)
 	unlock, err := lock(folder)
 	if errors.Is(err, os.ErrNotExist) {
@@ -151,7 +156,7 @@ func (t *Target) step(name replica.Name, s *replica.Step, change func(folder str
 	if err := change(folder); err != nil {
 		return err
 	}
-	return writeState(folder, s.Table.Name, s.State)
+	return writeState(folder, s, loaded)
 }
 
 var errOnlyHistory = errors.New("files of Parquet can only be added to")

@@ -1,0 +1,97 @@
+package logtables
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+)
+
+// NewLoadWriter returns a writer for files that [Edit.AddLoaded] takes in another process. They have only the table's columns.
+func (e *Edit) NewLoadWriter(c *Contents) *FileWriter {
+	return &FileWriter{edit: e, contents: c, isForLoad: true}
+}
+
+// AddEncoded writes encoded structs with the columns of a writer from [Edit.NewLoadWriter], see [rows.Writer.AddEncoded].
+func (w *FileWriter) AddEncoded(ctx context.Context, converter *rows.RowConverter, structs [][]byte) error {
+	if w.upload == nil {
+		if err := w.beginFile(); err != nil {
+			return fmt.Errorf("creating %s: %w", w.plan.Path, err)
+		}
+	}
+	if err := w.parquet.AddEncoded(converter, structs); err != nil {
+		return fmt.Errorf("writing %s: %w", w.plan.Path, err)
+	}
+
+	if w.rowBytes = w.parquet.RowBytes(); w.rowBytes >= maxFileBytes {
+		return w.Flush(ctx)
+	}
+	return nil
+}
+
+// IsSmall reports whether the present file is much smaller than it may be, if there is one.
+func (w *FileWriter) IsSmall() bool { return w.upload == nil || w.rowBytes < maxFileBytes*3/4 }
+
+// AddLoaded adds the rows of some files from [Edit.NewLoadWriter] to contents. With mayOverlap, they replace the rows that have
+// their keys. It reports whether it has copied the rows, so that the files are not needed after the commit.
+func (e *Edit) AddLoaded(ctx context.Context, c *Contents, files map[string]*File, mayOverlap bool) (isCopied bool, err error) {
+	switch {
+	case mayOverlap:
+		return true, e.upsertFiles(ctx, c, files)
+	case e.table.warehouse.Format.Origin != nil && c == &e.Contents: // the rows must name this commit; Swap does that for staged ones
+		return true, e.Copy(ctx, c, e.table, files, c.Columns)
+	}
+
+	for _, f := range inOrder(files) {
+		if err := e.table.checkFile(ctx, f); err != nil { // a VACUUM knows nothing of loads
+			return false, err
+		}
+		c.Files[f.Path] = f
+	}
+	return false, nil
+}
+
+// upsertFiles takes one file at a time, which bounds the memory.
+func (e *Edit) upsertFiles(ctx context.Context, c *Contents, files map[string]*File) error {
+	layout, keyIndexes := c.Columns.Layout(), c.KeyIndexes()
+	for _, f := range inOrder(files) {
+		var key rows.Row
+		changes := &Changes{}
+		err := e.table.read(ctx, f, layout, func(_ uint32, row rows.Row) error {
+			key = AppendKey(key[:0], row, keyIndexes)
+			changes.Upsert(key, row, nil)
+			return nil
+		})
+		if err == nil {
+			err = e.Apply(ctx, c, changes)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkFile returns an error if the store lacks a file.
+func (t *Table) checkFile(ctx context.Context, f *File) error {
+	file, err := t.folder.Open(ctx, f.Path)
+	if err == nil {
+		defer func() { _ = file.Close() }()
+		_, err = file.ReadAt(make([]byte, 1), 0)
+	}
+	return readError(f, err)
+}
+
+// RemoveFiles removes files that no version has. It leaves those to [Log.Clean] that it can't remove.
+func (t *Table) RemoveFiles(ctx context.Context, files map[string]*File) {
+	for path := range files {
+		if t.folder.Remove(ctx, path) != nil {
+			return
+		}
+	}
+}
+
+// IsLoading reports whether the writers of a load may have files that are yet to be committed. [Log.Clean] spares those.
+func (v *Version) IsLoading() bool {
+	return v.Replica != nil && (v.Replica.AwaitsRanges || v.Replica.Staged != nil)
+}

@@ -1,0 +1,314 @@
+package replicas
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+)
+
+const (
+	receiptFormat = 1
+
+	// A larger receipt goes into a file, and the one in the topic only names that.
+	maxReceiptBytes = 16 << 10
+
+	// maxUngroupedBytes bounds the rows of a partitioned table that a writer holds before it writes a file for each partition.
+	maxUngroupedBytes = 24 << 20
+
+	// maxFileRows keeps the positions in a file within 32 bits, however well its rows compress.
+	maxFileRows = 1 << 30
+)
+
+// receipt names the files of a writer. docs/formats/iceberg.md describes it.
+type receipt struct {
+	Format int    `json:"format"`
+	Path   string `json:"path,omitempty"` // of a file with the whole receipt
+
+	Table   string   `json:"table,omitempty"`   // its tables.Table.FilePrefix
+	Columns []int    `json:"columns,omitempty"` // their ids
+	Spec    int      `json:"spec,omitempty"`
+	Files   [][]byte `json:"files,omitempty"` // see tables.Table.Describe
+}
+
+// rangeWriter writes data files that span many ranges.
+type rangeWriter struct {
+	table     *tables.Table
+	cancel    context.CancelFunc // ends the uploads
+	layout    *rows.Layout
+	converter *rows.RowConverter
+	spec      iceberg.PartitionSpec
+	fileBytes int64 // the size at which a file ends
+
+	open     *tables.FileWriter // of a table without partitions; nil between files
+	openRows int
+	pack     rows.Pack // of a table with partitions
+
+	files       []iceberg.DataFile
+	isCommitted bool
+}
+
+// OpenRanges implements [replica.Loader]. Its writer needs no fence, since only the sink commits files.
+func (t *Target) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {
+	w, err := t.openWriter(ctx, l.Table)
+	if err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+func (t *Target) openWriter(ctx context.Context, of *replica.Table) (_ *rangeWriter, err error) {
+	filesCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer context.AfterFunc(ctx, cancel)()
+	defer func() {
+		if err != nil {
+			cancel()
+		}
+	}()
+
+	loaded, err := t.load(filesCtx, of)
+	if err != nil {
+		return nil, err
+	}
+	w := &rangeWriter{cancel: cancel, spec: loaded.BranchSpec(), fileBytes: loaded.TargetFileSize()}
+	w.table = loaded.WithSpec(&w.spec).ForLoad()
+	w.converter, _ = replicarows.ConverterOf(of.Columns, &replica.Batch{Columns: of.Columns})
+
+	switch {
+	case of.IsStaged && loaded.Head() == nil:
+		return nil, errNoStaging
+	case !tables.HasSources(w.spec, loaded.Schema()):
+		return nil, errLostPartitionColumn
+	}
+	w.layout, err = layoutOf(loaded, of)
+	return w, err
+}
+
+func (w *rangeWriter) Add(ctx context.Context, _ int64, b *replica.Batch) (err error) {
+	defer context.AfterFunc(ctx, w.cancel)()
+	if !w.spec.IsUnpartitioned() {
+		return explain(w.addUngrouped(b))
+	}
+
+	if w.open == nil {
+		if w.open, err = w.table.NewFileWriter(iceberg.EntryContentData, tables.Partition{Spec: w.spec.ID()}, w.layout); err != nil {
+			return explain(err)
+		}
+	}
+	if err := w.open.Rows.AddEncoded(w.converter, b.Rows); err != nil {
+		return explain(err)
+	}
+	if w.openRows += len(b.Rows); w.open.Size() < w.fileBytes && w.openRows < maxFileRows {
+		return nil
+	}
+	return explain(w.endFiles())
+}
+
+func (w *rangeWriter) addUngrouped(b *replica.Batch) error {
+	for _, encoded := range b.Rows {
+		if err := w.pack.Add(w.converter, encoded); err != nil {
+			return table.Reject(err)
+		}
+	}
+	if w.pack.Size() < maxUngroupedBytes {
+		return nil
+	}
+	return w.endFiles()
+}
+
+// endFiles makes all rows so far durable.
+func (w *rangeWriter) endFiles() error {
+	if open := w.open; open != nil {
+		w.open, w.openRows = nil, 0
+		file, err := open.Finish()
+		if err == nil {
+			w.files = append(w.files, file)
+		}
+		return err
+	}
+
+	tx := w.table.Begin()
+	files, err := tx.WriteRows(w.table, w.spec.ID(), iceberg.EntryContentData, w.layout, slices.Collect(w.pack.All()))
+	if err != nil {
+		tx.End()
+	}
+	w.files = append(w.files, files...)
+	w.pack.Reset()
+	return err
+}
+
+// EndRange wants more until the file is so large that compaction leaves it alone.
+func (w *rangeWriter) EndRange(context.Context, int64) (wantsMore bool, err error) {
+	if w.open != nil {
+		return len(w.files) == 0 && w.open.Size() < w.fileBytes*3/4, nil
+	}
+	return len(w.files) == 0 && w.pack.Size() < maxUngroupedBytes*3/4, nil
+}
+
+func (w *rangeWriter) Commit(ctx context.Context) ([]byte, error) {
+	defer context.AfterFunc(ctx, w.cancel)()
+	if err := w.endFiles(); err != nil || len(w.files) == 0 {
+		return nil, explain(err)
+	}
+
+	r := receipt{Format: receiptFormat, Table: w.table.FilePrefix(), Columns: w.layout.IDs(), Spec: w.spec.ID()}
+	for _, f := range w.files {
+		entry, err := w.table.Describe(f)
+		if err != nil {
+			return nil, fmt.Errorf("describing %s: %w", f.FilePath(), err)
+		}
+		r.Files = append(r.Files, entry)
+	}
+
+	text, err := json.Marshal(r)
+	if err == nil && len(text) > maxReceiptBytes {
+		text, err = w.storeReceipt(text)
+	}
+	w.isCommitted = err == nil
+	return text, explain(err)
+}
+
+// storeReceipt writes a receipt into a file, and returns one that names the file.
+func (w *rangeWriter) storeReceipt(text []byte) ([]byte, error) {
+	path, err := w.table.WriteOwnFile(".receipt", func(out io.Writer) error {
+		_, err := out.Write(text)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(receipt{Format: receiptFormat, Path: path})
+}
+
+func (w *rangeWriter) Close() {
+	if !w.isCommitted {
+		for _, f := range w.files {
+			w.table.Remove(f.FilePath())
+		}
+	}
+
+	w.cancel() // so that an upload is abandoned
+	if w.open != nil {
+		w.open.Discard()
+	}
+	w.open, w.files = nil, nil
+}
+
+// CommitRanges implements [replica.RangeCommitter].
+func (t *Target) CommitRanges(ctx context.Context, s *replica.Step, receipts [][]byte, mayOverlap bool) error {
+	return t.run(ctx, s.Table, s, func(c *commit) error {
+		if s.Table.IsStaged && c.table.Head() == nil {
+			return errNoStaging
+		}
+		layout, err := layoutOf(c.table, s.Table)
+		if err != nil {
+			return err
+		}
+
+		c.Spec = new(c.table.BranchSpec())
+		for _, text := range receipts {
+			if err := c.addReceipt(text, layout); err != nil {
+				return err
+			}
+		}
+		if !mayOverlap {
+			return nil
+		}
+
+		key, err := keyOf(layout, s.Table)
+		if err != nil {
+			return err
+		}
+		return c.deleteOverlap(ctx, key)
+	})
+}
+
+var errLostFile = fmt.Errorf("%w: somebody has removed a file of its load", replica.ErrNeedsLoad)
+
+// addReceipt plans to add the files of a receipt.
+func (c *commit) addReceipt(text []byte, layout *rows.Layout) error {
+	r, err := c.readReceipt(text)
+	if err != nil {
+		return err
+	}
+	spec := c.table.WithSpec(c.Spec).SpecByID(r.Spec)
+	if r.Table != c.table.FilePrefix() || !slices.Equal(r.Columns, layout.IDs()) || spec == nil {
+		return fmt.Errorf("%w: somebody has replaced it, a column of it or its partitions", replica.ErrNeedsLoad)
+	}
+
+	for _, entry := range r.Files {
+		f, err := c.table.Described(entry, *spec)
+		if err != nil {
+			return fmt.Errorf("%w: the receipt of a writer is damaged: %w", replica.ErrNeedsLoad, err)
+		}
+
+		// Other programs that remove orphans know nothing of loads.
+		if exists, err := c.table.Has(f.FilePath()); err != nil {
+			return err
+		} else if !exists {
+			return errLostFile
+		}
+		c.Added = append(c.Added, f)
+	}
+	return nil
+}
+
+func (c *commit) readReceipt(text []byte) (r receipt, err error) {
+	if err := json.Unmarshal(text, &r); err != nil || r.Format != receiptFormat {
+		return r, fmt.Errorf("%w: the receipt of a writer is damaged, or of a later release", replica.ErrNeedsLoad)
+	}
+	if r.Path == "" {
+		return r, nil
+	}
+
+	file, err := c.table.OpenOwnFile(r.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, errLostFile
+	} else if err != nil {
+		return r, err
+	}
+	text, err = io.ReadAll(file)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return r, fmt.Errorf("reading %s: %w", r.Path, err)
+	}
+	return c.readReceipt(text)
+}
+
+// deleteOverlap plans to delete the rows that have the keys of the added files.
+func (c *commit) deleteOverlap(ctx context.Context, key *rows.Projection) error {
+	const keysAtOnce = 100_000
+	var keys []string
+	deleted := map[*tables.File][]uint32{}
+	findKeys := func() error {
+		defer func() { keys = keys[:0] }()
+		return c.findKeys(ctx, key, keys, func(_ string, at keyindex.Place) { deleted[at.File] = append(deleted[at.File], at.Position) })
+	}
+
+	for _, f := range c.Added {
+		err := c.table.Read(ctx, f, key.Layout, func(_ uint32, row rows.Row) error {
+			if keys = append(keys, string(row)); len(keys) < keysAtOnce {
+				return nil
+			}
+			return findKeys()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if err := findKeys(); err != nil {
+		return err
+	}
+	return c.deletePositions(ctx, deleted)
+}
