@@ -77,7 +77,7 @@ type Source[Config any] struct {
 	// The offsets stay, and a later connector with the same name gets them.
 	Delete func(ctx context.Context, cfg Config, committed []Position) error
 
-	// OpenScanner begins a session in a process without tasks, in which the worker asks for a preview of what the source would
+	// OpenScanner begins a session that needs no task. In it the worker reads ranges of tables, or asks for a preview of what the source would
 	// send. It may be nil. Sessions with a running task come from [ScanOpener].
 	OpenScanner func(ctx context.Context, cfg Config) (Scanner, error)
 
@@ -109,7 +109,7 @@ type Sink[Config any] struct {
 	// called again after it has succeeded. A sink with [Capabilities.CanRebuild] needs it.
 	FinishRebuild func(ctx context.Context, cfg Config, next []Position) error
 
-	// OpenScanner begins a session in which the worker reads a replica, in a process without tasks. Without it, the sink's
+	// OpenScanner begins a session without a task, in which the worker reads or loads a replica. Without it, the sink's
 	// replicas can't be verified.
 	OpenScanner func(ctx context.Context, cfg Config) (Scanner, error)
 }

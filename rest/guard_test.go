@@ -110,7 +110,7 @@ func allRoutes(s *Server) gin.RoutesInfo {
 
 func TestEachRouteHasARowOfRights(t *testing.T) {
 	changesNothing := regexp.MustCompile(`^GET |/validate$|/search$|/session$|^POST /compatibility/|^POST /subjects/:subject$| /api/v1/access/`)
-	onlyPublishesOrTries := regexp.MustCompile(`^POST /buses/:bus/(events|webhooks/:webhook|test)$`)
+	onlyPublishesOrTries := regexp.MustCompile(`^POST /buses/:bus/(events|webhooks/:webhook|test)$|^POST /pipelines/:name/loads$`)
 
 	used := map[string]bool{}
 	for _, route := range allRoutes(New(newConfig(t), &fakeWorker{})) {
@@ -410,7 +410,7 @@ func TestABodyWithoutLoginIsNotParsedBeforeItsSignatureIsChecked(t *testing.T) {
 	const body = `{"a":1,"a":2}`
 	s := New(newSecuredConfig(t), &fakeWorker{isReady: true, sessionKey: peer.Default.NewKey(time.Now())})
 
-	for _, call := range []string{"POST /connectors/c/tasks", "PUT /connectors/c/fence"} {
+	for _, call := range []string{"POST /connectors/c/tasks", "PUT /connectors/c/fence", "POST /pipelines/p/loads"} {
 		request := requestAs("", call, body)
 		peer.Default.Sign(peer.Default.NewKey(time.Now()), request.Header, []byte(body))
 		expectAnswer(t, s, request, http.StatusForbidden, "")

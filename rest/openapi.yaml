@@ -755,6 +755,21 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/PipelinePreview"}}}
 
+  /pipelines/{name}/loads:
+    post:
+      operationId: serveLoads
+      summary: Only for other workers, which sign the request
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: object}}}
+
   /pipelines/{name}/verify:
     post:
       operationId: verifyPipeline
@@ -2132,6 +2147,12 @@ components:
               adopt: {type: [boolean, array], items: {type: string}, description: Existing tables that may be replaced}
               tasks: {type: integer, minimum: 1}
               config: {type: object, additionalProperties: {type: string}}
+        loads:
+          type: object
+          additionalProperties: false
+          properties:
+            readers: {type: integer, minimum: 0, maximum: 256, description: Ranges that are loaded at once}
+            rows_per_second: {type: integer, minimum: 0, description: That all loads together read from the source}
         schema_changes: {enum: [evolve, keep_columns, pause]}
         topics: {enum: [debezium]}
         verify:
@@ -2245,6 +2266,8 @@ components:
         table: {type: string, description: Its name there}
         rows: {type: integer, description: Of the present or the last load}
         expected_rows: {type: integer}
+        ranges: {type: integer, description: That a load has written}
+        expected_ranges: {type: integer}
         lag_ms: {type: integer}
         barrier: {type: integer}
         needs_approval: {type: boolean}

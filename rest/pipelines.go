@@ -65,6 +65,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.GET("/:name/preview", leader(repeatable, previewPipeline))
 	root.POST("/:name/preview", leader(repeatable, previewPipeline))
 	s.routeVerifications(root)
+	root.POST("/:name/loads", respond(s.serveLoads))
 }
 
 func listPipelines(ctx context.Context, worker pipelineWorker, _ *gin.Context) (response, error) {

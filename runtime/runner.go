@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -74,6 +75,8 @@ type Runner struct {
 	mu             sync.Mutex
 	desired        DesiredState
 	desiredChanged wait.Signal
+
+	hurriedAt atomic.Pointer[time.Time] // see HurryOffsets
 
 	// calls are functions for the loop's goroutine to run, see schedule.
 	calls chan func()

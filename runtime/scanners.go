@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"errors"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
@@ -31,7 +32,34 @@ func (r *Runner) OpenScanner(ctx context.Context) (connectapi.Scanner, error) {
 	return discreetScanner{scanner, hide}, nil
 }
 
-// SinkReader is a plugin process that reads the replicas of a sink. It runs no task.
+// ErrNoProcess is the error of [Runner.OpenSession] while the connector's plugin does not run on this worker.
+var ErrNoProcess = errors.New("the connector's plugin does not run")
+
+// OpenSession is like [SinkReader.OpenScanner], but in the process that the connector has anyway.
+func (r *Runner) OpenSession(ctx context.Context, cfg map[string]string) (connectapi.Scanner, error) {
+	process, _ := ask(r, func() pluginProcess { return r.process })
+	if process.running == nil {
+		return nil, ErrNoProcess
+	}
+
+	resolved, err := r.rt.resolve(cfg)
+	if err != nil {
+		return nil, err
+	}
+	r.logFilter.Add(resolved, process.class.Config)
+	return (&SinkReader{process: process.running, class: process.class.Name, config: resolved}).OpenScanner(ctx)
+}
+
+// HurryOffsets has the offsets of a source stored without delay for the next seconds, because a load waits for them.
+func (r *Runner) HurryOffsets() { r.hurriedAt.Store(new(time.Now())) }
+
+func (r *Runner) isHurried() bool {
+	const hurryTime = 2 * time.Second
+	at := r.hurriedAt.Load()
+	return at != nil && time.Since(*at) < hurryTime
+}
+
+// SinkReader is a plugin process for sessions that read or load tables. It runs no task, and may also be that of a source.
 type SinkReader struct {
 	process *host.Process
 	class   string
@@ -80,6 +108,9 @@ type discreetScanner struct {
 	connectapi.Scanner
 	hide func(error) error
 }
+
+// Hide returns an error without the secrets of the session's configuration.
+func (s discreetScanner) Hide(err error) error { return s.hide(err) }
 
 func (s discreetScanner) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
 	result, err := s.Scanner.Scan(ctx, request, send)

@@ -21,14 +21,15 @@ import (
 
 // task is one start of a task on this worker.
 type task struct {
-	id      int
-	spec    TaskSpec
-	process *host.Process
-	class   *plugins.ConnectorClass
-	pause   *pause.Switch
-	cancel  context.CancelCauseFunc // stops the task
-	ended   chan struct{}           // closed when the loop knows that it has ended
-	overdue <-chan struct{}         // closed if it does not end in time after it was stopped
+	id        int
+	spec      TaskSpec
+	process   *host.Process
+	class     *plugins.ConnectorClass
+	pause     *pause.Switch
+	cancel    context.CancelCauseFunc // stops the task
+	ended     chan struct{}           // closed when the loop knows that it has ended
+	overdue   <-chan struct{}         // closed if it does not end in time after it was stopped
+	isHurried func() bool
 
 	// Only the loop's goroutine uses these:
 	phase    taskPhase
@@ -144,13 +145,14 @@ func (r *Runner) startTask(id int, spec TaskSpec) {
 	// The task does not end with r.ctx. shutDown stops it, with the cause that decides how long it may drain.
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.ctx))
 	t := &task{
-		id:      id,
-		spec:    spec,
-		process: r.process.running,
-		class:   r.process.class,
-		pause:   pause.NewSwitch(),
-		cancel:  cancel,
-		ended:   make(chan struct{}),
+		id:        id,
+		spec:      spec,
+		process:   r.process.running,
+		class:     r.process.class,
+		pause:     pause.NewSwitch(),
+		isHurried: r.isHurried,
+		cancel:    cancel,
+		ended:     make(chan struct{}),
 	}
 	t.overdue = r.rt.overdueAfter(ctx, t.ended, func() {
 		r.log.Error("a task does not stop, perhaps because a transform is busy with a record; "+

@@ -198,6 +198,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 
 		OffsetStore:    offsetStore,
 		CommitInterval: b.rt.cfg.OffsetCommitInterval,
+		IsHurried:      b.task.isHurried,
 		ExactlyOnce:    b.rt.exactlyOnce(b.connectorConfig),
 		CheckLease:     b.rt.cfg.CheckLease,
 		DrainTimeout:   b.rt.drainTimeout,

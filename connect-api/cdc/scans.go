@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -103,7 +104,13 @@ type openMember struct {
 }
 
 func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-	return tablescan.Serve(ctx, request, send, s.handle)
+	if !load.IsMessage(request) {
+		return tablescan.Serve(ctx, request, send, s.handle)
+	}
+	if s.replicator.ranges == nil {
+		return nil, errors.New("the source's task does not load tables in ranges")
+	}
+	return s.replicator.ranges.Serve(ctx, request)
 }
 
 func (s *scanSession) Close(context.Context) error {

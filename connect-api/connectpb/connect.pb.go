@@ -2881,6 +2881,7 @@ type TableStatus struct {
 	ExpectedRows  int64                  `protobuf:"varint,9,opt,name=expected_rows,json=expectedRows,proto3" json:"expected_rows,omitempty"`
 	LagMs         int64                  `protobuf:"varint,10,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
 	LoadsFor      string                 `protobuf:"bytes,11,opt,name=loads_for,json=loadsFor,proto3" json:"loads_for,omitempty"` // of a source: the targets of its load, with commas between them, or * for all
+	Loads         string                 `protobuf:"bytes,12,opt,name=loads,proto3" json:"loads,omitempty"`                       // the progress of loads in ranges, as JSON
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2988,6 +2989,13 @@ func (x *TableStatus) GetLagMs() int64 {
 func (x *TableStatus) GetLoadsFor() string {
 	if x != nil {
 		return x.LoadsFor
+	}
+	return ""
+}
+
+func (x *TableStatus) GetLoads() string {
+	if x != nil {
+		return x.Loads
 	}
 	return ""
 }
@@ -5182,7 +5190,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
-	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xa7\x02\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xbd\x02\n" +
 	"\vTableStatus\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
@@ -5196,7 +5204,8 @@ const file_connect_proto_rawDesc = "" +
 	"\rexpected_rows\x18\t \x01(\x03R\fexpectedRows\x12\x15\n" +
 	"\x06lag_ms\x18\n" +
 	" \x01(\x03R\x05lagMs\x12\x1b\n" +
-	"\tloads_for\x18\v \x01(\tR\bloadsFor\"\xbe\x02\n" +
+	"\tloads_for\x18\v \x01(\tR\bloadsFor\x12\x14\n" +
+	"\x05loads\x18\f \x01(\tR\x05loads\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +

@@ -96,10 +96,10 @@ func (s *Scheduler) await(ctx context.Context, isDone func(now time.Time) bool) 
 // claim returns a range for a lane. It returns none at once if the lane should commit the ranges that it has.
 func (s *Scheduler) claim(ctx context.Context, c claim) (a assignment) {
 	if c.Settings.Version >= s.settings.Version {
-		if s.settings.Targets == nil {
-			s.reviewAt = time.Time{}
-		}
 		s.settings = c.Settings
+	}
+	if !s.hasWorkers(time.Now()) {
+		s.reviewAt = time.Time{}
 	}
 
 	s.await(ctx, func(now time.Time) bool {
@@ -119,13 +119,18 @@ func (s *Scheduler) claim(ctx context.Context, c claim) (a assignment) {
 	return a
 }
 
+// hasWorkers reports whether a worker has called lately, so that the settings are up to date.
+func (s *Scheduler) hasWorkers(now time.Time) bool {
+	maps.DeleteFunc(s.workers, func(_ string, calledAt time.Time) bool { return now.Sub(calledAt) > workerPatience })
+	return len(s.workers) > 0
+}
+
 // lanesOf returns how many lanes of a worker get ranges. The pipeline's readers are shared out evenly.
 func (s *Scheduler) lanesOf(worker string, now time.Time) int {
-	if s.settings.Readers == 0 {
+	if !s.hasWorkers(now) || s.settings.Readers == 0 {
 		return MaxReaders
 	}
 
-	maps.DeleteFunc(s.workers, func(_ string, calledAt time.Time) bool { return now.Sub(calledAt) > workerPatience })
 	rank := slices.Index(slices.Sorted(maps.Keys(s.workers)), worker)
 	return (s.settings.Readers + len(s.workers) - 1 - rank) / len(s.workers)
 }

@@ -402,7 +402,7 @@ func (s *Scheduler) describe(t *table, stream Stream) (err error) {
 
 // beginQueued begins loads until enough of them wait for lanes. None begins before a worker has named the targets.
 func (s *Scheduler) beginQueued(now time.Time, stream Stream) (err error) {
-	if s.settings.Targets == nil {
+	if !s.hasWorkers(now) {
 		return nil
 	}
 

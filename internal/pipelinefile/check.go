@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -39,6 +40,7 @@ func Check(p api.Pipeline) error {
 		checkChoice("schema_changes", p.SchemaChanges, "evolve", "keep_columns", "pause"),
 		checkChoice("topics", p.Topics, "debezium"),
 		checkSchedule(p.Verify),
+		checkLoads(p.Loads),
 	}
 	if len(p.Targets) == 0 || len(p.Targets) > maxTargets {
 		problems = append(problems, fmt.Errorf("targets: a pipeline needs from 1 to %d, each with a name and a url", maxTargets))
@@ -150,4 +152,14 @@ func Equal(a, b api.Pipeline) bool {
 	first, _ := json.Marshal(a) // texts and numbers always can be
 	second, _ := json.Marshal(b)
 	return bytes.Equal(first, second)
+}
+
+func checkLoads(l api.LoadLimits) error {
+	switch {
+	case l.Readers < 0 || l.Readers > load.MaxReaders:
+		return fmt.Errorf("loads.readers: it must be from 1 to %d, or left out", load.MaxReaders)
+	case l.RowsPerSecond < 0:
+		return errors.New("loads.rows_per_second: it must be above 0, or left out for no limit")
+	}
+	return nil
 }

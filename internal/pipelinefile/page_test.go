@@ -36,6 +36,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"topics": {"", "With `debezium`, each change is also written as a Debezium event in JSON, for other programs to read. " +
 			"The rules apply to these events too. Their topic is `NAME.ID.DATABASE.TABLE`, where Penstock chooses the id."},
 		"verify": {"", "A [schedule](#verify) on which the targets are compared with the source."},
+		"loads":  {"", "[Limits](#loads) for how hard loads work the source."},
 	}},
 
 	reflect.TypeFor[api.PipelineSource](): {"Source", "source.", map[string]keyDoc{
@@ -105,6 +106,14 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"the number to use several workers."},
 		"config": {"", "Further settings of the target's connector, as its page lists them. Settings that the pipeline has to " +
 			"decide itself, such as `transforms`, are refused."},
+	}},
+
+	reflect.TypeFor[api.LoadLimits](): {"Loads", "loads.", map[string]keyDoc{
+		"readers": {"2 to 4 for each worker, by its cores", "How many key ranges the whole pipeline [loads](pipelines.md#loads) at " +
+			"once, up to 256. Each reader has a connection to the source and one to each target. Without this key, an explicit " +
+			"`snapshot.max.threads` in the source's `config` sets the number."},
+		"rows_per_second": {"no limit", "How many rows a second all loads of the pipeline read from the source at most. A change " +
+			"of either key takes effect in a running load."},
 	}},
 
 	reflect.TypeFor[api.VerifySchedule](): {"Verify", "verify.", map[string]keyDoc{

@@ -30,6 +30,7 @@ targets:
   lake: {url: "files:///var/lake", adopt: true, tasks: 2}
   search: {url: "index+http://search:9200", tables: [orders], adopt: false}
 verify: {every: 7d, rows_per_second: 500, repair: true}
+loads: {readers: 8, rows_per_second: 200000}
 schema_changes: pause
 `
 
@@ -73,6 +74,8 @@ func TestMistakesAreNamedWithoutPasswords(t *testing.T) {
 		{"name: shop", "name: shop\nname: other", `line 2: the pipeline has the key "name" twice`},
 		{"every: 7d", "every: 7", "verify.every must be a time"},
 		{"every: 7d, ", "", "verify.every must be a time"},
+		{"readers: 8", "readers: 257", "loads.readers: it must be from 1 to 256"},
+		{"second: 200000", "second: -1", "loads.rows_per_second: it must be above 0"},
 		{"second: 500", "second: -1", "verify.rows_per_second must be"},
 		{"repair: true", "repair: hunter2", "verify.repair must be true or false"},
 		{"name: shop", "name: a.b", "name: a name has"},

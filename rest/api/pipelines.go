@@ -16,6 +16,13 @@ type Pipeline struct {
 	SchemaChanges string                    `json:"schema_changes,omitempty"` // evolve, keep_columns or pause
 	Topics        string                    `json:"topics,omitempty"`         // debezium: standard events are written too
 	Verify        VerifySchedule            `json:"verify,omitzero"`
+	Loads         LoadLimits                `json:"loads,omitzero"`
+}
+
+// LoadLimits limit how hard the loads of a pipeline work its source.
+type LoadLimits struct {
+	Readers       int `json:"readers,omitempty"`         // ranges that are loaded at once; 0: 2 to 4 for each worker, by its cores
+	RowsPerSecond int `json:"rows_per_second,omitempty"` // 0: there is no limit
 }
 
 // PipelineSource is the database that a pipeline reads.
@@ -112,6 +119,10 @@ type TableState struct {
 	Rows         int64 `json:"rows"` // of the present or the last load
 	ExpectedRows int64 `json:"expected_rows,omitempty"`
 	LagMillis    int64 `json:"lag_ms"`
+
+	// These are set during a load in ranges.
+	Ranges         int64 `json:"ranges,omitempty"` // that are written
+	ExpectedRanges int64 `json:"expected_ranges,omitempty"`
 
 	Barrier       int64 `json:"barrier,omitempty"`
 	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change

@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // connectorFailure is an error with which the connector itself has ended its task. The records that it has sent before
@@ -19,6 +20,9 @@ import (
 type connectorFailure struct{ error }
 
 const failureDrainTime = 5 * time.Second
+
+// hurriedInterval is the least time between two commits of a task that is hurried.
+const hurriedInterval = 20 * time.Millisecond
 
 // runAtLeastOnce produces records in this goroutine, and commits source offsets in another one.
 func (t *Task) runAtLeastOnce(ctx, work context.Context, cutOff context.CancelFunc) error {
@@ -158,6 +162,9 @@ func (t *Task) commitLoop(ctx, work context.Context, produceEnded <-chan struct{
 		case <-t.submitted.hasCommittable:
 			t.reportProduced(t.submitted.lastAcknowledgedBatch())
 			isDue = isStopping || time.Since(lastCommit) >= t.cfg.CommitInterval
+			if !isDue && t.cfg.IsHurried != nil && t.cfg.IsHurried() {
+				isDue = wait.Sleep(work, hurriedInterval-time.Since(lastCommit))
+			}
 		}
 
 		if isDue {

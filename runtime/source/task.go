@@ -62,6 +62,7 @@ type Config struct {
 
 	OffsetStore    OffsetStore
 	CommitInterval time.Duration
+	IsHurried      func() bool  // reports whether offsets should be stored without that interval; it may be nil
 	ExactlyOnce    *ExactlyOnce // nil: the task writes at least once
 
 	// CheckLease returns an error while this worker may have lost its place in the group, so that another one may run

@@ -89,6 +89,7 @@ type Herder struct {
 	rebuilder
 	pipelineEditor
 	verifier
+	loader
 
 	cfg Config
 	log *slog.Logger
@@ -134,10 +135,11 @@ func (h *Herder) Run(ctx context.Context) {
 		h.statusWriter.run()
 	}()
 	go h.followReloads(h.loop.ctx) // like a call of a user, a step ends with the herder
-	go h.flows.run(h.loop.ctx)
+	go h.pipelineEditor.flows.run(h.loop.ctx)
 	go h.releasePipelines(h.cfg.PipelinesReleased)
 	var verifying sync.WaitGroup
 	verifying.Go(func() { h.followSchedules(h.loop.ctx) })
+	verifying.Go(func() { h.followLoads(h.loop.ctx, h.cfg.PipelinesReleased) })
 	go h.sealEarlierSecrets(h.loop.ctx)
 
 	h.loop.run()

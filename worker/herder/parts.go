@@ -219,6 +219,20 @@ func (h *Herder) openPipelines(cfg Config) {
 		flows:        flows,
 	}
 
+	h.loader = loader{
+		configs:  cfg.Configs,
+		runtime:  cfg.Runtime,
+		statuses: cfg.Statuses,
+		workerID: cfg.WorkerID,
+		lease:    cfg.Lease,
+		log:      h.log,
+		flows:    flows,
+		peers:    h.peers,
+		keys:     &h.sessionKeys,
+		runnerOf: h.scheduler.runnerOf,
+		ownerOf:  h.Owner,
+	}
+
 	h.verifier = verifier{
 		configs:   cfg.Configs,
 		runtime:   cfg.Runtime,

@@ -43,14 +43,14 @@ func (e *pipelineEditor) reconcile(ctx context.Context, name string) error {
 	}
 
 	after := before
-	after.Retired = nil
+	after.Retired, after.Connectors = nil, e.withLoads(before)
 	for _, connector := range before.Retired {
 		warnings, err := e.removeConnector(ctx, connector)
 		if e.logLeftovers(name, warnings); err != nil {
 			return err
 		}
 	}
-	if len(before.Retired) > 0 || !e.hasConnectors(before) {
+	if len(before.Retired) > 0 || !e.hasConnectors(after) {
 		if err := e.store(ctx, before, after); err != nil {
 			return err
 		}
@@ -66,7 +66,22 @@ func (e *pipelineEditor) logLeftovers(name string, warnings []string) {
 
 func (e *pipelineEditor) isReconciled(p topics.Pipeline) bool {
 	hasWrongState := func(name string) bool { return e.wrongTargetState(p, name) != "" }
+	p.Connectors = e.withLoads(p)
 	return !p.IsDeleting && len(p.Retired) == 0 && e.hasConnectors(p) && !slices.ContainsFunc(connectorsOf(p), hasWrongState)
+}
+
+// withLoads returns the connectors of a pipeline, with the way of loading that their plugins allow now. A plugin may have been
+// upgraded or replaced since the pipeline was applied.
+func (e *pipelineEditor) withLoads(p topics.Pipeline) map[string]map[string]string {
+	source := sourceOf(p.File.Name)
+	isUnknown := func(name string) bool { return e.catalog.typeOf(p.Connectors[name]) == "unknown" }
+	if p.Connectors[source] == nil || slices.ContainsFunc(connectorsOf(p), isUnknown) {
+		return p.Connectors
+	}
+
+	connectors := maps.Clone(p.Connectors)
+	connectors[source] = pipeline.WithLoads(p.File, p.Connectors[source], p.Connectors, e.catalog.Capabilities)
+	return connectors
 }
 
 func (e *pipelineEditor) hasConnectors(p topics.Pipeline) bool {

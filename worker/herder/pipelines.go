@@ -292,6 +292,7 @@ func (e *pipelineEditor) compile(ctx context.Context, before topics.Pipeline, fi
 		}
 	}
 
+	after.Connectors = e.withLoads(after)
 	after.Retired = slices.DeleteFunc(slices.Concat(before.Retired, connectorsOf(before)), func(connector string) bool {
 		return after.Connectors[connector] != nil
 	})

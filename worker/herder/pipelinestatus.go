@@ -42,6 +42,7 @@ func (e *pipelineEditor) describePipeline(p topics.Pipeline) api.PipelineStatus 
 	flow := e.flows.observe(e.flows.membersOf(p))
 
 	status.Source = e.describeSide(flow.Source, p.File.Source.URL)
+	status.Source.Conditions = append(status.Source.Conditions, pipeline.BlockLoads(flow, p.File, p.Connectors, e.catalog.Capabilities)...)
 	if p.Problem != nil {
 		status.Source.State, status.Source.Problem = api.Failed, p.Problem.Error()
 	}

@@ -75,3 +75,15 @@ func (s *scheduler) awaitRunner(ctx context.Context, name string) (*runtime.Runn
 		}
 	}
 }
+
+// runnerOf returns the runner of a connector, or nil if nothing of it runs here.
+func (s *scheduler) runnerOf(name string) *runtime.Runner {
+	found := make(chan *runtime.Runner, 1)
+	s.loop.post(func() { found <- s.runners.active[name] })
+	select {
+	case runner := <-found:
+		return runner
+	case <-s.loop.ended:
+		return nil
+	}
+}

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -47,7 +48,7 @@ func NewTransport(tlsConfig TLSConfig) *http.Transport {
 			}
 			return secure.DialContext(ctx, network, address)
 		},
-		MaxIdleConnsPerHost: 4,
+		MaxIdleConnsPerHost: 16,
 		IdleConnTimeout:     30 * time.Second,
 	}
 }
@@ -72,15 +73,7 @@ func (c *Client) PutTasks(
 	}
 
 	address := strings.TrimSuffix(leaderURL, "/") + "/connectors/" + url.PathEscape(connector) + "/tasks"
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
-	if err != nil {
-		return fmt.Errorf("handing the tasks of connector %s to the leader: %w", connector, err)
-	}
-	request.Header.Set("Content-Type", "application/json")
-	signer.Sign(signer.Key, request.Header, body)
-	signer.Key.SignForwarded(request, body, Self, time.Now())
-
-	response, err := c.http.Do(request)
+	response, err := c.post(ctx, address, signer, body)
 	if err != nil {
 		return fmt.Errorf("handing the tasks of connector %s to the leader: %w", connector, err)
 	}
@@ -89,6 +82,43 @@ func (c *Client) PutTasks(
 		return fmt.Errorf("handing the tasks of connector %s to the leader at %s: %w", connector, leaderURL, err)
 	}
 	return nil
+}
+
+// LoadMessage is the body of a call to the scheduler of a pipeline's loads, and of its response.
+type LoadMessage struct {
+	PipelineID string `json:"pipeline_id,omitempty"` // since the signature covers only the body
+	Message    []byte `json:"message"`
+}
+
+// CallScheduler sends a message about the loads of a pipeline to the worker that runs its source, and returns the response.
+func (c *Client) CallScheduler(ctx context.Context, workerURL string, signer Signer, pipeline string, m LoadMessage) ([]byte, error) {
+	const maxPlanSize = 64 << 20 // a table may be merged from thousands
+
+	body, _ := json.Marshal(m) // texts always can be
+	response, err := c.post(ctx, strings.TrimSuffix(workerURL, "/")+"/pipelines/"+url.PathEscape(pipeline)+"/loads", signer, body)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, cmp.Or(responseError(response), fmt.Errorf("it responded with %s", response.Status))
+	}
+
+	var result LoadMessage
+	err = json.NewDecoder(io.LimitReader(response.Body, maxPlanSize)).Decode(&result)
+	return result.Message, err
+}
+
+func (c *Client) post(ctx context.Context, address string, signer Signer, body []byte) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+
+	request.Header.Set("Content-Type", "application/json")
+	signer.Sign(signer.Key, request.Header, body)
+	signer.Key.SignForwarded(request, body, Self, time.Now())
+	return c.http.Do(request)
 }
 
 // responseError returns the error in a response, or nil if the call succeeded.

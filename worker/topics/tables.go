@@ -57,6 +57,7 @@ type storedTable struct {
 	Cause        string                `json:"cause,omitempty"`
 	NeedsLoad    bool                  `json:"needs_load,omitempty"`
 	LoadsFor     string                `json:"loads_for,omitempty"`
+	Loads        string                `json:"loads,omitempty"`
 	Barrier      int64                 `json:"barrier,omitempty"`
 	Approval     string                `json:"approval,omitempty"`
 	Rows         int64                 `json:"rows,omitempty"`
@@ -122,6 +123,7 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 			Cause:        strings.ToValidUTF8(t.Cause[:min(len(t.Cause), maxCauseBytes)], ""),
 			NeedsLoad:    t.NeedsLoad,
 			LoadsFor:     t.LoadsFor,
+			Loads:        t.Loads,
 			Barrier:      t.Barrier,
 			Approval:     t.Approval,
 			Rows:         t.Rows,
@@ -173,6 +175,7 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 			Cause:        t.Cause,
 			NeedsLoad:    t.NeedsLoad,
 			LoadsFor:     t.LoadsFor,
+			Loads:        t.Loads,
 			Barrier:      t.Barrier,
 			Approval:     t.Approval,
 			Rows:         t.Rows,

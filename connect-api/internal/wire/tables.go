@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"time"
+	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
@@ -11,7 +12,7 @@ import (
 // Limits of the texts in a list of tables. With them, a report of connectapi.MaxTables fits into a message.
 const (
 	maxTableTextBytes = 256     // of a topic, a name and an approval
-	maxCausesBytes    = 1 << 20 // of all causes; further ones are cut to shortCauseBytes
+	maxCausesBytes    = 1 << 20 // of all causes and loads; further ones are cut to shortCauseBytes
 	shortCauseBytes   = 100
 )
 
@@ -32,6 +33,7 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 			Cause:        t.Cause,
 			NeedsLoad:    t.NeedsLoad,
 			LoadsFor:     t.LoadsFor,
+			Loads:        t.Loads,
 			Barrier:      t.Barrier,
 			Approval:     t.Approval,
 			Rows:         t.Rows,
@@ -59,6 +61,7 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 			Cause:        t.Cause,
 			NeedsLoad:    t.NeedsLoad,
 			LoadsFor:     t.LoadsFor,
+			Loads:        t.Loads,
 			Barrier:      t.Barrier,
 			Approval:     t.Approval,
 			Rows:         t.Rows,
@@ -75,7 +78,10 @@ func boundedTable(t connectapi.TableStatus, room *int) connectapi.TableStatus {
 	t.Approval = prefixOf(t.Approval, maxTableTextBytes)
 	t.LoadsFor = prefixOf(t.LoadsFor, maxTableTextBytes-len(t.Approval)) // only a sink has the one, and a source the other
 	t.Cause = prefixOf(t.Cause, min(max(*room, shortCauseBytes), connectapi.MaxConditionBytes))
-	*room -= len(t.Cause)
+	if *room -= len(t.Cause); len(t.Loads) > *room || !utf8.ValidString(t.Loads) {
+		t.Loads = ""
+	}
+	*room -= len(t.Loads)
 	t.Rows, t.ExpectedRows, t.Lag = max(t.Rows, 0), max(t.ExpectedRows, 0), max(t.Lag, 0)
 
 	switch t.State {

@@ -3,6 +3,8 @@ package pipeline
 import (
 	"maps"
 	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 const (
@@ -13,6 +15,10 @@ const (
 	// Records of a topic below smallTopicBytes are deleted only at each sweepInterval, since a deletion is a write too.
 	smallTopicBytes = 1 << 20
 	sweepInterval   = time.Minute
+
+	// The changes that wait for a load never pause the source. They are applied when they reach Limits.Bytes, and deleted at this
+	// multiple of it, which only happens if the target does not get on.
+	maxLoadBacklogs = 8
 )
 
 // Limits bound the backlogs of a flow. Without Bytes, the defaults apply.
@@ -95,12 +101,12 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 	return next, deleteBefore
 }
 
-// measure returns about how many bytes a target has left to read, without its halted tables, and the sum of its offsets.
+// measure returns about how many bytes a target has left to read, without its halted and loading tables, and the sum of its offsets.
 func (b Backlogs) measure(f Flow, target Side) (bytes, committed int64) {
 	for name, table := range f.Source.Tables {
 		key := Key{target.Name, name}
 		committed += b.Committed[key]
-		if f.Keeps(target, table) && !isHalted(target.Tables[name]) {
+		if sink := target.Tables[name]; f.Keeps(target, table) && !isHalted(sink) && sink.Loads == "" {
 			bytes += b.unread(key)
 		}
 	}
@@ -123,7 +129,7 @@ func (p Pacing) deletions(f Flow, b Backlogs) map[string]int64 {
 		needed := topic.End
 		for _, target := range f.Targets {
 			key := Key{target.Name, name}
-			isGivenUp := p.targets[target.Name].isDetached || isHalted(target.Tables[name]) && b.unread(key) > b.Limits.Bytes
+			isGivenUp := p.targets[target.Name].isDetached || b.hasWaitedTooMuch(key, target.Tables[name])
 			if f.Keeps(target, table) && !isGivenUp {
 				needed = min(needed, b.Committed[key])
 			}
@@ -133,4 +139,12 @@ func (p Pacing) deletions(f Flow, b Backlogs) map[string]int64 {
 		}
 	}
 	return deleteBefore
+}
+
+// hasWaitedTooMuch reports whether a table that does not pause the source has more records left than are kept for it.
+func (b Backlogs) hasWaitedTooMuch(key Key, sink connectapi.TableStatus) bool {
+	if sink.Loads != "" {
+		return b.unread(key) > maxLoadBacklogs*b.Limits.Bytes
+	}
+	return isHalted(sink) && b.unread(key) > b.Limits.Bytes
 }

@@ -130,12 +130,13 @@ type plan struct {
 
 // decide returns the next state of a table. sink is the zero value if the target has not reported it.
 func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus, requested int64) tableState {
+	isBeingLoaded := tablestream.NamesTarget(source.LoadsFor, key.Target) // the source sends the last barrier again afterwards
 	switch isReported := sink.Topic != ""; {
 	case sink.State == connectapi.TablePaused:
 		return t
 
 	case isReported && (!sink.NeedsLoad || source.State == connectapi.TableDropped):
-		if sink.Barrier < requested && !isHalted(sink) {
+		if sink.Barrier < requested && !isHalted(sink) && !isBeingLoaded && sink.Loads == "" {
 			p.unanswered++
 		}
 		isLoading := sink.State == connectapi.TableLoading || sink.State == connectapi.TableResyncing
@@ -155,6 +156,7 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 	}
 
 	switch {
+	case isBeingLoaded:
 	case t.awaited == 0:
 		p.awaiting = append(p.awaiting, key)
 	case sink.Barrier < t.awaited:

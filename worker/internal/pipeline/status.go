@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -80,15 +80,36 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 	}
 
 	// A sink learns of a load only when that begins.
-	if isLoadedFor(source, target) && (state.State == api.TableStreaming || state.State == api.TableResyncing && sink.NeedsLoad) {
+	isLoaded := tablestream.NamesTarget(source.LoadsFor, target.Name)
+	if isLoaded && (state.State == api.TableStreaming || state.State == api.TableResyncing && sink.NeedsLoad) {
 		state.State, state.Cause = api.TableResyncing, cmp.Or(source.Cause, state.Cause)
+		state.Rows = 0 // those of the last load
+	}
+	if !isHalted(sink) && !isHalted(source) {
+		addProgress(&state, sink.Loads, target.Name)
+		addProgress(&state, source.Loads, target.Name)
 	}
 	return state
 }
 
-// isLoadedFor reports whether a source has queued or is reading a load that a target has to take.
-func isLoadedFor(source connectapi.TableStatus, target Side) bool {
-	return source.LoadsFor == connectapi.AllTargets || slices.Contains(strings.Split(source.LoadsFor, ","), target.Name)
+// addProgress adds what one side reports of a load in ranges. The source also counts the rows that are not committed yet.
+func addProgress(state *api.TableState, loads, target string) {
+	p, exists := load.ProgressOf(loads, target)
+	if !exists {
+		return
+	}
+
+	state.Rows, state.Ranges = max(state.Rows, p.Rows), max(state.Ranges, p.Ranges)
+	state.ExpectedRanges = max(state.Ranges, p.ExpectedRanges)
+	state.State, state.Cause = cmp.Or(string(p.State), state.State), cmp.Or(p.Cause, state.Cause)
+}
+
+// Halt returns why the load of a table into a target does not go on until a user has done something, if that is so.
+func Halt(source connectapi.TableStatus, target string) (state connectapi.TableState, cause string) {
+	if p, _ := load.ProgressOf(source.Loads, target); p.State != "" {
+		return p.State, p.Cause
+	}
+	return "", ""
 }
 
 // Summarize sets the state, the counts and the lag of a status from its connectors and tables.

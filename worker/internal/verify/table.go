@@ -205,6 +205,10 @@ func targetOf(flow pipeline.Flow, name string) pipeline.Side {
 
 // checkState returns an error unless a table is streaming, as far as that is reported.
 func checkState(flow pipeline.Flow, key pipeline.Key) (err error) {
+	if state, cause := pipeline.Halt(flow.Source.Tables[key.Topic], key.Target); state != "" {
+		return fmt.Errorf("%w: its state is %s: %s", errHalted, state, cause)
+	}
+
 	for _, side := range []pipeline.Side{flow.Source, targetOf(flow, key.Target)} {
 		switch table := side.Tables[key.Topic]; {
 		case side.Failure != "":
@@ -215,6 +219,7 @@ func checkState(flow pipeline.Flow, key pipeline.Key) (err error) {
 			return fmt.Errorf("%w: its state is %s: %s", errHalted, table.State, table.Cause)
 		case table.State == connectapi.TableDropped && side.Name == "":
 			return fmt.Errorf("%w: the source has dropped the table", tablescan.ErrUnsupported)
+		case table.LoadsFor != "" && !tablestream.NamesTarget(table.LoadsFor, key.Target): // it is loaded into other targets
 		case table.State == connectapi.TableLoading, table.State == connectapi.TableResyncing:
 			err = tablescan.ErrChanged
 		}

@@ -1,0 +1,34 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/peer"
+)
+
+// loadingWorker is a [Worker] that loads the tables of pipelines together with the other workers of its group.
+type loadingWorker interface {
+	// ServeLoads passes a message from another worker to the source of a pipeline. It verifies the signature.
+	ServeLoads(ctx context.Context, pipeline string, signed peer.SignedBody) (peer.LoadMessage, error)
+}
+
+// serveLoads is not forwarded, since the worker that calls knows where the source runs.
+func (s *Server) serveLoads(c *gin.Context) (response, error) {
+	worker, loads := s.worker.(loadingWorker)
+	if !loads {
+		return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
+	}
+	body, err := readBody(c)
+	if err != nil {
+		return response{}, err
+	}
+	ctx, cancel := requestContext(c)
+	defer cancel()
+
+	result, err := worker.ServeLoads(ctx, pathParam(c, "name"), peer.NewSignedBody(c.Request.Header, body))
+	return success(result), err
+}

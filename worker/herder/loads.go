@@ -1,0 +1,229 @@
+package herder
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"maps"
+	"reflect"
+	"strings"
+	"sync"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/peer"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// loader lets this worker take part in the loads of all pipelines (package internal/load), wherever their tasks run. It starts the
+// lanes of a pipeline when its source reports a load, and stops them a while after the last one.
+type loader struct {
+	configs  *topics.Config
+	runtime  *runtime.Runtime
+	statuses *topics.Statuses
+	workerID string
+	lease    func() error
+
+	log   *slog.Logger
+	flows *flowSet
+	peers *peer.Client
+	keys  *sessionKeys
+
+	runnerOf func(connector string) *runtime.Runner // nil if nothing of it runs here
+	ownerOf  func(context.Context, api.TaskID) (workerURL string, err error)
+}
+
+// lanesLinger is how long the lanes of a pipeline wait for another load.
+const lanesLinger = 5 * time.Second
+
+// lanes are those of one pipeline on this worker.
+type lanes struct {
+	*loader
+	pipeline topics.Pipeline
+	stop     context.CancelFunc
+	neededAt time.Time
+
+	mu        sync.Mutex
+	processes map[string]*runtime.SinkReader // for the connectors whose plugins do not run here anyway
+}
+
+// followLoads starts and stops lanes until ctx ends. It waits until released is closed, unless that is nil.
+func (l *loader) followLoads(ctx context.Context, released <-chan struct{}) {
+	var running sync.WaitGroup
+	defer running.Wait()
+
+	all := map[string]*lanes{}
+	for {
+		changed, began := l.statuses.Changed(), time.Now()
+		if released == nil || wait.IsClosed(released) {
+			l.updateLanes(ctx, all, &running)
+		}
+
+		wait.Sleep(ctx, 10*time.Since(began)) // with many tables, it must not keep a CPU busy
+		select {
+		case <-changed:
+		case <-time.After(250 * time.Millisecond):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (l *loader) updateLanes(ctx context.Context, all map[string]*lanes, running *sync.WaitGroup) {
+	version := l.configs.Offset()
+	for name, own := range all {
+		if p, _ := l.configs.Pipeline(name); !reflect.DeepEqual(p, own.pipeline) || !own.areNeeded() {
+			own.stop()
+			delete(all, name)
+		}
+	}
+
+	for _, name := range l.configs.PipelineNames() {
+		if p, _ := l.configs.Pipeline(name); all[name] == nil && l.isLoading(p) {
+			lanesCtx, stop := context.WithCancel(ctx)
+			own := &lanes{loader: l, pipeline: p, stop: stop, neededAt: time.Now(), processes: map[string]*runtime.SinkReader{}}
+			all[name] = own
+			running.Go(func() { own.run(lanesCtx, version) })
+		}
+	}
+}
+
+func (l *loader) isLoading(p topics.Pipeline) bool {
+	name := sourceOf(p.File.Name)
+	if p.IsPaused || p.IsDeleting || !pipeline.LoadsRanges(p.Connectors[name]) || l.lease() != nil {
+		return false
+	}
+
+	source, _ := l.configs.Get(name)
+	return pipeline.IsLoading(l.flows.observeSide(name, source))
+}
+
+func (l *lanes) areNeeded() bool {
+	if time.Since(l.neededAt) > time.Second && l.isLoading(l.pipeline) {
+		l.neededAt = time.Now()
+	}
+	return time.Since(l.neededAt) < lanesLinger
+}
+
+func (l *lanes) run(ctx context.Context, version int64) {
+	name := l.pipeline.File.Name
+	w := &load.Worker{
+		ID:        l.workerID,
+		Settings:  pipeline.LoadSettings(l.pipeline.File, l.pipeline.Connectors[sourceOf(name)], l.flows.backlogLimits),
+		Log:       l.log.With("pipeline", name),
+		Scheduler: l.callScheduler,
+
+		OpenSource: func(ctx context.Context) (connectapi.Scanner, error) { return l.openSession(ctx, sourceOf(name)) },
+		OpenTarget: func(ctx context.Context, target string) (connectapi.Scanner, error) {
+			return l.openSession(ctx, sinkOf(name, target))
+		},
+	}
+	w.Settings.Version = version
+	w.Run(ctx)
+
+	for process := range maps.Values(l.processes) {
+		process.Stop()
+	}
+}
+
+// openSession begins a session with the plugin of a connector. It starts a process only if the connector has none on this worker.
+func (l *lanes) openSession(ctx context.Context, connector string) (_ connectapi.Scanner, err error) {
+	config := l.pipeline.Connectors[connector]
+	if config == nil {
+		return nil, errors.New("this worker does not know it yet")
+	}
+	if runner := l.runnerOf(connector); runner != nil {
+		if session, err := runner.OpenSession(ctx, config); !errors.Is(err, runtime.ErrNoProcess) {
+			return session, err
+		}
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	process := l.processes[connector]
+	if process != nil && process.HasEnded() {
+		process.Stop()
+		process = nil
+	}
+	if process == nil {
+		if process, err = l.runtime.StartSinkReader(ctx, connector, config); err != nil {
+			delete(l.processes, connector)
+			return nil, err
+		}
+		l.processes[connector] = process
+	}
+	return process.OpenScanner(ctx)
+}
+
+// callScheduler implements [load.Call].
+func (l *lanes) callScheduler(ctx context.Context, request []byte) ([]byte, error) {
+	name := l.pipeline.File.Name
+	workerURL, err := l.findSource(ctx, sourceOf(name))
+	switch {
+	case err != nil:
+		return nil, err
+	case workerURL == "":
+		return l.callSource(ctx, name, request)
+	}
+	return l.peers.CallScheduler(ctx, workerURL, l.keys.Signer(), name, peer.LoadMessage{PipelineID: l.pipeline.ID, Message: request})
+}
+
+// findSource returns the URL of the worker that runs the task of a source, or "" if that is this one.
+func (l *loader) findSource(ctx context.Context, source string) (string, error) {
+	workerURL, err := l.ownerOf(ctx, api.TaskID{Connector: source})
+	if err != nil || workerURL == "" {
+		return "", err
+	}
+
+	// Other workers than the leader only get the leader's URL, but the task's status has the address.
+	scheme, _, _ := strings.Cut(workerURL, "://")
+	if task, _ := l.statuses.Task(source, 0); task.WorkerID != "" && !l.flows.membership.leads() {
+		return scheme + "://" + task.WorkerID, nil
+	}
+	return workerURL, nil
+}
+
+// ServeLoads passes a message from a lane of another worker to the source of a pipeline, whose task runs here.
+func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.SignedBody) (result peer.LoadMessage, err error) {
+	if err := l.keys.verifySignature(signed); err != nil {
+		return result, err
+	}
+
+	var request peer.LoadMessage
+	if json.Unmarshal(signed.Body, &request) != nil || !load.IsMessage(request.Message) {
+		return result, errs.Errorf(errs.Invalid, "The body is not a message about loads")
+	}
+	if p, exists := l.configs.Pipeline(name); !exists || p.ID != request.PipelineID {
+		return result, pipelineNotFound(name)
+	}
+
+	if result.Message, err = l.callSource(ctx, name, request.Message); err != nil {
+		return result, errs.Errorf(errs.NotReady, "%v", err)
+	}
+	return result, nil
+}
+
+// callSource passes a message to the scheduler in the source's task on this worker.
+func (l *loader) callSource(ctx context.Context, name string, request []byte) ([]byte, error) {
+	runner := l.runnerOf(sourceOf(name))
+	if runner == nil {
+		return nil, errors.New("the source's task does not run on this worker")
+	}
+	session, err := runner.OpenScanner(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = session.Close(context.WithoutCancel(ctx)) }() // it has nothing to store
+
+	if load.AwaitsOffset(request) {
+		runner.HurryOffsets()
+	}
+	return session.Scan(ctx, request, func([]byte) error { return errors.New("the scheduler has sent data that was not asked for") })
+}
