@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -206,13 +207,13 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 func (s scheduledStream) HasPassed(p load.Place) (bool, error) {
 	now := s.driver.db.(Placer).Place()
 	if p.Log != now.Log {
-		return false, errOtherLog
+		return false, ErrOtherLog
 	}
 
 	if stream, ok := s.stream.(RangeStream); ok {
 		return stream.HasPassed(Place(p)), nil
 	}
-	return now.File > p.File || now.File == p.File && now.Offset >= p.Offset, nil
+	return now.Covers(Place(p)), nil
 }
 
 func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load.Place) {
@@ -279,10 +280,10 @@ func (s scheduledStream) Fail(topic string, f *load.Failure) error {
 		s.pauseForRepeatedKey(stream, f)
 	case f.Detail != nil && takesDetails && noter.NoteRangeError(f.Detail):
 		s.settle()
-	case f.Statement != "":
+	case f.Statement != "" && !strings.Contains(f.Message, f.Statement):
 		s.fail(stream, fmt.Errorf("%w. Run %s", f, f.Statement), f.Statement)
 	default:
-		s.fail(stream, f, "")
+		s.fail(stream, f, f.Statement)
 	}
 	return nil
 }

@@ -197,7 +197,7 @@ func (r *rangeReader) failureOf(err error) *load.Failure {
 		return load.Fail(load.SourceBusy, err)
 	case isRepeated:
 		return load.Fail(load.KeyRepeated, err)
-	case errors.Is(err, errOtherOrder):
+	case errors.Is(err, ErrOtherOrder):
 		return load.Fail(load.OrderChanged, err)
 	case errors.Is(err, tablescan.ErrChanged):
 		return load.Fail(load.SourceChanged, err)
@@ -208,7 +208,7 @@ func (r *rangeReader) failureOf(err error) *load.Failure {
 		return f
 	case class == Outdated:
 		return load.Fail(load.SourceChanged, err)
-	case class != Fatal, r.ctx.Err() != nil:
+	case class != Fatal, errors.Is(err, ErrOtherLog), r.ctx.Err() != nil:
 		return load.Fail(load.SourceAway, err)
 	}
 	return load.Fail(load.SourceFailed, err)
@@ -246,8 +246,6 @@ func (r *rangeReader) takeNotes(leftOut documents.LeftOutKeys) json.RawMessage {
 	}
 	return nil
 }
-
-var errOtherOrder = errors.New("its key has another order than when its load began")
 
 // rangeRead is the read of one range.
 type rangeRead struct {
@@ -290,15 +288,17 @@ func (r *rangeRead) run(ctx context.Context) error {
 	if start.Last == nil { // shorter ranges are throttled by the time between them
 		r.pace = throttle{rowsPerSecond: r.request.RowsPerSecond, due: began}
 	}
-	for _, m := range members {
-		watcher, _ := m.scan.Scan.(LockWatcher)
-		err := readYielding(ctx, watcher, func(ctx context.Context, hasLock func()) error {
-			hasLock()
-			return r.readMember(ctx, m, Chunk{After: within.After, Last: start.Last})
-		})
-		if err != nil {
-			return err
+	err = readYielding(ctx, watcherOf(scans), func(ctx context.Context, hasLock func()) error {
+		hasLock()
+		for _, m := range members {
+			if err := r.readMember(ctx, m, Chunk{After: within.After, Last: start.Last}); err != nil {
+				return err
+			}
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 
 	r.seconds = (time.Since(began) - r.out.Waited()).Seconds()
@@ -310,7 +310,7 @@ func (r *rangeRead) openScan(ctx context.Context, m *rangeMember) error {
 		return nil
 	}
 
-	scan, err := r.session.Open(ctx, RangeTable{Version: m.version(), Place: r.plan.Place, Details: m.details})
+	scan, err := r.session.Open(ctx, RangeTable{Version: m.version(), Place: r.plan.Place, Details: m.details, IsJoined: r.document != nil})
 	if err == nil {
 		m.scan = &scan
 	}
@@ -322,9 +322,9 @@ func (r *rangeRead) findEnd(scan RangeScan) (start load.Start, err error) {
 	const maxDocuments = 20_000 // they are larger than their roots
 	request, within := r.request, r.request.Range
 	if within.Order != "" && within.Order != scan.Order {
-		return start, errOtherOrder
+		return start, ErrOtherOrder
 	}
-	if start.Last, start.Order = within.Last, scan.Order; !request.IsOpenEnded {
+	if start.Last, start.Order = within.Last, scan.Order; !request.IsOpenEnded || within.Member == load.AllMembers {
 		return start, nil
 	}
 

@@ -48,6 +48,9 @@ type RangeTable struct {
 	Version                 // without a Table. Of its columns, the IDs and the names are set
 	Place   Place           // of the stream, when the table was described
 	Details json.RawMessage // from [RangeStream.DescribeRanges], or nil
+
+	// IsJoined says that it is the root of documents, whose other tables must be as new as it is.
+	IsJoined bool
 }
 
 // RangeScan reads a table in a [RangeSession].
@@ -89,4 +92,16 @@ type RangeStream interface {
 // LoadsRanges reports whether tables are loaded in ranges. A snapshot then needs no readers, and need not be exact.
 func (r *Replicator) LoadsRanges() bool { return r.ranges != nil }
 
-var errOtherLog = errors.New("a reader has connected to another server than the one whose changes are streamed")
+// These are errors of a [RangeSession].
+var (
+	// ErrOtherLog makes the reader connect again.
+	ErrOtherLog = errors.New("a reader has connected to another server than the one whose changes are streamed")
+
+	// ErrOtherOrder says that the Order of a scan has changed, so the load begins again.
+	ErrOtherOrder = errors.New("its key has another order than when its load began")
+)
+
+// Covers reports whether p is in the same log as another place, and not before it.
+func (p Place) Covers(other Place) bool {
+	return p.Log == other.Log && (p.File > other.File || p.File == other.File && p.Offset >= other.Offset)
+}

@@ -55,3 +55,37 @@ func watchLock(ctx context.Context, watcher LockWatcher, end context.CancelCause
 		}
 	}
 }
+
+// watcherOf returns a watcher for the tables that one transaction holds, or nil if they have none.
+func watcherOf(scans []RangeScan) LockWatcher {
+	var all lockWatchers
+	for _, s := range scans {
+		if watcher, ok := s.Scan.(LockWatcher); ok {
+			all = append(all, watcher)
+		}
+	}
+
+	switch len(all) {
+	case 0:
+		return nil
+	case 1:
+		return all[0]
+	}
+	return all
+}
+
+// lockWatchers watches the tables of a merged table. They take turns, since there may be more of them than free connections.
+type lockWatchers []LockWatcher
+
+func (w lockWatchers) AwaitLockRequest(ctx context.Context) error {
+	const turn = 2 * time.Second // a watcher may need more than a second to notice a request
+	for i := 0; ctx.Err() == nil; i = (i + 1) % len(w) {
+		turnCtx, cancel := context.WithTimeout(ctx, turn)
+		err := w[i].AwaitLockRequest(turnCtx)
+		isOver := turnCtx.Err() != nil
+		if cancel(); err == nil || !isOver {
+			return err
+		}
+	}
+	return ctx.Err()
+}

@@ -11,6 +11,7 @@ var historyTopicName = connectapi.Derived{"{" + historySetting + "}", "{topic.pr
 
 func capabilities() *connectapi.Capabilities {
 	c := connectapi.ChangeSourceCapabilities()
+	c.LoadsRanges = true
 	c.URLSchemes = []string{"mysql"}
 	c.Endpoints = []connectapi.Endpoint{{
 		Schemes: []string{"mysql", "mariadb"},

@@ -28,7 +28,7 @@ var Source = connectapi.Source[Config]{
 	},
 	Validate:              validate,
 	Open:                  open,
-	OpenScanner:           openPreview,
+	OpenScanner:           openScanner,
 	AlterOffsets:          alterOffsets,
 	OffsetsAt:             offsetsAt,
 	ExactlyOnce:           func(Config) bool { return true }, // see I2

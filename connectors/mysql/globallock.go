@@ -21,7 +21,7 @@ import (
 // also gives up a request after a second, and lets writers work for a while before the next one.
 func (t *task) lock(ctx context.Context, v *view) error {
 	const lookInterval, pauseAfterRequest = 250 * time.Millisecond, 4 * time.Second
-	if !t.settings.TakesGlobalLock() || v.locker != nil {
+	if !t.settings.TakesGlobalLock() || t.loadsRanges() || v.locker != nil {
 		return nil
 	}
 	defer t.status.SetWaiting("")

@@ -28,15 +28,6 @@ func (t *task) EndOfLog() (cdc.Place, error) {
 	return placeOf(t.conn.Identity, end), err
 }
 
-func openPreview(_ context.Context, cfg Config) (connectapi.Scanner, error) {
-	s, err := config.New(cfg.Raw)
-	if err != nil {
-		return nil, err
-	}
-	connect := func(ctx context.Context) (*server.Conn, error) { return server.Connect(ctx, &s.Connection) }
-	return s.NewPreviewer(joinOver(s, connect)), nil
-}
-
 // checkDocuments leaves wrong settings and an unreachable server to the other checks.
 func checkDocuments(ctx context.Context, raw map[string]string) error {
 	s, err := config.New(raw)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -30,7 +31,7 @@ const (
 // settleKeylessTables notes in a view for which tables without a key it is not exact. It reports whether the view can be
 // used. If not, the next one is made exact for the tables that are about to be loaded.
 func (t *task) settleKeylessTables(ctx context.Context, v *view) (isUsable bool, err error) {
-	if t.replicas == nil {
+	if t.replicas == nil || t.loadsRanges() {
 		return true, nil
 	}
 
@@ -57,17 +58,18 @@ func (t *task) settleKeylessTables(ctx context.Context, v *view) (isUsable bool,
 	return false, nil
 }
 
-// beginExactView begins the transactions of a view, and repeats that until it is exact for the tables that need it.
-func (t *task) beginExactView(ctx context.Context, v *view) error {
+// beginExact calls begin, which begins the transactions of the view, until the view is exact for the tables that need it. If it
+// gives up, inexact has the tables that were written.
+func (v *view) beginExact(ctx context.Context, conn *server.Conn, s *config.Settings, begin func() error) error {
 	var busy []schema.TableID
 	for attempt := 1; ; attempt++ {
-		mayLock := attempt%attemptsPerLock == 0 && t.settings.LockingMode != "none" && !server.IsDenied(v.lockErr)
+		mayLock := attempt%attemptsPerLock == 0 && s.LockingMode != "none" && !server.IsDenied(v.lockErr)
 		if mayLock {
-			if err := t.lockBusyTables(ctx, v, busy); err != nil {
+			if err := v.lockBusyTables(ctx, conn, busy); err != nil {
 				return err
 			}
 		}
-		err := t.beginView(ctx, v)
+		err := begin()
 		if mayLock {
 			v.unlock()
 		}
@@ -75,11 +77,11 @@ func (t *task) beginExactView(ctx context.Context, v *view) error {
 			return err
 		}
 
-		written, err := t.conn.WrittenAmong(ctx, v.mustBeExact, v.position, v.latest)
-		if len(written) == 0 || attempt == exactAttempts {
+		v.inexact, err = conn.WrittenAmong(ctx, v.mustBeExact, v.position, v.latest)
+		if len(v.inexact) == 0 || attempt == exactAttempts {
 			return err
 		}
-		for _, id := range written {
+		for _, id := range v.inexact {
 			if !slices.Contains(busy, id) {
 				busy = append(busy, id)
 			}
@@ -88,12 +90,12 @@ func (t *task) beginExactView(ctx context.Context, v *view) error {
 }
 
 // lockBusyTables tries to stop the writers of some tables. It notes in the view why that has failed.
-func (t *task) lockBusyTables(ctx context.Context, v *view, tables []schema.TableID) (err error) {
-	if v.locker, err = t.conn.Another(ctx); err != nil {
+func (v *view) lockBusyTables(ctx context.Context, conn *server.Conn, tables []schema.TableID) (err error) {
+	if v.locker, err = conn.Another(ctx); err != nil {
 		return err
 	}
 
-	if v.lockErr = t.conn.LockWithin(v.locker, server.LockTablesSQL(tables), tableLockPatience); v.lockErr != nil {
+	if v.lockErr = conn.LockWithin(v.locker, server.LockTablesSQL(tables), tableLockPatience); v.lockErr != nil {
 		v.unlock()
 	}
 	return nil
@@ -101,18 +103,23 @@ func (t *task) lockBusyTables(ctx context.Context, v *view, tables []schema.Tabl
 
 // failInexactLoads fails the loads that would get rows twice. They are tried again later, and hold up no other table.
 func (s *snapshot) failInexactLoads() {
-	const problem = "it has no key, and was written during each attempt to begin its load"
-
 	for _, job := range s.replicas.Jobs() {
-		id := schema.FromCDC(job.Table)
-		switch grant := s.conn.Grant("LOCK TABLES", server.QuoteName(id.Database)+".*"); {
-		case !slices.Contains(s.view.inexact, id):
-		case server.IsDenied(s.view.lockErr):
-			s.replicas.Fail(job.Table, 0, fmt.Errorf("%s. Give it a key, or allow a short lock on it: %s", problem, grant), grant)
-		case s.settings.LockingMode == "none":
-			s.replicas.Fail(job.Table, 0, errors.New(problem+". Give it a key, or remove snapshot.locking.mode=none"), "")
-		default:
-			s.replicas.Fail(job.Table, 0, errors.New(problem+". Give it a key, or keep its transactions short"), "")
+		if id := schema.FromCDC(job.Table); slices.Contains(s.view.inexact, id) {
+			failed := s.view.explainInexact(s.conn, s.settings, id)
+			s.replicas.Fail(job.Table, 0, failed, failed.Statement)
 		}
 	}
+}
+
+// explainInexact returns the error for a table for which the view is not exact.
+func (v *view) explainInexact(conn *server.Conn, s *config.Settings, id schema.TableID) *cdc.RangeError {
+	const problem = "it has no key, and was written during each attempt to begin its load"
+	switch {
+	case server.IsDenied(v.lockErr):
+		grant := conn.Grant("LOCK TABLES", server.QuoteName(id.Database)+".*")
+		return &cdc.RangeError{Err: fmt.Errorf("%s. Give it a key, or allow a short lock on it: %s", problem, grant), Statement: grant}
+	case s.LockingMode == "none":
+		return &cdc.RangeError{Err: errors.New(problem + ". Give it a key, or remove snapshot.locking.mode=none")}
+	}
+	return &cdc.RangeError{Err: errors.New(problem + ". Give it a key, or keep its transactions short")}
 }

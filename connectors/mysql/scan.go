@@ -46,6 +46,34 @@ func (s *tableScan) selectRange(conn *server.Conn, c cdc.Chunk, each func(*cdc.R
 	})
 }
 
+// AwaitLockRequest implements [cdc.LockWatcher]. A query of the table has to wait only if such a request is queued before it.
+func (s *tableScan) AwaitLockRequest(ctx context.Context) error {
+	const interval = 100 * time.Millisecond
+	conn, err := s.conn.Another(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+
+	err = conn.UnlessLocked(func() error {
+		for wait.Sleep(ctx, interval) {
+			if err := conn.Exec(touchTableSQL(s.capture.Definition.ID)); err != nil {
+				return err
+			}
+		}
+		return ctx.Err()
+	})
+	if errors.Is(err, server.ErrLocked) {
+		return nil
+	}
+	return err
+}
+
+// touchTableSQL returns a query that takes the metadata lock of a table, and reads no row.
+func touchTableSQL(id schema.TableID) string {
+	return "SELECT 1 FROM " + server.QuoteTable(id) + " LIMIT 0"
+}
+
 // queryNeeds are the settings of the session that the condition of a query depends on.
 type queryNeeds struct {
 	utc, invalidDates bool
@@ -101,43 +129,18 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 	if err == nil {
 		err = s.selectRows(conn, c, func(row *cdc.Row) error { return emit(s.capture.Events, row) })
 	}
-	if server.Code(err) == mysql.ER_TABLE_DEF_CHANGED {
-		return errSchemaChanged
-	}
 	if err != nil {
+		// The view is only closed when the earlier rows have been taken, and the table must not stay locked until then. The
+		// AfterFunc is not enough: emit can see the end of ctx, and Read can return, before that function has started.
+		conn.Abort()
+		if server.Code(err) == mysql.ER_TABLE_DEF_CHANGED {
+			return errSchemaChanged
+		}
 		return err
 	}
 
 	// An ALTER TABLE that waits for the snapshot would make all writers wait, so the table is released after each chunk.
 	return conn.Exec("ROLLBACK TO SAVEPOINT no_tables")
-}
-
-// AwaitLockRequest implements [cdc.LockWatcher]. A query of the table has to wait only if such a request is queued before it.
-func (s *viewScan) AwaitLockRequest(ctx context.Context) error {
-	const interval = 100 * time.Millisecond
-	conn, err := s.conn.Another(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-
-	err = conn.UnlessLocked(func() error {
-		for wait.Sleep(ctx, interval) {
-			if err := conn.Exec(touchTableSQL(s.capture.Definition.ID)); err != nil {
-				return err
-			}
-		}
-		return ctx.Err()
-	})
-	if errors.Is(err, server.ErrLocked) {
-		return nil
-	}
-	return err
-}
-
-// touchTableSQL returns a query that takes the metadata lock of a table, and reads no row.
-func touchTableSQL(id schema.TableID) string {
-	return "SELECT 1 FROM " + server.QuoteTable(id) + " LIMIT 0"
 }
 
 func (s *viewScan) selectRows(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row) error) error {

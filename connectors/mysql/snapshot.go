@@ -56,7 +56,7 @@ func (t *task) beginAt(ctx context.Context, v *view) error {
 }
 
 func (t *task) openFirstView(ctx context.Context) (*view, error) {
-	if t.settings.ReadsRows {
+	if t.settings.ReadsRows && !t.loadsRanges() {
 		return t.openView(ctx, t.snapshotThreads, t.settings.WantsDefinition)
 	}
 	if t.settings.SnapshotMode != "never" {
@@ -124,6 +124,10 @@ func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 		return nil, nil
 	}
 
+	if t.loadsRanges() {
+		return t.defineQueued(ctx)
+	}
+
 	// Most of the log is read before the view is opened, since the server has to keep old rows for a view.
 	end, err := t.conn.LogEnd()
 	if err != nil {
@@ -146,6 +150,49 @@ func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 		return nil, err
 	}
 	return &snapshot{task: t, view: v}, nil
+}
+
+// defineQueued returns a snapshot without readers. The stream waits for it, so it only has the tables that are new or in doubt.
+func (t *task) defineQueued(ctx context.Context) (cdc.Snapshot, error) {
+	const attempts = 5
+	for range attempts {
+		end, err := t.conn.LogEnd()
+		if err != nil {
+			return nil, err
+		}
+		if err := t.followLogTo(ctx, end); err != nil || len(t.offset.ConsistentJobs) == 0 {
+			return nil, err
+		}
+
+		hasJob := map[cdc.TableID]bool{}
+		for _, job := range t.replicas.Jobs() {
+			hasJob[job.Table] = true
+		}
+		isWanted := func(id schema.TableID) bool {
+			isSettled := t.tables.Catalog.Table(id) != nil && t.replicas.Wants(schema.ToCDC(id), 0) && !hasJob[schema.ToCDC(id)]
+			return t.settings.IsCaptured(id) && !isSettled
+		}
+		// A table that is created after the position is left to the stream.
+		isAwaited := func(id schema.TableID) bool {
+			_, isKnown := t.replicas.Known(schema.ToCDC(id), 0)
+			return isKnown && isWanted(id)
+		}
+
+		v := &view{position: end}
+		if err = t.conn.AwaitVisible(); err == nil {
+			v.definitions, err = t.readDefinitions(ctx, end, isWanted)
+		}
+		switch {
+		case err != nil && isFinal(err):
+			t.driver.AbandonSnapshots(err)
+			return nil, t.out.Flush(ctx)
+		case err != nil:
+			return nil, err
+		case !slices.ContainsFunc(v.definitions.changed, isAwaited):
+			return &snapshot{task: t, view: v}, nil
+		}
+	}
+	return nil, errSchemaChanged
 }
 
 // isFinal reports whether a snapshot is not tried again after an error.
@@ -210,15 +257,20 @@ func (s *snapshot) planTable(definition *schema.Table, job cdc.Job, guard *viewG
 		return plan, err
 	}
 
-	const minRowBytes, bytesPerColumn = 64, 8
-	size, err := s.conn.SizeOf(definition.ID)
-	rowBytes := int(max(size.RowBytes, minRowBytes)) + bytesPerColumn*len(definition.Columns)
+	rows, err := chunkRows(s.conn, definition)
 	return cdc.TablePlan{
 		Scan:          scan,
 		Order:         job.Order,
-		ChunkRows:     cmp.Or(s.settings.SnapshotChunkRows, cdc.ChunkBytes/rowBytes),
+		ChunkRows:     cmp.Or(s.settings.SnapshotChunkRows, rows),
 		HasIntegerKey: s.settings.SnapshotChunkRows == 0 && scan.chunker.HasIntegerKey(),
 	}, err
+}
+
+// chunkRows returns how many rows of a table make about [cdc.ChunkBytes].
+func chunkRows(conn *server.Conn, definition *schema.Table) (int, error) {
+	const minRowBytes, bytesPerColumn = 64, 8
+	size, err := conn.SizeOf(definition.ID)
+	return cdc.ChunkBytes / (int(max(size.RowBytes, minRowBytes)) + bytesPerColumn*len(definition.Columns)), err
 }
 
 // chunkerFor returns the chunker for a job. The job starts again if the order of its table has changed.

@@ -79,7 +79,7 @@ func (t *task) openView(ctx context.Context, readers int, isWanted func(schema.T
 				return nil, err
 			}
 		}
-		if err := t.beginExactView(ctx, v); err != nil {
+		if err := v.beginExact(ctx, t.conn, t.settings, func() error { return t.beginView(ctx, v) }); err != nil {
 			return nil, err
 		}
 		if !keepsLock {
@@ -117,21 +117,26 @@ func (t *task) beginView(ctx context.Context, v *view) error {
 		return err
 	}
 
-	// Without a lock the position is taken first. The readers may then see later changes, which are sent twice.
 	// The GTIDs may lack the last few before the position, until the next file of the log lists them.
 	const executed = "IF(@@global.gtid_mode = 'ON', @@global.gtid_executed, NULL)"
 	var err error
 	if v.gtids, err = t.conn.GTIDs(executed); err != nil {
 		return err
 	}
-	if v.position, err = t.conn.LogEnd(); err != nil {
+
+	if holdsGlobalLock := v.locker != nil && t.settings.TakesGlobalLock(); holdsGlobalLock {
+		return v.beginMySQLReaders(t.conn, func() error { return nil })
+	}
+	return v.beginMySQLReaders(t.conn, t.conn.AwaitVisible)
+}
+
+// beginMySQLReaders takes the position first. Without a lock the readers may then see later changes, which are sent twice.
+func (v *view) beginMySQLReaders(conn *server.Conn, awaitVisible func() error) (err error) {
+	if v.position, err = conn.LogEnd(); err != nil {
 		return err
 	}
-
-	if holdsGlobalLock := v.locker != nil && t.settings.TakesGlobalLock(); !holdsGlobalLock {
-		if err := t.conn.AwaitVisible(); err != nil {
-			return err
-		}
+	if err := awaitVisible(); err != nil {
+		return err
 	}
 	for _, reader := range v.readers {
 		if _, err := reader.BeginView(); err != nil {
@@ -139,7 +144,7 @@ func (t *task) beginView(ctx context.Context, v *view) error {
 		}
 	}
 
-	v.latest, err = t.conn.LogEnd()
+	v.latest, err = conn.LogEnd()
 	return err
 }
 

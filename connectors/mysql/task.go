@@ -100,6 +100,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Con
 		SnapshotsOnly: !s.Streams,
 		MaxRetries:    s.Retries,
 		MaxRetryWait:  s.RetryWait,
+		ReadsRanges:   true,
 		Counters:      []string{conditions.SkippedEvents, conditions.ReplacedValues, conditions.UnloggedChanges},
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
@@ -161,6 +162,10 @@ func (t *task) Disconnect() {
 
 // Classify implements [cdc.Database].
 func (t *task) Classify(err error) cdc.Failure {
+	return classify(err)
+}
+
+func classify(err error) cdc.Failure {
 	switch {
 	case errors.Is(err, errSchemaChanged), errors.Is(err, errDamaged):
 		return cdc.Outdated

@@ -155,7 +155,7 @@ func (c *Conn) AwaitLoggedCommits() (bool, error) {
 				return true, c.Exec("ROLLBACK")
 			}
 			if time.Now().After(deadline) {
-				err = errUncommitted
+				err = ErrUncommitted
 			}
 		}
 		return false, err
@@ -177,7 +177,7 @@ func (c *Conn) AwaitLoggedCommits() (bool, error) {
 			return true, err
 		}
 	}
-	return true, errUncommitted
+	return true, ErrUncommitted
 }
 
 // isLogCommitted reports whether MySQL has committed all transactions that were in its log at the call.

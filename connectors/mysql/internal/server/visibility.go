@@ -16,7 +16,8 @@ import (
 // commitPatience is how long a transaction that is in the binlog may take to become visible.
 const commitPatience = 10 * time.Second
 
-var errUncommitted = mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT,
+// ErrUncommitted says that a transaction in the binlog has not become visible in time. It is transient.
+var ErrUncommitted = mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT,
 	"a transaction in the binlog is not committed after "+commitPatience.String())
 
 // AwaitVisible waits until queries see all transactions that are in the binlog. It takes no lock, and needs neither GTIDs
@@ -65,7 +66,7 @@ func (c *Conn) awaitAnonymousCommits() error {
 		}
 		time.Sleep(min(time.Duration(poll)*50*time.Microsecond, 50*time.Millisecond))
 	}
-	return errUncommitted
+	return ErrUncommitted
 }
 
 // WrittenAmong returns those of some tables whose rows may have been changed between two positions of the binlog.
