@@ -73,6 +73,9 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 		replicator.barriers.isReached = nil // so does an end
 		replicator.errands.forgetEnds()
 		replicator.forgetMismatchEnds()
+		if replicator.ranges != nil {
+			replicator.ranges.RefreshAll() // the server may have been restarted
+		}
 		defer replicator.leaveDocuments()
 		if err := replicator.surveyDocuments(ctx, false); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 
 func capabilities() *connectapi.Capabilities {
 	c := connectapi.ChangeSourceCapabilities()
+	c.LoadsRanges = true
 	c.URLSchemes = []string{"postgres", "postgresql"}
 	c.Endpoints = []connectapi.Endpoint{{
 		Schemes: c.URLSchemes,

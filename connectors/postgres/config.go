@@ -28,7 +28,7 @@ var Source = connectapi.Source[Config]{
 	},
 	Validate:              validate,
 	Open:                  open,
-	OpenScanner:           openPreview,
+	OpenScanner:           openScanner,
 	AlterOffsets:          alterOffsets,
 	OffsetsAt:             offsetsAt,
 	Delete:                deleteConnector,

@@ -54,14 +54,6 @@ func (s *stream) AwaitStreamed(ctx context.Context) error {
 	return nil
 }
 
-func openPreview(_ context.Context, cfg Config) (connectapi.Scanner, error) {
-	s, err := config.New(cfg.Raw)
-	if err != nil {
-		return nil, err
-	}
-	return s.NewPreviewer(joinOver(s, unreported(), nil, s.Target.Connect)), nil
-}
-
 func unreported() *relational.Status {
 	return &relational.Status{Status: cdc.NewUnreportedStatus(), IsReplica: true}
 }

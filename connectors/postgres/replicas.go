@@ -28,6 +28,7 @@ type look struct {
 	changed []*lookedTable // since the last look that was applied
 
 	omittedTables []cdc.Omission
+	open          []uint32 // the transactions that were open, if tables have changed and are loaded in ranges
 
 	position  pgoutput.LSN // after all transactions that it has seen
 	flushedAt time.Time    // see placeFence; zero once the position is on disk
@@ -87,6 +88,12 @@ func (t *task) lookAt(conn *server.Conn, isDue func(oid uint32) bool) (*look, er
 		applied, isKnown := t.looked[oid]
 		if !isKnown || applied.fingerprint != table.fingerprint || applied.problem != table.problem || isDue(oid) {
 			l.changed, oids = append(l.changed, table), append(oids, oid)
+		}
+	}
+
+	if len(oids) > 0 && t.loadsRanges() {
+		if l.open, err = conn.OpenTransactions(); err != nil {
+			return nil, err
 		}
 	}
 
@@ -248,6 +255,14 @@ func (t *task) applyLook(l *look) {
 			v.Problem, v.Statement = table.problem.Text, table.problem.Statement
 		}
 		t.replicas.Define(v)
+
+		// A load in ranges does not end the stream, but one after a doubt does. The new stream decides again which table each leaf
+		// belongs to. And the load waits for the transactions that may have written while the table was not published.
+		isRepublished := v.IsRewritten && (table.Leaves != nil || table.HasLeftPublication(known))
+		if t.loadsRanges() && (isRepublished || len(known.Columns) == 0) {
+			t.earlierWriters = l.open
+			t.replicas.Doubt(id, oid)
+		}
 	}
 	t.showOmissions(l)
 }

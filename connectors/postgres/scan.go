@@ -110,6 +110,7 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 		err = s.selectRows(conn, c, emit, conn.Abort) // the rest of the result may be large
 	}
 	if err != nil {
+		conn.Disconnect() // the view is only closed when the earlier rows have been taken, and its lock must not last until then
 		return failure(s.task.settings, s.job, err)
 	}
 
@@ -119,20 +120,24 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 
 // AwaitLockRequest implements [cdc.LockWatcher].
 func (s *viewScan) AwaitLockRequest(ctx context.Context) error {
-	const interval = 100 * time.Millisecond
 	if s.task.settings.LockingMode == "shared" { // the user wants the lock to be kept
 		<-ctx.Done()
 		return ctx.Err()
 	}
+	return awaitLockRequest(ctx, s.task.conn, s.table)
+}
 
-	conn, err := s.task.conn.Sibling(ctx)
+// awaitLockRequest returns nil when a session on the server of another one waits to alter a table.
+func awaitLockRequest(ctx context.Context, other *server.Conn, table *server.Table) error {
+	const interval = 100 * time.Millisecond
+	conn, err := other.Sibling(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 
 	for wait.Sleep(ctx, interval) {
-		if isAwaited, err := conn.IsAwaited(s.table); isAwaited || err != nil {
+		if isAwaited, err := conn.IsAwaited(table); isAwaited || err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,7 @@ func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 		return nil, err
 	}
 
-	v, err := t.openFirstView(ctx, t.settings.SnapshotThreads)
+	v, err := t.openFirstView(ctx, t.viewReaders())
 	if err != nil {
 		return nil, err
 	}
@@ -39,6 +39,14 @@ func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 		return nil, err
 	}
 	return snapshot{t, v}, nil
+}
+
+// viewReaders returns how many sessions a view has. If it only defines tables, one reads the catalog.
+func (t *task) viewReaders() int {
+	if t.loadsRanges() {
+		return 1
+	}
+	return t.settings.SnapshotThreads
 }
 
 // beginAt gives the task its first offset.
@@ -147,7 +155,11 @@ func (t *task) isAboutToBePublished(table *server.Table) bool {
 
 // NextSnapshot implements [cdc.Snapshots].
 func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
-	v, err := t.openLaterView(ctx, t.settings.SnapshotThreads)
+	if t.endedForLook != nil {
+		return lookedSnapshot{}, nil
+	}
+
+	v, err := t.openLaterView(ctx, t.viewReaders())
 	if err != nil {
 		return nil, t.postponeView(err)
 	}
@@ -308,14 +320,18 @@ func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (
 		return nil, err
 	}
 	plan.job.UseOrder(plan.chunker.Order())
+	plan.chunkRows = chunkRows(t.settings, table, d)
+	return plan, nil
+}
 
+// chunkRows returns how many rows a chunk of a table should have.
+func chunkRows(s *config.Settings, table *server.Table, d *server.Definition) int {
 	const minRowBytes, bytesPerColumn = 64, 8
 	rowBytes := int(max(table.Bytes/max(table.Rows, 1), minRowBytes)) + bytesPerColumn*len(d.Columns)
 	if table.Rows == 0 { // it was never analyzed
 		rowBytes = 4 * minRowBytes
 	}
-	plan.chunkRows = cmp.Or(t.settings.SnapshotChunkRows, max(cdc.ChunkBytes/rowBytes, 1))
-	return plan, nil
+	return cmp.Or(s.SnapshotChunkRows, max(cdc.ChunkBytes/rowBytes, 1))
 }
 
 // chunkKey returns the columns that a job divides its table by.

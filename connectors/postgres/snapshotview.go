@@ -75,7 +75,11 @@ func (t *task) openLaterView(ctx context.Context, readers int) (*view, error) {
 	if !t.settings.Streams {
 		return t.openViewWithoutSlot(ctx, readers)
 	}
-	return t.openView(ctx, server.NewSlot{Name: fmt.Sprintf("penstock_view_%x", rand.Uint64()), IsTemporary: true}, readers)
+	return t.openView(ctx, temporarySlot(), readers)
+}
+
+func temporarySlot() server.NewSlot {
+	return server.NewSlot{Name: fmt.Sprintf("penstock_view_%x", rand.Uint64()), IsTemporary: true}
 }
 
 func (t *task) openView(ctx context.Context, slot server.NewSlot, readers int) (*view, error) {
@@ -187,19 +191,23 @@ type viewWait struct {
 	since     time.Time
 	checkedAt time.Time
 	blockers  string
+
+	isDefined func() (bool, error) // see areQueuedTablesDefined; nil until the look has begun
 }
 
 // wantsView reports whether there are tables to read, or publications that the stream does not name yet.
 func (t *task) wantsView() bool {
 	const pauseAfterFailure = time.Minute
-
-	c := t.coverage
-	isNew := func(p *server.Publication) bool { return p != nil && !slices.Contains(t.offset.Publications, p.Name) }
-	hasNewPublication := c.Main != nil && (isNew(c.Main) || isNew(c.Inserts))
-	if len(t.offset.ConsistentJobs) == 0 && !hasNewPublication {
+	if len(t.offset.ConsistentJobs) == 0 && !t.hasNewPublication() {
 		return false
 	}
 	return time.Since(t.viewFailedAt) > pauseAfterFailure
+}
+
+func (t *task) hasNewPublication() bool {
+	c := t.coverage
+	isNew := func(p *server.Publication) bool { return p != nil && !slices.Contains(t.offset.Publications, p.Name) }
+	return c.Main != nil && (isNew(c.Main) || isNew(c.Inserts))
 }
 
 // IsSnapshotDue implements [cdc.SnapshotScheduler].
@@ -208,6 +216,17 @@ func (s *stream) IsSnapshotDue() (_ bool, err error) {
 	if !s.wantsView() {
 		s.viewWait = nil
 		return false, nil
+	}
+
+	if s.definesByLook() {
+		if s.viewWait == nil {
+			s.viewWait = &viewWait{}
+		}
+		isDefined, err := s.areQueuedTablesDefined(s.viewWait)
+		if isDefined {
+			s.endedForLook = s
+		}
+		return isDefined, err
 	}
 
 	w := s.viewWait
@@ -219,7 +238,7 @@ func (s *stream) IsSnapshotDue() (_ bool, err error) {
 		return false, err
 	}
 
-	if w == nil {
+	if w == nil || w.since.IsZero() {
 		w = &viewWait{open: open, since: time.Now()}
 		if w.logEnd, err = s.conn.LogEnd(); err != nil {
 			return false, err

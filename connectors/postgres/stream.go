@@ -52,6 +52,7 @@ type stream struct {
 	// These are for table streams.
 	look          *look // that the stream has yet to reach; nil if there is none
 	appliedLooks  int
+	tail          walTail
 	lastDescribed uint32 // the OID in the last message, if that was a Relation message
 }
 
@@ -145,6 +146,10 @@ func (s *stream) prepareStream(r *server.Replication, slot *server.Slot) (err er
 		}
 	}
 
+	if before := s.endedForLook; before != nil {
+		s.incremental.streamed, s.endedForLook = before.incremental.streamed, nil
+		return nil
+	}
 	s.earlierWriters, err = s.conn.OpenTransactions()
 	return err
 }
@@ -290,6 +295,9 @@ func (s *stream) Maintain(_ context.Context, now time.Time) error {
 		}
 	}
 	if err := s.finishLook(now); err != nil {
+		return err
+	}
+	if err := s.settleTail(now); err != nil {
 		return err
 	}
 	return s.checkSchemaNames()

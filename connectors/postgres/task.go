@@ -45,6 +45,10 @@ type task struct {
 	// earlierWriters were open when the stream began, or when a table was published. See awaitEarlierWriters.
 	earlierWriters []uint32
 
+	// endedForLook is the last stream if it has only ended for the loads that a look has defined, and else nil. The next stream
+	// goes on with the transactions that it has tracked, so that other open transactions hold up no load.
+	endedForLook *stream
+
 	isSnapshotDue bool        // snapshot.mode is always, and the task has not begun its snapshot
 	viewFailedAt  time.Time   // see postponeView
 	newTableCount int         // tables that were found to be new
@@ -107,6 +111,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 		OffsetInterval:       s.ConfirmInterval,
 		Counters:             []string{captures.ReplacedValues, skippedGaps},
 		SplitsBeforeSkipping: true,
+		ReadsRanges:          true,
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.replicas, t.status.IsReplica, t.looked = t.driver.Replicator(), s.IsReplica, map[uint32]lookedMark{}
@@ -139,6 +144,7 @@ func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
+	t.endedForLook = nil
 	t.offset = offsets.Offset{Extension: offsets.Extension{
 		Hidden:        t.offset.Hidden,
 		MadeSlot:      t.offset.MadeSlot,
@@ -183,11 +189,16 @@ func (t *task) Connect(ctx context.Context) (err error) {
 
 // Disconnect implements [cdc.Database].
 func (t *task) Disconnect() {
+	t.endedForLook = nil
 	t.conn.Close()
 }
 
 // Classify implements [cdc.Database].
 func (t *task) Classify(err error) cdc.Failure {
+	return classify(err)
+}
+
+func classify(err error) cdc.Failure {
 	bad, isBadValue := errors.AsType[*captures.ValueError](err)
 	switch {
 	case errors.Is(err, server.ErrTableChanged), isBadValue && bad.NeedsJSON():
@@ -272,7 +283,7 @@ func (t *task) Exec(statement string) error {
 }
 
 // Ack implements [connectapi.Acker].
-func (t *task) Ack(_ context.Context, positions []connectapi.Position) error {
+func (t *task) Ack(ctx context.Context, positions []connectapi.Position) error {
 	for _, position := range positions {
 		durable, err := offsets.Decode(position.Offset)
 		if err != nil {
@@ -280,5 +291,5 @@ func (t *task) Ack(_ context.Context, positions []connectapi.Position) error {
 		}
 		t.acks.Note(durable)
 	}
-	return nil
+	return t.driver.Ack(ctx, positions)
 }

@@ -21,6 +21,9 @@ import (
 // MaxNameBytes is the length to which the server cuts names.
 const MaxNameBytes = 63
 
+// FirstUserOID is the lowest OID of objects that do not come with the server.
+const FirstUserOID = 16384
+
 // LockTimeout is how long a statement waits for a lock by default. While it does, the task reads no changes.
 const LockTimeout = 2 * time.Second
 
@@ -30,7 +33,7 @@ const (
 	maxMessageBytes = 1<<30 + 1<<20 // the server can't build a larger one
 )
 
-// Conn is a session. It is not safe for concurrent use, except for Abort.
+// Conn is a session. It is not safe for concurrent use, except for Abort and Disconnect.
 type Conn struct {
 	Version   int // the major version
 	IsStandby bool
@@ -41,9 +44,10 @@ type Conn struct {
 	startedAt  string // of the server; it tells two servers behind one address apart
 	searchPath string // of the user
 
-	pg    *pgconn.PgConn
-	ctx   context.Context
-	abort context.CancelFunc
+	pg     *pgconn.PgConn
+	socket net.Conn // below TLS
+	ctx    context.Context
+	abort  context.CancelFunc
 }
 
 // Connect opens a session on the first host that is of the right kind. Its statements end when ctx does.
@@ -97,7 +101,10 @@ func (t *Target) connectTo(ctx context.Context, h host, parameters map[string]st
 		return nil, t.newConnectError(h, err)
 	}
 
-	c := &Conn{target: t, host: h, pg: pg}
+	c := &Conn{target: t, host: h, pg: pg, socket: pg.Conn()}
+	if encrypted, isTLS := c.socket.(*tls.Conn); isTLS {
+		c.socket = encrypted.NetConn()
+	}
 	c.ctx, c.abort = context.WithCancel(ctx)
 	if err := c.setUp(parameters["replication"] != ""); err != nil {
 		c.Close()
@@ -216,6 +223,18 @@ func (c *Conn) IsPooled() (bool, error) {
 // Abort ends the running statement and all later ones.
 func (c *Conn) Abort() {
 	c.abort()
+}
+
+// Disconnect is like Abort, and also closes the socket. So the server ends the transaction even while nobody reads a result. It
+// may be called while another method runs.
+func (c *Conn) Disconnect() {
+	c.abort()
+	_ = c.socket.Close()
+}
+
+// StartedAt returns when the server was started. It tells the server from all others.
+func (c *Conn) StartedAt() string {
+	return c.startedAt
 }
 
 // Close ends the session. If a statement was aborted, it waits a moment until the server has been told.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -60,12 +61,14 @@ type NewSlot struct {
 	Name        string
 	IsTemporary bool // it is dropped when the session ends
 	IsFailover  bool // standbys keep a copy; needs PostgreSQL 17
+
+	LockTimeout time.Duration // how long its creation waits for one transaction; 0: slotLockTimeout
 }
 
 // CreateSlot waits for the transactions that are open, and creates a slot. It returns the slot's position, and the name
 // of a snapshot that has exactly the transactions before it. That can be imported until the session's next command.
 func (r *Replication) CreateSlot(slot NewSlot) (_ pgoutput.LSN, snapshot string, err error) {
-	if err := r.Exec(lockTimeoutSQL(slotLockTimeout)); err != nil {
+	if err := r.Exec(lockTimeoutSQL(cmp.Or(slot.LockTimeout, slotLockTimeout))); err != nil {
 		return 0, "", err
 	}
 

@@ -376,11 +376,28 @@ func (c *Conn) IsEmpty(t *Table) bool {
 // RowFilter returns the condition for the rows of a table that a publication sends, or "" if it sends all. Unlike the
 // other questions, it may lock the table.
 func (c *Conn) RowFilter(p *Publication, t *Table) (string, error) {
+	return c.RowFilterOf(p.FilterOf(t))
+}
+
+// FilterOf returns the OID of a table's membership if that has a row filter, and else zero. The publication may be nil.
+func (p *Publication) FilterOf(t *Table) uint32 {
 	if p == nil || !p.Members[t.OID].HasFilter || p.hasSchemaOf(t) {
+		return 0
+	}
+	return p.Members[t.OID].OID
+}
+
+// RowFilterOf is like RowFilter for a result of FilterOf. It returns ErrTableChanged if that membership is gone.
+func (c *Conn) RowFilterOf(membership uint32) (string, error) {
+	if membership == 0 {
 		return "", nil
 	}
-	return c.Value(fmt.Sprintf("SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE prpubid = %d AND prrelid = %d",
-		p.OID, t.OID))
+
+	filter, err := c.Value(fmt.Sprintf("SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE oid = %d", membership))
+	if filter == "" && err == nil {
+		return "", ErrTableChanged
+	}
+	return filter, err
 }
 
 // ListTables returns tables as CREATE and ALTER PUBLICATION name them. Tables that inherit from them are not meant.

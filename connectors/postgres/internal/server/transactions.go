@@ -125,11 +125,31 @@ func (c *Conn) ReadBriefly(read func() error) error {
 
 // InSnapshot calls read in a transaction whose queries all see the same rows.
 func (c *Conn) InSnapshot(read func(Visibility) error) error {
-	row, err := firstRow(c.query(beginSQL + "; SELECT pg_catalog.pg_current_snapshot()"))
+	seen, err := c.Begin()
 	if err == nil {
-		err = read(parseVisibility(row.text()))
+		err = read(seen)
 	}
 	return cmp.Or(err, c.Exec("ROLLBACK"))
+}
+
+// Begin begins a transaction whose queries all see the same rows, and returns which transactions they see.
+func (c *Conn) Begin() (Visibility, error) {
+	row, err := firstRow(c.query(beginSQL + "; SELECT pg_catalog.pg_current_snapshot()"))
+	if err != nil {
+		return Visibility{}, err
+	}
+	return parseVisibility(row.text()), nil
+}
+
+// DescribeTransaction names an open transaction, and its session if the user may see that.
+func (c *Conn) DescribeTransaction(xid uint32) string {
+	text := fmt.Sprint("transaction ", xid)
+	session, _ := c.Value(fmt.Sprintf(
+		"SELECT 'process ' || pid || ' of user ' || usename FROM pg_stat_activity WHERE backend_xid = '%d'::xid", xid))
+	if session == "" { // a broken connection shows elsewhere
+		return text
+	}
+	return session + ", in " + text
 }
 
 // OpenTransactions returns the transactions that have written something and have not ended.
@@ -137,11 +157,16 @@ func (c *Conn) OpenTransactions() ([]uint32, error) {
 	return c.transactions("true")
 }
 
-// WritersOf returns the open transactions that have written to a table or its partitions.
-func (c *Conn) WritersOf(t *Table) ([]uint32, error) {
+// WritersOf returns the open transactions that have written to some tables or their partitions.
+func (c *Conn) WritersOf(tables ...*Table) ([]uint32, error) {
+	var members []*Table
+	for _, t := range tables {
+		members = append(members, t.WithPartitions()...)
+	}
+
 	return c.transactions(fmt.Sprintf(`virtualtransaction IN (SELECT virtualtransaction FROM locks
 		WHERE mode <> 'AccessShareLock' AND relation IN (%s) AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))`,
-		join(t.WithPartitions(), func(t *Table) string { return formatOID(t.OID) })))
+		join(members, func(t *Table) string { return formatOID(t.OID) })))
 }
 
 func (c *Conn) transactions(condition string) (xids []uint32, err error) {

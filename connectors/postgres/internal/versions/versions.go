@@ -285,6 +285,11 @@ func (c *Catalog) isRewritten(before, now Note, knownNumbers, numbers []int64) b
 	return before.File != now.File && !c.isOnlyMoved(before, now) || c.hasOtherPartitions(before)
 }
 
+// HasLeftPublication reports whether the table may have been written while it was not published, after the known version.
+func (c *Catalog) HasLeftPublication(known cdc.Version) bool {
+	return c.hasLeftPublication(NoteOf(known), Note{Membership: c.membership()})
+}
+
 // hasLeftPublication reports whether the table, or one of its leaves, may have been written while it was not published.
 func (c *Catalog) hasLeftPublication(before, now Note) bool {
 	if c.Leaves == nil {
