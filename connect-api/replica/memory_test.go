@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -19,6 +20,7 @@ import (
 
 // memory is a strict target that keeps the texts of values. It rejects the text "bad".
 type memory struct {
+	mu     sync.Mutex
 	traits replica.Traits
 	tables map[replica.Name]*memoryTable
 	staged map[replica.Name]*memoryTable
@@ -27,6 +29,9 @@ type memory struct {
 	// losses makes a target without atomic steps lose some states, as in a crash. It may be nil.
 	losses *rand.Rand
 
+	// delay is called before each step, and may be nil.
+	delay func(context.Context) error
+
 	refusesRenames bool // of columns
 	loads          int
 }
@@ -34,6 +39,7 @@ type memory struct {
 type memoryTable struct {
 	columns []string
 	rows    map[string]replicatest.Row
+	ranges  map[[2]int64]bool // that it has, by generation and number
 }
 
 func newMemory(isAtomic bool) *memory {
@@ -58,11 +64,21 @@ func (*memory) ColumnType(c replica.Column) (string, table.Limits) {
 }
 
 func (m *memory) Inspect(_ context.Context, name replica.Name) (bool, replica.State, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	return m.tables[name] != nil, m.states[name], nil
 }
 
 // step checks the revision, runs a change, and stores the state.
-func (m *memory) step(s *replica.Step, mayLose bool, change func(*memoryTable) error) error {
+func (m *memory) step(ctx context.Context, s *replica.Step, mayLose bool, change func(*memoryTable) error) error {
+	if m.delay != nil {
+		if err := m.delay(ctx); err != nil {
+			return err
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
 	name := s.Table.Name
 	if m.states[name].Revision != s.State.Revision-1 {
 		return replica.ErrConflict
@@ -83,15 +99,15 @@ func (m *memory) step(s *replica.Step, mayLose bool, change func(*memoryTable) e
 }
 
 func newTable(of *replica.Table) *memoryTable {
-	t := &memoryTable{rows: map[string]replicatest.Row{}}
+	t := &memoryTable{rows: map[string]replicatest.Row{}, ranges: map[[2]int64]bool{}}
 	for _, c := range of.Columns {
 		t.columns = append(t.columns, c.Name)
 	}
 	return t
 }
 
-func (m *memory) Create(_ context.Context, s *replica.Step) error {
-	return m.step(s, false, func(t *memoryTable) error {
+func (m *memory) Create(ctx context.Context, s *replica.Step) error {
+	return m.step(ctx, s, false, func(t *memoryTable) error {
 		if t != nil {
 			panic("the table exists")
 		}
@@ -101,24 +117,24 @@ func (m *memory) Create(_ context.Context, s *replica.Step) error {
 	})
 }
 
-func (m *memory) Stage(_ context.Context, s *replica.Step) error {
-	return m.step(s, false, func(*memoryTable) error {
+func (m *memory) Stage(ctx context.Context, s *replica.Step) error {
+	return m.step(ctx, s, false, func(*memoryTable) error {
 		m.staged[s.Table.Name] = newTable(s.Table)
 		m.loads++
 		return nil
 	})
 }
 
-func (m *memory) Swap(_ context.Context, s *replica.Step) error {
-	return m.step(s, true, func(*memoryTable) error {
+func (m *memory) Swap(ctx context.Context, s *replica.Step) error {
+	return m.step(ctx, s, true, func(*memoryTable) error {
 		m.tables[s.Table.Name] = m.staged[s.Table.Name]
 		delete(m.staged, s.Table.Name)
 		return nil
 	})
 }
 
-func (m *memory) Write(_ context.Context, s *replica.Step, batches []*replica.Batch) error {
-	return m.step(s, len(batches) > 0, func(t *memoryTable) error {
+func (m *memory) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
+	return m.step(ctx, s, len(batches) > 0, func(t *memoryTable) error {
 		if t == nil && len(batches) > 0 {
 			return replica.ErrNeedsLoad
 		}
@@ -178,8 +194,8 @@ func (t *memoryTable) apply(b *replica.Batch, key string, row replicatest.Row) {
 	}
 }
 
-func (m *memory) Alter(_ context.Context, s *replica.Step) error {
-	return m.step(s, true, func(t *memoryTable) error {
+func (m *memory) Alter(ctx context.Context, s *replica.Step) error {
+	return m.step(ctx, s, true, func(t *memoryTable) error {
 		names := map[string]string{}
 		for _, a := range s.Alterations() {
 			switch {
@@ -215,14 +231,17 @@ func (m *memory) Alter(_ context.Context, s *replica.Step) error {
 	})
 }
 
-func (m *memory) Truncate(_ context.Context, s *replica.Step) error {
-	return m.step(s, true, func(t *memoryTable) error {
+func (m *memory) Truncate(ctx context.Context, s *replica.Step) error {
+	return m.step(ctx, s, true, func(t *memoryTable) error {
 		clear(t.rows)
 		return nil
 	})
 }
 
 func (m *memory) Rename(_ context.Context, s *replica.Step) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
 	from, to := s.From.Name, s.Table.Name
 	if m.states[from].Revision != s.State.Revision-1 {
 		return replica.ErrConflict
@@ -237,8 +256,8 @@ func (m *memory) Rename(_ context.Context, s *replica.Step) error {
 	return nil
 }
 
-func (m *memory) Sweep(_ context.Context, s *replica.Step, generation int64) error {
-	return m.step(s, true, func(t *memoryTable) error {
+func (m *memory) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
+	return m.step(ctx, s, true, func(t *memoryTable) error {
 		for _, row := range t.rows {
 			if row["_generation"] != strconv.FormatInt(generation, 10) {
 				row["_is_deleted"] = "true"
@@ -249,6 +268,9 @@ func (m *memory) Sweep(_ context.Context, s *replica.Step, generation int64) err
 }
 
 func (m *memory) Find(_ context.Context, of *replica.Table, wanted map[string]int) (map[string][]int64, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
 	t, found := m.tables[of.Name], map[string][]int64{}
 	if of.IsStaged {
 		t = m.staged[of.Name]
@@ -265,6 +287,9 @@ func (m *memory) Find(_ context.Context, of *replica.Table, wanted map[string]in
 }
 
 func (m *memory) read(_ *testing.T, name string) (rows []replicatest.Row) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
 	for _, row := range m.tables[replica.Name{Table: name}].rows {
 		rows = append(rows, maps.Clone(row))
 	}
@@ -284,13 +309,17 @@ type memorySpool struct {
 }
 
 func (s *memorySpool) Add(_ context.Context, b *replica.Batch) error {
+	s.batches = append(s.batches, cloneBatch(b))
+	return nil
+}
+
+func cloneBatch(b *replica.Batch) *replica.Batch {
 	kept := *b
 	kept.Rows = nil
 	for _, row := range b.Rows {
 		kept.Rows = append(kept.Rows, slices.Clone(row))
 	}
-	s.batches = append(s.batches, &kept)
-	return nil
+	return &kept
 }
 
 func (s *memorySpool) Commit(ctx context.Context, step *replica.Step) error {

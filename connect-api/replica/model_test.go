@@ -1,10 +1,14 @@
 package replica_test
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
@@ -40,6 +44,59 @@ func TestReplicasWithSpoolsEqualTheirSources(t *testing.T) {
 				open := func(*testing.T) replica.Target { return spoolingMemory{m} }
 				replicatest.Run(t, seed, replicatest.System{Open: open, Read: m.read, Mode: mode})
 			})
+		}
+	}
+}
+
+func TestReplicasLoadedInRangesEqualTheirSources(t *testing.T) {
+	for kind, newLoader := range map[string]func(*memory) replica.Target{
+		"by key":   func(m *memory) replica.Target { return loadingMemory{m} },
+		"recorded": func(m *memory) replica.Target { return loadingMemory{m} },
+		"indexed":  func(m *memory) replica.Target { return indexingMemory{loadingMemory{m}} },
+		"receipts": func(m *memory) replica.Target { return &committingMemory{spoolingMemory: spoolingMemory{m}} },
+	} {
+		for _, mode := range []string{replica.Mirror, replica.SoftDelete, replica.History} {
+			for seed := range *seeds / 2 {
+				t.Run(fmt.Sprint(kind, "/", mode, "/", seed), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						m := newMemory(kind != "by key")
+						m.refusesRenames = seed%3 == 0
+						if !m.traits.HasAtomicWrites {
+							m.losses = rand.New(rand.NewPCG(seed, 1))
+						}
+						if seed%2 == 1 {
+							m.delay = randomDelays(seed)
+						}
+
+						target := newLoader(m)
+						replicatest.Run(t, seed, replicatest.System{
+							Open:  func(*testing.T) replica.Target { return target },
+							Read:  m.read,
+							Pause: func() { time.Sleep(70 * time.Millisecond) },
+							Mode:  mode,
+						})
+					})
+				})
+			}
+		}
+	}
+}
+
+// randomDelays returns a function that is at times so slow that its step goes on in the background.
+func randomDelays(seed uint64) func(context.Context) error {
+	var mu sync.Mutex
+	random := rand.New(rand.NewPCG(seed, 2))
+
+	return func(ctx context.Context) error {
+		mu.Lock()
+		delay := []time.Duration{0, 0, 201 * time.Millisecond, 903 * time.Millisecond}[random.IntN(4)]
+		mu.Unlock()
+
+		select {
+		case <-time.After(delay):
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
 }

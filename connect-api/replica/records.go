@@ -22,11 +22,16 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		s.History, s.Offset = origin.History, origin.Offset
 	}
 
+	wasIdle := t.isIdle
+	t.isIdle = false
 	if err := t.apply(ctx, origin.Offset, r); err != nil {
 		return err
 	}
 	if s.Offset, t.isDirty = origin.Offset+1, true; !t.awaitsLoadIn(r) {
 		s.Barrier = max(s.Barrier, r.Barrier)
+	}
+	if r.Kind == tablestream.Describe {
+		t.noteIdleness(wasIdle, r.Time())
 	}
 	return nil
 }
@@ -109,7 +114,9 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record) error 
 	}
 
 	mayNameLoadedRow := t.state.Mode != History && t.buffer.hasLoadedRows()
-	if mayNameLoadedRow || t.buffer.hasReceipts() && t.state.isFollowing() {
+	// Only the stored state keeps late writers out, and says which numbers the loaded rows have.
+	followsRanges := t.stored.takesRanges() && !t.state.takesRanges()
+	if mayNameLoadedRow || followsRanges || t.buffer.hasReceipts() && t.state.isFollowing() {
 		if err := t.flush(ctx); err != nil {
 			return err
 		}

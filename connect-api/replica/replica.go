@@ -27,6 +27,11 @@ type replica struct {
 	revision int64
 	isDirty  bool // state differs from stored
 
+	// These are for idle.go.
+	inspectedAt time.Time
+	isIdle      bool      // only the offset and the barrier differ, and need not be stored yet
+	idleSince   time.Time // of the first record that is not stored
+
 	layout  *layout                 // of state.current(); nil if there is none
 	fitted  *tablestream.Definition // the last that the layout was found to be for
 	buffer  *buffer                 // nil: no row waits
@@ -92,7 +97,7 @@ func matchesAny(patterns []string, name tablestream.Name) bool {
 // inspect returns a table with its stored state, whoever owns it.
 func (w *writer) inspect(ctx context.Context, name Name) (*replica, error) {
 	exists, stored, err := w.target.Inspect(ctx, name)
-	t := &replica{writer: w, name: name, exists: exists, revision: stored.Revision}
+	t := &replica{writer: w, name: name, exists: exists, revision: stored.Revision, inspectedAt: time.Now()}
 	if err == nil && stored.Revision != 0 {
 		if t.state, err = decodeState(stored.Data); !exists {
 			err = nil
@@ -337,7 +342,7 @@ func (t *replica) flush(ctx context.Context) error {
 		t.lag = max(time.Since(t.oldest), 0)
 	}
 	t.dropBuffer()
-	t.isDirty, t.due = false, time.Time{}
+	t.isDirty, t.isIdle, t.due = false, false, time.Time{}
 	return nil
 }
 

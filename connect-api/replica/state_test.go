@@ -79,8 +79,36 @@ func TestTheStateOfVersion1(t *testing.T) {
 		t.Errorf("the hash of a row is %s", hash)
 	}
 
-	if _, err := decodeState([]byte(`{"version": 2}`)); err == nil || !strings.Contains(err.Error(), "Upgrade") {
+	if _, err := decodeState([]byte(`{"version": 3}`)); err == nil || !strings.Contains(err.Error(), "Upgrade") {
 		t.Errorf("a later version gives %v", err)
+	}
+}
+
+func TestTheStateOfVersion2(t *testing.T) {
+	const path = "testdata/state-v2.json"
+	live := newWriter(Config{Mode: Mirror}).evolve(nil, define("1:a")).next
+	want := state{Version: 2, Owner: "shop", Mode: Mirror, Topic: "shop.table.db.t", Offset: 7, Live: live, Generation: 6}
+	want.Load = &rangeLoad{
+		Round: 1, Start: 3, From: tablestream.Position{1, 2, 3}, HasChanges: true, MayOverlap: true,
+		Done: rangeSet{Below: 2, Others: []int64{4}}, FirstID: 8, LastID: 9, End: 10, WasOutdated: true,
+	}
+	wantText, _ := json.MarshalIndent(want, "", "  ")
+	if *update {
+		_ = os.WriteFile(path, wantText, 0o600)
+	}
+
+	stored, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := decodeState(stored)
+	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
+		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
+	}
+
+	got.Load = nil
+	if after, err := encodeState(got); err != nil || !bytes.HasPrefix(after, []byte(`{"version":1,`)) {
+		t.Errorf("after the load, the state is %s (%v)", after, err)
 	}
 }
 

@@ -142,6 +142,9 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		}
 	}
 
+	if t.isIdle {
+		status.Barrier = t.state.Barrier
+	}
 	if s.Load != nil {
 		status.NeedsLoad, status.Loads = false, t.describeLoad(s)
 	}

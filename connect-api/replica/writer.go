@@ -193,6 +193,9 @@ func (w *writer) schedule(ctx context.Context, t *topic, r *tablestream.Record) 
 	switch {
 	case !t.replica.isDirty, r.Kind == tablestream.Drop:
 		return w.flush(ctx, t)
+	case t.replica.isIdle && t.failure == nil:
+		linger = idleLinger
+		w.noteStatusChange()
 	case r.Barrier != 0: // one commit after this batch of records answers all its barriers
 		linger = 0
 	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
@@ -246,6 +249,7 @@ func (w *writer) flush(ctx context.Context, t *topic) error {
 	}
 	if t.failure != nil && t.last >= t.failedAt {
 		t.failure, t.pendingFrom = nil, time.Time{}
+		w.task.Recover(t.partition) // its offset may stay at the start of a load
 		w.noteStatusChange()
 	}
 	return nil
@@ -295,7 +299,7 @@ func (w *writer) Flush(ctx context.Context, all bool) error {
 	for _, t := range w.topics {
 		switch {
 		case t.replica == nil || !t.replica.isDirty || t.isBusy():
-		case !all && time.Now().Before(t.replica.due):
+		case (!all || t.replica.isIdle && t.failure == nil) && time.Now().Before(t.replica.due):
 			w.task.FlushAt(t.replica.due)
 		case t.replica.state.Load != nil: // it may go on in the background
 			if err := w.flush(ctx, t); err != nil {

@@ -13,11 +13,11 @@ import (
 type suspensionPhase uint8
 
 const (
-	waiting  suspensionPhase = iota // its records are ignored until retryAt
-	seeking                         // the worker was asked for them again
-	retrying                        // they are written again, and the offset has not passed the failure yet
-	parked                          // they are ignored until it is assigned again, since another attempt would fail too
-	postponed                       // they are ignored until Resume, and nothing has failed
+	waiting   suspensionPhase = iota // its records are ignored until retryAt
+	seeking                          // the worker was asked for them again
+	retrying                         // they are written again, and the offset has not passed the failure yet
+	parked                           // they are ignored until it is assigned again, since another attempt would fail too
+	postponed                        // they are ignored until Resume, and nothing has failed
 )
 
 // suspension is a partition whose records wait in their topic, because one of them could not be written.
@@ -25,6 +25,7 @@ type suspension struct {
 	phase   suspensionPhase
 	from    int64 // the offset of that record
 	subject connectapi.Subject
+	isAsked bool // it waits because of Postpone, and not because of a failure
 	delays  backoff.Backoff
 	retryAt time.Time
 }
@@ -71,7 +72,7 @@ func (t *Task) Postpone(tp connectapi.TopicPartition, offset int64) {
 	} else if s.isWaiting() {
 		offset = min(offset, s.from)
 	}
-	s.phase, s.from = postponed, offset
+	s.phase, s.from, s.isAsked = postponed, offset, true
 }
 
 // Resume asks for the records of a partition that is postponed. Without that it does nothing.
@@ -79,6 +80,19 @@ func (t *Task) Resume(tp connectapi.TopicPartition) {
 	if s := t.suspensions[tp]; s != nil && s.phase == postponed {
 		s.phase, s.retryAt = waiting, time.Now()
 		t.FlushAt(s.retryAt)
+	}
+}
+
+// Recover says that a partition has got past the record at which it has failed, and ends its condition. A writer only needs it if a
+// [Hold] keeps the partition's offset before that record.
+func (t *Task) Recover(tp connectapi.TopicPartition) {
+	switch s := t.suspensions[tp]; {
+	case s == nil:
+	case s.phase == retrying:
+		t.endSuspension(tp)
+	case s.isAsked:
+		t.clearCondition(tp, s)
+		s.subject, s.delays = connectapi.Subject{}, newSuspension().delays
 	}
 }
 
@@ -120,9 +134,9 @@ func (t *Task) suspend(tp connectapi.TopicPartition, offset int64, cause error) 
 	case s == nil:
 		s = newSuspension()
 		t.suspensions[tp] = s
-	case s.isWaiting() && s.from <= offset && s.subject != (connectapi.Subject{}):
+	case s.isWaiting() && s.from <= offset && !s.isAsked:
 		return
-	case s.isWaiting(): // it was only postponed
+	case s.isWaiting():
 		offset = min(offset, s.from)
 	}
 
@@ -141,6 +155,7 @@ func (t *Task) suspend(tp connectapi.TopicPartition, offset int64, cause error) 
 	}
 
 	s.phase, s.from, s.subject, s.retryAt = waiting, offset, c.Subject, time.Now().Add(s.delays.Next())
+	s.isAsked = false
 	t.Status.Set(c)
 	t.FlushAt(s.retryAt)
 }
@@ -156,7 +171,7 @@ func (t *Task) reviewSuspensions(durable connectapi.Offsets, isLeaving bool) {
 		}
 
 		switch {
-		case s.phase == retrying && offset > s.from:
+		case s.phase == retrying && offset > s.from && !s.isAsked:
 			t.endSuspension(tp)
 		case s.phase != waiting:
 		case isLeaving || time.Now().Before(s.retryAt):
@@ -182,6 +197,9 @@ func (t *Task) resume(tp connectapi.TopicPartition, offset int64) bool {
 		return false
 	case s.phase == seeking:
 		s.phase, t.ledger.next[tp] = retrying, offset
+		if s.subject == (connectapi.Subject{}) { // it was only postponed
+			t.endSuspension(tp)
+		}
 	}
 	return true // if it has failed again at an earlier record meanwhile, it goes on waiting
 }

@@ -26,6 +26,9 @@ type System struct {
 	// Read returns the rows of a table, by the name in its status.
 	Read func(t *testing.T, table string) []Row
 
+	// Pause is called between the steps of a run with loads in ranges, and may be nil. A test with a fake clock lets time pass in it.
+	Pause func()
+
 	Mode  string // see replica.Config; empty: mirror
 	Steps int    // changes of the source; 0: 150
 }
@@ -42,16 +45,25 @@ func Run(t *testing.T, seed uint64, system System) {
 
 	random := rand.New(rand.NewPCG(seed, 0))
 	src := newSource(t, random, fmt.Sprintf("%c%d", system.Mode[0], seed))
-	w := &worker{t: t, random: random, system: system, source: src, committed: connectapi.Offsets{}}
+	w := &worker{t: t, random: random, system: system, source: src, committed: connectapi.Offsets{}, seeks: connectapi.Offsets{}}
+	w.faults, w.lanes = &faults{random: rand.New(rand.NewPCG(seed, 1)), story: src.story}, &lanes{worker: w}
+	w.resyncing = map[*sourceTable]bool{}
 	w.open()
-	defer func() { w.close() }()
+	defer func() { w.lanes.close(); w.close() }()
 
+	for _, table := range src.tables {
+		src.load(table, []string{targetName})
+	}
 	for step := range system.Steps {
 		src.step()
-		w.hasFaults = true
+		w.faults.turn(true)
 		w.step()
+		if src.hasRanges {
+			w.stepWithRanges()
+		}
+
 		if step%50 == 49 || step == system.Steps-1 {
-			w.hasFaults = false
+			w.faults.turn(false)
 			w.settle()
 			w.compare()
 		}
@@ -68,22 +80,49 @@ func (w *worker) compare() {
 			rows = fold(rows, table.keyNames(), table.names())
 		}
 
-		var got, want []string
-		for _, row := range rows {
-			if row["_is_deleted"] != "true" && row["_is_deleted"] != "1" {
-				got = append(got, textOf(row, table.names(), w.system.Mode == replica.Mirror))
-			}
+		if got, want := textsOf(rows, table.names(), w.system.Mode == replica.Mirror), table.texts(); !slices.Equal(got, want) {
+			w.t.Fatalf("table %s has\n%s\nand its source\n%s\nafter\n%s", name, strings.Join(got, "\n"), strings.Join(want, "\n"),
+				w.source.story)
 		}
-		for _, row := range table.rows {
-			want = append(want, textOf(table.read(row), table.names(), true))
+		table.seen = len(table.versions) - 1
+	}
+}
+
+// checkReaders fails the test if a mirror that is resynced has rows that its source never had together, or had only before those
+// that a reader has seen. A target without atomic writes may repeat changes after a failure, and is not checked.
+func (w *worker) checkReaders() {
+	w.t.Helper()
+	if w.system.Mode != replica.Mirror || !w.hasAtomicWrites || w.faults.hasCalls() {
+		return
+	}
+
+	for _, table := range w.source.tables {
+		status := w.statusOf(table.topic())
+		wasResyncing := w.resyncing[table]
+		w.resyncing[table] = status.State == connectapi.TableResyncing
+		if table.seen == unseen || !wasResyncing || !w.resyncing[table] && status.State != connectapi.TableStreaming {
+			continue
 		}
 
-		slices.Sort(got)
-		if slices.Sort(want); !slices.Equal(got, want) {
-			w.t.Fatalf("table %s has\n%s\nand its source\n%s\nafter\n%s", name, strings.Join(got, "\n"), strings.Join(want, "\n"),
-				strings.Join(w.source.story, "\n"))
+		got := textsOf(w.system.Read(w.t, status.Table), nil, true)
+		later := slices.IndexFunc(table.versions[table.seen:], func(rows []string) bool { return slices.Equal(rows, got) })
+		if later < 0 {
+			w.t.Fatalf("table %s has\n%s\nwhich its source has not had since\n%s\nafter\n%s", status.Table, strings.Join(got, "\n"),
+				strings.Join(table.versions[table.seen], "\n"), w.source.story)
+		}
+		table.seen += later
+	}
+}
+
+// textsOf returns the texts of the rows that are not marked as deleted, in sorted order. See textOf.
+func textsOf(rows []Row, columns []string, all bool) (texts []string) {
+	for _, row := range rows {
+		if row["_is_deleted"] != "true" && row["_is_deleted"] != "1" {
+			texts = append(texts, textOf(row, columns, all))
 		}
 	}
+	slices.Sort(texts)
+	return texts
 }
 
 // textOf returns some columns of a row. With all, it also has those others that replicas don't add.

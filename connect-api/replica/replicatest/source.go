@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
+	"sync"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -18,7 +20,9 @@ type source struct {
 	t      *testing.T
 	random *rand.Rand
 	prefix string
-	story  []string
+	story  *story
+
+	hasRanges bool // most loads are in ranges
 
 	tables   []*sourceTable
 	topics   map[string][][]byte
@@ -56,12 +60,42 @@ type sourceTable struct {
 	columns          []sourceColumn // with hasKey, the first is the key
 	hasKey           bool
 	rows             []sourceRow
+
+	load      *rangeLoad // nil unless one is under way
+	endedLoad *rangeLoad // the last one, while a restart of the source could bring it back
+
+	versions [][]string // the rows after each record, see textsOf
+	seen     int        // the index of the version that a reader has last seen, or unseen
+}
+
+// unseen is the version of a table that readers have not seen under its present name.
+const unseen = -1
+
+// keys is the number of the values that a key can have.
+const keys = 12
+
+// story is what has happened so far, for the message of a failure.
+type story struct {
+	mu    sync.Mutex
+	lines []string
+}
+
+func (s *story) add(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lines = append(s.lines, fmt.Sprintf(format, args...))
+}
+
+func (s *story) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return strings.Join(s.lines, "\n")
 }
 
 func newSource(t *testing.T, random *rand.Rand, prefix string) *source {
-	s := &source{t: t, random: random, prefix: prefix, topics: map[string][][]byte{}, position: 1}
+	s := &source{t: t, random: random, prefix: prefix, story: &story{}, topics: map[string][][]byte{}, position: 1}
 	for i := range 3 {
-		table := &sourceTable{name: s.newName(), epoch: s.unique(""), hasKey: i < 2}
+		table := &sourceTable{name: s.newName(), epoch: s.unique(""), hasKey: i < 2, seen: unseen}
 		table.columns = []sourceColumn{s.newColumn(smallInt), s.newColumn(text), s.newColumn(money)}
 		for range random.IntN(6) {
 			if row := s.newRow(table); table.indexOfKey(row) < 0 {
@@ -69,7 +103,6 @@ func newSource(t *testing.T, random *rand.Rand, prefix string) *source {
 			}
 		}
 		s.tables = append(s.tables, table)
-		s.load(table, nil)
 	}
 	return s
 }
@@ -92,7 +125,7 @@ func (s *source) newRow(t *sourceTable) sourceRow {
 	for i, c := range t.columns {
 		switch {
 		case i == 0 && t.hasKey:
-			row[c.id] = s.random.Int64N(12)
+			row[c.id] = s.random.Int64N(keys)
 		case s.random.IntN(4) > 0:
 			row[c.id] = s.random.Int64N(3) - 1 // so that equal rows occur
 		}
@@ -119,6 +152,15 @@ func (t *sourceTable) keyNames() []string {
 func (t *sourceTable) indexOfKey(row sourceRow) int {
 	id := t.columns[0].id
 	return slices.IndexFunc(t.rows, func(other sourceRow) bool { return t.hasKey && other[id] == row[id] })
+}
+
+// texts returns the table's rows like [textsOf].
+func (t *sourceTable) texts() []string {
+	var rows []Row
+	for _, row := range t.rows {
+		rows = append(rows, t.read(row))
+	}
+	return textsOf(rows, t.names(), true)
 }
 
 var texts = []string{"", "it's \"é\"\t\\", "Text"}
@@ -197,7 +239,8 @@ func (s *source) send(t *sourceTable, h tablestream.Header, data []byte) {
 	h.Position, h.Millis = tablestream.Position{0, s.position}, 1_700_000_000_000
 	value := (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil)
 	s.topics[t.topic()] = append(s.topics[t.topic()], value)
-	if h.Generation == 0 && h.Barrier == 0 {
+	t.versions = append(t.versions, t.texts())
+	if h.Generation == 0 && h.Barrier == 0 && !h.IsSettled {
 		s.recent = append(s.recent, sent{t.topic(), value})
 	}
 }
@@ -205,15 +248,25 @@ func (s *source) send(t *sourceTable, h tablestream.Header, data []byte) {
 // announce sends a record for a statement.
 func (s *source) announce(t *sourceTable, h tablestream.Header, format string, args ...any) {
 	s.position++
-	s.story = append(s.story, t.name.Table+": "+fmt.Sprintf(format, args...))
+	s.story.add("%s: %s", t.name.Table, fmt.Sprintf(format, args...))
 	s.send(t, h, nil)
 }
 
-// load sends all rows of a table. It may be interrupted by changes, and then repeats a row.
+// load begins a load of a table.
 func (s *source) load(t *sourceTable, targets []string) {
+	if s.hasRanges && s.random.IntN(6) > 0 {
+		s.beginRanges(t, targets)
+	} else {
+		s.sendBlocks(t, targets)
+	}
+}
+
+// sendBlocks sends all rows of a table. It may be interrupted by changes, and then repeats a row.
+func (s *source) sendBlocks(t *sourceTable, targets []string) {
+	t.cancelLoad()
 	s.counter++
 	h := tablestream.Header{Kind: tablestream.LoadBegin, Generation: int64(s.counter), Targets: targets}
-	s.story = append(s.story, fmt.Sprintf("%s: load for %v", t.name.Table, targets))
+	s.story.add("%s: load for %v", t.name.Table, targets)
 	s.send(t, h, nil)
 
 	h.Kind = tablestream.Block
@@ -221,7 +274,7 @@ func (s *source) load(t *sourceTable, targets []string) {
 		s.send(t, h, s.encode(t.columns, t.rows[0]))
 		s.changeRows(t)
 		if !t.hasKey {
-			s.load(t, targets)
+			s.sendBlocks(t, targets)
 			return
 		}
 		h.MayOverlap = true
@@ -241,7 +294,9 @@ func (s *source) load(t *sourceTable, targets []string) {
 func (s *source) step() {
 	t := s.tables[s.random.IntN(len(s.tables))]
 	switch n := s.random.IntN(100); {
-	case n < 70:
+	case n < 5 && s.hasRanges && t.load == nil:
+		s.load(t, []string{targetName})
+	case n < 70, n < 80 && t.load != nil: // or few loads would reach their end
 		s.changeRows(t)
 	case n < 85:
 		s.alter(t)
@@ -256,10 +311,11 @@ func (s *source) step() {
 	case n < 92:
 		name := s.newName()
 		s.announce(t, tablestream.Header{Kind: tablestream.Drop, MovedTo: tablestream.TopicOf("model", name)}, "rename to %s", name)
-		t.name, t.formerName = name, t.name
+		t.cancelLoad()
+		t.name, t.formerName, t.seen = name, t.name, unseen
 		s.send(t, tablestream.Header{Kind: tablestream.Describe}, nil)
 	case n < 96:
-		s.story = append(s.story, fmt.Sprintf("the source repeats %d records", len(s.recent)))
+		s.story.add("the source repeats %d records", len(s.recent))
 		for _, r := range s.recent {
 			s.topics[r.topic] = append(s.topics[r.topic], r.value)
 		}
@@ -274,7 +330,7 @@ func (s *source) changeRows(t *sourceTable) {
 		s.position++
 		c := tablestream.Change{Op: op, Position: tablestream.Position{0, s.position}, Row: s.encode(columns, row), Unavailable: unavailable}
 		data = tablestream.AppendChange(data, &c)
-		s.story = append(s.story, fmt.Sprintf("%s: %c %v without %v", t.name.Table, op, t.read(row), unavailable))
+		s.story.add("%s: %c %v without %v", t.name.Table, op, t.read(row), unavailable)
 	}
 
 	for range 1 + s.random.IntN(4) {
@@ -343,6 +399,10 @@ func (s *source) alter(t *sourceTable) {
 		c.name, what = s.unique("c"), "rename"
 	}
 	s.announce(t, tablestream.Header{Kind: tablestream.Describe}, "%s: %v", what, t.columns)
+
+	if t.endedLoad = nil; t.load != nil { // its ranges have another definition
+		s.beginRanges(t, []string{targetName})
+	}
 }
 
 func must(t *testing.T, err error) {

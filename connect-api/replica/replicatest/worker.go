@@ -9,9 +9,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -27,7 +29,12 @@ type worker struct {
 	task            connectapi.SinkTask
 	next, committed connectapi.Offsets
 	barrier         int64
-	hasFaults       bool
+	seeks           connectapi.Offsets // that the task has asked for
+	faults          *faults
+	lanes           *lanes
+
+	hasAtomicWrites bool
+	resyncing       map[*sourceTable]bool // at the last check of the readers
 
 	mu     sync.Mutex
 	status connectapi.StatusReport
@@ -40,8 +47,8 @@ func (*worker) RequestCommit()                    {}
 func (*worker) AwaitFailures() error              { return nil }
 func (*worker) EndsAtFailure() bool               { return true }
 
-// Seek does nothing: a suspended table goes on when the task is reopened.
-func (*worker) Seek(connectapi.Offsets) {}
+// Seek takes effect when the call of the task has returned.
+func (w *worker) Seek(to connectapi.Offsets) { maps.Copy(w.seeks, to) }
 
 func (w *worker) ReportStatus(r connectapi.StatusReport) {
 	w.mu.Lock()
@@ -64,12 +71,23 @@ func (w *worker) statusOf(topic string) connectapi.TableStatus {
 	return connectapi.TableStatus{}
 }
 
+func (w *worker) config() replica.Config {
+	return replica.Config{IsEnabled: true, Owner: "model", TargetName: targetName, Mode: w.system.Mode}
+}
+
 // open opens a task at the committed offsets.
 func (w *worker) open() {
-	cfg := replica.Config{IsEnabled: true, Owner: "model", TargetName: targetName, Mode: w.system.Mode}
-	task, err := replica.Open(w.t.Context(), w, cfg, &faultyTarget{Target: w.system.Open(w.t), w: w})
+	target := w.system.Open(w.t)
+	_, hasReceipts := target.(replica.RangeCommitter)
+	_, w.source.hasRanges = target.(replica.Loader)
+	w.hasAtomicWrites = target.Traits().HasAtomicWrites
+	w.lanes.holdsLocks = w.hasAtomicWrites && !hasReceipts
+	w.lanes.overwritesByNumber = !w.hasAtomicWrites && w.system.Mode == replica.History
+
+	task, err := replica.Open(w.t.Context(), w, w.config(), w.withFaults(target))
 	must(w.t, err)
 	w.task, w.next = task, maps.Clone(w.committed)
+	clear(w.seeks)
 	w.ReportStatus(connectapi.StatusReport{})
 }
 
@@ -78,7 +96,7 @@ func (w *worker) close() {
 }
 
 func (w *worker) reopen() {
-	w.source.story = append(w.source.story, "the task is reopened")
+	w.source.story.add("the task is reopened")
 	w.close()
 	w.open()
 }
@@ -98,10 +116,63 @@ func (w *worker) step() {
 	}
 }
 
+// stepWithRanges does more between two changes of the source, since a load in ranges has many steps.
+func (w *worker) stepWithRanges() {
+	for range 3 {
+		for range w.random.IntN(8) {
+			w.lanes.step()
+		}
+		if w.system.Pause != nil {
+			w.system.Pause()
+		}
+
+		if w.random.IntN(2) == 0 {
+			w.deliver(1 + w.random.IntN(8))
+		}
+		if w.random.IntN(2) == 0 {
+			w.commitDue()
+			w.checkReaders()
+		}
+	}
+}
+
+// catchUp goes on until the task has taken all records, unless a table has failed.
+func (w *worker) catchUp() {
+	for {
+		_, before := w.faults.calls()
+		w.deliver(1 << 30)
+		w.commit()
+		hasMoved := w.commitDue()
+
+		switch begun, ended := w.faults.calls(); {
+		case begun > ended:
+			time.Sleep(5 * time.Millisecond)
+		case !hasMoved && ended == before:
+			return
+		}
+	}
+}
+
+// finishLoads goes on until the source has no load in ranges.
+func (w *worker) finishLoads() {
+	const maxRounds, roundsPerTask = 30, 3
+	w.t.Helper()
+	for round := 1; slices.ContainsFunc(w.source.tables, func(t *sourceTable) bool { return t.load != nil }); round++ {
+		if round > maxRounds {
+			w.t.Fatalf("the loads do not end: %+v, after\n%s", w.report(), w.source.story)
+		}
+		if round%roundsPerTask == 0 { // a table that has failed would go on only after a pause
+			w.reopen()
+		}
+		w.catchUp()
+		w.lanes.writeAll()
+	}
+}
+
 // answer sends the loads that tables need.
 func (w *worker) answer() {
 	for _, table := range w.source.tables {
-		if w.statusOf(table.topic()).NeedsLoad {
+		if w.statusOf(table.topic()).NeedsLoad && table.load == nil {
 			w.source.load(table, []string{targetName})
 		}
 	}
@@ -112,12 +183,12 @@ func (w *worker) settle() {
 	const maxRounds = 8
 	w.t.Helper()
 	for range maxRounds {
+		w.finishLoads()
 		w.barrier++
 		for _, table := range w.source.tables {
 			w.source.send(table, tablestream.Header{Kind: tablestream.Describe, Barrier: w.barrier}, nil)
 		}
-		w.deliver(1 << 30)
-		w.commit()
+		w.catchUp()
 
 		isBehind := func(table *sourceTable) bool { return w.statusOf(table.topic()).Barrier != w.barrier }
 		isWaiting := func(table *sourceTable) bool { return w.statusOf(table.topic()).State != connectapi.TableStreaming }
@@ -127,11 +198,19 @@ func (w *worker) settle() {
 			w.reopen()
 		case slices.ContainsFunc(w.source.tables, isWaiting):
 			w.answer()
+		case slices.ContainsFunc(w.report().Conditions, w.isSuspension):
+			w.t.Fatalf("the tables are streaming, but one is shown as suspended: %+v, after\n%s", w.report(), w.source.story)
 		default:
 			return
 		}
 	}
-	w.t.Fatalf("the tables do not settle: %+v", w.report())
+	w.t.Fatalf("the tables do not settle: %+v, after\n%s", w.report(), w.source.story)
+}
+
+// isSuspension reports whether a condition says that a table of the source is suspended.
+func (w *worker) isSuspension(c connectapi.Condition) bool {
+	isSubject := func(t *sourceTable) bool { return t.topic() == c.Subject.Topic }
+	return c.Code == table.CodeTableSuspended && slices.ContainsFunc(w.source.tables, isSubject)
 }
 
 // deliver passes up to so many records of each topic in one batch.
@@ -159,13 +238,34 @@ func (w *worker) deliver(limit int) {
 	w.retry(func() error { return w.task.Write(w.t.Context(), records) })
 }
 
-func (w *worker) commit() {
+// commit has the task store all that it has taken.
+func (w *worker) commit() { w.callCommit(true) }
+
+// commitDue has the task do what is due. It reports whether the task has asked for records again.
+func (w *worker) commitDue() bool {
+	w.callCommit(false)
+	if len(w.seeks) == 0 {
+		return false
+	}
+
+	assigner, isAssigner := w.task.(connectapi.Assigner)
+	if !isAssigner {
+		w.t.Fatal("the task seeks, but takes no assignments")
+	}
+	_, err := assigner.Assigned(w.t.Context(), w.seeks)
+	must(w.t, err)
+	maps.Copy(w.next, w.seeks)
+	clear(w.seeks)
+	return true
+}
+
+func (w *worker) callCommit(all bool) {
 	committer, isCommitter := w.task.(connectapi.Committer)
 	if !isCommitter {
 		w.t.Fatal("the task does not commit")
 	}
 	w.retry(func() error {
-		durable, err := committer.Commit(w.t.Context(), true)
+		durable, err := committer.Commit(w.t.Context(), all)
 		maps.Copy(w.committed, durable)
 		return err
 	})
@@ -178,114 +278,4 @@ func (w *worker) retry(call func() error) {
 		err = call()
 	}
 	must(w.t, err)
-}
-
-var errFault = errors.New("the test has cut the connection")
-
-// faultyTarget makes calls fail as a lost connection does, before or after their effect.
-type faultyTarget struct {
-	replica.Target
-	w  *worker
-	mu sync.Mutex // for a target with several writers
-}
-
-func (f *faultyTarget) call(name string, run func() error) error {
-	const oneIn = 25
-	fault := -1
-	if f.w.hasFaults {
-		fault = f.draw(oneIn)
-	}
-
-	if fault != 0 {
-		if err := run(); err != nil || fault != 1 {
-			return err
-		}
-	}
-
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.w.source.story = append(f.w.source.story, name+[]string{" fails", " is done, and fails"}[fault])
-	return connectapi.Retry(errFault, 0)
-}
-
-func (f *faultyTarget) draw(n int) int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.w.random.IntN(n)
-}
-
-// Traits often makes batches so small that the model's few rows go through spools, if the target has any.
-func (f *faultyTarget) Traits() replica.Traits {
-	traits := f.Target.Traits()
-	if _, canSpool := f.Target.(replica.Spooler); canSpool {
-		traits.BatchBytes = []int{16, 64, 1024, traits.BatchBytes}[f.w.random.IntN(4)]
-	}
-	return traits
-}
-
-func (f *faultyTarget) OpenSpool(ctx context.Context, t *replica.Table) (replica.Spool, error) {
-	spooler, canSpool := f.Target.(replica.Spooler)
-	if !canSpool {
-		return nil, nil
-	}
-
-	spool, err := spooler.OpenSpool(ctx, t)
-	if spool == nil || err != nil {
-		return nil, err
-	}
-	return &faultySpool{Spool: spool, target: f}, nil
-}
-
-type faultySpool struct {
-	replica.Spool
-	target   *faultyTarget
-	isSealed bool
-}
-
-func (f *faultySpool) Add(ctx context.Context, b *replica.Batch) error {
-	if f.isSealed {
-		f.target.w.t.Error("rows are added to a spool after its commit")
-	}
-	return f.target.call("Add", func() error { return f.Spool.Add(ctx, b) })
-}
-
-// Commit fails more often than other calls, since it is rare.
-func (f *faultySpool) Commit(ctx context.Context, s *replica.Step) error {
-	isFirst := !f.isSealed
-	if f.isSealed = true; isFirst && f.target.w.hasFaults && f.target.draw(3) == 0 {
-		return connectapi.Retry(errFault, 0)
-	}
-	return f.target.call("Commit", func() error { return f.Spool.Commit(ctx, s) })
-}
-
-func (f *faultyTarget) Create(ctx context.Context, s *replica.Step) error {
-	return f.call("Create", func() error { return f.Target.Create(ctx, s) })
-}
-
-func (f *faultyTarget) Stage(ctx context.Context, s *replica.Step) error {
-	return f.call("Stage", func() error { return f.Target.Stage(ctx, s) })
-}
-
-func (f *faultyTarget) Swap(ctx context.Context, s *replica.Step) error {
-	return f.call("Swap", func() error { return f.Target.Swap(ctx, s) })
-}
-
-func (f *faultyTarget) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
-	return f.call("Write", func() error { return f.Target.Write(ctx, s, batches) })
-}
-
-func (f *faultyTarget) Alter(ctx context.Context, s *replica.Step) error {
-	return f.call("Alter", func() error { return f.Target.Alter(ctx, s) })
-}
-
-func (f *faultyTarget) Truncate(ctx context.Context, s *replica.Step) error {
-	return f.call("Truncate", func() error { return f.Target.Truncate(ctx, s) })
-}
-
-func (f *faultyTarget) Rename(ctx context.Context, s *replica.Step) error {
-	return f.call("Rename", func() error { return f.Target.Rename(ctx, s) })
-}
-
-func (f *faultyTarget) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
-	return f.call("Sweep", func() error { return f.Target.Sweep(ctx, s, generation) })
 }

@@ -1,0 +1,38 @@
+package replica
+
+import (
+	"reflect"
+	"time"
+)
+
+// Each run of penstock sync sends a barrier for each table. In a lake, storing the offset after it would cost a commit for each of
+// thousands of tables that have not changed. But such a table has stored everything before the barrier already. So it reports the
+// barrier without a commit. Its offset then stays before the barrier (I3), and the next task reads that record again.
+
+const (
+	// idleLinger is how long a task that keeps running waits before it stores the offset of an idle table.
+	idleLinger = 10 * time.Minute
+
+	// These bound the records that are read again. A Kafka cluster must still have them, and keeps records for a week by default.
+	maxIdleRecords = 100
+	maxIdleAge     = 3 * 24 * time.Hour
+
+	// maxInspectionAge is how long a table counts as existing after it was inspected. Later, a barrier has to find that out again.
+	maxInspectionAge = time.Minute
+)
+
+// noteIdleness notes whether the records that a table has not stored have changed nothing. readAt is the time of the last one.
+func (t *replica) noteIdleness(wasIdle bool, readAt time.Time) {
+	if _, hasCostlyCommits := t.target.(RangeCommitter); !hasCostlyCommits || t.buffer != nil || !t.exists {
+		return
+	}
+	if !wasIdle {
+		t.idleSince = readAt
+	}
+
+	s := t.state
+	isRecent := s.Offset-t.stored.Offset <= maxIdleRecords && time.Since(t.idleSince) < maxIdleAge
+	s.Offset, s.Barrier = t.stored.Offset, t.stored.Barrier
+	isUnchanged := s.Load == nil && !s.IsLoading && reflect.DeepEqual(s, t.stored)
+	t.isIdle = isUnchanged && isRecent && time.Since(t.inspectedAt) < maxInspectionAge && (wasIdle || t.due.IsZero())
+}

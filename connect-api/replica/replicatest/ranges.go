@@ -1,0 +1,357 @@
+package replicatest
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
+)
+
+// rangeLoad is what the scheduler of a source knows about the load of a table in ranges.
+type rangeLoad struct {
+	table      *sourceTable
+	generation int64
+	round      int
+	ranges     []*keyRange
+	snapshot   tablestream.Position // of a table without a key
+}
+
+// keyRange has the keys from first on, and before end.
+type keyRange struct {
+	number, first, end int64
+
+	holder      *attempt // nil if no lane has it
+	isPublished bool
+	isRepeated  bool // the target may have it already
+	isRestored  bool // it may have been published before a restart, so it is written alone
+}
+
+func (r *keyRange) isFree() bool { return !r.isPublished && r.holder == nil }
+
+// attempt is the work of a lane on one commit. Anything may happen in the source and in the sink between two of its steps.
+type attempt struct {
+	load   *rangeLoad
+	ranges []*keyRange
+	steps  []func(load.WriterClient) error
+
+	client    load.WriterClient // without a session before the first step
+	receipt   tablestream.Receipt
+	isGivenUp bool // its ranges are never published, although it may go on
+}
+
+// beginRanges sends the first mark of a load, which takes the place of any other.
+func (s *source) beginRanges(t *sourceTable, targets []string) {
+	s.counter++
+	l := &rangeLoad{table: t, generation: int64(s.counter)}
+	if !slices.Contains(targets, targetName) {
+		h := tablestream.Header{Kind: tablestream.Describe, Generation: l.generation, Targets: targets}
+		for _, step := range []tablestream.Step{tablestream.StepBegin, tablestream.StepEnd} {
+			h.Ranges = &tablestream.RangeMark{Step: step}
+			s.send(t, h, nil)
+		}
+		return
+	}
+
+	width := int64(keys)
+	if t.hasKey {
+		width /= 1 + s.random.Int64N(4)
+	}
+	for first := int64(0); first < keys; first += width {
+		l.ranges = append(l.ranges, &keyRange{number: first / width, first: first, end: first + width})
+	}
+
+	t.cancelLoad()
+	t.load = l
+	s.mark(l, tablestream.RangeMark{Step: tablestream.StepBegin})
+}
+
+func (s *source) mark(l *rangeLoad, m tablestream.RangeMark) {
+	s.story.add("%s: load %d: %s %v, round %d", l.table.name.Table, l.generation, m.Step, m.Ranges, l.round)
+	s.send(l.table, tablestream.Header{Kind: tablestream.Describe, Generation: l.generation, Targets: []string{targetName}, Ranges: &m}, nil)
+}
+
+// cancelLoad makes the source forget the table's load in ranges, if it has one.
+func (t *sourceTable) cancelLoad() {
+	if t.load != nil {
+		t.load.revoke()
+	}
+	t.load, t.endedLoad = nil, nil
+}
+
+// revoke takes all ranges away from their lanes.
+func (l *rangeLoad) revoke() {
+	for _, r := range l.ranges {
+		if r.holder != nil {
+			r.holder.giveUp()
+		}
+	}
+}
+
+func (a *attempt) giveUp() {
+	if a.isGivenUp {
+		return
+	}
+
+	a.isGivenUp = true
+	for _, r := range a.ranges {
+		r.holder, r.isRepeated = nil, r.isRepeated || a.client.Session != nil
+	}
+}
+
+// read returns the rows that a range has now, in pieces.
+func (s *source) read(t *sourceTable, r *keyRange) (pieces [][]byte) {
+	isOutside := func(row sourceRow) bool {
+		key := row[t.columns[0].id]
+		return t.hasKey && (key < r.first || key >= r.end)
+	}
+
+	for rows := range slices.Chunk(slices.DeleteFunc(slices.Clone(t.rows), isOutside), 2) {
+		var data []byte
+		for _, row := range rows {
+			data = append(data, s.encode(t.columns, row)...)
+		}
+		pieces = append(pieces, data)
+	}
+	return pieces
+}
+
+// lanes plays the scheduler of loads in ranges, and the lanes that write them.
+type lanes struct {
+	*worker
+	attempts []*attempt
+	idle     []load.WriterClient
+
+	// holdsLocks says that a writer with rows may make others wait, which the model's single goroutine could not get past.
+	holdsLocks bool
+
+	// overwritesByNumber says that a repeated range replaces the rows of a history by their numbers, one request at a time. The
+	// attempts at a range then must not overlap, and the last one must be complete.
+	overwritesByNumber bool
+}
+
+// step does something of what happens during loads, including their failures.
+func (l *lanes) step() {
+	t := l.source.tables[l.random.IntN(len(l.source.tables))]
+	switch n := l.random.IntN(100); {
+	case n < 35:
+		l.claim(t)
+	case n < 41:
+		l.endRound(t)
+	case n < 44:
+		l.restartSource(t)
+	case n < 46 && t.load != nil:
+		l.source.send(t, tablestream.Header{Kind: tablestream.Describe, IsSettled: true, LoadsFor: targetName}, nil)
+	case len(l.attempts) == 0:
+	case n < 49:
+		l.kill(l.anyAttempt())
+	case n < 54:
+		a := l.anyAttempt()
+		l.source.story.add("%s: a writer is given up", a.load.table.name.Table)
+		a.giveUp()
+	default:
+		if a := l.anyAttempt(); !a.isGivenUp || l.random.IntN(4) == 0 { // so that it is late
+			l.advance(a)
+		}
+	}
+}
+
+func (l *lanes) anyAttempt() *attempt { return l.attempts[l.random.IntN(len(l.attempts))] }
+
+// writeAll gives each range that waits one attempt without faults.
+func (l *lanes) writeAll() {
+	for _, t := range l.source.tables {
+		for l.claim(t) {
+		}
+	}
+	for len(l.attempts) > 0 {
+		l.advance(l.attempts[len(l.attempts)-1])
+	}
+}
+
+// claim reads some ranges of a table for a new attempt. It reports whether there were any.
+func (l *lanes) claim(t *sourceTable) bool {
+	if t.load == nil {
+		return false
+	}
+	if r := t.load.ranges[0]; !t.hasKey && r.isFree() && r.isRepeated { // another attempt would read it at another position
+		l.source.beginRanges(t, []string{targetName})
+	}
+
+	a, ctx := &attempt{load: t.load}, l.t.Context()
+	for _, i := range l.random.Perm(len(t.load.ranges)) {
+		r := t.load.ranges[i]
+		if r.isFree() && (a.ranges == nil || !r.isRestored && !a.ranges[0].isRestored && l.random.IntN(3) == 0) {
+			a.ranges, r.holder = append(a.ranges, r), a
+		}
+	}
+	if a.ranges == nil {
+		return false
+	}
+
+	to := load.Destination{Topic: t.topic(), Name: t.name, Generation: t.load.generation, Round: t.load.round}
+	a.steps = append(a.steps, func(c load.WriterClient) error { return c.Open(ctx, to) })
+	for _, r := range a.ranges {
+		l.source.story.add("%s: range %d is read", t.name.Table, r.number)
+		for _, piece := range l.source.read(t, r) {
+			a.steps = append(a.steps, func(c load.WriterClient) error { return c.Add(ctx, r.number, piece) })
+		}
+		a.steps = append(a.steps, func(c load.WriterClient) error {
+			_, err := c.EndRange(ctx, load.RangeEnd{Number: r.number, IsRepeated: r.isRepeated})
+			return err
+		})
+	}
+	a.steps = append(a.steps, func(c load.WriterClient) (err error) {
+		a.receipt, err = c.Commit(ctx)
+		return err
+	})
+
+	if !t.hasKey {
+		t.load.snapshot = tablestream.Position{0, l.source.position}
+	}
+	l.attempts = append(l.attempts, a)
+	return true
+}
+
+// advance takes the next steps of an attempt. After the last one it publishes the ranges.
+func (l *lanes) advance(a *attempt) {
+	isOpen := a.client.Session != nil
+	switch {
+	case a.isGivenUp && (!isOpen || l.overwritesByNumber): // a lane checks its lease before each message
+		l.kill(a)
+		return
+	case len(a.steps) == 0:
+		l.publish(a)
+		return
+	}
+
+	count := 1
+	if !isOpen {
+		a.client = l.session()
+	} else if count = len(a.steps); l.faults.isOn() && l.random.IntN(3) == 0 {
+		count = 1 + l.random.IntN(count)
+	}
+
+	l.source.story.add("%s: a writer of range %d takes %d of %d steps", a.load.table.name.Table, a.ranges[0].number, count, len(a.steps))
+	for ; count > 0; count, a.steps = count-1, a.steps[1:] {
+		if err := a.steps[0](a.client); err != nil {
+			l.fail(a, isOpen, err)
+			return
+		}
+	}
+	if isOpen && len(a.steps) > 0 && l.holdsLocks {
+		l.kill(a)
+	}
+}
+
+func (l *lanes) session() load.WriterClient {
+	if len(l.idle) == 0 {
+		return load.WriterClient{Session: replica.NewSession(l.config(), l.system.Open(l.t))}
+	}
+	c := l.idle[0]
+	l.idle = l.idle[1:]
+	return c
+}
+
+// fail does what the scheduler does about the error of a writer.
+func (l *lanes) fail(a *attempt, hasWritten bool, err error) {
+	failure, isFailure := errors.AsType[*load.Failure](err)
+	t, wasGivenUp := a.load.table, a.isGivenUp
+	if !isFailure || failure.Kind == load.TargetFailed && !wasGivenUp {
+		l.t.Fatalf("a writer of table %s fails: %v, after\n%s", t.name, err, l.source.story)
+	}
+	l.source.story.add("%s: the writer fails with %s: %v", t.name.Table, failure.Kind, err)
+
+	must(l.t, a.client.Discard(l.t.Context()))
+	if l.idle = append(l.idle, a.client); !hasWritten {
+		a.client.Session = nil
+	}
+	a.giveUp()
+	l.remove(a)
+
+	switch {
+	case wasGivenUp:
+	case failure.Kind == load.TargetDone:
+		t.cancelLoad()
+	case failure.Kind == load.TargetLost:
+		l.source.beginRanges(t, []string{targetName})
+	}
+}
+
+// kill ends an attempt with its session.
+func (l *lanes) kill(a *attempt) {
+	a.giveUp()
+	l.remove(a)
+	if a.client.Session != nil {
+		l.source.story.add("%s: a writer of range %d is killed", a.load.table.name.Table, a.ranges[0].number)
+		must(l.t, a.client.Session.Close(context.Background()))
+	}
+}
+
+func (l *lanes) remove(a *attempt) {
+	l.attempts = slices.DeleteFunc(l.attempts, func(other *attempt) bool { return other == a })
+}
+
+// publish sends the mark for the ranges of an attempt, and ends the load after the last range.
+func (l *lanes) publish(a *attempt) {
+	l.remove(a)
+	if l.idle = append(l.idle, a.client); a.isGivenUp {
+		return
+	}
+
+	mark := tablestream.RangeMark{Step: tablestream.StepRanges, Receipts: map[string]tablestream.Receipt{targetName: a.receipt}}
+	for _, r := range a.ranges {
+		mark.Ranges, r.holder, r.isPublished = append(mark.Ranges, r.number), nil, true
+	}
+	slices.Sort(mark.Ranges)
+	l.source.mark(a.load, mark)
+
+	if ranges := a.load.ranges; !slices.ContainsFunc(ranges, func(r *keyRange) bool { return !r.isPublished }) {
+		l.source.mark(a.load, tablestream.RangeMark{Step: tablestream.StepEnd, Count: int64(len(ranges)), Snapshot: a.load.snapshot})
+		a.load.table.load, a.load.table.endedLoad = nil, a.load
+	}
+}
+
+// endRound has the changes applied that wait for the load of a table.
+func (l *lanes) endRound(t *sourceTable) {
+	if t.load != nil && t.hasKey {
+		t.load.revoke()
+		l.source.mark(t.load, tablestream.RangeMark{Step: tablestream.StepReplay, Round: t.load.round})
+		t.load.round++
+	}
+}
+
+// restartSource makes the source forget the last steps of a table's load, or all of it.
+func (l *lanes) restartSource(t *sourceTable) {
+	if t.load != nil && (!t.hasKey || l.random.IntN(4) == 0) {
+		l.source.story.add("%s: the source forgets its load", t.name.Table)
+		t.cancelLoad()
+		l.source.send(t, tablestream.Header{Kind: tablestream.Describe, IsSettled: true}, nil)
+		return
+	}
+	if !t.hasKey || l.overwritesByNumber || t.load == nil && t.endedLoad == nil {
+		return
+	}
+
+	l.source.story.add("%s: the source forgets the last steps of its load", t.name.Table)
+	if t.load == nil {
+		t.load, t.endedLoad = t.endedLoad, nil
+	}
+	t.load.revoke()
+	t.load.round = max(t.load.round-l.random.IntN(2), 0)
+	t.load.ranges[l.random.IntN(len(t.load.ranges))].isPublished = false
+	for _, r := range t.load.ranges {
+		r.isRepeated, r.isRestored = true, true
+	}
+}
+
+func (l *lanes) close() {
+	for len(l.attempts) > 0 {
+		l.kill(l.attempts[0])
+	}
+	for _, c := range l.idle {
+		must(l.t, c.Session.Close(context.Background()))
+	}
+}
