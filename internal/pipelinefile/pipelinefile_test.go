@@ -48,6 +48,7 @@ func TestAFileReadsTheSameInEveryForm(t *testing.T) {
 		},
 		SchemaChanges: "pause",
 		Verify:        api.VerifySchedule{Every: "7d", RowsPerSecond: 500, Repairs: true},
+		Loads:         api.LoadLimits{Readers: 8, RowsPerSecond: 200000},
 	}
 	asJSON, _ := json.MarshalIndent(want, "", "\t")
 
