@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -193,7 +194,7 @@ func (c *configurator) updateConfig(ctx context.Context, name string, edit func(
 func (c *configurator) replaceConfig(
 	ctx context.Context, name string, replace func(stored map[string]string) (map[string]string, error),
 ) (created bool, err error) {
-	if err := refuseIfInPipeline(ctx, c.configs, name); err != nil {
+	if err := service.RefuseIfInPipeline(ctx, c.configs, name); err != nil {
 		return false, err
 	}
 

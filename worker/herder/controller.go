@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -66,7 +67,7 @@ func (c *controller) putTargetState(ctx context.Context, name string, target run
 	if _, exists := c.configs.Get(name); !exists {
 		return errs.Errorf(errs.NotFound, "Unknown connector %s", name)
 	}
-	if err := refuseIfInPipeline(ctx, c.configs, name); err != nil {
+	if err := service.RefuseIfInPipeline(ctx, c.configs, name); err != nil {
 		return err
 	}
 	if err := c.configs.PutTargetState(ctx, name, target); err != nil {

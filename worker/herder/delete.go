@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -43,7 +44,7 @@ func (d *deleter) Delete(ctx context.Context, name string, options api.DeleteOpt
 	var exists bool
 	err := d.writeGate.writeAsLeader(ctx, func(context.Context, *topics.ConfigWriter) error {
 		connector, exists = d.configs.Get(name)
-		return refuseIfInPipeline(ctx, d.configs, name)
+		return service.RefuseIfInPipeline(ctx, d.configs, name)
 	})
 	if err != nil {
 		return api.DeleteResult{}, err

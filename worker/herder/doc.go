@@ -22,8 +22,7 @@
 //   - configurator stores configurations, controller target states and restarts, and deleter deletes connectors.
 //   - offsetEditor changes offsets, signaler sends signals, and deadLetterQueues replays dead letters.
 //   - rebuilder builds the targets of sinks anew, with the help of the others.
-//   - pipelineEditor stores pipelines and makes their connectors match them. Its flowSet asks their sources for barriers and
-//     loads. Package worker/internal/pipeline makes the decisions.
+//   - pipelineHost lets package worker/internal/pipeline/service run pipelines, whose methods the herder has too.
 //   - busHost stores what package internal/eventbus gives it. The scheduler tells that package which buses run here.
 //
 // The parts share these:

@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -87,9 +88,9 @@ type Herder struct {
 	signaler
 	deadLetterQueues
 	rebuilder
-	pipelineEditor
-	verifier
-	loader
+
+	// This runs pipelines, whose connectors are like any others to the parts above.
+	pipelines
 
 	cfg Config
 	log *slog.Logger
@@ -99,6 +100,8 @@ type Herder struct {
 	statusWriter *statusWriter
 	peers        *peer.Client
 }
+
+type pipelines = service.Service
 
 // New returns a herder. ConfigChanged and Collectors may be called at once, but no other method before Open.
 func New(log *slog.Logger) *Herder {
@@ -135,11 +138,9 @@ func (h *Herder) Run(ctx context.Context) {
 		h.statusWriter.run()
 	}()
 	go h.followReloads(h.loop.ctx) // like a call of a user, a step ends with the herder
-	go h.pipelineEditor.flows.run(h.loop.ctx)
 	go h.releasePipelines(h.cfg.PipelinesReleased)
-	var verifying sync.WaitGroup
-	verifying.Go(func() { h.followSchedules(h.loop.ctx) })
-	verifying.Go(func() { h.followLoads(h.loop.ctx, h.cfg.PipelinesReleased) })
+	var servingPipelines sync.WaitGroup
+	servingPipelines.Go(func() { h.RunPipelines(h.loop.ctx) })
 	go h.sealEarlierSecrets(h.loop.ctx)
 
 	h.loop.run()
@@ -149,7 +150,7 @@ func (h *Herder) Run(ctx context.Context) {
 		h.cfg.Buses.Close()
 	}
 	h.loop.runWhile(h.runners.areClosing)
-	verifying.Wait()
+	servingPipelines.Wait()
 	h.statusWriter.close()
 	<-statusesWritten
 	h.writeGate.close()
@@ -199,7 +200,7 @@ func (h *Herder) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{
 		groupCollector{h.membership, &h.statusReader},
 		infoCollector{&h.cfg, h.membership, &h.statusReader},
-		pipelineCollector{h.membership, &h.pipelineEditor},
+		h.PipelineCollector(),
 	}
 }
 

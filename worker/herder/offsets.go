@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -52,7 +53,7 @@ func (e *offsetEditor) EditOffsets(
 		return api.OffsetsResult{}, err
 	}
 
-	if err := refuseIfInPipeline(ctx, e.configs, name); err != nil && !options.DryRun {
+	if err := service.RefuseIfInPipeline(ctx, e.configs, name); err != nil && !options.DryRun {
 		return api.OffsetsResult{}, err
 	}
 	if !options.DryRun && e.catalog.isSourceOfReload(name) {

@@ -1,12 +1,7 @@
 package herder
 
 import (
-	"time"
-
 	"golang.org/x/sync/semaphore"
-
-	"github.com/penstockio/penstock/internal/wait"
-	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
 
 // The functions here put the parts of a herder together. Each part gets only what its job needs.
@@ -177,71 +172,5 @@ func (h *Herder) openWriters(cfg Config, gate *taskGate) {
 		signaler:     &h.signaler,
 		status:       &h.statusReader,
 		reloads:      newReloadTracker(),
-	}
-}
-
-// openPipelines sets the parts that run pipelines with the help of the others.
-func (h *Herder) openPipelines(cfg Config) {
-	flows := &flowSet{
-		admin:            cfg.Admin,
-		hasBundledBroker: cfg.Info.BundledBroker != "",
-		backlogLimits:    pipeline.Limits{Bytes: cfg.MaxBacklogBytes, Wait: cfg.MaxBacklogWait},
-		configs:          cfg.Configs,
-		runtime:          cfg.Runtime,
-		statuses:         cfg.Statuses,
-		workerID:         cfg.WorkerID,
-		started:          time.Now().Truncate(time.Millisecond),
-		log:              h.log,
-		membership:       h.membership,
-		catalog:          &h.catalog,
-		controller:       &h.controller,
-		reconcile:        h.reconcile,
-		wake:             wait.NewSignal(),
-		flows:            map[string]*flow{},
-	}
-
-	h.pipelineEditor = pipelineEditor{
-		clusterID:    cfg.Info.KafkaClusterID,
-		group:        cfg.Group,
-		admin:        cfg.Admin,
-		configs:      cfg.Configs,
-		runtime:      cfg.Runtime,
-		statuses:     cfg.Statuses,
-		log:          h.log,
-		membership:   h.membership,
-		writeGate:    h.writeGate,
-		catalog:      &h.catalog,
-		configurator: &h.configurator,
-		controller:   &h.controller,
-		deleter:      &h.deleter,
-		offsets:      &h.offsetEditor,
-		status:       &h.statusReader,
-		flows:        flows,
-	}
-
-	h.loader = loader{
-		configs:  cfg.Configs,
-		runtime:  cfg.Runtime,
-		statuses: cfg.Statuses,
-		workerID: cfg.WorkerID,
-		lease:    cfg.Lease,
-		log:      h.log,
-		flows:    flows,
-		peers:    h.peers,
-		keys:     &h.sessionKeys,
-		runnerOf: h.scheduler.runnerOf,
-		ownerOf:  h.Owner,
-	}
-
-	h.verifier = verifier{
-		configs:   cfg.Configs,
-		runtime:   cfg.Runtime,
-		statuses:  cfg.Statuses,
-		workerID:  cfg.WorkerID,
-		log:       h.log,
-		loop:      h.loop,
-		scheduler: &h.scheduler,
-		pipelines: &h.pipelineEditor,
-		runs:      &verifications{byPipeline: map[string][]*verification{}},
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -93,7 +94,7 @@ type rebuilder struct {
 
 // StartReload begins a reload of a sink. Only the leader can do that.
 func (b *rebuilder) StartReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error) {
-	if err := refuseIfInPipeline(ctx, b.configs, name); err != nil {
+	if err := service.RefuseIfInPipeline(ctx, b.configs, name); err != nil {
 		return api.ReloadInfo{}, err
 	}
 	if err := b.reloads.changing.Lock(ctx, name); err != nil {

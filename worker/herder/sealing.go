@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"time"
 
 	"github.com/penstockio/penstock/internal/wait"
@@ -29,7 +28,7 @@ func (h *Herder) sealEarlierSecrets(ctx context.Context) {
 			continue
 		}
 
-		err := errors.Join(c.sealConnectors(ctx), h.sealPipelines(ctx))
+		err := errors.Join(c.sealConnectors(ctx), h.SealPipelines(ctx))
 		if h.cfg.Buses != nil {
 			err = errors.Join(err, h.cfg.Buses.SealSecrets(ctx))
 		}
@@ -66,38 +65,4 @@ func (c *configurator) sealConnectors(ctx context.Context) error {
 		}
 	}
 	return errors.Join(problems...)
-}
-
-// sealPipelines seals the secrets in the records of pipelines, and so in their connectors.
-func (e *pipelineEditor) sealPipelines(ctx context.Context) error {
-	var problems []error
-	for _, name := range e.configs.PipelineNames() {
-		if err := e.sealPipeline(ctx, name); err != nil {
-			problems = append(problems, fmt.Errorf("pipeline %s: %w", name, err))
-		}
-	}
-	return errors.Join(problems...)
-}
-
-func (e *pipelineEditor) sealPipeline(ctx context.Context, name string) error {
-	unlock, err := e.lock(ctx, name)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-
-	before, exists := e.configs.Pipeline(name)
-	if !exists || before.Problem != nil || before.IsDeleting {
-		return nil
-	}
-	after := before
-	after.Connectors = maps.Clone(before.Connectors)
-	for connector, config := range before.Connectors {
-		after.Connectors[connector] = e.configurator.sealed(ctx, connector, config)
-	}
-
-	if reflect.DeepEqual(before.Connectors, after.Connectors) {
-		return nil
-	}
-	return e.store(ctx, before, after)
 }

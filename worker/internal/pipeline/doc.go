@@ -1,8 +1,10 @@
-// Package pipeline has the decisions about pipelines, as functions without effects. The herder carries them out.
+// Package pipeline has the decisions about pipelines, as functions without effects. Its subpackage service carries
+// them out, and its subpackage verify compares a table with its replica.
 //
 //   - compile.go turns a pipeline file into the configurations of one source and of one sink for each target.
 //   - control.go decides which barriers and loads to ask of the source, from what the tasks report about their tables.
 //   - backlog.go decides which records to delete from the bundled broker, and when the source has to wait.
+//   - loads.go decides whether tables are loaded in ranges, and with which settings.
 //   - status.go joins the reports into what users see.
 //
 // The controller stores nothing. A new leader begins with an empty [State], and finds all that is to be done in the reports.

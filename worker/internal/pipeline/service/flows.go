@@ -1,17 +1,15 @@
-package herder
+package service
 
 import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -27,20 +25,9 @@ import (
 // flowSet runs a controller for each source of table streams while this worker leads. A flow is such a source with its sinks:
 // those of a pipeline, or connectors that a user has written. Package pipeline makes the decisions.
 type flowSet struct {
-	admin            *kadm.Client
-	hasBundledBroker bool
-	backlogLimits    pipeline.Limits
-	configs          *topics.Config
-	runtime          *runtime.Runtime
-	statuses         *topics.Statuses
-	workerID         string
-	started          time.Time
-
-	log        *slog.Logger
-	membership *membership
-	catalog    *catalog
-	controller *controller
-	reconcile  func(ctx context.Context, pipeline string) error
+	*environment
+	started   time.Time
+	reconcile func(ctx context.Context, pipeline string) error
 
 	wake wait.Signal // the flows may have changed
 
@@ -79,7 +66,7 @@ func (s *flowSet) run(ctx context.Context) {
 	var wanted map[string]members
 	for offset := int64(-1); ; {
 		changed := s.statuses.Changed()
-		if now := s.configs.Offset(); !s.membership.leads() {
+		if now := s.configs.Offset(); !s.herder.Leads() {
 			wanted, offset = nil, -1
 		} else if now != offset {
 			var isComplete bool
@@ -155,8 +142,8 @@ func (s *flowSet) findFlows() (flows map[string]members, isComplete bool) {
 
 	for _, name := range written {
 		source, _ := s.configs.Get(name)
-		isComplete = isComplete && s.catalog.typeOf(source.Config) != "unknown"
-		prefix := s.catalog.Capabilities(source.Config).TopicPrefix(source.Config)
+		isComplete = isComplete && s.herder.TypeOf(source.Config) != "unknown"
+		prefix := s.herder.Capabilities(source.Config).TopicPrefix(source.Config)
 		if prefix == "" {
 			continue
 		}
@@ -175,7 +162,7 @@ func (s *flowSet) findFlows() (flows map[string]members, isComplete bool) {
 // observe returns what the connectors of a flow report now.
 func (s *flowSet) observe(m members) pipeline.Flow {
 	source, _ := s.configs.Get(m.source)
-	f := pipeline.Flow{Prefix: s.catalog.Capabilities(source.Config).TopicPrefix(source.Config), Source: s.observeSide(m.source, source)}
+	f := pipeline.Flow{Prefix: s.herder.Capabilities(source.Config).TopicPrefix(source.Config), Source: s.observeSide(m.source, source)}
 
 	for _, name := range m.sinks {
 		connector, _ := s.configs.Get(name)
@@ -192,7 +179,7 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 	side := pipeline.Side{Connector: name}
 	noteFailure := func(status topics.Status) {
 		if status.State == string(runtime.Failed) && side.Failure == "" {
-			trace := s.catalog.shownTrace(name, textOf(status.Trace), connector)
+			trace := s.herder.ShownTrace(name, *cmp.Or(status.Trace, new("")), connector)
 			side.Failure, _, _ = strings.Cut(cmp.Or(trace, "it has failed"), "\nconnector "+name+", task ")
 		}
 	}

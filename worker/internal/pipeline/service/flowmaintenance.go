@@ -1,4 +1,4 @@
-package herder
+package service
 
 import (
 	"context"
@@ -78,7 +78,7 @@ func (s *flowSet) restartFailed(ctx context.Context, p topics.Pipeline, schedule
 			r.due = time.Now().Add(r.backoff.Next())
 		case time.Now().After(r.due):
 			const includeTasks, onlyFailed = true, true
-			if _, err := s.controller.RequestRestart(ctx, name, includeTasks, onlyFailed); err != nil {
+			if _, err := s.herder.RequestRestart(ctx, name, includeTasks, onlyFailed); err != nil {
 				return err
 			}
 			r.last, r.due = time.Now(), time.Time{}

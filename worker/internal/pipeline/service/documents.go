@@ -1,4 +1,4 @@
-package herder
+package service
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 
 // PreviewPipeline returns the first documents that a file would write. It needs the ACLs that applying the file would. If the file
 // is nil, it takes the stored one.
-func (e *pipelineEditor) PreviewPipeline(ctx context.Context, name string, file *api.Pipeline, count int) (api.PipelinePreview, error) {
+func (e *editor) PreviewPipeline(ctx context.Context, name string, file *api.Pipeline, count int) (api.PipelinePreview, error) {
 	p, err := e.pipelineToPreview(ctx, name, file)
 	if err != nil {
 		return api.PipelinePreview{}, err
@@ -46,7 +46,7 @@ func (e *pipelineEditor) PreviewPipeline(ctx context.Context, name string, file 
 	return preview, nil
 }
 
-func (e *pipelineEditor) pipelineToPreview(ctx context.Context, name string, file *api.Pipeline) (topics.Pipeline, error) {
+func (e *editor) pipelineToPreview(ctx context.Context, name string, file *api.Pipeline) (topics.Pipeline, error) {
 	if file == nil {
 		return e.find(ctx, name, access.AlterConfigs)
 	}
@@ -61,7 +61,7 @@ func (e *pipelineEditor) pipelineToPreview(ctx context.Context, name string, fil
 	return e.compile(ctx, before, *file)
 }
 
-func (e *pipelineEditor) readPreview(ctx context.Context, source string, config map[string]string, count int) (*tablescan.Preview, error) {
+func (e *editor) readPreview(ctx context.Context, source string, config map[string]string, count int) (*tablescan.Preview, error) {
 	reader, err := e.runtime.StartSinkReader(ctx, source, config)
 	if err != nil {
 		return nil, err

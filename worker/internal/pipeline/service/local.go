@@ -1,4 +1,4 @@
-package herder
+package service
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -34,7 +35,7 @@ func (p *localPipeline) Observe() (pipeline.Flow, <-chan struct{}) {
 }
 
 func (p *localPipeline) OpenSource(ctx context.Context) (connectapi.Scanner, error) {
-	runner, err := p.scheduler.awaitRunner(ctx, p.members.source)
+	runner, err := p.herder.AwaitRunner(ctx, p.members.source)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +47,7 @@ func (p *localPipeline) OpenTarget(ctx context.Context, name string) (_ connecta
 	connector, exists := p.configs.Get(sink)
 	switch {
 	case !exists:
-		return nil, unknownConnectorError(sink)
+		return nil, errs.Errorf(errs.NotFound, "Unknown connector: %s", sink)
 	case connector.Config["replica.mode"] == "history":
 		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
 	}

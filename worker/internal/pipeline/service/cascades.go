@@ -1,4 +1,4 @@
-package herder
+package service
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/wait"
-	"github.com/penstockio/penstock/worker/internal/verify"
+	"github.com/penstockio/penstock/worker/internal/pipeline/verify"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

@@ -1,10 +1,9 @@
-package herder
+package service
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"reflect"
 	"regexp"
@@ -12,8 +11,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -27,26 +24,11 @@ import (
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// pipelineEditor carries out what users ask of pipelines, on the leader. A user needs for a pipeline the ACLs that the same would
+// editor carries out what users ask of pipelines, on the leader. A user needs for a pipeline the ACLs that the same would
 // need for each of its connectors.
-type pipelineEditor struct {
-	clusterID, group string
-
-	admin    *kadm.Client
-	configs  *topics.Config
-	runtime  *runtime.Runtime
-	statuses *topics.Statuses
-
-	log          *slog.Logger
-	membership   *membership
-	writeGate    *writeGate
-	catalog      *catalog
-	configurator *configurator
-	controller   *controller
-	deleter      *deleter
-	offsets      *offsetEditor
-	status       *statusReader
-	flows        *flowSet
+type editor struct {
+	*environment
+	flows *flowSet
 
 	changing wait.Mutexes // by pipeline; held while its record or its connectors are changed
 }
@@ -54,8 +36,8 @@ type pipelineEditor struct {
 // ownWork marks the context in which the worker changes the connectors of a pipeline itself.
 type ownWork struct{}
 
-// refuseIfInPipeline returns an error if a user wants to change a connector of a pipeline, which would be undone.
-func refuseIfInPipeline(ctx context.Context, configs *topics.Config, connector string) error {
+// RefuseIfInPipeline returns an error if a user wants to change a connector of a pipeline, which would be undone.
+func RefuseIfInPipeline(ctx context.Context, configs *topics.Config, connector string) error {
 	if name := configs.PipelineOf(connector); name != "" && ctx.Value(ownWork{}) == nil {
 		return errs.Errorf(errs.Invalid, "Connector %s belongs to pipeline %s. Change, pause or delete that instead, "+
 			"with penstock pipeline or /pipelines/%s", connector, name, name)
@@ -72,11 +54,11 @@ func pipelineNotFound(name string) error {
 }
 
 // lock waits until nothing else changes a pipeline, and until this worker, which must lead, knows all that was written.
-func (e *pipelineEditor) lock(ctx context.Context, name string) (unlock func(), err error) {
+func (e *editor) lock(ctx context.Context, name string) (unlock func(), err error) {
 	if err := e.changing.Lock(ctx, name); err != nil {
 		return nil, err
 	}
-	if err := e.writeGate.writeAsLeader(ctx, func(context.Context, *topics.ConfigWriter) error { return nil }); err != nil {
+	if err := e.herder.WriteAsLeader(ctx, func(context.Context, *topics.ConfigWriter) error { return nil }); err != nil {
 		e.changing.Unlock(name)
 		return nil, err
 	}
@@ -85,7 +67,7 @@ func (e *pipelineEditor) lock(ctx context.Context, name string) (unlock func(), 
 
 // find returns a pipeline on all of whose connectors the caller may do an operation. One that the caller may not see does not
 // exist.
-func (e *pipelineEditor) find(ctx context.Context, name string, op access.Operation) (topics.Pipeline, error) {
+func (e *editor) find(ctx context.Context, name string, op access.Operation) (topics.Pipeline, error) {
 	p, exists := e.configs.Pipeline(name)
 	if !exists || !e.maySee(ctx, p) {
 		return p, pipelineNotFound(name)
@@ -96,14 +78,14 @@ func (e *pipelineEditor) find(ctx context.Context, name string, op access.Operat
 	return p, e.require(ctx, op, access.Connector, connectorsOf(p)...)
 }
 
-func (e *pipelineEditor) maySee(ctx context.Context, p topics.Pipeline) bool {
-	caller := e.catalog.limitedCaller(ctx)
+func (e *editor) maySee(ctx context.Context, p topics.Pipeline) bool {
+	caller := e.herder.LimitedCaller(ctx)
 	isHidden := func(connector string) bool { return !caller.IsAllowed(access.Describe, access.Connector, connector) }
 	return caller == nil || !slices.ContainsFunc(append(connectorsOf(p), sourceOf(p.File.Name)), isHidden)
 }
 
-func (e *pipelineEditor) require(ctx context.Context, op access.Operation, t access.ResourceType, names ...string) error {
-	if caller := e.catalog.limitedCaller(ctx); caller != nil {
+func (e *editor) require(ctx context.Context, op access.Operation, t access.ResourceType, names ...string) error {
+	if caller := e.herder.LimitedCaller(ctx); caller != nil {
 		for _, name := range names {
 			if err := caller.Require(op, t, name); err != nil {
 				return err
@@ -115,8 +97,8 @@ func (e *pipelineEditor) require(ctx context.Context, op access.Operation, t acc
 
 // store writes a pipeline in the place of the one that the caller has read under its lock. Another leader may have changed
 // that since.
-func (e *pipelineEditor) store(ctx context.Context, before, after topics.Pipeline) error {
-	return e.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+func (e *editor) store(ctx context.Context, before, after topics.Pipeline) error {
+	return e.herder.WriteAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
 		if now, _ := e.configs.Pipeline(after.File.Name); !reflect.DeepEqual(now, before) {
 			return errs.Errorf(errs.Rebalancing, "pipeline %s was changed meanwhile", after.File.Name)
 		}
@@ -132,23 +114,23 @@ func (e *pipelineEditor) store(ctx context.Context, before, after topics.Pipelin
 }
 
 // Pipeline returns the file of a pipeline, without its secrets.
-func (e *pipelineEditor) Pipeline(ctx context.Context, name string) (api.Pipeline, error) {
+func (e *editor) Pipeline(ctx context.Context, name string) (api.Pipeline, error) {
 	p, err := e.find(ctx, name, access.Describe)
 	return p.File, err
 }
 
 // CreatePipeline is like ApplyPipeline, but refuses a name that is taken.
-func (e *pipelineEditor) CreatePipeline(ctx context.Context, file api.Pipeline) (api.PipelineResult, error) {
+func (e *editor) CreatePipeline(ctx context.Context, file api.Pipeline) (api.PipelineResult, error) {
 	return e.apply(ctx, file, errs.Errorf(errs.AlreadyExists, "Pipeline %.100s already exists", file.Name))
 }
 
 // ApplyPipeline creates or changes a pipeline. It validates the connectors that are new or have changed, and stores all or nothing.
-func (e *pipelineEditor) ApplyPipeline(ctx context.Context, file api.Pipeline) (api.PipelineResult, error) {
+func (e *editor) ApplyPipeline(ctx context.Context, file api.Pipeline) (api.PipelineResult, error) {
 	return e.apply(ctx, file, nil)
 }
 
 // apply returns ifExists if the pipeline exists, unless that is nil.
-func (e *pipelineEditor) apply(ctx context.Context, file api.Pipeline, ifExists error) (api.PipelineResult, error) {
+func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: file.Name}
 	if err := pipelinefile.Check(file); err != nil {
 		return result, errs.Errorf(errs.Invalid, "%v", err)
@@ -202,7 +184,7 @@ func (e *pipelineEditor) apply(ctx context.Context, file api.Pipeline, ifExists 
 
 // skipEarlierRecords lets the targets that are added to a pipeline begin at the ends of its topics, so that they ask for loads.
 // The earlier records may have columns that the present rules hide.
-func (e *pipelineEditor) skipEarlierRecords(ctx context.Context, before, after topics.Pipeline) error {
+func (e *editor) skipEarlierRecords(ctx context.Context, before, after topics.Pipeline) error {
 	added := slices.DeleteFunc(connectorsOf(after), func(name string) bool {
 		_, exists := e.configs.Get(name)
 		return exists
@@ -230,7 +212,7 @@ func (e *pipelineEditor) skipEarlierRecords(ctx context.Context, before, after t
 }
 
 // checkChange returns an error unless the caller may replace a pipeline, which is the zero value if it is new, by a file.
-func (e *pipelineEditor) checkChange(ctx context.Context, before topics.Pipeline, file api.Pipeline) error {
+func (e *editor) checkChange(ctx context.Context, before topics.Pipeline, file api.Pipeline) error {
 	problems := []error{e.require(ctx, access.AlterConfigs, access.Connector, connectorsOf(before)...)}
 	for _, name := range append(pipelinefile.TargetNames(file), pipelinefile.SourceName) {
 		if connector := pipelinefile.ConnectorName(file.Name, name); before.Connectors[connector] == nil {
@@ -258,7 +240,7 @@ func (e *pipelineEditor) checkChange(ctx context.Context, before topics.Pipeline
 }
 
 // compile returns the record of a file, with the configurations in the form in which the caller may store them.
-func (e *pipelineEditor) compile(ctx context.Context, before topics.Pipeline, file api.Pipeline) (topics.Pipeline, error) {
+func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.Pipeline) (topics.Pipeline, error) {
 	in, err := e.inputFor(before, file)
 	if err != nil {
 		return before, err
@@ -287,7 +269,7 @@ func (e *pipelineEditor) compile(ctx context.Context, before topics.Pipeline, fi
 		if stored != nil && name == pipelinefile.SourceName && stored["connector.class"] != configs[name]["connector.class"] {
 			return before, errs.Errorf(errs.Invalid, "source.url: a pipeline can't move to another kind of database: create a new one")
 		}
-		if after.Connectors[connector], err = e.configurator.configToStore(ctx, configs[name], stored); err != nil {
+		if after.Connectors[connector], err = e.herder.ConfigToStore(ctx, configs[name], stored); err != nil {
 			return before, err
 		}
 	}
@@ -296,14 +278,14 @@ func (e *pipelineEditor) compile(ctx context.Context, before topics.Pipeline, fi
 	after.Retired = slices.DeleteFunc(slices.Concat(before.Retired, connectorsOf(before)), func(connector string) bool {
 		return after.Connectors[connector] != nil
 	})
-	if caller := e.catalog.limitedCaller(ctx); caller != nil {
-		return after, e.configurator.checkUserLimits(caller.User, slices.Collect(maps.Values(after.Connectors))...)
+	if caller := e.herder.LimitedCaller(ctx); caller != nil {
+		return after, e.herder.CheckUserLimits(caller.User, slices.Collect(maps.Values(after.Connectors))...)
 	}
 	return after, nil
 }
 
 // inputFor returns what a file is compiled with. The id, the secret and the approvals are those of the stored pipeline, if there is one.
-func (e *pipelineEditor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.Input, error) {
+func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.Input, error) {
 	in := pipeline.Input{File: file, ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
 	in.Site = pipeline.SiteOf(e.clusterID, e.group)
 	if before.ID == "" {
@@ -316,7 +298,7 @@ func (e *pipelineEditor) inputFor(before topics.Pipeline, file api.Pipeline) (pi
 	}
 	source := sourceOf(file.Name)
 	sealed := map[string]string{tablestream.SecretKey: before.Connectors[source][tablestream.SecretKey]}
-	plain, err := e.catalog.secrets.Keyring.Unseal(source, sealed)
+	plain, err := e.secrets.Keyring.Unseal(source, sealed)
 	if err != nil {
 		return in, errs.Errorf(errs.Failed, "opening the secret of pipeline %s: %v", file.Name, err)
 	}
@@ -325,7 +307,7 @@ func (e *pipelineEditor) inputFor(before topics.Pipeline, file api.Pipeline) (pi
 }
 
 // validate has the plugins check the configurations that have changed, all at once. Its error begins with the source's problems.
-func (e *pipelineEditor) validate(ctx context.Context, before, after topics.Pipeline) (warnings []string, err error) {
+func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (warnings []string, err error) {
 	names := append([]string{pipelinefile.SourceName}, pipelinefile.TargetNames(after.File)...)
 	results, failures := make([]*runtime.Validation, len(names)), make([]error, len(names))
 
@@ -338,8 +320,8 @@ func (e *pipelineEditor) validate(ctx context.Context, before, after topics.Pipe
 			places <- struct{}{}
 			validating.Go(func() {
 				defer func() { <-places }()
-				if results[i], failures[i] = e.configurator.examine(ctx, config, stored); failures[i] == nil {
-					failures[i] = e.configurator.checkSealed(config)
+				if results[i], failures[i] = e.herder.Examine(ctx, config, stored); failures[i] == nil {
+					failures[i] = e.herder.CheckSealed(config)
 				}
 			})
 		}

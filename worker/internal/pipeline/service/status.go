@@ -1,4 +1,4 @@
-package herder
+package service
 
 import (
 	"cmp"
@@ -16,7 +16,7 @@ import (
 )
 
 // Pipelines returns the statuses of the pipelines that the caller may see, without their tables.
-func (e *pipelineEditor) Pipelines(ctx context.Context) []api.PipelineStatus {
+func (e *editor) Pipelines(ctx context.Context) []api.PipelineStatus {
 	statuses := []api.PipelineStatus{}
 	for _, name := range e.configs.PipelineNames() {
 		if p, exists := e.configs.Pipeline(name); exists && e.maySee(ctx, p) {
@@ -29,7 +29,7 @@ func (e *pipelineEditor) Pipelines(ctx context.Context) []api.PipelineStatus {
 }
 
 // PipelineStatus returns the status of a pipeline. Only the leader knows of loads that do not converge.
-func (e *pipelineEditor) PipelineStatus(ctx context.Context, name string) (api.PipelineStatus, error) {
+func (e *editor) PipelineStatus(ctx context.Context, name string) (api.PipelineStatus, error) {
 	p, err := e.find(ctx, name, access.Describe)
 	if err != nil {
 		return api.PipelineStatus{}, err
@@ -37,12 +37,12 @@ func (e *pipelineEditor) PipelineStatus(ctx context.Context, name string) (api.P
 	return e.describePipeline(p), nil
 }
 
-func (e *pipelineEditor) describePipeline(p topics.Pipeline) api.PipelineStatus {
+func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	status := api.PipelineStatus{Name: p.File.Name, IsPaused: p.IsPaused, Targets: []api.PipelineConnector{}}
 	flow := e.flows.observe(e.flows.membersOf(p))
 
 	status.Source = e.describeSide(flow.Source, p.File.Source.URL)
-	status.Source.Conditions = append(status.Source.Conditions, pipeline.BlockLoads(flow, p.File, p.Connectors, e.catalog.Capabilities)...)
+	status.Source.Conditions = append(status.Source.Conditions, pipeline.BlockLoads(flow, p.File, p.Connectors, e.herder.Capabilities)...)
 	if p.Problem != nil {
 		status.Source.State, status.Source.Problem = api.Failed, p.Problem.Error()
 	}
@@ -65,7 +65,7 @@ func (e *pipelineEditor) describePipeline(p topics.Pipeline) api.PipelineStatus 
 	return status
 }
 
-func (e *pipelineEditor) addVerifications(tables []api.PipelineTable, targets []pipeline.Side) {
+func (e *editor) addVerifications(tables []api.PipelineTable, targets []pipeline.Side) {
 	for _, target := range targets {
 		verified := e.statuses.Verified(target.Connector)
 		for _, table := range tables {
@@ -79,9 +79,9 @@ func (e *pipelineEditor) addVerifications(tables []api.PipelineTable, targets []
 }
 
 // resourcesOf returns what a source keeps in its database until it is deleted.
-func (e *pipelineEditor) resourcesOf(source map[string]string) (resources []api.PipelineResource) {
-	shown := e.catalog.adviceConfig(source["name"], source)
-	for _, resource := range e.catalog.Capabilities(source).Resources {
+func (e *editor) resourcesOf(source map[string]string) (resources []api.PipelineResource) {
+	shown := e.herder.AdviceConfig(source["name"], source)
+	for _, resource := range e.herder.Capabilities(source).Resources {
 		if name := resource.Name.Of(shown); resource.IsDeleted && name != "" {
 			resources = append(resources, api.PipelineResource{Kind: resource.Kind, Name: name})
 		}
@@ -89,7 +89,7 @@ func (e *pipelineEditor) resourcesOf(source map[string]string) (resources []api.
 	return resources
 }
 
-func (e *pipelineEditor) describeSide(side pipeline.Side, url string) api.PipelineConnector {
+func (e *editor) describeSide(side pipeline.Side, url string) api.PipelineConnector {
 	described := api.PipelineConnector{
 		Name:      cmp.Or(side.Name, pipelinefile.SourceName),
 		Connector: side.Connector,
@@ -98,7 +98,7 @@ func (e *pipelineEditor) describeSide(side pipeline.Side, url string) api.Pipeli
 		HasListed: side.Tables != nil,
 		Problem:   side.Failure,
 	}
-	info, err := e.status.Status(side.Connector)
+	info, err := e.herder.Status(side.Connector)
 	if err != nil { // it has not started yet
 		return described
 	}
@@ -138,14 +138,11 @@ var (
 
 const maxTablesInMetrics = 1000
 
-// pipelineCollector shows the tables of all pipelines, on the leader.
-type pipelineCollector struct {
-	membership *membership
-	pipelines  *pipelineEditor
-}
+// collector shows the tables of all pipelines, on the leader.
+type collector struct{ service *Service }
 
 // Describe implements [prometheus.Collector].
-func (pipelineCollector) Describe(descs chan<- *prometheus.Desc) {
+func (collector) Describe(descs chan<- *prometheus.Desc) {
 	descs <- pipelineTables
 	descs <- pipelineLag
 	descs <- pipelineTableLag
@@ -154,14 +151,15 @@ func (pipelineCollector) Describe(descs chan<- *prometheus.Desc) {
 }
 
 // Collect implements [prometheus.Collector].
-func (c pipelineCollector) Collect(values chan<- prometheus.Metric) {
-	if !c.membership.leads() {
+func (c collector) Collect(values chan<- prometheus.Metric) {
+	if !c.service.isOpen.Load() || !c.service.editor.herder.Leads() {
 		return
 	}
 
-	for _, name := range c.pipelines.configs.PipelineNames() {
-		if p, exists := c.pipelines.configs.Pipeline(name); exists {
-			status := c.pipelines.describePipeline(p)
+	e := &c.service.editor
+	for _, name := range e.configs.PipelineNames() {
+		if p, exists := e.configs.Pipeline(name); exists {
+			status := e.describePipeline(p)
 			for _, target := range status.Targets {
 				collectTarget(values, status, target.Name)
 			}
@@ -197,4 +195,12 @@ func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, t
 	} {
 		values <- gauge(pipelineTables, counts[state], status.Name, target, state)
 	}
+}
+
+// gauge returns a series. The library panics if a label is not UTF-8.
+func gauge(desc *prometheus.Desc, value int, labels ...string) prometheus.Metric {
+	for i := range labels {
+		labels[i] = strings.ToValidUTF8(labels[i], "?")
+	}
+	return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
 }

@@ -1,10 +1,9 @@
-package herder
+package service
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"maps"
 	"reflect"
 	"strings"
@@ -25,19 +24,8 @@ import (
 // loader lets this worker take part in the loads of all pipelines (package internal/load), wherever their tasks run. It starts the
 // lanes of a pipeline when its source reports a load, and stops them a while after the last one.
 type loader struct {
-	configs  *topics.Config
-	runtime  *runtime.Runtime
-	statuses *topics.Statuses
-	workerID string
-	lease    func() error
-
-	log   *slog.Logger
+	*environment
 	flows *flowSet
-	peers *peer.Client
-	keys  *sessionKeys
-
-	runnerOf func(connector string) *runtime.Runner // nil if nothing of it runs here
-	ownerOf  func(context.Context, api.TaskID) (workerURL string, err error)
 }
 
 // lanesLinger is how long the lanes of a pipeline wait for another load.
@@ -54,15 +42,15 @@ type lanes struct {
 	processes map[string]*runtime.SinkReader // for the connectors whose plugins do not run here anyway
 }
 
-// followLoads starts and stops lanes until ctx ends. It waits until released is closed, unless that is nil.
-func (l *loader) followLoads(ctx context.Context, released <-chan struct{}) {
+// followLoads starts and stops lanes until ctx ends.
+func (l *loader) followLoads(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 
 	all := map[string]*lanes{}
 	for {
 		changed, began := l.statuses.Changed(), time.Now()
-		if released == nil || wait.IsClosed(released) {
+		if l.released == nil || wait.IsClosed(l.released) {
 			l.updateLanes(ctx, all, &running)
 		}
 
@@ -116,7 +104,7 @@ func (l *lanes) run(ctx context.Context, version int64) {
 	name := l.pipeline.File.Name
 	w := &load.Worker{
 		ID:        l.workerID,
-		Settings:  pipeline.LoadSettings(l.pipeline.File, l.pipeline.Connectors[sourceOf(name)], l.flows.backlogLimits),
+		Settings:  pipeline.LoadSettings(l.pipeline.File, l.pipeline.Connectors[sourceOf(name)], l.backlogLimits),
 		Log:       l.log.With("pipeline", name),
 		Scheduler: l.callScheduler,
 
@@ -139,7 +127,7 @@ func (l *lanes) openSession(ctx context.Context, connector string) (_ connectapi
 	if config == nil {
 		return nil, errors.New("this worker does not know it yet")
 	}
-	if runner := l.runnerOf(connector); runner != nil {
+	if runner := l.herder.RunnerOf(connector); runner != nil {
 		if session, err := runner.OpenSession(ctx, config); !errors.Is(err, runtime.ErrNoProcess) {
 			return session, err
 		}
@@ -172,19 +160,19 @@ func (l *lanes) callScheduler(ctx context.Context, request []byte) ([]byte, erro
 	case workerURL == "":
 		return l.callSource(ctx, name, request)
 	}
-	return l.peers.CallScheduler(ctx, workerURL, l.keys.Signer(), name, peer.LoadMessage{PipelineID: l.pipeline.ID, Message: request})
+	return l.peers.CallScheduler(ctx, workerURL, l.herder.Signer(), name, peer.LoadMessage{PipelineID: l.pipeline.ID, Message: request})
 }
 
 // findSource returns the URL of the worker that runs the task of a source, or "" if that is this one.
 func (l *loader) findSource(ctx context.Context, source string) (string, error) {
-	workerURL, err := l.ownerOf(ctx, api.TaskID{Connector: source})
+	workerURL, err := l.herder.Owner(ctx, api.TaskID{Connector: source})
 	if err != nil || workerURL == "" {
 		return "", err
 	}
 
 	// Other workers than the leader only get the leader's URL, but the task's status has the address.
 	scheme, _, _ := strings.Cut(workerURL, "://")
-	if task, _ := l.statuses.Task(source, 0); task.WorkerID != "" && !l.flows.membership.leads() {
+	if task, _ := l.statuses.Task(source, 0); task.WorkerID != "" && !l.herder.Leads() {
 		return scheme + "://" + task.WorkerID, nil
 	}
 	return workerURL, nil
@@ -192,7 +180,7 @@ func (l *loader) findSource(ctx context.Context, source string) (string, error) 
 
 // ServeLoads passes a message from a lane of another worker to the source of a pipeline, whose task runs here.
 func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.SignedBody) (result peer.LoadMessage, err error) {
-	if err := l.keys.verifySignature(signed); err != nil {
+	if err := l.herder.VerifySignature(signed); err != nil {
 		return result, err
 	}
 
@@ -212,7 +200,7 @@ func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.Signed
 
 // callSource passes a message to the scheduler in the source's task on this worker.
 func (l *loader) callSource(ctx context.Context, name string, request []byte) ([]byte, error) {
-	runner := l.runnerOf(sourceOf(name))
+	runner := l.herder.RunnerOf(sourceOf(name))
 	if runner == nil {
 		return nil, errors.New("the source's task does not run on this worker")
 	}

@@ -1,4 +1,4 @@
-package herder
+package service
 
 import (
 	"context"
@@ -22,7 +22,7 @@ import (
 
 // reconcile makes the connectors of a pipeline what its record says. That finishes what an earlier leader has begun, and undoes
 // what a worker has changed that knows no pipelines.
-func (e *pipelineEditor) reconcile(ctx context.Context, name string) error {
+func (e *editor) reconcile(ctx context.Context, name string) error {
 	if p, _ := e.configs.Pipeline(name); e.isReconciled(p) {
 		return nil
 	}
@@ -58,13 +58,13 @@ func (e *pipelineEditor) reconcile(ctx context.Context, name string) error {
 	return e.setTargetStates(ctx, after)
 }
 
-func (e *pipelineEditor) logLeftovers(name string, warnings []string) {
+func (e *editor) logLeftovers(name string, warnings []string) {
 	for _, warning := range warnings {
 		e.log.Warn("a pipeline leaves something behind", "pipeline", name, "warning", warning)
 	}
 }
 
-func (e *pipelineEditor) isReconciled(p topics.Pipeline) bool {
+func (e *editor) isReconciled(p topics.Pipeline) bool {
 	hasWrongState := func(name string) bool { return e.wrongTargetState(p, name) != "" }
 	p.Connectors = e.withLoads(p)
 	return !p.IsDeleting && len(p.Retired) == 0 && e.hasConnectors(p) && !slices.ContainsFunc(connectorsOf(p), hasWrongState)
@@ -72,19 +72,19 @@ func (e *pipelineEditor) isReconciled(p topics.Pipeline) bool {
 
 // withLoads returns the connectors of a pipeline, with the way of loading that their plugins allow now. A plugin may have been
 // upgraded or replaced since the pipeline was applied.
-func (e *pipelineEditor) withLoads(p topics.Pipeline) map[string]map[string]string {
+func (e *editor) withLoads(p topics.Pipeline) map[string]map[string]string {
 	source := sourceOf(p.File.Name)
-	isUnknown := func(name string) bool { return e.catalog.typeOf(p.Connectors[name]) == "unknown" }
+	isUnknown := func(name string) bool { return e.herder.TypeOf(p.Connectors[name]) == "unknown" }
 	if p.Connectors[source] == nil || slices.ContainsFunc(connectorsOf(p), isUnknown) {
 		return p.Connectors
 	}
 
 	connectors := maps.Clone(p.Connectors)
-	connectors[source] = pipeline.WithLoads(p.File, p.Connectors[source], p.Connectors, e.catalog.Capabilities)
+	connectors[source] = pipeline.WithLoads(p.File, p.Connectors[source], p.Connectors, e.herder.Capabilities)
 	return connectors
 }
 
-func (e *pipelineEditor) hasConnectors(p topics.Pipeline) bool {
+func (e *editor) hasConnectors(p topics.Pipeline) bool {
 	for name, config := range p.Connectors {
 		if present, _ := e.configs.Get(name); !maps.Equal(present.Config, config) {
 			return false
@@ -94,7 +94,7 @@ func (e *pipelineEditor) hasConnectors(p topics.Pipeline) bool {
 }
 
 // wrongTargetState returns the target state that a connector should have, or "" if it has it.
-func (e *pipelineEditor) wrongTargetState(p topics.Pipeline, name string) runtime.TargetState {
+func (e *editor) wrongTargetState(p topics.Pipeline, name string) runtime.TargetState {
 	wanted := runtime.TargetStarted
 	if p.IsPaused || e.flows.isThrottled(name) {
 		wanted = runtime.TargetPaused
@@ -105,15 +105,15 @@ func (e *pipelineEditor) wrongTargetState(p topics.Pipeline, name string) runtim
 	return wanted
 }
 
-func (e *pipelineEditor) setTargetStates(ctx context.Context, p topics.Pipeline) error {
+func (e *editor) setTargetStates(ctx context.Context, p topics.Pipeline) error {
 	ctx = context.WithValue(ctx, ownWork{}, true)
 	for _, name := range connectorsOf(p) {
 		var err error
 		switch e.wrongTargetState(p, name) {
 		case runtime.TargetPaused:
-			err = e.controller.Pause(ctx, name)
+			err = e.herder.Pause(ctx, name)
 		case runtime.TargetStarted:
-			err = e.controller.Resume(ctx, name)
+			err = e.herder.Resume(ctx, name)
 		}
 		if err != nil {
 			return err
@@ -124,7 +124,7 @@ func (e *pipelineEditor) setTargetStates(ctx context.Context, p topics.Pipeline)
 
 // DeletePipeline deletes a pipeline with its connectors, their offsets, its topics and what it keeps in its source. It never
 // touches a target. If it is interrupted, the leader finishes it.
-func (e *pipelineEditor) DeletePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
+func (e *editor) DeletePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: name, Result: "deleted"}
 	unlock, err := e.lock(ctx, name)
 	if err != nil {
@@ -146,7 +146,7 @@ func (e *pipelineEditor) DeletePipeline(ctx context.Context, name string, reques
 
 	source := before.Connectors[sourceOf(name)]
 	if resources := e.resourcesOf(source); len(resources) > 0 && !request.IsForced {
-		if _, err := e.catalog.secrets.Resolve(sourceOf(name), source, e.runtime.KeysOf(source)); err != nil {
+		if _, err := e.secrets.Resolve(sourceOf(name), source, e.runtime.KeysOf(source)); err != nil {
 			return result, errs.Errorf(errs.Invalid, "Pipeline %s is not deleted, since its %s %s would be left: %v. "+
 				"Provide that, or add --force (?force=true)", name, resources[0].Kind, resources[0].Name, err)
 		}
@@ -157,16 +157,16 @@ func (e *pipelineEditor) DeletePipeline(ctx context.Context, name string, reques
 	if err := e.store(ctx, before, after); err != nil {
 		return result, err
 	}
-	result.Warnings, err = e.finishDeletion(e.membership.workerCtx, after) // it is not given up if the user goes away
+	result.Warnings, err = e.finishDeletion(e.workerCtx, after) // it is not given up if the user goes away
 	return result, err
 }
 
 // finishDeletion removes all of a pipeline, and its record last. Each step can be repeated.
-func (e *pipelineEditor) finishDeletion(ctx context.Context, p topics.Pipeline) (warnings []string, err error) {
+func (e *editor) finishDeletion(ctx context.Context, p topics.Pipeline) (warnings []string, err error) {
 	ctx = context.WithValue(ctx, ownWork{}, true)
 	connectors := slices.Concat(connectorsOf(p), p.Retired)
 	for _, name := range connectors { // all at once, which takes fewer rebalances
-		if err := e.controller.Stop(ctx, name); err != nil && errs.KindOf(err) != errs.NotFound {
+		if err := e.herder.Stop(ctx, name); err != nil && errs.KindOf(err) != errs.NotFound {
 			return nil, err
 		}
 	}
@@ -180,7 +180,7 @@ func (e *pipelineEditor) finishDeletion(ctx context.Context, p topics.Pipeline) 
 	if err := e.deleteTopics(ctx, p); err != nil {
 		warnings = append(warnings, fmt.Sprintf("topics that begin with %s are left: %v", pipeline.Prefix(p.File.Name, p.ID), err))
 	}
-	err = e.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+	err = e.herder.WriteAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
 		return w.DeletePipeline(ctx, p.File.Name)
 	})
 	if err == nil {
@@ -191,28 +191,28 @@ func (e *pipelineEditor) finishDeletion(ctx context.Context, p topics.Pipeline) 
 
 // removeConnector deletes a connector with its offsets. What it can't remove from another system is a warning, since that system
 // may be gone for good.
-func (e *pipelineEditor) removeConnector(ctx context.Context, name string) (warnings []string, err error) {
-	const offsetsTimeout = 20 * time.Second
+func (e *editor) removeConnector(ctx context.Context, name string) (warnings []string, err error) {
+	const tasksEndTimeout, offsetsTimeout = 30 * time.Second, 20 * time.Second
 	ctx = context.WithValue(ctx, ownWork{}, true)
 
 	stopped, exists := e.configs.Get(name)
 	if !exists {
 		return nil, nil
 	}
-	if !isStopped(stopped) {
-		if err := e.controller.Stop(ctx, name); err != nil {
+	if stopped.Target != runtime.TargetStopped || len(stopped.Tasks) > 0 {
+		if err := e.herder.Stop(ctx, name); err != nil {
 			return nil, err
 		}
 	}
 	waitCtx, cancel := context.WithTimeout(ctx, tasksEndTimeout)
 	defer cancel()
-	if _, err := e.controller.awaitTasksEnded(waitCtx, name); err != nil {
+	if err := e.herder.AwaitTasksEnded(waitCtx, name); err != nil {
 		return nil, errs.Errorf(errs.Failed, "Not all workers have confirmed yet that the tasks of connector %s have ended. "+
 			"It is deleted when they have", name)
 	}
 
 	if e.runtime.MayNeedCleanup(ctx, stopped.Config) {
-		if err := e.deleter.cleanUp(ctx, name, stopped.Config); err != nil {
+		if err := e.herder.CleanUp(ctx, name, stopped.Config); err != nil {
 			left := "something"
 			if resources := e.resourcesOf(stopped.Config); len(resources) > 0 {
 				left = "the " + resources[0].Kind + " " + resources[0].Name
@@ -229,15 +229,14 @@ func (e *pipelineEditor) removeConnector(ctx context.Context, name string) (warn
 	if ctx.Err() != nil { // the steps above were cut off
 		return nil, ctx.Err()
 	}
-	return warnings, e.deleter.deleteConnector(ctx, name)
+	return warnings, e.herder.DeleteConnector(ctx, name)
 }
 
 // deleteOffsets deletes those that the worker keeps. The plugin of a sink is not asked, since its target must stay as it is.
-func (e *pipelineEditor) deleteOffsets(ctx context.Context, name string, config map[string]string) error {
+func (e *editor) deleteOffsets(ctx context.Context, name string, config map[string]string) error {
 	if config["topics.regex"] == "" {
 		edit := runtime.OffsetsEdit{Connector: name, Config: config, Request: offsets.Request{To: offsets.Deleted}}
-		_, err := e.offsets.editStopped(ctx, edit)
-		return err
+		return e.herder.EditOffsets(ctx, edit)
 	}
 
 	if _, err := e.admin.DeleteGroup(ctx, groupOf(name)); !errors.Is(err, kerr.GroupIDNotFound) {
@@ -249,7 +248,7 @@ func (e *pipelineEditor) deleteOffsets(ctx context.Context, name string, config 
 func groupOf(sink string) string { return "connect-" + sink }
 
 // topicsOf returns the existing topics that only a pipeline uses.
-func (e *pipelineEditor) topicsOf(ctx context.Context, p topics.Pipeline) ([]string, error) {
+func (e *editor) topicsOf(ctx context.Context, p topics.Pipeline) ([]string, error) {
 	existing, err := e.admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing the topics of pipeline %s: %w", p.File.Name, err)
@@ -257,7 +256,7 @@ func (e *pipelineEditor) topicsOf(ctx context.Context, p topics.Pipeline) ([]str
 
 	prefix, source := pipeline.Prefix(p.File.Name, p.ID), p.Connectors[sourceOf(p.File.Name)]
 	var declared []string
-	for _, topic := range e.catalog.Capabilities(source).OwnTopics {
+	for _, topic := range e.herder.Capabilities(source).OwnTopics {
 		declared = append(declared, topic.Of(source))
 	}
 	return slices.DeleteFunc(existing.Names(), func(topic string) bool {
@@ -266,7 +265,7 @@ func (e *pipelineEditor) topicsOf(ctx context.Context, p topics.Pipeline) ([]str
 	}), nil
 }
 
-func (e *pipelineEditor) deleteTopics(ctx context.Context, p topics.Pipeline) error {
+func (e *editor) deleteTopics(ctx context.Context, p topics.Pipeline) error {
 	own, err := e.topicsOf(ctx, p)
 	if err != nil || len(own) == 0 {
 		return err

@@ -1,10 +1,10 @@
-package herder
+package service
 
 import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"log/slog"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -14,25 +14,17 @@ import (
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
-	"github.com/penstockio/penstock/worker/internal/verify"
+	"github.com/penstockio/penstock/worker/internal/pipeline/verify"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
 // verifier verifies the pipelines whose source's task runs on this worker, for users and by their schedules. Each pipeline has one
 // verification at a time. Reports have values of rows, so they stay in memory, and only verdicts are stored.
 type verifier struct {
-	configs  *topics.Config
-	runtime  *runtime.Runtime
-	statuses *topics.Statuses
-	workerID string
-
-	log       *slog.Logger
-	loop      *eventLoop
-	scheduler *scheduler
-	pipelines *pipelineEditor
+	*environment
+	pipelines *editor
 
 	runs *verifications
 }
@@ -106,8 +98,8 @@ func (v *verifier) start(p topics.Pipeline, request api.VerifyRequest, work []ta
 	const maxKept = 4
 	v.runs.mu.Lock()
 	defer v.runs.mu.Unlock()
-	if v.loop.ctx.Err() != nil {
-		return report, errStopping
+	if v.workerCtx.Err() != nil {
+		return report, errors.New("the worker is shutting down")
 	}
 
 	earlier, predecessor := v.runs.byPipeline[p.ID], (*verification)(nil)
@@ -122,7 +114,7 @@ func (v *verifier) start(p topics.Pipeline, request api.VerifyRequest, work []ta
 
 	report.ID, report.Pipeline, report.State = pipeline.NewID(), p.File.Name, api.VerificationRunning
 	report.StartedAt, report.Total = time.Now().UnixMilli(), len(work)
-	ctx, cancel := context.WithCancel(v.loop.ctx)
+	ctx, cancel := context.WithCancel(v.workerCtx)
 	run := &verification{report: report, cancel: cancel, done: make(chan struct{})}
 	v.runs.byPipeline[p.ID] = append(slices.Clone(earlier[max(len(earlier)+1-maxKept, 0):]), run)
 
@@ -208,7 +200,8 @@ func (v *verifier) store(ctx context.Context, p topics.Pipeline, r api.TableVeri
 			"missing", r.Missing, "extra", r.Extra, "changed", r.Changed)
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, statusWriteTimeout)
+	const timeout = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := v.statuses.PutVerified(ctx, sink, r.Topic, last); err != nil {
 		v.log.Warn("storing the verdict about a table failed", "pipeline", p.File.Name, "table", r.Table, "error", err)
@@ -262,7 +255,7 @@ func (v *verifier) shown(ctx context.Context, run *verification) api.Verificatio
 	report := run.report
 	v.runs.mu.Unlock()
 
-	if caller := v.pipelines.catalog.limitedCaller(ctx); caller != nil {
+	if caller := v.herder.LimitedCaller(ctx); caller != nil {
 		report.Tables = slices.Clone(report.Tables)
 		for i, table := range report.Tables {
 			if !caller.IsAllowed(access.Read, access.Topic, table.Topic) {

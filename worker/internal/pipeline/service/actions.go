@@ -1,4 +1,4 @@
-package herder
+package service
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 )
 
 // alter calls do with a pipeline that the caller may pause and signal, while nothing else changes it.
-func (e *pipelineEditor) alter(ctx context.Context, name string, do func(topics.Pipeline) error) error {
+func (e *editor) alter(ctx context.Context, name string, do func(topics.Pipeline) error) error {
 	unlock, err := e.lock(ctx, name)
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func (e *pipelineEditor) alter(ctx context.Context, name string, do func(topics.
 }
 
 // PausePipeline pauses the connectors of a pipeline.
-func (e *pipelineEditor) PausePipeline(ctx context.Context, name string, _ api.PipelineRequest) (api.PipelineResult, error) {
+func (e *editor) PausePipeline(ctx context.Context, name string, _ api.PipelineRequest) (api.PipelineResult, error) {
 	return api.PipelineResult{Name: name, Result: "paused"}, e.alter(ctx, name, func(before topics.Pipeline) error {
 		after := before
 		after.IsPaused = true
@@ -45,7 +45,7 @@ func (e *pipelineEditor) PausePipeline(ctx context.Context, name string, _ api.P
 }
 
 // storeAndFollow stores a pipeline, and gives its connectors their target states.
-func (e *pipelineEditor) storeAndFollow(ctx context.Context, before, after topics.Pipeline) error {
+func (e *editor) storeAndFollow(ctx context.Context, before, after topics.Pipeline) error {
 	if err := e.store(ctx, before, after); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (e *pipelineEditor) storeAndFollow(ctx context.Context, before, after topic
 
 // ResumePipeline ends the pause of a pipeline, and those of the tables that the request names. If it names none, and the
 // pipeline itself is not paused, it ends those of all tables. So nobody approves a change by only undoing a pause.
-func (e *pipelineEditor) ResumePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
+func (e *editor) ResumePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: name, Result: "resumed"}
 	err := e.alter(ctx, name, func(before topics.Pipeline) error {
 		after := before
@@ -108,13 +108,13 @@ func (e *pipelineEditor) ResumePipeline(ctx context.Context, name string, reques
 	return result, err
 }
 
-func (e *pipelineEditor) hasCondition(connector, code string) bool {
-	status, _ := e.status.Status(connector)
+func (e *editor) hasCondition(connector, code string) bool {
+	status, _ := e.herder.Status(connector)
 	return slices.ContainsFunc(status.Conditions, func(c api.ConditionGroup) bool { return c.Code == code })
 }
 
 // acceptSource lets a source go on that looks restored or replaced, if the user has said so.
-func (e *pipelineEditor) acceptSource(ctx context.Context, p topics.Pipeline, isReplaced bool, request api.PipelineRequest) error {
+func (e *editor) acceptSource(ctx context.Context, p topics.Pipeline, isReplaced bool, request api.PipelineRequest) error {
 	switch name := p.File.Name; {
 	case !isReplaced:
 		return errs.Errorf(errs.Invalid, "The source of pipeline %s does not look restored or replaced. "+
@@ -177,7 +177,7 @@ func selectIn(flow pipeline.Flow, request api.PipelineRequest) ([]connectapi.Tab
 }
 
 // ResyncPipeline has tables loaded again. It does not wait for that.
-func (e *pipelineEditor) ResyncPipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
+func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: name, Result: "resyncing"}
 	err := e.alter(ctx, name, func(p topics.Pipeline) error {
 		flow := e.flows.observe(e.flows.membersOf(p))
@@ -212,7 +212,7 @@ func (e *pipelineEditor) ResyncPipeline(ctx context.Context, name string, reques
 }
 
 // SendBarrier sends a barrier through all tables of a pipeline. The controller sends later ones until each table has one.
-func (e *pipelineEditor) SendBarrier(ctx context.Context, name string) (info api.BarrierInfo, err error) {
+func (e *editor) SendBarrier(ctx context.Context, name string) (info api.BarrierInfo, err error) {
 	err = e.alter(ctx, name, func(p topics.Pipeline) (err error) {
 		info.Barrier, err = e.flows.requestBarrier(ctx, e.flows.membersOf(p))
 		return err
