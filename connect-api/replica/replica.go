@@ -172,6 +172,7 @@ func (t *replica) store(ctx context.Context, s state, step Step, run stepFunc) e
 		return err
 	}
 	step.State, step.IsLoading = State{Revision: t.revision + 1, Data: data}, s.IsLoading
+	step.EndsRanges = t.stored.Load != nil && (s.Load == nil || s.Generation != t.stored.Generation)
 	if s.takesRanges() {
 		step.IsLoading = step.Table.IsStaged || !s.isFollowing()
 		step.AwaitsRanges, step.ExpectedRows = step.Table.IsStaged || s.Staged == nil, s.ExpectedRows

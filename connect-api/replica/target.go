@@ -129,6 +129,9 @@ type Step struct {
 	AwaitsRanges bool
 	ExpectedRows int64
 
+	// EndsRanges says that the table's last load in ranges has ended or was given up, so that no record of its ranges is needed.
+	EndsRanges bool
+
 	// Fill has the values that all rows get in some of the columns that Alter adds. It is a Patch with one row and without the key,
 	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad.
 	Fill *Batch

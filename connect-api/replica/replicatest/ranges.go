@@ -70,7 +70,11 @@ func (s *source) beginRanges(t *sourceTable, targets []string) {
 
 func (s *source) mark(l *rangeLoad, m tablestream.RangeMark) {
 	s.story.add("%s: load %d: %s %v, round %d", l.table.name.Table, l.generation, m.Step, m.Ranges, l.round)
-	s.send(l.table, tablestream.Header{Kind: tablestream.Describe, Generation: l.generation, Targets: []string{targetName}, Ranges: &m}, nil)
+	h := tablestream.Header{Kind: tablestream.Describe, Generation: l.generation, Targets: []string{targetName}, Ranges: &m}
+	if m.Step == tablestream.StepBegin && s.random.IntN(2) == 0 { // a target may prepare a large table in another way
+		h.ExpectedRows = 10_000_000
+	}
+	s.send(l.table, h, nil)
 }
 
 // cancelLoad makes the source forget the table's load in ranges, if it has one.

@@ -20,6 +20,8 @@ var capabilities = &connectapi.Capabilities{
 		},
 	},
 
+	LoadsRanges: true,
+
 	AppendsOnly: "pk.mode!=record_key|record_value|record_header and " +
 		"primary.key.mode!=record_key|record_value|record_header",
 	NeedsOrder:    connectapi.Always,

@@ -8,10 +8,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/sync/semaphore"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -29,17 +32,16 @@ type replicaTarget struct {
 	db   *sqldb.DB
 	user string
 
-	batch  *batches.Batch     // only encodes and writes rows
-	values []connectapi.Value // of the current row
+	known   *replicaCache
+	batches sync.Pool   // of *batches.Batch, which only encode and write rows
+	server  mySQLServer // it is read before any call goes on in the background
 
-	spools  int // that are open
-	layouts map[sqldb.TableName]*replicaLayouts
-	hasKey  map[sqldb.TableName]bool // see ensureKey
-	server  mySQLServer
-
-	// spellings has the names under which states are stored, where they differ in case from those that were inspected.
-	spellings map[replica.Name]string
+	hasSpool        atomic.Bool
+	minRenamedBytes int // see the constant
 }
+
+// maxConnections is enough for the task, its spool, and the steps that go on in the background.
+const maxConnections = 10
 
 func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 	db, err := sqldb.Open(cfg.Config)
@@ -49,15 +51,23 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 	if !db.Dialect.IsProven() {
 		return nil, errors.Join(connectapi.ConfigErrorf("replica.enabled", "replicas in %s are not supported", db.Dialect), db.Close())
 	}
-	db.SetMaxOpenConns(1 + maxSpools(db.Dialect))
+	if db.SetMaxOpenConns(maxConnections); db.Dialect == sqldb.SQLite { // it allows only one writer
+		db.SetMaxOpenConns(1)
+	}
 	db.SetConnMaxIdleTime(batches.MaxIdleInTransaction / 2)
 
-	reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
-	batch := batches.New(db, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})
-	return &replicaTarget{
-		db: db, user: cfg.User, batch: batch,
-		layouts: map[sqldb.TableName]*replicaLayouts{}, hasKey: map[sqldb.TableName]bool{}, spellings: map[replica.Name]string{},
-	}, nil
+	r := &replicaTarget{db: db, user: cfg.User, known: newReplicaCache(), minRenamedBytes: minRenamedBytes}
+	r.batches.New = func() any {
+		reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
+		return batches.New(db, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})
+	}
+	return r, nil
+}
+
+// takeBatch returns a batch, which the caller may put back into the pool.
+func (r *replicaTarget) takeBatch() *batches.Batch {
+	b, _ := r.batches.Get().(*batches.Batch) // the pool has nothing else
+	return b
 }
 
 func (r *replicaTarget) Close(context.Context) error { return r.db.Close() }
@@ -175,6 +185,14 @@ func (r *replicaTarget) inTransaction(ctx context.Context, run func(*batches.Tra
 
 // transact is like inTransaction with a connection that the caller closes.
 func (r *replicaTarget) transact(ctx context.Context, conn *sql.Conn, run func(*batches.Transaction) error) error {
+	if r.db.Dialect == sqldb.SQLite {
+		turn := sqliteTurn(r.db.Database())
+		if err := turn.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer turn.Release(1)
+	}
+
 	tx, err := r.beginOn(ctx, conn)
 	if err != nil {
 		return r.explain(err)
@@ -185,6 +203,17 @@ func (r *replicaTarget) transact(ctx context.Context, conn *sql.Conn, run func(*
 		err = tx.Commit()
 	}
 	return r.explain(err)
+}
+
+// sqliteTurns has a semaphore for each database of SQLite, by its path.
+var sqliteTurns sync.Map
+
+// sqliteTurn returns the semaphore by which the transactions of this process take turns. SQLite itself only polls its lock, so the
+// writers of a load could keep the changes of other tables out until those time out.
+func sqliteTurn(path string) *semaphore.Weighted {
+	stored, _ := sqliteTurns.LoadOrStore(path, semaphore.NewWeighted(1))
+	turn, _ := stored.(*semaphore.Weighted) // the map has nothing else
+	return turn
 }
 
 // begin begins a transaction, which the caller has to release.
@@ -230,7 +259,7 @@ func (r *replicaTarget) explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	clear(r.layouts)
+	r.known.forgetLayouts()
 	if explained := explainForeignKey(err); explained != nil {
 		return explained
 	}

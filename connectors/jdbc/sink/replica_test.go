@@ -20,6 +20,7 @@ func (db *database) replicaTarget(t *testing.T) replica.Target {
 		URL: db.keys["connection.url"], User: db.keys["connection.user"], Password: connectapi.Password(db.keys["connection.password"]),
 	}})
 	must(t, err)
+	target.minRenamedBytes = 0
 	return target
 }
 

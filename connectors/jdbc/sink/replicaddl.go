@@ -123,17 +123,19 @@ func (r *replicaTarget) Create(ctx context.Context, s *replica.Step) error {
 	if err := r.readServer(ctx); err != nil {
 		return err
 	}
+
+	r.known.forgetKey(r.nameOf(s.Table))
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.prepareNamespace(ctx, tx, s.Table.Name); err != nil {
 			return err
 		}
-		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
+		if err := r.storeState(ctx, tx, s); err != nil {
 			return err
 		}
 		if err := r.freeName(ctx, tx, s.Table.Name); err != nil {
 			return err
 		}
-		return r.allowingWidth(ctx, tx, s.Table, func() error { return tx.ExecAll(ctx, r.createTable(s.Table)...) })
+		return r.allowingWidth(ctx, tx, s.Table, func() error { return tx.ExecAll(ctx, r.createForLoad(s, s.Table)...) })
 	})
 }
 
@@ -152,7 +154,7 @@ func (r *replicaTarget) Stage(ctx context.Context, s *replica.Step) error {
 				return err
 			}
 		}
-		return tx.ExecAll(ctx, slices.Insert(r.createTable(staged), 0, "DROP TABLE IF EXISTS "+r.quoted(s.Table))...)
+		return tx.ExecAll(ctx, slices.Insert(r.createForLoad(s, staged), 0, "DROP TABLE IF EXISTS "+r.quoted(s.Table))...)
 	})
 }
 
@@ -289,12 +291,14 @@ func (r *replicaTarget) Rename(ctx context.Context, s *replica.Step) error {
 			"ALTER TABLE "+d.QuoteTable(moved)+" RENAME TO "+d.Quote(to.Table))
 	}
 
-	clear(r.layouts)
+	r.known.forgetLayouts()
+	r.known.forgetKey(r.nameOf(s.Table))
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		for _, step := range []func() error{
 			func() error { return r.prepareNamespace(ctx, tx, to) },
 			func() error { return r.freeName(ctx, tx, to) },
 			func() error { return r.checkRevision(ctx, tx, from, s.State) },
+			func() error { return r.forgetRanges(ctx, tx, from) },
 			func() error { return r.deleteState(ctx, tx, to) },
 			func() error { return r.insertState(ctx, tx, to, s.State) },
 			func() error { return tx.ExecAll(ctx, statements...) },

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -12,8 +13,24 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 )
 
-// PostgreSQL builds an index faster at once than row by row. So a large first load goes into a table without its primary key.
+// PostgreSQL builds an index faster at once than row by row. So a large load goes into a table without its primary key.
 // Only the catalog says whether the key is there, so any task can add it.
+
+// minRowsWithoutKey is the size of a load in ranges from which that pays.
+const minRowsWithoutKey = 10_000
+
+// createForLoad is like createTable for the table of a step. It leaves out the indexes that can wait for the end of its ranges.
+func (r *replicaTarget) createForLoad(s *replica.Step, t *replica.Table) []string {
+	if r.db.Dialect != sqldb.PostgreSQL || !s.AwaitsRanges || s.ExpectedRows < minRowsWithoutKey || t.IsPrepared {
+		return r.createTable(t)
+	}
+
+	var columns []string
+	for i := range t.Columns {
+		columns = append(columns, r.defineColumn(t, &t.Columns[i]))
+	}
+	return []string{"CREATE TABLE " + r.quoted(t) + " (" + strings.Join(columns, ", ") + ")"}
+}
 
 // postponeKey drops the primary key of an empty table in PostgreSQL.
 func (r *replicaTarget) postponeKey(ctx context.Context, t *replica.Table) error {
@@ -22,7 +39,7 @@ func (r *replicaTarget) postponeKey(ctx context.Context, t *replica.Table) error
 		return nil
 	}
 
-	delete(r.hasKey, r.nameOf(t))
+	r.known.forgetKey(r.nameOf(t))
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		names, err := sqldb.Texts(ctx, tx, query, r.quoted(t))
 		if err != nil || len(names) == 0 {
@@ -32,30 +49,56 @@ func (r *replicaTarget) postponeKey(ctx context.Context, t *replica.Table) error
 	})
 }
 
-// ensureKey adds the primary key to a table in PostgreSQL that lacks it.
+// ensureKey adds the primary key to a table in PostgreSQL that lacks it, and then also the index of its hashes.
 func (r *replicaTarget) ensureKey(ctx context.Context, t *replica.Table) error {
 	const query = `SELECT relname FROM pg_class c WHERE oid = to_regclass($1) AND relkind = 'r'
 		AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p')`
 	name := r.nameOf(t)
-	if r.db.Dialect != sqldb.PostgreSQL || r.hasKey[name] || t.IsPrepared {
+	if r.db.Dialect != sqldb.PostgreSQL || r.known.hasKey(name) || t.IsPrepared {
 		return nil
 	}
 
 	err := r.inTransaction(ctx, func(tx *batches.Transaction) error {
-		keyless, err := sqldb.Texts(ctx, tx, query, r.quoted(t))
-		if err != nil || len(keyless) == 0 {
+		if keyless, err := sqldb.Texts(ctx, tx, query, r.quoted(t)); err != nil || len(keyless) == 0 {
 			return err
 		}
-		clear(r.layouts)
-		return tx.ExecAll(ctx, "ALTER TABLE "+r.quoted(t)+" ADD "+r.primaryKey(t))
+		if err := tx.ExecAll(ctx, "LOCK TABLE "+r.quoted(t)); err != nil {
+			return err
+		}
+		if keyless, err := sqldb.Texts(ctx, tx, query, r.quoted(t)); err != nil || len(keyless) == 0 { // another writer may have added it
+			return err
+		}
+
+		r.known.forgetLayouts()
+		if err := tx.ExecAll(ctx, "ALTER TABLE "+r.quoted(t)+" ADD "+r.primaryKey(t)); err != nil {
+			return err
+		}
+		return r.ensureHashIndex(ctx, tx, t)
 	})
 
 	// The write that notes the need for a load must not fail in the same way. That load brings the key.
 	const uniqueViolation, notNullViolation, undefinedColumn = "23505", "23502", "42703"
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code == uniqueViolation || e.Code == notNullViolation || e.Code == undefinedColumn) {
-		r.hasKey[name] = true
+		r.known.noteKey(name)
 		return fmt.Errorf("%w: its primary key can't be added: %s", replica.ErrNeedsLoad, e.Message)
 	}
-	r.hasKey[name] = err == nil
+	if err == nil {
+		r.known.noteKey(name)
+	}
 	return err
+}
+
+func (r *replicaTarget) ensureHashIndex(ctx context.Context, tx *batches.Transaction, t *replica.Table) error {
+	const query = `SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]
+		WHERE indrelid = $1::regclass AND attname = $2`
+	hash := t.ColumnWith(replica.RoleHash)
+	if hash == nil {
+		return nil
+	}
+
+	indexes, err := sqldb.Texts(ctx, tx, query, r.quoted(t), hash.Name)
+	if err != nil || len(indexes) > 0 {
+		return err
+	}
+	return tx.ExecAll(ctx, r.createHashIndex(t))
 }

@@ -106,8 +106,8 @@ func (r *replicaTarget) isKeyTooLong(t *replica.Table, err error) bool {
 	return err != nil && !t.IsPrepared && slices.ContainsFunc(t.Columns, isToBlame)
 }
 
-// hashKey gives a table a hashed key, and reports whether it had none.
-func (r *replicaTarget) hashKey(ctx context.Context, t *replica.Table) (isAltered bool, err error) {
+// hashKey gives a table a hashed key, unless it has one.
+func (r *replicaTarget) hashKey(ctx context.Context, t *replica.Table) error {
 	var clauses []string
 	for _, i := range t.Key {
 		if c := &t.Columns[i]; hasVariableLength(*c) {
@@ -118,8 +118,8 @@ func (r *replicaTarget) hashKey(ctx context.Context, t *replica.Table) (isAltere
 		clauses = append(clauses, "ADD "+part)
 	}
 
-	clear(r.layouts)
-	err = r.inTransaction(ctx, func(tx *batches.Transaction) error {
+	r.known.forgetLayouts()
+	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		present, err := r.describe(ctx, tx, r.nameOf(t))
 		if err != nil || present.Columns[keyHashColumn] != nil {
 			return err
@@ -127,10 +127,9 @@ func (r *replicaTarget) hashKey(ctx context.Context, t *replica.Table) (isAltere
 		err = r.allowingWidth(ctx, tx, t, func() error {
 			return tx.ExecAll(ctx, "ALTER TABLE "+r.quoted(t)+" DROP PRIMARY KEY, "+strings.Join(clauses, ", "))
 		})
-		if isAltered = err == nil; err != nil {
+		if err != nil {
 			return fmt.Errorf("making room for a key of more than %d bytes: %w", maxMySQLKeyBytes, err)
 		}
 		return nil
 	})
-	return isAltered, err
 }

@@ -1,7 +1,6 @@
 package sink
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -34,7 +33,8 @@ var replicaVerbs = map[replica.Op]statements.Verb{
 }
 
 func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
-	if !s.IsLoading || slices.ContainsFunc(all, func(b *replica.Batch) bool { return b.Op != replica.Append }) {
+	isComplete := !s.IsLoading && !s.Table.IsStaged
+	if isComplete || slices.ContainsFunc(all, func(b *replica.Batch) bool { return b.Op != replica.Append }) {
 		if err := r.ensureKey(ctx, s.Table); err != nil {
 			return err
 		}
@@ -44,30 +44,20 @@ func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, all []*repli
 	if !r.isKeyTooLong(s.Table, err) {
 		return err
 	}
-	if isAltered, hashErr := r.hashKey(ctx, s.Table); !isAltered {
-		return cmp.Or(hashErr, err)
+	if err := r.hashKey(ctx, s.Table); err != nil {
+		return err
 	}
 	return r.write(ctx, s, all)
 }
 
 func (r *replicaTarget) write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
-		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
+		if err := r.storeState(ctx, tx, s); err != nil {
 			return err
 		}
 
 		for _, b := range all {
-			l, err := r.layoutOf(ctx, tx, s.Table, b)
-			if err != nil {
-				return err
-			}
-
-			for rows := b.Rows; len(rows) > 0 && err == nil; {
-				if rows, err = r.encodeSome(r.batch, l, b, rows); err == nil {
-					err = runBatch(ctx, tx, r.batch)
-				}
-			}
-			if err != nil {
+			if err := r.writeBatch(ctx, tx, s.Table, b); err != nil {
 				return err
 			}
 		}
@@ -75,17 +65,30 @@ func (r *replicaTarget) write(ctx context.Context, s *replica.Step, all []*repli
 	})
 }
 
+func (r *replicaTarget) writeBatch(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) error {
+	encoded := r.takeBatch()
+	defer r.batches.Put(encoded)
+
+	l, err := r.layoutOf(ctx, tx, t, b)
+	for rows := b.Rows; len(rows) > 0 && err == nil; {
+		if rows, err = encodeSome(encoded, l, b, rows); err == nil {
+			err = runBatch(ctx, tx, encoded)
+		}
+	}
+	return err
+}
+
 func (r *replicaTarget) layoutOf(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) (*batches.Layout, error) {
 	const maxLayouts = 256
 	name := r.nameOf(t)
-	known := r.layouts[name]
+	known := r.known.layoutsOf(name)
 	if known == nil || known.of != t || len(known.bySchema) > maxLayouts {
 		target, err := r.describeForRows(ctx, tx, t)
 		if err != nil {
 			return nil, err
 		}
 		known = &replicaLayouts{of: t, table: target, bySchema: map[*connectapi.Schema]*batches.Layout{}}
-		r.layouts[name] = known
+		r.known.setLayouts(name, known)
 	}
 	if l := known.bySchema[b.Schema]; l != nil {
 		return l, nil
@@ -159,21 +162,22 @@ func (r *replicaTarget) describe(ctx context.Context, tx *batches.Transaction, n
 }
 
 // encodeSome fills a batch of cells with as many rows as it takes, and returns the rest.
-func (r *replicaTarget) encodeSome(into *batches.Batch, l *batches.Layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
+func encodeSome(into *batches.Batch, l *batches.Layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
 	into.Reset()
 	statement := statements.Statement{Verb: replicaVerbs[b.Op], Shape: l.Shape}
 	if b.Op == replica.Patch && l.Shape.Columns[0].IsPrepared { // an upsert would be refused for the columns that allow no null
 		statement.Verb = statements.Patch
 	}
 
+	var values []connectapi.Value
 	for ; len(rows) > 0 && !into.IsFull(); rows = rows[1:] {
 		var err error
-		if r.values, err = appendValues(r.values[:0], connectapi.NewValue(b.Schema, rows[0]), true); err != nil {
+		if values, err = appendValues(values[:0], connectapi.NewValue(b.Schema, rows[0]), true); err != nil {
 			return nil, err
 		}
 
 		into.Changes = append(into.Changes, batches.Change{Statement: statement})
-		if err := into.Encode(&into.Changes[len(into.Changes)-1], l, r.values, nil); err != nil {
+		if err := into.Encode(&into.Changes[len(into.Changes)-1], l, values, nil); err != nil {
 			return nil, table.Reject(err)
 		}
 	}
@@ -221,7 +225,7 @@ func (r *replicaTarget) Sweep(ctx context.Context, s *replica.Step, generation i
 	quote := r.db.Dialect.Quote
 	deleted, of := quote(s.Table.ColumnWith(replica.RoleDeleted).Name), quote(s.Table.ColumnWith(replica.RoleGeneration).Name)
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
-		if err := r.storeState(ctx, tx, s.Table.Name, s.State); err != nil {
+		if err := r.storeState(ctx, tx, s); err != nil {
 			return err
 		}
 		return tx.ExecAll(ctx, fmt.Sprintf("UPDATE %s SET %s = TRUE WHERE %s <> %d AND NOT %[2]s", r.quoted(s.Table), deleted, of, generation))

@@ -24,7 +24,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewScanner(cfg.replicaConfig, target), nil
+	return replica.NewSession(cfg.replicaConfig, target), nil
 }
 
 // printedTypes are the names that the databases print for some of the types that the sink declares.

@@ -14,14 +14,6 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 )
 
-// maxSpools returns how many spools a target may have. Each takes a connection, and SQLite allows only one writer.
-func maxSpools(d sqldb.Dialect) int {
-	if d == sqldb.SQLite {
-		return 0
-	}
-	return 1
-}
-
 // spool is an open transaction. The database inserts one piece of its rows while the task reads and encodes the next.
 type spool struct {
 	target *replicaTarget
@@ -36,23 +28,30 @@ type spool struct {
 	inserted, next *batches.Batch
 }
 
-// OpenSpool begins a transaction.
+// OpenSpool begins a transaction. A task has one spool, and none in SQLite, which allows only one writer.
 func (r *replicaTarget) OpenSpool(ctx context.Context, t *replica.Table) (replica.Spool, error) {
-	if r.spools >= maxSpools(r.db.Dialect) {
+	if r.db.Dialect == sqldb.SQLite || r.hasSpool.Load() {
 		return nil, nil
 	}
 	_ = r.postponeKey(ctx, t) // if a reader or a foreign key is in the way, the load is only slower
 
-	s := &spool{target: r, of: t, inserted: batches.New(r.db, r.batch.Options), next: batches.New(r.db, r.batch.Options)}
+	s, err := r.newSpool(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (r *replicaTarget) newSpool(ctx context.Context, t *replica.Table) (_ *spool, err error) {
+	s := &spool{target: r, of: t, inserted: r.takeBatch(), next: r.takeBatch()}
 	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, s.cancel)()
 
-	var err error
 	if s.tx, err = r.begin(s.ctx); err != nil {
 		s.cancel()
 		return nil, err
 	}
-	r.spools++
+	r.hasSpool.Store(true)
 	if s.table, err = r.describeForRows(s.ctx, s.tx, t); err != nil {
 		s.Close()
 		return nil, err
@@ -61,6 +60,11 @@ func (r *replicaTarget) OpenSpool(ctx context.Context, t *replica.Table) (replic
 }
 
 func (s *spool) Add(ctx context.Context, b *replica.Batch) error {
+	return s.target.explain(s.insert(ctx, b))
+}
+
+// insert is like Add, but leaves its errors unexplained.
+func (s *spool) insert(ctx context.Context, b *replica.Batch) error {
 	defer context.AfterFunc(ctx, s.cancel)()
 	return s.unlessKeyIsTooLong(ctx, s.add(b))
 }
@@ -68,19 +72,16 @@ func (s *spool) Add(ctx context.Context, b *replica.Batch) error {
 // unlessKeyIsTooLong returns an error of the spool's rows, unless they fit a table with a hashed key. The table then gets one,
 // for which the transaction has to end, and the rows are read again.
 func (s *spool) unlessKeyIsTooLong(ctx context.Context, err error) error {
-	if !s.target.isKeyTooLong(s.of, err) {
+	if !s.target.isKeyTooLong(s.of, err) || s.table.Columns[keyHashColumn] != nil {
 		return err
 	}
 
 	_ = s.inserting.Wait()
 	_ = s.tx.Rollback()
-	switch isAltered, hashErr := s.target.hashKey(ctx, s.of); {
-	case hashErr != nil:
-		return errors.New(hashErr.Error()) // another call could not help
-	case isAltered:
-		return fmt.Errorf("%w: it has got room for longer keys", replica.ErrPending)
+	if err := s.target.hashKey(ctx, s.of); err != nil {
+		return errors.New(err.Error()) // another call could not help
 	}
-	return err
+	return fmt.Errorf("%w: it has got room for longer keys", replica.ErrPending)
 }
 
 func (s *spool) add(b *replica.Batch) (err error) {
@@ -91,11 +92,11 @@ func (s *spool) add(b *replica.Batch) (err error) {
 	}
 
 	for rows := b.Rows; len(rows) > 0; {
-		if rows, err = s.target.encodeSome(s.next, s.layout, b, rows); err != nil {
+		if rows, err = encodeSome(s.next, s.layout, b, rows); err != nil {
 			return err
 		}
 		if err := s.inserting.Wait(); err != nil {
-			return s.target.explain(err)
+			return err
 		}
 
 		s.inserted, s.next = s.next, s.inserted
@@ -104,17 +105,21 @@ func (s *spool) add(b *replica.Batch) (err error) {
 	return nil
 }
 
-func (s *spool) Commit(ctx context.Context, step *replica.Step) error {
+// commitAfter waits for the rows, runs the last statements of the transaction, and commits. Its errors are not explained.
+func (s *spool) commitAfter(ctx context.Context, finish func(context.Context, *batches.Transaction) error) error {
 	defer context.AfterFunc(ctx, s.cancel)()
 
-	err := s.unlessKeyIsTooLong(ctx, s.inserting.Wait())
-	if err == nil {
-		err = s.target.storeState(s.ctx, s.tx, step.Table.Name, step.State)
+	if err := s.unlessKeyIsTooLong(ctx, s.inserting.Wait()); err != nil {
+		return err
 	}
-	if err == nil {
-		err = s.tx.Commit()
+	if err := finish(s.ctx, s.tx); err != nil {
+		return err
 	}
+	return s.tx.Commit()
+}
 
+func (s *spool) Commit(ctx context.Context, step *replica.Step) error {
+	err := s.commitAfter(ctx, func(ctx context.Context, tx *batches.Transaction) error { return s.target.storeState(ctx, tx, step) })
 	if err = s.target.explain(err); connectapi.KindOf(err) == connectapi.Transient {
 		return errors.New(err.Error()) // another call could not help, since the rows are gone with the transaction
 	}
@@ -125,5 +130,7 @@ func (s *spool) Close() {
 	s.cancel()
 	_ = s.inserting.Wait()
 	release(s.tx)
-	s.target.spools--
+	s.target.hasSpool.Store(false)
+	s.target.batches.Put(s.inserted)
+	s.target.batches.Put(s.next)
 }

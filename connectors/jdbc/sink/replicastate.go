@@ -33,10 +33,10 @@ func (r *replicaTarget) Inspect(ctx context.Context, name replica.Name) (exists 
 	read := func(condition string) error {
 		return r.db.QueryRowContext(ctx, query+condition, name.Table).Scan(&spelling, &state.Revision, &state.Data)
 	}
-	delete(r.spellings, name)
+	r.known.setSpelling(name, "")
 	if err = read("name = " + r.db.Dialect.Param(1)); errors.Is(err, sql.ErrNoRows) && r.server.foldsNames {
 		if err = read("CAST(LOWER(CONVERT(name USING utf8mb4)) AS BINARY) = CAST(LOWER(?) AS BINARY)"); err == nil {
-			r.spellings[name] = spelling
+			r.known.setSpelling(name, spelling)
 		}
 	}
 
@@ -48,7 +48,7 @@ func (r *replicaTarget) Inspect(ctx context.Context, name replica.Name) (exists 
 
 // spellingOf returns the name under which the state of a table is stored.
 func (r *replicaTarget) spellingOf(name replica.Name) string {
-	return cmp.Or(r.spellings[name], name.Table)
+	return cmp.Or(r.known.spelling(name), name.Table)
 }
 
 func isUnknownDatabase(err error, name replica.Name) bool {
@@ -84,7 +84,8 @@ const mySQLTableOptions = " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4"
 
 // storeState stores the state of a table, if that has the revision before. In a transaction it is the first statement, so its lock keeps
 // another task out.
-func (r *replicaTarget) storeState(ctx context.Context, tx *batches.Transaction, name replica.Name, s replica.State) error {
+func (r *replicaTarget) storeState(ctx context.Context, tx *batches.Transaction, step *replica.Step) error {
+	name, s := step.Table.Name, step.State
 	if s.Revision == 1 {
 		err := r.insertState(ctx, tx, name, s)
 		if sqldb.Classify(err) == sqldb.Constraint {
@@ -103,10 +104,15 @@ func (r *replicaTarget) storeState(ctx context.Context, tx *batches.Transaction,
 	}
 
 	count, err := result.RowsAffected()
-	if err == nil && count == 0 {
+	switch {
+	case err != nil:
+		return err
+	case count == 0:
 		return replica.ErrConflict
+	case step.EndsRanges:
+		return r.forgetRanges(ctx, tx, name)
 	}
-	return err
+	return nil
 }
 
 func (r *replicaTarget) insertState(ctx context.Context, tx *batches.Transaction, name replica.Name, s replica.State) error {
@@ -136,8 +142,8 @@ func (r *replicaTarget) checkRevision(ctx context.Context, tx *batches.Transacti
 
 // define runs statements that change the definition of a table, and stores its state. In MySQL each of them commits, so the state is last.
 func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*batches.Transaction) error) error {
-	clear(r.layouts)
-	delete(r.hasKey, r.nameOf(s.Table))
+	r.known.forgetLayouts()
+	r.known.forgetKey(r.nameOf(s.Table))
 	conn, err := r.db.Conn(ctx)
 	if err != nil {
 		return r.explain(err)
@@ -165,6 +171,6 @@ func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*b
 		if err := r.allowingWidth(ctx, tx, s.Table, func() error { return run(tx) }); err != nil {
 			return err
 		}
-		return r.storeState(ctx, tx, name, s.State)
+		return r.storeState(ctx, tx, s)
 	})
 }

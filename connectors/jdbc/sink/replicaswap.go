@@ -48,7 +48,7 @@ func (r *replicaTarget) Swap(ctx context.Context, step *replica.Step) error {
 		case step.Table.IsPrepared:
 			return s.swapPrepared(ctx)
 		case d == sqldb.PostgreSQL:
-			return s.replaceRows(ctx)
+			return s.swapInPostgreSQL(ctx, present)
 		case d.IsMySQL():
 			return s.swapInMySQL(ctx, present)
 		}
@@ -56,7 +56,7 @@ func (r *replicaTarget) Swap(ctx context.Context, step *replica.Step) error {
 	})
 }
 
-// replaceRows alters the table and copies the rows into it. Views of PostgreSQL would follow a rename.
+// replaceRows alters the table and copies the rows into it.
 func (s swap) replaceRows(ctx context.Context) error {
 	found, err := s.findReferences(ctx, s.tx, s.Table)
 	if err != nil {
