@@ -177,7 +177,7 @@ func TestAStalledLoadGivesWayToAlterTable(t *testing.T) {
 			f.session.Exec(fmt.Sprintf("INSERT INTO big SELECT id + %d, v FROM big", count))
 		}
 		f.configureReplicas("")
-		f.Config["snapshot.chunk.size"] = "5000"
+		f.Config["snapshot.chunk.size"], f.Config[tablestream.LoadsKey] = "5000", "blocks"
 		begun, end := f.StallAfter(3)
 		f.Start()
 		<-begun

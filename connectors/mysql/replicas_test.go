@@ -1,6 +1,7 @@
 package mysql_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -23,6 +24,7 @@ type replicas struct {
 func (f *fixture) configureReplicas(rules string) {
 	f.Markers = nil
 	f.Config["replica.enabled"], f.Config["replica.rules"], f.Config["replica.secret"] = "true", rules, "key"
+	f.Config[tablestream.LoadsKey] = cmp.Or(f.Config[tablestream.LoadsKey], tablestream.InRanges)
 }
 
 // replicate runs statements, starts the connector, and waits for the first load.

@@ -27,7 +27,7 @@ type replicas struct {
 // replicate runs statements in a new database, starts a connector, and waits for the first load.
 func replicate(t *testing.T, config settings, statements ...string) replicas {
 	t.Helper()
-	c := connectorFor(t, settings{"replica.enabled": "true", "replica.secret": "key"}, statements...)
+	c := connectorFor(t, settings{"replica.enabled": "true", "replica.secret": "key", "replica.loads": "ranges"}, statements...)
 	maps.Copy(c.Config, config)
 	c.Start()
 
@@ -302,7 +302,7 @@ func TestReplicasStayEqualThroughKills(t *testing.T) {
 }
 
 func TestReplicaThatMayNotBeReadFailsAlone(t *testing.T) {
-	c := connectorFor(t, settings{"replica.enabled": "true"})
+	c := connectorFor(t, settings{"replica.enabled": "true", "replica.loads": "ranges"})
 	user := "owner_" + c.Database.Name
 	c.Database.Exec("CREATE ROLE "+user+" LOGIN REPLICATION PASSWORD 'x'", "GRANT CREATE ON DATABASE "+c.Database.Name+" TO "+user,
 		"CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (LIKE a INCLUDING ALL)",

@@ -76,6 +76,10 @@ type Connector struct {
 
 	isWithholdingAcks bool
 	stall             *stall // nil unless the task is about to be held up
+
+	ranges      map[rangeID][]byte    // the rows that the target has committed
+	loadedBytes [][]byte              // all that it has got
+	awaitTarget func(context.Context) // nil unless it is stalled
 }
 
 // NewConnector returns a stopped connector with a copy of config. If the test fails, the connector's log is printed.
@@ -86,6 +90,7 @@ func NewConnector(t testing.TB, definition *connectapi.Definition, config map[st
 		t:          t,
 		definition: definition,
 		changed:    make(chan struct{}),
+		ranges:     map[rangeID][]byte{},
 		topics:     map[string][]connectapi.Record{},
 	}
 

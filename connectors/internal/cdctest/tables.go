@@ -41,6 +41,9 @@ type Table struct {
 	needsLoad    bool
 	barrier      int64
 	movedTo      string
+
+	isInRanges bool                  // the load that is running
+	waiting    []*tablestream.Record // the changes since that has begun
 }
 
 // row has the texts of values by the IDs of their columns. Null is missing.
@@ -156,6 +159,18 @@ func (r *Tables) apply(topic string, record *tablestream.Record) error {
 		t = &Table{Definition: d, needsLoad: true}
 	}
 	r.byTopic[topic] = t
+
+	switch isEnd := record.Kind == tablestream.Drop || record.Kind == tablestream.Invalid; {
+	case record.Ranges != nil:
+		return r.applyMark(topic, t, record)
+	case t.isInRanges && (record.Kind == tablestream.Changes || record.Kind == tablestream.Truncate):
+		t.waiting = append(t.waiting, record)
+		return nil
+	case t.isInRanges && isEnd && record.Position.Compare(t.position) <= 0, record.Kind == tablestream.Describe && record.LoadsFor != "":
+		return nil
+	case t.isInRanges: // the source has given the load up
+		t.isInRanges, t.waiting, t.generation, t.needsLoad = false, nil, 0, true
+	}
 
 	switch record.Kind {
 	case tablestream.LoadBegin:
@@ -274,28 +289,34 @@ func (t *Table) applyLoad(record *tablestream.Record) error {
 		return nil
 	}
 
-	hasKey, count := len(t.Definition.Key) > 0, 0
-	if record.MayOverlap && !hasKey || t.hasChanged && !record.MayOverlap {
+	if record.MayOverlap && len(t.Definition.Key) == 0 || t.hasChanged && !record.MayOverlap {
 		return errors.New("MayOverlap is wrong")
 	}
+	count, err := t.stage(record)
+	if err == nil && count != record.Rows {
+		return fmt.Errorf("a block has %d rows, and says %d", count, record.Rows)
+	}
+	return err
+}
+
+// stage adds the rows of a block to the load, and counts them.
+func (t *Table) stage(record *tablestream.Record) (count int, _ error) {
+	hasKey := len(t.Definition.Key) > 0
 	for c, err := range record.All() {
 		r, decodeErr := decodeRow(record.Definition, c)
 		if err := errors.Join(err, decodeErr); err != nil {
-			return err
+			return 0, err
 		}
 
 		key := t.keyOf(r)
 		if hasKey && t.staged[key] != nil && !record.MayOverlap {
-			return fmt.Errorf("the row %v comes twice", r)
+			return 0, fmt.Errorf("the row %v comes twice", r)
 		} else if hasKey {
 			delete(t.staged, key)
 		}
 		t.staged[key], count = append(t.staged[key], r), count+1
 	}
-	if count != record.Rows {
-		return fmt.Errorf("a block has %d rows, and says %d", count, record.Rows)
-	}
-	return nil
+	return count, nil
 }
 
 func (t *Table) applyChanges(record *tablestream.Record) error {
@@ -447,12 +468,20 @@ func (r *Tables) WantLoads(name string, loads int) {
 	}
 }
 
-// WantNowhere fails the test if a record has a text.
+// WantNowhere fails the test if a record or a range has a text.
 func (r *Tables) WantNowhere(secret string) {
 	r.connector.t.Helper()
 	for _, record := range r.connector.Records() {
 		if value, _ := record.Value.([]byte); strings.Contains(string(value), secret) {
 			r.connector.t.Fatalf("a record of topic %s has %q", record.Topic, secret)
+		}
+	}
+
+	r.connector.mu.Lock()
+	defer r.connector.mu.Unlock()
+	for _, rows := range r.connector.loadedBytes {
+		if strings.Contains(string(rows), secret) {
+			r.connector.t.Fatalf("a range has %q", secret)
 		}
 	}
 }

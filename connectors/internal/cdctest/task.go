@@ -7,9 +7,11 @@ import (
 	"log/slog"
 	"maps"
 	"strings"
+	"sync"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/shapetest"
 )
 
@@ -51,6 +53,14 @@ func (c *Connector) runTask(ctx context.Context, config map[string]string) error
 		return err
 	}
 	defer func() { _ = task.Close(context.WithoutCancel(ctx)) }()
+
+	if config[tablestream.LoadsKey] == tablestream.InRanges {
+		lanesCtx, stop := context.WithCancel(ctx)
+		var lanes sync.WaitGroup
+		defer lanes.Wait()
+		defer stop()
+		lanes.Go(func() { c.runLanes(lanesCtx, task, config) })
+	}
 
 	catalog, directory := connectapi.NewCatalog(), connectapi.NewDirectory()
 	batch := connectapi.NewBatch(catalog)
