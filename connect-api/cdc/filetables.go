@@ -1,5 +1,10 @@
 package cdc
 
+import (
+	"context"
+	"time"
+)
+
 // This file has what a source needs that defines and checks its tables by reading them, as that of files does.
 
 // KeyFunc appends the key that a row has in its replicated table. isSent is false if the rule's filter leaves the row out.
@@ -41,4 +46,19 @@ func (r *Replicator) Resync(id TableID, reason string) {
 		r.cancelLoad(t.stream)
 		r.queueLoad(t.stream, Load{Reason: reason}, NewTableSignal)
 	}
+}
+
+// AddRows sends rows as the inserts of one transaction at the task's place, and counts them. The task must move to a later place
+// afterwards, also after an error.
+func (r *Replicator) AddRows(ctx context.Context, read ReadFunc) (rows uint64, err error) {
+	defer r.endTransaction()
+	place, now, out := r.driver.db.(Placer).Place(), time.Now(), r.driver.out
+
+	err = read(ctx, func(t *Table, row *Row) error {
+		r.At(place, rows, now)
+		out.AddChange(&Change{Table: t, Operation: Create, After: row})
+		rows++
+		return out.FlushIfFull(ctx)
+	})
+	return rows, err
 }

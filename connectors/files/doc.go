@@ -7,6 +7,7 @@
 //	records.go             their keys, headers and schemas, and dead letters
 //	cleanup.go             moving or deleting a file that was read
 //	tables.go, load.go     the files as the tables of a pipeline
+//	additions.go           the rows of new files, without a load
 //	containers.go          which tables there are, also in zip archives and workbooks
 //	partitions.go          their columns that are in the names of folders
 //	spellings.go           their columns that files spell differently
@@ -21,8 +22,9 @@
 //
 // # In a pipeline
 //
-// A table is a file, or a folder with all files below it. Files have no log. So whenever one of them changes, appears or
-// vanishes, its table is defined and loaded again, and sinks replace their rows at once.
+// A table is a file, or a folder with all files below it. Files have no log. So whenever one of them changes or
+// vanishes, its table is defined and loaded again, and sinks replace their rows at once. The rows of a new file are sent as
+// inserts, unless the file changes the table's columns.
 //
 // # Invariants
 //
@@ -30,4 +32,5 @@
 //	I2  A file of which anything was not sent is never deleted.
 //	I3  A load ends only if each of its files was the same before and after it was read.
 //	I4  An upgrade loads a table again only if its values were wrong, and adds tables only on request.
+//	I5  No row of a new file is sent before a stored offset says that its table has to be loaded again after a crash.
 package files

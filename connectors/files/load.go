@@ -159,7 +159,7 @@ func (t *tables) readProfile(f inboxFile) (fileProfile, error) {
 
 // note returns what is stored of a table that is described.
 func (t *table) note() note {
-	n := note{Digest: t.digest, Schema: tablestream.Schema{Schema: t.schema}, Revision: revision}
+	n := note{Digest: t.digest, Schema: tablestream.Schema{Schema: t.schema}, Marks: marksOf(t.files), Revision: revision}
 	for _, f := range t.files {
 		n.Base = cmp.Or(n.Base, f.base)
 	}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -32,12 +33,16 @@ type tables struct {
 	// These are the offset. The position is the time of the last change in microseconds, so it grows even after a crash.
 	position int64
 	state    cdc.SnapshotState
+
+	stored    atomic.Int64 // the position of the last offset that the worker has stored
+	additions []*addition  // that the present survey has found
 }
 
 // note is what the replicator stores with a table.
 type note struct {
 	Digest string             `json:"digest"` // of its files and the settings; empty: it is to be looked at again
 	Schema tablestream.Schema `json:"schema,omitzero"`
+	Marks  []byte             `json:"marks,omitzero"` // of its files; see additions.go
 
 	Revision int    `json:"revision,omitzero"` // see upgrade.go
 	Base     string `json:"base,omitzero"`     // that of its containers
@@ -85,7 +90,7 @@ func openTables(ctx context.Context, s *settings, host connectapi.SourceContext)
 	})
 	t.replicas, t.status = t.driver.Replicator(), t.driver.Status().Status
 	t.driver.Start(ctx)
-	return t.driver, nil
+	return tablesTask{t.driver, &t.stored}, nil
 }
 
 // checkTables returns what is wrong with the rules of a pipeline.
@@ -133,6 +138,7 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 		groups[id] = slices.Clip(groups[id]) // also one without files
 	}
 
+	defer func() { t.additions = nil }()
 	for _, id := range slices.SortedFunc(maps.Keys(groups), func(a, b cdc.TableID) int { return strings.Compare(a.Name, b.Name) }) {
 		isSettled, err := t.follow(id, groups[id])
 		if err != nil {
@@ -142,7 +148,7 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 			unsettled = append(unsettled, id)
 		}
 	}
-	return unsettled, nil
+	return unsettled, t.sendAdditions(t.additions)
 }
 
 // addUnopened adds each container whose parts are not known to the tables that it may have had, or else to one of its own. So
@@ -196,7 +202,11 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 	case !isSettled:
 		return false, nil
 	default:
-		return t.define(next)
+		a := t.findAddition(next, before)
+		if a == nil {
+			return t.define(next)
+		}
+		t.additions = append(t.additions, a)
 	}
 	return true, nil
 }

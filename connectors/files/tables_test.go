@@ -32,6 +32,9 @@ type tableSource struct {
 	stored [][2]string // the keys and values in its topic of tables
 	runs   int
 
+	inserts       int          // in the last run
+	beforeInserts *tableSource // what was stored when its first insert was sent
+
 	mu     sync.Mutex
 	log    bytes.Buffer
 	report connectapi.StatusReport
@@ -89,7 +92,7 @@ var loadLine = regexp.MustCompile(`msg="a table is loaded" table="?in\.([^"]+?)"
 // run runs a task until it has done all loads. For that it adds a table whose load comes last.
 func (s *tableSource) run(settings ...string) (o outcome) {
 	s.t.Helper()
-	s.runs++
+	s.runs, s.inserts, s.beforeInserts = s.runs+1, 0, nil
 	s.log.Reset()
 	s.place.put("in/~last.csv", "n\n"+strconv.Itoa(s.runs)+"\n")
 
@@ -109,6 +112,9 @@ func (s *tableSource) run(settings ...string) (o outcome) {
 
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		for _, mark := range batch.Marks() {
+			must(s.t, task.(connectapi.Acker).Ack(ctx, []connectapi.Position{{Partition: mark.Partition, Offset: mark.Offset}}))
+		}
 		s.store(batch, catalog, names)
 		o.log = s.log.String()
 		return strings.Contains(o.log, "table=in.~last") && strings.HasPrefix(s.report.Activity, "streaming") && !s.hasJobs()
@@ -147,9 +153,27 @@ func (s *tableSource) store(batch *connectapi.Batch, catalog *connectapi.Catalog
 		if strings.HasSuffix(row.Route.Topic, ".replica-state") && !row.Value.IsNull() {
 			s.stored = append(s.stored, [2]string{string(row.Key.Encoded()), string(row.Value.Encoded())})
 		}
+		if strings.Contains(row.Route.Topic, ".table.") {
+			s.countInserts(row.Value.Encoded())
+		}
 	}
 	for _, mark := range batch.Marks() {
 		s.offsets[mark.Partition] = mark.Offset
+	}
+}
+
+func (s *tableSource) countInserts(value []byte) {
+	record, err := tablestream.Decode(value, nil)
+	if must(s.t, err); record.Kind != tablestream.Changes {
+		return
+	}
+
+	if s.beforeInserts == nil {
+		s.beforeInserts = &tableSource{stored: slices.Clone(s.stored), fakeWorker: &fakeWorker{offsets: maps.Clone(s.offsets)}}
+	}
+	for _, err := range record.All() {
+		must(s.t, err)
+		s.inserts++
 	}
 }
 
@@ -287,6 +311,58 @@ func TestARepeatedKeyPausesItsTable(t *testing.T) {
 		"table-paused in.t", "the key (id) of table in.t is not unique: row 1 of file t/b.csv has the same key as row 2 of file t/a.csv",
 		"table-paused in.u", "u.csv: row 2")
 	s.run(rules(`"key":["id"],"where":"row.v != 'b'"`)...).expect(t, "t=4 u=2")
+}
+
+func TestANewFileAddsItsRowsWithoutALoad(t *testing.T) {
+	s := newTableSource(t, "t/b.csv", "id,v\n1,a\n")
+	s.run().expect(t, "t=1")
+
+	for _, step := range []struct {
+		name, content, loads string
+		inserts              int
+	}{
+		{"t/c.csv", "id,v\n2,b\n3,c\n", "", 2},
+		{"t/a.jsonl", `{"id":4,"v":"d"}`, "", 1},
+		{"t/d.csv", "id,v,more\n5,e,x\n", "t=5", 0},
+		{"t/e.csv", "id,v\nsix,f\n", "t=6", 0},
+		{"t/c.csv", "id,v\n2,changed\n", "t=5", 0},
+		{"t/f.csv", "id\n7\n", "", 1},
+	} {
+		s.place.put("in/"+step.name, step.content)
+
+		s.run().expect(t, step.loads)
+		if s.inserts != step.inserts {
+			t.Errorf("%s leads to %d inserts, want %d", step.name, s.inserts, step.inserts)
+		}
+	}
+	if s.run().expect(t, ""); s.inserts != 0 {
+		t.Errorf("a run without new files has %d inserts", s.inserts)
+	}
+}
+
+func TestATableIsLoadedAgainAfterACrashInANewFile(t *testing.T) {
+	s := newTableSource(t, "t/a.csv", oneRow)
+	s.run()
+	s.place.put("in/t/b.csv", oneRow)
+	s.run().expect(t, "")
+
+	s.stored, s.offsets = s.beforeInserts.stored, s.beforeInserts.offsets
+
+	if s.run().expect(t, "t=2"); s.inserts != 0 {
+		t.Errorf("%d rows are inserted again", s.inserts)
+	}
+}
+
+func TestANewFileWithARepeatedKeyAddsNoRow(t *testing.T) {
+	rules := []string{"replica.rules", `[{"match":"~*"},{"match":"t","key":["id"]}]`}
+	s := newTableSource(t, "t/a.csv", oneRow)
+	s.run(rules...)
+
+	s.place.put("in/t/b.csv", "id\n2\n1\n")
+
+	if s.run(rules...).expect(t, "", "table-paused in.t", "is not unique"); s.inserts != 0 {
+		t.Errorf("%d rows are inserted", s.inserts)
+	}
 }
 
 func TestRepeatedKeysAreFoundInShares(t *testing.T) {

@@ -202,6 +202,9 @@ func (l *lane) awaitClearance(j *job, c clearance) {
 	defer close(j.cleared)
 	for {
 		v, err := call[verdict](j.ctx, l.Scheduler, opClear, c)
+		if err == nil && !v.IsCleared {
+			err = j.ctx.Err() // a scheduler in this process responds at once then
+		}
 		if j.refusal = v.Failure; err != nil {
 			j.refusal = Fail(Released, err)
 		}

@@ -71,13 +71,14 @@ var Source = connectapi.Source[Config]{
 			},
 		}, slices.DeleteFunc(slices.Clone(cdc.OtherKeys), func(k connectapi.OtherKey) bool { return k.Affects != "" })),
 	},
-	Validate: validate,
-	Open:     open,
+	Validate:    validate,
+	Open:        open,
+	OpenScanner: openScanner,
 }
 
 func capabilities() *connectapi.Capabilities {
 	c := connectapi.ChangeSourceCapabilities()
-	c.YieldsToJar = true
+	c.YieldsToJar, c.LoadsRanges = true, true
 	c.URLSchemes = []string{"mongodb", "mongodb+srv"}
 	c.Endpoints = server.Endpoints(uriKey, map[string]string{
 		"mongodb.user":     "{user}",

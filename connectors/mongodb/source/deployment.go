@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -19,6 +20,16 @@ import (
 type deployment struct {
 	*settings
 	client *mongo.Client
+}
+
+// connect returns a new connection.
+func (s *settings) connect() (deployment, error) {
+	d := deployment{settings: s}
+	address, err := s.address()
+	if err == nil {
+		d.client, err = address.Connect()
+	}
+	return d, err
 }
 
 func (d deployment) command(ctx context.Context, name string) (bson.Raw, error) {
@@ -110,6 +121,26 @@ func (d deployment) measure(ctx context.Context, id cdc.TableID) (count, size in
 	count, _ = stats.Lookup("count").AsInt64OK()
 	size, _ = stats.Lookup("avgObjSize").AsInt64OK()
 	return count, size
+}
+
+// chunkRows returns how many documents of a collection make about [cdc.ChunkBytes].
+func (d deployment) chunkRows(ctx context.Context, id cdc.TableID) int {
+	const usualDocumentBytes = 1 << 10
+	_, size := d.measure(ctx, id)
+	return int(max(cdc.ChunkBytes/cmp.Or(size, usualDocumentBytes), 1))
+}
+
+// uuidOf returns the UUID of a collection. It is nil if there is no such collection, or if the user may not know it.
+func (d deployment) uuidOf(ctx context.Context, id cdc.TableID) ([]byte, error) {
+	const unauthorized = 13
+	found, err := d.client.Database(id.Namespace).ListCollectionSpecifications(ctx, bson.M{"name": id.Name})
+	switch {
+	case server.HasCode(err, unauthorized):
+		return nil, nil
+	case len(found) == 0 || found[0].UUID == nil:
+		return nil, err
+	}
+	return found[0].UUID.Data, nil
 }
 
 // find visits documents as a majority has them at or after a time.

@@ -5,6 +5,7 @@
 //	task.go      the connection, the offset, and what happens when the oplog is lost
 //	stream.go    the change stream; events.go passes its events on
 //	snapshot.go  reads of collections, in ranges of their _id index
+//	ranges.go    the same reads for the loads of a pipeline, beside the stream
 //	json.go      documents as Extended JSON
 //
 // # Snapshots

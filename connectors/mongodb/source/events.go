@@ -63,23 +63,28 @@ func (t *task) collectionOf(id cdc.TableID) (c *collection, err error) {
 		return nil, nil
 	}
 
-	s := t.settings.driver
-	c = &collection{excluded: t.excludedIn(id), isReplica: t.IsReplica}
-	if t.IsReplica {
-		c.table, err = s.NewTable(s.Select(id, columnNames, columnNames[:1], nil), []cdc.Column{
-			{Name: columnNames[0], Schema: connectapi.StringSchema, TypeName: "TEXT", Length: -1, Scale: -1, IsText: true},
-			{Name: columnNames[1], Schema: jsonSchema, TypeName: "JSON", Length: -1, Scale: -1},
-		}, t.source)
-	} else {
-		c.table, err = s.NewCollectionTable(id, jsonSchema, descriptionSchema, t.source)
-	}
-	if err != nil {
+	if c, err = t.newCollection(id, t.source); err != nil {
 		return nil, err
 	}
 
 	t.driver.UseTable(c.table)
 	t.byID[id] = c
 	return c, nil
+}
+
+// newCollection returns a captured collection. source is the schema of the source block.
+func (s *settings) newCollection(id cdc.TableID, source *connectapi.Schema) (c *collection, err error) {
+	c = &collection{excluded: s.excludedIn(id), isReplica: s.IsReplica}
+	if !s.IsReplica {
+		c.table, err = s.driver.NewCollectionTable(id, jsonSchema, descriptionSchema, source)
+		return c, err
+	}
+
+	c.table, err = s.driver.NewTable(s.driver.Select(id, columnNames, columnNames[:1], nil), []cdc.Column{
+		{Name: columnNames[0], Schema: connectapi.StringSchema, TypeName: "TEXT", Length: -1, Scale: -1, IsText: true},
+		{Name: columnNames[1], Schema: jsonSchema, TypeName: "JSON", Length: -1, Scale: -1},
+	}, source)
+	return c, err
 }
 
 // rowWriter makes rows. It keeps its memory, so each is valid until the next.

@@ -93,7 +93,6 @@ func (s snapshot) DefineTables() error {
 }
 
 func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
-	const usualDocumentBytes = 1 << 10
 	s.state.ConsistentJobs = slices.DeleteFunc(s.state.ConsistentJobs, func(job cdc.Job) bool { return !s.captures(job.Table) })
 
 	for _, job := range s.state.ConsistentJobs {
@@ -106,11 +105,10 @@ func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
 			return plan, &cdc.JobError{Job: job, Err: errors.New("its filter is not a query in Extended JSON")}
 		}
 
-		_, size := s.measure(ctx, job.Table)
 		plan.Tables = append(plan.Tables, cdc.TablePlan{
 			Scan:      scan{ctx, s.deployment, c, s.after, filter},
 			Order:     "_id",
-			ChunkRows: int(max(cdc.ChunkBytes/cmp.Or(size, usualDocumentBytes), 1)),
+			ChunkRows: s.chunkRows(ctx, job.Table),
 		})
 	}
 	plan.Readers = s.SnapshotThreads
@@ -191,12 +189,9 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 		filter["_id"] = bson.M{"$in": ids}
 	}
 
-	d := s.deployment
+	settings := s.settings
 	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
-		address, err := d.address()
-		if err == nil {
-			d.client, err = address.Connect()
-		}
+		d, err := settings.connect()
 		if err != nil {
 			return err
 		}

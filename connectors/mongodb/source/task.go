@@ -83,6 +83,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 		Connector:     "mongodb",
 		Address:       "MongoDB",
 		State:         &t.state,
+		ReadsRanges:   true,
 		MaxRetries:    s.MaxRetries,
 		SnapshotsOnly: s.SnapshotMode == "initial_only",
 	})
@@ -155,16 +156,13 @@ func (t *task) Place() cdc.Place {
 	if p.time.IsZero() {
 		return cdc.Place{}
 	}
-	return cdc.Place{Log: "oplog", File: p.time.T, Offset: uint64(p.time.I)<<32 | uint64(p.events)}
+	return placeOf(p.time, p.events)
 }
 
 // Connect implements [cdc.Database].
 func (t *task) Connect(ctx context.Context) error {
-	address, err := t.address()
-	if err == nil {
-		t.client, err = address.Connect()
-	}
-	t.ctx = ctx
+	d, err := t.connect()
+	t.client, t.ctx = d.client, ctx
 	return err
 }
 
