@@ -58,6 +58,23 @@ type RangeWriter interface {
 	Close()
 }
 
+// RangeWriterFunc is the [RangeWriter] of a target that stores each batch at once, and replaces rows by their keys.
+type RangeWriterFunc func(ctx context.Context, b *Batch) error
+
+// Add calls f.
+func (f RangeWriterFunc) Add(ctx context.Context, _ int64, b *Batch) error { return f(ctx, b) }
+
+// EndRange does nothing.
+func (RangeWriterFunc) EndRange(context.Context, int64) (wantsMore bool, err error) {
+	return false, nil
+}
+
+// Commit does nothing.
+func (RangeWriterFunc) Commit(context.Context) (receipt []byte, err error) { return nil, nil }
+
+// Close does nothing.
+func (RangeWriterFunc) Close() {}
+
 // RangeCommitter is a [Loader] whose writers return receipts. It must have atomic writes.
 type RangeCommitter interface {
 	// CommitRanges adds the rows of some receipts to s.Table. It is like [Target.Write], and is repeated after the same errors. With

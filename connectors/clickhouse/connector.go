@@ -34,6 +34,7 @@ var capabilities = &connectapi.Capabilities{
 	URLSchemes: []string{"clickhouse+http", "clickhouse+https"},
 	Endpoints:  []connectapi.Endpoint{endpoint("http", "8123", "false"), endpoint("https", "8443", "true")},
 
+	LoadsRanges:  true,
 	YieldsToJar:  true,
 	AppendsOnly:  "debeziumCDCEnabled!=true and replica.enabled!=true",
 	NeedsOrder:   connectapi.Always,
@@ -110,5 +111,5 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewScanner(cfg.Config, replicas.New(client)), nil
+	return replica.NewSession(cfg.Config, replicas.New(client)), nil
 }

@@ -29,9 +29,11 @@ func openReplicas(ctx context.Context, set *config.Settings, host connectapi.Sin
 	if err != nil {
 		return nil, err
 	}
+	return replica.Open(ctx, host, set.Replica(), replicas.New(client, bulkOptions(set)))
+}
 
-	options := replicas.Options{BulkItems: int(set.BatchSize), BulkBytes: int(set.BulkBytes), InFlight: int(set.InFlight)}
-	return replica.Open(ctx, host, set.Replica(), replicas.New(client, options))
+func bulkOptions(set *config.Settings) replicas.Options {
+	return replicas.Options{BulkItems: int(set.BatchSize), BulkBytes: int(set.BulkBytes), InFlight: int(set.InFlight)}
 }
 
 func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
@@ -43,5 +45,5 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewScanner(set.Replica(), replicas.New(client, replicas.Options{})), nil
+	return replica.NewSession(set.Replica(), replicas.New(client, bulkOptions(set))), nil
 }

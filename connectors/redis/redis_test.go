@@ -224,7 +224,8 @@ func runReplicaModel(t *testing.T, s *server) {
 		for _, mode := range []string{replica.Mirror, replica.SoftDelete, replica.History} {
 			t.Run(format+"/"+mode, func(t *testing.T) {
 				replicatest.Run(t, first+uint64(i), replicatest.System{
-					Mode: mode,
+					Mode:           mode,
+					WritesKeyByKey: true,
 					Open: func(*testing.T) replica.Target {
 						return newTarget(goredis.NewClient(&goredis.Options{Addr: s.Addr(), Protocol: 2}), SinkConfig{Format: format})
 					},

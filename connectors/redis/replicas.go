@@ -21,7 +21,7 @@ import (
 // ownPrefix begins the keys that the sink keeps for itself. docs/formats/replica-state.md describes them.
 const ownPrefix = "penstock:"
 
-// target is a [replica.Scanner] that keeps each row in a key of its own.
+// target is a [replica.Scanner] and a [replica.Loader] that keeps each row in a key of its own.
 type target struct {
 	client goredis.UniversalClient
 	prefix string
@@ -114,7 +114,10 @@ func (t *target) transact(ctx context.Context, f fence, fill func(goredis.Pipeli
 		leaveReplica(ctx, tx, err, f.key)
 		return err
 	}, f.key)
+	return errorOfTransaction(err)
+}
 
+func errorOfTransaction(err error) error {
 	switch {
 	case errors.Is(err, goredis.TxFailedErr):
 		return replica.ErrConflict
@@ -140,6 +143,42 @@ func (t *target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 		t.queueState(ctx, pipe, s)
 		return nil
 	})
+}
+
+// OpenRanges implements [replica.Loader].
+func (t *target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
+	const rowsPerTransaction = 2000 // the server does nothing else meanwhile
+	return replica.RangeWriterFunc(func(ctx context.Context, b *replica.Batch) error {
+		part := *b
+		if l.Table.ColumnWith(replica.RoleOp) != nil { // an earlier attempt may have given a number to another row
+			part.Op = replica.Upsert
+		}
+
+		for part.Rows = range slices.Chunk(b.Rows, rowsPerTransaction) {
+			if err := t.writeLoaded(ctx, l, &part); err != nil {
+				return err
+			}
+		}
+		return nil
+	}), nil
+}
+
+// writeLoaded writes rows if their load takes them. It does not watch the state, which the table's changes rewrite all the time.
+func (t *target) writeLoaded(ctx context.Context, l *replica.Load, b *replica.Batch) error {
+	key := t.stateKey(l.Table.Name)
+	stored, err := t.client.HGet(ctx, key, "state").Bytes()
+	if err != nil && !errors.Is(err, goredis.Nil) {
+		return classify(err)
+	}
+	if !l.IsCurrent(replica.State{Data: stored}) {
+		return replica.ErrLoadEnded
+	}
+
+	return errorOfTransaction(t.client.Watch(ctx, func(tx *goredis.Tx) error { // without keys, it only takes a connection
+		err := causeOf(tx.TxPipelined(ctx, func(pipe goredis.Pipeliner) error { return t.queueBatch(ctx, pipe, l.Table, b) }))
+		leaveReplica(ctx, tx, err, key)
+		return err
+	}))
 }
 
 func (t *target) queueBatch(ctx context.Context, pipe goredis.Pipeliner, described *replica.Table, b *replica.Batch) error {

@@ -60,6 +60,7 @@ var Sink = connectapi.Sink[SinkConfig]{
 		Capabilities: &connectapi.Capabilities{
 			URLSchemes:   []string{"redis", "rediss", "valkey", "valkeys"},
 			Endpoints:    []connectapi.Endpoint{endpoint("", "redis", "valkey"), endpoint("true", "rediss", "valkeys")},
+			LoadsRanges:  true,
 			YieldsToJar:  true,
 			AppendsOnly:  "redis.type=|stream and replica.enabled!=true",
 			NeedsOrder:   connectapi.Always,
@@ -78,7 +79,7 @@ var Sink = connectapi.Sink[SinkConfig]{
 		if err != nil {
 			return nil, err
 		}
-		return replica.NewScanner(cfg.Config, newTarget(client, cfg)), nil
+		return replica.NewSession(cfg.Config, newTarget(client, cfg)), nil
 	},
 }
 

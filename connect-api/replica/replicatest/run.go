@@ -29,6 +29,9 @@ type System struct {
 	// Pause is called between the steps of a run with loads in ranges, and may be nil. A test with a fake clock lets time pass in it.
 	Pause func()
 
+	// WritesKeyByKey says that the target needs many requests for a range and for a swap, although it has atomic writes.
+	WritesKeyByKey bool
+
 	Mode  string // see replica.Config; empty: mirror
 	Steps int    // changes of the source; 0: 150
 }

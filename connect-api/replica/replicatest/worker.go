@@ -80,7 +80,7 @@ func (w *worker) open() {
 	target := w.system.Open(w.t)
 	_, hasReceipts := target.(replica.RangeCommitter)
 	_, w.source.hasRanges = target.(replica.Loader)
-	w.hasAtomicWrites = target.Traits().HasAtomicWrites
+	w.hasAtomicWrites = target.Traits().HasAtomicWrites && !w.system.WritesKeyByKey
 	w.lanes.holdsLocks = w.hasAtomicWrites && !hasReceipts
 	w.lanes.overwritesByNumber = !w.hasAtomicWrites && w.system.Mode == replica.History
 

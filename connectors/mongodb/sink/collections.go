@@ -23,6 +23,9 @@ type storedState struct {
 	Revision   int64  `bson:"revision"`
 	State      string `bson:"state"`
 	Collection string `bson:"collection"` // the UUID of the one that rows are written to; empty before the first
+
+	// Staging is the UUID of the staging collection during a resync in ranges. Collection is then that of the table's own.
+	Staging string `bson:"staging,omitempty"`
 }
 
 // collection returns a collection whose reads see all writes, whatever read preference the URI has.
@@ -52,6 +55,25 @@ func (t *target) identify(ctx context.Context, c *mongo.Collection) (exists bool
 	return len(found) > 0, id, t.classify(err)
 }
 
+// checkIdentity returns ErrNeedsLoad if a table has another collection than its state says, since a write creates one that is missing.
+// If the state has none yet, it gets this one.
+func (t *target) checkIdentity(ctx context.Context, described *replica.Table, stored *storedState) error {
+	known := &stored.Collection
+	if described.IsStaged && stored.Staging != "" {
+		known = &stored.Staging
+	}
+
+	_, id, err := t.identify(ctx, t.collectionOf(described))
+	if err != nil {
+		return err
+	}
+	if *known != "" && id != *known {
+		return fmt.Errorf("%w: somebody has dropped or replaced its collection", replica.ErrNeedsLoad)
+	}
+	*known = id
+	return nil
+}
+
 func (t *target) readState(ctx context.Context, name replica.Name) (stored storedState, err error) {
 	if err = t.states().FindOne(ctx, bson.M{"_id": name.Table}).Decode(&stored); errors.Is(err, mongo.ErrNoDocuments) {
 		return stored, nil
@@ -76,9 +98,9 @@ func (t *target) checkRevision(ctx context.Context, name replica.Name, s *replic
 	return stored, err
 }
 
-// storeState replaces the state before a step. If there is another one, the upsert fails for its _id.
-func (t *target) storeState(ctx context.Context, s *replica.Step, collectionID string) error {
-	next := storedState{s.Table.Name.Table, s.State.Revision, string(s.State.Data), collectionID}
+// storeState replaces the state before a step. If there is another one, the upsert fails for its _id. next has the UUIDs.
+func (t *target) storeState(ctx context.Context, s *replica.Step, next storedState) error {
+	next.Name, next.Revision, next.State = s.Table.Name.Table, s.State.Revision, string(s.State.Data)
 	filter := bson.M{"_id": next.Name, "revision": next.Revision - 1}
 	result, err := t.states().ReplaceOne(ctx, filter, next, options.Replace().SetUpsert(next.Revision == 1))
 	if server.HasCode(err, server.DuplicateKey) || err == nil && result.MatchedCount+result.UpsertedCount == 0 {
@@ -96,7 +118,7 @@ func (t *target) step(ctx context.Context, s *replica.Step, change func(*mongo.C
 	if err := change(t.collectionOf(s.Table)); err != nil {
 		return errorOfRows(err)
 	}
-	return t.storeState(ctx, s, stored.Collection)
+	return t.storeState(ctx, s, stored)
 }
 
 // validation has the options with which a user has prepared a collection. Its staging collection gets them too.
@@ -156,10 +178,21 @@ func (t *target) create(ctx context.Context, described *replica.Table) error {
 const hashIndex = server.OwnPrefix + "row_hash"
 
 func (t *target) Create(ctx context.Context, s *replica.Step) error {
-	if err := t.storeState(ctx, s, ""); err != nil {
+	if err := t.storeState(ctx, s, storedState{}); err != nil {
 		return err
 	}
-	return t.classify(t.create(ctx, s.Table))
+	if err := t.create(ctx, s.Table); err != nil || !s.AwaitsRanges {
+		return t.classify(err)
+	}
+
+	// Writers of ranges store no state, so they can't note the collection.
+	_, id, err := t.identify(ctx, t.collectionOf(s.Table))
+	if err != nil {
+		return err
+	}
+	filter := bson.M{"_id": s.Table.Name.Table, "revision": s.State.Revision}
+	_, err = t.states().UpdateOne(ctx, filter, bson.M{"$set": bson.M{"collection": id}})
+	return t.classify(err)
 }
 
 func (t *target) Stage(ctx context.Context, s *replica.Step) error {
@@ -172,20 +205,34 @@ func (t *target) Stage(ctx context.Context, s *replica.Step) error {
 	if err := t.create(ctx, s.Table); err != nil {
 		return t.classify(err)
 	}
-	return t.storeState(ctx, s, "")
+	if !s.AwaitsRanges {
+		return t.storeState(ctx, s, storedState{})
+	}
+
+	_, id, err := t.identify(ctx, t.collectionOf(s.Table))
+	if err != nil {
+		return err
+	}
+	return t.storeState(ctx, s, storedState{Staging: id})
 }
 
 func (t *target) Swap(ctx context.Context, s *replica.Step) error {
-	return t.step(ctx, s, func(live *mongo.Collection) error {
-		staging := t.staging(s.Table.Name)
-		if exists, _, err := t.identify(ctx, staging); err != nil || !exists {
-			return cmp.Or(err, fmt.Errorf("%w: its staging collection is gone", replica.ErrNeedsLoad))
-		}
-		if err := t.copyIndexes(ctx, live, staging); err != nil {
-			return err
-		}
-		return t.rename(ctx, staging, live, true)
-	})
+	stored, err := t.checkRevision(ctx, s.Table.Name, s)
+	if err != nil {
+		return err
+	}
+
+	live, staging := t.collectionOf(s.Table), t.staging(s.Table.Name)
+	if exists, _, err := t.identify(ctx, staging); err != nil || !exists {
+		return cmp.Or(err, fmt.Errorf("%w: its staging collection is gone", replica.ErrNeedsLoad))
+	}
+	if err := t.copyIndexes(ctx, live, staging); err != nil {
+		return errorOfRows(err)
+	}
+	if err := t.rename(ctx, staging, live, true); err != nil {
+		return errorOfRows(err)
+	}
+	return t.storeState(ctx, s, storedState{Collection: cmp.Or(stored.Staging, stored.Collection)})
 }
 
 // copyIndexes copies the users' indexes from one collection to another, so that they outlast a resync.
@@ -232,7 +279,7 @@ func (t *target) Rename(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	next := storedState{to.Name(), s.State.Revision, string(s.State.Data), id}
+	next := storedState{Name: to.Name(), Revision: s.State.Revision, State: string(s.State.Data), Collection: id}
 	if _, err = t.states().ReplaceOne(ctx, bson.M{"_id": next.Name}, next, options.Replace().SetUpsert(true)); err == nil {
 		err = t.staging(s.From.Name).Drop(ctx)
 	}

@@ -75,6 +75,7 @@ var Sink = connectapi.Sink[Config]{
 				"connection.password": "{password}",
 				"database":            "{database}",
 			}),
+			LoadsRanges:         true,
 			YieldsToJar:         true,
 			NeedsOrder:          connectapi.Always,
 			DeletesOnTombstones: "delete.on.null.values=true and change.data.capture.handler=",
@@ -88,7 +89,7 @@ var Sink = connectapi.Sink[Config]{
 		if err != nil {
 			return nil, err
 		}
-		return replica.NewScanner(cfg.Config, &target{conn}), nil
+		return replica.NewSession(cfg.Config, &target{conn}), nil
 	},
 }
 

@@ -24,7 +24,7 @@ import (
 // nanosPrefix precedes the name of a column in that of the field which has what its time has below a millisecond.
 const nanosPrefix = "_nanos_"
 
-// target is a [replica.Scanner] that keeps each table in a collection of one database.
+// target is a [replica.Scanner] and a [replica.Loader] that keeps each table in a collection of one database.
 type target struct{ *connection }
 
 func (t *target) Traits() replica.Traits {
@@ -65,34 +65,58 @@ func isIDAsItIs(t *table.Type) bool {
 }
 
 func (t *target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
-	const requestRows, requests = 2000, 3
 	stored, err := t.checkRevision(ctx, s.Table.Name, s)
 	if err != nil {
 		return err
 	}
 
 	for _, b := range batches {
-		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(requests)
-		for rows := range slices.Chunk(b.Rows, requestRows) {
-			group.Go(func() error { return t.writeRows(ctx, s.Table, b, rows) })
-		}
-		if err := group.Wait(); err != nil {
+		if err := t.writeBatch(ctx, s.Table, b); err != nil {
 			return err
 		}
 	}
+	if len(batches) > 0 {
+		if err := t.checkIdentity(ctx, s.Table, &stored); err != nil {
+			return err
+		}
+	}
+	return t.storeState(ctx, s, stored)
+}
 
-	if len(batches) > 0 { // a write creates a collection that is missing
-		_, id, err := t.identify(ctx, t.collectionOf(s.Table))
+// OpenRanges implements [replica.Loader].
+func (t *target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
+	return replica.RangeWriterFunc(func(ctx context.Context, b *replica.Batch) error {
+		stored, err := t.readState(ctx, l.Table.Name)
 		if err != nil {
 			return err
 		}
-		if stored.Collection != "" && id != stored.Collection {
-			return fmt.Errorf("%w: somebody has dropped or replaced its collection", replica.ErrNeedsLoad)
+		if !l.IsCurrent(replica.State{Revision: stored.Revision, Data: []byte(stored.State)}) {
+			return replica.ErrLoadEnded
 		}
-		stored.Collection = id
+		return t.writeBatch(ctx, l.Table, b)
+	}), nil
+}
+
+// EndRanges implements [replica.Indexer]. It makes sure that all ranges are in one collection.
+func (t *target) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
+	stored, err := t.checkRevision(ctx, s.Table.Name, s)
+	if err != nil {
+		return err
 	}
-	return t.storeState(ctx, s, stored.Collection)
+	if err := t.checkIdentity(ctx, s.Table, &stored); err != nil {
+		return err
+	}
+	return t.storeState(ctx, s, stored)
+}
+
+func (t *target) writeBatch(ctx context.Context, described *replica.Table, b *replica.Batch) error {
+	const requestRows, requests = 2000, 3
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(requests)
+	for rows := range slices.Chunk(b.Rows, requestRows) {
+		group.Go(func() error { return t.writeRows(ctx, described, b, rows) })
+	}
+	return group.Wait()
 }
 
 func (t *target) writeRows(ctx context.Context, described *replica.Table, b *replica.Batch, rows [][]byte) error {

@@ -26,6 +26,12 @@ func (t *Target) Inspect(ctx context.Context, name replica.Name) (exists bool, s
 		return false, state, err
 	}
 
+	state, err = t.readState(ctx, name)
+	return len(tables) > 0, state, err
+}
+
+// readState returns the state of a table, which is zero if it has none.
+func (t *Target) readState(ctx context.Context, name replica.Name) (state replica.State, err error) {
 	rows, err := t.client.Query(ctx, "SELECT toString(revision), state "+t.fromStateOf(name))
 	switch {
 	case server.IsMissingTable(err):
@@ -34,7 +40,7 @@ func (t *Target) Inspect(ctx context.Context, name replica.Name) (exists bool, s
 		state.Data = []byte(rows[0][1])
 		state.Revision, err = strconv.ParseInt(rows[0][0], 10, 64)
 	}
-	return len(tables) > 0, state, err
+	return state, err
 }
 
 // isTable returns the condition for the rows of a system table that are about one table, whose name they have in a column.

@@ -22,7 +22,7 @@ const ownPrefix = "_penstock_"
 // reservedColumns are those of the sink, and those that a MergeTree keeps for itself.
 var reservedColumns = []string{server.VersionColumn, server.DeletedColumn, "_row_exists", "_block_number", "_block_offset"}
 
-// Target implements [replica.Scanner].
+// Target implements [replica.Scanner] and [replica.Loader].
 type Target struct {
 	client *server.Client
 	bodies sync.Pool             // of *[]byte
@@ -125,12 +125,7 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 }
 
 func (t *Target) insert(ctx context.Context, into *replica.Table, b *replica.Batch, version uint64) (err error) {
-	in := server.Insert{Table: nameOf(into), Format: "RowBinaryWithNamesAndTypes", Key: keyOf(into), Deleted: server.DeletedColumn}
-	for _, c := range b.Columns {
-		in.Columns, in.Types = append(in.Columns, c.Name), append(in.Types, c.Native)
-	}
-	in.Columns, in.Types = append(in.Columns, server.VersionColumn, server.DeletedColumn), append(in.Types, "UInt64", "UInt8")
-
+	in := newInsert(into, b)
 	keepsValues := b.Op == replica.Patch
 	if b.Op == replica.Delete && into.IsPrepared {
 		if keepsValues, err = t.hasTTL(ctx, into); err != nil {
@@ -141,16 +136,41 @@ func (t *Target) insert(ctx context.Context, into *replica.Table, b *replica.Bat
 		in.Kept = slices.DeleteFunc(namesOf(into.Columns), func(name string) bool { return slices.Contains(in.Columns, name) })
 	}
 
-	end := append(binary.LittleEndian.AppendUint64(nil, version), 0)
-	if b.Op == replica.Delete {
-		end[len(end)-1] = 1
-	}
-	body := t.bodies.Get().(*[]byte)
-	if in.Data, err = appendRows(appendHeader((*body)[:0], in.Columns, in.Types), b, end); err != nil {
+	body := t.takeBody()
+	if in.Data, err = appendRows(appendHeader((*body)[:0], in.Columns, in.Types), b, rowEnd(version, b.Op)); err != nil {
 		return table.Reject(err)
 	}
+	return t.send(ctx, in, body)
+}
 
-	if err = t.client.Insert(ctx, in); err == nil { // otherwise the transport may still read the data
+// newInsert returns an insert with the columns of a batch, and without data.
+func newInsert(into *replica.Table, b *replica.Batch) server.Insert {
+	in := server.Insert{Table: nameOf(into), Format: "RowBinaryWithNamesAndTypes", Key: keyOf(into), Deleted: server.DeletedColumn}
+	for _, c := range b.Columns {
+		in.Columns, in.Types = append(in.Columns, c.Name), append(in.Types, c.Native)
+	}
+	in.Columns, in.Types = append(in.Columns, server.VersionColumn, server.DeletedColumn), append(in.Types, "UInt64", "UInt8")
+	return in
+}
+
+// rowEnd returns the values of the sink's own columns.
+func rowEnd(version uint64, op replica.Op) []byte {
+	end := append(binary.LittleEndian.AppendUint64(nil, version), 0)
+	if op == replica.Delete {
+		end[len(end)-1] = 1
+	}
+	return end
+}
+
+func (t *Target) takeBody() *[]byte {
+	body, _ := t.bodies.Get().(*[]byte) // the pool has nothing else
+	return body
+}
+
+// send runs an insert whose data has grown from a body of the pool, and puts that back.
+func (t *Target) send(ctx context.Context, in server.Insert, body *[]byte) error {
+	err := t.client.Insert(ctx, in)
+	if err == nil { // otherwise the transport may still read the data
 		*body = in.Data
 		t.bodies.Put(body)
 	}

@@ -124,7 +124,7 @@ func (t *Target) createIndex(ctx context.Context, index string, definition clust
 // stage creates the staging index of a table, and returns the indices that the table has now.
 func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, error) {
 	name := table.Name.Table
-	delete(t.isSlowed, stagingAlias(name))
+	t.isSlowed.Delete(stagingAlias(name))
 	if err := t.dropStaging(ctx, name); err != nil {
 		return nil, err
 	}

@@ -17,13 +17,13 @@ const (
 	loadRefresh = "59999ms"
 )
 
-// paceRefreshes slows the refreshes of an index down at the first large write of a load, and restores them at the first write after
-// it. It leaves an interval alone that a user has set.
+// paceRefreshes slows the refreshes of an index down when a load turns out to be large, and restores them at the first write after
+// the load. It leaves an interval alone that a user has set.
 func (t *Target) paceRefreshes(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
 	const largeWrite = 20_000 // rows
 	alias := aliasOf(s.Table)
-	wasSlowed, isKnown := t.isSlowed[alias]
-	if isKnown && wasSlowed == s.IsLoading || s.IsLoading && (len(batches) == 0 || len(batches[0].Rows) < largeWrite) {
+	isLarge := s.AwaitsRanges && s.ExpectedRows >= largeWrite || len(batches) > 0 && len(batches[0].Rows) >= largeWrite
+	if wasSlowed, isKnown := t.isSlowed.Load(alias); isKnown && wasSlowed == s.IsLoading || s.IsLoading && !isLarge {
 		return nil
 	}
 
@@ -38,7 +38,7 @@ func (t *Target) paceRefreshes(ctx context.Context, s *replica.Step, batches []*
 	}
 
 	if err == nil {
-		t.isSlowed[alias] = s.IsLoading
+		t.isSlowed.Store(alias, s.IsLoading)
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
@@ -31,12 +32,12 @@ type Target struct {
 	client  *cluster.Client
 	options Options
 
-	isSlowed map[string]bool // by alias; see paceRefreshes
+	isSlowed sync.Map // of bool, by alias; see paceRefreshes
 }
 
 // New returns a target, which closes the client with itself.
 func New(client *cluster.Client, options Options) *Target {
-	return &Target{client: client, options: options, isSlowed: map[string]bool{}}
+	return &Target{client: client, options: options}
 }
 
 // Traits says that nothing is atomic.
@@ -105,6 +106,7 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 
 	definition := definitionOf(s.Table, nil)
 	definition.Aliases = map[string]map[string]any{name: {}}
+	t.isSlowed.Delete(name)
 	return blameUser(s.Table, t.createIndex(ctx, newIndexName(name), definition))
 }
 
@@ -112,8 +114,10 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 	return t.step(ctx, s, func(claimed *slot) error {
 		present, err := t.stage(ctx, s.Table)
-		claimed.Record.IsAdopting = present.areForeign()
-		return err
+		if claimed.Record.IsAdopting = present.areForeign(); err != nil {
+			return err
+		}
+		return t.paceRefreshes(ctx, s, nil)
 	})
 }
 
@@ -140,6 +144,20 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 			return nil
 		})
 	})
+}
+
+// OpenRanges returns a writer that checks the stored state before the bulk requests of each batch.
+func (t *Target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
+	return replica.RangeWriterFunc(func(ctx context.Context, batch *replica.Batch) error {
+		s, err := t.readSlot(ctx, l.Table.Name.Table)
+		if err != nil {
+			return err
+		}
+		if !l.IsCurrent(replica.State{Revision: s.Record.Revision, Data: s.Record.State}) {
+			return replica.ErrLoadEnded
+		}
+		return t.bulk(ctx, aliasOf(l.Table), func(b *bulk) error { return addBatch(b, l.Table, batch) })
+	}), nil
 }
 
 // Truncate replaces the index with an empty one.

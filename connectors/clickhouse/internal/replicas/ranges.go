@@ -1,0 +1,89 @@
+package replicas
+
+import (
+	"context"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
+)
+
+// maxRangeInsertBytes bounds an insert of a load. Each insert makes a part that the server has to merge, so a range should have one.
+const maxRangeInsertBytes = 24 << 20
+
+// OpenRanges implements [replica.Loader].
+func (t *Target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
+	return &rangeWriter{target: t, load: l}, nil
+}
+
+// rangeWriter collects rows for an insert. Their version is from before a check of the load, and so is lower than that of any
+// change in the replay. Even an insert that reaches the server late replaces no newer row.
+type rangeWriter struct {
+	target *Target
+	load   *replica.Load
+
+	// These are for the next insert.
+	body    *[]byte // nil before its first row
+	insert  server.Insert
+	columns []replica.Column // with the types of the table
+	end     []byte           // of each row
+}
+
+func (w *rangeWriter) Add(ctx context.Context, _ int64, b *replica.Batch) (err error) {
+	if w.body == nil {
+		if err := w.begin(ctx, b); err != nil {
+			return err
+		}
+	}
+
+	typed := *b
+	typed.Columns = w.columns
+	if w.insert.Data, err = appendRows(w.insert.Data, &typed, w.end); err != nil {
+		return table.Reject(err)
+	}
+	if len(w.insert.Data) < maxRangeInsertBytes {
+		return nil
+	}
+	return w.send(ctx)
+}
+
+// begin begins an insert with the columns of a batch.
+func (w *rangeWriter) begin(ctx context.Context, b *replica.Batch) error {
+	if w.load.Table.IsPrepared {
+		typed, err := w.target.withPreparedTypes(ctx, w.load.Table, []*replica.Batch{b})
+		if err != nil {
+			return err
+		}
+		b = typed[0]
+	}
+	version, err := w.target.client.NextVersion(ctx)
+	if err != nil {
+		return err
+	}
+
+	w.body, w.insert, w.columns, w.end = w.target.takeBody(), newInsert(w.load.Table, b), b.Columns, rowEnd(version, b.Op)
+	w.insert.Data = appendHeader((*w.body)[:0], w.insert.Columns, w.insert.Types)
+	return nil
+}
+
+func (w *rangeWriter) send(ctx context.Context) error {
+	if w.body == nil {
+		return nil
+	}
+	defer w.Close()
+
+	state, err := w.target.readState(ctx, w.load.Table.Name)
+	if err != nil {
+		return err
+	}
+	if !w.load.IsCurrent(state) {
+		return replica.ErrLoadEnded
+	}
+	return unlessChanged(w.target.send(ctx, w.insert, w.body))
+}
+
+func (*rangeWriter) EndRange(context.Context, int64) (wantsMore bool, err error) { return false, nil }
+
+func (w *rangeWriter) Commit(ctx context.Context) ([]byte, error) { return nil, w.send(ctx) }
+
+func (w *rangeWriter) Close() { w.body, w.insert = nil, server.Insert{} }
