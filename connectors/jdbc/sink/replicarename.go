@@ -31,7 +31,8 @@ WHERE t.oid = $1::regclass AND n.oid = $2::regclass AND pg_table_size(n.oid) >= 
 	AND NOT EXISTS (SELECT FROM pg_publication_tables WHERE schemaname = s.nspname AND tablename = t.relname)
 	AND NOT EXISTS (
 		SELECT FROM pg_attribute a JOIN pg_type y ON y.oid = a.atttypid WHERE attrelid = t.oid AND attnum > 0 AND NOT attisdropped
-			AND (attacl IS NOT NULL OR attoptions IS NOT NULL OR attstattarget >= 0 OR attstorage <> typstorage OR attcollation <> typcollation))
+			AND (attacl IS NOT NULL OR attoptions::text LIKE '%n_distinct%' OR attstattarget >= 0
+				OR attstorage <> typstorage OR attcollation <> typcollation))
 	AND NOT EXISTS (
 		SELECT FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = t.oid
 			AND (indisclustered OR NOT indisvalid OR i.reltablespace <> t.reltablespace OR obj_description(i.oid, 'pg_class') IS NOT NULL))

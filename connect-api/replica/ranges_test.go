@@ -1,0 +1,297 @@
+package replica_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
+)
+
+var testConfig = replica.Config{IsEnabled: true, Owner: "test", TargetName: "target"}
+
+// pipeline plays the source and the worker of a sink whose tables have one column, which is their key. Each table has the name of
+// its topic.
+type pipeline struct {
+	connectapi.SinkContext
+	t      *testing.T
+	target replica.Target
+	task   connectapi.SinkTask
+
+	topics                 map[string][][]byte
+	position               uint64
+	next, committed, seeks connectapi.Offsets
+
+	mu     sync.Mutex
+	status connectapi.StatusReport
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newPipeline(t *testing.T, target replica.Target) *pipeline {
+	p := &pipeline{t: t, target: target, topics: map[string][][]byte{}, committed: connectapi.Offsets{}, seeks: connectapi.Offsets{}}
+	p.restart()
+	t.Cleanup(func() { must(t, p.task.Close(context.Background())) })
+	return p
+}
+
+func (*pipeline) Log() *slog.Logger                 { return slog.New(slog.DiscardHandler) }
+func (*pipeline) Report(string, map[string]float64) {}
+func (*pipeline) ReportActivity(string)             {}
+func (*pipeline) RequestCommit()                    {}
+func (p *pipeline) Seek(to connectapi.Offsets)      { maps.Copy(p.seeks, to) }
+
+func (p *pipeline) ReportStatus(r connectapi.StatusReport) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.status = r
+}
+
+func (p *pipeline) report() connectapi.StatusReport {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.status
+}
+
+func (p *pipeline) statusOf(topic string) connectapi.TableStatus {
+	for _, status := range p.report().Tables {
+		if status.Topic == topic {
+			return status
+		}
+	}
+	return connectapi.TableStatus{}
+}
+
+// restart ends the task as a worker does, if there is one, and opens another.
+func (p *pipeline) restart() {
+	if p.task != nil {
+		p.commit(true)
+		must(p.t, p.task.Close(p.t.Context()))
+	}
+
+	task, err := replica.Open(p.t.Context(), p, testConfig, p.target)
+	must(p.t, err)
+	p.task, p.next = task, maps.Clone(p.committed)
+}
+
+func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
+	d := &tablestream.Definition{Name: replica.Name{Table: topic}, Epoch: "e", Key: []int{0}}
+	d.Columns = []tablestream.Column{{ID: "1", Name: "id", Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
+	must(p.t, d.Seal())
+
+	h.Position, h.Millis = tablestream.Position{0, p.position}, time.Now().UnixMilli()
+	p.topics[topic] = append(p.topics[topic], (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil))
+}
+
+func (p *pipeline) insert(topic string, id int64) {
+	p.position++
+	c := tablestream.Change{Op: tablestream.Insert, Position: tablestream.Position{0, p.position}, Row: connectapi.AppendInt(nil, id)}
+	p.send(topic, tablestream.Header{Kind: tablestream.Changes}, tablestream.AppendChange(nil, &c))
+}
+
+func (p *pipeline) mark(topic string, generation int64, m tablestream.RangeMark) {
+	h := tablestream.Header{Kind: tablestream.Describe, Generation: generation, Targets: []string{testConfig.TargetName}, Ranges: &m}
+	p.send(topic, h, nil)
+}
+
+func (p *pipeline) beginLoad(topic string, generation int64) {
+	p.mark(topic, generation, tablestream.RangeMark{Step: tablestream.StepBegin})
+	p.run()
+}
+
+// writeRange writes and publishes the only range of a load, which has one row.
+func (p *pipeline) writeRange(topic string, generation, id int64) {
+	ctx, c := p.t.Context(), load.WriterClient{Session: replica.NewSession(testConfig, p.target)}
+	must(p.t, c.Open(ctx, load.Destination{Topic: topic, Name: replica.Name{Table: topic}, Generation: generation}))
+	must(p.t, c.Add(ctx, 0, connectapi.AppendInt(nil, id)))
+	_, err := c.EndRange(ctx, load.RangeEnd{})
+	must(p.t, err)
+	receipt, err := c.Commit(ctx)
+	must(p.t, err)
+
+	receipts := map[string]tablestream.Receipt{testConfig.TargetName: receipt}
+	p.mark(topic, generation, tablestream.RangeMark{Step: tablestream.StepRanges, Ranges: []int64{0}, Receipts: receipts})
+}
+
+func (p *pipeline) endLoad(topic string, generation int64) {
+	p.mark(topic, generation, tablestream.RangeMark{Step: tablestream.StepEnd, Count: 1})
+	p.run()
+}
+
+func (p *pipeline) load(topic string, generation, id int64) {
+	p.beginLoad(topic, generation)
+	p.writeRange(topic, generation, id)
+	p.endLoad(topic, generation)
+}
+
+// run lets the task work for ten seconds of the fake clock.
+func (p *pipeline) run() {
+	for range 10 {
+		p.deliver()
+		time.Sleep(time.Second)
+		p.commit(false)
+	}
+}
+
+func (p *pipeline) deliver() {
+	catalog, directory := connectapi.NewCatalog(), connectapi.NewDirectory()
+	batch := connectapi.NewBatch(catalog)
+	for topic, values := range p.topics {
+		tp, route := connectapi.TopicPartition{Topic: topic}, &connectapi.Route{Topic: topic, Value: connectapi.OptionalBytesSchema}
+		for ; p.next[tp] < int64(len(values)); p.next[tp]++ {
+			batch.AppendConsumed(route, 1, p.next[tp], nil, values[p.next[tp]], connectapi.Headers{})
+		}
+	}
+
+	schemas, routes := catalog.Announce()
+	for _, s := range schemas {
+		must(p.t, directory.AddSchema(s.ID, s.Schema))
+	}
+	for _, route := range routes {
+		must(p.t, directory.AddRoute(route.ID, route.Route))
+	}
+	onFail := func(_ *connectapi.Record, err error) { p.t.Errorf("a record has failed: %v", err) }
+	must(p.t, p.task.Write(p.t.Context(), connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory, onFail)))
+}
+
+func (p *pipeline) commit(all bool) {
+	task, isComplete := p.task.(interface {
+		connectapi.Committer
+		connectapi.Assigner
+	})
+	if !isComplete {
+		p.t.Fatal("the task can't seek")
+	}
+
+	durable, err := task.Commit(p.t.Context(), all)
+	must(p.t, err)
+	maps.Copy(p.committed, durable)
+
+	_, err = task.Assigned(p.t.Context(), p.seeks)
+	must(p.t, err)
+	maps.Copy(p.next, p.seeks)
+	clear(p.seeks)
+}
+
+func newLake() *committingMemory {
+	return &committingMemory{spoolingMemory: spoolingMemory{newMemory(true)}}
+}
+
+func TestAnIdleTableInALakeReportsBarriersWithoutACommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lake, name := newLake(), replica.Name{Table: "a"}
+		p := newPipeline(t, lake)
+		p.load("a", 1, 7)
+		revision := lake.states[name].Revision
+
+		for barrier := int64(1); barrier <= 3; barrier++ {
+			p.restart()
+			p.send("a", tablestream.Header{Kind: tablestream.Describe, Barrier: barrier, IsSettled: true}, nil)
+			p.run()
+			if got := p.statusOf("a"); got.Barrier != barrier || got.State != connectapi.TableStreaming {
+				t.Fatalf("after barrier %d the status is %+v", barrier, got)
+			}
+		}
+		if got := lake.states[name].Revision; got != revision {
+			t.Errorf("the barriers have taken %d commits", got-revision)
+		}
+
+		time.Sleep(time.Hour)
+		p.run()
+		if got := p.committed[connectapi.TopicPartition{Topic: "a"}]; got != int64(len(p.topics["a"])) {
+			t.Errorf("after an hour the offset is %d of %d", got, len(p.topics["a"]))
+		}
+	})
+}
+
+// slowSwap is a target whose Swap waits for a channel.
+type slowSwap struct {
+	loadingMemory
+	release chan struct{}
+}
+
+func (m slowSwap) Swap(ctx context.Context, s *replica.Step) error {
+	<-m.release
+	return m.loadingMemory.Swap(ctx, s)
+}
+
+func TestOtherTablesStreamDuringASlowSwap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := slowSwap{loadingMemory{newMemory(true)}, make(chan struct{})}
+		p := newPipeline(t, m)
+		p.load("a", 1, 7)
+		p.load("b", 2, 7)
+
+		p.load("a", 3, 8)
+		p.insert("a", 9)
+		p.insert("b", 9)
+		p.run()
+		if a, b := m.read(t, "a"), m.read(t, "b"); len(a) != 1 || a[0]["id"] != "7" || len(b) != 2 {
+			t.Errorf("during the swap of a, a has %v and b has %v", a, b)
+		}
+
+		close(m.release)
+		p.run()
+		if a := m.read(t, "a"); len(a) != 2 || p.statusOf("a").State != connectapi.TableStreaming {
+			t.Errorf("after the swap, a has %v and the status %+v", a, p.statusOf("a"))
+		}
+	})
+}
+
+func TestAFailureEndsWhileALoadHoldsTheOffset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := loadingMemory{newMemory(true)}
+		p := newPipeline(t, m)
+		p.beginLoad("a", 1)
+
+		m.delay = func(context.Context) error { return errors.New("the disk is full") }
+		p.insert("a", 8)
+		p.run()
+		if got := p.report().Conditions; len(got) != 1 || got[0].Code != table.CodeTableSuspended {
+			t.Fatalf("the conditions of a table that fails are %+v", got)
+		}
+
+		m.delay = nil
+		p.run()
+		p.run()
+		if got := p.report(); len(got.Conditions) > 0 || got.Tables[0].State != connectapi.TableLoading {
+			t.Errorf("after the failure the status is %+v", got)
+		}
+	})
+}
+
+// refusingLake is a lake that has lost the files of its receipts.
+type refusingLake struct{ *committingMemory }
+
+func (refusingLake) CommitRanges(context.Context, *replica.Step, [][]byte, bool) error {
+	return replica.ErrNeedsLoad
+}
+
+func TestATableWhoseRangesAreRefusedNeedsAnotherLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline(t, refusingLake{newLake()})
+		p.beginLoad("a", 1)
+		p.insert("a", 8)
+
+		p.writeRange("a", 1, 7)
+		p.endLoad("a", 1)
+
+		if got := p.statusOf("a"); !got.NeedsLoad || got.State != connectapi.TableLoading {
+			t.Errorf("the status is %+v", got)
+		}
+	})
+}
