@@ -206,6 +206,37 @@ func TestParallelSnapshotReadsIDsOfAllTypesOnceAndResumes(t *testing.T) {
 	}
 }
 
+func TestRangesHaveIDsOfAllTypesOnceWhileTheyChange(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	const paddedDocuments = 30 // so that the collection has several ranges
+	server := mongotest.Start(t, mongotest.Options{})
+	db, padding := server.Client.Database("shop"), strings.Repeat("x", 1<<20)
+	for _, id := range ids {
+		run(t, db, `{"insert": "c", "documents": [{"_id": `+id+`, "v": "`+padding+`"}]}`)
+	}
+	for i := range paddedDocuments {
+		run(t, db, fmt.Sprintf(`{"insert": "c", "documents": [{"_id": "k%d", "v": "%s"}]}`, i, padding))
+	}
+	c := newSource(t, with(sourceConfig(server), "replica.enabled", "true", "replica.loads", "ranges"))
+	begun, end := c.StallRanges()
+	c.Start()
+	<-begun
+
+	run(t, db, `{"delete": "c", "deletes": [{"q": {"_id": 1}, "limit": 1}, {"q": {"_id": true}, "limit": 1}]}`,
+		`{"update": "c", "updates": [{"q": {"_id": "k0"}, "u": {"v": "new"}}]}`)
+	insertID(t, server, "-1")
+	end()
+
+	r := cdctest.NewTables(c)
+	r.Sync()
+	r.WantLoads("c", 1)
+	rows := r.Table("c").Rows()
+	isUpdated := func(row string) bool { return strings.HasPrefix(row, "k0,") && strings.Contains(row, `"new"`) }
+	if want := len(ids) + paddedDocuments - 1; len(rows) != want || !slices.ContainsFunc(rows, isUpdated) || c.RangeCount() < 4 {
+		t.Errorf("the replica has %d rows from %d ranges, want %d rows: %.30q", len(rows), c.RangeCount(), want, rows)
+	}
+}
+
 func TestStreamOutlastsTheDropOfItsDatabase(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	server := mongotest.Start(t, mongotest.Options{})

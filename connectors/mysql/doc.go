@@ -6,8 +6,9 @@
 // snapshots (snapshot.go, snapshotview.go), and reads their chunks (scan.go). It follows the binlog (stream.go), whose
 // transactions become events (transaction.go), and reads the chunks of incremental snapshots (incremental.go).
 //
-// A hand-written connector takes the global read lock while a view begins (globallock.go). A pipeline does without it, and
-// takes care that tables without a key stay exact (keyless.go).
+// A hand-written connector takes the global read lock while a view begins (globallock.go). A pipeline does without it. Its
+// snapshots only define tables, and its workers read the rows in key ranges, beside the stream (ranges.go). Tables without a key
+// are read at an exact position (keyless.go).
 //
 // Generated columns that MariaDB leaves out of row images are fetched from their table (generated.go).
 //

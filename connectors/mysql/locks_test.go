@@ -169,13 +169,18 @@ func TestViewsAreNamedAsNotReplicated(t *testing.T) {
 	})
 }
 
+// createBigTable creates a table with more bytes than all buffers between the server and a target hold.
+func (f *fixture) createBigTable() {
+	f.session.Exec("CREATE TABLE big (id int PRIMARY KEY, v text)", "INSERT INTO big VALUES (0, REPEAT('x', 30000))")
+	for count := 1; count < 1000; count *= 2 {
+		f.session.Exec(fmt.Sprintf("INSERT INTO big SELECT id + %d, v FROM big", count))
+	}
+}
+
 func TestAStalledLoadGivesWayToAlterTable(t *testing.T) {
 	tier.In(t, tier.Full)
 	onBothServers(t, func(t *testing.T, f *fixture) {
-		f.session.Exec("CREATE TABLE big (id int PRIMARY KEY, v text)", "INSERT INTO big VALUES (0, REPEAT('x', 30000))")
-		for count := 1; count < 1000; count *= 2 {
-			f.session.Exec(fmt.Sprintf("INSERT INTO big SELECT id + %d, v FROM big", count))
-		}
+		f.createBigTable()
 		f.configureReplicas("")
 		f.Config["snapshot.chunk.size"], f.Config[tablestream.LoadsKey] = "5000", "blocks"
 		begun, end := f.StallAfter(3)

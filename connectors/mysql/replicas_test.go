@@ -310,9 +310,15 @@ func TestReplicasGetOverLostBinlog(t *testing.T) {
 }
 
 func TestReplicasStayEqualThroughKills(t *testing.T) {
+	for _, loads := range []string{"blocks", tablestream.InRanges} {
+		t.Run(loads, func(t *testing.T) { testKills(t, loads) })
+	}
+}
+
+func testKills(t *testing.T, loads string) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		random := rand.New(rand.NewPCG(1, 2))
-		f.Config["snapshot.chunk.size"] = "3"
+		f.Config["snapshot.chunk.size"], f.Config[tablestream.LoadsKey] = "3", loads
 		r := f.replicate("", "CREATE TABLE keyed (id int PRIMARY KEY, v int)", "CREATE TABLE keyless (id int, v int)")
 		workload := cdctest.NewWorkload(random, "keyed", "keyless")
 
@@ -333,7 +339,7 @@ func TestReplicasStayEqualThroughKills(t *testing.T) {
 func TestInterruptedLoadOfReplicaIsResumed(t *testing.T) {
 	for table, wantOverlap := range map[string]bool{"t (id int PRIMARY KEY, v int)": true, "t (id int, v int)": false} {
 		f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
-		f.Config["snapshot.chunk.size"] = "2"
+		f.Config["snapshot.chunk.size"], f.Config[tablestream.LoadsKey] = "2", "blocks"
 		f.replicate("", "CREATE TABLE "+table, "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3), (4, 4), (5, 5)")
 
 		// Only the records and offsets up to the first block are durable.

@@ -11,6 +11,9 @@
 // the stream is followed up to it before its rows are read. So an event never carries an older state of a row than the one
 // before it.
 //
+// A pipeline's snapshots only define tables, and after the first one a look at the catalog usually takes their place (ranges.go).
+// Its workers read the rows in key ranges, beside the stream (rangesession.go).
+//
 // Masks and exclusions follow renames, copies and partitions of tables (lineage.go).
 //
 // For a pipeline, the rows of partitions that are published by themselves become those of their root, and generated columns

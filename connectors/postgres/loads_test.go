@@ -12,10 +12,13 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
+// createBigTable creates a table with more bytes than all buffers between the server and a target hold.
+const createBigTable = `CREATE TABLE big (id int PRIMARY KEY, v text);
+	INSERT INTO big SELECT n, repeat('x', 30000) FROM generate_series(1, 1000) n`
+
 func TestAStalledLoadGivesWayToAlterTable(t *testing.T) {
 	tier.In(t, tier.Full)
-	c := connectorFor(t, settings{"replica.enabled": "true", "snapshot.chunk.size": "5000"},
-		"CREATE TABLE big (id int PRIMARY KEY, v text)", "INSERT INTO big SELECT n, repeat('x', 30000) FROM generate_series(1, 1000) n")
+	c := connectorFor(t, settings{"replica.enabled": "true", "snapshot.chunk.size": "5000"}, createBigTable)
 	begun, end := c.StallAfter(3)
 	c.Start()
 	<-begun
@@ -32,7 +35,7 @@ func TestALoadSaysForWhichTransactionItWaits(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
 	db := pgtest.NewDatabase(t, testenv.StartPostgresWith(t, testenv.PostgresOptions{})) // the transaction would hold up other tests
-	r := replicateIn(t, db, nil, "CREATE TABLE t (id int PRIMARY KEY)")
+	r := replicateIn(t, db, settings{"replica.loads": "blocks"}, "CREATE TABLE t (id int PRIMARY KEY)")
 	open := db.Session()
 	open.Exec("BEGIN", "INSERT INTO t VALUES (1)")
 

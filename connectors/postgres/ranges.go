@@ -30,12 +30,18 @@ type rangeDetails struct {
 	Filter        uint32   `json:"filter,omitempty"` // see [server.Publication.FilterOf]
 
 	Streamed       []uint32 `json:"streamed,omitempty"`        // transactions that no query is known to have seen
-	EarlierWriters []uint32 `json:"earlier_writers,omitempty"` // see [task.earlierWriters]
+	EarlierWriters []uint32 `json:"earlier_writers,omitempty"` // see [task.earlierWritersOf]
 }
 
 // loadsRanges reports whether the task's snapshots only define tables, and leave their rows to the readers of ranges.
 func (t *task) loadsRanges() bool {
 	return t.replicas != nil && t.replicas.LoadsRanges()
+}
+
+// earlierWritersOf returns the transactions whose changes of a table may not come in the stream, although no query sees them yet.
+// They were open when the task connected, or when a look found the table newly published.
+func (t *task) earlierWritersOf(oid uint32) []uint32 {
+	return slices.Concat(t.earlierWriters, t.openWhenPublished[oid])
 }
 
 // DescribeRanges implements [cdc.RangeStream].
@@ -45,12 +51,17 @@ func (s *stream) DescribeRanges(_ cdc.TableID, oid uint32) (json.RawMessage, err
 		return nil, nil
 	}
 
-	if n := &s.incremental; len(n.streamed) > 0 || len(s.earlierWriters) > 0 {
+	n, earlier := &s.incremental, s.earlierWritersOf(oid)
+	if len(n.streamed) > 0 || len(earlier) > 0 {
 		seen, err := s.conn.Visibility()
 		if err != nil {
 			return nil, err
 		}
+
 		n.streamed, s.earlierWriters = slices.DeleteFunc(n.streamed, seen.Has), slices.DeleteFunc(s.earlierWriters, seen.Has)
+		if earlier = slices.DeleteFunc(earlier, seen.Has); len(earlier) == 0 {
+			delete(s.openWhenPublished, oid)
+		}
 	}
 
 	d := rangeDetails{
@@ -60,8 +71,8 @@ func (s *stream) DescribeRanges(_ cdc.TableID, oid uint32) (json.RawMessage, err
 		Rows:           table.Rows,
 		Bytes:          table.Bytes,
 		Filter:         s.coverage.PublicationOf(table, s.offset.Publications).FilterOf(table),
-		Streamed:       s.incremental.streamed,
-		EarlierWriters: s.earlierWriters,
+		Streamed:       n.streamed,
+		EarlierWriters: earlier,
 	}
 	for _, partition := range table.WithPartitions()[1:] {
 		d.Partitions = append(d.Partitions, partition.OID)
@@ -165,21 +176,25 @@ func (s *stream) areQueuedTablesDefined(w *viewWait) (_ bool, err error) {
 	return false, err
 }
 
-// findEarlierWriter describes one of the earlierWriters that has written to a table with a job. It returns "" if there is none.
+// findEarlierWriter describes an earlier writer of a table with a job. It returns "" if there is none.
 func (s *stream) findEarlierWriter() (string, error) {
 	var tables []*server.Table
+	isEarlier := map[uint32]bool{}
 	for _, job := range s.replicas.Jobs() {
 		if table := s.coverage.Table(job.TableNumber); table != nil {
 			tables = append(tables, table)
+			for _, xid := range s.earlierWritersOf(table.OID) {
+				isEarlier[xid] = true
+			}
 		}
 	}
-	if len(tables) == 0 || len(s.earlierWriters) == 0 {
+	if len(isEarlier) == 0 {
 		return "", nil
 	}
 
 	writers, err := s.conn.WritersOf(tables...)
 	for _, xid := range writers {
-		if slices.Contains(s.earlierWriters, xid) {
+		if isEarlier[xid] {
 			return s.conn.DescribeTransaction(xid), nil
 		}
 	}

@@ -236,6 +236,7 @@ func addFills(v, known cdc.Version, catalog *versions.Catalog, c *captures.Captu
 func (t *task) applyLook(l *look) {
 	t.replicas.DropUnless(func(_ cdc.TableID, oid uint32) bool { return l.present[oid] || slices.Contains(l.overtaken, oid) })
 	maps.DeleteFunc(t.looked, func(oid uint32, _ lookedMark) bool { return !l.present[oid] })
+	maps.DeleteFunc(t.openWhenPublished, func(oid uint32, _ []uint32) bool { return !l.present[oid] })
 
 	for _, table := range l.changed {
 		id, oid := table.Table.ID, table.Table.OID
@@ -260,7 +261,7 @@ func (t *task) applyLook(l *look) {
 		// belongs to. And the load waits for the transactions that may have written while the table was not published.
 		isRepublished := v.IsRewritten && (table.Leaves != nil || table.HasLeftPublication(known))
 		if t.loadsRanges() && (isRepublished || len(known.Columns) == 0) {
-			t.earlierWriters = l.open
+			t.openWhenPublished[oid] = l.open
 			t.replicas.Doubt(id, oid)
 		}
 	}

@@ -279,11 +279,11 @@ func TestEndpointGivesValidConfiguration(t *testing.T) {
 }
 
 func TestReplicasStayEqualThroughKills(t *testing.T) {
-	for seed := range uint64(2) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			random := rand.New(rand.NewPCG(seed, 2))
-			r := replicate(t, settings{"snapshot.chunk.size": "3", "lsn.flush.mode": "manual", "replica.identity": "auto"},
-				"CREATE TABLE keyed (id int PRIMARY KEY, v int)", "CREATE TABLE keyless (id int, v int)")
+	for seed, loads := range []string{"blocks", "blocks", tablestream.InRanges, tablestream.InRanges} {
+		t.Run(fmt.Sprint(loads, seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(uint64(seed), 2))
+			config := settings{"snapshot.chunk.size": "3", "lsn.flush.mode": "manual", "replica.identity": "auto", "replica.loads": loads}
+			r := replicate(t, config, "CREATE TABLE keyed (id int PRIMARY KEY, v int)", "CREATE TABLE keyless (id int, v int)")
 			workload := cdctest.NewWorkload(random, "keyed", "keyless")
 
 			for round := range 12 {

@@ -61,6 +61,7 @@ type task struct {
 	// These are for table streams.
 	looked              map[uint32]lookedMark            // by the OIDs of the tables
 	seamless            map[uint32]publications.Seamless // by the OIDs of the leaves
+	openWhenPublished   map[uint32][]uint32              // by the OIDs of the tables; see earlierWritersOf
 	logName             logName
 	hasPublishingFailed bool
 
@@ -115,7 +116,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.replicas, t.status.IsReplica, t.looked = t.driver.Replicator(), s.IsReplica, map[uint32]lookedMark{}
-	t.seamless = map[uint32]publications.Seamless{}
+	t.seamless, t.openWhenPublished = map[uint32]publications.Seamless{}, map[uint32][]uint32{}
 	t.out.UseMessages(t.source.schema, s.BinaryMode.Schema())
 	t.factory = captures.NewFactory(s, t.source.schema, t.status)
 	t.monitor = slots.NewMonitor(s, t.status, &t.acks)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -65,6 +66,28 @@ func (c *Connector) RangeCount() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.ranges)
+}
+
+// AwaitLoadWaiting waits until the status of a table says that its load waits for something. If that fails, so does the test.
+func (r *Tables) AwaitLoadWaiting(name, reason string) {
+	c := r.connector
+	c.t.Helper()
+	if err := c.Await(func() bool { return strings.Contains(fmt.Sprint(c.Statuses()[name]), reason) }); err != nil {
+		c.t.Fatalf("waiting for %q: %v; the tables are %+v", reason, err, c.Statuses())
+	}
+}
+
+// AwaitRows waits until a replica has these rows, without a barrier. If that fails, so does the test.
+func (r *Tables) AwaitRows(name string, rows ...string) {
+	c := r.connector
+	c.t.Helper()
+	err := c.Await(func() bool {
+		r.Fold()
+		return r.Table(name) != nil && slices.Equal(r.Table(name).Rows(), rows)
+	})
+	if err != nil {
+		c.t.Fatalf("waiting for the rows of table %s: %v; the tables are %+v", name, err, c.Statuses())
+	}
 }
 
 // rangeWriter is the [load.Writer] of the target.

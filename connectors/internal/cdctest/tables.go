@@ -112,7 +112,8 @@ func (r *Tables) hasReachedBarrier() bool {
 	for _, status := range statuses {
 		t := r.byTopic[status.Topic]
 		mayBeSilent := status.State == connectapi.TablePaused || status.State == connectapi.TableFailed
-		if status.Barrier < r.barrier || !mayBeSilent && (t == nil || t.barrier < r.barrier || t.generation != 0) {
+		isBehind := status.Barrier < r.barrier || status.LoadsFor != ""
+		if isBehind || !mayBeSilent && (t == nil || t.barrier < r.barrier || t.generation != 0) {
 			return false
 		}
 	}
