@@ -2268,6 +2268,7 @@ components:
         expected_rows: {type: integer}
         ranges: {type: integer, description: That a load has written}
         expected_ranges: {type: integer}
+        waiting: {type: boolean, description: A load waits for what cause says}
         lag_ms: {type: integer}
         barrier: {type: integer}
         needs_approval: {type: boolean}

@@ -67,7 +67,7 @@ func (s *Scheduler) Serve(ctx context.Context, request []byte) ([]byte, error) {
 	case opClaim:
 		return handle(m, func(c claim) (assignment, error) { return s.claim(ctx, c), nil })
 	case opClear:
-		return handle(m, func(c clearance) (verdict, error) { return s.clear(ctx, c), nil })
+		return handle(m, func(c clearance) (verdict, error) { return s.clear(ctx, c), ctx.Err() })
 	case opRenew:
 		return handle(m, func(r renewal) ([]int64, error) { return s.renew(r), nil })
 	case opReturn:

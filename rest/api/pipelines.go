@@ -72,6 +72,9 @@ const (
 	PipelineDeleting = "deleting"
 )
 
+// CodeLoadsInBlocks is the code of the condition about a pipeline whose changes wait while a table is loaded.
+const CodeLoadsInBlocks = "loads-in-blocks"
+
 // PipelineStatus is the answer to GET /pipelines/{name}/status. In the answer to GET /pipelines it has no Tables.
 type PipelineStatus struct {
 	Name     string `json:"name"`
@@ -123,6 +126,7 @@ type TableState struct {
 	// These are set during a load in ranges.
 	Ranges         int64 `json:"ranges,omitempty"` // that are written
 	ExpectedRanges int64 `json:"expected_ranges,omitempty"`
+	IsWaiting      bool  `json:"waiting,omitempty"` // Cause says for what
 
 	Barrier       int64 `json:"barrier,omitempty"`
 	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change

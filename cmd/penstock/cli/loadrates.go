@@ -43,10 +43,14 @@ func (l loadRates) next(rows []tableRow, now time.Time) loadRates {
 	return rates
 }
 
-// describe returns the rows of a table, and as far as they are known, the average rate of its load and the time that is left.
+// describe returns the rows of a table, and as far as they are known, the ranges and the average rate of its load, and the
+// time that is left.
 func (l loadRates) describe(r tableRow, now time.Time) string {
 	const minSpan = 2 * time.Second
 	text, s := r.describeRows()+" rows", l[[2]string{r.name, r.target}]
+	if r.ExpectedRanges > 1 {
+		text += fmt.Sprintf(", %d of about %d ranges", r.Ranges, r.ExpectedRanges)
+	}
 	if s.last.at.Sub(s.first.at) < minSpan || !s.hasGrown {
 		return text
 	}

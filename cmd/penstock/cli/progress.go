@@ -88,6 +88,9 @@ func (r tableRow) isLoading() bool {
 	return r.State == api.TableLoading || r.State == api.TableResyncing
 }
 
+// isWaiting reports whether a load says what it waits for.
+func (r tableRow) isWaiting() bool { return r.isLoading() && r.IsWaiting }
+
 func (r tableRow) isHalted() bool { return r.State == api.TableFailed || r.State == api.TablePaused }
 
 func (r tableRow) describeRows() string {
@@ -119,7 +122,7 @@ func warningsOf(status api.PipelineStatus) (warnings []string) {
 		for _, condition := range c.Conditions {
 			messages := condition.Messages()
 			switch {
-			case condition.Severity == "info" && condition.Code != tablestream.CodeNotReplicated:
+			case condition.Severity == "info" && condition.Code != tablestream.CodeNotReplicated && condition.Code != api.CodeLoadsInBlocks:
 				messages = nil
 			case condition.Severity == "error": // the line of each table has its cause
 				messages = messages[:1]
@@ -151,7 +154,7 @@ func (p *progress) update(status api.PipelineStatus, now time.Time) {
 	for _, r := range rows {
 		subject, line := "1 "+r.name+" "+r.target, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.State)
 		switch {
-		case r.isHalted() || r.State == api.TableResyncing && r.Cause != "" && p.bars == nil:
+		case r.isHalted() || r.isWaiting() || r.State == api.TableResyncing && r.Cause != "" && p.bars == nil:
 			lines[subject] = line + ": " + r.Cause
 		case p.bars == nil && r.Table != "":
 			lines[subject] = line

@@ -43,6 +43,8 @@ type model struct {
 	db      *database
 	counter int
 	story   []string
+
+	rows int // that a new table gets besides a few random ones, so that its load has several ranges
 }
 
 func runModel(t *testing.T, seed uint64, kind string, targets ...string) {
@@ -131,6 +133,11 @@ func (m *model) createTable(form int) {
 	m.try("CREATE TABLE %s (%s, %s %s, %s %s)", name, key, m.name("c"), m.dataType(), m.name("c"), m.dataType())
 	if form == 2 && m.db.kind == postgres {
 		m.try("ALTER TABLE %s REPLICA IDENTITY FULL", name)
+	}
+	if m.rows > 0 {
+		part := []string{"", ", part", ""}[form]
+		m.try("INSERT INTO %s (id%s) SELECT 20 + seq%s FROM %s", name, part, strings.Replace(part, "part", "concat('p', seq % 3)", 1),
+			m.db.series(m.rows))
 	}
 	for _, table := range m.db.tables() {
 		for i := 0; table.name == name && i < 6; i++ {

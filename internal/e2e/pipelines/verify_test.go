@@ -43,12 +43,18 @@ func (p *pipeline) expectVerified() {
 	}
 }
 
+// isListening reports whether the running pipeline takes commands. Before that, a command would start a server of its own.
+func (p *pipeline) isListening() bool {
+	text := p.output.String()
+	return strings.Contains(text[strings.LastIndex(text, "sync &"):], "The console")
+}
+
 // awaitStreaming waits until the running pipeline has tables, and all of them stream.
 func (p *pipeline) awaitStreaming() {
 	p.t.Helper()
 	testenv.Eventually(p.t, patience, "the pipeline streams", func() bool {
-		if !strings.Contains(p.output.String()[strings.LastIndex(p.output.String(), "sync &"):], "The console") {
-			return false // a command would start a server of its own
+		if !p.isListening() {
+			return false
 		}
 		var status api.PipelineStatus
 		text, _ := p.command(p.t.Context(), "pipeline", "status", "-o", "json").Output()

@@ -15,9 +15,6 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// CodeLoadsInBlocks is the code of the condition that [BlockLoads] returns.
-const CodeLoadsInBlocks = "loads-in-blocks"
-
 // CapabilitiesFunc returns the capabilities of the plugin that a configuration names.
 type CapabilitiesFunc func(config map[string]string) *connectapi.Capabilities
 
@@ -71,7 +68,7 @@ func BlockLoads(f Flow, file api.Pipeline, configs map[string]map[string]string,
 	}
 
 	return []api.ConditionGroup{{
-		Code:     CodeLoadsInBlocks,
+		Code:     api.CodeLoadsInBlocks,
 		Severity: connectapi.SeverityInfo.String(),
 		Message: "the changes of all tables wait while a table is loaded, and the keys under loads have no effect, because " +
 			cmp.Or(whyBlocks(file, configs, can), "the source has the setting replica.loads: blocks"),

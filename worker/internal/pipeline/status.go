@@ -101,6 +101,7 @@ func addProgress(state *api.TableState, loads, target string) {
 
 	state.Rows, state.Ranges = max(state.Rows, p.Rows), max(state.Ranges, p.Ranges)
 	state.ExpectedRanges = max(state.Ranges, p.ExpectedRanges)
+	state.IsWaiting = state.IsWaiting || p.Cause != ""
 	state.State, state.Cause = cmp.Or(string(p.State), state.State), cmp.Or(p.Cause, state.Cause)
 }
 

@@ -1,0 +1,198 @@
+package load
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+var (
+	firstSeed = flag.Uint64("first", 0, "the first seed of the model")
+	seeds     = flag.Uint64("seeds", 200, "how many seeds the model has")
+)
+
+// TestLoadsConvergeUnderChangesAndKills checks each row that reaches a target, and each table whose load ends.
+func TestLoadsConvergeUnderChangesAndKills(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { runModel(newWorld(t, seed)) })
+		})
+	}
+}
+
+func runModel(w *world) {
+	const steps = 150
+	w.addTarget("lake", true)
+	w.addTarget("sql", false)
+	w.create("large", 200)
+	w.create("small", 15)
+	w.create("empty", 0)
+	w.create("keyless", 30).isKeyless = true
+
+	w.faults = 30 + w.random.IntN(200)
+	settings := Settings{Readers: w.random.IntN(6), BacklogBytes: int64(w.random.IntN(3) * 5)}
+	w.start(w.runSinks)
+	task, workers := w.start(w.runTask), []*process{w.startWorker("0", settings), w.startWorker("1", settings)}
+
+	for range steps {
+		var n int
+		w.locked(func() {
+			w.pause(200 * time.Millisecond)
+			n = w.random.IntN(100)
+			w.change(n)
+		})
+
+		switch n {
+		case 0, 1:
+			task.kill()
+			task = w.start(w.runTask)
+		case 2, 3:
+			workers[n-2].kill()
+			workers[n-2] = w.startWorker(fmt.Sprint(n-2), settings)
+		}
+	}
+
+	w.locked(func() { w.faults, w.targets["lake"].isDown, w.targets["sql"].isDown = 0, false, false })
+	w.await("all targets have all tables", w.isSettled)
+}
+
+func (w *world) change(n int) {
+	table := []string{"large", "large", "large", "small", "keyless"}[w.random.IntN(5)]
+	target := w.targets[[]string{"lake", "sql"}[w.random.IntN(2)]]
+	key, value := w.random.IntN(420), len(w.log)+2
+
+	switch {
+	case n < 4:
+	case n < 6:
+		target.isDown = !target.isDown
+	case n < 7:
+		w.commit(entry{table: table, isRedefined: true})
+	case n < 9:
+		w.commit(entry{table: table, request: &Request{}})
+	case n < 11:
+		w.commit(entry{table: table, request: &Request{Targets: []string{target.name}}})
+	case n < 30: // a row gets another key
+		w.commit(entry{table: table, key: key})
+		w.commit(entry{table: table, key: w.random.IntN(420), value: value})
+	case n < 45:
+		w.commit(entry{table: table, key: key})
+	default:
+		w.commit(entry{table: table, key: key, value: value})
+	}
+}
+
+// inWorld runs a test in a world with one target and a large table, whose task and sink are running.
+func inWorld(t *testing.T, rows int, test func(w *world, task *process)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.addTarget("sql", false)
+		w.create("large", rows)
+		w.start(w.runSinks)
+		test(w, w.start(w.runTask))
+	})
+}
+
+func TestOnlyUnfinishedRangesAreReadAgainAfterAKill(t *testing.T) {
+	const rows, readers = 2000, 2
+	inWorld(t, rows, func(w *world, task *process) {
+		worker := w.startWorker("0", Settings{Readers: readers})
+		w.await("half of the rows are read", func() bool { return w.readRows >= rows/2 })
+
+		task.kill()
+		worker.kill()
+		w.start(w.runTask)
+		w.startWorker("0", Settings{Readers: readers})
+		w.await("the table is loaded", w.isSettled)
+
+		if limit := rows + readers*(maxJobsAhead+2)*rowsPerRange; w.readRows > limit {
+			t.Errorf("%d rows were read, want at most %d", w.readRows, limit)
+		}
+	})
+}
+
+func TestReadersAreSharedOutAmongWorkers(t *testing.T) {
+	inWorld(t, 0, func(w *world, _ *process) {
+		for _, id := range []string{"0", "1", "2"} {
+			w.startWorker(id, Settings{Readers: 4})
+		}
+		w.await("the first table is loaded", w.isSettled)
+
+		w.locked(func() {
+			for i := range 200 {
+				w.create(fmt.Sprint("t", i), 5)
+			}
+		})
+		w.await("all tables are loaded", w.isSettled)
+
+		if w.reads.most != 4 {
+			t.Errorf("%d ranges were read at once, want 4", w.reads.most)
+		}
+	})
+}
+
+func TestRowsPerSecondHoldsForAllWorkersTogether(t *testing.T) {
+	inWorld(t, 1000, func(w *world, _ *process) {
+		began := time.Now()
+		w.startWorker("0", Settings{RowsPerSecond: 20})
+		w.startWorker("1", Settings{RowsPerSecond: 20})
+		w.await("the table is loaded", w.isSettled)
+
+		if took := time.Since(began); took < 49*time.Second || took > 75*time.Second { // of the bubble's clock
+			t.Errorf("1,000 rows have taken %v at 20 a second", took)
+		}
+	})
+}
+
+func TestASmallTableDoesNotWaitForALargeOne(t *testing.T) {
+	inWorld(t, 5000, func(w *world, _ *process) {
+		w.startWorker("0", Settings{Readers: 1})
+		w.await("the large table is being read", func() bool { return w.readRows > 100 })
+
+		w.locked(func() { w.create("small", 5) })
+		w.await("the small table is loaded", func() bool { return w.hasTable("sql", "small") })
+
+		w.locked(func() {
+			if w.readRows > 1000 {
+				t.Errorf("it has waited for %d rows of the large one", w.readRows)
+			}
+		})
+	})
+}
+
+func TestATargetThatIsDownHoldsUpNoOtherAndShowsAsFailed(t *testing.T) {
+	inWorld(t, 300, func(w *world, _ *process) {
+		w.locked(func() {
+			w.addTarget("lake", true)
+			w.targets["lake"].isDown = true
+		})
+		w.startWorker("0", Settings{})
+		w.await("the other target has the table", func() bool { return w.hasTable("sql", "large") })
+
+		time.Sleep(2 * outagePatience)
+		status := w.scheduler.Status("large", time.Now())
+		p, _ := ProgressOf(EncodeProgress(status.Loads...), "lake")
+		if status.For != "lake" || p.State != connectapi.TableFailed || !strings.Contains(p.Cause, "waits for target lake: it is away") {
+			t.Errorf("the status is %+v", status)
+		}
+
+		w.locked(func() { w.targets["lake"].isDown = false })
+		w.await("both targets have the table", w.isSettled)
+		if loads := w.targets["sql"].tables["large"].loads; loads != 1 {
+			t.Errorf("the other target was loaded %d times", loads)
+		}
+	})
+}
+
+func TestMalformedMessagesAreRefused(t *testing.T) {
+	s := NewScheduler(nil)
+	for _, request := range []string{"", "{}", magic, magic + "\xff", string(encode(nil, "other", 1)), string(encode(nil, opClaim, "text"))} {
+		if _, err := s.Serve(t.Context(), []byte(request)); err == nil {
+			t.Errorf("%q is accepted", request)
+		}
+	}
+}
