@@ -1,10 +1,12 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -137,45 +139,51 @@ func (s *Scheduler) lanesOf(worker string, now time.Time) int {
 
 // choose returns the load that a lane should work on next, or nil.
 //
-// One lane is kept for small tables. The others stay with their loads until they commit. They then take the oldest load of those
-// targets that have the fewest lanes, so that few tables are loaded at once, and a slow target does not get all lanes.
+// A small table goes first if all lanes are busy with far larger ones. Otherwise a lane stays with its load until it commits. It
+// then takes the oldest load of those targets that have the fewest lanes, so that few tables are loaded at once, and a slow target
+// does not get all lanes.
 func (s *Scheduler) choose(lane laneID, continues int64, now time.Time) (best *load) {
-	lanes, isSmallServed := map[string]map[laneID]bool{}, false
-	for _, le := range s.leases {
-		if key := le.load.targetsKey(); le.lane != lane {
-			if lanes[key] == nil {
-				lanes[key] = map[laneID]bool{}
-			}
-			lanes[key][le.lane], isSmallServed = true, isSmallServed || le.load.isSmall()
-		}
-	}
+	lanes, fewestServed := s.countLanes(lane)
+	hasFewerLanes := func(l, than *load) bool { return than == nil || len(lanes[l.targetsKey()]) < len(lanes[than.targetsKey()]) }
 
-	var continued, large *load
+	var continued, large, smallest *load
 	for _, l := range s.begun {
-		switch {
-		case !s.hasWork(l, now):
+		if !s.hasWork(l, now) {
 			continue
-		case l.id == continues:
-			continued = l
-		case l.isSmall() && !isSmallServed && l.hasFreeRange():
-			return l
 		}
-
-		if best == nil || len(lanes[l.targetsKey()]) < len(lanes[best.targetsKey()]) {
+		if l.id == continues {
+			continued, fewestServed = l, min(fewestServed, l.size())
+		}
+		if l.isSmall() && l.hasFreeRange() && (smallest == nil || l.size() < smallest.size()) {
+			smallest = l
+		}
+		if hasFewerLanes(l, best) {
 			best = l
 		}
-		if !l.isSmall() && (large == nil || len(lanes[l.targetsKey()]) < len(lanes[large.targetsKey()])) {
+		if !l.isSmall() && hasFewerLanes(l, large) {
 			large = l
 		}
 	}
 
-	switch {
-	case continued != nil:
-		return continued
-	case large != nil:
-		return large
+	const farLarger = 10
+	if smallest != nil && (fewestServed > smallRows || fewestServed > farLarger*smallest.size()) {
+		return smallest
 	}
-	return best
+	return cmp.Or(continued, large, best)
+}
+
+// countLanes returns the other lanes that have leases, by the targets of their loads, and the size of the smallest of those loads.
+func (s *Scheduler) countLanes(own laneID) (lanes map[string]map[laneID]bool, fewestRows int64) {
+	lanes, fewestRows = map[string]map[laneID]bool{}, math.MaxInt64
+	for _, le := range s.leases {
+		if key := le.load.targetsKey(); le.lane != own {
+			if lanes[key] == nil {
+				lanes[key] = map[laneID]bool{}
+			}
+			lanes[key][le.lane], fewestRows = true, min(fewestRows, le.load.size())
+		}
+	}
+	return lanes, fewestRows
 }
 
 func (l *load) targetsKey() string {

@@ -164,6 +164,23 @@ func TestASmallTableDoesNotWaitForALargeOne(t *testing.T) {
 	})
 }
 
+func TestATinyTableDoesNotWaitForAThrottledSmallOne(t *testing.T) {
+	inWorld(t, 0, func(w *world, _ *process) {
+		w.locked(func() {
+			w.create("a", 5000)
+			w.create("tiny", 3)
+		})
+		w.startWorker("0", Settings{RowsPerSecond: 40})
+		w.await("the tiny table is loaded", func() bool { return w.hasTable("sql", "tiny") })
+
+		w.locked(func() {
+			if w.readRows > 1000 {
+				t.Errorf("it has waited for %d rows of the other", w.readRows)
+			}
+		})
+	})
+}
+
 func TestATargetThatIsDownHoldsUpNoOtherAndShowsAsFailed(t *testing.T) {
 	inWorld(t, 300, func(w *world, _ *process) {
 		w.locked(func() {

@@ -524,7 +524,10 @@ func (s *Scheduler) isRoundOver(l *load, now time.Time) bool {
 	return (isTooMuch || isTooOld) && l.hasProgressed
 }
 
-func (l *load) isSmall() bool { return l.table.expectedRows <= smallRows && l.Rows <= smallRows }
+// size returns about how many rows a load has. An estimate may be far too low.
+func (l *load) size() int64 { return max(l.table.expectedRows, l.Rows, 1) }
+
+func (l *load) isSmall() bool { return l.size() <= smallRows }
 
 // publish tells the sinks that some ranges are written, and ends the load after the last one.
 func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) {
