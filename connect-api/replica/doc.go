@@ -20,7 +20,11 @@
 //
 // The first load of a table writes into the table. In the mode mirror a later one writes into a staging table, which then takes its
 // place. In the other modes it writes into the table too, so that past rows stay.
-// A target that writes files should be a [Spooler].
+//
+// The rows of a load come in one of two ways. If the source and all targets can, writers in any number of processes store key ranges
+// through a [Loader], and the task then applies the changes that have come meanwhile (ranges.go, rangewriter.go). Slow steps of such a
+// target go on in the background (background.go). Otherwise the rows come as blocks in the topic, for which a target that writes
+// files should be a [Spooler].
 //
 // # Adoption
 //
@@ -29,7 +33,7 @@
 //
 // # Verification
 //
-// A target that holds current rows should be a [Scanner], and its sink should offer [NewScanner].
+// A target that holds current rows should be a [Scanner], and its sink should offer [NewSession].
 //
 // # Invariants
 //
@@ -38,6 +42,6 @@
 //	I2  A table is only changed if its State names this pipeline and the table's topic, or if the user has said to adopt it.
 //	I3  An offset is committed only after a State with it, if the table exists. So a gap in the offsets means lost records.
 //	I4  No error of one table stops another, unless it is one of the connection.
-//	I5  A task holds at most Traits.BatchBytes of rows, and one record more.
+//	I5  A task holds at most Traits.BatchBytes of rows, and one record more, apart from the steps in the background.
 //	I6  The past rows of the modes soft_delete and history are never removed.
 package replica

@@ -176,6 +176,9 @@ func encodeSome(into *batches.Batch, l *batches.Layout, b *replica.Batch, rows [
 			return nil, err
 		}
 
+		if b.Op == replica.Append && into.AddLoaded(l, values) {
+			continue
+		}
 		into.Changes = append(into.Changes, batches.Change{Statement: statement})
 		if err := into.Encode(&into.Changes[len(into.Changes)-1], l, values, nil); err != nil {
 			return nil, table.Reject(err)
@@ -186,6 +189,10 @@ func encodeSome(into *batches.Batch, l *batches.Layout, b *replica.Batch, rows [
 
 // runBatch writes the rows from encodeSome.
 func runBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) error {
+	if err := b.CopyLoaded(ctx, tx); err != nil {
+		return err
+	}
+
 	for changes := b.WritableFrom(0); len(changes) > 0; {
 		first, alike := changes[0], 0
 		for i, c := range changes { // some rows may need text where the others are binary

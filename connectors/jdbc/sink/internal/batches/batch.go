@@ -36,6 +36,9 @@ type Batch struct {
 	data    []byte
 	buffer  []byte // of the current statement for PostgreSQL
 
+	loaded   []byte         // rows for COPY, see loaded.go
+	loadedAs *catalog.Shape // nil if there are none
+
 	stream             *stream // writes its beginning; nil: none does
 	copyable           int     // the number of its first changes that a stream can write
 	hasAbandonedStream bool
@@ -67,7 +70,7 @@ func New(db *sqldb.DB, options Options) *Batch {
 }
 
 // IsFull reports whether the batch is to be written, however few records it has.
-func (b *Batch) IsFull() bool { return len(b.data) >= maxBatchBytes }
+func (b *Batch) IsFull() bool { return len(b.data)+len(b.loaded) >= maxBatchBytes }
 
 // Reset removes all changes.
 func (b *Batch) Reset() {
@@ -75,6 +78,9 @@ func (b *Batch) Reset() {
 	clear(b.records)
 	if cap(b.data) > 2*maxBatchBytes {
 		b.data = nil
+	}
+	if b.loaded, b.loadedAs = b.loaded[:0], nil; cap(b.loaded) > 2*maxBatchBytes {
+		b.loaded = nil
 	}
 	b.Changes, b.records, b.cells, b.data = b.Changes[:0], b.records[:0], b.cells[:0], b.data[:0]
 	b.copyable, b.hasAbandonedStream = 0, false

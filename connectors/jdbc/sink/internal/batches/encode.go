@@ -19,6 +19,7 @@ type Layout struct {
 	Shape          *catalog.Shape
 	Encoders       []*cells.Encoder      // one for each column of the shape
 	binaryEncoders []cells.BinaryEncoder // the same for PostgreSQL's binary format; nil: it can't be used
+	indexes        []int                 // of the value for each column
 }
 
 // NewLayout returns the layout for encoders of a table's columns. Those of the key are first, and keys is their number.
@@ -27,6 +28,7 @@ func NewLayout(target *catalog.Table, encoders []*cells.Encoder, keys int) Layou
 	var columns []*cells.Column
 	for _, e := range encoders {
 		columns, l.binaryEncoders = append(columns, e.Column()), append(l.binaryEncoders, e.BinaryEncoder())
+		l.indexes = append(l.indexes, e.Field().Index)
 	}
 
 	l.Shape = target.ShapeOf(columns, keys)
