@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/load"
 )
 
-var testConfig = replica.Config{IsEnabled: true, Owner: "test", TargetName: "target"}
+var testConfig = replica.Config{IsEnabled: true, Owner: "test", TargetName: "target", Adopted: []string{"*"}}
 
 // pipeline plays the source and the worker of a sink whose tables have one column, which is their key. Each table has the name of
 // its topic.
@@ -27,6 +27,7 @@ type pipeline struct {
 	target replica.Target
 	task   connectapi.SinkTask
 
+	column                 string // its name
 	topics                 map[string][][]byte
 	position               uint64
 	next, committed, seeks connectapi.Offsets
@@ -44,6 +45,7 @@ func must(t *testing.T, err error) {
 
 func newPipeline(t *testing.T, target replica.Target) *pipeline {
 	p := &pipeline{t: t, target: target, topics: map[string][][]byte{}, committed: connectapi.Offsets{}, seeks: connectapi.Offsets{}}
+	p.column = "id"
 	p.restart()
 	t.Cleanup(func() { must(t, p.task.Close(context.Background())) })
 	return p
@@ -90,7 +92,7 @@ func (p *pipeline) restart() {
 
 func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	d := &tablestream.Definition{Name: replica.Name{Table: topic}, Epoch: "e", Key: []int{0}}
-	d.Columns = []tablestream.Column{{ID: "1", Name: "id", Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
+	d.Columns = []tablestream.Column{{ID: "1", Name: p.column, Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
 	must(p.t, d.Seal())
 
 	h.Position, h.Millis = tablestream.Position{0, p.position}, time.Now().UnixMilli()
@@ -270,6 +272,46 @@ func TestAFailureEndsWhileALoadHoldsTheOffset(t *testing.T) {
 		p.run()
 		if got := p.report(); len(got.Conditions) > 0 || got.Tables[0].State != connectapi.TableLoading {
 			t.Errorf("after the failure the status is %+v", got)
+		}
+	})
+}
+
+// pickyTarget has prepared tables, into which no definition fits that has a column of some name.
+type pickyTarget struct {
+	loadingMemory
+	refused string
+}
+
+func (pickyTarget) Survey(context.Context, replica.Name) (replica.Survey, error) {
+	return replica.Survey{HasConstraints: true}, nil
+}
+
+func (m pickyTarget) Stage(ctx context.Context, s *replica.Step) error {
+	if s.Table.Columns[0].Name == m.refused {
+		return replica.Misfit([]string{"it lacks the column " + m.refused})
+	}
+	return m.loadingMemory.Stage(ctx, s)
+}
+
+func TestAPausedPreparedTableGoesOnWithALaterLoadThatFits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := pickyTarget{loadingMemory{newMemory(true)}, "id"}
+		m.tables[replica.Name{Table: "a"}] = newTable(&replica.Table{})
+		p := newPipeline(t, m)
+		time.Sleep(time.Second)
+		p.beginLoad("a", 1)
+		if got := p.statusOf("a"); got.State != connectapi.TablePaused {
+			t.Fatalf("after a load that does not fit, the status is %+v", got)
+		}
+
+		p.column = "key"
+		p.beginLoad("a", 2)
+		p.run()
+		p.writeRange("a", 2, 7)
+		p.endLoad("a", 2)
+
+		if rows, got := m.read(t, "a"), p.statusOf("a"); len(rows) != 1 || got.State != connectapi.TableStreaming {
+			t.Errorf("the table has %v, and the status %+v", rows, got)
 		}
 	})
 }

@@ -69,6 +69,8 @@ type topic struct {
 	record *tablestream.Record // that is being taken, or nil
 	work   *coroutine          // nil unless it runs or is suspended
 
+	refusal *refusal // nil unless it looks for a later load
+
 	failure   error // until the table has got past failedAt
 	failedAt  int64
 	waitsFrom time.Time // for its former name
@@ -100,7 +102,7 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 		t.definition, t.isIgnored = r.Definition, w.ignores(r.Definition.Name)
 		w.topics[origin.Topic] = t
 	}
-	if t.isIgnored {
+	if t.isIgnored || t.refusal != nil && !w.skipToLoad(t, origin.Offset, r) {
 		return nil
 	}
 	defer w.reportIfDue()
@@ -174,8 +176,11 @@ func (w *writer) moveHoldToLoad(t *topic, origin connectapi.Origin) {
 
 // settle handles the result of some work on a table. It only returns errors of the connection.
 func (w *writer) settle(t *topic, err error) error {
-	switch {
+	switch _, isRefusedLoad := errors.AsType[refusedLoadError](err); {
 	case err == nil:
+		return nil
+	case isRefusedLoad:
+		w.lookAhead(t, err)
 		return nil
 	case errors.Is(err, errRewound):
 		w.task.Postpone(t.partition, t.replica.state.Offset)
@@ -282,7 +287,7 @@ func (t *topic) forget() {
 	if t.replica != nil {
 		t.replica.dropBuffer()
 	}
-	t.replica, t.hold = nil, nil
+	t.replica, t.hold, t.refusal = nil, nil, nil
 }
 
 // Flush flushes the tables that are due, or all.
@@ -298,6 +303,10 @@ func (w *writer) Flush(ctx context.Context, all bool) error {
 	var due []*topic
 	for _, t := range w.topics {
 		switch {
+		case t.refusal != nil:
+			if err := w.endLookahead(t, all); err != nil {
+				return err
+			}
 		case t.replica == nil || !t.replica.isDirty || t.isBusy():
 		case (!all || t.replica.isIdle && t.failure == nil) && time.Now().Before(t.replica.due):
 			w.task.FlushAt(t.replica.due)
