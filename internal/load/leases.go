@@ -348,7 +348,9 @@ func (s *Scheduler) passFences(stream Stream) {
 // renew returns the leases that a worker has to give up.
 func (s *Scheduler) renew(r renewal) (lost []int64) {
 	now := time.Now()
-	s.workers[r.Worker] = now
+	if _, hasClaimed := s.workers[r.Worker]; hasClaimed { // else the scheduler lacks its settings
+		s.workers[r.Worker] = now
+	}
 
 	for id, rows := range r.Rows {
 		le := s.leases[id]

@@ -34,6 +34,7 @@ func runModel(w *world) {
 	w.create("empty", 0)
 	w.create("keyless", 30).isKeyless = true
 
+	w.t.Cleanup(w.tellStory)
 	w.faults = 30 + w.random.IntN(200)
 	settings := Settings{Readers: w.random.IntN(6), BacklogBytes: int64(w.random.IntN(3) * 5)}
 	w.start(w.runSinks)
@@ -59,6 +60,15 @@ func runModel(w *world) {
 
 	w.locked(func() { w.faults, w.targets["lake"].isDown, w.targets["sql"].isDown = 0, false, false })
 	w.await("all targets have all tables", w.isSettled)
+}
+
+// tellStory logs the marks of a test that has failed.
+func (w *world) tellStory() {
+	for _, r := range w.topic {
+		if h := r.mark; w.t.Failed() && h != nil {
+			w.t.Logf("%s at %d: %s %v, generation %d for %v", r.table, r.position, h.Ranges.Step, h.Ranges.Ranges, h.Generation, h.Targets)
+		}
+	}
 }
 
 func (w *world) change(n int) {
