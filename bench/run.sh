@@ -79,7 +79,7 @@ part sync-mysql "a load by penstock sync --once, beside connectorx" program path
 part sync-postgres "the same, and into PostgreSQL beside pg_dump" program path -only sync-postgres -rows 3000000 -rounds 3
 part sync-search "a load into Elasticsearch, beside a bare bulk loop" program path -only sync-search -rounds 3
 part sync-redis "a load into Redis, beside a bare loop" program path -only sync-redis -rounds 3
-part sync-clickhouse "a load into ClickHouse, beside a bare loop" program path -only sync-clickhouse -rounds 3
+part sync-clickhouse "a load into ClickHouse, beside a bare loop and connectorx" program path -only sync-clickhouse -rounds 3
 part sync-mongodb "a load into MongoDB, beside a bare loop" program path -only sync-mongodb -rounds 3
 part mongodb "the MongoDB source, beside Debezium and a bare reader" program path -only mongodb
 part replicator "beside MirrorMaker 2" program path -only replicator -rows 500000 -rounds 3
@@ -89,6 +89,10 @@ part files-s3 "CSV from MinIO, beside a bare loop" program path -only files-s3 -
 part sftp-sink "the SFTP sink, beside a bare loop" program path -only sftp-sink -rows 5000000 -rounds 3
 part sync-lakes "loads into Delta Lake and Hudi, beside one into Iceberg" program path -only sync-lakes -rows 3000000 -rounds 3
 part sync-tables "1,000 small tables, beside a loop in Python" program path -only sync-tables -rows 100000 -rounds 3
+part sync-many "10,000 small tables, and a second run with nothing to do" program path -only sync-many -rows 1000000
+part sync-lag "the lag of a small table during a load and a resync" program path -only sync-lag -rows 30000000
+part sync-readers "8 readers beside 1, over slow connections" program path -only sync-readers -rows 1000000 -rounds 1
+part sync-workers "how three workers on Apache Kafka share a load" benchmark ./internal/e2e/pipelines ThreeWorkers 1
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
 part sync-cascades "a backlog with cascading foreign keys, beside one without" program path -only sync-cascades -rows 600000 -rounds 3

@@ -27,6 +27,9 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sftp-sink":       sftpSinkSection,
 	"sync-lakes":      loadIntoOtherLakes,
 	"sync-tables":     loadManyTables,
+	"sync-many":       loadManyTablesTwice,
+	"sync-lag":        lagSection,
+	"sync-readers":    readersSection,
 	"sync-changes":    changesSection,
 	"sync-scale":      scaleSection,
 	"sync-outage":     outageSection,
@@ -109,22 +112,28 @@ func checkRowsInFiles(folder string, rows int) error {
 func (s source) loadWithPython(scheme string, partitions int) arm {
 	writers := map[string]string{"iceberg": "pyiceberg", "parquet": "pyarrow"}
 	return arm{"connectorx with " + writers[scheme], func() (cost, error) {
-		python, err := pythonWithConnectorx()
-		if err != nil {
-			return cost{}, err
-		}
-
 		folder := testenv.TempDir("pscx")
-		args := []string{filepath.Join(testenv.Root(), "bench/path/testdata/load.py"), s.url, scheme, folder, strconv.Itoa(partitions)}
-		c, output, err := measureCommand(exec.Command(python, append(args, s.tables...)...), "")
-		if err != nil {
-			return c, err
-		}
-
-		var rows int
-		if _, err := fmt.Sscan(string(output), &rows, &c.seconds, &c.cpuSeconds); err != nil || rows != s.rows {
-			return c, fmt.Errorf("it has printed %q for %d rows", output, s.rows)
-		}
-		return c, os.RemoveAll(folder)
+		c, err := s.runPython(scheme, folder, partitions)
+		return c, errors.Join(err, os.RemoveAll(folder))
 	}}
+}
+
+// runPython copies the source with connectorx into a folder, or to the URL of a server.
+func (s source) runPython(target, place string, partitions int) (cost, error) {
+	python, err := pythonWithConnectorx()
+	if err != nil {
+		return cost{}, err
+	}
+
+	args := []string{filepath.Join(testenv.Root(), "bench/path/testdata/load.py"), s.url, target, place, strconv.Itoa(partitions)}
+	c, output, err := measureCommand(exec.Command(python, append(args, s.tables...)...), "")
+	if err != nil {
+		return c, err
+	}
+
+	var rows int
+	if _, err := fmt.Sscan(string(output), &rows, &c.seconds, &c.cpuSeconds); err != nil || rows != s.rows {
+		return c, fmt.Errorf("it has printed %q for %d rows", output, s.rows)
+	}
+	return c, nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // loadIntoClickHouse compares a load with a loop that makes up rows like those of shop.orders, and inserts them as RowBinary into
-// the table that the load has made.
+// the table that the load has made. It then compares the load with connectorx, whose Arrow table is inserted there.
 func loadIntoClickHouse(rows, rounds int) error {
 	mysql, err := startMySQLWithOrders(rows)
 	if err != nil {
@@ -36,7 +36,7 @@ func loadIntoClickHouse(rows, rounds int) error {
 		return c, errors.Join(err, queryErr, cleanUpErr)
 	}
 
-	return comparison{
+	c := comparison{
 		title: fmt.Sprintf("%d rows from MySQL into ClickHouse (the CPU of the servers is not counted)", rows),
 		count: rows,
 		unit:  "row",
@@ -48,7 +48,18 @@ func loadIntoClickHouse(rows, rounds int) error {
 			c, err := measureLoop(func() error { return insertOrders(server, rows) })
 			return checked(c, err, "DROP DATABASE copy SYNC")
 		}},
-	}.run(rounds)
+	}
+	if err := c.run(rounds); err != nil {
+		return err
+	}
+
+	c.peer = arm{"connectorx, Arrow insert", func() (cost, error) {
+		address := fmt.Sprintf("http://127.0.0.1:%d/?async_insert=0&user=%s&password=%s", server.Port, testenv.ClickHouseUser,
+			url.QueryEscape(testenv.ClickHousePassword))
+		measured, err := mysqlSource(mysql, "shop", rows, "shop.orders").runPython("clickhouse", address, 2)
+		return checked(measured, err, "DROP DATABASE copy SYNC")
+	}}
+	return c.run(rounds)
 }
 
 func insertOrders(server *testenv.ClickHouse, rows int) error {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 
 	"github.com/jackc/pgx/v5"
 
@@ -200,14 +202,14 @@ func deleteIndices(search *testenv.Elasticsearch) error {
 	return err
 }
 
-// loadManyTables has tables of 100 rows. The peer reads each as one partition, which is faster for so few.
-func loadManyTables(rows, rounds int) error {
-	const tableRows = 100
+const tableRows = 100
+
+// startMySQLWithTables starts a server whose rows are in many small tables. The caller has to stop it.
+func startMySQLWithTables(rows int) (*testenv.MySQL, source, error) {
 	mysql, err := startMySQLWithOrders(tableRows)
 	if err != nil {
-		return err
+		return nil, source{}, err
 	}
-	defer mysql.Stop()
 
 	statements, names := []string{"create database many"}, []string{}
 	for i := range rows / tableRows {
@@ -216,13 +218,46 @@ func loadManyTables(rows, rounds int) error {
 		statements = append(statements, "create table "+name+" like shop.orders", "insert into "+name+" select * from shop.orders")
 	}
 	if err := mysql.Exec(statements...); err != nil {
+		mysql.Stop()
+		return nil, source{}, err
+	}
+	return mysql, mysqlSource(mysql, "many", len(names)*tableRows, names...), nil
+}
+
+// loadManyTablesTwice compares a run that has nothing to do with the first.
+func loadManyTablesTwice(rows, _ int) error {
+	mysql, s, err := startMySQLWithTables(rows)
+	if err != nil {
+		return err
+	}
+	defer mysql.Stop()
+	run, err := newSyncRun()
+	if err != nil {
 		return err
 	}
 
-	s := mysqlSource(mysql, "many", len(names)*tableRows, names...)
+	fmt.Printf("\n%d tables of %d rows from MySQL into iceberg\n", len(s.tables), tableRows)
+	for _, name := range []string{"the first run", "a second run"} {
+		c, err := run.once(s.url, run.urlOf("iceberg"))
+		if err != nil {
+			return err
+		}
+		c.print(name, len(s.tables), "table")
+	}
+	return errors.Join(checkRowsInFiles(filepath.Join(run.dir, "lake"), s.rows), os.RemoveAll(run.dir))
+}
+
+// loadManyTables has tables of 100 rows. The peer reads each as one partition, which is faster for so few.
+func loadManyTables(rows, rounds int) error {
+	mysql, s, err := startMySQLWithTables(rows)
+	if err != nil {
+		return err
+	}
+	defer mysql.Stop()
+
 	return comparison{
-		title: fmt.Sprintf("%d tables of %d rows from MySQL into iceberg", len(names), tableRows),
-		count: len(names),
+		title: fmt.Sprintf("%d tables of %d rows from MySQL into iceberg", len(s.tables), tableRows),
+		count: len(s.tables),
 		unit:  "table",
 		ours:  s.loadIntoLake("iceberg"),
 		peer:  s.loadWithPython("iceberg", 1),

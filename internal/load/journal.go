@@ -201,12 +201,12 @@ func (s *Scheduler) Restore(requests map[string]Request, text string, nameOf fun
 }
 
 func (s *Scheduler) resume(t *table, p progress) {
-	l := &load{progress: p, table: t, id: s.newID()}
+	l := &load{progress: p, table: t, id: newID()}
 	for _, r := range l.Open {
 		r.isRepeated, r.isRestored = true, true
 	}
 
 	t.loads, s.begun = append(t.loads, l), append(s.begun, l)
 	s.unsized, s.undescribed = append(s.unsized, l), append(s.undescribed, t)
-	s.lastID = max(s.lastID, p.Generation)
+	s.clock = max(s.clock, p.Generation)
 }

@@ -143,6 +143,11 @@ func (w *laneWriter) commit(ctx context.Context) {
 	for i, target := range first.Targets {
 		w.outcome.Receipts[target] = results[i].Receipt
 	}
+	for _, j := range w.open {
+		if w.CountRows != nil {
+			w.CountRows(j.report.Rows)
+		}
+	}
 	w.end(ctx)
 }
 

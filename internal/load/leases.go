@@ -144,7 +144,9 @@ func (s *Scheduler) lanesOf(worker string, now time.Time) int {
 // does not get all lanes.
 func (s *Scheduler) choose(lane laneID, continues int64, now time.Time) (best *load) {
 	lanes, fewestServed := s.countLanes(lane)
-	hasFewerLanes := func(l, than *load) bool { return than == nil || len(lanes[l.targetsKey()]) < len(lanes[than.targetsKey()]) }
+	hasFewerLanes := func(l, than *load) bool {
+		return than == nil || len(lanes[l.targetsKey()]) < len(lanes[than.targetsKey()])
+	}
 
 	var continued, large, smallest *load
 	for _, l := range s.begun {
@@ -221,7 +223,7 @@ func (l *load) freeRange() *openRange {
 // grant gives a lane a range that has failed before, or else the next one.
 func (s *Scheduler) grant(l *load, c claim, now time.Time) assignment {
 	t := l.table
-	le := &lease{id: s.newID(), load: l, open: l.freeRange(), lane: laneID{c.Worker, c.Lane}, grantedAt: now, renewedAt: now}
+	le := &lease{id: newID(), load: l, open: l.freeRange(), lane: laneID{c.Worker, c.Lane}, grantedAt: now, renewedAt: now}
 	s.leases[le.id] = le
 	if l.leases++; !l.isTried {
 		l.isTried, s.reviewAt = true, time.Time{}
@@ -434,7 +436,7 @@ func (s *Scheduler) release(le *lease, mayHaveWritten bool) {
 
 // revoke takes all ranges of a load away from their lanes.
 func (s *Scheduler) revoke(l *load) {
-	if l.id = s.newID(); l.leases == 0 {
+	if l.id = newID(); l.leases == 0 {
 		return
 	}
 

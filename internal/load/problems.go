@@ -124,7 +124,7 @@ func (l *load) detachWait() time.Duration {
 func (s *Scheduler) detach(l *load, target string) *load {
 	s.removeTargets(l, []string{target})
 
-	own := &load{progress: l.clone(), table: l.table, id: s.newID(), isTried: true, problem: l.problem, restarts: l.restarts}
+	own := &load{progress: l.clone(), table: l.table, id: newID(), isTried: true, problem: l.problem, restarts: l.restarts}
 	own.Targets, own.rangeRows, own.hint = []string{target}, l.rangeRows, l.hint
 	l.table.loads, s.begun = append(l.table.loads, own), append(s.begun, own)
 	l.problem, l.seconds = problem{}, nil

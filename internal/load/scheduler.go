@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"log/slog"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -65,7 +67,7 @@ type Scheduler struct {
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when a waiting call may be able to go on
-	lastID  int64         // of loads, plans, leases and generations, which never repeat one of an earlier task
+	clock   int64         // see nextTime
 
 	settings Settings
 	workers  map[string]time.Time // when each has last called
@@ -128,15 +130,18 @@ func NewScheduler(log *slog.Logger) *Scheduler {
 		leases:  map[int64]*lease{},
 		journal: journal{queue: map[string]bool{}},
 	}
-	s.journal.version = s.newID()
+	s.journal.version = s.nextTime()
 	s.journal.stored = s.journal.version
 	return s
 }
 
-// newID returns the time in microseconds, and never the same twice.
-func (s *Scheduler) newID() int64 {
-	s.lastID = max(s.lastID+1, time.Now().UnixMicro())
-	return s.lastID
+// newID returns the ID of a load, a plan or a lease. It is random, since a lane may still have those of an earlier task.
+func newID() int64 { return 1 + rand.Int64N(math.MaxInt64) }
+
+// nextTime returns the time in microseconds, and never the same twice.
+func (s *Scheduler) nextTime() int64 {
+	s.clock = max(s.clock+1, time.Now().UnixMicro())
+	return s.clock
 }
 
 // wake lets the calls that wait look again.
@@ -392,7 +397,7 @@ func (s *Scheduler) describeAgain(stream Stream) error {
 func (s *Scheduler) describe(t *table, stream Stream) (err error) {
 	var d *Description
 	if s.unlocked(func() { d, err = stream.Describe(t.topic) }); err == nil {
-		t.description, t.planID = d, s.newID()
+		t.description, t.planID = d, newID()
 	}
 	if t.description == nil && !slices.Contains(s.undescribed, t) {
 		s.undescribed = append(s.undescribed, t)
@@ -456,7 +461,7 @@ func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 		return err
 	}
 
-	l.id, l.Generation, l.Digest, l.Members = s.newID(), s.newID(), t.description.Digest, t.description.Members
+	l.id, l.Generation, l.Digest, l.Members = newID(), s.nextTime(), t.description.Digest, t.description.Members
 	l.ChangeBytes, l.RoundMillis = 0, now.UnixMilli()
 	if t.description.IsExact {
 		l.Open, l.Planned, l.IsPlanned = []*openRange{{Range: Range{Member: AllMembers}}}, 1, true
@@ -509,7 +514,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 
 	if s.isRoundOver(l, now) && l.leases == 0 && l.table.revoked == 0 {
 		s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepReplay, Round: l.Round})
-		l.id, l.Round, l.ChangeBytes, l.RoundMillis = s.newID(), l.Round+1, 0, now.UnixMilli()
+		l.id, l.Round, l.ChangeBytes, l.RoundMillis = newID(), l.Round+1, 0, now.UnixMilli()
 		l.hasProgressed = false
 		s.journal.noteProgress(l)
 		s.wake()

@@ -30,6 +30,8 @@ type Worker struct {
 	OpenSource func(ctx context.Context) (connectapi.Scanner, error)
 	OpenTarget func(ctx context.Context, name string) (connectapi.Scanner, error)
 
+	CountRows func(rows int64) // is told of the rows of each commit; it may be nil
+
 	mu        sync.Mutex
 	jobs      map[int64]*job // by lease
 	renewedAt time.Time

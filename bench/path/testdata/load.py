@@ -1,11 +1,14 @@
 """Copies tables with connectorx, and prints the rows, the seconds and the CPU seconds. The imports do not count.
 
 usage: load.py URL iceberg|parquet FOLDER PARTITIONS TABLE...
+       load.py URL clickhouse HTTP_URL PARTITIONS TABLE...
 """
 
 import resource
 import sys
 import time
+import urllib.parse
+import urllib.request
 
 import connectorx
 import pyarrow
@@ -26,6 +29,16 @@ def read(url: str, table: str, partitions: int) -> pyarrow.Table:
     return connectorx.read_sql(url, query, return_type="arrow", partition_on="id", partition_num=partitions)
 
 
+def insert(url: str, table: str, rows: pyarrow.Table) -> None:
+    body = pyarrow.BufferOutputStream()
+    with pyarrow.ipc.new_stream(body, rows.schema) as stream:
+        stream.write_table(rows)
+
+    query = f"INSERT INTO copy.{table.split('.')[1]} ({', '.join(rows.column_names)}) FORMAT ArrowStream"
+    with urllib.request.urlopen(f"{url}&query={urllib.parse.quote(query)}", memoryview(body.getvalue())) as response:
+        response.read()
+
+
 def main(url: str, target: str, folder: str, partitions: str, *tables: str) -> None:
     began, cpu_before, count = time.time(), cpu_seconds(), 0
     if target == "iceberg":
@@ -37,6 +50,8 @@ def main(url: str, target: str, folder: str, partitions: str, *tables: str) -> N
         count += rows.num_rows
         if target == "iceberg":
             catalog.create_table(table, rows.schema).append(rows)
+        elif target == "clickhouse":
+            insert(folder, table, rows)
         else:
             pyarrow.parquet.write_table(rows, f"{folder}/{table}.parquet")
 

@@ -159,8 +159,10 @@ func (p *pipeline) kill() {
 }
 
 // plugins returns the processes of the running pipeline's plugins.
-func (p *pipeline) plugins() (pids []int) {
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", p.running.Process.Pid))
+func (p *pipeline) plugins() []int { return pluginsOf(p.running.Process.Pid) }
+
+func pluginsOf(parent int) (pids []int) {
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", parent))
 	for _, list := range lists {
 		text, _ := os.ReadFile(list)
 		for field := range strings.FieldsSeq(string(text)) {

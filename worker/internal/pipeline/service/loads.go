@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/wait"
@@ -25,7 +27,15 @@ import (
 // lanes of a pipeline when its source reports a load, and stops them a while after the last one.
 type loader struct {
 	*environment
-	flows *flowSet
+	flows      *flowSet
+	loadedRows *prometheus.CounterVec
+}
+
+func newLoadedRows() *prometheus.CounterVec {
+	return prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "penstock_pipeline_loaded_rows_total",
+		Help: "Rows that this worker has read from a pipeline's source for loads, and has written to its targets.",
+	}, []string{"pipeline"})
 }
 
 // lanesLinger is how long the lanes of a pipeline wait for another load.
@@ -107,6 +117,7 @@ func (l *lanes) run(ctx context.Context, version int64) {
 		Settings:  pipeline.LoadSettings(l.pipeline.File, l.pipeline.Connectors[sourceOf(name)], l.backlogLimits),
 		Log:       l.log.With("pipeline", name),
 		Scheduler: l.callScheduler,
+		CountRows: func(rows int64) { l.loadedRows.WithLabelValues(name).Add(float64(rows)) },
 
 		OpenSource: func(ctx context.Context) (connectapi.Scanner, error) { return l.openSession(ctx, sourceOf(name)) },
 		OpenTarget: func(ctx context.Context, target string) (connectapi.Scanner, error) {

@@ -169,7 +169,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 
 	s.editor = editor{environment: env, flows: flows}
 	s.verifier = verifier{environment: env, pipelines: &s.editor, runs: &verifications{byPipeline: map[string][]*verification{}}}
-	s.loader = loader{environment: env, flows: flows}
+	s.loader = loader{environment: env, flows: flows, loadedRows: newLoadedRows()}
 	s.isOpen.Store(true)
 }
 
@@ -183,5 +183,5 @@ func (s *Service) RunPipelines(ctx context.Context) {
 	running.Wait()
 }
 
-// PipelineCollector returns the metrics of all pipelines. Only the leader has any.
+// PipelineCollector returns the metrics of all pipelines. Only the leader has those of their tables.
 func (s *Service) PipelineCollector() prometheus.Collector { return collector{s} }

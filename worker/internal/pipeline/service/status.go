@@ -143,6 +143,7 @@ type collector struct{ service *Service }
 
 // Describe implements [prometheus.Collector].
 func (collector) Describe(descs chan<- *prometheus.Desc) {
+	newLoadedRows().Describe(descs)
 	descs <- pipelineTables
 	descs <- pipelineLag
 	descs <- pipelineTableLag
@@ -152,7 +153,10 @@ func (collector) Describe(descs chan<- *prometheus.Desc) {
 
 // Collect implements [prometheus.Collector].
 func (c collector) Collect(values chan<- prometheus.Metric) {
-	if !c.service.isOpen.Load() || !c.service.editor.herder.Leads() {
+	if !c.service.isOpen.Load() {
+		return
+	}
+	if c.service.loadedRows.Collect(values); !c.service.editor.herder.Leads() {
 		return
 	}
 
