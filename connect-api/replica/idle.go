@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"reflect"
 	"time"
 )
@@ -22,7 +23,7 @@ const (
 )
 
 // noteIdleness notes whether the records that a table has not stored have changed nothing. readAt is the time of the last one.
-func (t *replica) noteIdleness(wasIdle bool, readAt time.Time) {
+func (t *replica) noteIdleness(ctx context.Context, wasIdle bool, readAt time.Time) {
 	if _, hasCostlyCommits := t.target.(RangeCommitter); !hasCostlyCommits || t.buffer != nil || !t.exists {
 		return
 	}
@@ -33,6 +34,19 @@ func (t *replica) noteIdleness(wasIdle bool, readAt time.Time) {
 	s := t.state
 	isRecent := s.Offset-t.stored.Offset <= maxIdleRecords && time.Since(t.idleSince) < maxIdleAge
 	s.Offset, s.Barrier = t.stored.Offset, t.stored.Barrier
-	isUnchanged := s.Load == nil && !s.IsLoading && reflect.DeepEqual(s, t.stored)
-	t.isIdle = isUnchanged && isRecent && time.Since(t.inspectedAt) < maxInspectionAge && (wasIdle || t.due.IsZero())
+	isUnchanged := (s.Load == nil || s.takesRanges()) && !s.IsLoading && reflect.DeepEqual(s, t.stored)
+	t.isIdle = isUnchanged && isRecent && (wasIdle || t.due.IsZero()) && t.stillExists(ctx)
+}
+
+// stillExists reports whether the table is as it was stored. If that is not certain, the commit that follows finds out why.
+func (t *replica) stillExists(ctx context.Context) bool {
+	if time.Since(t.inspectedAt) < maxInspectionAge {
+		return true
+	}
+	exists, stored, err := t.target.Inspect(ctx, t.name)
+	if err != nil || !exists || stored.Revision != t.revision || stored.IsDamaged {
+		return false
+	}
+	t.inspectedAt = time.Now()
+	return true
 }

@@ -31,7 +31,7 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		s.Barrier = max(s.Barrier, r.Barrier)
 	}
 	if r.Kind == tablestream.Describe {
-		t.noteIdleness(wasIdle, r.Time())
+		t.noteIdleness(ctx, wasIdle, r.Time())
 	}
 	return nil
 }

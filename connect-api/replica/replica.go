@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -97,7 +98,10 @@ func matchesAny(patterns []string, name tablestream.Name) bool {
 // inspect returns a table with its stored state, whoever owns it.
 func (w *writer) inspect(ctx context.Context, name Name) (*replica, error) {
 	exists, stored, err := w.target.Inspect(ctx, name)
-	t := &replica{writer: w, name: name, exists: exists, revision: stored.Revision, inspectedAt: time.Now()}
+	t := &replica{writer: w, name: name, exists: exists, revision: stored.Revision}
+	if !stored.IsDamaged {
+		t.inspectedAt = time.Now()
+	}
 	if err == nil && stored.Revision != 0 {
 		if t.state, err = decodeState(stored.Data); !exists {
 			err = nil
@@ -360,6 +364,8 @@ func (t *replica) writeBuffer(ctx context.Context) error {
 	case t.layout == nil: // there is nowhere to store a state, and nothing that it would describe
 		t.stored = t.state
 		t.noteStatusChange()
+		return nil
+	case t.buffer == nil && t.state.takesRanges() && reflect.DeepEqual(t.state, t.stored): // as after Create or Stage
 		return nil
 	case t.buffer == nil:
 		return t.write(ctx, t.state, nil)

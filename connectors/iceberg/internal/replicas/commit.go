@@ -53,7 +53,8 @@ func (t *Target) Inspect(ctx context.Context, name replica.Name) (bool, replica.
 	}
 
 	s, isOurs, err := storedIn(loaded)
-	return !isOurs || s.Revision > 0, replica.State{Revision: s.Revision, Data: s.State}, err
+	isDamaged := isRolledBack(loaded, s) || !tables.HasSources(loaded.Spec(), loaded.Schema())
+	return !isOurs || s.Revision > 0, replica.State{Revision: s.Revision, Data: s.State, IsDamaged: isDamaged}, err
 }
 
 func (t *Target) load(ctx context.Context, of *replica.Table) (*tables.Table, error) {

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	iceio "github.com/apache/iceberg-go/io"
@@ -90,11 +91,14 @@ type syncedFile struct {
 }
 
 func (f syncedFile) Close() error {
-	if err := errors.Join(f.Sync(), f.File.Close()); err != nil {
+	if err := errors.Join(f.Sync(), f.File.Close()); err != nil || temporaryName.MatchString(filepath.Base(f.Name())) {
 		return err
 	}
 	return syncFolder(filepath.Dir(f.Name()))
 }
+
+// temporaryName matches the files that a catalog in a folder renames at once, so that their first names need not be durable.
+var temporaryName = regexp.MustCompile(`^[0-9a-f-]{36}(\.metadata\.json|-version-hint\.temp)$`)
 
 func syncFolder(path string) error {
 	folder, err := os.Open(path)
