@@ -16,6 +16,7 @@ import (
 // rangeSession is the [load.Writer] for a target. It makes rows for the target in the same way as the sink's task does.
 type rangeSession struct {
 	*writer
+	rows [][]byte // the memory of each batch
 
 	// These are for the present commit.
 	replica *replica // only encodes rows; nil if no commit is open
@@ -126,12 +127,17 @@ func (s *rangeSession) Add(ctx context.Context, number int64, rows []byte) error
 		return t.failureOf(fmt.Errorf("%w: a range has more than %d rows", ErrNeedsLoad, idsPerRange))
 	}
 
-	batches, err := b.batches()
-	if err != nil || len(batches) == 0 {
-		return err
+	if len(b.loaded) == 0 {
+		return nil
 	}
-	batches[0].Op = s.op
-	return t.failureOf(s.ranges.Add(ctx, number, batches[0]))
+
+	s.rows = s.rows[:0]
+	from := 0
+	for _, to := range b.loaded {
+		s.rows, from = append(s.rows, b.data[from:to]), to
+	}
+	batch := &Batch{Op: s.op, Columns: t.layout.Columns, Schema: t.layout.Schema, Rows: s.rows}
+	return t.failureOf(s.ranges.Add(ctx, number, batch))
 }
 
 // enter begins a range, unless that has begun.
@@ -190,6 +196,6 @@ func (s *rangeSession) Discard() {
 	if data := s.replica.buffer.data; cap(data) <= maxSpareBytes {
 		s.spareData = data[:0]
 	}
-	s.replica, s.ranges, s.began.Data = nil, nil, nil
+	s.replica, s.ranges, s.began.Data, s.rows = nil, nil, nil, nil
 	clear(s.replaced)
 }

@@ -17,23 +17,16 @@ const truncated tablestream.Op = 't'
 // addBlock adds the rows of a load to a table's buffer. An error means that they are malformed, or can't be written.
 func (t *replica) addBlock(r *tablestream.Record) error {
 	l := t.layout
-	var tail []byte // in a history, what follows the id in all rows of the block
 	mayOverlap := (r.MayOverlap || t.state.MayOverlap) && len(l.shape.SourceKey) > 0
-	for in := connectapi.NewReader(r.Data); in.Len() > 0; t.state.Rows++ {
+	for in := connectapi.NewReader(r.Data); in.Len() > 0; {
 		if l.copyRow(&in); in.Err() != nil {
 			return in.Err()
 		}
 
 		var err error
 		switch {
-		case tail != nil && l.headColumns == l.indexOf(RoleID) && len(t.buffer.entries) == 0:
-			t.state.LastID++
-			t.buffer.data = append(connectapi.AppendInt(append(t.buffer.data, l.head...), t.state.LastID), tail...)
-			t.buffer.addLoaded()
 		case t.state.Mode == History:
-			if err = t.addEvent(tablestream.Read, r.Millis, nil); err == nil && l.headColumns == l.indexOf(RoleID) {
-				tail, err = l.appendFrom(nil, l.headColumns+1, t.countReplaced)
-			}
+			err = t.addEvent(tablestream.Read, r.Millis, nil)
 		case mayOverlap:
 			err = t.add(Upsert, nil)
 		default:
@@ -43,7 +36,49 @@ func (t *replica) addBlock(r *tablestream.Record) error {
 		if err != nil {
 			return err
 		}
+
+		t.state.Rows++
+		if l.headColumns > 0 && len(t.buffer.entries) == 0 {
+			if err := t.addUsualRows(&in); err != nil {
+				return err
+			}
+		}
 	}
+	return nil
+}
+
+// addUsualRows adds the next rows of a load, as long as none has a value that must be replaced. It copies each straight into the
+// buffer, which takes a fraction of the time. The row before them must have been such a row too: they take the values of the
+// columns that replicas add from it, except for their numbers.
+func (t *replica) addUsualRows(in *connectapi.Reader) error {
+	l, b := t.layout, t.buffer
+	firstOfTail, id := l.headColumns, l.indexOf(RoleID)
+	if id == firstOfTail {
+		firstOfTail++
+	} else if id != none {
+		return nil
+	}
+	tail, err := l.appendFrom(nil, firstOfTail, t.countReplaced)
+	if err != nil {
+		return err
+	}
+
+	rest := in.Rest()
+	for len(rest) > 0 {
+		data, after, isUsual := l.whole.Append(b.data, rest)
+		if !isUsual {
+			break
+		}
+		if id != none {
+			t.state.LastID++
+			data = connectapi.AppendInt(data, t.state.LastID)
+		}
+
+		b.data, rest = append(data, tail...), after
+		b.addLoaded()
+		t.state.Rows++
+	}
+	in.Advance(in.Len() - len(rest))
 	return nil
 }
 

@@ -2,11 +2,11 @@ package table
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/varint"
 )
 
 // RowFitter does the work of the [Fitter] of each column for a whole row, as long as no value has to be replaced. That is
@@ -24,8 +24,34 @@ type fieldCopy struct {
 	lowest, highest int64 // of integerForm, and seconds of instantForm: values within these are certain to fit
 	usualBytes      int   // of sizedForm: values up to this size are certain to fit
 
+	sizes *sizeTable
+
 	fitter *Fitter
 }
+
+// sizeTable has, by the first byte of a value, its size if all values with that byte fit and have that size, and otherwise 0.
+type sizeTable [256]uint8
+
+// newSizeTable returns the table for a function of the integer that a byte encodes by itself.
+func newSizeTable(sizeOf func(n int) int) *sizeTable {
+	t := &sizeTable{}
+	for first := range 0x80 {
+		t[first] = uint8(sizeOf(first>>1 ^ -(first & 1)))
+	}
+	return t
+}
+
+var (
+	noSizes         = &sizeTable{}
+	anyIntegerSizes = newSizeTable(func(int) int { return 1 })
+	anyBytesSizes   = newSizeTable(func(length int) int { return max(length+1, 0) })
+	eightBytesSizes = newSizeTable(func(length int) int {
+		if length > 8 {
+			return 0
+		}
+		return max(length+1, 0)
+	})
+)
 
 type fieldForm uint8
 
@@ -52,12 +78,15 @@ func NewRowFitter(columns []*Fitter) *RowFitter {
 
 func (f *Fitter) planCopy() fieldCopy {
 	t := f.typ
-	c := fieldCopy{fitter: f, isOptional: t.Schema.Optional(), getsMark: f.Schema.Optional()}
+	c := fieldCopy{fitter: f, isOptional: t.Schema.Optional(), getsMark: f.Schema.Optional(), sizes: noSizes}
 
 	switch t.Schema.Type() {
 	case connectapi.TypeInt8, connectapi.TypeInt16, connectapi.TypeInt32, connectapi.TypeInt64:
 		c.form = integerForm
 		c.lowest, c.highest = f.usualIntegers()
+		if !f.isLimited {
+			c.sizes = anyIntegerSizes
+		}
 	case connectapi.TypeFloat32:
 		c.form, c.size = fixedForm, 4
 	case connectapi.TypeFloat64:
@@ -67,9 +96,9 @@ func (f *Fitter) planCopy() fieldCopy {
 		c.form, c.usualBytes = sizedForm, -1
 		switch {
 		case !f.isLimited:
-			c.usualBytes = math.MaxInt
+			c.usualBytes, c.sizes = math.MaxInt, anyBytesSizes
 		case t.Kind == Decimal && t.HasScale && f.limits.MaxWholeDigits >= digitsOfEightBytes-t.Scale:
-			c.usualBytes = 8
+			c.usualBytes, c.sizes = 8, eightBytesSizes
 		case t.Kind == String:
 			c.form = plainTextForm
 		case t.Kind == Instant && t.IsText():
@@ -134,6 +163,14 @@ func (r *RowFitter) Append(dst, data []byte) (_, rest []byte, isUsual bool) {
 			dst, copied = append(append(dst, data[copied:at]...), valueMark), at
 		}
 
+		// Most fields are short, and their first byte tells that they fit.
+		if at < len(data) {
+			if size := int(c.sizes[data[at]]); size > 0 && at+size <= len(data) {
+				at += size
+				continue
+			}
+		}
+
 		size := c.sizeIfUsual(data[at:])
 		if size < 0 {
 			return dst, nil, false
@@ -148,7 +185,7 @@ func (c *fieldCopy) sizeIfUsual(data []byte) int {
 	var start, end int
 	switch c.form {
 	case integerForm:
-		n, size := binary.Varint(data)
+		n, size := varint.Read(data)
 		if size <= 0 {
 			return -1
 		}
@@ -158,7 +195,7 @@ func (c *fieldCopy) sizeIfUsual(data []byte) int {
 		end = size
 
 	case sizedForm, instantForm, plainTextForm:
-		length, size := binary.Varint(data)
+		length, size := varint.Read(data)
 		if size <= 0 || length < 0 || length > int64(len(data)-size) {
 			return -1
 		}

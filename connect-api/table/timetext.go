@@ -60,6 +60,12 @@ func ParseTimestamp(text string) (t time.Time, hasZone bool, err error) {
 // It is faster than [ParseTimestamp].
 func ParseUTC(text []byte) (time.Time, bool) { return parseUsualTimestamp(text) }
 
+// ParseUTCMicros is like [ParseUTC], but returns the microseconds since 1970. It reports false for a time that is finer.
+func ParseUTCMicros(text []byte) (micros int64, ok bool) {
+	seconds, nanos, ok := splitUsualTimestamp(text)
+	return seconds*1e6 + nanos/1e3, ok && nanos%1e3 == 0
+}
+
 func parseUsualTimestamp[Text string | []byte](text Text) (time.Time, bool) {
 	seconds, nanos, ok := splitUsualTimestamp(text)
 	return time.Unix(seconds, nanos).UTC(), ok

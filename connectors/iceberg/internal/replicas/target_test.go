@@ -18,7 +18,7 @@ import (
 
 var seeds = flag.Uint64("seeds", 1, "how many seeds the model runs with in each mode")
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/apache/arrow-go/v18/parquet/schema"
 	"github.com/apache/iceberg-go"
+
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // Parquet stores only the primitive fields, which it calls leaves. Two levels of each value say where it belongs. The
@@ -85,6 +87,8 @@ type leaf struct {
 	isOptional, isRepeated   bool
 	definitions, repetitions []int16
 	lacksValue               bool // a required field has null, which no levels can say
+	hasUncheckedText         bool // see hasValidText
+	known                    dictionary
 
 	// Its type uses one of these.
 	booleans []bool
@@ -142,12 +146,16 @@ func (l *leaf) add(value []byte, at levels) {
 type arrays struct {
 	variable []parquet.ByteArray
 	fixed    []parquet.FixedLenByteArray
+	indexes  []int32
 }
 
 // drain passes the values to the writer of their column.
 func (l *leaf) drain(column file.ColumnChunkWriter, a *arrays) (err error) {
 	if l.lacksValue {
 		return fmt.Errorf("a row has null in the required field %s, or in one around it", column.Descr().Path())
+	}
+	if l.hasUncheckedText && !l.hasValidText() {
+		return table.Reject(fmt.Errorf("field %s: the text is not valid UTF-8", column.Descr().Path()))
 	}
 
 	switch w := column.(type) {
@@ -162,8 +170,11 @@ func (l *leaf) drain(column file.ColumnChunkWriter, a *arrays) (err error) {
 	case *file.Float64ColumnChunkWriter:
 		_, err = w.WriteBatch(l.doubles, l.definitions, l.repetitions)
 	case *file.ByteArrayColumnChunkWriter:
-		a.variable = split(a.variable[:0], l.bytes, l.ends)
-		_, err = w.WriteBatch(a.variable, l.definitions, l.repetitions)
+		var isWritten bool
+		if isWritten, err = l.writeKnown(w, a); !isWritten {
+			a.variable = split(a.variable[:0], l.bytes, l.ends)
+			_, err = w.WriteBatch(a.variable, l.definitions, l.repetitions)
+		}
 	case *file.FixedLenByteArrayColumnChunkWriter:
 		a.fixed = split(a.fixed[:0], l.bytes, l.ends)
 		_, err = w.WriteBatch(a.fixed, l.definitions, l.repetitions)

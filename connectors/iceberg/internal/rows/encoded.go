@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/varint"
 )
 
 // AddEncoded adds a row for each encoded struct, with the same values as [RowConverter.Append] would give it. The converter must
@@ -21,10 +22,8 @@ func (w *Writer) AddEncoded(converter *RowConverter, structs [][]byte) error {
 		if err := w.addEncoded(converter.columns, encoded); err != nil {
 			return table.Reject(err)
 		}
-		if w.bytes += len(encoded) + len(w.leaves)*bytesPerValue; w.bytes >= batchBytes {
-			if err := w.drain(); err != nil {
-				return err
-			}
+		if err := w.endRow(len(encoded) + len(w.leaves)*bytesPerValue); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -38,7 +37,7 @@ const valueMark = 2
 
 func (w *Writer) addEncoded(columns []exactColumn, rest []byte) (err error) {
 	for i := range columns {
-		c, n := &columns[i], &w.columns[i]
+		c, l := &columns[i], w.columns[i].leaves[0]
 		value := rest
 		if c.isOptional && len(value) > 0 && value[0] == valueMark {
 			value = value[1:]
@@ -46,78 +45,64 @@ func (w *Writer) addEncoded(columns []exactColumn, rest []byte) (err error) {
 			value = nil
 		}
 
-		if size := n.leaves[0].addUsual(c, value); size > 0 {
-			rest = value[size:]
-		} else if rest, err = w.addUnusual(c, n, rest); err != nil {
-			return err
+		size := 0 // of the value, if it has taken its shortcut
+		switch c.shortcut {
+		case integerShortcut:
+			if n, length := varint.Read(value); length > 0 && c.lowest <= n && n <= c.highest {
+				l.addInteger(n * c.factor)
+				size = length
+			}
+		case doubleShortcut:
+			if len(value) >= 8 {
+				l.doubles, size = append(l.doubles, math.Float64frombits(binary.LittleEndian.Uint64(value))), 8
+			}
+		case textShortcut:
+			if text, length := bytesAt(value); length > 0 {
+				l.bytes = append(l.bytes, text...)
+				l.ends, l.hasUncheckedText, size = append(l.ends, len(l.bytes)), true, length
+			}
+		case decimalShortcut:
+			unscaled, length := bytesAt(value)
+			n := smallInteger(unscaled)
+			if length > 0 && len(unscaled) <= 8 && c.lowest <= n && n <= c.highest && l.physical != parquet.Types.FixedLenByteArray {
+				l.addInteger(n)
+				size = length
+			}
+		case instantShortcut:
+			text, length := bytesAt(value)
+			if micros, isUsual := table.ParseUTCMicros(text); isUsual {
+				l.int64s, size = append(l.int64s, micros), length
+			}
+		}
+
+		if size == 0 {
+			if rest, err = w.addUnusual(c, &w.columns[i], rest); err != nil {
+				return err
+			}
+		} else if rest = value[size:]; l.isOptional {
+			l.definitions = append(l.definitions, 1)
 		}
 	}
 	return nil
 }
 
-// addUsual adds the value at the start of data if that takes its column's shortcut, and returns its size. Otherwise it returns 0.
-func (l *leaf) addUsual(c *exactColumn, data []byte) (size int) {
-	if len(data) == 0 || c.shortcut == noShortcut {
-		return 0
+// bytesAt returns the string or bytes at the start of data, and their size there. That is 0 if data is too short.
+func bytesAt(data []byte) (_ []byte, size int) {
+	length, start := varint.Read(data)
+	if start <= 0 || uint64(length) > uint64(len(data)-start) {
+		return nil, 0
 	}
-
-	// All of these types but one begin with an integer, which is their value or their length.
-	n := int64(0)
-	if c.shortcut != doubleShortcut {
-		zigzag := uint64(data[0])
-		if size = 1; zigzag >= 0x80 {
-			if zigzag, size = binary.Uvarint(data); size <= 0 {
-				return 0
-			}
-		}
-		n = int64(zigzag>>1) ^ -int64(zigzag&1)
-	}
-
-	switch c.shortcut {
-	case integerShortcut:
-		if n < c.lowest || n > c.highest {
-			return 0
-		}
-		l.addInteger(n * c.factor)
-
-	case doubleShortcut:
-		if size = 8; len(data) < size {
-			return 0
-		}
-		l.doubles = append(l.doubles, math.Float64frombits(binary.LittleEndian.Uint64(data)))
-
-	default:
-		if uint64(n) > uint64(len(data)-size) || !l.addUsualBytes(c, data[size:size+int(n)]) {
-			return 0
-		}
-		size += int(n)
-	}
-
-	if l.isOptional {
-		l.definitions = append(l.definitions, 1)
-	}
-	return size
+	return data[start : start+int(length)], start + int(length)
 }
 
-func (l *leaf) addUsualBytes(c *exactColumn, value []byte) (isAdded bool) {
-	switch c.shortcut {
-	case textShortcut:
-		if isAdded = utf8.Valid(value); isAdded {
-			l.bytes = append(l.bytes, value...)
-			l.ends = append(l.ends, len(l.bytes))
-		}
-	case decimalShortcut:
-		n := smallInteger(value)
-		if isAdded = len(value) <= 8 && c.lowest <= n && n <= c.highest && l.physical != parquet.Types.FixedLenByteArray; isAdded {
-			l.addInteger(n)
-		}
-	case instantShortcut:
-		at, isUsual := table.ParseUTC(value)
-		if isAdded = isUsual && at.Nanosecond()%1000 == 0; isAdded {
-			l.int64s = append(l.int64s, at.UnixMicro())
+// hasValidText reports whether all values of a leaf are UTF-8. That is so if they are together, and none begins within a character.
+func (l *leaf) hasValidText() bool {
+	for _, end := range l.ends {
+		if end < len(l.bytes) && !utf8.RuneStart(l.bytes[end]) {
+			return false
 		}
 	}
-	return isAdded
+	return utf8.Valid(l.bytes)
 }
 
 func (l *leaf) addInteger(n int64) {

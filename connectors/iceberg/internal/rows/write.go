@@ -20,6 +20,11 @@ const (
 
 	// A column with more distinct values than fit into its dictionary is written without one.
 	dictionaryBytes = 64 << 10
+
+	// Each column has several buffers for a page, whose sizes are powers of two. A page ends after the batch that fills it.
+	pageBytes = 400 << 10
+
+	maxDrainedRows = 4096 // the library takes so many values at once, and then ends the page if that is full
 )
 
 // Codecs are the values of the table property write.parquet.compression-codec that can be written.
@@ -30,10 +35,10 @@ var Codecs = map[string]compress.Compression{
 	"uncompressed": compress.Codecs.Uncompressed,
 }
 
-// levelOf returns the level of a codec. Beyond the first one, zstd takes much longer and gains little on columns.
+// levelOf returns the level of a codec.
 func levelOf(codec compress.Compression) int {
 	if codec == compress.Codecs.Zstd {
-		return 1
+		return zstdLevel
 	}
 	return compress.DefaultCompressionLevel
 }
@@ -62,7 +67,8 @@ type Writer struct {
 	columns []node
 	leaves  []*leaf
 	arrays  arrays
-	bytes   int // of the rows in the leaves
+	rows    int // in the leaves
+	bytes   int // of those rows
 	drained int // of the rows before them
 	field   Row // see addUnusual
 
@@ -77,6 +83,8 @@ func NewWriter(out io.Writer, l *Layout, codec compress.Compression) (*Writer, e
 		parquet.WithCompressionLevel(levelOf(codec)),
 		parquet.WithStoreDecimalAsInteger(true),
 		parquet.WithDictionaryPageSizeLimit(dictionaryBytes),
+		parquet.WithDataPageSize(pageBytes),
+		parquet.WithBatchSize(maxDrainedRows),
 	}
 	arrowSchema, err := table.SchemaToArrowSchema(l.Schema, nil, true, false)
 	if err != nil {
@@ -108,7 +116,12 @@ func NewWriter(out io.Writer, l *Layout, codec compress.Compression) (*Writer, e
 // Add adds a row, and does not keep it.
 func (w *Writer) Add(row Row) error {
 	addFields(w.columns, row, levels{})
-	if w.bytes += len(row); w.bytes < batchBytes {
+	return w.endRow(len(row))
+}
+
+// endRow counts a row of some size that the leaves have got.
+func (w *Writer) endRow(size int) error {
+	if w.rows, w.bytes = w.rows+1, w.bytes+size; w.bytes < batchBytes && w.rows < maxDrainedRows {
 		return nil
 	}
 	return w.drain()
@@ -123,6 +136,9 @@ func (w *Writer) drain() (err error) {
 			return err
 		}
 		w.groupBytes = 0
+		for _, l := range w.leaves {
+			l.known = dictionary{}
+		}
 	}
 
 	for i, l := range w.leaves {
@@ -134,7 +150,8 @@ func (w *Writer) drain() (err error) {
 			return err
 		}
 	}
-	w.groupBytes, w.drained, w.bytes = w.groupBytes+w.bytes, w.drained+w.bytes, 0
+	w.groupBytes, w.drained = w.groupBytes+w.bytes, w.drained+w.bytes
+	w.rows, w.bytes = 0, 0
 	return nil
 }
 

@@ -6,10 +6,12 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
+	"github.com/apache/arrow-go/v18/parquet/metadata"
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -133,6 +135,13 @@ func TestShortcutsGiveTheRowsOfExactConverters(t *testing.T) {
 		{integer(connectapi.TypeInt64, "io.debezium.time.NanoTimestamp"), []any{int64(1)}},
 		{integer(connectapi.TypeInt64, "io.debezium.time.MicroTime"), []any{int64(1)}},
 		{decimal("4"), decimals},
+		{decimal("18"), decimals},
+		{connectapi.NewSchema(connectapi.TypeBoolean), []any{true, false}},
+		{connectapi.NewSchema(connectapi.TypeBytes), []any{[]byte{}, []byte{0xff}}},
+		{connectapi.NewArray(connectapi.Int32Schema), []any{[]any{}, []any{int32(1), int32(2)}}},
+		{integer(connectapi.TypeString, "io.debezium.time.ZonedTimestamp"), []any{
+			"2026-01-31T10:00:00Z", "1969-12-31T23:59:59.999999Z", "2026-01-31T10:00:00.5+02:00", "2026-02-30T10:00:00Z", "",
+		}},
 		{decimal("30"), decimals},
 		{decimal("60"), decimals},
 		{connectapi.NewSchema(connectapi.TypeFloat64), []any{math.NaN(), -1.5}},
@@ -156,6 +165,82 @@ func TestShortcutsGiveTheRowsOfExactConverters(t *testing.T) {
 			if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(got, Row(want).Append(nil)) {
 				t.Errorf("%v of %s gives %x (%v), want %x (%v)", value, schema, got, err, want, wantErr)
 			}
+
+			loaded, _, err := loadAndRead(t, schema, [][]byte{encoded})
+			if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(loaded[0], want) {
+				t.Errorf("%v of %s is loaded as %x (%v), want %x (%v)", value, schema, loaded, err, want, wantErr)
+			}
+		}
+	}
+}
+
+// loadAndRead writes encoded structs with one field by Writer.AddEncoded, and returns the rows and the footer of the file.
+func loadAndRead(t *testing.T, schema *connectapi.Schema, structs [][]byte) (read []Row, footer *metadata.FileMetaData, err error) {
+	var converter RowConverter
+	converter.Add("c", table.TypeOf(schema))
+	lastID := 1
+	column := ExactType(table.TypeOf(schema), func() int { lastID++; return lastID })
+	layout := NewLayout(iceberg.NewSchema(0, iceberg.NestedField{ID: 1, Name: "c", Type: column}))
+
+	var file bytes.Buffer
+	w, err := NewWriter(&file, layout, Codecs["zstd"])
+	if err == nil {
+		err = w.AddEncoded(&converter, structs)
+	}
+	if err == nil {
+		footer, err = w.Finish()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+
+	err = Read(t.Context(), bytes.NewReader(file.Bytes()), layout, func(_ uint32, row Row) error {
+		read = append(read, slices.Clone(row))
+		return nil
+	})
+	return read, footer, err
+}
+
+func TestTextsKeepTheirValuesAndBoundsAsTheirDictionaryGrows(t *testing.T) {
+	for _, distinct := range []int{1, 5, maxKnownValues, maxKnownValues + 1, 20_000} {
+		const count = 150_000
+		var structs [][]byte
+		var want []Row
+		var texts []string
+		for i := range count {
+			if i%7 == 3 || 60_000 < i && i < 70_000 {
+				structs, want = append(structs, connectapi.AppendNull(nil)), append(want, Row{}.Append(nil))
+				continue
+			}
+			text := strconv.Itoa(i % (1 + distinct*(i/30_000)/4) % distinct) // some batches bring new values, and most do not
+			structs = append(structs, connectapi.AppendString(connectapi.AppendNotNull(nil), text))
+			want, texts = append(want, Row{}.Append([]byte(text))), append(texts, text)
+		}
+
+		got, footer, err := loadAndRead(t, connectapi.NewSchema(connectapi.TypeString).Optional().MustBuild(), structs)
+
+		if err != nil || !slices.EqualFunc(got, want, slices.Equal) {
+			t.Fatalf("with %d texts, other rows are read (%v)", distinct, err)
+		}
+		s := footer.RowGroups[0].Columns[0].MetaData.Statistics
+		if string(s.MinValue) != slices.Min(texts) || string(s.MaxValue) != slices.Max(texts) || s.GetNullCount() != int64(count-len(texts)) {
+			t.Errorf("with %d texts, the bounds are %s and %s, with %d nulls", distinct, s.MinValue, s.MaxValue, s.GetNullCount())
+		}
+	}
+}
+
+func TestLoadedRowsThatAreMalformedAreRejected(t *testing.T) {
+	text := func(s string) []byte { return connectapi.AppendString(connectapi.AppendNotNull(nil), s) }
+	for name, structs := range map[string][][]byte{
+		"no UTF-8":                {text("a\xff")},
+		"a character in two rows": {text("a\xc3"), text("\xb6b")},
+		"a text that is cut":      {text("abc")[:3]},
+		"no field":                {{}},
+	} {
+		_, _, err := loadAndRead(t, connectapi.NewSchema(connectapi.TypeString).Optional().MustBuild(), structs)
+
+		if !table.IsRejection(err) {
+			t.Errorf("%s: got %v, want a rejection", name, err)
 		}
 	}
 }

@@ -151,10 +151,7 @@ func (e *parquetEncoder) Unstage() {
 
 // Drain copies the staged rows into the buffers of the columns, and writes the row group if it has become large.
 func (e *parquetEncoder) Drain() error {
-	return e.drain(e.staged)
-}
-
-func (e *parquetEncoder) drain(rows *parquetRows) error {
+	rows := e.staged
 	if rows.count == 0 {
 		return nil
 	}

@@ -1,19 +1,21 @@
 package encoding
 
 import (
+	"encoding/binary"
 	"io"
 	"slices"
+	"unicode/utf8"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/parquet-go/parquet-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/varint"
 )
 
-// BulkParquet writes a Parquet file from many rows at a time. It stages some while another goroutine drains those before.
+// BulkParquet writes a Parquet file from many rows at a time.
 type BulkParquet struct {
 	encoder *parquetEncoder
-	spare   *parquetRows
 }
 
 // NewBulkParquet returns a writer for structs of a schema. The file has only their fields, and the connector's version. Times of day
@@ -24,35 +26,132 @@ func NewBulkParquet(out io.Writer, s *connectapi.Schema, version string) (*BulkP
 		return nil, err
 	}
 	l.lacksOrigin = true
-	return &BulkParquet{encoder: newParquetEncoder(out, l, "snappy", version), spare: newParquetRows(l)}, nil
+	return &BulkParquet{encoder: newParquetEncoder(out, l, "snappy", version)}, nil
 }
 
 // Add adds encoded structs. After an error, such as the rejection of a row, the file is of no use.
 func (p *BulkParquet) Add(rows [][]byte) error {
-	const valuesPerDrain, rowGroupBytes = 24_000, 32 << 20
-	e, origin := p.encoder, &connectapi.Origin{}
-	var draining errgroup.Group
-	defer func() { _ = draining.Wait() }()
+	const valuesPerDrain, minRowsPerDrain = 6000, 64 // the staged values should stay in the processor's cache
+	const rowGroupBytes = 16 << 20
+	e := p.encoder
 
-	for some := range slices.Chunk(rows, valuesPerDrain/len(e.staged.columns)+1) {
+	for some := range slices.Chunk(rows, max(valuesPerDrain/len(e.staged.columns), minRowsPerDrain)) {
 		for _, row := range some {
-			if err := e.staged.add(connectapi.NewValue(e.staged.layout.schema, row), origin); err != nil {
+			if err := e.staged.addStruct(row); err != nil {
 				return table.Reject(err)
 			}
 		}
-		if err := draining.Wait(); err != nil {
+		if err := e.Drain(); err != nil {
 			return err
 		}
-
-		full := e.staged
-		e.staged, p.spare = p.spare, full
-		draining.Go(func() error { return e.drain(full) })
 	}
 
-	if err := draining.Wait(); err != nil || e.buffered < rowGroupBytes {
-		return err
+	if e.buffered < rowGroupBytes {
+		return nil
 	}
 	return e.Spill()
+}
+
+// The bytes before an optional field of an encoded struct.
+const nullMark, valueMark = 0, 2
+
+// addStruct stages the same values as add does for a struct without an origin. It reads the usual values of the usual kinds itself,
+// which saves a fifth of the time, and leaves all others to addNested. After an error the rows are of no use.
+func (r *parquetRows) addStruct(rest []byte) error {
+	for _, c := range r.layout.columns {
+		value, def := rest, 0
+		switch {
+		case !c.isOptional:
+		case len(rest) > 0 && rest[0] == valueMark:
+			value, def = rest[1:], 1
+		case len(rest) > 0 && rest[0] == nullMark:
+			r.putNulls(c, 0, 0)
+			rest = rest[1:]
+			continue
+		default:
+			value = nil
+		}
+
+		if size := r.addUsual(c, value, def); size > 0 {
+			rest = value[size:]
+			continue
+		}
+		in := connectapi.NewReader(rest)
+		if err := r.addNested(c, &in, 0, 0); err != nil {
+			return err
+		} else if in.Err() != nil {
+			return in.Err()
+		}
+		rest = in.Rest()
+	}
+
+	r.count++
+	in := connectapi.NewReader(rest)
+	return CheckEnd(&in)
+}
+
+// addUsual stages the value at the start of data, and returns its size. It returns 0 if the value needs more care.
+func (r *parquetRows) addUsual(c *column, data []byte, def int) (size int) {
+	n, size := varint.Read(data) // most values are an integer, or begin with their length
+	switch {
+	case c.kind == doubleKind && len(data) >= 8:
+		r.putNumber(c.firstLeaf, parquet.Double, binary.LittleEndian.Uint64(data), 0, def)
+		return 8
+	case size <= 0:
+		return 0
+	}
+
+	switch c.kind {
+	case int64Kind:
+		r.putNumber(c.firstLeaf, parquet.Int64, uint64(n), 0, def)
+		return size
+	case int32Kind:
+		if isInt32(n) {
+			r.putNumber(c.firstLeaf, parquet.Int32, uint64(n), 0, def)
+			return size
+		}
+	case checkedKind:
+		if checked, err := c.checked(n); err == nil {
+			r.putNumber(c.firstLeaf, parquet.Int64, uint64(checked), 0, def)
+			return size
+		}
+	case stringKind, zonedKind, decimal32Kind, decimal64Kind:
+		if uint64(n) <= uint64(len(data)-size) && r.addUsualBytes(c, data[size:size+int(n)], def) {
+			return size + int(n)
+		}
+	}
+	return 0
+}
+
+func (r *parquetRows) addUsualBytes(c *column, b []byte, def int) (isAdded bool) {
+	switch c.kind {
+	case stringKind:
+		if isAdded = utf8.Valid(b); isAdded {
+			r.putBytes(c.firstLeaf, parquet.ByteArray, b, 0, def)
+		}
+		return isAdded
+	case zonedKind:
+		micros, isUsual := table.ParseUTCMicros(b)
+		if isUsual {
+			r.putNumber(c.firstLeaf, parquet.Int64, uint64(micros), 0, def)
+		}
+		return isUsual
+	}
+
+	if len(b) == 0 || len(b) > 8 {
+		return false
+	}
+	unscaled, kind := int64(int8(b[0])), parquet.Int64
+	for _, digit := range b[1:] {
+		unscaled = unscaled<<8 | int64(digit)
+	}
+	if c.kind == decimal32Kind {
+		kind = parquet.Int32
+	}
+	if isAdded = -c.limit64 < unscaled && unscaled < c.limit64; isAdded {
+		r.putNumber(c.firstLeaf, kind, uint64(unscaled), 0, def)
+	}
+	return isAdded
 }
 
 // Size returns about how many bytes the file would have if it ended now.

@@ -1,9 +1,12 @@
 package encoding
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/testenv/orders"
 )
 
 // sample returns an encoded value with a column of each kind.
@@ -99,6 +102,44 @@ func FuzzRows(f *testing.F) {
 			}
 			if err != nil {
 				return
+			}
+		}
+	})
+}
+
+// FuzzBulkRows checks that the shortcuts for the rows of a load stage the same values, and refuse the same rows.
+func FuzzBulkRows(f *testing.F) {
+	for _, seed := range [][]byte{sample(f).Encoded(), sample(f).Encoded()[:20], orders.Row(1), orders.Row(99_999), orders.Row(-12), {}} {
+		f.Add(seed)
+		for i := range seed {
+			for _, changed := range []byte{0, 1, 0x7f, 0xff} {
+				f.Add(slices.Concat(seed[:i], []byte{changed}, seed[i+1:]))
+			}
+		}
+	}
+
+	var layouts []*Layout
+	for _, schema := range []*connectapi.Schema{sample(f).Schema(), orders.Table().Schema} {
+		l, err := newLayout(schema, true)
+		if err != nil {
+			f.Fatal(err)
+		}
+		layouts = append(layouts, l)
+	}
+
+	f.Fuzz(func(t *testing.T, row []byte) {
+		for _, l := range layouts {
+			got, want := newParquetRows(l), newParquetRows(l)
+
+			err, wantErr := got.addStruct(row), want.add(connectapi.NewValue(l.schema, row), &connectapi.Origin{})
+
+			if (err == nil) != (wantErr == nil) {
+				t.Fatalf("%x gives the error %v, want %v", row, err, wantErr)
+			}
+			for leaf := 0; leaf < l.leaves && err == nil; leaf++ {
+				if a, b := fmt.Sprintf("%+v", got.columns[leaf]), fmt.Sprintf("%+v", want.columns[leaf]); a != b {
+					t.Fatalf("%x gives %s, want %s", row, a, b)
+				}
 			}
 		}
 	})

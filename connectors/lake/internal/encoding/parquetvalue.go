@@ -1,6 +1,7 @@
 package encoding
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/parquet-go/parquet-go"
@@ -38,9 +39,13 @@ type valueFields struct {
 // addValue appends a value that has no data yet.
 func (r *parquetRows) addValue(leaf int, kind parquet.Kind, rep, def int) *valueFields {
 	values := &r.columns[leaf]
-	*values = append(*values, parquet.Value{})
+	count := len(*values)
+	if count == cap(*values) {
+		*values = slices.Grow(*values, 1)
+	}
+	*values = (*values)[:count+1] // which is zero, since values are cleared before they are cut off
 
-	v := (*valueFields)(unsafe.Pointer(&(*values)[len(*values)-1]))
+	v := (*valueFields)(unsafe.Pointer(&(*values)[count]))
 	v.kind, v.def, v.rep, v.column = ^int8(kind), uint8(def), uint8(rep), ^uint16(leaf)
 	return v
 }
