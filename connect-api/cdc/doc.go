@@ -59,8 +59,12 @@
 //	Doubt, Invalidate    that a definition is not known, or that changes are missing
 //	LoseLog              that the log is gone, after AwaitAcceptance if the database looks restored
 //
-// Rows still go to [Writer.AddChange], and loads are consistent jobs. The replicator alone adds and removes those. It applies
-// the rules (internal/rules), and keeps what it knows of the tables in a topic (tablestore.go).
+// Changes still go to [Writer.AddChange]. The replicator applies the rules (internal/rules), and keeps what it knows of the tables in
+// a topic (tablestore.go).
+//
+// A source that has a [RangeSession] loads its tables in ranges, beside the stream (ranges.go, and package internal/load). Otherwise,
+// or if a sink is too old for that, a load is a consistent job whose rows are sent in blocks while the stream waits (loads.go). The
+// replicator alone adds and removes such jobs.
 //
 // If its streams are [TableReader]s, and its task passes on [Driver.OpenScanner], replicas can be verified and repaired
 // (scans.go, repair.go). It also queues what foreign keys cascade without a trace in the log (cascades.go).

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/load"
 )
 
 func TestStoredTablesAreReadWhole(t *testing.T) {
@@ -24,6 +27,21 @@ func TestStoredTablesAreReadWhole(t *testing.T) {
 	got, _ := json.Marshal(storedTables{Version: tableStoreVersion, Tables: []*sourceTable{tables[2]}, Removed: []int64{1}})
 	if string(got) != want.String() {
 		t.Errorf("it is written again as %s, want %s", got, &want)
+	}
+}
+
+func TestStoredLoadsAreReadWhole(t *testing.T) {
+	stored, err := os.ReadFile("testdata/replica-state-v2.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	loads := map[string]load.Request{"shop.table.shop.customers": {}}
+	err = applyStored(nil, loads, stored)
+
+	want := map[string]load.Request{"shop.table.shop.orders": {Targets: []string{"lake"}, Reason: "a user has asked for it"}}
+	if err != nil || !reflect.DeepEqual(loads, want) {
+		t.Errorf("got the loads %v: %v", loads, err)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // checkOut returns a folder with the tree of a release.
@@ -51,16 +52,65 @@ func TestReleasedPluginsRunAndCompile(t *testing.T) {
 		"insert.mode": "upsert", "pk.mode": "record_key", "delete.enabled": "true", "auto.create": "true",
 	})
 
-	await := func(want string) {
-		testenv.Eventually(t, time.Minute, "the copy has "+want, func() bool {
-			target, err := sql.Open("sqlite", path)
+	awaitValues(t, path, "a,b")
+	db.Exec(t, "DELETE FROM released.t WHERE id = 1; INSERT INTO released.t VALUES (3, 'c')")
+	awaitValues(t, path, "b,c")
+}
+
+// TestReleasedPluginsWorkInAPipeline pairs a released source with a present sink, and the other way round. It then upgrades the
+// released plugin, after which the pipeline loads in ranges.
+func TestReleasedPluginsWorkInAPipeline(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	t.Setenv("CGO_ENABLED", "0")
+	tree := checkOut(t, "3c981030")
+
+	for _, released := range []string{"mysql", "jdbc"} {
+		t.Run(released, func(t *testing.T) {
+			server := testenv.NewPenstock(t, []string{"mysql", "jdbc"})
+			plugin, present := filepath.Join(server.PluginPath, "penstock-connector-"+released), filepath.Join(t.TempDir(), "present")
+			check(t, os.Rename(plugin, present))
+			run(t, tree, "go", "build", "-trimpath", "-o", plugin, "./connectors/"+released+"/plugin")
+
+			db, name, path := testenv.SharedMariaDB(t), "released_"+released, filepath.Join(t.TempDir(), "copy.db")
+			db.Exec(t, "CREATE DATABASE "+name+"; USE "+name+"; CREATE TABLE t (id INT PRIMARY KEY, v TEXT); INSERT INTO t VALUES (1, 'a'), (2, 'b')")
+			server.Start(t)
+			_, err := server.Client().ApplyPipeline(t.Context(), api.Pipeline{
+				Name:    "p",
+				Source:  api.PipelineSource{URL: "mysql://root@127.0.0.1:" + strings.TrimSpace(db.Exec(t, "SELECT @@port")) + "/" + name},
+				Targets: map[string]api.PipelineTarget{"copy": {URL: "sqlite://" + path}},
+			})
 			check(t, err)
-			defer target.Close()
-			var got string
-			return target.QueryRow("SELECT group_concat(v ORDER BY id) FROM t").Scan(&got) == nil && got == want
+			resync := func(statement, want string) {
+				db.Exec(t, "SET sql_log_bin = 0; USE "+name+"; "+statement+"; SET sql_log_bin = 1")
+				_, err := server.Client().ResyncPipeline(t.Context(), "p", api.PipelineRequest{})
+				check(t, err)
+				awaitValues(t, path, want)
+			}
+
+			awaitValues(t, path, "a,b")
+			db.Exec(t, "INSERT INTO "+name+".t VALUES (3, 'c')")
+			awaitValues(t, path, "a,b,c")
+			resync("DELETE FROM t WHERE id = 1", "b,c")
+
+			check(t, server.Stop())
+			check(t, os.Rename(present, plugin))
+			server.Start(t)
+			testenv.Eventually(t, time.Minute, "the source loads in ranges", func() bool {
+				config, err := server.Client().Config(t.Context(), "p.source")
+				return err == nil && config["replica.loads"] == "ranges"
+			})
+			resync("DELETE FROM t WHERE id = 2", "c")
 		})
 	}
-	await("a,b")
-	db.Exec(t, "DELETE FROM released.t WHERE id = 1; INSERT INTO released.t VALUES (3, 'c')")
-	await("b,c")
+}
+
+func awaitValues(t *testing.T, path, want string) {
+	t.Helper()
+	testenv.Eventually(t, time.Minute, "the copy has "+want, func() bool {
+		target, err := sql.Open("sqlite", path)
+		check(t, err)
+		defer target.Close()
+		var got string
+		return target.QueryRow("SELECT group_concat(v ORDER BY id) FROM t").Scan(&got) == nil && got == want
+	})
 }

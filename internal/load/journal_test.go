@@ -1,0 +1,33 @@
+package load
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"testing"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+func TestStoredProgressIsReadWhole(t *testing.T) {
+	stored, err := os.ReadFile("testdata/progress-v1.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want bytes.Buffer
+	if err := json.Compact(&want, stored); err != nil {
+		t.Fatal(err)
+	}
+
+	s := NewScheduler(nil)
+	requests := map[string]Request{"orders": {Targets: []string{"copy", "lake", "search"}}, "gone": {}}
+	err = s.Restore(requests, string(stored), func(topic string) (tablestream.Name, bool) { return tablestream.Name{}, topic != "gone" })
+
+	c := s.Checkpoint()
+	if err != nil || c.Progress != want.String() {
+		t.Errorf("it is written again as %s, want %s: %v", c.Progress, &want, err)
+	}
+	if request, isListed := c.Requests["gone"]; !isListed || request != nil || s.LoadsFor("orders") != "copy,lake,search" {
+		t.Errorf("the requests are %v, and the table is loaded for %s", c.Requests, s.LoadsFor("orders"))
+	}
+}
