@@ -2,6 +2,8 @@ package compat
 
 import (
 	"database/sql"
+	"encoding/json"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -96,8 +98,11 @@ func TestReleasedPluginsWorkInAPipeline(t *testing.T) {
 			check(t, os.Rename(present, plugin))
 			server.Start(t)
 			testenv.Eventually(t, time.Minute, "the source loads in ranges", func() bool {
-				config, err := server.Client().Config(t.Context(), "p.source")
-				return err == nil && config["replica.loads"] == "ranges"
+				response, err := http.Get(server.REST + "/connectors/p.source/config")
+				check(t, err)
+				defer response.Body.Close()
+				var config map[string]string
+				return json.NewDecoder(response.Body).Decode(&config) == nil && config["replica.loads"] == "ranges"
 			})
 			resync("DELETE FROM t WHERE id = 2", "c")
 		})

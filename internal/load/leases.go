@@ -43,6 +43,7 @@ type lease struct {
 	failure   *Failure  // why it never will
 	rows      int64     // that were read
 	charged   int64     // the rows that count against RowsPerSecond so far
+	rate      int       // the RowsPerSecond under which it was granted
 }
 
 type laneID struct {
@@ -98,6 +99,9 @@ func (s *Scheduler) await(ctx context.Context, isDone func(now time.Time) bool) 
 // claim returns a range for a lane. It returns none at once if the lane should commit the ranges that it has.
 func (s *Scheduler) claim(ctx context.Context, c claim) (a assignment) {
 	if c.Settings.Version >= s.settings.Version {
+		if c.Settings.RowsPerSecond != s.settings.RowsPerSecond { // rows that were read under another limit are not paid for
+			s.claimAt = time.Time{}
+		}
 		s.settings = c.Settings
 	}
 	if !s.hasWorkers(time.Now()) {
@@ -224,7 +228,7 @@ func (l *load) freeRange() *openRange {
 func (s *Scheduler) grant(l *load, c claim, now time.Time) assignment {
 	t := l.table
 	le := &lease{id: newID(), load: l, open: l.freeRange(), lane: laneID{c.Worker, c.Lane}, grantedAt: now, renewedAt: now}
-	s.leases[le.id] = le
+	s.leases[le.id], le.rate = le, s.settings.RowsPerSecond
 	if l.leases++; !l.isTried {
 		l.isTried, s.reviewAt = true, time.Time{}
 	}
@@ -279,7 +283,7 @@ func (s *Scheduler) maxRows(l *load) int {
 
 // charge counts the rows of a lease against RowsPerSecond. The next claim waits until they are paid for.
 func (s *Scheduler) charge(le *lease, rows int64, now time.Time) {
-	if rate := s.settings.RowsPerSecond; rate > 0 && rows != le.charged {
+	if rate := s.settings.RowsPerSecond; rate > 0 && rate == le.rate && rows != le.charged {
 		if s.claimAt.Before(now) {
 			s.claimAt = now
 		}

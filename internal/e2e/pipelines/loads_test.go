@@ -145,6 +145,9 @@ func testChangesNeverWait(t *testing.T, kind string) {
 	s.awaitValue(copied, "SELECT sum(n) FROM "+schema+".large", 2)
 
 	setRate(40)
+	must(t, s.Stop()) // a running worker takes a moment to learn of the limit
+	s.Start(t)
+	s.await("the source has listed its tables", isStreaming)
 	_, err := s.Client().ResyncPipeline(t.Context(), s.file.Name, api.PipelineRequest{Tables: []string{"large"}})
 	must(t, err)
 	s.awaitRanges("large", 2)
