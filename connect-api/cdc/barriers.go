@@ -32,7 +32,7 @@ func (r *Replicator) maintain(ctx context.Context, now time.Time) error {
 	r.followPlace()
 	r.settle()
 	r.retryFailed(now)
-	r.offerCascade(now)
+	cascadeTables{r}.offerDue(now)
 	r.showTablesIfDue(now)
 	return r.describeChanged(ctx)
 }

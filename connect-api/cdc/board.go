@@ -36,7 +36,7 @@ func (r *Replicator) showTables() {
 	if r.barriers.isCaughtUp {
 		tables = []connectapi.TableStatus{}
 	}
-	held := r.heldBarriers()
+	held := r.cascades.HeldBarriers(cascadeTables{r})
 	for _, s := range r.sortedStreams() {
 		if s.isSilent {
 			continue

@@ -35,70 +35,26 @@ func (r *Replicator) barrierOf(s *tableStream) int64 {
 	return min(max(s.document.stored.Barrier, 1), r.state.Barrier) // 0 would say that the source tells nothing
 }
 
-// pace keeps tasks from getting far ahead of the targets, since later changes would wait behind their documents in the topic. The
-// documents of tasks are sent in windows. Each ends with a barrier, and the worker says when the targets have committed that.
-type pace struct {
-	size int // of a window; 0: minWindow
-	sent int // in the present one
-
-	open []window // that are not committed yet
-}
-
-type window struct {
-	barrier int64 // 0 if it has none
-	endedAt time.Time
-}
-
-const (
-	minWindow, maxWindow = 2000, 200_000
-	maxOpenWindows       = 2
-
-	// Windows grow while they are committed sooner than in fastCommit, and shrink if that takes more than slowCommit.
-	fastCommit, slowCommit = time.Second, 2 * time.Second
-
-	windowPatience = 10 * time.Second // for a worker that says nothing
-)
-
-func (p *pace) hasRoom(now time.Time) bool {
-	p.open = slices.DeleteFunc(p.open, func(w window) bool {
-		return now.Sub(w.endedAt) > windowPatience || w.barrier == 0 && now.Sub(w.endedAt) > slowCommit
-	})
-	return len(p.open) < maxOpenWindows
-}
-
-// commit notes that the targets have committed a barrier.
-func (p *pace) commit(barrier int64, now time.Time) {
-	p.open = slices.DeleteFunc(p.open, func(w window) bool {
-		isCommitted := w.barrier != 0 && w.barrier <= barrier
-		switch took := now.Sub(w.endedAt); {
-		case isCommitted && took < fastCommit:
-			p.size = min(max(p.size, minWindow)*5/4, maxWindow)
-		case isCommitted && took > slowCommit:
-			p.size = p.size * 2 / 3
-		}
-		return isCommitted
-	})
-}
-
 // endWindowIfFull sends the barrier of a window. Its number stays below those that the stream has yet to satisfy. They count
 // milliseconds, so there are enough in between.
 func (r *Replicator) endWindowIfFull(d *document) {
 	p, s := &d.pace, d.stream
-	if p.sent < max(p.size, minWindow) {
+	if !p.IsFull() {
 		return
 	}
 
-	w := window{barrier: max(s.ownBarrier, d.stored.Barrier) + 1, endedAt: time.Now()}
+	next := max(s.ownBarrier, d.stored.Barrier) + 1
 	isAwaited := func(barrier int64) bool {
-		return d.stored.Barrier < barrier && s.ownBarrier < barrier && barrier <= w.barrier
+		return d.stored.Barrier < barrier && s.ownBarrier < barrier && barrier <= next
 	}
 	if isAwaited(r.state.AskedBarrier) || slices.ContainsFunc(d.holds, func(h hold) bool { return isAwaited(h.barrier) }) {
-		w.barrier = 0
-	} else {
-		s.ownBarrier = w.barrier
-		r.out.send(s, tablestream.Header{Kind: tablestream.Describe, Position: r.out.position(describeSlot), Barrier: w.barrier}, nil)
+		p.EndWindow(0, time.Now())
+		return
 	}
-	p.sent, p.open = 0, append(p.open, w)
+
+	s.ownBarrier = next
+	r.out.send(s, tablestream.Header{Kind: tablestream.Describe, Position: r.out.position(describeSlot), Barrier: next}, nil)
+	p.EndWindow(next, time.Now())
 }
 
 // noteCommitted records the last barrier that all targets have committed in each topic. That sets the pace of large fan-outs.
@@ -106,7 +62,7 @@ func (s *scanSession) noteCommitted(ctx context.Context, barriers map[string]int
 	r := s.replicator
 	return r.errands.do(ctx, errand{run: func(context.Context, Stream) error {
 		for _, d := range r.documents.all {
-			d.pace.commit(barriers[d.stream.route.Topic], time.Now())
+			d.pace.Commit(barriers[d.stream.route.Topic], time.Now())
 		}
 		return nil
 	}})

@@ -3,6 +3,7 @@ package cdc
 import (
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/cdc/internal/cascades"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
@@ -12,49 +13,47 @@ import (
 //   - To the root. The worker finds the documents by their values, like the rows of a table.
 //   - Otherwise the rows that led to the documents may be gone, so all of them are verified.
 
-// missedDocuments has the ids of the documents that need a cascade of their own for one of a table.
-type missedDocuments struct {
-	byValue, whole []TableID
-}
-
-func (r *Replicator) documentsMissedBy(c *cascade) *missedDocuments {
-	q, missed := &r.cascades, &missedDocuments{}
+func (r cascadeTables) documentsMissedBy(c *cascades.Cascade) *cascades.Documents {
+	q, missed := &r.cascades, &cascades.Documents{}
 	for _, d := range r.documents.all {
 		if d.plan == nil || c.Table.Namespace == "" { // a load follows, or it is a cascade of documents
 			continue
 		}
 
-		isMissed := func(l *link) bool { return !d.plan.Follows(l.Table.name(), l.forDocuments()) }
-		switch {
-		case len(c.Columns) == 0 && d.spec.Uses(c.Table.name()), slices.ContainsFunc(q.later(c), isMissed):
-			missed.whole = append(missed.whole, d.id())
-		case len(c.Columns) == 0 || !slices.ContainsFunc(q.linksOf(c), isMissed):
-		case idOf(d.plan.Root()) == c.Table && d.plan.RootFields(c.Columns) != nil:
-			missed.byValue = append(missed.byValue, d.id())
+		isMissed := func(l *cascades.Link) bool {
+			key := ForeignKey{Parent: TableID(l.Parent), Columns: l.Columns, ParentColumns: l.ParentColumns}
+			return !d.plan.Follows(TableID(l.Table).name(), key.forDocuments())
+		}
+		switch table := TableID(c.Table); {
+		case c.IsWhole() && d.spec.Uses(table.name()), slices.ContainsFunc(q.LinksBelow(c), isMissed):
+			missed.Whole = append(missed.Whole, d.id())
+		case c.IsWhole() || !slices.ContainsFunc(q.LinksOf(c), isMissed):
+		case idOf(d.plan.Root()) == table && d.plan.RootFields(c.Columns) != nil:
+			missed.ByValue = append(missed.ByValue, d.id())
 		default:
-			missed.whole = append(missed.whole, d.id())
+			missed.Whole = append(missed.Whole, d.id())
 		}
 	}
 	return missed
 }
 
 // documentWithID returns the documents that an id stands for, or nil.
-func (r *Replicator) documentWithID(id TableID) *document {
+func (r cascadeTables) documentWithID(id cascades.TableID) *document {
 	if id.Namespace != "" {
 		return nil
 	}
 	return r.documentNamed(id.Name)
 }
 
-// planDocumentCascade returns nil unless a cascade is one of documents that can be found by its values.
-func (r *Replicator) planDocumentCascade(c *cascade) *tablescan.Cascade {
+// planForDocuments returns nil unless a cascade is one of documents that can be found by its values.
+func (r cascadeTables) planForDocuments(c *cascades.Cascade) *tablescan.Cascade {
 	d := r.documentWithID(c.Table)
 	if d == nil || d.plan == nil {
 		return nil
 	}
 
-	ofRoot := cascade{Table: idOf(d.plan.Root()), Parent: c.Parent, Columns: c.Columns}
-	links, fields := r.cascades.linksOf(&ofRoot), d.plan.RootFields(c.Columns)
+	ofRoot := cascades.Cascade{Table: cascades.TableID(idOf(d.plan.Root())), Parent: c.Parent, Columns: c.Columns}
+	links, fields := r.cascades.LinksOf(&ofRoot), d.plan.RootFields(c.Columns)
 	if fields == nil || len(links) != 1 || !slices.Equal(links[0].Columns, c.Columns) {
 		return nil
 	}

@@ -113,13 +113,13 @@ func (r *Replicator) followFresh(d *document) func(context.Context, documents.Em
 }
 
 func (r *Replicator) advanceTask(d *document) func(context.Context, documents.Emit) error {
-	if !d.queue.HasTasks() || !d.pace.hasRoom(time.Now()) {
+	if !d.queue.HasTasks() || !d.pace.HasRoom(time.Now()) {
 		return nil
 	}
 	return func(ctx context.Context, emit documents.Emit) error {
 		defer r.endWindowIfFull(d)
 		return d.queue.Advance(ctx, d.builder, func(key, document []byte) error {
-			d.pace.sent++
+			d.pace.Count()
 			return emit(key, document)
 		})
 	}

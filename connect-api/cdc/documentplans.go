@@ -102,9 +102,7 @@ func (r *Replicator) refreshDocuments() {
 		return
 	}
 	clear(r.documents.reader.tables)
-	for _, c := range r.cascades.queue {
-		c.documents = nil
-	}
+	r.cascades.ForgetDocuments()
 	for _, d := range r.documents.all {
 		r.refreshDocument(d)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/cascades"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/documents"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -65,7 +66,7 @@ type document struct {
 
 	stored storedDocument // as of the task's start, until there is a plan
 	holds  []hold
-	pace   pace
+	pace   documents.Pace
 	retry  retry
 }
 
@@ -80,7 +81,7 @@ type storedDocument struct {
 }
 
 // id returns the table ID under which cascades to the documents are queued. Its namespace is empty, so no table has it.
-func (d *document) id() TableID { return TableID{Name: d.spec.Name} }
+func (d *document) id() cascades.TableID { return cascades.TableID{Name: d.spec.Name} }
 
 func (d *document) subject() connectapi.Subject {
 	return connectapi.Subject{Topic: d.stream.route.Topic, Table: d.stream.name.String()}

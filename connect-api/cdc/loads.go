@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/cascades"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
 )
@@ -283,11 +284,11 @@ func (w *loadWriter) enter(job *Job) error {
 		w.source = w.driver.db.SnapshotSource(job.Table, "true")
 	}
 
-	s, id := w.stream, t.id()
+	s, id := w.stream, cascades.TableID(t.id())
 	if s.document != nil {
 		id = s.document.id()
 	}
-	l, awaitsRepair := &s.load, w.noteReplaced(id)
+	l, awaitsRepair := &s.load, w.cascades.NoteReplaced(id)
 	if l.Generation != 0 {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/cascades"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/documents"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -224,12 +225,12 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 	case tablestream.StepBegin:
 		stream.isInvalid = false
 		stream.noteChange(nil)
-		s.noteReplaced(stream.cascadeID())
+		s.cascades.NoteReplaced(stream.cascadeID())
 	case tablestream.StepEnd:
 		if snapshot != nil {
 			h.Ranges.Snapshot = tablestream.Position{s.out.fileOf(Place(*snapshot)), 2 * snapshot.Offset}
 		}
-		s.noteLoaded(stream.cascadeID(), h.Targets)
+		s.cascades.NoteLoaded(stream.cascadeID(), h.Targets)
 		s.describeLater(stream)
 		stream.load.isRepeated, stream.mismatch, stream.owesBarrier = true, mismatch{}, true
 	}
@@ -237,11 +238,11 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 }
 
 // cascadeID returns the ID under which the cascades into a stream are queued. Those into merged tables verify all of them.
-func (s *tableStream) cascadeID() TableID {
+func (s *tableStream) cascadeID() cascades.TableID {
 	if s.document != nil {
 		return s.document.id()
 	}
-	return s.members[0].id()
+	return cascades.TableID(s.members[0].id())
 }
 
 func (s scheduledStream) Note(topic string, text json.RawMessage) {

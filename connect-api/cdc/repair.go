@@ -164,7 +164,7 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 		}
 
 		unchanged := slices.DeleteFunc(slices.Clone(keys), w.has)
-		out.noteRepaired(stream, unchanged)
+		out.cascades.NoteRepaired(cascadeTables{s.replicator}, stream.route.Topic, unchanged)
 		for _, key := range unchanged {
 			if err := out.addRepair(ctx, stream, key, rows[key]); err != nil {
 				return none, err

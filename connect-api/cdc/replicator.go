@@ -47,7 +47,7 @@ type Replicator struct {
 
 	barriers  barriers
 	board     board
-	cascades  cascades
+	cascades  cascadeQueue
 	documents documentSet
 	omissions omissions
 
@@ -120,9 +120,9 @@ func newReplicator(d *Driver) *Replicator {
 		similar:  streamsByName{},
 	}
 	r.errands.arriving, r.repairing = make(chan *errand), wait.NewMutex()
-	r.cascades = cascades{ready: make(chan struct{}, 1), restUntil: map[TableID]time.Time{}}
+	r.cascades.ready = make(chan struct{}, 1)
 	if len(d.settings.documents) > 0 {
-		r.cascades.missedDocuments = r.documentsMissedBy
+		r.cascades.DocumentsMissedBy = cascadeTables{r}.documentsMissedBy
 	}
 	if d.options.ReadsRanges && d.settings.Loads == tablestream.InRanges && !d.settings.SendsEvents {
 		r.ranges = load.NewScheduler(d.status.log)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/cascades"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -234,9 +235,9 @@ func (w *streamWriter) addChange(c *Change) {
 	w.settle()
 	t := w.find(c.Table.ID, c.TableNumber)
 	if c.Operation == Truncate {
-		w.noteReplaced(c.Table.ID)
+		w.cascades.NoteReplaced(cascades.TableID(c.Table.ID))
 	} else {
-		w.noteCascades(t, c)
+		cascadeTables{w.Replicator}.noteChange(t, c)
 	}
 
 	switch {

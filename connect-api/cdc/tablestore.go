@@ -241,7 +241,7 @@ func (r *Replicator) open(ctx context.Context) error {
 		return connectapi.ConfigError(tablestream.EnabledKey, errNoTableStreams)
 	}
 
-	if err := r.restoreCascades(); err != nil {
+	if err := r.cascades.Restore(r.state.Cascades); err != nil {
 		return fmt.Errorf("reading the cascades in the offset: %w", err)
 	}
 	tables, err := r.store.read(ctx)

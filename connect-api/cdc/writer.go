@@ -139,7 +139,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 		r.settle()
 		r.storeRanges()
 		r.store.write(r.tables)
-		r.storeCascades()
+		r.cascades.Store(&r.state.Cascades)
 		canResume = r.storeDocuments()
 	}
 

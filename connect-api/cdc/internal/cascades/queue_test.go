@@ -1,0 +1,81 @@
+package cascades
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+)
+
+var orders, items = TableID{"shop", "orders"}, TableID{"shop", "items"}
+
+func newQueue() *Queue {
+	q := &Queue{}
+	q.SetForeignKeys([]ForeignKey{{
+		Table: items, Parent: orders, Columns: []string{"sale"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true,
+	}})
+	return q
+}
+
+func (q *Queue) deleteOrders(count int) {
+	for id := range count {
+		q.Add(q.LinksFrom(orders)[0], Origin{}, tablescan.TupleOf(fmt.Append(nil, id)), false)
+	}
+}
+
+func TestAnOffsetHasTheValuesOfSmallCascades(t *testing.T) {
+	const stored = `[{"table":{"namespace":"shop","name":"items"},"parent":{"namespace":"shop","name":"orders"},` +
+		`"columns":["sale"],"values":["AjA=","AjE="]}]`
+	before, after, text := newQueue(), newQueue(), ""
+
+	before.deleteOrders(2)
+	before.Store(&text)
+	err := after.Restore(stored)
+
+	if text != stored {
+		t.Errorf("the offset has %s", text)
+	}
+	if err != nil || len(after.queue) != 1 || !slices.Equal(after.queue[0].Values, before.queue[0].Values) {
+		t.Errorf("a restart finds %+v (%v)", after.queue, err)
+	}
+}
+
+func TestTooManyValuesLeadToAVerification(t *testing.T) {
+	q, restarted, text := newQueue(), newQueue(), ""
+
+	q.deleteOrders(maxQueuedBytes / valueOverhead)
+	q.Store(&text)
+	err := restarted.Restore(text)
+
+	if q.bytes > maxQueuedBytes+100 || q.queue[0].bytes > maxCascadeBytes+100 || !slices.ContainsFunc(q.queue, (*Cascade).IsWhole) {
+		t.Errorf("%d cascades have %d bytes, or none is whole", len(q.queue), q.bytes)
+	}
+	if queue := restarted.queue; err != nil || len(text) > maxStoredBytes || len(queue) != 1 || !queue[0].IsWhole() {
+		t.Errorf("the offset has %d bytes, and a restart finds %d cascades (%v)", len(text), len(queue), err)
+	}
+}
+
+// loadingTopics are [Tables] whose topics are their names.
+type loadingTopics []string
+
+func (loadingTopics) Replicated(TableID) *Table     { return nil }
+func (loadingTopics) TopicOf(id TableID) string     { return id.Name }
+func (l loadingTopics) IsLoading(topic string) bool { return slices.Contains(l, topic) }
+
+func TestACascadeWaitsForALoadAndRemembersItsTargets(t *testing.T) {
+	q, restarted, text, later := newQueue(), newQueue(), "", time.Now().Add(time.Minute)
+	q.deleteOrders(1)
+
+	if c := q.Due(loadingTopics{"items"}, 0, later); c != nil {
+		t.Errorf("during the load, %+v is due", c)
+	}
+	q.NoteLoaded(items, []string{"lake"})
+	q.Store(&text)
+	err := restarted.Restore(text)
+
+	if c := restarted.Due(loadingTopics{"orders"}, 0, later); err != nil || c == nil || !slices.Equal(c.Loaded, []string{"lake"}) {
+		t.Errorf("after the load and a restart, %+v is due (%v)", c, err)
+	}
+}

@@ -1,0 +1,119 @@
+package cascades
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+)
+
+const (
+	// A cascade waits for more values until none has come for quietTime, or for at most maxLinger.
+	quietTime, maxLinger = 300 * time.Millisecond, 5 * time.Second
+
+	retryPause = 5 * time.Second
+)
+
+// Taker is a session in which the worker repairs cascades, one at a time.
+type Taker interface {
+	HasEnded() bool
+}
+
+// Due returns the cascade that the worker should take now, or nil. barrier is the last one that was sent. A cascade that reaches a
+// table which is being loaded into all its targets has to wait, since no target can be compared.
+func (q *Queue) Due(tables Tables, barrier int64, now time.Time) (due *Cascade) {
+	for _, c := range slices.Backward(q.queue) {
+		if c.taker != nil && c.taker.HasEnded() {
+			c.taker = nil
+		}
+		if c.taker != nil {
+			return nil
+		}
+
+		isRipe := now.After(q.restUntil[c.Table]) && (now.Sub(c.notedAt) >= quietTime || now.Sub(c.queuedAt) >= maxLinger)
+		isAwaited := c.origin.barrier < barrier || c.origin.serial <= q.awaited
+		if (isRipe || isAwaited) && now.Sub(c.failedAt) >= retryPause && !slices.ContainsFunc(q.topicsReachedBy(tables, c), tables.IsLoading) {
+			due = c
+		}
+	}
+	return due
+}
+
+// Take gives a cascade to a session.
+func (c *Cascade) Take(taker Taker) { c.taker, c.takenAt = taker, time.Now() }
+
+// End is called when a session has repaired its cascade, or has failed to. It reports false, and changes nothing, if a barrier waits
+// for the cascade and not all targets have the repair yet.
+func (q *Queue) End(taker Taker, o tablescan.Outcome, barrier int64) (hasEnded bool, _ error) {
+	i := slices.IndexFunc(q.queue, func(c *Cascade) bool { return c.taker == taker })
+	if i < 0 {
+		return false, errors.New("the session has no cascade")
+	}
+	c := q.queue[i]
+	if o.Failure == "" && !o.IsEverywhere && c.origin.barrier < barrier {
+		return false, nil
+	}
+
+	// Scans of a table take at most half of the time, and verifications a fifth.
+	rest := time.Since(c.takenAt)
+	if c.IsWhole() {
+		rest *= 4
+	}
+	if q.restUntil == nil {
+		q.restUntil = map[TableID]time.Time{}
+	}
+	q.restUntil[c.Table] = time.Now().Add(min(rest, 10*time.Minute))
+
+	if c.taker, c.failure = nil, o.Failure; o.Failure != "" {
+		c.failedAt = time.Now()
+		return true, nil
+	}
+	q.queue = slices.Delete(q.queue, i, i+1)
+	q.bytes, q.watched, q.isChanged = q.bytes-c.bytes, nil, true
+	return true, nil
+}
+
+// Failure returns why the repair of a cascade has failed, or nil if none has.
+func (q *Queue) Failure() error {
+	if i := slices.IndexFunc(q.queue, func(c *Cascade) bool { return c.failure != "" }); i >= 0 {
+		return q.queue[i].describeFailure()
+	}
+	return nil
+}
+
+func (c *Cascade) describeFailure() error {
+	return fmt.Errorf("rows that a foreign key of table %s has changed wait for their repair: %.800s", c.Table, c.failure)
+}
+
+// Await makes all cascades so far due, and returns the number for IsPending.
+func (q *Queue) Await() int64 {
+	q.awaited = q.serial
+	return q.serial
+}
+
+// IsPending reports whether a cascade up to a number reaches a topic. It returns an error if the repair of such a one has failed.
+func (q *Queue) IsPending(tables Tables, topic string, last int64) (isPending bool, _ error) {
+	for _, c := range q.queue {
+		if c.origin.serial <= last && slices.Contains(q.topicsReachedBy(tables, c), topic) {
+			if isPending = true; c.failure != "" {
+				return false, c.describeFailure()
+			}
+		}
+	}
+	return isPending, nil
+}
+
+// HeldBarriers returns, for the topics of the tables that wait for a repair, the last barrier before its cause.
+func (q *Queue) HeldBarriers(tables Tables) map[string]int64 {
+	held := map[string]int64{}
+	for _, c := range q.queue {
+		barrier := max(c.origin.barrier, 1) // 0 would say that the source tells nothing
+		for _, topic := range q.topicsReachedBy(tables, c) {
+			held[topic] = min(barrier, cmp.Or(held[topic], barrier))
+		}
+	}
+	return held
+}
