@@ -180,6 +180,7 @@ func (t *replica) store(ctx context.Context, s state, step Step, run stepFunc) e
 	if s.takesRanges() {
 		step.IsLoading = step.Table.IsStaged || !s.isFollowing()
 		step.AwaitsRanges, step.ExpectedRows = step.Table.IsStaged || s.Staged == nil, s.ExpectedRows
+		step.Generation, step.PublishedRanges = s.Generation, s.Load.Done.count()
 	}
 	if err := run(ctx, &step); err != nil {
 		return t.interpret(err)

@@ -334,7 +334,7 @@ func (t *target) Rename(ctx context.Context, s *replica.Step) error {
 	if err == nil {
 		err = t.transact(ctx, f, func(pipe goredis.Pipeliner) error {
 			queueIndexMove(ctx, pipe, from, to)
-			pipe.Del(ctx, t.stateKey(s.Table.Name))
+			pipe.Del(ctx, t.stateKey(s.Table.Name), t.rangesKey(s.From.Name))
 			t.queueState(ctx, pipe, s)
 			return markVacant(pipe, s.From.Name)
 		})

@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -210,6 +211,27 @@ func TestKeysThatAreNoRowsStay(t *testing.T) {
 		if slices.Sort(keys); !slices.Equal(keys, []string{"users:1:session", "users:count"}) {
 			t.Errorf("step %d leaves the keys %v", i, keys)
 		}
+	}
+}
+
+func TestRangesThatTheServerHasLostAreNoticed(t *testing.T) {
+	tier.In(t, tier.Full)
+	s, ctx := startServer(t, "redis"), t.Context()
+	target, users := newTarget(s.client, SinkConfig{Format: "hash"}), &replica.Table{Name: replica.Name{Table: "users"}}
+	w, err := target.OpenRanges(ctx, &replica.Load{Table: users, Generation: 1, IsCurrent: func(replica.State) bool { return true }})
+	must(t, err)
+	_, err = w.EndRange(ctx, 0)
+	must(t, err)
+	step := &replica.Step{Table: users, Generation: 1, PublishedRanges: 1, State: replica.State{Revision: 1}}
+	must(t, target.EndRanges(ctx, step, false))
+
+	must(t, s.client.Del(ctx, target.rangesKey(users.Name)).Err())
+
+	if step.State.Revision++; !errors.Is(target.EndRanges(ctx, step, true), replica.ErrNeedsLoad) {
+		t.Error("the sink has not noticed the loss")
+	}
+	if _, err := w.EndRange(ctx, 1); err == nil {
+		t.Error("the writer has not noticed the loss")
 	}
 }
 

@@ -129,6 +129,9 @@ func errorOfTransaction(err error) error {
 
 func (t *target) queueState(ctx context.Context, pipe goredis.Pipeliner, s *replica.Step) {
 	pipe.HSet(ctx, t.stateKey(s.Table.Name), "revision", s.State.Revision, "state", s.State.Data, "format", t.format)
+	if s.EndsRanges {
+		pipe.Unlink(ctx, t.rangesKey(s.Table.Name))
+	}
 }
 
 func (t *target) storeState(ctx context.Context, s *replica.Step) error { return t.Write(ctx, s, nil) }
@@ -143,42 +146,6 @@ func (t *target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 		t.queueState(ctx, pipe, s)
 		return nil
 	})
-}
-
-// OpenRanges implements [replica.Loader].
-func (t *target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
-	const rowsPerTransaction = 2000 // the server does nothing else meanwhile
-	return replica.RangeWriterFunc(func(ctx context.Context, b *replica.Batch) error {
-		part := *b
-		if l.Table.ColumnWith(replica.RoleOp) != nil { // an earlier attempt may have given a number to another row
-			part.Op = replica.Upsert
-		}
-
-		for part.Rows = range slices.Chunk(b.Rows, rowsPerTransaction) {
-			if err := t.writeLoaded(ctx, l, &part); err != nil {
-				return err
-			}
-		}
-		return nil
-	}), nil
-}
-
-// writeLoaded writes rows if their load takes them. It does not watch the state, which the table's changes rewrite all the time.
-func (t *target) writeLoaded(ctx context.Context, l *replica.Load, b *replica.Batch) error {
-	key := t.stateKey(l.Table.Name)
-	stored, err := t.client.HGet(ctx, key, "state").Bytes()
-	if err != nil && !errors.Is(err, goredis.Nil) {
-		return classify(err)
-	}
-	if !l.IsCurrent(replica.State{Data: stored}) {
-		return replica.ErrLoadEnded
-	}
-
-	return errorOfTransaction(t.client.Watch(ctx, func(tx *goredis.Tx) error { // without keys, it only takes a connection
-		err := causeOf(tx.TxPipelined(ctx, func(pipe goredis.Pipeliner) error { return t.queueBatch(ctx, pipe, l.Table, b) }))
-		leaveReplica(ctx, tx, err, key)
-		return err
-	}))
 }
 
 func (t *target) queueBatch(ctx context.Context, pipe goredis.Pipeliner, described *replica.Table, b *replica.Batch) error {

@@ -36,6 +36,9 @@ type replicaTarget struct {
 	batches sync.Pool   // of *batches.Batch, which only encode and write rows
 	server  mySQLServer // it is read before any call goes on in the background
 
+	namespacesMu sync.Mutex
+	namespaces   map[string]bool // see prepareNamespaceOnce
+
 	hasSpool        atomic.Bool
 	minRenamedBytes int // see the constant
 }
@@ -57,6 +60,7 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 	db.SetConnMaxIdleTime(batches.MaxIdleInTransaction / 2)
 
 	r := &replicaTarget{db: db, user: cfg.User, known: newReplicaCache(), minRenamedBytes: minRenamedBytes}
+	r.namespaces = map[string]bool{}
 	r.batches.New = func() any {
 		reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
 		return batches.New(db, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})

@@ -123,6 +123,9 @@ func (r *replicaTarget) Create(ctx context.Context, s *replica.Step) error {
 	if err := r.readServer(ctx); err != nil {
 		return err
 	}
+	if err := r.prepareNamespaceOnce(ctx, s.Table.Name); err != nil {
+		return err
+	}
 
 	r.known.forgetKey(r.nameOf(s.Table))
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
@@ -143,6 +146,12 @@ func (r *replicaTarget) Stage(ctx context.Context, s *replica.Step) error {
 	if err := r.readServer(ctx); err != nil {
 		return err
 	}
+	if s.State.Revision == 1 {
+		if err := r.prepareNamespaceOnce(ctx, s.Table.Name); err != nil {
+			return err
+		}
+	}
+
 	return r.define(ctx, s, func(tx *batches.Transaction) error {
 		staged := s.Table
 		if staged.IsPrepared {

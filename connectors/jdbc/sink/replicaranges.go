@@ -23,17 +23,27 @@ var errHasRange = errors.New("the table has the range already")
 // rangePrefix begins the names of the records of a table's ranges. Only digits follow it, which all collations sort alike.
 func rangePrefix(name replica.Name) string { return ownPrefix + "range_" + name.Hash() + "_" }
 
-const rangeDigits = 30
+// The generation of a load and the number of a range follow the prefix, with so many digits.
+const generationDigits, numberDigits = 20, 10
+
+func loadPrefix(name replica.Name, generation int64) string {
+	return fmt.Sprintf("%s%0*d", rangePrefix(name), generationDigits, generation)
+}
 
 func rangeName(l *replica.Load, number int64) string {
-	return fmt.Sprintf("%s%020d%010d", rangePrefix(l.Table.Name), l.Generation, number)
+	return fmt.Sprintf("%s%0*d", loadPrefix(l.Table.Name, l.Generation), numberDigits, number)
+}
+
+// recordsWith returns the clauses FROM and WHERE, and their arguments, for the records whose names have a prefix and so many digits.
+func (r *replicaTarget) recordsWith(name replica.Name, prefix string, digits int) (clauses string, args []any) {
+	clauses = "FROM " + r.states(name) + " WHERE name BETWEEN " + r.db.Dialect.Param(1) + " AND " + r.db.Dialect.Param(2)
+	return clauses, []any{prefix + strings.Repeat("0", digits), prefix + strings.Repeat("9", digits)}
 }
 
 // forgetRanges removes the records of a table's ranges.
 func (r *replicaTarget) forgetRanges(ctx context.Context, tx *batches.Transaction, name replica.Name) error {
-	p, prefix := r.db.Dialect.Param, rangePrefix(name)
-	query := "DELETE FROM " + r.states(name) + " WHERE name BETWEEN " + p(1) + " AND " + p(2)
-	_, err := tx.ExecContext(ctx, query, prefix+strings.Repeat("0", rangeDigits), prefix+strings.Repeat("9", rangeDigits))
+	clauses, args := r.recordsWith(name, rangePrefix(name), generationDigits+numberDigits)
+	_, err := tx.ExecContext(ctx, "DELETE "+clauses, args...)
 	return err
 }
 
@@ -92,8 +102,17 @@ func (r *replicaTarget) OpenRanges(ctx context.Context, l *replica.Load) (replic
 	return &serverRanges{target: r, load: l}, nil
 }
 
-// EndRanges implements [replica.Indexer].
+// EndRanges implements [replica.Indexer]. It first counts the ranges, since a database may lose its last commits in a crash or a failover.
 func (r *replicaTarget) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
+	var stored int64
+	clauses, args := r.recordsWith(s.Table.Name, loadPrefix(s.Table.Name, s.Generation), numberDigits)
+	if err := r.db.QueryRowContext(ctx, "SELECT count(*) "+clauses, args...).Scan(&stored); err != nil {
+		return r.explain(err)
+	}
+	if stored < s.PublishedRanges {
+		return fmt.Errorf("%w: the database has lost rows of its load", replica.ErrNeedsLoad)
+	}
+
 	if err := r.ensureKey(ctx, s.Table); err != nil {
 		return err
 	}
@@ -126,8 +145,13 @@ func (w *serverRanges) begin(ctx context.Context, number int64) (err error) {
 		return err
 	}
 
-	w.spool, err = w.target.newSpool(ctx, w.load.Table)
-	return err
+	if w.spool, err = w.target.newSpool(ctx, w.load.Table); err != nil {
+		return err
+	}
+	if w.load.Table.ColumnWith(replica.RoleID) != nil { // its only range may be a whole table that is read slowly
+		return nil
+	}
+	return w.spool.tx.SetUp(ctx, w.target.db.Dialect) // so that a writer that hangs does not keep the load from ending
 }
 
 // unlessStored ends the transaction after an error. It returns the error, unless another writer has stored the range. That shows in

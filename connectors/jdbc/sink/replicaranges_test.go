@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
@@ -100,6 +102,37 @@ func TestAWriterCannotCommitAfterItsLoad(t *testing.T) {
 		}
 		l.expect("SELECT count(*) FROM t", "0")
 	})
+}
+
+func TestALoadWhoseRangeTheDatabaseHasLostDoesNotEnd(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		l := beginRangeLoad(t, db)
+		must(t, endRange(t, l.beginRange(t, l.table, 0, 1), 0))
+		step := l.stepTo(takesRanges, l.table)
+		step.Generation, step.PublishedRanges = 1, 2
+
+		if err := l.target.EndRanges(t.Context(), step, true); !errors.Is(err, replica.ErrNeedsLoad) {
+			t.Errorf("with one of two ranges, the error is %v", err)
+		}
+		must(t, endRange(t, l.beginRange(t, l.table, 1, 2), 1))
+		must(t, l.target.EndRanges(t.Context(), step, true))
+	})
+}
+
+func TestTablesAreCreatedInANewSchemaAtOnce(t *testing.T) {
+	l := beginRangeLoad(t, newDatabase(t, sqldb.PostgreSQL))
+	schema := l.text("SELECT current_schema") + "_new"
+
+	var creating errgroup.Group
+	for i := range 4 {
+		created := *l.table
+		created.Name = replica.Name{Namespace: schema, Table: fmt.Sprint("t", i)}
+		step := &replica.Step{Table: &created, State: replica.State{Revision: 1, Data: []byte(takesRanges)}}
+		creating.Go(func() error { return l.target.Create(t.Context(), step) })
+	}
+
+	must(t, creating.Wait())
+	l.expect("SELECT count(*) FROM "+schema+"._penstock_tables", "4")
 }
 
 func TestPostgreSQLBuildsTheKeyAfterTheRanges(t *testing.T) {

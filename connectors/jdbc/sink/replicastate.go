@@ -57,6 +57,20 @@ func isUnknownDatabase(err error, name replica.Name) bool {
 	return ok && e.Number == unknownDatabase && name.Namespace != ""
 }
 
+// prepareNamespaceOnce calls prepareNamespace in a transaction of its own, before the first step in a namespace. If two steps ran at
+// once and both had to create it, PostgreSQL would refuse one of them.
+func (r *replicaTarget) prepareNamespaceOnce(ctx context.Context, name replica.Name) error {
+	r.namespacesMu.Lock()
+	defer r.namespacesMu.Unlock()
+	if r.db.Dialect != sqldb.PostgreSQL || r.namespaces[name.Namespace] {
+		return nil
+	}
+
+	err := r.inTransaction(ctx, func(tx *batches.Transaction) error { return r.prepareNamespace(ctx, tx, name) })
+	r.namespaces[name.Namespace] = err == nil
+	return err
+}
+
 // prepareNamespace creates the namespace of a table and its table of states, unless they exist.
 func (r *replicaTarget) prepareNamespace(ctx context.Context, tx *batches.Transaction, name replica.Name) error {
 	d := r.db.Dialect

@@ -73,17 +73,24 @@ func (b *Batch) Transact(ctx context.Context, work func(*Transaction) error) err
 	}
 	defer func() { _ = tx.Rollback() }()
 
-	if setup := setupOf(b.db.Dialect); setup != "" {
-		if _, err := tx.ExecContext(ctx, setup); err != nil {
-			return err
-		}
+	open := &Transaction{Tx: tx, Conn: conn}
+	if err := open.SetUp(ctx, b.db.Dialect); err != nil {
+		return err
 	}
-	if err := work(&Transaction{Tx: tx, Conn: conn}); err != nil {
+	if err := work(open); err != nil {
 		return err
 	}
 
 	if err := tx.Commit(); err != nil {
 		return fmt.Errorf("committing: %w", b.blameRows(err))
+	}
+	return nil
+}
+
+// SetUp makes the server end the transaction after [MaxIdleInTransaction].
+func (tx *Transaction) SetUp(ctx context.Context, d sqldb.Dialect) error {
+	if setup := setupOf(d); setup != "" {
+		return tx.ExecAll(ctx, setup)
 	}
 	return nil
 }
