@@ -87,7 +87,8 @@ type rangeMember struct {
 func (r *rangeReader) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
 	if load.IsMessage(request) {
 		defer context.AfterFunc(ctx, r.cancel)()
-		return r.messages.Scan(ctx, request, send)
+		response, err := r.messages.Scan(ctx, request, send)
+		return response, cmp.Or(err, ctx.Err(), r.ctx.Err()) // the lane must not go on with a session that has been canceled
 	}
 	if r.joins.open == nil {
 		return nil, errors.New("the source has no documents to preview")
@@ -310,7 +311,8 @@ func (r *rangeRead) openScan(ctx context.Context, m *rangeMember) error {
 		return nil
 	}
 
-	scan, err := r.session.Open(ctx, RangeTable{Version: m.version(), Place: r.plan.Place, Details: m.details, IsJoined: r.document != nil})
+	t := RangeTable{Version: m.version(), Place: r.plan.Place, Details: m.details, IsJoined: r.document != nil}
+	scan, err := r.session.Open(ctx, t)
 	if err == nil {
 		m.scan = &scan
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 )
 
-// If a table has only gained files, and they bring no other columns, their rows are sent as inserts. The table is not loaded again.
+// If a table has only gained files, and they bring no other columns, their rows are sent as inserts, without a load.
 //
 // Files have no log that would repeat those inserts at the same positions. So after a crash, nobody could tell which of the rows
 // the targets have. The task therefore first removes the digest from the table's note, and waits until that offset is stored. It
@@ -49,8 +49,8 @@ func marksOf(files []inboxFile) (marks []byte) {
 	return marks
 }
 
-// findAddition returns the addition that leads from a note to a table, or nil if the table has to be loaded again. It reads the new
-// files once, so that one with an error pauses its table before the targets have any of its rows.
+// findAddition returns the addition that leads from a note to a table, or nil if the table has to be loaded again. It reads the
+// new files once, so that one with an error pauses its table before the targets have any of its rows.
 func (t *tables) findAddition(next *table, before note) *addition {
 	isKnown := map[[markBytes]byte]bool{}
 	for mark := range slices.Chunk(before.Marks[:len(before.Marks)/markBytes*markBytes], markBytes) {

@@ -80,7 +80,8 @@ func openRangeSession(ctx context.Context, s *config.Settings, status *cdc.Statu
 	}
 
 	shown := &relational.Status{Status: status, Connector: s.ConnectorName(), IsReplica: true}
-	return &rangeSession{settings: s, conn: conn, tables: captures.NewTables(s, conn.Dialect, connectapi.StringSchema, nil, shown)}, nil
+	tables := captures.NewTables(s, conn.Dialect, connectapi.StringSchema, nil, shown)
+	return &rangeSession{settings: s, conn: conn, tables: tables}, nil
 }
 
 func (s *rangeSession) Close() { s.conn.Close() }
@@ -253,7 +254,8 @@ func explainRange(conn *server.Conn, id schema.TableID, err error) error {
 		return &cdc.WaitError{Reason: "another session has locked table " + id.String()}
 	case server.IsMissing(err), code == mysql.ER_BAD_FIELD_ERROR, code == mysql.ER_TABLE_DEF_CHANGED:
 		return tablescan.ErrChanged
-	case code == mysql.ER_TABLEACCESS_DENIED_ERROR, code == mysql.ER_COLUMNACCESS_DENIED_ERROR, code == mysql.ER_DBACCESS_DENIED_ERROR:
+	case code == mysql.ER_TABLEACCESS_DENIED_ERROR, code == mysql.ER_COLUMNACCESS_DENIED_ERROR,
+		code == mysql.ER_DBACCESS_DENIED_ERROR:
 		return &cdc.RangeError{Err: err, Statement: conn.Grant("SELECT", server.QuoteTable(id))}
 	}
 	return err

@@ -11,8 +11,8 @@
 // the stream is followed up to it before its rows are read. So an event never carries an older state of a row than the one
 // before it.
 //
-// A pipeline's snapshots only define tables, and after the first one a look at the catalog usually takes their place (ranges.go).
-// Its workers read the rows in key ranges, beside the stream (rangesession.go).
+// A pipeline's snapshots only define tables, and after the first one a look at the catalog usually takes their place
+// (ranges.go). Its workers read the rows in key ranges, beside the stream (rangesession.go).
 //
 // Masks and exclusions follow renames, copies and partitions of tables (lineage.go).
 //

@@ -20,7 +20,7 @@ import (
 func replicateIn(t *testing.T, db *pgtest.Database, config settings, statements ...string) replicas {
 	t.Helper()
 	db.Exec(statements...)
-	c := pgtest.NewConnector(t, postgres.Source, db, settings{"replica.enabled": "true", "replica.secret": "key", "replica.loads": "ranges"})
+	c := pgtest.NewConnector(t, postgres.Source, db, inRanges)
 	maps.Copy(c.Config, config)
 	c.Start()
 

@@ -38,7 +38,7 @@ func (t *task) loadsRanges() bool {
 	return t.replicas != nil && t.replicas.LoadsRanges()
 }
 
-// earlierWritersOf returns the transactions whose changes of a table may not come in the stream, although no query sees them yet.
+// earlierWritersOf returns the transactions whose changes of a table may not come in the stream, although no query sees them.
 // They were open when the task connected, or when a look found the table newly published.
 func (t *task) earlierWritersOf(oid uint32) []uint32 {
 	return slices.Concat(t.earlierWriters, t.openWhenPublished[oid])
@@ -141,8 +141,8 @@ func (s *stream) NoteRangeError(detail []byte) bool {
 	return true
 }
 
-// definesByLook reports whether the queued loads can begin after a look at the catalog. A view would make the stream wait for all
-// open transactions. It is only needed for a new publication (I5), and on a standby, which can't tell who writes to a table.
+// definesByLook reports whether the queued loads can begin after a look at the catalog. A view would make the stream wait for
+// all open transactions. It is only needed for a new publication (I5), and on a standby, which can't tell who writes to a table.
 func (t *task) definesByLook() bool {
 	return t.loadsRanges() && !t.conn.IsStandby && !t.hasNewPublication()
 }

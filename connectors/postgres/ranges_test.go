@@ -19,7 +19,7 @@ import (
 
 // beginStalledLoad starts a connector, and returns when the target is holding up the first range. end lets it go on.
 func beginStalledLoad(t *testing.T, config settings, statements ...string) (_ replicas, end func()) {
-	c := connectorFor(t, settings{"replica.enabled": "true", "replica.secret": "key", "replica.loads": "ranges"}, statements...)
+	c := connectorFor(t, inRanges, statements...)
 	maps.Copy(c.Config, config)
 	begun, end := c.StallRanges()
 	c.Start()
@@ -55,7 +55,8 @@ func TestRangesHaveEachRowOnceWhateverTheKey(t *testing.T) {
 
 func TestColumnsThatSwapTheirNamesDuringALoadStayMasked(t *testing.T) {
 	r, end := beginStalledLoad(t, settings{"snapshot.chunk.size": "1", "replica.rules": `[{"match": "t", "mask": {"a": "hash"}}]`},
-		"CREATE TABLE t (id int PRIMARY KEY, a text, b text)", "INSERT INTO t SELECT n, 'top secret', 'open' FROM generate_series(1, 100) n")
+		"CREATE TABLE t (id int PRIMARY KEY, a text, b text)",
+		"INSERT INTO t SELECT n, 'top secret', 'open' FROM generate_series(1, 100) n")
 
 	r.c.Database.Exec("ALTER TABLE t RENAME a TO c; ALTER TABLE t RENAME b TO a; ALTER TABLE t RENAME c TO b")
 	end()

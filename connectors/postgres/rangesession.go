@@ -171,8 +171,9 @@ func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (
 // beginInQuietMoment begins a transaction that sees exactly those changes of some tables that are before the position which it
 // returns. It returns zero, outside a transaction, if it finds no such moment.
 //
-// It takes a snapshot, the end of the WAL, the writers of the tables, and another snapshot. If both snapshots are equal, all that
-// they see is before that end. A commit that is before the end and not visible would still have its locks, and be among the writers.
+// It takes a snapshot, the end of the WAL, the writers of the tables, and another snapshot. If both snapshots are equal, all
+// that they see is before that end. A commit that is before the end and not visible would still have its locks, and so be among
+// the writers.
 func (s *rangeSession) beginInQuietMoment(ctx context.Context, tables []*server.Table) (pgoutput.LSN, error) {
 	const attempts = 10
 	for i := 0; i < attempts && !s.conn.IsStandby; i++ {
@@ -334,14 +335,16 @@ func (s *rangeScan) plan() error {
 
 		c := d.Columns[i]
 		indexes[c.Name] = i
-		relation.Columns = append(relation.Columns, pgoutput.Column{Name: c.Name, Type: c.Type, Modifier: c.Modifier, IsInIdentity: true})
+		column := pgoutput.Column{Name: c.Name, Type: c.Type, Modifier: c.Modifier, IsInIdentity: true}
+		relation.Columns = append(relation.Columns, column)
 		if c.Type >= server.FirstUserOID { // its labels may have changed
 			factory.ForgetTypes()
 		}
 	}
 
 	shape := withJSONArrays(shapes.Shape{Relation: relation, Definition: d}, v)
-	if s.capture, err = factory.NewCapture(s.conn, shape, settings.RulesFor(v.ID, shape.Names(), relational.Lineage{})); err != nil {
+	rules := settings.RulesFor(v.ID, shape.Names(), relational.Lineage{})
+	if s.capture, err = factory.NewCapture(s.conn, shape, rules); err != nil {
 		return err
 	}
 

@@ -24,10 +24,13 @@ type replicas struct {
 	t *testing.T
 }
 
+// inRanges are the settings that a pipeline gives its source.
+var inRanges = settings{"replica.enabled": "true", "replica.secret": "key", "replica.loads": "ranges"}
+
 // replicate runs statements in a new database, starts a connector, and waits for the first load.
 func replicate(t *testing.T, config settings, statements ...string) replicas {
 	t.Helper()
-	c := connectorFor(t, settings{"replica.enabled": "true", "replica.secret": "key", "replica.loads": "ranges"}, statements...)
+	c := connectorFor(t, inRanges, statements...)
 	maps.Copy(c.Config, config)
 	c.Start()
 

@@ -44,8 +44,8 @@ func (c *Connector) runLanes(ctx context.Context, task connectapi.SourceTask, co
 	w.Run(ctx)
 }
 
-// StallRanges makes the target take no rows of ranges. It returns a channel that is closed when rows are waiting, and the function
-// that ends the stall.
+// StallRanges makes the target take no rows of ranges. It returns a channel that is closed when rows are waiting, and the
+// function that ends the stall.
 func (c *Connector) StallRanges() (begun <-chan struct{}, end func()) {
 	hasBegun, ended := make(chan struct{}), make(chan struct{})
 	begin := sync.OnceFunc(func() { close(hasBegun) })
@@ -144,7 +144,8 @@ func (w *rangeWriter) Commit(context.Context) (tablestream.Receipt, error) {
 func (r *Tables) applyMark(topic string, t *Table, record *tablestream.Record) error {
 	switch step := record.Ranges.Step; {
 	case step == tablestream.StepBegin:
-		*t = Table{Definition: record.Definition, Loads: t.Loads, position: record.Position, generation: record.Generation, isInRanges: true}
+		*t = Table{Definition: record.Definition, Loads: t.Loads, position: record.Position}
+		t.generation, t.isInRanges = record.Generation, true
 		return nil
 	case step != tablestream.StepEnd || record.Generation != t.generation:
 		return nil

@@ -167,7 +167,9 @@ func (r *Tables) apply(topic string, record *tablestream.Record) error {
 	case t.isInRanges && (record.Kind == tablestream.Changes || record.Kind == tablestream.Truncate):
 		t.waiting = append(t.waiting, record)
 		return nil
-	case t.isInRanges && isEnd && record.Position.Compare(t.position) <= 0, record.Kind == tablestream.Describe && record.LoadsFor != "":
+	case t.isInRanges && isEnd && record.Position.Compare(t.position) <= 0:
+		return nil
+	case record.Kind == tablestream.Describe && record.LoadsFor != "":
 		return nil
 	case t.isInRanges: // the source has given the load up
 		t.isInRanges, t.waiting, t.generation, t.needsLoad = false, nil, 0, true
