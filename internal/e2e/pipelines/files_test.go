@@ -55,3 +55,33 @@ func TestSyncWarnsOfEachTableAndNamesEachFileThatItLeavesOut(t *testing.T) {
 		}
 	}
 }
+
+func TestANewFileAddsItsRowsToTheTableThatTheTargetHas(t *testing.T) {
+	tier.In(t, tier.Full)
+	bin, err := testenv.Build("files", "jdbc")
+	must(t, err)
+	dir, folder := t.TempDir(), t.TempDir()
+	must(t, os.Mkdir(filepath.Join(folder, "orders"), 0o700))
+	addFile := func(name, content string) {
+		must(t, os.WriteFile(filepath.Join(folder, "orders", name), []byte(content), 0o600))
+		args := []string{"sync", "file://" + folder, "sqlite://" + dir + "/shop.db", "--data-dir", dir + "/state", "--once"}
+		if output, err := exec.Command(filepath.Join(bin, "penstock"), args...).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, output)
+		}
+	}
+	addFile("1.csv", "n\n1\n")
+	db, err := sql.Open("sqlite", dir+"/shop.db")
+	must(t, err)
+	defer db.Close()
+	_, err = db.Exec("UPDATE orders SET n = 0") // a load would undo this
+	must(t, err)
+
+	addFile("2.csv", "n\n2\n2\n")
+	addFile("3.csv", "n\n3\n")
+
+	var got string
+	must(t, db.QueryRow("SELECT group_concat(n) FROM (SELECT n FROM orders ORDER BY n)").Scan(&got))
+	if got != "0,2,2,3" {
+		t.Errorf("the table has %s", got)
+	}
+}
