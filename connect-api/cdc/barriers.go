@@ -11,6 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/joined"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -65,15 +66,13 @@ func (r *Replicator) awaitEnd(ctx context.Context, s Stream) (err error) {
 	b.isReached = nil
 	b.isCaughtUp, r.state.HasBegun, r.state.Barrier = true, true, max(r.state.Barrier, b.number)
 	r.endReplacement()
-	if slices.ContainsFunc(r.documents.all, func(d *document) bool { return d.root == nil }) {
-		r.refreshDocuments()
+	if slices.ContainsFunc(r.documents.All(), func(d *joined.Document) bool { return d.Root == nil }) {
+		r.documents.Refresh()
 	}
 	for _, stream := range r.sortedStreams() {
 		r.describeLater(stream)
 	}
-	for _, d := range r.documents.all {
-		r.holdBarrier(d)
-	}
+	r.documents.HoldBarrier(r.state.Barrier)
 	if err := r.describeChanged(ctx); err != nil {
 		return err
 	}
@@ -175,7 +174,7 @@ func (r *Replicator) resume(streams []*tableStream) {
 		}
 		if s.document != nil {
 			r.touchStream(s)
-			for _, t := range r.tablesOf(s.document) {
+			for _, t := range r.documents.TablesOf(s.document) {
 				r.resume([]*tableStream{r.byName[idOf(t)].stream})
 			}
 		}

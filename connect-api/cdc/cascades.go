@@ -115,8 +115,8 @@ func (r cascadeTables) TopicOf(id cascades.TableID) string {
 	if t := r.sourceOf(id); t != nil && !t.stream.isSilent {
 		return t.stream.route.Topic
 	}
-	if d := r.documentWithID(id); d != nil && d.stream.obstacle.cause == "" {
-		return d.stream.route.Topic
+	if d := r.documentWithID(id); d != nil && !d.IsHalted() {
+		return d.Topic()
 	}
 	return ""
 }

@@ -69,7 +69,7 @@
 // If its streams are [TableReader]s, and its task passes on [Driver.OpenScanner], replicas can be verified and repaired
 // (scans.go, repair.go). It also queues what foreign keys cascade without a trace in the log (internal/cascades).
 //
-// If its database is a [Joiner] too, its tables can be joined into documents (documents.go). It then calls
+// If its database is a [Joiner] too, its tables can be joined into documents (internal/joined). It then calls
 // [Settings.CheckDocuments] when it is validated, and has [Settings.NewPreviewer] for previews.
 //
 // # Offsets

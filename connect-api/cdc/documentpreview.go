@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/documents"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/joined"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -70,12 +71,12 @@ func (s *Settings) planDocuments(ctx context.Context, open OpenJoin) (*presentPl
 func (p *presentPlans) problems() (problems []string) {
 	for _, plan := range p.plans {
 		for _, c := range plan.Unindexed {
-			message, _ := p.reader.tables[c.Table].describeUnindexed(plan.Spec, c)
+			message, _ := p.reader.tables[c.Table].surveyed().DescribeUnindexed(plan.Spec, c)
 			problems = append(problems, message)
 		}
 		for _, c := range plan.Unlogged {
 			if t := p.reader.tables[c.Table]; t.CompleteIdentity == nil {
-				problems = append(problems, t.describeUnlogged(plan.Spec, c))
+				problems = append(problems, t.surveyed().DescribeUnlogged(plan.Spec, c))
 			}
 		}
 	}
@@ -178,7 +179,7 @@ func (p *presentPlans) addSample(ctx context.Context, preview *tablescan.Preview
 		return err
 	})
 	if keys := builder.LeftOut.Keys(); !keys.IsZero() {
-		preview.Warnings = append(preview.Warnings, describeLeftOut(plan.Spec, keys))
+		preview.Warnings = append(preview.Warnings, joined.DescribeLeftOut(plan.Spec, keys))
 	}
 	sample.Topic = tablestream.TopicOf(p.prefix, plan.Definition.Name)
 	preview.Samples = append(preview.Samples, sample)

@@ -64,10 +64,10 @@ func (emptyScan) Read(context.Context, Chunk, func(*Table, *Row) error) error { 
 // prepareDocumentLoads makes the plans for the tables of a snapshot. Documents are loaded last: until the load of one of their
 // tables has begun, the changes of that are dropped.
 func (r *Replicator) prepareDocumentLoads(ctx context.Context) error {
-	if r.documents.all == nil {
+	if r.documents.All() == nil {
 		return nil
 	}
-	if err := r.surveyDocuments(ctx, true); err != nil {
+	if err := r.documents.Survey(ctx, true); err != nil {
 		return err
 	}
 
@@ -90,10 +90,10 @@ func (r *Replicator) joinScans(plan Plan) (closeAll func()) {
 			continue
 		}
 
-		scan := documentScan{Scan: planned.Scan, plan: s.document.plan}
+		scan := documentScan{Scan: planned.Scan, plan: s.document.Plan}
 		for n := range readers {
 			readers[n].open = r.documents.reader.open
-			scan.builders = append(scan.builders, s.document.newBuilder(&readers[n]))
+			scan.builders = append(scan.builders, s.document.NewBuilder(&readers[n]))
 		}
 		const maxChunkRows = 20_000 // documents are larger than their roots
 		planned.Scan, planned.ChunkRows = scan, min(planned.ChunkRows, maxChunkRows)
@@ -133,7 +133,7 @@ func (s *scanSession) readDocuments(ctx context.Context, read TableRead, each fu
 	defer reader.close()
 	readRoots, err := onStream(ctx, s, atOnce, func(_ context.Context, log Stream, stream *tableStream) (ReadFunc, error) {
 		r, d := s.replicator, stream.document
-		reader.open, plan, builder = r.documents.reader.open, d.plan, d.plan.NewBuilder(&reader)
+		reader.open, plan, builder = r.documents.reader.open, d.Plan, d.Plan.NewBuilder(&reader)
 		return log.(TableReader).PrepareRead(read)
 	})
 	if err == nil && read.NeedsStreamed {

@@ -2,93 +2,42 @@ package cdc
 
 import (
 	"cmp"
-	"encoding/json"
+	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"time"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc/internal/cascades"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/documents"
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/joined"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// The documents of a spec are a table stream without members. This file has its state, documentplans.go keeps its plan in line
-// with the tables, documentchanges.go sends its changes, and documentreads.go reads it for loads and scans.
-//
-// A table that only documents need has a silent stream, which sends nothing. So it is defined, doubted and paused like any other.
-// Whenever changes of a table are dropped, its documents need a load.
+// This file lets package internal/joined work with the replicator's tables and streams. documentreads.go reads documents for loads
+// and scans.
 
 // These are the codes of the conditions about documents.
 const (
-	CodeDocumentTooLarge = "document-too-large" // a document is left out
-	CodeDocumentsDelayed = "documents-delayed"  // their tables can't be read for now
-	CodeJoinIndexMissing = "join-index-missing" // each change scans a table
+	CodeDocumentTooLarge = joined.CodeDocumentTooLarge // a document is left out
+	CodeDocumentsDelayed = joined.CodeDocumentsDelayed // their tables can't be read for now
+	CodeJoinIndexMissing = joined.CodeJoinIndexMissing // each change scans a table
 )
 
-// silentSuffix ends the name of a silent stream. No table can have it.
+// silentSuffix ends the name of the silent stream of a table that only documents need. No table can have it.
 const silentSuffix = "\x00"
 
 // documentSet is the replicator's state for all documents.
 type documentSet struct {
-	all    []*document
+	joined.Set
 	reader joinReader
-
-	catalog    map[TableID]surveyedTable // nil before the first survey
-	surveyedAt time.Time
-	isFinal    bool // the tables and the catalog are of the same time, so a plan that fails is no passing mismatch
 
 	// floor is at or after all that earlier tasks have sent. Documents are not repeated exactly when the log is read again, so
 	// their records must not be taken for repeats.
-	floor tablestream.Position
+	floor    tablestream.Position
+	hasFloor bool
 
-	freshSince time.Time // zero if no queue has fresh changes
-	nextStepAt time.Time // of a task
-	loadTries  int       // loads in a row that have met an altered table
+	loadTries int // loads in blocks in a row that have met an altered table
 }
-
-type surveyedTable struct {
-	*JoinedTable // nil if it could not be read
-	facts        documents.Facts
-}
-
-// document is the state of one spec.
-type document struct {
-	spec    *documents.Spec
-	stream  *tableStream
-	root    *documents.Table // nil if there is none
-	plan    *documents.Plan  // nil while there is none that works
-	builder *documents.Builder
-	queue   documents.Queue
-	leftOut *documents.LeftOut
-
-	stored storedDocument // as of the task's start, until there is a plan
-	holds  []hold
-	pace   documents.Pace
-	retry  retry
-}
-
-// storedDocument is what an offset has of a spec.
-type storedDocument struct {
-	Name    tablestream.Name      `json:"name"`
-	Epoch   string                `json:"epoch,omitempty"`   // for which the stream, a queued load and the tasks lack nothing
-	Barrier int64                 `json:"barrier,omitempty"` // the last one that was sent
-	Tasks   []*documents.Task     `json:"tasks,omitempty"`
-	Joins   documents.Joins       `json:"joins,omitempty"`
-	LeftOut documents.LeftOutKeys `json:"left_out,omitzero"`
-}
-
-// id returns the table ID under which cascades to the documents are queued. Its namespace is empty, so no table has it.
-func (d *document) id() cascades.TableID { return cascades.TableID{Name: d.spec.Name} }
-
-func (d *document) subject() connectapi.Subject {
-	return connectapi.Subject{Topic: d.stream.route.Topic, Table: d.stream.name.String()}
-}
-
-// isFollowing reports whether changes are queued.
-func (d *document) isFollowing() bool { return d.plan != nil && d.stream.isFlowing() }
 
 // joins reports whether some documents use a table.
 func (s *Settings) joins(table tablestream.Name) bool {
@@ -103,124 +52,211 @@ func (s *Settings) needs(table tablestream.Name) bool {
 // targetOf returns the name of a table's stream. Documents take the place of a table with their name.
 func (r *Replicator) targetOf(table tablestream.Name) tablestream.Name {
 	target := r.rules.Target(table)
-	if r.documents.all != nil && (!r.rules.Replicates(table) || r.documentNamed(target.Table) != nil) {
+	if r.documents.All() != nil && (!r.rules.Replicates(table) || r.documents.Named(target.Table) != nil) {
 		return tablestream.Name{Namespace: table.Namespace, Table: table.Table + silentSuffix}
 	}
 	return target
 }
 
-func (r *Replicator) documentNamed(name string) *document {
-	if i := slices.IndexFunc(r.documents.all, func(d *document) bool { return d.spec.Name == name }); i >= 0 {
-		return r.documents.all[i]
+// barrierOf returns the last barrier that all records of a stream so far satisfy.
+func (r *Replicator) barrierOf(s *tableStream) int64 {
+	if s.document == nil {
+		return r.state.Barrier
 	}
-	return nil
+	return min(max(s.document.Barrier(), 1), r.state.Barrier) // 0 would say that the source tells nothing
 }
 
-// openDocuments creates a stream for each configured document, and restores its state from the offset.
-func (r *Replicator) openDocuments() error {
-	var stored []storedDocument
-	if err := json.Unmarshal([]byte(cmp.Or(r.state.Documents, "[]")), &stored); err != nil {
-		return fmt.Errorf("reading the documents in the offset: %w", err)
-	}
-	r.state.Documents = ""
-	if _, canJoin := r.driver.db.(Joiner); !canJoin && len(r.driver.settings.documents) > 0 {
+// documentHost is the replicator as a [joined.Host].
+type documentHost struct{ r *Replicator }
+
+// open creates a stream for each configured document, and restores its state from the offset.
+func (h documentHost) open() error {
+	r, specs := h.r, h.r.driver.settings.documents
+	if _, canJoin := r.driver.db.(Joiner); !canJoin && len(specs) > 0 {
 		return connectapi.ConfigError(tablestream.DocumentsKey, errors.New("the connector can't join tables; remove the documents"))
 	}
 
-	for _, spec := range r.driver.settings.documents {
-		d := &document{spec: spec, stored: storedDocument{Name: tablestream.Name{Table: spec.Name}}}
-		if i := slices.IndexFunc(stored, func(s storedDocument) bool { return s.Name.Table == spec.Name }); i >= 0 {
-			d.stored = stored[i]
-		}
-		r.documents.all = append(r.documents.all, d)
-		r.placeDocument(d, r.tablesOf(d))
-	}
-	return nil
+	stored := r.state.Documents
+	r.state.Documents = ""
+	r.documents.Set = joined.Set{Host: h, Database: joinedDatabase{&r.documents.reader, r}, Rules: r.rules, Status: r.driver.status.Status}
+	return r.documents.Open(specs, stored)
 }
 
-// storeDocuments puts the queues into the state that the next offset has. It reports false if there must be no offset now, since
-// fresh changes are not stored.
-func (r *Replicator) storeDocuments() bool {
-	if r.documents.all == nil {
-		return true
-	}
-
-	var all []storedDocument
-	for _, d := range r.documents.all {
-		if d.queue.Fresh() > 0 {
-			return false
-		}
-		stored := d.stored
-		stored.LeftOut = d.leftOut.Keys()
-		if tasks, canBeStored := d.queue.Tasks(); !canBeStored {
-			stored.Epoch = "" // a restart leads to a load
-		} else if d.plan != nil {
-			stored.Tasks = tasks
-		}
-		all = append(all, stored)
-	}
-	text, _ := json.Marshal(all) // texts and numbers always can be
-	r.state.Documents = string(text)
-	return true
-}
-
-// tablesOf returns the tables that a spec may mean.
-func (r *Replicator) tablesOf(d *document) (tables []*documents.Table) {
-	for id, t := range r.byName {
-		if t.IsGone || !d.spec.Uses(t.Name) {
+func (h documentHost) Members(spec *documents.Spec) (members []joined.Member) {
+	for _, t := range h.r.byName {
+		if t.IsGone || !spec.Uses(t.Name) {
 			continue
 		}
 
-		surveyed, isSurveyed := r.documents.catalog[id]
-		if !isSurveyed {
-			surveyed.facts.Err = tablescan.ErrChanged
+		m := joined.Member{Table: &documents.Table{Table: t.Table, Number: t.Number, Note: t.Note}}
+		if m.Table.Columns = slices.Clone(t.Columns); t.stream != nil {
+			m.Obstacle, m.IsFlowing = t.stream.obstacle.forDocuments(), t.stream.isFlowing()
 		}
-		joined := &documents.Table{Table: t.Table, Facts: surveyed.facts, Number: t.Number, Note: t.Note}
-		joined.Columns = slices.Clone(t.Columns)
-		tables = append(tables, joined)
+		members = append(members, m)
 	}
-	slices.SortFunc(tables, func(a, b *documents.Table) int { return cmp.Compare(a.Name.String(), b.Name.String()) })
-	return tables
+
+	slices.SortFunc(members, func(a, b joined.Member) int { return cmp.Compare(a.Table.Name.String(), b.Table.Name.String()) })
+	return members
 }
 
-// placeDocument finds the root of a spec, and gives it the stream in that one's namespace.
-func (r *Replicator) placeDocument(d *document, tables []*documents.Table) {
-	if d.root, _ = documents.FindRoot(d.spec, tables); d.root != nil { // the plan explains an error
-		d.stored.Name.Namespace = d.root.Name.Namespace
-	}
-	old := d.stream
-	if old != nil && old.name != d.stored.Name {
-		old.document = nil
-		r.dropStream(old)
-	}
-	d.stream = r.streamNamed(d.stored.Name)
-	d.stream.document = d
-	if subject := d.subject(); d.stream != old {
-		d.leftOut = documents.NewLeftOut(d.stored.LeftOut, func(keys documents.LeftOutKeys) { r.showLeftOut(d.spec, subject, keys) })
-	}
+func (o obstacle) forDocuments() joined.Obstacle {
+	return joined.Obstacle{State: o.state, Cause: strings.ReplaceAll(o.cause, silentSuffix, ""), Statement: o.statement}
 }
 
-// reloadDocument drops the changes of some documents until they have been loaded.
-func (r *Replicator) reloadDocument(d *document, reason string) {
-	d.queue.Clear()
-	d.leftOut.Clear()
-	d.stored.Epoch, d.stored.Tasks = "", nil
-	if r.documents.catalog == nil || d.stream.obstacle.cause != "" { // the load comes with the next plan
-		return
-	}
-
-	if d.plan != nil {
-		d.stored.Epoch = d.plan.Definition.Epoch
-	}
-	d.stream.noteChange(nil)
-	r.queueLoad(d.stream, Load{Reason: reason}, NewTableSignal)
+func (h documentHost) StreamOf(d *joined.Document, name tablestream.Name) joined.Stream {
+	s := h.r.streamNamed(name)
+	s.document = d
+	return documentStream{h.r, s}
 }
 
-// reloadDocumentsOf is for a table whose changes the stream lacks.
-func (r *Replicator) reloadDocumentsOf(t *sourceTable, reason string) {
-	for _, d := range r.documents.all {
-		if d.spec.Uses(t.Name) {
-			r.reloadDocument(d, reason)
+func (h documentHost) Settle()                               { h.r.settle() }
+func (h documentHost) Doubt(t *documents.Table)              { h.r.Doubt(idOf(t), t.Number) }
+func (h documentHost) AskedBarrier() int64                   { return h.r.state.AskedBarrier }
+func (h documentHost) IsCaughtUp() bool                      { return h.r.barriers.isCaughtUp }
+func (h documentHost) Flush(ctx context.Context) error       { return h.r.driver.out.Flush(ctx) }
+func (h documentHost) FlushIfFull(ctx context.Context) error { return h.r.driver.out.FlushIfFull(ctx) }
+
+func (h documentHost) IsPassing(err error) bool {
+	_, isWaiting := errors.AsType[*WaitError](err)
+	return isWaiting || h.r.driver.db.Classify(err) == Transient
+}
+
+func (h documentHost) Warn(subject, message string, cause error) {
+	h.r.driver.status.Warn(Warning{subject, message}, "error", cause)
+}
+
+// documentStream is a table stream as a [joined.Stream].
+type documentStream struct {
+	r *Replicator
+	s *tableStream
+}
+
+func (d documentStream) Subject() connectapi.Subject {
+	return connectapi.Subject{Topic: d.s.route.Topic, Table: d.s.name.String()}
+}
+
+func (d documentStream) IsFlowing() bool           { return d.s.isFlowing() }
+func (d documentStream) Obstacle() joined.Obstacle { return d.s.obstacle.forDocuments() }
+func (d documentStream) Failure() joined.Obstacle  { return d.s.failure.forDocuments() }
+func (d documentStream) Fail(cause error)          { d.r.fail(d.s, cause, "") }
+func (d documentStream) Add(c *tablestream.Change) { d.r.out.appendChange(d.s, c, insertSlot) }
+func (d documentStream) KeepLoad(isRedefined bool) { d.r.keepLoad(d.s, isRedefined) }
+func (d documentStream) CancelLoad()               { d.r.cancelLoad(d.s) }
+func (d documentStream) HasQueuedLoad() bool       { return d.s.load.isQueued }
+func (d documentStream) OwnBarrier() int64         { return d.s.ownBarrier }
+
+func (d documentStream) SetObstacle(o joined.Obstacle) {
+	d.r.setObstacle(d.s, obstacle{o.State, o.Cause, o.Statement})
+	d.r.board.isOutdated = true
+}
+
+func (d documentStream) Define(definition *tablestream.Definition, wasSent bool) bool {
+	d.s.isSent = d.s.isSent || wasSent
+	return d.r.setDefinition(d.s, definition)
+}
+
+func (d documentStream) Invalidate(reason string) {
+	d.r.out.send(d.s, tablestream.Header{Kind: tablestream.Invalid, Position: d.r.out.position(invalidSlot), Reason: reason}, nil)
+}
+
+func (d documentStream) Drop() {
+	d.s.document = nil
+	d.r.dropStream(d.s)
+}
+
+func (d documentStream) QueueLoad(reason string) {
+	d.s.noteChange(nil)
+	d.r.queueLoad(d.s, Load{Reason: reason}, NewTableSignal)
+}
+
+func (d documentStream) Describe() {
+	d.r.describeLater(d.s)
+	d.r.board.isOutdated = true
+}
+
+func (d documentStream) SendOwnBarrier(barrier int64) {
+	d.s.ownBarrier = barrier
+	d.r.out.send(d.s, tablestream.Header{Kind: tablestream.Describe, Position: d.r.out.position(describeSlot), Barrier: barrier}, nil)
+}
+
+// joinedDatabase is the task's own reader as a [joined.Database].
+type joinedDatabase struct {
+	*joinReader
+	r *Replicator
+}
+
+func (db joinedDatabase) Close() { db.close() }
+
+func (db joinedDatabase) ForgetTables() {
+	clear(db.tables)
+	db.r.cascades.ForgetDocuments()
+}
+
+func (db joinedDatabase) Survey(ctx context.Context) (map[tablestream.Name]joined.Surveyed, error) {
+	r, joiner := db.r, db.r.driver.db.(Joiner)
+	if set := &r.documents; !set.hasFloor {
+		end, err := joiner.EndOfLog()
+		if err != nil {
+			return nil, err
 		}
+		if set.hasFloor = true; end.Log == r.state.Log {
+			set.floor = tablestream.Position{r.out.fileOf(end), 2 * end.Offset}
+		}
+	}
+
+	db.close()
+	db.open = joiner.PrepareJoin()
+	catalog, err := db.readCatalog(ctx)
+	if err != nil {
+		db.close()
+	}
+	return catalog, err
+}
+
+func (db joinedDatabase) readCatalog(ctx context.Context) (map[tablestream.Name]joined.Surveyed, error) {
+	catalog := map[tablestream.Name]joined.Surveyed{}
+	for _, t := range db.r.liveTables() {
+		if !db.r.driver.settings.joins(t.Name) {
+			continue
+		}
+		session, err := db.connect(ctx)
+		if err != nil {
+			return nil, err
+		}
+
+		switch table, err := session.Open(Version{ID: t.id(), Number: t.Number, Note: t.Note}); {
+		case err == nil:
+			catalog[t.Name] = table.surveyed()
+		case ctx.Err() != nil || db.r.driver.db.Classify(err) == Transient:
+			return nil, err
+		default:
+			catalog[t.Name] = joined.Surveyed{Facts: documents.Facts{Err: err}}
+		}
+	}
+	return catalog, nil
+}
+
+// joinedLog is a stream of the log as a [joined.Log].
+type joinedLog struct {
+	stream Stream
+	reader *joinReader
+}
+
+func (l joinedLog) FindEnd() (func() (bool, error), error) { return l.stream.(EndFinder).FindEnd() }
+
+func (l joinedLog) AwaitStreamed(ctx context.Context) error {
+	if awaiter, ok := l.stream.(CommitAwaiter); ok {
+		return awaiter.AwaitStreamed(ctx)
+	}
+	return l.reader.awaitCommits(ctx)
+}
+
+// forDocuments returns a change of a table in the form that documents follow.
+func (c *Change) forDocuments(table tablestream.Name) documents.Change {
+	return documents.Change{
+		Table:       table,
+		Before:      c.Before.forRules(),
+		After:       c.After.forRules(),
+		LacksBefore: c.Operation != Create && (c.Before == nil || c.IsBeforePartial),
 	}
 }

@@ -119,9 +119,9 @@ func (r *Replicator) isDue(work *errand, s Stream) (isDue bool, err error) {
 	r.settle()
 	if stream := r.streams[work.drainedTopic]; isDue && stream != nil && stream.document != nil {
 		if work.mark == nil {
-			work.mark = new(stream.document.queue.Mark())
+			work.mark = new(stream.document.Queue.Mark())
 		}
-		isDue = stream.document.queue.HasPassed(*work.mark)
+		isDue = stream.document.Queue.HasPassed(*work.mark)
 	}
 	return isDue && len(r.driver.state.ConsistentJobs) == 0, err
 }

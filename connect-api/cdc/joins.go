@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/penstockio/penstock/connect-api/cdc/internal/documents"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/joined"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
@@ -85,6 +86,10 @@ func (t *JoinedTable) facts() documents.Facts {
 	return f
 }
 
+func (t *JoinedTable) surveyed() joined.Surveyed {
+	return joined.Surveyed{Facts: t.facts(), Quote: t.Quote, IdentityStatement: t.IdentityStatement, CompleteIdentity: t.CompleteIdentity}
+}
+
 func (k ForeignKey) forDocuments() documents.ForeignKey {
 	return documents.ForeignKey{Columns: k.Columns, Parent: k.Parent.name(), ParentColumns: k.ParentColumns}
 }
@@ -127,26 +132,26 @@ func (j *joinReader) awaitCommits(ctx context.Context) error {
 
 // table returns a table of the session, provided that it has the columns that a plan was made for.
 func (j *joinReader) table(ctx context.Context, t *documents.Table) (*JoinedTable, error) {
-	if joined := j.tables[t]; joined != nil {
-		return joined, nil
+	if opened := j.tables[t]; opened != nil {
+		return opened, nil
 	}
 	session, err := j.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	joined, err := session.Open(Version{ID: idOf(t), Number: t.Number, Note: t.Note})
+	opened, err := session.Open(Version{ID: idOf(t), Number: t.Number, Note: t.Note})
 	if err != nil {
 		return nil, err
 	}
-	if planned := (sourceTable{Table: t.Table}); !planned.fits(joined.Table) {
+	if planned := (sourceTable{Table: t.Table}); !planned.fits(opened.Table) {
 		return nil, tablescan.ErrChanged
 	}
 	if j.tables == nil {
 		j.tables = map[*documents.Table]*JoinedTable{}
 	}
-	j.tables[t] = joined
-	return joined, nil
+	j.tables[t] = opened
+	return opened, nil
 }
 
 // withScan calls use with the scan for a query. If the database refuses its values, it does so again with one of all rows.
@@ -165,9 +170,9 @@ func (j *joinReader) withScan(ctx context.Context, q documents.Query, use func(*
 }
 
 func (j *joinReader) Read(ctx context.Context, q documents.Query, each func(*rules.Row) error) error {
-	return j.withScan(ctx, q, func(joined *JoinedTable, scan Scan) error {
+	return j.withScan(ctx, q, func(opened *JoinedTable, scan Scan) error {
 		return scan.Read(ctx, Chunk{After: q.After, Last: q.Last}, func(t *Table, row *Row) error {
-			if t != joined.Table {
+			if t != opened.Table {
 				return tablescan.ErrChanged
 			}
 			return each(row.forRules())

@@ -97,8 +97,8 @@ func (r *Replicator) queueLoad(s *tableStream, l Load, signalID string) {
 	for _, t := range s.members {
 		*jobs = append(*jobs, Job{Table: t.id(), TableNumber: t.Number, SignalID: signalID, Load: l})
 	}
-	if d := s.document; d != nil && d.root != nil {
-		*jobs = append(*jobs, Job{Table: idOf(d.root), TableNumber: d.root.Number, SignalID: signalID, Load: l})
+	if d := s.document; d != nil && d.Root != nil {
+		*jobs = append(*jobs, Job{Table: idOf(d.Root), TableNumber: d.Root.Number, SignalID: signalID, Load: l})
 	}
 	r.board.isOutdated = true
 }
@@ -109,6 +109,15 @@ func (r *Replicator) restartLoad(s *tableStream) {
 		r.queueLoad(s, s.load.Load, askedLoadSignal)
 	} else if r.ranges != nil {
 		r.ranges.Restart(s.route.Topic)
+	}
+}
+
+// keepLoad makes the load of a stream begin again if its rows have changed. Otherwise its readers only get what the source knows now.
+func (r *Replicator) keepLoad(s *tableStream, hasOtherRows bool) {
+	if hasOtherRows || s.load.isQueued && !r.hasJobsForMembers(s) {
+		r.restartLoad(s)
+	} else if r.ranges != nil {
+		r.ranges.Refresh(s.route.Topic)
 	}
 }
 
@@ -286,7 +295,7 @@ func (w *loadWriter) enter(job *Job) error {
 
 	s, id := w.stream, cascades.TableID(t.id())
 	if s.document != nil {
-		id = s.document.id()
+		id = documentID(s.document)
 	}
 	l, awaitsRepair := &s.load, w.cascades.NoteReplaced(id)
 	if l.Generation != 0 {

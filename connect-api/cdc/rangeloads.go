@@ -47,7 +47,7 @@ func (r *Replicator) handOverLoads(ctx context.Context) error {
 // canBeRead reports whether a stream has what a reader needs.
 func (s *tableStream) canBeRead() bool {
 	if s.document != nil {
-		return s.document.plan != nil
+		return s.document.Plan != nil
 	}
 	return s.definition != nil && !s.isDropped() && !slices.ContainsFunc(s.members, func(t *sourceTable) bool { return t.projection == nil })
 }
@@ -138,13 +138,6 @@ func (r *Replicator) rangeRequest(s *tableStream) (load.Request, bool) {
 	return r.ranges.RequestOf(s.route.Topic)
 }
 
-// refreshRanges gives the readers of a stream what the source knows now, although its definition is the same.
-func (r *Replicator) refreshRanges(s *tableStream) {
-	if r.ranges != nil {
-		r.ranges.Refresh(s.route.Topic)
-	}
-}
-
 // scheduledStream is the [load.Stream]. The scheduler holds its lock during HasPassed, Send and Note, so those must not call it.
 type scheduledStream struct {
 	*Replicator
@@ -153,8 +146,8 @@ type scheduledStream struct {
 
 // tablesToRead returns the tables whose rows are cut into ranges.
 func (s *tableStream) tablesToRead() (members []plannedMember) {
-	if d := s.document; d != nil && d.plan != nil {
-		root := d.plan.Root()
+	if d := s.document; d != nil && d.Plan != nil {
+		root := d.Plan.Root()
 		return []plannedMember{{Table: root.Table, Number: root.Number, Note: root.Note}}
 	}
 
@@ -186,8 +179,8 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 	plan := rangePlan{Name: stream.name, Columns: digestOfRows(stream.definition), Members: stream.tablesToRead()}
 	plan.Place = s.driver.db.(Placer).Place()
 	if d := stream.document; d != nil {
-		plan.Joins = d.plan.Joins
-		plan.Joined = slices.DeleteFunc(s.tablesOf(d), func(t *documents.Table) bool { return t.Err != nil })
+		plan.Joins = d.Plan.Joins
+		plan.Joined = slices.DeleteFunc(s.documents.TablesOf(d), func(t *documents.Table) bool { return t.Err != nil })
 	}
 
 	var names []TableID
@@ -240,7 +233,7 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 // cascadeID returns the ID under which the cascades into a stream are queued. Those into merged tables verify all of them.
 func (s *tableStream) cascadeID() cascades.TableID {
 	if s.document != nil {
-		return s.document.id()
+		return documentID(s.document)
 	}
 	return cascades.TableID(s.members[0].id())
 }
@@ -266,7 +259,7 @@ func (s scheduledStream) Note(topic string, text json.RawMessage) {
 		}
 	}
 	if stream.document != nil {
-		stream.document.leftOut.Add(notes.LeftOut)
+		stream.document.LeftOut.Add(notes.LeftOut)
 	}
 }
 
@@ -339,7 +332,7 @@ func (r *Replicator) tablesBehind(s *tableStream) []*sourceTable {
 	}
 
 	var tables []*sourceTable
-	for _, t := range r.tablesOf(s.document) {
+	for _, t := range r.documents.TablesOf(s.document) {
 		tables = append(tables, r.byName[idOf(t)])
 	}
 	return tables

@@ -353,7 +353,7 @@ func (r *Replicator) InvalidateAll(reason string) {
 
 func (r *Replicator) invalidate(t *sourceTable, reason string) {
 	r.MissChanges(t.id(), 0)
-	r.reloadDocumentsOf(t, reason)
+	r.documents.ReloadThoseOf(t.Name, reason)
 	s := t.stream
 	if s == nil || s.isSilent || !s.isFlowing() || s.isInvalid {
 		return

@@ -171,7 +171,7 @@ func onStream[T any](ctx context.Context, s *scanSession, e errand, work func(co
 	r, topic, digest := s.replicator, s.topic, s.digest
 	return onDriver(ctx, r, e, func(ctx context.Context, log Stream) (none T, _ error) {
 		stream := r.streams[topic]
-		if stream != nil && stream.document != nil && stream.document.plan == nil {
+		if stream != nil && stream.document != nil && stream.document.Plan == nil {
 			return none, tablescan.ErrChanged
 		}
 		if stream == nil || stream.definition == nil || !stream.isFlowing() || stream.isInvalid || digest != "" && stream.digest != digest {
@@ -207,7 +207,7 @@ func (s *scanSession) open(ctx context.Context, topic string) (result tablescan.
 			return openTable{}, fmt.Errorf("%w: the source's plugin can't read tables beside its stream", tablescan.ErrUnsupported)
 		}
 		if d := stream.document; d != nil {
-			return openTable{topic: topic, definition: stream.definition, digest: stream.digest, plan: d.plan}, nil
+			return openTable{topic: topic, definition: stream.definition, digest: stream.digest, plan: d.Plan}, nil
 		}
 		return s.replicator.openTable(stream), nil
 	})
@@ -357,4 +357,12 @@ func (s *scanSession) sendBarrier(ctx context.Context, lowest int64) (int64, err
 		r.out.send(stream, header, nil)
 		return header.Barrier, r.driver.out.Flush(ctx)
 	})
+}
+
+// noteCommitted passes on the last barrier that all targets have committed in each topic.
+func (s *scanSession) noteCommitted(ctx context.Context, barriers map[string]int64) error {
+	return s.replicator.errands.do(ctx, errand{run: func(context.Context, Stream) error {
+		s.replicator.documents.NoteCommitted(barriers)
+		return nil
+	}})
 }

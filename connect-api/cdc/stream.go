@@ -46,7 +46,7 @@ func (d *Driver) follow(ctx context.Context, s Stream) error {
 			if err := r.runErrands(ctx, s); err != nil {
 				return err
 			}
-			if err := r.sendDocuments(ctx, s); err != nil {
+			if err := r.documents.Send(ctx, joinedLog{s, &r.documents.reader}); err != nil {
 				return err
 			}
 		}
@@ -76,8 +76,8 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 		if replicator.ranges != nil {
 			replicator.ranges.RefreshAll() // the server may have been restarted
 		}
-		defer replicator.leaveDocuments()
-		if err := replicator.surveyDocuments(ctx, false); err != nil {
+		defer replicator.documents.Leave()
+		if err := replicator.documents.Survey(ctx, false); err != nil {
 			return err
 		}
 	}
@@ -126,7 +126,7 @@ func (d *Driver) readNext(ctx context.Context, s Stream) error {
 	}
 	if r := d.Replicator(); r != nil {
 		defer r.endTransaction()
-		if r.errands.areFrequent() || r.documents.areBusy() || r.ranges != nil && r.ranges.IsBusy() {
+		if r.errands.areFrequent() || r.documents.IsBusy() || r.ranges != nil && r.ranges.IsBusy() {
 			patience = min(patience, flushInterval)
 		}
 	}

@@ -247,16 +247,16 @@ func (w *streamWriter) addChange(c *Change) {
 	case c.Operation == Truncate:
 		w.send(t.stream, tablestream.Header{Kind: tablestream.Truncate, Position: w.position(deleteSlot)}, nil)
 		w.restartLoad(t.stream)
-		w.reloadDocumentsOf(t, fmt.Sprintf("table %s was truncated", t.Name))
+		w.documents.ReloadThoseOf(t.Name, fmt.Sprintf("table %s was truncated", t.Name))
 		if w.driver.settings.SendsEvents && !t.stream.isSilent {
 			_ = w.addEvent(t.stream, event{operation: Truncate, source: connectapi.NewValue(c.Table.source, c.Source)}) // it has no row
 		}
 	case !t.fits(c.Table):
 		w.Doubt(t.id(), t.Number)
 	case t.stream.isSilent:
-		w.noteForDocuments(t, c)
+		w.documents.Note(c.forDocuments(t.Name))
 	default:
-		w.noteForDocuments(t, c)
+		w.documents.Note(c.forDocuments(t.Name))
 		if err := w.addRowChange(t, c); err != nil {
 			w.fail(t.stream, err, "")
 		}

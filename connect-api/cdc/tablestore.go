@@ -256,7 +256,7 @@ func (r *Replicator) open(ctx context.Context) error {
 		r.restore(tables[serial])
 	}
 	r.restoreStreams()
-	if err := r.openDocuments(); err != nil {
+	if err := (documentHost{r}).open(); err != nil {
 		return err
 	}
 	r.adoptJobs()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc/internal/joined"
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -19,7 +20,7 @@ type tableStream struct {
 	route      *connectapi.Route
 	events     *connectapi.Route       // nil until replica.debezium.topics needs it
 	members    []*sourceTable          // in the order of their names
-	document   *document               // nil unless it has documents, and so no members
+	document   *joined.Document        // nil unless it has documents, and so no members
 	definition *tablestream.Definition // nil until the columns are known
 	digest     string                  // of the definition
 	namesakes  []tablestream.Name      // see tablestream.Definition
@@ -130,7 +131,7 @@ func (r *Replicator) settle() {
 		s.isChanged, s.hasOtherMembers = false, false
 	}
 	r.changedStreams, r.board.isOutdated, r.board.areRulesChecked = nil, true, false
-	r.refreshDocuments()
+	r.documents.Refresh()
 
 	if hasGoneTables {
 		r.forgetOldTables()
@@ -220,10 +221,8 @@ func (r *Replicator) refresh(s *tableStream) {
 		r.queueLoad(s, Load{Reason: reason}, NewTableSignal)
 	case isStale:
 		r.queueLoad(s, Load{Reason: "the table is new"}, NewTableSignal)
-	case isRedefined || s.hasOtherMembers || s.load.isQueued && !r.hasJobsForMembers(s):
-		r.restartLoad(s)
 	default:
-		r.refreshRanges(s)
+		r.keepLoad(s, isRedefined || s.hasOtherMembers)
 	}
 }
 

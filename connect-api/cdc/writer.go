@@ -140,7 +140,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 		r.storeRanges()
 		r.store.write(r.tables)
 		r.cascades.Store(&r.state.Cascades)
-		canResume = r.storeDocuments()
+		canResume = r.documents.Store(&r.state.Documents)
 	}
 
 	checkpoint := Checkpoint{IsPartial: true}
