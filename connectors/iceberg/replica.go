@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"os"
-	"runtime/debug"
 
 	icebergtable "github.com/apache/iceberg-go/table"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/gcpace"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/housekeeping"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
@@ -20,10 +19,7 @@ import (
 
 // openReplicas returns the task for table streams.
 func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Catalog, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	// Most of the heap are buffers without pointers, so it need not double between collections. The process runs no other connector.
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(40)
-	}
+	gcpace.Start()
 
 	properties := maps.Clone(schemas.DefaultProperties)
 	properties[icebergtable.MaxSnapshotAgeMsKey] = "3600000" // each commit writes the list of all snapshots, and commits are frequent
@@ -45,9 +41,7 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 }
 
 func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
-	if os.Getenv("GOGC") == "" { // as for a task, since the process only scans and loads
-		debug.SetGCPercent(40)
-	}
+	gcpace.Start()
 
 	s, err := settings.New(settings.Config(cfg), connectapi.ShapeOf(ctx))
 	if err != nil {

@@ -10,9 +10,7 @@ import (
 	"log/slog"
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +18,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/gcpace"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
@@ -97,6 +96,7 @@ func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) conne
 			if err != nil {
 				return nil, err
 			}
+			gcpace.Start()
 			return replica.NewSession(o.ReplicaConfig, &Replicas{Warehouse: w}), nil
 		},
 	}
@@ -190,10 +190,7 @@ func (o Options) checkStore(ctx context.Context, root objects.Store) error {
 }
 
 func (o Options) openTask(ctx context.Context, w *logtables.Warehouse, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	// Most of the heap are buffers without pointers, so it need not double between collections. The process runs no other connector.
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(40)
-	}
+	gcpace.Start()
 	if o.IsEnabled {
 		return replica.Open(ctx, host, o.ReplicaConfig, &Replicas{Warehouse: w, BatchBytes: int(o.BufferBytes), Linger: o.Interval})
 	}

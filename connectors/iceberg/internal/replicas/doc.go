@@ -3,5 +3,7 @@
 // Each step is one commit, which adds a snapshot and sets the table's property with the state. A load that replaces rows goes into a
 // branch with its own schema, which then becomes the main one. Rows are deleted by position, through package keyindex.
 //
+// The writers of a load in ranges only create data files, in any process. The sink adds those in a step; see ranges.go.
+//
 // Not every catalog can rename a table, and none moves its files. So a rename copies the rows into a new table, and drops the old one.
 package replicas

@@ -1,0 +1,39 @@
+// Package gcpace tunes the garbage collector of the plugin's process, which runs no other connector.
+package gcpace
+
+import (
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"time"
+)
+
+const minPercent, maxPercent = 40, 100
+
+// Start lets the heap grow between two collections by about as much as a collection has to scan, unless GOGC is set.
+//
+// While rows are written, most of the heap are buffers without pointers. Collections are cheap then, so the heap need not double
+// between them. With thousands of small tables, most of the heap is metadata, and frequent collections would take much of the time.
+func Start() { start() }
+
+var start = sync.OnceFunc(func() {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+
+	debug.SetGCPercent(minPercent)
+	go func() {
+		const step = 20 // a change stops all goroutines for a moment
+		samples := []metrics.Sample{{Name: "/gc/scan/heap:bytes"}, {Name: "/gc/heap/live:bytes"}}
+		present := minPercent
+		for range time.Tick(2 * time.Second) {
+			metrics.Read(samples)
+			share := int(100 * samples[0].Value.Uint64() / max(samples[1].Value.Uint64(), 1))
+			if wanted := min(max(share/step*step, minPercent), maxPercent); wanted != present {
+				debug.SetGCPercent(wanted)
+				present = wanted
+			}
+		}
+	}()
+})
