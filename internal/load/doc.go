@@ -28,4 +28,6 @@
 //	I3  A range that may have been published before a restart is published alone, since a sink can't take a part of a file.
 //	I4  A round ends, and a table is loaded again, only when each lease on it has been returned or has expired.
 //	I5  A lane holds a bounded number of bytes. A reader that has to wait for it gives way to ALTER TABLE.
+//	I6  A reader proves that it sees all transactions before the mark with which its round has begun, since those are not replayed.
+//	    So a table is described to the readers again after each such mark.
 package load

@@ -516,6 +516,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 		s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepReplay, Round: l.Round})
 		l.id, l.Round, l.ChangeBytes, l.RoundMillis = newID(), l.Round+1, 0, now.UnixMilli()
 		l.hasProgressed = false
+		s.refresh(l.table) // a range must not replace a row by one that is older than the replayed changes
 		s.journal.noteProgress(l)
 		s.wake()
 	}

@@ -71,7 +71,7 @@ type offset struct {
 }
 
 // row is what a reader sends.
-type row struct{ Key, Value, Definition, ReadAt int }
+type row struct{ Key, Value, Definition, ReadAt, ProvenAt int }
 
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), tables: map[string]*sourceTable{}, targets: map[string]*target{}}
@@ -211,10 +211,11 @@ func (k *task) EstimateRows(topic string) (rows int64, _ error) {
 type plan struct {
 	Table      string
 	Definition int
+	Position   int // a reader proves that it sees all entries up to this one
 }
 
 func (k *task) Describe(topic string) (d *Description, err error) {
-	p := plan{topic, k.definitionOf(topic)}
+	p := plan{topic, k.definitionOf(topic), k.position}
 	d = &Description{Digest: strconv.Itoa(p.Definition), Members: 1}
 	k.locked(func() { d.IsExact = k.tables[topic].isKeyless })
 	d.Plan, err = json.Marshal(p)
@@ -320,7 +321,7 @@ func (r *reader) read(request *ReadRequest) (start Start, rows []row, err error)
 
 	for _, key := range keys {
 		if start.Last == nil || key <= number(start.Last) {
-			rows = append(rows, row{key, t.rows[key], t.definition, len(r.log)})
+			rows = append(rows, row{key, t.rows[key], t.definition, len(r.log), r.plan.Position})
 		}
 	}
 	r.readRows += len(rows)
@@ -349,6 +350,7 @@ type replica struct {
 	definition int
 	staged     map[int]int // nil unless it is being loaded
 	round      int
+	markAt     int // the position of the mark with which the round has begun
 	start      int // the position from which changes are replayed
 	ranges     map[int64]bool
 	published  map[int64]bool
@@ -386,7 +388,7 @@ func (w *world) take(g *target, r record) {
 	switch mark := h.Ranges; {
 	case mark.Step == tablestream.StepBegin:
 		t.generation, t.definition, t.staged, t.round, t.start = h.Generation, r.definition, map[int]int{}, 0, r.position
-		t.ranges, t.published = map[int64]bool{}, map[int64]bool{}
+		t.ranges, t.published, t.markAt = map[int64]bool{}, map[int64]bool{}, r.position
 	case h.Generation != t.generation && t.staged != nil && mark.Step == tablestream.StepEnd:
 		// A task has forgotten that it began another load. A real sink finds that out from the record after this one.
 		w.commit(entry{table: r.table, request: &Request{Targets: []string{g.name}}})
@@ -395,7 +397,7 @@ func (w *world) take(g *target, r record) {
 		w.takeRanges(g, t, mark)
 	case mark.Step == tablestream.StepReplay && mark.Round == t.round:
 		w.replay(t, r)
-		t.round++
+		t.round, t.markAt = t.round+1, r.position
 	case mark.Step == tablestream.StepEnd:
 		w.replay(t, r)
 		w.checkLoaded(g, t, r)
@@ -515,6 +517,9 @@ func (w *writer) Add(_ context.Context, number int64, rows []byte) error {
 		}
 		if r.ReadAt > w.passed || t.generation == w.to.Generation && r.Definition != t.definition {
 			w.t.Errorf("the row %+v reaches a table with the definition %d while the stream is at %d (I1)", r, t.definition, w.passed)
+		}
+		if t.generation == w.to.Generation && t.round == w.to.Round && r.ProvenAt < t.markAt {
+			w.t.Errorf("the row %+v may lack changes before %d, which are not replayed (I6)", r, t.markAt)
 		}
 		w.rows[number] = append(w.rows[number], r)
 	}
