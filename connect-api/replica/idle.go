@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// Each run of penstock sync sends a barrier for each table. In a lake, storing the offset after it would cost a commit for each of
-// thousands of tables that have not changed. But such a table has stored everything before the barrier already. So it reports the
-// barrier without a commit. Its offset then stays before the barrier (I3), and the next task reads that record again.
+// Each run of penstock sync sends a barrier for each table. In a lake, storing the offset after it would cost a commit
+// for each of thousands of tables that have not changed. But such a table has stored everything before the barrier
+// already. So it reports the barrier without a commit. Its offset then stays before the barrier (I3), and the next task
+// reads that record again.
 
 const (
 	// idleLinger is how long a task that keeps running waits before it stores the offset of an idle table.

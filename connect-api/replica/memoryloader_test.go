@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 )
 
-// loadingMemory is a memory whose writers store their rows themselves. With atomic writes they record their ranges, like those of a
-// SQL database. Otherwise they replace rows by their keys.
+// loadingMemory is a memory whose writers store their rows themselves. With atomic writes they record their ranges, like
+// those of a SQL database. Otherwise they replace rows by their keys.
 type loadingMemory struct{ *memory }
 
 func (m loadingMemory) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {

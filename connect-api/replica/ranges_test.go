@@ -19,15 +19,15 @@ import (
 
 var testConfig = replica.Config{IsEnabled: true, Owner: "test", TargetName: "target", Adopted: []string{"*"}}
 
-// pipeline plays the source and the worker of a sink whose tables have one column, which is their key. Each table has the name of
-// its topic.
+// pipeline plays the source and the worker of a sink whose tables have one column, which is their key. Each table has the
+// name of its topic.
 type pipeline struct {
 	connectapi.SinkContext
 	t      *testing.T
 	target replica.Target
 	task   connectapi.SinkTask
 
-	column                 string // its name
+	column                 string // the name of the column
 	topics                 map[string][][]byte
 	position               uint64
 	next, committed, seeks connectapi.Offsets
@@ -44,8 +44,8 @@ func must(t *testing.T, err error) {
 }
 
 func newPipeline(t *testing.T, target replica.Target) *pipeline {
-	p := &pipeline{t: t, target: target, topics: map[string][][]byte{}, committed: connectapi.Offsets{}, seeks: connectapi.Offsets{}}
-	p.column = "id"
+	p := &pipeline{t: t, target: target, topics: map[string][][]byte{}, column: "id"}
+	p.committed, p.seeks = connectapi.Offsets{}, connectapi.Offsets{}
 	p.restart()
 	t.Cleanup(func() { must(t, p.task.Close(context.Background())) })
 	return p
@@ -101,13 +101,14 @@ func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 
 func (p *pipeline) insert(topic string, id int64) {
 	p.position++
-	c := tablestream.Change{Op: tablestream.Insert, Position: tablestream.Position{0, p.position}, Row: connectapi.AppendInt(nil, id)}
+	c := tablestream.Change{Op: tablestream.Insert, Position: tablestream.Position{0, p.position}}
+	c.Row = connectapi.AppendInt(nil, id)
 	p.send(topic, tablestream.Header{Kind: tablestream.Changes}, tablestream.AppendChange(nil, &c))
 }
 
 func (p *pipeline) mark(topic string, generation int64, m tablestream.RangeMark) {
-	h := tablestream.Header{Kind: tablestream.Describe, Generation: generation, Targets: []string{testConfig.TargetName}, Ranges: &m}
-	p.send(topic, h, nil)
+	targets := []string{testConfig.TargetName}
+	p.send(topic, tablestream.Header{Kind: tablestream.Describe, Generation: generation, Targets: targets, Ranges: &m}, nil)
 }
 
 func (p *pipeline) beginLoad(topic string, generation int64) {

@@ -7,9 +7,10 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// A prepared mirror pauses at the first mark of a load if the definition in that mark does not fit it. But the user may have corrected
-// the source since, and then a later mark has the new definition. A paused table would never get there. So before it pauses, and at
-// each further attempt, the table looks through the records that follow. If another load begins in them, it goes on with that one.
+// A prepared mirror pauses at the first mark of a load if the definition in that mark does not fit it. But the user may
+// have corrected the source since, and then a later mark has the new definition. A paused table would never get there. So
+// before it pauses, and at each further attempt, the table looks through the records that follow. If another load begins
+// in them, it goes on with that one.
 
 // lookaheadTime is how long a table waits for those records.
 const lookaheadTime = 500 * time.Millisecond

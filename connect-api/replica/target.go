@@ -116,8 +116,8 @@ type State struct {
 	Revision int64  // 1 for the first, and one more for each later one
 	Data     []byte // JSON
 
-	// IsDamaged is set by Inspect if the table's next Write will return ErrNeedsLoad, for example after somebody has rolled it back.
-	// A barrier is then written even if the table has not changed.
+	// IsDamaged is set by Inspect if the table's next Write will return ErrNeedsLoad, for example after somebody has rolled
+	// it back. A barrier is then written even if the table has not changed.
 	IsDamaged bool
 }
 

@@ -83,8 +83,8 @@ func (t *Task) Resume(tp connectapi.TopicPartition) {
 	}
 }
 
-// Recover says that a partition has got past the record at which it has failed, and ends its condition. A writer only needs it if a
-// [Hold] keeps the partition's offset before that record.
+// Recover says that a partition has got past the record at which it has failed, and ends its condition. A writer only
+// needs it if a [Hold] keeps the partition's offset before that record.
 func (t *Task) Recover(tp connectapi.TopicPartition) {
 	switch s := t.suspensions[tp]; {
 	case s == nil:

@@ -15,8 +15,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 )
 
-// A server that restarts from a snapshot, or fails over, loses its last writes. If those were rows of a load, the table's state would
-// not show it. So a hash counts the transactions of each writer, and has a field for each range that is complete.
+// A server that restarts from a snapshot, or fails over, loses its last writes. If those were rows of a load, the table's
+// state would not show it. So a hash counts the transactions of each writer, and has a field for each range that is
+// complete.
 
 func (t *target) rangesKey(name replica.Name) string {
 	return ownPrefix + "ranges:" + t.prefix + name.Table

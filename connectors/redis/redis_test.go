@@ -218,7 +218,8 @@ func TestRangesThatTheServerHasLostAreNoticed(t *testing.T) {
 	tier.In(t, tier.Full)
 	s, ctx := startServer(t, "redis"), t.Context()
 	target, users := newTarget(s.client, SinkConfig{Format: "hash"}), &replica.Table{Name: replica.Name{Table: "users"}}
-	w, err := target.OpenRanges(ctx, &replica.Load{Table: users, Generation: 1, IsCurrent: func(replica.State) bool { return true }})
+	isCurrent := func(replica.State) bool { return true }
+	w, err := target.OpenRanges(ctx, &replica.Load{Table: users, Generation: 1, IsCurrent: isCurrent})
 	must(t, err)
 	_, err = w.EndRange(ctx, 0)
 	must(t, err)

@@ -238,7 +238,8 @@ func (l *lanes) advance(a *attempt) {
 		count = 1 + l.random.IntN(count)
 	}
 
-	l.source.story.add("%s: a writer of range %d takes %d of %d steps", a.load.table.name.Table, a.ranges[0].number, count, len(a.steps))
+	name := a.load.table.name.Table
+	l.source.story.add("%s: a writer of range %d takes %d of %d steps", name, a.ranges[0].number, count, len(a.steps))
 	for ; count > 0; count, a.steps = count-1, a.steps[1:] {
 		if err := a.steps[0](a.client); err != nil {
 			l.fail(a, isOpen, err)

@@ -26,7 +26,8 @@ type System struct {
 	// Read returns the rows of a table, by the name in its status.
 	Read func(t *testing.T, table string) []Row
 
-	// Pause is called between the steps of a run with loads in ranges, and may be nil. A test with a fake clock lets time pass in it.
+	// Pause is called between the steps of a run with loads in ranges, and may be nil. A test with a fake clock lets time
+	// pass in it.
 	Pause func()
 
 	// WritesKeyByKey says that the target needs many requests for a range and for a swap, although it has atomic writes.

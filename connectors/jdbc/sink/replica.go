@@ -212,8 +212,8 @@ func (r *replicaTarget) transact(ctx context.Context, conn *sql.Conn, run func(*
 // sqliteTurns has a semaphore for each database of SQLite, by its path.
 var sqliteTurns sync.Map
 
-// sqliteTurn returns the semaphore by which the transactions of this process take turns. SQLite itself only polls its lock, so the
-// writers of a load could keep the changes of other tables out until those time out.
+// sqliteTurn returns the semaphore by which the transactions of this process take turns. SQLite itself only polls its
+// lock, so the writers of a load could keep the changes of other tables out until those time out.
 func sqliteTurn(path string) *semaphore.Weighted {
 	stored, _ := sqliteTurns.LoadOrStore(path, semaphore.NewWeighted(1))
 	turn, _ := stored.(*semaphore.Weighted) // the map has nothing else

@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// replicaCache has what a target knows about its tables. It is safe for concurrent use. Each of its values belongs to one table, and
-// so to one call at a time.
+// replicaCache has what a target knows about its tables. It is safe for concurrent use. Each of its values belongs to one
+// table, and so to one call at a time.
 type replicaCache struct {
 	mu      sync.Mutex
 	layouts map[sqldb.TableName]*replicaLayouts

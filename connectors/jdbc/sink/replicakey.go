@@ -65,8 +65,8 @@ func (r *replicaTarget) ensureKey(ctx context.Context, t *replica.Table) error {
 		if err := tx.ExecAll(ctx, "LOCK TABLE "+r.quoted(t)); err != nil {
 			return err
 		}
-		if keyless, err := sqldb.Texts(ctx, tx, query, r.quoted(t)); err != nil || len(keyless) == 0 { // another writer may have added it
-			return err
+		if keyless, err := sqldb.Texts(ctx, tx, query, r.quoted(t)); err != nil || len(keyless) == 0 {
+			return err // another writer may have added it meanwhile
 		}
 
 		r.known.forgetLayouts()

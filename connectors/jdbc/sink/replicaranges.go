@@ -13,9 +13,10 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 )
 
-// Each range of a load has a transaction of its own. That ends by locking the table's state for reading, so that the load can't end
-// before the commit, and by adding a record of the range. The lock is shared and short, so writers do not wait for each other. A range
-// that has a record is left out. The records are rows in the table of states, and are removed with the end of their load.
+// Each range of a load has a transaction of its own. That ends by locking the table's state for reading, so that the load
+// can't end before the commit, and by adding a record of the range. The lock is shared and short, so writers do not wait
+// for each other. A range that has a record is left out. The records are rows in the table of states, and are removed
+// with the end of their load.
 
 // errHasRange is the error of a transaction whose range another writer has stored.
 var errHasRange = errors.New("the table has the range already")
@@ -34,7 +35,8 @@ func rangeName(l *replica.Load, number int64) string {
 	return fmt.Sprintf("%s%0*d", loadPrefix(l.Table.Name, l.Generation), numberDigits, number)
 }
 
-// recordsWith returns the clauses FROM and WHERE, and their arguments, for the records whose names have a prefix and so many digits.
+// recordsWith returns the clauses FROM and WHERE, and their arguments, for the records whose names have a prefix and so
+// many digits.
 func (r *replicaTarget) recordsWith(name replica.Name, prefix string, digits int) (clauses string, args []any) {
 	clauses = "FROM " + r.states(name) + " WHERE name BETWEEN " + r.db.Dialect.Param(1) + " AND " + r.db.Dialect.Param(2)
 	return clauses, []any{prefix + strings.Repeat("0", digits), prefix + strings.Repeat("9", digits)}
@@ -102,7 +104,8 @@ func (r *replicaTarget) OpenRanges(ctx context.Context, l *replica.Load) (replic
 	return &serverRanges{target: r, load: l}, nil
 }
 
-// EndRanges implements [replica.Indexer]. It first counts the ranges, since a database may lose its last commits in a crash or a failover.
+// EndRanges implements [replica.Indexer]. It first counts the ranges, since a database may lose its last commits in a
+// crash or a failover.
 func (r *replicaTarget) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
 	var stored int64
 	clauses, args := r.recordsWith(s.Table.Name, loadPrefix(s.Table.Name, s.Generation), numberDigits)
@@ -154,8 +157,8 @@ func (w *serverRanges) begin(ctx context.Context, number int64) (err error) {
 	return w.spool.tx.SetUp(ctx, w.target.db.Dialect) // so that a writer that hangs does not keep the load from ending
 }
 
-// unlessStored ends the transaction after an error. It returns the error, unless another writer has stored the range. That shows in
-// many ways, such as a duplicate key.
+// unlessStored ends the transaction after an error. It returns the error, unless another writer has stored the range.
+// That shows in many ways, such as a duplicate key.
 func (w *serverRanges) unlessStored(ctx context.Context, number int64, err error) error {
 	if err == nil {
 		return nil
@@ -198,8 +201,8 @@ func (w *serverRanges) Close() {
 // maxSQLiteRangeBytes bounds the rows that a writer collects for one transaction.
 const maxSQLiteRangeBytes = 16 << 20
 
-// sqliteRanges writes ranges into SQLite. A transaction locks the whole database, so it begins only when the rows have arrived. A
-// range that is too large for that takes several, of which the last has its record. So all rows are upserts.
+// sqliteRanges writes ranges into SQLite. A transaction locks the whole database, so it begins only when the rows have
+// arrived. A range that is too large for that takes several, of which the last has its record. So all rows are upserts.
 type sqliteRanges struct {
 	target *replicaTarget
 	load   *replica.Load

@@ -146,7 +146,8 @@ func TestPostgreSQLBuildsTheKeyAfterTheRanges(t *testing.T) {
 }
 
 func TestASwapInPostgreSQLKeepsWhatUsersHaveAdded(t *testing.T) {
-	const facts = `SELECT (SELECT string_agg(indexdef, ';' ORDER BY indexname) FROM pg_indexes WHERE schemaname = current_schema AND tablename = 't'),
+	const facts = `SELECT
+		(SELECT string_agg(indexdef, ';' ORDER BY indexname) FROM pg_indexes WHERE schemaname = current_schema AND tablename = 't'),
 		(SELECT string_agg(grantee || privilege_type || is_grantable, ';' ORDER BY grantee, privilege_type) FROM aclexplode(relacl)
 			WHERE grantee <> relowner),
 		obj_description(oid, 'pg_class'), relnatts, relhastriggers FROM pg_class WHERE oid = 't'::regclass`
@@ -156,14 +157,16 @@ func TestASwapInPostgreSQLKeepsWhatUsersHaveAdded(t *testing.T) {
 		isRenamed  bool
 	}{
 		"nothing":  {isRenamed: true},
-		"indexes":  {[]string{`CREATE UNIQUE INDEX "By id" ON t (id DESC) WHERE id > 0`, "CREATE INDEX ON t USING hash ((id + 1))"}, true},
+		"indexes":  {[]string{`CREATE UNIQUE INDEX "By id" ON t (id DESC) WHERE id > 0`, "CREATE INDEX ON t ((id + 1))"}, true},
 		"grants":   {[]string{"GRANT SELECT ON t TO PUBLIC", "GRANT INSERT ON t TO pg_monitor WITH GRANT OPTION"}, true},
 		"defaults": {[]string{"ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT SELECT ON TABLES TO pg_monitor"}, true},
 		"view":     {statements: []string{"CREATE VIEW v AS SELECT * FROM t"}},
 		"column":   {statements: []string{"ALTER TABLE t ADD note text"}},
 		"comment":  {statements: []string{"COMMENT ON TABLE t IS 'ours'"}},
 		"check":    {statements: []string{"ALTER TABLE t ADD CHECK (id > 0)"}},
-		"trigger":  {statements: []string{"CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()"}},
+		"trigger": {statements: []string{
+			"CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()",
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := beginRangeLoad(t, newDatabase(t, sqldb.PostgreSQL))

@@ -10,14 +10,16 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/catalog"
 )
 
-// Copying the rows of a large staging table takes as long as loading them, and leaves the table twice its size. So in PostgreSQL the
-// staging table takes the table's name instead, with a copy of its indexes and grants. But views, triggers and most other objects
-// belong to a table whatever its name is. A table that has any of those gets a copy of the rows, as does one that a reader keeps locked.
+// Copying the rows of a large staging table takes as long as loading them, and leaves the table twice its size. So in
+// PostgreSQL the staging table takes the table's name instead, with a copy of its indexes and grants. But views, triggers
+// and most other objects belong to a table whatever its name is. A table that has any of those gets a copy of the rows,
+// as does one that a reader keeps locked.
 
 // minRenamedBytes is the size of a staging table from which a rename is worth its exclusive lock.
 const minRenamedBytes = 8 << 20
 
-// renameableQuery selects a row if the staging table $2 has at least $3 bytes, and the table $1 has only indexes and grants of a user.
+// renameableQuery selects a row if the staging table $2 has at least $3 bytes, and the table $1 has only indexes and
+// grants of a user.
 const renameableQuery = `
 SELECT 'yes' FROM pg_class t JOIN pg_namespace s ON s.oid = t.relnamespace, pg_class n
 WHERE t.oid = $1::regclass AND n.oid = $2::regclass AND pg_table_size(n.oid) >= $3
@@ -35,25 +37,29 @@ WHERE t.oid = $1::regclass AND n.oid = $2::regclass AND pg_table_size(n.oid) >= 
 				OR attstorage <> typstorage OR attcollation <> typcollation))
 	AND NOT EXISTS (
 		SELECT FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = t.oid
-			AND (indisclustered OR NOT indisvalid OR i.reltablespace <> t.reltablespace OR obj_description(i.oid, 'pg_class') IS NOT NULL))
+			AND (indisclustered OR NOT indisvalid OR i.reltablespace <> t.reltablespace
+				OR obj_description(i.oid, 'pg_class') IS NOT NULL))
 	AND NOT EXISTS (
 		SELECT FROM pg_depend WHERE refclassid = 'pg_class'::regclass AND refobjid = t.oid AND deptype <> 'i'
 			AND NOT (classid = 'pg_class'::regclass AND objid IN (SELECT indexrelid FROM pg_index WHERE indrelid = t.oid))
 			AND NOT (classid = 'pg_constraint'::regclass
 				AND objid IN (SELECT oid FROM pg_constraint WHERE conrelid = t.oid AND contype IN ('p', 'n'))))`
 
-// indexesQuery selects for each index of a table its name, its kind, and the part of its definition that follows the table's name.
+// indexesQuery selects for each index of a table its name, its kind, and the part of its definition that follows the
+// table's name.
 const indexesQuery = `
 SELECT i.relname, CASE WHEN indisprimary THEN 'PRIMARY' ELSE kind END,
 	substr(pg_get_indexdef(i.oid), length(format('CREATE %sINDEX %I ON %I.%I ', kind, i.relname, s.nspname, t.relname)))
-FROM pg_index JOIN pg_class i ON i.oid = indexrelid JOIN pg_class t ON t.oid = indrelid JOIN pg_namespace s ON s.oid = t.relnamespace,
+FROM pg_index JOIN pg_class i ON i.oid = indexrelid JOIN pg_class t ON t.oid = indrelid
+	JOIN pg_namespace s ON s.oid = t.relnamespace,
 	LATERAL (SELECT CASE WHEN indisunique THEN 'UNIQUE ' ELSE '' END) AS k (kind)
 WHERE indrelid = $1::regclass`
 
 // grantsQuery selects the statements that give the staging table $2 exactly the grants of the table $1.
 const grantsQuery = `
 SELECT CASE WHEN c.oid = $2::regclass THEN format('REVOKE ALL ON %s FROM %s', $2::regclass, who)
-	ELSE format('GRANT %s ON %s TO %s%s', privilege_type, $2::regclass, who, CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END) END
+	ELSE format('GRANT %s ON %s TO %s%s', privilege_type, $2::regclass, who,
+		CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END) END
 FROM pg_class c, aclexplode(c.relacl),
 	LATERAL (SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END) AS g (who)
 WHERE c.oid IN ($1::regclass, $2::regclass) AND grantee <> c.relowner ORDER BY c.oid = $1::regclass`
@@ -85,7 +91,8 @@ func (s swap) renameInPostgreSQL(ctx context.Context, present *catalog.Table) (b
 	if err != nil {
 		return false, err
 	}
-	indexes = slices.DeleteFunc(indexes, func(index []string) bool { return strings.HasPrefix(index[0], ownPrefix) && index[1] == "" })
+	isOfHashes := func(index []string) bool { return strings.HasPrefix(index[0], ownPrefix) && index[1] == "" }
+	indexes = slices.DeleteFunc(indexes, isOfHashes)
 	if len(s.alterations) > 0 && slices.ContainsFunc(indexes, func(index []string) bool { return index[1] != "PRIMARY" }) {
 		return false, nil // their definitions name the old columns
 	}
@@ -110,8 +117,8 @@ func (s swap) renameInPostgreSQL(ctx context.Context, present *catalog.Table) (b
 	return true, s.tx.ExecAll(ctx, slices.Concat(slices.Concat(grants...), replace, renames)...)
 }
 
-// mayRename reports whether a rename is worth it, and loses nothing that a user has added. If so, it has locked the table against
-// new indexes, columns and triggers.
+// mayRename reports whether a rename is worth it, and loses nothing that a user has added. If so, it has locked the table
+// against new indexes, columns and triggers.
 func (s swap) mayRename(ctx context.Context, present *catalog.Table) (bool, error) {
 	isOfUser := func(c sqldb.Column) bool {
 		return !slices.ContainsFunc(s.From.Columns, func(own replica.Column) bool { return own.Name == c.Name })
@@ -128,7 +135,8 @@ func (s swap) mayRename(ctx context.Context, present *catalog.Table) (bool, erro
 	return err == nil, err
 }
 
-// copyIndexes gives the staging table some indexes from indexesQuery. It returns the statements that later give them their names.
+// copyIndexes gives the staging table some indexes from indexesQuery. It returns the statements that later give them
+// their names.
 func (s swap) copyIndexes(ctx context.Context, indexes [][]string) (renames []string, err error) {
 	own, err := sqldb.Texts(ctx, s.tx, indexesQuery, s.staged)
 	if err != nil {

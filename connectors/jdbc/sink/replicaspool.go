@@ -119,7 +119,9 @@ func (s *spool) commitAfter(ctx context.Context, finish func(context.Context, *b
 }
 
 func (s *spool) Commit(ctx context.Context, step *replica.Step) error {
-	err := s.commitAfter(ctx, func(ctx context.Context, tx *batches.Transaction) error { return s.target.storeState(ctx, tx, step) })
+	err := s.commitAfter(ctx, func(ctx context.Context, tx *batches.Transaction) error {
+		return s.target.storeState(ctx, tx, step)
+	})
 	if err = s.target.explain(err); connectapi.KindOf(err) == connectapi.Transient {
 		return errors.New(err.Error()) // another call could not help, since the rows are gone with the transaction
 	}

@@ -57,8 +57,8 @@ func isUnknownDatabase(err error, name replica.Name) bool {
 	return ok && e.Number == unknownDatabase && name.Namespace != ""
 }
 
-// prepareNamespaceOnce calls prepareNamespace in a transaction of its own, before the first step in a namespace. If two steps ran at
-// once and both had to create it, PostgreSQL would refuse one of them.
+// prepareNamespaceOnce calls prepareNamespace in a transaction of its own, before the first step in a namespace. If two
+// steps ran at once and both had to create it, PostgreSQL would refuse one of them.
 func (r *replicaTarget) prepareNamespaceOnce(ctx context.Context, name replica.Name) error {
 	r.namespacesMu.Lock()
 	defer r.namespacesMu.Unlock()

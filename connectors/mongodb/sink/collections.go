@@ -55,8 +55,8 @@ func (t *target) identify(ctx context.Context, c *mongo.Collection) (exists bool
 	return len(found) > 0, id, t.classify(err)
 }
 
-// checkIdentity returns ErrNeedsLoad if a table has another collection than its state says, since a write creates one that is missing.
-// If the state has none yet, it gets this one.
+// checkIdentity returns ErrNeedsLoad if a table has another collection than its state says, since a write creates one
+// that is missing. If the state has none yet, it gets this one.
 func (t *target) checkIdentity(ctx context.Context, described *replica.Table, stored *storedState) error {
 	known := &stored.Collection
 	if described.IsStaged && stored.Staging != "" {

@@ -8,7 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
 )
 
-// maxRangeInsertBytes bounds an insert of a load. Each insert makes a part that the server has to merge, so a range should have one.
+// maxRangeInsertBytes bounds an insert of a load. Each insert makes a part that the server has to merge, so a range
+// should have one.
 const maxRangeInsertBytes = 24 << 20
 
 // OpenRanges implements [replica.Loader].

@@ -17,8 +17,8 @@ const (
 	loadRefresh = "59999ms"
 )
 
-// paceRefreshes slows the refreshes of an index down when a load turns out to be large, and restores them at the first write after
-// the load. It leaves an interval alone that a user has set.
+// paceRefreshes slows the refreshes of an index down when a load turns out to be large, and restores them at the first
+// write after the load. It leaves an interval alone that a user has set.
 func (t *Target) paceRefreshes(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
 	const largeWrite = 20_000 // rows
 	alias := aliasOf(s.Table)

@@ -10,11 +10,11 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
-// The rows of a load are only inserted, in any order, and fail together. So they need no Change, which would have their cells and
-// the text of their keys. They are encoded straight into the data of one COPY.
+// The rows of a load are only inserted, in any order, and fail together. So they need no Change, which would have their
+// cells and the text of their keys. They are encoded straight into the data of one COPY.
 
-// AddLoaded adds a row for [Batch.CopyLoaded], and reports whether it could. Otherwise the row needs [Batch.Encode]. All such rows of
-// a batch must have the same layout.
+// AddLoaded adds a row for [Batch.CopyLoaded], and reports whether it could. Otherwise the row needs [Batch.Encode]. All
+// such rows of a batch must have the same layout.
 func (b *Batch) AddLoaded(l *Layout, values []connectapi.Value) bool {
 	if l.binaryEncoders == nil || !l.Shape.Table.AllowsCopy {
 		return false
