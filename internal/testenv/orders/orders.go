@@ -78,7 +78,8 @@ func BenchmarkWriter(b *testing.B, target replica.Loader, folder string) {
 		memory = append(memory, Row(int64(i+1))...)
 		rows[i] = memory[start:]
 	}
-	must(target.Create(b.Context(), &replica.Step{Table: t, AwaitsRanges: true, State: replica.State{Revision: 1, Data: []byte("{}")}}))
+	state := replica.State{Revision: 1, Data: []byte("{}")}
+	must(target.Create(b.Context(), &replica.Step{Table: t, AwaitsRanges: true, State: state}))
 
 	b.ReportAllocs()
 	before := cpuTime()

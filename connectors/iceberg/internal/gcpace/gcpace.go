@@ -14,7 +14,7 @@ const minPercent, maxPercent = 40, 100
 // Start lets the heap grow between two collections by about as much as a collection has to scan, unless GOGC is set.
 //
 // While rows are written, most of the heap are buffers without pointers. Collections are cheap then, so the heap need not double
-// between them. With thousands of small tables, most of the heap is metadata, and frequent collections would take much of the time.
+// between them. With thousands of small tables, most of the heap is metadata, and frequent collections would be costly.
 func Start() { start() }
 
 var start = sync.OnceFunc(func() {

@@ -17,7 +17,8 @@ func TestCleaningSparesTheFilesOfALoadUntilItEnds(t *testing.T) {
 		t, ctx, of := l.TB, l.Context(), orders.Table()
 		target := &logsink.Replicas{Warehouse: l.warehouse()}
 		step := func(revision int64, awaitsRanges bool) *replica.Step {
-			return &replica.Step{Table: of, AwaitsRanges: awaitsRanges, State: replica.State{Revision: revision, Data: []byte("{}")}}
+			state := replica.State{Revision: revision, Data: []byte("{}")}
+			return &replica.Step{Table: of, AwaitsRanges: awaitsRanges, State: state}
 		}
 		write := func(ids ...int64) [][]byte {
 			w, err := target.OpenRanges(ctx, &replica.Load{Table: of})

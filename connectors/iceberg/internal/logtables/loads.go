@@ -38,7 +38,8 @@ func (e *Edit) AddLoaded(ctx context.Context, c *Contents, files map[string]*Fil
 	switch {
 	case mayOverlap:
 		return true, e.upsertFiles(ctx, c, files)
-	case e.table.warehouse.Format.Origin != nil && c == &e.Contents: // the rows must name this commit; Swap does that for staged ones
+	case e.table.warehouse.Format.Origin != nil && c == &e.Contents:
+		// The rows must name this commit. Swap does that for staged rows.
 		return true, e.Copy(ctx, c, e.table, files, c.Columns)
 	}
 

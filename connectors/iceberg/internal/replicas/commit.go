@@ -83,7 +83,9 @@ func (t *Target) run(ctx context.Context, of *replica.Table, s *replica.Step, pl
 	return t.runAfter(ctx, of, s.State.Revision-1, s, plan)
 }
 
-func (t *Target) runAfter(ctx context.Context, of *replica.Table, revision int64, s *replica.Step, plan func(*commit) error) error {
+func (t *Target) runAfter(
+	ctx context.Context, of *replica.Table, revision int64, s *replica.Step, plan func(*commit) error,
+) error {
 	state := s.State
 	loaded, err := t.load(ctx, of)
 	if err != nil {

@@ -103,7 +103,8 @@ func (w *rangeWriter) Add(ctx context.Context, _ int64, b *replica.Batch) (err e
 	}
 
 	if w.open == nil {
-		if w.open, err = w.table.NewFileWriter(iceberg.EntryContentData, tables.Partition{Spec: w.spec.ID()}, w.layout); err != nil {
+		partition := tables.Partition{Spec: w.spec.ID()}
+		if w.open, err = w.table.NewFileWriter(iceberg.EntryContentData, partition, w.layout); err != nil {
 			return explain(err)
 		}
 	}
@@ -293,7 +294,9 @@ func (c *commit) deleteOverlap(ctx context.Context, key *rows.Projection) error 
 	deleted := map[*tables.File][]uint32{}
 	findKeys := func() error {
 		defer func() { keys = keys[:0] }()
-		return c.findKeys(ctx, key, keys, func(_ string, at keyindex.Place) { deleted[at.File] = append(deleted[at.File], at.Position) })
+		return c.findKeys(ctx, key, keys, func(_ string, at keyindex.Place) {
+			deleted[at.File] = append(deleted[at.File], at.Position)
+		})
 	}
 
 	for _, f := range c.Added {

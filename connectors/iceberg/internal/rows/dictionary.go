@@ -36,7 +36,8 @@ func (l *leaf) writeKnown(w *file.ByteArrayColumnChunkWriter, a *arrays) (isWrit
 	encoder, hasDictionary := w.CurrentEncoder().(dictionaryEncoder)
 	statistics, hasStatistics := w.PageStatistics().(*metadata.ByteArrayStatistics)
 	isFlat := !l.isRepeated && w.Descr().MaxDefinitionLevel() <= 1
-	if !hasDictionary || !hasStatistics || !isFlat || l.known.isTooBig || len(l.ends) == 0 || encoder.NumEntries() != len(l.known.isUsed) {
+	hasCopy := hasDictionary && !l.known.isTooBig && encoder.NumEntries() == len(l.known.isUsed)
+	if !hasCopy || !hasStatistics || !isFlat || len(l.ends) == 0 {
 		return false, nil
 	}
 
@@ -55,8 +56,8 @@ func (l *leaf) writeKnown(w *file.ByteArrayColumnChunkWriter, a *arrays) (isWrit
 	return true, w.WriteDictIndices(indexes, l.definitions, nil)
 }
 
-// lookUp reports whether the dictionary has all values, and adds those that it lacks. It leaves their indexes in a.indexes, and the
-// distinct values in a.variable.
+// lookUp reports whether the dictionary has all values, and adds those that it lacks. It leaves their indexes in a.indexes,
+// and the distinct values in a.variable.
 func (l *leaf) lookUp(a *arrays) (hasAll bool) {
 	d, start := &l.known, 0
 	if d.indexes == nil {

@@ -64,7 +64,7 @@ func (w *Writer) addEncoded(columns []exactColumn, rest []byte) (err error) {
 		case decimalShortcut:
 			unscaled, length := bytesAt(value)
 			n := smallInteger(unscaled)
-			if length > 0 && len(unscaled) <= 8 && c.lowest <= n && n <= c.highest && l.physical != parquet.Types.FixedLenByteArray {
+			if length > 0 && len(unscaled) <= 8 && c.lowest <= n && n <= c.highest {
 				l.addInteger(n)
 				size = length
 			}
@@ -95,7 +95,8 @@ func bytesAt(data []byte) (_ []byte, size int) {
 	return data[start : start+int(length)], start + int(length)
 }
 
-// hasValidText reports whether all values of a leaf are UTF-8. That is so if they are together, and none begins within a character.
+// hasValidText reports whether all values of a leaf are UTF-8. That is so if their concatenation is, and none
+// begins within a character.
 func (l *leaf) hasValidText() bool {
 	for _, end := range l.ends {
 		if end < len(l.bytes) && !utf8.RuneStart(l.bytes[end]) {
@@ -105,11 +106,17 @@ func (l *leaf) hasValidText() bool {
 	return utf8.Valid(l.bytes)
 }
 
+// addInteger adds an integer, a time or an unscaled decimal.
 func (l *leaf) addInteger(n int64) {
-	if l.physical == parquet.Types.Int32 {
+	switch l.physical {
+	case parquet.Types.Int32:
 		l.int32s = append(l.int32s, int32(n))
-	} else {
+	case parquet.Types.Int64:
 		l.int64s = append(l.int64s, n)
+	default:
+		var wide [16]byte
+		l.bytes = append(l.bytes, appendInt(appendInt(wide[:0], n>>63), n)[len(wide)-l.length:]...)
+		l.ends = append(l.ends, len(l.bytes))
 	}
 }
 

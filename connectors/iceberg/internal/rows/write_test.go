@@ -175,7 +175,9 @@ func TestShortcutsGiveTheRowsOfExactConverters(t *testing.T) {
 }
 
 // loadAndRead writes encoded structs with one field by Writer.AddEncoded, and returns the rows and the footer of the file.
-func loadAndRead(t *testing.T, schema *connectapi.Schema, structs [][]byte) (read []Row, footer *metadata.FileMetaData, err error) {
+func loadAndRead(
+	t *testing.T, schema *connectapi.Schema, structs [][]byte,
+) (read []Row, footer *metadata.FileMetaData, err error) {
 	var converter RowConverter
 	converter.Add("c", table.TypeOf(schema))
 	lastID := 1
@@ -223,7 +225,8 @@ func TestTextsKeepTheirValuesAndBoundsAsTheirDictionaryGrows(t *testing.T) {
 			t.Fatalf("with %d texts, other rows are read (%v)", distinct, err)
 		}
 		s := footer.RowGroups[0].Columns[0].MetaData.Statistics
-		if string(s.MinValue) != slices.Min(texts) || string(s.MaxValue) != slices.Max(texts) || s.GetNullCount() != int64(count-len(texts)) {
+		hasBounds := string(s.MinValue) == slices.Min(texts) && string(s.MaxValue) == slices.Max(texts)
+		if !hasBounds || s.GetNullCount() != int64(count-len(texts)) {
 			t.Errorf("with %d texts, the bounds are %s and %s, with %d nulls", distinct, s.MinValue, s.MaxValue, s.GetNullCount())
 		}
 	}

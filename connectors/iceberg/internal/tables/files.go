@@ -83,7 +83,9 @@ type FileWriter struct {
 }
 
 // NewFileWriter begins a file.
-func (t *Table) NewFileWriter(content iceberg.ManifestEntryContent, partition Partition, layout *rows.Layout) (_ *FileWriter, err error) {
+func (t *Table) NewFileWriter(
+	content iceberg.ManifestEntryContent, partition Partition, layout *rows.Layout,
+) (_ *FileWriter, err error) {
 	properties := t.WriteProperties()
 	codecName := properties.Get(table.ParquetCompressionKey, table.ParquetCompressionDefault)
 	codec, isKnown := rows.Codecs[strings.ToLower(codecName)]

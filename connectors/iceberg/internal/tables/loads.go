@@ -43,7 +43,7 @@ func (t *Table) Has(location string) (bool, error) {
 	return true, file.Close()
 }
 
-// describedVersion is the format version of the manifest entries that describe files. It can describe a new data file of any table.
+// describedVersion is the format version of the manifest entries that describe files. It suits a new data file of any table.
 const describedVersion = 2
 
 // Describe returns the manifest entry of a new data file in Avro, for [Table.Described] in any process.

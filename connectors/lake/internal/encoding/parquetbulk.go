@@ -55,8 +55,8 @@ func (p *BulkParquet) Add(rows [][]byte) error {
 // The bytes before an optional field of an encoded struct.
 const nullMark, valueMark = 0, 2
 
-// addStruct stages the same values as add does for a struct without an origin. It reads the usual values of the usual kinds itself,
-// which saves a fifth of the time, and leaves all others to addNested. After an error the rows are of no use.
+// addStruct stages the same values as add does for a struct without an origin. It reads the usual values itself, which saves a
+// fifth of the time, and leaves all others to addNested. After an error the rows are of no use.
 func (r *parquetRows) addStruct(rest []byte) error {
 	for _, c := range r.layout.columns {
 		value, def := rest, 0

@@ -109,7 +109,8 @@ func FuzzRows(f *testing.F) {
 
 // FuzzBulkRows checks that the shortcuts for the rows of a load stage the same values, and refuse the same rows.
 func FuzzBulkRows(f *testing.F) {
-	for _, seed := range [][]byte{sample(f).Encoded(), sample(f).Encoded()[:20], orders.Row(1), orders.Row(99_999), orders.Row(-12), {}} {
+	nested := sample(f).Encoded()
+	for _, seed := range [][]byte{nested, nested[:20], orders.Row(1), orders.Row(99_999), orders.Row(-12), {}} {
 		f.Add(seed)
 		for i := range seed {
 			for _, changed := range []byte{0, 1, 0x7f, 0xff} {

@@ -26,7 +26,8 @@ func newLoading(t *testing.T) loading {
 }
 
 func stepOf(revision int64, awaitsRanges bool) *replica.Step {
-	return &replica.Step{Table: orders.Table(), AwaitsRanges: awaitsRanges, State: replica.State{Revision: revision, Data: []byte("{}")}}
+	state := replica.State{Revision: revision, Data: []byte("{}")}
+	return &replica.Step{Table: orders.Table(), AwaitsRanges: awaitsRanges, State: state}
 }
 
 func (l loading) write(id int64) (receipts [][]byte) {
