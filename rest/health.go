@@ -38,7 +38,7 @@ func (s *Server) getHealth(c *gin.Context) (response, error) {
 	case err != nil:
 		health.Message, health.Warnings = err.Error(), s.warnings()
 	default:
-		health.Message, health.Warnings = s.describeHealthy(), s.warnings()
+		health.Message, health.Warnings = s.describeHealthy(), append(s.warnings(), s.pipelineProblems(ctx)...)
 	}
 	return response{status: status, body: health}, nil
 }
@@ -73,6 +73,18 @@ func (s *Server) warnings() (warnings []string) {
 		warnings = append(warnings, s.cfg.Warnings()...)
 	}
 	return warnings
+}
+
+// pipelineProblems returns those of the pipelines that the caller may see. They leave the node healthy, since a restart would not help.
+func (s *Server) pipelineProblems(ctx context.Context) (problems []string) {
+	if worker, runsPipelines := s.worker.(pipelineWorker); runsPipelines {
+		for _, status := range worker.Pipelines(ctx) {
+			for _, problem := range status.Problems {
+				problems = append(problems, api.PipelineProblemPrefix+status.Name+": "+problem)
+			}
+		}
+	}
+	return problems
 }
 
 // describeHealthy returns the message of a healthy node. It says how many tasks of the group have failed or

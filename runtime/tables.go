@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"math"
 	"slices"
 	"time"
 
@@ -34,6 +35,28 @@ type TableReport struct {
 	Task      int
 	Config    string                   // the [Fingerprint] of the connector's configuration with which the task runs
 	Tables    []connectapi.TableStatus // nil: the task has ended
+	Log       LogReport
+}
+
+// LogReport says how far a source's task is behind the log of its database.
+type LogReport struct {
+	Behind        time.Duration // in whole seconds
+	UnreadBytes   int64
+	RetainedBytes int64 // that the database keeps for the task
+}
+
+func logReportOf(metrics map[string]float64) LogReport {
+	whole := func(name string) int64 {
+		if value := metrics[name]; value > 0 && value < 1<<53 {
+			return int64(value)
+		}
+		return 0
+	}
+	return LogReport{
+		Behind:        time.Duration(min(whole("seconds_behind_source"), math.MaxInt32)) * time.Second,
+		UnreadBytes:   whole("bytes_behind_source"),
+		RetainedBytes: whole("slot_retained_bytes"),
+	}
 }
 
 // Fingerprint returns a text that tells a stored configuration from others.
@@ -65,23 +88,24 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 	}
 
 	fingerprint := Fingerprint(t.spec.Connector)
-	send := func(tables []connectapi.TableStatus) {
+	send := func(tables []connectapi.TableStatus, log LogReport) {
 		tables = slices.Clone(tables)
 		for i := range tables {
 			if cause := &tables[i].Cause; *cause != "" {
 				*cause = o.hideSecrets(*cause)
 			}
 		}
-		r.callbacks.Tables(TableReport{Connector: r.name, Task: t.id, Config: fingerprint, Tables: tables})
+		r.callbacks.Tables(TableReport{Connector: r.name, Task: t.id, Config: fingerprint, Tables: tables, Log: log})
 	}
 
 	stopped, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
-		send(nil) // an earlier task may have been killed
-		defer send(nil)
+		send(nil, LogReport{}) // an earlier task may have been killed
+		defer send(nil, LogReport{})
 
 		var last []connectapi.TableStatus
+		var lastLog LogReport
 		var sentAt time.Time
 		var due <-chan time.Time
 		for {
@@ -92,8 +116,9 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 				return
 			}
 
-			tables := running.Report().Status.Tables
-			if tables == nil || last != nil && slices.Equal(tables, last) {
+			report := running.Report()
+			tables, log := report.Status.Tables, logReportOf(report.Metrics)
+			if tables == nil || last != nil && slices.Equal(tables, last) && log == lastLog {
 				continue
 			}
 			if pause := tableReportPause(last, tables) - time.Since(sentAt); pause > 0 {
@@ -101,8 +126,8 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 				continue
 			}
 			o.tablesSent.Set()
-			send(tables)
-			last, sentAt = tables, time.Now()
+			send(tables, log)
+			last, lastLog, sentAt = tables, log, time.Now()
 		}
 	}()
 

@@ -307,6 +307,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		Runtime:      rt,
 		FencerClient: topics.fencer,
 		Admin:        topics.admin,
+		Clients:      w.clients,
 		Secrets:      w.secrets,
 		AlwaysSeals:  w.cfg.KeyFile != "" || w.opts.AlwaysSeals,
 		ShowsSecrets: w.cfg.ShowsSecrets,

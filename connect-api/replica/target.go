@@ -106,8 +106,7 @@ type Traits struct {
 	BatchBytes int           // bounds the rows of all tables that wait; 0: 16 MiB
 	Linger     time.Duration // how long a change may wait for others; 0: 100 ms
 
-	// CheckInterval is how often tables without changes are inspected, for a target that may come back empty. With 0, the loss
-	// of a table is noticed at its next record.
+	// CheckInterval is how often tables without changes are inspected, since somebody may have dropped or restored them; 0: 30 s.
 	CheckInterval time.Duration
 }
 

@@ -54,7 +54,7 @@ type writer struct {
 	announcements  []announcement                         // the oldest is first
 	hasFreshStatus bool
 	reportedAt     time.Time
-	checkAt        time.Time // see Traits.CheckInterval
+	inspection     inspection
 }
 
 // topic is what lasts of a table while its topic is assigned.
@@ -297,7 +297,7 @@ func (w *writer) Flush(ctx context.Context, all bool) error {
 		return err
 	}
 	if !all {
-		w.checkIdleTables(ctx)
+		w.inspectIdleTables(ctx)
 	}
 
 	var due []*topic
@@ -346,34 +346,6 @@ func (w *writer) flushTogether(ctx context.Context, due []*topic) error {
 	flushRest()
 	others.Wait()
 	return err
-}
-
-// checkIdleTables forgets the tables without changes that the target has lost. A table that no task reports gets a barrier from
-// the leader, and is then found to need a load.
-func (w *writer) checkIdleTables(ctx context.Context) {
-	interval := w.names.traits.CheckInterval
-	if interval == 0 {
-		return
-	}
-	defer func() { w.task.FlushAt(w.checkAt) }()
-	if time.Now().Before(w.checkAt) {
-		return
-	}
-	defer func() { w.checkAt = time.Now().Add(interval) }()
-
-	ctx, cancel := context.WithTimeout(ctx, interval)
-	defer cancel()
-	for name, t := range w.topics {
-		if t.replica == nil || !t.replica.exists || t.hold != nil {
-			continue
-		}
-		switch err := t.replica.checkExistence(ctx); {
-		case errors.Is(err, ErrConflict):
-			w.remove(name)
-		case err != nil: // the next write reports it, if it lasts
-			return
-		}
-	}
 }
 
 // Assigned lets topics begin at their committed offsets, which are never after those in the target (I3).

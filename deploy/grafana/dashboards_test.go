@@ -45,6 +45,7 @@ func reported(metric string) string {
 const (
 	byConnector = "{{connector}}"
 	byTask      = "{{connector}} {{task}}"
+	byTarget    = "{{pipeline}} {{target}}"
 	byNode      = "{{instance}}"
 )
 
@@ -72,6 +73,25 @@ var dashboards = []dashboard{
 				query{byNode + " plugins", sum("instance", rate("penstock_plugin_cpu_seconds_total"))}),
 			show("Rebalances in 10 minutes", "none", byNode, "increase(penstock_worker_rebalance_seconds_count[10m])"),
 			show("Requests to the REST interface", "reqps", "{{code}}", sum("code", rate("penstock_rest_calls_total"))),
+		},
+	},
+	{
+		file:  "pipelines",
+		title: "Penstock: pipelines",
+		numbers: []panel{
+			show("Highest lag", "s", "", "max(penstock_pipeline_lag_seconds)"),
+			show("Streaming tables", "none", "", `sum(penstock_pipeline_tables{state="streaming"})`),
+			show("Paused or failed tables", "none", "", `sum(penstock_pipeline_tables{state=~"paused|failed"})`),
+			show("Tables that differ", "none", "", "sum(penstock_pipeline_wrong_tables)"),
+		},
+		graphs: []panel{
+			show("Lag of the streaming tables", "s", byTarget, "penstock_pipeline_streaming_lag_seconds"),
+			show("Tables with the highest lag", "s", byTarget+" {{table}}", "topk(10, penstock_pipeline_table_lag_seconds)"),
+			show("Tables", "none", byTarget+" {{state}}", "penstock_pipeline_tables > 0"),
+			show("Changed rows", "cps", byConnector, sum("connector", rate(reported("replica_rows")))),
+			show("Loaded rows", "cps", "{{pipeline}} "+byNode, rate("penstock_pipeline_loaded_rows_total")),
+			show("The source's log", "bytes", byConnector+" not read", reported("bytes_behind_source"),
+				query{byConnector + " kept for the slot", reported("slot_retained_bytes")}),
 		},
 	},
 	{

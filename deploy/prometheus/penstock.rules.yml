@@ -182,6 +182,33 @@ groups:
           summary: "A connector has a lasting warning"
           description: "Connector {{ $labels.connector }} warns that data may be missing or wrong."
           advice: "Its status says what has happened, and how to fix it. The alert ends when you acknowledge the warning."
+      - alert: PenstockTablesFailed
+        expr: 'penstock_pipeline_tables{state="failed"} > 0'
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Tables of a pipeline have failed"
+          description: "Target {{ $labels.target }} of pipeline {{ $labels.pipeline }} has tables that can't be read or written."
+          advice: "Run penstock pipeline status for the cause. The tables go on by themselves when that is fixed."
+      - alert: PenstockTablesPaused
+        expr: 'penstock_pipeline_tables{state="paused"} > 0'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Tables of a pipeline wait for you"
+          description: "Target {{ $labels.target }} of pipeline {{ $labels.pipeline }} has paused tables, which get no changes."
+          advice: "Run penstock pipeline status, which says what to do. Pausing a whole pipeline does not cause this alert."
+      - alert: PenstockPipelineBehind
+        expr: '(penstock_pipeline_streaming_lag_seconds > 300) and (delta(penstock_pipeline_streaming_lag_seconds[5m]) > 0)'
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A target is more than five minutes behind, and falls further behind"
+          description: "Target {{ $labels.target }} of pipeline {{ $labels.pipeline }} lacks changes that are more than five minutes old."
+          advice: "Run penstock pipeline status. It says if the source or the target does not respond. Otherwise one of them is too slow."
       - alert: PenstockTablesDiffer
         expr: 'penstock_pipeline_wrong_tables > 0'
         for: 1m

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -126,6 +127,8 @@ var provocations = map[string]struct {
 	"a database that is off":   {provokeLostDatabase, []string{"SourceDisconnected shop", "SourceLogExpiring shop"}},
 	"a slot that stands still": {provokeStuckSlot, []string{"SlotInDanger shop"}},
 	"a change without a trace": {provokeUnloggedChange, []string{"TablesDiffer"}},
+	"tables that stand still":  {provokeHaltedTables, []string{"TablesFailed", "TablesPaused"}},
+	"a target that is locked":  {provokeLockedTarget, []string{"PipelineBehind", "TaskStalled shop.copy"}},
 	"a disk that fills":        {provokeFillingDisk, []string{"DiskWillFill"}},
 	"a disk that is slow":      {provokeSlowDisk, []string{"SlowDisk"}},
 	"a disk that fails":        {provokeFailingDisk, []string{"StorageFails", "OffsetCommitsFail out"}},
@@ -184,24 +187,70 @@ func provokeStuckSlot(t *testing.T) watched {
 	return w
 }
 
-func provokeUnloggedChange(t *testing.T) watched {
-	db, err := testenv.StartMariaDB()
+// watchPipeline starts a pipeline with the empty tables t and u. Before that it runs some statements in the target.
+func watchPipeline(t *testing.T, verify api.VerifySchedule, prepare string) (w watched, source *testenv.MariaDB, target *sql.DB) {
+	source, err := testenv.StartMariaDB()
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(db.Kill)
-	db.Exec(t, "CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY)")
-	w := watch(t, newServer(t, "mysql", "jdbc"))
+	t.Cleanup(source.Kill)
+	source.Exec(t, "CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY); CREATE TABLE shop.u (id INT PRIMARY KEY)")
+
+	path := filepath.Join(t.TempDir(), "copy.db")
+	if target, err = sql.Open("sqlite", path+"?_pragma=busy_timeout(10000)"); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { target.Close() })
+	target.SetMaxOpenConns(1) // so that a lock lasts
+	awaitStatement(t, target, prepare)
+
+	w = watch(t, newServer(t, "mysql", "jdbc"))
 	_, err = w.Client().ApplyPipeline(t.Context(), api.Pipeline{
 		Name:    "shop",
-		Source:  api.PipelineSource{URL: fmt.Sprintf("mysql://root@127.0.0.1:%d/shop", db.Port)},
-		Targets: map[string]api.PipelineTarget{"copy": {URL: "sqlite://" + filepath.Join(t.TempDir(), "copy.db")}},
-		Verify:  api.VerifySchedule{Every: "1s"},
+		Source:  api.PipelineSource{URL: fmt.Sprintf("mysql://root@127.0.0.1:%d/shop", source.Port)},
+		Targets: map[string]api.PipelineTarget{"copy": {URL: "sqlite://" + path}},
+		Verify:  verify,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return w, source, target
+}
 
+func awaitStatement(t *testing.T, db *sql.DB, statement string) {
+	t.Helper()
+	testenv.Eventually(t, 2*time.Minute, statement, func() bool {
+		_, err := db.ExecContext(t.Context(), statement)
+		return err == nil
+	})
+}
+
+func (w watched) awaitStreaming(t *testing.T, tables int) {
+	t.Helper()
+	testenv.Eventually(t, 2*time.Minute, "tables are streaming", func() bool {
+		status, err := w.Client().PipelineStatus(t.Context(), "shop")
+		return err == nil && status.Counts[api.TableStreaming] == tables
+	})
+}
+
+func provokeHaltedTables(t *testing.T) watched {
+	w, source, target := watchPipeline(t, api.VerifySchedule{}, "CREATE TABLE u (mine TEXT)")
+	w.awaitStreaming(t, 1)
+	awaitStatement(t, target, "CREATE TRIGGER refuse BEFORE INSERT ON t BEGIN INSERT INTO missing VALUES (1); END")
+	source.Exec(t, "INSERT INTO shop.t VALUES (1)")
+	return w
+}
+
+func provokeLockedTarget(t *testing.T) watched {
+	w, source, target := watchPipeline(t, api.VerifySchedule{}, "SELECT 1")
+	w.awaitStreaming(t, 2)
+	awaitStatement(t, target, "BEGIN EXCLUSIVE")
+	source.Exec(t, "INSERT INTO shop.t VALUES (1)")
+	return w
+}
+
+func provokeUnloggedChange(t *testing.T) watched {
+	w, db, _ := watchPipeline(t, api.VerifySchedule{Every: "1s"}, "SELECT 1")
 	repeat(t, time.Second, func(context.Context) { // one of these is after the load
 		_, _ = db.Query("SET sql_log_bin = 0; INSERT INTO shop.t SELECT count(*) FROM shop.t")
 	})
@@ -404,7 +453,7 @@ func TestAHealthyPipelineFillsTheDashboardsAndFiresNoAlert(t *testing.T) {
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "SET GLOBAL binlog_expire_logs_seconds=604800; CREATE DATABASE watched; "+
 		"CREATE TABLE watched.t (id INT AUTO_INCREMENT PRIMARY KEY, n INT); INSERT INTO watched.t VALUES (1, 1)")
-	w := watch(t, newServer(t, "mysql", "postgres", "file"))
+	w := watch(t, newServer(t, "mysql", "postgres", "file", "jdbc"))
 	w.Create(t, "shop", mysqlSource(db, "shop", "watched", config{"connector.class": mariaDBClass}))
 	for name, topic := range map[string]string{"out": "shop.watched.t", "idle": "empty", "paused": "lines"} {
 		w.Create(t, name, jsonFileSink(filepath.Join(w.Dir, name), topic, withDeadLetters))
@@ -428,6 +477,15 @@ func TestAHealthyPipelineFillsTheDashboardsAndFiresNoAlert(t *testing.T) {
 		"database.dbname":   "postgres",
 		"topic.prefix":      "stock",
 	})
+
+	_, err := w.Client().ApplyPipeline(t.Context(), api.Pipeline{
+		Name:    "mirror",
+		Source:  api.PipelineSource{URL: fmt.Sprintf("mysql://root@127.0.0.1:%d/watched", db.Port)},
+		Targets: map[string]api.PipelineTarget{"copy": {URL: "sqlite://" + filepath.Join(t.TempDir(), "copy.db")}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 
 	// No rule takes longer to fire than 25 minutes.
 	repeat(t, time.Second, func(context.Context) { _, _ = db.Query("INSERT INTO watched.t (n) VALUES (5)") })

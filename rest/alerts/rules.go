@@ -33,6 +33,7 @@ var (
 	taskFailures = metric("penstock_task_failures_total")
 	unread       = metric("penstock_sink_unread_records")
 	diskFree     = metric("penstock_store_disk_free_bytes")
+	streamingLag = metric("penstock_pipeline_streaming_lag_seconds")
 	disconnected = reported("connected").equals(0)
 )
 
@@ -230,6 +231,33 @@ var rules = []*rule{
 		summary:  "A connector has a lasting warning",
 		message:  "Connector {connector} warns that data may be missing or wrong.",
 		advice:   "Its status says what has happened, and how to fix it. The alert ends when you acknowledge the warning.",
+	},
+	{
+		name:     "PenstockTablesFailed",
+		severity: api.Critical,
+		when:     metric("penstock_pipeline_tables", is("state", "failed")).above(0),
+		lasting:  3 * time.Minute,
+		summary:  "Tables of a pipeline have failed",
+		message:  "Target {target} of pipeline {pipeline} has tables that can't be read or written.",
+		advice:   "Run penstock pipeline status for the cause. The tables go on by themselves when that is fixed.",
+	},
+	{
+		name:     "PenstockTablesPaused",
+		severity: api.Critical,
+		when:     metric("penstock_pipeline_tables", is("state", "paused")).above(0),
+		lasting:  time.Minute,
+		summary:  "Tables of a pipeline wait for you",
+		message:  "Target {target} of pipeline {pipeline} has paused tables, which get no changes.",
+		advice:   "Run penstock pipeline status, which says what to do. Pausing a whole pipeline does not cause this alert.",
+	},
+	{
+		name:     "PenstockPipelineBehind",
+		severity: api.Warning,
+		when:     streamingLag.longerThan(5 * time.Minute).and(delta(streamingLag, 5*time.Minute).above(0)),
+		lasting:  3 * time.Minute,
+		summary:  "A target is more than five minutes behind, and falls further behind",
+		message:  "Target {target} of pipeline {pipeline} lacks changes that are more than five minutes old.",
+		advice:   "Run penstock pipeline status. It says if the source or the target does not respond. Otherwise one of them is too slow.",
 	},
 	{
 		name:     "PenstockTablesDiffer",

@@ -72,6 +72,9 @@ const (
 	failedConnector = `penstock_task_state{connector="c",state="FAILED"}`
 	unassigned      = `penstock_group_unassigned_units{connector="c"}`
 	warnings        = `penstock_group_lasting_warnings{connector="c"}`
+	failedTables    = `penstock_pipeline_tables{pipeline="p",state="failed",target="t"}`
+	pausedTables    = `penstock_pipeline_tables{pipeline="p",state="paused",target="t"}`
+	lag             = `penstock_pipeline_streaming_lag_seconds{pipeline="p",target="t"}`
 	refusing        = `penstock_store_refusing{reason="full"}`
 )
 
@@ -131,6 +134,14 @@ var cases = map[string][]history{
 	"PenstockRecordsDropped":     {{dropped: always(60)}, {letter: always(60)}},
 	"PenstockDataMissingOrWrong": {{warnings: always(1)}, {warnings: change(39, 1, 0)}},
 	"PenstockTablesDiffer":       {{wrong: always(1)}, {wrong: change(39, 1, 0)}},
+	"PenstockTablesFailed":       {{failedTables: change(35, 0, 1)}, {failedTables: change(39, 0, 1)}, {pausedTables: always(1)}},
+	"PenstockTablesPaused":       {{pausedTables: change(35, 0, 1)}, {pausedTables: change(39, 1, 0)}, {failedTables: always(1)}},
+	"PenstockPipelineBehind": {
+		{lag: line(0, 60)},
+		{lag: line(9000, -60)}, // it catches up
+		{lag: line(0, 1)},
+		{lag: change(10, 0, -1)}, // a user has paused it
+	},
 	"PenstockSourceDisconnected": {{connected: change(35, 1, 0)}, {connected: change(39, 1, 0)}},
 	"PenstockSourceLogExpiring": {
 		{captured: always(0), retention: always(45 * 60)},

@@ -75,6 +75,9 @@ const (
 // CodeLoadsInBlocks is the code of the condition about a pipeline whose changes wait while a table is loaded.
 const CodeLoadsInBlocks = "loads-in-blocks"
 
+// PipelineProblemPrefix begins each warning of GET /health that is a problem of a pipeline. The pipeline's name follows.
+const PipelineProblemPrefix = "pipeline "
+
 // PipelineStatus is the answer to GET /pipelines/{name}/status. In the answer to GET /pipelines it has no Tables.
 type PipelineStatus struct {
 	Name     string `json:"name"`
@@ -86,6 +89,9 @@ type PipelineStatus struct {
 
 	Counts    map[string]int `json:"counts"` // of the tables of all targets, by state
 	LagMillis int64          `json:"lag_ms"` // the highest of a table
+
+	// Problems says what keeps the pipeline from following its source. A load is no problem, and neither is a pause by a user.
+	Problems []string `json:"problems,omitempty"`
 
 	Tables    []PipelineTable    `json:"tables,omitempty"` // sorted by name
 	Resources []PipelineResource `json:"resources,omitempty"`
@@ -101,6 +107,14 @@ type PipelineConnector struct {
 	HasListed     bool   `json:"listed"`                // it has reported its tables, with its present configuration
 	Problem       string `json:"problem,omitempty"`     // why it has failed, or what it waits for
 	IsUnreachable bool   `json:"unreachable,omitempty"` // it waits for its server
+
+	// LagMillis is the highest lag of a target's tables, or how long changes may have waited in the source's log.
+	LagMillis          int64 `json:"lag_ms"`
+	StreamingLagMillis int64 `json:"streaming_lag_ms,omitempty"` // of a target, without the tables in other states
+
+	// These are for the source.
+	UnreadBytes   int64 `json:"unread_bytes,omitempty"`   // of its log
+	RetainedBytes int64 `json:"retained_bytes,omitempty"` // of its log, which it keeps for the pipeline's replication slot
 
 	Conditions []ConditionGroup `json:"conditions,omitempty"`
 }
@@ -121,7 +135,7 @@ type TableState struct {
 
 	Rows         int64 `json:"rows"` // of the present or the last load
 	ExpectedRows int64 `json:"expected_rows,omitempty"`
-	LagMillis    int64 `json:"lag_ms"`
+	LagMillis    int64 `json:"lag_ms"` // the age of the oldest change that the target lacks; 0: there is none
 
 	// These are set during a load in ranges.
 	Ranges         int64 `json:"ranges,omitempty"` // that are written

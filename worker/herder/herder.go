@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/eventbus"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/peer"
@@ -34,6 +35,7 @@ type Config struct {
 	Runtime      *runtime.Runtime
 	FencerClient *kgo.Client    // sends the requests that fence producers
 	Admin        *kadm.Client   // looks after the topics and groups of pipelines
+	Clients      *kafka.Clients // read the topics of pipelines for their lag; nil: only what sinks report counts
 	Signing      peer.Signing   // of calls between workers
 	PeerTLS      peer.TLSConfig // of calls to other workers; nil: the system's authorities
 

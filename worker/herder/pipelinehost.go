@@ -24,6 +24,7 @@ func (h *Herder) openPipelines(cfg Config) {
 		Statuses: cfg.Statuses,
 		Runtime:  cfg.Runtime,
 		Admin:    cfg.Admin,
+		Clients:  cfg.Clients,
 		Peers:    h.peers,
 		Secrets:  cfg.Secrets,
 

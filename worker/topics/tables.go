@@ -44,6 +44,11 @@ type tablesRecord struct {
 	At     int64  `json:"at_ms"`
 	Config string `json:"config"`
 
+	// These are for a source.
+	BehindMillis  int64 `json:"behind_ms,omitempty"`
+	UnreadBytes   int64 `json:"unread_bytes,omitempty"`
+	RetainedBytes int64 `json:"retained_bytes,omitempty"`
+
 	// A record has one of these.
 	Tables  json.RawMessage `json:"tables,omitempty"`
 	Gzip    []byte          `json:"gzip,omitempty"`
@@ -70,6 +75,7 @@ type TableReport struct {
 	Author
 	At     time.Time
 	Config string // see [runtime.Fingerprint]
+	Log    runtime.LogReport
 
 	// Tables returns the list, which must not be changed. Most records are replaced before anybody asks, so the first call
 	// decodes it.
@@ -92,6 +98,8 @@ func (s *Statuses) PutTables(ctx context.Context, report runtime.TableReport, au
 // encodeTables returns the value of a record. If that would be too large, it shortens the causes.
 func encodeTables(report runtime.TableReport, author Author, now time.Time) []byte {
 	record := tablesRecord{Version: tablesVersion, Author: author, At: now.UnixMilli(), Config: report.Config}
+	record.BehindMillis = report.Log.Behind.Milliseconds()
+	record.UnreadBytes, record.RetainedBytes = report.Log.UnreadBytes, report.Log.RetainedBytes
 	for _, maxCauseBytes := range []int{2 * connectapi.MaxConditionBytes, 100, 0} {
 		list := encodeTableList(report.Tables, maxCauseBytes)
 		if len(list) <= maxPlainTablesBytes {
@@ -143,6 +151,11 @@ func decodeTableReport(value []byte) (*TableReport, error) {
 		Author: record.Author,
 		At:     time.UnixMilli(record.At),
 		Config: record.Config,
+		Log: runtime.LogReport{
+			Behind:        time.Duration(record.BehindMillis) * time.Millisecond,
+			UnreadBytes:   record.UnreadBytes,
+			RetainedBytes: record.RetainedBytes,
+		},
 		Tables: sync.OnceValues(record.tables),
 	}, nil
 }

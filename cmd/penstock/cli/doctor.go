@@ -39,8 +39,8 @@ type doctor struct {
 
 func (s *session) doctorCommand() *cobra.Command {
 	command := &cobra.Command{Use: "doctor", Short: "Look for problems; exit with 1 if there is one", Args: cobra.NoArgs}
-	command.Long = `Checks a running worker, its connectors and its brokers, and says what to do about each problem. With
---data-dir it checks the disk of that folder instead, and needs no server. It changes nothing.`
+	command.Long = `Checks a running worker, its pipelines, its connectors and its brokers, and says what to do about each problem.
+With --data-dir it checks the disk of that folder instead, and needs no server. It changes nothing.`
 
 	d := &doctor{session: s}
 	flags := command.Flags()
@@ -87,7 +87,9 @@ func (d *doctor) checkWorker(ctx context.Context) {
 	if err == nil {
 		d.report("health", severityOK, "%s", health.Message)
 		for _, warning := range health.Warnings {
-			d.report("health", severityWarn, "%s", warning)
+			if !strings.HasPrefix(warning, api.PipelineProblemPrefix) { // checkPipelines asks the leader, which knows more
+				d.report("health", severityWarn, "%s", warning)
+			}
 		}
 	} else if exitCodeOf(err) != exitNotFound { // Kafka Connect has the call since 3.9
 		d.report("health", severityFail, "%v", err)
@@ -110,6 +112,7 @@ func (d *doctor) checkWorker(ctx context.Context) {
 	} else {
 		d.report("version", severityOK, "Penstock %s at %s", d.server.Penstock, d.worker.Base)
 		d.checkResources(ctx)
+		d.checkPipelines(ctx)
 	}
 
 	d.checkClockAndCertificate(ctx)
@@ -182,6 +185,23 @@ func (d *doctor) readMetrics(ctx context.Context) (map[string]float64, error) {
 		}
 	}
 	return metrics, lines.Err()
+}
+
+func (d *doctor) checkPipelines(ctx context.Context) {
+	statuses, err := d.worker.Pipelines(ctx)
+	if err != nil && exitCodeOf(err) != exitNotFound { // an earlier release has none
+		d.report("pipelines", severityWarn, "not checked: %v", err)
+	}
+
+	for _, status := range statuses {
+		subject := "pipeline " + status.Name
+		if len(status.Problems) == 0 {
+			d.report(subject, severityOK, "%s, with a lag of %s", status.State, describeLag(status.LagMillis))
+		}
+		for _, problem := range status.Problems {
+			d.report(subject, severityFail, "%s; see penstock pipeline status %s", problem, status.Name)
+		}
+	}
 }
 
 func (d *doctor) checkPlugins(ctx context.Context) {

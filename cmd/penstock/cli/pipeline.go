@@ -19,12 +19,7 @@ func (s *session) pipelineCommand() *cobra.Command {
 		s.pipelineApplyCommand(),
 		s.pipelinePreviewCommand(),
 		s.forPipelines(&cobra.Command{Use: "list", Short: "List the pipelines", Args: cobra.NoArgs}, s.listPipelines),
-		s.forPipelines(&cobra.Command{
-			Use:   "status [NAME]",
-			Short: "Show the state and the lag of each table",
-			Long:  "Shows the state and the lag of each table. The name may be left out if there is only one pipeline.",
-			Args:  cobra.MaximumNArgs(1),
-		}, s.showPipeline),
+		s.pipelineStatusCommand(),
 		s.forPipelines(&cobra.Command{Use: "pause NAME", Short: "Pause a pipeline", Args: cobra.ExactArgs(1)},
 			func(ctx context.Context, args []string) error {
 				return s.printPipelineResult(s.worker.PausePipeline(ctx, args[0]))
@@ -176,31 +171,76 @@ func pipelinesTable(statuses ...api.PipelineStatus) *table {
 	return t
 }
 
-func (s *session) showPipeline(ctx context.Context, args []string) error {
+func (s *session) pipelineStatusCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "status [NAME]",
+		Short: "Show the state and the lag of each table",
+		Long: `Shows the state of each table, and its lag: the age of the oldest change that the target lacks.
+The name may be left out if there is only one pipeline.`,
+		Args: cobra.MaximumNArgs(1),
+	}
+	checks := command.Flags().Bool("check", false,
+		"exit with 1 if a table is paused or failed, a server does not respond, or a target is five minutes behind")
+
+	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		statuses, err := s.showPipelines(ctx, args)
+		if err != nil || !*checks {
+			return err
+		}
+
+		var problems []string
+		for _, status := range statuses {
+			for _, problem := range status.Problems {
+				problems = append(problems, "pipeline "+status.Name+": "+problem)
+			}
+		}
+		if len(problems) > 0 {
+			return exitErrorf(exitFinding, "%s", strings.Join(problems, "\n"))
+		}
+		return nil
+	})
+}
+
+// showPipelines prints the tables of a pipeline, or a list if there is none or several, and returns what it has printed.
+func (s *session) showPipelines(ctx context.Context, args []string) ([]api.PipelineStatus, error) {
 	if len(args) == 0 {
 		all, err := s.worker.Pipelines(ctx)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if len(all) != 1 {
-			return s.print(all, pipelinesTable(all...))
+			return all, s.print(all, pipelinesTable(all...))
 		}
 		args = []string{all[0].Name}
 	}
 
 	if err := s.learnTables(ctx, args[0]); err != nil {
-		return err
+		return nil, err
 	}
 	status, err := s.worker.PipelineStatus(ctx, args[0])
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return s.print(status, tablesTable(status))
+	return []api.PipelineStatus{status}, s.print(status, tablesTable(status))
+}
+
+// describeLog returns a line about the source's log, unless there is too little of it to matter.
+func describeLog(source api.PipelineConnector) []string {
+	const megabyte = 1_000_000
+	if max(source.UnreadBytes, source.RetainedBytes) < megabyte {
+		return nil
+	}
+
+	line := fmt.Sprintf("source: %d MB of its log are not read yet", source.UnreadBytes/megabyte)
+	if source.RetainedBytes > 0 {
+		line += fmt.Sprintf(", and it keeps %d MB for the replication slot", source.RetainedBytes/megabyte)
+	}
+	return []string{line}
 }
 
 func tablesTable(status api.PipelineStatus) *table {
 	t := newTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "VERIFIED", "CAUSE")
-	var notes []string
+	notes := describeLog(status.Source)
 	for _, r := range rowsOf(status) {
 		t.add(r.name, r.target, r.State, r.describeRows(), describeLag(r.LagMillis), describeVerified(r.Verified), summary(r.Cause))
 		if r.isHalted() && summary(r.Cause) != r.Cause {

@@ -28,7 +28,7 @@ const nanosPrefix = "_nanos_"
 type target struct{ *connection }
 
 func (t *target) Traits() replica.Traits {
-	return replica.Traits{MaxNameBytes: 150, FillsColumns: true, Writers: 4, BatchBytes: 4 << 20, CheckInterval: 30 * time.Second}
+	return replica.Traits{MaxNameBytes: 150, FillsColumns: true, Writers: 4, BatchBytes: 4 << 20}
 }
 
 func (t *target) TableName(source replica.Name) replica.Name {

@@ -224,7 +224,7 @@ func TestTablesConvergeWhateverIsLostOrRestarted(t *testing.T) {
 func TestLoadsThatDoNotHelpBackOffAndFailTheirTable(t *testing.T) {
 	w, broken := newWorld(t, "a", "b"), Key{"all", topicOf("a")}
 	w.isBroken[broken] = true
-	stateOf := func() api.TableState { return Tables(w.flow, w.state)[0].Targets["all"] }
+	stateOf := func() api.TableState { return Tables(w.flow, w.state, Lags{}, w.now)[0].Targets["all"] }
 
 	w.run(15 * time.Second)
 	if got := stateOf(); len(w.loads[broken]) != MaxLoads-1 || got.State != api.TableResyncing {

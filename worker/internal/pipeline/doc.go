@@ -5,7 +5,8 @@
 //   - control.go decides which barriers and loads to ask of the source, from what the tasks report about their tables.
 //   - backlog.go decides which records to delete from the bundled broker, and when the source has to wait.
 //   - loads.go decides whether tables are loaded in ranges, and with which settings.
-//   - status.go joins the reports into what users see.
+//   - lag.go measures how old the oldest change is that a target lacks.
+//   - status.go joins the reports into what users see, and problems.go names what an operator has to look at.
 //
 // The controller stores nothing. A new leader begins with an empty [State], and finds all that is to be done in the reports.
 //

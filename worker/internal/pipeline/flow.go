@@ -1,11 +1,14 @@
 package pipeline
 
 import (
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/runtime"
 )
 
 // Flow is what a source and its sinks report at one moment.
@@ -21,9 +24,24 @@ type Side struct {
 	Connector string
 	Patterns  []string // of the tables that a target keeps; none: all
 
-	IsRunning bool                              // a task of it runs
-	Failure   string                            // why a task of it does not
-	Tables    map[string]connectapi.TableStatus // by topic; nil: no task has listed any
+	IsRunning     bool                              // a task of it runs
+	IsUnreachable bool                              // a task of it waits for its server
+	Failure       string                            // why a task of it does not run
+	Tables        map[string]connectapi.TableStatus // by topic; nil: no task has listed any
+
+	// These are for the source.
+	Log        runtime.LogReport
+	ReportedAt time.Time
+}
+
+// AllTables returns the tables that the source or a target reports, by their topics.
+func (f Flow) AllTables() map[string]connectapi.TableStatus {
+	all := map[string]connectapi.TableStatus{}
+	for _, target := range f.Targets {
+		maps.Copy(all, target.Tables)
+	}
+	maps.Copy(all, f.Source.Tables)
+	return all
 }
 
 // Key names a table in a target.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -13,24 +14,20 @@ import (
 )
 
 // Tables returns the state of each table in each target that keeps it, sorted by name.
-func Tables(f Flow, s State) []api.PipelineTable {
-	all := map[string]connectapi.TableStatus{}
-	for _, target := range f.Targets {
-		maps.Copy(all, target.Tables)
-	}
-	maps.Copy(all, f.Source.Tables)
-
+func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
+	all := f.AllTables()
 	tables := make([]api.PipelineTable, 0, len(all))
 	for topic, reported := range all {
 		table := api.PipelineTable{Name: f.NameOf(reported).String(), Topic: topic, Targets: map[string]api.TableState{}}
-		source, isListed := f.Source.Tables[topic]
-		if isListed {
+		if source, isListed := f.Source.Tables[topic]; isListed {
 			table.Source = new(describe(source))
 		}
 
 		for _, target := range f.Targets {
-			if _, isReported := target.Tables[topic]; isReported || isListed && f.Keeps(target, source) {
-				table.Targets[target.Name] = describeInTarget(source, target, topic, s.HasFailed(Key{target.Name, topic}))
+			key := Key{target.Name, topic}
+			if state, isKept := stateIn(f, target, topic, s.HasFailed(key)); isKept {
+				state.LagMillis = lags.Of(key, state.State, now).Milliseconds()
+				table.Targets[target.Name] = state
 			}
 		}
 		tables = append(tables, table)
@@ -40,6 +37,15 @@ func Tables(f Flow, s State) []api.PipelineTable {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Topic, b.Topic))
 	})
 	return tables
+}
+
+// stateIn returns the state of a table in a target, with the lag that its sink has reported.
+func stateIn(f Flow, target Side, topic string, hasFailed bool) (_ api.TableState, isKept bool) {
+	source, isListed := f.Source.Tables[topic]
+	if _, isReported := target.Tables[topic]; !isReported && (!isListed || !f.Keeps(target, source)) {
+		return api.TableState{}, false
+	}
+	return describeInTarget(source, target, topic, hasFailed), true
 }
 
 func describe(t connectapi.TableStatus) api.TableState {
@@ -113,15 +119,26 @@ func Halt(source connectapi.TableStatus, target string) (state connectapi.TableS
 	return "", ""
 }
 
-// Summarize sets the state, the counts and the lag of a status from its connectors and tables.
+// Summarize sets the state, the counts, the lags and the problems of a status from its connectors and tables.
 func Summarize(status *api.PipelineStatus) {
-	status.Counts = map[string]int{}
-	for _, table := range status.Tables {
-		for _, state := range table.Targets {
+	status.Counts, status.LagMillis = map[string]int{}, status.Source.LagMillis
+	for i := range status.Targets {
+		target := &status.Targets[i]
+		target.LagMillis, target.StreamingLagMillis = status.Source.LagMillis, status.Source.LagMillis
+		for _, table := range status.Tables {
+			state, isKept := table.Targets[target.Name]
+			if !isKept {
+				continue
+			}
 			status.Counts[state.State]++
-			status.LagMillis = max(status.LagMillis, state.LagMillis)
+			target.LagMillis = max(target.LagMillis, state.LagMillis)
+			if state.State == api.TableStreaming {
+				target.StreamingLagMillis = max(target.StreamingLagMillis, state.LagMillis)
+			}
 		}
+		status.LagMillis = max(status.LagMillis, target.LagMillis)
 	}
+	status.Problems = problemsOf(status)
 
 	isFailing := func(c api.PipelineConnector) bool { return c.State == api.Failed || c.IsUnreachable }
 	isReplaced := func(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }

@@ -37,7 +37,7 @@ func New(client *server.Client) *Target {
 // Traits implements [replica.Target]. Each insert makes a part that the server has to merge, so changes wait for a second.
 func (*Target) Traits() replica.Traits {
 	const maxNameBytes = 64 // a file is named after it, with three bytes for each that is no letter or digit
-	return replica.Traits{MaxNameBytes: maxNameBytes, FillsColumns: true, Writers: 4, Linger: time.Second, CheckInterval: 30 * time.Second}
+	return replica.Traits{MaxNameBytes: maxNameBytes, FillsColumns: true, Writers: 4, Linger: time.Second}
 }
 
 // TableName implements [replica.Target].

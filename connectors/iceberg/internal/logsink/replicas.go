@@ -35,8 +35,6 @@ func (r *Replicas) Traits() replica.Traits {
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Writers:    3, // a small commit mostly waits for its files
 		BatchBytes: r.BatchBytes, Linger: r.Linger,
-
-		CheckInterval: 30 * time.Second,
 	}
 }
 

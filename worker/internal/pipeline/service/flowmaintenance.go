@@ -22,8 +22,8 @@ const (
 	pacingTimeout       = 20 * time.Second
 )
 
-// maintain reconciles a pipeline, restarts what has failed, and bounds its topics, until ctx ends. Connectors that a user has
-// written are left as they are.
+// maintain reconciles a pipeline, restarts what has failed, bounds its topics and measures its lag, until ctx ends. Connectors that
+// a user has written are left as they are.
 func (s *flowSet) maintain(ctx context.Context, f *flow) {
 	restarts := map[string]*restartSchedule{}
 	backoff := wait.Backoff{First: maintenanceInterval, Max: 30 * time.Second}
@@ -40,7 +40,10 @@ func (s *flowSet) maintain(ctx context.Context, f *flow) {
 		var err error
 		began := time.Now()
 		if !p.IsDeleting && !p.IsPaused {
-			err = errors.Join(s.restartFailed(ctx, p, restarts), s.pace(ctx, f, m))
+			err = s.restartFailed(ctx, p, restarts)
+		}
+		if !p.IsDeleting {
+			err = errors.Join(err, s.followBacklogs(ctx, f, m, p.IsPaused))
 		}
 		pause = max(maintenanceInterval, min(10*time.Since(began), 10*time.Second))
 
@@ -95,21 +98,27 @@ func (s *flowSet) isGivenUp(name string) bool {
 	return isGivenUp(status) || slices.ContainsFunc(s.statuses.Tasks(name), func(t topics.TaskStatus) bool { return isGivenUp(t.Status) })
 }
 
-// pace deletes the records that all targets have from the bundled broker, and decides whether the source has to wait. On a Kafka
-// cluster, retention bounds the topics.
-func (s *flowSet) pace(ctx context.Context, f *flow, m members) error {
-	if !s.hasBundledBroker {
-		return nil
-	}
+// followBacklogs measures what the targets have left to read, and acts on it.
+func (s *flowSet) followBacklogs(ctx context.Context, f *flow, m members, isPaused bool) error {
 	ctx, cancel := context.WithTimeout(ctx, pacingTimeout)
 	defer cancel()
 
-	flow := s.observe(m)
+	flow, began := s.observe(m), time.Now()
 	backlogs, err := s.measureBacklogs(ctx, flow)
 	if err != nil {
 		return fmt.Errorf("measuring what its targets have left to read: %w", err)
 	}
 
+	s.measureLags(ctx, f, flow, backlogs, began) // before records are deleted
+	if isPaused || !s.hasBundledBroker {
+		return nil
+	}
+	return s.pace(ctx, f, flow, backlogs)
+}
+
+// pace deletes the records that all targets have from the bundled broker, and decides whether the source has to wait. On a Kafka
+// cluster, retention bounds the topics.
+func (s *flowSet) pace(ctx context.Context, f *flow, flow pipeline.Flow, backlogs pipeline.Backlogs) error {
 	s.mu.Lock()
 	pacing, deleteBefore := pipeline.Pace(f.pacing, flow, backlogs, time.Now())
 	f.pacing = pacing
@@ -131,7 +140,7 @@ func (s *flowSet) pace(ctx context.Context, f *flow, m members) error {
 
 func (s *flowSet) measureBacklogs(ctx context.Context, flow pipeline.Flow) (pipeline.Backlogs, error) {
 	b := pipeline.Backlogs{Limits: s.backlogLimits, Topics: map[string]pipeline.Topic{}, Committed: map[pipeline.Key]int64{}}
-	names := slices.Collect(maps.Keys(flow.Source.Tables))
+	names := slices.Collect(maps.Keys(flow.AllTables()))
 	if len(names) == 0 {
 		return b, nil
 	}
@@ -163,7 +172,7 @@ func (s *flowSet) measureBacklogs(ctx context.Context, flow pipeline.Flow) (pipe
 			partitions.Add(name, 0)
 		}
 	}
-	if len(partitions) == 0 {
+	if len(partitions) == 0 || !s.hasBundledBroker { // only pacing needs the sizes
 		return b, nil
 	}
 

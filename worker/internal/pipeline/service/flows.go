@@ -50,6 +50,7 @@ type flow struct {
 	members members
 	state   pipeline.State
 	pacing  pipeline.Pacing
+	lags    pipeline.Lags
 	stop    context.CancelFunc // nil: its controller does not run yet
 }
 
@@ -194,6 +195,7 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 		noteFailure(task.Status)
 		isRunning := task.State == string(runtime.Running)
 		side.IsRunning = side.IsRunning || isRunning
+		side.IsUnreachable = side.IsUnreachable || isRunning && task.WaitsForServer
 
 		report := reports[task.ID]
 		if report == nil || report.Config != fingerprint || report.WorkerID != task.WorkerID {
@@ -209,6 +211,7 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 			side.Failure = cmp.Or(side.Failure, err.Error())
 			continue
 		}
+		side.Log, side.ReportedAt = report.Log, report.At
 		if side.Tables == nil {
 			side.Tables = make(map[string]connectapi.TableStatus, len(tables))
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 	"github.com/penstockio/penstock/worker/peer"
@@ -98,6 +99,7 @@ type Config struct {
 	Statuses *topics.Statuses
 	Runtime  *runtime.Runtime
 	Admin    *kadm.Client
+	Clients  *kafka.Clients
 	Peers    *peer.Client
 	Secrets  providers.Resolver
 
@@ -118,6 +120,7 @@ type environment struct {
 	statuses *topics.Statuses
 	runtime  *runtime.Runtime
 	admin    *kadm.Client
+	clients  *kafka.Clients
 	peers    *peer.Client
 	secrets  providers.Resolver
 
@@ -151,6 +154,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		statuses: cfg.Statuses,
 		runtime:  cfg.Runtime,
 		admin:    cfg.Admin,
+		clients:  cfg.Clients,
 		peers:    cfg.Peers,
 		secrets:  cfg.Secrets,
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -56,7 +57,10 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	}
 
 	status.Resources = e.resourcesOf(p.Connectors[flow.Source.Connector])
-	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector))
+	lags, now := e.flows.lagsOf(flow.Source.Connector), time.Now()
+	status.Source.LagMillis = lags.OfSource(now).Milliseconds()
+	status.Source.UnreadBytes, status.Source.RetainedBytes = flow.Source.Log.UnreadBytes, flow.Source.Log.RetainedBytes
+	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector), lags, now)
 	e.addVerifications(status.Tables, flow.Targets)
 	pipeline.Summarize(&status)
 	if p.IsDeleting {
@@ -124,7 +128,11 @@ var (
 	pipelineTables = prometheus.NewDesc("penstock_pipeline_tables",
 		"Tables of a pipeline in a target, by their state.", []string{"pipeline", "target", "state"}, nil)
 	pipelineLag = prometheus.NewDesc("penstock_pipeline_lag_seconds",
-		"The highest lag of a pipeline's tables in a target.", []string{"pipeline", "target"}, nil)
+		"Age of the oldest change that a target lacks. A table that is being loaded counts from the start of its load.",
+		[]string{"pipeline", "target"}, nil)
+	pipelineStreamingLag = prometheus.NewDesc("penstock_pipeline_streaming_lag_seconds",
+		"Age of the oldest change that a streaming table lacks in a target. It is missing while a user has paused the pipeline.",
+		[]string{"pipeline", "target"}, nil)
 	pipelineTableLag = prometheus.NewDesc("penstock_pipeline_table_lag_seconds",
 		"Lag of a table in a target. Of a pipeline with more than 1,000 tables, only the first by name are shown.",
 		[]string{"pipeline", "target", "table"}, nil)
@@ -146,6 +154,7 @@ func (collector) Describe(descs chan<- *prometheus.Desc) {
 	newLoadedRows().Describe(descs)
 	descs <- pipelineTables
 	descs <- pipelineLag
+	descs <- pipelineStreamingLag
 	descs <- pipelineTableLag
 	descs <- pipelineWrongTables
 	descs <- pipelineTableVerified
@@ -165,35 +174,36 @@ func (c collector) Collect(values chan<- prometheus.Metric) {
 		if p, exists := e.configs.Pipeline(name); exists {
 			status := e.describePipeline(p)
 			for _, target := range status.Targets {
-				collectTarget(values, status, target.Name)
+				collectTarget(values, status, target)
 			}
 		}
 	}
 }
 
-func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, target string) {
-	counts, highestLag, wrong := map[string]int{}, 0.0, 0
+func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, side api.PipelineConnector) {
+	target, counts, wrong := side.Name, map[string]int{}, 0
 	for i, table := range status.Tables {
 		state, isKept := table.Targets[target]
 		if !isKept {
 			continue
 		}
 
-		lag := float64(state.LagMillis) / 1000
 		counts[state.State]++
-		highestLag = max(highestLag, lag)
 		verified := cmp.Or(state.Verified, &api.LastVerified{})
 		if verified.IsWrong && state.State != api.TableDropped {
 			wrong++
 		}
 		if isRepeated := i > 0 && status.Tables[i-1].Name == table.Name; i < maxTablesInMetrics && !isRepeated {
-			values <- prometheus.MustNewConstMetric(pipelineTableLag, prometheus.GaugeValue, lag, status.Name, target, table.Name)
+			values <- seconds(pipelineTableLag, state.LagMillis, status.Name, target, table.Name)
 			values <- gauge(pipelineTableVerified, int(verified.EqualAt/1000), status.Name, target, table.Name)
 		}
 	}
 
 	values <- gauge(pipelineWrongTables, wrong, status.Name, target)
-	values <- prometheus.MustNewConstMetric(pipelineLag, prometheus.GaugeValue, highestLag, status.Name, target)
+	values <- seconds(pipelineLag, side.LagMillis, status.Name, target)
+	if !status.IsPaused {
+		values <- seconds(pipelineStreamingLag, side.StreamingLagMillis, status.Name, target)
+	}
 	for _, state := range []string{
 		api.TableLoading, api.TableStreaming, api.TableResyncing, api.TablePaused, api.TableFailed, api.TableDropped,
 	} {
@@ -201,8 +211,12 @@ func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, t
 	}
 }
 
+func seconds(desc *prometheus.Desc, millis int64, labels ...string) prometheus.Metric {
+	return gauge(desc, float64(millis)/1000, labels...)
+}
+
 // gauge returns a series. The library panics if a label is not UTF-8.
-func gauge(desc *prometheus.Desc, value int, labels ...string) prometheus.Metric {
+func gauge[Number int | float64](desc *prometheus.Desc, value Number, labels ...string) prometheus.Metric {
 	for i := range labels {
 		labels[i] = strings.ToValidUTF8(labels[i], "?")
 	}

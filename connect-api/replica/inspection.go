@@ -1,0 +1,65 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+)
+
+// A write notices that somebody has dropped or restored its table. A table whose source is idle gets no writes, so the task inspects
+// all its tables in rounds. It forgets a table that is not as it has left it. The leader sends a barrier for each table that no task
+// reports, and the task then finds that this one needs a load.
+
+const (
+	defaultCheckInterval = 30 * time.Second
+	inspectionTimeout    = 10 * time.Second
+
+	// Changes wait during an inspection. So a round is cut into short slices, which take a twentieth of the task's time at most.
+	inspectionSlice = 20 * time.Millisecond
+	restsPerSlice   = 19
+)
+
+// inspection is a task's progress in its rounds.
+type inspection struct {
+	remaining []string // the topics that the present round has yet to inspect
+	roundAt   time.Time
+	sliceAt   time.Time
+}
+
+// inspectIdleTables inspects some tables, if that is due.
+func (w *writer) inspectIdleTables(ctx context.Context) {
+	i, began := &w.inspection, time.Now()
+	defer func() { w.task.FlushAt(i.sliceAt) }()
+	if began.Before(i.sliceAt) {
+		return
+	}
+
+	interval := cmp.Or(w.names.traits.CheckInterval, defaultCheckInterval)
+	if len(i.remaining) == 0 {
+		i.remaining, i.roundAt = slices.Collect(maps.Keys(w.topics)), began
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectionTimeout)
+	defer cancel()
+	for len(i.remaining) > 0 && time.Since(began) < inspectionSlice {
+		name := i.remaining[0]
+		i.remaining = i.remaining[1:]
+		if t := w.topics[name]; t != nil && t.hasOnlyStoredRows() && time.Since(t.replica.inspectedAt) >= interval/2 {
+			// Any other error is reported by the next write, if it lasts.
+			if err := t.replica.checkExistence(ctx); errors.Is(err, ErrConflict) {
+				w.remove(name)
+			}
+		}
+	}
+
+	i.sliceAt = time.Now().Add(min(restsPerSlice*time.Since(began), interval))
+	if nextRound := i.roundAt.Add(interval); len(i.remaining) == 0 && i.sliceAt.Before(nextRound) {
+		i.sliceAt = nextRound
+	}
+}
+
+func (t *topic) hasOnlyStoredRows() bool {
+	return t.replica != nil && t.replica.exists && !t.isBusy() && (t.hold == nil || t.replica.isIdle)
+}

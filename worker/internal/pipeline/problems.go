@@ -1,0 +1,64 @@
+package pipeline
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// maxHealthyLag is the lag from which a table that is streaming counts as a problem. The alert PenstockPipelineBehind has the same.
+const maxHealthyLag = 5 * time.Minute
+
+// problemsOf returns what keeps a pipeline from following its source. A load is no problem, and neither is a user's pause.
+func problemsOf(status *api.PipelineStatus) (problems []string) {
+	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
+
+	for i, side := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+		name := "target " + side.Name
+		if i == 0 {
+			name = "the source"
+		}
+		switch {
+		case side.State == api.Failed:
+			add("%s has failed: %.300s", name, side.Problem)
+		case side.IsUnreachable:
+			add("%s does not respond: %.300s", name, strings.TrimPrefix(side.Problem, "it waits: "))
+		}
+	}
+	for _, c := range status.Source.Conditions {
+		if c.Code == tablestream.CodeSourceReplaced {
+			add("%.300s", c.Message)
+		}
+	}
+
+	for _, target := range status.Targets {
+		for _, state := range []string{api.TableFailed, api.TablePaused} {
+			if names := namesOf(status.Tables, target.Name, state); names != "" {
+				add("%s in target %s: %s", state, target.Name, names)
+			}
+		}
+		if lag := time.Duration(target.StreamingLagMillis) * time.Millisecond; lag > maxHealthyLag && !status.IsPaused {
+			add("target %s is %s behind", target.Name, lag.Round(time.Second))
+		}
+	}
+	return problems
+}
+
+// namesOf lists the first tables that have a state in a target.
+func namesOf(tables []api.PipelineTable, target, state string) string {
+	const maxNames = 5
+	var names []string
+	for _, table := range tables {
+		if table.Targets[target].State == state {
+			names = append(names, table.Name)
+		}
+	}
+
+	if more := len(names) - maxNames; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), more)
+	}
+	return strings.Join(names, ", ")
+}

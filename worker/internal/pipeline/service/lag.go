@@ -1,0 +1,95 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+)
+
+const (
+	searchTimeout    = 2 * time.Second
+	searchFetchBytes = 2 << 20
+)
+
+// measureLags updates the lags of a flow's tables.
+func (s *flowSet) measureLags(ctx context.Context, f *flow, observed pipeline.Flow, backlogs pipeline.Backlogs, at time.Time) {
+	find := func(target string, searches map[string]pipeline.Search) map[string]pipeline.Finding {
+		return s.findChanges(ctx, target, searches)
+	}
+	lags := pipeline.MeasureLags(s.lagsOf(observed.Source.Connector), observed, backlogs, at, find)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f.lags = lags
+}
+
+func (s *flowSet) lagsOf(source string) pipeline.Lags {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if f := s.flows[source]; f != nil {
+		return f.lags
+	}
+	return pipeline.Lags{}
+}
+
+// findChanges is a [pipeline.Finder] that reads the topics.
+func (s *flowSet) findChanges(ctx context.Context, target string, searches map[string]pipeline.Search) map[string]pipeline.Finding {
+	if s.clients == nil {
+		return nil
+	}
+	starts := map[string]map[int32]kgo.Offset{}
+	for topic, search := range searches {
+		starts[topic] = map[int32]kgo.Offset{0: kgo.NewOffset().At(search.From)}
+	}
+	client, err := s.clients.Internal("lag",
+		kgo.ConsumePartitions(starts),
+		kgo.FetchMaxBytes(searchFetchBytes),
+		kgo.KeepControlRecords()) // the last record may be one
+	if err != nil {
+		s.log.Warn("the lag of a pipeline can't be measured", "error", err)
+		return nil
+	}
+	defer client.Close()
+
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	findings, ended := map[string]pipeline.Finding{}, map[string]bool{}
+	for len(ended) < len(searches) && ctx.Err() == nil {
+		fetches := kafka.Poll(ctx, client, 0)
+		var done []string
+		fetches.EachRecord(func(r *kgo.Record) {
+			if ended[r.Topic] {
+				return
+			}
+			finding := examine(r, target)
+			if findings[r.Topic] = finding; !finding.Time.IsZero() || finding.Next >= searches[r.Topic].End {
+				ended[r.Topic], done = true, append(done, r.Topic)
+			}
+		})
+		if fetches.Err() != nil && fetches.NumRecords() == 0 { // the next measurement tries again
+			break
+		}
+		client.PauseFetchTopics(done...)
+	}
+	return findings
+}
+
+func examine(r *kgo.Record, target string) pipeline.Finding {
+	if r.Attrs.IsControl() {
+		return pipeline.Finding{Next: r.Offset + 1}
+	}
+
+	switch decoded, err := tablestream.Decode(r.Value, nil); {
+	case err != nil: // the sink stops at it
+		return pipeline.Finding{Next: r.Offset, Time: r.Timestamp}
+	case pipeline.IsChange(&decoded.Header, target):
+		return pipeline.Finding{Next: r.Offset, Time: decoded.Time()}
+	}
+	return pipeline.Finding{Next: r.Offset + 1}
+}
