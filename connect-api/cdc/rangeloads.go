@@ -219,6 +219,8 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 		stream.isInvalid = false
 		stream.noteChange(nil)
 		s.cascades.NoteReplaced(stream.cascadeID())
+	case tablestream.StepRanges: // the readers get on, so earlier failures have passed
+		stream.mismatch = mismatch{digest: stream.mismatch.digest, doubts: stream.mismatch.doubts}
 	case tablestream.StepEnd:
 		if snapshot != nil {
 			h.Ranges.Snapshot = tablestream.Position{s.out.fileOf(Place(*snapshot)), 2 * snapshot.Offset}
