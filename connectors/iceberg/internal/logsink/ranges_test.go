@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
@@ -41,10 +43,10 @@ func TestCleaningSparesTheFilesOfALoadUntilItEnds(t *testing.T) {
 		clean()
 
 		var ids []int64
-		table := target.Warehouse.Table("shop/orders")
-		v, err := table.Load(ctx)
+		stored := target.Warehouse.Table("shop/orders")
+		v, err := stored.Load(ctx)
 		must(t, err)
-		must(t, table.Scan(ctx, v.Files, v.Columns[:1], func(_ *logtables.File, _ uint32, row rows.Row) error {
+		must(t, stored.Scan(ctx, v.Files, v.Columns[:1], func(_ *logtables.File, _ uint32, row rows.Row) error {
 			ids = append(ids, rows.Int(row.Field(0)))
 			return nil
 		}))
@@ -52,6 +54,39 @@ func TestCleaningSparesTheFilesOfALoadUntilItEnds(t *testing.T) {
 			t.Errorf("the table has the rows %v, want 1, 2 and 3", ids)
 		}
 		wantError(t, target.CommitRanges(ctx, step(4, false), givenUp, false), "somebody has removed a data file")
+		must(t, target.Close(ctx))
+	})
+}
+
+// A replica that keeps past rows moves a column that its source has dropped.
+func TestAReplicaMayMoveItsColumnsWithoutAnAlter(t *testing.T) {
+	forEachVariant(t, func(l *lake) {
+		t, ctx, target := l.TB, l.Context(), &logsink.Replicas{Warehouse: l.warehouse()}
+		stepWith := func(revision int64, names ...string) *replica.Step {
+			of := &replica.Table{Name: replica.Name{Namespace: "shop", Table: "t"}, Key: []int{0}}
+			for _, name := range names {
+				c := replica.Column{ID: name, Name: name, Type: table.TypeOf(connectapi.Int32Schema), IsKey: name == "id"}
+				of.Columns = append(of.Columns, c)
+			}
+			return &replica.Step{Table: of, State: replica.State{Revision: revision, Data: []byte("{}")}}
+		}
+		write := func(s *replica.Step, values ...int64) {
+			var row []byte
+			for _, n := range values {
+				row = connectapi.AppendInt(row, n)
+			}
+			must(t, target.Write(ctx, s, []*replica.Batch{{Op: replica.Upsert, Columns: s.Table.Columns, Rows: [][]byte{row}}}))
+		}
+		must(t, target.Create(ctx, stepWith(1, "id", "a", "b")))
+
+		write(stepWith(2, "id", "a", "b"), 1, 10, 20)
+		write(stepWith(3, "id", "b", "a"), 2, 20, 10)
+
+		all := l.read("shop/t")
+		isWrong := func(row map[string]string) bool { return row["a"] != "10" || row["b"] != "20" }
+		if len(all) != 2 || slices.ContainsFunc(all, isWrong) {
+			t.Errorf("the table has the rows %v, want two with a=10 and b=20", all)
+		}
 		must(t, target.Close(ctx))
 	})
 }

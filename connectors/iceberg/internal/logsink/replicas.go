@@ -109,7 +109,8 @@ var (
 	errNoStaging = fmt.Errorf("%w: its staging table is gone", replica.ErrNeedsLoad)
 )
 
-// contentsOf returns those of a table or of its staging table, if they are as the replica expects them.
+// contentsOf returns those of a table or of its staging table, if they are as the replica expects them. The columns may
+// have another order: a replica that keeps past rows moves a column that the source has dropped, and calls no Alter for that.
 func contentsOf(v *logtables.Version, t *replica.Table) (*logtables.Contents, error) {
 	c, wanted := &v.Contents, newContents(t)
 	switch {
@@ -121,7 +122,7 @@ func contentsOf(v *logtables.Version, t *replica.Table) (*logtables.Contents, er
 		c = v.Replica.Staged
 	}
 
-	if !c.Columns.Equal(wanted.Columns) || !slices.Equal(c.Key, wanted.Key) {
+	if !c.Columns.EqualInAnyOrder(wanted.Columns) || !slices.Equal(c.Key, wanted.Key) {
 		return nil, fmt.Errorf("%w: somebody has altered it", replica.ErrNeedsLoad)
 	}
 	return c, nil
@@ -157,6 +158,9 @@ func (r *Replicas) runOn(ctx context.Context, s *replica.Step, change func(*logt
 		c, err := contentsOf(e.Version, s.Table)
 		if err != nil {
 			return err
+		}
+		if wanted := newContents(s.Table).Columns; !c.Columns.Equal(wanted) { // files find their columns by name
+			c.Columns = wanted
 		}
 		return change(e, c)
 	})
@@ -310,7 +314,9 @@ func (r *Replicas) Rename(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	err = r.create(ctx, s, func(e *logtables.Edit) error { return e.Copy(ctx, &e.Contents, from, c.Files, c.Columns) })
+	err = r.create(ctx, s, func(e *logtables.Edit) error {
+		return e.Copy(ctx, &e.Contents, from, c.Files, columnsOf(s.From.Columns))
+	})
 	if err != nil {
 		return needingLoad(err)
 	}

@@ -59,6 +59,16 @@ func (c Columns) Equal(other Columns) bool {
 	return rows.HasSameForm(&iceberg.StructType{FieldList: c}, &iceberg.StructType{FieldList: other})
 }
 
+// EqualInAnyOrder reports whether two tables have the same columns.
+func (c Columns) EqualInAnyOrder(other Columns) bool {
+	byName := func(columns Columns) Columns {
+		return slices.SortedFunc(slices.Values(columns), func(a, b iceberg.NestedField) int {
+			return strings.Compare(a.Name, b.Name)
+		})
+	}
+	return c.Equal(other) || byName(c).Equal(byName(other))
+}
+
 // Contains reports whether match is true for a column, or for a field within one.
 func (c Columns) Contains(match func(iceberg.NestedField) bool) bool {
 	return slices.ContainsFunc(c, func(f iceberg.NestedField) bool {
