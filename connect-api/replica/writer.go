@@ -108,7 +108,7 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	defer w.reportIfDue()
 
 	if t.replica != nil && t.replica.buffer != nil && t.replica.buffer.isSealed {
-		if err := w.flush(ctx, t); err != nil {
+		if err := w.flush(ctx, t); err != nil || t.replica == nil { // after a failure of the table, the record comes again
 			return err
 		}
 	}

@@ -171,7 +171,7 @@ func (t *Task) reviewSuspensions(durable connectapi.Offsets, isLeaving bool) {
 		}
 
 		switch {
-		case s.phase == retrying && offset > s.from && !s.isAsked:
+		case s.phase == retrying && offset > s.from:
 			t.endSuspension(tp)
 		case s.phase != waiting:
 		case isLeaving || time.Now().Before(s.retryAt):
