@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -64,9 +65,12 @@ type SinkReader struct {
 	process *host.Process
 	class   string
 	config  *providers.Resolved
+
+	startedAt    time.Time
+	resolveAgain func() (*providers.Resolved, error)
 }
 
-// StartSinkReader starts the plugin of a sink, whose configuration may hold references.
+// StartSinkReader starts the plugin of a sink or of a source, whose configuration may hold references.
 func (e *environment) StartSinkReader(ctx context.Context, connector string, cfg map[string]string) (*SinkReader, error) {
 	resolved, err := e.resolve(cfg)
 	if err != nil {
@@ -81,7 +85,13 @@ func (e *environment) StartSinkReader(ctx context.Context, connector string, cfg
 	if err != nil {
 		return nil, resolved.HideInError(err)
 	}
-	return &SinkReader{process: process, class: class.Name, config: resolved}, nil
+	return &SinkReader{
+		process:      process,
+		class:        class.Name,
+		config:       resolved,
+		startedAt:    time.Now(),
+		resolveAgain: func() (*providers.Resolved, error) { return e.resolve(cfg) },
+	}, nil
 }
 
 // OpenScanner begins a session in which one table is read. See package tablescan.
@@ -96,11 +106,21 @@ func (s *SinkReader) OpenScanner(ctx context.Context) (connectapi.Scanner, error
 // HasEnded reports whether the process has died.
 func (s *SinkReader) HasEnded() bool { return wait.IsClosed(s.process.Done()) }
 
+// HasOldSecrets reports whether a reference in the configuration has another value now, such as a password that was rotated. Some
+// providers make new credentials at each call, so it reports false in the first minute.
+func (s *SinkReader) HasOldSecrets() bool {
+	if s.resolveAgain == nil || time.Since(s.startedAt) < time.Minute {
+		return false
+	}
+	resolved, err := s.resolveAgain()
+	return err == nil && !maps.Equal(resolved.Values, s.config.Values)
+}
+
 // Stop ends the process and its sessions.
 func (s *SinkReader) Stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), stopProcessTimeout)
 	defer cancel()
-	_ = s.process.Stop(ctx) // it has changed nothing
+	_ = s.process.Stop(ctx) // what its sessions have not committed is loaded again
 }
 
 // discreetScanner hides secrets in the errors of a session.

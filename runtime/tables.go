@@ -53,7 +53,7 @@ func logReportOf(metrics map[string]float64) LogReport {
 		return 0
 	}
 	return LogReport{
-		Behind:        time.Duration(min(whole("seconds_behind_source"), math.MaxInt32)) * time.Second,
+		Behind:        time.Duration(min(whole(sourceDelayMetric), math.MaxInt32)) * time.Second,
 		UnreadBytes:   whole("bytes_behind_source"),
 		RetainedBytes: whole("slot_retained_bytes"),
 	}

@@ -31,7 +31,8 @@ func (r *Replicator) handOverLoads(ctx context.Context) error {
 			continue
 		}
 
-		switch s.load.isQueued, s.load.isNeeded = false, false; {
+		s.load.isQueued, s.load.isNeeded = false, false
+		switch {
 		case !s.canBeRead():
 			r.fail(s, ErrTableGone, "")
 		case !s.isSilent:
@@ -138,7 +139,8 @@ func (r *Replicator) rangeRequest(s *tableStream) (load.Request, bool) {
 	return r.ranges.RequestOf(s.route.Topic)
 }
 
-// scheduledStream is the [load.Stream]. The scheduler holds its lock during HasPassed, Send and Note, so those must not call it.
+// scheduledStream is the [load.Stream]. The scheduler holds its lock during HasPassed, Send, NoteLoaded and Note, so those must
+// not call it.
 type scheduledStream struct {
 	*Replicator
 	stream Stream
@@ -225,11 +227,17 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 		if snapshot != nil {
 			h.Ranges.Snapshot = tablestream.Position{s.out.fileOf(Place(*snapshot)), 2 * snapshot.Offset}
 		}
-		s.cascades.NoteLoaded(stream.cascadeID(), h.Targets)
-		s.describeLater(stream)
-		stream.load.isRepeated, stream.mismatch, stream.owesBarrier = true, mismatch{}, true
 	}
 	s.out.send(stream, h, nil)
+}
+
+func (s scheduledStream) NoteLoaded(topic string, targets []string) {
+	stream := s.streams[topic]
+	if stream.document != nil || len(stream.members) > 0 {
+		s.cascades.NoteLoaded(stream.cascadeID(), targets)
+	}
+	s.describeLater(stream)
+	stream.load.isRepeated, stream.mismatch, stream.owesBarrier = true, mismatch{}, true
 }
 
 // cascadeID returns the ID under which the cascades into a stream are queued. Those into merged tables verify all of them.

@@ -75,7 +75,7 @@ type RangeError struct {
 func (e *RangeError) Error() string { return e.Err.Error() }
 func (e *RangeError) Unwrap() error { return e.Err }
 
-// RangeStream is a [Stream] that has more to do with loads in ranges than the driver does by default.
+// RangeStream is a [Stream] whose readers need more than the version of a table, or whose places can't simply be compared.
 type RangeStream interface {
 	// DescribeRanges returns what a [RangeSession] needs to know about a table besides its version. It must have no secrets.
 	DescribeRanges(id TableID, number uint32) (json.RawMessage, error)

@@ -16,7 +16,8 @@ import (
 // records of its topic are postponed. Only the call itself goes on in another goroutine. When that has returned, Flush resumes the
 // coroutine, and the topic's records come again. So all state still belongs to the task's one goroutine.
 
-// maxBackgroundSteps bounds the calls that go on in the background, each of which may have a connection and a buffer.
+// maxBackgroundSteps bounds the calls that go on in the background, each of which may have a connection. Further tables wait
+// in the background for their turn.
 const maxBackgroundSteps = 8
 
 // errRewound is returned when a table has moved its offset back. Its topic is then read again from there.
@@ -113,21 +114,31 @@ func (w *writer) leave(t *topic) {
 func (t *replica) inBackgroundIfSlow(patience time.Duration, call stepFunc) stepFunc {
 	return func(ctx context.Context, s *Step) (err error) {
 		topic := t.topics[t.state.Topic]
-		if topic == nil || topic.work == nil || len(t.busy) >= maxBackgroundSteps && !t.busy[topic] {
+		if topic == nil || topic.work == nil {
 			return call(ctx, s)
 		}
 
 		ended, c := make(chan struct{}), topic.work
+		waitFor := patience
+		if len(t.slots) == cap(t.slots) {
+			waitFor = 0
+		}
 		var running sync.WaitGroup
 		running.Go(func() {
 			defer close(ended)
-			err = call(ctx, s)
+			select {
+			case t.slots <- struct{}{}:
+				defer func() { <-t.slots }()
+				err = call(ctx, s)
+			case <-ctx.Done():
+				err = ctx.Err()
+			}
 		})
 
 		select {
 		case <-ended:
 			return err
-		case <-time.After(patience):
+		case <-time.After(waitFor):
 		}
 		running.Go(func() {
 			<-ended

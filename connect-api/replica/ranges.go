@@ -24,7 +24,7 @@ import (
 // The rows of a range have the numbers FirstID + number × idsPerRange and above, so that writers need not agree on them.
 const (
 	idsPerRange = 1 << 26
-	idsPerLoad  = 1 << 47
+	idsPerLoad  = 1 << 50 // for 16 million ranges
 )
 
 // rangeLoad is the stored state of a load in ranges. It is never changed, so a copy of a state is independent.
@@ -252,7 +252,8 @@ func (t *replica) beginReplay(ctx context.Context, offset int64, mark *tablestre
 	if !isLast && s.Mode == History { // the ranges that follow come before all changes
 		s.LastID = max(s.LastID, l.FirstID+idsPerLoad)
 	}
-	if s.Position, t.isDirty = l.From, true; mark.Snapshot.Compare(l.From) > 0 {
+	s.Position, t.isDirty = l.From, true
+	if mark.Snapshot.Compare(l.From) > 0 {
 		s.Position = mark.Snapshot
 	}
 	if err := t.useShape(); err != nil {

@@ -29,6 +29,7 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target T
 			openedAt: time.Now(),
 			topics:   map[string]*topic{},
 			busy:     map[*topic]bool{},
+			slots:    make(chan struct{}, maxBackgroundSteps),
 			replaced: map[conditionKey]*connectapi.Condition{},
 		}, nil
 	})
@@ -47,8 +48,9 @@ type writer struct {
 	spools        int    // that are open
 	spareData     []byte // for the next buffer
 
-	busy map[*topic]bool // those whose step goes on in the background
-	turn *sync.Mutex     // while several goroutines flush, each holds it except during Target.Write; else nil
+	busy  map[*topic]bool // those whose step goes on in the background
+	slots chan struct{}   // has an element for each call that runs and may go on in the background
+	turn  *sync.Mutex     // while several goroutines flush, each holds it except during Target.Write; else nil
 
 	replaced       map[conditionKey]*connectapi.Condition // since the last report
 	announcements  []announcement                         // the oldest is first

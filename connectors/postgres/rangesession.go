@@ -306,7 +306,8 @@ func (s *rangeScan) findAwaited() (reason string, err error) {
 		return "", err
 	}
 
-	switch d.Streamed, d.EarlierWriters = slices.DeleteFunc(d.Streamed, hasEnded), slices.DeleteFunc(d.EarlierWriters, hasEnded); {
+	d.Streamed, d.EarlierWriters = slices.DeleteFunc(d.Streamed, hasEnded), slices.DeleteFunc(d.EarlierWriters, hasEnded)
+	switch {
 	case len(d.Streamed) > 0:
 		return fmt.Sprintf("transaction %d is logged but not yet visible. Check the synchronous standbys", d.Streamed[0]), nil
 	case len(d.EarlierWriters) > 0:

@@ -504,8 +504,10 @@ func TestAHealthyPipelineFillsTheDashboardsAndFiresNoAlert(t *testing.T) {
 	}
 
 	queries := dashboardQueries(t)
+	mayBeEmpty := regexp.MustCompile(`penstock_mqtt_|penstock_group_conditions`) // this server has no MQTT listener, and no problem
 	for _, query := range slices.Sorted(maps.Keys(queries)) {
-		if results, err := w.prometheus.Query("(" + query + ") >= 0"); len(results) == 0 { // NaN counts as nothing
+		results, err := w.prometheus.Query("(" + query + ") >= 0") // NaN counts as nothing
+		if err != nil || len(results) == 0 && !mayBeEmpty.MatchString(query) {
 			t.Errorf("%s shows nothing for %s: %v", queries[query], query, err)
 		}
 	}

@@ -92,7 +92,7 @@ type journal struct {
 	flushed    int64 // the version in the last checkpoint
 	stored     int64 // the version in the last offset that the worker has stored
 	progress   string
-	isOutdated bool // progress is
+	isOutdated bool // a load has changed since progress was encoded
 	hasMarks   bool // some were sent since the last checkpoint
 }
 
@@ -130,7 +130,8 @@ func (s *Scheduler) Checkpoint() Checkpoint {
 				all = append(all, l.progress)
 			}
 		}
-		if j.progress = ""; all != nil {
+		j.progress = ""
+		if all != nil {
 			text, _ := json.Marshal(all) // texts and numbers always can be
 			j.progress = string(text)
 		}
@@ -145,7 +146,8 @@ func (s *Scheduler) Checkpoint() Checkpoint {
 		c.Requests = map[string]*Request{}
 	}
 	for topic := range j.queue {
-		if c.Requests[topic] = nil; s.tables[topic] != nil && len(s.tables[topic].loads) > 0 {
+		c.Requests[topic] = nil
+		if s.tables[topic] != nil && len(s.tables[topic].loads) > 0 {
 			c.Requests[topic] = new(s.tables[topic].request())
 		}
 	}

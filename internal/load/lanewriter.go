@@ -57,6 +57,8 @@ func (w *laneWriter) run(ctx context.Context) {
 		case <-time.After(idleTime):
 			if w.open == nil {
 				w.closeTargets()
+			} else if time.Since(w.openedAt) > maxCommitTime {
+				w.commit(ctx)
 			}
 		}
 	}

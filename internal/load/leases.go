@@ -110,13 +110,17 @@ func (s *Scheduler) claim(ctx context.Context, c claim) (a assignment) {
 
 	s.await(ctx, func(now time.Time) bool {
 		s.workers[c.Worker] = now
+		if c.Continues == 0 && now.Before(s.claimAt) {
+			return false
+		}
+
 		var l *load
 		if c.Lane < s.lanesOf(c.Worker, now) {
 			l = s.choose(laneID{c.Worker, c.Lane}, c.Continues, now)
 		}
 
 		a.HasMore = l != nil && l.id == c.Continues
-		if l == nil || !l.hasFreeRange() || now.Before(s.claimAt) {
+		if l == nil || !s.hasFreeRange(l) || now.Before(s.claimAt) {
 			return c.Continues != 0 && !a.HasMore
 		}
 		a = s.grant(l, c, now)
@@ -128,16 +132,19 @@ func (s *Scheduler) claim(ctx context.Context, c claim) (a assignment) {
 // hasWorkers reports whether a worker has called lately, so that the settings are up to date.
 func (s *Scheduler) hasWorkers(now time.Time) bool {
 	maps.DeleteFunc(s.workers, func(_ string, calledAt time.Time) bool { return now.Sub(calledAt) > workerPatience })
+	maps.DeleteFunc(s.failedAt, func(worker string, _ time.Time) bool { return s.workers[worker].IsZero() })
 	return len(s.workers) > 0
 }
 
-// lanesOf returns how many lanes of a worker get ranges. The pipeline's readers are shared out evenly.
+// lanesOf returns how many lanes of a worker get ranges. The pipeline's readers are shared out evenly. If some
+// workers get fewer than others, it is those whose ranges have failed last, since such a worker may lack a plugin or a route.
 func (s *Scheduler) lanesOf(worker string, now time.Time) int {
 	if !s.hasWorkers(now) || s.settings.Readers == 0 {
 		return MaxReaders
 	}
 
-	rank := slices.Index(slices.Sorted(maps.Keys(s.workers)), worker)
+	byFailure := func(a, b string) int { return cmp.Or(s.failedAt[a].Compare(s.failedAt[b]), cmp.Compare(a, b)) }
+	rank := slices.Index(slices.SortedFunc(maps.Keys(s.workers), byFailure), worker)
 	return (s.settings.Readers + len(s.workers) - 1 - rank) / len(s.workers)
 }
 
@@ -160,7 +167,7 @@ func (s *Scheduler) choose(lane laneID, continues int64, now time.Time) (best *l
 		if l.id == continues {
 			continued, fewestServed = l, min(fewestServed, l.size())
 		}
-		if l.isSmall() && l.hasFreeRange() && (smallest == nil || l.size() < smallest.size()) {
+		if l.isSmall() && s.hasFreeRange(l) && (smallest == nil || l.size() < smallest.size()) {
 			smallest = l
 		}
 		if hasFewerLanes(l, best) {
@@ -209,11 +216,12 @@ func (s *Scheduler) hasWork(l *load, now time.Time) bool {
 
 	// The first range of a small table is probably all of it.
 	isAboutToHaveRange := l.planner != nil && !l.isSmall() && now.Sub(l.planner.grantedAt) < planningPatience
-	return l.hasFreeRange() || isAboutToHaveRange
+	return s.hasFreeRange(l) || isAboutToHaveRange
 }
 
-func (l *load) hasFreeRange() bool {
-	return l.freeRange() != nil || !l.IsPlanned && l.planner == nil && len(l.Open) < MaxOpenRanges
+func (s *Scheduler) hasFreeRange(l *load) bool {
+	hasRoom := len(l.Open) == 0 || len(l.Open) < MaxOpenRanges && len(s.journal.progress) < maxProgressBytes
+	return l.freeRange() != nil || !l.IsPlanned && l.planner == nil && hasRoom
 }
 
 // freeRange returns a range that has bounds and no lease, or nil.
@@ -229,7 +237,8 @@ func (s *Scheduler) grant(l *load, c claim, now time.Time) assignment {
 	t := l.table
 	le := &lease{id: newID(), load: l, open: l.freeRange(), lane: laneID{c.Worker, c.Lane}, grantedAt: now, renewedAt: now}
 	s.leases[le.id], le.rate = le, s.settings.RowsPerSecond
-	if l.leases++; !l.isTried {
+	l.leases++
+	if !l.isTried {
 		l.isTried, s.reviewAt = true, time.Time{}
 	}
 
@@ -409,6 +418,7 @@ func (s *Scheduler) takeReturned(now time.Time, stream Stream) error {
 		case r.Failure == nil && isWhole:
 			s.publish(l, r.leases, r.outcome, stream)
 		case r.Failure != nil:
+			s.blame(r.leases[0].lane.worker, r.Failure, now)
 			if err := s.fail(l, r.outcome, now, stream); err != nil {
 				return err
 			}
@@ -440,7 +450,8 @@ func (s *Scheduler) release(le *lease, mayHaveWritten bool) {
 
 // revoke takes all ranges of a load away from their lanes.
 func (s *Scheduler) revoke(l *load) {
-	if l.id = newID(); l.leases == 0 {
+	l.id = newID()
+	if l.leases == 0 {
 		return
 	}
 

@@ -52,10 +52,23 @@ func doubled(d time.Duration, times int, limit time.Duration) time.Duration {
 	return min(d<<min(times, maxDoublings), limit)
 }
 
+// blame notes a failure that may be the fault of a worker. If there are several workers, its message names this one.
+func (s *Scheduler) blame(worker string, f *Failure, now time.Time) {
+	if f.Kind != SourceAway && f.Kind != TargetAway && f.Kind != TargetFailed {
+		return
+	}
+
+	s.failedAt[worker] = now
+	if len(s.workers) > 1 {
+		f.Message += " (on worker " + worker + ")"
+	}
+}
+
 // fail handles the failure of a load's range.
 func (s *Scheduler) fail(l *load, o outcome, now time.Time, stream Stream) (err error) {
 	f := o.Failure
-	if f.Kind == TargetDone {
+	if f.Kind == TargetDone { // an earlier task has ended the load, and has not stored that
+		stream.NoteLoaded(l.Topic, []string{f.Target})
 		s.removeTargets(l, []string{f.Target})
 		return nil
 	}

@@ -24,6 +24,10 @@ const (
 	// MaxOpenRanges limits the ranges of a load that have bounds, and are not published yet.
 	MaxOpenRanges = 4096
 
+	// The open ranges of all loads are part of each offset, which must fit into a message of a megabyte. From maxProgressBytes on, the
+	// lanes have to commit before they get further ranges.
+	maxProgressBytes = 256 << 10
+
 	// maxRoundTime ends a round before the retention of a Kafka cluster removes its first changes.
 	maxRoundTime = 24 * time.Hour
 
@@ -44,6 +48,9 @@ type Stream interface {
 
 	// Send adds a mark to the topic of a table, at the stream's position. snapshot is nil unless the table has no key.
 	Send(topic string, h tablestream.Header, snapshot *Place)
+
+	// NoteLoaded says that some targets have all ranges of a table.
+	NoteLoaded(topic string, targets []string)
 
 	// Note passes on the notes of a reader.
 	Note(topic string, notes json.RawMessage)
@@ -71,6 +78,7 @@ type Scheduler struct {
 
 	settings Settings
 	workers  map[string]time.Time // when each has last called
+	failedAt map[string]time.Time // when a range of each worker has last failed
 	outages  map[string]*problem  // by the name of a target that is away
 	claimAt  time.Time            // the earliest for the next claim, under RowsPerSecond
 
@@ -122,13 +130,14 @@ type load struct {
 // NewScheduler returns a scheduler without loads.
 func NewScheduler(log *slog.Logger) *Scheduler {
 	s := &Scheduler{
-		log:     log,
-		changed: make(chan struct{}),
-		workers: map[string]time.Time{},
-		outages: map[string]*problem{},
-		tables:  map[string]*table{},
-		leases:  map[int64]*lease{},
-		journal: journal{queue: map[string]bool{}},
+		log:      log,
+		changed:  make(chan struct{}),
+		workers:  map[string]time.Time{},
+		failedAt: map[string]time.Time{},
+		outages:  map[string]*problem{},
+		tables:   map[string]*table{},
+		leases:   map[int64]*lease{},
+		journal:  journal{queue: map[string]bool{}},
 	}
 	s.journal.version = s.nextTime()
 	s.journal.stored = s.journal.version
@@ -562,6 +571,7 @@ func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) 
 		s.detachSlow(l, o.Seconds)
 		return
 	}
+	stream.NoteLoaded(l.Topic, l.Targets)
 	s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepEnd, Count: l.Planned})
 	s.log.Info("a table is loaded", "table", l.table.name.String(), "rows", l.Rows, "ranges", l.Planned, "reason", l.Reason)
 	s.end(l)

@@ -228,6 +228,7 @@ func (k *task) Send(topic string, h tablestream.Header, snapshot *Place) {
 	k.unsent = append(k.unsent, record{topic, k.position, &h, k.definitionOf(topic), snapshot})
 }
 
+func (k *task) NoteLoaded(string, []string)  {}
 func (k *task) Note(string, json.RawMessage) {}
 func (k *task) Fail(string, *Failure) error  { return nil }
 

@@ -35,7 +35,7 @@ type Config struct {
 	Runtime      *runtime.Runtime
 	FencerClient *kgo.Client    // sends the requests that fence producers
 	Admin        *kadm.Client   // looks after the topics and groups of pipelines
-	Clients      *kafka.Clients // read the topics of pipelines for their lag; nil: only what sinks report counts
+	Clients      *kafka.Clients // read the topics of pipelines for their lag; nil: the lag is estimated
 	Signing      peer.Signing   // of calls between workers
 	PeerTLS      peer.TLSConfig // of calls to other workers; nil: the system's authorities
 

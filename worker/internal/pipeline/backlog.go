@@ -17,7 +17,7 @@ const (
 	sweepInterval   = time.Minute
 
 	// The changes that wait for a load never pause the source. They are applied when they reach Limits.Bytes, and deleted at this
-	// multiple of it, which only happens if the target does not get on.
+	// multiple of it. That happens if they can't be applied for long: the target is down, builds an index, or the table has no key.
 	maxLoadBacklogs = 8
 )
 
@@ -45,6 +45,7 @@ type Pacing struct {
 	IsThrottled bool // the source has to be paused
 
 	targets map[string]targetPace // never changed
+	excused map[Key]int64         // the bytes that a table has left to read because of its last load; never changed
 	sweepAt time.Time
 }
 
@@ -65,10 +66,10 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 		limit /= 2
 	}
 
-	next, isBehind, areAllBehind := Pacing{targets: map[string]targetPace{}}, map[string]bool{}, true
+	next, isBehind, areAllBehind := Pacing{targets: map[string]targetPace{}, excused: map[Key]int64{}}, map[string]bool{}, true
 	for _, target := range f.Targets {
 		pace := p.targets[target.Name]
-		bytes, committed := b.measure(f, target)
+		bytes, committed := b.measure(f, target, p.excused, next.excused)
 		if committed != pace.committed {
 			pace = targetPace{committed: committed}
 		}
@@ -101,14 +102,23 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 	return next, deleteBefore
 }
 
-// measure returns about how many bytes a target has left to read, without its halted and loading tables, and the sum of its offsets.
-func (b Backlogs) measure(f Flow, target Side) (bytes, committed int64) {
+// measure returns about how many bytes a target has left to read, and the sum of its offsets. Halted tables do not count. Nor do the
+// changes that have piled up during a load: a table is excused for those while it catches up, and measure notes how many are left.
+func (b Backlogs) measure(f Flow, target Side, wasExcused, excused map[Key]int64) (bytes, committed int64) {
 	for name, table := range f.Source.Tables {
-		key := Key{target.Name, name}
+		key, sink := Key{target.Name, name}, target.Tables[name]
 		committed += b.Committed[key]
-		if sink := target.Tables[name]; f.Keeps(target, table) && !isHalted(sink) && sink.Loads == "" {
-			bytes += b.unread(key)
+		if !f.Keeps(target, table) || isHalted(sink) {
+			continue
 		}
+
+		unread := b.unread(key)
+		if sink.Loads != "" {
+			excused[key] = unread
+		} else if left := min(wasExcused[key], unread); left > 0 {
+			excused[key] = left
+		}
+		bytes += unread - excused[key]
 	}
 	return bytes, committed
 }

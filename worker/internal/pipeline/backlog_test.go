@@ -58,3 +58,21 @@ func TestAFailedTableHoldsUpNoOther(t *testing.T) {
 		}
 	}
 }
+
+func TestChangesThatHaveWaitedForALoadDoNotPauseTheSource(t *testing.T) {
+	w, b := newWorld(t, "b"), topicOf("b")
+	var pacing Pacing
+	expect := func(loads string, unread int64, isThrottled bool) {
+		t.Helper()
+		w.sink("all").Tables = map[string]connectapi.TableStatus{b: {Topic: b, Loads: loads}}
+		pacing, _ = Pace(pacing, w.flow, Backlogs{Topics: map[string]Topic{b: {End: 1, Bytes: unread * MaxBacklogBytes}}}, w.now)
+		if pacing.IsThrottled != isThrottled {
+			t.Errorf("with %d times the limit, the pacing is %+v", unread, pacing)
+		}
+	}
+
+	expect("[{}]", 5, false)
+	expect("", 5, false)
+	expect("", 2, false)
+	expect("", 4, true) // it falls behind by itself
+}

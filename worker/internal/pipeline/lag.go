@@ -40,6 +40,7 @@ type tableLag struct {
 	search         Finding // after committed
 
 	behind          time.Duration // of the topic
+	unreadableSince time.Time     // from when its searches have failed; zero: the last one has not
 	incompleteSince time.Time     // zero: it is streaming or dropped
 }
 
@@ -91,7 +92,11 @@ func MeasureLags(last Lags, f Flow, b Backlogs, now time.Time, find Finder) Lags
 		for topic, state := range states {
 			key := Key{target.Name, topic}
 			t := next.tables[key]
-			t.search = cmp.Or(findings[topic], t.search)
+			if finding, isFound := findings[topic]; isFound {
+				t.search = finding
+			} else if _, wasSearched := searches[topic]; wasSearched {
+				t.unreadableSince = earliest(last.tables[key].unreadableSince, last.at)
+			}
 			next.tables[key] = t.measure(last, key, state, now)
 		}
 	}
@@ -130,6 +135,8 @@ func (t tableLag) measure(last Lags, key Key, state api.TableState, now time.Tim
 		t.incompleteSince = earliest(last.tables[key].incompleteSince, t.search.Time, now)
 	case !t.search.Time.IsZero():
 		t.behind = max(now.Sub(t.search.Time), 0)
+	case !t.unreadableSince.IsZero():
+		t.behind = now.Sub(t.unreadableSince)
 	case t.search.Next < t.end && !last.at.IsZero(): // the sink knows best how long its writes take
 		t.behind = min(time.Duration(state.LagMillis)*time.Millisecond, now.Sub(last.at))
 	}

@@ -18,6 +18,7 @@ type lagWorld struct {
 	start, committed int64
 	lags             Lags
 	searches         int
+	isUnreadable     bool
 }
 
 func newLagWorld(t *testing.T) *lagWorld {
@@ -39,6 +40,9 @@ func (w *lagWorld) add(h tablestream.Header, age time.Duration) {
 
 func (w *lagWorld) find(target string, searches map[string]Search) map[string]Finding {
 	w.searches++
+	if w.isUnreadable {
+		return nil
+	}
 	s := searches[w.key.Topic]
 	for offset := s.From; offset < s.End; offset++ {
 		if h := &w.records[offset]; IsChange(h, target) {
@@ -118,6 +122,18 @@ func TestAChangeCountsAfterItsRecordWasDeleted(t *testing.T) {
 	w.lags = Lags{} // a new leader only knows that something is missing
 	w.expect(time.Minute, 0)
 	w.expect(time.Minute, time.Minute)
+}
+
+func TestRecordsThatCannotBeReadCountAsChanges(t *testing.T) {
+	w := newLagWorld(t)
+	w.isUnreadable = true
+	w.add(aBarrier, 0)
+
+	w.expect(0, 0)
+	w.expect(time.Minute, time.Minute)
+	w.expect(time.Minute, 2*time.Minute)
+	w.isUnreadable = false
+	w.expect(time.Minute, 0)
 }
 
 func TestATableCountsFromTheStartOfItsLoadOrPause(t *testing.T) {

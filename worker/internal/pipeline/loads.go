@@ -40,7 +40,8 @@ func WithLoads(file api.Pipeline, source map[string]string, all map[string]map[s
 	}
 
 	source = maps.Clone(source)
-	if delete(source, tablestream.LoadsKey); whyBlocks(file, all, can) == "" {
+	delete(source, tablestream.LoadsKey)
+	if whyBlocks(file, all, can) == "" {
 		source[tablestream.LoadsKey] = tablestream.InRanges
 	}
 	return source

@@ -25,7 +25,7 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 		case side.State == api.Failed:
 			add("%s has failed: %.300s", name, side.Problem)
 		case side.IsUnreachable:
-			add("%s does not respond: %.300s", name, strings.TrimPrefix(side.Problem, "it waits: "))
+			add("%s does not respond (%.300s)", name, side.Problem)
 		}
 	}
 	for _, c := range status.Source.Conditions {

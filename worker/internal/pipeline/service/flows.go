@@ -45,6 +45,7 @@ type members struct {
 // flow is what the leader remembers of one.
 type flow struct {
 	stepping wait.Mutex // held from reading the state until its signals are sent
+	warnedAt time.Time  // of topics that can't be read; it belongs to maintain
 
 	// These are protected by flowSet.mu.
 	members members

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,14 +13,20 @@ import (
 )
 
 const (
-	searchTimeout    = 2 * time.Second
-	searchFetchBytes = 2 << 20
+	searchTimeout         = 2 * time.Second
+	searchWarningInterval = 10 * time.Minute
+	searchFetchBytes      = 2 << 20
 )
 
 // measureLags updates the lags of a flow's tables.
 func (s *flowSet) measureLags(ctx context.Context, f *flow, observed pipeline.Flow, backlogs pipeline.Backlogs, at time.Time) {
 	find := func(target string, searches map[string]pipeline.Search) map[string]pipeline.Finding {
-		return s.findChanges(ctx, target, searches)
+		findings, err := s.findChanges(ctx, target, searches)
+		if err != nil && ctx.Err() == nil && time.Since(f.warnedAt) > searchWarningInterval {
+			f.warnedAt = time.Now()
+			s.log.Warn("the topics of a pipeline can't be read, so their lag is estimated", "connector", observed.Source.Connector, "error", err)
+		}
+		return findings
 	}
 	lags := pipeline.MeasureLags(s.lagsOf(observed.Source.Connector), observed, backlogs, at, find)
 
@@ -38,10 +45,12 @@ func (s *flowSet) lagsOf(source string) pipeline.Lags {
 	return pipeline.Lags{}
 }
 
-// findChanges is a [pipeline.Finder] that reads the topics.
-func (s *flowSet) findChanges(ctx context.Context, target string, searches map[string]pipeline.Search) map[string]pipeline.Finding {
+// findChanges reads the topics for a [pipeline.Finder]. After an error it returns what it has found so far.
+func (s *flowSet) findChanges(
+	ctx context.Context, target string, searches map[string]pipeline.Search,
+) (map[string]pipeline.Finding, error) {
 	if s.clients == nil {
-		return nil
+		return nil, errors.New("the worker has no client for them")
 	}
 	starts := map[string]map[int32]kgo.Offset{}
 	for topic, search := range searches {
@@ -52,8 +61,7 @@ func (s *flowSet) findChanges(ctx context.Context, target string, searches map[s
 		kgo.FetchMaxBytes(searchFetchBytes),
 		kgo.KeepControlRecords()) // the last record may be one
 	if err != nil {
-		s.log.Warn("the lag of a pipeline can't be measured", "error", err)
-		return nil
+		return nil, err
 	}
 	defer client.Close()
 
@@ -72,12 +80,12 @@ func (s *flowSet) findChanges(ctx context.Context, target string, searches map[s
 				ended[r.Topic], done = true, append(done, r.Topic)
 			}
 		})
-		if fetches.Err() != nil && fetches.NumRecords() == 0 { // the next measurement tries again
-			break
+		if err := fetches.Err(); err != nil && fetches.NumRecords() == 0 {
+			return findings, err
 		}
 		client.PauseFetchTopics(done...)
 	}
-	return findings
+	return findings, nil
 }
 
 func examine(r *kgo.Record, target string) pipeline.Finding {

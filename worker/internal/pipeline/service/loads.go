@@ -29,6 +29,7 @@ type loader struct {
 	*environment
 	flows      *flowSet
 	loadedRows *prometheus.CounterVec
+	counted    map[string]bool // the pipelines that may have a series in loadedRows; it belongs to followLoads
 }
 
 func newLoadedRows() *prometheus.CounterVec {
@@ -83,11 +84,18 @@ func (l *loader) updateLanes(ctx context.Context, all map[string]*lanes, running
 		}
 	}
 
+	for name := range l.counted {
+		if _, exists := l.configs.Pipeline(name); !exists {
+			l.loadedRows.DeleteLabelValues(name)
+			delete(l.counted, name)
+		}
+	}
+
 	for _, name := range l.configs.PipelineNames() {
 		if p, _ := l.configs.Pipeline(name); all[name] == nil && l.isLoading(p) {
 			lanesCtx, stop := context.WithCancel(ctx)
 			own := &lanes{loader: l, pipeline: p, stop: stop, neededAt: time.Now(), processes: map[string]*runtime.SinkReader{}}
-			all[name] = own
+			all[name], l.counted[name] = own, true
 			running.Go(func() { own.run(lanesCtx, version) })
 		}
 	}
@@ -147,7 +155,7 @@ func (l *lanes) openSession(ctx context.Context, connector string) (_ connectapi
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	process := l.processes[connector]
-	if process != nil && process.HasEnded() {
+	if process != nil && (process.HasEnded() || process.HasOldSecrets()) {
 		process.Stop()
 		process = nil
 	}

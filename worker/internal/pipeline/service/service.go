@@ -173,7 +173,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 
 	s.editor = editor{environment: env, flows: flows}
 	s.verifier = verifier{environment: env, pipelines: &s.editor, runs: &verifications{byPipeline: map[string][]*verification{}}}
-	s.loader = loader{environment: env, flows: flows, loadedRows: newLoadedRows()}
+	s.loader = loader{environment: env, flows: flows, loadedRows: newLoadedRows(), counted: map[string]bool{}}
 	s.isOpen.Store(true)
 }
 
