@@ -234,10 +234,9 @@ func (w watched) awaitStreaming(t *testing.T, tables int) {
 }
 
 func provokeHaltedTables(t *testing.T) watched {
-	w, source, target := watchPipeline(t, api.VerifySchedule{}, "CREATE TABLE u (mine TEXT)")
+	w, source, _ := watchPipeline(t, api.VerifySchedule{}, "CREATE TABLE u (mine TEXT)")
 	w.awaitStreaming(t, 1)
-	awaitStatement(t, target, "CREATE TRIGGER refuse BEFORE INSERT ON t BEGIN INSERT INTO missing VALUES (1); END")
-	source.Exec(t, "INSERT INTO shop.t VALUES (1)")
+	source.Exec(t, "ALTER TABLE shop.t ADD large LONGBLOB; INSERT INTO shop.t VALUES (1, REPEAT('x', 16000000))") // too large
 	return w
 }
 
