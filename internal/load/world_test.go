@@ -240,7 +240,7 @@ func (w *world) runWorker(ctx context.Context, id string, settings Settings) {
 	worker.Scheduler = func(callCtx context.Context, request []byte) (response []byte, err error) {
 		var s *Scheduler
 		var isLost bool
-		w.locked(func() { s, isLost = w.scheduler, w.fails() && w.IntN(10) == 0 })
+		w.locked(func() { s, isLost = w.scheduler, w.fails() && w.random.IntN(10) == 0 })
 		if s == nil || errors.Is(context.Cause(ctx), errAway) {
 			return nil, errAway
 		}
