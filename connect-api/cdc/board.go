@@ -15,6 +15,7 @@ import (
 // board tracks when the status of the tables must next be published.
 type board struct {
 	isOutdated      bool
+	wasLoading      bool
 	shownAt         time.Time
 	areRulesChecked bool
 	loadsWaitFor    string
@@ -22,8 +23,11 @@ type board struct {
 
 func (r *Replicator) showTablesIfDue(now time.Time) {
 	const minInterval, maxInterval = 250 * time.Millisecond, 5 * time.Second
-	isOutdated := r.board.isOutdated || r.ranges != nil && r.ranges.IsBusy()
-	if age := now.Sub(r.board.shownAt); isOutdated && age >= minInterval || age >= maxInterval {
+	isLoading := r.ranges != nil && r.ranges.IsBusy()
+	hasLoaded := r.board.wasLoading && !isLoading // a command may wait for that
+	r.board.wasLoading = isLoading
+
+	if age := now.Sub(r.board.shownAt); hasLoaded || (r.board.isOutdated || isLoading) && age >= minInterval || age >= maxInterval {
 		r.showTables()
 	}
 }

@@ -120,6 +120,7 @@ func (r *Replicator) stepRanges(ctx context.Context, s Stream) error {
 	if err := r.describeChanged(ctx); err != nil {
 		return err
 	}
+	r.showTablesIfDue(time.Now())
 	return r.driver.out.Flush(ctx)
 }
 

@@ -40,8 +40,15 @@ func (Codec) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.SliceBuffer(head), mem.NewBuffer(&rows, Buffers)}, nil
 }
 
-// Unmarshal decodes into a *Frame or any protobuf message.
+// Unmarshal decodes into a *Frame, a *Pooled or any protobuf message.
 func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
+	if p, isPooled := v.(*Pooled); isPooled {
+		if p.unmarshal(data) {
+			return nil
+		}
+		v = p.Msg
+	}
+
 	f, isFrame := v.(*Frame)
 	if !isFrame {
 		if m, isMessage := v.(pb.Message); isMessage && c.Limits != nil {

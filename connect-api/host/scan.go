@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/load"
 )
 
 // ErrCannotScan means that a connector lacks the optional call that reads its tables.
@@ -46,16 +47,23 @@ func (s *scanner) Scan(ctx context.Context, request []byte, send func([]byte) er
 	}
 
 	for {
-		reply, err := s.stream.Recv()
-		switch {
+		reply := &connectpb.ScanReply{}
+		received := connectpb.Pooled{Msg: reply, Field: connectpb.ScanReplyField}
+		switch err := s.stream.RecvMsg(&received); {
 		case err != nil:
 			return nil, s.explain(ctx, err)
 		case reply.Last:
 			return reply.Data, nil
 		}
+		if received.Data != nil {
+			reply.Data = received.Data
+		}
 		if err := send(reply.Data); err != nil {
 			s.cancel()
 			return nil, err
+		}
+		if load.IsMessage(request) { // other callers may keep the data
+			received.Release()
 		}
 	}
 }

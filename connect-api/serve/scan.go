@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/load"
 )
 
 // Scan serves a session in which the worker reads a replicated table.
@@ -81,7 +82,7 @@ func (s *server) offerScans(ctx context.Context, connector string, task connecta
 }
 
 func answerScans(ctx context.Context, scanner connectapi.Scanner, stream connectpb.Tables_ScanServer, r *connectpb.ScanRequest) error {
-	for {
+	for received := (connectpb.Pooled{}); ; {
 		result, err := scanner.Scan(ctx, r.Request, func(data []byte) error { return stream.Send(&connectpb.ScanReply{Data: data}) })
 		if err == nil {
 			err = stream.Send(&connectpb.ScanReply{Data: result, Last: true})
@@ -90,10 +91,19 @@ func answerScans(ctx context.Context, scanner connectapi.Scanner, stream connect
 			return err
 		}
 
-		if r, err = stream.Recv(); errors.Is(err, io.EOF) {
+		if load.IsMessage(r.Request) { // other scanners may keep a request
+			received.Release()
+		}
+
+		r = &connectpb.ScanRequest{}
+		received = connectpb.Pooled{Msg: r, Field: connectpb.ScanRequestField}
+		if err = stream.RecvMsg(&received); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err
+		}
+		if received.Data != nil {
+			r.Request = received.Data
 		}
 	}
 }

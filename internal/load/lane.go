@@ -1,7 +1,6 @@
 package load
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,8 +18,9 @@ import (
 // the lane's memory, so its reader holds no lock while it waits for a target (I5).
 
 const (
-	laneBytes    = rangeBytes * 5 / 4 // of the rows that a lane has read and not yet written
-	maxJobsAhead = 16                 // of small tables
+	laneBytes    = rangeBytes * 5 / 4   // of the rows that a lane has read and not yet written
+	spareBytes   = pieceBytes * 33 / 32 // a piece ends with the row that has filled it
+	maxJobsAhead = 16                   // of small tables
 
 	anyLoad = -1
 )
@@ -50,7 +50,8 @@ type lane struct {
 	*Worker
 	index  int
 	room   *semaphore.Weighted
-	jobs   chan *job // nil asks the writer to commit
+	jobs   chan *job   // nil asks the writer to commit
+	spares chan []byte // the memory of pieces that are written
 	source session
 	planID int64 // of the plan that the source's session has
 
@@ -65,6 +66,7 @@ func newLane(w *Worker, index int) *lane {
 		index:  index,
 		room:   semaphore.NewWeighted(laneBytes),
 		jobs:   make(chan *job, maxJobsAhead),
+		spares: make(chan []byte, laneBytes/pieceBytes),
 		source: session{open: w.OpenSource},
 	}
 }
@@ -191,8 +193,28 @@ func (l *lane) pass(j *job, m message, data []byte) error {
 	if err := l.room.Acquire(j.ctx, weightOf(data)); err != nil {
 		return err
 	}
-	j.pieces <- bytes.Clone(data) // the writer drains the channel whatever happens
+
+	var buffer []byte
+	if len(data) >= pieceBytes && len(data) <= spareBytes {
+		select {
+		case buffer = <-l.spares:
+		default:
+			buffer = make([]byte, 0, spareBytes)
+		}
+	}
+	j.pieces <- append(buffer, data...) // the writer drains the channel whatever happens
 	return nil
+}
+
+// recycle is called when the writers have a piece, or will never get it.
+func (l *lane) recycle(piece []byte) {
+	l.room.Release(weightOf(piece))
+	if cap(piece) == spareBytes {
+		select {
+		case l.spares <- piece[:0]:
+		default:
+		}
+	}
 }
 
 // weightOf returns how much of a lane's room a piece takes. A row that is larger than all of it passes alone.

@@ -78,7 +78,7 @@ func (w *laneWriter) take(ctx context.Context, j *job) {
 	case failure != nil:
 		j.cancel()
 		for data := range j.pieces {
-			w.room.Release(weightOf(data))
+			w.recycle(data)
 		}
 		w.discard(ctx, failure)
 	case !wantsMore || j.IsAlone || time.Since(w.openedAt) > maxCommitTime:
@@ -104,7 +104,8 @@ func (w *laneWriter) write(j *job) (wantsMore bool, failure *Failure) {
 	for data := range j.pieces {
 		w.outcome.HasWritten = true
 		_, failure := w.sendToAll(j.ctx, data, writeTimeout)
-		if w.room.Release(weightOf(data)); failure != nil {
+		w.recycle(data)
+		if failure != nil {
 			return false, failure
 		}
 	}

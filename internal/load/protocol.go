@@ -43,7 +43,8 @@ type message struct {
 	rows []byte // encoded structs of the table's definition
 }
 
-// IsMessage reports whether a request in a session belongs to this package.
+// IsMessage reports whether a request in a session belongs to this package. Whoever handles such a request, or a part of its
+// response, must not keep its memory.
 func IsMessage(request []byte) bool { return bytes.HasPrefix(request, []byte(magic)) }
 
 // AwaitsOffset reports whether the scheduler responds to a request only when the source's offset is stored (I2). The worker should

@@ -16,6 +16,7 @@ const (
 	firstResendDelay = time.Second
 	maxResendDelay   = 30 * time.Second
 	timePerTable     = 5 * time.Millisecond // that is added, since a barrier makes each table commit
+	manyTables       = 100                  // with fewer, a barrier that is needed is sent at once
 
 	firstLoadDelay = time.Second
 	maxLoadDelay   = 5 * time.Minute
@@ -34,6 +35,7 @@ type State struct {
 
 	requested   int64 // a barrier for which a user waits
 	unanswered  int   // how many answers to barriers were missing at the last step
+	sentAt      time.Time
 	resendAt    time.Time
 	resendDelay time.Duration
 	tables      map[Key]tableState // never changed
@@ -94,7 +96,13 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 		}
 	}
 
+	// While many tables are loaded, there is always one that the source has finished and a sink has not reported yet. Such tables
+	// wait for a later barrier, which most of them no longer need.
 	signals := p.loadSignals()
+	count := len(f.Source.Tables)
+	if len(signals) == 0 && count >= manyTables && now.Sub(s.sentAt) < time.Duration(count)*timePerTable {
+		p.awaiting = nil
+	}
 	if len(p.awaiting) > 0 {
 		s.resendDelay = 0
 	}
@@ -223,6 +231,7 @@ func (s *State) sendBarrier(f Flow, now time.Time) tablestream.Signal {
 		}
 	}
 
+	s.sentAt = now
 	s.resendDelay = min(max(2*s.resendDelay, firstResendDelay), maxResendDelay)
 	s.postponeResend(f, now)
 	return tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: s.Barrier}

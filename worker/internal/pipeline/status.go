@@ -89,7 +89,11 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 	isLoaded := tablestream.NamesTarget(source.LoadsFor, target.Name)
 	if isLoaded && (state.State == api.TableStreaming || state.State == api.TableResyncing && sink.NeedsLoad) {
 		state.State, state.Cause = api.TableResyncing, cmp.Or(source.Cause, state.Cause)
-		state.Rows = 0 // those of the last load
+		if source.State == connectapi.TableLoading && !sink.NeedsLoad { // the sink has reported the end of the first load before the source
+			state.State = api.TableLoading
+		} else {
+			state.Rows = 0 // those of the last load
+		}
 	}
 	if !isHalted(sink) && !isHalted(source) {
 		addProgress(&state, sink.Loads, target.Name)

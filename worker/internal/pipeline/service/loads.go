@@ -146,9 +146,21 @@ func (l *lanes) openSession(ctx context.Context, connector string) (_ connectapi
 	if config == nil {
 		return nil, errors.New("this worker does not know it yet")
 	}
-	if runner := l.herder.RunnerOf(connector); runner != nil {
-		if session, err := runner.OpenSession(ctx, config); !errors.Is(err, runtime.ErrNoProcess) {
-			return session, err
+
+	// A load may begin a moment before its sink has started. A second process would cost as much memory as the first.
+	const startPatience = 3 * time.Second
+	for began := time.Now(); ; {
+		if runner := l.herder.RunnerOf(connector); runner != nil {
+			if session, err := runner.OpenSession(ctx, config); !errors.Is(err, runtime.ErrNoProcess) {
+				return session, err
+			}
+		}
+		task, _ := l.statuses.Task(connector, 0)
+		if runsElsewhere := task.WorkerID != "" && task.WorkerID != l.workerID; runsElsewhere || time.Since(began) > startPatience {
+			break
+		}
+		if !wait.Sleep(ctx, 10*time.Millisecond) {
+			return nil, ctx.Err()
 		}
 	}
 
