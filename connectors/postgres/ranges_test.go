@@ -29,7 +29,6 @@ func beginStalledLoad(t *testing.T, config settings, statements ...string) (_ re
 
 // isolatedDatabase returns a database on a server of its own, for a test whose open transactions would hold up others.
 func isolatedDatabase(t *testing.T, serverSettings ...string) *pgtest.Database {
-	tier.In(t, tier.Full)
 	t.Parallel()
 	return ownDatabase(t, serverSettings...)
 }
@@ -119,6 +118,7 @@ func TestAStalledRangeGivesWayToAlterTable(t *testing.T) {
 
 // While a synchronous standby is away, a commit is in the stream, but queries still see the old row.
 func TestARangeWaitsForACommitThatIsOnlyLogged(t *testing.T) {
+	tier.In(t, tier.Full)
 	for restarts, reason := range map[bool]string{false: "not yet visible", true: "the end of open transactions"} {
 		t.Run("restarts="+strconv.FormatBool(restarts), func(t *testing.T) {
 			db := isolatedDatabase(t, "synchronous_standby_names=away", "synchronous_commit=local")
@@ -145,6 +145,7 @@ func TestARangeWaitsForACommitThatIsOnlyLogged(t *testing.T) {
 }
 
 func TestAnOpenTransactionHoldsUpNoLoad(t *testing.T) {
+	tier.In(t, tier.Full)
 	db := isolatedDatabase(t)
 	r := replicateIn(t, db, autoIdentity, "CREATE TABLE t (id int PRIMARY KEY)")
 	open := db.Session()
@@ -161,6 +162,7 @@ func TestAnOpenTransactionHoldsUpNoLoad(t *testing.T) {
 }
 
 func TestANewTableWaitsForRowsThatWereWrittenBeforeItWasPublished(t *testing.T) {
+	tier.In(t, tier.Full)
 	db := isolatedDatabase(t)
 	r := replicateIn(t, db, nil, "CREATE TABLE t (id int PRIMARY KEY)")
 	r.c.Stop()
@@ -180,6 +182,7 @@ func TestANewTableWaitsForRowsThatWereWrittenBeforeItWasPublished(t *testing.T) 
 }
 
 func TestABusyTableWithoutAKeyIsLoadedExactly(t *testing.T) {
+	tier.In(t, tier.Full)
 	db := isolatedDatabase(t)
 	r := replicateIn(t, db, autoIdentity, "CREATE TABLE keyless (a int, b int)")
 
