@@ -11,7 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/load/loadmagic"
 )
 
 // Scan serves a session in which the worker reads a replicated table.
@@ -91,7 +91,7 @@ func answerScans(ctx context.Context, scanner connectapi.Scanner, stream connect
 			return err
 		}
 
-		if load.IsMessage(r.Request) { // other scanners may keep a request
+		if loadmagic.Has(r.Request) { // other scanners may keep a request
 			received.Release()
 		}
 

@@ -9,10 +9,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load/loadmagic"
 )
 
 // magic begins each message. The messages share their sessions with those of package tablescan, which are JSON.
-const magic = "\x00PTL\x01"
+const magic = loadmagic.Prefix
 
 // op is what a message asks for or carries.
 type op string
@@ -45,7 +46,7 @@ type message struct {
 
 // IsMessage reports whether a request in a session belongs to this package. Whoever handles such a request, or a part of its
 // response, must not keep its memory.
-func IsMessage(request []byte) bool { return bytes.HasPrefix(request, []byte(magic)) }
+func IsMessage(request []byte) bool { return loadmagic.Has(request) }
 
 // AwaitsOffset reports whether the scheduler responds to a request only when the source's offset is stored (I2). The worker should
 // then store offsets without delay.
