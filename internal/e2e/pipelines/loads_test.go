@@ -237,3 +237,33 @@ func TestALoadInBlocksSaysThatChangesWait(t *testing.T) {
 	must(t, err)
 	s.catchUp()
 }
+
+func TestACascadeReachesATargetWhileAnotherOneIsLoaded(t *testing.T) {
+	tier.In(t, tier.Full)
+	const rows = 50_000 // at 40 a second, their load outlasts the test
+	db := newDatabase(t, mariaDB)
+	db.fill("parents", 10)
+	db.exec("CREATE TABLE children (id INT PRIMARY KEY, parent INT, FOREIGN KEY (parent) REFERENCES parents (id) ON DELETE CASCADE)",
+		fmt.Sprintf("INSERT INTO children SELECT seq, IF(seq %% 10 = 0, seq / 10 %% 2 + 1, 3) FROM seq_1_to_%d", rows), "ANALYZE TABLE children")
+	s, older, added := startServer(db), newTarget(t, postgres), newTarget(t, postgres)
+	count := "SELECT count(*) FROM " + db.name + ".children"
+	isStreaming := func(status api.PipelineStatus) bool { return status.State == api.TableStreaming }
+
+	s.file.Targets["older"] = api.PipelineTarget{URL: older.url}
+	s.apply()
+	s.awaitValue(openTarget(t, older), count, rows)
+	s.await("the load has ended", isStreaming)
+
+	s.file.Targets["copy"], s.file.Loads.RowsPerSecond = api.PipelineTarget{URL: added.url}, 40 // it comes first by its name
+	s.apply()
+	s.awaitRanges("children", 3)
+	db.exec("DELETE FROM parents WHERE id = 1")
+	status := s.awaitValue(openTarget(t, older), count, rows-rows/20)
+	if state := stateOf(status, "children", "copy"); state.State != api.TableLoading {
+		t.Errorf("the cascade has waited for the other target, which is %s", state.State)
+	}
+
+	s.file.Loads.RowsPerSecond = 0
+	s.apply()
+	s.awaitValue(openTarget(t, added), count, rows-rows/20)
+}

@@ -29,7 +29,7 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 		}
 	}
 	for _, c := range status.Source.Conditions {
-		if c.Code == tablestream.CodeSourceReplaced {
+		if c.Code == tablestream.CodeSourceReplaced || c.Code == tablestream.CodeCascadeFailed {
 			add("%.300s", c.Message)
 		}
 	}

@@ -36,10 +36,11 @@ type Cascade struct {
 	queuedAt, notedAt time.Time
 	documents         *Documents // nil if they are not known yet
 
-	taker    Taker // nil unless the worker is at it
-	takenAt  time.Time
-	failure  string
-	failedAt time.Time
+	taker        Taker // nil unless the worker is at it
+	takenAt      time.Time
+	loadedAtTake int // the length of Loaded
+	failure      string
+	failedAt     time.Time
 }
 
 // IsWhole reports whether any row of the cascade's table may have changed.

@@ -79,3 +79,21 @@ func TestACascadeWaitsForALoadAndRemembersItsTargets(t *testing.T) {
 		t.Errorf("after the load and a restart, %+v is due (%v)", c, err)
 	}
 }
+
+type session struct{}
+
+func (*session) HasEnded() bool { return false }
+
+func TestACascadeIsRepairedAgainIfALoadEndsDuringItsRepair(t *testing.T) {
+	q, taker, later := newQueue(), &session{}, time.Now().Add(time.Hour)
+	q.deleteOrders(1)
+
+	for round, wantLeft := range []int{1, 0} {
+		q.Due(loadingTopics{}, 0, later).Take(taker)
+		q.NoteLoaded(items, []string{"lake"})
+
+		if hasEnded, err := q.End(taker, tablescan.Outcome{}, 0); !hasEnded || err != nil || len(q.queue) != wantLeft {
+			t.Fatalf("repair %d leaves %d cascades (%t, %v)", round, len(q.queue), hasEnded, err)
+		}
+	}
+}

@@ -43,10 +43,12 @@ func (q *Queue) Due(tables Tables, barrier int64, now time.Time) (due *Cascade) 
 }
 
 // Take gives a cascade to a session.
-func (c *Cascade) Take(taker Taker) { c.taker, c.takenAt = taker, time.Now() }
+func (c *Cascade) Take(taker Taker) {
+	c.taker, c.takenAt, c.loadedAtTake = taker, time.Now(), len(c.Loaded)
+}
 
 // End is called when a session has repaired its cascade, or has failed to. It reports false, and changes nothing, if a barrier waits
-// for the cascade and not all targets have the repair yet.
+// for the cascade and not all targets have the repair yet. If a load has ended during the repair, the cascade stays in the queue.
 func (q *Queue) End(taker Taker, o tablescan.Outcome, barrier int64) (hasEnded bool, _ error) {
 	i := slices.IndexFunc(q.queue, func(c *Cascade) bool { return c.taker == taker })
 	if i < 0 {
@@ -69,6 +71,9 @@ func (q *Queue) End(taker Taker, o tablescan.Outcome, barrier int64) (hasEnded b
 
 	if c.taker, c.failure = nil, o.Failure; o.Failure != "" {
 		c.failedAt = time.Now()
+		return true, nil
+	}
+	if len(c.Loaded) > c.loadedAtTake { // the session may have waited for a load, and then relied on its target
 		return true, nil
 	}
 	q.queue = slices.Delete(q.queue, i, i+1)

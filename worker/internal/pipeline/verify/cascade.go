@@ -10,8 +10,10 @@ import (
 	"slices"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
@@ -122,8 +124,8 @@ func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
 }
 
 // inSomeTarget calls use with a table in one target after another, until that succeeds. All targets follow the same stream, so any
-// one tells what they lack. But a target that has been loaded meanwhile only tells what it lacks itself, so those come last, and
-// use is then called for each. It returns nil, and notes that, if none has current rows.
+// one tells what they lack. But a target that is being loaded, or has been loaded meanwhile, only tells what it lacks itself. So those
+// come last, and use is then called for each. It returns nil, and notes that, if none has current rows.
 func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, use func(*Table) error) (failure error) {
 	flow, _ := r.pipeline.Observe()
 	var names, loaded []string
@@ -132,6 +134,8 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, use func
 		case isListed && !flow.Keeps(target, source):
 		case slices.Contains(r.loaded, target.Name):
 			loaded = append(loaded, target.Name)
+		case mayBeLoading(source, target, topic):
+			loaded, r.loaded = append(loaded, target.Name), append(r.loaded, target.Name)
 		default:
 			names = append(names, target.Name)
 		}
@@ -159,6 +163,12 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, use func
 		r.outcome.Missed = append(r.outcome.Missed, topic)
 	}
 	return failure
+}
+
+// mayBeLoading reports whether a target is loading a table, needs to, or has not said so yet.
+func mayBeLoading(source connectapi.TableStatus, target pipeline.Side, topic string) bool {
+	sink, isReported := target.Tables[topic]
+	return !isReported || sink.NeedsLoad || sink.Loads != "" || tablestream.NamesTarget(source.LoadsFor, target.Name)
 }
 
 // changedRows is the result of comparing the rows of a link.
@@ -338,7 +348,9 @@ func (r *cascadeRepair) awaitAllTargets(ctx context.Context) {
 	for topic := range r.repaired {
 		for _, target := range flow.Targets {
 			t := &Table{pipeline: r.pipeline, key: pipeline.Key{Target: target.Name, Topic: topic}}
-			if len(flow.Targets) > 1 && flow.Keeps(target, flow.Source.Tables[topic]) && t.openSource(ctx) == nil {
+			source := flow.Source.Tables[topic]
+			isLoading := tablestream.NamesTarget(source.LoadsFor, target.Name) // its replay applies the repairs
+			if len(flow.Targets) > 1 && flow.Keeps(target, source) && !isLoading && t.openSource(ctx) == nil {
 				_ = t.AwaitBarrier(ctx)
 			}
 			t.Close()
