@@ -2224,6 +2224,7 @@ components:
         targets: {type: array, items: {$ref: "#/components/schemas/PipelineConnector"}}
         counts: {type: object, additionalProperties: {type: integer}, description: "Tables of all targets, by state"}
         lag_ms: {type: integer}
+        problems: {type: array, items: {type: string}, description: What keeps it from following its source}
         tables:
           type: array
           items:
@@ -2255,6 +2256,10 @@ components:
         listed: {type: boolean, description: It has reported its tables with its present configuration}
         problem: {type: string}
         unreachable: {type: boolean}
+        lag_ms: {type: integer, description: "The highest lag of a target's tables, or how long changes may have waited in the source's log"}
+        streaming_lag_ms: {type: integer, description: "Of a target, without the tables in other states"}
+        unread_bytes: {type: integer, description: "Of the source's log"}
+        retained_bytes: {type: integer, description: "Of the source's log, which it keeps for the replication slot"}
         conditions: {type: array, items: {$ref: "#/components/schemas/ConditionGroup"}}
 
     TableState:
@@ -2269,7 +2274,7 @@ components:
         ranges: {type: integer, description: That a load has written}
         expected_ranges: {type: integer}
         waiting: {type: boolean, description: A load waits for what cause says}
-        lag_ms: {type: integer}
+        lag_ms: {type: integer, description: The age of the oldest change that the target lacks}
         barrier: {type: integer}
         needs_approval: {type: boolean}
         verified:

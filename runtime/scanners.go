@@ -66,8 +66,12 @@ type SinkReader struct {
 	class   string
 	config  *providers.Resolved
 
-	startedAt    time.Time
-	resolveAgain func() (*providers.Resolved, error)
+	origin *readerOrigin // nil if the process belongs to a runner
+}
+
+type readerOrigin struct {
+	startedAt time.Time
+	resolve   func() (*providers.Resolved, error)
 }
 
 // StartSinkReader starts the plugin of a sink or of a source, whose configuration may hold references.
@@ -86,11 +90,10 @@ func (e *environment) StartSinkReader(ctx context.Context, connector string, cfg
 		return nil, resolved.HideInError(err)
 	}
 	return &SinkReader{
-		process:      process,
-		class:        class.Name,
-		config:       resolved,
-		startedAt:    time.Now(),
-		resolveAgain: func() (*providers.Resolved, error) { return e.resolve(cfg) },
+		process: process,
+		class:   class.Name,
+		config:  resolved,
+		origin:  &readerOrigin{time.Now(), func() (*providers.Resolved, error) { return e.resolve(cfg) }},
 	}, nil
 }
 
@@ -109,10 +112,10 @@ func (s *SinkReader) HasEnded() bool { return wait.IsClosed(s.process.Done()) }
 // HasOldSecrets reports whether a reference in the configuration has another value now, such as a password that was rotated. Some
 // providers make new credentials at each call, so it reports false in the first minute.
 func (s *SinkReader) HasOldSecrets() bool {
-	if s.resolveAgain == nil || time.Since(s.startedAt) < time.Minute {
+	if s.origin == nil || time.Since(s.origin.startedAt) < time.Minute {
 		return false
 	}
-	resolved, err := s.resolveAgain()
+	resolved, err := s.origin.resolve()
 	return err == nil && !maps.Equal(resolved.Values, s.config.Values)
 }
 
