@@ -216,6 +216,7 @@ func TestATargetThatIsDownNeitherFillsTheBrokerNorStopsOthers(t *testing.T) {
 	s.file.Targets["flaky"] = api.PipelineTarget{URL: flaky.url}
 	s.apply()
 	topic, admin := s.awaitIDs(flaky.DB, flakyTable, 2, 1+2).Tables[0].Topic, kadm.NewClient(s.kafkaClient())
+	s.await("the load has ended", func(status api.PipelineStatus) bool { return status.State == api.TableStreaming })
 
 	// While its only target is down, the source waits, and later changes stay in the WAL.
 	targetServer.Stop()
