@@ -35,7 +35,9 @@ def insert(url: str, table: str, rows: pyarrow.Table) -> None:
         stream.write_table(rows)
 
     query = f"INSERT INTO copy.{table.split('.')[1]} ({', '.join(rows.column_names)}) FORMAT ArrowStream"
-    with urllib.request.urlopen(f"{url}&query={urllib.parse.quote(query)}", memoryview(body.getvalue())) as response:
+    headers = {"Content-Type": "application/octet-stream"}  # by default the server would take the body for a form
+    request = urllib.request.Request(f"{url}&query={urllib.parse.quote(query)}", memoryview(body.getvalue()), headers)
+    with urllib.request.urlopen(request) as response:
         response.read()
 
 

@@ -271,11 +271,19 @@ func (w *worker) callCommit(all bool) {
 	})
 }
 
-// retry repeats a call after the errors that the test has made.
+// retry repeats a call after the errors that the test has made. Like a real worker, it also does so while a server is not ready,
+// for example because a step in the background is creating an index.
 func (w *worker) retry(call func() error) {
+	const patience, pause = time.Minute, 50 * time.Millisecond
 	err := call()
-	for errors.Is(err, errFault) {
-		err = call()
+	for began := time.Now(); err != nil; err = call() {
+		if errors.Is(err, errFault) {
+			continue
+		}
+		if connectapi.KindOf(err) != connectapi.Transient || time.Since(began) > patience {
+			break
+		}
+		time.Sleep(pause)
 	}
 	must(w.t, err)
 }
