@@ -54,8 +54,7 @@ func loadIntoClickHouse(rows, rounds int) error {
 	}
 
 	c.peer = arm{"connectorx, Arrow insert", func() (cost, error) {
-		address := fmt.Sprintf("http://127.0.0.1:%d/?async_insert=0&user=%s&password=%s", server.Port, testenv.ClickHouseUser,
-			url.QueryEscape(testenv.ClickHousePassword))
+		address := fmt.Sprintf("http://%s:%s@127.0.0.1:%d/?async_insert=0", testenv.ClickHouseUser, testenv.ClickHousePassword, server.Port)
 		measured, err := mysqlSource(mysql, "shop", rows, "shop.orders").runPython("clickhouse", address, 2)
 		return checked(measured, err, "DROP DATABASE copy SYNC")
 	}}

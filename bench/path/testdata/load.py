@@ -4,6 +4,7 @@ usage: load.py URL iceberg|parquet FOLDER PARTITIONS TABLE...
        load.py URL clickhouse HTTP_URL PARTITIONS TABLE...
 """
 
+import base64
 import resource
 import sys
 import time
@@ -35,7 +36,9 @@ def insert(url: str, table: str, rows: pyarrow.Table) -> None:
         stream.write_table(rows)
 
     query = f"INSERT INTO copy.{table.split('.')[1]} ({', '.join(rows.column_names)}) FORMAT ArrowStream"
-    headers = {"Content-Type": "application/octet-stream"}  # by default the server would take the body for a form
+    login = urllib.parse.urlsplit(url).netloc.rpartition("@")[0]
+    headers = {"Content-Type": "application/octet-stream", "Authorization": "Basic " + base64.b64encode(login.encode()).decode()}
+    url = url.replace(login + "@", "", 1)
     request = urllib.request.Request(f"{url}&query={urllib.parse.quote(query)}", memoryview(body.getvalue()), headers)
     with urllib.request.urlopen(request) as response:
         response.read()
