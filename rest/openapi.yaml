@@ -2192,6 +2192,83 @@ components:
               documents: {type: array, items: {type: object}}
         warnings: {type: array, items: {type: string}}
 
+    PipelinePlan:
+      type: object
+      description: The response to POST /pipelines/{name}/plan
+      required: [name, exists, ok, tables]
+      properties:
+        name: {type: string}
+        exists: {type: boolean, description: The file is an edit of a stored pipeline}
+        ok: {type: boolean, description: "The file would be accepted, and no table would be paused or fail"}
+        problems: {type: array, items: {$ref: "#/components/schemas/PlanMessage"}, description: For which the file would be refused}
+        warnings: {type: array, items: {$ref: "#/components/schemas/PlanMessage"}}
+        tables: {type: array, items: {$ref: "#/components/schemas/PlannedTable"}}
+        left_out:
+          type: array
+          items:
+            type: object
+            required: [name, reason]
+            properties:
+              name: {type: string}
+              reason: {type: string}
+        source_changes:
+          type: array
+          description: What the pipeline would create or alter in its source
+          items:
+            type: object
+            required: [kind, name]
+            properties:
+              kind: {type: string}
+              name: {type: string}
+              detail: {type: string}
+
+    PlanMessage:
+      type: object
+      required: [subject, message]
+      properties:
+        subject: {type: string, description: "The name of a target, or source"}
+        message: {type: string}
+
+    PlannedTable:
+      type: object
+      required: [name, rows, bytes]
+      properties:
+        name: {type: string}
+        sources: {type: array, items: {type: string}, description: "The tables of the source, if a rule renames, merges or joins them"}
+        rows: {type: integer, description: "An estimate; -1: the source has none"}
+        bytes: {type: integer, description: "An estimate; -1: the source has none"}
+        key: {type: array, items: {type: string}}
+        columns:
+          type: array
+          items:
+            type: object
+            required: [name]
+            properties:
+              name: {type: string}
+              type: {type: string}
+              rule: {enum: [exclude, hash, "null", add]}
+        problem: {type: string, description: "Why the source would pause the table, or fail to read it"}
+        targets: {type: object, additionalProperties: {$ref: "#/components/schemas/PlannedReplica"}}
+
+    PlannedReplica:
+      type: object
+      required: [action]
+      properties:
+        table: {type: string, description: Its name in the target}
+        action: {enum: [create, adopt, keep, alter, resync, pause]}
+        cause: {type: string}
+        columns:
+          type: array
+          items:
+            type: object
+            required: [name, type]
+            properties:
+              name: {type: string}
+              type: {type: string}
+              source: {type: string, description: "The column of the source; none: Penstock adds the column"}
+              converted: {type: boolean, description: "The target has no such type, and stores the values as another"}
+              losses: {type: array, items: {type: string}}
+
     PipelineResult:
       type: object
       required: [name, result]

@@ -1,0 +1,102 @@
+package api
+
+import (
+	"context"
+	"net/http"
+)
+
+// PipelinePlan says what applying a pipeline file would do. It is the response to POST /pipelines/{name}/plan, whose body is a
+// [Pipeline]. That may have no targets yet, so that the plan only describes the source.
+//
+// A source or a target that can't be used is no error of the request. It is one of the plan's Problems.
+type PipelinePlan struct {
+	Name   string `json:"name"`
+	Exists bool   `json:"exists"` // the file is an edit of a stored pipeline
+
+	// IsOK says that the file would be accepted, and that no table would be paused or fail.
+	IsOK bool `json:"ok"`
+
+	Problems []PlanMessage `json:"problems,omitempty"` // for which the file would be refused
+	Warnings []PlanMessage `json:"warnings,omitempty"`
+
+	Tables        []PlannedTable `json:"tables"` // sorted by name
+	LeftOut       []LeftOutTable `json:"left_out,omitempty"`
+	SourceChanges []SourceChange `json:"source_changes,omitempty"`
+}
+
+// PlanMessage is a problem or a warning about the source or a target as a whole.
+type PlanMessage struct {
+	Subject string `json:"subject"` // the name of a target, or "source"
+	Message string `json:"message"`
+}
+
+// PlannedTable is a table or a kind of documents that a pipeline would copy.
+type PlannedTable struct {
+	Name    string   `json:"name"`              // as in the status of the pipeline
+	Sources []string `json:"sources,omitempty"` // the tables of the source, if a rule renames, merges or joins them
+
+	// These are the estimates of the source, before any rows are filtered. They are -1 if the source has none.
+	Rows  int64 `json:"rows"`
+	Bytes int64 `json:"bytes"`
+
+	Key     []string        `json:"key,omitempty"` // none: the table has no key
+	Columns []PlannedColumn `json:"columns,omitempty"`
+
+	Problem string                    `json:"problem,omitempty"` // why the source would pause the table, or fail to read it
+	Targets map[string]PlannedReplica `json:"targets,omitempty"` // those that take the table
+}
+
+// PlannedColumn is a column of the source, or one that a rule adds.
+type PlannedColumn struct {
+	Name string `json:"name"`
+	Type string `json:"type,omitempty"`
+	Rule string `json:"rule,omitempty"` // what a rule does to it: exclude, hash, null or add
+}
+
+// The actions of a [PlannedReplica].
+const (
+	PlanCreate = "create" // the table is created and loaded
+	PlanAdopt  = "adopt"  // an existing table is taken over and loaded
+	PlanKeep   = "keep"   // the table keeps following changes
+	PlanAlter  = "alter"  // the table is altered in place
+	PlanResync = "resync" // all rows of the table are loaded again
+	PlanPause  = "pause"  // the table would wait for the user
+)
+
+// PlannedReplica says what would happen to a table in one target.
+type PlannedReplica struct {
+	Table  string `json:"table,omitempty"` // its name there
+	Action string `json:"action"`
+	Cause  string `json:"cause,omitempty"`
+
+	Columns []ReplicaColumn `json:"columns,omitempty"`
+}
+
+// ReplicaColumn is a column of a table in a target.
+type ReplicaColumn struct {
+	Name   string `json:"name"`
+	Type   string `json:"type"`
+	Source string `json:"source,omitempty"` // the name of the PlannedColumn; empty: Penstock adds the column
+
+	IsConverted bool     `json:"converted,omitempty"` // the target has no such type, and stores the values as another
+	Losses      []string `json:"losses,omitempty"`    // what the target can't hold, and what it stores instead
+}
+
+// LeftOutTable is something in the source that a pipeline would not copy.
+type LeftOutTable struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+// SourceChange is something that a pipeline would create or alter in its source, such as a replication slot.
+type SourceChange struct {
+	Kind   string `json:"kind"`
+	Name   string `json:"name"`
+	Detail string `json:"detail,omitempty"`
+}
+
+// PlanPipeline returns what applying a pipeline would do. It changes nothing.
+func (c *Client) PlanPipeline(ctx context.Context, p Pipeline) (plan PipelinePlan, err error) {
+	err = c.do(ctx, http.MethodPost, pipelinePath(p.Name)+"/plan", p, &plan)
+	return plan, err
+}
