@@ -674,6 +674,36 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/PipelineStatus"}}}
 
+  /pipelines/{name}/tables:
+    get:
+      operationId: listPipelineTables
+      summary: The status of a pipeline with one page of its tables, those with problems first
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+        - $ref: "#/components/parameters/text"
+        - $ref: "#/components/parameters/pageOffset"
+        - $ref: "#/components/parameters/pageLimit"
+        - {name: show, in: query, schema: {enum: [all, problems, loads]}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineTables"}}}
+
+  /pipelines/{name}/series:
+    get:
+      operationId: getPipelineSeries
+      summary: The history of the lag and the throughput of a pipeline
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+        - {name: span, in: query, schema: {enum: [5m, 1h, 24h]}}
+        - $ref: "#/components/parameters/local"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineSeries"}}}
+
   /pipelines/{name}/pause:
     post:
       operationId: pausePipeline
@@ -2322,6 +2352,48 @@ components:
               kind: {type: string}
               name: {type: string}
 
+    PipelineTables:
+      type: object
+      required: [items, total, pipeline, troubled, loads]
+      properties:
+        items:
+          type: array
+          description: Each is a table in one target
+          items:
+            allOf:
+              - $ref: "#/components/schemas/TableState"
+              - type: object
+                required: [name, topic, target]
+                properties:
+                  name: {type: string}
+                  topic: {type: string}
+                  target: {type: string}
+                  behind: {type: boolean, description: It is streaming but lacks changes that it should have by now}
+        total: {type: integer, description: Of the items that pass the filter}
+        pipeline: {$ref: "#/components/schemas/PipelineStatus"}
+        troubled: {type: integer, description: "All tables that have failed, are paused or behind, or differ from their source"}
+        loads:
+          type: object
+          description: The sums of all tables that are loading or resyncing
+          required: [tables, waiting, rows, expected_rows, ranges, expected_ranges]
+          properties:
+            tables: {type: integer}
+            waiting: {type: integer}
+            rows: {type: integer}
+            expected_rows: {type: integer}
+            ranges: {type: integer}
+            expected_ranges: {type: integer}
+
+    PipelineSeries:
+      type: object
+      required: [times, delay, out, loaded]
+      properties:
+        times: {type: array, items: {type: integer}}
+        delay: {type: array, items: {type: [number, "null"]}, description: The lag in seconds}
+        out: {type: array, items: {type: [number, "null"]}, description: Records a second that the targets have got through topics}
+        loaded: {type: array, items: {type: [number, "null"]}, description: Rows a second that loads have copied in ranges}
+        warnings: {type: array, items: {type: string}}
+
     PipelineConnector:
       type: object
       required: [name, connector, url, state, listed]
@@ -2664,6 +2736,7 @@ components:
         rule: {type: string}
         severity: {enum: [critical, warning]}
         connector: {type: string}
+        pipeline: {type: string, description: Of an alert about a target of a pipeline}
         task: {type: integer}
         message: {type: string}
         since: {type: string, format: date-time}

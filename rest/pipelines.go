@@ -58,6 +58,8 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.PUT("/:name", leader(repeatable, applyPipeline))
 	root.DELETE("/:name", leader(onlyOnce, changePipeline(pipelineWorker.DeletePipeline)))
 	root.GET("/:name/status", leader(repeatable, getOfPipeline(pipelineWorker.PipelineStatus)))
+	root.GET("/:name/tables", leader(repeatable, listPipelineTables))
+	root.GET("/:name/series", respond(s.getPipelineSeries))
 	root.POST("/:name/pause", leader(repeatable, changePipeline(pipelineWorker.PausePipeline)))
 	root.POST("/:name/resume", leader(onlyOnce, changePipeline(pipelineWorker.ResumePipeline)))
 	root.POST("/:name/resync", leader(onlyOnce, changePipeline(pipelineWorker.ResyncPipeline)))

@@ -139,6 +139,8 @@ var rights = map[string]right{
 	"PUT /pipelines/:name":           {check: mayApplyPipeline, change: "apply-pipeline"},
 	"GET /pipelines/:name":           {check: onPipeline(access.Describe)},
 	"GET /pipelines/:name/status":    {check: onPipeline(access.Describe)},
+	"GET /pipelines/:name/tables":    {check: onPipeline(access.Describe)},
+	"GET /pipelines/:name/series":    {check: onPipeline(access.Describe)},
 	"DELETE /pipelines/:name":        {check: onPipeline(access.Delete), change: "delete-pipeline"},
 	"POST /pipelines/:name/pause":    {check: onPipeline(access.Alter), change: "pause-pipeline"},
 	"POST /pipelines/:name/resume":   {check: onPipeline(access.Alter), change: "resume-pipeline"},

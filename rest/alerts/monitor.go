@@ -123,6 +123,7 @@ func newAlert(r *rule, node string, labels series.Labels) api.Alert {
 		Rule:      r.name,
 		Severity:  r.severity,
 		Connector: labels["connector"],
+		Pipeline:  labels["pipeline"],
 		Message: r.fillMessage(func(label string) string {
 			if label == "instance" {
 				return node

@@ -39,6 +39,7 @@ type Alert struct {
 	Rule          string    `json:"rule"`
 	Severity      Severity  `json:"severity"`
 	Connector     string    `json:"connector,omitempty"`
+	Pipeline      string    `json:"pipeline,omitempty"` // of an alert about a pipeline's target
 	Task          *int      `json:"task,omitempty"`
 	Message       string    `json:"message"`
 	Since         time.Time `json:"since"` // when its condition began to hold

@@ -89,6 +89,7 @@ type Statuses struct {
 	conditions   map[string]map[string]StoredCondition  // by connector and id
 	tables       map[string]map[int]*TableReport        // by connector and task
 	verified     map[string]map[string]api.LastVerified // by connector and topic
+	captured     map[string]time.Time                   // by connector
 	changed      chan struct{}                          // see Changed; nil if nobody waits
 	events       map[string][]Event                     // by connector
 
@@ -107,6 +108,7 @@ func OpenStatuses(
 		conditions:   map[string]map[string]StoredCondition{},
 		tables:       map[string]map[int]*TableReport{},
 		verified:     map[string]map[string]api.LastVerified{},
+		captured:     map[string]time.Time{},
 		events:       map[string][]Event{},
 	}
 	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: s.apply}, log)
@@ -176,6 +178,9 @@ func (s *Statuses) Names() []string {
 	for name := range s.verified {
 		names[name] = true
 	}
+	for name := range s.captured {
+		names[name] = true
+	}
 	for name := range s.tables {
 		names[name] = true
 	}
@@ -220,6 +225,9 @@ func (s *Statuses) DeleteConnector(ctx context.Context, name string) error {
 	for topic := range s.Verified(name) {
 		records = append(records, table.Record{Key: verifiedKey(name, topic)})
 	}
+	if !s.CapturedUntil(name).IsZero() {
+		records = append(records, table.Record{Key: []byte(capturedPrefix + name)})
+	}
 	for _, task := range s.Tasks(name) {
 		records = append(records, table.Record{Key: taskStatusKey(name, task.ID)})
 	}
@@ -247,6 +255,10 @@ func (s *Statuses) apply(r *kgo.Record) {
 	}
 	if rest, ok := strings.CutPrefix(key, verifiedPrefix); ok {
 		s.applyVerified(rest, r.Value)
+		return
+	}
+	if rest, ok := strings.CutPrefix(key, capturedPrefix); ok {
+		s.applyCaptured(rest, r.Value)
 		return
 	}
 

@@ -111,7 +111,8 @@ func (s *flowSet) update(ctx context.Context, wanted map[string]members, running
 
 func (s *flowSet) flowLocked(m members) *flow {
 	if s.flows[m.source] == nil {
-		s.flows[m.source] = &flow{members: m, stepping: wait.NewMutex()}
+		lags := pipeline.ResumeLags(s.statuses.CapturedUntil(m.source), time.Now())
+		s.flows[m.source] = &flow{members: m, stepping: wait.NewMutex(), lags: lags}
 	}
 	return s.flows[m.source]
 }

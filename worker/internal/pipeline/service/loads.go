@@ -28,6 +28,7 @@ import (
 type loader struct {
 	*environment
 	flows      *flowSet
+	recorder   *recorder
 	loadedRows *prometheus.CounterVec
 	counted    map[string]bool // the pipelines that may have a series in loadedRows; it belongs to followLoads
 }
@@ -125,7 +126,10 @@ func (l *lanes) run(ctx context.Context, version int64) {
 		Settings:  pipeline.LoadSettings(l.pipeline.File, l.pipeline.Connectors[sourceOf(name)], l.backlogLimits),
 		Log:       l.log.With("pipeline", name),
 		Scheduler: l.callScheduler,
-		CountRows: func(rows int64) { l.loadedRows.WithLabelValues(name).Add(float64(rows)) },
+		CountRows: func(rows int64) {
+			l.loadedRows.WithLabelValues(name).Add(float64(rows))
+			l.recorder.countLoadedRows(l.pipeline, rows)
+		},
 
 		OpenSource: func(ctx context.Context) (connectapi.Scanner, error) { return l.openSession(ctx, sourceOf(name)) },
 		OpenTarget: func(ctx context.Context, target string) (connectapi.Scanner, error) {

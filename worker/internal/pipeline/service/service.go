@@ -136,6 +136,7 @@ type Service struct {
 	editor
 	verifier
 	loader
+	recorder
 
 	isOpen atomic.Bool
 }
@@ -173,7 +174,8 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 
 	s.editor = editor{environment: env, flows: flows}
 	s.verifier = verifier{environment: env, pipelines: &s.editor, runs: &verifications{byPipeline: map[string][]*verification{}}}
-	s.loader = loader{environment: env, flows: flows, loadedRows: newLoadedRows(), counted: map[string]bool{}}
+	s.recorder = recorder{environment: env, pipelines: &s.editor, histories: map[string]*history{}}
+	s.loader = loader{environment: env, flows: flows, recorder: &s.recorder, loadedRows: newLoadedRows(), counted: map[string]bool{}}
 	s.isOpen.Store(true)
 }
 
@@ -184,6 +186,8 @@ func (s *Service) RunPipelines(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { s.followSchedules(ctx) })
 	running.Go(func() { s.followLoads(ctx) })
+	running.Go(func() { s.recordHistories(ctx) })
+	running.Go(func() { s.editor.flows.storeCaptures(ctx) })
 	running.Wait()
 }
 

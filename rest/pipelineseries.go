@@ -1,0 +1,72 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/traffic"
+)
+
+// recordingWorker is a [Worker] that keeps a history of each pipeline. It checks the caller's ACLs on their connectors.
+type recordingWorker interface {
+	PipelineSeries(ctx context.Context, name string, span traffic.Span) (api.PipelineSeries, error)
+}
+
+// getPipelineSeries responds with the history of a pipeline. Any worker may have a part of it: the lag from the time when it was
+// the leader, the traffic of its tasks, and the rows that it has loaded.
+func (s *Server) getPipelineSeries(c *gin.Context) (response, error) {
+	if err := checkQuery(c, "span", "local"); err != nil {
+		return response{}, err
+	}
+	spanName := c.DefaultQuery("span", "5m")
+	span, isKnown := spans[spanName]
+	if !isKnown {
+		return response{}, api.Errorf(http.StatusBadRequest, "span must be 5m, 1h or 24h")
+	}
+	isLocal, err := boolQuery(c, "local")
+	if err != nil {
+		return response{}, err
+	}
+	worker, records := s.worker.(recordingWorker)
+	if !records {
+		return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
+	}
+
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	name := pathParam(c, "name")
+	series, err := worker.PipelineSeries(ctx, name, span)
+	if err != nil || isLocal {
+		return success(series), err
+	}
+
+	path := "/pipelines/" + url.PathEscape(name) + "/series?local=true&span=" + spanName
+	for _, answer := range askPeers[api.PipelineSeries](ctx, s, s.otherWorkers(ctx), path) {
+		series.Add(answer.value)
+		series.Warnings = answer.warn(series.Warnings)
+	}
+	return success(series), nil
+}
+
+// otherWorkers returns the ids of the other members of the group. If the group can't be described, it returns those that run a task.
+func (s *Server) otherWorkers(ctx context.Context) (ids []string) {
+	ctx, cancel := context.WithTimeout(ctx, peerViewTimeout)
+	defer cancel()
+	members, err := s.worker.Browser().Workers(ctx)
+	if err != nil {
+		return s.viewNotOlderThan(maxNumbersAge).workers
+	}
+
+	for _, member := range members {
+		if parsed, err := url.Parse(member); err == nil && parsed.Host != "" && parsed.Host != s.cfg.WorkerID {
+			ids = append(ids, parsed.Host)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
