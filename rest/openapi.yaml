@@ -2132,6 +2132,8 @@ components:
           properties:
             url: {type: string, description: Its parts may be references to secrets}
             replica_identity: {type: string}
+            ssh: {$ref: "#/components/schemas/SSHTunnel"}
+            auth: {enum: [password, aws-iam]}
             config: {type: object, additionalProperties: {type: string}, description: Settings of the connector}
         tables:
           type: array
@@ -2176,6 +2178,8 @@ components:
               tables: {type: array, minItems: 1, items: {type: string}}
               adopt: {type: [boolean, array], items: {type: string}, description: Existing tables that may be replaced}
               tasks: {type: integer, minimum: 1}
+              ssh: {$ref: "#/components/schemas/SSHTunnel"}
+              auth: {enum: [password, aws-iam]}
               config: {type: object, additionalProperties: {type: string}}
         loads:
           type: object
@@ -2306,6 +2310,17 @@ components:
         name: {type: string}
         result: {enum: [created, updated, unchanged, paused, resumed, resyncing, deleted]}
         warnings: {type: array, items: {type: string}}
+
+    SSHTunnel:
+      type: object
+      description: The SSH server through which a source or a target is reached. The files are those of the workers.
+      required: [host, user]
+      additionalProperties: false
+      properties:
+        host: {type: string, description: "A host, or host:port"}
+        user: {type: string}
+        key_file: {type: string}
+        known_hosts: {type: string}
 
     PipelineRequest:
       type: object

@@ -21,11 +21,14 @@ var allowed = map[string][]string{
 	"access":                {},
 	"broker":                {"access"},
 	"rest/api":              {"access"},
-	"connectors":            {"connect-api", "connectors/internal/relational"},
-	"runtime":               {"access", "connect-api"},
-	"worker":                {"access", "runtime", "rest/api", "connect-api", "internal/pipelinefile", "internal/eventbus"},
-	"rest":                  {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipelinefile", "internal/eventbus"},
-	"cmd/penstock":          {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipelinefile"},
+	"connectors": {
+		"connect-api", "connectors/internal/relational", "connectors/internal/sshlogin", "connectors/internal/dial",
+		"connectors/internal/awsiam",
+	},
+	"runtime":      {"access", "connect-api"},
+	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipelinefile", "internal/eventbus"},
+	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipelinefile", "internal/eventbus"},
+	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipelinefile"},
 
 	"internal/eventbus":     {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
 	"internal/pipelinefile": {"runtime", "rest/api", "connect-api"},
@@ -33,6 +36,11 @@ var allowed = map[string][]string{
 	// The driver and what is built on it know no connector.
 	"connect-api/cdc":                {"connect-api"},
 	"connectors/internal/relational": {"connect-api", "connectors/internal/idlekeys"},
+
+	// The ways to a database know no connector. Only the plugins that make tokens link the AWS SDK.
+	"connectors/internal/sshlogin": {"connect-api"},
+	"connectors/internal/dial":     {"connect-api", "connectors/internal/sshlogin", "connectors/internal/idlekeys"},
+	"connectors/internal/awsiam":   {"connect-api", "connectors/internal/dial", "connectors/internal/idlekeys"},
 
 	// Layers of their own, so that only tests can import them.
 	"connectors/internal/cdctest":         {"connect-api", "internal/shapetest"},

@@ -37,6 +37,7 @@ func Check(p api.Pipeline) error {
 	problems := []error{
 		checkName("name", p.Name),
 		checkURL("source.url", p.Source.URL),
+		checkAccess("source", p.Source.SSH, p.Source.Auth),
 		checkChoice("schema_changes", p.SchemaChanges, "evolve", "keep_columns", "pause"),
 		checkChoice("topics", p.Topics, "debezium"),
 		checkSchedule(p.Verify),
@@ -84,6 +85,7 @@ func checkDocument(name string, d api.Document) error {
 func checkTarget(name string, t api.PipelineTarget) error {
 	path := "targets." + name
 	problems := []error{checkURL(path+".url", t.URL), checkChoice(path+".mode", t.Mode, "mirror", "soft_delete", "history")}
+	problems = append(problems, checkAccess(path, t.SSH, t.Auth))
 	if name == SourceName {
 		problems = append(problems, fmt.Errorf("%s: this name is reserved; choose another", path))
 	}
@@ -97,6 +99,14 @@ func checkTarget(name string, t api.PipelineTarget) error {
 			"write a list such as [a, b], and ? for a comma in a name", path))
 	}
 	return errors.Join(problems...)
+}
+
+// checkAccess leaves the private key to the plugin, since it may also be under config.
+func checkAccess(path string, ssh api.SSHTunnel, auth string) error {
+	if ssh != (api.SSHTunnel{}) && (ssh.Host == "" || ssh.User == "") {
+		return fmt.Errorf("%s.ssh needs a host and a user, as in {host: bastion, user: penstock, key_file: /etc/penstock/key}", path)
+	}
+	return checkChoice(path+".auth", auth, "password", "aws-iam")
 }
 
 func checkSchedule(s api.VerifySchedule) error {

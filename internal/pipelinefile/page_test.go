@@ -21,6 +21,9 @@ type sectionDoc struct {
 
 const required = "required"
 
+const authDoc = "With `aws-iam`, the user logs in to Amazon RDS or Aurora with an " +
+	"[IAM token](private-databases.md#iam-authentication) in the place of a password."
+
 var sectionDocs = map[reflect.Type]sectionDoc{
 	reflect.TypeFor[api.Pipeline](): {"Top level", "", map[string]keyDoc{
 		"name":   {required, "The name of the pipeline. It has up to 48 letters, digits, `_` and `-`, and begins with a letter or a digit."},
@@ -44,8 +47,17 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"replica_identity": {"`manual`", "Only for PostgreSQL, which can't report the updates and deletes of a table that has " +
 			"neither a primary key nor a replica identity. With `auto`, Penstock sets `REPLICA IDENTITY FULL` on such a table. " +
 			"With `manual`, the table is paused until you do that."},
+		"ssh":  {"", "The [SSH server](#ssh) through which MySQL, MariaDB, PostgreSQL or MongoDB is reached."},
+		"auth": {"`password`", authDoc},
 		"config": {"", "Further settings of the source's connector, as its page lists them. Settings that the pipeline has to " +
 			"decide itself, such as `transforms`, are refused."},
+	}},
+
+	reflect.TypeFor[api.SSHTunnel](): {"SSH", "ssh.", map[string]keyDoc{
+		"host":        {required, "The SSH server of the [tunnel](private-databases.md#ssh-tunnels), as `HOST` or `HOST:PORT`."},
+		"user":        {required, "The user on the SSH server."},
+		"key_file":    {"", "The file with that user's private key. It is required unless `config` has the key itself in `ssh.key`."},
+		"known_hosts": {"`~/.ssh/known_hosts`", "The file with the host key of the SSH server. A server with another key is refused."},
 	}},
 
 	reflect.TypeFor[api.TableRule](): {"Tables", "tables[].", map[string]keyDoc{
@@ -104,6 +116,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"[SQL databases](connectors/jdbc-sink.md#tables-that-you-have-prepared)."},
 		"tasks": {"1", "The number of tasks that share this target's tables. One table is always written by one task. Raise " +
 			"the number to use several workers."},
+		"ssh":  {"", "The [SSH server](#ssh) through which MySQL, MariaDB, OceanBase, PostgreSQL or MongoDB is reached."},
+		"auth": {"`password`", authDoc},
 		"config": {"", "Further settings of the target's connector, as its page lists them. Settings that the pipeline has to " +
 			"decide itself, such as `transforms`, are refused."},
 	}},

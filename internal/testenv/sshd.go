@@ -21,7 +21,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 )
 
-// SSHD is an OpenSSH server with its own configuration and keys, which only serves SFTP.
+// SSHD is an OpenSSH server with its own configuration and keys, which serves SFTP, and may forward connections.
 type SSHD struct {
 	restartable
 
@@ -30,6 +30,8 @@ type SSHD struct {
 	Fingerprint string // of its Ed25519 host key
 	KnownHosts  string // a file that has only its other host key
 	Files       string // an empty folder in which the user may write
+
+	forwarding string // lines of its configuration
 }
 
 const sshdConfig = `ListenAddress %s
@@ -41,13 +43,15 @@ UsePAM no
 StrictModes no
 PasswordAuthentication no
 KbdInteractiveAuthentication no
-DisableForwarding yes
+%[3]s
 Subsystem sftp internal-sftp
 ForceCommand internal-sftp -u 0
 `
 
 // NewSSHD starts a server. The caller has to kill it.
-func NewSSHD() (*SSHD, error) {
+func NewSSHD() (*SSHD, error) { return newSSHD("DisableForwarding yes") }
+
+func newSSHD(forwarding string) (*SSHD, error) {
 	if err := install("sshd"); err != nil {
 		return nil, err
 	}
@@ -62,6 +66,7 @@ func NewSSHD() (*SSHD, error) {
 		KeyFile:     filepath.Join(dir, "user"),
 		KnownHosts:  filepath.Join(dir, "known_hosts"),
 		Files:       filepath.Join(dir, "files"),
+		forwarding:  forwarding,
 	}
 	if err := errors.Join(s.writeFiles(), os.Mkdir(s.Files, 0o755)); err != nil {
 		return nil, err
@@ -97,7 +102,7 @@ func (s *SSHD) writeFiles() error {
 	s.Fingerprint = ssh.FingerprintSHA256(writeKey("ed25519", hostKey))
 	write("known_hosts", []byte(knownhosts.Line([]string{s.Addr()}, writeKey("ecdsa", otherHostKey))+"\n"))
 	write("authorized_keys", ssh.MarshalAuthorizedKey(writeKey("user", userKey)))
-	write("config", fmt.Appendf(nil, sshdConfig, s.Addr(), s.dir))
+	write("config", fmt.Appendf(nil, sshdConfig, s.Addr(), s.dir, s.forwarding))
 	return errors.Join(errs...)
 }
 
@@ -125,8 +130,27 @@ func sshdAccount(dir string) (name string, _ *syscall.Credential, _ error) {
 // StartSSHD is like NewSSHD for a test, at whose end the server is killed.
 func StartSSHD(t testing.TB) *SSHD {
 	t.Helper()
+	return startSSHD(t, "DisableForwarding yes")
+}
+
+// BehindBastion is a name for 127.0.0.1 that the C library of the SSH server accepts, and that Go refuses without asking DNS. So a
+// connection to it only succeeds through a tunnel.
+const BehindBastion = "127.1"
+
+// StartBastion is like StartSSHD for a server that forwards connections, but only to some ports of [BehindBastion].
+func StartBastion(t testing.TB, ports ...int) *SSHD {
+	t.Helper()
+	forwarding := "AllowTcpForwarding local\nPermitOpen"
+	for _, port := range ports {
+		forwarding += fmt.Sprintf(" %s:%d", BehindBastion, port)
+	}
+	return startSSHD(t, forwarding)
+}
+
+func startSSHD(t testing.TB, forwarding string) *SSHD {
+	t.Helper()
 	NeedServers(t)
-	s, err := NewSSHD()
+	s, err := newSSHD(forwarding)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,12 +177,15 @@ func (s *SSHD) Kill() {
 	default:
 	}
 
-	sessions := descendantsOf(s.process.cmd.Process.Pid)
+	sessions := s.Sessions()
 	s.restartable.Kill()
 	for _, pid := range sessions {
 		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
 	}
 }
+
+// Sessions returns the processes that serve the server's connections.
+func (s *SSHD) Sessions() []int { return descendantsOf(s.process.cmd.Process.Pid) }
 
 // descendantsOf returns the children of a process with one thread, and theirs.
 func descendantsOf(parent int) (pids []int) {

@@ -29,7 +29,17 @@ type LoadLimits struct {
 type PipelineSource struct {
 	URL             string            `json:"url"`
 	ReplicaIdentity string            `json:"replica_identity,omitempty"`
+	SSH             SSHTunnel         `json:"ssh,omitzero"`
+	Auth            string            `json:"auth,omitempty"`   // password or aws-iam
 	Config          map[string]string `json:"config,omitempty"` // settings of the connector
+}
+
+// SSHTunnel is the SSH server through which a source or a target is reached. The files are those of the workers.
+type SSHTunnel struct {
+	Host       string `json:"host"` // or host:port
+	User       string `json:"user"`
+	KeyFile    string `json:"key_file,omitempty"`
+	KnownHosts string `json:"known_hosts,omitempty"` // empty: ~/.ssh/known_hosts
 }
 
 // TableRule says which tables a pipeline takes, and how. The first rule that matches a table counts.
@@ -50,6 +60,8 @@ type PipelineTarget struct {
 	Tables []string          `json:"tables,omitempty"` // patterns; none: all
 	Adopt  []string          `json:"adopt,omitempty"`  // patterns of the existing tables that it may replace
 	Tasks  int               `json:"tasks,omitempty"`
+	SSH    SSHTunnel         `json:"ssh,omitzero"`
+	Auth   string            `json:"auth,omitempty"`   // password or aws-iam
 	Config map[string]string `json:"config,omitempty"` // settings of the connector
 }
 

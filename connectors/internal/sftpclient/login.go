@@ -1,22 +1,18 @@
 package sftpclient
 
 import (
-	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
-	"golang.org/x/crypto/ssh/knownhosts"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/sshlogin"
 )
 
 const fingerprintKey = "sftp.host.key.fingerprint"
@@ -57,12 +53,12 @@ func (c Config) clientConfig() (*ssh.ClientConfig, error) {
 	}
 
 	config := &ssh.ClientConfig{User: c.User}
-	return config, errors.Join(c.addLogins(config), c.addHostKeyCheck(config))
+	return config, errors.Join(c.addLogins(config), c.hostKeys().AddCheck(config))
 }
 
 func (c Config) addLogins(config *ssh.ClientConfig) error {
 	if c.Key != "" || c.KeyFile != "" {
-		signer, err := c.signer()
+		signer, err := c.privateKey().Signer()
 		if err != nil {
 			return err
 		}
@@ -78,95 +74,25 @@ func (c Config) addLogins(config *ssh.ClientConfig) error {
 	return nil
 }
 
-func (c Config) signer() (signer ssh.Signer, err error) {
-	setting, pem := "tls.private.key", []byte(c.Key)
-	if c.Key == "" {
-		setting = "tls.pemfile"
-		if pem, err = os.ReadFile(c.KeyFile); err != nil {
-			return nil, connectapi.ConfigError(setting, err)
-		}
+func (c Config) privateKey() sshlogin.PrivateKey {
+	return sshlogin.PrivateKey{
+		File:              c.KeyFile,
+		Text:              c.Key,
+		Passphrase:        c.Passphrase,
+		FileSetting:       "tls.pemfile",
+		TextSetting:       "tls.private.key",
+		PassphraseSetting: "tls.passphrase",
 	}
-
-	signer, err = ssh.ParsePrivateKey(pem)
-	if _, isEncrypted := errors.AsType[*ssh.PassphraseMissingError](err); isEncrypted {
-		setting = "tls.passphrase"
-		signer, err = ssh.ParsePrivateKeyWithPassphrase(pem, []byte(c.Passphrase))
-	}
-	if err != nil {
-		return nil, connectapi.ConfigErrorf(setting, "reading the private key: %w; check %s", err, setting)
-	}
-	return signer, nil
 }
 
-// hostKeyAlgorithms are in the order of OpenSSH, so that users see the fingerprint that they know from it.
-var hostKeyAlgorithms = []string{
-	ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521,
-	ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256, ssh.KeyAlgoRSA,
-}
-
-func (c Config) addHostKeyCheck(config *ssh.ClientConfig) error {
-	config.HostKeyAlgorithms = hostKeyAlgorithms
-	refuse := func(key ssh.PublicKey, why string) error {
-		return connectapi.ConfigErrorf(fingerprintKey, "the %s host key of %s, %s, %s. If the server's owner confirms it, put it into %s",
-			key.Type(), c.Address(), ssh.FingerprintSHA256(key), why, fingerprintKey)
+func (c Config) hostKeys() sshlogin.HostKeys {
+	return sshlogin.HostKeys{
+		Address:           c.Address(),
+		Fingerprints:      c.Fingerprints,
+		KnownHosts:        c.KnownHosts,
+		KnownHostsSetting: "sftp.known.hosts",
+		TrustSetting:      fingerprintKey,
 	}
-
-	if len(c.Fingerprints) > 0 {
-		config.HostKeyCallback = func(_ string, _ net.Addr, key ssh.PublicKey) error {
-			if !slices.Contains(c.Fingerprints, ssh.FingerprintSHA256(key)) {
-				return refuse(key, "is not the expected one")
-			}
-			return nil
-		}
-		return nil
-	}
-
-	check, err := c.readKnownHosts()
-	if err != nil {
-		return connectapi.ConfigErrorf("sftp.known.hosts", "reading the known hosts: %w", err)
-	}
-	known := c.knownAlgorithms(check)
-	config.HostKeyAlgorithms = slices.Concat(known, hostKeyAlgorithms)
-	config.HostKeyCallback = func(host string, remote net.Addr, key ssh.PublicKey) error {
-		switch err := check(host, remote, key); {
-		case err == nil:
-			return nil
-		case len(known) > 0:
-			return refuse(key, "is not the one in the file of known hosts")
-		}
-		return refuse(key, "is not known")
-	}
-	return nil
-}
-
-func (c Config) readKnownHosts() (ssh.HostKeyCallback, error) {
-	if c.KnownHosts != "" {
-		return knownhosts.New(c.KnownHosts)
-	}
-	if home, err := os.UserHomeDir(); err == nil {
-		if check, err := knownhosts.New(filepath.Join(home, ".ssh", "known_hosts")); !errors.Is(err, fs.ErrNotExist) {
-			return check, err
-		}
-	}
-	return knownhosts.New()
-}
-
-// knownAlgorithms returns those of the keys that are known for the server, which may have others too. The library only tells
-// them in its error for a wrong key.
-func (c Config) knownAlgorithms(check ssh.HostKeyCallback) (algorithms []string) {
-	wrong, _ := ssh.NewPublicKey(make(ed25519.PublicKey, ed25519.PublicKeySize))
-	mismatch, ok := errors.AsType[*knownhosts.KeyError](check(c.Address(), &net.TCPAddr{IP: net.IPv4zero}, wrong))
-	if !ok {
-		return nil
-	}
-
-	for _, known := range mismatch.Want {
-		if known.Key.Type() == ssh.KeyAlgoRSA {
-			algorithms = append(algorithms, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256)
-		}
-		algorithms = append(algorithms, known.Key.Type())
-	}
-	return algorithms
 }
 
 // classifyLogin returns a ConfigError for a refused host key or user, and marks other errors as retriable.
@@ -174,7 +100,7 @@ func (c Config) classifyLogin(err error) error {
 	if refused, ok := errors.AsType[*connectapi.Error](err); ok {
 		return refused
 	}
-	if strings.Contains(err.Error(), "unable to authenticate") { // the library has no type for it
+	if sshlogin.IsRefused(err) {
 		return connectapi.ConfigErrorf("sftp.username", "%s refuses the login of %s; check sftp.password or the private key: %w",
 			c.Address(), c.User, err)
 	}

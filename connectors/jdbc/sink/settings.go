@@ -158,6 +158,7 @@ func (s *settings) writesField(topic, name string) bool {
 func (s *settings) keyConditions() []idlekeys.Condition {
 	when := idlekeys.When
 	return []idlekeys.Condition{
+		s.IdleSSHKeys(), s.IdleAuthKeys(),
 		when(s.KeyMode == noKey, "with pk.mode=none", "pk.fields"),
 		when(!s.isExactlyOnce, "without delivery.guarantee=exactly_once", "offsets.table.name"),
 		when(!strings.Contains(s.Raw["connection.url"], "sqlserver:"), "in other databases than SQL Server",

@@ -99,6 +99,7 @@ func TestValidateCreatesNoFile(t *testing.T) {
 
 func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	const always = `
+		auth ssh.host
 		connection.url connection.user connection.password dialect.name db.timezone insert.mode pk.mode delete.enabled
 		truncate.enabled unavailable.value.placeholder delivery.guarantee table.name.format topics.to.tables.mapping
 		table.name.normalize quote.sql.identifiers quote.identifiers auto.create auto.evolve schema.evolution

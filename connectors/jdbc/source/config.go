@@ -94,6 +94,7 @@ func (c Config) numericMapping() string {
 func idleKeys(c Config, d sqldb.Dialect) []idlekeys.Condition {
 	withMode, inDialect := "with mode="+c.Mode, "in "+d.String()
 	return []idlekeys.Condition{
+		c.IdleSSHKeys(), c.IdleAuthKeys(),
 		idlekeys.When(c.query() != "", "with a query", "catalog.pattern", "schema.pattern", "table.types",
 			"incrementing.column.mapping", "timestamp.columns.mapping"),
 		idlekeys.When(!c.usesID(), withMode,

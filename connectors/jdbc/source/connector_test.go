@@ -266,6 +266,7 @@ func TestOffsetsThatNoTaskCouldUseAreRefused(t *testing.T) {
 
 func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	const always = `
+		auth ssh.host
 		connection.url connection.user connection.password dialect.name db.timezone topic.prefix mode
 		table.whitelist table.blacklist table.include.list table.exclude.list table.poll.interval.ms
 		query query.masked query.suffix poll.interval.ms batch.max.rows query.timeout.ms query.retry.attempts

@@ -14,6 +14,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
 
@@ -42,6 +43,8 @@ type Config struct {
 	DeletesNulls bool   `connect:"delete.on.null.values,default=false,affects=rows" doc:"Whether a tombstone deletes its document. It needs a strategy that takes _id from the key."`
 	IsOrdered    bool   `connect:"bulk.write.ordered,default=true,importance=low" doc:"Whether the server keeps the order within a batch. Turn it off only if no two records have the same _id."`
 	MaxBatch     int32  `connect:"max.batch.size,default=0,min=0,importance=low" doc:"Most writes in a request; 0: all of a batch."`
+
+	dial.SSHConfig
 }
 
 const overridePrefix = "topic.override."
@@ -94,7 +97,13 @@ var Sink = connectapi.Sink[Config]{
 }
 
 func (c Config) address() server.Address {
-	return server.Address{Setting: "connection.uri", URI: string(c.URI), User: c.User, Password: string(c.Password)}
+	return server.Address{
+		Setting:  "connection.uri",
+		URI:      string(c.URI),
+		User:     c.User,
+		Password: string(c.Password),
+		Tunnel:   c.SSHConfig,
+	}
 }
 
 func validate(ctx context.Context, cfg Config) error {

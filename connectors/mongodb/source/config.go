@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
 
@@ -45,6 +46,7 @@ type Config struct {
 	SnapshotMode string `connect:"snapshot.mode,default=initial,suggest=initial|when_needed|always|initial_only|no_data|never" doc:"When collections are read: initial, at the first start; when_needed, also when the oplog has lost the offset; always; initial_only, without streaming; or no_data."`
 	MaxRetries   int    `connect:"errors.max.retries,default=-1,min=-1,importance=low" doc:"How often in a row the task connects again; -1: without end."`
 
+	dial.SSHConfig
 	cdc.Config
 }
 
@@ -186,7 +188,14 @@ func (s *settings) captures(id cdc.TableID) bool {
 }
 
 func (s *settings) address() (a server.Address, err error) {
-	a = server.Address{Setting: uriKey, URI: string(s.URI), User: s.User, Password: string(s.Password), AuthSource: s.AuthSource}
+	a = server.Address{
+		Setting:    uriKey,
+		URI:        string(s.URI),
+		User:       s.User,
+		Password:   string(s.Password),
+		AuthSource: s.AuthSource,
+		Tunnel:     s.SSHConfig,
+	}
 	if !s.UsesTLS {
 		return a, nil
 	}

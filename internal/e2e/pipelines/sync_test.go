@@ -27,6 +27,8 @@ type pipeline struct {
 	args    []string
 	targets []*target
 
+	variables []string // are added to the environment
+
 	running *exec.Cmd
 	output  *output
 }
@@ -106,6 +108,7 @@ func (p *pipeline) useFile(db *database, text string) {
 func (p *pipeline) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, p.program, append(args, "--data-dir", filepath.Join(p.folder, "state"))...)
 	cmd.Env = append(os.Environ(), "PENSTOCK_PLUGIN_PATH="+filepath.Join(p.folder, "plugins"), "XDG_CACHE_HOME="+p.folder)
+	cmd.Env = append(cmd.Env, p.variables...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	cmd.WaitDelay = time.Second
 	return cmd

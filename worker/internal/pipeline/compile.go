@@ -126,6 +126,9 @@ func (in Input) compileSource() (map[string]string, error) {
 		encoded, _ := json.Marshal(in.File.Documents) // texts always can be
 		fixed[tablestream.DocumentsKey] = string(encoded)
 	}
+	if err := addAccess(fixed, "source", e, source.SSH, source.Auth); err != nil {
+		return nil, err
+	}
 	return merge("source.config", config, source.Config, fixed)
 }
 
@@ -168,6 +171,9 @@ func (in Input) compileTarget(name string) (map[string]string, error) {
 	})
 	if target.Tasks > 0 {
 		fixed["tasks.max"] = strconv.Itoa(target.Tasks)
+	}
+	if err := addAccess(fixed, path, e, target.SSH, target.Auth); err != nil {
+		return nil, err
 	}
 	return merge(path+".config", config, target.Config, fixed)
 }

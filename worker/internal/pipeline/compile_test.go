@@ -31,6 +31,7 @@ func compile(t *testing.T, text string) (map[string]map[string]string, error) {
 
 	source, sink := &plugins.ConnectorClass{}, &plugins.ConnectorClass{}
 	source.Name, source.Config, sink.Name, sink.Sink = "database", &connectapi.ConfigDef{}, "folder", true
+	sink.Config = &connectapi.ConfigDef{}
 	source.Capabilities = &connectapi.Capabilities{
 		Changes: &connectapi.ChangeStream{TopicPrefix: connectapi.Derived{"{prefix|older}"}, SignalTopic: connectapi.Derived{"{prefix}-signal"}},
 		Endpoints: []connectapi.Endpoint{{Schemes: []string{"db"}, Needs: []string{"host", "database"}, Settings: map[string]string{
@@ -83,6 +84,8 @@ func TestNothingInAFileIsIgnored(t *testing.T) {
 		{"fetch: 5", "prefix: other", "source.config: the pipeline decides prefix itself"},
 		{"tasks: 2", "config: {replica.owner: other}", "the pipeline decides replica.owner itself"},
 		{"tasks: 2", "config: {penstock.owner: ''}", "the pipeline decides penstock.owner itself"},
+		{"tasks: 2", "ssh: {host: bastion, user: u}", "targets.lake.ssh is not supported for files://"},
+		{"replica_identity: auto", "auth: aws-iam", "source.auth is not supported for db://"},
 		{"schema_changes: pause", "topics: debezium", "has no setting replica.debezium.topics"},
 	} {
 		if _, err := compile(t, strings.Replace(file, c[0], c[1], 1)); !strings.Contains(fmt.Sprint(err), c[2]) {

@@ -18,6 +18,7 @@ import (
 	mssql "github.com/microsoft/go-mssqldb"
 	"modernc.org/sqlite"
 
+	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/internal/pgstate"
 )
 
@@ -39,6 +40,12 @@ const (
 
 // Classify returns the class of an error of any driver.
 func Classify(err error) Class {
+	if e, ok := errors.AsType[*dial.Error](err); ok {
+		if e.IsTransient {
+			return Away
+		}
+		return LoginRefused
+	}
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return classifyState(pgstate.Of(e))
 	}

@@ -8,6 +8,8 @@ import (
 	_ "time/tzdata" // for containers without zone files
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
 // URLKey is the key at which most problems of a connection are reported.
@@ -22,6 +24,9 @@ type Config struct {
 	Password    connectapi.Password `connect:"connection.password,default=,importance=high,affects=connection" doc:"Password of the user."`
 	DialectName string              `connect:"dialect.name,default=,importance=low" doc:"Name of the dialect, such as PostgreSqlDatabaseDialect. The URL decides, and another dialect is refused."`
 	TimeZone    string              `connect:"db.timezone,old_name=use.time.zone,default=UTC,affects=values" doc:"Time zone of the columns that have a date and a time, but no zone."`
+
+	awsiam.AuthConfig
+	dial.SSHConfig
 }
 
 // OtherKeys describes the keys of the Java connectors that concern the connection, and that Config does not have.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
 // connectTimeout is how long connecting may take, unless the URL says otherwise.
@@ -21,15 +23,19 @@ type DB struct {
 	Dialect Dialect
 	Zone    *time.Location // of columns with a date and a time, but no zone
 
-	url *jdbcURL
+	url     *jdbcURL
+	usesIAM bool
 }
 
 // IsOceanBase reports whether the URL names OceanBase. Its dialect is MySQL, but it has no InnoDB.
 func (db *DB) IsOceanBase() bool { return db.url != nil && db.url.isOceanBase }
 
-// login is whom to log in as.
+// login is whom to log in as, and how to get to the server.
 type login struct {
 	user, password string
+
+	awsiam.AuthConfig
+	dial.SSHConfig
 }
 
 // Open returns the database of a configuration, without connecting to it. All its errors are a connectapi.ConfigError.
@@ -56,13 +62,22 @@ func open(cfg Config, adjust func(*jdbcURL)) (*DB, error) {
 	}
 	adjust(u)
 
-	db := &DB{Dialect: u.dialect, url: u}
+	db := &DB{Dialect: u.dialect, url: u, usesIAM: cfg.UsesIAM()}
 	db.Zone, err = cfg.zone()
 	if err := errors.Join(err, cfg.checkDialect(u.dialect)); err != nil {
 		return nil, err
 	}
 
-	as := login{cmp.Or(u.take("user", "userName"), cfg.User), cmp.Or(u.take("password"), string(cfg.Password))}
+	as := login{
+		user:       cmp.Or(u.take("user", "userName"), cfg.User),
+		password:   cmp.Or(u.take("password"), string(cfg.Password)),
+		AuthConfig: cfg.AuthConfig,
+		SSHConfig:  cfg.SSHConfig,
+	}
+	if err := as.check(u); err != nil {
+		return nil, err
+	}
+
 	switch u.dialect {
 	case PostgreSQL:
 		db.DB, err = openPostgreSQL(u, as)
@@ -116,8 +131,15 @@ func (db *DB) Check(ctx context.Context) error {
 		return nil
 	}
 
+	if failure, isOnTheWay := errors.AsType[*dial.Error](err); isOnTheWay {
+		return failure.Blame(fmt.Errorf("connecting to %s: %w", db, failure))
+	}
+
 	switch Classify(err) {
 	case LoginRefused:
+		if db.usesIAM {
+			return connectapi.ConfigErrorf(awsiam.Key, "logging in to %s with an IAM token: %w. %s", db, err, awsiam.RefusalAdvice)
+		}
 		err = fmt.Errorf("logging in to %s: %w; check connection.user and connection.password", db, err)
 		return connectapi.ConfigError("connection.password", err)
 	case Away:

@@ -16,7 +16,6 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/stdlib"
 	mssql "github.com/microsoft/go-mssqldb"
 	"github.com/microsoft/go-mssqldb/msdsn"
 	"modernc.org/sqlite"
@@ -29,6 +28,9 @@ const applicationName = "penstock"
 func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
 	security, err := postgreSQLSecurity(u)
 	if err != nil {
+		return nil, err
+	}
+	if err := as.protectTokens(security); err != nil {
 		return nil, err
 	}
 
@@ -79,7 +81,7 @@ func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
 		cfg.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
 	u.take("stringtype", "reWriteBatchedInserts", "tcpKeepAlive") // what they ask for is always done
-	return sql.OpenDB(postgreSQLConnector{stdlib.GetConnector(*cfg), security.mode == tlsPreferred}), nil
+	return sql.OpenDB(postgreSQLConnector{as.postgreSQLConnector(cfg, u.hosts[0]), security.mode == tlsPreferred}), nil
 }
 
 func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
@@ -88,6 +90,9 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 	}
 	security, err := mySQLSecurity(u)
 	if err != nil {
+		return nil, err
+	}
+	if err := as.protectTokens(security); err != nil {
 		return nil, err
 	}
 
@@ -116,7 +121,7 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 	// What these ask for is always done.
 	u.take("allowPublicKeyRetrieval", "rewriteBatchedStatements", "useUnicode", "characterEncoding", "autoReconnect")
 
-	connector, err := mysql.NewConnector(cfg)
+	connector, err := as.mySQLConnector(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/x/mongo/driver/topology"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
 // Version is the version of the connectors.
@@ -32,15 +34,30 @@ type Address struct {
 	User, Password string      // if User is set, they replace those of the URI
 	AuthSource     string      // the user's database, unless the URI names one
 	TLS            *tls.Config // nil: as the URI says
+	Tunnel         dial.SSHConfig
+}
+
+// tunnelDialer lets the driver reach each member of a deployment through a tunnel.
+type tunnelDialer struct{ tunnel dial.SSHConfig }
+
+func (d tunnelDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	return d.tunnel.Dial(ctx, network, address)
 }
 
 // Connect returns a client. It does not wait for a connection.
 func (a Address) Connect() (*mongo.Client, error) {
 	const selectionTimeout = 10 * time.Second // after which the status shows that the server is away
 
+	if err := a.Tunnel.CheckSSH(); err != nil {
+		return nil, err
+	}
+
 	o := options.Client().SetAppName("penstock").SetServerSelectionTimeout(selectionTimeout).ApplyURI(a.withUser())
 	if a.TLS != nil {
 		o.SetTLSConfig(a.TLS)
+	}
+	if a.Tunnel.HasTunnel() {
+		o.SetDialer(tunnelDialer{a.Tunnel})
 	}
 	client, err := mongo.Connect(o)
 	switch {
@@ -84,6 +101,11 @@ func (a Address) Validate(ctx context.Context, check func(context.Context, *mong
 	defer Disconnect(client)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
+	// The driver would only say after some seconds that it has found no server.
+	if failure, hasFailed := errors.AsType[*dial.Error](a.Tunnel.OpenTunnel(ctx)); hasFailed {
+		return failure.Blame(failure)
+	}
 
 	switch err := Classify(check(ctx, client)); {
 	case err == nil, connectapi.KindOf(err) == connectapi.Config:

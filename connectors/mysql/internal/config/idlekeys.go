@@ -38,6 +38,7 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 		when(tls.Truststore == "", "without database.ssl.truststore", "database.ssl.truststore.password"),
 		when(tls.Keystore == "", "without database.ssl.keystore", "database.ssl.keystore.password"),
 		when(tls.IsTLSDisabled(), "with database.ssl.mode="+tls.SSLMode, "database.ssl.keystore", "database.ssl.keystore.password"),
+		s.Connection.IdleSSHKeys(), s.Connection.IdleAuthKeys(),
 	}, s.KeyConditions()...)
 }
 

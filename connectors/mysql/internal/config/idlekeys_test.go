@@ -11,6 +11,7 @@ import (
 func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	// Signals can ask for snapshots in any mode. Authorities that are not used have a warning at database.ssl.mode.
 	const always = `
+		auth ssh.host
 		database.server.id errors.max.retries retriable.restart.connector.wait.ms database.include.list
 		database.exclude.list table.ignore.builtin gtid.source.includes gtid.source.excludes gtid.ignore.on.recovery
 		snapshot.mode snapshot.locking.mode snapshot.lock.timeout.ms snapshot.chunk.size decimal.handling.mode

@@ -65,6 +65,9 @@ func New(raw map[string]string) (*Settings, error) {
 	if err := s.Connection.ApplyDriverKeys(cfg.Raw); err != nil {
 		return nil, err
 	}
+	if err := s.Connection.CheckAccess(); err != nil {
+		return nil, err
+	}
 	if err := s.readConverters(); err != nil {
 		return nil, err
 	}

@@ -1,11 +1,14 @@
 package server
 
 import (
+	"errors"
 	"net"
 	"strconv"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
 // Config contains the keys for connections.
@@ -28,6 +31,20 @@ type Config struct {
 	QueryTimeout      time.Duration `connect:"database.query.timeout.ms,default=600000,min=0,importance=low" doc:"How long a query may take, except for those that read rows; 0: no limit."`
 	WriteTimeout      int           `connect:"binlog.net.write.timeout,default=0,min=0,importance=low" doc:"Seconds that the server waits while the connector takes no data; 0: an hour."`
 	ReadTimeout       int           `connect:"binlog.net.read.timeout,default=0,min=0,importance=low" doc:"Seconds that the server waits for the rest of a request; 0: an hour."`
+
+	awsiam.AuthConfig
+	dial.SSHConfig
+}
+
+// CheckAccess returns an error if the settings of the tunnel or of the login do not fit. With IAM tokens it raises SSLMode, so that
+// no token is sent without TLS.
+func (c *Config) CheckAccess() error {
+	if c.UsesIAM() && c.mode() == tlsPreferred {
+		c.SSLMode = "required"
+	}
+
+	login := awsiam.Login{User: c.User, Password: string(c.Password), DisablesTLS: c.mode() == tlsDisabled}
+	return errors.Join(c.CheckSSH(), c.CheckAuth(login))
 }
 
 // Address returns host:port.

@@ -69,7 +69,12 @@ func Connect(ctx context.Context, cfg *Config) (*Conn, error) {
 
 // logIn connects and logs in. Without tlsConfig the connection is not encrypted.
 func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
-	socket, err := dial(ctx, c.cfg)
+	password, err := c.cfg.PasswordFor(ctx, c.cfg.Address(), c.cfg.User, string(c.cfg.Password))
+	if err != nil {
+		return err
+	}
+
+	socket, err := openSocket(ctx, c.cfg)
 	if err != nil {
 		return err
 	}
@@ -81,8 +86,7 @@ func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
 		return nil
 	}
 	c.Client, err = protocol.Guard(func() (*client.Conn, error) {
-		return client.ConnectWithDialer(ctx, "tcp", c.cfg.Address(), c.cfg.User, string(c.cfg.Password), "",
-			socket.asDialer, useTLS)
+		return client.ConnectWithDialer(ctx, "tcp", c.cfg.Address(), c.cfg.User, password, "", socket.asDialer, useTLS)
 	})
 	if err != nil {
 		c.Abort()

@@ -9,6 +9,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 )
 
@@ -128,6 +130,12 @@ var errUnreachable = errors.New("the server cannot be reached")
 func (c *Config) explain(err error) error {
 	attempt := fmt.Sprintf("connecting to MySQL at %s as user %s (database.ssl.mode=%s)", c.Address(), c.User, c.SSLMode)
 
+	if failure, isOnTheWay := errors.AsType[*dial.Error](err); isOnTheWay {
+		if failure.IsTransient {
+			err = fmt.Errorf("%w: %w", errUnreachable, err)
+		}
+		return failure.Blame(fmt.Errorf("%s: %w", attempt, err))
+	}
 	if key, advice := c.tlsAdvice(err); key != "" {
 		return connectapi.ConfigErrorf(key,
 			"%s: %s. %s", attempt, err.Error(), advice) // not wrapped, since it may look transient
@@ -150,6 +158,8 @@ func (c *Config) explain(err error) error {
 			attempt, errUnreachable, err)))
 	case isOutOfService(err):
 		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf("%s: %w", attempt, err)))
+	case isLoginRefused(err) && c.UsesIAM():
+		return connectapi.ConfigErrorf(awsiam.Key, "%s: the server refused the IAM token: %w. %s", attempt, err, awsiam.RefusalAdvice)
 	case isLoginRefused(err):
 		return connectapi.ConfigError("database.password", fmt.Errorf(
 			"%s: the server refused user or password: %w. Check database.user and database.password (in a pipeline, its URL); "+

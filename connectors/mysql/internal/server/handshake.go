@@ -28,9 +28,10 @@ type limitedConn struct {
 	received   int64
 }
 
-func dial(ctx context.Context, cfg *Config) (*limitedConn, error) {
-	dialer := net.Dialer{Timeout: cfg.ConnectTimeout}
-	conn, err := dialer.DialContext(ctx, "tcp", cfg.Address())
+func openSocket(ctx context.Context, cfg *Config) (*limitedConn, error) {
+	ctx, cancel := context.WithTimeout(ctx, cfg.ConnectTimeout)
+	defer cancel()
+	conn, err := cfg.Dial(ctx, "tcp", cfg.Address())
 	if err != nil {
 		return nil, err
 	}

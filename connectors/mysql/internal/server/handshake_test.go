@@ -95,7 +95,7 @@ func TestHandshakeSilence(t *testing.T) {
 func TestHandshakeLimitsAreLifted(t *testing.T) {
 	const size = 2 * handshakeMaxBytes
 	cfg := fakeServer(t, func(conn net.Conn) { _, _ = conn.Write(make([]byte, size)) })
-	conn, err := dial(t.Context(), cfg)
+	conn, err := openSocket(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,6 +34,7 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 		when(s.Target.SSLMode == "disable", tls, "database.sslcert", "database.sslkey", "database.sslpassword"),
 		when(!strings.HasPrefix(s.Target.SSLMode, "verify-"), tls+", which does not verify the server", "database.sslrootcert"),
 		when(s.Target.SSLKey == "", "without database.sslkey", "database.sslpassword"),
+		s.Target.IdleSSHKeys(), s.Target.IdleAuthKeys(),
 	}, s.KeyConditions()...)
 }
 

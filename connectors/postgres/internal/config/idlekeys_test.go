@@ -11,6 +11,7 @@ import (
 
 func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	const always = `
+		auth ssh.host
 		errors.max.retries retriable.restart.connector.wait.ms schema.include.list schema.exclude.list table.ignore.builtin
 		slot.name slot.drop.on.delete slot.check.interval.ms slot.confirm.interval.ms publication.name publish.via.partition.root
 		snapshot.mode snapshot.locking.mode snapshot.lock.timeout.ms snapshot.chunk.size event.converting.failure.handling.mode

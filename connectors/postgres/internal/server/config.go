@@ -2,6 +2,7 @@ package server
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"strconv"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
 // Config contains the keys for connections.
@@ -33,6 +36,9 @@ type Config struct {
 	KeepsAlive        bool          `connect:"database.tcpKeepAlive,default=true,importance=low" doc:"Whether TCP probes find broken connections."`
 	ConnectTimeout    time.Duration `connect:"connect.timeout.ms,default=30000,min=100,importance=low" doc:"How long connecting to a host may take."`
 	QueryTimeout      time.Duration `connect:"database.query.timeout.ms,default=600000,min=0,importance=low" doc:"How long a query may take, except for those that read rows; 0: no limit."`
+
+	awsiam.AuthConfig
+	dial.SSHConfig
 }
 
 // ApplicationPrefix begins the application_name of all connections.
@@ -77,6 +83,14 @@ func NewTarget(cfg Config, connector string) (*Target, error) {
 	default:
 		return nil, cdc.InvalidValue("database.sslfactory", cfg.SSLFactory,
 			"Java classes can't run in this connector; use database.sslmode and database.sslrootcert")
+	}
+
+	if t.UsesIAM() && (t.SSLMode == "allow" || t.SSLMode == "prefer") { // no token is sent without TLS
+		t.SSLMode = "require"
+	}
+	login := awsiam.Login{User: t.User, Password: string(t.Password), DisablesTLS: t.SSLMode == "disable"}
+	if err := errors.Join(t.CheckSSH(), t.CheckAuth(login)); err != nil {
+		return nil, err
 	}
 	return t, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
@@ -96,6 +97,9 @@ func (t *Target) connectTo(ctx context.Context, h host, parameters map[string]st
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Password, err = t.PasswordFor(ctx, h.String(), t.User, cfg.Password); err != nil {
+		return nil, t.newConnectError(h, err)
+	}
 	pg, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return nil, t.newConnectError(h, err)
@@ -137,6 +141,9 @@ func (t *Target) driverConfig(h host, parameters map[string]string) (*pgconn.Con
 		dialer.KeepAlive = -1
 	}
 	cfg.DialFunc = dialer.DialContext
+	if t.HasTunnel() {
+		cfg.DialFunc, cfg.LookupFunc = t.Dial, dial.KeepName
+	}
 
 	cfg.RuntimeParams = map[string]string{"application_name": t.Application, "client_encoding": "UTF8"}
 	for name, value := range parameters {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/internal/pgstate"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
@@ -63,6 +65,9 @@ func IsTransient(err error) bool {
 	if attempts, ok := errors.AsType[*connectError](err); ok {
 		return attempts.isTransient
 	}
+	if failure, ok := errors.AsType[*dial.Error](err); ok {
+		return failure.IsTransient
+	}
 	if code := Code(err); code != "" {
 		return slices.ContainsFunc(transientCodes, func(prefix string) bool { return strings.HasPrefix(code, prefix) })
 	}
@@ -104,6 +109,9 @@ func (t *Target) newConnectError(h host, err error) *connectError {
 	if failure, ok := errors.AsType[*pgconn.ConnectError](err); ok {
 		cause = failure.Unwrap()
 	}
+	if failure, ok := errors.AsType[*dial.Error](err); ok {
+		cause = failure
+	}
 
 	var reasons []string
 	for line := range strings.SplitSeq(cause.Error(), "\n") {
@@ -127,6 +135,8 @@ func (t *Target) adviceFor(err error) string {
 
 	user := QuoteName(t.User)
 	switch text := err.Error(); {
+	case t.UsesIAM() && strings.HasPrefix(Code(err), "28"):
+		return ". " + awsiam.RefusalAdvice
 	case Code(err) == "28P01":
 		return ". Check database.user and database.password (in a pipeline, its URL), or run ALTER ROLE " + user + " LOGIN PASSWORD '...'"
 	case Code(err) == "28000" && strings.Contains(text, "pg_hba.conf"):

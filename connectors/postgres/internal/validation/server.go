@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
@@ -56,6 +57,10 @@ func Validate(ctx context.Context, raw map[string]string) error {
 
 // blameKey shows a failed login at the key that is most likely wrong.
 func blameKey(err error) error {
+	if failure, isOnTheWay := errors.AsType[*dial.Error](err); isOnTheWay {
+		return failure.Blame(err)
+	}
+
 	switch server.Code(err) {
 	case "28P01":
 		return connectapi.ConfigError("database.password", err)
