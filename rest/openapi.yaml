@@ -2401,12 +2401,12 @@ components:
 
     PipelineSeries:
       type: object
-      required: [times, delay, out, loaded]
+      required: [times, delay, written, loaded]
       properties:
         times: {type: array, items: {type: integer}}
         delay: {type: array, items: {type: [number, "null"]}, description: The lag in seconds}
-        out: {type: array, items: {type: [number, "null"]}, description: Records a second that the targets have got through topics}
-        loaded: {type: array, items: {type: [number, "null"]}, description: Rows a second that loads have copied in ranges}
+        written: {type: array, items: {type: [number, "null"]}, description: Rows a second that the targets have stored}
+        loaded: {type: array, items: {type: [number, "null"]}, description: Rows a second that loads have read in ranges}
         warnings: {type: array, items: {type: string}}
 
     PipelineConnector:

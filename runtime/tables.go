@@ -42,7 +42,8 @@ type TableReport struct {
 type LogReport struct {
 	Behind        time.Duration // in whole seconds
 	UnreadBytes   int64
-	RetainedBytes int64 // that the database keeps for the task
+	RetainedBytes int64         // that the database keeps for the task
+	Retention     time.Duration // for how long the database keeps its log; 0: it does not say
 }
 
 func logReportOf(metrics map[string]float64) LogReport {
@@ -56,6 +57,7 @@ func logReportOf(metrics map[string]float64) LogReport {
 		Behind:        time.Duration(min(whole(sourceDelayMetric), math.MaxInt32)) * time.Second,
 		UnreadBytes:   whole("bytes_behind_source"),
 		RetainedBytes: whole("slot_retained_bytes"),
+		Retention:     time.Duration(min(whole("log_retention_seconds"), math.MaxInt32)) * time.Second,
 	}
 }
 

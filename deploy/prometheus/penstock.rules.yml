@@ -228,7 +228,7 @@ groups:
           description: "Connector {{ $labels.connector }} can't read from its database."
           advice: "Its status has the last error. It goes on by itself when the database is back."
       - alert: PenstockSourceLogExpiring
-        expr: '((time() - penstock_plugin_report{metric="captured_until",target=""}) / ignoring(metric) (penstock_plugin_report{metric="log_retention_seconds",target=""} > 0)) > 0.75'
+        expr: '(penstock_pipeline_log_retention_used_ratio > 0.75) or ignoring(pipeline,task) (((time() - penstock_plugin_report{metric="captured_until",target=""}) / ignoring(metric) (penstock_plugin_report{metric="log_retention_seconds",target=""} > 0)) > 0.75)'
         for: 1m
         labels:
           severity: critical
@@ -245,6 +245,15 @@ groups:
           summary: "A replication slot will be lost within an hour"
           description: "The database will soon remove a part of its log that connector {{ $labels.connector }} has not read."
           advice: "Raise max_slot_wal_keep_size, now. The task's status says what holds the slot back."
+      - alert: PenstockSlotUnwatched
+        expr: 'penstock_pipeline_slot_unwatched == 1'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Nothing watches the replication slot of a paused pipeline"
+          description: "Pipeline {{ $labels.pipeline }} is paused and its source has no task, so no alert tells when its slot keeps too much WAL."
+          advice: "A paused source gets no task after a restart. Resume or delete the pipeline, or watch pg_replication_slots yourself."
       - alert: PenstockWebhookFails
         expr: 'penstock_alerts_webhook_failing == 1'
         for: 5m

@@ -135,6 +135,13 @@ func (e expr) and(other expr, ignoring ...string) expr { return e.join("and", ot
 // unless keeps the series that and would leave out.
 func (e expr) unless(other expr, ignoring ...string) expr { return e.join("unless", other, ignoring) }
 
+// or adds the series of other for which e has none with the same labels, apart from those that are ignored.
+func (e expr) or(other expr, ignoring ...string) expr {
+	either, added := e.join("or", other, ignoring), other.unless(e, ignoring...)
+	either.evaluate = func(r *round) []series.Sample { return append(e.evaluate(r), added.evaluate(r)...) }
+	return either
+}
+
 // dividedBy divides the series that and would keep.
 func (e expr) dividedBy(other expr, ignoring ...string) expr { return e.join("/", other, ignoring) }
 

@@ -280,8 +280,9 @@ var rules = []*rule{
 	{
 		name:     "PenstockSourceLogExpiring",
 		severity: api.Critical,
-		when: age(reported("captured_until")).
-			dividedBy(reported("log_retention_seconds").above(0), "metric").above(0.75),
+		when: metric("penstock_pipeline_log_retention_used_ratio").above(0.75).or(
+			age(reported("captured_until")).dividedBy(reported("log_retention_seconds").above(0), "metric").above(0.75),
+			"pipeline", "task"),
 		lasting: time.Minute,
 		summary: "A source is behind by three quarters of the time for which its database keeps the log",
 		message: "The database may soon delete a part of its log that connector {connector} has not read.",
@@ -295,6 +296,15 @@ var rules = []*rule{
 		summary:  "A replication slot will be lost within an hour",
 		message:  "The database will soon remove a part of its log that connector {connector} has not read.",
 		advice:   "Raise max_slot_wal_keep_size, now. The task's status says what holds the slot back.",
+	},
+	{
+		name:     "PenstockSlotUnwatched",
+		severity: api.Warning,
+		when:     metric("penstock_pipeline_slot_unwatched").equals(1),
+		lasting:  15 * time.Minute,
+		summary:  "Nothing watches the replication slot of a paused pipeline",
+		message:  "Pipeline {pipeline} is paused and its source has no task, so no alert tells when its slot keeps too much WAL.",
+		advice:   "A paused source gets no task after a restart. Resume or delete the pipeline, or watch pg_replication_slots yourself.",
 	},
 	{
 		name:     "PenstockWebhookFails",

@@ -75,6 +75,8 @@ const (
 	failedTables    = `penstock_pipeline_tables{pipeline="p",state="failed",target="t"}`
 	pausedTables    = `penstock_pipeline_tables{pipeline="p",state="paused",target="t"}`
 	lag             = `penstock_pipeline_streaming_lag_seconds{pipeline="p",target="t"}`
+	retentionUsed   = `penstock_pipeline_log_retention_used_ratio{connector="c",pipeline="p"}`
+	unwatched       = `penstock_pipeline_slot_unwatched{connector="c",pipeline="p"}`
 	refusing        = `penstock_store_refusing{reason="full"}`
 )
 
@@ -147,8 +149,10 @@ var cases = map[string][]history{
 		{captured: always(0), retention: always(45 * 60)},
 		{captured: line(0, 60), retention: always(10 * 60)},
 		{captured: always(0), retention: always(0)},
+		{retentionUsed: always(0.5)},
 	},
-	"PenstockSlotInDanger": {{slotLeft: always(0)}, {slotLeft: always(-1)}, {slotLeft: always(2 * 60 * 60)}},
+	"PenstockSlotUnwatched": {{unwatched: change(20, 0, 1)}, {unwatched: change(30, 0, 1)}},
+	"PenstockSlotInDanger":  {{slotLeft: always(0)}, {slotLeft: always(-1)}, {slotLeft: always(2 * 60 * 60)}},
 	"PenstockShareGroupDeadLetters": {
 		{`penstock_broker_group_dead_letters{group="g"}`: change(39, 0, 1)},
 		{`penstock_broker_group_dead_letters{group="g"}`: change(39, 1, 0)},

@@ -37,15 +37,15 @@ type LoadTotals struct {
 
 // PipelineSeries is the response to GET /pipelines/{name}/series. Each list has a value for each time, which is nil if it is not known.
 type PipelineSeries struct {
-	Times    []int64    `json:"times"`  // Unix seconds
-	Delay    []*float64 `json:"delay"`  // the lag of the pipeline in seconds
-	Out      []*float64 `json:"out"`    // records a second that its targets have got through topics
-	Loaded   []*float64 `json:"loaded"` // rows a second that its loads have copied in ranges
+	Times    []int64    `json:"times"`   // Unix seconds
+	Delay    []*float64 `json:"delay"`   // the lag of the pipeline in seconds
+	Written  []*float64 `json:"written"` // rows a second that its targets have stored, of changes and of loads
+	Loaded   []*float64 `json:"loaded"`  // rows a second that its loads have read from the source in ranges
 	Warnings []string   `json:"warnings,omitempty"`
 }
 
 // Add adds the values that another worker has for the same times.
 func (s *PipelineSeries) Add(other PipelineSeries) {
-	own := Series{Times: s.Times, Delay: s.Delay, Out: s.Out, In: s.Loaded} // it shares the lists
-	own.Add(Series{Times: other.Times, Delay: other.Delay, Out: other.Out, In: other.Loaded})
+	own := Series{Times: s.Times, Delay: s.Delay, Out: s.Written, In: s.Loaded} // it shares the lists
+	own.Add(Series{Times: other.Times, Delay: other.Delay, Out: other.Written, In: other.Loaded})
 }

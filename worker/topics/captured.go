@@ -16,18 +16,25 @@ const (
 )
 
 type capturedRecord struct {
-	Version int   `json:"version"`
-	Until   int64 `json:"until_ms"`
+	Version         int   `json:"version"`
+	Until           int64 `json:"until_ms"`
+	RetentionMillis int64 `json:"retention_ms,omitempty"`
 }
 
-// PutCapturedUntil writes the time before which a source has captured all changes.
-func (s *Statuses) PutCapturedUntil(ctx context.Context, connector string, until time.Time) error {
-	value := encodeJSON(capturedRecord{capturedVersion, until.UnixMilli()})
+// Capture is what is known of a source while it has no task.
+type Capture struct {
+	Until     time.Time     // it has captured all changes before this time
+	Retention time.Duration // for how long its database keeps the log; 0: it does not say
+}
+
+// PutCapture writes the record of a source.
+func (s *Statuses) PutCapture(ctx context.Context, connector string, c Capture) error {
+	value := encodeJSON(capturedRecord{capturedVersion, c.Until.UnixMilli(), c.Retention.Milliseconds()})
 	return s.table.WriteApplied(ctx, table.Record{Key: []byte(capturedPrefix + connector), Value: value})
 }
 
-// CapturedUntil returns the time that was last written for a source. It is zero if there is none.
-func (s *Statuses) CapturedUntil(connector string) time.Time {
+// Capture returns what was last written for a source. It is zero if there is no record.
+func (s *Statuses) Capture(connector string) Capture {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.captured[connector]
@@ -40,7 +47,7 @@ func (s *Statuses) applyCaptured(connector string, value []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if isReadable {
-		s.captured[connector] = time.UnixMilli(record.Until)
+		s.captured[connector] = Capture{time.UnixMilli(record.Until), time.Duration(record.RetentionMillis) * time.Millisecond}
 	} else { // a tombstone, mostly
 		delete(s.captured, connector)
 	}

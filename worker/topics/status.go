@@ -89,7 +89,7 @@ type Statuses struct {
 	conditions   map[string]map[string]StoredCondition  // by connector and id
 	tables       map[string]map[int]*TableReport        // by connector and task
 	verified     map[string]map[string]api.LastVerified // by connector and topic
-	captured     map[string]time.Time                   // by connector
+	captured     map[string]Capture                     // by connector
 	changed      chan struct{}                          // see Changed; nil if nobody waits
 	events       map[string][]Event                     // by connector
 
@@ -108,7 +108,7 @@ func OpenStatuses(
 		conditions:   map[string]map[string]StoredCondition{},
 		tables:       map[string]map[int]*TableReport{},
 		verified:     map[string]map[string]api.LastVerified{},
-		captured:     map[string]time.Time{},
+		captured:     map[string]Capture{},
 		events:       map[string][]Event{},
 	}
 	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: s.apply}, log)
@@ -225,7 +225,7 @@ func (s *Statuses) DeleteConnector(ctx context.Context, name string) error {
 	for topic := range s.Verified(name) {
 		records = append(records, table.Record{Key: verifiedKey(name, topic)})
 	}
-	if !s.CapturedUntil(name).IsZero() {
+	if !s.Capture(name).Until.IsZero() {
 		records = append(records, table.Record{Key: []byte(capturedPrefix + name)})
 	}
 	for _, task := range s.Tasks(name) {

@@ -45,9 +45,10 @@ type tablesRecord struct {
 	Config string `json:"config"`
 
 	// These are for a source.
-	BehindMillis  int64 `json:"behind_ms,omitempty"`
-	UnreadBytes   int64 `json:"unread_bytes,omitempty"`
-	RetainedBytes int64 `json:"retained_bytes,omitempty"`
+	BehindMillis    int64 `json:"behind_ms,omitempty"`
+	UnreadBytes     int64 `json:"unread_bytes,omitempty"`
+	RetainedBytes   int64 `json:"retained_bytes,omitempty"`
+	RetentionMillis int64 `json:"retention_ms,omitempty"`
 
 	// A record has one of these.
 	Tables  json.RawMessage `json:"tables,omitempty"`
@@ -98,7 +99,7 @@ func (s *Statuses) PutTables(ctx context.Context, report runtime.TableReport, au
 // encodeTables returns the value of a record. If that would be too large, it shortens the causes.
 func encodeTables(report runtime.TableReport, author Author, now time.Time) []byte {
 	record := tablesRecord{Version: tablesVersion, Author: author, At: now.UnixMilli(), Config: report.Config}
-	record.BehindMillis = report.Log.Behind.Milliseconds()
+	record.BehindMillis, record.RetentionMillis = report.Log.Behind.Milliseconds(), report.Log.Retention.Milliseconds()
 	record.UnreadBytes, record.RetainedBytes = report.Log.UnreadBytes, report.Log.RetainedBytes
 	for _, maxCauseBytes := range []int{2 * connectapi.MaxConditionBytes, 100, 0} {
 		list := encodeTableList(report.Tables, maxCauseBytes)
@@ -155,6 +156,7 @@ func decodeTableReport(value []byte) (*TableReport, error) {
 			Behind:        time.Duration(record.BehindMillis) * time.Millisecond,
 			UnreadBytes:   record.UnreadBytes,
 			RetainedBytes: record.RetainedBytes,
+			Retention:     time.Duration(record.RetentionMillis) * time.Millisecond,
 		},
 		Tables: sync.OnceValues(record.tables),
 	}, nil

@@ -64,6 +64,29 @@ func (s *server) awaitProblem(words string) {
 	})
 }
 
+// awaitAlert waits until an alert about the pipeline fires. With "", it waits until none does.
+func (s *server) awaitAlert(rule string) {
+	s.t.Helper()
+	s.await(fmt.Sprintf("the alert %q fires", rule), func(api.PipelineStatus) bool {
+		alerts, err := s.Client().Alerts(s.t.Context())
+		isWanted := func(alert api.Alert) bool {
+			return (alert.Pipeline != "" || alert.Connector != "") && (rule == "" || alert.Rule == rule)
+		}
+		return err == nil && slices.ContainsFunc(alerts.Firing, isWanted) == (rule != "")
+	})
+}
+
+// awaitTroubled waits until the console would list these tables as having problems, and no others.
+func (s *server) awaitTroubled(names ...string) {
+	s.t.Helper()
+	s.await(fmt.Sprintf("the tables with problems are %q", names), func(api.PipelineStatus) bool {
+		var list api.PipelineTables
+		err := s.Client().Get(s.t.Context(), "/pipelines/shop/tables?show=problems", &list)
+		hasName := func(table api.TableInTarget, name string) bool { return table.Name == "public."+name }
+		return err == nil && slices.EqualFunc(list.Items, names, hasName)
+	})
+}
+
 // awaitLag waits until a table has been behind for some seconds, and checks that its lag is not more than the time since a moment.
 func (s *server) awaitLag(table string, since time.Time) api.PipelineStatus {
 	s.t.Helper()
@@ -82,6 +105,8 @@ func (s *server) awaitLag(table string, since time.Time) api.PipelineStatus {
 func (s *server) awaitRecovery() (at time.Time) {
 	s.t.Helper()
 	s.awaitProblem("")
+	s.awaitAlert("")
+	s.awaitTroubled()
 	s.await("nothing is missing", func(status api.PipelineStatus) bool {
 		return status.State == api.TableStreaming && status.LagMillis == 0
 	})
@@ -97,7 +122,7 @@ func TestTheStatusSaysWhatIsMissing(t *testing.T) {
 	copied.SetMaxIdleConns(0)
 	db.fill("busy", 3)
 	db.fill("idle", 3)
-	s := startServer(db)
+	s := startServer(db, "PENSTOCK_ALERTS_SPEED=30")
 	s.file.Targets["copy"] = api.PipelineTarget{URL: copied.url}
 	s.apply()
 	s.awaitIDs(copied.DB, "idle", 3, 6)
@@ -109,6 +134,8 @@ func TestTheStatusSaysWhatIsMissing(t *testing.T) {
 	s.awaitLag("busy", since)
 	s.await("only the table with a change is behind", func(status api.PipelineStatus) bool { return lagOf(status, "idle") == 0 })
 	s.awaitProblem("target copy does not respond")
+	s.awaitTroubled("busy")
+	s.awaitAlert("PenstockPipelineBehind")
 	must(t, target.Start())
 	s.awaitValue(copied.DB, "SELECT sum(n) FROM busy", 3)
 	since = s.awaitRecovery()
@@ -117,6 +144,17 @@ func TestTheStatusSaysWhatIsMissing(t *testing.T) {
 	source.Stop()
 	s.awaitLag("idle", since)
 	s.awaitProblem("the source does not respond")
+	s.awaitTroubled("busy", "idle")
+	s.awaitAlert("PenstockSourceDisconnected")
+
+	t.Log("Penstock crashes, and the source is still down.")
+	crashedAt := time.Now()
+	s.Kill()
+	s.Start(t)
+	s.awaitProblem("the source does not respond")
+	s.await("the lag counts from before the crash", func(status api.PipelineStatus) bool {
+		return status.LagMillis > time.Since(crashedAt).Milliseconds()
+	})
 	must(t, source.Start())
 	since = s.awaitRecovery()
 
@@ -125,6 +163,8 @@ func TestTheStatusSaysWhatIsMissing(t *testing.T) {
 	db.exec("UPDATE busy SET n = 2")
 	s.awaitProblem("failed in target copy: public.busy")
 	s.awaitLag("busy", since)
+	s.awaitTroubled("busy")
+	s.awaitAlert("PenstockTablesFailed")
 	db.exec("UPDATE busy SET n = 0")
 	copied.exec("ALTER TABLE busy DROP CONSTRAINT IF EXISTS small")
 	s.awaitValue(copied.DB, "SELECT sum(n) FROM busy", 0)

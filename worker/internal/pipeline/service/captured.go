@@ -4,7 +4,11 @@ import (
 	"context"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/topics"
 )
 
 // storeCaptures keeps in the status topic up to when the source of each pipeline has captured all changes, until ctx ends. Otherwise
@@ -21,12 +25,46 @@ func (s *flowSet) storeCaptures(ctx context.Context) {
 
 func (s *flowSet) storeCapture(ctx context.Context, name string) error {
 	source := sourceOf(name)
-	until, isDue := s.lagsOf(source).CaptureToStore(s.statuses.CapturedUntil(source))
+	stored := s.statuses.Capture(source)
+	until, isDue := s.lagsOf(source).CaptureToStore(stored.Until)
+
+	next := topics.Capture{Until: until, Retention: stored.Retention}
+	if report := s.statuses.TableReports(source)[0]; report != nil && (isDue || report.Log.Retention > 0) {
+		next.Retention = report.Log.Retention
+	}
+	isDue = isDue || !until.IsZero() && next.Retention != stored.Retention
 	if p, exists := s.configs.Pipeline(name); !isDue || !exists || p.IsDeleting {
 		return nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	return s.statuses.PutCapturedUntil(ctx, source, until)
+	return s.statuses.PutCapture(ctx, source, next)
+}
+
+// A source's task tells when its log is in danger. That is not enough for a pipeline: a paused task goes on reading until its buffers
+// are full, and after a restart a paused source has no task at all.
+var (
+	pipelineRetentionUsed = prometheus.NewDesc("penstock_pipeline_log_retention_used_ratio",
+		"Lag of a pipeline's source, divided by the time for which its database keeps the binlog. It is missing if that has no limit.",
+		[]string{"pipeline", "connector"}, nil)
+	pipelineSlotUnwatched = prometheus.NewDesc("penstock_pipeline_slot_unwatched",
+		"1 while a pipeline with a replication slot is paused, and has no task that reports how much WAL the slot keeps.",
+		[]string{"pipeline", "connector"}, nil)
+)
+
+func (e *editor) collectSource(values chan<- prometheus.Metric, status api.PipelineStatus) {
+	source := status.Source
+	if retention := e.statuses.Capture(source.Connector).Retention; retention > 0 {
+		used := float64(source.LagMillis) / float64(retention.Milliseconds())
+		values <- gauge(pipelineRetentionUsed, used, status.Name, source.Connector)
+	}
+
+	if len(status.Resources) > 0 {
+		isUnwatched := 0
+		if status.IsPaused && !source.HasListed {
+			isUnwatched = 1
+		}
+		values <- gauge(pipelineSlotUnwatched, isUnwatched, status.Name, source.Connector)
+	}
 }

@@ -111,7 +111,7 @@ func (s *flowSet) update(ctx context.Context, wanted map[string]members, running
 
 func (s *flowSet) flowLocked(m members) *flow {
 	if s.flows[m.source] == nil {
-		lags := pipeline.ResumeLags(s.statuses.CapturedUntil(m.source), time.Now())
+		lags := pipeline.ResumeLags(s.statuses.Capture(m.source).Until, time.Now())
 		s.flows[m.source] = &flow{members: m, stepping: wait.NewMutex(), lags: lags}
 	}
 	return s.flows[m.source]

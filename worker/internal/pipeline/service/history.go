@@ -17,12 +17,17 @@ import (
 const (
 	recordingInterval = time.Second
 
+	// In these counters the task of a target reports the rows that it has stored. Its records say little, since one may have
+	// thousands of rows.
+	writtenRowsMetric = "replica_rows"
+	deletedRowsMetric = "replica_deletes"
+
 	// A status is expensive with many tables. So the lag is looked up again only after this multiple of the time that it took.
 	lagLookupPause = 50
 )
 
-// recorder keeps a day of each pipeline in memory, for the plots of the console. Every worker records the rows that it loads, and the
-// leader also records the lag.
+// recorder keeps a day of each pipeline in memory, for the plots of the console. Every worker records the rows that it loads and
+// writes, and the leader also records the lag.
 type recorder struct {
 	*environment
 	pipelines *editor
@@ -33,22 +38,24 @@ type recorder struct {
 
 type history struct {
 	// These are protected by recorder.mu.
-	timeline   *traffic.Timeline
-	loadedRows int64 // since the last entry of the timeline
+	loaded     *traffic.Timeline // it also has the lag
+	written    *traffic.Timeline
+	loadedRows int64 // since the last entry
 
 	// These belong to recordHistories.
 	lagSeconds float64
 	lagIsDue   time.Time
+	counters   map[api.TaskID]float64 // the rows that each task had stored at the last entry
 }
 
 // recordHistories works until ctx ends.
 func (r *recorder) recordHistories(ctx context.Context) {
 	for wait.Sleep(ctx, recordingInterval) {
-		ids := map[string]bool{}
+		ids, tasks := map[string]bool{}, sync.OnceValue(r.runtime.Traffic().Tasks)
 		for _, name := range r.configs.PipelineNames() {
 			if p, exists := r.configs.Pipeline(name); exists {
 				ids[p.ID] = true
-				r.record(p)
+				r.record(p, tasks())
 			}
 		}
 
@@ -58,7 +65,7 @@ func (r *recorder) recordHistories(ctx context.Context) {
 	}
 }
 
-func (r *recorder) record(p topics.Pipeline) {
+func (r *recorder) record(p topics.Pipeline, tasks []traffic.Task) {
 	h := r.historyOf(p)
 	if began := time.Now(); !r.herder.Leads() {
 		h.lagSeconds = traffic.Unknown
@@ -67,10 +74,34 @@ func (r *recorder) record(p topics.Pipeline) {
 		h.lagIsDue = began.Add(min(lagLookupPause*time.Since(began), time.Minute))
 	}
 
+	writtenRows, now := h.countWrittenRows(p, tasks), time.Now()
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h.timeline.Note(time.Now(), h.loadedRows, h.lagSeconds)
+	h.loaded.Note(now, h.loadedRows, h.lagSeconds)
+	h.written.Note(now, writtenRows, traffic.Unknown)
 	h.loadedRows = 0
+}
+
+// countWrittenRows returns how many rows the tasks of a pipeline on this worker have stored since the last call.
+func (h *history) countWrittenRows(p topics.Pipeline, tasks []traffic.Task) (rows int64) {
+	counters := map[api.TaskID]float64{}
+	for _, task := range tasks {
+		counter := task.Reported[writtenRowsMetric] + task.Reported[deletedRowsMetric]
+		if counter == 0 || p.Connectors[task.Connector] == nil {
+			continue
+		}
+
+		id := api.TaskID{Connector: task.Connector, Task: task.ID}
+		before := h.counters[id]
+		if counter < before { // the task has restarted
+			before = 0
+		}
+		rows, counters[id] = rows+int64(counter-before), counter
+	}
+
+	h.counters = counters
+	return rows
 }
 
 func (r *recorder) historyOf(p topics.Pipeline) *history {
@@ -78,7 +109,7 @@ func (r *recorder) historyOf(p topics.Pipeline) *history {
 	defer r.mu.Unlock()
 
 	if r.histories[p.ID] == nil {
-		r.histories[p.ID] = &history{timeline: traffic.NewTimeline(time.Now())}
+		r.histories[p.ID] = &history{loaded: traffic.NewTimeline(time.Now()), written: traffic.NewTimeline(time.Now())}
 	}
 	return r.histories[p.ID]
 }
@@ -99,12 +130,11 @@ func (r *recorder) PipelineSeries(ctx context.Context, name string, span traffic
 	}
 
 	h, now := r.historyOf(p), time.Now()
-	ofTasks := r.runtime.Traffic().Points(connectorsOf(p), span, now)
 	r.mu.Lock()
-	points := h.timeline.Points(span, now)
+	loaded, written := h.loaded.Points(span, now), h.written.Points(span, now)
 	r.mu.Unlock()
 
-	for i, point := range points {
+	for i, point := range loaded {
 		shown := func(value float64) *float64 {
 			if !point.IsKnown || value == traffic.Unknown {
 				return nil
@@ -113,7 +143,7 @@ func (r *recorder) PipelineSeries(ctx context.Context, name string, span traffic
 		}
 		series.Times = append(series.Times, point.At.Unix())
 		series.Delay = append(series.Delay, shown(point.Delay))
-		series.Out = append(series.Out, shown(ofTasks[i].Out))
+		series.Written = append(series.Written, shown(written[i].In))
 		series.Loaded = append(series.Loaded, shown(point.In))
 	}
 	return series, nil

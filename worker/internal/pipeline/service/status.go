@@ -158,6 +158,8 @@ func (collector) Describe(descs chan<- *prometheus.Desc) {
 	descs <- pipelineTableLag
 	descs <- pipelineWrongTables
 	descs <- pipelineTableVerified
+	descs <- pipelineRetentionUsed
+	descs <- pipelineSlotUnwatched
 }
 
 // Collect implements [prometheus.Collector].
@@ -173,6 +175,7 @@ func (c collector) Collect(values chan<- prometheus.Metric) {
 	for _, name := range e.configs.PipelineNames() {
 		if p, exists := e.configs.Pipeline(name); exists {
 			status := e.describePipeline(p)
+			e.collectSource(values, status)
 			for _, target := range status.Targets {
 				collectTarget(values, status, target)
 			}
