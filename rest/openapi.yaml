@@ -2181,6 +2181,7 @@ components:
               ssh: {$ref: "#/components/schemas/SSHTunnel"}
               auth: {enum: [password, aws-iam]}
               config: {type: object, additionalProperties: {type: string}}
+        mask_secret: {type: string, description: A reference to the secret of hashed columns}
         loads:
           type: object
           additionalProperties: false
@@ -2328,6 +2329,7 @@ components:
         tables: {type: array, items: {type: string}, description: "Names or patterns; none: all"}
         targets: {type: array, items: {type: string}, description: "None: all"}
         accept_replaced_source: {type: boolean, description: "Resume a source that looks restored, and load all tables again"}
+        adopt: {type: boolean, description: "Only let the targets take back the tables that another pipeline has adopted"}
 
     Barrier:
       type: object

@@ -40,11 +40,11 @@ func (s Survey) hasPastRows() bool {
 	return s.HasRows && (hasRoles(RoleOp, RoleID) || hasRoles(RoleDeleted, RoleGeneration))
 }
 
-// adopt makes a table ours that exists. Past rows exist nowhere else (I6), so a table that has some is continued in the same
-// mode, and archived in another.
+// adopt makes a table ours that exists. Past rows exist nowhere else (I6), so a table that has some is continued if new rows fit
+// beside them, and archived otherwise.
 func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Definition) error {
 	former := t.state
-	t.begin(topic)
+	t.begin(topic, d.Name)
 
 	switch {
 	case former.Live == nil:
@@ -53,27 +53,51 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 		return t.survey(ctx, d)
 	case former.Mode == Mirror:
 		return nil
+	case former.takesRanges(): // its writers may have stored rows with higher numbers than the state has
+		former.forgetRanges("")
 	}
 
 	// The ids of columns mean nothing in another pipeline. Without an epoch, the columns are matched by their names.
-	live := *former.Live
+	fresh, live := t.state, *former.Live
 	live.Epoch = ""
 	t.state.Live, t.state.LastID, t.state.IsPrepared = &live, former.LastID, former.IsPrepared
-	if former.Mode != t.cfg.Mode {
+	if reason := t.whyNotContinued(former, d); reason != "" {
 		t.state.Mode = former.Mode
-		err := t.archive(ctx, fmt.Sprintf("was adopted in the mode %s, and had the mode %s", t.cfg.Mode, former.Mode))
-		t.begin(topic)
+		err := t.archive(ctx, reason)
+		t.state, t.stored = fresh, fresh
 		return err
 	}
 
+	t.state.HasGap = true
 	t.stored = t.state
+	message := fmt.Sprintf("table %s was adopted with its past rows, which stay. It lacks the changes that no pipeline "+
+		"has read, and is resynced", t.name)
+	if t.cfg.Mode == History {
+		message += ". A row with _op t and _unavailable " + gapMark + " marks the gap"
+	}
 	t.announce(connectapi.Condition{
 		Code:    CodeContinued,
 		Subject: connectapi.Subject{Topic: topic, Table: t.name.String()},
-		Message: fmt.Sprintf("table %s was adopted with its past rows, which stay. It lacks the changes that no pipeline "+
-			"has read, and is resynced", t.name),
+		Message: message,
 	})
 	return t.useShape()
+}
+
+// whyNotContinued returns why the rows of a definition can't be added to the past rows of a former owner, or "" if they can.
+func (w *writer) whyNotContinued(former state, d *tablestream.Definition) string {
+	switch {
+	case former.Mode != w.cfg.Mode:
+		return fmt.Sprintf("was adopted in the mode %s, and had the mode %s", w.cfg.Mode, former.Mode)
+	case former.Live.hasOtherSecretThan(d):
+		return "has hashed columns, and was adopted without the secret of its former pipeline, so new hashes would not match " +
+			"its past rows. Set mask_secret in the pipeline file, so that the secret outlasts a data directory"
+	}
+	return ""
+}
+
+// hasOtherSecretThan reports whether a definition has hashed columns, and the shape has no hashes of the same secret.
+func (s *shape) hasOtherSecretThan(d *tablestream.Definition) bool {
+	return d.SecretID != "" && s.SecretID != d.SecretID
 }
 
 // isAltered reports whether the table no longer has the columns that a pipeline has given it, as when a user has created it again.

@@ -23,5 +23,6 @@ type Config struct {
 	SchemaChanges string   `connect:"replica.schema.changes,default=evolve,one_of=evolve|keep_columns|pause,group=Replica,importance=low" doc:"Whether tables follow schema changes, also keep dropped columns, or wait for approval."`
 	Tables        []string `connect:"replica.tables,default=,group=Replica,importance=low" doc:"Patterns of the tables to keep, with * and ?; default: all."`
 	Adopted       []string `connect:"replica.adopt,default=,group=Replica,importance=low" doc:"Patterns of the tables that may replace one which this connector has not created."`
+	Claim         string   `connect:"replica.claim,default=,group=Replica,importance=low" doc:"Decides between two pipelines that want the same tables. Pipelines set it."`
 	Approved      []string `connect:"replica.approved,default=,group=Replica,importance=low" doc:"Schema changes that are approved, as the status of a paused table names them."`
 }

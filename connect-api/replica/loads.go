@@ -55,6 +55,7 @@ func (t *replica) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 	next.Generation, next.Position, next.Rows, next.ExpectedRows = r.Generation, r.Position, 0, r.ExpectedRows
 	next.Load, next.IsLoading, next.MayOverlap, next.NeedsLoad, next.IsRejected = nil, false, false, false, false
 	next.IsDropped, next.MovedTo = false, ""
+	next.HasGap = next.HasGap && next.Mode == History && next.Live != nil // until addTruncation has marked it
 	return next, nil
 }
 

@@ -24,6 +24,7 @@ var testConfig = replica.Config{IsEnabled: true, Owner: "test", TargetName: "tar
 type pipeline struct {
 	connectapi.SinkContext
 	t      *testing.T
+	config replica.Config // of the next task
 	target replica.Target
 	task   connectapi.SinkTask
 
@@ -44,7 +45,7 @@ func must(t *testing.T, err error) {
 }
 
 func newPipeline(t *testing.T, target replica.Target) *pipeline {
-	p := &pipeline{t: t, target: target, topics: map[string][][]byte{}, column: "id"}
+	p := &pipeline{t: t, config: testConfig, target: target, topics: map[string][][]byte{}, column: "id"}
 	p.committed, p.seeks = connectapi.Offsets{}, connectapi.Offsets{}
 	p.restart()
 	t.Cleanup(func() { must(t, p.task.Close(context.Background())) })
@@ -85,7 +86,7 @@ func (p *pipeline) restart() {
 		must(p.t, p.task.Close(p.t.Context()))
 	}
 
-	task, err := replica.Open(p.t.Context(), p, testConfig, p.target)
+	task, err := replica.Open(p.t.Context(), p, p.config, p.target)
 	must(p.t, err)
 	p.task, p.next = task, maps.Clone(p.committed)
 }
@@ -118,7 +119,7 @@ func (p *pipeline) beginLoad(topic string, generation int64) {
 
 // writeRange writes and publishes the only range of a load, which has one row.
 func (p *pipeline) writeRange(topic string, generation, id int64) {
-	ctx, c := p.t.Context(), load.WriterClient{Session: replica.NewSession(testConfig, p.target)}
+	ctx, c := p.t.Context(), load.WriterClient{Session: replica.NewSession(p.config, p.target)}
 	must(p.t, c.Open(ctx, load.Destination{Topic: topic, Name: replica.Name{Table: topic}, Generation: generation}))
 	must(p.t, c.Add(ctx, 0, connectapi.AppendInt(nil, id)))
 	_, err := c.EndRange(ctx, load.RangeEnd{})

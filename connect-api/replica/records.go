@@ -180,7 +180,14 @@ func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
 	return nil
 }
 
+// gapMark is in the column with RoleUnavailable of a truncation before which a history lacks changes.
+const gapMark = "*"
+
 func (t *replica) addTruncation(r *tablestream.Record) error {
 	t.layout.clearRow()
+	if t.state.HasGap {
+		t.layout.set(RoleUnavailable, []byte(gapMark))
+		t.state.HasGap = false
+	}
 	return t.addEvent(truncated, r.Millis, nil)
 }

@@ -56,10 +56,10 @@ func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definiti
 			return t, t.resume(ctx)
 		case first != nil || obstacle != nil || w.isOfNamesake(name, d):
 		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic != topic: // another of our tables has the name
-		case !t.exists || matchesAny(w.cfg.Adopted, source) && !slices.Contains(s.FormerOwners, w.cfg.Owner):
+		case !t.exists || w.mayTake(s, source):
 			first = t
 		default:
-			obstacle = t.notOurs()
+			obstacle = t.notOurs(source)
 		}
 	}
 
@@ -72,7 +72,7 @@ func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definiti
 	if first.exists {
 		return first, first.adopt(ctx, topic, d)
 	}
-	first.begin(topic)
+	first.begin(topic, d.Name)
 	return first, nil
 }
 
@@ -110,19 +110,6 @@ func (w *writer) inspect(ctx context.Context, name Name) (*replica, error) {
 	return t, err
 }
 
-func (t *replica) notOurs() error {
-	who := "was not made by a pipeline"
-	if t.state.Version != 0 {
-		who = fmt.Sprintf("belongs to another pipeline or target (%.200s)", t.state.Owner)
-	}
-	remedy, effect := "Drop or rename it", "have its rows replaced"
-	if t.state.keepsPastRows() {
-		remedy, effect = "Rename it", "take it over. Its past rows stay"
-	}
-	return &BlockedError{Err: fmt.Errorf("the target has a table %s that %s. %s, or name it in the target's "+
-		"\"adopt\" (replica.adopt) to %s", t.name, who, remedy, effect)}
-}
-
 // resume goes on with a table that is ours.
 func (t *replica) resume(ctx context.Context) error {
 	if t.state.Mode != t.cfg.Mode {
@@ -137,13 +124,13 @@ func (t *replica) resume(ctx context.Context) error {
 }
 
 // begin makes the state that of a table which has yet to be created or adopted.
-func (t *replica) begin(topic string) {
+func (t *replica) begin(topic string, source Name) {
 	former := t.state
 	t.state = state{Version: stateVersion, Owner: t.cfg.Owner, Mode: t.cfg.Mode, Topic: topic, Offset: unknownOffset}
-	t.state.Fidelity = t.fidelity()
+	t.state.Fidelity, t.state.Claim = t.fidelity(), t.claimTo(source)
 	t.state.needLoad("")
 	if t.exists && former.Version != 0 {
-		t.state.FormerOwners = append(former.FormerOwners, former.Owner)
+		t.state.succeed(former)
 	}
 	t.stored, t.layout, t.fitted = t.state, nil, nil
 }

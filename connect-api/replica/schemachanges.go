@@ -75,6 +75,10 @@ func (t *replica) alter(ctx context.Context, d *tablestream.Definition) error {
 		return nil
 	}
 
+	if t.state.keepsPastRows() && old.SecretID != "" && old.hasOtherSecretThan(d) {
+		return t.archive(ctx, "has hashes of another secret than the pipeline now has, which new hashes would not match")
+	}
+
 	e, next := t.evolve(old, d), t.state
 	fill := t.fillFor(&e, d)
 	if next.Live = e.next; e.whyLoad != "" {
@@ -166,7 +170,7 @@ func (t *replica) archive(ctx context.Context, reason string) error {
 
 	t.exists, t.revision, t.layout, t.fitted = false, 0, nil, nil
 	t.state.Live, t.state.Staged, t.state.IsPrepared = nil, nil, false
-	t.state.needLoad("the table has another key, or columns that the target can't alter")
+	t.state.needLoad("the table " + reason)
 	t.stored = t.state
 	return nil
 }

@@ -18,8 +18,9 @@ type shape struct {
 	Epoch     string        `json:"epoch"`
 	Columns   []shapeColumn `json:"columns"`
 	SourceKey []int         `json:"source_key,omitempty"`
-	LastID    int           `json:"last_id"`           // of a column
-	IsCompact bool          `json:"compact,omitempty"` // see ErrTooWide
+	LastID    int           `json:"last_id"`             // of a column
+	IsCompact bool          `json:"compact,omitempty"`   // see ErrTooWide
+	SecretID  string        `json:"secret_id,omitempty"` // see tablestream.Definition
 }
 
 type shapeColumn struct {
@@ -134,6 +135,7 @@ func (w *writer) evolve(old *shape, d *tablestream.Definition) evolution {
 		old = &shape{Epoch: d.Epoch}
 	}
 	e := evolution{next: &shape{Epoch: d.Epoch, SourceKey: d.Key, LastID: old.LastID, IsCompact: old.IsCompact}}
+	e.next.SecretID = d.SecretID
 	if old.Epoch != d.Epoch {
 		e.needLoad("the source's table was replaced or rewritten, or its rule was edited")
 	}

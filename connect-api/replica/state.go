@@ -16,6 +16,7 @@ type state struct {
 	Version      int      `json:"version"`
 	Owner        string   `json:"owner"`
 	FormerOwners []string `json:"former_owners,omitempty"` // from which it was adopted
+	Claim        claim    `json:"claim,omitzero"`          // with which the owner has created or taken it
 	Mode         string   `json:"mode"`
 
 	IsPrepared bool   `json:"prepared,omitempty"` // see Table.IsPrepared
@@ -44,6 +45,9 @@ type state struct {
 	NeedsLoad  bool   `json:"needs_load,omitempty"`
 	IsRejected bool   `json:"rejected,omitempty"` // that is because a row could not be written
 	Cause      string `json:"cause,omitempty"`    // of the load that is needed or running
+
+	// HasGap says that the table was adopted with its past rows, and lacks the changes until its next load.
+	HasGap bool `json:"gap,omitempty"`
 
 	IsDropped bool   `json:"dropped,omitempty"`
 	MovedTo   string `json:"moved_to,omitempty"`
@@ -76,12 +80,13 @@ func (s *state) keepsPastRows() bool { return s.Mode != Mirror && s.Live != nil 
 
 // isFollowing reports whether changes are written. A mirror that waits for a load does not need them, while the other
 // modes keep them as past rows. While writers store ranges, only an old table beside a staging table gets them.
+// An adopted table may already have the changes before its load, from its former owner.
 func (s *state) isFollowing() bool {
 	if s.takesRanges() {
 		return s.Staged != nil && s.Live != nil && !s.NeedsLoad
 	}
 	if s.NeedsLoad {
-		return s.Mode != Mirror && s.Live != nil && s.Staged == nil && !s.IsRejected
+		return s.Mode != Mirror && s.Live != nil && s.Staged == nil && !s.IsRejected && !s.HasGap
 	}
 	return s.current() != nil
 }

@@ -159,3 +159,31 @@ func TestAnEmptyTargetKeepsANameForTheOlderTable(t *testing.T) {
 		}
 	}
 }
+
+func TestTheStateOfAnAdoptedTable(t *testing.T) {
+	const path = "testdata/state-v1-adopted.json"
+	d := define("1:a")
+	d.SecretID = "0123456789abcdef0123"
+	want := state{
+		Version:      1,
+		Owner:        "shop/new/copy",
+		FormerOwners: []string{"shop/old/copy"},
+		Claim:        claim{tablestream.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, true},
+		Mode:         History,
+		Live:         newWriter(Config{Mode: History}).evolve(nil, d).next,
+		HasGap:       true,
+	}
+	wantText, _ := json.MarshalIndent(want, "", "  ")
+	if *update {
+		_ = os.WriteFile(path, wantText, 0o600)
+	}
+
+	stored, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := decodeState(stored)
+	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
+		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
+	}
+}

@@ -15,6 +15,10 @@ import (
 
 // Open returns a sink task that keeps replicas in a target, and closes that with itself. ctx is that of connectapi.Sink.Open.
 func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target Target) (connectapi.SinkTask, error) {
+	if err := checkClaim(cfg.Claim); err != nil {
+		return nil, errors.Join(err, target.Close(ctx))
+	}
+
 	traits := target.Traits()
 	traits.BatchBytes, traits.Linger = cmp.Or(traits.BatchBytes, 16<<20), cmp.Or(traits.Linger, 100*time.Millisecond)
 	cfg.Mode = cmp.Or(cfg.Mode, Mirror)

@@ -115,6 +115,9 @@ type Definition struct {
 	// them, so that a target which is filled again gets the same names. They stay for as long as the table has its name.
 	Namesakes []Name `json:"namesakes,omitempty"`
 
+	// SecretID is the same for the same secret of the mask "hash", and does not reveal it. It is empty if no column is hashed.
+	SecretID string `json:"secret_id,omitempty"`
+
 	Columns []Column `json:"columns"`
 	Key     []int    `json:"key,omitempty"` // indexes of Columns; empty: equal rows can exist
 

@@ -40,6 +40,7 @@ func Check(p api.Pipeline) error {
 		checkAccess("source", p.Source.SSH, p.Source.Auth),
 		checkChoice("schema_changes", p.SchemaChanges, "evolve", "keep_columns", "pause"),
 		checkChoice("topics", p.Topics, "debezium"),
+		checkMaskSecret(p.MaskSecret),
 		checkSchedule(p.Verify),
 		checkLoads(p.Loads),
 	}
@@ -107,6 +108,14 @@ func checkAccess(path string, ssh api.SSHTunnel, auth string) error {
 		return fmt.Errorf("%s.ssh needs a host and a user, as in {host: bastion, user: penstock, key_file: /etc/penstock/key}", path)
 	}
 	return checkChoice(path+".auth", auth, "password", "aws-iam")
+}
+
+// checkMaskSecret allows only a reference, since the file is stored and shown.
+func checkMaskSecret(value string) error {
+	if reference.FindString(value) != value {
+		return errors.New("mask_secret must be a reference to the secret, such as ${env:MASK_SECRET} or ${file:PATH:KEY}")
+	}
+	return nil
 }
 
 func checkSchedule(s api.VerifySchedule) error {

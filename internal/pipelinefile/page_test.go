@@ -38,6 +38,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"With `pause`, a changed table waits until you approve the change with `penstock pipeline resume`."},
 		"topics": {"", "With `debezium`, each change is also written as a Debezium event in JSON, for other programs to read. " +
 			"The rules apply to these events too. Their topic is `NAME.ID.DATABASE.TABLE`, where Penstock chooses the id."},
+		"mask_secret": {"a random secret", "A reference such as `${env:MASK_SECRET}` to the secret with which `mask` hashes " +
+			"columns. With it, the hashes stay the same after you have [lost the data directory](recovery.md#hashed-columns)."},
 		"verify": {"", "A [schedule](#verify) on which the targets are compared with the source."},
 		"loads":  {"", "[Limits](#loads) for how hard loads work the source."},
 	}},
@@ -69,7 +71,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"number, the row is left out and the status warns."},
 		"exclude": {"", "Columns that are [left out](pipelines.md#hidden-columns)."},
 		"mask": {"", "Columns whose values are replaced, as in `{email: hash, phone: \"null\"}`. `hash` is a keyed hash with a " +
-			"secret that the pipeline stores, so equal values get equal hashes. A column of the key can only be hashed."},
+			"secret that the pipeline stores, or with `mask_secret`, so equal values get equal hashes. A column of the key can " +
+			"only be hashed."},
 		"add": {"", "New columns, each with an expression in CEL, as in `{domain: 'row.email.split(\"@\")[1]'}`. An expression " +
 			"sees the values before they are masked. If it fails on a row, the column is null there and the status warns."},
 		"key": {"", "The columns that identify a row, for a table that has neither a primary key nor a unique index without " +
@@ -111,7 +114,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"tables": {"all tables", "Patterns of the tables and documents that this target gets."},
 		"adopt": {"", "`true`, or patterns of tables. It lets the pipeline take over existing tables that it has not created, " +
 			"and **replace their rows.** A table that another pipeline has written in the mode `soft_delete` or `history` keeps " +
-			"its past rows. A table that you have prepared keeps its types and constraints, and is paused if the source's rows do " +
+			"[its past rows](recovery.md). " +
+			"A table that you have prepared keeps its types and constraints, and is paused if the source's rows do " +
 			"not fit them. The page of each target has the details, such as that of " +
 			"[SQL databases](connectors/jdbc-sink.md#tables-that-you-have-prepared)."},
 		"tasks": {"1", "The number of tasks that share this target's tables. One table is always written by one task. Raise " +

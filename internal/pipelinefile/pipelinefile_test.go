@@ -163,3 +163,24 @@ func TestSecretsAreHiddenOrBecomeVariables(t *testing.T) {
 		t.Errorf("the original was changed: %v", p)
 	}
 }
+
+func TestTheSecretOfMasksAndTunnelsAreChecked(t *testing.T) {
+	const file = "name: shop\ntargets: {lake: {url: 'iceberg:///lake'}}\nsource:\n  url: mysql://cdc@db/shop\n"
+	for keys, want := range map[string]string{
+		"mask_secret: ${env:SECRET}":        "",
+		"mask_secret: hunter2":              "must be a reference",
+		"mask_secret: hunter2${env:SECRET}": "must be a reference",
+		"  ssh: {host: bastion, user: u}":   "",
+		"  ssh: {key_file: /key}":           "source.ssh needs a host and a user",
+		"  auth: iam":                       "source.auth must be password or aws-iam",
+	} {
+		p, err := Parse([]byte(file + keys))
+		if err == nil {
+			err = Check(p)
+		}
+
+		if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2")) {
+			t.Errorf("%s gives %v, want %q", keys, err, want)
+		}
+	}
+}

@@ -15,6 +15,7 @@ type Pipeline struct {
 	Targets       map[string]PipelineTarget `json:"targets"`
 	SchemaChanges string                    `json:"schema_changes,omitempty"` // evolve, keep_columns or pause
 	Topics        string                    `json:"topics,omitempty"`         // debezium: standard events are written too
+	MaskSecret    string                    `json:"mask_secret,omitempty"`    // a reference to the key of the mask hash
 	Verify        VerifySchedule            `json:"verify,omitzero"`
 	Loads         LoadLimits                `json:"loads,omitzero"`
 }
@@ -173,6 +174,9 @@ type PipelineRequest struct {
 
 	// AcceptsReplacedSource resumes a source that looks restored or replaced. All tables are then loaded again.
 	AcceptsReplacedSource bool `json:"accept_replaced_source,omitempty"`
+
+	// Adopts makes a resume do nothing but let the targets take back the tables that another pipeline has adopted from them.
+	Adopts bool `json:"adopt,omitempty"`
 
 	// IsForced deletes a pipeline even if the secrets of its source can't be read. It is the query parameter force.
 	IsForced bool `json:"-"`

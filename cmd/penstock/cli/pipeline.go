@@ -283,6 +283,7 @@ that pause ends.`,
 	command.Flags().StringSliceVar(&request.Targets, "target", nil, "approve changes only in these targets")
 	command.Flags().BoolVar(&request.AcceptsReplacedSource, "accept-replaced-source", false,
 		"go on with a source that looks restored or replaced, and replace the tables of all targets by its own")
+	command.Flags().BoolVar(&request.Adopts, "adopt", false, "only take back the tables that another pipeline has adopted")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
 		request.Tables = args[1:]

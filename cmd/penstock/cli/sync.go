@@ -20,6 +20,7 @@ type syncOptions struct {
 	file     string
 	isOnce   bool
 	isToShow bool
+	adopts   bool
 }
 
 func (s *session) syncCommand() *cobra.Command {
@@ -41,6 +42,7 @@ table has failed or is paused, after it has finished the others, or if a server 
 	flags.StringVarP(&o.file, "file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
 	flags.BoolVar(&o.isOnce, "once", false, "end when the targets have caught up")
 	flags.BoolVar(&o.isToShow, "print", false, "print the pipeline file, with references in place of passwords, and end")
+	flags.BoolVar(&o.adopts, "adopt", false, "take over the targets' existing tables and replace their rows, as after a lost data directory")
 	flags.String("data-dir", "", "`folder` for the pipeline's state (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
 	s.server.AddFlags(command, true)
 
@@ -48,6 +50,9 @@ table has failed or is paused, after it has finished the others, or if a server 
 		file, err := s.pipelineToSync(ctx, o.file, args)
 		if err != nil {
 			return err
+		}
+		if o.adopts {
+			file = withAdoption(file)
 		}
 		if o.isToShow {
 			return s.printPipelineFile(file)
@@ -165,11 +170,19 @@ func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipe
 	if err != nil {
 		return err
 	}
+	if o.adopts { // the targets may have other names now
+		file = withAdoption(file)
+	}
 	result, err := s.worker.ApplyPipeline(ctx, file)
 	if err != nil {
 		return err
 	}
 	s.noteOnce(result.Warnings)
+	if o.adopts {
+		if err := s.takeTablesBack(ctx, result); err != nil {
+			return err
+		}
+	}
 
 	var status api.PipelineStatus
 	if o.isOnce {

@@ -54,6 +54,7 @@ type Input struct {
 	Site     string // from SiteOf
 	Secret   string
 	Approved map[string]string // the values of ApprovedKey, by target
+	Claims   map[string]string // the values of tablestream.ClaimKey, by target
 	Classes  []*plugins.ConnectorClass
 }
 
@@ -101,7 +102,7 @@ func (in Input) compileSource() (map[string]string, error) {
 	fixed := in.commonSettings(pipelinefile.SourceName, e.class)
 	maps.Copy(fixed, map[string]string{
 		can.Changes.TopicPrefix.Settings()[0]:   Prefix(in.File.Name, in.ID),
-		tablestream.SecretKey:                   in.Secret,
+		tablestream.SecretKey:                   cmp.Or(in.File.MaskSecret, in.Secret),
 		tablestream.RulesKey:                    encodeRules(in.File.Tables),
 		tablestream.DocumentsKey:                "",
 		debeziumTopicsKey:                       "",
@@ -169,6 +170,9 @@ func (in Input) compileTarget(name string) (map[string]string, error) {
 		TablesKey:                    strings.Join(target.Tables, ","),
 		ApprovedKey:                  in.Approved[name],
 	})
+	if _, takesClaims := e.class.Config.Key(tablestream.ClaimKey); takesClaims {
+		fixed[tablestream.ClaimKey] = in.Claims[name]
+	}
 	if target.Tasks > 0 {
 		fixed["tasks.max"] = strconv.Itoa(target.Tasks)
 	}
@@ -317,6 +321,9 @@ func checkParameters(url *pipelinefile.URL, usedParts []string) error {
 
 // CheckChange returns an error if a pipeline can't become another.
 func CheckChange(before, after api.Pipeline) error {
+	if before.MaskSecret != "" && after.MaskSecret == "" {
+		return errors.New("mask_secret can't be removed, since all hashes would change. Keep it, or set it to another secret")
+	}
 	for _, name := range pipelinefile.TargetNames(after) {
 		old, exists := before.Targets[name]
 		if from, to := cmp.Or(old.Mode, "mirror"), cmp.Or(after.Targets[name].Mode, "mirror"); exists && from != to {

@@ -280,6 +280,9 @@ func NewPlan(spec *Spec, set *rules.Set, tables []*Table, earlier Joins) (*Plan,
 
 	name := tablestream.Name{Namespace: root.table.Name.Namespace, Table: spec.Name}
 	p.Definition = &tablestream.Definition{Name: name, Epoch: rules.Digest(spec, p.identity), Columns: columns}
+	for _, part := range p.replicated {
+		p.Definition.SecretID = cmp.Or(p.Definition.SecretID, part.Definition.SecretID)
+	}
 	for _, output := range replicated.Definition.Key {
 		p.Definition.Key = append(p.Definition.Key, slices.Index(root.outputs, output))
 	}

@@ -28,7 +28,8 @@ type Plan struct {
 	// Problem, if set, is why no row may be sent, with the remedy. Only the names in Definition are valid then.
 	Problem error
 
-	identity []any // all that the epoch depends on
+	identity []any  // all that the epoch depends on
+	secretID string // empty unless a column is hashed
 }
 
 // Digest returns a short text that is the same for equal values, which must fit into JSON.
@@ -61,7 +62,7 @@ func (s *Set) plan(p *Plan, name tablestream.Name, tables []*Table) *Plan {
 	}
 
 	first := p.Projections[0]
-	p.Definition = &tablestream.Definition{Name: name, Epoch: Digest(p.identity...), Key: first.key}
+	p.Definition = &tablestream.Definition{Name: name, Epoch: Digest(p.identity...), Key: first.key, SecretID: p.secretID}
 	for _, o := range first.outputs {
 		p.Definition.Columns = append(p.Definition.Columns, o.Column)
 	}
@@ -93,6 +94,7 @@ func (s *Set) project(p *Plan, t *Table) *Projection {
 		o := outputFor(t, i, hidden)
 		if o.isHashed {
 			p.identity = append(p.identity, textForm(o.from), projection.mac.Sum(nil))
+			p.secretID = Digest("secret", projection.mac.Sum(nil))
 		}
 		if hidden != shown || slices.Contains(key, i) { // such a new column needs a load, and a hidden value must not be sent
 			o.Fill = ""

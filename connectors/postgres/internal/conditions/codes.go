@@ -3,6 +3,7 @@ package conditions
 // These are the codes of the conditions that only this source reports.
 const (
 	DeleteWithoutKey       = "delete-without-key"
+	FormerSlot             = "former-slot"
 	InexactType            = "inexact-type"
 	MessageTooLarge        = "message-too-large"
 	OperationsMissed       = "operations-missed"

@@ -40,6 +40,7 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	if c.succeeded(err) && s.Streams {
 		c.checkReplication(ctx, slot)
 		c.checkSlot(slot)
+		c.checkFormerSlots()
 		c.checkRoomForSlots(slot)
 		c.checkLimits()
 		c.checkStandbys()
@@ -231,6 +232,12 @@ func (c *checker) checkSlot(slot *server.Slot) {
 		c.warn(key, "the server had to write %s to disk to decode large transactions for slot %s. To make that rarer, run ALTER ROLE "+
 			"%s SET logical_decoding_work_mem = '256MB'; it is %s kB", slots.FormatBytes(slot.SpilledBytes), c.Slot, c.user(),
 			c.setting("logical_decoding_work_mem"))
+	}
+}
+
+func (c *checker) checkFormerSlots() {
+	if warning, err := slots.DescribeFormerSlots(c.Settings, c.conn); c.succeeded(err) && warning != "" {
+		c.warn("slot.name", "%s", warning)
 	}
 }
 

@@ -55,6 +55,10 @@ func (e *editor) storeAndFollow(ctx context.Context, before, after topics.Pipeli
 // ResumePipeline ends the pause of a pipeline, and those of the tables that the request names. If it names none, and the
 // pipeline itself is not paused, it ends those of all tables. So nobody approves a change by only undoing a pause.
 func (e *editor) ResumePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
+	if request.Adopts {
+		return e.renewClaims(ctx, name, request)
+	}
+
 	result := api.PipelineResult{Name: name, Result: "resumed"}
 	err := e.alter(ctx, name, func(before topics.Pipeline) error {
 		after := before

@@ -288,6 +288,7 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.Input, error) {
 	in := pipeline.Input{File: file, ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
 	in.Site = pipeline.SiteOf(e.clusterID, e.group)
+	in.Claims = pipeline.Claims(before.File, file, before.Connectors, time.Now())
 	if before.ID == "" {
 		in.ID, in.Secret = pipeline.NewID(), pipeline.NewSecret()
 		return in, nil
