@@ -785,6 +785,21 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/PipelinePreview"}}}
 
+  /pipelines/{name}/plan:
+    post:
+      operationId: planPipeline
+      summary: What applying a pipeline file would do to each table. It changes nothing, and the file may have no targets yet
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Pipeline"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK, also if the source or a target can't be used
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelinePlan"}}}
+
   /pipelines/{name}/loads:
     post:
       operationId: serveLoads
@@ -2229,7 +2244,6 @@ components:
 
     PipelinePlan:
       type: object
-      description: The response to POST /pipelines/{name}/plan
       required: [name, exists, ok, tables]
       properties:
         name: {type: string}
@@ -2261,7 +2275,7 @@ components:
       type: object
       required: [subject, message]
       properties:
-        subject: {type: string, description: "The name of a target, or source"}
+        subject: {type: string, description: "The name of a target, or source; empty: the file"}
         message: {type: string}
 
     PlannedTable:

@@ -30,6 +30,7 @@ type pipelineWorker interface {
 	DeletePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
 	SendBarrier(ctx context.Context, name string) (api.BarrierInfo, error)
 	PreviewPipeline(ctx context.Context, name string, file *api.Pipeline, count int) (api.PipelinePreview, error)
+	PlanPipeline(ctx context.Context, file api.Pipeline) (api.PipelinePlan, error)
 }
 
 type pipelineHandler func(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error)
@@ -66,6 +67,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.POST("/:name/barrier", leader(repeatable, getOfPipeline(pipelineWorker.SendBarrier)))
 	root.GET("/:name/preview", leader(repeatable, previewPipeline))
 	root.POST("/:name/preview", leader(repeatable, previewPipeline))
+	root.POST("/:name/plan", leader(repeatable, planPipeline))
 	s.routeVerifications(root)
 	root.POST("/:name/loads", respond(s.serveLoads))
 }
@@ -141,7 +143,21 @@ func previewPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context)
 	return success(preview), err
 }
 
-// parsePipeline returns the file in the body of a call. Without a name, it has that in the path.
+func planPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
+	body, err := readBody(c)
+	if err != nil {
+		return response{}, err
+	}
+	file, err := parsePipeline(c, body)
+	if err != nil {
+		return response{}, err
+	}
+
+	plan, err := worker.PlanPipeline(ctx, file)
+	return success(plan), err
+}
+
+// parsePipeline returns the file in the body of a call. Without a name, it has that in the path. For a plan it needs no targets.
 func parsePipeline(c *gin.Context, body []byte) (api.Pipeline, error) {
 	if !json.Valid(body) {
 		return api.Pipeline{}, api.Errorf(http.StatusBadRequest,
@@ -156,7 +172,12 @@ func parsePipeline(c *gin.Context, body []byte) (api.Pipeline, error) {
 	if file.Name = cmp.Or(file.Name, inPath); inPath != "" && file.Name != inPath {
 		return file, api.Errorf(http.StatusBadRequest, "the name in the body differs from that in the path")
 	}
-	if err := pipelinefile.Check(file); err != nil {
+
+	check := pipelinefile.Check
+	if c.FullPath() == "/pipelines/:name/plan" {
+		check = pipelinefile.CheckDraft
+	}
+	if err := check(file); err != nil {
 		return file, api.Errorf(http.StatusBadRequest, "%v", err)
 	}
 	return file, nil

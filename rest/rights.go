@@ -148,6 +148,7 @@ var rights = map[string]right{
 	"POST /pipelines/:name/barrier":  {check: onPipeline(access.Alter), change: "barrier"},
 	"GET /pipelines/:name/preview":   {check: onPipeline(access.AlterConfigs)},
 	"POST /pipelines/:name/preview":  {check: mayApplyPipeline, change: "preview-pipeline"},
+	"POST /pipelines/:name/plan":     {check: mayApplyPipeline, change: "plan-pipeline"},
 	"POST /pipelines/:name/loads":    {check: isSignedByWorker, isPublic: true}, // many a second, so it is not audited
 	"POST /pipelines/:name/verify":   {check: onPipeline(access.Alter), change: "verify-pipeline"},
 	"GET /pipelines/:name/verify":    {check: onPipeline(access.Describe)},

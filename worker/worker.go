@@ -89,6 +89,10 @@ type Options struct {
 	// runs again. It may be nil.
 	PipelinesReleased <-chan struct{}
 
+	// OnlyPlans keeps the worker from running any connector, pipeline or event bus. It is for making the plan of a pipeline on a
+	// copy of a data directory, whose work would otherwise be done twice.
+	OnlyPlans bool
+
 	// LogLevelRequested is called when somebody asked every worker of the group to change the level of a logger. It
 	// may be nil.
 	LogLevelRequested func(logger, level string)
@@ -321,6 +325,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		Buses:        w.buses,
 
 		PipelinesReleased: w.opts.PipelinesReleased,
+		OnlyPlans:         w.opts.OnlyPlans,
 		MaxBacklogBytes:   w.cfg.MaxBacklogBytes,
 		MaxBacklogWait:    w.cfg.MaxBacklogWait,
 	})

@@ -52,7 +52,7 @@ func (localServer) Prepare(command *cobra.Command, listens bool) (cli.PreparedSe
 	s.values["log.level"] = s.get("log.level", "off") // the command itself says what goes wrong
 	s.addProvider("env", "EnvVarConfigProvider")
 	s.addProvider("file", "FileConfigProvider")
-	s.isForOnePipeline = command.Name() == "sync"
+	s.isForOnePipeline = command.Name() == "sync" || command.Name() == "plan"
 
 	if !listens {
 		delete(s.values, "admin.listeners")
@@ -81,6 +81,7 @@ func (localServer) Prepare(command *cobra.Command, listens bool) (cli.PreparedSe
 		}
 		return err
 	}
+	prepared.RunOnCopy = func(ctx context.Context, folder string) error { return runOnCopy(ctx, s, folder) }
 	return prepared, nil
 }
 

@@ -297,6 +297,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		Registry:          n.alerts.Registerer(),
 		LogLevelRequested: n.logLevelRequested,
 		PipelinesReleased: n.settings.pipelinesReleased,
+		OnlyPlans:         n.settings.onlyPlans,
 		AlwaysSeals:       n.settings.isForOnePipeline, // the directory of a server may have other workers, which lack its key,
 	}
 	if n.settings.origins["plugin.path"] != flagOrigin {

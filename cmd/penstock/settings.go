@@ -35,6 +35,7 @@ type settings struct {
 	onStarted                              func()          // may be nil
 	pipelinesReleased                      <-chan struct{} // see worker.Options
 	isForOnePipeline                       bool
+	onlyPlans                              bool // see runOnCopy
 }
 
 const (

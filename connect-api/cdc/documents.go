@@ -226,6 +226,9 @@ func (db joinedDatabase) readCatalog(ctx context.Context) (map[tablestream.Name]
 
 		switch table, err := session.Open(Version{ID: t.id(), Number: t.Number, Note: t.Note}); {
 		case err == nil:
+			if db.r.dryRun != nil {
+				db.r.dryRun.disarm(t.id(), table)
+			}
 			catalog[t.Name] = table.surveyed()
 		case ctx.Err() != nil || db.r.driver.db.Classify(err) == Transient:
 			return nil, err

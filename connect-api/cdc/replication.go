@@ -24,7 +24,7 @@ const (
 // [connectapi.Capabilities.OwnTopics].
 var ReplicaStateTopic = connectapi.Derived{"{topic.prefix|database.server.name}" + replicaStateSuffix + " if replica.enabled=true"}
 
-const replicaStateSuffix = ".replica-state"
+const replicaStateSuffix = tablestream.StateTopicSuffix
 
 // Placer is a [Database] that can send table streams. Its streams must be [EndFinder]s, and its snapshots [TableDefiner]s.
 type Placer interface {
@@ -148,6 +148,11 @@ func (s *Settings) readRules() error {
 // IsNamedByRule reports whether one of replica.rules or replica.documents has the very name of a table.
 func (s *Settings) IsNamedByRule(id TableID) bool {
 	return s.rules != nil && (s.rules.SpellsOut(id.name()) || s.joins(id.name()))
+}
+
+// HasPatternRules reports whether replica.rules may match tables that they do not name, as they do by default.
+func (s *Settings) HasPatternRules() bool {
+	return s.rules != nil && s.rules.HasPatterns()
 }
 
 // Outline has the names of a table's columns, and of those in its key.

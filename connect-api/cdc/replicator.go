@@ -50,6 +50,7 @@ type Replicator struct {
 	cascades  cascadeQueue
 	documents documentSet
 	omissions omissions
+	dryRun    *dryRun // nil unless the task only makes a plan
 
 	errands   errands
 	repairing wait.Mutex

@@ -42,8 +42,28 @@ type replica struct {
 	lag     time.Duration           // at the last commit
 }
 
-// open finds the table for a topic, or a free name for it (I2).
+// open resumes or adopts the table for a topic, or begins a new one.
 func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definition) (*replica, error) {
+	t, err := w.find(ctx, topic, d)
+	switch {
+	case err != nil:
+		return nil, err
+	case t.isOurs(topic):
+		return t, t.resume(ctx)
+	case t.exists:
+		return t, t.adopt(ctx, topic, d)
+	}
+	t.begin(topic, d.Name)
+	return t, nil
+}
+
+// isOurs reports whether the table exists, and this connector has written it for a topic.
+func (t *replica) isOurs(topic string) bool {
+	return t.exists && t.state.Version != 0 && t.state.Owner == t.cfg.Owner && t.state.Topic == topic
+}
+
+// find returns the table for a topic, one that may be adopted, or a free name (I2). It changes nothing.
+func (w *writer) find(ctx context.Context, topic string, d *tablestream.Definition) (*replica, error) {
 	source := d.Name
 	var first *replica
 	var obstacle error
@@ -52,8 +72,8 @@ func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definiti
 		switch s := &t.state; {
 		case err != nil:
 			return nil, err
-		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic == topic && t.exists:
-			return t, t.resume(ctx)
+		case t.isOurs(topic):
+			return t, nil
 		case first != nil || obstacle != nil || w.isOfNamesake(name, d):
 		case s.Version != 0 && s.Owner == w.cfg.Owner && s.Topic != topic: // another of our tables has the name
 		case !t.exists || w.mayTake(s, source):
@@ -69,10 +89,6 @@ func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definiti
 	case first == nil:
 		return nil, &BlockedError{Err: errors.New("other tables have all names that it can get. Give it another with \"to\" in its rule")}
 	}
-	if first.exists {
-		return first, first.adopt(ctx, topic, d)
-	}
-	first.begin(topic, d.Name)
 	return first, nil
 }
 
@@ -110,11 +126,19 @@ func (w *writer) inspect(ctx context.Context, name Name) (*replica, error) {
 	return t, err
 }
 
-// resume goes on with a table that is ours.
-func (t *replica) resume(ctx context.Context) error {
+// checkMode returns an error if a table that is ours has another mode than the connector.
+func (t *replica) checkMode() error {
 	if t.state.Mode != t.cfg.Mode {
 		return &BlockedError{Err: fmt.Errorf("it has the mode %s, which can't become %s. Set the mode back, or rename the table",
 			t.state.Mode, t.cfg.Mode)}
+	}
+	return nil
+}
+
+// resume goes on with a table that is ours.
+func (t *replica) resume(ctx context.Context) error {
+	if err := t.checkMode(); err != nil {
+		return err
 	}
 	t.stored = t.state
 	if err := t.useShape(); err != nil {

@@ -67,6 +67,10 @@ func (s *scanSession) Close(ctx context.Context) error {
 }
 
 func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
+	if r.Op == tablescan.OpPlan {
+		result.Replicas, err = s.plan(ctx, r.Plan)
+		return result, err
+	}
 	if r.Op == tablescan.OpOpen {
 		s.topic, s.definition = r.Topic, r.Definition
 	}

@@ -55,6 +55,7 @@ type Request struct {
 	Outcome    Outcome                 `json:"outcome,omitzero"`     // of OpEndCascade
 	Barriers   map[string]int64        `json:"barriers,omitempty"`   // of OpCommitted, by topic
 	Count      int                     `json:"count,omitempty"`      // of OpPreview
+	Plan       *PlanRequest            `json:"plan,omitempty"`       // of OpPlan
 
 	AvoidsLookups bool `json:"avoids_lookups,omitempty"` // of OpRows and OpRepair
 
@@ -85,6 +86,9 @@ type Result struct {
 	IsAwaited  bool                    `json:"awaited,omitempty"`    // of OpEndCascade
 	Preview    *Preview                `json:"preview,omitempty"`    // of OpPreview
 	Exceptions []Exception             `json:"exceptions,omitempty"` // of OpDigests and OpRows in a source
+
+	Plan     *SourcePlan               `json:"plan,omitempty"`     // of OpPlan in a source
+	Replicas map[string]PlannedReplica `json:"replicas,omitempty"` // of OpPlan in a sink, by topic
 }
 
 // Problem is why a request can't be carried out, although nothing has failed. Its message has no value of any row.

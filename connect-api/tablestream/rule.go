@@ -64,6 +64,9 @@ func matchesGlob(pattern, text []rune) bool {
 	return strings.Trim(string(pattern[p:]), "*") == ""
 }
 
+// StateTopicSuffix follows the prefix in the name of the topic in which a source keeps the identities of its tables.
+const StateTopicSuffix = ".replica-state"
+
 // maxTopicBytes is the length of the longest name that Kafka allows.
 const maxTopicBytes = 249
 

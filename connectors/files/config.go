@@ -87,8 +87,9 @@ var Source = connectapi.Source[Config]{
 		Metrics:      cdc.Metrics,
 		Capabilities: capabilities(),
 	},
-	Validate: validate,
-	Tasks:    divide,
+	Validate:    validate,
+	Tasks:       divide,
+	OpenScanner: openScanner,
 	Open: func(ctx context.Context, cfg Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
 		s, err := newSettings(cfg.Raw)
 		switch {

@@ -36,6 +36,7 @@ type tables struct {
 
 	stored    atomic.Int64 // the position of the last offset that the worker has stored
 	additions []*addition  // that the present survey has found
+	isDryRun  bool         // see plan.go; no rows are sent
 }
 
 // note is what the replicator stores with a table.
@@ -64,7 +65,17 @@ func newDriverSettings(s *settings) (*cdc.Settings, error) {
 	return cdc.NewSettings(cfg, "folder")
 }
 
-func openTables(ctx context.Context, s *settings, host connectapi.SourceContext) (_ connectapi.SourceTask, err error) {
+func openTables(ctx context.Context, s *settings, host connectapi.SourceContext) (connectapi.SourceTask, error) {
+	t, err := newTables(s, host)
+	if err != nil {
+		return nil, err
+	}
+
+	t.driver.Start(ctx)
+	return tablesTask{t.driver, &t.stored}, nil
+}
+
+func newTables(s *settings, host connectapi.SourceContext) (_ *tables, err error) {
 	t := &tables{inbox: inbox{settings: s}, byID: map[cdc.TableID]*table{}, state: cdc.NewSnapshotState()}
 	if t.cdc, err = newDriverSettings(s); err != nil {
 		return nil, err
@@ -89,8 +100,7 @@ func openTables(ctx context.Context, s *settings, host connectapi.SourceContext)
 		StaleReason: "its files have changed",
 	})
 	t.replicas, t.status = t.driver.Replicator(), t.driver.Status().Status
-	t.driver.Start(ctx)
-	return tablesTask{t.driver, &t.stored}, nil
+	return t, nil
 }
 
 // checkTables returns what is wrong with the rules of a pipeline.
@@ -147,6 +157,9 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 		if !isSettled {
 			unsettled = append(unsettled, id)
 		}
+	}
+	if t.isDryRun {
+		return unsettled, nil
 	}
 	return unsettled, t.sendAdditions(t.additions)
 }

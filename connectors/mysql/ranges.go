@@ -58,7 +58,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	openRanges := func(ctx context.Context, status *cdc.Status) (cdc.RangeSession, error) {
 		return openRangeSession(ctx, s, status)
 	}
-	return s.NewSession(openRanges, joinOver(s, connect)), nil
+	return cdc.WithPlans(s.NewSession(openRanges, joinOver(s, connect)), openPlanner(s)), nil
 }
 
 // rangeSession is the [cdc.RangeSession].

@@ -32,7 +32,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	openRanges := func(ctx context.Context, status *cdc.Status) (cdc.RangeSession, error) {
 		return openRangeSession(ctx, s, status)
 	}
-	return s.NewSession(openRanges, joinOver(s, unreported(), nil, s.Target.Connect)), nil
+	return cdc.WithPlans(s.NewSession(openRanges, joinOver(s, unreported(), nil, s.Target.Connect)), openPlanner(s)), nil
 }
 
 // rangeSession is the [cdc.RangeSession]. The WAL does not show an ALTER TABLE, so each range checks under its lock that the

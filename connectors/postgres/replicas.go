@@ -71,6 +71,11 @@ func (t *task) lookAt(conn *server.Conn, isDue func(oid uint32) bool) (*look, er
 	if err != nil {
 		return nil, err
 	}
+	return t.lookAtSurvey(conn, c, isDue)
+}
+
+// lookAtSurvey is lookAt for the tables of a survey.
+func (t *task) lookAtSurvey(conn *server.Conn, c *publications.Coverage, isDue func(oid uint32) bool) (*look, error) {
 	tables, err := t.catalogsOf(conn, c)
 	if err != nil {
 		return nil, err

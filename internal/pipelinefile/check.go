@@ -34,6 +34,16 @@ func TargetNames(p api.Pipeline) []string { return slices.Sorted(maps.Keys(p.Tar
 
 // Check returns all that is wrong with a pipeline, as far as that is known without its plugins.
 func Check(p api.Pipeline) error {
+	if len(p.Targets) == 0 {
+		return errors.Join(CheckDraft(p), errTargetCount)
+	}
+	return CheckDraft(p)
+}
+
+var errTargetCount = fmt.Errorf("targets: a pipeline needs from 1 to %d, each with a name and a url", maxTargets)
+
+// CheckDraft is like Check for a pipeline that may have no targets yet.
+func CheckDraft(p api.Pipeline) error {
 	problems := []error{
 		checkName("name", p.Name),
 		checkURL("source.url", p.Source.URL),
@@ -44,8 +54,8 @@ func Check(p api.Pipeline) error {
 		checkSchedule(p.Verify),
 		checkLoads(p.Loads),
 	}
-	if len(p.Targets) == 0 || len(p.Targets) > maxTargets {
-		problems = append(problems, fmt.Errorf("targets: a pipeline needs from 1 to %d, each with a name and a url", maxTargets))
+	if len(p.Targets) > maxTargets {
+		problems = append(problems, errTargetCount)
 	}
 
 	for i, rule := range p.Tables {

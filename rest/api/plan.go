@@ -26,7 +26,7 @@ type PipelinePlan struct {
 
 // PlanMessage is a problem or a warning about the source or a target as a whole.
 type PlanMessage struct {
-	Subject string `json:"subject"` // the name of a target, or "source"
+	Subject string `json:"subject"` // the name of a target, or "source"; empty: the file
 	Message string `json:"message"`
 }
 

@@ -43,6 +43,7 @@ type scheduler struct {
 	weights map[string]string // by connector: the weight of its tasks, as it was last configured
 
 	holdsPipelines bool // see Config.PipelinesReleased
+	runsNothing    bool // see Config.OnlyPlans
 }
 
 // BeforeJoin is called before this worker joins a rebalance; see [group.Config] and [taskGate].

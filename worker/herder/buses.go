@@ -20,7 +20,7 @@ const busUnitPrefix = "\tbus "
 
 // updateBuses runs the buses that are assigned to this worker. It returns a function that waits until the others have stopped.
 func (s *scheduler) updateBuses() (awaitStopped func()) {
-	if s.buses == nil {
+	if s.buses == nil || s.runsNothing {
 		return func() {}
 	}
 

@@ -61,6 +61,7 @@ type Config struct {
 	NodeCheck func() error
 
 	PipelinesReleased <-chan struct{} // no task of a pipeline starts here until it is closed; nil: they start at once
+	OnlyPlans         bool            // see worker.Options
 
 	// These bound the backlogs of pipelines on the bundled broker. With zero bytes, the defaults of both apply.
 	MaxBacklogBytes int64
@@ -139,11 +140,13 @@ func (h *Herder) Run(ctx context.Context) {
 		defer close(statusesWritten)
 		h.statusWriter.run()
 	}()
-	go h.followReloads(h.loop.ctx) // like a call of a user, a step ends with the herder
-	go h.releasePipelines(h.cfg.PipelinesReleased)
 	var servingPipelines sync.WaitGroup
-	servingPipelines.Go(func() { h.RunPipelines(h.loop.ctx) })
-	go h.sealEarlierSecrets(h.loop.ctx)
+	if !h.cfg.OnlyPlans {
+		go h.followReloads(h.loop.ctx) // like a call of a user, a step ends with the herder
+		go h.releasePipelines(h.cfg.PipelinesReleased)
+		servingPipelines.Go(func() { h.RunPipelines(h.loop.ctx) })
+		go h.sealEarlierSecrets(h.loop.ctx)
+	}
 
 	h.loop.run()
 

@@ -55,6 +55,7 @@ func (h *Herder) openAssignment(cfg Config, gate *taskGate) {
 		weights:      map[string]string{},
 
 		holdsPipelines: cfg.PipelinesReleased != nil,
+		runsNothing:    cfg.OnlyPlans,
 	}
 
 	h.taskPublisher = taskPublisher{

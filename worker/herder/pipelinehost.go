@@ -31,6 +31,8 @@ func (h *Herder) openPipelines(cfg Config) {
 		Lease:    cfg.Lease,
 		Released: cfg.PipelinesReleased,
 		Backlog:  pipeline.Limits{Bytes: cfg.MaxBacklogBytes, Wait: cfg.MaxBacklogWait},
+
+		OnlyPlans: cfg.OnlyPlans,
 	})
 }
 

@@ -116,7 +116,7 @@ func (s *scheduler) computeDesiredState(name string) runtime.DesiredState {
 		Tasks:          map[int]runtime.TaskSpec{},
 		MembershipLost: state == rejoining || state == outOfGroup,
 	}
-	if !exists {
+	if !exists || s.runsNothing {
 		return desired
 	}
 

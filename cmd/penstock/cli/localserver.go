@@ -31,14 +31,17 @@ type PreparedServer struct {
 	Run     func(ctx context.Context) error // returns when the server has stopped
 	Started <-chan struct{}                 // closed when it holds its data directory and has opened its socket
 
+	// RunOnCopy is like Run for a server that only makes plans. It copies the data directory into an empty folder, and uses that.
+	RunOnCopy func(ctx context.Context, folder string) error
+
 	// Release lets its pipelines run. Until then a command can change one without its earlier form having sent anything.
 	Release func()
 }
 
-// PipelineCommands returns the commands sync, verify and pipeline, to be added to the root command.
+// PipelineCommands returns the commands plan, sync, verify and pipeline, to be added to the root command.
 func PipelineCommands(server LocalServer) []*cobra.Command {
 	s := &session{format: tableFormat, timeout: defaultTimeout, server: server, noted: map[string]bool{}}
-	return []*cobra.Command{s.syncCommand(), s.verifyCommand(), s.pipelineCommand()}
+	return []*cobra.Command{s.planCommand(), s.syncCommand(), s.verifyCommand(), s.pipelineCommand()}
 }
 
 // withServer starts a server, calls run when that is ready, and stops it. The context of run also ends if the server fails.

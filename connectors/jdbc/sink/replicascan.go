@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,11 +22,31 @@ import (
 )
 
 func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
-	target, err := newReplicaTarget(cfg)
+	target, err := newReplicaTarget(keepingJournalMode(cfg))
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewSession(cfg.replicaConfig, target), nil
+	return replica.NewSession(cfg.replicaConfig, sessionTarget{target}), nil
+}
+
+// keepingJournalMode returns a configuration that does not switch a file of SQLite to WAL mode, which is stored in the file.
+// Only a task does that, so that a validation and a plan leave the file as it is.
+func keepingJournalMode(cfg Config) Config {
+	cfg.URL = strings.Replace(cfg.URL, "?journal_mode=wal&", "?", 1)
+	return cfg
+}
+
+// sessionTarget is the target of a session, which only works on tables that a task has created.
+type sessionTarget struct{ *replicaTarget }
+
+// Inspect does not connect to a file of SQLite that is missing, since that would create it.
+func (t sessionTarget) Inspect(ctx context.Context, name replica.Name) (bool, replica.State, error) {
+	if t.db.Dialect == sqldb.SQLite {
+		if _, err := os.Stat(t.db.Database()); errors.Is(err, os.ErrNotExist) {
+			return false, replica.State{}, nil
+		}
+	}
+	return t.replicaTarget.Inspect(ctx, name)
 }
 
 // printedTypes are the names that the databases print for some of the types that the sink declares.

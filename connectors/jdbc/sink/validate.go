@@ -52,7 +52,7 @@ func validate(ctx context.Context, cfg Config) error {
 }
 
 func validateReplicas(ctx context.Context, cfg Config) error {
-	target, err := newReplicaTarget(cfg)
+	target, err := newReplicaTarget(keepingJournalMode(cfg))
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,12 @@ const (
 )
 
 // listCaptured returns the captured collections of one type.
-func (d deployment) listCaptured(ctx context.Context, kind string) (captured []cdc.TableID, err error) {
+func (d deployment) listCaptured(ctx context.Context, kind string) ([]cdc.TableID, error) {
+	return d.listWhere(ctx, kind, d.captures)
+}
+
+// listWhere returns the wanted collections of one type in the captured databases.
+func (d deployment) listWhere(ctx context.Context, kind string, isWanted func(cdc.TableID) bool) (found []cdc.TableID, err error) {
 	databases := []string{d.database}
 	if d.database == "" {
 		if databases, err = d.client.ListDatabaseNames(ctx, bson.D{}); err != nil {
@@ -107,12 +112,12 @@ func (d deployment) listCaptured(ctx context.Context, kind string) (captured []c
 
 		slices.Sort(names)
 		for _, name := range names {
-			if id := (cdc.TableID{Namespace: database, Name: name}); d.captures(id) {
-				captured = append(captured, id)
+			if id := (cdc.TableID{Namespace: database, Name: name}); isWanted(id) {
+				found = append(found, id)
 			}
 		}
 	}
-	return captured, nil
+	return found, nil
 }
 
 // measure returns about how many documents a collection has, and their average size. Both are 0 if the server does not tell.

@@ -50,7 +50,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 
-	return s.driver.NewSession(func(ctx context.Context, _ *cdc.Status) (cdc.RangeSession, error) {
+	ranges := s.driver.NewSession(func(ctx context.Context, _ *cdc.Status) (cdc.RangeSession, error) {
 		d, err := s.connect()
 		if err != nil {
 			return nil, err
@@ -62,7 +62,8 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 			return nil, err
 		}
 		return session, nil
-	}, nil), nil
+	}, nil)
+	return cdc.WithPlans(ranges, s.openPlanner), nil
 }
 
 // rangeSession is the [cdc.RangeSession].

@@ -64,6 +64,16 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 	if err != nil {
 		return nil, err
 	}
+	t, err := newTask(s, host)
+	if err != nil {
+		return nil, err
+	}
+
+	t.driver.Start(ctx)
+	return t.driver, nil
+}
+
+func newTask(s *settings, host connectapi.SourceContext) (*task, error) {
 	t := &task{
 		deployment: deployment{settings: s},
 		head:       cdc.NewSourceHead("mongodb", s.Prefix),
@@ -88,8 +98,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 		SnapshotsOnly: s.SnapshotMode == "initial_only",
 	})
 	t.replicas = t.driver.Replicator()
-	t.driver.Start(ctx)
-	return t.driver, nil
+	return t, nil
 }
 
 func (t *task) readOffset(offset connectapi.Offset) error {

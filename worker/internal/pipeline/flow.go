@@ -52,8 +52,12 @@ func (f Flow) Keeps(target Side, table connectapi.TableStatus) bool {
 	if _, isReported := target.Tables[table.Topic]; isReported || len(target.Patterns) == 0 {
 		return true
 	}
-	name := f.NameOf(table)
-	return slices.ContainsFunc(target.Patterns, func(pattern string) bool { return tablestream.Matches(pattern, name) })
+	return keeps(target.Patterns, f.NameOf(table))
+}
+
+// keeps reports whether a target with some patterns takes a table.
+func keeps(patterns []string, name tablestream.Name) bool {
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool { return tablestream.Matches(pattern, name) })
 }
 
 // NameOf returns the name that a table has in the stream. Its status has it as one text, in which either part may have dots, and

@@ -171,20 +171,27 @@ func Unmatched(f Flow, target Side) []api.ConditionGroup {
 		return nil
 	}
 
-	unmatched := slices.Clone(target.Patterns)
+	var names []tablestream.Name
 	for _, table := range f.Source.Tables {
-		name := f.NameOf(table)
+		names = append(names, f.NameOf(table))
+	}
+	message := describeUnmatched(target.Name, target.Patterns, names)
+	if message == "" {
+		return nil
+	}
+	return []api.ConditionGroup{{Code: CodePatternUnmatched, Severity: connectapi.SeverityWarning.String(), Message: message}}
+}
+
+// describeUnmatched returns a message about the patterns of a target that match none of some tables, or "".
+func describeUnmatched(target string, patterns []string, tables []tablestream.Name) string {
+	unmatched := slices.Clone(patterns)
+	for _, name := range tables {
 		unmatched = slices.DeleteFunc(unmatched, func(pattern string) bool { return tablestream.Matches(pattern, name) })
 	}
 	if len(unmatched) == 0 {
-		return nil
+		return ""
 	}
-	return []api.ConditionGroup{{
-		Code:     CodePatternUnmatched,
-		Severity: connectapi.SeverityWarning.String(),
-		Message: fmt.Sprintf("in targets.%s.tables, %.200q matches no table of the pipeline: correct or remove it",
-			target.Name, unmatched),
-	}}
+	return fmt.Sprintf("in targets.%s.tables, %.200q matches no table of the pipeline: correct or remove it", target, unmatched)
 }
 
 // Select returns the tables of the source that some patterns match, or all if there are none. A pattern must match one.

@@ -159,6 +159,11 @@ func (s *Set) SpellsOut(name tablestream.Name) bool {
 	return r != noRule && !hasWildcard(r.Match)
 }
 
+// HasPatterns reports whether a rule may match tables that it does not name.
+func (s *Set) HasPatterns() bool {
+	return slices.ContainsFunc(s.rules, func(r *rule) bool { return hasWildcard(r.Match) })
+}
+
 // Merges reports whether a table is a shard, even while it is the only one.
 func (s *Set) Merges(name tablestream.Name) bool {
 	return s.ruleFor(name).merges()

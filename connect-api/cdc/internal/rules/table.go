@@ -82,6 +82,11 @@ func (s *Set) Hides(t *Table, column int) bool {
 	return s.hidingOf(t, &t.Columns[column]) != shown
 }
 
+// MaskOf returns what the rules do to a column: "exclude", "hash", "null", or "" if they leave it as it is.
+func (s *Set) MaskOf(t *Table, column int) string {
+	return map[hiding]string{excluded: "exclude", hashed: "hash", nulled: "null"}[s.hidingOf(t, &t.Columns[column])]
+}
+
 // Withholds reports whether a column is excluded or set to null, so that no target has anything of its values.
 func (s *Set) Withholds(t *Table, column int) bool {
 	return s.hidingOf(t, &t.Columns[column]) > hashed

@@ -167,6 +167,10 @@ func (o Options) checkStore(ctx context.Context, root objects.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
+	if folder, isLocal := root.(objects.Local); isLocal { // a validation leaves no folder behind
+		root = folder.Nearest()
+	}
+
 	name := ".penstock-check-" + rand.Text()
 	err := objects.WriteNew(ctx, root, name, []byte("check"))
 	if err == nil {

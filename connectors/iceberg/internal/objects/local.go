@@ -21,6 +21,15 @@ type Local string
 
 func (l Local) pathOf(path string) string { return filepath.Join(string(l), path) }
 
+// Nearest returns the folder itself, or if that is missing, the one in which it would be made.
+func (l Local) Nearest() Local {
+	parent := Local(filepath.Dir(string(l)))
+	if _, err := os.Stat(string(l)); errors.Is(err, fs.ErrNotExist) && parent != l {
+		return parent.Nearest()
+	}
+	return l
+}
+
 // URL implements [Store].
 func (l Local) URL() string { return string(l) }
 

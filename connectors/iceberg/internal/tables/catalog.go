@@ -47,6 +47,9 @@ type Options struct {
 
 	// Location is the folder below which a REST catalog is told to put new tables. It may be empty.
 	Location string
+
+	// MakesNoFolder leaves the warehouse of a folder catalog missing if it is. The catalog then has no tables.
+	MakesNoFolder bool
 }
 
 // Catalog finds tables by their names. It is safe for concurrent use.
@@ -79,7 +82,10 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 		c.catalog, err = catalog.Load(ctx, o.Name, properties)
 	case o.Kind == Folder:
 		c.home = LocalFolder(properties["warehouse"])
-		if err = makeWarehouse(properties["warehouse"]); err == nil {
+		if !o.MakesNoFolder {
+			err = makeWarehouse(properties["warehouse"])
+		}
+		if err == nil {
 			c.catalog, err = hadoop.NewCatalog(o.Name, properties["warehouse"], properties)
 		}
 	default:

@@ -65,6 +65,11 @@ func (t *Table) HasIdentity() bool {
 	return !slices.ContainsFunc(t.Partitions, func(partition *Table) bool { return !partition.HasIdentity() })
 }
 
+// AssumeFullIdentity makes the table look as it would after REPLICA IDENTITY FULL.
+func (t *Table) AssumeFullIdentity() {
+	t.Identity, t.IdentityIndex, t.hasOwnIdentity = pgoutput.IdentityFull, "", true
+}
+
 // FirstLeaf returns the first of the table's lowest partitions that matches, or nil. A table without partitions is its own.
 func (t *Table) FirstLeaf(matches func(*Table) bool) *Table {
 	if len(t.Partitions) == 0 && matches(t) {

@@ -4,6 +4,7 @@
 // herder runs those like any others, and knows nothing else about pipelines. The [Service] has four parts:
 //
 //   - The editor stores what users apply, and makes the connectors match it (editor.go, actions.go, reconcile.go, status.go).
+//     It also says what applying a file would do (plan.go).
 //   - The flows ask each source for barriers and loads, and bound its topics (flows.go, flowmaintenance.go). Like the editor,
 //     they work on the leader.
 //   - The verifier compares targets with their source, and repairs cascades (verifier.go, cascades.go, documents.go). It works on

@@ -30,7 +30,8 @@ func (e *editor) PreviewPipeline(ctx context.Context, name string, file *api.Pip
 
 	found, err := e.readPreview(ctx, sourceOf(name), p.Connectors[sourceOf(name)], count)
 	if err != nil {
-		return api.PipelinePreview{}, errs.Errorf(errs.Invalid, "%v", err)
+		wording := pipeline.NewWording(p.File, pipelinefile.SourceName, e.runtime.Plugins().All())
+		return api.PipelinePreview{}, errs.Errorf(errs.Invalid, "%s", wording.Reword(err.Error()))
 	}
 
 	preview := api.PipelinePreview{Warnings: found.Warnings}

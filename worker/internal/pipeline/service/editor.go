@@ -307,13 +307,44 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 	return in, nil
 }
 
-// validate has the plugins check the configurations that have changed, all at once. Its error begins with the source's problems.
+// validate returns an error if a plugin refuses its configuration. That begins with the source's problems.
 func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (warnings []string, err error) {
+	problems, found, err := e.examine(ctx, before, after)
+	if err != nil {
+		return nil, err
+	}
+
+	var lines []string
+	for i, problem := range problems {
+		if i == 0 || problem.Subject != problems[i-1].Subject {
+			subject, url := "the source", after.File.Source.URL
+			if target, isTarget := after.File.Targets[problem.Subject]; isTarget {
+				subject, url = "target "+problem.Subject, target.URL
+			}
+			lines = append(lines, fmt.Sprintf("%s can't be used (%s):", subject, url))
+		}
+		lines = append(lines, problem.Message)
+	}
+	if len(lines) > 0 {
+		return nil, errs.Errorf(errs.Invalid, "%s", strings.Join(lines, "\n"))
+	}
+
+	for _, warning := range found {
+		warnings = append(warnings, warning.Subject+": "+warning.Message)
+	}
+	return warnings, nil
+}
+
+// maxProcesses is how many plugins are asked about one pipeline at once.
+const maxProcesses = 4
+
+// examine has the plugins check the configurations that have changed, all at once. The messages of the source come first.
+func (e *editor) examine(ctx context.Context, before, after topics.Pipeline) (problems, warnings []api.PlanMessage, err error) {
 	names := append([]string{pipelinefile.SourceName}, pipelinefile.TargetNames(after.File)...)
 	results, failures := make([]*runtime.Validation, len(names)), make([]error, len(names))
 
 	var validating sync.WaitGroup
-	places := make(chan struct{}, 4) // each is a process
+	places := make(chan struct{}, maxProcesses)
 	for i, name := range names {
 		connector := pipelinefile.ConnectorName(after.File.Name, name)
 		config, stored := after.Connectors[connector], before.Connectors[connector]
@@ -329,27 +360,23 @@ func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (w
 	}
 	validating.Wait()
 	if err := errors.Join(failures...); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
-	var problems []string
 	for i, result := range results {
 		if result == nil {
 			continue
 		}
-		subject := "target " + names[i]
-		if i == 0 {
-			subject = "the source"
+		wording := pipeline.NewWording(after.File, names[i], e.runtime.Plugins().All())
+		add := func(messages []api.PlanMessage, texts []string) []api.PlanMessage {
+			for _, text := range texts { // a plugin may attach the same text to several settings
+				if m := (api.PlanMessage{Subject: names[i], Message: wording.Reword(text)}); !slices.Contains(messages, m) {
+					messages = append(messages, m)
+				}
+			}
+			return messages
 		}
-		if found := result.Errors(); len(found) > 0 {
-			problems = append(problems, fmt.Sprintf("%s can't be used:\n%s", subject, strings.Join(found, "\n")))
-		}
-		for _, warning := range result.Warnings() {
-			warnings = append(warnings, names[i]+": "+warning)
-		}
+		problems, warnings = add(problems, result.Errors()), add(warnings, result.Warnings())
 	}
-	if len(problems) > 0 {
-		return nil, errs.Errorf(errs.Invalid, "%s", strings.Join(problems, "\n"))
-	}
-	return warnings, nil
+	return problems, warnings, nil
 }

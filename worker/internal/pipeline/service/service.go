@@ -106,6 +106,8 @@ type Config struct {
 	Lease    func() error    // returns nil while this worker may act on its assignment
 	Released <-chan struct{} // no table is loaded here until it is closed; may be nil
 	Backlog  pipeline.Limits
+
+	OnlyPlans bool // see worker.Options
 }
 
 // environment is what all parts of a service share.
@@ -128,6 +130,7 @@ type environment struct {
 	released         <-chan struct{}
 	hasBundledBroker bool
 	backlogLimits    pipeline.Limits
+	onlyPlans        bool
 }
 
 // Service has the exported methods of its parts, which are safe for concurrent use. Only PipelineCollector may be called before
@@ -163,6 +166,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		released:         cfg.Released,
 		hasBundledBroker: cfg.Info.BundledBroker != "",
 		backlogLimits:    cfg.Backlog,
+		onlyPlans:        cfg.OnlyPlans,
 	}
 	flows := &flowSet{
 		environment: env,

@@ -62,6 +62,7 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	status.Source.UnreadBytes, status.Source.RetainedBytes = flow.Source.Log.UnreadBytes, flow.Source.Log.RetainedBytes
 	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector), lags, now)
 	e.addVerifications(status.Tables, flow.Targets)
+	pipeline.RewordStatus(&status, p.File, e.runtime.Plugins().All())
 	pipeline.Summarize(&status)
 	if p.IsDeleting {
 		status.State = api.PipelineDeleting
@@ -93,6 +94,9 @@ func (e *editor) resourcesOf(source map[string]string) (resources []api.Pipeline
 	return resources
 }
 
+// longWait is the time from which a task's wait for another part of Penstock is a problem. Each large write has a shorter one.
+const longWait = time.Minute
+
 func (e *editor) describeSide(side pipeline.Side, url string) api.PipelineConnector {
 	described := api.PipelineConnector{
 		Name:      cmp.Or(side.Name, pipelinefile.SourceName),
@@ -116,7 +120,8 @@ func (e *editor) describeSide(side pipeline.Side, url string) api.PipelineConnec
 	}
 	for _, task := range info.Tasks {
 		stored, _ := e.statuses.Task(side.Connector, task.ID)
-		if task.WaitingFor != "" && !task.IsOutdated && stored.State == string(runtime.Running) {
+		isOrdinary := !stored.WaitsForServer && time.Since(time.UnixMilli(stored.WaitingSince)) < longWait
+		if task.WaitingFor != "" && !isOrdinary && !task.IsOutdated && stored.State == string(runtime.Running) {
 			described.Problem = cmp.Or(described.Problem, "it waits: "+strings.TrimSpace(task.WaitingFor))
 			described.IsUnreachable = described.IsUnreachable || stored.WaitsForServer
 		}

@@ -1,0 +1,327 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+type planOptions struct {
+	file         string
+	dataDir      string
+	showsColumns bool
+	adopts       bool
+}
+
+func (s *session) planCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "plan {SOURCE TARGET... | -f FILE}",
+		Short: "Show what penstock sync would do, and change nothing",
+		Long: `Lists each table with its estimated size, its key and its name in each target, the columns whose type changes or
+loses something, what is left out, and what the pipeline would create in the source. If the data directory has the
+pipeline, it also says which tables would be resynced. With --url or --context it asks that server instead.
+
+It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
+		Example: `  penstock plan 'mysql://cdc:${env:DB_PASSWORD}@db:3306/shop' iceberg:///var/lake
+  penstock plan -f shop.yaml --data-dir ./state -o json`,
+	}
+
+	var o planOptions
+	flags := command.Flags()
+	flags.StringVarP(&o.file, "file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
+	flags.BoolVar(&o.showsColumns, "columns", false, "list all columns with their types in each target")
+	flags.BoolVar(&o.adopts, "adopt", false, "show what penstock sync --adopt would do")
+	flags.StringVar(&o.dataDir, "data-dir", "",
+		"data `folder` of penstock sync or of a server, which is only read (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
+	s.addServerFlags(command)
+	s.server.AddFlags(command, false)
+
+	return s.local(command, func(ctx context.Context, args []string) error {
+		file, err := s.pipelineToSync(ctx, o.file, args)
+		if err != nil {
+			return err
+		}
+
+		plan := func() error { return s.plan(ctx, file, o) }
+		if namesServer := s.contextName != "" || s.given != (target{}) || s.login != (target{}); namesServer {
+			return s.runAdministrative(command, o.dataDir, plan)
+		}
+
+		server, err := s.server.Prepare(command, false)
+		if err != nil {
+			return err
+		}
+		if o.dataDir = server.DataDir; isServed(ctx, o.dataDir) {
+			return s.runAdministrative(command, o.dataDir, plan)
+		}
+		return s.withServerOnCopy(ctx, server, func(ctx context.Context) error { return s.plan(ctx, file, o) })
+	})
+}
+
+// withServerOnCopy is like withServer for one that only makes plans. Even that writes to its data directory, so it gets a copy.
+func (s *session) withServerOnCopy(ctx context.Context, server PreparedServer, run func(context.Context) error) error {
+	folder, err := os.MkdirTemp("", "penstock-plan-")
+	if err != nil {
+		return fmt.Errorf("making a temporary folder: %w. Set TMPDIR to a folder that you may write to", err)
+	}
+	defer os.RemoveAll(folder)
+
+	server.DataDir = folder
+	server.Run = func(ctx context.Context) error { return server.RunOnCopy(ctx, folder) }
+	return s.withServer(ctx, server, run)
+}
+
+func (s *session) plan(ctx context.Context, file api.Pipeline, o planOptions) (err error) {
+	// A server that is running may have other pipelines, while sync refuses a data directory that has one.
+	if _, err := s.worker.Pipeline(ctx, file.Name); err == nil || s.ownServer != nil {
+		if file, err = s.adjustToStored(ctx, file, o.file == "", o.dataDir); err != nil {
+			return exitErrorf(exitFinding, "%w", err)
+		}
+	}
+	if o.adopts {
+		file = withAdoption(file)
+	}
+
+	plan, err := s.worker.PlanPipeline(ctx, file)
+	if err != nil {
+		return err
+	}
+
+	if s.format == tableFormat {
+		err = s.printText(planText(plan, file, o.showsColumns))
+	} else {
+		err = s.print(plan, plannedTables(plan))
+	}
+	switch {
+	case err != nil || plan.IsOK:
+		return err
+	case len(plan.Problems) > 0:
+		return exitErrorf(exitFinding, "pipeline %s can't run as it is; see its problems above", plan.Name)
+	}
+	return exitErrorf(exitFinding, "pipeline %s would pause some tables; see its problems above", plan.Name)
+}
+
+// planText returns a plan for people. The problems come last, where they stay on the screen.
+func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) string {
+	var parts []string
+	section := func(title string, lines []string) {
+		if len(lines) > 0 {
+			parts = append(parts, title+":\n  "+strings.ReplaceAll(strings.Join(lines, "\n"), "\n", "\n  ")+"\n")
+		}
+	}
+
+	if len(plan.Tables) > 0 {
+		parts = append(parts, plannedTables(plan).String())
+	}
+	section("Rules", describeRules(plan))
+	if columns := plannedColumns(plan, showsColumns); len(columns.rows) > 0 {
+		title := map[bool]string{false: "Columns that get another name or kind of type", true: "Columns"}[showsColumns]
+		section(title, []string{strings.TrimSuffix(columns.String(), "\n")})
+	}
+	section("Values that a target can't hold", describeLosses(plan))
+	section("Left out", describeLeftOut(plan))
+	section("Changes in the source", describeSourceChanges(plan))
+	section("Existing tables", describeCauses(plan))
+	section("Warnings", describeMessages(plan.Warnings, func(subject string) string { return subject }))
+	section("Problems", describeProblems(plan, file))
+
+	if len(plan.Problems) == 0 {
+		parts = append(parts, summarizePlan(plan)+"\n")
+	}
+	return strings.Join(parts, "\n")
+}
+
+// plannedReplica is a table in a target.
+type plannedReplica struct {
+	api.PlannedReplica
+	table  api.PlannedTable
+	target string
+}
+
+func replicasOf(plan api.PipelinePlan) (replicas []plannedReplica) {
+	for _, table := range plan.Tables {
+		for _, target := range slices.Sorted(maps.Keys(table.Targets)) {
+			replicas = append(replicas, plannedReplica{table.Targets[target], table, target})
+		}
+	}
+	return replicas
+}
+
+func plannedTables(plan api.PipelinePlan) *table {
+	t := newTable("TABLE", "ROWS", "SIZE", "KEY", "TARGET", "NAME", "ACTION")
+	for _, table := range plan.Tables {
+		rows, key := "?", cmp.Or(strings.Join(table.Key, ","), "none")
+		if table.Rows >= 0 {
+			rows = fmt.Sprint(table.Rows)
+		}
+
+		if len(table.Targets) == 0 {
+			t.add(table.Name, rows, describeSize(table.Bytes), key, "", "", "")
+		}
+		for _, target := range slices.Sorted(maps.Keys(table.Targets)) {
+			t.add(table.Name, rows, describeSize(table.Bytes), key, target, table.Targets[target].Table, table.Targets[target].Action)
+		}
+	}
+	return t
+}
+
+func describeSize(bytes int64) string {
+	if bytes < 0 {
+		return "?"
+	}
+
+	size, units := float64(bytes), []string{"B", "kB", "MB", "GB", "TB"}
+	for ; size >= 999.5 && len(units) > 1; units = units[1:] {
+		size /= 1000
+	}
+	return fmt.Sprintf("%.3g %s", size, units[0])
+}
+
+// describeRules returns a line for each table that is not copied as it is.
+func describeRules(plan api.PipelinePlan) (lines []string) {
+	verbs := map[string]string{"exclude": "is left out", "hash": "is hashed", "null": "is set to null", "add": "is added"}
+	for _, table := range plan.Tables {
+		var effects []string
+		if len(table.Sources) > 0 {
+			effects = append(effects, "its rows come from "+listSome(table.Sources))
+		}
+		for _, c := range table.Columns {
+			if c.Rule != "" {
+				effects = append(effects, oneLine(c.Name)+" "+cmp.Or(verbs[c.Rule], c.Rule))
+			}
+		}
+		if len(effects) > 0 {
+			lines = append(lines, oneLine(table.Name)+": "+strings.Join(effects, "; "))
+		}
+	}
+	return lines
+}
+
+// plannedColumns lists the columns that get another name or kind of type, or all.
+func plannedColumns(plan api.PipelinePlan, listsAll bool) *table {
+	t := newTable("COLUMN", "TYPE", "TARGET", "NAME", "BECOMES")
+	for _, r := range replicasOf(plan) {
+		for _, c := range r.Columns {
+			var source api.PlannedColumn
+			if i := slices.IndexFunc(r.table.Columns, func(of api.PlannedColumn) bool { return of.Name == c.Source }); i >= 0 {
+				source = r.table.Columns[i]
+			}
+			if isRenamed := c.Source != "" && c.Source != c.Name; listsAll || c.IsConverted || isRenamed {
+				t.add(r.table.Name+"."+cmp.Or(c.Source, c.Name), source.Type, r.target, c.Name, c.Type)
+			}
+		}
+	}
+	return t
+}
+
+// groupedNames collects the names to which the same text applies, so that the text is printed once.
+type groupedNames map[string][]string
+
+func (g groupedNames) add(text, name string) { g[text] = append(g[text], name) }
+
+func (g groupedNames) lines(format func(text, names string) string) (lines []string) {
+	for _, text := range slices.Sorted(maps.Keys(g)) {
+		lines = append(lines, format(text, listSome(g[text])))
+	}
+	return lines
+}
+
+func namesFirst(text, names string) string { return names + ": " + text }
+
+func listSome(names []string) string {
+	const maxNames = 20
+	list := oneLine(strings.Join(names[:min(len(names), maxNames)], ", "))
+	if more := len(names) - maxNames; more > 0 {
+		list += fmt.Sprintf(" and %d more (see -o json)", more)
+	}
+	return list
+}
+
+func describeLosses(plan api.PipelinePlan) []string {
+	columns := groupedNames{}
+	for _, r := range replicasOf(plan) {
+		for _, c := range r.Columns {
+			for _, loss := range c.Losses {
+				columns.add(r.target+" "+loss, r.table.Name+"."+c.Source)
+			}
+		}
+	}
+	return columns.lines(func(loss, names string) string { return loss + ": " + names })
+}
+
+func describeLeftOut(plan api.PipelinePlan) []string {
+	tables := groupedNames{}
+	for _, t := range plan.LeftOut {
+		tables.add(t.Reason, t.Name)
+	}
+	return tables.lines(namesFirst)
+}
+
+func describeSourceChanges(plan api.PipelinePlan) (lines []string) {
+	for _, change := range plan.SourceChanges {
+		lines = append(lines, strings.TrimSuffix(change.Kind+" "+change.Name+": "+change.Detail, ": "))
+	}
+	return lines
+}
+
+// describeCauses says why tables are adopted, altered or resynced.
+func describeCauses(plan api.PipelinePlan) []string {
+	replicas := groupedNames{}
+	for _, r := range replicasOf(plan) {
+		if r.Cause != "" && r.Action != api.PlanPause {
+			replicas.add(r.Action+": "+r.Cause, r.table.Name+" in "+r.target)
+		}
+	}
+	return replicas.lines(namesFirst)
+}
+
+func describeMessages(messages []api.PlanMessage, nameOf func(subject string) string) (lines []string) {
+	for _, m := range messages {
+		if m.Subject == "" {
+			lines = append(lines, m.Message)
+		} else {
+			lines = append(lines, nameOf(m.Subject)+": "+m.Message)
+		}
+	}
+	return lines
+}
+
+func describeProblems(plan api.PipelinePlan, file api.Pipeline) []string {
+	lines := describeMessages(plan.Problems, func(subject string) string {
+		return subject + " (" + pipelinefile.MaskedURL(cmp.Or(file.Targets[subject].URL, file.Source.URL)) + ")"
+	})
+
+	for _, table := range plan.Tables {
+		if table.Problem != "" {
+			lines = append(lines, oneLine(table.Name)+" would be paused: "+table.Problem)
+		}
+	}
+	for _, r := range replicasOf(plan) {
+		if r.Action == api.PlanPause && r.Cause != "" {
+			lines = append(lines, oneLine(r.table.Name)+" would be paused in "+r.target+": "+r.Cause)
+		}
+	}
+	return lines
+}
+
+func summarizePlan(plan api.PipelinePlan) string {
+	counts := map[string]int{}
+	for _, r := range replicasOf(plan) {
+		counts[r.Action]++
+	}
+
+	var parts []string
+	for _, action := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%d to %s", counts[action], action))
+	}
+	return fmt.Sprintf("Plan of pipeline %s: %s. Nothing was changed.", plan.Name, cmp.Or(strings.Join(parts, ", "), "no tables"))
+}

@@ -1,0 +1,54 @@
+package table
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Losses describes the values of a type that a [Fitter] with these limits would replace or report. Each text is a clause such as
+// "holds no nanoseconds, and stores microseconds in their place".
+func (l Limits) Losses(t *Type) (losses []string) {
+	t.Contains(func(part *Type) bool {
+		for _, e := range l.excessesOf(part) {
+			text := e.text
+			if (e == distantDate || e == hiddenDate) && l.MaxYear != 0 {
+				text = fmt.Sprintf("dates outside the years %d to %d", l.MinYear, l.MaxYear)
+			}
+			if loss := fmt.Sprintf("holds no %s, and stores %s in their place", text, e.put); !slices.Contains(losses, loss) {
+				losses = append(losses, loss)
+			}
+		}
+		return false
+	})
+	return losses
+}
+
+// excessesOf returns the ways in which [Limits.replacement] can find a value of a type beyond the limits.
+func (l Limits) excessesOf(t *Type) (found []*excess) {
+	if !l.concerns(t) {
+		return nil
+	}
+	add := func(isPossible bool, excesses ...*excess) {
+		if isPossible {
+			found = append(found, excesses...)
+		}
+	}
+
+	k := t.Kind
+	limitsDates := k.HasDate() && (l.OnlyFiniteDates || l.MaxYear != 0)
+	mayHaveMoreDigits := t.Precision == 0 || t.Precision-t.Scale > l.MaxWholeDigits
+
+	add(l.OnlyMicroseconds && t.Unit == time.Nanosecond, nanoseconds)
+	add(k.HasDate() && t.Unit == 0, invalidDate)
+	add(limitsDates && l.OnlyShowsYears, hiddenDate)
+	add(limitsDates && !l.OnlyShowsYears, distantDate)
+	add(k == Geometry && l.OnlyPlainShapes && !t.IsPoint, moreAxes, unusualShape)
+	add(k == Geometry && l.NoReferenceSystems, lostReference)
+	add(l.RoundsJSONNumbers && (k == JSON || k == Decimal) || l.MisreadsJSONNumbers && k == Float64, roundedNumber)
+	add(k == Time && l.OnlyTimesOfDay, notTimeOfDay)
+	add((k == Float32 || k == Float64) && l.OnlyFiniteNumbers, notFinite)
+	add(t.IsUnsigned && l.OnlySignedIntegers || k == Decimal && l.MaxWholeDigits > 0 && mayHaveMoreDigits, tooManyDigits)
+	add(t.IsText() && l.NoNULCharacters && (k == String || k == JSON || k == XML), nulCharacter)
+	return found
+}

@@ -1,0 +1,134 @@
+package tablescan
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// OpPlan asks a source or a sink what its task would do. The session needs no task and no table, and changes nothing.
+const OpPlan Op = "plan"
+
+// ErrNoPlan wraps the errors of OpPlan. A plugin that does not know the operation fails with another error.
+var ErrNoPlan = &Problem{"no-plan", "its tables can't be read"}
+
+// PlanRequest is the part of a [Request] that belongs to OpPlan.
+type PlanRequest struct {
+	// These are what the task of a source has stored: its offsets, and the records of its state topic. A new source has neither.
+	Offsets map[connectapi.Partition]connectapi.Offset `json:"offsets,omitempty"`
+	Records []StoredRecord                             `json:"records,omitempty"`
+
+	Streams []PlannedStream `json:"streams,omitempty"` // for a sink
+}
+
+// StoredRecord is a record of a source's state topic. Its value is nil if it is a tombstone.
+type StoredRecord struct {
+	Key   []byte `json:"key"`
+	Value []byte `json:"value"`
+}
+
+// PlannedStream is what a sink would learn of a table from its topic.
+type PlannedStream struct {
+	Topic      string                  `json:"topic"`
+	Definition *tablestream.Definition `json:"definition,omitempty"`  // nil if the source does not know the columns
+	LoadReason string                  `json:"load_reason,omitempty"` // why the source would load the table into all targets
+}
+
+// SourcePlan is what the task of a source would send.
+type SourcePlan struct {
+	Tables   []PlannedTable `json:"tables,omitempty"`
+	LeftOut  []LeftOutTable `json:"left_out,omitempty"`
+	Changes  []SourceChange `json:"changes,omitempty"`
+	Warnings []string       `json:"warnings,omitempty"`
+}
+
+// PlannedTable is a table that a source would replicate.
+type PlannedTable struct {
+	PlannedStream
+	Name    tablestream.Name `json:"name"`
+	Sources []string         `json:"sources,omitempty"` // the tables whose rows it has
+	Size    Size             `json:"size"`
+	Columns []PlannedColumn  `json:"columns,omitempty"`
+	Problem string           `json:"problem,omitempty"` // why it would be paused or fail
+}
+
+// Size is an estimate of a table's size. Each number is -1 if it is not known.
+type Size struct {
+	Rows  int64 `json:"rows"`
+	Bytes int64 `json:"bytes"`
+}
+
+// PlannedColumn is a column of the source, or one that a rule adds.
+type PlannedColumn struct {
+	Name string `json:"name"`
+	Type string `json:"type,omitempty"`
+	Rule string `json:"rule,omitempty"` // exclude, hash, null or add
+}
+
+// LeftOutTable is a table, a column or a file that a source would not send.
+type LeftOutTable struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+// SourceChange is something that a task would create or alter in its database.
+type SourceChange struct {
+	Kind   string `json:"kind"`
+	Name   string `json:"name"`
+	Detail string `json:"detail,omitempty"`
+}
+
+// Action is what a sink would do with a table.
+type Action string
+
+// The actions.
+const (
+	ActionCreate Action = "create"
+	ActionAdopt  Action = "adopt"
+	ActionKeep   Action = "keep"
+	ActionAlter  Action = "alter"
+	ActionResync Action = "resync"
+	ActionPause  Action = "pause"
+)
+
+// PlannedReplica is what a sink would do with a table.
+type PlannedReplica struct {
+	Table   string          `json:"table,omitempty"`
+	Action  Action          `json:"action"`
+	Cause   string          `json:"cause,omitempty"`
+	Columns []ReplicaColumn `json:"columns,omitempty"`
+}
+
+// ReplicaColumn is a column of a [PlannedReplica].
+type ReplicaColumn struct {
+	Name   string `json:"name"`
+	Type   string `json:"type"`
+	Source string `json:"source,omitempty"` // its name in the definition; empty: the sink adds the column
+
+	IsConverted bool     `json:"converted,omitempty"`
+	Losses      []string `json:"losses,omitempty"`
+}
+
+// IsPlanRequest reports whether the request of a session has the operation OpPlan.
+func IsPlanRequest(request []byte) bool {
+	var r struct{ Op Op }
+	return json.Unmarshal(request, &r) == nil && r.Op == OpPlan
+}
+
+// PlanSource returns what the task of a source would send if it started now with some stored state.
+func (c Client) PlanSource(ctx context.Context, stored PlanRequest) (*SourcePlan, error) {
+	result, err := c.do(ctx, Request{Op: OpPlan, Plan: &stored}, nil)
+	if err == nil && result.Plan == nil {
+		err = errors.New("the plugin has sent no plan")
+	}
+	return result.Plan, err
+}
+
+// PlanTarget returns what a sink would do with each of some tables, by its topic. It leaves out those that the sink ignores.
+func (c Client) PlanTarget(ctx context.Context, streams []PlannedStream) (map[string]PlannedReplica, error) {
+	result, err := c.do(ctx, Request{Op: OpPlan, Plan: &PlanRequest{Streams: streams}}, nil)
+	return result.Replicas, err
+}

@@ -1,0 +1,129 @@
+package pipeline
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// Forecast is what the plugins of a pipeline have said that their tasks would do.
+type Forecast struct {
+	File     api.Pipeline
+	Source   *tablescan.SourcePlan                          // nil if the source has not told
+	Targets  map[string]map[string]tablescan.PlannedReplica // of those that have told, by name and topic
+	Wordings map[string]Wording                             // by the name of the target or pipelinefile.SourceName
+}
+
+// Streams returns the tables that the targets are asked about.
+func (f Forecast) Streams() (streams []tablescan.PlannedStream) {
+	for _, t := range f.Source.Tables {
+		streams = append(streams, t.PlannedStream)
+	}
+	return streams
+}
+
+// Complete adds a forecast to a plan that has the problems and the warnings of the validation, and decides whether it is OK.
+func (f Forecast) Complete(plan *api.PipelinePlan) {
+	plan.Tables = []api.PlannedTable{}
+	if f.Source != nil {
+		f.addSource(plan)
+		f.addUnmatched(plan)
+	}
+
+	// Each problem is there once. A validation also warns of the tables that would be paused.
+	var seen []api.PlanMessage
+	plan.Warnings = slices.DeleteFunc(plan.Warnings, func(warning api.PlanMessage) bool {
+		isOfTable := func(t api.PlannedTable) bool { return t.Problem != "" && strings.Contains(warning.Message, t.Problem) }
+		isRepeated := slices.Contains(seen, warning)
+		seen = append(seen, warning)
+		return isRepeated || slices.ContainsFunc(plan.Tables, isOfTable)
+	})
+
+	plan.IsOK = len(plan.Problems) == 0
+	for _, t := range plan.Tables {
+		plan.IsOK = plan.IsOK && t.Problem == ""
+		for _, replica := range t.Targets {
+			plan.IsOK = plan.IsOK && replica.Action != api.PlanPause
+		}
+	}
+}
+
+func (f Forecast) addSource(plan *api.PipelinePlan) {
+	wording := f.Wordings[pipelinefile.SourceName]
+	for _, t := range f.Source.Tables {
+		plan.Tables = append(plan.Tables, f.describeTable(t))
+	}
+	slices.SortFunc(plan.Tables, func(a, b api.PlannedTable) int { return cmp.Compare(a.Name, b.Name) })
+
+	for _, t := range f.Source.LeftOut {
+		plan.LeftOut = append(plan.LeftOut, api.LeftOutTable{Name: t.Name, Reason: wording.Reword(t.Reason)})
+	}
+	for _, change := range f.Source.Changes {
+		plan.SourceChanges = append(plan.SourceChanges, api.SourceChange(change))
+	}
+
+	if len(plan.Problems) == 0 { // otherwise they often repeat one of those
+		for _, warning := range f.Source.Warnings {
+			plan.Warnings = append(plan.Warnings, api.PlanMessage{Subject: pipelinefile.SourceName, Message: wording.Reword(warning)})
+		}
+	}
+}
+
+func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
+	described := api.PlannedTable{
+		Name:    t.Name.String(),
+		Rows:    t.Size.Rows,
+		Bytes:   t.Size.Bytes,
+		Problem: f.Wordings[pipelinefile.SourceName].Reword(t.Problem),
+		Targets: map[string]api.PlannedReplica{},
+	}
+	if !slices.Equal(t.Sources, []string{described.Name}) {
+		described.Sources = t.Sources
+	}
+	for _, c := range t.Columns {
+		described.Columns = append(described.Columns, api.PlannedColumn(c))
+	}
+	if d := t.Definition; d != nil {
+		for _, i := range d.Key {
+			described.Key = append(described.Key, d.Columns[i].Name)
+		}
+	}
+
+	for name, replicas := range f.Targets {
+		if keeps(f.File.Targets[name].Tables, t.Name) {
+			described.Targets[name] = f.describeReplica(name, replicas[t.Topic], t.Problem != "")
+		}
+	}
+	return described
+}
+
+// describeReplica lets a table that the source holds back pause in each target, as the status does.
+func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isHeldBack bool) api.PlannedReplica {
+	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Wordings[target].Reword(r.Cause)}
+	if isHeldBack && r.Action != tablescan.ActionPause || r.Action == "" {
+		described.Action, described.Cause = api.PlanPause, ""
+	}
+	for _, c := range r.Columns {
+		described.Columns = append(described.Columns, api.ReplicaColumn(c))
+	}
+	return described
+}
+
+// addUnmatched adds the patterns of targets that match no table, for which sync --once fails.
+func (f Forecast) addUnmatched(plan *api.PipelinePlan) {
+	var names []tablestream.Name
+	for _, t := range f.Source.Tables {
+		names = append(names, t.Name)
+	}
+
+	for _, target := range pipelinefile.TargetNames(f.File) {
+		if message := describeUnmatched(target, f.File.Targets[target].Tables, names); message != "" {
+			plan.Problems = append(plan.Problems, api.PlanMessage{Subject: target, Message: message})
+		}
+	}
+}

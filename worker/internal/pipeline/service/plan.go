@@ -1,0 +1,189 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// PlanPipeline returns what applying a file would do. It takes the steps of apply up to the one that stores, and then asks the
+// plugins what their tasks would do. It needs the ACLs that applying the file would. The file may have no targets yet.
+func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.PipelinePlan, error) {
+	before, exists := e.configs.Pipeline(file.Name)
+	plan := api.PipelinePlan{Name: file.Name, Exists: exists, Tables: []api.PlannedTable{}}
+	if err := pipelinefile.CheckDraft(file); err != nil {
+		return plan, errs.Errorf(errs.Invalid, "%v", err)
+	}
+
+	var after topics.Pipeline
+	err := e.checkChange(ctx, before, file)
+	if err == nil {
+		after, err = e.compile(ctx, before, file)
+	}
+	if err == nil {
+		plan.Problems, plan.Warnings, err = e.examine(ctx, before, after)
+	}
+	if errs.KindOf(err) == errs.Invalid {
+		plan.Problems = []api.PlanMessage{{Message: err.Error()}}
+		return plan, nil
+	} else if err != nil {
+		return plan, err
+	}
+
+	stored, err := e.readStored(ctx, before)
+	if err != nil {
+		return plan, fmt.Errorf("reading what the source of pipeline %s has stored: %w", file.Name, err)
+	}
+	e.forecast(ctx, after, stored, &plan).Complete(&plan)
+	if !exists {
+		e.hideProvisionalNames(&plan, after.ID)
+	}
+	return plan, ctx.Err()
+}
+
+// readStored returns the state with which the task of a pipeline's source would start. The offsets are read first, so that the
+// topic has all records that they name.
+func (e *editor) readStored(ctx context.Context, p topics.Pipeline) (stored tablescan.PlanRequest, err error) {
+	if p.ID == "" {
+		return stored, nil
+	}
+
+	source := sourceOf(p.File.Name)
+	positions, err := e.runtime.Offsets(ctx, source, p.Connectors[source])
+	if err != nil {
+		return stored, err
+	}
+	stored.Offsets = map[connectapi.Partition]connectapi.Offset{}
+	for _, position := range positions {
+		stored.Offsets[position.Partition] = position.Offset
+	}
+
+	topic := pipeline.Prefix(p.File.Name, p.ID) + tablestream.StateTopicSuffix
+	err = e.clients.ReadTopic(ctx, e.admin, topic, kafka.ReadOptions{}, func(r *kgo.Record) error {
+		if r != nil { // else a fetch has ended
+			stored.Records = append(stored.Records, tablescan.StoredRecord{Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)})
+		}
+		return nil
+	})
+	return stored, err
+}
+
+// forecast asks the source for its tables, and then all targets at once. It adds a problem to the plan for each that can't tell.
+// A source that the validation has refused is still asked, since its tables help to correct the file.
+func (e *editor) forecast(ctx context.Context, p topics.Pipeline, stored tablescan.PlanRequest, plan *api.PipelinePlan) pipeline.Forecast {
+	f := pipeline.Forecast{
+		File:     p.File,
+		Targets:  map[string]map[string]tablescan.PlannedReplica{},
+		Wordings: map[string]pipeline.Wording{},
+	}
+	for _, name := range append(pipelinefile.TargetNames(p.File), pipelinefile.SourceName) {
+		f.Wordings[name] = pipeline.NewWording(p.File, name, e.runtime.Plugins().All())
+	}
+	isRefused := func(name string) bool {
+		return slices.ContainsFunc(plan.Problems, func(problem api.PlanMessage) bool { return problem.Subject == name })
+	}
+	note := func(name string, err error) {
+		if err != nil && !isRefused(name) {
+			plan.Problems = append(plan.Problems, api.PlanMessage{Subject: name, Message: f.Wordings[name].Reword(err.Error())})
+		}
+	}
+
+	note(pipelinefile.SourceName, e.askPlugin(ctx, p, pipelinefile.SourceName, func(c tablescan.Client) (err error) {
+		f.Source, err = c.PlanSource(ctx, stored)
+		return err
+	}))
+	if f.Source == nil {
+		return f
+	}
+
+	names, streams := slices.DeleteFunc(pipelinefile.TargetNames(p.File), isRefused), f.Streams()
+	replicas, failures := make([]map[string]tablescan.PlannedReplica, len(names)), make([]error, len(names))
+	var asking sync.WaitGroup
+	places := make(chan struct{}, maxProcesses)
+	for i, name := range names {
+		places <- struct{}{}
+		asking.Go(func() {
+			defer func() { <-places }()
+			failures[i] = e.askPlugin(ctx, p, name, func(c tablescan.Client) (err error) {
+				replicas[i], err = c.PlanTarget(ctx, streams)
+				return err
+			})
+		})
+	}
+	asking.Wait()
+
+	for i, name := range names {
+		if note(name, failures[i]); failures[i] == nil {
+			f.Targets[name] = replicas[i]
+		}
+	}
+	return f
+}
+
+// askPlugin calls ask with a session in a plugin process of its own, for a target or for pipelinefile.SourceName.
+func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, ask func(tablescan.Client) error) error {
+	connector := pipelinefile.ConnectorName(p.File.Name, name)
+	reader, err := e.runtime.StartSinkReader(ctx, connector, p.Connectors[connector])
+	if err != nil {
+		return err
+	}
+	defer reader.Stop()
+
+	scanner, err := reader.OpenScanner(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = scanner.Close(context.WithoutCancel(ctx)) }() // it has nothing to store
+
+	switch err := ask(tablescan.Client{Scanner: scanner}); {
+	case err == nil:
+		return nil
+	case errors.Is(err, tablescan.ErrNoPlan): // it has come in a result, from which the session removes no secrets
+		return scanner.(interface{ Hide(error) error }).Hide(err)
+	default:
+		return fmt.Errorf("its plugin has made no plan: %w. If the plugin is of an earlier release, upgrade it", err)
+	}
+}
+
+// hideProvisionalNames puts placeholders into the names that a new pipeline gets only when it is applied, so that nobody
+// prepares the database for them.
+func (e *editor) hideProvisionalNames(plan *api.PipelinePlan, id string) {
+	const sitePlaceholder = "<site>"
+	pairs := []string{id, "<id>"}
+	if e.onlyPlans { // a new data directory will have another site
+		pairs = append(pairs, pipeline.SiteOf(e.clusterID, e.group), sitePlaceholder)
+	}
+
+	replacer := strings.NewReplacer(pairs...)
+	hide := func(message *string) {
+		if *message = replacer.Replace(*message); strings.Contains(*message, sitePlaceholder) {
+			*message += " (penstock sync prints this with the value of " + sitePlaceholder + ", which comes from its data directory)"
+		}
+	}
+	for _, messages := range [][]api.PlanMessage{plan.Problems, plan.Warnings} {
+		for i := range messages {
+			hide(&messages[i].Message)
+		}
+	}
+	for i := range plan.Tables {
+		hide(&plan.Tables[i].Problem)
+	}
+	for i, change := range plan.SourceChanges {
+		plan.SourceChanges[i].Name = replacer.Replace(change.Name)
+	}
+}
