@@ -99,13 +99,18 @@ func (w *writer) report() {
 
 	tables := make([]connectapi.TableStatus, 0, len(w.topics))
 	for name, t := range w.topics {
-		if !t.isIgnored && (t.replica != nil || t.failure != nil) {
+		if !t.isIgnored && !t.hasMoved() && (t.replica != nil || t.failure != nil) {
 			tables = append(tables, t.status(name))
 		}
 	}
 	slices.SortFunc(tables, func(a, b connectapi.TableStatus) int { return strings.Compare(a.Topic, b.Topic) })
 	w.task.Status.SetTables(tables)
 	w.hasFreshStatus, w.reportedAt = false, time.Now()
+}
+
+// hasMoved reports whether the table has got another name, under which it is reported from then on.
+func (t *topic) hasMoved() bool {
+	return t.failure == nil && t.replica != nil && t.replica.stored.MovedTo != ""
 }
 
 func (t *topic) status(name string) connectapi.TableStatus {

@@ -23,7 +23,7 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target T
 	traits.BatchBytes, traits.Linger = cmp.Or(traits.BatchBytes, 16<<20), cmp.Or(traits.Linger, 100*time.Millisecond)
 	cfg.Mode = cmp.Or(cfg.Mode, Mirror)
 
-	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true}
+	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true, HidesTopics: true}
 	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
 		return &writer{
 			task:     task,

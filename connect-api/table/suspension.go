@@ -149,6 +149,9 @@ func (t *Task) suspend(tp connectapi.TopicPartition, offset int64, cause error) 
 	}
 	if e, isOfTable := errors.AsType[*Error](cause); isOfTable {
 		c.Subject.Table, c.Remedy = e.Table, e.Remedy
+		if t.options.HidesTopics {
+			c.Message = cause.Error()
+		}
 	}
 	if s.subject != c.Subject {
 		t.clearCondition(tp, s)

@@ -57,6 +57,9 @@ type Options struct {
 	// IsolatesTables keeps the task running when a table fails with an [Error], or when a record does for which the worker would end
 	// the task. Only the partition of that record waits, with the condition [CodeTableSuspended].
 	IsolatesTables bool
+
+	// HidesTopics leaves the partition and the offset out of that condition. It is for a sink whose users know only its tables.
+	HidesTopics bool
 }
 
 // Task is what the toolkit offers to a [Writer].

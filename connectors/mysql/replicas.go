@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -170,6 +172,32 @@ func (t *task) showOmissions(workTables []cdc.TableID) error {
 		omissions = append(omissions, cdc.Omission{Table: schema.ToCDC(id), Reason: "pipelines copy neither views nor sequences"})
 	}
 	t.replicas.ShowOmissions(omissions)
+	return t.showPartialGrant()
+}
+
+// showPartialGrant warns if the rules may match tables that the server hides from the user.
+func (t *task) showPartialGrant() error {
+	database := t.settings.Database
+	if database == "" || !t.settings.HasPatternRules() {
+		return nil
+	}
+
+	subject := connectapi.Subject{Table: database + ".*"}
+	seesAll, err := t.conn.SeesAllTablesIn(database)
+	if seesAll {
+		t.status.Clear(tablestream.CodeNotReplicated, subject)
+		return err
+	}
+
+	grant := t.conn.Grant("SELECT", server.QuoteName(database)+".*")
+	t.status.Set(connectapi.Condition{
+		Code:     tablestream.CodeNotReplicated,
+		Subject:  subject,
+		Severity: connectapi.SeverityWarning,
+		Message: fmt.Sprintf("the user may read only the tables of database %s that were granted one by one, so any other table "+
+			"is not replicated. Name the tables that you want in a pipeline file, or run %s", database, grant),
+		Remedy: connectapi.Remedy{Action: connectapi.ActionRunStatement, Statement: grant},
+	})
 	return nil
 }
 

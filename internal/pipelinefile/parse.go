@@ -168,9 +168,7 @@ func (d *decoder) decodeMapping(n *yaml.Node, v reflect.Value, path string) erro
 		case seen[name]:
 			return errorAt(key, "%s has the key %.60q twice", where, name)
 		case known != nil && !slices.Contains(known, name):
-			nearest, _ := connectapi.Nearest(name, known)
-			return errorAt(key, "%s has the unknown key %.60q; did you mean %s? Its keys are %s",
-				where, name, nearest, strings.Join(known, ", "))
+			return errorAt(key, "%s has the unknown key %.60q%s", where, name, adviseOnKey(name, known))
 		}
 		seen[name] = true
 		d.room -= len(name)
@@ -189,4 +187,18 @@ func (d *decoder) decodeMapping(n *yaml.Node, v reflect.Value, path string) erro
 		}
 	}
 	return nil
+}
+
+// adviseOnKey returns the end of the message about an unknown key. It suggests a known key only if that is similar.
+func adviseOnKey(name string, known []string) string {
+	keys := "Its keys are " + strings.Join(known, ", ")
+	nearest, edits := connectapi.Nearest(name, known)
+
+	switch {
+	case edits <= max(len(name)/3, 2):
+		return "; did you mean " + nearest + "? " + keys
+	case slices.Contains(known, "config"):
+		return ". " + keys + ". Settings of the connector go under config"
+	}
+	return ". " + keys
 }

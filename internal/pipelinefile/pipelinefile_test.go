@@ -70,6 +70,7 @@ func TestAFileReadsTheSameInEveryForm(t *testing.T) {
 func TestMistakesAreNamedWithoutPasswords(t *testing.T) {
 	for _, c := range []struct{ old, replacement, want string }{
 		{"    where:", "    were:", `line 8: tables has the unknown key "were"; did you mean where?`},
+		{"tasks: 2", "partition_by: day", `line 13: targets.lake has the unknown key "partition_by". Its keys are url, mode,`},
 		{"tasks: 2", "task: 2", `line 13: targets.lake has the unknown key "task"; did you mean tasks?`},
 		{"tasks: 2", "tasks: hunter2", "line 13: targets.lake.tasks must be a whole number"},
 		{"name: shop", "name: shop\nname: other", `line 2: the pipeline has the key "name" twice`},

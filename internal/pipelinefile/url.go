@@ -43,6 +43,9 @@ func ParseURL(text string) (*URL, error) {
 	switch {
 	case text == "":
 		return nil, errors.New("it is missing")
+	case strings.HasPrefix(strings.ToLower(text), "jdbc:"):
+		return nil, errors.New("leave out jdbc: at its start, and put the user and the password before the host, " +
+			"as in mysql://user:password@host:3306/database")
 	case !strings.Contains(plain, "://") || at != nil && text[:at[3]] != plain[:at[3]]:
 		return nil, errors.New("it must begin with a scheme and ://. Only the parts after that can be references")
 	case at == nil:

@@ -30,7 +30,7 @@ func (s *session) follow(
 	if s.ownServer != nil {
 		s.ownServer.Release()
 	}
-	shown := newProgress(s.stderr)
+	shown := newProgress(s.stderr, &s.causes)
 	defer shown.close()
 
 	for began, answered := time.Now(), time.Now(); ; {
@@ -39,7 +39,7 @@ func (s *session) follow(
 		hasEnded := false
 		if err == nil {
 			last = status
-			shown.warn(s.unnoted(warningsOf(status)))
+			shown.warn(s.causes.addWarnings(s.unnoted(warningsOf(status))))
 			shown.update(status, time.Now())
 			hasEnded, err = isOver(status)
 		}
@@ -75,6 +75,9 @@ func (s *session) catchUp(ctx context.Context, name string) (api.PipelineStatus,
 		isOver, problems := goal.check(status, time.Now())
 		if !isOver || len(problems) == 0 {
 			return isOver, nil
+		}
+		for i, problem := range problems {
+			problems[i] = s.causes.without(problem)
 		}
 		const maxListed = 20
 		if more := len(problems) - maxListed; more > 0 {

@@ -47,7 +47,7 @@ func (s *session) printPipelineResult(result api.PipelineResult, err error) erro
 // noteOnce prints the warnings that were not printed yet. Those of a validation come again as conditions, and a condition is
 // missing for a moment when its task restarts.
 func (s *session) noteOnce(warnings []string) {
-	s.noteWarnings(s.unnoted(warnings))
+	s.noteWarnings(s.causes.addWarnings(s.unnoted(warnings)))
 }
 
 func (s *session) unnoted(warnings []string) (fresh []string) {
@@ -240,11 +240,11 @@ func describeLog(source api.PipelineConnector) []string {
 
 func tablesTable(status api.PipelineStatus) *table {
 	t := newTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "VERIFIED", "CAUSE")
-	notes := describeLog(status.Source)
+	notes, causes := describeLog(status.Source), printedCauses{}
 	for _, r := range rowsOf(status) {
 		t.add(r.name, r.target, r.State, r.describeRows(), describeLag(r.LagMillis), describeVerified(r.Verified), summary(r.Cause))
 		if r.isHalted() && summary(r.Cause) != r.Cause {
-			notes = append(notes, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.Cause))
+			notes = append(notes, causes.once(fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.Cause), r.Cause))
 		}
 		if r.NeedsApproval {
 			notes = append(notes, fmt.Sprintf("To approve the change of %s: penstock pipeline resume %s %s",
@@ -257,6 +257,9 @@ func tablesTable(status api.PipelineStatus) *table {
 			notes = append(notes, c.Name+": "+c.Problem)
 		}
 		for _, condition := range c.Conditions {
+			if hasHaltedTables := status.Counts[api.TablePaused]+status.Counts[api.TableFailed] > 0; hasHaltedTables && repeatsCause(condition) {
+				continue
+			}
 			for _, message := range condition.Messages() {
 				notes = append(notes, fmt.Sprintf("%s: %s (%s): %s", c.Name, condition.Severity, condition.Code, message))
 			}

@@ -36,6 +36,7 @@ type progress struct {
 	summary *bar
 
 	printed  map[string]string // the last line about each subject
+	causes   *printedCauses
 	loadLine time.Time
 	rates    loadRates
 }
@@ -48,8 +49,8 @@ type bar struct {
 
 const barSteps = 1000
 
-func newProgress(out io.Writer) *progress {
-	p := &progress{out: out, printed: map[string]string{}, loadLine: time.Now()}
+func newProgress(out io.Writer, causes *printedCauses) *progress {
+	p := &progress{out: out, causes: causes, printed: map[string]string{}, loadLine: time.Now()}
 	if file, isFile := out.(*os.File); isFile && isatty.IsTerminal(file.Fd()) && os.Getenv("TERM") != "dumb" {
 		p.bars = mpb.New(mpb.WithOutput(out), mpb.WithWidth(24))
 		p.out = p.bars // it prints lines above the bars
@@ -122,6 +123,8 @@ func warningsOf(status api.PipelineStatus) (warnings []string) {
 		for _, condition := range c.Conditions {
 			messages := condition.Messages()
 			switch {
+			case repeatsCause(condition):
+				messages = nil
 			case condition.Severity == "info" && condition.Code != tablestream.CodeNotReplicated && condition.Code != api.CodeLoadsInBlocks:
 				messages = nil
 			case condition.Severity == "error": // the line of each table has its cause
@@ -142,11 +145,11 @@ func (p *progress) warn(warnings []string) {
 }
 
 func (p *progress) update(status api.PipelineStatus, now time.Time) {
-	lines, rows := map[string]string{}, rowsOf(status)
+	lines, causes, rows := map[string]string{}, map[string]string{}, rowsOf(status) // the maps are by subject
 	p.rates = p.rates.next(rows, now)
 	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
 		if c.Problem != "" {
-			lines["0 "+c.Name] = c.Name + ": " + c.Problem
+			lines["0 "+c.Name], causes["0 "+c.Name] = c.Name+": "+c.Problem, c.Problem
 		}
 	}
 
@@ -155,7 +158,9 @@ func (p *progress) update(status api.PipelineStatus, now time.Time) {
 		subject, line := "1 "+r.name+" "+r.target, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.State)
 		switch {
 		case r.isHalted() || r.isWaiting() || r.State == api.TableResyncing && r.Cause != "" && p.bars == nil:
-			lines[subject] = line + ": " + r.Cause
+			if lines[subject] = line + ": " + r.Cause; r.isHalted() {
+				causes[subject] = r.Cause
+			}
 		case p.bars == nil && r.Table != "":
 			lines[subject] = line
 		}
@@ -167,14 +172,15 @@ func (p *progress) update(status api.PipelineStatus, now time.Time) {
 		p.loadLine = now
 	}
 
-	p.printNew(lines, status)
+	p.causes.keepOnly(causes)
+	p.printNew(lines, causes, status)
 	if p.bars != nil {
 		p.updateBars(rows, status, now)
 	}
 }
 
 // printNew prints the lines that differ from the last ones about their subjects.
-func (p *progress) printNew(lines map[string]string, status api.PipelineStatus) {
+func (p *progress) printNew(lines, causes map[string]string, status api.PipelineStatus) {
 	var changed []string
 	for subject, line := range lines {
 		if line != p.printed[subject] {
@@ -186,7 +192,7 @@ func (p *progress) printNew(lines map[string]string, status api.PipelineStatus) 
 
 	var text strings.Builder
 	for _, subject := range changed[:min(len(changed), maxLinesAtOnce)] {
-		text.WriteString(printable(lines[subject]) + "\n")
+		text.WriteString(printable(p.causes.once(lines[subject], causes[subject])) + "\n")
 	}
 	if more := len(changed) - maxLinesAtOnce; more > 0 {
 		fmt.Fprintf(&text, "and %d more; in all %s\n", more, describeCounts(status))

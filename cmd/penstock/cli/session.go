@@ -66,6 +66,7 @@ type session struct {
 	server    LocalServer     // only in the commands for pipelines
 	ownServer *PreparedServer // nil unless it runs in this process
 	noted     map[string]bool // the warnings about a pipeline that were printed
+	causes    printedCauses
 
 	passwordKeys map[string][]string // by connector class, as far as the worker was asked
 }

@@ -262,7 +262,7 @@ func TestPreparedIndicesAndCollectionsKeepTheirDefinitions(t *testing.T) {
 	p.expectVerified()
 
 	db.exec("UPDATE hosts SET address = 'unknown'")
-	p.expectFailure("is paused in target copy0: a row does not fit", "is paused in target copy1: a row does not fit")
+	p.expectFailure("in copy0: paused: a row does not fit", "in copy1: paused: a row does not fit")
 }
 
 func TestAPreparedColumnRefusesAValueThatItWouldRewrite(t *testing.T) {

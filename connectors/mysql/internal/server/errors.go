@@ -162,7 +162,7 @@ func (c *Config) explain(err error) error {
 		return connectapi.ConfigErrorf(awsiam.Key, "%s: the server refused the IAM token: %w. %s", attempt, err, awsiam.RefusalAdvice)
 	case isLoginRefused(err):
 		return connectapi.ConfigError("database.password", fmt.Errorf(
-			"%s: the server refused user or password: %w. Check database.user and database.password (in a pipeline, its URL); "+
+			"%s: the server refused user or password: %w. Check database.user and database.password; "+
 				"the account may require TLS or a certificate (database.ssl.mode, database.ssl.keystore); "+
 				"an anonymous user ''@'localhost' may stand in front of '%s'@'%%'", attempt, err, c.User))
 	}

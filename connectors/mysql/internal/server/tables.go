@@ -205,6 +205,16 @@ func (c *Conn) MayLockTablesIn(database string) bool {
 	return Code(err) != mysql.ER_DBACCESS_DENIED_ERROR
 }
 
+// SeesAllTablesIn reports whether the user may read each table of a database, whatever its name. The server lists no table that
+// the user may not read, so it tries one that does not exist.
+func (c *Conn) SeesAllTablesIn(database string) (bool, error) {
+	err := c.Exec("SELECT 1 FROM " + QuoteName(database) + ".penstock_no_such_table LIMIT 0")
+	if IsDenied(err) || IsMissing(err) {
+		return !IsDenied(err), nil
+	}
+	return true, err
+}
+
 // LogsCascades reports whether the server logs the rows that it changes because of foreign keys. MySQL does since 9.6.
 func (c *Conn) LogsCascades() (bool, error) {
 	leavesThemToInnoDB, err := c.Variable("innodb_native_foreign_keys")

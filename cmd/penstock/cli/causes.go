@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// One problem of a pipeline shows in many places: in a warning of the validation, in a condition, in the line of its table for each
+// target, and in the error with which a command ends. A command prints its cause in the first place, and refers to that in the others.
+
+const seeAbove = " (see above)"
+
+// printedCauses knows which causes of problems a command has printed. Its zero value is ready for use.
+type printedCauses struct {
+	current  map[string]bool // those that were printed, and still last
+	warnings []string        // the last ones, which may contain a cause
+}
+
+// addWarnings notes warnings that are about to be printed. It leaves out those that repeat a cause, and returns the others.
+func (p *printedCauses) addWarnings(warnings []string) []string {
+	const maxWarnings = 100
+	for cause := range p.current {
+		warnings = slices.DeleteFunc(warnings, func(warning string) bool { return strings.Contains(warning, cause) })
+	}
+
+	p.warnings = append(p.warnings, warnings...)
+	p.warnings = p.warnings[max(len(p.warnings)-maxWarnings, 0):]
+	return warnings
+}
+
+// once returns a line that ends with a cause, without the cause if that was printed before. The cause may be empty.
+func (p *printedCauses) once(line, cause string) string {
+	if cause == "" {
+		return line
+	}
+
+	hasCause := func(warning string) bool { return strings.Contains(warning, cause) }
+	wasPrinted := p.current[cause] || slices.ContainsFunc(p.warnings, hasCause)
+	if p.current == nil {
+		p.current = map[string]bool{}
+	}
+	p.current[cause], p.warnings = true, slices.DeleteFunc(p.warnings, hasCause)
+
+	if wasPrinted {
+		return p.without(line)
+	}
+	return line
+}
+
+// without returns a line without the cause at its end, if that was printed.
+func (p *printedCauses) without(line string) string {
+	shortest := line
+	for cause := range p.current {
+		if start, hasCause := strings.CutSuffix(line, cause); hasCause && len(start) < len(shortest) {
+			shortest = start
+		}
+	}
+
+	if shortest == line {
+		return line
+	}
+	return strings.TrimRight(shortest, ":; ") + seeAbove
+}
+
+// keepOnly forgets all causes but the values of a map, so that a problem which comes back is explained again.
+func (p *printedCauses) keepOnly(causes map[string]string) {
+	lasting := map[string]bool{}
+	for _, cause := range causes {
+		lasting[cause] = true
+	}
+	maps.DeleteFunc(p.current, func(cause string, _ bool) bool { return !lasting[cause] })
+}
+
+// repeatsCause reports whether conditions only say what the states of their tables do.
+func repeatsCause(c api.ConditionGroup) bool {
+	return slices.Contains([]string{"table-suspended", "table-paused", "table-failed"}, c.Code)
+}
