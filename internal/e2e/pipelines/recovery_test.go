@@ -43,6 +43,14 @@ func TestOneCommandRecoversFromALostDataDirectory(t *testing.T) {
 	if statements == nil {
 		t.Fatal("the output does not say how to drop the former slot")
 	}
+
+	// A later run does not validate the source again, and has the warning from its status.
+	earlier := len(p.output.String())
+	p.start()
+	testenv.Eventually(t, time.Minute, "the status names the former slot", func() bool {
+		return strings.Contains(p.output.String()[earlier:], statements[1])
+	})
+
 	db.exec(strings.SplitAfterN(statements[1], ";", 2)...)
 	expectRows(t, db.DB, "SELECT count(*), (SELECT count(*) FROM pg_publication) AS p FROM pg_replication_slots "+
 		"WHERE database = current_database()", "1,1")
