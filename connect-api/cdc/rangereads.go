@@ -99,6 +99,7 @@ func (r *rangeReader) Scan(ctx context.Context, request []byte, send func([]byte
 func (r *rangeReader) Close(context.Context) error {
 	r.disconnect()
 	r.cancel()
+	r.messages.Close()
 	return nil
 }
 

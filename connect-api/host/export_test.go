@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/internal/sharedmemory"
+	"github.com/penstockio/penstock/internal/sharedmemory"
 )
 
 // SlotCount is the number of slots that a sink shares with its plugin.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/sharedmemory"
+	"github.com/penstockio/penstock/internal/sharedmemory"
 )
 
 const (

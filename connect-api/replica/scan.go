@@ -37,13 +37,15 @@ func NewSession(cfg Config, target Target) connectapi.Scanner {
 
 	s := &scanSession{writer: w, ranges: rangeSession{writer: w}}
 	s.scanner, _ = target.(Scanner)
+	s.messages.Writer = &s.ranges
 	return s
 }
 
 type scanSession struct {
 	*writer
-	scanner Scanner // nil if the target can't be read
-	ranges  rangeSession
+	scanner  Scanner // nil if the target can't be read
+	ranges   rangeSession
+	messages load.WriterSession
 
 	topic      string
 	definition *tablestream.Definition
@@ -51,7 +53,7 @@ type scanSession struct {
 
 func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
 	if load.IsMessage(request) {
-		return load.ServeWriter(ctx, &s.ranges, request)
+		return s.messages.Scan(ctx, request)
 	}
 
 	result, err := tablescan.Serve(ctx, request, send, s.handle)
@@ -63,6 +65,7 @@ func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte
 
 func (s *scanSession) Close(ctx context.Context) error {
 	s.ranges.Discard()
+	s.messages.Close()
 	return s.target.Close(ctx)
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/sharedmemory"
+	"github.com/penstockio/penstock/internal/sharedmemory"
 )
 
 // sharedRows finds the rows of a sink task that the worker has written into shared memory. The worker may use a slot

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/sharedmemory"
+	"github.com/penstockio/penstock/internal/sharedmemory"
 )
 
 // openSharedRows returns shared rows, and the worker's side of their memory.

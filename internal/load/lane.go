@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,9 +42,19 @@ type job struct {
 	refusal *Failure
 
 	// pieces has the messages with the rows. It is closed when the read has ended, and report and failure are set before.
-	pieces  chan []byte
+	pieces  chan heldPiece
 	report  Report
 	failure *Failure
+}
+
+// heldPiece is a message with rows on its way from the reader to the writers.
+type heldPiece struct {
+	data []byte
+
+	// These are set if data lies in a ring.
+	ring      *ring
+	slot      uint32
+	reference []byte // the message of opShared
 }
 
 type lane struct {
@@ -53,6 +64,7 @@ type lane struct {
 	jobs   chan *job   // nil asks the writer to commit
 	spares chan []byte // the memory of pieces that are written
 	source session
+	ring   *ring // nil until it is needed
 	planID int64 // of the plan that the source's session has
 
 	// continues is the load of the last range. It is anyLoad once the writer has ended a commit, so that the lane is free to turn
@@ -91,7 +103,8 @@ func (l *lane) run(ctx context.Context) {
 
 func (l *lane) closeSource() {
 	l.source.close()
-	l.planID = 0
+	l.ring.retire()
+	l.planID, l.ring = 0, nil
 }
 
 // readNext claims a range and reads it. It returns an error if the lane should pause.
@@ -106,7 +119,7 @@ func (l *lane) readNext(ctx context.Context, running *sync.WaitGroup) error {
 		return err
 	}
 
-	j := &job{assignment: a, ready: make(chan struct{}), cleared: make(chan struct{}), pieces: make(chan []byte, laneBytes/pieceBytes+1)}
+	j := &job{assignment: a, ready: make(chan struct{}), cleared: make(chan struct{}), pieces: make(chan heldPiece, laneBytes/pieceBytes+1)}
 	j.ctx, j.cancel = context.WithCancel(ctx)
 	l.add(j)
 	l.continues.Store(a.Load)
@@ -146,8 +159,15 @@ func (l *lane) read(j *job, running *sync.WaitGroup) *Failure {
 		return Fail(Released, err)
 	}
 
+	if l.ring == nil || l.ring.isSpoiled.Load() {
+		l.ring.retire()
+		l.ring = newRing()
+	}
+	request := j.Read
+	request.Ring = l.ring.address
+
 	var result readResult
-	err := l.source.request(j.ctx, encode(nil, opRead, j.Read), func(data []byte) error {
+	err := l.source.request(j.ctx, encode(nil, opRead, request), func(data []byte) error {
 		m, err := decode(data)
 		switch {
 		case err != nil:
@@ -160,18 +180,18 @@ func (l *lane) read(j *job, running *sync.WaitGroup) *Failure {
 			hasStarted = true
 			running.Go(func() { l.awaitClearance(j, c) })
 			return nil
-		case m.op != opRows || !hasStarted:
+		case m.op != opRows && m.op != opShared || !hasStarted:
 			return errors.New("the reader has sent its messages in the wrong order")
 		}
 		return l.pass(j, m, data)
 	}, &result)
-
+	if err != nil {
+		l.closeSource()
+	}
 	switch {
 	case err != nil && j.ctx.Err() != nil:
-		l.planID = 0
 		return Fail(Released, err)
 	case err != nil:
-		l.planID = 0
 		return Fail(SourceAway, err)
 	case result.Failure == nil && !hasStarted:
 		return Fail(SourceFailed, errors.New("the reader has not described the range"))
@@ -183,37 +203,77 @@ func (l *lane) read(j *job, running *sync.WaitGroup) *Failure {
 }
 
 // pass waits until the lane has room for a piece, and hands it to the writer.
-func (l *lane) pass(j *job, m message, data []byte) error {
+func (l *lane) pass(j *job, m message, data []byte) (err error) {
+	held := heldPiece{data: data}
+	if m.op == opShared {
+		if held, m, err = l.resolve(m, data); err != nil {
+			return err
+		}
+	}
+
 	var p piece
 	if err := json.Unmarshal(m.body, &p); err != nil {
 		return err
 	}
 	j.rows.Store(p.Read)
 
-	if err := l.room.Acquire(j.ctx, weightOf(data)); err != nil {
+	if err := l.room.Acquire(j.ctx, weightOf(held.data)); err != nil {
 		return err
 	}
-
-	var buffer []byte
-	if len(data) >= pieceBytes && len(data) <= spareBytes {
-		select {
-		case buffer = <-l.spares:
-		default:
-			buffer = make([]byte, 0, spareBytes)
-		}
+	if held.ring == nil {
+		held.data = append(l.bufferFor(data), data...)
 	}
-	j.pieces <- append(buffer, data...) // the writer drains the channel whatever happens
+	j.pieces <- held // the writer drains the channel whatever happens
 	return nil
 }
 
+// resolve returns the piece in the ring that a message of opShared refers to, and its message.
+func (l *lane) resolve(m message, reference []byte) (held heldPiece, _ message, err error) {
+	var p sharedPiece
+	if err := json.Unmarshal(m.body, &p); err != nil {
+		return held, m, err
+	}
+
+	held = heldPiece{ring: l.ring, slot: p.Slot, reference: slices.Clone(reference)}
+	if held.data, err = l.ring.message(p); err == nil {
+		m, err = decode(held.data)
+	}
+	return held, m, err
+}
+
+// bufferFor returns empty memory for the copy of a piece. It is nil unless the piece has the usual size.
+func (l *lane) bufferFor(data []byte) []byte {
+	if len(data) < pieceBytes || len(data) > spareBytes {
+		return nil
+	}
+
+	select {
+	case buffer := <-l.spares:
+		return buffer
+	default:
+		return make([]byte, 0, spareBytes)
+	}
+}
+
 // recycle is called when the writers have a piece, or will never get it.
-func (l *lane) recycle(piece []byte) {
-	l.room.Release(weightOf(piece))
-	if cap(piece) == spareBytes {
+func (l *lane) recycle(p heldPiece) {
+	l.room.Release(weightOf(p.data))
+	switch {
+	case p.ring != nil:
+		p.ring.free(p.slot)
+	case cap(p.data) == spareBytes:
 		select {
-		case l.spares <- piece[:0]:
+		case l.spares <- p.data[:0]:
 		default:
 		}
+	}
+}
+
+// abandon is called in the place of recycle when a writer may still be reading a piece.
+func (l *lane) abandon(p heldPiece) {
+	l.room.Release(weightOf(p.data))
+	if p.ring != nil {
+		p.ring.isSpoiled.Store(true)
 	}
 }
 

@@ -77,8 +77,8 @@ func (w *laneWriter) take(ctx context.Context, j *job) {
 	switch {
 	case failure != nil:
 		j.cancel()
-		for data := range j.pieces {
-			w.recycle(data)
+		for p := range j.pieces {
+			w.recycle(p)
 		}
 		w.discard(ctx, failure)
 	case !wantsMore || j.IsAlone || time.Since(w.openedAt) > maxCommitTime:
@@ -101,13 +101,13 @@ func (w *laneWriter) write(j *job) (wantsMore bool, failure *Failure) {
 		return false, j.refusal
 	}
 
-	for data := range j.pieces {
+	for p := range j.pieces {
 		w.outcome.HasWritten = true
-		_, failure := w.sendToAll(j.ctx, data, writeTimeout)
-		w.recycle(data)
-		if failure != nil {
+		if _, failure := w.passToAll(j.ctx, p, writeTimeout); failure != nil {
+			w.abandon(p)
 			return false, failure
 		}
+		w.recycle(p)
 	}
 	if j.failure != nil {
 		return false, j.failure
@@ -176,8 +176,24 @@ func (w *laneWriter) end(ctx context.Context) {
 
 func refuseData([]byte) error { return errors.New("the writer has sent data that was not asked for") }
 
-// sendToAll sends a message to all targets of the present commit at once. It returns their results, or the first failure.
+// sendTo passes a message to a writer, by its reference if that can map the ring.
+func (p heldPiece) sendTo(ctx context.Context, s *session) (result writeResult, err error) {
+	if p.ring != nil {
+		if err := s.request(ctx, p.reference, refuseData, &result); err != nil || !result.LacksRing {
+			return result, err
+		}
+	}
+
+	err = s.request(ctx, p.data, refuseData, &result)
+	return result, err
+}
+
 func (w *laneWriter) sendToAll(ctx context.Context, message []byte, timeout time.Duration) ([]writeResult, *Failure) {
+	return w.passToAll(ctx, heldPiece{data: message}, timeout)
+}
+
+// passToAll sends a message to all targets of the present commit at once. It returns their results, or the first failure.
+func (w *laneWriter) passToAll(ctx context.Context, p heldPiece, timeout time.Duration) ([]writeResult, *Failure) {
 	if ctx.Err() != nil || !w.holdsLeases() {
 		return nil, Fail(Released, errRevoked)
 	}
@@ -191,10 +207,12 @@ func (w *laneWriter) sendToAll(ctx context.Context, message []byte, timeout time
 		s := w.sessionOf(target)
 		sending.Go(func() {
 			began := time.Now()
-			if err := s.request(requestCtx, message, refuseData, &results[i]); err != nil {
-				results[i].Failure = Fail(TargetAway, err)
+			result, err := p.sendTo(requestCtx, s)
+			if err != nil {
+				result.Failure = Fail(TargetAway, err)
 			}
-			results[i].Failure, taken[i] = s.hide(results[i].Failure), time.Since(began)
+			result.Failure = s.hide(result.Failure)
+			results[i], taken[i] = result, time.Since(began)
 		})
 	}
 	sending.Wait()

@@ -29,6 +29,9 @@ const (
 	opRead  op = "read"
 	opStart op = "start"
 
+	// opShared stands for a message of opRows that lies in shared memory (ring.go).
+	opShared op = "shared"
+
 	// A lane sends these to a writer.
 	opOpen     op = "open"
 	opRows     op = "rows"

@@ -31,6 +31,8 @@ type ReadRequest struct {
 	Hint        int  `json:"hint,omitempty"`
 
 	RowsPerSecond int `json:"rows_per_second,omitempty"` // for a range that is too long to be throttled between ranges
+
+	Ring RingAddress `json:"ring,omitzero"` // the lane adds it
 }
 
 // Start describes a read that holds its table, and is about to send rows.
@@ -71,29 +73,32 @@ type Output struct {
 	// Rows has the present message. A reader appends each encoded row to it, and then calls Add.
 	Rows []byte
 
-	send   func([]byte) error
-	header int // the length of the message without rows
-	number int64
-	rows   int64
-	bytes  int64
-	waited time.Duration
+	send    func([]byte) error
+	session *ReaderSession
+	slot    uint32 // of the ring, in which the present message has begun; 0: none
+	room    int    // the capacity of that slot
+	header  int    // the length of the message without rows
+	number  int64
+	rows    int64
+	bytes   int64
+	waited  time.Duration
 }
 
 // Waited returns how long Add has waited for the lane. That time does not count toward [Report.Seconds].
 func (o *Output) Waited() time.Duration { return o.waited }
 
 // Start tells the lane that the read has begun.
-func (o *Output) Start(s Start) error {
-	if err := o.send(encode(nil, opStart, s)); err != nil {
-		return err
-	}
-
-	o.beginPiece()
-	return nil
-}
+func (o *Output) Start(s Start) error { return o.send(encode(nil, opStart, s)) }
 
 func (o *Output) beginPiece() {
-	o.Rows = encode(o.Rows[:0], opRows, piece{Range: o.number, Read: o.rows})
+	began := time.Now()
+	if o.slot, o.Rows = o.session.ring.awaitSlot(); o.slot == 0 {
+		o.Rows = o.session.buffer[:0]
+	}
+	o.waited += time.Since(began)
+
+	o.room = cap(o.Rows)
+	o.Rows = encode(o.Rows, opRows, piece{Range: o.number, Read: o.rows})
 	o.header = len(o.Rows)
 }
 
@@ -102,27 +107,43 @@ func (o *Output) Add() error {
 	if o.rows++; len(o.Rows) < pieceBytes {
 		return nil
 	}
-	return o.flush()
+
+	err := o.flush()
+	if err == nil {
+		o.beginPiece()
+	}
+	return err
 }
 
 func (o *Output) flush() error {
 	if len(o.Rows) <= o.header {
 		return nil
 	}
+	o.bytes += int64(len(o.Rows) - o.header)
+
+	message, ring := o.Rows, &o.session.ring
+	if isInSlot := o.slot != 0 && cap(o.Rows) == o.room; isInSlot { // otherwise append has moved it
+		ring.fill(o.slot)
+		message = encode(nil, opShared, sharedPiece{Ring: ring.address, Slot: o.slot, Bytes: len(o.Rows)})
+	} else if cap(o.Rows) <= 4*pieceBytes {
+		o.session.buffer = o.Rows
+	}
+	o.Rows, o.slot = nil, 0
 
 	began := time.Now()
-	err := o.send(o.Rows)
-	o.waited += time.Since(began)
-	o.bytes += int64(len(o.Rows) - o.header)
-	o.beginPiece()
-	return err
+	defer func() { o.waited += time.Since(began) }()
+	return o.send(message)
 }
 
 // ReaderSession serves the messages for a reader.
 type ReaderSession struct {
 	Reader Reader
-	buffer []byte
+	ring   ring
+	buffer []byte // for the messages that are not in the ring
 }
+
+// Close releases the shared memory. No call of Scan may be running.
+func (s *ReaderSession) Close() { s.ring.close() }
 
 // Scan does the work of [connectapi.Scanner.Scan] for a message of this package.
 func (s *ReaderSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
@@ -135,13 +156,13 @@ func (s *ReaderSession) Scan(ctx context.Context, request []byte, send func([]by
 	}
 
 	return handle(m, func(r ReadRequest) (readResult, error) {
-		out := &Output{Rows: s.buffer[:0], send: send, number: r.Range.Number}
+		s.ring.open(r.Ring)
+		out := &Output{send: send, session: s, number: r.Range.Number}
+		out.beginPiece() // before the reader takes a lock
+
 		report, err := s.Reader.Read(ctx, &r, out)
 		if err == nil {
 			err = out.flush()
-		}
-		if cap(out.Rows) <= 4*pieceBytes {
-			s.buffer = out.Rows
 		}
 
 		report.Rows, report.Bytes = out.rows, out.bytes

@@ -260,7 +260,10 @@ func (w *world) runWorker(ctx context.Context, id string, settings Settings) {
 
 type readerSession struct{ *ReaderSession }
 
-func (readerSession) Close(context.Context) error { return nil }
+func (s readerSession) Close(context.Context) error {
+	s.ReaderSession.Close()
+	return nil
+}
 
 type reader struct {
 	*world
@@ -481,7 +484,9 @@ func (w *writer) Scan(ctx context.Context, request []byte, _ func([]byte) error)
 		return nil, errAway
 	}
 
-	response, err := ServeWriter(ctx, w, request)
+	messages := WriterSession{Writer: w}
+	defer messages.Close()
+	response, err := messages.Scan(ctx, request)
 	if w.fails() { // the response is lost
 		return nil, errAway
 	}

@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -13,7 +14,8 @@ type Writer interface {
 	// Open begins a commit, which has one range or several.
 	Open(ctx context.Context, d Destination) error
 
-	// Add writes encoded rows of a range. All rows of one range come before those of the next.
+	// Add writes encoded rows of a range. All rows of one range come before those of the next. Their memory is valid
+	// during the call.
 	Add(ctx context.Context, number int64, rows []byte) error
 
 	// EndRange follows the last rows of each range, also of one that has none. It reports whether the commit should wait for more
@@ -46,14 +48,42 @@ type writeResult struct {
 	WantsMore bool                `json:"wants_more,omitempty"`
 	Receipt   tablestream.Receipt `json:"receipt,omitzero"`
 	Failure   *Failure            `json:"failure,omitempty"`
+
+	LacksRing bool `json:"lacks_ring,omitempty"` // the lane has to send the message that opShared has referred to
 }
 
-// ServeWriter does the work of [connectapi.Scanner.Scan] for a message to a writer.
-func ServeWriter(ctx context.Context, w Writer, request []byte) ([]byte, error) {
+// WriterSession serves the messages for a writer.
+type WriterSession struct {
+	Writer Writer
+	ring   ring
+}
+
+// Close releases the shared memory. No call of Scan may be running.
+func (s *WriterSession) Close() { s.ring.close() }
+
+// Scan does the work of [connectapi.Scanner.Scan] for a message of this package.
+func (s *WriterSession) Scan(ctx context.Context, request []byte) ([]byte, error) {
 	m, err := decode(request)
 	if err != nil {
 		return nil, err
 	}
+
+	if m.op == opShared {
+		var p sharedPiece
+		if err := json.Unmarshal(m.body, &p); err != nil || !s.ring.open(p.Ring) {
+			return json.Marshal(writeResult{LacksRing: true})
+		}
+		if request, err = s.ring.message(p); err == nil {
+			m, err = decode(request)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return serveWriter(ctx, s.Writer, m)
+}
+
+func serveWriter(ctx context.Context, w Writer, m message) ([]byte, error) {
 	result := func(wantsMore bool, err error) (writeResult, error) {
 		return writeResult{WantsMore: wantsMore, Failure: failureOf(err, TargetFailed)}, nil
 	}

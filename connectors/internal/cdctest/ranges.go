@@ -98,7 +98,9 @@ type rangeWriter struct {
 }
 
 func (w *rangeWriter) Scan(ctx context.Context, request []byte, _ func([]byte) error) ([]byte, error) {
-	return load.ServeWriter(ctx, w, request)
+	messages := load.WriterSession{Writer: w}
+	defer messages.Close()
+	return messages.Scan(ctx, request)
 }
 
 func (w *rangeWriter) Close(context.Context) error { return nil }
