@@ -24,6 +24,7 @@ func consumerOverrides(cfg map[string]string) map[string]string {
 	overrides := kafka.Overrides(cfg, "consumer")
 	if IsReplica(cfg) {
 		overrides["auto.offset.reset"] = "earliest"
+		overrides["metadata.max.age.ms"] = cmp.Or(overrides["metadata.max.age.ms"], "60000") // its topics get no more partitions
 		overrides["heartbeat.interval.ms"] = cmp.Or(overrides["heartbeat.interval.ms"], "500")
 	}
 	return overrides

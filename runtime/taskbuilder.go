@@ -143,7 +143,11 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	if convert.RepeatsSchemas(b.converters.value) && !isCompressionSet {
 		overrides["compression.type"] = "lz4" // finds the repeated schemas, for which the default, Snappy, is not thorough enough
 	}
-	producer, err := clients.Producer(b.clientRole("connector-producer"), overrides, limits.Option())
+	plainOverrides := maps.Clone(overrides)
+	newProducer := func() (*kgo.Client, error) {
+		return clients.Producer(b.clientRole("connector-producer"), plainOverrides, limits.Option())
+	}
+	producer, err := newProducer()
 	if err != nil {
 		return nil, err
 	}
@@ -189,6 +193,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 
 		Producer:              producer,
 		TransactionalProducer: transactional,
+		NewProducer:           newProducer,
 		BatchLimits:           limits,
 		Topics:                topics,
 

@@ -209,8 +209,8 @@ func matchesAny(patterns []*javaregexp.Regexp, topic string, deadline time.Time)
 	return false, nil
 }
 
-// specOf returns how a topic is created, or nil if that is left to the broker.
-func (g topicGroups) specOf(topic string, deadline time.Time) (*kafka.TopicSpec, error) {
+// groupOf returns the group that includes a topic, or nil if there are no groups.
+func (g topicGroups) groupOf(topic string, deadline time.Time) (*topicGroup, error) {
 	for _, group := range g {
 		isIncluded, err := group.includes(topic, deadline)
 		if err != nil {
@@ -219,12 +219,22 @@ func (g topicGroups) specOf(topic string, deadline time.Time) (*kafka.TopicSpec,
 
 		if isIncluded {
 			group.lastTopic.Store(&topic)
-			spec := group.spec
-			spec.Name = topic
-			return &spec, nil
+			return group, nil
 		}
 	}
 	return nil, nil
+}
+
+// specOf returns how a topic is created, or nil if that is left to the broker.
+func (g topicGroups) specOf(topic string, deadline time.Time) (*kafka.TopicSpec, error) {
+	group, err := g.groupOf(topic, deadline)
+	if group == nil {
+		return nil, err
+	}
+
+	spec := group.spec
+	spec.Name = topic
+	return &spec, nil
 }
 
 // conditions returns the warning about unused groups, if there is one.
@@ -263,6 +273,30 @@ func (t *sourceTopics) Ensure(ctx context.Context, topic string) (*kafka.TopicRu
 		return nil, err
 	}
 	return t.ensure(ctx, topic)
+}
+
+// EnsureMany does the work of Ensure for many topics with few requests. Its result lacks the topics for which that has failed.
+func (t *sourceTopics) EnsureMany(ctx context.Context, topics []string) map[string]*kafka.TopicRules {
+	topics = slices.DeleteFunc(slices.Clone(topics), func(topic string) bool {
+		return kafka.CheckTopicName(topic) != nil || t.rights.require(access.Write, access.Topic, topic) != nil
+	})
+
+	groupOf, deadline := map[string]*topicGroup{}, time.Now().Add(maxGroupMatchingTime)
+	topics = slices.DeleteFunc(topics, func(topic string) bool {
+		group, err := t.groups.groupOf(topic, deadline)
+		groupOf[topic] = group
+		return err != nil
+	})
+
+	found, missing := kafka.ReadRulesOfTopics(ctx, t.producer, topics)
+	for _, group := range t.groups {
+		own := slices.DeleteFunc(slices.Clone(missing), func(topic string) bool { return groupOf[topic] != group })
+		kafka.TryToCreateTopics(ctx, t.creator, group.spec, own)
+	}
+
+	created, _ := kafka.ReadRulesOfTopics(ctx, t.producer, missing)
+	maps.Copy(found, created)
+	return found
 }
 
 // ensure is Ensure for a caller that has checked the rights.

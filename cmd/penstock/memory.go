@@ -69,7 +69,7 @@ func (s *collectionSentinel) collected() {
 		s.percent = percent
 		debug.SetGCPercent(percent)
 	}
-	if limit := limitFor(s.heap[0].Value.Uint64(), s.leastLimit); limit != s.limit && !s.isLimitFixed {
+	if limit := limitFor(s.heap[0].Value.Uint64(), s.heap[1].Value.Uint64(), s.leastLimit); limit != s.limit && !s.isLimitFixed {
 		s.limit = limit
 		debug.SetMemoryLimit(limit)
 	}
@@ -78,12 +78,13 @@ func (s *collectionSentinel) collected() {
 
 // limitFor returns the memory limit for a heap. It stays well above what is in use. Otherwise one user's large connectors
 // would keep the collector running all the time, and slow everybody down.
-func limitFor(liveBytes uint64, least int64) int64 {
+func limitFor(liveBytes, scannedBytes uint64, least int64) int64 {
 	const besideHeap = 32 << 20 // stacks, and what the runtime keeps for itself
 	step, growth := least/4, int64(liveBytes)/2
 	if least <= smallMemoryLimit { // there is no other user
 		step, growth = least/16, growth/2
 	}
+	growth = max(growth, int64(scannedBytes)-besideHeap/2) // as with thousands of tables
 	return max(least, ((int64(liveBytes)+growth+besideHeap)/step+1)*step)
 }
 

@@ -83,7 +83,7 @@ func currentGCPercent() int {
 }
 
 func TestTheLimitFollowsOnlyALargeHeap(t *testing.T) {
-	if small, large := limitFor(300<<20, memoryLimit), limitFor(2<<30, memoryLimit); small != memoryLimit || large < 3<<30 {
+	if small, large := limitFor(300<<20, 0, memoryLimit), limitFor(2<<30, 0, memoryLimit); small != memoryLimit || large < 3<<30 {
 		t.Errorf("the limits are %d and %d bytes", small, large)
 	}
 }

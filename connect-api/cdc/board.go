@@ -22,7 +22,8 @@ type board struct {
 }
 
 func (r *Replicator) showTablesIfDue(now time.Time) {
-	const minInterval, maxInterval = 250 * time.Millisecond, 5 * time.Second
+	const maxInterval = 5 * time.Second
+	minInterval := max(250*time.Millisecond, time.Duration(len(r.streams))*200*time.Microsecond)
 	isLoading := r.ranges != nil && r.ranges.IsBusy()
 	hasLoaded := r.board.wasLoading && !isLoading // a command may wait for that
 	r.board.wasLoading = isLoading

@@ -185,7 +185,7 @@ func (r *Replicator) Define(v Version) (isChanged bool) {
 
 	if v.Table != nil {
 		r.rules.Alter(&t.Table, v.columns(), v.IsGuessed)
-		t.Key, t.checked = v.Key, v.Table
+		t.Key, t.checked = v.Key, nil // most tables have no changes, and the Table is large
 	}
 	if v.IsRewritten && !isNew {
 		r.changeEpoch(t)

@@ -97,6 +97,13 @@ func (w *writer) report() {
 		return
 	}
 
+	// The list has all tables, so a long one is made less often.
+	const timePerHundredTables = 15 * time.Millisecond
+	if due := w.reportedAt.Add(time.Duration(len(w.topics)/100) * timePerHundredTables); time.Now().Before(due) {
+		w.task.FlushAt(due)
+		return
+	}
+
 	tables := make([]connectapi.TableStatus, 0, len(w.topics))
 	for name, t := range w.topics {
 		if !t.isIgnored && !t.hasMoved() && (t.replica != nil || t.failure != nil) {

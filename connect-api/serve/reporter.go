@@ -16,12 +16,11 @@ import (
 // reportInterval is the shortest time between two reports that give the same reason for waiting.
 const reportInterval = 500 * time.Millisecond
 
-// tableReportInterval takes its place when the state of a table has changed, for which the worker may wait. Each table adds
-// timePerTable, since a report has all of them.
-const (
-	tableReportInterval = 20 * time.Millisecond
-	timePerTable        = 50 * time.Microsecond
-)
+// tableReportInterval takes its place when the state of a table has changed, for which the worker may wait.
+const tableReportInterval = 20 * time.Millisecond
+
+// A report has all tables. So each hundred of them add timePerHundredTables to the time before a report that is not urgent.
+const timePerHundredTables = 15 * time.Millisecond
 
 // reporter sends the worker what a task reports about itself. Of reports that follow each other closely, only the last
 // one is sent. A new reason for waiting, and a change of the conditions that the worker stores, are sent at once.
@@ -109,12 +108,15 @@ func (r *reporter) sendSoon() {
 	r.isPending = true
 
 	interval := reportInterval
-	if r.hasTableNews {
-		interval = min(interval, tableReportInterval+time.Duration(len(r.status.Tables))*timePerTable)
+	if waitingFor != r.sentWaitingFor {
+		interval = 0
+	} else if r.hasTableNews {
+		interval = tableReportInterval
 	}
+	interval += time.Duration(len(r.status.Tables)/100) * timePerHundredTables
 
 	delay := interval - time.Since(r.sentAt)
-	if waitingFor != r.sentWaitingFor || delay <= 0 {
+	if delay <= 0 {
 		r.sendPending()
 		return
 	}

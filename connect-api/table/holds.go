@@ -106,14 +106,18 @@ func (l *ledger) durable() connectapi.Offsets {
 	return durable
 }
 
-// forget forgets a partition, whose records another task or a later assignment reads again.
-func (l *ledger) forget(tp connectapi.TopicPartition) {
+// forget forgets partitions, whose records another task or a later assignment reads again.
+func (l *ledger) forget(partitions []connectapi.TopicPartition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	delete(l.next, tp)
+	isForgotten := map[connectapi.TopicPartition]bool{}
+	for _, tp := range partitions {
+		isForgotten[tp] = true
+		delete(l.next, tp)
+	}
 	for h := range l.holds {
-		delete(h.first, tp)
+		maps.DeleteFunc(h.first, func(tp connectapi.TopicPartition, _ int64) bool { return isForgotten[tp] })
 		h.hasLast = false
 	}
 }

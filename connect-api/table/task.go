@@ -3,7 +3,9 @@ package table
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -311,10 +313,10 @@ func (t sinkTask) Assigned(ctx context.Context, committed connectapi.Offsets) (c
 	assigned := connectapi.Offsets{}
 	for tp, offset := range committed {
 		if !t.resume(tp, offset) {
-			t.ledger.forget(tp)
 			assigned[tp] = offset
 		}
 	}
+	t.ledger.forget(slices.Collect(maps.Keys(assigned)))
 
 	if assigner, isAssigner := t.writer.(connectapi.Assigner); isAssigner && len(assigned) > 0 {
 		return assigner.Assigned(ctx, assigned)
@@ -324,8 +326,8 @@ func (t sinkTask) Assigned(ctx context.Context, committed connectapi.Offsets) (c
 
 // Revoked forgets partitions.
 func (t sinkTask) Revoked(ctx context.Context, partitions []connectapi.TopicPartition, areLost bool) error {
+	t.ledger.forget(partitions)
 	for _, tp := range partitions {
-		t.ledger.forget(tp)
 		t.endSuspension(tp)
 	}
 

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"slices"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -73,28 +75,60 @@ func (c Column) FillValue() (_ connectapi.Value, isKnown bool) {
 // Schema is a schema that can be stored as JSON.
 type Schema struct{ *connectapi.Schema }
 
+// schemaText is a schema with its JSON.
+type schemaText struct {
+	schema *connectapi.Schema
+	text   string
+}
+
+// Thousands of tables have few different types of columns. So recent schemas are remembered, by the hashes of their addresses
+// and of their texts.
+var (
+	textsBySchema, schemasByText [256]atomic.Pointer[schemaText]
+	textSeed                     = maphash.MakeSeed()
+)
+
+const maxRememberedTextBytes = 2 << 10
+
 // MarshalJSON returns the schema's message of the plugin protocol, in base64.
 func (s Schema) MarshalJSON() ([]byte, error) {
+	slot := &textsBySchema[maphash.Comparable(textSeed, s.Schema)%uint64(len(textsBySchema))]
+	if known := slot.Load(); known != nil && known.schema == s.Schema {
+		return []byte(known.text), nil
+	}
+
 	message, err := proto.MarshalOptions{Deterministic: true}.Marshal(wire.EncodeSchema(0, s.Schema))
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(message)
+	text, err := json.Marshal(message)
+	if err == nil && len(text) <= maxRememberedTextBytes {
+		slot.Store(&schemaText{s.Schema, string(text)})
+	}
+	return text, err
 }
 
 // UnmarshalJSON is the reverse of MarshalJSON.
 func (s *Schema) UnmarshalJSON(text []byte) (err error) {
+	slot := &schemasByText[maphash.Bytes(textSeed, text)%uint64(len(schemasByText))]
+	if known := slot.Load(); known != nil && known.text == string(text) {
+		s.Schema = known.schema
+		return nil
+	}
+
 	var encoded []byte
 	if err := json.Unmarshal(text, &encoded); err != nil {
 		return err
 	}
-
 	var message connectpb.Schema
 	if err := proto.Unmarshal(encoded, &message); err != nil {
 		return err
 	}
+
 	s.Schema, err = wire.DecodeSchema(&message)
-	s.Schema = wire.Share(s.Schema)
+	if s.Schema = wire.Share(s.Schema); err == nil && len(text) <= maxRememberedTextBytes {
+		slot.Store(&schemaText{s.Schema, string(text)})
+	}
 	return err
 }
 

@@ -65,6 +65,7 @@ func (t *task) defineReplica(table *schema.Table, alteration *captures.Alteratio
 		return
 	}
 	t.replicas.Define(capture.NextVersion(known, alteration))
+	t.tables.Release(table.ID) // of thousands of tables, most have no changes
 }
 
 // defineCatalog tells the replicator of all tables at the offset. The configuration may have changed since they were stored.
@@ -82,13 +83,14 @@ func (t *task) defineCatalog() {
 
 // DefineTables implements [cdc.TableDefiner].
 func (s *snapshot) DefineTables() error {
-	isInView := map[cdc.TableID]bool{}
+	isInView, isDefined := map[cdc.TableID]bool{}, map[schema.TableID]bool{}
 	for _, definition := range s.view.definitions.tables {
 		table := definition.Table
 		isInView[schema.ToCDC(table.ID)] = true
 		if s.settings.IsCaptured(table.ID) && !s.replicas.Wants(schema.ToCDC(table.ID), 0) {
 			s.correctDefinition(table)
 			s.defineReplica(table, nil)
+			isDefined[table.ID] = true
 		}
 	}
 	for _, id := range s.view.definitions.denied {
@@ -114,7 +116,7 @@ func (s *snapshot) DefineTables() error {
 		}
 	}
 	for _, definition := range s.view.definitions.tables {
-		if hasJob[schema.ToCDC(definition.Table.ID)] {
+		if id := definition.Table.ID; hasJob[schema.ToCDC(id)] && !isDefined[id] {
 			s.correctDefinition(definition.Table)
 			s.defineReplica(definition.Table, nil)
 		}

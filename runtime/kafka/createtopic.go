@@ -122,14 +122,17 @@ func (s TopicSpec) createCommand() string {
 	return "`" + command + "`"
 }
 
-// createTopic returns false if the topic existed.
-func createTopic(ctx context.Context, admin *kadm.Client, spec TopicSpec) (isCreated bool, err error) {
-	settings := make(map[string]*string, len(spec.Settings))
-	for key, value := range spec.Settings {
+func (s TopicSpec) requestedSettings() map[string]*string {
+	settings := make(map[string]*string, len(s.Settings))
+	for key, value := range s.Settings {
 		settings[key] = kadm.StringPtr(value)
 	}
+	return settings
+}
 
-	resp, err := admin.CreateTopic(ctx, spec.Partitions, spec.Replication, settings, spec.Name)
+// createTopic returns false if the topic existed.
+func createTopic(ctx context.Context, admin *kadm.Client, spec TopicSpec) (isCreated bool, err error) {
+	resp, err := admin.CreateTopic(ctx, spec.Partitions, spec.Replication, spec.requestedSettings(), spec.Name)
 	if err == nil {
 		err = resp.Err
 	}

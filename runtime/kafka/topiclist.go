@@ -23,7 +23,7 @@ import (
 
 // listingPauseFactor is how many times its own duration a listing is followed by a pause, up to maxListingPause.
 const (
-	listingPauseFactor = 5
+	listingPauseFactor = 20
 	maxListingPause    = 10 * time.Second
 )
 

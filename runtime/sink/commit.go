@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // commitLoop commits durable offsets at each interval, and when the plugin asks for it, until ctx ends.
@@ -27,6 +29,9 @@ func (t *Task) commitLoop(ctx context.Context) {
 
 		if err := t.flushAndCommit(ctx, flushReady); err != nil && ctx.Err() == nil && !t.hasEnded() {
 			t.cfg.Log.Warn("committing consumer offsets failed, trying again at the next interval", "error", err)
+		}
+		if pause := pauseFor(t.partitions.count()); pause > 0 {
+			wait.Sleep(ctx, pause)
 		}
 	}
 }

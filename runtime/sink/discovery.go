@@ -31,6 +31,8 @@ const (
 	firstDiscoveryInterval = 50 * time.Millisecond
 )
 
+const maxDiscoveryRetryPause = 5 * time.Second
+
 // missingTopicsDelay is how long after the start a missing topic becomes a warning.
 const missingTopicsDelay = 10 * time.Second
 
@@ -92,7 +94,7 @@ func (t *Task) followPattern(ctx context.Context, list *kafka.TopicList, pattern
 		pause := eagerDiscoveryInterval
 		switch {
 		case err != nil && !t.isEager(start):
-			pause = interval
+			pause = min(interval, maxDiscoveryRetryPause)
 		case t.cfg.ExpectsNewTopics && time.Since(start) < firstDiscoveryTime:
 			pause = firstDiscoveryInterval
 		case t.cfg.ExpectsNewTopics:

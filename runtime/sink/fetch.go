@@ -59,6 +59,7 @@ func (t *Task) fetchLoop(ctx context.Context) error {
 			return nil
 		}
 
+		pause := fetchPause(t.partitions.count(), fetches)
 		err = t.checkFetchErrors(ctx, fetches)
 		if err == nil {
 			err = t.sendRecords(ctx, batch, fetches)
@@ -70,6 +71,9 @@ func (t *Task) fetchLoop(ctx context.Context) error {
 
 		if t.endFetchFailure.Load() != nil {
 			wait.Sleep(ctx, fetchRetryPause)
+		}
+		if pause > 0 {
+			wait.Sleep(ctx, pause)
 		}
 	}
 }

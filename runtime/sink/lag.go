@@ -7,26 +7,30 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/penstockio/penstock/internal/wait"
 )
 
-// lagInterval is how often the lag is measured.
-const lagInterval = 5 * time.Second
+// lagInterval is how often the lag is measured. With thousands of partitions, each measurement is followed by a pause of
+// lagPauseFactor times its duration.
+const (
+	lagInterval    = 5 * time.Second
+	lagPauseFactor = 50
+	maxLagInterval = time.Minute
+)
 
 // measureLag measures how many records follow after the group's offsets in the task's partitions, until ctx ends. It
 // asks the broker instead of using what was fetched: a task that hangs fetches nothing, and its lag matters most.
 // It also lets old failures of fetches expire.
 func (t *Task) measureLag(ctx context.Context) {
 	admin := kadm.NewClient(t.client)
-	tick := time.NewTicker(lagInterval)
-	defer tick.Stop()
-
-	for {
-		select {
-		case now := <-tick.C:
-			t.expireFetchFailure(ctx, now)
+	for next := time.Now(); wait.Sleep(ctx, lagInterval); {
+		t.expireFetchFailure(ctx, time.Now())
+		if began := time.Now(); !began.Before(next) {
 			t.updateLag(ctx, admin)
-		case <-ctx.Done():
-			return
+			if t.partitions.count() >= minPacedPartitions {
+				next = began.Add(min(lagPauseFactor*time.Since(began), maxLagInterval))
+			}
 		}
 	}
 }

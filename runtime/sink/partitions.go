@@ -61,6 +61,12 @@ func (p *partitions) removeTopics(topics []string) {
 	maps.DeleteFunc(p.states, func(tp connectapi.TopicPartition, _ *partitionState) bool { return has(topics, tp.Topic) })
 }
 
+func (p *partitions) count() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.states)
+}
+
 // onlyAssigned returns the offsets of partitions that the task has.
 func (p *partitions) onlyAssigned(offsets connectapi.Offsets) connectapi.Offsets {
 	p.mu.Lock()

@@ -27,11 +27,7 @@ type outgoingRecords struct {
 func (t *Task) measureMemory() {
 	t.cfg.Account.Measure(budget.Tasks, t.stream.MemorySize)
 	t.outgoing.gauge = t.cfg.Account.Measure(budget.Outgoing, func() int {
-		bytes := t.outgoing.last.Load()
-		for _, producer := range []*kgo.Client{t.cfg.Producer, t.cfg.TransactionalProducer} {
-			bytes += producer.BufferedProduceBytes() + recordSize*producer.BufferedProduceRecords()
-		}
-		return int(bytes)
+		return int(t.outgoing.last.Load() + t.producers.buffered() + bufferedIn(t.cfg.TransactionalProducer))
 	})
 }
 

@@ -48,7 +48,7 @@ func (t *Task) runAtLeastOnce(ctx, work context.Context, cutOff context.CancelFu
 
 // produceLoop receives batches and produces their records until the plugin has closed the task.
 func (t *Task) produceLoop(ctx, work context.Context) error {
-	pacer := newPacer(t.cfg.Producer)
+	pacer := newPacer(t.producers)
 	for {
 		_ = t.cfg.Pause.Wait(ctx) // when ctx ends, a paused task drains, too
 
@@ -108,7 +108,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 	t.cfg.Log.Debug("records came from the plugin", "count", batch.Count)
 	now := time.Now()
 	clock := func() time.Time { return now } // saves reading the time for every record
-	rows := batch.Rows()
+	rows, hasEnsuredTopics := batch.Rows(), false
 	var row connectapi.RawRow
 	for i := 0; rows.Next(&row); i++ {
 		if row.Route.Raw {
@@ -116,6 +116,11 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 				return err
 			}
 			continue
+		}
+
+		if topic := row.Route.Topic; !hasEnsuredTopics && topic != t.lastTopic.name && t.topicRules[topic] == nil {
+			hasEnsuredTopics = true
+			t.ensureTopicsOf(work, batch)
 		}
 
 		record, err := t.prepareRecord(work, &row, rowPlace{batch.Marks, i}, memory, clock)

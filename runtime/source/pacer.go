@@ -18,19 +18,20 @@ const (
 // Without the pacer, a fast source would fill batches of many megabytes. Those cost memory and CPU in the producer, the
 // broker and every consumer.
 type pacer struct {
-	producer *kgo.Client
-	bytes    int           // of the current portion
-	underWay chan struct{} // has an element for each portion whose last record is not acknowledged
+	producers *producers
+	bytes     int           // of the current portion
+	underWay  chan struct{} // has an element for each portion whose last record is not acknowledged
 }
 
-func newPacer(producer *kgo.Client) *pacer {
-	return &pacer{producer: producer, underWay: make(chan struct{}, maxPortionsUnderWay)}
+func newPacer(producers *producers) *pacer {
+	return &pacer{producers: producers, underWay: make(chan struct{}, maxPortionsUnderWay)}
 }
 
 // produce works like the producer's Produce.
 func (p *pacer) produce(ctx context.Context, record *kgo.Record, onProduced func(*kgo.Record, error)) {
+	producer := p.producers.of(record.Topic)
 	if p.bytes += len(record.Key) + len(record.Value); p.bytes < portionBytes {
-		p.producer.Produce(ctx, record, onProduced)
+		producer.Produce(ctx, record, onProduced)
 		return
 	}
 
@@ -42,7 +43,7 @@ func (p *pacer) produce(ctx context.Context, record *kgo.Record, onProduced func
 		return
 	}
 
-	p.producer.Produce(ctx, record, func(record *kgo.Record, err error) {
+	producer.Produce(ctx, record, func(record *kgo.Record, err error) {
 		<-p.underWay
 		onProduced(record, err)
 	})
@@ -53,7 +54,7 @@ func (p *pacer) produce(ctx context.Context, record *kgo.Record, onProduced func
 func (p *pacer) stopLingering() {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = p.producer.Flush(ended)
+	_ = p.producers.flush(ended)
 
 	runtime.Gosched() // lets the producer take the records before more are added
 }

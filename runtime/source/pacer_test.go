@@ -15,7 +15,7 @@ func TestOnlyAFewPortionsWaitForABrokerThatIsAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer producer.Close()
-	p := newPacer(producer)
+	p := newPacer(newProducers(producer, nil))
 	portion := func() *kgo.Record { return &kgo.Record{Topic: "t", Value: make([]byte, portionBytes)} }
 	for range maxPortionsUnderWay {
 		p.produce(t.Context(), portion(), func(*kgo.Record, error) {})

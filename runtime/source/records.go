@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -194,7 +197,7 @@ func (t *Task) keepBatchBelow(work context.Context, limit int, record *kgo.Recor
 	if t.cfg.ExactlyOnce != nil {
 		return t.cfg.TransactionalProducer.Flush(work)
 	}
-	return t.cfg.Producer.Flush(work)
+	return t.producers.flush(work)
 }
 
 // ensureTopic creates the topic of a record before the first record for it, and returns which records the topic takes.
@@ -216,6 +219,32 @@ func (t *Task) ensureTopic(work context.Context, topic string) (*kafka.TopicRule
 
 	t.setRules(topic, rules)
 	return rules, nil
+}
+
+// ensureTopicsOf creates the topics of all rows of a batch at once, unless transforms may choose others. One by one, each topic
+// would cost a sync of the broker, and its first record would make the producer fetch the metadata of all earlier topics again.
+func (t *Task) ensureTopicsOf(work context.Context, batch *host.SourceBatch) {
+	ensurer, canEnsure := t.cfg.Topics.(manyTopics)
+	if !canEnsure || !t.cfg.Pipeline.Transforms.Empty() {
+		return
+	}
+
+	topics := map[string]bool{}
+	var row connectapi.RawRow
+	for rows := batch.Rows(); rows.Next(&row); { // the caller meets any error again
+		if !row.Route.Raw && t.topicRules[row.Route.Topic] == nil {
+			topics[row.Route.Topic] = true
+		}
+	}
+	if len(topics) < 2 {
+		return
+	}
+
+	names := slices.Sorted(maps.Keys(topics))
+	defer t.beginTopicWait(names[0])()
+	for topic, rules := range ensurer.EnsureMany(work, names) {
+		t.setRules(topic, rules)
+	}
 }
 
 // ensureRawTopic creates the topic of a raw route before the first record for it.

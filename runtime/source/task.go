@@ -25,6 +25,12 @@ import (
 // credit is how many bytes of rows the plugin may send before the task has released earlier ones (I3).
 const credit = 4 << 20
 
+// manyTopics is what [Topics] may offer besides. It is not part of that interface, which programs may have implemented.
+type manyTopics interface {
+	// EnsureMany is like Ensure for many topics. Its result lacks those for which the task has to call Ensure.
+	EnsureMany(ctx context.Context, topics []string) map[string]*kafka.TopicRules
+}
+
 // Topics creates the topics that a task writes to, and reads topics for its plugin.
 type Topics interface {
 	// Ensure creates a topic if that is configured, and returns which records the topic takes. A task calls it before its
@@ -53,7 +59,8 @@ type Config struct {
 	// task's transactional id. It writes source offsets, and the records of exactly-once tasks.
 	Producer              *kgo.Client
 	TransactionalProducer *kgo.Client
-	BatchLimits           *kafka.BatchLimits // of both producers
+	NewProducer           func() (*kgo.Client, error) // returns another like Producer, for a task with many topics; it may be nil
+	BatchLimits           *kafka.BatchLimits          // of both producers
 	Topics                Topics
 
 	Pipeline        Pipeline
@@ -85,6 +92,7 @@ type Config struct {
 type Task struct {
 	cfg       Config
 	stream    *host.Source
+	producers *producers
 	submitted *submittedBatches
 	produced  *producedBatches // nil: the plugin does not want to know
 
@@ -116,6 +124,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 	t := &Task{
 		letterConverter: letterConverter,
 		cfg:             cfg,
+		producers:       newProducers(cfg.Producer, cfg.NewProducer),
 		submitted:       newSubmittedBatches(),
 		topicRules:      map[string]*kafka.TopicRules{},
 	}
@@ -162,6 +171,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 // when it is cut off or has failed.
 func (t *Task) Run(ctx context.Context) (err error) {
 	defer t.stream.Close()
+	defer t.producers.close()
 	defer func() { t.cfg.Trace.Close(err) }()
 	t.stopped = ctx
 	work, cutOff := context.WithCancel(waiting.NewContext(context.WithoutCancel(ctx), &t.waits))

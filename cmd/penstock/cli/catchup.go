@@ -53,7 +53,7 @@ func (s *session) follow(
 		}
 
 		// A short run should end soon after its work, and a long one with many tables should cost little.
-		pause := max(min(20*time.Millisecond+time.Since(began)/200, 250*time.Millisecond), min(12*time.Since(asked), 2*time.Second))
+		pause := max(min(20*time.Millisecond+time.Since(began)/200, 250*time.Millisecond), min(12*time.Since(asked), 5*time.Second))
 		if !wait.Sleep(ctx, pause) {
 			return last, ctx.Err()
 		}

@@ -1,7 +1,9 @@
 package pipeline
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -15,6 +17,9 @@ const (
 	// Records of a topic below smallTopicBytes are deleted only at each sweepInterval, since a deletion is a write too.
 	smallTopicBytes = 1 << 20
 	sweepInterval   = time.Minute
+
+	// maxDeletions is how many topics are trimmed at once, the largest first. Each costs the broker a sync.
+	maxDeletions = 500
 
 	// The changes that wait for a load never pause the source. They are applied when they reach Limits.Bytes, and deleted at this
 	// multiple of it. That happens if they can't be applied for long: the target is down, builds an index, or the table has no key.
@@ -98,6 +103,13 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 	}
 	if p.sweepAt.IsZero() || now.Before(p.sweepAt) {
 		maps.DeleteFunc(deleteBefore, func(topic string, _ int64) bool { return b.Topics[topic].Bytes < smallTopicBytes })
+	}
+
+	largestFirst := func(x, y string) int { return cmp.Compare(b.Topics[y].Bytes, b.Topics[x].Bytes) }
+	if topics := slices.SortedFunc(maps.Keys(deleteBefore), largestFirst); len(topics) > maxDeletions {
+		for _, topic := range topics[maxDeletions:] {
+			delete(deleteBefore, topic)
+		}
 	}
 	return next, deleteBefore
 }

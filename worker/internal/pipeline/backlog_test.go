@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"fmt"
 	"maps"
 	"testing"
 	"time"
@@ -20,6 +21,24 @@ func TestOnlyRecordsThatAllTargetsHaveAreDeleted(t *testing.T) {
 
 	if !maps.Equal(first, map[string]int64{a: 4, b: 7}) || !maps.Equal(later, map[string]int64{a: 4, b: 7, small: 1}) || pacing.IsThrottled {
 		t.Errorf("it deletes %v, then %v, with %+v", first, later, pacing)
+	}
+}
+
+func TestOfManyTopicsTheLargestAreTrimmedFirst(t *testing.T) {
+	var names []string
+	backlogs := Backlogs{Topics: map[string]Topic{}, Committed: map[Key]int64{}}
+	for i := range maxDeletions + 1 {
+		name := fmt.Sprint("t", i)
+		names = append(names, name)
+		backlogs.Topics[topicOf(name)] = Topic{End: 1, Bytes: int64(smallTopicBytes + i)}
+		backlogs.Committed[Key{"all", topicOf(name)}] = 1
+	}
+	w := newWorld(t, names...)
+
+	_, deleted := Pace(Pacing{}, w.flow, backlogs, w.now)
+
+	if _, hasSmallest := deleted[topicOf("t0")]; len(deleted) != maxDeletions || hasSmallest {
+		t.Errorf("it trims %d topics, and the smallest: %v", len(deleted), hasSmallest)
 	}
 }
 

@@ -78,6 +78,9 @@ func (t *Tables) CaptureOf(definition *schema.Table) (*Capture, error) {
 	return c, nil
 }
 
+// Release frees the memory of a table's capture, which is made again when it is needed.
+func (t *Tables) Release(id schema.TableID) { delete(t.captures, id) }
+
 func (t *Tables) dropCapture(id schema.TableID) {
 	delete(t.captures, id)
 	t.driver.ForgetTable(schema.ToCDC(id))

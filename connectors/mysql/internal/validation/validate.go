@@ -329,7 +329,9 @@ func (c *checker) checkTables() {
 	deadline := time.Now().Add(tableCheckTime)
 	for _, id := range ids {
 		if len(c.findings) >= maxFindings || time.Now().After(deadline) {
-			c.warn("table.include.list", "table %s and those after it were not checked", id)
+			if !c.IsReplica { // a pipeline shows what is wrong with each table
+				c.warn("table.include.list", "table %s and those after it were not checked", id)
+			}
 			return
 		}
 

@@ -20,6 +20,10 @@ import (
 const (
 	maintenanceInterval = time.Second
 	pacingTimeout       = 20 * time.Second
+
+	// A pass takes longer with thousands of tables, and is then followed by a longer pause.
+	maintenancePauseFactor = 20
+	maxMaintenanceInterval = 15 * time.Second
 )
 
 // maintain reconciles a pipeline, restarts what has failed, bounds its topics and measures its lag, until ctx ends. Connectors that
@@ -45,7 +49,7 @@ func (s *flowSet) maintain(ctx context.Context, f *flow) {
 		if !p.IsDeleting {
 			err = errors.Join(err, s.followBacklogs(ctx, f, m, p.IsPaused))
 		}
-		pause = max(maintenanceInterval, min(10*time.Since(began), 10*time.Second))
+		pause = max(maintenanceInterval, min(maintenancePauseFactor*time.Since(began), maxMaintenanceInterval))
 
 		if err = errors.Join(err, s.reconcile(ctx, m.pipeline)); err == nil {
 			backoff.Reset()

@@ -1,0 +1,99 @@
+package load
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"testing"
+)
+
+// fixedReader sends rows of given sizes, each filled with its number.
+type fixedReader []int
+
+func (r fixedReader) Read(_ context.Context, _ *ReadRequest, out *Output) (Report, error) {
+	for i, size := range r {
+		out.Rows = append(out.Rows, bytes.Repeat([]byte{byte(i)}, size)...)
+		if err := out.Add(); err != nil {
+			return Report{}, err
+		}
+	}
+	return Report{}, nil
+}
+
+func (r fixedReader) allRows() (rows []byte) {
+	for i, size := range r {
+		rows = append(rows, bytes.Repeat([]byte{byte(i)}, size)...)
+	}
+	return rows
+}
+
+type collectingWriter struct {
+	Writer
+	rows []byte
+}
+
+func (w *collectingWriter) Add(_ context.Context, _ int64, rows []byte) error {
+	w.rows = append(w.rows, rows...)
+	return nil
+}
+
+// readThrough returns the messages of a read with a ring, of which nobody frees a slot.
+func readThrough(t *testing.T, r *ring, rows fixedReader) (messages [][]byte, ops []op) {
+	t.Helper()
+	session := ReaderSession{Reader: rows}
+	defer session.Close()
+
+	_, err := session.Scan(t.Context(), encode(nil, opRead, ReadRequest{Ring: r.address}), func(data []byte) error {
+		m, err := decode(data)
+		messages, ops = append(messages, bytes.Clone(data)), append(ops, m.op)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return messages, ops
+}
+
+func TestRowsThatFindNoSlotPassThroughTheSocket(t *testing.T) {
+	r := newRing()
+	defer r.retire()
+	rows := fixedReader{2 * slotBytes}
+	for range ringSlots {
+		rows = append(rows, pieceBytes)
+	}
+	rows = append(rows, 10)
+
+	messages, ops := readThrough(t, r, rows)
+	w := &collectingWriter{}
+	session := WriterSession{Writer: w}
+	defer session.Close()
+	for _, message := range messages {
+		if _, err := session.Scan(t.Context(), message); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if last := len(ops) - 1; last != ringSlots+1 || ops[0] != opRows || ops[1] != opShared || ops[last] != opRows {
+		t.Errorf("the messages are %v", ops)
+	}
+	if !bytes.Equal(w.rows, rows.allRows()) {
+		t.Errorf("the writer has got other rows, with %d bytes", len(w.rows))
+	}
+}
+
+func TestAWriterDoesNotTakeALaterRingForTheOneThatWasMeant(t *testing.T) {
+	r, later := newRing(), newRing()
+	defer later.retire()
+	readThrough(t, later, fixedReader{10})
+	r.retire()
+	reference := sharedPiece{Ring: RingAddress{Path: later.address.Path, ID: r.address.ID}, Slot: 1, Bytes: 10}
+	w := &collectingWriter{}
+	session := WriterSession{Writer: w}
+
+	response, err := session.Scan(t.Context(), encode(nil, opShared, reference))
+
+	var result writeResult
+	if err != nil || json.Unmarshal(response, &result) != nil || !result.LacksRing || w.rows != nil {
+		t.Errorf("the response is %s, %v, and the writer has got %v", response, err, w.rows)
+	}
+}
