@@ -8,9 +8,9 @@ import (
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
 )
 
-// maxRangeInsertBytes bounds an insert of a load. Each insert makes a part that the server has to merge, so a range
-// should have one.
-const maxRangeInsertBytes = 24 << 20
+// Each insert makes a part, and the server has to merge small parts at once, which costs it as much as the inserts. So an insert of
+// a load spans several ranges, and has up to maxRangeInsertBytes.
+const maxRangeInsertBytes = 64 << 20
 
 // OpenRanges implements [replica.Loader].
 func (t *Target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
@@ -83,7 +83,9 @@ func (w *rangeWriter) send(ctx context.Context) error {
 	return unlessChanged(w.target.send(ctx, w.insert, w.body))
 }
 
-func (*rangeWriter) EndRange(context.Context, int64) (wantsMore bool, err error) { return false, nil }
+func (w *rangeWriter) EndRange(context.Context, int64) (wantsMore bool, err error) {
+	return w.body != nil && len(w.insert.Data) < maxRangeInsertBytes*3/4, nil
+}
 
 func (w *rangeWriter) Commit(ctx context.Context) ([]byte, error) { return nil, w.send(ctx) }
 
