@@ -33,6 +33,7 @@ type Inventory struct {
 	Sizes      map[TableID]tablescan.Size // of the captured tables
 	Uncaptured []TableID                  // the tables that the rules or the lists of tables leave out
 	Changes    []tablescan.SourceChange   // that the task would make in the database
+	Domain     table.Domain               // of the values in its tables
 }
 
 // OpenPlanner returns the driver of a task that has read its offset, and is not started. Its database is a connected [Planner].
@@ -185,7 +186,7 @@ func (d *dryRun) whyUncaptured(id TableID) string {
 
 func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 	t := tablescan.PlannedTable{Name: s.name, Problem: s.obstacle.forDocuments().Cause}
-	t.Topic, t.Definition = s.route.Topic, s.definition
+	t.Topic, t.Definition, t.Domain = s.route.Topic, s.definition, d.Domain
 	if s.load.isNeeded && s.load.isRepeated {
 		t.LoadReason = s.load.Reason
 	}

@@ -46,7 +46,7 @@ func (w *writer) planTable(ctx context.Context, stream tablescan.PlannedStream) 
 	d := stream.Definition
 	t, err := w.find(ctx, stream.Topic, d)
 	if err != nil {
-		p.Table, p.Columns = w.names.tableNames(d.Name)[0].String(), w.describeColumns(w.evolve(nil, d).next)
+		p.Table, p.Columns = w.names.tableNames(d.Name)[0].String(), w.describeColumns(w.evolve(nil, d).next, stream.Domain)
 		return p, err
 	}
 	p.Table = t.name.String()
@@ -65,7 +65,7 @@ func (w *writer) planTable(ctx context.Context, stream tablescan.PlannedStream) 
 		return p, err
 	}
 
-	p.Action, p.Columns = tablescan.ActionCreate, w.describeColumns(w.evolve(nil, d).next)
+	p.Action, p.Columns = tablescan.ActionCreate, w.describeColumns(w.evolve(nil, d).next, stream.Domain)
 	if !t.exists {
 		return p, nil
 	}
@@ -106,7 +106,7 @@ func (t *replica) planChange(p *tablescan.PlannedReplica, stream tablescan.Plann
 
 	e := t.evolve(live, d)
 	t.fillFor(&e, d)
-	p.Columns = t.describeColumns(e.next)
+	p.Columns = t.describeColumns(e.next, stream.Domain)
 	if err := errors.Join(t.checkMode(), t.awaitApproval(d)); err != nil {
 		return err
 	}
@@ -131,14 +131,14 @@ func (t *replica) planChange(p *tablescan.PlannedReplica, stream tablescan.Plann
 	return nil
 }
 
-func (w *writer) describeColumns(s *shape) (columns []tablescan.ReplicaColumn) {
+func (w *writer) describeColumns(s *shape, source table.Domain) (columns []tablescan.ReplicaColumn) {
 	for _, stored := range s.Columns {
 		described := tablescan.ReplicaColumn{Name: stored.Name, Type: stored.Native}
 		if stored.isOfSource() {
 			c := stored.column()
 			c.Native = ""
 			_, limits := w.target.ColumnType(c)
-			described.Source, described.Losses = stored.Source, limits.Losses(c.Type)
+			described.Source, described.Losses = stored.Source, limits.Losses(c.Type, source)
 			described.IsConverted = isConverted(c.Type, stored.Native)
 		}
 		columns = append(columns, described)

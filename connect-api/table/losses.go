@@ -6,11 +6,38 @@ import (
 	"time"
 )
 
-// Losses describes the values of a type that a [Fitter] with these limits would replace or report. Each text is a clause such as
-// "holds no nanoseconds, and stores microseconds in their place".
-func (l Limits) Losses(t *Type) (losses []string) {
+// Domain says which unusual values the columns of a source can have. With the zero value they can have all but invalid dates.
+type Domain struct {
+	HasInvalidDates   bool `json:"invalid_dates,omitempty"`
+	OnlyFiniteNumbers bool `json:"finite_numbers,omitempty"`
+	OnlyUsualYears    bool `json:"usual_years,omitempty"` // from 0 to 9999
+	NoNULCharacters   bool `json:"no_nul,omitempty"`      // except as an escape in the type JSON
+}
+
+// lacks reports whether no value of a type in the domain can be beyond some limits in a certain way.
+func (d Domain) lacks(e *excess, t *Type, l Limits) bool {
+	switch e {
+	case invalidDate:
+		return !d.HasInvalidDates
+	case notFinite:
+		return d.OnlyFiniteNumbers
+	case nulCharacter:
+		return d.NoNULCharacters && t.SourceType() != "JSON"
+	case distantDate, hiddenDate:
+		return d.OnlyUsualYears && (l.MaxYear == 0 || l.MinYear <= 0 && l.MaxYear >= 9999)
+	}
+	return false
+}
+
+// Losses describes the values of a source's type that a [Fitter] with these limits would replace or report. Each text is a clause
+// such as "holds no nanoseconds, and stores microseconds in their place".
+func (l Limits) Losses(t *Type, source Domain) (losses []string) {
 	t.Contains(func(part *Type) bool {
 		for _, e := range l.excessesOf(part) {
+			if source.lacks(e, part, l) {
+				continue
+			}
+
 			text := e.text
 			if (e == distantDate || e == hiddenDate) && l.MaxYear != 0 {
 				text = fmt.Sprintf("dates outside the years %d to %d", l.MinYear, l.MaxYear)

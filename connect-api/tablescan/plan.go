@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -35,6 +36,7 @@ type PlannedStream struct {
 	Topic      string                  `json:"topic"`
 	Definition *tablestream.Definition `json:"definition,omitempty"`  // nil if the source does not know the columns
 	LoadReason string                  `json:"load_reason,omitempty"` // why the source would load the table into all targets
+	Domain     table.Domain            `json:"domain,omitzero"`
 }
 
 // SourcePlan is what the task of a source would send.

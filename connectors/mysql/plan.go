@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
@@ -39,6 +40,7 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 		return inventory, err
 	}
 
+	inventory.Domain = table.Domain{HasInvalidDates: true, OnlyFiniteNumbers: true, OnlyUsualYears: true}
 	inventory.Sizes = map[cdc.TableID]tablescan.Size{}
 	for _, id := range captured {
 		size, err := t.conn.SizeOf(id)

@@ -55,6 +55,7 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 	}
 	t.applyLook(l)
 
+	inventory.Domain.NoNULCharacters = true
 	inventory.Sizes = map[cdc.TableID]tablescan.Size{}
 	for _, table := range c.Tables {
 		isPart := table.Parent != nil || table.IsChunk()

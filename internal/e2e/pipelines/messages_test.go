@@ -78,6 +78,9 @@ func TestTheProblemOfATableIsPrintedOnce(t *testing.T) {
 			t.Errorf("%s has exited with %d, want 1", command[0], code)
 		}
 	}
+
+	_, printed := p.run("pipeline", "status")
+	expectUsersWords(t, printed)
 }
 
 func TestAGrantOnSomeTablesIsNamed(t *testing.T) {

@@ -110,6 +110,10 @@ func TestPlanForetellsWhatSyncDoesAndChangesNothing(t *testing.T) {
 			p.expectPrinted(append([]string{"plan"}, p.args...), 0,
 				"email is hashed; pin is left out; domain is added", "logs: no rule matches it", "v_notes: ",
 				db.either("Nothing was changed", "replication slot penstock_<id>_shop"))
+			columns := plan.Tables[0].Targets["copy"].Columns
+			if score, tag := columns[2], columns[3]; !tag.IsConverted || score.IsConverted || (score.Losses != nil) != (kind == postgres) {
+				t.Errorf("SQLite has no UUIDs, and no NaN, which only PostgreSQL has. The plan says %+v", columns)
+			}
 			if kind == postgres {
 				expectRows(t, db.DB, "SELECT (SELECT count(*) FROM pg_publication) + count(*) FROM pg_replication_slots "+
 					"WHERE database = current_database()", "0")

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -35,7 +36,22 @@ func (e *editor) PipelineStatus(ctx context.Context, name string) (api.PipelineS
 	if err != nil {
 		return api.PipelineStatus{}, err
 	}
+	e.awaitPlugins(ctx, p)
 	return e.describePipeline(p), nil
+}
+
+// awaitPlugins waits for the plugins of a pipeline if the worker has just started, and is still describing them. Without them,
+// the first statuses would have their messages in other words than the later ones.
+func (e *editor) awaitPlugins(ctx context.Context, p topics.Pipeline) {
+	const startTime = 30 * time.Second
+	ctx, cancel := context.WithDeadline(ctx, e.flows.started.Add(startTime))
+	defer cancel()
+
+	for _, config := range p.Connectors {
+		if wanted := plugins.SelectorOf(config); ctx.Err() == nil && e.runtime.Plugins().Select(wanted) == nil {
+			_, _ = e.runtime.Plugins().Find(ctx, wanted) // the status of its connector says if it is missing
+		}
+	}
 }
 
 func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
