@@ -11,19 +11,26 @@ import (
 )
 
 // Two pipelines may want the same tables, and they can't see each other. Each decides for one table at a time, from the table's state
-// alone. If both took whatever they may adopt, they would take the tables from each other without end. If each only kept what it has
+// alone. If both took whatever they may adopt, they would take the tables from each other without end. If each kept the tables that it
 // reached first, they would split the tables.
 //
-// So each target of a pipeline has a claim: the time at which a user has asked for its tables. The state of a table has the claim of its
+// So each target of a pipeline has a claim: the time at which a user asked for its tables. The state of a table has the claim of its
 // owner, and both pipelines order two claims in the same way. All tables therefore end up with the same pipeline:
 //
 //   - A former owner takes a table back only with a later claim, which a user has to ask for.
-//   - Of two pipelines that have started together and both adopt, the later one gets the tables.
-//   - Of two instances of one pipeline that have started together and don't adopt, the earlier one gets the tables. The later one has
-//     only just created those that it loses, and would have paused at all of them if it had been a little slower.
+//   - Of two pipelines that started together and both adopt, the later one gets the tables.
+//   - Of two instances of one pipeline that started together and don't adopt, the earlier one gets the tables.
+//
+// The last rule takes a table although no user has allowed that, so it only settles a race to create the table. Claims never expire.
+// Without this limit, an instance that was stopped on its first day could come back months later, and take all tables of the other.
 
-// togetherness is how far the claims of two pipelines that have started together may be apart.
-const togetherness = time.Minute
+const (
+	// maxStartGap is how far apart the claims of two pipelines may be that count as started together.
+	maxStartGap = time.Minute
+
+	// raceTime is how long a table or a claim counts as new. It covers the time until a paused table is tried again.
+	raceTime = 10 * time.Minute
+)
 
 // claim is a [tablestream.Claim] to one table. The zero value stands for an owner that has none.
 type claim struct {
@@ -44,28 +51,41 @@ func checkClaim(text string) error {
 	return nil
 }
 
-// mayTake reports whether this connector may take the table of another owner, or of none, for a table of the source (I2).
+// mayTake reports whether this connector may take a table that is not its own, for a table of the source (I2).
 func (w *writer) mayTake(s *state, source Name) bool {
 	own, theirs := w.claimTo(source), s.Claim
-	apart := time.Duration(own.Millis-theirs.Millis) * time.Millisecond
-	areRivals := own.Millis != 0 && theirs.Millis != 0 && apart.Abs() < togetherness && own.Adopts == theirs.Adopts
 	isLater := cmp.Or(cmp.Compare(own.Millis, theirs.Millis), cmp.Compare(w.cfg.Owner, s.Owner)) > 0
 
 	switch {
 	case slices.Contains(s.FormerOwners, w.cfg.Owner):
 		return own.Adopts && own.Millis > theirs.Millis
-	case areRivals && own.Adopts:
+	case own.Adopts != theirs.Adopts || !own.startedWith(theirs):
+		return own.Adopts
+	case own.Adopts:
 		return isLater
-	case areRivals:
-		return own.Job == theirs.Job && !isLater
 	}
-	return own.Adopts
+	return own.Job == theirs.Job && !isLater && w.hasLostRaceFor(s)
 }
 
-// succeed notes that the table had another state before this connector has taken it.
-func (s *state) succeed(former state) {
+// startedWith reports whether the pipelines of two claims started together.
+func (c claim) startedWith(other claim) bool {
+	gap := time.UnixMilli(c.Millis).Sub(time.UnixMilli(other.Millis))
+	return c.Millis != 0 && other.Millis != 0 && gap.Abs() < maxStartGap
+}
+
+// hasLostRaceFor reports whether another instance has only just created a table that this task was about to create. That is so if
+// both instances are new, or if this task was already running at the time, as during a long first load.
+func (w *writer) hasLostRaceFor(s *state) bool {
+	createdAt := time.UnixMilli(s.CreatedMillis)
+	areInstancesNew := time.Since(time.UnixMilli(s.Claim.Millis)) < raceTime
+	return time.Since(createdAt) < raceTime && (areInstancesNew || w.openedAt.Before(createdAt))
+}
+
+// takeFrom completes the first state of a table that this connector takes from a former owner.
+func (s *state) takeFrom(former state) {
 	isOurs := func(owner string) bool { return owner == s.Owner }
 	s.FormerOwners = slices.DeleteFunc(append(slices.Clone(former.FormerOwners), former.Owner), isOurs)
+	s.CreatedMillis = former.CreatedMillis
 
 	// The former owner must not take the table back by itself, even if its clock is ahead.
 	if s.Claim.Adopts && former.Claim.Millis != 0 {
@@ -77,7 +97,7 @@ func (s *state) succeed(former state) {
 func (t *replica) notOurs(source Name) error {
 	s, owner := &t.state, fmt.Sprintf("another pipeline or target (%.200s)", t.state.Owner)
 	if isFormer := slices.Contains(s.FormerOwners, t.cfg.Owner); isFormer || t.claimTo(source).Adopts {
-		return &BlockedError{Err: fmt.Errorf("the target has a table %s that belongs to %s, whose claim came after this one's. "+
+		return &BlockedError{Err: fmt.Errorf("the target has a table %s that now belongs to %s. "+
 			"To take the table back, stop that pipeline, and run penstock sync --adopt. On a server, name the table in the "+
 			"target's \"adopt\", and run penstock pipeline resume NAME --adopt", t.name, owner)}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -24,6 +25,11 @@ func newInstance(t *testing.T, m *memory, owner, claim string, adopted ...string
 	i.config.Owner, i.config.Claim, i.config.Adopted = owner, claim, adopted
 	i.restart()
 	return i
+}
+
+// claimIn returns a claim whose time is some milliseconds from now.
+func claimIn(millis int64, job string) string {
+	return tablestream.Claim{Millis: time.Now().UnixMilli() + millis, Job: job}.String()
 }
 
 // offer does what the source and the controller do for some tables: it describes them, and loads those that the sink asks for.
@@ -52,20 +58,21 @@ func expectOwner(t *testing.T, m *memory, want string, tables ...string) {
 
 func TestInstancesThatStartTogetherDoNotSplitTheTables(t *testing.T) {
 	for name, c := range map[string]struct {
-		claimOfB           string
+		delayOfB           int64
 		adoptedA, adoptedB []string
 		winner             string
 	}{
-		"neither adopts":     {claimOfB: "1001/job", winner: "A"},
-		"at the same moment": {claimOfB: "1000/job", winner: "A"},
-		"both adopt":         {claimOfB: "1001/job", adoptedA: []string{"*"}, adoptedB: []string{"*"}, winner: "B"},
-		"the earlier adopts": {claimOfB: "1001/job", adoptedA: []string{"*"}, winner: "A"},
-		"the later adopts":   {claimOfB: "1001/job", adoptedB: []string{"*"}, winner: "B"},
+		"neither adopts":     {delayOfB: 1, winner: "A"},
+		"at the same moment": {delayOfB: 0, winner: "A"},
+		"both adopt":         {delayOfB: 1, adoptedA: []string{"*"}, adoptedB: []string{"*"}, winner: "B"},
+		"the earlier adopts": {delayOfB: 1, adoptedA: []string{"*"}, winner: "A"},
+		"the later adopts":   {delayOfB: 1, adoptedB: []string{"*"}, winner: "B"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newMemory(true)
-				a, b := newInstance(t, m, "A", "1000/job", c.adoptedA...), newInstance(t, m, "B", c.claimOfB, c.adoptedB...)
+				claimOfA, claimOfB := claimIn(0, "job"), claimIn(c.delayOfB, "job")
+				a, b := newInstance(t, m, "A", claimOfA, c.adoptedA...), newInstance(t, m, "B", claimOfB, c.adoptedB...)
 				a.offer("x")
 				b.offer("y")
 
@@ -80,16 +87,52 @@ func TestInstancesThatStartTogetherDoNotSplitTheTables(t *testing.T) {
 }
 
 func TestWithoutAdoptOnlyAnInstanceThatHasStartedTogetherLosesATable(t *testing.T) {
-	for _, claimOfB := range []string{"1001/another job", "61000/job", ""} {
-		synctest.Test(t, func(t *testing.T) {
-			m := newMemory(true)
-			newInstance(t, m, "B", claimOfB).offer("x")
+	for name, claimOfB := range map[string]func() string{
+		"another job":    func() string { return claimIn(1, "another job") },
+		"a minute later": func() string { return claimIn(60000, "job") },
+		"no claim":       func() string { return "" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m, claimOfA := newMemory(true), claimIn(0, "job")
+				newInstance(t, m, "B", claimOfB()).offer("x")
 
-			newInstance(t, m, "A", "1000/job").offer("x")
+				newInstance(t, m, "A", claimOfA).offer("x")
 
-			expectOwner(t, m, "B", "x")
+				expectOwner(t, m, "B", "x")
+			})
 		})
 	}
+}
+
+func TestAnEarlierInstanceThatComesBackTakesNoTables(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, claimOfA := newMemory(true), claimIn(0, "job")
+		b := newInstance(t, m, "B", claimIn(1, "job"))
+		b.offer("x")
+		time.Sleep(time.Hour)
+		b.offer("y")
+		time.Sleep(time.Second)
+
+		newInstance(t, m, "A", claimOfA).offer("x", "y")
+
+		expectOwner(t, m, "B", "x", "y")
+	})
+}
+
+func TestInstancesDoNotSplitTheTablesOfALongLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, claimOfA, claimOfB := newMemory(true), claimIn(0, "job"), claimIn(1, "job")
+		a, b := newInstance(t, m, "A", claimOfA), newInstance(t, m, "B", claimOfB)
+		time.Sleep(time.Hour)
+		b.offer("y")
+
+		a.send("y", tablestream.Header{Kind: tablestream.Describe}, nil)
+		a.run()
+		a.load("y", 500, 7)
+
+		expectOwner(t, m, "A", "y")
+	})
 }
 
 func TestAFormerOwnerTakesItsHistoryBackOnlyWithANewClaim(t *testing.T) {

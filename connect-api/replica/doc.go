@@ -29,8 +29,8 @@
 // # Adoption
 //
 // An adopted table that has the past rows of another pipeline is continued, or archived if it had another mode or another
-// secret for its hashes. Any other gets its rows from a staging table. If the target is an [Adopter], a table that a user has prepared
-// keeps its types and constraints. Claims decide between two pipelines that want the same tables (claims.go).
+// secret for its hashes. Any other adopted table gets its rows from a staging table. If the target is an [Adopter], a table that a user
+// has prepared keeps its types and constraints. Claims decide between two pipelines that want the same tables (claims.go).
 //
 // # Verification
 //
@@ -41,7 +41,7 @@
 //	I1  A table's State describes exactly the records that it has. Where a target can't store both at once, a step that must not
 //	    be repeated is preceded by a state which says that the table needs a load.
 //	I2  A table is only changed if its State names this pipeline and the table's topic, or if the user has said to adopt it.
-//	    The exception is a table of another instance of the same pipeline that has started just after this one.
+//	    The exception is a new table of another instance of the same pipeline that started just after this one (claims.go).
 //	I3  An offset is committed only after a State with it, if the table exists. So a gap in the offsets means lost records.
 //	I4  No error of one table stops another, unless it is one of the connection.
 //	I5  A task holds at most Traits.BatchBytes of rows, and one record more, apart from the steps in the background.

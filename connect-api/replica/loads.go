@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -63,6 +64,9 @@ func (t *replica) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 func (t *replica) createOrStage(ctx context.Context, next state, d *tablestream.Definition) error {
 	if !t.exists {
 		next.Live = t.evolve(nil, d).next
+		if next.Claim.Millis != 0 {
+			next.CreatedMillis = time.Now().UnixMilli()
+		}
 		return t.unlessRejected(ctx, t.define(ctx, next, nil, t.target.Create))
 	}
 

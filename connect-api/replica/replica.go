@@ -154,7 +154,7 @@ func (t *replica) begin(topic string, source Name) {
 	t.state.Fidelity, t.state.Claim = t.fidelity(), t.claimTo(source)
 	t.state.needLoad("")
 	if t.exists && former.Version != 0 {
-		t.state.succeed(former)
+		t.state.takeFrom(former)
 	}
 	t.stored, t.layout, t.fitted = t.state, nil, nil
 }

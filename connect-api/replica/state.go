@@ -7,9 +7,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// These are the versions of the format in docs/formats/replica-state.md. A state has the later one only during a load in ranges,
-// which a plugin that knows only the first would misread.
-const stateVersion, rangesVersion = 1, 2
+// These are the versions of the format in docs/formats/replica-state.md. A state is stored with the lowest version that can hold it,
+// so that the workers of both releases can write an existing table during a rolling upgrade.
+const stateVersion, latestVersion = 1, 2
 
 // state is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
 type state struct {
@@ -18,6 +18,9 @@ type state struct {
 	FormerOwners []string `json:"former_owners,omitempty"` // from which it was adopted
 	Claim        claim    `json:"claim,omitzero"`          // with which the owner has created or taken it
 	Mode         string   `json:"mode"`
+
+	// CreatedMillis is when a pipeline with a claim has created the table. See [writer.mayTake].
+	CreatedMillis int64 `json:"created_ms,omitempty"`
 
 	IsPrepared bool   `json:"prepared,omitempty"` // see Table.IsPrepared
 	Fidelity   string `json:"fidelity,omitempty"` // see Auditor
@@ -80,7 +83,7 @@ func (s *state) keepsPastRows() bool { return s.Mode != Mirror && s.Live != nil 
 
 // isFollowing reports whether changes are written. A mirror that waits for a load does not need them, while the other
 // modes keep them as past rows. While writers store ranges, only an old table beside a staging table gets them.
-// An adopted table may already have the changes before its load, from its former owner.
+// A table with a gap skips the changes before its load, since its former owner may already have written them.
 func (s *state) isFollowing() bool {
 	if s.takesRanges() {
 		return s.Staged != nil && s.Live != nil && !s.NeedsLoad
@@ -91,9 +94,17 @@ func (s *state) isFollowing() bool {
 	return s.current() != nil
 }
 
+// fitsVersion1 reports whether the state has no member that version 1 lacks. A plugin of that version would ignore such a member,
+// and erase it with its next write. Fidelity does not count, since a table without it is only audited again.
+func (s *state) fitsVersion1() bool {
+	fits := func(s *shape) bool { return s == nil || !s.IsCompact && s.SecretID == "" }
+	hasClaim := s.Claim != claim{} || s.CreatedMillis != 0
+	return s.Load == nil && !hasClaim && !s.HasGap && !s.IsPrepared && fits(s.Live) && fits(s.Staged)
+}
+
 func encodeState(s state) ([]byte, error) {
-	if s.Version = stateVersion; s.Load != nil {
-		s.Version = rangesVersion
+	if s.Version = stateVersion; !s.fitsVersion1() {
+		s.Version = latestVersion
 	}
 	return json.Marshal(s)
 }
@@ -102,8 +113,8 @@ func decodeState(data []byte) (s state, err error) {
 	if err := json.Unmarshal(data, &s); err != nil {
 		return s, fmt.Errorf("its stored state is damaged: %w. Drop the table, and it is resynced", err)
 	}
-	if s.Version != stateVersion && s.Version != rangesVersion {
-		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, rangesVersion)
+	if s.Version != stateVersion && s.Version != latestVersion {
+		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, latestVersion)
 	}
 	return s, nil
 }

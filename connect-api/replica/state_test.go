@@ -161,17 +161,18 @@ func TestAnEmptyTargetKeepsANameForTheOlderTable(t *testing.T) {
 }
 
 func TestTheStateOfAnAdoptedTable(t *testing.T) {
-	const path = "testdata/state-v1-adopted.json"
+	const path = "testdata/state-v2-adopted.json"
 	d := define("1:a")
 	d.SecretID = "0123456789abcdef0123"
 	want := state{
-		Version:      1,
-		Owner:        "shop/new/copy",
-		FormerOwners: []string{"shop/old/copy"},
-		Claim:        claim{tablestream.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, true},
-		Mode:         History,
-		Live:         newWriter(Config{Mode: History}).evolve(nil, d).next,
-		HasGap:       true,
+		Version:       2,
+		Owner:         "shop/new/copy",
+		FormerOwners:  []string{"shop/old/copy"},
+		Claim:         claim{tablestream.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, true},
+		CreatedMillis: 1767225000000,
+		Mode:          History,
+		Live:          newWriter(Config{Mode: History}).evolve(nil, d).next,
+		HasGap:        true,
 	}
 	wantText, _ := json.MarshalIndent(want, "", "  ")
 	if *update {
@@ -185,5 +186,30 @@ func TestTheStateOfAnAdoptedTable(t *testing.T) {
 	got, err := decodeState(stored)
 	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
 		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
+	}
+}
+
+func TestAStateHasVersion2OnlyWithAMemberThatVersion1Lacks(t *testing.T) {
+	for name, c := range map[string]struct {
+		state state
+		want  int
+	}{
+		"the members of version 1": {state{FormerOwners: []string{"old"}, Live: &shape{}, Staged: &shape{}}, 1},
+		"fidelity":                 {state{Fidelity: "dates"}, 1},
+		"claim":                    {state{Claim: claim{Claim: tablestream.Claim{Millis: 1}}}, 2},
+		"created_ms":               {state{CreatedMillis: 1}, 2},
+		"gap":                      {state{HasGap: true}, 2},
+		"prepared":                 {state{IsPrepared: true}, 2},
+		"secret_id":                {state{Live: &shape{SecretID: "id"}}, 2},
+		"compact":                  {state{Staged: &shape{IsCompact: true}}, 2},
+	} {
+		data, err := encodeState(c.state)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if got, err := decodeState(data); err != nil || got.Version != c.want {
+			t.Errorf("with %s the version is %d (%v), want %d", name, got.Version, err, c.want)
+		}
 	}
 }
