@@ -7,7 +7,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// withAdoption returns a pipeline all of whose targets adopt all tables.
+// withAdoption returns a copy of a pipeline in which every target may adopt every table.
 func withAdoption(p api.Pipeline) api.Pipeline {
 	p.Targets = maps.Clone(p.Targets)
 	for name, target := range p.Targets {
@@ -17,7 +17,7 @@ func withAdoption(p api.Pipeline) api.Pipeline {
 	return p
 }
 
-// takeTablesBack lets a pipeline that was just applied adopt the tables that another has taken from it. A new one has lost none.
+// takeTablesBack lets a pipeline adopt the tables that another pipeline has taken from it. It does nothing for a new pipeline.
 func (s *session) takeTablesBack(ctx context.Context, applied api.PipelineResult) error {
 	if applied.Result == "created" {
 		return nil

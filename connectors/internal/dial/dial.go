@@ -50,7 +50,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
-// Blame returns err, which tells of e, as an error of e's setting.
+// Blame returns err as a connectapi.ConfigError of the setting e.Key. err is e, or an error that wraps it.
 func (e *Error) Blame(err error) error {
 	if e.IsTransient {
 		err = connectapi.NotConnectedError(err)

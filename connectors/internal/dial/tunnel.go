@@ -14,7 +14,7 @@ import (
 // tunnels has a *tunnel for each SSHConfig that this process has used.
 var tunnels sync.Map
 
-// tunnel is the way through one SSH server. It outlasts its sessions.
+// tunnel opens connections through one SSH server. It logs in again when its session has ended.
 type tunnel struct {
 	config SSHConfig
 

@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// NewClaim returns a value of [tablestream.ClaimKey] for a target that is later than the earlier one, which may be empty.
+// NewClaim returns a value of [tablestream.ClaimKey] for a target. It is later than the target's earlier claim, which may be empty.
 func NewClaim(file api.Pipeline, target, earlier string, now time.Time) string {
 	last, _ := tablestream.ParseClaim(earlier) // this function has made it
 	job := sha256.Sum256([]byte(file.Name + "\x00" + target + "\x00" + pipelinefile.MaskedURL(file.Source.URL)))

@@ -100,15 +100,15 @@ func (m *Monitor) check(ctx context.Context) (err error) {
 		m.forgetSlot()
 	}
 
+	if err := m.protectWriters(); err != nil && ctx.Err() == nil {
+		m.status.Warn(cdc.Warning{Subject: m.settings.Publication, Message: "the publication could not be checked"}, "error", err)
+	}
+
 	former, err := DescribeFormerSlots(m.settings, m.conn)
 	if err != nil {
 		return err
 	}
 	m.status.SetWarning(conditions.FormerSlot, relational.NoRemedy, former)
-
-	if err := m.protectWriters(); err != nil && ctx.Err() == nil {
-		m.status.Warn(cdc.Warning{Subject: m.settings.Publication, Message: "the publication could not be checked"}, "error", err)
-	}
 	return nil
 }
 

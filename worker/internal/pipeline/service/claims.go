@@ -49,7 +49,7 @@ func (e *editor) renewClaims(ctx context.Context, name string, request api.Pipel
 	return result, err
 }
 
-// takesClaims reports whether the plugin of a sink knows claims. One that is not described yet is taken to.
+// takesClaims reports whether the plugin of a sink knows claims. It assumes so if the plugin has not been described yet.
 func (e *editor) takesClaims(config map[string]string) bool {
 	keys := e.runtime.KeysOf(config)
 	if keys == nil {
@@ -59,7 +59,7 @@ func (e *editor) takesClaims(config map[string]string) bool {
 	return exists
 }
 
-// adoptingTargets returns the targets that may adopt tables, among those that are named, or among all if none is.
+// adoptingTargets returns those of the named targets that may adopt tables. Without names, it looks at all targets.
 func adoptingTargets(file api.Pipeline, named []string) (targets []string, _ error) {
 	for _, name := range named {
 		if _, exists := file.Targets[name]; !exists {
@@ -73,8 +73,8 @@ func adoptingTargets(file api.Pipeline, named []string) (targets []string, _ err
 		}
 	}
 	if len(targets) == 0 {
-		return nil, errs.Errorf(errs.Invalid, "No such target of pipeline %s may adopt tables. Set adopt: true in the target, "+
-			"and apply the file, which also takes its tables back", file.Name)
+		return nil, errs.Errorf(errs.Invalid, "None of these targets of pipeline %s may adopt tables. Set adopt: true in a target "+
+			"and apply the file, which also takes the target's tables back", file.Name)
 	}
 	return targets, nil
 }
