@@ -115,6 +115,12 @@ func (s *Settings) readRules() error {
 		return nil
 	}
 
+	if s.ChecksSecret {
+		if err := rules.CheckSecret(string(s.ReplicaSecret)); err != nil {
+			return connectapi.ConfigError(tablestream.SecretKey, err)
+		}
+	}
+
 	compiled, err := rules.Parse(s.ReplicaRules, string(s.ReplicaSecret))
 	if err != nil {
 		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s: %w", tablestream.RulesKey, err))

@@ -13,6 +13,8 @@ const (
 	RulesKey   = "replica.rules"   // a JSON array of [Rule]; empty: all tables as they are
 	SecretKey  = "replica.secret"  // the key of the mask "hash"
 
+	SecretCheckKey = "replica.secret.check" // true: the source refuses a secret that is easy to guess
+
 	DocumentsKey = "replica.documents" // a JSON object with the joined documents, as a pipeline file has them
 )
 

@@ -67,10 +67,11 @@ type Config struct {
 	ReadsNewFormats bool `connect:"input.new.formats,default=false,group=Replica,importance=low" doc:"Whether a pipeline that began with a release without workbooks, zip archives and JSON arrays reads them from now on. Other pipelines always do."`
 
 	// Package cdc reads these.
-	IsReplica   bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
-	TopicPrefix string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
-	Rules       string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`
-	Secret      connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
+	IsReplica    bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
+	TopicPrefix  string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
+	Rules        string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`
+	Secret       connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
+	ChecksSecret bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether replica.secret is refused if it is shorter than 16 bytes, or a reference that the worker has not resolved. Pipelines set it for mask_secret."`
 
 	TaskIndex int `connect:"task.index,default=0,min=0,internal" doc:"Number of the task."`
 	TaskCount int `connect:"task.count,default=1,min=1,internal" doc:"Number of all tasks."`

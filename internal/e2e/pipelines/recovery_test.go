@@ -130,3 +130,18 @@ func TestOfTwoInstancesThatStartTogetherOneGetsAllTables(t *testing.T) {
 		return err == nil && owners == 1 && loaded == 6
 	})
 }
+
+func TestAMaskSecretThatIsEasyToGuessIsRefused(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, email TEXT)")
+	p, _ := newSQLPipeline(db, sqlite)
+	const file = "name: shop\nsource: {url: SOURCE}\ntables: [{match: t, mask: {email: hash}}]\ntargets: {copy: {url: 'TARGET0'}}\n"
+	p.variables = []string{"MASK_SECRET=hunter2"}
+
+	p.useFile(db, file+"mask_secret: ${missing:MASK_SECRET}")
+	p.expectFailure("mask_secret refers to a provider that this worker does not have")
+
+	p.useFile(db, file+"mask_secret: ${env:MASK_SECRET}")
+	p.expectFailure("mask_secret must have at least 16 bytes")
+}

@@ -127,6 +127,13 @@ func (in Input) compileSource() (map[string]string, error) {
 		encoded, _ := json.Marshal(in.File.Documents) // texts always can be
 		fixed[tablestream.DocumentsKey] = string(encoded)
 	}
+	if in.File.MaskSecret != "" {
+		if _, exists := e.class.Config.Key(tablestream.SecretCheckKey); !exists {
+			return nil, fmt.Errorf("mask_secret: the plugin %s can't check the secret, since it has no setting %s. Upgrade the plugin",
+				e.class.Name, tablestream.SecretCheckKey)
+		}
+		fixed[tablestream.SecretCheckKey] = "true"
+	}
 	if err := addAccess(fixed, "source", e, source.SSH, source.Auth); err != nil {
 		return nil, err
 	}

@@ -86,6 +86,7 @@ func TestNothingInAFileIsIgnored(t *testing.T) {
 		{"tasks: 2", "config: {penstock.owner: ''}", "the pipeline decides penstock.owner itself"},
 		{"tasks: 2", "ssh: {host: bastion, user: u}", "targets.lake.ssh is not supported for files://"},
 		{"replica_identity: auto", "auth: aws-iam", "source.auth is not supported for db://"},
+		{"schema_changes: pause", "mask_secret: ${env:SECRET}", "has no setting replica.secret.check"},
 		{"schema_changes: pause", "topics: debezium", "has no setting replica.debezium.topics"},
 	} {
 		if _, err := compile(t, strings.Replace(file, c[0], c[1], 1)); !strings.Contains(fmt.Sprint(err), c[2]) {
