@@ -221,7 +221,8 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 func (d *dryRun) addSourceColumns(columns []tablescan.PlannedColumn, t *rules.Table) []tablescan.PlannedColumn {
 	for i, c := range t.Columns {
 		if !slices.ContainsFunc(columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.Name }) {
-			columns = append(columns, tablescan.PlannedColumn{Name: c.Name, Type: describeType(c.Schema.Schema), Rule: d.rules.MaskOf(t, i)})
+			column := tablescan.PlannedColumn{Name: c.Name, Type: describeType(c.Schema.Schema), Rule: d.rules.MaskOf(t, i)}
+			columns = append(columns, column)
 		}
 	}
 	return columns

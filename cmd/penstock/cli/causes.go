@@ -8,8 +8,9 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// One problem of a pipeline shows in many places: in a warning of the validation, in a condition, in the line of its table for each
-// target, and in the error with which a command ends. A command prints its cause in the first place, and refers to that in the others.
+// One problem of a pipeline shows in many places: in a warning of the validation, in a condition, in the line of its
+// table for each target, and in the error with which a command ends. A command prints its cause in the first place,
+// and refers to that in the others.
 
 const seeAbove = " (see above)"
 

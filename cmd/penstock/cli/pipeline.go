@@ -252,12 +252,13 @@ func tablesTable(status api.PipelineStatus) *table {
 		}
 	}
 
+	hasHaltedTables := status.Counts[api.TablePaused]+status.Counts[api.TableFailed] > 0
 	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
 		if c.Problem != "" {
 			notes = append(notes, c.Name+": "+c.Problem)
 		}
 		for _, condition := range c.Conditions {
-			if hasHaltedTables := status.Counts[api.TablePaused]+status.Counts[api.TableFailed] > 0; hasHaltedTables && repeatsCause(condition) {
+			if hasHaltedTables && repeatsCause(condition) {
 				continue
 			}
 			for _, message := range condition.Messages() {

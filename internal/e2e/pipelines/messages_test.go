@@ -14,7 +14,8 @@ import (
 )
 
 // foreignWords are those of connectors and topics, which somebody who has typed URLs does not know.
-var foreignWords = regexp.MustCompile(`database\.(user|password|hostname|port|dbname)|connection\.\w+|replica\.\w+|partition|topic|offset`)
+var foreignWords = regexp.MustCompile(
+	`database\.(user|password|hostname|port|dbname)|connection\.\w+|replica\.\w+|partition|topic|offset`)
 
 func expectUsersWords(t *testing.T, printed string, texts ...string) {
 	t.Helper()
@@ -42,9 +43,18 @@ func TestAWrongURLIsExplainedInItsOwnWords(t *testing.T) {
 		source, target string
 		want           []string
 	}{
-		{withPassword(source.url), withPassword(other.url), []string{"Check the URL's user and the URL's password", "target postgres can't be used (postgres://"}},
-		{withPort(source.url), withPort(other.url), []string{"Check the URL's host, the URL's port and", "the source can't be used (mysql://"}},
-		{withPassword(other.url), withPassword(source.url), []string{"the source can't be used (postgres://", "target mysql can't be used (mysql://"}},
+		{
+			withPassword(source.url), withPassword(other.url),
+			[]string{"Check the URL's user and the URL's password", "target postgres can't be used (postgres://"},
+		},
+		{
+			withPort(source.url), withPort(other.url),
+			[]string{"Check the URL's host, the URL's port and", "the source can't be used (mysql://"},
+		},
+		{
+			withPassword(other.url), withPassword(source.url),
+			[]string{"the source can't be used (postgres://", "target mysql can't be used (mysql://"},
+		},
 		{"jdbc:" + source.url, other.url, []string{"leave out jdbc:"}},
 	} {
 		code, printed := p.run("sync", "--once", c.source, c.target)

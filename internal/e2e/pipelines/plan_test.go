@@ -104,14 +104,16 @@ func TestPlanForetellsWhatSyncDoesAndChangesNothing(t *testing.T) {
 			if _, err := os.Stat(state); err == nil || digestOf(t, targetFolder) != before {
 				t.Errorf("the plan has made a data directory, or has changed the target to\n%s", digestOf(t, targetFolder))
 			}
-			if orders := plan.Tables[2]; orders.Rows != 3 || orders.Bytes <= 0 || !slices.Equal(orders.Key, []string{"_shard", "id"}) {
+			orders := plan.Tables[2]
+			if orders.Rows != 3 || orders.Bytes <= 0 || !slices.Equal(orders.Key, []string{"_shard", "id"}) {
 				t.Errorf("the merged table has %d rows, %d bytes and the key %q", orders.Rows, orders.Bytes, orders.Key)
 			}
 			p.expectPrinted(append([]string{"plan"}, p.args...), 0,
 				"email is hashed; pin is left out; domain is added", "logs: no rule matches it", "v_notes: ",
 				db.either("Nothing was changed", "replication slot penstock_<id>_shop"))
 			columns := plan.Tables[0].Targets["copy"].Columns
-			if score, tag := columns[2], columns[3]; !tag.IsConverted || score.IsConverted || (score.Losses != nil) != (kind == postgres) {
+			score, tag := columns[2], columns[3]
+			if !tag.IsConverted || score.IsConverted || (score.Losses != nil) != (kind == postgres) {
 				t.Errorf("SQLite has no UUIDs, and no NaN, which only PostgreSQL has. The plan says %+v", columns)
 			}
 			if kind == postgres {
@@ -127,7 +129,8 @@ func TestPlanForetellsWhatSyncDoesAndChangesNothing(t *testing.T) {
 				for _, c := range table.Targets["copy"].Columns {
 					columns = append(columns, c.Name+","+c.Type)
 				}
-				expectRows(t, copied, "SELECT name, type FROM pragma_table_info('"+table.Targets["copy"].Table+"')", strings.Join(columns, " "))
+				query := "SELECT name, type FROM pragma_table_info('" + table.Targets["copy"].Table + "')"
+				expectRows(t, copied, query, strings.Join(columns, " "))
 			}
 
 			// An edit, while the pipeline is stopped.

@@ -57,7 +57,8 @@ func (f Flow) Keeps(target Side, table connectapi.TableStatus) bool {
 
 // keeps reports whether a target with some patterns takes a table.
 func keeps(patterns []string, name tablestream.Name) bool {
-	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool { return tablestream.Matches(pattern, name) })
+	matches := func(pattern string) bool { return tablestream.Matches(pattern, name) }
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, matches)
 }
 
 // NameOf returns the name that a table has in the stream. Its status has it as one text, in which either part may have dots, and

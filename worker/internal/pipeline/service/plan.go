@@ -85,7 +85,9 @@ func (e *editor) readStored(ctx context.Context, p topics.Pipeline) (stored tabl
 
 // forecast asks the source for its tables, and then all targets at once. It adds a problem to the plan for each that can't tell.
 // A source that the validation has refused is still asked, since its tables help to correct the file.
-func (e *editor) forecast(ctx context.Context, p topics.Pipeline, stored tablescan.PlanRequest, plan *api.PipelinePlan) pipeline.Forecast {
+func (e *editor) forecast(
+	ctx context.Context, p topics.Pipeline, stored tablescan.PlanRequest, plan *api.PipelinePlan,
+) pipeline.Forecast {
 	f := pipeline.Forecast{
 		File:     p.File,
 		Targets:  map[string]map[string]tablescan.PlannedReplica{},
