@@ -190,7 +190,10 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 	for i, m := range plan.Members {
 		names = append(names, m.id())
 		if describer, ok := s.stream.(RangeStream); ok {
-			if plan.Members[i].Details, err = describer.DescribeRanges(m.id(), m.Number); err != nil {
+			plan.Members[i].Details, err = describer.DescribeRanges(m.id(), m.Number)
+			if errors.Is(err, ErrNotReady) {
+				return nil, nil
+			} else if err != nil {
 				return nil, err
 			}
 		}

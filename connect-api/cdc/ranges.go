@@ -49,7 +49,7 @@ type RangeTable struct {
 	Place   Place           // of the stream, when the table was described
 	Details json.RawMessage // from [RangeStream.DescribeRanges], or nil
 
-	// IsJoined says that it is the root of documents, whose other tables must be as new as it is.
+	// IsJoined is true if the table is the root of joined documents. The other tables of those must be read no earlier than it.
 	IsJoined bool
 }
 
@@ -78,6 +78,7 @@ func (e *RangeError) Unwrap() error { return e.Err }
 // RangeStream is a [Stream] whose readers need more than the version of a table, or whose places can't simply be compared.
 type RangeStream interface {
 	// DescribeRanges returns what a [RangeSession] needs to know about a table besides its version. It must have no secrets.
+	// After [ErrNotReady] the table's load waits, and the call is repeated.
 	DescribeRanges(id TableID, number uint32) (json.RawMessage, error)
 
 	// HasPassed reports whether the stream has passed a place in its own log. It must not wait. By default the place is compared
@@ -92,12 +93,22 @@ type RangeStream interface {
 // LoadsRanges reports whether tables are loaded in ranges. A snapshot then needs no readers, and need not be exact.
 func (r *Replicator) LoadsRanges() bool { return r.ranges != nil }
 
+// IsLoading reports whether a table has a load that is queued or running.
+func (r *Replicator) IsLoading(id TableID) bool {
+	r.settle()
+	t := r.find(id, 0)
+	return t != nil && t.stream != nil && (t.stream.load.isQueued || r.loadsFor(t.stream) != "")
+}
+
+// ErrNotReady is returned by a source that is still preparing a table for its load.
+var ErrNotReady = errors.New("the table is not ready to be read")
+
 // These are errors of a [RangeSession].
 var (
 	// ErrOtherLog makes the reader connect again.
 	ErrOtherLog = errors.New("a reader has connected to another server than the one whose changes are streamed")
 
-	// ErrOtherOrder says that the Order of a scan has changed, so the load begins again.
+	// ErrOtherOrder is returned when the key of a table has other columns than at the start of its load. The load begins again.
 	ErrOtherOrder = errors.New("its key has another order than when its load began")
 )
 

@@ -157,7 +157,7 @@ type tablesTask struct {
 }
 
 // Ack implements [connectapi.Acker].
-func (t tablesTask) Ack(_ context.Context, durable []connectapi.Position) error {
+func (t tablesTask) Ack(ctx context.Context, durable []connectapi.Position) error {
 	for _, p := range durable {
 		position, err := p.Offset.Int64("position")
 		if err != nil {
@@ -165,5 +165,5 @@ func (t tablesTask) Ack(_ context.Context, durable []connectapi.Position) error 
 		}
 		t.stored.Store(position)
 	}
-	return nil
+	return t.Driver.Ack(ctx, durable)
 }

@@ -150,6 +150,7 @@ func capabilities() *connectapi.Capabilities {
 	changes := connectapi.ChangeSourceCapabilities()
 	return &connectapi.Capabilities{
 		YieldsToJar: true,
+		LoadsRanges: true,
 		URLSchemes:  []string{"file", "sftp", "s3"},
 		Changes:     &connectapi.ChangeStream{TopicPrefix: changes.Changes.TopicPrefix, SignalTopic: changes.Changes.SignalTopic},
 		OwnTopics:   append(changes.OwnTopics, cdc.ReplicaStateTopic),

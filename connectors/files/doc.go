@@ -7,6 +7,7 @@
 //	records.go             their keys, headers and schemas, and dead letters
 //	cleanup.go             moving or deleting a file that was read
 //	tables.go, load.go     the files as the tables of a pipeline
+//	ranges.go, passes.go   loading a table while the others go on
 //	additions.go           the rows of new files, without a load
 //	containers.go          which tables there are, also in zip archives and workbooks
 //	partitions.go          their columns that are in the names of folders

@@ -2,6 +2,7 @@ package files
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -37,15 +38,33 @@ type keyScan func(each func(key []byte, at rowPlace) error) error
 // checkKey returns an error of the content if a row of a table lacks its key, or if two rows have the same one.
 func (t *tables) checkKey(table *table) error {
 	columns, encode := t.replicas.KeyOf(table.id)
-	if encode == nil {
+	if encode == nil || table.hasUniqueKeys {
 		return nil
 	}
 
+	err := t.findKeyErrors(t.ctx, table, columns, encode)
+	table.hasUniqueKeys = err == nil
+	return err
+}
+
+// checkKeyInBackground is like checkKey, but returns cdc.ErrNotReady while it reads a large table.
+func (t *tables) checkKeyInBackground(table *table) error {
+	columns, encode := t.replicas.KeyOf(table.id)
+	if encode == nil || table.hasUniqueKeys {
+		return nil
+	}
+
+	err := t.passes.run(&table.keyPass, func(ctx context.Context) error { return t.findKeyErrors(ctx, table, columns, encode) })
+	table.hasUniqueKeys = err == nil
+	return err
+}
+
+func (s *settings) findKeyErrors(ctx context.Context, table *table, columns []string, encode cdc.KeyFunc) error {
 	first, second, err := findRepeatedKey(maxHashes, func(each func([]byte, rowPlace) error) error {
 		var key []byte
 		for _, f := range table.files {
 			at := rowPlace{file: f}
-			err := scan{t.settings, table}.readFile(t.ctx, f, func(_ *cdc.Table, row *cdc.Row) (err error) {
+			err := scan{s, table}.readFile(ctx, f, func(_ *cdc.Table, row *cdc.Row) (err error) {
 				var isSent bool
 				at.row++
 				if key, isSent, err = encode(key[:0], row); err != nil {
@@ -57,7 +76,7 @@ func (t *tables) checkKey(table *table) error {
 				return each(key, at)
 			})
 			if err != nil {
-				return t.explain(t.ctx, f, err)
+				return s.explain(ctx, f, err)
 			}
 		}
 		return nil

@@ -33,7 +33,12 @@ type table struct {
 
 	correction string // see [filereader.Reader.Correction]
 
-	problem error // that a load has found in its files
+	problem       error // that a load has found in its files
+	hasUniqueKeys bool
+
+	// These are for passes.go. While profilePass runs, only that may touch found.
+	profilePass, keyPass pass
+	found                map[fileVersion]fileProfile
 }
 
 type fileVersion struct {
@@ -58,19 +63,49 @@ func isOfContent(err error) bool {
 }
 
 // describe finds the columns of a table, unless that is done. A table without files keeps those that it had.
-func (t *tables) describe(next *table) (err error) {
+func (t *tables) describe(next *table) error {
 	if next.rows != nil {
 		return nil
 	}
 
+	profiles, err := t.readProfiles(t.ctx, next.files, t.knownProfiles(next.id))
+	if err != nil {
+		return err
+	}
+	return t.useProfiles(next, profiles)
+}
+
+// describeInBackground is like describe, but returns cdc.ErrNotReady while it reads a large table.
+func (t *tables) describeInBackground(next *table) error {
+	if next.rows != nil {
+		return nil
+	}
+
+	known := t.knownProfiles(next.id)
+	err := t.passes.run(&next.profilePass, func(ctx context.Context) (err error) {
+		next.found, err = t.readProfiles(ctx, next.files, known)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return t.useProfiles(next, next.found)
+}
+
+// knownProfiles returns those of the last version of a table. Nobody changes them.
+func (t *tables) knownProfiles(id cdc.TableID) map[fileVersion]fileProfile {
+	if last := t.byID[id]; last != nil {
+		return last.profiles
+	}
+	return nil
+}
+
+func (t *tables) useProfiles(next *table, profiles map[fileVersion]fileProfile) (err error) {
 	var schemas []*connectapi.Schema
-	next.profiles, next.notes = map[fileVersion]fileProfile{}, nil
+	next.profiles, next.notes = profiles, nil
 	for _, f := range next.files {
-		p, err := t.profileOf(next.id, f)
-		if err != nil {
-			return err
-		}
-		next.profiles[f.version()], schemas = p, append(schemas, p.schema)
+		p := profiles[f.version()]
+		schemas = append(schemas, p.schema)
 		next.notes, next.correction = append(next.notes, p.notes...), cmp.Or(next.correction, p.correction)
 	}
 
@@ -78,7 +113,7 @@ func (t *tables) describe(next *table) (err error) {
 		return &filereader.Error{Err: err}
 	}
 	t.reportAssumed(next.id, next.note())
-	next.rows, err = t.newRows(next.id, next.schema)
+	next.rows, err = newRows(t.cdc, next.id, next.schema)
 	return err
 }
 
@@ -118,28 +153,32 @@ func noteFloats(merged *connectapi.Schema, files []*connectapi.Schema) (notes []
 	return notes
 }
 
-func (t *tables) profileOf(id cdc.TableID, f inboxFile) (fileProfile, error) {
-	if f.problem != nil {
-		return fileProfile{}, f.problem
-	}
-	if last := t.byID[id]; last != nil {
-		if p, isKnown := last.profiles[f.version()]; isKnown {
-			return p, nil
+// readProfiles returns the profiles of some files. It reads only the files that are not known.
+func (t *tables) readProfiles(
+	ctx context.Context, files []inboxFile, known map[fileVersion]fileProfile,
+) (_ map[fileVersion]fileProfile, err error) {
+	profiles := map[fileVersion]fileProfile{}
+	for _, f := range files {
+		p, isKnown := known[f.version()]
+		if f.problem != nil {
+			return nil, f.problem
+		} else if !isKnown {
+			p, err = t.readProfile(ctx, f)
 		}
-	}
 
-	p, err := t.readProfile(f)
-	if errors.Is(err, filereader.ErrJSONDocument) {
-		err = fmt.Errorf("%w, and %s", err, causeNewFormat)
+		if errors.Is(err, filereader.ErrJSONDocument) {
+			err = fmt.Errorf("%w, and %s", err, causeNewFormat)
+		}
+		if err != nil {
+			return nil, t.explain(ctx, f, err)
+		}
+		profiles[f.version()] = p
 	}
-	if err != nil {
-		return p, t.explain(t.ctx, f, err)
-	}
-	return p, nil
+	return profiles, nil
 }
 
-func (t *tables) readProfile(f inboxFile) (fileProfile, error) {
-	file, err := t.open(t.ctx, f, filereader.Options{Schema: t.valueSchema, NeedsColumns: true, NeedsJSONLines: !t.readsNewFormats})
+func (t *tables) readProfile(ctx context.Context, f inboxFile) (fileProfile, error) {
+	file, err := t.open(ctx, f, filereader.Options{Schema: t.valueSchema, NeedsColumns: true, NeedsJSONLines: !t.readsNewFormats})
 	if err != nil {
 		return fileProfile{}, err
 	}
@@ -188,7 +227,7 @@ func (t *tables) reportAssumed(id cdc.TableID, n note) {
 // sourceSchema is that of the source block, which table streams do not have.
 var sourceSchema = cdc.NewSourceHead("files", "").Schema().MustBuild()
 
-func (t *tables) newRows(id cdc.TableID, s *connectapi.Schema) (*cdc.Table, error) {
+func newRows(settings *cdc.Settings, id cdc.TableID, s *connectapi.Schema) (*cdc.Table, error) {
 	if len(s.Fields()) == 0 {
 		return nil, &filereader.Error{Err: fmt.Errorf("the files of table %s have no columns", id)}
 	}
@@ -200,7 +239,7 @@ func (t *tables) newRows(id cdc.TableID, s *connectapi.Schema) (*cdc.Table, erro
 		isText := field.Schema.Type() == connectapi.TypeString
 		columns = append(columns, cdc.Column{Name: field.Name, Schema: field.Schema, Length: -1, Scale: -1, IsText: isText})
 	}
-	return t.cdc.NewTable(t.cdc.Select(id, names, nil, nil), columns, sourceSchema)
+	return settings.NewTable(settings.Select(id, names, nil, nil), columns, sourceSchema)
 }
 
 // version returns the definition of a table that is described.
@@ -228,9 +267,9 @@ type snapshot struct{ *tables }
 
 func (s snapshot) Close() {}
 
-// DefineTables implements [cdc.TableDefiner]. It pauses the tables that are to be loaded and whose keys are not unique.
+// DefineTables implements [cdc.TableDefiner]. It pauses the tables that are to be loaded in blocks and whose keys are not unique.
 func (s snapshot) DefineTables() error {
-	if err := s.catchUp(); err != nil {
+	if err := s.catchUp(); err != nil || s.replicas.LoadsRanges() {
 		return err
 	}
 

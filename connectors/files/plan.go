@@ -11,23 +11,30 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
-// openScanner returns the session in which a worker asks for the plan of a pipeline.
+// openScanner returns the session in which a worker asks for the plan of a pipeline, or reads the ranges of its loads.
 func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
-	return cdc.WithPlans(nil, func(ctx context.Context, host connectapi.SourceContext) (*cdc.Driver, error) {
-		s, err := newSettings(cfg.Raw)
-		if err != nil {
-			return nil, err
-		}
-		if !s.IsReplica {
-			return nil, errors.New("only the source of a pipeline has a plan")
-		}
+	s, err := newSettings(cfg.Raw)
+	if err != nil {
+		return nil, err
+	}
+	if !s.IsReplica {
+		return nil, errors.New("only the source of a pipeline has a plan")
+	}
+	driverSettings, err := newDriverSettings(s)
+	if err != nil {
+		return nil, err
+	}
 
+	ranges := driverSettings.NewSession(func(context.Context, *cdc.Status) (cdc.RangeSession, error) {
+		return &rangeSession{settings: s, cdc: driverSettings}, nil
+	}, nil)
+	return cdc.WithPlans(ranges, func(ctx context.Context, host connectapi.SourceContext) (*cdc.Driver, error) {
 		t, err := newTables(s, host)
 		if err != nil {
 			return nil, err
 		}
-		t.ctx, t.isDryRun = ctx, true
-		return t.driver, nil
+		t.isDryRun = true
+		return t.driver, t.Connect(ctx)
 	}), nil
 }
 

@@ -28,6 +28,8 @@ type tables struct {
 	replicas *cdc.Replicator
 
 	byID     map[cdc.TableID]*table
+	pending  map[cdc.TableID]*table // the next versions whose columns are being found
+	passes   *passes
 	reported map[string]bool // the files that have the condition not-replicated
 
 	// These are the offset. The position is the time of the last change in microseconds, so it grows even after a crash.
@@ -97,6 +99,7 @@ func newTables(s *settings, host connectapi.SourceContext) (_ *tables, err error
 		Address:     s.location,
 		State:       &t.state,
 		MaxRetries:  -1,
+		ReadsRanges: true,
 		StaleReason: "its files have changed",
 	})
 	t.replicas, t.status = t.driver.Replicator(), t.driver.Status().Status
@@ -149,6 +152,7 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 	}
 
 	defer func() { t.additions = nil }()
+	maps.DeleteFunc(t.pending, func(id cdc.TableID, next *table) bool { return t.digestOf(withBytes(groups[id])) != next.digest })
 	for _, id := range slices.SortedFunc(maps.Keys(groups), func(a, b cdc.TableID) int { return strings.Compare(a.Name, b.Name) }) {
 		isSettled, err := t.follow(id, groups[id])
 		if err != nil {
@@ -190,16 +194,15 @@ func (t *tables) addUnopened(l *listing) {
 // follow brings a table in line with its files, unless one of them is not settled.
 func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err error) {
 	isSettled = !slices.ContainsFunc(files, func(f inboxFile) bool { return !f.isSettled })
-	files = slices.DeleteFunc(files, func(f inboxFile) bool { return f.Size == 0 })
+	files = withBytes(files)
 	known, before := t.known(id)
 	next := &table{id: id, files: files, digest: t.digestOf(files), schema: before.Schema.Schema}
 
 	isSame := before.Digest == next.digest || before.Digest == t.pausedDigest(next.digest)
-	isLoading := func() bool {
-		return slices.ContainsFunc(t.replicas.Jobs(), func(job cdc.Job) bool { return job.Table == id })
-	}
 	switch last := t.byID[id]; {
-	case len(files) == 0 && (next.schema == nil || isSame && !isLoading()): // its targets have no rows any more
+	case t.pending[id] != nil:
+		return t.define(t.pending[id])
+	case len(files) == 0 && (next.schema == nil || isSame && !t.replicas.IsLoading(id)): // its targets have no rows any more
 		t.replicas.Drop(id, 0)
 		t.status.Clear(codeAssumed, connectapi.Subject{Table: id.String()})
 		delete(t.byID, id)
@@ -222,6 +225,10 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 		t.additions = append(t.additions, a)
 	}
 	return true, nil
+}
+
+func withBytes(files []inboxFile) []inboxFile {
+	return slices.DeleteFunc(slices.Clone(files), func(f inboxFile) bool { return f.Size == 0 })
 }
 
 func (t *tables) known(id cdc.TableID) (v cdc.Version, n note) {
@@ -250,9 +257,14 @@ func (t *tables) pausedDigest(digest string) string {
 	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%s %q %t", digest, t.Rules, t.readsNewFormats)))
 }
 
-// define has a table loaded with other files, or pauses it if they can't be read.
+// define has a table loaded with other files, or pauses it if they can't be read. A large table is left pending, and a later
+// survey calls define again.
 func (t *tables) define(next *table) (isSettled bool, err error) {
-	if err := t.describe(next); err != nil {
+	delete(t.pending, next.id)
+	if err := t.describeInBackground(next); errors.Is(err, cdc.ErrNotReady) {
+		t.pending[next.id] = next
+		return true, nil
+	} else if err != nil {
 		return t.refuse(next, err)
 	}
 
@@ -312,15 +324,22 @@ func (t *tables) catchUp() error {
 
 // Connect implements [cdc.Database].
 func (t *tables) Connect(ctx context.Context) error {
-	t.ctx = ctx
+	t.ctx, t.passes, t.pending = ctx, newPasses(ctx), map[cdc.TableID]*table{}
 	return nil
 }
 
 // Disconnect implements [cdc.Database].
-func (t *tables) Disconnect() { _ = t.store.Close() } // it connects again when it is used
+func (t *tables) Disconnect() {
+	if t.passes != nil {
+		t.passes.close()
+	}
+	_ = t.store.Close() // it connects again when it is used
+}
 
 // Classify implements [cdc.Database].
-func (t *tables) Classify(err error) cdc.Failure {
+func (*tables) Classify(err error) cdc.Failure { return classify(err) }
+
+func classify(err error) cdc.Failure {
 	switch {
 	case errors.Is(err, storage.ErrChanged):
 		return cdc.Outdated
@@ -359,7 +378,10 @@ func (t *tables) Place() cdc.Place {
 }
 
 // Follow implements [cdc.Log].
-func (t *tables) Follow(_ context.Context, run func(cdc.Stream) error) error { return run(t) }
+func (t *tables) Follow(_ context.Context, run func(cdc.Stream) error) error {
+	t.passes.mayOutlast = t.replicas.LoadsRanges() // a load in blocks holds up the other tables anyway
+	return run(t)
+}
 
 // ReadNext implements [cdc.Stream].
 func (t *tables) ReadNext(ctx context.Context, patience time.Duration) error {
@@ -373,7 +395,13 @@ func (t *tables) ReadNext(ctx context.Context, patience time.Duration) error {
 // Lag implements [cdc.Stream].
 func (t *tables) Lag(map[string]float64) (cdc.Lag, error) { return cdc.Lag{}, nil }
 
-// FindEnd implements [cdc.EndFinder].
+// FindEnd implements [cdc.EndFinder]. The end is reached when the tables that are pending now have been defined.
 func (t *tables) FindEnd() (func() (bool, error), error) {
-	return func() (bool, error) { return true, nil }, t.catchUp()
+	err := t.catchUp()
+	awaited := maps.Clone(t.pending)
+
+	return func() (bool, error) {
+		maps.DeleteFunc(awaited, func(id cdc.TableID, next *table) bool { return t.pending[id] != next })
+		return len(awaited) == 0, nil
+	}, err
 }

@@ -1,0 +1,219 @@
+package files
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connectors/files/internal/storage"
+)
+
+// The readers of a load get the versions of a table's files from the task, and so need not list the folder. A range of a table with
+// a key is a run of files in the order of their names. A table without a key is one range. A reader fails if a file is no longer
+// the version that it was given (I3), and the task then defines the table again.
+//
+// Files that are added meanwhile are sent as inserts, which the targets apply after the ranges. Whether a later range has those
+// files too does not matter if the table has a key. Otherwise the targets skip the inserts that precede the reader's list.
+
+const (
+	// A reader makes its own profile of a file below minProfiledBytes, and of the files after the first maxProfiledColumns.
+	minProfiledBytes   = 64 << 10
+	maxProfiledColumns = 20_000
+)
+
+// sharedTable is a [table] as the task describes it to readers.
+type sharedTable struct {
+	Digest  string             `json:"digest"`
+	Schema  tablestream.Schema `json:"schema"`
+	InFiles tablestream.Schema `json:"in_files,omitzero"`
+	InPaths []string           `json:"in_paths,omitempty"`
+	Aliases filereader.Aliases `json:"aliases,omitempty"`
+	Files   []sharedFile       `json:"files"`
+}
+
+// sharedFile has its paths as bytes, since they need not be UTF-8.
+type sharedFile struct {
+	Name    string              `json:"name"`
+	Path    []byte              `json:"path"`
+	Size    int64               `json:"size"`
+	Version string              `json:"version"`
+	IsWhole bool                `json:"whole,omitempty"`
+	Member  []byte              `json:"member,omitempty"`
+	Sheet   []byte              `json:"sheet,omitempty"`
+	Profile *filereader.Profile `json:"profile,omitempty"`
+}
+
+func (t *table) share() sharedTable {
+	shared := sharedTable{Digest: t.digest, InPaths: t.inPaths, Aliases: t.aliases}
+	shared.Schema.Schema, shared.InFiles.Schema = t.schema, t.inFiles
+
+	profiledColumns := 0
+	for _, f := range t.files {
+		file := sharedFile{Name: f.name, Path: []byte(f.Path), Size: f.Size, Version: f.Version, IsWhole: f.IsWhole}
+		file.Member, file.Sheet = []byte(f.part.Member), []byte(f.part.Sheet)
+		if f.Size >= minProfiledBytes && profiledColumns < maxProfiledColumns {
+			file.Profile, profiledColumns = t.profiles[f.version()].profile, profiledColumns+len(t.schema.Fields())
+		}
+		shared.Files = append(shared.Files, file)
+	}
+	return shared
+}
+
+// encode returns the table as compressed JSON, in a JSON string. So a message has room for a million files.
+func (s sharedTable) encode() (json.RawMessage, error) {
+	var packed bytes.Buffer
+	out := gzip.NewWriter(&packed)
+	if err := errors.Join(json.NewEncoder(out).Encode(s), out.Close()); err != nil {
+		return nil, err
+	}
+	return json.Marshal(packed.Bytes())
+}
+
+func (s *sharedTable) decode(text json.RawMessage) error {
+	var packed []byte
+	if err := json.Unmarshal(text, &packed); err != nil {
+		return err
+	}
+
+	in, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return err
+	}
+	return json.NewDecoder(in).Decode(s)
+}
+
+// table returns the table, without its rows.
+func (s sharedTable) table(id cdc.TableID) *table {
+	t := &table{id: id, digest: s.Digest, schema: s.Schema.Schema, inFiles: s.InFiles.Schema, inPaths: s.InPaths, aliases: s.Aliases}
+	t.profiles = map[fileVersion]fileProfile{}
+
+	for _, file := range s.Files {
+		f := inboxFile{name: file.Name, part: filereader.Part{Member: string(file.Member), Sheet: string(file.Sheet)}}
+		f.Entry = storage.Entry{Path: string(file.Path), Size: file.Size, Version: file.Version, IsWhole: file.IsWhole}
+		t.files, t.profiles[f.version()] = append(t.files, f), fileProfile{profile: file.Profile}
+	}
+	return t
+}
+
+// DescribeRanges implements [cdc.RangeStream]. It pauses a table whose files are broken, or whose keys are not unique.
+func (t *tables) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, error) {
+	table := t.byID[id]
+	if table == nil { // a survey has yet to find its files, or they are not settled
+		return nil, cdc.ErrNotReady
+	}
+
+	err := t.describeInBackground(table)
+	if err == nil {
+		err = t.checkKeyInBackground(table)
+	}
+
+	switch {
+	case err == nil:
+		return table.share().encode()
+	case errors.Is(err, cdc.ErrNotReady), errors.Is(err, storage.ErrChanged): // the next survey finds the change
+	case t.ctx.Err() != nil, t.Classify(err) == cdc.Transient:
+		return nil, err
+	case isOfContent(err):
+		t.pause(id, err, table.digest)
+	default:
+		t.replicas.Fail(id, 0, err, "")
+	}
+	return nil, cdc.ErrNotReady
+}
+
+// HasPassed implements [cdc.RangeStream].
+func (t *tables) HasPassed(p cdc.Place) bool { return t.Place().Covers(p) }
+
+// brokenTable tells the task that a reader has found an error in the files of a table.
+type brokenTable struct {
+	ID      cdc.TableID `json:"id"`
+	Digest  string      `json:"digest"`
+	Problem string      `json:"problem"`
+}
+
+// NoteRangeError implements [cdc.RangeStream]. It pauses the table until its files change.
+func (t *tables) NoteRangeError(detail []byte) (isHandled bool) {
+	var broken brokenTable
+	if json.Unmarshal(detail, &broken) != nil {
+		return false
+	}
+
+	table := t.byID[broken.ID]
+	if table == nil || table.digest != broken.Digest {
+		return false
+	}
+	t.pause(broken.ID, errors.New(broken.Problem), broken.Digest)
+	return true
+}
+
+// rangeSession is the [cdc.RangeSession] of a folder. It has no transactions, since a version of a file does not change.
+type rangeSession struct {
+	settings *settings
+	cdc      *cdc.Settings
+	place    cdc.Place // at which the task had the files of the last scan
+}
+
+func (s *rangeSession) Open(_ context.Context, t cdc.RangeTable) (cdc.RangeScan, error) {
+	var shared sharedTable
+	if err := shared.decode(t.Details); err != nil {
+		return cdc.RangeScan{}, fmt.Errorf("reading the list of the files of table %s: %w", t.ID, err)
+	}
+
+	table := shared.table(t.ID)
+	rows, err := newRows(s.cdc, t.ID, table.schema)
+	table.rows, s.place = rows, t.Place
+	return cdc.RangeScan{Scan: rangeScan{scan{s.settings, table}}, Order: "name", Rows: 1}, err
+}
+
+func (s *rangeSession) Begin(context.Context, cdc.RangeScan) (cdc.Place, error) { return s.place, nil }
+
+func (s *rangeSession) BeginExact(context.Context, []cdc.RangeScan) (cdc.Place, error) {
+	return s.place, nil
+}
+
+func (*rangeSession) End() error                     { return nil }
+func (*rangeSession) Classify(err error) cdc.Failure { return classify(err) }
+func (s *rangeSession) Close()                       { _ = s.settings.store.Close() } // it connects again when it is used
+
+// rangeScan reads the files of a table by their names. A bound is the name of a file, and includes all its parts.
+type rangeScan struct{ scan }
+
+func (s rangeScan) filesIn(c cdc.Chunk) []inboxFile {
+	return slices.DeleteFunc(slices.Clone(s.table.files), func(f inboxFile) bool {
+		return c.After != nil && f.name <= c.After[0] || c.Last != nil && f.name > c.Last[0]
+	})
+}
+
+// NextBound ends a range with the file that fills cdc.ChunkBytes.
+func (s rangeScan) NextBound(c cdc.Chunk, _ int) (cdc.Bound, error) {
+	files := s.filesIn(c)
+	slices.SortFunc(files, func(a, b inboxFile) int { return strings.Compare(a.name, b.name) })
+
+	var size int64
+	for _, f := range files {
+		if size += f.Size; size >= cdc.ChunkBytes && f.name != files[len(files)-1].name {
+			return cdc.Bound{f.name}, nil
+		}
+	}
+	return nil, nil
+}
+
+func (s rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	part := *s.table
+	part.files = s.filesIn(c)
+
+	err := scan{s.settings, &part}.readFiles(ctx, emit)
+	if isOfContent(err) {
+		detail, _ := json.Marshal(brokenTable{ID: part.id, Digest: part.digest, Problem: err.Error()}) // texts always can be
+		return &cdc.RangeError{Err: err, Detail: detail}
+	}
+	return err
+}
