@@ -54,17 +54,19 @@ func loadIntoClickHouse(rows, rounds int) error {
 	}
 
 	c.peer = arm{"connectorx, Arrow insert", func() (cost, error) {
-		address := fmt.Sprintf("http://%s:%s@127.0.0.1:%d/?async_insert=0", testenv.ClickHouseUser, testenv.ClickHousePassword, server.Port)
-		measured, err := mysqlSource(mysql, "shop", rows, "shop.orders").runPython("clickhouse", address, 2)
+		measured, err := mysqlSource(mysql, "shop", rows, "shop.orders").runPython("clickhouse", insertAddress(server), 2)
 		return checked(measured, err, "DROP DATABASE copy SYNC")
 	}}
 	return c.run(rounds)
 }
 
+func insertAddress(server *testenv.ClickHouse) string {
+	return fmt.Sprintf("http://%s:%s@127.0.0.1:%d/?async_insert=0", testenv.ClickHouseUser, testenv.ClickHousePassword, server.Port)
+}
+
 func insertOrders(server *testenv.ClickHouse, rows int) error {
 	const rowsOfInsert = 150_000
-	address := fmt.Sprintf("http://%s:%s@127.0.0.1:%d/?async_insert=0&query=%s", testenv.ClickHouseUser, testenv.ClickHousePassword,
-		server.Port, url.QueryEscape("INSERT INTO copy.orders FORMAT RowBinary"))
+	address := insertAddress(server) + "&query=" + url.QueryEscape("INSERT INTO copy.orders FORMAT RowBinary")
 
 	var body []byte
 	for i := 1; i <= rows; i++ {

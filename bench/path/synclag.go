@@ -25,8 +25,8 @@ type lagBench struct {
 	beats    int // the highest id in the small table
 }
 
-// lagSection measures the lag of a small table while a large one is loaded, and while that is resynced. It then adds a column with
-// a constant default to the large table.
+// lagSection measures the lag of a small table while a large one is loaded, and while that is resynced. It then adds a column
+// with a constant default to the large table.
 func lagSection(rows, _ int) error {
 	from, err := startPostgres()
 	if err != nil {
@@ -202,7 +202,8 @@ func (m *lagMeter) watch(ctx context.Context, url string) error {
 // nothing about a definition before the table's next change, so one row is updated.
 func (b *lagBench) addColumn(rows int) error {
 	began := time.Now()
-	err := execOn(b.from, "alter table shop.orders add plan varchar(10) not null default 'free'; update shop.orders set quantity = 0 where id = 1")
+	err := execOn(b.from, "alter table shop.orders add plan varchar(10) not null default 'free'; "+
+		"update shop.orders set quantity = 0 where id = 1")
 	if err == nil {
 		err = awaitNumber(b.to, fmt.Sprintf("select count(*) from shop.orders where id = %d and plan = 'free'", rows), 1)
 	}

@@ -35,7 +35,7 @@ type Options struct {
 	// key. Debezium does that for PostgreSQL, but not for MySQL.
 	SplitsBeforeSkipping bool
 
-	// ReadsRanges says that the connector's OpenScanner returns [Settings.NewSession], so that tables can be loaded in ranges.
+	// ReadsRanges lets tables be loaded in ranges. The connector's OpenScanner must then return [Settings.NewSession].
 	ReadsRanges bool
 
 	// StaleReason is the cause that the status shows for a load after [Replicator.Doubt]. The default blames the binlog or WAL.

@@ -448,7 +448,7 @@ func (s *Scheduler) release(le *lease, mayHaveWritten bool) {
 	}
 }
 
-// revoke takes all ranges of a load away from their lanes.
+// revoke ends all leases on a load. Their lanes learn of that with their next call, and discard what they have written.
 func (s *Scheduler) revoke(l *load) {
 	l.id = newID()
 	if l.leases == 0 {

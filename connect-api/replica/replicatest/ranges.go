@@ -85,7 +85,7 @@ func (t *sourceTable) cancelLoad() {
 	t.load, t.endedLoad = nil, nil
 }
 
-// revoke takes all ranges away from their lanes.
+// revoke ends all attempts at the ranges of a load, so that none of them is published.
 func (l *rangeLoad) revoke() {
 	for _, r := range l.ranges {
 		if r.holder != nil {
@@ -128,11 +128,11 @@ type lanes struct {
 	attempts []*attempt
 	idle     []load.WriterClient
 
-	// holdsLocks says that a writer with rows may make others wait, which the model's single goroutine could not get past.
+	// holdsLocks is true if a writer with uncommitted rows can block others. The model has one goroutine, and would then hang.
 	holdsLocks bool
 
-	// overwritesByNumber says that a repeated range replaces the rows of a history by their numbers, one request at a time. The
-	// attempts at a range then must not overlap, and the last one must be complete.
+	// overwritesByNumber is true if the target has no transactions, so that a repeated range overwrites the rows of a history by
+	// their numbers. The attempts at a range then must not overlap, and the last one must be complete.
 	overwritesByNumber bool
 }
 
@@ -164,7 +164,7 @@ func (l *lanes) step() {
 
 func (l *lanes) anyAttempt() *attempt { return l.attempts[l.random.IntN(len(l.attempts))] }
 
-// writeAll gives each range that waits one attempt without faults.
+// writeAll writes each waiting range once, and injects no faults.
 func (l *lanes) writeAll() {
 	for _, t := range l.source.tables {
 		for l.claim(t) {
@@ -219,7 +219,7 @@ func (l *lanes) claim(t *sourceTable) bool {
 	return true
 }
 
-// advance takes the next steps of an attempt. After the last one it publishes the ranges.
+// advance opens the writer of an attempt, sends it some rows, or commits them and publishes the ranges.
 func (l *lanes) advance(a *attempt) {
 	isOpen := a.client.Session != nil
 	switch {

@@ -42,7 +42,7 @@ func (q *Queue) Due(tables Tables, barrier int64, now time.Time) (due *Cascade) 
 	return due
 }
 
-// Take gives a cascade to a session.
+// Take notes that a session has begun to repair the cascade, so that no other session gets it meanwhile.
 func (c *Cascade) Take(taker Taker) {
 	c.taker, c.takenAt, c.loadedAtTake = taker, time.Now(), len(c.Loaded)
 }
