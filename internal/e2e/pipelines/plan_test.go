@@ -223,6 +223,9 @@ func TestPlanOfFilesCreatesNothingInLakes(t *testing.T) {
 	if after := digestOf(t, inbox, lakes); after != before {
 		t.Errorf("the plan has left these files:\n%s", after)
 	}
+
+	p.once() // it makes the folders
+	expectActions(t, p.plan(), "Sales 2024:keep:keep:keep:keep")
 }
 
 func TestPlanListsTheCollectionsOfMongoDB(t *testing.T) {
