@@ -2,6 +2,7 @@ package console
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -20,10 +21,12 @@ func TestThePageNamesOnlyFilesThatExist(t *testing.T) {
 	}
 }
 
-func TestAllFilesTogetherAreSmall(t *testing.T) {
+func TestTheFirstLoadIsSmall(t *testing.T) {
 	size := 0
-	for _, f := range files() {
-		size += len(f.compressed)
+	for name, f := range files() {
+		if !strings.HasPrefix(name, "assets/chinese-") { // it is only loaded for that language
+			size += len(f.compressed)
+		}
 	}
 
 	if t.Logf("%d bytes", size); size < 10<<10 || size > 90<<10 {

@@ -2,7 +2,7 @@ import { type ComponentChildren, render } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { call, mayOnCluster, session } from './lib/api';
 import { moment } from './lib/format';
-import { language, t, type Text } from './lib/language';
+import { language, loadTexts, t, type Text } from './lib/language';
 import { outages, usePoll } from './lib/poll';
 import { link, route } from './lib/route';
 import { theme } from './lib/theme';
@@ -18,12 +18,14 @@ import { LoginPage } from './pages/login';
 import { MQTTPage, MQTTSessionPage } from './pages/mqtt';
 import { NewConnectorPage } from './pages/newconnector';
 import { OverviewPage } from './pages/overview';
-import { NewPipelinePage, PipelinePage, PipelinesPage } from './pages/pipelines';
+import { PipelinePage } from './pages/pipeline';
+import { PipelinesPage } from './pages/pipelines';
 import { PluginPage, PluginsPage } from './pages/plugins';
 import { SchemaPage, SchemasPage } from './pages/schemas';
 import { SecurityPage } from './pages/security';
 import { TopicPage } from './pages/topic';
 import { TopicsPage } from './pages/topics';
+import { EditPipelinePage, NewPipelinePage } from './pages/wizard';
 import { WorkersPage } from './pages/workers';
 import { Action, Loaded, OpenDialog, Title, toast } from './parts/basics';
 import { listenToKeys, showShortcuts } from './parts/keys';
@@ -38,9 +40,14 @@ interface Section {
 
 const mayDescribe = () => mayOnCluster('describe');
 
+function pipelinePage(name: string, tab: string) {
+  if (!name) return <PipelinesPage />;
+  return tab === 'edit' ? <EditPipelinePage name={name} /> : <PipelinePage name={name} />;
+}
+
 const sections: Record<string, Section> = {
   '': { text: 'Overview', page: () => <OverviewPage /> },
-  pipelines: { text: 'Pipelines', page: (name) => (name ? <PipelinePage name={name} /> : <PipelinesPage />) },
+  pipelines: { text: 'Pipelines', page: pipelinePage },
   'new-pipeline': { page: () => <NewPipelinePage /> },
   connectors: {
     text: 'Connectors',
@@ -180,4 +187,4 @@ function Preferences({ children }: { children?: ComponentChildren }) {
 }
 
 listenToKeys();
-render(<App />, document.body.appendChild(document.createElement('div')));
+loadTexts().then(() => render(<App />, document.body.appendChild(document.createElement('div'))));

@@ -49,7 +49,7 @@ test('a wrong password is refused, and the right one leads to an empty console',
 
   await keyboard.type('Password', 'admin-password');
   await keyboard.button('Log in');
-  await see('There are no connectors yet.');
+  await see('There are no pipelines or connectors yet.');
   await inspect(page, 'empty');
 });
 
@@ -458,20 +458,26 @@ test('a pipeline is made from two URLs, shows its tables, and can be paused, res
   await visit('pipelines');
   await keyboard.button('New pipeline');
   await keyboard.type('Source URL', `mysql://penstock:wrong@127.0.0.1:${process.env.SOURCE_PORT}/depot`);
-  await keyboard.type('Target URL', `postgres://postgres:secret@127.0.0.1:${process.env.TARGET_PORT}/postgres`);
-  await keyboard.button('Create');
+  await keyboard.button('Continue');
   await see(/denied/i);
-  assert.match(errors.splice(0).join(), /400/);
   await inspect(page, 'pipeline-form');
 
   await keyboard.type('Source URL', `mysql://penstock:penstock@127.0.0.1:${process.env.SOURCE_PORT}/depot`);
-  const documents = page.getByLabel(/^Joined documents/);
-  await documents.fill('{"stock": {"root": "pallets"}}');
+  await keyboard.button('Continue');
+  await keyboard.type('Joined documents as JSON (optional)', '{"stock": {"root": "pallets"}}');
+  await keyboard.button('Continue');
+  await keyboard.type('Target URL', `postgres://postgres:secret@127.0.0.1:${process.env.TARGET_PORT}/postgres`);
+  await keyboard.button('Continue');
   await keyboard.button('Preview');
   await see('"id":');
   await inspect(page, 'pipeline-preview');
   await page.keyboard.press('Escape');
-  await documents.fill('');
+
+  await keyboard.button('Tables and masks');
+  await page.getByLabel(/^Joined documents/).fill('');
+  await keyboard.button('Continue');
+  await see('Target 1');
+  await keyboard.button('Continue');
   await keyboard.button('Create');
   await health('Streaming');
   await row.getByText('Streaming').waitFor();

@@ -180,6 +180,7 @@ export interface Alerts {
     rule: string;
     severity: string;
     connector?: string;
+    pipeline?: string;
     message: string;
     since: string;
     silenced_until?: string;

@@ -2,15 +2,21 @@ import { call, path } from '../lib/api';
 import { duration, moment } from '../lib/format';
 import { t } from '../lib/language';
 import { usePoll } from '../lib/poll';
+import { link } from '../lib/route';
 import type { Alerts } from '../lib/types';
 import { Action, Badge, Card, Loaded, Time, Title, Warnings } from '../parts/basics';
 import { ConnectorName } from '../parts/health';
-import { Table } from '../parts/table';
+import { Name, Table } from '../parts/table';
 
 type Alert = Alerts['firing'][number];
 
 const severityOf = ({ severity }: { severity: string }) =>
   severity === 'critical' ? <Badge tone="bad">{t('Critical')}</Badge> : <Badge tone="warn">{t('Warning')}</Badge>;
+
+function subjectOf({ pipeline, connector }: Alert) {
+  if (pipeline) return <Name text={pipeline} href={link('pipelines', pipeline)} />;
+  return connector && <ConnectorName name={connector} />;
+}
 
 function Silence({ alert }: { alert: Alert }) {
   const silencePath = path`/api/v1/alerts/${alert.id}/silence`;
@@ -49,9 +55,9 @@ export function AlertsPage() {
                 columns={[
                   { title: t('Severity'), width: '7.5rem', cell: severityOf },
                   {
-                    title: t('Connector'),
+                    title: t('Concerns'),
                     width: '16%',
-                    cell: ({ connector }) => connector && <ConnectorName name={connector} />,
+                    cell: subjectOf,
                   },
                   { title: t('Description'), kind: 'wrap', cell: describe },
                   { title: t('Since'), width: '12rem', cell: (alert) => <Time at={alert.since} /> },

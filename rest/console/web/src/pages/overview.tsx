@@ -1,14 +1,18 @@
+import type { ComponentChildren } from 'preact';
 import { query, session } from '../lib/api';
 import { count, duration } from '../lib/format';
 import { t } from '../lib/language';
+import { type Pipeline, sidesOf } from '../lib/pipeline';
 import { usePoll } from '../lib/poll';
-import { link } from '../lib/route';
+import { go, link } from '../lib/route';
 import type { Alerts, Counts, StateEvent, Summary, Verdict } from '../lib/types';
-import { Card, Empty, Figure, Loaded, Notice, Title, Warnings } from '../parts/basics';
+import { Action, Card, Empty, Figure, Loaded, Notice, Title, Warnings } from '../parts/basics';
 import { ConnectorName, Events, HealthBadge, textOf, toneOf } from '../parts/health';
+import { lagOf } from '../parts/pipeline';
 import { Plots } from '../parts/plots';
 import { Table } from '../parts/table';
-import { NewConnectorLink, reasonOf } from './connectors';
+import { reasonOf } from './connectors';
+import { NewPipelineLink, PipelineList } from './pipelines';
 
 interface Overview {
   verdicts: Counts;
@@ -23,21 +27,52 @@ interface Overview {
 
 export function OverviewPage() {
   const overview = usePoll<Overview>('/api/v1/overview', 2000);
+  const pipelines = usePoll<Pipeline[]>('/pipelines', 2000);
   const node = usePoll<{ warnings?: string[] }>('/health', 10000);
-  const alerts = usePoll<Alerts>('/api/v1/alerts', 10000);
+  const alerts = usePoll<Alerts>('/api/v1/alerts', 4000);
+
+  // The list of pipelines has their problems, and is newer than the node's health.
+  const ofNode = node.data?.warnings?.filter((warning) => !pipelines.data || !warning.startsWith('pipeline ')) ?? [];
+  const firing = alerts.data?.firing.filter((alert) => !alert.silenced_until).length;
+  const alertsFigure = (
+    <Figure label={t('Alerts')} value={count(firing)} tone={firing ? 'bad' : undefined} href={link('alerts')} />
+  );
+
+  function describe(overview: Overview) {
+    const all = pipelines.data ?? [];
+    const connectors = Object.values(overview.verdicts).reduce((sum, n) => sum + n, 0);
+    if (!all.length) return connectors ? <Connectors overview={overview}>{alertsFigure}</Connectors> : <Welcome />;
+
+    const hasOtherConnectors = connectors > all.flatMap(sidesOf).length;
+    return (
+      <>
+        <Pipelines pipelines={all}>{alertsFigure}</Pipelines>
+        {hasOtherConnectors ? (
+          <>
+            <h2 class="part">{t('Connectors, including those of pipelines')}</h2>
+            <Connectors overview={overview} />
+          </>
+        ) : (
+          <Card title={t('Recent events')}>
+            <Events events={overview.events} />
+          </Card>
+        )}
+      </>
+    );
+  }
 
   return (
     <>
       <Title text={t('Overview')}>
-        <NewConnectorLink />
+        <Action allowed={session.value!.may_create} onClick={() => go(link('new'))}>
+          {t('New connector')}
+        </Action>
+        <NewPipelineLink />
       </Title>
       {node.error && <Notice tone="bad">{node.error.message}</Notice>}
-      <Warnings of={[...(node.data?.warnings ?? []), ...(overview.data?.warnings ?? [])]} />
-      <Loaded from={overview}>
-        {(data) =>
-          Object.keys(data.verdicts).length ? <Pipelines overview={data} alerts={alerts.data} /> : <Welcome />
-        }
-      </Loaded>
+      {pipelines.error && !overview.error && <Notice tone="bad">{pipelines.error.message}</Notice>}
+      <Warnings of={[...ofNode, ...(overview.data?.warnings ?? [])]} />
+      <Loaded from={pipelines.data || pipelines.error ? overview : {}}>{describe}</Loaded>
     </>
   );
 }
@@ -46,26 +81,53 @@ function Welcome() {
   return (
     <Card>
       <Empty>
-        <h2>{t('There are no connectors yet.')}</h2>
+        <h2>{t('There are no pipelines or connectors yet.')}</h2>
         <p>
           {t(
-            'A source reads from a system, such as a database, into topics. A sink writes topics into another system.',
+            'A pipeline keeps the tables of its targets equal to those of a database. A connector moves records between one system and topics.',
           )}
         </p>
         {session.value!.may_create && (
-          <a class="button primary" href={link('new')}>
-            {t('Create the first connector')}
-          </a>
+          <div class="buttons">
+            <a class="button primary" href={link('new-pipeline')}>
+              {t('Create the first pipeline')}
+            </a>
+            <a class="button" href={link('new')}>
+              {t('Create the first connector')}
+            </a>
+          </div>
         )}
       </Empty>
     </Card>
   );
 }
 
-function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }) {
+/** Pipelines shows the health of all pipelines. Its children are further figures. */
+function Pipelines({ pipelines, children }: { pipelines: Pipeline[]; children?: ComponentChildren }) {
+  const troubled = pipelines.filter(({ problems }) => problems).length;
+  const loading = pipelines.reduce((sum, { counts }) => sum + (counts.loading ?? 0) + (counts.resyncing ?? 0), 0);
+  const lag_ms = Math.max(...pipelines.map((pipeline) => pipeline.lag_ms));
+
+  return (
+    <>
+      <div class="figures">
+        <Figure label={t('Pipelines')} value={count(pipelines.length)} href={link('pipelines')} />
+        <Figure label={t('With problems')} value={count(troubled)} tone={troubled ? 'bad' : undefined} />
+        <Figure label={t('Tables to load')} value={count(loading)} />
+        <Figure label={t('Highest lag')} value={lagOf({ lag_ms })} />
+        {children}
+      </div>
+      <Card title={t('Pipelines')}>
+        <PipelineList pipelines={pipelines} />
+      </Card>
+    </>
+  );
+}
+
+/** Connectors shows the health and the traffic of all connectors. Its children are further figures. */
+function Connectors({ overview, children }: { overview: Overview; children?: ComponentChildren }) {
   const connectors = overview.verdicts;
   const total = Object.values(connectors).reduce((sum, n) => sum + n);
-  const firing = alerts?.firing.filter((alert) => !alert.silenced_until).length;
   const figureOf = (health: Verdict) => (
     <Figure
       label={textOf(health)}
@@ -80,7 +142,7 @@ function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }
       <div class="figures">
         <Figure label={t('Connectors')} value={count(total)} href={link('connectors')} />
         {(['HEALTHY', 'WARNING', 'STALLED', 'DEGRADED', 'UNHEALTHY'] as const).map(figureOf)}
-        <Figure label={t('Alerts')} value={count(firing)} tone={firing ? 'bad' : undefined} href={link('alerts')} />
+        {children}
       </div>
 
       <Plots

@@ -114,6 +114,8 @@ export function Input(props: {
   hint?: string;
   type?: 'password' | 'number' | 'datetime-local';
   required?: boolean;
+  disabled?: boolean;
+  problem?: string; // the browser does not submit the form while there is one
   autocomplete?: string;
 }) {
   const id = useId();
@@ -125,6 +127,8 @@ export function Input(props: {
         type={props.type as 'text'}
         value={props.value}
         required={props.required}
+        disabled={props.disabled}
+        ref={(input) => input?.setCustomValidity(props.problem ?? '')}
         autocomplete={props.autocomplete ?? 'off'}
         spellcheck={false}
         aria-describedby={props.hint && id + 'hint'}
@@ -139,13 +143,19 @@ export function Select(props: {
   label: string;
   value: string;
   options: [string, string][];
+  disabled?: boolean;
   onChange(value: string): void;
 }) {
   const id = useId();
   return (
     <div class="input">
       <label for={id}>{props.label}</label>
-      <select id={id} value={props.value} onChange={(event) => props.onChange(event.currentTarget.value)}>
+      <select
+        id={id}
+        disabled={props.disabled}
+        value={props.value}
+        onChange={(event) => props.onChange(event.currentTarget.value)}
+      >
         {props.options.map(([value, text]) => (
           <option value={value}>{text}</option>
         ))}
@@ -170,6 +180,7 @@ export function Filter({ label }: { label: string }) {
       aria-label={label}
       placeholder={label}
       value={parameter('q')}
+      onKeyDown={(event) => event.key === 'Enter' && event.preventDefault()} // it would submit a form around the field
       onInput={(event) => setParameters({ q: event.currentTarget.value, offset: '', before: '' })}
     />
   );

@@ -5,6 +5,7 @@ import { go, link } from '../lib/route';
 /** destinations has the keys that lead to a page after g. */
 const destinations: Record<string, [Text, string]> = {
   o: ['Overview', ''],
+  p: ['Pipelines', 'pipelines'],
   c: ['Connectors', 'connectors'],
   n: ['New connector', 'new'],
   t: ['Topics', 'topics'],

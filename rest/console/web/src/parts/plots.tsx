@@ -1,7 +1,7 @@
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import { query } from '../lib/api';
+import { path, query } from '../lib/api';
 import { count, duration, moment, none, short } from '../lib/format';
 import { language, locale, t } from '../lib/language';
 import { usePoll } from '../lib/poll';
@@ -9,20 +9,21 @@ import { parameter, setParameters } from '../lib/route';
 import { theme } from '../lib/theme';
 import { Card, Choice } from './basics';
 
-type Metric = 'in' | 'out' | 'skipped' | 'lag' | 'delay';
+type Metric = 'in' | 'out' | 'skipped' | 'lag' | 'delay' | 'written' | 'loaded';
 type Series = { times: number[] } & Record<Metric, (number | null)[]>;
 
-/** Chart is a plot of one metric. now is its present value, which is newer than the last point. */
+/** Chart is a plot of one metric. now is its present value. Without that key, the last point is shown instead. */
 export interface Chart {
   metric: Metric;
   title: string;
   now?: number;
 }
 
-/** Plots shows the history of a connector, or of all. */
-export function Plots({ connector, charts }: { connector?: string; charts: Chart[] }) {
+/** Plots shows the history of a pipeline, of a connector, or of all connectors. */
+export function Plots({ pipeline, connector, charts }: { pipeline?: string; connector?: string; charts: Chart[] }) {
   const span = parameter('span') || '5m';
-  const { data } = usePoll<Series>('/api/v1/series' + query({ connector, span }), span === '5m' ? 5000 : 10000);
+  const address = pipeline ? path`/pipelines/${pipeline}/series` : '/api/v1/series';
+  const { data } = usePoll<Series>(address + query({ connector, span }), span === '5m' ? 5000 : 10000);
   const spans: [string, string][] = [
     ['5m', t('5 minutes')],
     ['1h', t('1 hour')],
@@ -47,6 +48,18 @@ export function Plots({ connector, charts }: { connector?: string; charts: Chart
 
 const height = 140;
 
+/** roundDurations are the steps of an axis of seconds, so that it shows 2m and not 1.7m. */
+const roundDurations = [
+  0.5,
+  1,
+  2,
+  5,
+  10,
+  30,
+  ...[1, 2, 5, 10, 30].map((n) => n * 60),
+  ...[1, 2, 6, 12, 24, 48, 240, 2400, 24000].map((n) => n * 3600),
+];
+
 function Plot({ chart, series }: { chart: Chart; series?: Series }) {
   const box = useRef<HTMLDivElement>(null);
   const pointed = useRef<HTMLElement>(null);
@@ -70,7 +83,7 @@ function Plot({ chart, series }: { chart: Chart; series?: Series }) {
   }, [theme.value, language.value]);
   useEffect(() => plot.current!.setData(data), [series]);
 
-  const now = chart.metric === 'skipped' ? series?.skipped.at(-1) : chart.now;
+  const now = 'now' in chart ? chart.now : series?.[chart.metric].at(-1);
   return (
     <figure>
       <figcaption>
@@ -109,6 +122,7 @@ function optionsFor(box: HTMLElement, metric: Metric): uPlot.Options {
       {
         ...axis,
         size: 52,
+        ...(metric === 'delay' && { incrs: roundDurations }),
         grid: { stroke: style.getPropertyValue('--line'), width: 1 },
         values: (_, values) => values.map(metric === 'delay' ? duration : short),
       },

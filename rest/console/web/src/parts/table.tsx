@@ -1,4 +1,4 @@
-import type { ComponentChildren } from 'preact';
+import { type ComponentChildren, Fragment, toChildArray } from 'preact';
 import { parameter, setParameters } from '../lib/route';
 import { Empty } from './basics';
 
@@ -16,6 +16,7 @@ export function Table<Row>(props: {
   columns: Column<NoInfer<Row>>[];
   keyOf?(row: Row): string;
   empty?: ComponentChildren;
+  detail?(row: Row): ComponentChildren; // what is too long for a column, and gets a line of its own below the row
 }) {
   if (!props.rows.length) return props.empty ? <Empty>{props.empty}</Empty> : null;
 
@@ -38,19 +39,31 @@ export function Table<Row>(props: {
       </thead>
       <tbody>
         {props.rows.map((row) => (
-          <tr key={props.keyOf?.(row)}>
-            {props.columns.map(({ cell, kind }) => {
-              const content = cell(row);
-              return (
-                <td class={kind} title={typeof content === 'string' && !kind ? content : undefined}>
-                  {content}
-                </td>
-              );
-            })}
-          </tr>
+          <Fragment key={props.keyOf?.(row)}>
+            <tr>
+              {props.columns.map(({ cell, kind }) => {
+                const content = cell(row);
+                return (
+                  <td class={kind} title={typeof content === 'string' && !kind ? content : undefined}>
+                    {content}
+                  </td>
+                );
+              })}
+            </tr>
+            <Detail columns={props.columns.length}>{props.detail?.(row)}</Detail>
+          </Fragment>
         ))}
       </tbody>
     </table>
+  );
+}
+
+function Detail({ columns, children }: { columns: number; children: ComponentChildren }) {
+  if (!toChildArray(children).some(Boolean)) return null;
+  return (
+    <tr class="detail">
+      <td colSpan={columns}>{children}</td>
+    </tr>
   );
 }
 

@@ -1,0 +1,161 @@
+// The responses and the file of pipelines. Package rest/api describes their members.
+import type { Condition, Page, State } from './types';
+
+export type TableStateName = 'failed' | 'paused' | 'resyncing' | 'loading' | 'streaming' | 'dropped';
+
+export type TableVerdict =
+  | 'equal'
+  | 'repaired'
+  | 'differs'
+  | 'altered'
+  | 'missing'
+  | 'undecided'
+  | 'resyncing'
+  | 'halted'
+  | 'unreachable'
+  | 'failed'
+  | 'skipped';
+
+/** Side is the source or a target. */
+export interface Side {
+  name: string;
+  connector: string;
+  url: string;
+  state: State;
+  problem?: string;
+  unreachable?: boolean;
+  lag_ms: number;
+  unread_bytes?: number;
+  retained_bytes?: number;
+  conditions?: Condition[];
+}
+
+export interface Pipeline {
+  name: string;
+  state: TableStateName | 'deleting';
+  paused?: boolean;
+  source: Side;
+  targets: Side[];
+  counts: Partial<Record<TableStateName, number>>;
+  lag_ms: number;
+  problems?: string[];
+}
+
+/** Progress is that of one load, or of all loads of a pipeline. */
+export interface Progress {
+  rows: number;
+  expected_rows?: number;
+  ranges?: number;
+  expected_ranges?: number;
+}
+
+export interface TableInTarget extends Progress {
+  name: string;
+  topic: string;
+  target: string;
+  state: TableStateName;
+  cause?: string;
+  lag_ms: number;
+  behind?: boolean;
+  waiting?: boolean;
+  needs_approval?: boolean;
+  verified?: { at_ms: number; verdict: TableVerdict; wrong?: boolean };
+}
+
+export interface PipelineTables extends Page<TableInTarget> {
+  pipeline: Pipeline;
+  troubled: number;
+  loads: Progress & { tables: number; waiting: number };
+}
+
+export interface TableVerification {
+  table: string;
+  topic: string;
+  target: string;
+  verdict: TableVerdict;
+  cause?: string;
+  missing?: number;
+  extra?: number;
+  changed?: number;
+  columns?: Record<string, number>;
+  exceptions?: { column?: string; reason: string }[];
+}
+
+export interface Verification {
+  id: string;
+  state: 'running' | 'done' | 'cancelled';
+  done: number;
+  total: number;
+  equal: boolean;
+  tables?: TableVerification[];
+  not_replicated?: string[];
+}
+
+// The types of a file name only the keys that the forms change. All other keys are kept as they are.
+
+export interface Rule {
+  match: string;
+  exclude?: string[];
+  mask?: Record<string, string>;
+}
+
+export interface Target {
+  url: string;
+  mode?: string;
+  tables?: string[];
+  adopt?: string[];
+}
+
+export interface PipelineFile {
+  name: string;
+  source: { url: string };
+  tables?: Rule[];
+  documents?: object;
+  targets: Record<string, Target>;
+}
+
+export interface PlannedReplica {
+  table?: string;
+  action: 'create' | 'adopt' | 'keep' | 'alter' | 'resync' | 'pause';
+  cause?: string;
+  columns?: { name: string; type: string; source?: string; converted?: boolean; losses?: string[] }[];
+}
+
+export interface PlannedTable {
+  name: string;
+  rows: number;
+  bytes: number;
+  key?: string[];
+  columns?: { name: string; type?: string; rule?: string }[];
+  problem?: string;
+  targets?: Record<string, PlannedReplica>;
+}
+
+export interface PlanMessage {
+  subject: string;
+  message: string;
+}
+
+export interface Plan {
+  exists: boolean;
+  ok: boolean;
+  problems?: PlanMessage[];
+  warnings?: PlanMessage[];
+  tables: PlannedTable[];
+  left_out?: { name: string; reason: string }[];
+  source_changes?: { kind: string; name: string; detail?: string }[];
+}
+
+export const sidesOf = (pipeline: Pipeline) => [pipeline.source, ...pipeline.targets];
+
+export const isLoading = ({ state }: { state: string }) => state === 'loading' || state === 'resyncing';
+
+/** nameLike returns a name for a pipeline or a target that is like a part of a URL. */
+export const nameLike = (part = '') =>
+  part
+    .replace(/\$\{[^}]*\}|[^\w-]+/g, '_')
+    .replace(/^[_-]+|[_-]+$/g, '')
+    .slice(0, 48);
+
+/** schemeOf returns the kind of database that a URL names, such as clickhouse for clickhouse+http://host. */
+export const schemeOf = (url: string) => url.match(/^\s*([a-z0-9]+)[\w+.-]*:\/\//i)?.[1].toLowerCase() ?? '';

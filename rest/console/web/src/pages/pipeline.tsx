@@ -1,0 +1,160 @@
+import { call, path, query } from '../lib/api';
+import { bytes, count } from '../lib/format';
+import { t } from '../lib/language';
+import { type Pipeline, type PipelineFile, type PipelineTables, type Side, sidesOf } from '../lib/pipeline';
+import { usePoll } from '../lib/poll';
+import { link, parameter } from '../lib/route';
+import type { Alerts, Condition } from '../lib/types';
+import { Action, Badge, Card, Loaded, Notice, pageSize, Title, type Tone } from '../parts/basics';
+import { HealthBadge } from '../parts/health';
+import { healthOf, lagOf, StateBadge } from '../parts/pipeline';
+import { Plots } from '../parts/plots';
+import { Name } from '../parts/table';
+import { askToAccept, askToDelete, askToRepair, askToResync, preview, verify } from './pipeline/actions';
+import { LoadProgress } from './pipeline/loads';
+import { Tables } from './pipeline/tables';
+import { VerificationCard } from './pipeline/verification';
+
+export function PipelinePage({ name }: { name: string }) {
+  const selection = { q: parameter('q'), show: parameter('show'), offset: parameter('offset'), limit: pageSize };
+  const polled = usePoll<PipelineTables>(path`/pipelines/${name}/tables` + query(selection), 2000);
+  const file = usePoll<PipelineFile>(path`/pipelines/${name}`);
+  const pipeline = polled.data?.pipeline;
+
+  return (
+    <>
+      <Title
+        text={name}
+        parent={[t('Pipelines'), link('pipelines')]}
+        badge={pipeline && <StateBadge of={healthOf(pipeline)} />}
+      >
+        {pipeline && (
+          <>
+            <Action onClick={() => verify(name)}>{t('Verify')}</Action>
+            <Action onClick={() => askToRepair(name)}>{t('Repair')}</Action>
+            <a class="button" href={link('pipelines', name, 'edit')}>
+              {t('Edit')}
+            </a>
+            {file.data?.documents && <Action onClick={() => preview(name)}>{t('Preview')}</Action>}
+            <Action
+              done={t('Done.')}
+              onClick={() => call('POST', path`/pipelines/${name}/${pipeline.paused ? 'resume' : 'pause'}`)}
+            >
+              {pipeline.paused ? t('Resume') : t('Pause')}
+            </Action>
+            <Action onClick={() => askToResync(name)}>{t('Resync all')}</Action>
+            <Action kind="danger" onClick={() => askToDelete(name)}>
+              {t('Delete')}
+            </Action>
+          </>
+        )}
+      </Title>
+      <Loaded from={polled}>{(list) => <Details list={list} />}</Loaded>
+    </>
+  );
+}
+
+function Details({ list }: { list: PipelineTables }) {
+  const { pipeline, loads } = list;
+  const loadCounts = { tables: count(loads.tables), waiting: count(loads.waiting) };
+
+  return (
+    <>
+      <Problems pipeline={pipeline} />
+      {parameter('verification') && <VerificationCard key={parameter('verification')} pipeline={pipeline.name} />}
+
+      <div class="route">
+        <SideCard side={pipeline.source} label={t('Source')} />
+        <div>
+          {pipeline.targets.map((target) => (
+            <SideCard key={target.name} side={target} label={target.name} />
+          ))}
+        </div>
+      </div>
+
+      {loads.tables > 0 && (
+        <Card title={t('Loads')} actions={<small>{t('Tables left: {tables}, waiting: {waiting}', loadCounts)}</small>}>
+          <LoadProgress of={loads} label={t('All tables')} />
+        </Card>
+      )}
+      <Plots
+        pipeline={pipeline.name}
+        charts={[
+          { metric: 'delay', title: t('Time lag'), now: pipeline.lag_ms / 1000 },
+          { metric: 'written', title: t('Written to targets, rows/s') },
+          { metric: 'loaded', title: t('Read by loads, rows/s') },
+        ]}
+      />
+      <Tables list={list} />
+    </>
+  );
+}
+
+const tones: Record<Condition['severity'], Tone> = { info: 'quiet', warning: 'warn', 'data-loss': 'bad', error: 'bad' };
+
+/** Problems shows what the status names as problems, the alerts that fire, and the conditions of the source and the targets. */
+function Problems({ pipeline }: { pipeline: Pipeline }) {
+  const { name, problems = [] } = pipeline;
+  const connectors = sidesOf(pipeline).map((side) => side.connector);
+  const alerts = usePoll<Alerts>('/api/v1/alerts', 4000).data?.firing.filter(
+    (alert) => alert.pipeline === name || connectors.includes(alert.connector ?? ''),
+  );
+  const isFailed = pipeline.state === 'failed' || alerts?.some((alert) => alert.severity === 'critical');
+
+  return (
+    <>
+      {problems.length + (alerts?.length ?? 0) > 0 && (
+        <Notice tone={isFailed ? 'bad' : 'warn'}>
+          {problems.map((problem) => (
+            <p class="sentence">{problem}</p>
+          ))}
+          {alerts?.map((alert) => (
+            <p key={alert.id}>
+              <a href={link('alerts')}>{alert.rule}</a>: {alert.message}
+            </p>
+          ))}
+        </Notice>
+      )}
+      {sidesOf(pipeline).map((side) =>
+        side.conditions?.map(({ code, severity, message }) => (
+          <Notice key={side.name + code + severity} tone={tones[severity]}>
+            <span>{`${side.name}: ${message}`}</span>
+            {code === 'source-replaced' && (
+              <div class="buttons">
+                <Action onClick={() => askToAccept(name)}>{t('Accept this source')}</Action>
+              </div>
+            )}
+          </Notice>
+        )),
+      )}
+    </>
+  );
+}
+
+function SideCard({ side, label }: { side: Side; label: string }) {
+  const { unread_bytes, retained_bytes } = side;
+  const facts = [
+    unread_bytes && t('Not read yet: {size}', { size: bytes(unread_bytes) }),
+    retained_bytes && t('WAL kept for the slot: {size}', { size: bytes(retained_bytes) }),
+  ].filter(Boolean);
+
+  // The problems of the pipeline already say why a side has failed or does not respond, up to this length.
+  const maxInProblems = 300;
+  const isTold = (side.unreachable || side.state === 'FAILED') && (side.problem ?? '').length <= maxInProblems;
+
+  return (
+    <section class="card side">
+      <header>
+        <Name text={label} href={link('connectors', side.connector)} />
+        {side.unreachable ? <Badge tone="bad">{t('Unreachable')}</Badge> : <HealthBadge of={side.state} />}
+        <span class="actions number">
+          <small>{t('Time lag')}</small>
+          {lagOf(side)}
+        </span>
+      </header>
+      <small title={side.url}>{side.url}</small>
+      {facts.length > 0 && <small>{facts.join(' · ')}</small>}
+      {side.problem && !isTold && <p class="cause sentence warn">{side.problem}</p>}
+    </section>
+  );
+}

@@ -1,0 +1,108 @@
+import { count, moment } from '../../lib/format';
+import { t } from '../../lib/language';
+import { isLoading, type PipelineTables, type TableInTarget } from '../../lib/pipeline';
+import { parameter, setParameters } from '../../lib/route';
+import { Action, Card, Choice, Filter, Pager } from '../../parts/basics';
+import { type Health, lagOf, StateBadge, VerdictBadge } from '../../parts/pipeline';
+import { Table } from '../../parts/table';
+import { askToRepair, askToResume, askToResync, verify } from './actions';
+import { LoadProgress } from './loads';
+
+/** Tables shows one page of the tables of a pipeline. The server filters and sorts them. */
+export function Tables({ list }: { list: PipelineTables }) {
+  const { pipeline } = list;
+  const all = Object.values(pipeline.counts).reduce((sum, n) => sum + n, 0);
+  const filters: [string, string][] = [
+    ['', `${t('All')} ${count(all)}`],
+    ['problems', `${t('Problems')} ${count(list.troubled)}`],
+    ['loads', `${t('Loads')} ${count(list.loads.tables)}`],
+  ];
+
+  const healthOf = ({ state, behind }: TableInTarget): Health =>
+    behind ? 'behind' : pipeline.paused && state === 'streaming' ? 'held' : state;
+  const describeName = ({ name, target }: TableInTarget) => (
+    <>
+      <bdi>{name}</bdi> {pipeline.targets.length > 1 && <small class="inline">→ {target}</small>}
+    </>
+  );
+
+  return (
+    <Card
+      title={t('Tables')}
+      actions={
+        <>
+          <Choice
+            label={t('Show')}
+            value={parameter('show')}
+            options={filters}
+            onChange={(show) => setParameters({ show, offset: '' })}
+          />
+          <Filter label={t('Filter tables')} />
+        </>
+      }
+    >
+      <Table
+        rows={list.items}
+        keyOf={(table) => `${table.topic} ${table.target}`}
+        empty={all ? t('Nothing matches.') : t('No table is reported.')}
+        columns={[
+          { title: t('Table'), kind: 'wrap', cell: describeName },
+          { title: t('State'), width: '7.75rem', cell: (table) => <StateBadge of={healthOf(table)} /> },
+          { title: t('Rows loaded'), width: '6.75rem', kind: 'number', cell: (table) => count(table.rows) },
+          { title: t('Time lag'), width: '5rem', kind: 'number', cell: lagOf },
+          { title: t('Last verified'), width: '17%', cell: describeVerified },
+          { title: t('Action'), width: '10.25rem', kind: 'number', cell: (table) => actionsOn(pipeline.name, table) },
+        ]}
+        detail={detailOf}
+      />
+      <Pager total={list.total} />
+    </Card>
+  );
+}
+
+function describeVerified({ verified }: TableInTarget) {
+  if (!verified) return <small>{t('Never')}</small>;
+  return (
+    <>
+      <VerdictBadge of={verified.verdict} isWrong={verified.wrong} />
+      <small>{moment(verified.at_ms)}</small>
+    </>
+  );
+}
+
+function actionsOn(name: string, table: TableInTarget) {
+  if (table.state === 'dropped') return null;
+  if (table.state === 'paused') {
+    return (
+      <Action onClick={() => askToResume(name, table)}>{table.needs_approval ? t('Approve') : t('Resume')}</Action>
+    );
+  }
+
+  const check = table.verified?.wrong ? (
+    <Action onClick={() => askToRepair(name, table)}>{t('Repair')}</Action>
+  ) : (
+    <Action onClick={() => verify(name, table)}>{t('Verify')}</Action>
+  );
+  return (
+    <div class="actions">
+      {table.state === 'streaming' && check}
+      <Action onClick={() => askToResync(name, table)}>{t('Resync')}</Action>
+    </div>
+  );
+}
+
+/** detailOf returns the progress and the cause of a table, which get the whole width of the list. */
+function detailOf(table: TableInTarget) {
+  const hasProgress = isLoading(table) && (table.rows > 0 || !table.cause);
+  if (!hasProgress && !table.cause) return null;
+
+  const tone = table.state === 'failed' ? 'bad' : table.state === 'paused' ? 'warn' : 'quiet';
+  return (
+    <>
+      {hasProgress && <LoadProgress of={table} label={table.name} />}
+      {table.cause && (
+        <p class={`cause sentence ${tone}`}>{table.waiting ? `${t('Waiting')}: ${table.cause}` : table.cause}</p>
+      )}
+    </>
+  );
+}

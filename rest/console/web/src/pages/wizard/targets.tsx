@@ -1,0 +1,143 @@
+import { useState } from 'preact/hooks';
+import { t } from '../../lib/language';
+import { nameLike, type PipelineFile, schemeOf, type Target } from '../../lib/pipeline';
+import { Action, Card, Check, Input, Select } from '../../parts/basics';
+
+/** Entry is a target while it is edited. Its name may be empty or repeated until the step is submitted. */
+interface Entry {
+  id: number;
+  name: string;
+  patterns: string; // as they were typed
+  isStored: boolean; // its name and its mode can't change
+  target: Target;
+}
+
+const maxTargets = 32;
+
+let lastID = 0;
+
+const entryOf = (name: string, target: Target, isStored: boolean): Entry => ({
+  id: ++lastID,
+  name,
+  patterns: target.tables?.join(', ') ?? '',
+  isStored,
+  target,
+});
+
+const emptyEntry = () => entryOf('', { url: '' }, false);
+
+export function TargetsStep(props: {
+  file: PipelineFile;
+  stored?: PipelineFile;
+  hint?: string;
+  onChange(file: PipelineFile): void;
+}) {
+  const [entries, setEntries] = useState(() => {
+    const isStored = (name: string) => Object.hasOwn(props.stored?.targets ?? {}, name);
+    const present = Object.entries(props.file.targets).map(([name, target]) => entryOf(name, target, isStored(name)));
+    return present.length ? present : [emptyEntry()];
+  });
+
+  function update(changed: Entry[]) {
+    const filled = changed.filter(({ target }) => target.url);
+    setEntries(changed);
+    props.onChange({ ...props.file, targets: Object.fromEntries(filled.map(({ name, target }) => [name, target])) });
+  }
+
+  return (
+    <>
+      {entries.map((entry, i) => (
+        <Card
+          key={entry.id}
+          title={t('Target {number}', { number: i + 1 })}
+          actions={entries.length > 1 && <Action onClick={() => update(entries.toSpliced(i, 1))}>{t('Remove')}</Action>}
+        >
+          <Fields
+            entry={entry}
+            taken={entries.toSpliced(i, 1).map(({ name }) => name)}
+            hint={i ? undefined : props.hint}
+            onChange={(changed) => update(entries.with(i, changed))}
+          />
+        </Card>
+      ))}
+      {entries.length < maxTargets && (
+        <div>
+          <Action onClick={() => update([...entries, emptyEntry()])}>{t('Add a target')}</Action>
+        </div>
+      )}
+    </>
+  );
+}
+
+/** nameFor returns a name for a target that is not taken, such as postgres or postgres2. */
+function nameFor(url: string, taken: string[]) {
+  const base = nameLike(schemeOf(url));
+  let name = base;
+  for (let number = 2; name && taken.includes(name); number++) name = base + number;
+  return name;
+}
+
+function Fields({
+  entry,
+  taken,
+  hint,
+  onChange,
+}: {
+  entry: Entry;
+  taken: string[];
+  hint?: string;
+  onChange(entry: Entry): void;
+}) {
+  const { name, target, isStored } = entry;
+  const set = (keys: Partial<Target>, others?: Partial<Entry>) =>
+    onChange({ ...entry, ...others, target: { ...target, ...keys } });
+
+  function setURL(url: string) {
+    const followsURL = !isStored && (!name || name === nameFor(target.url, taken));
+    set({ url: url.trim() }, { name: followsURL ? nameFor(url, taken) : name });
+  }
+
+  function setPatterns(patterns: string) {
+    const tables = patterns.split(',').flatMap((pattern) => pattern.trim() || []);
+    set({ tables: tables.length ? tables : undefined }, { patterns });
+  }
+
+  return (
+    <div class="fields">
+      <Input label={t('Target URL')} value={target.url} onChange={setURL} hint={hint} required />
+      <div class="row">
+        <Input
+          label={t('Name')}
+          value={name}
+          onChange={(name) => set({}, { name })}
+          problem={name && taken.includes(name) ? t('This name is taken.') : undefined}
+          disabled={isStored}
+          required
+        />
+        <Select
+          label={t('Mode')}
+          value={target.mode ?? ''}
+          onChange={(mode) => set({ mode: mode || undefined })}
+          disabled={isStored}
+          options={[
+            ['', t('Default')],
+            ['mirror', t('mirror: the present rows')],
+            ['soft_delete', t('soft_delete: also deleted rows')],
+            ['history', t('history: a row for each change')],
+          ]}
+        />
+        <Input
+          label={t('Only these tables (optional)')}
+          value={entry.patterns}
+          onChange={setPatterns}
+          hint={t('With commas between them.')}
+        />
+      </div>
+      <Check
+        label={t('Replace tables that the target has already')}
+        value={Boolean(target.adopt?.length)}
+        onChange={(adopts) => set({ adopt: adopts ? ['*'] : undefined })}
+      />
+    </div>
+  );
+}
