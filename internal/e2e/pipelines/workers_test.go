@@ -130,6 +130,14 @@ func TestAllWorkersTakePartInALoadAndOneMayBeKilled(t *testing.T) {
 	g.file.Loads.RowsPerSecond = 200
 	g.apply()
 	testenv.Eventually(t, 2*patience, "each worker has loaded rows", func() bool { return slices.Min(g.loadedRows()) > 0 })
+	for _, worker := range g.workers {
+		testenv.Eventually(t, patience, "each worker shows the lag, which only the leader records", func() bool {
+			var series api.PipelineSeries
+			err := worker.Client().Get(t.Context(), "/pipelines/shop/series", &series)
+			isPositive := func(value *float64) bool { return value != nil && *value > 0 }
+			return err == nil && slices.ContainsFunc(series.Delay, isPositive) && slices.ContainsFunc(series.Loaded, isPositive)
+		})
+	}
 
 	// The worker that is killed has the source's task in some runs.
 	g.workers[2].Kill()
