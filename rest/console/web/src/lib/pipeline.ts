@@ -157,5 +157,5 @@ export const nameLike = (part = '') =>
     .replace(/^[_-]+|[_-]+$/g, '')
     .slice(0, 48);
 
-/** schemeOf returns the kind of database that a URL names, such as clickhouse for clickhouse+http://host. */
+/** schemeOf returns the kind of database that a URL names: its scheme, without a part such as +http. */
 export const schemeOf = (url: string) => url.match(/^\s*([a-z0-9]+)[\w+.-]*:\/\//i)?.[1].toLowerCase() ?? '';

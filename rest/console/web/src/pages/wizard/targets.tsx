@@ -69,7 +69,7 @@ export function TargetsStep(props: {
   );
 }
 
-/** nameFor returns a name for a target that is not taken, such as postgres or postgres2. */
+/** nameFor names a target after the scheme of its URL, and adds a number if that name is taken. */
 function nameFor(url: string, taken: string[]) {
   const base = nameLike(schemeOf(url));
   let name = base;
