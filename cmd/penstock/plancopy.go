@@ -9,16 +9,18 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/broker/disk"
 )
 
 // runOnCopy copies the data directory into an empty folder, and runs a server there that only makes plans of pipelines. That
 // server runs no connector, sends no alert, and leaves the audit log and the tiered storage of the original alone.
 func runOnCopy(ctx context.Context, s *settings, folder string) error {
 	original := s.get("data-dir", defaultDataDir)
-	if err := copyDataDir(ctx, original, folder); err != nil {
-		return fmt.Errorf("copying the data directory %s into %s: %w. Set TMPDIR to a folder with more room, "+
-			"or make the plan while penstock sync runs", original, folder, err)
+	if err := copyDataDir(ctx, disk.OS{}, original, folder); err != nil {
+		return fmt.Errorf("copying the data directory %s: %w. A plan needs no copy while the pipeline runs", original, err)
 	}
 
 	s.values["data-dir"], s.formerDataDir, s.onlyPlans = folder, "", true
@@ -28,29 +30,100 @@ func runOnCopy(ctx context.Context, s *settings, folder string) error {
 	return runNode(ctx, s, serverParts)
 }
 
-// copyDataDir copies the files that a server needs to start. A directory that does not exist counts as empty.
-func copyDataDir(ctx context.Context, from, to string) error {
-	if _, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) {
+// spaceMeter tells how large the disk of a folder is, and how much of it is free, in bytes.
+type spaceMeter interface {
+	Free(dir string) (int64, error)
+	Total(dir string) (int64, error)
+}
+
+// copyDataDir copies the files that a server needs to start. It copies nothing from a folder that is no data directory yet.
+//
+// The keys for secrets are linked instead. If the command is killed, the copy that stays behind then can't open its secrets.
+func copyDataDir(ctx context.Context, space spaceMeter, from, to string) error {
+	if _, err := os.Stat(filepath.Join(from, "meta")); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	from, err := filepath.Abs(from)
+	if err != nil {
+		return err
+	}
 
-	return fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil || ctx.Err() != nil:
-			return errors.Join(err, ctx.Err())
-		case name == "audit" || name == "lost+found":
-			return fs.SkipDir
-		case entry.IsDir():
-			return os.MkdirAll(filepath.Join(to, name), 0o700)
-		case entry.Type()&fs.ModeSymlink != 0: // such as a folder on another disk, which the copy must not write to
-			if info, err := os.Stat(filepath.Join(from, name)); err == nil && info.IsDir() {
-				return copyDataDir(ctx, filepath.Join(from, name), filepath.Join(to, name))
-			}
-		case !entry.Type().IsRegular() || entry.Name() == "reserve": // that file only keeps disk space free
-			return nil
+	names, size, err := listDataFiles(from, ".")
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return filepath.Ext(name) == ".outline" }) {
+		return errors.New("a part of it is in tiered storage, which a copy must not use")
+	}
+	if err := checkRoom(space, to, size); err != nil {
+		return err
+	}
+
+	for _, name := range names {
+		source, target := filepath.Join(from, name), filepath.Join(to, name)
+		if err := errors.Join(ctx.Err(), os.MkdirAll(filepath.Dir(target), 0o700)); err != nil {
+			return err
 		}
-		return copyFile(filepath.Join(from, name), filepath.Join(to, name))
-	})
+
+		transfer := copyFile
+		if filepath.Dir(name) == "keys" {
+			transfer = os.Symlink
+		}
+		if err := transfer(source, target); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// uncopiedPaths are the parts of a data directory that a server does not need to start. See docs/formats/commit-log.md.
+var uncopiedPaths = []string{"audit", "reserve", "log/lost", "log/cold/lost"}
+
+// listDataFiles returns the files to copy below a folder of a data directory, relative to the data directory, and their size.
+// It follows symbolic links, such as one to a folder on another disk, because the copy must not write through them.
+func listDataFiles(dataDir, folder string) (names []string, size int64, err error) {
+	entries, err := os.ReadDir(filepath.Join(dataDir, folder))
+	if err != nil {
+		return nil, 0, err
+	}
+
+	for _, entry := range entries {
+		name := filepath.Join(folder, entry.Name())
+		if slices.Contains(uncopiedPaths, name) || entry.Name() == "lost+found" {
+			continue
+		}
+
+		switch info, err := os.Stat(filepath.Join(dataDir, name)); {
+		case errors.Is(err, fs.ErrNotExist): // a link that leads nowhere
+		case err != nil:
+			return nil, 0, err
+		case info.Mode().IsRegular():
+			names, size = append(names, name), size+info.Size()
+		case info.IsDir():
+			inner, innerSize, err := listDataFiles(dataDir, name)
+			if err != nil {
+				return nil, 0, err
+			}
+			names, size = append(names, inner...), size+innerSize
+		}
+	}
+	return names, size, nil
+}
+
+// checkRoom returns an error if a copy of some size would leave too little of a folder's disk to other programs.
+func checkRoom(space spaceMeter, folder string, size int64) error {
+	free, freeErr := space.Free(folder)
+	total, totalErr := space.Total(folder)
+	if err := errors.Join(freeErr, totalErr); err != nil {
+		return err
+	}
+
+	const megabyte, maxMargin = 1_000_000, 1 << 30
+	if needed := size + min(total/20, maxMargin); needed > free {
+		return fmt.Errorf("the copy needs %d MB in %s, where %d MB are free. Set TMPDIR to a folder with more room",
+			needed/megabyte, filepath.Dir(folder), free/megabyte)
+	}
+	return nil
 }
 
 func copyFile(from, to string) error {

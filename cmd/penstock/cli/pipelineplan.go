@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -51,24 +53,47 @@ It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
 			return err
 		}
 
-		plan := func() error { return s.plan(ctx, file, o) }
-		if namesServer := s.contextName != "" || s.given != (target{}) || s.login != (target{}); namesServer {
-			return s.runAdministrative(command, o.dataDir, plan)
+		// The plan is printed after the copy of the data directory is removed, since a closed pipe ends the process at once.
+		var plan api.PipelinePlan
+		err = s.withPlanningServer(ctx, command, &o, func(ctx context.Context) (err error) {
+			if file, err = s.fileToPlan(ctx, file, o); err == nil {
+				plan, err = s.worker.PlanPipeline(ctx, file)
+			}
+			return err
+		})
+		if err != nil {
+			return err
 		}
+		return s.printPipelinePlan(plan, file, o)
+	})
+}
 
+// withPlanningServer calls run with the server that the flags name, with the one that runs in the data directory, or else with
+// one on a copy of the data directory. It sets o.dataDir to the directory that it has chosen.
+func (s *session) withPlanningServer(
+	ctx context.Context, command *cobra.Command, o *planOptions, run func(context.Context) error,
+) error {
+	if !s.namesServer() {
 		server, err := s.server.Prepare(command, false)
 		if err != nil {
 			return err
 		}
-		if o.dataDir = server.DataDir; isServed(ctx, o.dataDir) {
-			return s.runAdministrative(command, o.dataDir, plan)
+		if o.dataDir = server.DataDir; !isServed(ctx, o.dataDir) {
+			return s.withServerOnCopy(ctx, server, run)
 		}
-		return s.withServerOnCopy(ctx, server, func(ctx context.Context) error { return s.plan(ctx, file, o) })
-	})
+	}
+	return s.runAdministrative(command, o.dataDir, func() error { return run(ctx) })
 }
 
-// withServerOnCopy is like withServer for one that only makes plans. Even that writes to its data directory, so it gets a copy.
+// withServerOnCopy is like withServer, but the server only makes plans. Any server writes to its data directory, so this one
+// gets a temporary copy.
 func (s *session) withServerOnCopy(ctx context.Context, server PreparedServer, run func(context.Context) error) error {
+	if !signal.Ignored(syscall.SIGHUP) { // a closed terminal must not leave the copy behind
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+
 	folder, err := os.MkdirTemp("", "penstock-plan-")
 	if err != nil {
 		return fmt.Errorf("making a temporary folder: %w. Set TMPDIR to a folder that you may write to", err)
@@ -80,27 +105,29 @@ func (s *session) withServerOnCopy(ctx context.Context, server PreparedServer, r
 	return s.withServer(ctx, server, run)
 }
 
-func (s *session) plan(ctx context.Context, file api.Pipeline, o planOptions) (err error) {
-	// A server that is running may have other pipelines, while sync refuses a data directory that has one.
+// fileToPlan returns the file that sync would apply.
+func (s *session) fileToPlan(ctx context.Context, file api.Pipeline, o planOptions) (api.Pipeline, error) {
+	// Sync refuses a data directory that has another pipeline, but a running server may have many.
 	if _, err := s.worker.Pipeline(ctx, file.Name); err == nil || s.ownServer != nil {
 		if file, err = s.adjustToStored(ctx, file, o.file == "", o.dataDir); err != nil {
-			return exitErrorf(exitFinding, "%w", err)
+			return file, exitErrorf(exitFinding, "%w", err)
 		}
 	}
+
 	if o.adopts {
 		file = withAdoption(file)
 	}
+	return file, nil
+}
 
-	plan, err := s.worker.PlanPipeline(ctx, file)
-	if err != nil {
-		return err
-	}
-
+// printPipelinePlan prints a plan, and returns an error unless the plan is OK.
+func (s *session) printPipelinePlan(plan api.PipelinePlan, file api.Pipeline, o planOptions) (err error) {
 	if s.format == tableFormat {
 		err = s.printText(planText(plan, file, o.showsColumns))
 	} else {
 		err = s.print(plan, plannedTables(plan))
 	}
+
 	switch {
 	case err != nil || plan.IsOK:
 		return err
@@ -124,7 +151,10 @@ func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) strin
 	}
 	section("Rules", describeRules(plan))
 	if columns := plannedColumns(plan, showsColumns); len(columns.rows) > 0 {
-		title := map[bool]string{false: "Columns that get another name or kind of type", true: "Columns"}[showsColumns]
+		title := "Columns that get another name or kind of type"
+		if showsColumns {
+			title = "Columns"
+		}
 		section(title, []string{strings.TrimSuffix(columns.String(), "\n")})
 	}
 	section("Values that a target can't hold", describeLosses(plan))

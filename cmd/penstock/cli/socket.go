@@ -50,10 +50,14 @@ func (s *session) runAdministrative(command *cobra.Command, dataDir string, run 
 	return run()
 }
 
+// namesServer reports whether the flags of the command name a server, a context or a login.
+func (s *session) namesServer() bool {
+	return s.contextName != "" || s.given != target{} || s.login != target{}
+}
+
 // chooseSocket returns the data directory whose socket is to be used, or "". given is the value of the flag.
 func (s *session) chooseSocket(given string) (dataDir string, err error) {
-	namesServer := s.contextName != "" || s.given != target{} || s.login != target{}
-	if given != "" && namesServer {
+	if given != "" && s.namesServer() {
 		return "", usageErrorf("--data-dir goes neither with the address of a server nor with a login")
 	}
 	if given != "" {
@@ -61,7 +65,7 @@ func (s *session) chooseSocket(given string) (dataDir string, err error) {
 	}
 
 	file, err := readContexts()
-	if err != nil || namesServer || cmp.Or(os.Getenv(contextVariable), os.Getenv(urlVariable), file.Current) != "" {
+	if err != nil || s.namesServer() || cmp.Or(os.Getenv(contextVariable), os.Getenv(urlVariable), file.Current) != "" {
 		return "", err
 	}
 	dataDir = cmp.Or(os.Getenv(dataDirVariable), defaultDataDir)
