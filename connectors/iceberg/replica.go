@@ -47,7 +47,7 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Catalog.MakesNoFolder = true // a session only writes to tables that exist, and a plan changes nothing
+	s.Catalog.CreatesNothing = true // a session only writes to tables that exist, and a plan changes nothing
 	catalog, err := tables.Open(ctx, s.Catalog)
 	if err != nil {
 		return nil, err

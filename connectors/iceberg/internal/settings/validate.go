@@ -45,7 +45,9 @@ func (s *Settings) checkAccess(ctx context.Context) error {
 		return nil
 	}
 
-	catalog, err := tables.Open(ctx, s.Catalog)
+	options := s.Catalog
+	options.CreatesNothing = s.ReplicaConfig.IsEnabled // the plan of a pipeline includes its validation
+	catalog, err := tables.Open(ctx, options)
 	if err != nil {
 		return connectapi.ConfigErrorf(s.keyOfCatalogError(err), "%w", err)
 	}

@@ -48,8 +48,9 @@ type Options struct {
 	// Location is the folder below which a REST catalog is told to put new tables. It may be empty.
 	Location string
 
-	// MakesNoFolder leaves the warehouse of a folder catalog missing if it is. The catalog then has no tables.
-	MakesNoFolder bool
+	// CreatesNothing keeps Open from creating a missing catalog in a folder or a database. Such a catalog then has no tables,
+	// and the caller must not create any.
+	CreatesNothing bool
 }
 
 // Catalog finds tables by their names. It is safe for concurrent use.
@@ -82,14 +83,14 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 		c.catalog, err = catalog.Load(ctx, o.Name, properties)
 	case o.Kind == Folder:
 		c.home = LocalFolder(properties["warehouse"])
-		if !o.MakesNoFolder {
+		if !o.CreatesNothing {
 			err = makeWarehouse(properties["warehouse"])
 		}
 		if err == nil {
 			c.catalog, err = hadoop.NewCatalog(o.Name, properties["warehouse"], properties)
 		}
 	default:
-		err = c.openSQL(ctx, o.Name, properties)
+		err = c.openSQL(ctx, o, properties)
 	}
 
 	if err != nil {
@@ -98,7 +99,7 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 	return c, nil
 }
 
-func (c *Catalog) openSQL(ctx context.Context, name string, properties iceberg.Properties) (err error) {
+func (c *Catalog) openSQL(ctx context.Context, o Options, properties iceberg.Properties) (err error) {
 	// Other programs take a location without a scheme for one of their own default file system.
 	if strings.HasPrefix(properties["warehouse"], "/") {
 		properties["warehouse"] = "file://" + properties["warehouse"]
@@ -113,16 +114,54 @@ func (c *Catalog) openSQL(ctx context.Context, name string, properties iceberg.P
 		if path == "" || isBelow(path, warehouse) {
 			c.home = warehouse
 		}
+		if o.CreatesNothing && isMissing(cmp.Or(path, filepath.Join(warehouse, sqliteFile))) {
+			return c.openEmpty(o.Name, properties)
+		}
 		c.db, err = openSQLite(path, warehouse)
 	}
 	if err != nil {
 		return err
 	}
 
-	if err = c.db.PingContext(ctx); err == nil {
-		c.catalog, err = sqlcatalog.NewCatalog(name, c.db, dialect, properties)
+	if err := c.db.PingContext(ctx); err != nil {
+		return errors.Join(err, c.db.Close())
 	}
-	if err != nil {
+	if o.CreatesNothing && lacksCatalog(ctx, c.db, dialect) {
+		_ = c.db.Close() // nothing was written
+		return c.openEmpty(o.Name, properties)
+	}
+
+	if c.catalog, err = sqlcatalog.NewCatalog(o.Name, c.db, dialect, properties); err != nil {
+		return errors.Join(err, c.db.Close())
+	}
+	return nil
+}
+
+// sqliteFile is the name of a catalog in a warehouse, unless its URI gives another.
+const sqliteFile = "catalog.db"
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, os.ErrNotExist)
+}
+
+// lacksCatalog reports whether a database is known not to have the tables of a catalog.
+func lacksCatalog(ctx context.Context, db *sql.DB, dialect sqlcatalog.SupportedDialect) (lacks bool) {
+	query := "SELECT count(*) = 0 FROM sqlite_master WHERE name = 'iceberg_tables'"
+	if dialect == sqlcatalog.Postgres {
+		query = "SELECT to_regclass('iceberg_tables') IS NULL"
+	}
+	return db.QueryRowContext(ctx, query).Scan(&lacks) == nil && lacks
+}
+
+// openEmpty opens a catalog in memory, which stands in for a SQL catalog that does not exist yet.
+func (c *Catalog) openEmpty(name string, properties iceberg.Properties) (err error) {
+	if c.db, err = sql.Open("sqlite", ":memory:"); err != nil {
+		return err
+	}
+	c.db.SetMaxOpenConns(1) // each connection would have a database of its own
+
+	if c.catalog, err = sqlcatalog.NewCatalog(name, c.db, sqlcatalog.SQLite, properties); err != nil {
 		return errors.Join(err, c.db.Close())
 	}
 	return nil
@@ -144,7 +183,7 @@ func openSQLite(path, warehouse string) (*sql.DB, error) {
 		if err := makeWarehouse(warehouse); err != nil {
 			return nil, err
 		}
-		path = filepath.Join(LocalFolder(warehouse), "catalog.db")
+		path = filepath.Join(LocalFolder(warehouse), sqliteFile)
 	}
 
 	// A transaction that begins by reading can't wait for the lock when it writes later.
