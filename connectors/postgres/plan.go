@@ -22,12 +22,21 @@ func openPlanner(s *config.Settings) cdc.OpenPlanner {
 		if t.conn, err = s.Target.Connect(ctx); err != nil {
 			return nil, err
 		}
-		if err := t.conn.Exec("SET default_transaction_read_only = on"); err != nil {
+		if err := forbidWrites(t.conn); err != nil {
 			t.conn.Close()
 			return nil, err
 		}
 		return t.driver, nil
 	}
+}
+
+// forbidWrites makes a session read-only, unless it goes through a pooler. A plan also connects to a pooler that the
+// validation has refused, and that may hand the session to an application next, whose writes would then fail.
+func forbidWrites(conn *server.Conn) error {
+	if isPooled, err := conn.IsPooled(); isPooled || err != nil {
+		return err
+	}
+	return conn.Exec("SET default_transaction_read_only = on")
 }
 
 // DefineForPlan implements [cdc.Planner]. It looks at the catalog as it would be after the task has published its tables.
