@@ -240,3 +240,15 @@ func TestPlanListsTheCollectionsOfMongoDB(t *testing.T) {
 		t.Errorf("the collection has %d rows and the key %q", orders.Rows, orders.Key)
 	}
 }
+
+func TestPlanHidesSecretsInTheMessagesOfPlugins(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TABLE secret (id INT)") // the message about its missing key then has the text of the password
+
+	plan := newPipeline(db, sqlite).plan()
+
+	if problem := plan.Tables[0].Problem; !strings.Contains(problem, "replica identity") || strings.Contains(problem, "secret") {
+		t.Errorf("the problem of the table is %q", problem)
+	}
+}

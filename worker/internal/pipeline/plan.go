@@ -14,8 +14,8 @@ import (
 // Forecast is what the plugins of a pipeline have said that their tasks would do.
 type Forecast struct {
 	File     api.Pipeline
-	Source   *tablescan.SourcePlan                          // nil if the source has not told
-	Targets  map[string]map[string]tablescan.PlannedReplica // of those that have told, by name and topic
+	Source   *tablescan.SourcePlan                          // nil if the source has failed
+	Targets  map[string]map[string]tablescan.PlannedReplica // by target and topic, without the targets that have failed
 	Wordings map[string]Wording                             // by the name of the target or pipelinefile.SourceName
 }
 
@@ -35,7 +35,7 @@ func (f Forecast) Complete(plan *api.PipelinePlan) {
 		f.addUnmatched(plan)
 	}
 
-	// Each problem is there once. A validation also warns of the tables that would be paused.
+	// Remove repeated warnings, and those with which the validation announces the problem of a table.
 	var seen []api.PlanMessage
 	plan.Warnings = slices.DeleteFunc(plan.Warnings, func(warning api.PlanMessage) bool {
 		isOfTable := func(t api.PlannedTable) bool { return t.Problem != "" && strings.Contains(warning.Message, t.Problem) }
@@ -67,7 +67,7 @@ func (f Forecast) addSource(plan *api.PipelinePlan) {
 		plan.SourceChanges = append(plan.SourceChanges, api.SourceChange(change))
 	}
 
-	if len(plan.Problems) == 0 { // otherwise they often repeat one of those
+	if len(plan.Problems) == 0 { // the warnings of a refused source often repeat its problems
 		for _, warning := range f.Source.Warnings {
 			plan.Warnings = append(plan.Warnings, api.PlanMessage{Subject: pipelinefile.SourceName, Message: wording.Reword(warning)})
 		}
@@ -102,7 +102,7 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 	return described
 }
 
-// describeReplica lets a table that the source holds back pause in each target, as the status does.
+// describeReplica returns the plan of a table in a target. A table that the source holds back is paused in each target.
 func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isHeldBack bool) api.PlannedReplica {
 	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Wordings[target].Reword(r.Cause)}
 	if isHeldBack && r.Action != tablescan.ActionPause || r.Action == "" {

@@ -102,15 +102,23 @@ func (e *editor) store(ctx context.Context, before, after topics.Pipeline) error
 		if now, _ := e.configs.Pipeline(after.File.Name); !reflect.DeepEqual(now, before) {
 			return errs.Errorf(errs.Rebalancing, "pipeline %s was changed meanwhile", after.File.Name)
 		}
-		for name := range after.Connectors {
-			if _, exists := e.configs.Get(name); exists && e.configs.PipelineOf(name) == "" {
-				return errs.Errorf(errs.AlreadyExists, "Connector %s already exists, and the pipeline needs that name: "+
-					"delete it, or name the pipeline or its target otherwise", name)
-			}
+		if err := e.checkNamesAreFree(after); err != nil {
+			return err
 		}
 		defer e.flows.wake.Set()
 		return w.PutPipeline(ctx, after)
 	})
+}
+
+// checkNamesAreFree returns an error if a connector that belongs to no pipeline has a name that a pipeline needs.
+func (e *editor) checkNamesAreFree(p topics.Pipeline) error {
+	for _, name := range connectorsOf(p) {
+		if _, exists := e.configs.Get(name); exists && e.configs.PipelineOf(name) == "" {
+			return errs.Errorf(errs.AlreadyExists, "Connector %s already exists, and the pipeline needs that name: "+
+				"delete it, or name the pipeline or its target otherwise", name)
+		}
+	}
+	return nil
 }
 
 // Pipeline returns the file of a pipeline, without its secrets.

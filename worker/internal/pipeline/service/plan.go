@@ -45,6 +45,11 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 		return plan, err
 	}
 
+	if err := e.checkNamesAreFree(after); err != nil {
+		plan.Problems = append(plan.Problems, api.PlanMessage{Message: err.Error()})
+		return plan, nil
+	}
+
 	stored, err := e.readStored(ctx, before)
 	if err != nil {
 		return plan, fmt.Errorf("reading what the source of pipeline %s has stored: %w", file.Name, err)
@@ -83,7 +88,7 @@ func (e *editor) readStored(ctx context.Context, p topics.Pipeline) (stored tabl
 	return stored, err
 }
 
-// forecast asks the source for its tables, and then all targets at once. It adds a problem to the plan for each that can't tell.
+// forecast asks the source for its tables, and then all targets at once. Each plugin that fails adds a problem to the plan.
 // A source that the validation has refused is still asked, since its tables help to correct the file.
 func (e *editor) forecast(
 	ctx context.Context, p topics.Pipeline, stored tablescan.PlanRequest, plan *api.PipelinePlan,
@@ -96,6 +101,7 @@ func (e *editor) forecast(
 	for _, name := range append(pipelinefile.TargetNames(p.File), pipelinefile.SourceName) {
 		f.Wordings[name] = pipeline.NewWording(p.File, name, e.runtime.Plugins().All())
 	}
+
 	isRefused := func(name string) bool {
 		return slices.ContainsFunc(plan.Problems, func(problem api.PlanMessage) bool { return problem.Subject == name })
 	}
@@ -105,8 +111,10 @@ func (e *editor) forecast(
 		}
 	}
 
-	note(pipelinefile.SourceName, e.askPlugin(ctx, p, pipelinefile.SourceName, func(c tablescan.Client) (err error) {
-		f.Source, err = c.PlanSource(ctx, stored)
+	note(pipelinefile.SourceName, e.askPlugin(ctx, p, pipelinefile.SourceName, func(c tablescan.Client, hide hider) (err error) {
+		if f.Source, err = c.PlanSource(ctx, stored); err == nil {
+			hide.inSource(f.Source)
+		}
 		return err
 	}))
 	if f.Source == nil {
@@ -115,14 +123,16 @@ func (e *editor) forecast(
 
 	names, streams := slices.DeleteFunc(pipelinefile.TargetNames(p.File), isRefused), f.Streams()
 	replicas, failures := make([]map[string]tablescan.PlannedReplica, len(names)), make([]error, len(names))
+
 	var asking sync.WaitGroup
 	places := make(chan struct{}, maxProcesses)
 	for i, name := range names {
 		places <- struct{}{}
 		asking.Go(func() {
 			defer func() { <-places }()
-			failures[i] = e.askPlugin(ctx, p, name, func(c tablescan.Client) (err error) {
+			failures[i] = e.askPlugin(ctx, p, name, func(c tablescan.Client, hide hider) (err error) {
 				replicas[i], err = c.PlanTarget(ctx, streams)
+				hide.inReplicas(replicas[i])
 				return err
 			})
 		})
@@ -137,8 +147,37 @@ func (e *editor) forecast(
 	return f
 }
 
+// hider removes the secrets of a connector's configuration from an error. A session does that with its own errors, but not with
+// the messages within its results, which may quote a server's response or a setting.
+type hider func(error) error
+
+func (hide hider) inText(text *string) {
+	if *text != "" {
+		*text = hide(errors.New(*text)).Error()
+	}
+}
+
+func (hide hider) inSource(plan *tablescan.SourcePlan) {
+	for i := range plan.Tables {
+		hide.inText(&plan.Tables[i].Problem)
+	}
+	for i := range plan.LeftOut {
+		hide.inText(&plan.LeftOut[i].Reason)
+	}
+	for i := range plan.Warnings {
+		hide.inText(&plan.Warnings[i])
+	}
+}
+
+func (hide hider) inReplicas(replicas map[string]tablescan.PlannedReplica) {
+	for topic, replica := range replicas {
+		hide.inText(&replica.Cause)
+		replicas[topic] = replica
+	}
+}
+
 // askPlugin calls ask with a session in a plugin process of its own, for a target or for pipelinefile.SourceName.
-func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, ask func(tablescan.Client) error) error {
+func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, ask func(tablescan.Client, hider) error) error {
 	connector := pipelinefile.ConnectorName(p.File.Name, name)
 	reader, err := e.runtime.StartSinkReader(ctx, connector, p.Connectors[connector])
 	if err != nil {
@@ -152,11 +191,12 @@ func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, 
 	}
 	defer func() { _ = scanner.Close(context.WithoutCancel(ctx)) }() // it has nothing to store
 
-	switch err := ask(tablescan.Client{Scanner: scanner}); {
+	hide := scanner.(interface{ Hide(error) error }).Hide // all sessions of the runtime have it
+	switch err := ask(tablescan.Client{Scanner: scanner}, hide); {
 	case err == nil:
 		return nil
-	case errors.Is(err, tablescan.ErrNoPlan): // it has come in a result, from which the session removes no secrets
-		return scanner.(interface{ Hide(error) error }).Hide(err)
+	case errors.Is(err, tablescan.ErrNoPlan): // it has come in a result
+		return hide(err)
 	default:
 		return fmt.Errorf("its plugin has made no plan: %w. If the plugin is of an earlier release, upgrade it", err)
 	}
@@ -177,6 +217,7 @@ func (e *editor) hideProvisionalNames(plan *api.PipelinePlan, id string) {
 			*message += " (penstock sync prints this with the value of " + sitePlaceholder + ", which comes from its data directory)"
 		}
 	}
+
 	for _, messages := range [][]api.PlanMessage{plan.Problems, plan.Warnings} {
 		for i := range messages {
 			hide(&messages[i].Message)
