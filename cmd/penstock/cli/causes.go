@@ -8,16 +8,15 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// One problem of a pipeline shows in many places: in a warning of the validation, in a condition, in the line of its
-// table for each target, and in the error with which a command ends. A command prints its cause in the first place,
-// and refers to that in the others.
+// One problem of a pipeline can show in four places: a warning of the validation, a condition, the line of its table for each
+// target, and the error with which a command ends. A command prints the cause once, and refers to it in the other places.
 
 const seeAbove = " (see above)"
 
 // printedCauses knows which causes of problems a command has printed. Its zero value is ready for use.
 type printedCauses struct {
-	current  map[string]bool // those that were printed, and still last
-	warnings []string        // the last ones, which may contain a cause
+	current  map[string]bool // the printed causes of the problems that have not ended
+	warnings []string        // the latest printed warnings, which may contain a cause
 }
 
 // addWarnings notes warnings that are about to be printed. It leaves out those that repeat a cause, and returns the others.
@@ -75,7 +74,33 @@ func (p *printedCauses) keepOnly(causes map[string]string) {
 	maps.DeleteFunc(p.current, func(cause string, _ bool) bool { return !lasting[cause] })
 }
 
-// repeatsCause reports whether conditions only say what the states of their tables do.
+// statusCauses collects the causes of paused and failed tables for a printed status, which explains each once below its rows.
+// It has the names of the rows by their cause.
+type statusCauses groupedNames
+
+// cell returns the text for the column CAUSE of a row.
+func (s statusCauses) cell(r tableRow) string {
+	if !r.isHalted() || r.Cause == "" {
+		return summary(r.Cause)
+	}
+
+	groupedNames(s).add(r.Cause, r.name+" in "+r.target)
+	return "(see below)"
+}
+
+func (s statusCauses) notes() []string { return groupedNames(s).lines(namesFirst) }
+
+// isRepeatedBy reports whether a message contains one of the causes.
+func (s statusCauses) isRepeatedBy(message string) bool {
+	for cause := range s {
+		if strings.Contains(message, cause) {
+			return true
+		}
+	}
+	return false
+}
+
+// repeatsCause reports whether a group of conditions only repeats the causes in the states of its tables.
 func repeatsCause(c api.ConditionGroup) bool {
 	return slices.Contains([]string{"table-suspended", "table-paused", "table-failed"}, c.Code)
 }

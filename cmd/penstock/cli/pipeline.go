@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -240,21 +241,20 @@ func describeLog(source api.PipelineConnector) []string {
 
 func tablesTable(status api.PipelineStatus) *table {
 	t := newTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "VERIFIED", "CAUSE")
-	notes, causes := describeLog(status.Source), printedCauses{}
+	var approvals []string
+	causes := statusCauses{}
 	for _, r := range rowsOf(status) {
-		t.add(r.name, r.target, r.State, r.describeRows(), describeLag(r.LagMillis), describeVerified(r.Verified), summary(r.Cause))
-		if r.isHalted() && summary(r.Cause) != r.Cause {
-			notes = append(notes, causes.once(fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.Cause), r.Cause))
-		}
+		t.add(r.name, r.target, r.State, r.describeRows(), describeLag(r.LagMillis), describeVerified(r.Verified), causes.cell(r))
 		if r.NeedsApproval {
-			notes = append(notes, fmt.Sprintf("To approve the change of %s: penstock pipeline resume %s %s",
+			approvals = append(approvals, fmt.Sprintf("To approve the change of %s: penstock pipeline resume %s %s",
 				oneLine(r.name), status.Name, shellQuoted(oneLine(r.name))))
 		}
 	}
 
+	notes := slices.Concat(describeLog(status.Source), causes.notes(), approvals)
 	hasHaltedTables := status.Counts[api.TablePaused]+status.Counts[api.TableFailed] > 0
 	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
-		if c.Problem != "" {
+		if c.Problem != "" && causes[c.Problem] == nil {
 			notes = append(notes, c.Name+": "+c.Problem)
 		}
 		for _, condition := range c.Conditions {
@@ -262,7 +262,9 @@ func tablesTable(status api.PipelineStatus) *table {
 				continue
 			}
 			for _, message := range condition.Messages() {
-				notes = append(notes, fmt.Sprintf("%s: %s (%s): %s", c.Name, condition.Severity, condition.Code, message))
+				if !causes.isRepeatedBy(message) {
+					notes = append(notes, fmt.Sprintf("%s: %s (%s): %s", c.Name, condition.Severity, condition.Code, message))
+				}
 			}
 		}
 	}

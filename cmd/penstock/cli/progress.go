@@ -158,7 +158,8 @@ func (p *progress) update(status api.PipelineStatus, now time.Time) {
 		subject, line := "1 "+r.name+" "+r.target, fmt.Sprintf("%s in %s: %s", oneLine(r.name), r.target, r.State)
 		switch {
 		case r.isHalted() || r.isWaiting() || r.State == api.TableResyncing && r.Cause != "" && p.bars == nil:
-			if lines[subject] = line + ": " + r.Cause; r.isHalted() {
+			lines[subject] = line + ": " + r.Cause
+			if r.isHalted() {
 				causes[subject] = r.Cause
 			}
 		case p.bars == nil && r.Table != "":

@@ -89,8 +89,9 @@ func TestTheProblemOfATableIsPrintedOnce(t *testing.T) {
 		}
 	}
 
-	_, printed := p.run("pipeline", "status")
-	expectUsersWords(t, printed)
+	printed, err := p.command(t.Context(), "pipeline", "status").Output()
+	must(t, err)
+	expectUsersWords(t, string(printed), "was not made by a pipeline", "has no usable replica identity")
 }
 
 func TestAGrantOnSomeTablesIsNamed(t *testing.T) {
