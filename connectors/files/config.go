@@ -121,24 +121,6 @@ var urlParameters = map[string]string{
 	"csv.decimal.separator":   "decimal_separator",
 }
 
-// inURLTerms returns a message that names the parameters of a pipeline's URL in the place of settings.
-func inURLTerms(message string) string {
-	replaced := message
-	for key, parameter := range urlParameters { // no key contains another
-		replaced = strings.ReplaceAll(replaced, key, parameter)
-	}
-	if replaced == message {
-		return message
-	}
-	return replaced + " (in the query of the source's URL)"
-}
-
-// urlError is an error whose message is [inURLTerms].
-type urlError struct{ error }
-
-func (e urlError) Error() string { return inURLTerms(e.error.Error()) }
-func (e urlError) Unwrap() error { return e.error }
-
 func capabilities() *connectapi.Capabilities {
 	endpoint := func(scheme, example, need string, settings map[string]string) connectapi.Endpoint {
 		for key, parameter := range urlParameters {

@@ -212,8 +212,5 @@ func (s *settings) explain(ctx context.Context, f inboxFile, err error) error {
 			err = changed
 		}
 	}
-	if s.IsReplica {
-		err = urlError{err}
-	}
 	return fmt.Errorf("reading file %s%s: %w", f.Path, describePart(f.part), err)
 }

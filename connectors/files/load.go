@@ -205,7 +205,7 @@ func (t *table) note() note {
 
 	if len(t.notes) > 0 {
 		c := assumptions("table", t.id.String(), t.notes)
-		n.Assumed = fmt.Sprintf("%.*s", connectapi.MaxConditionBytes, inURLTerms(c.Message))
+		n.Assumed = fmt.Sprintf("%.*s", connectapi.MaxConditionBytes, c.Message)
 		n.IsGuess = c.Severity == connectapi.SeverityWarning
 	}
 	return n

@@ -275,11 +275,11 @@ func TestEachFileThatIsNotReadIsNamed(t *testing.T) {
 	}
 }
 
-func TestMessagesNameTheCauseInTheTermsOfAPipeline(t *testing.T) {
+func TestMessagesNameTheCauseAndTheSetting(t *testing.T) {
 	s := newTableSource(t, "dates.csv", "d\n01/02/2024\n", "broken.jsonl", `{"a":1}{"a":2}`, "long.jsonl", `{"a":"`+strings.Repeat("x", 2000)+`"}`,
 		"dotted.csv", "d\n01.02.2024\n", "roman.csv", "name\rM\x9fller\r")
 	conditions := []string{
-		"set date_order to", "broken.jsonl: line 1: it is not JSON", "long.jsonl: line 1: the row has more than 1024 bytes",
+		"set csv.date.order to", "broken.jsonl: line 1: it is not JSON", "long.jsonl: line 1: the row has more than 1024 bytes",
 		"warning file-assumption in.dotted", "warning file-assumption in.roman",
 	}
 
@@ -426,7 +426,9 @@ func TestAnUpgradeResyncsOnlyWrongTablesAndReadsNewFormatsOnRequest(t *testing.T
 	s.place.put("in/book.xlsx", workbookOf(t, "a"))
 	s.place.put("in/export.zip", zipOf(t, "a.csv", oneRow))
 	s.place.put("in/array.json", `[{"id":1}]`)
-	reports := []string{"not-replicated book.xlsx", "not-replicated export.zip", "table-paused in.array", "set new_formats=true"}
+	reports := []string{
+		"not-replicated book.xlsx", "not-replicated export.zip", "table-paused in.array", "set input.new.formats=true",
+	}
 
 	o := s.run()
 	o.expect(t, "lz4=1", append(reports, "file-values-corrected in.lz4", "file-assumption in.places")...)

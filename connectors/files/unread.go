@@ -54,7 +54,7 @@ func (t *tables) reportUnread(files []unreadFile) {
 			Code:     tablestream.CodeNotReplicated,
 			Subject:  connectapi.Subject{Table: f.name},
 			Severity: connectapi.SeverityWarning,
-			Message:  inURLTerms(fmt.Sprintf("file %q is not read: %s", f.name, f.cause)),
+			Message:  fmt.Sprintf("file %q is not read: %s", f.name, f.cause),
 		}
 		if more := len(files) - maxNamed; i == maxNamed-1 && more > 0 {
 			c.Message += fmt.Sprintf(". %d more files are not read, up to %q", more, files[len(files)-1].name)

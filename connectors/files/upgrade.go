@@ -1,7 +1,6 @@
 package files
 
 import (
-	"errors"
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -33,7 +32,7 @@ func (t *tables) review(next *table, known cdc.Version) (isSettled bool, err err
 	t.byID[next.id] = next
 	switch {
 	case isPaused:
-		t.pause(next.id, errors.New(inURLTerms(fmt.Sprintf("table %s is not read: %s", next.id, causeNewFormat))), next.digest)
+		t.pause(next.id, fmt.Errorf("table %s is not read: %s", next.id, causeNewFormat), next.digest)
 	case next.correction != "":
 		t.resyncMisread(next)
 	default:

@@ -49,7 +49,9 @@ func TestSyncWarnsOfEachTableAndNamesEachFileThatItLeavesOut(t *testing.T) {
 	sync := exec.Command(filepath.Join(bin, "penstock"), "sync", "file://"+folder, "sqlite://"+dir+"/shop.db", "--data-dir", dir+"/state", "--once")
 	output, err := sync.CombinedOutput()
 
-	for _, want := range []string{"set date_order", "set charset", `"old.xls" is not read`, `"notes.pdf" is not read`} {
+	for _, want := range []string{
+		"set the URL's parameter date_order", "set the URL's parameter charset", `"old.xls" is not read`, `"notes.pdf" is not read`,
+	} {
 		if err != nil || !strings.Contains(string(output), want) {
 			t.Errorf("%q is missing after %v: %s", want, err, output)
 		}

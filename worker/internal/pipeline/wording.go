@@ -14,8 +14,9 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 
-// Plugins name their settings in their messages, but the user of a pipeline has written a URL and a file. A plugin's endpoint says
-// which part of the URL each setting comes from. So a wording reads that backwards, and no plugin needs a second set of messages.
+// Plugins name their settings in their messages, but the user of a pipeline has written a URL and a file. A plugin's endpoint
+// says which part of the URL each setting comes from. A Wording uses that to replace each setting in a message by its part of
+// the URL, so that no plugin needs a second set of messages.
 
 // Wording puts the messages of one connector of a pipeline into the words of the pipeline's file. The zero value changes nothing.
 type Wording struct {
@@ -30,6 +31,8 @@ type term struct {
 	name       string // as in "check the URL's password"
 	assignment string // what precedes a value, as in "?sslmode="; empty if the term has no such form
 }
+
+func (t term) isParameter() bool { return strings.HasPrefix(t.assignment, "?") }
 
 // NewWording returns the wording for a target of a file, or for pipelinefile.SourceName. The file may be masked.
 func NewWording(file api.Pipeline, name string, classes []*plugins.ConnectorClass) Wording {
@@ -70,7 +73,7 @@ func NewWording(file api.Pipeline, name string, classes []*plugins.ConnectorClas
 	return w
 }
 
-// termOfURL returns the term for a setting with a template of [connectapi.Endpoint], if that has a part of the URL.
+// termOfURL returns the term for a setting whose template in a [connectapi.Endpoint] uses a part of the URL.
 func termOfURL(template string) (_ term, isOfURL bool) {
 	parts := connectapi.Endpoint{Settings: map[string]string{"": template}}.Parts()
 	parts = slices.DeleteFunc(parts, func(part string) bool {
@@ -89,12 +92,16 @@ func termOfURL(template string) (_ term, isOfURL bool) {
 	return term{name: "the URL's " + parts[0]}, true
 }
 
+// usersText matches what a message repeats of the user's data: a quoted text, a part of a path, or the name of a table or column.
+const usersText = `"(?:[^"\\\n]|\\.)*"|/[\w.-]+|\b(?:table|column) \w+\.[\w.-]+`
+
 var (
 	// settingPrefix matches the setting to which a validation has attached a message.
 	settingPrefix = regexp.MustCompile(`^([A-Za-z][\w.-]*): `)
 
 	// dottedName matches what may be a setting within a sentence. A setting without a dot can't be told from a word.
-	dottedName = regexp.MustCompile(`(?:configuration )?[A-Za-z][\w-]*(?:\.[\w-]+)+=?`)
+	// It also matches usersText as a whole, so that no name within such a text is taken for a setting.
+	dottedName = regexp.MustCompile(usersText + `|\b(?:configuration )?[A-Za-z][\w-]*(?:\.[\w-]+)+=?`)
 )
 
 // Reword returns a message in the user's words. A setting for which the file has no key stays, and a hint says where it goes.
@@ -102,8 +109,14 @@ func (w Wording) Reword(message string) string {
 	if w.keys == nil {
 		return message
 	}
-	if match := settingPrefix.FindStringSubmatch(message); match != nil && w.isForeign(match[1]) {
+
+	// A URL may have many parameters, so the message keeps saying which one it is about.
+	match := settingPrefix.FindStringSubmatch(message)
+	if match != nil && w.isForeign(match[1]) {
 		message = message[len(match[0]):]
+		if t := w.terms[match[1]]; t.isParameter() {
+			message = t.name + ": " + message
+		}
 	}
 
 	var others []string
@@ -168,7 +181,9 @@ func RewordStatus(status *api.PipelineStatus, file api.Pipeline, classes []*plug
 func (w Wording) rewordConnector(c *api.PipelineConnector) {
 	c.Problem = w.Reword(c.Problem)
 
-	c.Conditions = slices.Clone(c.Conditions) // the status of the connector may share them
+	// The topics of a pipeline are missing until its source has defined a table. The states of the tables already show that.
+	isAboutTopics := func(group api.ConditionGroup) bool { return group.Code == "topics-missing" }
+	c.Conditions = slices.DeleteFunc(slices.Clone(c.Conditions), isAboutTopics) // the connector's own status may share the slice
 	for i := range c.Conditions {
 		group := &c.Conditions[i]
 		group.Message, group.Subjects = w.Reword(group.Message), slices.Clone(group.Subjects)

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -32,20 +33,43 @@ func TestMessagesGetTheWordsOfTheURLAndTheFile(t *testing.T) {
 		},
 	}}}
 	target := api.PipelineTarget{URL: "db://host/shop", Config: map[string]string{"fetch.size": "0"}}
-	wording := NewWording(api.Pipeline{Targets: map[string]api.PipelineTarget{"copy": target}}, "copy", []*plugins.ConnectorClass{sink})
+	file := api.Pipeline{Targets: map[string]api.PipelineTarget{"copy": target}}
+	wording := NewWording(file, "copy", []*plugins.ConnectorClass{sink})
 
-	for message, want := range map[string]string{
-		"Check db.password and db.address.":                "Check the URL's password and the URL.",
-		"set db.tls.mode=full, or remove db.tls.mode":      "set ?tls=full, or remove the URL's parameter tls",
-		"Invalid value x for configuration db.tls.mode":    "Invalid value x for the URL's parameter tls",
-		"port: the port of the database is closed":         "the port of the database is closed",
-		"name it in replica.adopt, or set tasks.max=2":     "name it in targets.copy.adopt, or set targets.copy.tasks: 2",
-		"choose another slot.name":                         "choose another slot.name (a pipeline file takes slot.name under targets.copy.config)",
-		"fetch.size: it must be above 0":                   "fetch.size: it must be above 0",
-		"shop.orders: column shop.db.password is too long": "shop.orders: column shop.db.password is too long",
+	for _, c := range [][2]string{
+		{"Check db.password and db.address.", "Check the URL's password and the URL."},
+		{"set db.tls.mode=full, or remove db.tls.mode", "set ?tls=full, or remove the URL's parameter tls"},
+		{"Invalid value x for configuration db.tls.mode", "Invalid value x for the URL's parameter tls"},
+		{"port: the port of the database is closed", "the port of the database is closed"},
+		{"db.tls.mode: it must be full or off", "the URL's parameter tls: it must be full or off"},
+		{"name it in replica.adopt, or set tasks.max=2", "name it in targets.copy.adopt, or set targets.copy.tasks: 2"},
+		{"choose another slot.name", "choose another slot.name (a pipeline file takes slot.name under targets.copy.config)"},
+		{`"db.password" is refused: check db.password`, `"db.password" is refused: check the URL's password`},
+
+		// These stay as they are.
+		{"fetch.size: it must be above 0"},
+		{"shop.orders: column shop.db.password is too long"},
+		{"table db.address has no key"},
+		{`the value "see \"x\" or db.address" is no number`},
+		{"reading /etc/db.password: it is missing"},
 	} {
+		message, want := c[0], cmp.Or(c[1], c[0])
 		if got := wording.Reword(message); got != want {
 			t.Errorf("%s\n got: %s\nwant: %s", message, got, want)
 		}
+	}
+}
+
+func TestAStatusDoesNotWarnOfMissingTopics(t *testing.T) {
+	conditions := []api.ConditionGroup{{Code: "topics-missing"}, {Code: "topics-denied"}}
+	status := api.PipelineStatus{Targets: []api.PipelineConnector{{Name: "copy", Conditions: conditions}}}
+
+	RewordStatus(&status, api.Pipeline{}, nil)
+
+	if got := status.Targets[0].Conditions; len(got) != 1 || got[0].Code != "topics-denied" {
+		t.Errorf("the target has the conditions %+v", got)
+	}
+	if conditions[0].Code != "topics-missing" {
+		t.Errorf("the conditions of the connector were changed to %+v", conditions)
 	}
 }
