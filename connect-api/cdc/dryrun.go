@@ -39,7 +39,7 @@ type Inventory struct {
 // OpenPlanner returns the driver of a task that has read its offset, and is not started. Its database is a connected [Planner].
 type OpenPlanner func(ctx context.Context, host connectapi.SourceContext) (*Driver, error)
 
-// WithPlans returns a session for [connectapi.Source.OpenScanner] that answers [tablescan.OpPlan], and passes all other requests on.
+// WithPlans returns a session for [connectapi.Source.OpenScanner] that answers [tablescan.OpPlan], and passes on other requests.
 // session is nil if the source has no other one.
 func WithPlans(session connectapi.Scanner, open OpenPlanner) connectapi.Scanner {
 	return planSession{session, open}

@@ -225,7 +225,8 @@ func TestPipelineOnAServerKeepsToACLs(t *testing.T) {
 	as("ada", 200, "PUT", "/pipelines/shop", shown, "unchanged")
 	as("ada", 403, "PUT", "/pipelines/shop", fileWith(strings.Replace(shown.Source.URL, "127.0.0.1", "localhost", 1), target), "elsewhere")
 	as("ada", 200, "POST", "/pipelines/shop/plan", shown, `"exists":true,"ok":true`)
-	as("ada", 403, "POST", "/pipelines/shop/plan", fileWith(strings.Replace(shown.Source.URL, "127.0.0.1", "localhost", 1), target), "elsewhere")
+	as("ada", 403, "POST", "/pipelines/shop/plan",
+		fileWith(strings.Replace(shown.Source.URL, "127.0.0.1", "localhost", 1), target), "elsewhere")
 	as("eve", 403, "POST", "/pipelines/shop/plan", shown, "shop.source")
 	as("ada", 400, "PUT", "/pipelines/shop", fileWith(shop.url, api.PipelineTarget{URL: target.URL, Mode: "history"}), "mode can't change")
 	as("ada", 200, "GET", "/pipelines/shop/status", nil, "public.orders")

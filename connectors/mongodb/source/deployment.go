@@ -91,7 +91,9 @@ func (d deployment) listCaptured(ctx context.Context, kind string) ([]cdc.TableI
 }
 
 // listWhere returns the wanted collections of one type in the captured databases.
-func (d deployment) listWhere(ctx context.Context, kind string, isWanted func(cdc.TableID) bool) (found []cdc.TableID, err error) {
+func (d deployment) listWhere(
+	ctx context.Context, kind string, isWanted func(cdc.TableID) bool,
+) (found []cdc.TableID, err error) {
 	databases := []string{d.database}
 	if d.database == "" {
 		if databases, err = d.client.ListDatabaseNames(ctx, bson.D{}); err != nil {

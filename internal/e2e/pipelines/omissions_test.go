@@ -98,7 +98,8 @@ func TestAKeyThatARuleNamesMustBeUnique(t *testing.T) {
 targets: {copy: {url: "TARGET0"}, lake: {url: "TARGET1"}}}`)
 
 	cause := "the key (id) that a rule gives table " + db.name + ".t is not unique"
-	p.expectPrinted(slices.Concat([]string{"sync", "--once"}, p.args), 1, cause, "is paused in target copy", "is paused in target lake")
+	p.expectPrinted(slices.Concat([]string{"sync", "--once"}, p.args), 1,
+		cause, "is paused in target copy", "is paused in target lake")
 
 	db.exec("DELETE FROM t WHERE v = 3")
 	p.once()
