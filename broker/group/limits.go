@@ -12,7 +12,7 @@ import (
 // even if it is above the limits: only growth is refused.
 const (
 	maxNameLength  = 1024     // of the names of groups, instances, protocols and protocol types
-	maxMemberBytes = 8 << 20  // of one member, without its assignment. It names each of its topics three times
+	maxMemberBytes = 4 << 20  // of one member, without its assignment. It names each of its topics three times
 	maxGroupBytes  = 16 << 20 // of all members of a group together, with their assignments
 
 	// maxRepeatedNameBytes limits the length of a group's name times the number of its offsets. The index has the name

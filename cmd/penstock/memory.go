@@ -84,7 +84,9 @@ func limitFor(liveBytes, scannedBytes uint64, least int64) int64 {
 	if least <= smallMemoryLimit { // there is no other user
 		step, growth = least/16, growth/2
 	}
-	growth = max(growth, int64(scannedBytes)-besideHeap/2) // as with thousands of tables
+
+	// Thousands of tables fill the heap with pointers, which make each collection costly. Such a heap may grow by about their size.
+	growth = max(growth, int64(scannedBytes)-besideHeap/2)
 	return max(least, ((int64(liveBytes)+growth+besideHeap)/step+1)*step)
 }
 

@@ -22,8 +22,9 @@ type board struct {
 }
 
 func (r *Replicator) showTablesIfDue(now time.Time) {
-	const maxInterval = 5 * time.Second
-	minInterval := max(250*time.Millisecond, time.Duration(len(r.streams))*200*time.Microsecond)
+	const timePerTable = 500 * time.Microsecond // since each list has all tables
+	minInterval := max(250*time.Millisecond, time.Duration(len(r.streams))*timePerTable)
+	maxInterval := max(5*time.Second, 2*minInterval)
 	isLoading := r.ranges != nil && r.ranges.IsBusy()
 	hasLoaded := r.board.wasLoading && !isLoading // a command may wait for that
 	r.board.wasLoading = isLoading

@@ -73,8 +73,8 @@ func (w *writer) endAnnouncements() {
 // noteStatusChange has the tables reported soon.
 func (w *writer) noteStatusChange() {
 	const delay = 50 * time.Millisecond
-	w.hasFreshStatus = true
-	w.task.FlushAt(time.Now().Add(delay))
+	w.hasFreshStatus, w.changedAt = true, time.Now()
+	w.task.FlushAt(w.changedAt.Add(delay))
 }
 
 // reportIfDue shows the progress of long work on many tables. Without that, the leader would take its barrier for lost.
@@ -85,7 +85,20 @@ func (w *writer) reportIfDue() {
 	}
 }
 
-// report shows the tables and the replaced values. It comes before each commit of offsets.
+// tablesDueAt returns when the list of tables should be made again. A long list is costly here and in the worker. So it is made when
+// the tables have been quiet for a while, and only now and then while they keep changing. A short list is always due.
+func (w *writer) tablesDueAt() time.Time {
+	const quietPerHundredTables, intervalPerHundredTables = 10 * time.Millisecond, 60 * time.Millisecond
+	hundreds := time.Duration(len(w.topics) / 100)
+
+	whenQuiet, atLatest := w.changedAt.Add(hundreds*quietPerHundredTables), w.reportedAt.Add(hundreds*intervalPerHundredTables)
+	if whenQuiet.Before(atLatest) {
+		return whenQuiet
+	}
+	return atLatest
+}
+
+// report shows the replaced values, and the tables if that is due. It comes before each commit of offsets.
 func (w *writer) report() {
 	for _, c := range w.replaced {
 		w.task.Status.Add(*c)
@@ -97,9 +110,7 @@ func (w *writer) report() {
 		return
 	}
 
-	// The list has all tables, so a long one is made less often.
-	const timePerHundredTables = 15 * time.Millisecond
-	if due := w.reportedAt.Add(time.Duration(len(w.topics)/100) * timePerHundredTables); time.Now().Before(due) {
+	if due := w.tablesDueAt(); time.Now().Before(due) {
 		w.task.FlushAt(due)
 		return
 	}

@@ -59,6 +59,7 @@ type writer struct {
 	replaced       map[conditionKey]*connectapi.Condition // since the last report
 	announcements  []announcement                         // the oldest is first
 	hasFreshStatus bool
+	changedAt      time.Time // the status
 	reportedAt     time.Time
 	inspection     inspection
 }

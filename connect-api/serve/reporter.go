@@ -19,11 +19,12 @@ const reportInterval = 500 * time.Millisecond
 // tableReportInterval takes its place when the state of a table has changed, for which the worker may wait.
 const tableReportInterval = 20 * time.Millisecond
 
-// A report has all tables. So each hundred of them add timePerHundredTables to the time before a report that is not urgent.
-const timePerHundredTables = 15 * time.Millisecond
+// A report has all tables. So each hundred of them add one of these to the time before a report, depending on whether it has news.
+const newsDelayPerHundredTables, delayPerHundredTables = 5 * time.Millisecond, 50 * time.Millisecond
 
 // reporter sends the worker what a task reports about itself. Of reports that follow each other closely, only the last
-// one is sent. A new reason for waiting, and a change of the conditions that the worker stores, are sent at once.
+// one is sent. A change of the conditions that the worker stores is sent at once, and so is a new reason for waiting
+// unless the task has many tables.
 //
 // Each report contains the status and the last value of every metric, since the worker keeps only the last report.
 type reporter struct {
@@ -107,13 +108,14 @@ func (r *reporter) sendSoon() {
 	waitingFor := cmp.Or(r.retryReason, r.waitingFor)
 	r.isPending = true
 
-	interval := reportInterval
+	hundreds := time.Duration(len(r.status.Tables) / 100)
+	interval := reportInterval + hundreds*delayPerHundredTables
 	if waitingFor != r.sentWaitingFor {
-		interval = 0
+		interval = hundreds * newsDelayPerHundredTables
+		r.stopTimer() // it may be set for later
 	} else if r.hasTableNews {
-		interval = tableReportInterval
+		interval = tableReportInterval + hundreds*newsDelayPerHundredTables
 	}
-	interval += time.Duration(len(r.status.Tables)/100) * timePerHundredTables
 
 	delay := interval - time.Since(r.sentAt)
 	if delay <= 0 {

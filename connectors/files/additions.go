@@ -128,7 +128,7 @@ func (t *tables) sendAdditions(additions []*addition) error {
 			continue
 		}
 
-		t.byID[a.next.id] = a.next
+		t.use(a.next)
 		t.replicas.Define(cdc.Version{ID: a.next.id, Note: a.next.note().String()})
 		t.driver.Status().Log().Info("files are added", "table", a.next.id.String(), "rows", rows, "files", len(a.added))
 	}

@@ -54,7 +54,9 @@ func (t *tables) checkKeyInBackground(table *table) error {
 		return nil
 	}
 
-	err := t.passes.run(&table.keyPass, func(ctx context.Context) error { return t.findKeyErrors(ctx, table, columns, encode) })
+	err := t.passes.run(table, &table.keyPass, func(ctx context.Context) error {
+		return t.findKeyErrors(ctx, table, columns, encode)
+	})
 	table.hasUniqueKeys = err == nil
 	return err
 }

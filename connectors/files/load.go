@@ -37,7 +37,7 @@ type table struct {
 	hasUniqueKeys bool
 
 	// These are for passes.go. While profilePass runs, only that may touch found.
-	profilePass, keyPass pass
+	profilePass, keyPass *pass
 	found                map[fileVersion]fileProfile
 }
 
@@ -82,7 +82,7 @@ func (t *tables) describeInBackground(next *table) error {
 	}
 
 	known := t.knownProfiles(next.id)
-	err := t.passes.run(&next.profilePass, func(ctx context.Context) (err error) {
+	err := t.passes.run(next, &next.profilePass, func(ctx context.Context) (err error) {
 		next.found, err = t.readProfiles(ctx, next.files, known)
 		return err
 	})
@@ -163,7 +163,7 @@ func (t *tables) readProfiles(
 		if f.problem != nil {
 			return nil, f.problem
 		} else if !isKnown {
-			p, err = t.readProfile(ctx, f)
+			p, err = t.readProfile(ctx, f, t.readsNewFormats)
 		}
 
 		if errors.Is(err, filereader.ErrJSONDocument) {
@@ -177,15 +177,15 @@ func (t *tables) readProfiles(
 	return profiles, nil
 }
 
-func (t *tables) readProfile(ctx context.Context, f inboxFile) (fileProfile, error) {
-	file, err := t.open(ctx, f, filereader.Options{Schema: t.valueSchema, NeedsColumns: true, NeedsJSONLines: !t.readsNewFormats})
+func (s *settings) readProfile(ctx context.Context, f inboxFile, readsNewFormats bool) (fileProfile, error) {
+	file, err := s.open(ctx, f, filereader.Options{Schema: s.valueSchema, NeedsColumns: true, NeedsJSONLines: !readsNewFormats})
 	if err != nil {
 		return fileProfile{}, err
 	}
 	defer file.close()
 
 	// If no row has shown a column, the first one tells why. Plain lines have no profile, so only reading them finds the notes.
-	if format, _ := t.FormatOf(f.name); len(file.Schema().Fields()) == 0 || format == filereader.Lines {
+	if format, _ := s.FormatOf(f.name); len(file.Schema().Fields()) == 0 || format == filereader.Lines {
 		for err == nil {
 			_, err = file.Next()
 		}
@@ -343,11 +343,21 @@ func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *
 	if len(s.table.inFiles.Fields()) == 0 {
 		return nil
 	}
+
+	// The profile decides how numbers and dates are read. Open would make another one, since it is given the table's columns.
+	p, isKnown := s.table.profiles[f.version()]
+	if !isKnown {
+		var err error
+		if p, err = s.settings.readProfile(ctx, f, true); err != nil {
+			return err
+		}
+	}
+
 	file, err := s.settings.open(ctx, f, filereader.Options{
 		Schema:       s.table.inFiles,
 		Aliases:      &s.table.aliases,
 		NeedsColumns: true,
-		Profile:      s.table.profiles[f.version()].profile,
+		Profile:      p.profile,
 	})
 	if err != nil {
 		return err

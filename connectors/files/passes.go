@@ -4,19 +4,20 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Before a table is loaded, one pass over its files finds its columns, and another checks its key. For a large table each takes
-// almost as long as the load. The changes of other tables must not wait for that, so a pass runs in a goroutine of its own. The task
-// waits for it only briefly, and otherwise asks again later. A pass touches nothing but its files and its own result.
+// almost as long as the load. The changes of other tables must not wait for that, so such a pass runs in a goroutine of its own, and
+// the task asks for its result again later. A pass only reads its table, whose files and columns do not change meanwhile.
 
 const (
-	maxPasses    = 2
-	passPatience = 200 * time.Millisecond
+	maxPasses = 2
+
+	// A pass over a table that is smaller than both of these is made at once.
+	minBackgroundBytes, minBackgroundFiles = 4 << 20, 100
 )
 
 // passes runs the passes of one connection.
@@ -26,7 +27,7 @@ type passes struct {
 	running sync.WaitGroup
 	turns   chan struct{}
 
-	mayOutlast bool // whether the task goes on while a pass runs
+	usesBackground bool // otherwise all passes are made at once
 }
 
 func newPasses(ctx context.Context) *passes {
@@ -40,48 +41,66 @@ func (p *passes) close() {
 	p.running.Wait()
 }
 
-// pass is some work on the files of a table. Its zero value has not begun.
+// pass is some work on the files of a table that has begun in the background.
 type pass struct {
-	of   *passes
-	done chan struct{}
-	err  error
+	owner  *passes
+	cancel context.CancelFunc
+	done   chan struct{}
+	err    error
 }
 
-// run begins a pass unless it is under way. It returns cdc.ErrNotReady until the pass has ended, and then the result of its work,
-// after which it can begin again.
-func (p *passes) run(state *pass, work func(context.Context) error) error {
-	if state.of != p { // otherwise it has ended with an earlier connection, if it has begun at all
-		p.begin(state, work)
+// run returns the result of some work on a table. For a large table it stores a pass in running, and returns cdc.ErrNotReady until
+// that has ended.
+func (p *passes) run(t *table, running **pass, work func(context.Context) error) error {
+	if isUnderWay := *running != nil && (*running).owner == p; !isUnderWay { // that of an earlier connection was canceled
+		if !p.usesBackground || t.isSmall() {
+			return work(p.ctx)
+		}
+		*running = p.begin(work)
 	}
-	if !wait.IsClosed(state.done) {
+
+	current := *running
+	if !wait.IsClosed(current.done) {
 		return cdc.ErrNotReady
 	}
-
-	state.of = nil
-	return errors.Join(p.ctx.Err(), state.err)
+	*running = nil
+	return errors.Join(p.ctx.Err(), current.err)
 }
 
-func (p *passes) begin(state *pass, work func(context.Context) error) {
-	*state = pass{of: p, done: make(chan struct{})}
-	hasTurn := len(p.turns) < maxPasses
+func (p *passes) begin(work func(context.Context) error) *pass {
+	ctx, cancel := context.WithCancel(p.ctx)
+	begun := &pass{owner: p, cancel: cancel, done: make(chan struct{})}
 
 	p.running.Go(func() {
-		defer close(state.done)
+		defer close(begun.done)
+		defer cancel()
 		select {
 		case p.turns <- struct{}{}:
-			state.err = work(p.ctx)
+			begun.err = work(ctx)
 			<-p.turns
-		case <-p.ctx.Done():
+		case <-ctx.Done():
+			begun.err = ctx.Err()
 		}
 	})
+	return begun
+}
 
-	switch {
-	case !p.mayOutlast:
-		<-state.done
-	case hasTurn:
-		select {
-		case <-state.done:
-		case <-time.After(passPatience):
+func (t *table) isSmall() bool {
+	var size int64
+	for _, f := range t.files {
+		size += f.Size
+	}
+	return size < minBackgroundBytes && len(t.files) < minBackgroundFiles
+}
+
+// use makes a version the present one of its table, and cancels the passes over the version before it.
+func (t *tables) use(next *table) {
+	if last := t.byID[next.id]; last != nil && last != next {
+		for _, running := range []*pass{last.profilePass, last.keyPass} {
+			if running != nil {
+				running.cancel()
+			}
 		}
 	}
+	t.byID[next.id] = next
 }

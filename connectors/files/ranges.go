@@ -7,9 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -20,13 +22,19 @@ import (
 // a key is a run of files in the order of their names. A table without a key is one range. A reader fails if a file is no longer
 // the version that it was given (I3), and the task then defines the table again.
 //
-// Files that are added meanwhile are sent as inserts, which the targets apply after the ranges. Whether a later range has those
-// files too does not matter if the table has a key. Otherwise the targets skip the inserts that precede the reader's list.
+// Files that are added meanwhile are sent as inserts, which the targets apply after the ranges. If the table has a key, it does not
+// matter whether a range has those files too. A table without a key applies only the inserts that were sent after its list of files
+// was made.
 
 const (
-	// A reader makes its own profile of a file below minProfiledBytes, and of the files after the first maxProfiledColumns.
+	// A reader gets the profiles of large files, until those have maxProfiledColumns in all. It makes the others again.
 	minProfiledBytes   = 64 << 10
 	maxProfiledColumns = 20_000
+
+	// A history numbers the rows of each range in a block of maxRangeRows, and a file can't be split. So a table is one range if a file
+	// of it has hugeFileBytes.
+	maxRangeRows  = 1 << 26
+	hugeFileBytes = 512 << 20
 )
 
 // sharedTable is a [table] as the task describes it to readers.
@@ -41,14 +49,16 @@ type sharedTable struct {
 
 // sharedFile has its paths as bytes, since they need not be UTF-8.
 type sharedFile struct {
-	Name    string              `json:"name"`
-	Path    []byte              `json:"path"`
-	Size    int64               `json:"size"`
-	Version string              `json:"version"`
-	IsWhole bool                `json:"whole,omitempty"`
-	Member  []byte              `json:"member,omitempty"`
-	Sheet   []byte              `json:"sheet,omitempty"`
-	Profile *filereader.Profile `json:"profile,omitempty"`
+	Name    string `json:"name"`
+	Path    []byte `json:"path"`
+	Size    int64  `json:"size"`
+	Version string `json:"version"`
+	IsWhole bool   `json:"whole,omitempty"`
+	Member  []byte `json:"member,omitempty"`
+	Sheet   []byte `json:"sheet,omitempty"`
+
+	Profile      *filereader.Profile `json:"profile,omitempty"`
+	NeedsProfile bool                `json:"needs_profile,omitempty"` // its format has one, which is left out
 }
 
 func (t *table) share() sharedTable {
@@ -59,8 +69,10 @@ func (t *table) share() sharedTable {
 	for _, f := range t.files {
 		file := sharedFile{Name: f.name, Path: []byte(f.Path), Size: f.Size, Version: f.Version, IsWhole: f.IsWhole}
 		file.Member, file.Sheet = []byte(f.part.Member), []byte(f.part.Sheet)
-		if f.Size >= minProfiledBytes && profiledColumns < maxProfiledColumns {
-			file.Profile, profiledColumns = t.profiles[f.version()].profile, profiledColumns+len(t.schema.Fields())
+		if profile := t.profiles[f.version()].profile; f.Size >= minProfiledBytes && profiledColumns < maxProfiledColumns {
+			file.Profile, profiledColumns = profile, profiledColumns+len(t.schema.Fields())
+		} else {
+			file.NeedsProfile = profile != nil
 		}
 		shared.Files = append(shared.Files, file)
 	}
@@ -98,7 +110,9 @@ func (s sharedTable) table(id cdc.TableID) *table {
 	for _, file := range s.Files {
 		f := inboxFile{name: file.Name, part: filereader.Part{Member: string(file.Member), Sheet: string(file.Sheet)}}
 		f.Entry = storage.Entry{Path: string(file.Path), Size: file.Size, Version: file.Version, IsWhole: file.IsWhole}
-		t.files, t.profiles[f.version()] = append(t.files, f), fileProfile{profile: file.Profile}
+		if t.files = append(t.files, f); !file.NeedsProfile {
+			t.profiles[f.version()] = fileProfile{profile: file.Profile}
+		}
 	}
 	return t
 }
@@ -162,6 +176,12 @@ type rangeSession struct {
 }
 
 func (s *rangeSession) Open(_ context.Context, t cdc.RangeTable) (cdc.RangeScan, error) {
+	if _, isLocal := s.settings.store.(storage.Local); isLocal {
+		if _, err := os.Stat(s.settings.Folder); err != nil { // another worker may have the folder, and then gets the range
+			return cdc.RangeScan{}, connectapi.Retry(fmt.Errorf("a worker can't read the folder: %w. Mount it on all workers", err), 0)
+		}
+	}
+
 	var shared sharedTable
 	if err := shared.decode(t.Details); err != nil {
 		return cdc.RangeScan{}, fmt.Errorf("reading the list of the files of table %s: %w", t.ID, err)
@@ -195,6 +215,9 @@ func (s rangeScan) filesIn(c cdc.Chunk) []inboxFile {
 // NextBound ends a range with the file that fills cdc.ChunkBytes.
 func (s rangeScan) NextBound(c cdc.Chunk, _ int) (cdc.Bound, error) {
 	files := s.filesIn(c)
+	if c.After == nil && slices.ContainsFunc(files, func(f inboxFile) bool { return f.Size >= hugeFileBytes }) {
+		return nil, nil
+	}
 	slices.SortFunc(files, func(a, b inboxFile) int { return strings.Compare(a.name, b.name) })
 
 	var size int64
@@ -210,7 +233,13 @@ func (s rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 	part := *s.table
 	part.files = s.filesIn(c)
 
-	err := scan{s.settings, &part}.readFiles(ctx, emit)
+	rows, isWholeTable := 0, c.After == nil && c.Last == nil
+	err := scan{s.settings, &part}.readFiles(ctx, func(t *cdc.Table, row *cdc.Row) error {
+		if rows++; rows > maxRangeRows && !isWholeTable {
+			return fmt.Errorf("it has more than %d rows. Split it, or give the source the setting replica.loads: blocks", maxRangeRows)
+		}
+		return emit(t, row)
+	})
 	if isOfContent(err) {
 		detail, _ := json.Marshal(brokenTable{ID: part.id, Digest: part.digest, Problem: err.Error()}) // texts always can be
 		return &cdc.RangeError{Err: err, Detail: detail}

@@ -34,21 +34,83 @@ func TestRangesEndWithWholeFiles(t *testing.T) {
 func TestTheTaskDoesNotWaitForALongPass(t *testing.T) {
 	p := newPasses(t.Context())
 	defer p.close()
-	p.mayOutlast = true
-	var state pass
+	p.usesBackground = true
+	large := &table{files: make([]inboxFile, minBackgroundFiles)}
 	release, failure := make(chan struct{}), errors.New("the result")
 	work := func(context.Context) error {
 		<-release
 		return failure
 	}
 
-	during := p.run(&state, work)
+	during := p.run(large, &large.keyPass, work)
 	close(release)
-	<-state.done
-	after := p.run(&state, work)
+	<-large.keyPass.done
+	after := p.run(large, &large.keyPass, work)
 
 	if !errors.Is(during, cdc.ErrNotReady) || !errors.Is(after, failure) {
 		t.Errorf("it returns %v, and then %v", during, after)
+	}
+}
+
+// openStream returns the tables of a folder as they are while their task follows it.
+func openStream(t *testing.T, s *tableSource) *tables {
+	config, err := newSettings(with(s.place.config, "replica.enabled", "true", "replica.loads", "ranges", "topic.prefix", "p"))
+	must(t, err)
+	stream, err := newTables(config, s)
+	must(t, err)
+
+	must(t, stream.Connect(t.Context()))
+	t.Cleanup(stream.Disconnect)
+	stream.passes.usesBackground = true
+	stream.advance()
+	return stream
+}
+
+func TestAReaderReadsNumbersAsTheTaskDoes(t *testing.T) {
+	stream := openStream(t, newTableSource(t, "t.csv", "price,note\n1.234,\"1,5\"\n2.345,abc\n"))
+	must(t, stream.catchUp())
+	id := stream.tableID("t")
+	read := func(table *table) (rows string) {
+		must(t, scan{stream.settings, table}.readFiles(t.Context(), func(_ *cdc.Table, row *cdc.Row) error {
+			rows += string(row.Data)
+			return nil
+		}))
+		return rows
+	}
+
+	var shared sharedTable
+	details, err := stream.DescribeRanges(id, 0)
+	must(t, errors.Join(err, shared.decode(details)))
+
+	if got, want := read(shared.table(id)), read(stream.byID[id]); got != want || want == "" {
+		t.Errorf("a reader has the rows %q, and the task %q", got, want)
+	}
+}
+
+func TestTheEndIsNotReachedBeforeALargeTableIsDefinedAsItIsNow(t *testing.T) {
+	s := newTableSource(t, "t/a.csv", wideRows(0, minBackgroundBytes/1000))
+	stream := openStream(t, s)
+	id := stream.tableID("t")
+	for range maxPasses { // so that no pass can end yet
+		stream.passes.turns <- struct{}{}
+	}
+	must(t, stream.catchUp())
+	s.place.put("in/t/b.csv", "n,other\n1,2\n")
+
+	isReached, err := stream.FindEnd()
+	must(t, err)
+	for range maxPasses {
+		<-stream.passes.turns
+	}
+	testenv.Eventually(t, time.Minute, "the end is reached", func() bool {
+		_, err := stream.survey()
+		is, endErr := isReached()
+		must(t, errors.Join(err, endErr))
+		return is
+	})
+
+	if table := stream.byID[id]; table == nil || len(table.files) != 2 {
+		t.Errorf("the table is %+v", table)
 	}
 }
 

@@ -134,6 +134,10 @@ var errNoFiles = errors.New("the folder has no files at all, as when a mount is 
 
 // survey defines the tables whose files have changed, and returns those that have to wait for file.minimum.age.ms.
 func (t *tables) survey() (unsettled []cdc.TableID, err error) {
+	if err := t.definePending(); err != nil {
+		return nil, err
+	}
+
 	l, err := t.listTables(t.ctx)
 	if err != nil {
 		return nil, err
@@ -152,7 +156,6 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 	}
 
 	defer func() { t.additions = nil }()
-	maps.DeleteFunc(t.pending, func(id cdc.TableID, next *table) bool { return t.digestOf(withBytes(groups[id])) != next.digest })
 	for _, id := range slices.SortedFunc(maps.Keys(groups), func(a, b cdc.TableID) int { return strings.Compare(a.Name, b.Name) }) {
 		isSettled, err := t.follow(id, groups[id])
 		if err != nil {
@@ -194,14 +197,13 @@ func (t *tables) addUnopened(l *listing) {
 // follow brings a table in line with its files, unless one of them is not settled.
 func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err error) {
 	isSettled = !slices.ContainsFunc(files, func(f inboxFile) bool { return !f.isSettled })
-	files = withBytes(files)
+	files = slices.DeleteFunc(files, func(f inboxFile) bool { return f.Size == 0 })
 	known, before := t.known(id)
 	next := &table{id: id, files: files, digest: t.digestOf(files), schema: before.Schema.Schema}
 
 	isSame := before.Digest == next.digest || before.Digest == t.pausedDigest(next.digest)
 	switch last := t.byID[id]; {
-	case t.pending[id] != nil:
-		return t.define(t.pending[id])
+	case t.pending[id] != nil: // it is compared with its files when that version has been defined
 	case len(files) == 0 && (next.schema == nil || isSame && !t.replicas.IsLoading(id)): // its targets have no rows any more
 		t.replicas.Drop(id, 0)
 		t.status.Clear(codeAssumed, connectapi.Subject{Table: id.String()})
@@ -210,7 +212,7 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 	case isSame && before.Revision < revision:
 		return t.review(next, known)
 	case isSame && last == nil:
-		t.byID[id] = next
+		t.use(next)
 		t.reportAssumed(id, before)
 	case isSame && last.problem != nil && known.Problem == "":
 		t.pause(id, last.problem, last.digest)
@@ -225,10 +227,6 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 		t.additions = append(t.additions, a)
 	}
 	return true, nil
-}
-
-func withBytes(files []inboxFile) []inboxFile {
-	return slices.DeleteFunc(slices.Clone(files), func(f inboxFile) bool { return f.Size == 0 })
 }
 
 func (t *tables) known(id cdc.TableID) (v cdc.Version, n note) {
@@ -271,8 +269,27 @@ func (t *tables) define(next *table) (isSettled bool, err error) {
 	t.advance()
 	t.replicas.Define(next.version())
 	t.replicas.Doubt(next.id, 0)
-	t.byID[next.id] = next
+	t.use(next)
 	return true, nil
+}
+
+// definePending defines the large tables whose passes have ended. It never gives a version up for a later one, or a folder that
+// keeps gaining files would never be loaded. If a file has changed during the pass, the table pauses until the next pass has ended.
+func (t *tables) definePending() error {
+	for _, next := range slices.Collect(maps.Values(t.pending)) {
+		isSettled, err := t.define(next)
+		if err != nil {
+			return err
+		}
+		if !isSettled {
+			t.pauseUnsettled(next.id)
+		}
+	}
+	return nil
+}
+
+func (t *tables) pauseUnsettled(id cdc.TableID) {
+	t.pause(id, fmt.Errorf("the files of table %s are still being written; it goes on when they are finished", id), "")
 }
 
 // refuse pauses a table whose files can't be read, unless the cause may pass by itself.
@@ -288,7 +305,7 @@ func (t *tables) refuse(next *table, cause error) (isSettled bool, err error) {
 		t.pause(next.id, cause, "")
 	}
 
-	t.byID[next.id] = next
+	t.use(next)
 	return true, nil
 }
 
@@ -316,7 +333,7 @@ func (t *tables) catchUp() error {
 	still, err := t.survey()
 	for _, id := range still {
 		if slices.Contains(unsettled, id) {
-			t.pause(id, fmt.Errorf("the files of table %s are still being written; it goes on when they are finished", id), "")
+			t.pauseUnsettled(id)
 		}
 	}
 	return err
@@ -379,7 +396,7 @@ func (t *tables) Place() cdc.Place {
 
 // Follow implements [cdc.Log].
 func (t *tables) Follow(_ context.Context, run func(cdc.Stream) error) error {
-	t.passes.mayOutlast = t.replicas.LoadsRanges() // a load in blocks holds up the other tables anyway
+	t.passes.usesBackground = t.replicas.LoadsRanges() // a load in blocks holds up the other tables anyway
 	return run(t)
 }
 
@@ -395,13 +412,19 @@ func (t *tables) ReadNext(ctx context.Context, patience time.Duration) error {
 // Lag implements [cdc.Stream].
 func (t *tables) Lag(map[string]float64) (cdc.Lag, error) { return cdc.Lag{}, nil }
 
-// FindEnd implements [cdc.EndFinder]. The end is reached when the tables that are pending now have been defined.
+// FindEnd implements [cdc.EndFinder]. The end is reached when all tables have been defined as they are now, or later. A version that
+// is pending already may be older, so its table is surveyed once more afterwards.
 func (t *tables) FindEnd() (func() (bool, error), error) {
+	hasOlderVersions := len(t.pending) > 0
 	err := t.catchUp()
 	awaited := maps.Clone(t.pending)
 
-	return func() (bool, error) {
+	return func() (isReached bool, err error) {
 		maps.DeleteFunc(awaited, func(id cdc.TableID, next *table) bool { return t.pending[id] != next })
-		return len(awaited) == 0, nil
+		if len(awaited) == 0 && hasOlderVersions {
+			err = t.catchUp()
+			awaited, hasOlderVersions = maps.Clone(t.pending), false
+		}
+		return len(awaited) == 0 && err == nil, err
 	}, err
 }

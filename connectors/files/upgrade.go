@@ -29,7 +29,7 @@ func (t *tables) review(next *table, known cdc.Version) (isSettled bool, err err
 		return t.refuse(next, err)
 	}
 
-	t.byID[next.id] = next
+	t.use(next)
 	switch {
 	case isPaused:
 		t.pause(next.id, fmt.Errorf("table %s is not read: %s", next.id, causeNewFormat), next.digest)

@@ -122,7 +122,7 @@ func (o *Output) flush() error {
 	o.bytes += int64(len(o.Rows) - o.header)
 
 	message, ring := o.Rows, &o.session.ring
-	if isInSlot := o.slot != 0 && cap(o.Rows) == o.room; isInSlot { // otherwise append has moved it
+	if isInSlot := o.slot != 0 && cap(o.Rows) == o.room; isInSlot { // append moves a message that outgrows its slot
 		ring.fill(o.slot)
 		message = encode(nil, opShared, sharedPiece{Ring: ring.address, Slot: o.slot, Bytes: len(o.Rows)})
 	} else if cap(o.Rows) <= 4*pieceBytes {
@@ -158,7 +158,8 @@ func (s *ReaderSession) Scan(ctx context.Context, request []byte, send func([]by
 	return handle(m, func(r ReadRequest) (readResult, error) {
 		s.ring.open(r.Ring)
 		out := &Output{send: send, session: s, number: r.Range.Number}
-		out.beginPiece() // before the reader takes a lock
+		out.beginPiece() // before the reader takes a lock, or begins to measure its time
+		out.waited = 0
 
 		report, err := s.Reader.Read(ctx, &r, out)
 		if err == nil {

@@ -22,7 +22,8 @@ import (
 const (
 	ringSlots = laneBytes / pieceBytes
 
-	// A slot begins with two words. The first is 1 while the slot holds a message. In the first slot, the second has the ring's ID.
+	// A slot begins with two words. The first is 1 while the slot holds a message.
+	// The second word of the first slot is the ring's ID.
 	slotHeaderBytes = 64
 	slotBytes       = pieceBytes + 64<<10 // a multiple of any page size
 

@@ -11,8 +11,8 @@ import (
 // partitions never pauses, and one with a backlog fetches without pauses.
 const (
 	minPacedPartitions = 200
-	pausePerPartition  = 15 * time.Microsecond
-	maxPause           = 300 * time.Millisecond
+	pausePerPartition  = 40 * time.Microsecond
+	maxPause           = 500 * time.Millisecond
 	smallFetchBytes    = 256 << 10
 )
 

@@ -9,7 +9,7 @@ import (
 
 // For each new topic, a producer copies its map of topics and fetches the metadata of all of them. With 10,000 topics that would
 // take most of a minute after each start. So a task spreads its topics over several producers. A topic keeps its producer, and
-// Kafka has no order among topics anyway.
+// Kafka has no order among topics anyway. The plugin's credit and the pacer bound what all producers hold together.
 const topicsPerProducer, maxProducers = 1000, 20
 
 // producers are those of an at-least-once task. Only buffered may be called from another goroutine than the one that produces.
@@ -33,7 +33,7 @@ func (p *producers) of(topic string) *kgo.Client {
 
 	index := len(p.byTopic) / topicsPerProducer % maxProducers
 	if index >= len(p.all) && p.create != nil {
-		if producer, err := p.create(); err == nil { // otherwise the last one is only slower
+		if producer, err := p.create(); err == nil { // after an error the topic shares the last producer
 			p.mu.Lock()
 			p.all = append(p.all, producer)
 			p.mu.Unlock()

@@ -262,7 +262,7 @@ func (s *flowSet) control(ctx context.Context, f *flow) {
 
 		select {
 		case <-changed:
-		case <-time.After(controlInterval + min(20*took, time.Second)):
+		case <-time.After(controlInterval + min(20*took, 4*time.Second)):
 		case <-ctx.Done():
 			return
 		}
