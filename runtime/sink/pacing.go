@@ -11,9 +11,9 @@ import (
 // partitions never pauses, and one with a backlog fetches without pauses.
 const (
 	minPacedPartitions = 200
-	pausePerPartition  = 40 * time.Microsecond
-	maxPause           = 500 * time.Millisecond
-	smallFetchBytes    = 256 << 10
+	pausePerPartition  = 80 * time.Microsecond
+	maxPause           = time.Second
+	smallFetchBytes    = 768 << 10
 )
 
 // pauseFor returns how long a task with so many partitions waits after a commit, or after a small fetch.

@@ -110,6 +110,11 @@ func (h *Housekeeper) keep(ctx context.Context, table, branch string) error {
 		return err
 	}
 
+	// Reading the manifests of a new, small table would cost as much as writing it has, and there may be thousands of those.
+	if isNew := len(t.Metadata().Snapshots()) <= 1; isNew && t.Total("total-data-files") == 1 && t.Total("total-delete-files") == 0 {
+		return nil
+	}
+
 	options := upkeep.Options{MaxBytes: h.settings.UpkeepBytes}
 	if rand.N(orphanInterval) < h.settings.UpkeepInterval { // by chance, so that no state is needed
 		options.OrphanAge = h.settings.OrphanAge
