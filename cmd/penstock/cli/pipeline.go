@@ -184,6 +184,10 @@ The name may be left out if there is only one pipeline.`,
 		"exit with 1 if a table is paused or failed, a server does not respond, or a target is five minutes behind")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		if *checks && s.ownServer != nil { // catching up would hide just that
+			return exitErrorf(exitFinding, "Penstock does not run in this data directory, so its targets get no changes. Start penstock sync")
+		}
+
 		statuses, err := s.showPipelines(ctx, args)
 		if err != nil || !*checks {
 			return err

@@ -232,7 +232,7 @@ func (s *session) adjustToStored(ctx context.Context, file api.Pipeline, isFromU
 	if err != nil {
 		return file, err
 	}
-	if len(stored.Tables) > 0 {
+	if len(stored.Tables) > 0 || len(stored.Documents) > 0 { // a pipeline with only documents copies no table
 		return file, fmt.Errorf("the pipeline %s in the data directory has rules for its tables, which URLs alone would remove: "+
 			"run penstock sync -f with its file", file.Name)
 	}
