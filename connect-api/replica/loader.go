@@ -92,5 +92,6 @@ type Indexer interface {
 // A step that takes longer than these goes on in the background; see background.go.
 const (
 	definitionPatience = 100 * time.Millisecond // of a step that may copy or index a whole table
-	loadWritePatience  = 500 * time.Millisecond // of a write during a load
+	loadWritePatience  = 500 * time.Millisecond // of a write of rows during a load, whose records then have to be read again
+	loadStatePatience  = 50 * time.Millisecond  // of a write of the state alone
 )

@@ -256,6 +256,8 @@ func (t *replica) asWrite(call stepFunc) stepFunc {
 			defer turn.Lock()
 			return call(ctx, step)
 		}
+	case t.state.Load != nil && t.buffer == nil:
+		return t.inBackgroundIfSlow(loadStatePatience, call)
 	case t.state.Load != nil:
 		return t.inBackgroundIfSlow(loadWritePatience, call)
 	}

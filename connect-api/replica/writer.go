@@ -212,6 +212,8 @@ func (w *writer) schedule(ctx context.Context, t *topic, r *tablestream.Record) 
 		linger = 0
 	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
 		linger *= lingersInLoad
+	case r.Ranges != nil && r.Ranges.Step == tablestream.StepRanges: // nothing waits for it, and each commit delays other tables
+		linger = rangesLinger
 	case r.Ranges != nil: // after the last mark, a table should soon show as streaming
 		linger = min(linger, maxMarkLinger)
 	}
@@ -220,7 +222,7 @@ func (w *writer) schedule(ctx context.Context, t *topic, r *tablestream.Record) 
 	return nil
 }
 
-const maxMarkLinger = 100 * time.Millisecond
+const maxMarkLinger, rangesLinger = 100 * time.Millisecond, time.Second
 
 // flushAt has a table flushed at a time, or earlier.
 func (w *writer) flushAt(t *topic, due time.Time) {
