@@ -122,6 +122,10 @@ func (r *replicaTarget) EndRanges(ctx context.Context, s *replica.Step, _ bool) 
 	return r.write(ctx, s, nil)
 }
 
+// flushEarly has PostgreSQL hand the pages of a transaction to the disk in steps of a megabyte, unless the user has chosen a step.
+// Otherwise the kernel collects gigabytes of a load, and all commits on that server stall while it writes them at once.
+const flushEarly = "SELECT set_config(name, '1MB', true) FROM pg_settings WHERE name = 'backend_flush_after' AND setting = '0'"
+
 // serverRanges writes ranges into PostgreSQL or MySQL while their rows arrive.
 type serverRanges struct {
 	target *replicaTarget
@@ -150,6 +154,11 @@ func (w *serverRanges) begin(ctx context.Context, number int64) (err error) {
 
 	if w.spool, err = w.target.newSpool(ctx, w.load.Table); err != nil {
 		return err
+	}
+	if w.target.db.Dialect == sqldb.PostgreSQL {
+		if err := w.spool.tx.ExecAll(ctx, flushEarly); err != nil {
+			return err
+		}
 	}
 	if w.load.Table.ColumnWith(replica.RoleID) != nil { // its only range may be a whole table that is read slowly
 		return nil

@@ -2,6 +2,7 @@ package replicas
 
 import (
 	"context"
+	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -10,7 +11,7 @@ import (
 
 // Each insert makes a part, and the server has to merge small parts at once, which costs it as much as the inserts. So an insert of
 // a load spans several ranges, and has up to maxRangeInsertBytes.
-const maxRangeInsertBytes = 64 << 20
+const maxRangeInsertBytes = 32 << 20
 
 // OpenRanges implements [replica.Loader].
 func (t *Target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
@@ -35,6 +36,10 @@ func (w *rangeWriter) Add(ctx context.Context, _ int64, b *replica.Batch) (err e
 		if err := w.begin(ctx, b); err != nil {
 			return err
 		}
+	}
+
+	if hasSeveralPieces := len(w.insert.Data) > 256<<10; hasSeveralPieces { // growing in steps would copy it again and again
+		w.insert.Data = slices.Grow(w.insert.Data, max(maxRangeInsertBytes+2<<20-len(w.insert.Data), 0))
 	}
 
 	typed := *b
@@ -84,7 +89,7 @@ func (w *rangeWriter) send(ctx context.Context) error {
 }
 
 func (w *rangeWriter) EndRange(context.Context, int64) (wantsMore bool, err error) {
-	return w.body != nil && len(w.insert.Data) < maxRangeInsertBytes*3/4, nil
+	return w.body != nil && len(w.insert.Data) < maxRangeInsertBytes/2, nil
 }
 
 func (w *rangeWriter) Commit(ctx context.Context) ([]byte, error) { return nil, w.send(ctx) }
