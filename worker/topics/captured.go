@@ -8,20 +8,22 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka/table"
 )
 
-// The last time at which the source of a pipeline was known to have captured all changes is a record of the status topic. The key is
-// "status-captured-connector-<source>". Java's workers ignore it. See docs/formats/pipelines.md.
+// The [Capture] of a pipeline's source is a record of the status topic. The key is "status-captured-connector-<source>". Java's
+// workers ignore it. See docs/formats/pipelines.md.
 const (
 	capturedPrefix  = "status-captured-connector-"
 	capturedVersion = 1
 )
 
+// capturedRecord has its version as a string. Earlier releases decode a record with an unknown key as a [Status], whose member
+// version is a string, and they would log a warning for each record with a number there.
 type capturedRecord struct {
-	Version         int   `json:"version"`
+	Version         int   `json:"version,string"`
 	Until           int64 `json:"until_ms"`
 	RetentionMillis int64 `json:"retention_ms,omitempty"`
 }
 
-// Capture is what is known of a source while it has no task.
+// Capture is the progress of a source. It outlasts the source's task and the leader.
 type Capture struct {
 	Until     time.Time     // it has captured all changes before this time
 	Retention time.Duration // for how long its database keeps the log; 0: it does not say
@@ -29,8 +31,11 @@ type Capture struct {
 
 // PutCapture writes the record of a source.
 func (s *Statuses) PutCapture(ctx context.Context, connector string, c Capture) error {
-	value := encodeJSON(capturedRecord{capturedVersion, c.Until.UnixMilli(), c.Retention.Milliseconds()})
-	return s.table.WriteApplied(ctx, table.Record{Key: []byte(capturedPrefix + connector), Value: value})
+	return s.table.WriteApplied(ctx, table.Record{Key: []byte(capturedPrefix + connector), Value: encodeCapture(c)})
+}
+
+func encodeCapture(c Capture) []byte {
+	return encodeJSON(capturedRecord{capturedVersion, c.Until.UnixMilli(), c.Retention.Milliseconds()})
 }
 
 // Capture returns what was last written for a source. It is zero if there is no record.
@@ -48,7 +53,7 @@ func (s *Statuses) applyCaptured(connector string, value []byte) {
 	defer s.mu.Unlock()
 	if isReadable {
 		s.captured[connector] = Capture{time.UnixMilli(record.Until), time.Duration(record.RetentionMillis) * time.Millisecond}
-	} else { // a tombstone, mostly
+	} else { // a tombstone, or a record of a later version
 		delete(s.captured, connector)
 	}
 }

@@ -2,11 +2,14 @@ package pipeline
 
 import "time"
 
-// captureStoreInterval is how often the time up to which a source has captured all changes is stored while it advances. After a
-// crash, the lag may be too high by this much until the source is read again.
+// The leader stores the time before which a source has captured all changes. Without that record, a restart would reset the lag
+// of a source that is down.
+
+// captureStoreInterval is how far that time moves before it is stored again. After a crash, the lag may be wrong by this much
+// until the source is read again.
 const captureStoreInterval = 30 * time.Second
 
-// ResumeLags returns what a new leader knows before its first measurement. stored is the last result of [Lags.CaptureToStore], or zero.
+// ResumeLags returns what a new leader knows before its first measurement. stored is zero if no time was stored.
 func ResumeLags(stored, now time.Time) Lags {
 	if stored.IsZero() {
 		return Lags{}
@@ -14,10 +17,17 @@ func ResumeLags(stored, now time.Time) Lags {
 	return Lags{at: now, capturedUntil: earliest(stored, now)}
 }
 
-// CaptureToStore returns the time before which the source has captured all changes, and reports whether it should replace the stored
-// one. A time that has stopped advancing is stored once more, since the lag counts from it.
+// CaptureToStore returns the time before which the source has captured all changes, and reports whether it should replace the
+// stored time.
 func (l Lags) CaptureToStore(stored time.Time) (until time.Time, isDue bool) {
-	isNewer := l.capturedUntil.Sub(stored) >= time.Second
-	isOld := l.at.Sub(stored) >= captureStoreInterval
-	return l.capturedUntil, isNewer && isOld
+	if l.capturedUntil.IsZero() {
+		return time.Time{}, false
+	}
+
+	// The time can also move back, since a task that has just started does not know yet how far behind it is.
+	moved := l.capturedUntil.Sub(stored).Abs()
+	if l.isReading {
+		return l.capturedUntil, moved >= captureStoreInterval
+	}
+	return l.capturedUntil, moved >= time.Second // the lag counts from this time now, so it should be exact
 }

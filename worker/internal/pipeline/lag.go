@@ -32,6 +32,7 @@ const (
 type Lags struct {
 	at            time.Time
 	capturedUntil time.Time        // all changes before it are in the topics
+	isReading     bool             // the source was being read
 	tables        map[Key]tableLag // never changed
 }
 
@@ -67,6 +68,7 @@ func IsChange(h *tablestream.Header, target string) bool {
 // MeasureLags returns the next measurement.
 func MeasureLags(last Lags, f Flow, b Backlogs, now time.Time, find Finder) Lags {
 	next := Lags{at: now, capturedUntil: capturedUntil(last, f.Source, now), tables: map[Key]tableLag{}}
+	next.isReading = isReading(f.Source)
 	all := f.AllTables()
 	for _, target := range f.Targets {
 		states, searches := map[string]api.TableState{}, map[string]Search{}
@@ -103,12 +105,16 @@ func MeasureLags(last Lags, f Flow, b Backlogs, now time.Time, find Finder) Lags
 	return next
 }
 
+func isReading(source Side) bool {
+	return source.IsRunning && !source.IsUnreachable && source.Tables != nil
+}
+
 func capturedUntil(last Lags, source Side, now time.Time) time.Time {
 	isBehind := source.Log.Behind >= minSourceLag
-	switch isReading := source.IsRunning && !source.IsUnreachable && source.Tables != nil; {
-	case isReading && isBehind:
+	switch {
+	case isReading(source) && isBehind:
 		return now.Add(-source.Log.Behind)
-	case isReading:
+	case isReading(source):
 		return now
 	case isBehind:
 		return earliest(last.capturedUntil, source.ReportedAt.Add(-source.Log.Behind))

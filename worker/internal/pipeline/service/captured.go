@@ -11,13 +11,13 @@ import (
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// storeCaptures keeps in the status topic up to when the source of each pipeline has captured all changes, until ctx ends. Otherwise
-// a restart would reset the lag of a source that is down. Only the leader has measurements, so only the leader writes.
+// storeCaptures keeps the [topics.Capture] of each pipeline's source up to date, until ctx ends. Only the leader has
+// measurements, so only the leader writes.
 func (s *flowSet) storeCaptures(ctx context.Context) {
 	for wait.Sleep(ctx, maintenanceInterval) {
 		for _, name := range s.configs.PipelineNames() {
 			if err := s.storeCapture(ctx, name); err != nil && ctx.Err() == nil {
-				s.log.Debug("storing how far the source of a pipeline was read failed, trying again", "pipeline", name, "error", err)
+				s.log.Debug("storing the progress of a source failed, trying again", "pipeline", name, "error", err)
 			}
 		}
 	}
@@ -28,12 +28,17 @@ func (s *flowSet) storeCapture(ctx context.Context, name string) error {
 	stored := s.statuses.Capture(source)
 	until, isDue := s.lagsOf(source).CaptureToStore(stored.Until)
 
+	// A report has no retention if the binlog never expires, but also if the task has not asked yet. So such a report does not
+	// cause a write by itself.
 	next := topics.Capture{Until: until, Retention: stored.Retention}
 	if report := s.statuses.TableReports(source)[0]; report != nil && (isDue || report.Log.Retention > 0) {
 		next.Retention = report.Log.Retention
 	}
-	isDue = isDue || !until.IsZero() && next.Retention != stored.Retention
-	if p, exists := s.configs.Pipeline(name); !isDue || !exists || p.IsDeleting {
+	hasNewRetention := !until.IsZero() && next.Retention != stored.Retention
+	if !isDue && !hasNewRetention {
+		return nil
+	}
+	if p, exists := s.configs.Pipeline(name); !exists || p.IsDeleting {
 		return nil
 	}
 
@@ -42,11 +47,12 @@ func (s *flowSet) storeCapture(ctx context.Context, name string) error {
 	return s.statuses.PutCapture(ctx, source, next)
 }
 
-// A source's task tells when its log is in danger. That is not enough for a pipeline: a paused task goes on reading until its buffers
-// are full, and after a restart a paused source has no task at all.
+// The task of a source reports when its binlog or slot is in danger. A paused pipeline needs these metrics from the leader as
+// well: its task looks healthy until its buffers are full, and after a restart it has no task at all.
 var (
 	pipelineRetentionUsed = prometheus.NewDesc("penstock_pipeline_log_retention_used_ratio",
-		"Lag of a pipeline's source, divided by the time for which its database keeps the binlog. It is missing if that has no limit.",
+		"Lag of a pipeline's source, divided by the time for which its database keeps the binlog. "+
+			"It is missing if that has no limit.",
 		[]string{"pipeline", "connector"}, nil)
 	pipelineSlotUnwatched = prometheus.NewDesc("penstock_pipeline_slot_unwatched",
 		"1 while a pipeline with a replication slot is paused, and has no task that reports how much WAL the slot keeps.",
