@@ -189,6 +189,12 @@ func TestPlanOfARunningPipelineKnowsItsRenamedColumnsAndItsDocuments(t *testing.
 
 	s.apply()
 	s.await("all tables stream", func(status api.PipelineStatus) bool { return status.Counts[api.TableStreaming] == 3 })
+
+	// Unlike the slot, the publication has no id of the pipeline in its name, so a server knows that name beforehand.
+	isPublication := func(change api.SourceChange) bool { return change.Kind == "publication" }
+	planned := first.SourceChanges[slices.IndexFunc(first.SourceChanges, isPublication)].Name
+	expectRows(t, db.DB, "SELECT count(*) FROM pg_publication WHERE pubname = '"+planned+"'", "1")
+
 	db.exec("ALTER TABLE customers RENAME pin TO code", "INSERT INTO customers VALUES (2, 2)")
 	s.awaitIDs(openTarget(t, target), "customers", 2, 1+2)
 	s.await("the plan keeps all tables", func(api.PipelineStatus) bool {
