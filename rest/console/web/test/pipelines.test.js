@@ -213,6 +213,76 @@ test('an edit keeps the secrets and the masks, and its load shows its progress',
   assert.deepEqual((await read('/pipelines/shop')).tables.find((rule) => rule.mask).mask, { email: 'hash' });
 });
 
+test('an edit keeps the keys that have no field, and removes no mask without asking', async () => {
+  const ssh = { host: 'bastion', user: 'penstock', key_file: '/key' };
+  const stored = {
+    name: 'kept',
+    source: { url: 'postgres://cdc:[hidden]@db/shop', ssh, auth: 'password', config: { a: 'b' } },
+    tables: [{ match: 'customers', mask: { EMAIL: 'hash' }, where: 'row.id > 0' }],
+    targets: { copy: { url: 'sqlite:///copy.db', adopt: ['customers'], tasks: 2, ssh, config: { c: 'd' } } },
+    schema_changes: 'pause',
+    mask_secret: '${env:MASK_SECRET}',
+    verify: { every: '1d' },
+    loads: { readers: 2 },
+  };
+  const catalog = [{ name: 'public.customers', rows: 1, bytes: 1, columns: [{ name: 'email' }] }];
+  const planned = [];
+  await page.route('**/pipelines/kept', (route) => route.fulfill({ json: stored }));
+  await page.route('**/pipelines/kept/plan', (route) => {
+    planned.push(route.request().postDataJSON());
+    return route.fulfill({ json: { exists: true, ok: true, tables: catalog } });
+  });
+  const dialog = page.getByRole('dialog');
+  async function cancelRemoval() {
+    await see('"EMAIL": "hash"', dialog);
+    await press('Cancel', dialog);
+    await dialog.waitFor({ state: 'detached' });
+  }
+  async function draftInPlan() {
+    await press('Continue');
+    await see('Tables to load');
+    return planned.at(-1);
+  }
+
+  await page.goto(`${server}/ui/#/pipelines/kept/edit`);
+  await press('Continue');
+  await page.getByLabel('Select public.customers').click();
+  await cancelRemoval();
+  assert.ok(await page.getByLabel('Select public.customers').isChecked());
+  await press('Columns of public.customers');
+  assert.equal(await page.getByLabel('email', { exact: true }).inputValue(), 'hash');
+  assert.equal(planned[0].mask_secret, stored.mask_secret);
+
+  await press('Continue');
+  await page.getByLabel('Replace tables').uncheck();
+  await page.getByLabel('Replace tables').check();
+  await page.getByLabel('Target URL').fill('');
+  await press('Back');
+  await press('Continue');
+  await page.getByLabel('Target URL').fill(stored.targets.copy.url);
+  assert.deepEqual(await draftInPlan(), stored);
+
+  // The rule for all tables may have masks too.
+  stored.tables[0].match = '*';
+  await page.reload();
+  await press('Continue');
+  await press('Selected tables');
+  await cancelRemoval();
+  await press('Selected tables');
+  await press('Remove', dialog);
+  await press('Select all');
+  await press('Continue');
+  assert.deepEqual((await draftInPlan()).tables, [{ match: 'public.customers' }]);
+
+  // A pipeline without rules keeps all its tables when it gets a document.
+  delete stored.tables;
+  await page.reload();
+  await press('Continue');
+  await page.getByLabel(/^Joined documents/).fill('{"buyers": {"root": "customers"}}');
+  await press('Continue');
+  assert.deepEqual((await draftInPlan()).tables, [{ match: '*' }]);
+});
+
 test('a source with 10,000 tables is shown one page at a time', async () => {
   const names = Array.from({ length: 10_000 }, (_, i) => `public.t${String(i).padStart(5, '0')}`);
   const columns = [{ name: 'id', type: 'int32' }];

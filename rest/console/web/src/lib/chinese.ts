@@ -441,6 +441,9 @@ export const chinese = {
   'Records/s': '条/秒',
   Refused: '已拒绝',
   Remove: '移除',
+  'Remove the rule': '移除规则',
+  'Its masks and other settings are removed too. They do not come back if you select its tables again.':
+    '该规则的脱敏和其他设置也会一并移除。再次选择这些表时，它们不会恢复。',
   'Remove the owner': '移除所有者',
   Replay: '重放',
   'Replay all': '全部重放',

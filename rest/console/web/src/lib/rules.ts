@@ -35,18 +35,16 @@ export function withTables(rules: Rule[], tables: string[]) {
   return [...rules, ...tables.filter((table) => !isCopied(table)).map((match) => ({ match }))];
 }
 
-/** withRule adds a rule after the others, but before a rule that takes all tables. */
-export function withRule(rules: Rule[], added: Rule) {
-  const last = rules.findIndex((rule) => rule.match === '*');
-  return rules.toSpliced(last < 0 ? rules.length : last, 0, added);
-}
-
 /** Treatment is what happens to the values of a column. They are copied as they are with "". */
 export type Treatment = '' | 'hash' | 'null' | 'exclude';
 
+/** isSameColumn ignores case, as the source does when it hides a column. */
+const isSameColumn = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
+
 export function treatmentOf(rule: Rule, column: string): Treatment {
-  if (rule.exclude?.includes(column)) return 'exclude';
-  return rule.mask && Object.hasOwn(rule.mask, column) ? (rule.mask[column] as Treatment) : '';
+  if (rule.exclude?.some((name) => isSameColumn(name, column))) return 'exclude';
+  const mask = Object.entries(rule.mask ?? {}).find(([name]) => isSameColumn(name, column));
+  return (mask?.[1] ?? '') as Treatment;
 }
 
 /**
@@ -55,8 +53,8 @@ export function treatmentOf(rule: Rule, column: string): Treatment {
  */
 export function withTreatment(rules: Rule[], table: string, column: string, treatment: Treatment) {
   const rule = ruleFor(rules, table)!;
-  const exclude = (rule.exclude ?? []).filter((name) => name !== column);
-  const masks = Object.entries(rule.mask ?? {}).filter(([name]) => name !== column);
+  const exclude = (rule.exclude ?? []).filter((name) => !isSameColumn(name, column));
+  const masks = Object.entries(rule.mask ?? {}).filter(([name]) => !isSameColumn(name, column));
   if (treatment === 'exclude') exclude.push(column);
   else if (treatment) masks.push([column, treatment]);
 

@@ -53,7 +53,8 @@ function Wizard({ stored }: { stored?: PipelineFile }) {
   }
 
   async function readCatalog() {
-    const found = await planOf({ name: file.name, source: file.source, targets: {} });
+    // The other keys stay, since the server refuses an edit that removes mask_secret.
+    const found = await planOf({ ...file, tables: undefined, documents: undefined, targets: {} });
     if (!stored && found.exists) throw new Error(t('This name is taken.'));
 
     // A problem may be about a table that the rules will leave out, so only one that hides all tables stops the user here.
@@ -150,7 +151,7 @@ function Wizard({ stored }: { stored?: PipelineFile }) {
 
       <form class="wizard" key={revision} onSubmit={submit}>
         {step === sourceStep && sourceFields}
-        {step === tablesStep && <TablesStep file={file} catalog={catalog!} onChange={setFile} />}
+        {step === tablesStep && <TablesStep file={file} stored={stored} catalog={catalog!} onChange={setFile} />}
         {step === targetsStep && <TargetsStep file={file} stored={stored} hint={examples('sink')} onChange={setFile} />}
         {step === planStep && <PlanStep plan={plan!} />}
 

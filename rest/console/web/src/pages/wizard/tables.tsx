@@ -5,12 +5,13 @@ import { t, type Text } from '../../lib/language';
 import type { PipelineFile, Plan, PlannedTable, Rule } from '../../lib/pipeline';
 import { parameter } from '../../lib/route';
 import { everyTable, isPattern, isPlain, ruleFor, rulesOf, type Treatment, treatmentOf } from '../../lib/rules';
-import { withRule, withTables, withTreatment } from '../../lib/rules';
-import { Action, Card, Choice, Dialog, Filter, Input, open, Pager, pageSize } from '../../parts/basics';
+import { withTables, withTreatment } from '../../lib/rules';
+import { Action, Card, Choice, Code, Dialog, Filter, Input, open, Pager, pageSize } from '../../parts/basics';
 import { Table } from '../../parts/table';
 
 interface Props {
   file: PipelineFile;
+  stored?: PipelineFile;
   onChange(file: PipelineFile): void;
 }
 
@@ -32,16 +33,22 @@ export function selectPage<T extends { name: string }>(all: T[]) {
 export const sizeOf = (table: { bytes: number }) => (table.bytes < 0 ? none : bytes(table.bytes));
 
 /** TablesStep selects tables and hides columns, by changing the rules of the file. */
-export function TablesStep({ file, catalog, onChange }: Props & { catalog: Plan }) {
+export function TablesStep({ file, stored, catalog, onChange }: Props & { catalog: Plan }) {
   const [opened, setOpened] = useState('');
   const rules = rulesOf(file);
   const setRules = (tables: Rule[]) => onChange({ ...file, tables });
-  const without = (rule: Rule) => rules.filter((other) => other !== rule);
   const takesAll = rules.some((rule) => rule.match === '*');
   const patterns = rules.filter((rule) => isPattern(rule) && rule.match !== '*');
   const { matching, shown } = selectPage(catalog.tables);
   const names = matching.map(({ name }) => name);
   const shownRules = new Map(shown.map(({ name }) => [name, ruleFor(rules, name)]));
+
+  // The masks of a rule go with it, and its tables may then be copied unmasked by another rule or in a document.
+  function remove(removed: Rule[]) {
+    const apply = () => setRules(rules.filter((rule) => !removed.includes(rule)));
+    if (removed.every(isPlain)) apply();
+    else open(<RemoveDialog rules={removed} onRemove={apply} />);
+  }
 
   function checkboxOf({ name }: PlannedTable) {
     const rule = shownRules.get(name);
@@ -52,7 +59,11 @@ export function TablesStep({ file, catalog, onChange }: Props & { catalog: Plan 
         aria-label={t('Select {name}', { name })}
         checked={rule !== undefined}
         disabled={isSelectedByPattern}
-        onChange={() => setRules(rule ? without(rule) : withRule(rules, { match: name }))}
+        onChange={(event) => {
+          if (!rule) return setRules([...rules, { match: name }]);
+          if (!isPlain(rule)) event.currentTarget.checked = true; // until the user has confirmed
+          remove([rule]);
+        }}
       />
     );
   }
@@ -97,20 +108,20 @@ export function TablesStep({ file, catalog, onChange }: Props & { catalog: Plan 
               ['some', t('Selected tables')],
             ]}
             onChange={(choice) => {
-              if (choice === 'some') setRules(rules.filter((rule) => rule.match !== '*'));
+              if (choice === 'some') remove(rules.filter((rule) => rule.match === '*'));
               else if (!takesAll) setRules([...rules, everyTable]);
             }}
           />
           {!takesAll && (
             <>
               <Action onClick={() => setRules(withTables(rules, names))}>{t('Select all')}</Action>
-              <Action onClick={() => open(<PatternDialog onAdd={(match) => setRules(withRule(rules, { match }))} />)}>
+              <Action onClick={() => open(<PatternDialog onAdd={(match) => setRules([...rules, { match }])} />)}>
                 {t('Add a pattern')}
               </Action>
             </>
           )}
           {patterns.map((rule) => (
-            <button type="button" title={t('Remove')} onClick={() => setRules(without(rule))}>
+            <button type="button" title={t('Remove')} onClick={() => remove([rule])}>
               {rule.match} ✕
             </button>
           ))}
@@ -132,8 +143,19 @@ export function TablesStep({ file, catalog, onChange }: Props & { catalog: Plan 
         />
         <Pager total={matching.length} />
       </Card>
-      <Documents file={file} onChange={onChange} />
+      <Documents file={file} stored={stored} onChange={onChange} />
     </>
+  );
+}
+
+function RemoveDialog({ rules, onRemove }: { rules: Rule[]; onRemove(): void }) {
+  return (
+    <Dialog title={t('Remove the rule')} action={t('Remove')} danger onSubmit={async () => onRemove()}>
+      <p>{t('Its masks and other settings are removed too. They do not come back if you select its tables again.')}</p>
+      {rules.map((rule) => (
+        <Code text={JSON.stringify(rule, null, 2)} />
+      ))}
+    </Dialog>
   );
 }
 
@@ -180,14 +202,17 @@ function Columns({ table, rules, onChange }: { table: PlannedTable; rules: Rule[
   );
 }
 
-function Documents({ file, onChange }: Props) {
+function Documents({ file, stored, onChange }: Props) {
   const [text, setText] = useState(file.documents ? JSON.stringify(file.documents, null, 2) : '');
   const label = t('Joined documents as JSON (optional)');
 
   function edit(field: HTMLTextAreaElement) {
     setText(field.value);
+
+    // A file without rules copies all tables only if it has no documents. A stored pipeline must keep its selection either way.
+    const tables = stored ? rulesOf(file) : file.tables;
     try {
-      onChange({ ...file, documents: field.value.trim() ? JSON.parse(field.value) : undefined });
+      onChange({ ...file, tables, documents: field.value.trim() ? JSON.parse(field.value) : undefined });
       field.setCustomValidity('');
     } catch (error) {
       field.setCustomValidity(messageOf(error)); // the browser then refuses to submit the step

@@ -8,6 +8,7 @@ interface Entry {
   id: number;
   name: string;
   patterns: string; // as they were typed
+  adoptable: string[]; // the patterns that the checkbox for adopt turns on
   isStored: boolean; // its name and its mode can't change
   target: Target;
 }
@@ -20,6 +21,7 @@ const entryOf = (name: string, target: Target, isStored: boolean): Entry => ({
   id: ++lastID,
   name,
   patterns: target.tables?.join(', ') ?? '',
+  adoptable: target.adopt?.length ? target.adopt : ['*'],
   isStored,
   target,
 });
@@ -39,7 +41,11 @@ export function TargetsStep(props: {
   });
 
   function update(changed: Entry[]) {
-    const filled = changed.filter(({ target }) => target.url);
+    // The user can go back while a field is invalid. That must not remove a stored target, or replace it by one with its name.
+    const storedNames = changed.filter(({ isStored }) => isStored).map(({ name }) => name);
+    const filled = changed.filter(
+      ({ name, target, isStored }) => isStored || (target.url && !storedNames.includes(name)),
+    );
     setEntries(changed);
     props.onChange({ ...props.file, targets: Object.fromEntries(filled.map(({ name, target }) => [name, target])) });
   }
@@ -136,7 +142,7 @@ function Fields({
       <Check
         label={t('Replace tables that the target has already')}
         value={Boolean(target.adopt?.length)}
-        onChange={(adopts) => set({ adopt: adopts ? ['*'] : undefined })}
+        onChange={(adopts) => set({ adopt: adopts ? entry.adoptable : undefined })}
       />
     </div>
   );
