@@ -186,14 +186,29 @@ func askPeers[T any](ctx context.Context, s *Server, workers []string, path stri
 
 var spans = map[string]traffic.Span{"5m": traffic.FiveMinutes, "1h": traffic.Hour, "24h": traffic.Day}
 
+func spanQuery(c *gin.Context) (traffic.Span, error) {
+	span, isKnown := spans[c.DefaultQuery("span", "5m")]
+	if !isKnown {
+		return 0, api.Errorf(http.StatusBadRequest, "span must be 5m, 1h or 24h")
+	}
+	return span, nil
+}
+
+// localQuery returns the query with which another worker is asked for its own part of a response.
+func localQuery(c *gin.Context) string {
+	query := c.Request.URL.Query()
+	query.Set("local", "true")
+	return query.Encode()
+}
+
 // getSeries answers with the history of a connector, or with the sum of all that the caller may see.
 func (s *Server) getSeries(c *gin.Context) (response, error) {
 	if err := checkQuery(c, "connector", "span", "local"); err != nil {
 		return response{}, err
 	}
-	span, isKnown := spans[c.DefaultQuery("span", "5m")]
-	if !isKnown {
-		return response{}, api.Errorf(http.StatusBadRequest, "span must be 5m, 1h or 24h")
+	span, err := spanQuery(c)
+	if err != nil {
+		return response{}, err
 	}
 	isLocal, err := boolQuery(c, "local")
 	if err != nil {
@@ -208,10 +223,8 @@ func (s *Server) getSeries(c *gin.Context) (response, error) {
 		return success(series), nil
 	}
 
-	query := c.Request.URL.Query()
-	query.Set("local", "true")
 	workers := s.viewNotOlderThan(maxNumbersAge).workers
-	for _, answer := range askPeers[api.Series](c.Request.Context(), s, workers, "/api/v1/series?"+query.Encode()) {
+	for _, answer := range askPeers[api.Series](c.Request.Context(), s, workers, "/api/v1/series?"+localQuery(c)) {
 		series.Add(answer.value)
 		series.Warnings = answer.warn(series.Warnings)
 	}
@@ -243,6 +256,14 @@ func (s *Server) describeNode() api.Node {
 	}
 }
 
+// workerIDOf returns the id of the worker that has a URL. A URL without a host stands for this worker.
+func (s *Server) workerIDOf(address string) string {
+	if parsed, err := url.Parse(address); err == nil && parsed.Host != "" {
+		return parsed.Host
+	}
+	return s.cfg.WorkerID
+}
+
 func (s *Server) listWorkers(c *gin.Context) (response, error) {
 	ctx, cancel := requestContext(c)
 	defer cancel()
@@ -255,22 +276,16 @@ func (s *Server) listWorkers(c *gin.Context) (response, error) {
 		}
 		return byID[id]
 	}
-	idOf := func(address string) string {
-		if parsed, err := url.Parse(address); err == nil && parsed.Host != "" {
-			return parsed.Host
-		}
-		return s.cfg.WorkerID
-	}
 
 	members, err := s.worker.Browser().Workers(ctx)
 	if err != nil {
 		page.Warnings = []string{"workers without work may be missing: " + err.Error()}
 	}
 	for _, member := range members {
-		info(idOf(member))
+		info(s.workerIDOf(member))
 	}
 	if leader, err := s.worker.Leader(ctx); err == nil {
-		info(idOf(leader)).IsLeader = true
+		info(s.workerIDOf(leader)).IsLeader = true
 	}
 	for _, summary := range s.currentView().visibleTo(sessionOf(c)) {
 		for worker, tasks := range summary.Workers {

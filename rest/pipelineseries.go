@@ -23,10 +23,9 @@ func (s *Server) getPipelineSeries(c *gin.Context) (response, error) {
 	if err := checkQuery(c, "span", "local"); err != nil {
 		return response{}, err
 	}
-	spanName := c.DefaultQuery("span", "5m")
-	span, isKnown := spans[spanName]
-	if !isKnown {
-		return response{}, api.Errorf(http.StatusBadRequest, "span must be 5m, 1h or 24h")
+	span, err := spanQuery(c)
+	if err != nil {
+		return response{}, err
 	}
 	isLocal, err := boolQuery(c, "local")
 	if err != nil {
@@ -45,7 +44,7 @@ func (s *Server) getPipelineSeries(c *gin.Context) (response, error) {
 		return success(series), err
 	}
 
-	path := "/pipelines/" + url.PathEscape(name) + "/series?local=true&span=" + spanName
+	path := "/pipelines/" + url.PathEscape(name) + "/series?" + localQuery(c)
 	for _, answer := range askPeers[api.PipelineSeries](ctx, s, s.otherWorkers(ctx), path) {
 		series.Add(answer.value)
 		series.Warnings = answer.warn(series.Warnings)
@@ -53,7 +52,8 @@ func (s *Server) getPipelineSeries(c *gin.Context) (response, error) {
 	return success(series), nil
 }
 
-// otherWorkers returns the ids of the other members of the group. If the group can't be described, it returns those that run a task.
+// otherWorkers returns the ids of the other members of the group. If the group can't be described, it returns those that
+// run a task.
 func (s *Server) otherWorkers(ctx context.Context) (ids []string) {
 	ctx, cancel := context.WithTimeout(ctx, peerViewTimeout)
 	defer cancel()
@@ -63,8 +63,8 @@ func (s *Server) otherWorkers(ctx context.Context) (ids []string) {
 	}
 
 	for _, member := range members {
-		if parsed, err := url.Parse(member); err == nil && parsed.Host != "" && parsed.Host != s.cfg.WorkerID {
-			ids = append(ids, parsed.Host)
+		if id := s.workerIDOf(member); id != s.cfg.WorkerID {
+			ids = append(ids, id)
 		}
 	}
 	slices.Sort(ids)

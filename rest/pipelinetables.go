@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -13,11 +12,11 @@ import (
 	"github.com/penstockio/penstock/worker/browse"
 )
 
-// maxHealthyLag is the lag from which a streaming table is behind. The problems in the status of a pipeline have the same limit.
-const maxHealthyLag = 5 * time.Minute
+// tableFilter reports whether a table is listed.
+type tableFilter func(api.TableInTarget) bool
 
 // tableFilters has the values of the parameter show.
-var tableFilters = map[string]func(api.TableInTarget) bool{
+var tableFilters = map[string]tableFilter{
 	"all":      func(api.TableInTarget) bool { return true },
 	"problems": isTroubled,
 	"loads":    isBeingLoaded,
@@ -41,7 +40,7 @@ func listPipelineTables(ctx context.Context, worker pipelineWorker, c *gin.Conte
 }
 
 // selectTables returns a page of the tables of a pipeline, with the totals of all of them.
-func selectTables(status api.PipelineStatus, selection browse.Selection, isShown func(api.TableInTarget) bool) api.PipelineTables {
+func selectTables(status api.PipelineStatus, selection browse.Selection, isShown tableFilter) api.PipelineTables {
 	var list api.PipelineTables
 	selected := []api.TableInTarget{}
 	for _, table := range status.Tables {
@@ -76,9 +75,7 @@ func isBehind(state api.TableState, source, target api.PipelineConnector) bool {
 	if state.State != api.TableStreaming || state.LagMillis == 0 {
 		return false
 	}
-
-	isDown := func(side api.PipelineConnector) bool { return side.State == api.Failed || side.IsUnreachable }
-	return isDown(source) || isDown(target) || state.LagMillis > maxHealthyLag.Milliseconds()
+	return source.IsDown() || target.IsDown() || state.LagMillis > api.MaxHealthyLag.Milliseconds()
 }
 
 func isBeingLoaded(t api.TableInTarget) bool {

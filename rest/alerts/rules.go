@@ -304,7 +304,8 @@ var rules = []*rule{
 		lasting:  15 * time.Minute,
 		summary:  "Nothing watches the replication slot of a paused pipeline",
 		message:  "Pipeline {pipeline} is paused and its source has no task, so no alert tells when its slot keeps too much WAL.",
-		advice:   "A paused source gets no task after a restart. Resume or delete the pipeline, or watch pg_replication_slots yourself.",
+		advice: "A paused source gets no task after a restart. " +
+			"Resume or delete the pipeline, or watch pg_replication_slots yourself.",
 	},
 	{
 		name:     "PenstockWebhookFails",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"time"
 )
 
 // Pipeline is a pipeline file. It is the body of PUT /pipelines/{name}.
@@ -91,6 +92,9 @@ const CodeLoadsInBlocks = "loads-in-blocks"
 // PipelineProblemPrefix begins each warning of GET /health that is a problem of a pipeline. The pipeline's name follows.
 const PipelineProblemPrefix = "pipeline "
 
+// MaxHealthyLag is the lag above which a streaming table is a problem. The alert PenstockPipelineBehind has the same limit.
+const MaxHealthyLag = 5 * time.Minute
+
 // PipelineStatus is the answer to GET /pipelines/{name}/status. In the answer to GET /pipelines it has no Tables.
 type PipelineStatus struct {
 	Name     string `json:"name"`
@@ -131,6 +135,9 @@ type PipelineConnector struct {
 
 	Conditions []ConditionGroup `json:"conditions,omitempty"`
 }
+
+// IsDown reports whether the connector has failed or can't reach its server.
+func (c PipelineConnector) IsDown() bool { return c.State == Failed || c.IsUnreachable }
 
 // PipelineTable is the status of a table.
 type PipelineTable struct {

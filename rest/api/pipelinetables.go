@@ -1,7 +1,7 @@
 package api
 
-// PipelineTables is the response to GET /pipelines/{name}/tables. Its size does not depend on the number of tables. The items with
-// problems come first, and then those that are being loaded.
+// PipelineTables is the response to GET /pipelines/{name}/tables. Its size does not depend on the number of tables. The items
+// with problems come first, and then those that are being loaded.
 type PipelineTables struct {
 	Page[TableInTarget]
 
@@ -35,7 +35,8 @@ type LoadTotals struct {
 	ExpectedRanges int64 `json:"expected_ranges"`
 }
 
-// PipelineSeries is the response to GET /pipelines/{name}/series. Each list has a value for each time, which is nil if it is not known.
+// PipelineSeries is the response to GET /pipelines/{name}/series. Each list has a value for each time. A value that is
+// not known is nil.
 type PipelineSeries struct {
 	Times    []int64    `json:"times"`   // Unix seconds
 	Delay    []*float64 `json:"delay"`   // the lag of the pipeline in seconds

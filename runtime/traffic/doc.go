@@ -3,5 +3,5 @@
 //
 // Each running task passes a [Reading] to its [Meter] once a second. The [Store] keeps the latest values of each task,
 // and for each connector a history of five minutes, an hour and a day (history.go). It has no goroutine, and begins
-// empty after a restart.
+// empty after a restart. A [Timeline] is such a history for something that is not a connector, such as a pipeline.
 package traffic

@@ -2,8 +2,8 @@ package traffic
 
 import "time"
 
-// Timeline is the history of something that is not a task, such as a pipeline. Its records are shown as [Point.In]. It is not safe
-// for concurrent use.
+// Timeline is the history of something that is not a task, such as a pipeline. Its records are shown as [Point.In]. It is not
+// safe for concurrent use.
 type Timeline struct {
 	history *history
 	last    time.Time

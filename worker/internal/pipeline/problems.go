@@ -9,9 +9,6 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// maxHealthyLag is the lag from which a table that is streaming counts as a problem. The alert PenstockPipelineBehind has the same.
-const maxHealthyLag = 5 * time.Minute
-
 // problemsOf returns what keeps a pipeline from following its source. A load is no problem, and neither is a user's pause.
 func problemsOf(status *api.PipelineStatus) (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
@@ -40,7 +37,7 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 				add("%s in target %s: %s", state, target.Name, names)
 			}
 		}
-		if lag := time.Duration(target.StreamingLagMillis) * time.Millisecond; lag > maxHealthyLag && !status.IsPaused {
+		if lag := time.Duration(target.StreamingLagMillis) * time.Millisecond; lag > api.MaxHealthyLag && !status.IsPaused {
 			add("target %s is %s behind", target.Name, lag.Round(time.Second))
 		}
 	}

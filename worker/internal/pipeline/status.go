@@ -144,12 +144,12 @@ func Summarize(status *api.PipelineStatus) {
 	}
 	status.Problems = problemsOf(status)
 
-	isFailing := func(c api.PipelineConnector) bool { return c.State == api.Failed || c.IsUnreachable }
+	isDown := status.Source.IsDown() || slices.ContainsFunc(status.Targets, api.PipelineConnector.IsDown)
 	isReplaced := func(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }
 	switch counts := status.Counts; {
 	case status.IsPaused:
 		status.State = api.TablePaused
-	case counts[api.TableFailed] > 0 || isFailing(status.Source) || slices.ContainsFunc(status.Targets, isFailing):
+	case counts[api.TableFailed] > 0 || isDown:
 		status.State = api.TableFailed
 	case counts[api.TablePaused] > 0 || slices.ContainsFunc(status.Source.Conditions, isReplaced):
 		status.State = api.TablePaused

@@ -17,17 +17,17 @@ import (
 const (
 	recordingInterval = time.Second
 
-	// In these counters the task of a target reports the rows that it has stored. Its records say little, since one may have
-	// thousands of rows.
+	// The task of a target counts the rows that it has stored in these metrics. The number of its records would say little,
+	// since one record may have thousands of rows.
 	writtenRowsMetric = "replica_rows"
 	deletedRowsMetric = "replica_deletes"
 
-	// A status is expensive with many tables. So the lag is looked up again only after this multiple of the time that it took.
-	lagLookupPause = 50
+	// Looking up the lag is expensive with many tables. The pause after a lookup is this many times as long as the lookup.
+	lagPauseFactor = 50
 )
 
-// recorder keeps a day of each pipeline in memory, for the plots of the console. Every worker records the rows that it loads and
-// writes, and the leader also records the lag.
+// recorder keeps a day of each pipeline in memory, for the plots of the console. Every worker records the rows that it loads
+// and writes, and the leader also records the lag.
 type recorder struct {
 	*environment
 	pipelines *editor
@@ -71,7 +71,7 @@ func (r *recorder) record(p topics.Pipeline, tasks []traffic.Task) {
 		h.lagSeconds = traffic.Unknown
 	} else if began.After(h.lagIsDue) {
 		h.lagSeconds = float64(r.pipelines.describePipeline(p).LagMillis) / 1000
-		h.lagIsDue = began.Add(min(lagLookupPause*time.Since(began), time.Minute))
+		h.lagIsDue = began.Add(min(lagPauseFactor*time.Since(began), time.Minute))
 	}
 
 	writtenRows, now := h.countWrittenRows(p, tasks), time.Now()

@@ -179,7 +179,13 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 	s.editor = editor{environment: env, flows: flows}
 	s.verifier = verifier{environment: env, pipelines: &s.editor, runs: &verifications{byPipeline: map[string][]*verification{}}}
 	s.recorder = recorder{environment: env, pipelines: &s.editor, histories: map[string]*history{}}
-	s.loader = loader{environment: env, flows: flows, recorder: &s.recorder, loadedRows: newLoadedRows(), counted: map[string]bool{}}
+	s.loader = loader{
+		environment: env,
+		flows:       flows,
+		recorder:    &s.recorder,
+		loadedRows:  newLoadedRows(),
+		counted:     map[string]bool{},
+	}
 	s.isOpen.Store(true)
 }
 
