@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/internal/sharedmemory"
+	"github.com/penstockio/penstock/internal/sharedmemory"
 )
 
 // newRegion creates a region and opens it a second time, as another process would.
