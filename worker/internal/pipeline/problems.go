@@ -33,9 +33,12 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 
 	for _, target := range status.Targets {
 		for _, state := range []string{api.TableFailed, api.TablePaused} {
-			if names := namesOf(status.Tables, target.Name, state); names != "" {
+			if names := namesOf(status.Tables, target.Name, func(t api.TableState) bool { return t.State == state }); names != "" {
 				add("%s in target %s: %s", state, target.Name, names)
 			}
+		}
+		if names := namesOf(status.Tables, target.Name, isWrong); names != "" {
+			add("verify has found differences in target %s: %s", target.Name, names)
 		}
 		if lag := time.Duration(target.StreamingLagMillis) * time.Millisecond; lag > api.MaxHealthyLag && !status.IsPaused {
 			add("target %s is %s behind", target.Name, lag.Round(time.Second))
@@ -44,12 +47,16 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 	return problems
 }
 
-// namesOf lists the first tables that have a state in a target.
-func namesOf(tables []api.PipelineTable, target, state string) string {
+func isWrong(t api.TableState) bool {
+	return t.Verified != nil && t.Verified.IsWrong && t.State == api.TableStreaming
+}
+
+// namesOf lists the first tables whose state in a target matches.
+func namesOf(tables []api.PipelineTable, target string, matches func(api.TableState) bool) string {
 	const maxNames = 5
 	var names []string
 	for _, table := range tables {
-		if table.Targets[target].State == state {
+		if matches(table.Targets[target]) {
 			names = append(names, table.Name)
 		}
 	}

@@ -52,7 +52,11 @@ export function askToResync(name: string, table?: TableInTarget) {
       action={t('Resync')}
       onSubmit={() => change('POST', path`/pipelines/${name}/resync`, t('Done.'), only(table))}
     >
-      <p>{t('The source sends all rows again. Readers see the old table until the new one is complete.')}</p>
+      <p>
+        {t(
+          'The source sends all rows again. In the mode mirror, readers see the old table until the new one is complete, except in Redis.',
+        )}
+      </p>
     </Dialog>,
   );
 }

@@ -1,0 +1,25 @@
+package pipeline
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestATableThatVerifyHasFoundWrongIsAProblem(t *testing.T) {
+	table := func(name string, isWrong bool) api.PipelineTable {
+		state := api.TableState{State: api.TableStreaming, Verified: &api.LastVerified{IsWrong: isWrong}}
+		return api.PipelineTable{Name: name, Targets: map[string]api.TableState{"copy": state}}
+	}
+	status := api.PipelineStatus{
+		Targets: []api.PipelineConnector{{Name: "copy"}},
+		Tables:  []api.PipelineTable{table("shop.a", false), table("shop.b", true)},
+	}
+
+	got := problemsOf(&status)
+
+	if want := []string{"verify has found differences in target copy: shop.b"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
