@@ -12,6 +12,16 @@ import (
 // A write notices that somebody has dropped or restored its table. A table whose source is idle gets no writes, so the task inspects
 // all its tables in rounds. It forgets a table that is not as it has left it. The leader sends a barrier for each table that no task
 // reports, and the task then finds that this one needs a load.
+//
+// A table that is restored alone from a dump keeps its state, since that is in another table. Only an [Identifier] shows that it is
+// no longer the same table. Identities are not stored, so such a restore is noticed only while the task runs.
+
+// Identifier is a [Target] that can tell a table from an earlier one with the same name.
+type Identifier interface {
+	// Identify returns a text that changes when a table is dropped and created again, and not when its rows are changed or rewritten.
+	// It returns "" if the table does not exist, or if the system has no such text.
+	Identify(ctx context.Context, name Name) (string, error)
+}
 
 const (
 	defaultCheckInterval = 30 * time.Second
@@ -46,6 +56,11 @@ func (w *writer) inspectIdleTables(ctx context.Context) {
 	for len(i.remaining) > 0 && time.Since(began) < inspectionSlice {
 		name := i.remaining[0]
 		i.remaining = i.remaining[1:]
+		if t := w.topics[name]; t != nil && t.replica != nil && !t.isBusy() && t.replica.isReplaced(ctx) {
+			t.replica.state.needLoad("somebody has restored or replaced the target's table")
+			t.replica.isDirty, t.replica.isIdle = true, false
+			w.flushAt(t, time.Now())
+		}
 		if t := w.topics[name]; t != nil && t.hasOnlyStoredRows() && time.Since(t.replica.inspectedAt) >= interval/2 {
 			// Any other error is reported by the next write, if it lasts.
 			if err := t.replica.checkExistence(ctx); errors.Is(err, ErrConflict) {
@@ -59,6 +74,30 @@ func (w *writer) inspectIdleTables(ctx context.Context) {
 		i.sliceAt = nextRound
 	}
 }
+
+// isReplaced reports whether a streaming table has another identity than before. It notes the identity if none is known.
+func (t *replica) isReplaced(ctx context.Context) bool {
+	identifier, canIdentify := t.target.(Identifier)
+	topic := t.topics[t.state.Topic]
+	if !canIdentify || topic == nil || !t.exists {
+		return false
+	}
+
+	identity, _ := identifier.Identify(ctx, t.name) // after an error, the next round asks again
+	topic.identity = cmp.Or(topic.identity, identity)
+	isStreaming := !t.state.NeedsLoad && !t.state.IsLoading && t.state.Load == nil && !t.state.IsDropped
+	return isStreaming && identity != "" && identity != topic.identity
+}
+
+// forgetIdentity is called before a step that may replace the table, and before a load, which makes any table right.
+func (t *replica) forgetIdentity() {
+	if topic := t.topics[t.state.Topic]; topic != nil {
+		topic.identity = ""
+	}
+}
+
+// noteIdentity notes the identity of a table unless that is known.
+func (t *replica) noteIdentity(ctx context.Context) { _ = t.isReplaced(ctx) }
 
 func (t *topic) hasOnlyStoredRows() bool {
 	return t.replica != nil && t.replica.exists && !t.isBusy() && (t.hold == nil || t.replica.isIdle)

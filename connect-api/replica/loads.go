@@ -49,6 +49,8 @@ func (t *replica) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 	}
 
 	t.noteLoad(r)
+	t.forgetIdentity()
+	t.noteIdentity(ctx)
 	next = t.state
 	if !next.NeedsLoad || next.IsRejected {
 		next.Cause = r.Reason

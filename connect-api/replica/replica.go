@@ -289,10 +289,12 @@ func (t *replica) change(ctx context.Context, next state, from *shape, run stepF
 		step.From = l.Table
 	}
 
+	t.forgetIdentity()
 	if err := t.store(ctx, next, step, t.inBackgroundIfSlow(definitionPatience, run)); err != nil {
 		return err
 	}
 	t.state, t.exists, t.layout, t.fitted = next, true, to, nil
+	t.noteIdentity(ctx)
 	return t.useShape()
 }
 

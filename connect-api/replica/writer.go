@@ -72,6 +72,7 @@ type topic struct {
 	replica    *replica                // nil before the first record, and after an error
 	hold       *table.Hold             // nil if all records are durable
 	last       int64                   // the offset of the last record
+	identity   string                  // of the table in the target, see Identifier; empty if it is not known
 
 	record *tablestream.Record // that is being taken, or nil
 	work   *coroutine          // nil unless it runs or is suspended
@@ -158,6 +159,7 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 			t.replica = nil
 			return err
 		}
+		t.replica.noteIdentity(ctx)
 		w.noteStatusChange()
 	}
 

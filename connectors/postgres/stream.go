@@ -41,10 +41,9 @@ type stream struct {
 	resumed  offsets.PartialTransaction // what an earlier stream has sent of a transaction
 	startEnd pgoutput.LSN               // of the log, when the stream began
 
-	isIdle        bool // the server had nothing more to send
-	capturedUntil time.Time
-	surveyedAt    time.Time
-	surveyedEnd   pgoutput.LSN // of the log, before the last survey
+	isIdle      bool // the server had nothing more to send
+	surveyedAt  time.Time
+	surveyedEnd pgoutput.LSN // of the log, before the last survey
 
 	areNamesChecked bool // against that survey
 	dropped         droppedTables
@@ -78,7 +77,7 @@ func (t *task) followLogTo(ctx context.Context, end pgoutput.LSN) error {
 
 // withStream calls follow with a stream that begins at the offset.
 func (t *task) withStream(ctx context.Context, end pgoutput.LSN, follow func(*stream) error) error {
-	s := &stream{task: t, end: end, tables: map[uint32]*streamedTable{}, capturedUntil: time.UnixMicro(t.offset.Micros)}
+	s := &stream{task: t, end: end, tables: map[uint32]*streamedTable{}}
 	s.sender.stream, s.incremental.stream = s, s
 
 	// The stream outlives ctx for a moment, to tell the server what was acknowledged last.

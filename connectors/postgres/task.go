@@ -30,6 +30,11 @@ type task struct {
 	driver   *cdc.Driver
 	out      *cdc.Writer
 	status   *relational.Status
+
+	// capturedUntil is the last time at which the task had all changes. It outlasts a connection, or the lag of an idle database
+	// would jump to the age of its last commit.
+	capturedUntil time.Time
+
 	replicas *cdc.Replicator // nil without replica.enabled
 	monitor  *slots.Monitor
 	acks     slots.Acks

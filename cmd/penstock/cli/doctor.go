@@ -29,6 +29,7 @@ const (
 // doctor checks an installation, and changes nothing.
 type doctor struct {
 	*session
+	ofPipelines                           map[string]bool // the connectors whose problems are reported with their pipelines
 	configTopic, offsetTopic, statusTopic string
 	hasTopicNames                         bool // the user has given one of them
 
@@ -193,13 +194,21 @@ func (d *doctor) checkPipelines(ctx context.Context) {
 		d.report("pipelines", severityWarn, "not checked: %v", err)
 	}
 
+	d.ofPipelines = map[string]bool{}
 	for _, status := range statuses {
+		for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+			d.ofPipelines[c.Connector] = true
+		}
+
 		subject := "pipeline " + status.Name
 		if len(status.Problems) == 0 {
 			d.report(subject, severityOK, "%s, with a lag of %s", status.State, describeLag(status.LagMillis))
 		}
 		for _, problem := range status.Problems {
 			d.report(subject, severityFail, "%s; see penstock pipeline status %s", problem, status.Name)
+		}
+		for _, warning := range warningsOf(status) {
+			d.report(subject, severityWarn, "%s", warning)
 		}
 	}
 }
@@ -233,6 +242,10 @@ func (d *doctor) checkConnectors(ctx context.Context) {
 	maps.DeleteFunc(d.connectors, func(_ string, c api.Expanded) bool { return c.Info == nil || c.Status == nil })
 
 	for _, name := range slices.Sorted(maps.Keys(d.connectors)) {
+		if d.ofPipelines[name] {
+			continue
+		}
+
 		subject, status := "connector "+name, *d.connectors[name].Status
 		stored := definition{Name: name, Config: d.connectors[name].Info.Config}
 

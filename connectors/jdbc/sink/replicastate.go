@@ -46,6 +46,15 @@ func (r *replicaTarget) Inspect(ctx context.Context, name replica.Name) (exists 
 	return description != nil, state, r.explain(err)
 }
 
+// Identify implements [replica.Identifier]. Only PostgreSQL has a number for each table that outlasts its maintenance.
+func (r *replicaTarget) Identify(ctx context.Context, name replica.Name) (oid string, err error) {
+	if r.db.Dialect == sqldb.PostgreSQL {
+		const query = "SELECT coalesce(to_regclass($1)::oid::text, '')"
+		err = r.db.QueryRowContext(ctx, query, r.db.Dialect.QuoteTable(r.sqlName(name))).Scan(&oid)
+	}
+	return oid, err
+}
+
 // spellingOf returns the name under which the state of a table is stored.
 func (r *replicaTarget) spellingOf(name replica.Name) string {
 	return cmp.Or(r.known.spelling(name), name.Table)

@@ -179,7 +179,10 @@ func TestTheStatusSaysWhatIsMissing(t *testing.T) {
 	must(t, err)
 	s.awaitRecovery()
 
-	t.Log("Somebody drops a table whose source is idle.")
+	t.Log("Somebody drops one table, and restores another with old rows, while their sources are idle.")
 	copied.exec("DROP TABLE idle")
+	copied.exec(`CREATE TABLE dumped (LIKE busy INCLUDING ALL); INSERT INTO dumped TABLE busy; UPDATE dumped SET n = 7;
+		DROP TABLE busy; ALTER TABLE dumped RENAME TO busy`)
 	s.awaitIDs(copied.DB, "idle", 3, 6)
+	s.awaitValue(copied.DB, "SELECT sum(n) FROM busy", 0)
 }

@@ -51,7 +51,7 @@ type history struct {
 // recordHistories works until ctx ends.
 func (r *recorder) recordHistories(ctx context.Context) {
 	for wait.Sleep(ctx, recordingInterval) {
-		ids, tasks := map[string]bool{}, sync.OnceValue(r.runtime.Traffic().Tasks)
+		ids, tasks := map[string]bool{}, sync.OnceValue(func() []traffic.Task { return r.runtime.Traffic().Tasks() })
 		for _, name := range r.configs.PipelineNames() {
 			if p, exists := r.configs.Pipeline(name); exists {
 				ids[p.ID] = true
