@@ -16,7 +16,7 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		return nil
 	}
 	if !isSameTopic || origin.Offset > s.Offset { // I3
-		const cause = "the topic no longer has records that the target lacks"
+		const cause = "the target lacks changes that are no longer kept, as after a restore or a long outage"
 		_ = t.abandonRanges(cause) // the changes that have waited are gone too
 		s.needLoad(cause)
 		s.History, s.Offset = origin.History, origin.Offset

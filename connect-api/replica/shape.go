@@ -18,9 +18,9 @@ type shape struct {
 	Epoch     string        `json:"epoch"`
 	Columns   []shapeColumn `json:"columns"`
 	SourceKey []int         `json:"source_key,omitempty"`
-	LastID    int           `json:"last_id"`             // of a column
-	IsCompact bool          `json:"compact,omitempty"`   // see ErrTooWide
-	SecretID  string        `json:"secret_id,omitempty"` // see tablestream.Definition
+	LastID    int           `json:"last_id"`               // of a column
+	IsCompact bool          `json:"compact,omitempty"`     // see ErrTooWide
+	SecretID  string        `json:"hash_key_id,omitempty"` // see tablestream.Definition
 }
 
 type shapeColumn struct {

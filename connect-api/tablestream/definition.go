@@ -150,7 +150,7 @@ type Definition struct {
 	Namesakes []Name `json:"namesakes,omitempty"`
 
 	// SecretID is the same for the same secret of the mask "hash", and does not reveal it. It is empty if no column is hashed.
-	SecretID string `json:"secret_id,omitempty"`
+	SecretID string `json:"hash_key_id,omitempty"`
 
 	Columns []Column `json:"columns"`
 	Key     []int    `json:"key,omitempty"` // indexes of Columns; empty: equal rows can exist

@@ -178,12 +178,23 @@ func RewordStatus(status *api.PipelineStatus, file api.Pipeline, classes []*plug
 	}
 }
 
+// repeatsAnother reports whether a warning of the validation says only what a task reports too.
+func repeatsAnother(g api.ConditionGroup, all []api.ConditionGroup) bool {
+	isRepeated := func(other api.ConditionGroup) bool {
+		return other.Code != g.Code && other.Message != "" && strings.HasSuffix(g.Message, other.Message)
+	}
+	isOneWarning := g.Code == "validation-warning" && len(g.Messages()) == 1 && !strings.Contains(g.Message, "\n")
+	return isOneWarning && slices.ContainsFunc(all, isRepeated)
+}
+
 func (w Wording) rewordConnector(c *api.PipelineConnector) {
 	c.Problem = w.Reword(c.Problem)
 
 	// The topics of a pipeline are missing until its source has defined a table. The states of the tables already show that.
 	isAboutTopics := func(group api.ConditionGroup) bool { return group.Code == "topics-missing" }
 	c.Conditions = slices.DeleteFunc(slices.Clone(c.Conditions), isAboutTopics) // the connector's own status may share the slice
+	all := slices.Clone(c.Conditions)
+	c.Conditions = slices.DeleteFunc(c.Conditions, func(g api.ConditionGroup) bool { return repeatsAnother(g, all) })
 	for i := range c.Conditions {
 		group := &c.Conditions[i]
 		group.Message, group.Subjects = w.Reword(group.Message), slices.Clone(group.Subjects)

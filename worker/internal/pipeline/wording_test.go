@@ -73,3 +73,17 @@ func TestAStatusDoesNotWarnOfMissingTopics(t *testing.T) {
 		t.Errorf("the conditions of the connector were changed to %+v", conditions)
 	}
 }
+
+func TestAWarningOfTheValidationIsLeftOutIfATaskReportsIt(t *testing.T) {
+	all := []api.ConditionGroup{
+		{Code: "former-slot", Message: "a slot is left"},
+		{Code: "validation-warning", Message: "slot.name: a slot is left"},
+		{Code: "validation-warning", Message: "something else\nslot.name: a slot is left"},
+	}
+
+	for i, want := range []bool{false, true, false} {
+		if got := repeatsAnother(all[i], all); got != want {
+			t.Errorf("%q: got %v", all[i].Message, got)
+		}
+	}
+}
