@@ -200,7 +200,7 @@ func TestAStateHasVersion2OnlyWithAMemberThatVersion1Lacks(t *testing.T) {
 		"created_ms":               {state{CreatedMillis: 1}, 2},
 		"gap":                      {state{HasGap: true}, 2},
 		"prepared":                 {state{IsPrepared: true}, 2},
-		"hash_key_id":                {state{Live: &shape{SecretID: "id"}}, 2},
+		"hash_key_id":              {state{Live: &shape{SecretID: "id"}}, 2},
 		"compact":                  {state{Staged: &shape{IsCompact: true}}, 2},
 	} {
 		data, err := encodeState(c.state)
