@@ -122,7 +122,7 @@ func (s *session) release() {
 // keepAlive asks the server for a response three times within the timeout, so that only a broken session is silent for that long.
 // It ends with the session.
 func (s *session) keepAlive(timeout time.Duration) {
-	defer s.socket.Close()
+	defer func() { _ = s.socket.Close() }()
 
 	for !s.closeIfUnusedFor(timeout) {
 		time.Sleep(timeout / 3)

@@ -18,10 +18,12 @@ func TestMessagesGetTheWordsOfTheURLAndTheFile(t *testing.T) {
 		Slot     string `connect:"slot.name" doc:"Slot."`
 		Fetch    string `connect:"fetch.size" doc:"Rows."`
 	}
-	sink, err := &plugins.ConnectorClass{}, error(nil)
-	if sink.Config, err = connectapi.ConfigOf[settings](); err != nil {
+	config, err := connectapi.ConfigOf[settings]()
+	if err != nil {
 		t.Fatal(err)
 	}
+	sink := &plugins.ConnectorClass{}
+	sink.Config = config
 	sink.Sink, sink.Capabilities = true, &connectapi.Capabilities{Endpoints: []connectapi.Endpoint{{
 		Schemes: []string{"db"},
 		Settings: map[string]string{

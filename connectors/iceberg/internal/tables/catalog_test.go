@@ -7,6 +7,8 @@ import (
 	"testing"
 )
 
+//tier:slowrace Compiling this module a second time takes minutes.
+
 func TestAMissingSQLCatalogIsOnlyCreatedOnRequest(t *testing.T) {
 	folder := t.TempDir()
 	file := filepath.Join(folder, "catalog.db")
