@@ -57,9 +57,11 @@ func (w *writer) inspectIdleTables(ctx context.Context) {
 		name := i.remaining[0]
 		i.remaining = i.remaining[1:]
 		if t := w.topics[name]; t != nil && t.replica != nil && !t.isBusy() && t.replica.isReplaced(ctx) {
-			t.replica.state.needLoad("somebody has restored or replaced the target's table")
-			t.replica.isDirty, t.replica.isIdle = true, false
-			w.flushAt(t, time.Now())
+			if t.hasOnlyStoredRows() { // it is noticed again when the leader's barrier opens the table
+				w.remove(name)
+			} else {
+				t.replica.state.needLoad(causeReplaced)
+			}
 		}
 		if t := w.topics[name]; t != nil && t.hasOnlyStoredRows() && time.Since(t.replica.inspectedAt) >= interval/2 {
 			// Any other error is reported by the next write, if it lasts.
@@ -75,29 +77,31 @@ func (w *writer) inspectIdleTables(ctx context.Context) {
 	}
 }
 
+const causeReplaced = "somebody has restored or replaced the target's table"
+
 // isReplaced reports whether a streaming table has another identity than before. It notes the identity if none is known.
 func (t *replica) isReplaced(ctx context.Context) bool {
 	identifier, canIdentify := t.target.(Identifier)
-	topic := t.topics[t.state.Topic]
-	if !canIdentify || topic == nil || !t.exists {
+	topic := t.state.Topic
+	if !canIdentify || t.topics[topic] == nil || !t.exists {
 		return false
 	}
 
 	identity, _ := identifier.Identify(ctx, t.name) // after an error, the next round asks again
-	topic.identity = cmp.Or(topic.identity, identity)
+	t.identities[topic] = cmp.Or(t.identities[topic], identity)
 	isStreaming := !t.state.NeedsLoad && !t.state.IsLoading && t.state.Load == nil && !t.state.IsDropped
-	return isStreaming && identity != "" && identity != topic.identity
+	return isStreaming && identity != "" && identity != t.identities[topic]
 }
 
-// forgetIdentity is called before a step that may replace the table, and before a load, which makes any table right.
-func (t *replica) forgetIdentity() {
-	if topic := t.topics[t.state.Topic]; topic != nil {
-		topic.identity = ""
+// checkIdentity makes a table wait for a load if it was replaced. The caller has to store the state.
+func (t *replica) checkIdentity(ctx context.Context) {
+	if t.isReplaced(ctx) {
+		t.state.needLoad(causeReplaced)
 	}
 }
 
-// noteIdentity notes the identity of a table unless that is known.
-func (t *replica) noteIdentity(ctx context.Context) { _ = t.isReplaced(ctx) }
+// forgetIdentity is called before a step that may replace the table, and before a load, which makes any table right.
+func (t *replica) forgetIdentity() { delete(t.identities, t.state.Topic) }
 
 func (t *topic) hasOnlyStoredRows() bool {
 	return t.replica != nil && t.replica.exists && !t.isBusy() && (t.hold == nil || t.replica.isIdle)

@@ -50,7 +50,7 @@ func (t *replica) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 
 	t.noteLoad(r)
 	t.forgetIdentity()
-	t.noteIdentity(ctx)
+	t.checkIdentity(ctx) // only notes the present one
 	next = t.state
 	if !next.NeedsLoad || next.IsRejected {
 		next.Cause = r.Reason

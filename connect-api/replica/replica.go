@@ -294,7 +294,7 @@ func (t *replica) change(ctx context.Context, next state, from *shape, run stepF
 		return err
 	}
 	t.state, t.exists, t.layout, t.fitted = next, true, to, nil
-	t.noteIdentity(ctx)
+	t.checkIdentity(ctx) // only notes the new one
 	return t.useShape()
 }
 

@@ -79,6 +79,7 @@ func (t *replica) alter(ctx context.Context, d *tablestream.Definition) error {
 		return t.archive(ctx, "has hashes of another secret than the pipeline now has, which new hashes would not match")
 	}
 
+	t.checkIdentity(ctx) // the alteration forgets it
 	e, next := t.evolve(old, d), t.state
 	fill := t.fillFor(&e, d)
 	if next.Live = e.next; e.whyLoad != "" {

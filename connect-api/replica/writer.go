@@ -26,15 +26,16 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target T
 	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true, HidesTopics: true}
 	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
 		return &writer{
-			task:     task,
-			cfg:      cfg,
-			target:   target,
-			names:    namer{target, traits},
-			openedAt: time.Now(),
-			topics:   map[string]*topic{},
-			busy:     map[*topic]bool{},
-			slots:    make(chan struct{}, maxBackgroundSteps),
-			replaced: map[conditionKey]*connectapi.Condition{},
+			task:       task,
+			cfg:        cfg,
+			target:     target,
+			names:      namer{target, traits},
+			openedAt:   time.Now(),
+			topics:     map[string]*topic{},
+			identities: map[string]string{},
+			busy:       map[*topic]bool{},
+			slots:      make(chan struct{}, maxBackgroundSteps),
+			replaced:   map[conditionKey]*connectapi.Condition{},
 		}, nil
 	})
 }
@@ -48,6 +49,7 @@ type writer struct {
 	openedAt time.Time
 
 	topics        map[string]*topic
+	identities    map[string]string // by topic, see Identifier. They outlast the removal of a table from topics
 	bufferedBytes int
 	spools        int    // that are open
 	spareData     []byte // for the next buffer
@@ -72,7 +74,6 @@ type topic struct {
 	replica    *replica                // nil before the first record, and after an error
 	hold       *table.Hold             // nil if all records are durable
 	last       int64                   // the offset of the last record
-	identity   string                  // of the table in the target, see Identifier; empty if it is not known
 
 	record *tablestream.Record // that is being taken, or nil
 	work   *coroutine          // nil unless it runs or is suspended
@@ -159,7 +160,7 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 			t.replica = nil
 			return err
 		}
-		t.replica.noteIdentity(ctx)
+		t.replica.checkIdentity(ctx)
 		w.noteStatusChange()
 	}
 
@@ -371,6 +372,7 @@ func (w *writer) Assigned(_ context.Context, committed connectapi.Offsets) (conn
 func (w *writer) Revoked(_ context.Context, partitions []connectapi.TopicPartition, _ bool) error {
 	for _, tp := range partitions {
 		w.remove(tp.Topic)
+		delete(w.identities, tp.Topic)
 	}
 	w.report()
 	return nil
