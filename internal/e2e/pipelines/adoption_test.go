@@ -199,14 +199,12 @@ func TestAPreparedTableThatDoesNotFitPauses(t *testing.T) {
 	_, printed := p.tryOnce()
 
 	for _, c := range cases {
-		count := 0
-		for line := range strings.Lines(printed) {
-			if strings.Contains(line, "."+c.name+" ") && strings.Contains(line, "is paused") && strings.Contains(line, c.why) {
-				count++
-			}
+		count, isExplained := strings.Count(printed, "."+c.name+" is paused in target"), false
+		for line := range strings.Lines(printed) { // a cause is printed once
+			isExplained = isExplained || strings.Contains(line, "."+c.name+" ") && strings.Contains(line, c.why)
 		}
-		if count != len(targets) {
-			t.Errorf("table %s is paused in %d targets because of %q", c.name, count, c.why)
+		if count != len(targets) || !isExplained {
+			t.Errorf("table %s is paused in %d targets, and should be because of %q", c.name, count, c.why)
 		}
 	}
 
