@@ -315,8 +315,8 @@ export const chinese = {
     '连接器将跳过记录 {id} 继续运行，目标中会缺少这条记录。',
   'The source has not responded yet. The request waits for it: check that its task is running.':
     '源端尚未应答。请求会继续等待，请检查其任务是否在运行。',
-  'The source sends all rows again. In the mode mirror, readers see the old table until the new one is complete, except in Redis.':
-    '源端会重新发送所有行。在 mirror 模式下，新表完成之前，读取方看到的仍是旧表（Redis 除外）。',
+  'The source sends all rows again. In the mode mirror, most targets show the old table until the new one is complete.':
+    '源端会重新发送所有行。在 mirror 模式下，新表完成之前，大多数目标端显示的仍是旧表。',
   'The source sends all rows of the tables again, and keeps streaming changes meanwhile.':
     '源端会重新发送这些表的所有行，同时继续发送变更。',
   'The subscriptions and the messages that wait are dropped.': '订阅和等待中的消息将被丢弃。',

@@ -54,7 +54,7 @@ export function askToResync(name: string, table?: TableInTarget) {
     >
       <p>
         {t(
-          'The source sends all rows again. In the mode mirror, readers see the old table until the new one is complete, except in Redis.',
+          'The source sends all rows again. In the mode mirror, most targets show the old table until the new one is complete.',
         )}
       </p>
     </Dialog>,
