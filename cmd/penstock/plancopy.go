@@ -30,7 +30,7 @@ func runOnCopy(ctx context.Context, s *settings, folder string) error {
 	return runNode(ctx, s, serverParts)
 }
 
-// spaceMeter tells how large the disk of a folder is, and how much of it is free, in bytes.
+// spaceMeter measures the total and the free bytes of the disk that holds a folder.
 type spaceMeter interface {
 	Free(dir string) (int64, error)
 	Total(dir string) (int64, error)

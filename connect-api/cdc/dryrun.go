@@ -23,8 +23,9 @@ import (
 
 // Planner is a [Database] whose task can have a dry run.
 type Planner interface {
-	// DefineForPlan tells the [Replicator] of all tables and omissions, as a [TableDefiner] does. It must change nothing in the
-	// database, and must not flush. A table that the task would first prepare is defined as it would be afterwards.
+	// DefineForPlan passes all tables and omissions to the [Replicator], as a [TableDefiner] does.
+	// It must change nothing in the database, and must not flush.
+	// A table that the task would first prepare is defined as it would be afterwards.
 	DefineForPlan(ctx context.Context) (Inventory, error)
 }
 

@@ -10,19 +10,21 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// Two pipelines may want the same tables, and they can't see each other. Each decides for one table at a time, from the table's state
-// alone. If both took whatever they may adopt, they would take the tables from each other without end. If each kept the tables that it
-// reached first, they would split the tables.
+// Two pipelines may want the same tables, and they can't see each other. Each decides for one table at a time, from
+// the table's state alone. If both took whatever they may adopt, they would take the tables from each other without
+// end. If each kept the tables that it reached first, they would split the tables.
 //
-// So each target of a pipeline has a claim: the time at which a user asked for its tables. The state of a table has the claim of its
-// owner, and both pipelines order two claims in the same way. All tables therefore end up with the same pipeline:
+// So each target of a pipeline has a claim: the time at which a user asked for its tables. The state of a table has
+// the claim of its owner, and both pipelines order two claims in the same way. All tables therefore end up with the
+// same pipeline:
 //
 //   - A former owner takes a table back only with a later claim, which a user has to ask for.
 //   - Of two pipelines that started together and both adopt, the later one gets the tables.
 //   - Of two instances of one pipeline that started together and don't adopt, the earlier one gets the tables.
 //
-// The last rule takes a table although no user has allowed that, so it only settles a race to create the table. Claims never expire.
-// Without this limit, an instance that was stopped on its first day could come back months later, and take all tables of the other.
+// The last rule takes a table although no user has allowed that, so it only settles a race to create the table.
+// Claims never expire. Without this limit, an instance that was stopped on its first day could come back months
+// later, and take all tables of the other.
 
 const (
 	// maxStartGap is how far apart the claims of two pipelines may be that count as started together.

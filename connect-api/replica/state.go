@@ -49,7 +49,7 @@ type state struct {
 	IsRejected bool   `json:"rejected,omitempty"` // that is because a row could not be written
 	Cause      string `json:"cause,omitempty"`    // of the load that is needed or running
 
-	// HasGap says that the table was adopted with its past rows, and lacks the changes until its next load.
+	// HasGap is true if the table was adopted with its past rows, and lacks the changes until its next load.
 	HasGap bool `json:"gap,omitempty"`
 
 	IsDropped bool   `json:"dropped,omitempty"`

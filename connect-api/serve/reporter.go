@@ -16,7 +16,8 @@ import (
 // reportInterval is the shortest time between two reports that give the same reason for waiting.
 const reportInterval = 500 * time.Millisecond
 
-// tableReportInterval takes its place when the state of a table has changed, for which the worker may wait.
+// tableReportInterval is used instead of reportInterval after the state of a table has changed.
+// It is shorter because the worker may be waiting for that state.
 const tableReportInterval = 20 * time.Millisecond
 
 // A report has all tables. So each hundred of them add one of these to the time before a report, depending on whether it has news.

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Domain says which unusual values the columns of a source can have. With the zero value they can have all but invalid dates.
+// Domain describes the unusual values that a source's columns can hold.
+// The zero value allows all of them except invalid dates.
 type Domain struct {
 	HasInvalidDates   bool `json:"invalid_dates,omitempty"`
 	OnlyFiniteNumbers bool `json:"finite_numbers,omitempty"`

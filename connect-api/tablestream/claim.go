@@ -9,8 +9,8 @@ import (
 // ClaimKey is the setting of a sink that has its [Claim].
 const ClaimKey = "replica.claim"
 
-// Claim says when a user has asked for a pipeline to have the tables of a target. Sinks use it to decide between two pipelines that
-// want the same tables.
+// Claim is the time at which a user asked for a pipeline to own a target's tables.
+// Sinks use it to decide between two pipelines that want the same tables.
 type Claim struct {
 	Millis int64  `json:"at_ms,omitempty"`
 	Job    string `json:"job,omitempty"` // is the same for all instances of a pipeline that copy one source into one target

@@ -146,7 +146,7 @@ func (t *tables) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, erro
 // HasPassed implements [cdc.RangeStream].
 func (t *tables) HasPassed(p cdc.Place) bool { return t.Place().Covers(p) }
 
-// brokenTable tells the task that a reader has found an error in the files of a table.
+// brokenTable is the message that a reader sends to the task when it finds an error in the files of a table.
 type brokenTable struct {
 	ID      cdc.TableID `json:"id"`
 	Digest  string      `json:"digest"`

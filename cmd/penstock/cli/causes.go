@@ -13,7 +13,8 @@ import (
 
 const seeAbove = " (see above)"
 
-// printedCauses knows which causes of problems a command has printed. Its zero value is ready for use.
+// printedCauses records the causes that a command has printed, so that it does not repeat them.
+// Its zero value is ready for use.
 type printedCauses struct {
 	current  map[string]bool // the printed causes of the problems that have not ended
 	warnings []string        // the latest printed warnings, which may contain a cause

@@ -303,7 +303,7 @@ func describeSourceChanges(plan api.PipelinePlan) (lines []string) {
 	return lines
 }
 
-// describeCauses says why tables are adopted, altered or resynced.
+// describeCauses returns the lines of a plan that explain why tables are adopted, altered or resynced.
 func describeCauses(plan api.PipelinePlan) []string {
 	replicas := groupedNames{}
 	for _, r := range replicasOf(plan) {

@@ -25,7 +25,7 @@ const Key = "auth"
 
 const regionKey = "auth.aws.region"
 
-// RefusalAdvice says what to do if a server refuses a token.
+// RefusalAdvice is the remedy that users see when a server refuses a token.
 const RefusalAdvice = "Check that IAM authentication is enabled for the database and for this user, that the AWS identity " +
 	"is allowed rds-db:connect, and that the host is the endpoint of RDS itself and no alias"
 

@@ -41,7 +41,7 @@ type SSHConfig struct {
 	SSHTimeout     time.Duration       `connect:"ssh.timeout.ms,default=30000,min=1000,importance=low,group=SSH" doc:"How long the SSH server may be silent before the tunnel is opened again."`
 }
 
-// Error says why a database was not reached, if the cause is not the database itself.
+// Error is a failure to reach a database that was not caused by the database itself.
 type Error struct {
 	Key         string // the setting to look at
 	Text        string

@@ -46,7 +46,7 @@ func (k PrivateKey) Signer() (signer ssh.Signer, err error) {
 	return signer, nil
 }
 
-// HostKeys says which keys a server may have.
+// HostKeys holds the settings against which a server's host key is checked.
 type HostKeys struct {
 	Address      string   // host:port
 	Fingerprints []string // take the place of KnownHosts
