@@ -118,6 +118,10 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"A table that you have prepared keeps its types and constraints, and is paused if the source's rows do " +
 			"not fit them. The page of each target has the details, such as that of " +
 			"[SQL databases](connectors/jdbc-sink.md#tables-that-you-have-prepared)."},
+		"schema": {"`rows`", "With `full`, tables get native types, defaults, indexes and constraints, so that an " +
+			"[application can run on them](database-copies.md#the-full-schema)."},
+		"consistency": {"`table`", "With `transactional`, every query on a SQL target sees a state that the source really " +
+			"had, [across all tables](database-copies.md#whole-transactions). With `table`, each table is written on its own."},
 		"tasks": {"1", "The number of tasks that share this target's tables. One table is always written by one task. Raise " +
 			"the number to use several workers."},
 		"ssh":  {"", "The [SSH server](#ssh) through which MySQL, MariaDB, OceanBase, PostgreSQL or MongoDB is reached."},

@@ -65,6 +65,9 @@ type PipelineTarget struct {
 	SSH    SSHTunnel         `json:"ssh,omitzero"`
 	Auth   string            `json:"auth,omitempty"`   // password or aws-iam
 	Config map[string]string `json:"config,omitempty"` // settings of the connector
+
+	Schema      string `json:"schema,omitempty"`      // rows or full
+	Consistency string `json:"consistency,omitempty"` // table or transactional
 }
 
 // PipelineResult is the answer to a call that changes a pipeline.

@@ -22,6 +22,7 @@ type planOptions struct {
 	dataDir      string
 	showsColumns bool
 	adopts       bool
+	targets      targetFlags
 }
 
 func (s *session) planCommand() *cobra.Command {
@@ -44,11 +45,12 @@ It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
 	flags.BoolVar(&o.adopts, "adopt", false, "show what penstock sync --adopt would do")
 	flags.StringVar(&o.dataDir, "data-dir", "",
 		"data `folder` of penstock sync or of a server, which is only read (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
+	o.targets.addTo(command)
 	s.addServerFlags(command)
 	s.server.AddFlags(command, false)
 
 	return s.local(command, func(ctx context.Context, args []string) error {
-		file, err := s.pipelineToSync(ctx, o.file, args)
+		file, err := s.pipelineToSync(ctx, o.file, args, o.targets)
 		if err != nil {
 			return err
 		}

@@ -21,6 +21,7 @@ type syncOptions struct {
 	isOnce   bool
 	isToShow bool
 	adopts   bool
+	targets  targetFlags
 }
 
 func (s *session) syncCommand() *cobra.Command {
@@ -44,10 +45,11 @@ table has failed or is paused, after it has finished the others, or if a server 
 	flags.BoolVar(&o.isToShow, "print", false, "print the pipeline file, with references in place of passwords, and end")
 	flags.BoolVar(&o.adopts, "adopt", false, "take over the targets' existing tables and replace their rows, as after a lost data directory")
 	flags.String("data-dir", "", "`folder` for the pipeline's state (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
+	o.targets.addTo(command)
 	s.server.AddFlags(command, true)
 
 	return s.local(command, func(ctx context.Context, args []string) error {
-		file, err := s.pipelineToSync(ctx, o.file, args)
+		file, err := s.pipelineToSync(ctx, o.file, args, o.targets)
 		if err != nil {
 			return err
 		}
@@ -72,10 +74,15 @@ table has failed or is paused, after it has finished the others, or if a server 
 	})
 }
 
-func (s *session) pipelineToSync(ctx context.Context, path string, urls []string) (api.Pipeline, error) {
+func (s *session) pipelineToSync(ctx context.Context, path string, urls []string, flags targetFlags) (api.Pipeline, error) {
+	if err := flags.check(); err != nil {
+		return api.Pipeline{}, err
+	}
+
 	switch {
 	case path != "" && len(urls) == 0:
-		return s.readPipeline(ctx, path)
+		p, err := s.readPipeline(ctx, path)
+		return flags.applyTo(p), err
 	case path != "" || len(urls) < 2:
 		return api.Pipeline{}, usageErrorf("give either the URL of a source and those of one or more targets, or -f FILE")
 	}
@@ -86,7 +93,7 @@ func (s *session) pipelineToSync(ctx context.Context, path string, urls []string
 	}
 	p := api.Pipeline{Name: nameFrom(source.Database(), "pipeline"), Source: api.PipelineSource{URL: urls[0]}}
 	p.Targets, err = nameTargets(urls[1:], nil)
-	return p, err
+	return flags.applyTo(p), err
 }
 
 var notInName = regexp.MustCompile(`\$\{[^}]*\}|[^A-Za-z0-9_-]+`)
@@ -241,8 +248,18 @@ func (s *session) adjustToStored(ctx context.Context, file api.Pipeline, isFromU
 	for _, name := range pipelinefile.TargetNames(file) {
 		urls = append(urls, file.Targets[name].URL)
 	}
-	file.Targets, err = nameTargets(urls, stored.Targets)
-	return file, err
+	given := file.Targets[pipelinefile.TargetNames(file)[0]] // all have the same flags
+	if file.Targets, err = nameTargets(urls, stored.Targets); err != nil {
+		return file, err
+	}
+
+	// A forgotten flag must not take the indexes of a target away, or split its transactions.
+	for name, target := range file.Targets {
+		target.Schema = cmp.Or(given.Schema, stored.Targets[name].Schema)
+		target.Consistency = cmp.Or(given.Consistency, stored.Targets[name].Consistency)
+		file.Targets[name] = target
+	}
+	return file, nil
 }
 
 var needsNoQuotes = regexp.MustCompile(`^[\w./:@+-]+$`)

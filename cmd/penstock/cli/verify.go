@@ -44,6 +44,9 @@ It uses the penstock sync that runs in the data directory. If none does, it runs
 	command.Flags().StringArrayVar(&request.Tables, "table", nil, "only the tables that match this `pattern`; may be repeated")
 	path := command.Flags().StringP("file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
 
+	var targets targetFlags
+	targets.addTo(command)
+
 	command.PreRunE = func(*cobra.Command, []string) error {
 		if command.Flags().Changed("data-dir") || s.contextName != "" || s.given != (target{}) {
 			return nil
@@ -51,7 +54,7 @@ It uses the penstock sync that runs in the data directory. If none does, it runs
 		return command.Flags().Set("data-dir", cmp.Or(os.Getenv(dataDirVariable), defaultDataDir)) // as for sync
 	}
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
-		file, err := s.pipelineToSync(ctx, *path, args)
+		file, err := s.pipelineToSync(ctx, *path, args, targets)
 		if err != nil {
 			return err
 		}
@@ -101,6 +104,11 @@ func storedTargetsOf(file, stored api.Pipeline) (names []string, err error) {
 		if len(same) == 0 {
 			return nil, exitErrorf(exitNotFound, "pipeline %s has no target %s: add it with penstock sync first",
 				stored.Name, pipelinefile.MaskedURL(url))
+		}
+		for _, name := range same {
+			if err := checkSameOptions(file.Targets[given], stored.Targets[name]); err != nil {
+				return nil, usageErrorf("target %s of pipeline %s runs with %v: change that with penstock sync first", name, stored.Name, err)
+			}
 		}
 		names = append(names, same...)
 	}

@@ -137,6 +137,9 @@ func (in Input) compileSource() (map[string]string, error) {
 	if err := addAccess(fixed, "source", e, source.SSH, source.Auth); err != nil {
 		return nil, err
 	}
+	if err := in.addOptions(fixed, e, pipelinefile.TargetNames(in.File)...); err != nil {
+		return nil, err
+	}
 	return merge("source.config", config, source.Config, fixed)
 }
 
@@ -184,6 +187,9 @@ func (in Input) compileTarget(name string) (map[string]string, error) {
 		fixed["tasks.max"] = strconv.Itoa(target.Tasks)
 	}
 	if err := addAccess(fixed, path, e, target.SSH, target.Auth); err != nil {
+		return nil, err
+	}
+	if err := in.addOptions(fixed, e, name); err != nil {
 		return nil, err
 	}
 	return merge(path+".config", config, target.Config, fixed)

@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// targetFlags are the keys of a target that can be given beside URLs. They apply to all targets.
+type targetFlags struct {
+	schema      string
+	consistency string
+}
+
+func (f *targetFlags) addTo(command *cobra.Command) {
+	flags := command.Flags()
+	flags.StringVar(&f.schema, "schema", "", "`rows`, or full for native types, defaults, indexes and constraints (default: rows)")
+	flags.StringVar(&f.consistency, "consistency", "", "`table`, or transactional to keep the source's transactions whole (default: table)")
+}
+
+func (f targetFlags) check() error {
+	switch {
+	case f.schema != "" && f.schema != tablestream.RowsSchema && f.schema != tablestream.FullSchema:
+		return usageErrorf("--schema must be rows or full")
+	case f.consistency != "" && f.consistency != tablestream.TableConsistency && f.consistency != tablestream.Transactional:
+		return usageErrorf("--consistency must be table or transactional")
+	}
+	return nil
+}
+
+// applyTo returns a copy of a pipeline whose targets have the values of the flags that were given.
+func (f targetFlags) applyTo(p api.Pipeline) api.Pipeline {
+	p.Targets = maps.Clone(p.Targets)
+	for name, target := range p.Targets {
+		target.Schema, target.Consistency = cmp.Or(f.schema, target.Schema), cmp.Or(f.consistency, target.Consistency)
+		p.Targets[name] = target
+	}
+	return p
+}
+
+// checkSameOptions returns an error that names the first option in which a stored target differs from what was given for it.
+func checkSameOptions(given, stored api.PipelineTarget) error {
+	if schema := cmp.Or(stored.Schema, tablestream.RowsSchema); given.Schema != "" && given.Schema != schema {
+		return fmt.Errorf("schema: %s", schema)
+	}
+	if consistency := cmp.Or(stored.Consistency, tablestream.TableConsistency); given.Consistency != "" && given.Consistency != consistency {
+		return fmt.Errorf("consistency: %s", consistency)
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package pipeline
+
+import (
+	"fmt"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// option is a key of a target that both its sink and the source must support. Each has the same setting for it.
+type option struct {
+	key, setting, value string
+}
+
+// optionsOf returns the options of a target that do not have their default values.
+func optionsOf(target api.PipelineTarget) (options []option) {
+	if target.Schema == tablestream.FullSchema {
+		options = append(options, option{"schema", tablestream.SchemaKey, target.Schema})
+	}
+	if target.Consistency == tablestream.Transactional {
+		options = append(options, option{"consistency", tablestream.ConsistencyKey, target.Consistency})
+	}
+	return options
+}
+
+// addOptions adds the options of some targets to the settings of the source or of a sink. A plugin that lacks the setting would
+// ignore it, so it is refused.
+func (in Input) addOptions(fixed map[string]string, e endpoint, targets ...string) error {
+	fixed[tablestream.SchemaKey], fixed[tablestream.ConsistencyKey] = "", ""
+
+	for _, name := range targets {
+		for _, o := range optionsOf(in.File.Targets[name]) {
+			if _, exists := e.class.Config.Key(o.setting); !exists {
+				role := "target"
+				if e.class.Type() == pipelinefile.SourceName {
+					role = "source"
+				}
+				return fmt.Errorf("targets.%s: a %s with %s:// does not support %s: %s. Remove that key or the flag --%[4]s, or "+
+					"upgrade the plugin %[6]s if it is an old one", name, role, e.url.Scheme, o.key, o.value, e.class.Name)
+			}
+			fixed[o.setting] = o.value
+		}
+	}
+	return nil
+}
