@@ -69,6 +69,10 @@ type Capabilities struct {
 	// CopySettings are the settings with which the sink keeps a copy of the tables whose changes it reads.
 	CopySettings map[string]string `json:"copy_settings,omitempty"`
 
+	// IsSearchIndex is true for a sink that uses the mapping and the index settings of a table's rule. Its full schema follows from
+	// the columns alone, so that it works with any source.
+	IsSearchIndex bool `json:"search_index,omitempty"`
+
 	// CopyNeedsRows is true if change events must be unwrapped to plain rows for the sink to keep such a copy.
 	CopyNeedsRows bool `json:"copy_needs_rows,omitempty"`
 }

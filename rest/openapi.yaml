@@ -2166,6 +2166,8 @@ components:
               mask: {type: object, additionalProperties: {enum: [hash, "null"]}}
               add: {type: object, additionalProperties: {type: string}}
               key: {type: array, items: {type: string}}
+              mapping: {type: object, additionalProperties: {type: object, additionalProperties: {type: string}}}
+              index_settings: {type: object, additionalProperties: {type: string}}
         documents:
           type: object
           description: Tables whose rows join those of several. With them and without rules, no other table is taken.

@@ -220,6 +220,8 @@ func (v *Version) columns() []rules.Column {
 			Name:         described.Name,
 			Schema:       tablestream.Schema{Schema: wire.Share(schema)},
 			IsBackfilled: c.IsBackfilled,
+			Dimensions:   described.Dimensions,
+			IsPoint:      described.IsPoint,
 		}
 		if len(c.Fill) <= tablestream.MaxFillBytes {
 			columns[i].Fill = c.Fill

@@ -125,6 +125,10 @@ type Column struct {
 	Scale    int    // negative: none
 	Comment  string
 	IsText   bool // its type is one of characters, so it can be masked
+
+	// These are only for table streams, whose columns have the same fields.
+	Dimensions int
+	IsPoint    bool
 }
 
 // Table makes the keys and values for one definition of a table, or for the documents that have the same fields. It does

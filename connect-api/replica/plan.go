@@ -43,6 +43,10 @@ func (w *writer) plan(ctx context.Context, r *tablescan.PlanRequest) (map[string
 
 // planTable returns a *BlockedError if the table would pause, together with as much of its plan as is known.
 func (w *writer) planTable(ctx context.Context, stream tablescan.PlannedStream) (p tablescan.PlannedReplica, err error) {
+	if stream.Definition, err = w.customize(stream.Definition); err != nil {
+		return p, err
+	}
+
 	d := stream.Definition
 	t, err := w.find(ctx, stream.Topic, d)
 	if err != nil {

@@ -10,6 +10,10 @@ import (
 
 // take takes a record of the table's topic.
 func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) error {
+	if err := t.customizeRecord(r); err != nil {
+		return err
+	}
+
 	s := &t.state
 	isSameTopic := s.Offset != unknownOffset && s.History == origin.History
 	if isSameTopic && origin.Offset < s.Offset {

@@ -28,6 +28,8 @@ type replica struct {
 	revision int64
 	isDirty  bool // state differs from stored
 
+	customization customization
+
 	// These are for idle.go.
 	inspectedAt time.Time
 	isIdle      bool      // only the offset and the barrier differ, and need not be stored yet

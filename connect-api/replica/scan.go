@@ -75,7 +75,10 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		return result, err
 	}
 	if r.Op == tablescan.OpOpen {
-		s.topic, s.definition = r.Topic, r.Definition
+		s.topic = r.Topic
+		if s.definition, err = s.customize(r.Definition); err != nil {
+			return result, err
+		}
 	}
 	if s.definition == nil {
 		return result, errors.New("the session has no table")

@@ -45,6 +45,10 @@ type Column struct {
 	// Fill is the value that all older rows got when the column was added, if that is known exactly. A sink that gives it to its
 	// own rows needs no load. IsBackfilled is set too.
 	Fill Fill `json:"fill,omitempty"`
+
+	// These say what PostgreSQL's modifier of a type says, and the schema does not.
+	Dimensions int  `json:"dimensions,omitempty"` // of a vector
+	IsPoint    bool `json:"point,omitempty"`      // the geometries are all points
 }
 
 // Fill is an encoded field of a column's schema. It is empty if the value is not known. In JSON it is base64.
@@ -151,6 +155,10 @@ type Definition struct {
 
 	// SecretID is the same for the same secret of the mask "hash", and does not reveal it. It is empty if no column is hashed.
 	SecretID string `json:"hash_key_id,omitempty"`
+
+	// Mapping, by the names of columns, and IndexSettings are those of the table's rule. Only search indexes use them.
+	Mapping       map[string]map[string]string `json:"mapping,omitempty"`
+	IndexSettings map[string]string            `json:"index_settings,omitempty"`
 
 	Columns []Column `json:"columns"`
 	Key     []int    `json:"key,omitempty"` // indexes of Columns; empty: equal rows can exist

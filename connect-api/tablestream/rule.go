@@ -38,6 +38,10 @@ type Rule struct {
 	Mask    map[string]string `json:"mask,omitempty"`    // "hash" or "null", by column
 	Add     map[string]string `json:"add,omitempty"`     // expressions of CEL, by the names of new columns
 	Key     []string          `json:"key,omitempty"`     // for a table that has none
+
+	// These are for search indexes, see [Definition.Mapping].
+	Mapping       map[string]map[string]string `json:"mapping,omitempty"`
+	IndexSettings map[string]string            `json:"index_settings,omitempty"`
 }
 
 // Matches reports whether a pattern matches a table. In it, * stands for any text and ? for one character. It is compared with the

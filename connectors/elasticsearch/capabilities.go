@@ -3,7 +3,8 @@ package elasticsearch
 import connectapi "github.com/penstockio/penstock/connect-api"
 
 var capabilities = &connectapi.Capabilities{
-	LoadsRanges: true,
+	LoadsRanges:   true,
+	IsSearchIndex: true,
 
 	URLSchemes: []string{"elasticsearch+http", "elasticsearch+https", "opensearch+http", "opensearch+https"},
 	Endpoints:  []connectapi.Endpoint{endpoint("http"), endpoint("https")},

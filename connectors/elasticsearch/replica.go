@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/replicas"
 )
@@ -29,11 +30,16 @@ func openReplicas(ctx context.Context, set *config.Settings, host connectapi.Sin
 	if err != nil {
 		return nil, err
 	}
-	return replica.Open(ctx, host, set.Replica(), replicas.New(client, bulkOptions(set)))
+	return replica.Open(ctx, host, set.Replica(), replicas.New(client, targetOptions(set)))
 }
 
-func bulkOptions(set *config.Settings) replicas.Options {
-	return replicas.Options{BulkItems: int(set.BatchSize), BulkBytes: int(set.BulkBytes), InFlight: int(set.InFlight)}
+func targetOptions(set *config.Settings) replicas.Options {
+	return replicas.Options{
+		BulkItems:     int(set.BatchSize),
+		BulkBytes:     int(set.BulkBytes),
+		InFlight:      int(set.InFlight),
+		HasFullSchema: set.ReplicaSchema == tablestream.FullSchema,
+	}
 }
 
 func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
@@ -45,5 +51,5 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewSession(set.Replica(), replicas.New(client, bulkOptions(set))), nil
+	return replica.NewSession(set.Replica(), replicas.New(client, targetOptions(set))), nil
 }

@@ -2,6 +2,7 @@ package elasticsearch
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"math"
 	"net/http"
@@ -219,6 +220,29 @@ func TestAJSONColumnIsSearchableByItsMembers(t *testing.T) {
 			t.Errorf("%s: the document is %s, and is not found", chosen, got)
 		}
 		r.checkNoWarning(t)
+	}
+}
+
+// TestAPointIsFoundByDistance holds case C092.
+func TestAPointIsFoundByDistance(t *testing.T) {
+	tier.In(t, tier.Full)
+	schema := connectapi.NewStruct("io.debezium.data.geometry.Point").
+		Field("x", connectapi.Float64Schema).Field("y", connectapi.Float64Schema).
+		Field("wkb", connectapi.OptionalBytesSchema).Field("srid", connectapi.OptionalInt32Schema).MustBuild()
+	shape, _ := hex.DecodeString("01010000000000000000605e403333333333333f40")
+	es := realServer(t)
+	r := newRun(t, index(t), es.URL, map[string]string{config.FieldTypesKey: "p:geo_point"})
+
+	r.write(t, rowWith(t, "a", "p", schema, filled(schema, 121.5, 31.2, shape, int32(4326))))
+	near := r.sourceOf(t, "a")
+	r.checkNoWarning(t)
+	r.write(t, rowWith(t, "meters", "p", schema, filled(schema, 121.5, 31.2, shape, int32(3857))))
+
+	if hits := countHits(t, es, r.topic, `{"geo_distance":{"distance":"1km","p":{"lat":31.2,"lon":121.5}}}`); hits != 1 {
+		t.Errorf("%d documents are found, and the one that should be is %s", hits, near)
+	}
+	if got := r.sourceOf(t, "meters"); got != `{"p":null}` {
+		t.Errorf("a point that is not in degrees is stored as %s", got)
 	}
 }
 

@@ -78,6 +78,9 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"key": {"", "The columns that identify a row, for a table that has neither a primary key nor a unique index without " +
 			"nulls. Each load checks that they are unique, and pauses the table otherwise. If a duplicate is inserted later, it " +
 			"replaces the earlier row in the targets, and `penstock verify` reports that."},
+		"mapping": {"", "Elasticsearch's [mapping parameters](connectors/elasticsearch.md#mappings-and-index-settings) for each " +
+			"column, as in `{title: {analyzer: english}}`. An edit rebuilds the table only in search targets."},
+		"index_settings": {"", "Settings of the table's Elasticsearch index, as in `{number_of_shards: 3}`."},
 	}},
 
 	reflect.TypeFor[api.Document](): {"Documents", "documents.NAME.", map[string]keyDoc{
@@ -119,7 +122,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"not fit them. The page of each target has the details, such as that of " +
 			"[SQL databases](connectors/jdbc-sink.md#tables-that-you-have-prepared)."},
 		"schema": {"`rows`", "With `full`, tables get native types, defaults, indexes and constraints, so that an " +
-			"[application can run on them](database-copies.md#the-full-schema)."},
+			"[application can run on them](database-copies.md#the-full-schema). A search index gets " +
+			"[native types](connectors/elasticsearch.md#native-types)."},
 		"consistency": {"`table`", "With `transactional`, every query on a SQL target sees a state that the source really " +
 			"had, [across all tables](database-copies.md#whole-transactions). With `table`, each table is written on its own."},
 		"tasks": {"1", "The number of tasks that share this target's tables. One table is always written by one task. Raise " +

@@ -53,6 +53,9 @@ type TableRule struct {
 	Mask    map[string]string `json:"mask,omitempty"`
 	Add     map[string]string `json:"add,omitempty"`
 	Key     []string          `json:"key,omitempty"`
+
+	Mapping       map[string]map[string]string `json:"mapping,omitempty"` // settings of a search index, by column
+	IndexSettings map[string]string            `json:"index_settings,omitempty"`
 }
 
 // PipelineTarget is a system in which a pipeline keeps replicas.

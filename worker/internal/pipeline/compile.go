@@ -70,7 +70,7 @@ var ErrUnknownScheme = errors.New("no installed plugin takes this kind of URL")
 // Compile returns the configurations of a pipeline's connectors, by the name of the target or pipelinefile.SourceName.
 func Compile(in Input) (map[string]map[string]string, error) {
 	source, err := in.compileSource()
-	configs, problems := map[string]map[string]string{pipelinefile.SourceName: source}, []error{err}
+	configs, problems := map[string]map[string]string{pipelinefile.SourceName: source}, []error{err, in.checkMappings()}
 	for _, name := range pipelinefile.TargetNames(in.File) {
 		configs[name], err = in.compileTarget(name)
 		problems = append(problems, err)

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipelinefile"
@@ -31,6 +32,9 @@ func (in Input) addOptions(fixed map[string]string, e endpoint, targets ...strin
 
 	for _, name := range targets {
 		for _, o := range optionsOf(in.File.Targets[name]) {
+			if o.setting == tablestream.SchemaKey && e.class.Type() == pipelinefile.SourceName && in.isSearchIndex(name) {
+				continue
+			}
 			if _, exists := e.class.Config.Key(o.setting); !exists {
 				role := "target"
 				if e.class.Type() == pipelinefile.SourceName {
@@ -43,4 +47,21 @@ func (in Input) addOptions(fixed map[string]string, e endpoint, targets ...strin
 		}
 	}
 	return nil
+}
+
+// isSearchIndex reports whether the sink of a target declares that it is a search index.
+func (in Input) isSearchIndex(target string) bool {
+	e, err := in.findEndpoint(in.File.Targets[target].URL, "sink")
+	return err == nil && e.class.Capabilities.IsSearchIndex
+}
+
+// checkMappings returns an error if a rule has settings for search indexes that no target would use.
+func (in Input) checkMappings() error {
+	hasSettings := func(r api.TableRule) bool { return len(r.Mapping) > 0 || len(r.IndexSettings) > 0 }
+	i, targets := slices.IndexFunc(in.File.Tables, hasSettings), pipelinefile.TargetNames(in.File)
+	if i < 0 || len(targets) == 0 || slices.ContainsFunc(targets, in.isSearchIndex) {
+		return nil
+	}
+	return fmt.Errorf("tables: rule %d has mapping or index_settings, but no target is a search index that uses them. Remove "+
+		"them, or upgrade the plugin of the search target if it is an old one", i+1)
 }

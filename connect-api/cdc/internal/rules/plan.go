@@ -66,6 +66,7 @@ func (s *Set) plan(p *Plan, name tablestream.Name, tables []*Table) *Plan {
 	for _, o := range first.outputs {
 		p.Definition.Columns = append(p.Definition.Columns, o.Column)
 	}
+	s.addMapping(p, tables)
 	return p
 }
 
@@ -187,7 +188,9 @@ func (p *Plan) merge(name tablestream.Name, tables []*Table) {
 				columns[known].Schema.Schema = commonSchema(columns[known].Schema.Schema, o.Schema.Schema)
 			default:
 				indexes[o.Name] = len(columns)
-				columns = append(columns, tablestream.Column{ID: "." + o.Name, Name: o.Name, Schema: o.Schema})
+				columns = append(columns, tablestream.Column{
+					ID: "." + o.Name, Name: o.Name, Schema: o.Schema, Dimensions: o.Dimensions, IsPoint: o.IsPoint,
+				})
 			}
 		}
 	}

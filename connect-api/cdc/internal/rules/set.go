@@ -95,7 +95,7 @@ func (r *rule) compile(hasSecret bool) (err error) {
 			return fmt.Errorf("add: column %s: %w", column, err)
 		}
 	}
-	return nil
+	return r.checkMapping()
 }
 
 func hasWildcard(pattern string) bool {
@@ -210,7 +210,7 @@ func (s *Set) Unmatched(tables []*Table) (problems []error) {
 }
 
 func (r *rule) namedColumns() []string {
-	names := slices.Concat(r.hiddenNames(), r.Key)
+	names := slices.Concat(r.hiddenNames(), r.Key, r.mappedColumns())
 	if r.where != nil {
 		names = append(names, r.where.required...)
 	}

@@ -99,6 +99,7 @@ type Config struct {
 	ReloadSkip  bool   `connect:"reload.skip.bad.records,default=false,importance=low" doc:"Set by penstock connector reload --skip-bad-records. Penstock's own setting."`
 
 	replicaConfig
+	ReplicaSchema string `connect:"replica.schema,default=rows,one_of=rows|full,group=Replica,importance=low" doc:"With full, geometries, sets, JSON and vectors get the server's own types. Pipelines set it."`
 }
 
 // Replica returns the settings for table streams.

@@ -14,6 +14,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/geo"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
@@ -124,6 +125,11 @@ var wantedTypes = map[table.Kind]string{
 
 // adapt changes a type to what is written at a place, and returns the field that its values need.
 func (b *builder) adapt(t *table.Type, at place) mapping.Field {
+	if t.Kind == table.Geometry && (at.kind == geo.PointType || at.kind == geo.ShapeType) {
+		b.writers[t] = b.placeWriter(t, at)
+		return mapping.Field{Type: t, Wanted: at.kind}
+	}
+
 	at.isInGeometry = at.isInGeometry || t.Kind == table.Geometry
 	if keepsItsEncoding(t, at) {
 		*t = *table.PhysicalTypeOf(t.Schema)
@@ -255,6 +261,20 @@ func hasOnlyObjects(value gjson.Result) bool {
 		return value.Type == gjson.Null
 	}
 	return !slices.ContainsFunc(value.Array(), func(e gjson.Result) bool { return !e.IsObject() && e.Type != gjson.Null })
+}
+
+// placeWriter returns what writes geometries into a field of the type geo_point or geo_shape.
+func (e *Encoder) placeWriter(t *table.Type, at place) table.AppendFunc {
+	return func(dst []byte, v connectapi.Value) ([]byte, error) {
+		shape, srid, err := t.Geometry(v)
+		if extended, isIndexed := geo.Append(dst, at.kind, shape, srid); isIndexed || err != nil {
+			return extended, err
+		}
+
+		e.report(table.CodeShapeChanged, at.path, "is a "+at.kind+", and has null in the place of geometries that it can't index, "+
+			"such as those whose coordinates are not a longitude and a latitude")
+		return append(dst, "null"...), nil
+	}
 }
 
 // decimalWriter returns what writes decimals as numbers.

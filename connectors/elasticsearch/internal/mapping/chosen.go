@@ -17,7 +17,7 @@ type Entry struct{ Index, Path string }
 // choosableTypes are the types that need no further parameters.
 var choosableTypes = []string{
 	"byte", "short", "integer", "long", "unsigned_long", "half_float", "float", "double", "boolean", "binary",
-	"date", "date_nanos", "keyword", "text", "ip", "geo_point", "object", "nested", "flattened", TypeNone,
+	"date", "date_nanos", "keyword", "text", "ip", "geo_point", "geo_shape", "object", "nested", "flattened", TypeNone,
 }
 
 // ParseChosen reads the entries of field.types.

@@ -8,6 +8,9 @@
 //	orders_replica.retired        a hidden alias of the index that has been replaced, until that is deleted
 //	penstock_replica.states       a hidden index with a document for each table, see docs/formats/replica-state.md
 //
+// With the full schema, or with a mapping of the user's, some columns get a type whose values have a form of their own (customize.go,
+// forms.go).
+//
 // # Invariants
 //
 //	I1  Documents are only written through aliases, so the server never creates an index in the place of a deleted one.

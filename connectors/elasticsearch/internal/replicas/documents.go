@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/geo"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
@@ -24,7 +25,16 @@ const nativeDecimal = "decimal"
 // ColumnType returns the type of a column's field, which for an array is that of its elements.
 func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
 	native, limits := defaultTypeOf(c)
-	return cmp.Or(settingsIn(c.Type, tablestream.MappingParameter)["type"], native), limits
+	native = cmp.Or(chosenTypeOf(c.Type), native)
+	limits.OnlyPlainShapes = c.Type.Contains(func(t *table.Type) bool { return formOf(t) == placeForm })
+
+	if formOf(c.Type) == vectorForm {
+		native += fmt.Sprintf("(%d)", tablestream.DimensionsOf(c.Type.Schema))
+	}
+	if revision, isRevised := c.Type.Schema.Parameter(revisionParameter); isRevised {
+		native += " (mapping " + revision + ")"
+	}
+	return native, limits
 }
 
 func defaultTypeOf(c replica.Column) (string, table.Limits) {
@@ -79,17 +89,21 @@ func fieldsOf(columns []replica.Column) object {
 
 	properties := map[string]any{}
 	for _, c := range columns {
-		field := mapping.OfType(c.Native)
-		switch c.Native {
+		name := fieldTypeOf(c.Native)
+		field := mapping.OfType(name)
+		switch name {
 		case nativeDecimal:
 			field = mapping.OfType("text") // for its keyword
 			field["type"], field["ignore_malformed"] = "double", true
-		case "float", "double", "date", "integer", "short", "byte", "half_float", "scaled_float", "ip", "geo_point":
+		case "float", "double", "date", "integer", "short", "byte", "half_float", "scaled_float", "ip", geo.PointType, geo.ShapeType:
 			field["ignore_malformed"] = true
 		case "keyword":
 			field["ignore_above"] = maxKeyword
 		}
-		if row := embeddedIn(c.Type); row != nil && (c.Native == "nested" || c.Native == "object") {
+		if formOf(c.Type) == vectorForm {
+			field["dims"] = tablestream.DimensionsOf(c.Type.Schema)
+		}
+		if row := embeddedIn(c.Type); row != nil && mapping.HasFields(name) {
 			field["properties"] = fieldsOf(columnsOf(row))
 		}
 		addUserMapping(field, c.Type)
@@ -109,8 +123,17 @@ func columnsOf(row *table.Type) (columns []replica.Column) {
 }
 
 // writerOf returns how the values of a type are written, or nil for the usual way. In a partial update the server would round a
-// number with a fraction to a double, and merge objects. So decimals, JSON and maps are strings (I3).
+// number with a fraction to a double, and merge objects. So decimals are strings, and so are JSON and maps in the usual form (I3).
 func writerOf(_ string, t *table.Type) table.AppendFunc {
+	switch formOf(t) {
+	case placeForm:
+		return placeWriter(t)
+	case setForm:
+		return appendSet
+	case objectForm:
+		return objectWriter(t)
+	}
+
 	switch t.Kind {
 	case table.Float32, table.Float64:
 		return floatWriter(t)
@@ -157,6 +180,8 @@ type encoder struct {
 	names   [][]byte
 	json    []*table.JSONEncoder
 
+	dimensions []int // of each column; 0 unless it has a vector field
+
 	values           []connectapi.Value
 	text, id, source []byte
 }
@@ -170,7 +195,24 @@ func newEncoder(t *replica.Table, columns []replica.Column) *encoder {
 		e.names = append(e.names, append(jsonvalue.AppendString(nil, c.Name), ':'))
 		e.json = append(e.json, table.NewJSONEncoder(c.Type, table.JSONOptions{DecimalsAsText: true, Override: writerOf}))
 	}
+
+	e.dimensions = make([]int, len(columns))
+	for i, c := range columns {
+		if formOf(c.Type) == vectorForm {
+			e.dimensions[i] = tablestream.DimensionsOf(c.Type.Schema)
+		}
+	}
 	return e
+}
+
+// appendName appends the name of the member for the value of a column.
+func (e *encoder) appendName(dst []byte, column int) []byte {
+	c, v := &e.columns[column], e.values[column]
+	dst = append(dst, e.names[column]...)
+	if e.dimensions[column] == 0 || v.IsNull() || isIndexable(c.Type, e.dimensions[column], v) {
+		return dst
+	}
+	return append(jsonvalue.AppendString(append(dst, "null,"...), c.Name+unindexedSuffix), ':')
 }
 
 // encode sets the id of a row, and its source unless it is deleted.
@@ -189,7 +231,7 @@ func (e *encoder) encode(op cluster.Op, row []byte) error {
 	e.source = append(e.source[:0], '{')
 	for i, v := range e.values {
 		var err error
-		if e.source, err = e.json[i].Append(append(e.source, e.names[i]...), v); err != nil {
+		if e.source, err = e.json[i].Append(e.appendName(e.source, i), v); err != nil {
 			return fmt.Errorf("column %s: %w", e.columns[i].Name, err)
 		}
 		e.source = append(e.source, ',')
@@ -234,6 +276,10 @@ var bulkOps = map[replica.Op]cluster.Op{
 }
 
 func addBatch(b *bulk, t *replica.Table, batch *replica.Batch) error {
+	if needsWholeDocuments(batch) {
+		return addPatchedDocuments(b, t, batch)
+	}
+
 	e, op := newEncoder(t, batch.Columns), bulkOps[batch.Op]
 	for _, row := range batch.Rows {
 		if err := e.encode(op, row); err != nil {

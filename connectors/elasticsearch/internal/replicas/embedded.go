@@ -94,14 +94,18 @@ func forgetUserSettings(settings map[string]any, of cluster.Index) {
 	}
 }
 
-// blameUser returns a rejection if an index could not be created, and the user's settings may be why.
+// blameUser returns a rejection if an index or a field could not be created, and the user's settings may be why.
 func blameUser(of *replica.Table, err error) error {
 	hasSettings := func(t *table.Type) bool {
-		return settingsIn(t, tablestream.MappingParameter) != nil || settingsIn(t, tablestream.IndexSettingsParameter) != nil
+		return hasOwnForm(t) || settingsIn(t, tablestream.MappingParameter) != nil ||
+			settingsIn(t, tablestream.IndexSettingsParameter) != nil
 	}
 	_, isInvalid := errors.AsType[invalidError](err)
 	if !isInvalid || !slices.ContainsFunc(of.Columns, func(c replica.Column) bool { return c.Type.Contains(hasSettings) }) {
 		return err
 	}
-	return table.Reject(fmt.Errorf("%w. Correct mapping or index_settings of the documents", err))
+	if strings.Contains(strings.ToLower(err.Error()), "no handler for type") {
+		return table.Reject(fmt.Errorf("%w. Correct mapping, or give the column a type there that this server has", err))
+	}
+	return table.Reject(fmt.Errorf("%w. Correct mapping or index_settings in the pipeline's file", err))
 }

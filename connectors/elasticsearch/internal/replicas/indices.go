@@ -17,6 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
 const (
@@ -96,7 +97,7 @@ var inheritedSettings = []string{
 }
 
 // definitionOf returns an index for a table, with the settings of the one that it has now.
-func definitionOf(table *replica.Table, present indices) cluster.Index {
+func (t *Target) definitionOf(ctx context.Context, table *replica.Table, present indices) (cluster.Index, error) {
 	const maxFields = 10_000 // MySQL allows 4,096 columns, and some have two fields
 
 	settings := newSettings()
@@ -112,8 +113,11 @@ func definitionOf(table *replica.Table, present indices) cluster.Index {
 		forgetUserSettings(settings, last)
 	}
 	settings["index.mapping.total_fields.limit"] = maxFields
+
+	mappings := mappingOf(table.Columns)
+	err := t.adaptToServer(ctx, table.Columns, mapping.Properties(mappings), settings)
 	addUserSettings(settings, table.Columns)
-	return cluster.Index{Mappings: mappingOf(table.Columns), Settings: settings}
+	return cluster.Index{Mappings: mappings, Settings: settings}, err
 }
 
 func (t *Target) createIndex(ctx context.Context, index string, definition cluster.Index) error {
@@ -133,12 +137,13 @@ func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, erro
 		return nil, err
 	}
 
-	definition := definitionOf(table, present)
-	fields := fieldsOf(table.Columns)
-	if err := t.keepPreparedFields(ctx, table, fields); err != nil {
+	definition, err := t.definitionOf(ctx, table, present)
+	if err != nil {
 		return nil, err
 	}
-	definition.Mappings["properties"] = fields
+	if err := t.keepPreparedFields(ctx, table, mapping.Properties(definition.Mappings)); err != nil {
+		return nil, err
+	}
 	definition.Settings[hiddenSetting] = true // searches with a wildcard must not find each document twice
 	definition.Aliases = map[string]map[string]any{stagingAlias(name): {"is_hidden": true}}
 	return present, blameUser(table, t.createIndex(ctx, newIndexName(name), definition))

@@ -33,11 +33,13 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 
 	for _, index := range found {
 		for _, c := range columns {
-			wanted := c.Native
+			wanted := fieldTypeOf(c.Native)
 			if wanted == nativeDecimal {
 				wanted = "double"
 			}
-			if field, exists := index.Mappings.Properties[c.Name]; !exists || !of.IsPrepared && cmp.Or(field.Type, "object") != wanted {
+			field, exists := index.Mappings.Properties[c.Name]
+			name := cmp.Or(field.Type, "object")
+			if hasType := name == wanted || name == openSearchTypes[wanted]; !exists || !of.IsPrepared && !hasType {
 				return fmt.Errorf("%w: it has no field %s of the type %s", tablescan.ErrAltered, c.Name, wanted)
 			}
 		}
@@ -51,6 +53,11 @@ func (t *Target) Scan(
 ) error {
 	const pageSize, smallestPageSize = 2000, 10
 	var row tablescan.Row
+	hasOwnForms := make([]bool, len(columns))
+	for i, c := range columns {
+		hasOwnForms[i] = c.Type.Contains(hasOwnForm)
+	}
+
 	for size, hasRows := pageSize, false; ; size /= 10 {
 		var failure error
 		for h, err := range t.search(ctx, aliasOf(of), object{"size": size, "query": queryFor(columns, f)}) {
@@ -59,8 +66,16 @@ func (t *Target) Scan(
 			}
 
 			row.Reset()
-			for _, c := range columns {
-				if value := h.Source[c.Name]; value == nil || string(value) == "null" {
+			for i, c := range columns {
+				value := h.Source[c.Name]
+				if hasOwnForms[i] {
+					if unindexed, exists := h.Source[c.Name+unindexedSuffix]; exists {
+						value = unindexed
+					}
+					value = usualJSON(c.Type, value)
+				}
+
+				if value == nil || string(value) == "null" {
 					row.AddNull()
 				} else {
 					row.Add(tablescan.AppendJSON(row.Buffer(), c.Type, value))
@@ -84,8 +99,9 @@ func (t *Target) Scan(
 func queryFor(columns []replica.Column, f *tablescan.Filter) object {
 	const maxIndexedBytes = 256 // of a text's keyword
 	lookup := f.Lookup(func(column int, t *table.Type) bool {
-		isAsUsual := settingsIn(columns[column].Type, tablestream.MappingParameter) == nil
-		return isAsUsual && slices.Contains([]string{"long", "keyword", "text"}, columns[column].Native)
+		c := columns[column]
+		isAsUsual := settingsIn(c.Type, tablestream.MappingParameter) == nil && !hasOwnForm(c.Type)
+		return isAsUsual && slices.Contains([]string{"long", "keyword", "text"}, fieldTypeOf(c.Native))
 	})
 
 	conditions := []object{}
@@ -96,7 +112,7 @@ func queryFor(columns []replica.Column, f *tablescan.Filter) object {
 		}
 
 		c := columns[lookup.Columns[i]]
-		if c.Native == "text" {
+		if fieldTypeOf(c.Native) == "text" {
 			c.Name += ".keyword"
 		}
 		if !slices.ContainsFunc(terms, func(term string) bool { return len(term) > maxIndexedBytes }) {

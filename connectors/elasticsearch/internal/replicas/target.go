@@ -20,11 +20,13 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 )
 
-// Options bound the bulk requests of a target.
+// Options bound the bulk requests of a target, and choose its types.
 type Options struct {
 	BulkItems int
 	BulkBytes int // a request ends with the document that reaches it
 	InFlight  int
+
+	HasFullSchema bool // see [Target.Customize]
 }
 
 // Target keeps replicas in a cluster.
@@ -104,7 +106,10 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	definition := definitionOf(s.Table, nil)
+	definition, err := t.definitionOf(ctx, s.Table, nil)
+	if err != nil {
+		return err
+	}
 	definition.Aliases = map[string]map[string]any{name: {}}
 	t.isSlowed.Delete(name)
 	return blameUser(s.Table, t.createIndex(ctx, newIndexName(name), definition))
@@ -197,9 +202,8 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 			return err
 		}
 
-		onlyAdds := !slices.ContainsFunc(rest.Alterations(), func(a replica.Alteration) bool { return a.From != nil })
-		switch {
-		case onlyAdds:
+		switch alterations := rest.Alterations(); {
+		case !slices.ContainsFunc(alterations, needsNewIndex):
 			if err := t.addFields(ctx, rest, index); err != nil {
 				return err
 			}
@@ -207,11 +211,20 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 				return err
 			}
 			return t.fill(ctx, s)
-		case hasPastRows:
+		case hasPastRows && !slices.ContainsFunc(alterations, needsOtherValues):
 			return t.replace(ctx, s.Table, func(b *bulk) error { return t.copyRenamed(ctx, rest, b) })
 		}
-		return fmt.Errorf("index %s can't rename, drop or convert a field: %w", name, replica.ErrNeedsLoad)
+		return fmt.Errorf("index %s can't rename, drop or convert a field, or take another mapping: %w", name, replica.ErrNeedsLoad)
 	})
+}
+
+// needsNewIndex reports whether an alteration is more than a field to add. A vector field needs settings that are fixed.
+func needsNewIndex(a replica.Alteration) bool {
+	return a.From != nil || isVectorType(fieldTypeOf(a.To.Native))
+}
+
+func needsOtherValues(a replica.Alteration) bool {
+	return a.From != nil && a.To != nil && !takesSameValues(a.From.Native, a.To.Native)
 }
 
 func (t *Target) addFields(ctx context.Context, s *replica.Step, index string) error {
@@ -221,13 +234,16 @@ func (t *Target) addFields(ctx context.Context, s *replica.Step, index string) e
 	}
 
 	fields := fieldsOf(added)
+	if err := t.adaptToServer(ctx, added, fields, object{}); err != nil {
+		return err
+	}
 	if err := t.keepPreparedFields(ctx, s.Table, fields); err != nil {
 		return err
 	}
 
 	body := object{"_meta": metaOf(s.Table.Columns), "properties": fields}
 	request := esapi.IndicesPutMappingRequest{Index: cluster.InPath(index), Body: cluster.JSONBody(body)}
-	return t.call(ctx, "adding fields to index "+index, request, nil)
+	return blameUser(s.Table, t.call(ctx, "adding fields to index "+index, request, nil))
 }
 
 // fill gives all documents the values of a step's new columns, if it has some.
@@ -248,7 +264,8 @@ func (t *Target) copyRenamed(ctx context.Context, s *replica.Step, b *bulk) erro
 	names := map[string]string{}
 	for _, from := range s.From.Columns {
 		if i := slices.IndexFunc(s.Table.Columns, func(c replica.Column) bool { return c.ID == from.ID }); i >= 0 {
-			names[from.Name] = s.Table.Columns[i].Name
+			to := s.Table.Columns[i].Name
+			names[from.Name], names[from.Name+unindexedSuffix] = to, to+unindexedSuffix
 		}
 	}
 

@@ -46,44 +46,21 @@ func validateAt(ctx context.Context, set *config.Settings, u *url.URL) ([]connec
 	return append(c.checkResources(ctx), c.checkPrivileges(ctx)...), nil
 }
 
-// serverInfo is the answer to GET /.
-type serverInfo struct {
-	Tagline string `json:"tagline"`
-	Version struct {
-		Number       string `json:"number"`
-		Distribution string `json:"distribution"`
-	} `json:"version"`
-}
-
-func (i serverInfo) isOpenSearch() bool {
-	return i.Version.Distribution == "opensearch" || strings.Contains(i.Tagline, "OpenSearch")
-}
-
-func (i serverInfo) isKnown() bool {
-	return i.Version.Number != "" && (i.isOpenSearch() || strings.Contains(i.Tagline, "for Search"))
-}
-
-func (i serverInfo) hasDataStreams() bool {
-	var major, minor int
-	_, _ = fmt.Sscanf(i.Version.Number, "%d.%d", &major, &minor) // what is missing counts as 0
-	return i.isOpenSearch() || major > 7 || major == 7 && minor >= 9
-}
-
 func (c serverCheck) checkProduct(ctx context.Context) error {
 	status, reply, err := c.ask(ctx, esapi.InfoRequest{})
 	if err != nil {
 		return c.client.ConnectionProblem(err)
 	}
 
-	var info serverInfo
+	var info cluster.Product
 	answer := c.client.StatusText(status, reply)
 	switch {
 	case status == http.StatusUnauthorized, status == http.StatusForbidden, status == http.StatusProxyAuthRequired:
 		return c.client.Refusal(status, answer)
-	case status != http.StatusOK || json.Unmarshal(reply, &info) != nil || !info.isKnown():
+	case status != http.StatusOK || json.Unmarshal(reply, &info) != nil || !info.IsKnown():
 		return connectapi.ConfigError("connection.url", fmt.Errorf(
 			"%s responds, but is no Elasticsearch and no OpenSearch (%s): check host, port and path", c.client.Hosts(), answer))
-	case c.set.WriteOp == cluster.OpCreate && !info.hasDataStreams():
+	case c.set.WriteOp == cluster.OpCreate && !info.HasDataStreams():
 		return connectapi.ConfigError("data.stream.type",
 			fmt.Errorf("data streams need Elasticsearch 7.9 or later, and this is %s", info.Version.Number))
 	}

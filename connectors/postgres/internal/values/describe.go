@@ -30,6 +30,15 @@ func describe(c Column, schema *connectapi.Schema) cdc.Column {
 		IsText:   isText(t),
 	}
 
+	// PostGIS has the type of the shapes in the bits 2 to 7 of the modifier.
+	const shapeBits, pointShape = 0xfc, 1 << 2
+	switch t.knownName() {
+	case "vector", "halfvec":
+		description.Dimensions = max(int(modifier), 0)
+	case "geometry", "geography":
+		description.IsPoint = modifier >= 0 && modifier&shapeBits == pointShape
+	}
+
 	if t.Element != nil {
 		t = t.Element
 	}
