@@ -9,8 +9,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/penstockio/penstock/broker/internal/objstore"
 	"github.com/penstockio/penstock/broker/internal/tiered"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
@@ -113,7 +113,7 @@ func tierOptions(dataDir string, values settings) (tiered.Options, error) {
 	}
 
 	var err error
-	o.Store, err = objstore.Open(objstore.Config{
+	o.Store, err = tierstore.Open(tierstore.Config{
 		URL:       values.values[TierURL],
 		Endpoint:  values.values[tierEndpoint],
 		Region:    values.values[tierRegion],
@@ -125,7 +125,7 @@ func tierOptions(dataDir string, values settings) (tiered.Options, error) {
 	if err != nil {
 		return o, fmt.Errorf("broker.tier.*: %w", err)
 	}
-	if folder, ok := o.Store.(*objstore.Folder); ok && dataDir != "" && isInside(folder.Path, dataDir) {
+	if folder, ok := o.Store.(*tierstore.Folder); ok && dataDir != "" && isInside(folder.Path, dataDir) {
 		return o, fmt.Errorf("broker.tier.url names %s, which lies in the data directory: choose a folder on another disk",
 			folder.Path)
 	}
@@ -134,8 +134,8 @@ func tierOptions(dataDir string, values settings) (tiered.Options, error) {
 
 // TierFolder returns the folder that a value of TierURL names, and "" if it names none.
 func TierFolder(url string) string {
-	if store, err := objstore.Open(objstore.Config{URL: url}); err == nil {
-		if folder, ok := store.(*objstore.Folder); ok {
+	if store, err := tierstore.Open(tierstore.Config{URL: url}); err == nil {
+		if folder, ok := store.(*tierstore.Folder); ok {
 			return folder.Path
 		}
 	}
@@ -143,7 +143,7 @@ func TierFolder(url string) string {
 }
 
 // openTierStore returns the object store that the settings of a broker name. The caller closes it.
-func openTierStore(dataDir string, given map[string]string) (objstore.Store, error) {
+func openTierStore(dataDir string, given map[string]string) (tierstore.Store, error) {
 	values, err := resolveSettings(given, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
@@ -197,7 +197,7 @@ func VerifyTier(ctx context.Context, settings map[string]string) (TierStatus, er
 }
 
 func inspectTier(
-	ctx context.Context, settings map[string]string, inspect func(context.Context, objstore.Store) (tiered.Status, error),
+	ctx context.Context, settings map[string]string, inspect func(context.Context, tierstore.Store) (tiered.Status, error),
 ) (TierStatus, error) {
 	objects, err := openTierStore("", settings)
 	if err != nil {

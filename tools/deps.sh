@@ -285,6 +285,15 @@ need_flink() { install_jars flink; }
 need_streams() { install_jars streams; }
 need_lake_readers() { install_python venv deltalake==1.7.0 hudi==0.5.0; }
 need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
+need_azurite() {
+  install_commands node:nodejs npm:npm
+  [ -e "$cache/azurite/node_modules/@azure/storage-blob/package.json" ] ||
+    npm install --silent --ignore-scripts --prefix "$cache/azurite" azurite@3.37.0 @azure/storage-blob@12
+}
+need_fake_gcs_server() {
+  [ -x "$cache/fake-gcs-server/bin/fake-gcs-server" ] ||
+    GOBIN="$cache/fake-gcs-server/bin" go install github.com/fsouza/fake-gcs-server@v1.56.1
+}
 need_sshd() {
   ! has sshd || return 0
   install_packages libwrap0

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/internal/objstore"
 	"github.com/penstockio/penstock/broker/internal/tiered"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/repair"
 	"github.com/penstockio/penstock/internal/tier"
@@ -251,7 +251,7 @@ func TestAnEmptyBucketInThePlaceOfTheOldOneIsNoticed(t *testing.T) {
 	n.settle()
 	n.checkRestore()
 
-	n.options.Tier.Store = &objstore.Mem{}
+	n.options.Tier.Store = &tierstore.Mem{}
 	n.restart()
 	if err := n.store.tier.Upload(t.Context()); err == nil || !strings.Contains(err.Error(), "check broker.tier.url") {
 		t.Errorf("with evicted segments an upload to an empty bucket returns %v", err)

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/broker/internal/objstore"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
 )
 
@@ -56,8 +56,8 @@ func TestTheGoldenBucketAndItsEvictedSegmentsAreRead(t *testing.T) {
 	}
 }
 
-func newBucketOf(t *testing.T, archive *zip.ReadCloser) *objstore.Mem {
-	bucket := &objstore.Mem{}
+func newBucketOf(t *testing.T, archive *zip.ReadCloser) *tierstore.Mem {
+	bucket := &tierstore.Mem{}
 	for _, f := range archive.File {
 		if name, isObject := strings.CutPrefix(f.Name, "bucket/"); isObject {
 			content, err := fs.ReadFile(archive, f.Name)

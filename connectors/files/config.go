@@ -12,18 +12,23 @@ import (
 	"strings"
 	"time"
 
+	"github.com/minio/minio-go/v7"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
+	"github.com/penstockio/penstock/connectors/internal/buckets"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
-	"github.com/penstockio/penstock/connectors/internal/s3client"
 	"github.com/penstockio/penstock/connectors/internal/sftpclient"
+	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/objstore/s3"
 )
 
 type (
 	formatConfig = filereader.Config
 	sftpConfig   = sftpclient.Config
+	cloudConfig  = buckets.Config
 )
 
 // Config is the configuration of the connector.
@@ -32,9 +37,10 @@ type Config struct {
 
 	Topic       string        `connect:"topic,old_name=kafka.topic,default=,importance=high,affects=topics" doc:"Topic for the records."`
 	Folder      string        `connect:"input.path,default=,importance=high,affects=connection" doc:"Folder with the files: on the worker, on the SFTP server or in the bucket."`
+	URL         string        `connect:"input.url,default=,affects=connection" doc:"In the place of input.path, a folder in Google Cloud Storage or Azure: gs://bucket/folder or azure://account/container/folder."`
 	Pattern     string        `connect:"input.file.pattern,default=,selects,affects=rows" doc:"Regular expression for the whole names of the files. Empty: all."`
 	IsRecursive bool          `connect:"input.path.walk.recursively,default=true,affects=rows" doc:"Whether the folders in that folder are read too."`
-	MinimumAge  time.Duration `connect:"file.minimum.age.ms,default=1000,min=0" doc:"Time for which a file must be seen unchanged before it is read. Objects of S3 need none."`
+	MinimumAge  time.Duration `connect:"file.minimum.age.ms,default=1000,min=0" doc:"Time for which a file must be seen unchanged before it is read. Objects in a bucket need none."`
 	PollWait    time.Duration `connect:"empty.poll.wait.ms,default=1000,min=1" doc:"Pause between two listings of the folder."`
 
 	Cleanup      string `connect:"cleanup.policy,default=NONE,one_of=NONE|MOVE|MOVEBYDATE|DELETE,importance=high" doc:"What happens to a file when its records are durable. MOVEBYDATE has a folder for each day in UTC."`
@@ -51,6 +57,7 @@ type Config struct {
 
 	formatConfig
 	sftpConfig
+	cloudConfig
 
 	Bucket         string              `connect:"aws.s3.bucket.name,default=,importance=high,group=S3,affects=connection" doc:"Bucket with the files."`
 	Prefix         string              `connect:"aws.s3.prefix,default=,selects,group=S3,affects=rows" doc:"What the names of the objects begin with, after input.path."`
@@ -121,22 +128,28 @@ var urlParameters = map[string]string{
 	"csv.decimal.separator":   "decimal_separator",
 }
 
+func addParameters(settings map[string]string) {
+	for key, parameter := range urlParameters {
+		settings[key] = "{query." + parameter + "}"
+	}
+}
+
 func capabilities() *connectapi.Capabilities {
 	endpoint := func(scheme, example, need string, settings map[string]string) connectapi.Endpoint {
-		for key, parameter := range urlParameters {
-			settings[key] = "{query." + parameter + "}"
-		}
+		addParameters(settings)
 		return connectapi.Endpoint{Schemes: []string{scheme}, Example: example, Needs: []string{need}, Settings: settings}
 	}
 
 	changes := connectapi.ChangeSourceCapabilities()
+	inOtherClouds := buckets.URLs{LocationKey: "input.url", Settings: map[string]string{}}
+	addParameters(inOtherClouds.Settings)
 	return &connectapi.Capabilities{
 		YieldsToJar: true,
 		LoadsRanges: true,
-		URLSchemes:  []string{"file", "sftp", "s3"},
+		URLSchemes:  []string{"file", "sftp", "s3", "gs", "azure"},
 		Changes:     &connectapi.ChangeStream{TopicPrefix: changes.Changes.TopicPrefix, SignalTopic: changes.Changes.SignalTopic},
 		OwnTopics:   append(changes.OwnTopics, cdc.ReplicaStateTopic),
-		Endpoints: []connectapi.Endpoint{
+		Endpoints: append([]connectapi.Endpoint{
 			endpoint("file", "file:///var/lib/exports", "path", map[string]string{"input.path": "{path}"}),
 			endpoint("sftp", "sftp://user@host/exports?key=/etc/penstock/id_ed25519", "host", map[string]string{
 				"input.path":                "{path|.}",
@@ -156,7 +169,7 @@ func capabilities() *connectapi.Capabilities {
 				"aws.s3.endpoint":       "{query.endpoint}",
 				"aws.s3.region":         "{query.region}",
 			}),
-		},
+		}, inOtherClouds.Endpoints()...),
 	}
 }
 
@@ -178,7 +191,8 @@ type settings struct {
 	class
 
 	store    storage.Store
-	location string // names the folder, without secrets
+	bucket   objstore.Location // zero unless the files are in one
+	location string            // names the folder, without secrets
 	pattern  *regexp.Regexp
 
 	valueSchema *connectapi.Schema // may be nil
@@ -209,9 +223,13 @@ func newSettings(raw map[string]string) (*settings, error) {
 }
 
 func (s *settings) openStore() (err error) {
+	if err := s.findBucket(); err != nil {
+		return err
+	}
+
 	isGiven := s.Folder != ""
 	for _, folder := range []*string{&s.Folder, &s.FinishedPath, &s.ErrorPath} {
-		if s.Bucket != "" && *folder != "" {
+		if s.bucket.Cloud != "" && *folder != "" {
 			*folder = path.Clean("./" + *folder)
 		} else if *folder != "" {
 			*folder = path.Clean(*folder)
@@ -222,7 +240,7 @@ func (s *settings) openStore() (err error) {
 	switch {
 	case s.Bucket != "" && s.Host != "":
 		return connectapi.ConfigErrorf("sftp.host", "set sftp.host or aws.s3.bucket.name, not both")
-	case s.Bucket != "":
+	case s.bucket.Cloud != "":
 		return s.openBucket()
 	case !isGiven:
 		return connectapi.ConfigErrorf("input.path", "is needed, unless the files are in a bucket")
@@ -235,30 +253,59 @@ func (s *settings) openStore() (err error) {
 	return nil
 }
 
-func (s *settings) openBucket() error {
+// findBucket sets the bucket, if there is one. A URL also has the folder.
+func (s *settings) findBucket() (err error) {
+	if s.URL == "" {
+		if s.Bucket != "" {
+			s.bucket = objstore.Location{Cloud: objstore.S3, Bucket: s.Bucket}
+		}
+		return nil
+	}
+
+	if s.Folder != "" || s.Bucket != "" || s.Host != "" {
+		return connectapi.ConfigErrorf("input.url", "it takes the place of input.path, aws.s3.bucket.name and sftp.host; remove those")
+	}
+	if s.bucket, err = objstore.ParseLocation(s.URL); err != nil || s.bucket.Cloud == objstore.S3 {
+		return connectapi.ConfigErrorf("input.url",
+			"it must be gs://bucket/folder or azure://account/container/folder. For S3, set aws.s3.bucket.name")
+	}
+	s.Folder = s.bucket.Path
+	return nil
+}
+
+func (s *settings) openBucket() (err error) {
 	if (s.AccessKey == "") != (s.SecretKey == "") {
 		return connectapi.ConfigErrorf("aws.secret.access.key", "and aws.access.key.id go together: set both or neither")
 	}
 
-	connection, err := s3client.New(s3client.Options{
-		Endpoint:    s.Endpoint,
-		EndpointKey: "aws.s3.endpoint",
-		Region:      s.Region,
-		PathStyle:   true,
-		AccessKey:   s.AccessKey,
-		SecretKey:   s.SecretKey,
-		BucketKey:   "aws.s3.bucket.name",
-		Rights:      "s3:ListBucket and s3:GetObject, and for a clean-up s3:PutObject and s3:DeleteObject",
-		Role: s3client.Role{
-			ARN:         s.RoleARN,
-			Key:         "aws.sts.role.arn",
-			Session:     s.RoleSession,
-			ExternalID:  s.RoleExternalID,
-			Seconds:     s.RoleSeconds,
-			STSEndpoint: s.STSEndpoint,
+	options := buckets.Options{
+		Location:    s.bucket,
+		LocationKey: "input.url",
+		Config:      s.cloudConfig,
+		S3Keys:      buckets.Keys{Endpoint: "aws.s3.endpoint", Credentials: "aws.access.key.id", Role: "aws.sts.role.arn"},
+		S3Rights:    "s3:ListBucket and s3:GetObject, and for a clean-up s3:PutObject and s3:DeleteObject",
+		S3: s3.Options{
+			Endpoint:   s.Endpoint,
+			Region:     s.Region,
+			Addressing: minio.BucketLookupPath,
+			AccessKey:  s.AccessKey,
+			SecretKey:  string(s.SecretKey),
+			Role: s3.Role{
+				ARN:         s.RoleARN,
+				Session:     s.RoleSession,
+				ExternalID:  string(s.RoleExternalID),
+				Seconds:     s.RoleSeconds,
+				STSEndpoint: s.STSEndpoint,
+			},
 		},
-	})
-	s.store, s.location = storage.S3{Connection: connection, Bucket: s.Bucket, Prefix: s.Prefix}, "s3://"+path.Join(s.Bucket, s.Folder)
+	}
+
+	var store storage.Bucket
+	if s.location = s.bucket.String(); s.Bucket != "" {
+		options.LocationKey, store.Prefix, s.location = "aws.s3.bucket.name", s.Prefix, "s3://"+path.Join(s.Bucket, s.Folder)
+	}
+	store.Connection, err = buckets.Open(options)
+	s.store = store
 	return err
 }
 
@@ -289,7 +336,7 @@ func (s *settings) idleKeys() []idlekeys.Condition {
 		})
 	}
 
-	return []idlekeys.Condition{
+	return append(buckets.IdleKeys(s.bucket.Cloud),
 		idlekeys.When(s.IsReplica, "in a pipeline", "topic", "error.topic", "error.path", "halt.on.error", "behavior.on.error",
 			"key.schema", "schema.generation.key.fields", "metadata.location"),
 		idlekeys.When(!s.IsReplica, "outside a pipeline", "input.new.formats"),
@@ -297,7 +344,7 @@ func (s *settings) idleKeys() []idlekeys.Condition {
 		idlekeys.When(s.Host == "", "without sftp.host", withPrefix("sftp.", "tls.")...),
 		idlekeys.When(s.Bucket == "", "without aws.s3.bucket.name", withPrefix("aws.")...),
 		idlekeys.When(s.Format != "auto" && s.Format != filereader.CSV, fmt.Sprint("with input.format=", s.Format), withPrefix("csv.")...),
-	}
+	)
 }
 
 func validate(ctx context.Context, cfg Config) error {

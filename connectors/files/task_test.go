@@ -316,3 +316,17 @@ func TestSilentServerIsGivenUp(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestOtherClouds(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	for _, store := range []testenv.ObjectStore{testenv.StartFakeGCS(t), testenv.StartAzurite(t)} {
+		p := newPlace(t, "top", with(store.Settings, "input.url", store.Location+"/top/in"))
+		delete(p.config, "input.path")
+		s, err := newSettings(p.config)
+		must(t, err)
+		must(t, s.store.Check(t.Context(), s.Folder))
+		p.bucket = s.store
+
+		testLifeOfFiles(t, p)
+	}
+}

@@ -180,7 +180,7 @@ func newFakeS3Lake(t *testing.T) (*lake, *faultyServer) {
 	must(t, backend.CreateBucket("lake"))
 	store := gofakes3.New(backend).Server()
 	server := newFaultyServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Header.Del("X-Amz-Checksum-Crc32") // the store would send it with each part of the object
+		r.Header.Del("X-Amz-Checksum-Crc32c") // the store would send it with each part of the object
 		store.ServeHTTP(w, r)
 	}))
 

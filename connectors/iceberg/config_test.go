@@ -41,7 +41,7 @@ func TestWrongConfigurationsNameTheirKey(t *testing.T) {
 		{key: "iceberg.catalog.warehouse", value: "relative", words: "absolute path"},
 		{key: "iceberg.catalog.warehouse", value: "/data/my lake", words: "blanks"},
 		{key: "iceberg.catalog.warehouse", value: "/dev/null/lake", words: "writing a test file"},
-		{key: "iceberg.catalog.warehouse", value: "s3://b", words: "overwrite each other", more: config{"iceberg.catalog.type": "hadoop"}},
+		{key: "iceberg.catalog.warehouse", value: "azure://account", words: "azure://account/container/prefix"},
 		{key: "iceberg.catalog.uri", value: "", words: "can't hold the catalog", more: config{"iceberg.catalog.warehouse": "s3://b"}},
 		{key: "iceberg.catalog.uri", value: "postgresql://u:hunter2@db/x", words: "jdbc.password"},
 		{key: "iceberg.catalog.uri", value: "jdbc:postgresql://db/x?password=hunter2", words: "jdbc.password"},

@@ -39,7 +39,7 @@
 //	delta, hudi   the connectors, and the log of each format
 //	logsink       their tasks
 //	logtables     upserts, schema changes and compaction for both
-//	objects       their files, in a folder or in S3
+//	objects       their files, in a folder or in a bucket
 //
 // # Invariants
 //

@@ -15,8 +15,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-const warehouseKey = "iceberg.catalog.warehouse"
-
 // inEachLocalCatalog runs a test with each catalog that is a part of its warehouse. The table has one row.
 func inEachLocalCatalog(t *testing.T, test func(t *testing.T, l *lake, warehouse string)) {
 	for _, kind := range []string{"folder", "sql"} {

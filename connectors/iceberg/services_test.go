@@ -66,7 +66,7 @@ func newAWSCatalog(t *testing.T, bucket, warehouse string) *awsCatalog {
 
 	c := &awsCatalog{signers: map[string]bool{}}
 	c.store = newFaultyServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Header.Del("X-Amz-Checksum-Crc32")
+		r.Header.Del("X-Amz-Checksum-Crc32c")
 		store.ServeHTTP(w, r)
 	}))
 	c.config = config{}

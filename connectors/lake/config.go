@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/internal/buckets"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 )
 
@@ -17,7 +18,7 @@ type Config struct {
 	connectapi.RawConfig
 	replica.Config
 
-	Location  string              `connect:"location,importance=high,group=Store,example=file:///var/lib/lake,affects=connection" doc:"Where the files go: file:///folder or s3://bucket/prefix. Or set s3.bucket.name."`
+	Location  string              `connect:"location,importance=high,group=Store,example=file:///var/lib/lake,affects=connection" doc:"Where the files go: file:///folder, s3://bucket/prefix, gs://bucket/prefix or azure://account/container/prefix. Or set s3.bucket.name."`
 	Bucket    string              `connect:"s3.bucket.name,importance=high,group=Store,affects=connection" doc:"Bucket, instead of a location."`
 	Region    string              `connect:"s3.region,group=Store,affects=connection" doc:"Region of the bucket; empty: it is asked for."`
 	StoreURL  string              `connect:"store.url,group=Store,format=url,affects=connection" doc:"Address of an S3-compatible store; empty: Amazon S3."`
@@ -77,7 +78,11 @@ type Config struct {
 
 	RoleConfig
 	AivenConfig
+	CloudConfig
 }
+
+// CloudConfig has the keys for Google Cloud Storage and Azure.
+type CloudConfig = buckets.Config
 
 // AivenConfig has the keys of Aiven's S3 sink. That connector has other formats and file names than Confluent's. They are
 // used if aws.s3.bucket.name, format.output.type or file.name.template is set.

@@ -9,10 +9,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/internal/buckets"
+	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
-	"github.com/penstockio/penstock/connectors/lake/internal/s3"
 	"github.com/penstockio/penstock/connectors/lake/internal/sftp"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
 	"github.com/penstockio/penstock/connectors/lake/internal/validation"
@@ -24,7 +25,7 @@ var Sink = connectapi.Sink[Config]{
 		Name:         "lake",
 		Version:      Version,
 		Capabilities: capabilities,
-		Doc: "Writes records into files of Parquet, Avro, JSON, CSV or bytes in a local folder or an S3-compatible store, " +
+		Doc: "Writes records into files of Parquet, Avro, JSON, CSV or bytes in a local folder or an object store, " +
 			"with one folder for each topic.",
 		Aliases:   []string{"io.confluent.connect.s3.S3SinkConnector", "S3SinkConnector"},
 		OtherKeys: config.OtherKeys,
@@ -42,13 +43,24 @@ var Sink = connectapi.Sink[Config]{
 }
 
 var capabilities = &connectapi.Capabilities{
-	URLSchemes: []string{"parquet"},
-	Endpoints: []connectapi.Endpoint{{
+	URLSchemes: []string{"parquet", "parquet+s3", "parquet+gs", "parquet+azure"},
+	Endpoints: append([]connectapi.Endpoint{{
 		Schemes:  []string{"parquet"},
 		Example:  "parquet:///var/lib/history",
 		Needs:    []string{"path"},
 		Settings: map[string]string{"location": "{path}"},
-	}},
+	}, {
+		Schemes: []string{"parquet+s3"},
+		Example: "parquet+s3://bucket/prefix?region=eu-west-1",
+		Needs:   []string{"host"},
+		Settings: map[string]string{
+			"location":              "s3://{host}{path}",
+			"store.url":             "{query.endpoint}",
+			"s3.region":             "{query.region}",
+			"aws.access.key.id":     "{user}",
+			"aws.secret.access.key": "{password}",
+		},
+	}}, buckets.URLs{SchemePrefix: "parquet+", LocationKey: "location"}.Endpoints()...),
 
 	AppendsOnly:   connectapi.Always,
 	StoresOffsets: "replica.enabled=true",
@@ -79,11 +91,7 @@ func newSetup(c *config.Settings, now func() time.Time) (setup, error) {
 // validate checks a configuration, and that files can be written to its location.
 func validate(ctx context.Context, cfg Config) error {
 	if cfg.IsEnabled {
-		folder, err := historyFolder(cfg)
-		if err != nil {
-			return err
-		}
-		return store.NewLocal(folder, "location").Check(ctx, store.CheckOptions{})
+		return validateHistory(ctx, cfg)
 	}
 
 	c := config.Of(cfg)
@@ -118,7 +126,7 @@ func openStore(c *config.Settings) (store.Store, error) {
 	if l.Folder != "" {
 		return store.NewLocal(l.Folder, l.Key), nil
 	}
-	s, err := s3.New(c, l)
+	s, err := cloud.New(c, l)
 	if err != nil {
 		return nil, err
 	}

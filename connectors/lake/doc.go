@@ -20,7 +20,8 @@
 //	files       writes and publishes a file, so that each record is there once
 //	formats     the kinds of files that the settings ask for
 //	encoding    Parquet, Avro, CSV and lines
-//	store, s3   a local folder, and a bucket
+//	store       a local folder
+//	cloud       a bucket in any cloud
 //	sftp        a folder on a server, for the connector sftp-sink (sftpsink.go)
 //	config      what the settings mean together
 //	validation  warnings about them

@@ -2,43 +2,89 @@ package lake
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/history"
+	"github.com/penstockio/penstock/connectors/lake/internal/store"
 )
 
-// historyFolder returns the folder for the histories of a table stream.
-func historyFolder(c Config) (string, error) {
-	l, err := config.Of(c).Destination()
-	switch {
-	case err != nil:
-		return "", err
-	case l.Folder == "":
-		return "", connectapi.ConfigErrorf(l.Key, "with replica.enabled it must be a local folder. For a bucket, use an Iceberg target")
-	case c.Mode == replica.SoftDelete:
-		return "", connectapi.ConfigErrorf("replica.mode", "Parquet files can't be changed, so they always hold a history. "+
+// historyTarget returns the target for the histories of a table stream, and the function that validates it. It connects to nothing.
+func historyTarget(cfg Config) (_ replica.Target, check func(context.Context) error, _ error) {
+	c := config.Of(cfg)
+	l, err := c.Destination()
+	if err != nil {
+		return nil, nil, err
+	}
+	if cfg.Mode == replica.SoftDelete {
+		return nil, nil, connectapi.ConfigErrorf("replica.mode", "Parquet files can't be changed, so they always hold a history. "+
 			"Remove the mode, or use an Iceberg target")
 	}
-	return l.Folder, nil
+
+	options := history.Options{Version: Version}
+	if l.Folder != "" {
+		check = func(ctx context.Context) error {
+			return store.NewLocal(l.Folder, l.Key).Check(ctx, store.CheckOptions{})
+		}
+		return history.New(l.Folder, options), check, nil
+	}
+
+	for key, isSet := range map[string]bool{"s3.sse.customer.key": cfg.CustomerKey != "", "s3.acl.canned": cfg.ACL != ""} {
+		if isSet {
+			return nil, nil, connectapi.ConfigErrorf(key, "a pipeline copies its files within the bucket, and can't apply this "+
+				"setting to the copies. Remove it")
+		}
+	}
+
+	remote, err := cloud.New(c, l)
+	if err := errors.Join(c.CheckCredentials(), err); err != nil {
+		return nil, nil, err
+	}
+	target := history.NewInBucket(remote.Connection, options)
+	return target, func(ctx context.Context) error { return checkBucket(ctx, remote, target) }, nil
+}
+
+func checkBucket(ctx context.Context, remote *cloud.Store, target *history.BucketTarget) error {
+	const timeout = 20 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	if err := remote.CheckBucket(ctx); err != nil {
+		return err
+	}
+	if err := target.Check(ctx); err != nil {
+		return connectapi.ConfigErrorf(remote.KeyAtFault(err), "writing and removing a test object: %w", err)
+	}
+	return nil
+}
+
+func validateHistory(ctx context.Context, cfg Config) error {
+	_, check, err := historyTarget(cfg)
+	if err != nil {
+		return err
+	}
+	return check(ctx)
 }
 
 func openHistory(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	folder, err := historyFolder(cfg)
+	target, _, err := historyTarget(cfg)
 	if err != nil {
 		return nil, err
 	}
 	cfg.Mode = replica.History
-	return replica.Open(ctx, host, cfg.Config, history.New(folder, Version))
+	return replica.Open(ctx, host, cfg.Config, target)
 }
 
 // openSession returns a session in which the worker writes the ranges of loads.
 func openSession(_ context.Context, cfg Config) (connectapi.Scanner, error) {
-	folder, err := historyFolder(cfg)
+	target, _, err := historyTarget(cfg)
 	if err != nil {
 		return nil, err
 	}
 	cfg.Mode = replica.History
-	return replica.NewSession(cfg.Config, history.New(folder, Version)), nil
+	return replica.NewSession(cfg.Config, target), nil
 }

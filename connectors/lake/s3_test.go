@@ -19,7 +19,8 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/lake/internal/s3"
+	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // bucket is an S3 server in process with one bucket.
@@ -74,14 +75,11 @@ func (b *bucket) harness(t *testing.T, kv ...string) *harness {
 func (b *bucket) download(t *testing.T, h *harness) string {
 	t.Helper()
 	dir := t.TempDir()
-	s := h.task.store.(*s3.Store)
-	ctx := context.Background()
-	for o := range s.Client.ListObjectsIter(ctx, "lake-bucket", minio.ListObjectsOptions{Recursive: true}) {
-		if o.Err != nil {
-			t.Fatal(o.Err)
-		}
-		to := filepath.Join(dir, filepath.FromSlash(o.Key))
-		if err := s.Client.FGetObject(ctx, "lake-bucket", o.Key, to, minio.GetObjectOptions{}); err != nil {
+	s := h.task.store.(*cloud.Store)
+	for o, err := range s.Bucket.List(t.Context(), objstore.Query{IsRecursive: true}) {
+		content, _, readErr := objstore.ReadAll(t.Context(), s.Bucket, o.Name)
+		to := filepath.Join(dir, filepath.FromSlash(o.Name))
+		if err := errors.Join(err, readErr, os.MkdirAll(filepath.Dir(to), 0o777), os.WriteFile(to, content, 0o666)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/lake/internal/s3"
+	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 )
 
 func TestStoreThatHangsIsNamedAndTriedAgain(t *testing.T) {
@@ -27,10 +27,10 @@ func TestStoreThatHangsIsNamedAndTriedAgain(t *testing.T) {
 			h := b.harness(t)
 			h.write(strs(0, 5)...)
 			reports, mended := make(chan string, 100), make(chan struct{})
-			watch := h.task.store.(*s3.Store).Stalls
+			watch := h.task.store.(*cloud.Store).Stalls
 			usual := *watch
 			watch.ReportAfter, watch.Timeout = 20*time.Millisecond, time.Second
-			h.task.store.(*s3.Store).ReportStallsTo(func(waitingFor string) { reports <- waitingFor })
+			h.task.store.(*cloud.Store).ReportStallsTo(func(waitingFor string) { reports <- waitingFor })
 			b.set(func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method == http.MethodPut {
 					begin(w, r)

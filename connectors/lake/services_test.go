@@ -12,8 +12,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
-	"github.com/penstockio/penstock/connectors/lake/internal/s3"
 	"github.com/penstockio/penstock/connectors/lake/internal/validation"
 )
 
@@ -178,7 +178,7 @@ func TestDualStackCanBeTurnedOff(t *testing.T) {
 			t.Fatal(err)
 		}
 		recorder := &hostRecorder{}
-		opened.(*s3.Store).Stalls.Next = recorder
+		opened.(*cloud.Store).Stalls.Next = recorder
 
 		_ = opened.List(t.Context(), "", "", func(string) {})
 

@@ -7,10 +7,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
 	"github.com/penstockio/penstock/connectors/lake/internal/rows"
-	"github.com/penstockio/penstock/connectors/lake/internal/s3"
 )
 
 // task is the sink's table.Writer. It writes the files of its topic partitions.
@@ -55,8 +55,8 @@ func open(
 	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}}
 	sinkTask, err := table.Open(ctx, host, options, func(toolkit *table.Task) (table.Writer, error) {
 		t.Task, t.rows = toolkit, rows.NewMaker(c, s.formats, s.partitioner, toolkit.Status)
-		if bucket, isS3 := s.store.(*s3.Store); isS3 {
-			bucket.ReportStallsTo(t.Meter.NewWait().Set)
+		if remote, isBucket := s.store.(*cloud.Store); isBucket {
+			remote.ReportStallsTo(t.Meter.NewWait().Set)
 		}
 		t.watchFolder()
 		return t, nil

@@ -212,7 +212,7 @@ func TestValidate(t *testing.T) {
 		{[]string{"location", "file://" + ok + "/not/there/yet", "topics.dir", "a/b"}, "", ""},
 		{nil, "location", "is needed"},
 		{[]string{"location", "lake"}, "location", "neither file:///folder nor s3://bucket/prefix"},
-		{[]string{"location", "gs://x/y"}, "location", "neither"},
+		{[]string{"location", "ftp://x/y"}, "location", "neither"},
 		{[]string{"location", ok, "s3.bucket.name", "b"}, "location", "not both"},
 		{[]string{"location", file + "/x"}, "location", "file"},
 		{[]string{"location", ok, "topics.dir", "a/../../b"}, "topics.dir", `has the part ".."`},

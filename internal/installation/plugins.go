@@ -26,12 +26,15 @@ var Plugins = []Plugin{
 		SinkSchemes: []string{"elasticsearch+http", "elasticsearch+https", "opensearch+http", "opensearch+https"},
 	},
 	{Name: "file", Classes: []string{"file-sink", "file-source"}},
-	{Name: "files", Classes: []string{"files"}, SourceSchemes: []string{"file", "s3", "sftp"}},
+	{Name: "files", Classes: []string{"files"}, SourceSchemes: []string{"azure", "file", "gs", "s3", "sftp"}},
 	{Name: "http", Classes: []string{"http-sink", "http-source"}},
 	{
-		Name:        "iceberg",
-		Classes:     []string{"delta", "hudi", "iceberg"},
-		SinkSchemes: []string{"delta", "delta+s3", "hudi", "hudi+s3", "iceberg"},
+		Name:    "iceberg",
+		Classes: []string{"delta", "hudi", "iceberg"},
+		SinkSchemes: []string{
+			"delta", "delta+azure", "delta+gs", "delta+s3", "hudi", "hudi+s3", "iceberg", "iceberg+azure", "iceberg+glue", "iceberg+gs",
+			"iceberg+rest+http", "iceberg+rest+https", "iceberg+s3",
+		},
 	},
 	{Name: "java"},
 	{
@@ -39,7 +42,7 @@ var Plugins = []Plugin{
 		Classes:     []string{"jdbc-sink", "jdbc-source"},
 		SinkSchemes: []string{"mariadb", "mysql", "oceanbase", "postgres", "postgresql", "sqlite"},
 	},
-	{Name: "lake", Classes: []string{"lake", "sftp-sink"}, SinkSchemes: []string{"parquet"}},
+	{Name: "lake", Classes: []string{"lake", "sftp-sink"}, SinkSchemes: []string{"parquet", "parquet+azure", "parquet+gs", "parquet+s3"}},
 	{
 		Name:          "mongodb",
 		Classes:       []string{"mongodb", "mongodb-sink"},

@@ -57,7 +57,7 @@ var within = map[string][]string{
 		"broker/buffer", "broker/lograte", "broker/disk", "broker/batch", "broker/commitlog", "broker/index", "broker/queue", "broker/statemachine",
 		"broker/compact", "broker/internal/partitioner", "broker/internal/message", "broker/internal/selector",
 		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
-		"broker/store/backup", "broker/internal/objstore", "broker/internal/tiered", "broker/store/maintenance", "broker/store",
+		"broker/store/backup", "broker/internal/tierstore", "broker/internal/tiered", "broker/store/maintenance", "broker/store",
 		"broker/internal/aborted",
 		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",
 		"broker/internal/parked", "broker/internal/records", "broker/internal/keyindex", "broker/internal/trace",
@@ -71,7 +71,8 @@ var everywhere = []string{
 	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
 	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
 	"internal/parquetfile", "internal/load", "internal/load/loadmagic", "internal/varint", "internal/sharedmemory",
-	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/mqttsessions", "internal/s3auth",
+	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/mqttsessions",
+	"internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",
 	"internal/eventbus/rawjson", "internal/eventbus/pattern", "internal/eventbus/shape", "internal/eventbus/cloudevent",
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/internal/objstore"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 )
 
 // A request may take requestTimeout, and the time for its bytes at slowestRate.
@@ -22,17 +22,17 @@ const (
 
 // bucket is an object store with timeouts and metrics. Its errors name the object.
 type bucket struct {
-	store   objstore.Store
+	store   tierstore.Store
 	metrics *metrics
 }
 
-func newBucket(store objstore.Store) bucket { return bucket{store, newMetrics()} }
+func newBucket(store tierstore.Store) bucket { return bucket{store, newMetrics()} }
 
 func (b bucket) url(name string) string { return b.store.URL() + "/" + name }
 
-func (b bucket) request(ctx context.Context, op objstore.Op, name string, size int, send func(context.Context) error) error {
+func (b bucket) request(ctx context.Context, op tierstore.Op, name string, size int, send func(context.Context) error) error {
 	timeout := requestTimeout + time.Duration(size/slowestRate)*time.Second
-	if op == objstore.OpList {
+	if op == tierstore.OpList {
 		timeout = listTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -45,14 +45,14 @@ func (b bucket) request(ctx context.Context, op objstore.Op, name string, size i
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, fs.ErrNotExist) && op == objstore.OpRead, errors.Is(err, objstore.ErrTooShort):
+	case errors.Is(err, fs.ErrNotExist) && op == tierstore.OpRead, errors.Is(err, tierstore.ErrTooShort):
 		return fmt.Errorf("%s: %w (%w)", b.url(name), errDamaged, err)
 	}
 	return fmt.Errorf("%s %s: %w", op, b.url(name), err)
 }
 
 func (b bucket) create(ctx context.Context, name string, content [][]byte) error {
-	return b.request(ctx, objstore.OpCreate, name, sizeOf(content), func(ctx context.Context) error {
+	return b.request(ctx, tierstore.OpCreate, name, sizeOf(content), func(ctx context.Context) error {
 		return b.store.Create(ctx, name, content)
 	})
 }
@@ -66,13 +66,13 @@ func sizeOf(content [][]byte) (size int) {
 
 // readAt fills to with bytes of an object. The error wraps errDamaged if they are not there.
 func (b bucket) readAt(ctx context.Context, name string, to []byte, offset int64) error {
-	return b.request(ctx, objstore.OpRead, name, len(to), func(ctx context.Context) error {
+	return b.request(ctx, tierstore.OpRead, name, len(to), func(ctx context.Context) error {
 		return b.store.ReadAt(ctx, name, to, offset)
 	})
 }
 
 func (b bucket) delete(ctx context.Context, name string) error {
-	return b.request(ctx, objstore.OpDelete, name, 0, func(ctx context.Context) error { return b.store.Delete(ctx, name) })
+	return b.request(ctx, tierstore.OpDelete, name, 0, func(ctx context.Context) error { return b.store.Delete(ctx, name) })
 }
 
 // listing is the content of a bucket. Objects with other names are left alone.
@@ -85,7 +85,7 @@ type listing struct {
 
 func (b bucket) list(ctx context.Context) (listing, error) {
 	var sizes map[string]int64
-	err := b.request(ctx, objstore.OpList, "", 0, func(ctx context.Context) (err error) {
+	err := b.request(ctx, tierstore.OpList, "", 0, func(ctx context.Context) (err error) {
 		sizes, err = b.store.List(ctx)
 		return err
 	})

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/internal/objstore"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/internal/golden"
 )
 
@@ -105,7 +105,7 @@ func FuzzDecoding(f *testing.F) {
 }
 
 // overwritingStore ignores the condition of Create.
-type overwritingStore struct{ *objstore.Mem }
+type overwritingStore struct{ *tierstore.Mem }
 
 func (s overwritingStore) Create(ctx context.Context, name string, content [][]byte) error {
 	if err := s.Mem.Create(ctx, name, content); !errors.Is(err, fs.ErrExist) {
@@ -115,14 +115,14 @@ func (s overwritingStore) Create(ctx context.Context, name string, content [][]b
 }
 
 func TestAStoreWithoutConditionalWritesIsRefused(t *testing.T) {
-	err := newBucket(overwritingStore{&objstore.Mem{}}).createClaim(t.Context(), 1, claim{Token: "A"})
+	err := newBucket(overwritingStore{&tierstore.Mem{}}).createClaim(t.Context(), 1, claim{Token: "A"})
 	if err == nil || !strings.Contains(err.Error(), "If-None-Match") {
 		t.Errorf("claiming returns %v", err)
 	}
 }
 
 func TestOnlyOneOfTwoGetsAnEpoch(t *testing.T) {
-	b := newBucket(&objstore.Mem{})
+	b := newBucket(&tierstore.Mem{})
 	first, second := b.createClaim(t.Context(), 1, claim{Token: "A"}), b.createClaim(t.Context(), 1, claim{Token: "B"})
 	if first != nil || second == nil {
 		t.Errorf("the claims return %v and %v", first, second)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/broker/internal/objstore"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/store/datadir"
 )
 
@@ -27,7 +27,7 @@ type Status struct {
 }
 
 // Inspect returns the status of an object store, and changes nothing. Of damage it finds what a listing shows.
-func Inspect(ctx context.Context, store objstore.Store) (Status, error) {
+func Inspect(ctx context.Context, store tierstore.Store) (Status, error) {
 	status, _, err := newBucket(store).inspect(ctx)
 	return status, err
 }
@@ -72,7 +72,7 @@ func (b bucket) missingPacks(l *listing, packs packSet) (damage []error) {
 }
 
 // Verify is Inspect, but downloads and checks every pack. A broker may go on writing meanwhile.
-func Verify(ctx context.Context, store objstore.Store) (Status, error) {
+func Verify(ctx context.Context, store tierstore.Store) (Status, error) {
 	b := newBucket(store)
 	status, packs, err := b.inspect(ctx)
 	if err != nil {

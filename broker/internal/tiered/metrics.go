@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/broker/internal/objstore"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 )
 
 const metricPrefix = "penstock_tier_"
@@ -33,7 +33,7 @@ func newMetrics() *metrics {
 		failures: counter("request_failures_total", "Requests to the object store that have failed."),
 		bytes:    counter("transferred_bytes_total", "Bytes uploaded (put) and downloaded (get)."),
 	}
-	for _, op := range []objstore.Op{objstore.OpCreate, objstore.OpRead, objstore.OpList, objstore.OpDelete} {
+	for _, op := range []tierstore.Op{tierstore.OpCreate, tierstore.OpRead, tierstore.OpList, tierstore.OpDelete} {
 		m.requests.WithLabelValues(string(op))
 		m.failures.WithLabelValues(string(op))
 		m.bytes.WithLabelValues(string(op))
@@ -41,7 +41,7 @@ func newMetrics() *metrics {
 	return m
 }
 
-func (m *metrics) countRequest(op objstore.Op, size int, took time.Duration, err error) {
+func (m *metrics) countRequest(op tierstore.Op, size int, took time.Duration, err error) {
 	m.requests.WithLabelValues(string(op)).Observe(took.Seconds())
 	switch {
 	case err == nil:

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/internal/objstore"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/store/datadir"
 )
 
 // Restore says how a data directory is made from an object store.
 type Restore struct {
-	Store   objstore.Store
+	Store   tierstore.Store
 	Path    string // of the directory, which must be empty
 	Options datadir.Options
 

@@ -14,14 +14,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/broker/internal/objstore"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Options of tiered storage. Zero values mean the defaults stated.
 type Options struct {
-	Store objstore.Store // nil: there is no tiered storage
+	Store tierstore.Store // nil: there is no tiered storage
 
 	// IsReadOnly is for tools: nothing is claimed, uploaded or evicted. Without a Store, evicted batches can't be read.
 	IsReadOnly bool

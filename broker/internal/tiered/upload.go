@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/internal/objstore"
+	"github.com/penstockio/penstock/broker/internal/tierstore"
 )
 
 // maxChain is after how many commits a pair of full ones is written. A start and a restore read all commits since the last.
@@ -95,7 +95,7 @@ func (u *uploader) uploadCut(ctx context.Context, c *cut, isFinal bool) error {
 
 		isComplete = len(missing) == 0
 		next.isComplete, next.isFinal = isComplete, isComplete && isFinal
-		if err := u.write(objstore.WithPace(ctx, u.spreadFor(next, c)), next, content); err != nil {
+		if err := u.write(tierstore.WithPace(ctx, u.spreadFor(next, c)), next, content); err != nil {
 			return err
 		}
 	}

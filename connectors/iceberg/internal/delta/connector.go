@@ -8,31 +8,40 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/connectors/internal/buckets"
 )
 
 // Config has the settings of the connector.
 type Config struct {
-	Warehouse   string        `connect:"delta.warehouse,required,importance=high,example=/var/lib/lake,affects=connection" doc:"Folder of the tables: an absolute path, or s3://bucket/prefix. Each topic has a table in it."`
+	Warehouse   string        `connect:"delta.warehouse,required,importance=high,example=/var/lib/lake,affects=connection" doc:"Folder of the tables: an absolute path, s3://bucket/prefix, gs://bucket/prefix or azure://account/container/prefix. Each topic has a table in it."`
 	Mode        string        `connect:"delta.write.mode,default=upsert,one_of=upsert|append,affects=rows" doc:"Whether a record replaces or deletes the row with its key, or each value is appended."`
 	Interval    time.Duration `connect:"delta.commit.interval.ms,default=60000,min=1" doc:"How long a change may wait for its commit."`
 	UsesVectors bool          `connect:"delta.deletion.vectors,default=false,affects=creation" doc:"Whether new tables get deletion vectors. Updates of large tables are much faster with them, but not all programs read them."`
 	Retention   time.Duration `connect:"delta.retention.ms,default=3600000,min=3600000,affects=creation" doc:"How long new tables keep old versions and their files."`
 
 	logsink.Config
+	CloudConfig
 }
 
+// CloudConfig is an alias, since two embedded fields can't have the same name.
+type CloudConfig = buckets.Config
+
 const locationKey = "delta.warehouse"
+
+// urlSettings are what all URLs of pipelines set.
+var urlSettings = map[string]string{
+	"delta.commit.interval.ms": "10000",
+	"delta.deletion.vectors":   "{query.deletion_vectors}",
+}
 
 // Sink is the connector delta.
 var Sink = logsink.Sink(connectapi.Info{
 	Name: "delta",
 	Doc:  "Writes records into Delta Lake tables. Change events keep a table equal to its source.",
 	Capabilities: &connectapi.Capabilities{
-		URLSchemes: []string{"delta", "delta+s3"},
-		Endpoints: logsink.Endpoints("delta", locationKey, map[string]string{
-			"delta.commit.interval.ms": "10000",
-			"delta.deletion.vectors":   "{query.deletion_vectors}",
-		}),
+		URLSchemes: []string{"delta", "delta+s3", "delta+gs", "delta+azure"},
+		Endpoints: append(logsink.Endpoints("delta", locationKey, urlSettings),
+			buckets.URLs{SchemePrefix: "delta+", LocationKey: locationKey, Settings: urlSettings}.Endpoints()...),
 		AppendsOnly: "delta.write.mode=append",
 		NeedsOrder:  connectapi.Always,
 	},
@@ -44,6 +53,7 @@ func (c Config) options() (logsink.Options, error) {
 		Format:      Format(c.Retention, c.UsesVectors),
 		LocationKey: locationKey,
 		Location:    c.Warehouse,
+		Clouds:      &c.CloudConfig,
 		Interval:    c.Interval,
 		OnlyAppends: c.Mode == "append",
 	}, nil

@@ -17,18 +17,21 @@ var modes = []string{replica.Mirror, replica.SoftDelete, replica.History}
 func runModel(t *testing.T, v variant, mode string, seed uint64, read func(*lake, string) []map[string]string) {
 	t.Run(fmt.Sprint(v.name, "-", mode, seed), func(t *testing.T) {
 		t.Parallel()
-		l := newLake(t, v)
-		replicatest.Run(t, seed, replicatest.System{
-			Mode:  mode,
-			Steps: 100,
-			Open:  func(*testing.T) replica.Target { return &logsink.Replicas{Warehouse: l.warehouse()} },
-			Read: func(_ *testing.T, name string) (all []replicatest.Row) {
-				for _, row := range read(l, strings.Replace(name, ".", "/", 1)) {
-					all = append(all, row)
-				}
-				return all
-			},
-		})
+		newLake(t, v).runModel(t, mode, seed, read)
+	})
+}
+
+func (l *lake) runModel(t *testing.T, mode string, seed uint64, read func(*lake, string) []map[string]string) {
+	replicatest.Run(t, seed, replicatest.System{
+		Mode:  mode,
+		Steps: 100,
+		Open:  func(*testing.T) replica.Target { return &logsink.Replicas{Warehouse: l.warehouse()} },
+		Read: func(_ *testing.T, name string) (all []replicatest.Row) {
+			for _, row := range read(l, strings.Replace(name, ".", "/", 1)) {
+				all = append(all, row)
+			}
+			return all
+		},
 	})
 }
 
@@ -48,4 +51,14 @@ func TestPythonReadsReplicasThatEqualTheirSources(t *testing.T) {
 			runModel(t, v, mode, seed+uint64(i), (*lake).readWithPython)
 		}
 	}
+}
+
+func TestReplicasInEachStoreEqualTheirSources(t *testing.T) {
+	testenv.ForEachObjectStore(t, func(t *testing.T, store testenv.ObjectStore) {
+		l := newLake(t, deltaVectors, store.Settings, config{deltaVectors.locationKey: store.Location + "/tables"})
+		l.openBucket()
+		must(t, l.validate())
+
+		l.runModel(t, replica.Mirror, testenv.Seed(t), (*lake).read)
+	})
 }

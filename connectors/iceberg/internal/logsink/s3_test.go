@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
@@ -53,14 +54,20 @@ func forEachFormatInS3(t *testing.T, test func(*lake, *fakeS3)) {
 			l := newLake(t, v, config{
 				v.locationKey: "s3://lake/tables", "s3.endpoint": server.URL, "s3.access-key-id": "id", "s3.secret-access-key": "hunter2",
 			})
-			var err error
-			l.root, err = objects.OpenS3(t.Context(), objects.S3Options{
-				Bucket: "lake", Prefix: "tables", Endpoint: server.URL, AccessKey: "id", SecretKey: "hunter2",
-			})
-			must(t, err)
+			l.openBucket()
 			test(l, store)
 		})
 	}
+}
+
+// openBucket makes the test read the bucket that the configuration names.
+func (l *lake) openBucket() {
+	location, err := objstore.ParseLocation(l.config[l.locationKey])
+	must(l, err)
+	clients := objects.NewClients("")
+	l.Cleanup(clients.Close)
+	l.root, err = clients.Open(l.Context(), location, l.config)
+	must(l, err)
 }
 
 func TestAnOutageAndALostResponseAreRetried(t *testing.T) {
@@ -115,7 +122,7 @@ func TestWrongCredentialsAndStoresAreNamed(t *testing.T) {
 		store.respondWith(http.StatusForbidden)
 		err, s := l.validate(), l.start()
 		must(l, s.tryCommit(named(1, "a")))
-		if wantError(l, err, "Check s3.access-key-id"); strings.Contains(err.Error(), "hunter2") {
+		if wantError(l, err, "check s3.access-key-id"); strings.Contains(err.Error(), "hunter2") {
 			l.Errorf("the error has the secret: %v", err)
 		}
 		s.wantCondition("access is denied")

@@ -12,6 +12,7 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,6 +24,9 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/internal/buckets"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // Config has the settings that are the same for all formats.
@@ -49,7 +53,8 @@ type Options struct {
 	Config
 	Format logtables.Format
 
-	Location, LocationKey string // an absolute path or s3://bucket/prefix, and its setting
+	Location, LocationKey string          // an absolute path or the URL of a bucket, and its setting
+	Clouds                *buckets.Config // nil: the only store is S3
 	Interval              time.Duration
 
 	// These don't apply to a pipeline.
@@ -82,7 +87,7 @@ func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) conne
 			if err != nil {
 				return err
 			}
-			return o.checkStore(ctx, w.Root)
+			return errors.Join(o.checkStore(ctx, w.Root), warnOfIdleKeys[C](o))
 		},
 		Open: func(ctx context.Context, cfg C, host connectapi.SinkContext) (connectapi.SinkTask, error) {
 			o, w, err := open(ctx, cfg, host.Log())
@@ -130,7 +135,7 @@ func Endpoints(scheme, locationKey string, settings map[string]string) []connect
 func (o Options) openWarehouse(ctx context.Context, log *slog.Logger) (*logtables.Warehouse, error) {
 	root, err := o.openStore(ctx)
 	if err != nil {
-		return nil, connectapi.ConfigError(o.LocationKey, err)
+		return nil, err
 	}
 	if o.IndexFolder == "" {
 		o.IndexFolder = keyindex.DefaultFolder()
@@ -145,20 +150,38 @@ func (o Options) openStore(ctx context.Context) (objects.Store, error) {
 		return objects.Local(path), nil
 	}
 
-	scheme, rest, _ := strings.Cut(o.Location, "://")
-	bucket, prefix, _ := strings.Cut(rest, "/")
-	if scheme != "s3" && scheme != "s3a" || bucket == "" {
-		return nil, errors.New("it is neither an absolute path nor s3://bucket/prefix")
+	location, err := objstore.ParseLocation(o.Location)
+	switch {
+	case o.Clouds == nil && location.Cloud != objstore.S3:
+		return nil, connectapi.ConfigErrorf(o.LocationKey, "it is neither an absolute path nor s3://bucket/prefix")
+	case err != nil:
+		return nil, connectapi.ConfigErrorf(o.LocationKey, "it is neither an absolute path nor %s", objstore.Forms)
 	}
-	return objects.OpenS3(ctx, objects.S3Options{
-		Bucket:       bucket,
-		Prefix:       prefix,
-		Endpoint:     o.Endpoint,
-		Region:       o.Region,
-		AccessKey:    o.AccessKey,
-		SecretKey:    string(o.SecretKey),
-		SessionToken: string(o.SessionToken),
+
+	clouds := cmp.Or(o.Clouds, &buckets.Config{})
+	return objects.NewClients("").Open(ctx, location, objects.Properties{
+		"s3.endpoint":          o.Endpoint,
+		"s3.region":            o.Region,
+		"s3.access-key-id":     o.AccessKey,
+		"s3.secret-access-key": string(o.SecretKey),
+		"s3.session-token":     string(o.SessionToken),
+		"gcs.endpoint":         clouds.GCSEndpoint,
+		"gcs.credentials.json": string(clouds.GCSKey),
+		"gcs.credentials.path": clouds.GCSKeyFile,
+		"gcs.anonymous":        strconv.FormatBool(clouds.GCSIsAnonymous),
+		"azure.endpoint":       clouds.AzureEndpoint,
+		"azure.account.key":    string(clouds.AzureKey),
+		"azure.sas.token":      string(clouds.AzureToken),
 	})
+}
+
+// warnOfIdleKeys warns of the settings for another cloud than that of the location.
+func warnOfIdleKeys[C any](o Options) error {
+	if o.Clouds == nil {
+		return nil
+	}
+	location, _ := objstore.ParseLocation(o.Location) // a local folder is in no cloud
+	return idlekeys.Warnings[C](o.Raw, buckets.IdleKeys(location.Cloud))
 }
 
 // checkStore checks that a file can be written, but not twice. Commits depend on both.
@@ -175,20 +198,20 @@ func (o Options) checkStore(ctx context.Context, root objects.Store) error {
 	err := objects.WriteNew(ctx, root, name, []byte("check"))
 	if err == nil {
 		if err = objects.WriteNew(ctx, root, name, []byte("again")); err == nil {
-			err = errors.New("the store ignores If-None-Match, so commits could overwrite each other. Use one with conditional writes")
+			err = objstore.ErrNoConditions
 		} else if errors.Is(err, fs.ErrExist) {
 			err = nil
 		}
 		err = cmp.Or(err, root.Remove(ctx, name))
 	}
 
-	switch {
+	switch bucket, isBucket := root.(objects.Bucket); {
 	case err == nil:
 		return nil
-	case errors.Is(err, objects.ErrDenied):
-		return connectapi.ConfigError("s3.access-key-id", err)
-	case connectapi.IsUnreachable(err):
-		return connectapi.ConfigError("s3.endpoint", connectapi.NotConnectedError(err))
+	case isBucket && errors.Is(err, objstore.ErrDenied):
+		return connectapi.ConfigError(bucket.Keys.Credentials, err)
+	case isBucket && connectapi.IsUnreachable(err):
+		return connectapi.ConfigError(bucket.Keys.Endpoint, connectapi.NotConnectedError(err))
 	}
 	return connectapi.ConfigError(o.LocationKey, fmt.Errorf("writing a file: %w", err))
 }

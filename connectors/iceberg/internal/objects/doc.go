@@ -1,6 +1,7 @@
-// Package objects stores the files of Delta Lake and Hudi tables in a local folder or an S3 bucket.
+// Package objects stores the files of Delta Lake and Hudi tables in a local folder or an object store. Its
+// [Clients] also open the buckets of Iceberg tables.
 //
-// Both formats commit by creating a file that must not exist yet, which the file systems of Iceberg's library can't do in S3.
+// Both formats commit by creating a file that must not exist yet, which the file systems of Iceberg's library can't do.
 //
 // # Invariants
 //

@@ -2,7 +2,6 @@ package objects
 
 import (
 	"context"
-	"errors"
 	"io"
 	"time"
 )
@@ -62,9 +61,6 @@ type Upload interface {
 	// Close frees the upload. A published file stays.
 	Close()
 }
-
-// ErrDenied means that the store does not take the credentials, or that they lack a privilege.
-var ErrDenied = errors.New("access is denied")
 
 // Write writes a file, in the place of any other.
 func Write(ctx context.Context, s Store, path string, contents []byte) error {

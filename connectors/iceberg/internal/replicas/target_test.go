@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
+	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 //tier:slowrace Compiling this module a second time takes minutes.
@@ -33,40 +35,56 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 				t.Parallel()
 				kind := []string{tables.Folder, tables.SQL}[(int(seed)+i)%2]
 				options := tables.Options{Kind: kind, Name: "test", Properties: map[string]string{"warehouse": t.TempDir()}}
-				indexes, version := t.TempDir(), []string{"3", "2", "2"}[(int(seed)+i)%3]
-				open := func(t *testing.T) *tables.Catalog {
-					catalog, err := tables.Open(t.Context(), options)
-					must(t, err)
-					return catalog
-				}
-
-				replicatest.Run(t, seed, replicatest.System{
-					Mode:  mode,
-					Steps: 100,
-					Open: func(t *testing.T) replica.Target {
-						return replicas.New(open(t), replicas.Options{
-							Properties: map[string]string{"format-version": version}, IndexFolder: indexes,
-							PartitionBy: func(string) string { return "" }, OnCommit: func(string) {}, OnClose: func() {},
-						})
-					},
-					Read: func(t *testing.T, name string) []replicatest.Row {
-						catalog := open(t)
-						defer catalog.Close()
-						loaded, err := catalog.Load(t.Context(), name, "main")
-						must(t, err)
-						rows := read(t, loaded)
-						_, err = upkeep.Run(t.Context(), loaded, upkeep.Options{MaxBytes: 1 << 30})
-						must(t, err)
-						return rows
-					},
-				})
+				runModel(t, seed, mode, options, []string{"3", "2", "2"}[(int(seed)+i)%3])
 			})
 		}
 	}
 }
 
+func TestReplicasInEachStoreEqualTheirSources(t *testing.T) {
+	testenv.ForEachObjectStore(t, func(t *testing.T, store testenv.ObjectStore) {
+		location, err := objstore.ParseLocation(store.Location + "/warehouse")
+		must(t, err)
+		options := tables.Options{Kind: tables.Folder, Name: "test", Properties: store.Settings}
+		options.Properties["warehouse"] = location.String()
+		must(t, tables.CheckCommits(t.Context(), options))
+
+		runModel(t, testenv.Seed(t), replica.Mirror, options, "2")
+	})
+}
+
+func runModel(t *testing.T, seed uint64, mode string, options tables.Options, version string) {
+	indexes := t.TempDir()
+	open := func(t *testing.T) *tables.Catalog {
+		catalog, err := tables.Open(t.Context(), options)
+		must(t, err)
+		return catalog
+	}
+
+	replicatest.Run(t, seed, replicatest.System{
+		Mode:  mode,
+		Steps: 100,
+		Open: func(t *testing.T) replica.Target {
+			return replicas.New(open(t), replicas.Options{
+				Properties: map[string]string{"format-version": version}, IndexFolder: indexes,
+				PartitionBy: func(string) string { return "" }, OnCommit: func(string) {}, OnClose: func() {},
+			})
+		},
+		Read: func(t *testing.T, name string) []replicatest.Row {
+			catalog := open(t)
+			defer catalog.Close()
+			loaded, err := catalog.Load(t.Context(), name, "main")
+			must(t, err)
+			rows := read(t, loaded)
+			_, err = upkeep.Run(t.Context(), loaded, upkeep.Options{MaxBytes: 1 << 30})
+			must(t, err)
+			return rows
+		},
+	})
+}
+
 func read(t *testing.T, table *tables.Table) (all []replicatest.Row) {
-	_, batches, err := table.Scan().ToArrowRecords(t.Context())
+	_, batches, err := table.Scan().ToArrowRecords(table.Context(t.Context()))
 	must(t, err)
 	for batch, err := range batches {
 		must(t, err)

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 var catalogKinds = map[string]string{
@@ -17,7 +18,11 @@ var catalogKinds = map[string]string{
 }
 
 func (s *Settings) catalogOptions() (tables.Options, error) {
+	s.Warehouse, s.Location = inHadoopsForm(s.Warehouse), inHadoopsForm(s.Location)
 	o := tables.Options{Kind: tables.SQL, Name: s.CatalogName, Properties: WithPrefix(s.Raw, "iceberg.catalog.")}
+	if s.Warehouse != "" {
+		o.Properties["warehouse"] = s.Warehouse
+	}
 	o.WriteProperties = WithPrefix(s.Raw, writePropsPrefix)
 	if strings.HasPrefix(s.CatalogURI, "http") {
 		o.Kind = tables.REST
@@ -39,10 +44,24 @@ func (s *Settings) catalogOptions() (tables.Options, error) {
 	return o, cmp.Or(s.checkURI(o.Kind), s.checkWarehouse(o.Kind), s.checkLocation(), s.checkSigningKey())
 }
 
+// inHadoopsForm returns a location as query engines expect it in metadata. They don't know azure://.
+func inHadoopsForm(location string) string {
+	if l, err := objstore.ParseLocation(location); err == nil && strings.HasPrefix(location, "azure://") {
+		return l.String()
+	}
+	return location
+}
+
+// cloudOf returns the cloud of a location, or "" if it is in none.
+func cloudOf(location string) objstore.Cloud {
+	l, _ := objstore.ParseLocation(location)
+	return l.Cloud
+}
+
 func (s *Settings) checkLocation() error {
-	if s.Location != "" && !strings.HasPrefix(s.Location, "s3://") && tables.LocalFolder(s.Location) == "" {
+	if s.Location != "" && cloudOf(s.Location) == "" && tables.LocalFolder(s.Location) == "" {
 		return connectapi.ConfigErrorf("iceberg.tables.location",
-			"%q is neither s3://bucket/prefix nor the absolute path of a folder", s.Location)
+			"%q is neither the absolute path of a folder nor %s", s.Location, objstore.Forms)
 	}
 	return nil
 }
@@ -72,10 +91,10 @@ func (s *Settings) checkURI(kind string) error {
 	case kind == tables.Folder && s.CatalogURI != "":
 		return connectapi.ConfigErrorf(key, "a catalog in a folder has no address: leave the setting out")
 	case kind != tables.SQL:
-	case s.CatalogURI == "" && strings.HasPrefix(s.Warehouse, "s3"):
+	case s.CatalogURI == "" && cloudOf(s.Warehouse) != "":
 		return connectapi.ConfigErrorf(key,
-			"a warehouse in S3 can't hold the catalog: set the address of a REST catalog, "+
-				"postgresql://host/database, or sqlite:/path/to/file")
+			"a warehouse in a bucket can't hold the catalog in SQLite: set the address of a REST catalog, "+
+				"postgresql://host/database or sqlite:/path/to/file, or set iceberg.catalog.type=folder")
 	case s.CatalogURI != "" && !strings.HasPrefix(uri.Scheme, "postgres") && (uri.Scheme != "sqlite" || uri.Path == ""):
 		return connectapi.ConfigErrorf(key,
 			"%q is neither postgresql://host/database nor sqlite:/path/to/file", s.CatalogURI)
@@ -85,19 +104,16 @@ func (s *Settings) checkURI(kind string) error {
 
 func (s *Settings) checkWarehouse(kind string) error {
 	const key = "iceberg.catalog.warehouse"
-	isS3 := strings.HasPrefix(s.Warehouse, "s3://") || strings.HasPrefix(s.Warehouse, "s3a://")
 	folder := tables.LocalFolder(s.Warehouse)
+	inBucket, _ := objstore.ParseLocation(s.Warehouse)
+	isEscaped := func(path string) bool { return (&url.URL{Path: path}).EscapedPath() != path }
 
 	switch {
 	case kind == tables.REST:
-	case kind == tables.Folder && isS3:
+	case folder == "" && inBucket.Cloud == "":
 		return connectapi.ConfigErrorf(key,
-			"a catalog in a folder can't be in S3, where commits could overwrite each other: "+
-				"use a SQL or a REST catalog")
-	case folder == "" && !isS3:
-		return connectapi.ConfigErrorf(key,
-			"%q is neither the absolute path of a folder nor s3://bucket/prefix", s.Warehouse)
-	case (&url.URL{Path: folder}).EscapedPath() != folder:
+			"%q is neither the absolute path of a folder nor %s", s.Warehouse, objstore.Forms)
+	case isEscaped(folder), kind == tables.Folder && isEscaped(inBucket.Path):
 		return connectapi.ConfigErrorf(key,
 			"%q has characters such as blanks, which readers of Iceberg decode differently: "+
 				"use another folder", s.Warehouse)

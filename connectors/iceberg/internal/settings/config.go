@@ -12,7 +12,7 @@ type Config struct {
 	connectapi.RawConfig
 	ReplicaConfig
 
-	Warehouse    string              `connect:"iceberg.catalog.warehouse,importance=high,group=Catalog,example=/var/lib/warehouse,affects=connection" doc:"Where tables are stored: a folder, or s3://bucket/prefix. For a REST catalog, the name of the warehouse if it needs one."`
+	Warehouse    string              `connect:"iceberg.catalog.warehouse,importance=high,group=Catalog,example=/var/lib/warehouse,affects=connection" doc:"Where tables are stored: a folder, s3://bucket/prefix, gs://bucket/prefix or azure://account/container/prefix. For a REST catalog, the name of the warehouse if it needs one."`
 	CatalogKind  string              `connect:"iceberg.catalog.type,one_of=sql|jdbc|rest|folder|hadoop,importance=high,group=Catalog,affects=connection" doc:"The kind of catalog. jdbc is another name for sql, and hadoop for folder. If it is not set: rest for an HTTP address in iceberg.catalog.uri, and otherwise sql."`
 	CatalogURI   string              `connect:"iceberg.catalog.uri,importance=high,group=Catalog,affects=connection" doc:"The address of a REST catalog, postgresql://host/database, or sqlite:/path/to/file. If it is not set, a SQL catalog is the SQLite file catalog.db in the warehouse."`
 	CatalogName  string              `connect:"iceberg.catalog,default=iceberg,importance=low,group=Catalog" doc:"The name of the catalog. Readers of a SQL catalog must use the same."`
@@ -31,6 +31,16 @@ type Config struct {
 	AccessKey    string              `connect:"iceberg.catalog.s3.access-key-id,group=Storage,affects=connection" doc:"The access key. If it is not set, it comes from the REST catalog, from AWS's environment variables and files, or from the machine's role."`
 	SecretKey    connectapi.Password `connect:"iceberg.catalog.s3.secret-access-key,group=Storage,affects=connection" doc:"The secret of the access key."`
 	SessionToken connectapi.Password `connect:"iceberg.catalog.s3.session-token,importance=low,group=Storage,affects=connection" doc:"The session token of a temporary access key."`
+
+	// These are the keys of buckets.Config, with the prefix of the catalog.
+	GCSKeyFile     string              `connect:"iceberg.catalog.gcs.credentials.path,format=path,group=Storage,affects=connection" doc:"File with the key of a service account. Without a key: Google's application default credentials."`
+	GCSKey         connectapi.Password `connect:"iceberg.catalog.gcs.credentials.json,group=Storage,affects=connection" doc:"That key itself."`
+	GCSEndpoint    string              `connect:"iceberg.catalog.gcs.endpoint,format=url,importance=low,group=Storage,affects=connection" doc:"Address of an emulator or of a private endpoint."`
+	GCSIsAnonymous bool                `connect:"iceberg.catalog.gcs.anonymous,default=false,importance=low,group=Storage,affects=connection" doc:"Send no credentials, as for a public bucket or an emulator."`
+
+	AzureKey      connectapi.Password `connect:"iceberg.catalog.azure.account.key,group=Storage,affects=connection" doc:"Key of the storage account. Without a key or a token: AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN, or else DefaultAzureCredential."`
+	AzureToken    connectapi.Password `connect:"iceberg.catalog.azure.sas.token,group=Storage,affects=connection" doc:"Shared access signature for the container."`
+	AzureEndpoint string              `connect:"iceberg.catalog.azure.endpoint,format=url,importance=low,group=Storage,affects=connection" doc:"Address of the account's blob service, for an emulator or a private endpoint."`
 
 	Tables     []string `connect:"iceberg.tables,group=Tables,affects=topics" doc:"Tables as namespace.table. Each gets all records, or with iceberg.tables.route-field those that its route-regex matches. If it is not set, the topic a.b.c goes to the table a_b.c, and one without a dot to the namespace default."`
 	Namespace  string   `connect:"iceberg.tables.namespace,group=Tables,affects=topics" doc:"The namespace of all tables that are named after their topic."`

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // KeyConditions lists the keys whose effect depends on other keys. Those for catalogs and storage are in WhyIdle.
@@ -112,6 +113,8 @@ func (s *Settings) WarnOfIdleKeys() error {
 
 var (
 	keyOfS3         = regexp.MustCompile(`^iceberg\.catalog\.(s3\..+|client\.region)$`)
+	keyOfGCS        = regexp.MustCompile(`^iceberg\.catalog\.gcs\..+$`)
+	keyOfAzure      = regexp.MustCompile(`^iceberg\.catalog\.azure\..+$`)
 	keyOfPostgreSQL = regexp.MustCompile(`^iceberg\.catalog\.jdbc\.(user|password)$`)
 	keyOfOAuth      = regexp.MustCompile(`^iceberg\.catalog\.(credential|scope|audience|resource|oauth2-server-uri)$`)
 	keyOfREST       = regexp.MustCompile(`^iceberg\.catalog\.(token|prefix|header\..+|rest\..+)$`)
@@ -130,7 +133,7 @@ func (s *Settings) warnOfIdleAccessKeys() error {
 
 // WhyIdle returns the end of the warning for a key that the catalog and the storage do not use, and otherwise "".
 func (s *Settings) WhyIdle(key string) string {
-	isREST := s.Catalog.Kind == tables.REST
+	isREST, cloud := s.Catalog.Kind == tables.REST, cloudOf(s.Warehouse)
 	isPostgreSQL := s.Catalog.Kind == tables.SQL && strings.HasPrefix(strings.TrimPrefix(s.CatalogURI, "jdbc:"), "postgres")
 
 	switch {
@@ -138,6 +141,10 @@ func (s *Settings) WhyIdle(key string) string {
 		return fmt.Sprintf("on tables in the local folder %s; for S3, set iceberg.catalog.warehouse to an address that "+
 			"begins with s3://",
 			s.Warehouse)
+	case keyOfS3.MatchString(key) && !isREST && cloud != objstore.S3,
+		keyOfGCS.MatchString(key) && !isREST && cloud != objstore.GCS,
+		keyOfAzure.MatchString(key) && !isREST && cloud != objstore.Azure:
+		return "on tables in " + s.Warehouse
 	case keyOfPostgreSQL.MatchString(key) && !isPostgreSQL:
 		return "unless iceberg.catalog.uri is the address of a PostgreSQL"
 	case (keyOfREST.MatchString(key) || keyOfOAuth.MatchString(key)) && !isREST:

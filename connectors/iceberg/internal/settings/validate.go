@@ -59,7 +59,11 @@ func (s *Settings) checkAccess(ctx context.Context) error {
 func (s *Settings) checkFolders(ctx context.Context) error {
 	var errs []error
 	if s.Catalog.Kind != tables.REST { // which may give out credentials only with a table
-		if err := tables.CheckStorage(ctx, s.Warehouse, s.Catalog.Properties); err != nil {
+		err := tables.CheckStorage(ctx, s.Warehouse, s.Catalog.Properties)
+		if err == nil {
+			err = tables.CheckCommits(ctx, s.Catalog)
+		}
+		if err != nil {
 			errs = append(errs, connectapi.ConfigErrorf("iceberg.catalog.warehouse", "%w", err))
 		}
 	}

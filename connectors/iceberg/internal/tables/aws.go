@@ -10,40 +10,10 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog/rest"
-	"github.com/apache/iceberg-go/io/gocloud/s3" // also registers s3://
-	"github.com/apache/iceberg-go/utils"
 	"github.com/aws/aws-sdk-go-v2/aws"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 )
-
-// sharedAWSConfig returns the credentials and the connections that all clients of S3 share. The library makes a client
-// whenever a table is loaded. It returns nil after an error, which the library then reports if S3 is used at all.
-func sharedAWSConfig(ctx context.Context, properties iceberg.Properties) *aws.Config {
-	if LocalFolder(properties["warehouse"]) != "" {
-		return nil
-	}
-	config, err := s3.ParseAWSConfig(ctx, properties)
-	if err != nil {
-		return nil
-	}
-
-	buildable, isBuildable := config.HTTPClient.(*awshttp.BuildableClient)
-	if !isBuildable {
-		buildable = awshttp.NewBuildableClient()
-	}
-	config.HTTPClient = buildable.Freeze() // otherwise each client makes a copy with connections of its own
-	return config
-}
-
-// withAWS returns the context for calls of the library that may open the storage.
-func (c *Catalog) withAWS(ctx context.Context) context.Context {
-	if c.aws == nil {
-		return ctx
-	}
-	return utils.WithAwsConfig(ctx, c.aws)
-}
 
 // openSigned opens a REST catalog whose requests are signed with SigV4. Only the library's options can pass credentials.
 // They must also have what its first request needs; it reads the other properties after that.

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"net/url"
 	"os"
@@ -20,11 +21,13 @@ import (
 	"github.com/apache/iceberg-go/catalog/rest"
 	sqlcatalog "github.com/apache/iceberg-go/catalog/sql"
 	"github.com/apache/iceberg-go/table"
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 	_ "modernc.org/sqlite" // registers the driver
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // The kinds of catalogs.
@@ -53,13 +56,26 @@ type Options struct {
 	CreatesNothing bool
 }
 
+// backend is what this package uses of the library's catalogs.
+type backend interface {
+	table.CatalogIO
+	CreateTable(ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt) (*table.Table, error)
+	DropTable(ctx context.Context, id table.Identifier) error
+	RenameTable(ctx context.Context, from, to table.Identifier) (*table.Table, error)
+	ListTables(ctx context.Context, namespace table.Identifier) iter.Seq2[table.Identifier, error]
+
+	CreateNamespace(ctx context.Context, namespace table.Identifier, properties iceberg.Properties) error
+	LoadNamespaceProperties(ctx context.Context, namespace table.Identifier) (iceberg.Properties, error)
+	ListNamespaces(ctx context.Context, parent table.Identifier) ([]table.Identifier, error)
+}
+
 // Catalog finds tables by their names. It is safe for concurrent use.
 type Catalog struct {
-	catalog catalog.Catalog
+	catalog backend
 	db      *sql.DB // of a SQL catalog
 	home    string  // the local warehouse, if the catalog is a part of it
 
-	aws             *aws.Config // may be nil
+	clients         *objects.Clients
 	isS3Tables      bool
 	location        string
 	writeProperties map[string]string
@@ -69,7 +85,7 @@ type Catalog struct {
 func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 	properties := iceberg.Properties(maps.Clone(o.Properties))
 	c := &Catalog{
-		aws:             sharedAWSConfig(ctx, properties),
+		clients:         objects.NewClients(KeyPrefix),
 		isS3Tables:      isS3Tables(properties),
 		location:        o.Location,
 		writeProperties: o.WriteProperties,
@@ -81,6 +97,11 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 	case o.Kind == REST:
 		properties["type"] = REST
 		c.catalog, err = catalog.Load(ctx, o.Name, properties)
+	case o.Kind == Folder && LocalFolder(properties["warehouse"]) == "":
+		var warehouse objects.Bucket
+		if warehouse, err = openWarehouse(ctx, c.clients, properties); err == nil {
+			c.catalog = newBucketCatalog(warehouse, o)
+		}
 	case o.Kind == Folder:
 		c.home = LocalFolder(properties["warehouse"])
 		if !o.CreatesNothing {
@@ -97,6 +118,15 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 		return nil, fmt.Errorf("opening the %s catalog: %w", o.Kind, err)
 	}
 	return c, nil
+}
+
+// openWarehouse returns the bucket that the property warehouse names.
+func openWarehouse(ctx context.Context, clients *objects.Clients, properties map[string]string) (objects.Bucket, error) {
+	location, err := objstore.ParseLocation(properties["warehouse"])
+	if err != nil {
+		return objects.Bucket{}, err
+	}
+	return clients.Open(ctx, location, properties)
 }
 
 func (c *Catalog) openSQL(ctx context.Context, o Options, properties iceberg.Properties) (err error) {
@@ -206,6 +236,7 @@ func makeWarehouse(location string) error {
 
 // Close closes the connections of the catalog.
 func (c *Catalog) Close() error {
+	c.clients.Close()
 	if c.db != nil {
 		return c.db.Close()
 	}
@@ -234,7 +265,7 @@ var ErrNoSuchTable = catalog.ErrNoSuchTable
 
 // Load returns the present version of a table, for work on one of its branches.
 func (c *Catalog) Load(ctx context.Context, name, branch string) (*Table, error) {
-	ctx = c.withAWS(ctx)
+	ctx = c.withClients(ctx)
 	loadCtx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()
 
@@ -268,7 +299,7 @@ func (c *Catalog) Create(
 func (c *Catalog) CreateNew(
 	ctx context.Context, name string, schema *iceberg.Schema, spec iceberg.PartitionSpec, properties map[string]string,
 ) error {
-	ctx, cancel := context.WithTimeout(c.withAWS(ctx), catalogTimeout)
+	ctx, cancel := context.WithTimeout(c.withClients(ctx), catalogTimeout)
 	defer cancel()
 	id := catalog.ToIdentifier(name)
 
@@ -325,7 +356,7 @@ func (c *Catalog) createAtSomeLocation(ctx context.Context, id table.Identifier,
 // Drop removes a table and its files. Data files stay if the table has gc.enabled=false, since other tables may share them.
 // All files stay if the catalog refuses to purge tables, as Glue does.
 func (c *Catalog) Drop(ctx context.Context, name string) error {
-	ctx, id := c.withAWS(ctx), catalog.ToIdentifier(name)
+	ctx, id := c.withClients(ctx), catalog.ToIdentifier(name)
 	err := c.catalog.(catalog.PurgeableTable).PurgeTable(ctx, id) // all kinds that Open knows are
 	if errors.Is(err, rest.ErrBadRequest) && strings.Contains(strings.ToLower(err.Error()), "purge") {
 		err = c.catalog.DropTable(ctx, id)
@@ -364,16 +395,13 @@ func (c *Catalog) Names(ctx context.Context) (names []string, err error) {
 
 // IsRefusal reports whether an error means that the catalog or the storage will refuse the same call again.
 func IsRefusal(err error) bool {
-	var response interface{ HTTPStatusCode() int } // of S3
-	if errors.As(err, &response) {
-		return response.HTTPStatusCode() == 403
-	}
-
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		const invalidLogin, missingPrivilege = "28", "42501"
 		return strings.HasPrefix(pgErr.Code, invalidLogin) || pgErr.Code == missingPrivilege
 	}
 
-	refusals := []error{rest.ErrBadRequest, rest.ErrForbidden, rest.ErrUnauthorized, os.ErrPermission, ErrUnsupported, ErrMisplaced}
+	refusals := []error{
+		rest.ErrBadRequest, rest.ErrForbidden, rest.ErrUnauthorized, objstore.ErrDenied, os.ErrPermission, ErrUnsupported, ErrMisplaced,
+	}
 	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }

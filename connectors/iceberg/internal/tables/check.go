@@ -11,6 +11,9 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/google/uuid"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // CheckStorage returns an error unless files can be written, read and removed at a location. For a local folder that does
@@ -23,12 +26,29 @@ func CheckStorage(ctx context.Context, location string, properties map[string]st
 		location = folder
 	}
 
-	storage, err := iceio.LoadFS(ctx, properties, location)
+	clients := objects.NewClients(KeyPrefix)
+	defer clients.Close()
+	storage, err := iceio.LoadFS(context.WithValue(ctx, clientsKey{}, clients), properties, location)
 	if err != nil {
 		return fmt.Errorf("opening %s: %w", location, err)
 	}
 	path := strings.TrimSuffix(location, "/") + "/penstock-check-" + uuid.NewString()
 	return probe(storage.(iceio.WriteFileIO), path, storage.Remove)
+}
+
+// CheckCommits returns an error if a catalog in a folder of a bucket could lose commits, since the store ignores conditions.
+func CheckCommits(ctx context.Context, o Options) error {
+	if o.Kind != Folder || LocalFolder(o.Properties["warehouse"]) != "" {
+		return nil
+	}
+
+	clients := objects.NewClients(KeyPrefix)
+	defer clients.Close()
+	warehouse, err := openWarehouse(ctx, clients, o.Properties)
+	if err != nil {
+		return err
+	}
+	return objstore.CheckConditions(ctx, warehouse.Connection, warehouse.Folder.Prefix()+"penstock-check-"+uuid.NewString())
 }
 
 // CheckStorage returns an error unless the data files of the table can be written, read and removed.

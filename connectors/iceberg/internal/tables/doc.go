@@ -3,6 +3,8 @@
 // A [Catalog] finds tables by name. A [Table] is one version of a table, and never changes. [Contents] knows its files, and
 // which rows in them are deleted. [Table.Commit] adds and removes files in one snapshot.
 //
+// Files in an object store go through package objstore (bucketfs.go), and so does a catalog in a folder there (bucketcatalog.go).
+//
 // The library iceberg-go reads and writes all metadata. But snapshots are put together here, since the library has no
 // operation that removes files and adds position deletes at once, and none for a snapshot without files.
 //

@@ -189,6 +189,11 @@ func (o *output) end(err error) error {
 	if err == nil {
 		err = o.buffered.Flush()
 	}
+	if upload, isUpload := o.file.(*bucketUpload); isUpload && err != nil {
+		upload.Abort()
+		return fmt.Errorf("writing %s: %w", o.path, err)
+	}
+
 	if err = errors.Join(err, o.file.Close()); err != nil {
 		o.table.Remove(o.path)
 		return fmt.Errorf("writing %s: %w", o.path, err)

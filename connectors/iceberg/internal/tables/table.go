@@ -57,6 +57,9 @@ func (t *Table) Reload(ctx context.Context) (*Table, error) {
 	return t.catalog.Load(ctx, t.Name, t.Branch)
 }
 
+// Context returns the context for a method of the library's table that may open the storage.
+func (t *Table) Context(ctx context.Context) context.Context { return t.catalog.withClients(ctx) }
+
 // Head returns the newest snapshot of the branch, or nil. A branch that does not exist yet begins at the main one,
 // except for [StagingBranch].
 func (t *Table) Head() *table.Snapshot {
@@ -115,7 +118,7 @@ func (t *Table) Alter(ctx context.Context, schema *iceberg.Schema, properties ma
 }
 
 func (t *Table) update(ctx context.Context, updates []table.Update, requirements ...table.Requirement) error {
-	ctx, cancel := context.WithTimeout(t.catalog.withAWS(ctx), catalogTimeout)
+	ctx, cancel := context.WithTimeout(t.catalog.withClients(ctx), catalogTimeout)
 	defer cancel()
 
 	requirements = append(requirements, table.AssertTableUUID(t.Metadata().TableUUID()))

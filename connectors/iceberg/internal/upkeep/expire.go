@@ -42,7 +42,7 @@ func expire(ctx context.Context, t *tables.Table) (int, error) {
 	if err := tx.ExpireSnapshots(); err != nil {
 		return 0, fmt.Errorf("choosing the snapshots of table %s that expire: %w", t.Name, err)
 	}
-	after, err := tx.Commit(ctx)
+	after, err := tx.Commit(t.Context(ctx))
 	if err != nil {
 		return 0, fmt.Errorf("expiring snapshots of table %s: %w", t.Name, err)
 	}
@@ -63,7 +63,7 @@ func RemoveOrphans(ctx context.Context, t *tables.Table, minAge time.Duration) (
 		return 0, err
 	}
 
-	plan, err := t.PlanOrphanFiles(ctx, table.WithFilesOlderThan(minAge), table.WithCleanupMaxConcurrency(1))
+	plan, err := t.PlanOrphanFiles(t.Context(ctx), table.WithFilesOlderThan(minAge), table.WithCleanupMaxConcurrency(1))
 	if err != nil {
 		return 0, fmt.Errorf("searching for orphans of table %s: %w", t.Name, err)
 	}

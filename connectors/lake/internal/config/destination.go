@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // SFTPLocation is the location that the SFTP sink sets.
@@ -15,10 +16,10 @@ const SFTPLocation = "sftp://"
 
 // Destination is where the files go: a folder, or a bucket.
 type Destination struct {
+	objstore.Location // of a bucket
+
 	Folder string // empty for a bucket
 	IsSFTP bool   // the folder is on the server that the keys sftp.* name
-	Bucket string
-	Prefix string // of all objects, without a slash at its end
 	Key    string // of the configuration; errors name it
 }
 
@@ -41,7 +42,7 @@ func (c *Settings) Destination() (Destination, error) {
 	case l.Folder != "":
 		l.Folder = filepath.Join(l.Folder, filepath.FromSlash(dir))
 	default:
-		l.Prefix = strings.TrimPrefix(l.Prefix+"/"+dir, "/")
+		l.Path = l.Prefix() + dir
 	}
 	return l, nil
 }
@@ -56,16 +57,16 @@ func (c *Settings) TopicsFolder() string {
 }
 
 func (c *Settings) baseLocation() (Destination, error) {
-	bucket := Destination{Bucket: c.Bucket, Key: "s3.bucket.name"}
+	bucket := inS3(c.Bucket, "", "s3.bucket.name")
 	if c.Bucket == "" {
-		bucket = Destination{Bucket: c.AivenBucket, Key: "aws.s3.bucket.name"}
+		bucket = inS3(c.AivenBucket, "", "aws.s3.bucket.name")
 	}
 
 	switch {
 	case c.Location == SFTPLocation && c.IsSet("sftp.host"):
 		return Destination{Folder: path.Clean(strings.TrimSpace(c.Raw["sftp.working.dir"])), IsSFTP: true, Key: "sftp.working.dir"}, nil
 	case c.Location == "" && bucket.Bucket == "":
-		return Destination{}, connectapi.ConfigErrorf("location", "is needed: file:///folder or s3://bucket/prefix")
+		return Destination{}, connectapi.ConfigErrorf("location", "is needed: file:///folder, %s", objstore.Forms)
 	case c.Location != "" && bucket.Bucket != "":
 		return Destination{}, connectapi.ConfigErrorf("location", "set location or %s, not both", bucket.Key)
 	case c.Bucket != "" && c.AivenBucket != "":
@@ -94,7 +95,15 @@ func parseLocation(text string) (Destination, error) {
 	case u.Scheme == "file" && isLocalHost && path.IsAbs(u.Path):
 		return Destination{Folder: filepath.Clean(u.Path), Key: key}, nil
 	case u.Scheme == "s3" && u.Host != "":
-		return Destination{Bucket: u.Host, Prefix: strings.Trim(u.Path, "/"), Key: key}, nil
+		return inS3(u.Host, strings.Trim(u.Path, "/"), key), nil
 	}
-	return Destination{}, connectapi.ConfigErrorf(key, "%q is neither file:///folder nor s3://bucket/prefix", text)
+
+	if l, err := objstore.ParseLocation(text); err == nil {
+		return Destination{Location: l, Key: key}, nil
+	}
+	return Destination{}, connectapi.ConfigErrorf(key, "%q is neither file:///folder nor %s", text, objstore.Forms)
+}
+
+func inS3(bucket, prefix, key string) Destination {
+	return Destination{Location: objstore.Location{Cloud: objstore.S3, Bucket: bucket, Path: prefix}, Key: key}
 }

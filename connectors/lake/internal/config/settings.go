@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
 	_ "time/tzdata" // for containers without zone files
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/buckets"
 )
 
 // Version is the connector's version.
@@ -26,6 +26,7 @@ type Settings struct {
 	SecretKey, CustomerKey                        connectapi.Password
 	PathStyle, TagsObjects, ConditionalWrites     bool
 	UsesDualStack                                 bool
+	CloudConfig                                   buckets.Config
 
 	// The role.
 	RoleARN, RoleSession, STSEndpoint   string

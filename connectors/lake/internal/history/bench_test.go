@@ -9,5 +9,5 @@ import (
 
 func BenchmarkRangeWriter(b *testing.B) {
 	folder := b.TempDir()
-	orders.BenchmarkWriter(b, history.New(folder, "test"), folder)
+	orders.BenchmarkWriter(b, history.New(folder, history.Options{Version: "test"}), folder)
 }

@@ -101,25 +101,40 @@ func (w *rangeWriter) Close() {
 
 // CommitRanges implements [replica.RangeCommitter]. The ranges of a history never replace rows.
 func (t *Target) CommitRanges(_ context.Context, s *replica.Step, receipts [][]byte, _ bool) error {
-	var files []string
-	for _, text := range receipts {
-		var r receipt
-		if err := json.Unmarshal(text, &r); err != nil || r.Format != receiptFormat {
-			return fmt.Errorf("%w: the receipt of a writer is damaged, or of a later release", replica.ErrNeedsLoad)
-		}
-		files = append(files, r.Files...)
+	files, err := filesIn(receipts)
+	if err != nil {
+		return err
 	}
 
 	return t.stepWith(files, s.Table.Name, s, func(folder string) error {
 		for _, name := range files {
 			if _, err := os.Stat(loadedPath(folder, name)); errors.Is(err, os.ErrNotExist) {
-				return fmt.Errorf("%w: somebody has removed a file of its load", replica.ErrNeedsLoad)
+				return errLostFile
 			} else if err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+}
+
+var errLostFile = fmt.Errorf("%w: somebody has removed a file of its load", replica.ErrNeedsLoad)
+
+// filesIn returns the files that some receipts name.
+func filesIn(receipts [][]byte) (files []string, _ error) {
+	for _, text := range receipts {
+		var r receipt
+		if err := json.Unmarshal(text, &r); err != nil || r.Format != receiptFormat {
+			return nil, fmt.Errorf("%w: the receipt of a writer is damaged, or of a later release", replica.ErrNeedsLoad)
+		}
+		files = append(files, r.Files...)
+	}
+	return files, nil
+}
+
+// loadedName returns the name that a file gets from its index in a state.
+func loadedName(revision int64, index int) string {
+	return fmt.Sprintf("%012d-%04d.parquet", revision, index)
 }
 
 func loadedPath(folder, name string) string {
@@ -130,7 +145,7 @@ func loadedPath(folder, name string) string {
 func moveLoaded(folder string, s storedState) error {
 	hasMoved := false
 	for i, name := range s.Loaded {
-		err := os.Rename(loadedPath(folder, name), filepath.Join(folder, fmt.Sprintf("%012d-%04d.parquet", s.Revision, i)))
+		err := os.Rename(loadedPath(folder, name), filepath.Join(folder, loadedName(s.Revision, i)))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}

@@ -20,7 +20,7 @@ type loading struct {
 
 func newLoading(t *testing.T) loading {
 	root := t.TempDir()
-	l := loading{t, history.New(root, "test"), filepath.Join(root, "shop", "orders")}
+	l := loading{t, history.New(root, history.Options{Version: "test"}), filepath.Join(root, "shop", "orders")}
 	must(t, l.target.Create(t.Context(), stepOf(1, true)))
 	return l
 }

@@ -42,7 +42,7 @@ func (t *Target) OpenSpool(_ context.Context, of *replica.Table) (replica.Spool,
 
 func (t *Target) openSpool(path string, of *replica.Table) (*spool, error) {
 	out := bufio.NewWriter(nil)
-	encoder, err := encoding.NewBulkParquet(out, of.Schema, t.version)
+	encoder, err := encoding.NewBulkParquet(out, of.Schema, t.Version)
 	if err != nil {
 		return nil, err
 	}

@@ -6,57 +6,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
-	"time"
-	"unicode"
 
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // Target is a [replica.Target] for the mode history.
 type Target struct {
-	root, version string
+	format
+	root string
 }
 
-// New returns the target for a folder. Its files name the connector's version.
-func New(root, version string) *Target { return &Target{root, version} }
-
-// Traits asks for large files.
-func (*Target) Traits() replica.Traits {
-	return replica.Traits{
-		MaxNameBytes: 255, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, BatchBytes: 64 << 20, Linger: 10 * time.Second,
-	}
-}
-
-// TableName returns names that are one folder each, and that readers take neither for a hidden one, a partition nor a pattern.
-func (*Target) TableName(source replica.Name) replica.Name {
-	folder := func(name string) string {
-		name = strings.Map(func(c rune) rune {
-			if unicode.IsControl(c) || strings.ContainsRune(`/\=*?[]{}:`, c) {
-				return '_'
-			}
-			return c
-		}, name)
-		if strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") {
-			return "t" + name
-		}
-		return name
-	}
-	return replica.Name{Namespace: folder(source.Namespace), Table: folder(source.Table)}
-}
-
-// ColumnName returns the name, since Parquet allows any.
-func (*Target) ColumnName(source string) string { return source }
-
-// ColumnType returns a text that differs if the types in the files do.
-func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
-	native := c.Type.String()
-	if c.Type.Unit == time.Nanosecond {
-		native += " of nanoseconds"
-	}
-	return native, table.Limits{OnlyFiniteDates: true}
-}
+// New returns the target for a folder.
+func New(root string, o Options) *Target { return &Target{format{o}, root} }
 
 func (t *Target) folder(name replica.Name) string {
 	return filepath.Join(t.root, name.Namespace, name.Table)
@@ -105,10 +66,8 @@ func (t *Target) Write(_ context.Context, s *replica.Step, batches []*replica.Ba
 // Alter adds columns, with a file that has no rows.
 func (t *Target) Alter(_ context.Context, s *replica.Step) error {
 	return t.step(s.Table.Name, s, func(folder string) error {
-		for _, a := range s.Alterations() {
-			if a.From != nil {
-				return fmt.Errorf("%w: the files have column %s with another name or type", replica.ErrNeedsLoad, a.From.Name)
-			}
+		if err := checkOnlyAdds(s); err != nil {
+			return err
 		}
 		return t.writeFile(folder, s, nil)
 	})
@@ -159,26 +118,7 @@ func (t *Target) stepWith(loaded []string, name replica.Name, s *replica.Step, c
 	return writeState(folder, s, loaded)
 }
 
-var errOnlyHistory = errors.New("files of Parquet can only be added to")
-
 // Stage is only called to adopt a folder, whose files could not be told from ours.
 func (t *Target) Stage(_ context.Context, s *replica.Step) error {
-	return &replica.BlockedError{Err: fmt.Errorf("the folder %s has other files, and can't be adopted. Move it away", t.folder(s.Table.Name))}
+	return cannotAdopt(t.folder(s.Table.Name))
 }
-
-// Swap is not needed for a history.
-func (*Target) Swap(context.Context, *replica.Step) error { return errOnlyHistory }
-
-// Truncate is not needed for a history.
-func (*Target) Truncate(context.Context, *replica.Step) error { return errOnlyHistory }
-
-// Sweep is not needed for a history.
-func (*Target) Sweep(context.Context, *replica.Step, int64) error { return errOnlyHistory }
-
-// Find is not needed for a history.
-func (*Target) Find(context.Context, *replica.Table, map[string]int) (map[string][]int64, error) {
-	return nil, errOnlyHistory
-}
-
-// Close does nothing, since no file stays open.
-func (*Target) Close(context.Context) error { return nil }

@@ -59,7 +59,7 @@ func TestHistoriesAddUpToTheirSources(t *testing.T) {
 	system := replicatest.System{
 		Mode:  replica.History,
 		Steps: 100,
-		Open:  func(*testing.T) replica.Target { return history.New(root, "test") },
+		Open:  func(*testing.T) replica.Target { return history.New(root, history.Options{Version: "test"}) },
 		Read: func(t *testing.T, table string) (rows []replicatest.Row) {
 			paths, err := filepath.Glob(filepath.Join(root, strings.Replace(table, ".", "/", 1), "*.parquet"))
 			must(t, err)
@@ -75,7 +75,7 @@ func TestHistoriesAddUpToTheirSources(t *testing.T) {
 }
 
 func TestNamesStayWithinTheFolder(t *testing.T) {
-	got := history.New("/", "test").TableName(replica.Name{Namespace: "..", Table: "../a=*"})
+	got := history.New("/", history.Options{Version: "test"}).TableName(replica.Name{Namespace: "..", Table: "../a=*"})
 	if want := (replica.Name{Namespace: "t..", Table: "t.._a__"}); got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/buckets"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // Warnings returns a [connectapi.ConfigWarning] for each setting that the user has changed, but that has no effect. C
@@ -126,8 +128,13 @@ func storeKeys(c *config.Settings) []idlekeys.Condition {
 	_, endpoint := c.Endpoint()
 	roleKey, role := c.Role()
 
-	return []idlekeys.Condition{
-		when(destination.Bucket == "", "on a local folder",
+	elsewhere := "on a local folder"
+	if destination.Bucket != "" {
+		elsewhere = "outside S3"
+	}
+
+	return append(buckets.IdleKeys(destination.Cloud), []idlekeys.Condition{
+		when(destination.Cloud != objstore.S3, elsewhere,
 			"s3.region", "store.url", "s3.path.style.access.enabled", "aws.access.key.id",
 			"s3.ssea.name", "s3.sse.kms.key.id", "s3.sse.customer.key", "s3.acl.canned", "s3.object.tagging",
 			"enable.conditional.writes", "s3.dualstack.enabled",
@@ -142,7 +149,7 @@ func storeKeys(c *config.Settings) []idlekeys.Condition {
 			confluent+"external.id", confluent+"session.name"),
 		when(c.RoleExternalID != "", "beside "+aiven+"external.id", confluent+"external.id"),
 		when(c.RoleSession != "", "beside "+aiven+"session.name", confluent+"session.name"),
-	}
+	}...)
 }
 
 func aivenKeys(c *config.Settings) []idlekeys.Condition {

@@ -1,0 +1,117 @@
+package tierstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/objstore/s3"
+)
+
+// bucketStore keeps objects under a prefix of a bucket.
+type bucketStore struct {
+	bucket    objstore.Bucket
+	location  objstore.Location
+	transport *http.Transport
+}
+
+func openS3(c Config, l objstore.Location) (Store, error) {
+	if (c.AccessKey == "") != (c.SecretKey == "") {
+		return nil, errors.New("an access key id and its secret access key must be set together")
+	}
+
+	transport := objstore.NewTransport()
+	bucket, err := s3.New(l.Bucket, s3.Options{
+		Endpoint:       c.Endpoint,
+		Region:         c.Region,
+		UsesDualStack:  !c.AvoidsDualStack,
+		AccessKey:      c.AccessKey,
+		SecretKey:      c.SecretKey,
+		Transport:      transport,
+		Attempts:       1,
+		SendsChecksums: true,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &bucketStore{bucket: bucket, location: l, transport: transport}, nil
+}
+
+func (s *bucketStore) URL() string { return s.location.String() }
+
+func (s *bucketStore) Close() { s.transport.CloseIdleConnections() }
+
+type paceKey struct{}
+
+// WithPace returns a context with which Create may spread an upload over some time. A burst would hold up the requests of
+// clients, which need the same cores and the same network.
+func WithPace(ctx context.Context, spread time.Duration) context.Context {
+	return context.WithValue(ctx, paceKey{}, spread)
+}
+
+func (s *bucketStore) Create(ctx context.Context, name string, content [][]byte) error {
+	spread, _ := ctx.Value(paceKey{}).(time.Duration)
+	return explain(s.bucket.Put(ctx, s.location.Prefix()+name, join(content), objstore.PutOptions{IsNew: true, Spread: spread}))
+}
+
+func (s *bucketStore) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
+	return explain(objstore.ReadAt(ctx, s.bucket, s.location.Prefix()+name, b, offset))
+}
+
+func (s *bucketStore) List(ctx context.Context) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	for object, err := range s.bucket.List(ctx, objstore.Query{Prefix: s.location.Prefix()}) {
+		if err != nil {
+			return nil, explain(err)
+		}
+		if !object.IsFolder {
+			sizes[strings.TrimPrefix(object.Name, s.location.Prefix())] = object.Size
+		}
+	}
+	return sizes, nil
+}
+
+func (s *bucketStore) Delete(ctx context.Context, name string) error {
+	return explain(s.bucket.Delete(ctx, s.location.Prefix()+name))
+}
+
+// explain adds the remedy to a refusal.
+func explain(err error) error {
+	if errors.Is(err, objstore.ErrDenied) {
+		return fmt.Errorf("%w; check the clock, the credentials, and that they allow s3:GetObject, s3:PutObject, "+
+			"s3:DeleteObject and s3:ListBucket", err)
+	}
+	return err
+}
+
+// pieces reads slices as if they were one.
+type pieces struct {
+	content [][]byte
+	ends    []int64
+}
+
+func join(content [][]byte) *io.SectionReader {
+	p, size := pieces{content: content}, int64(0)
+	for _, piece := range content {
+		size += int64(len(piece))
+		p.ends = append(p.ends, size)
+	}
+	return io.NewSectionReader(p, 0, size)
+}
+
+func (p pieces) ReadAt(b []byte, offset int64) (n int, _ error) {
+	for i := sort.Search(len(p.ends), func(i int) bool { return p.ends[i] > offset }); n < len(b); i++ {
+		if i == len(p.ends) {
+			return n, io.EOF
+		}
+		start := p.ends[i] - int64(len(p.content[i]))
+		n += copy(b[n:], p.content[i][offset+int64(n)-start:])
+	}
+	return n, nil
+}
