@@ -46,6 +46,10 @@ type TableStatus struct {
 	Rows         int64 // that the present or the last load has read or written
 	ExpectedRows int64 // an estimate of all its rows; 0: unknown
 
+	// Taken is the offset up to which a sink has written the table's records into a transaction that is still open, or 0. The
+	// worker does not count those records as a backlog, since the source has to go on before they can be committed.
+	Taken int64
+
 	// Lag is how much older than now the oldest change is that a sink has read and not committed. If there is none, it is how
 	// old the last one was at its commit.
 	Lag time.Duration
@@ -57,7 +61,7 @@ const AllTargets = "*"
 // SameTableStates reports whether two lists differ in nothing but progress and lag. A nil list differs from an empty one.
 func SameTableStates(a, b []TableStatus) bool {
 	return (a == nil) == (b == nil) && slices.EqualFunc(a, b, func(a, b TableStatus) bool {
-		a.Rows, a.ExpectedRows, a.Lag, a.Loads = b.Rows, b.ExpectedRows, b.Lag, b.Loads
+		a.Rows, a.ExpectedRows, a.Lag, a.Loads, a.Taken = b.Rows, b.ExpectedRows, b.Lag, b.Loads, b.Taken
 		return a == b
 	})
 }

@@ -73,7 +73,9 @@ func Fingerprint(cfg map[string]string) string {
 // of them, so it grows with their number. Programs wait for states, and only people for rows and lag.
 func tableReportPause(last, now []connectapi.TableStatus) time.Duration {
 	count := time.Duration(len(now))
-	hasSameRows := func(a, b connectapi.TableStatus) bool { return a.Rows == b.Rows && a.Loads == b.Loads }
+	hasSameRows := func(a, b connectapi.TableStatus) bool {
+		return a.Rows == b.Rows && a.Loads == b.Loads && a.Taken == b.Taken
+	}
 
 	switch {
 	case !connectapi.SameTableStates(last, now):

@@ -38,6 +38,9 @@ type Options struct {
 	// ReadsRanges lets tables be loaded in ranges. The connector's OpenScanner must then return [Settings.NewSession].
 	ReadsRanges bool
 
+	// SendsCommits lets sinks keep transactions whole. The source's [Checkpoint] must then say when a transaction is partial.
+	SendsCommits bool
+
 	// StaleReason is the cause that the status shows for a load after [Replicator.Doubt]. The default blames the binlog or WAL.
 	StaleReason string
 }

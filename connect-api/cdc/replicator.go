@@ -70,6 +70,8 @@ type replicaState struct {
 	Barrier      int64 `json:"barrier,omitzero"` // the last one that was sent
 	AskedBarrier int64 `json:"asked_barrier,omitzero"`
 
+	Commit int64 `json:"commit,omitzero"` // the number of the last tablestream.Commit
+
 	Cascades  string `json:"cascades,omitzero"`  // those that are queued, as JSON
 	Documents string `json:"documents,omitzero"` // a storedDocument for each, as JSON
 
@@ -129,6 +131,9 @@ func newReplicator(d *Driver) *Replicator {
 		r.ranges = load.NewScheduler(d.status.log)
 	}
 	r.store, r.out = newTableStore(d), &streamWriter{Replicator: r}
+	if d.options.SendsCommits {
+		r.out.commits = newCommitWriter(r.out)
+	}
 	return r
 }
 

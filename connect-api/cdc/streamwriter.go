@@ -42,6 +42,8 @@ type streamWriter struct {
 	millis          int64                // when that was committed
 	clock           int64                // see nextTime
 
+	commits *commitWriter // nil unless a sink keeps transactions whole
+
 	withPending  []*tableStream
 	pendingBytes int
 	spare        [][]byte
@@ -55,6 +57,10 @@ type streamWriter struct {
 type pendingRows struct {
 	header tablestream.Header
 	data   []byte
+
+	// These are for commits. The first earlierBytes of data are of earlier transactions than the last change.
+	last, earlierLast tablestream.Position
+	earlierBytes      int
 }
 
 // At says where in the log the following changes and versions are: in the transaction at a place, and at an index that grows
@@ -75,6 +81,7 @@ func (r *Replicator) At(place Place, index uint64, committed time.Time) {
 func (r *Replicator) endTransaction() {
 	r.settle()
 	r.out.isInTransaction = false
+	r.out.commits.endTransaction()
 }
 
 // enterLog reports whether a place is in another log than the last one. Its positions are then after all earlier ones.
@@ -150,9 +157,19 @@ func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []by
 	if s.definition == nil || s.isSilent || isAboutOldRows && !s.isSent {
 		return
 	}
+	w.commits.beginStatement()
 	w.sendPending(s)
 	if isAboutOldRows || header.Kind == tablestream.Truncate || header.Kind == tablestream.LoadBegin {
 		s.noteChange(nil)
+	}
+
+	w.addRecord(s, header, data, header.Position)
+}
+
+// addRecord adds a record at once. last is its position, or that of its last change.
+func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data []byte, last tablestream.Position) {
+	if s.definition == nil || s.isSilent {
+		return
 	}
 
 	if s.document != nil && header.Kind != tablestream.Changes {
@@ -164,6 +181,8 @@ func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []by
 	if header.Millis == 0 {
 		header.Millis = w.commitMillis()
 	}
+	header.Commit = w.commits.list(s, last)
+
 	encoded, b := tablestream.Record{Header: header, Definition: s.definition, Data: data}, w.driver.out.current
 	b.noteTime()
 	b.records = append(b.records, record{route: s.route, value: b.extend(encoded.Append(b.data))})
@@ -178,7 +197,7 @@ func (w *streamWriter) sendPending(s *tableStream) {
 
 	s.pending = pendingRows{}
 	w.pendingBytes -= len(pending.data)
-	w.send(s, pending.header, pending.data)
+	w.addRecord(s, pending.header, pending.data, cmp.Or(pending.header.Position, pending.last))
 	if len(w.spare) < maxSpareBuffers && cap(pending.data) <= 2*tablestream.BlockBytes {
 		w.spare = append(w.spare, pending.data[:0])
 	}
@@ -192,6 +211,12 @@ func (w *streamWriter) sendAllPending() {
 	w.withPending = w.withPending[:0]
 }
 
+// endBuffer adds all that has to be flushed together with the records so far.
+func (w *streamWriter) endBuffer() {
+	w.sendAllPending()
+	w.commits.end()
+}
+
 // pendingFor returns the pending rows of a stream, with room for so many more bytes. If there are none yet, the caller must
 // complete the header.
 func (w *streamWriter) pendingFor(s *tableStream, kind tablestream.Kind, size int) *pendingRows {
@@ -202,6 +227,9 @@ func (w *streamWriter) pendingFor(s *tableStream, kind tablestream.Kind, size in
 	}
 
 	if p.header.Kind == "" {
+		if kind == tablestream.Block {
+			w.commits.beginStatement()
+		}
 		p.header = tablestream.Header{Kind: kind, Millis: w.commitMillis()}
 		w.withPending = append(w.withPending, s)
 		if last := len(w.spare) - 1; last >= 0 {
@@ -352,6 +380,7 @@ func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot 
 	}
 	p := w.pendingFor(s, tablestream.Changes, len(c.Row))
 	size := len(p.data)
+	w.commits.noteChange(p, c.Position)
 	p.data = tablestream.AppendChange(p.data, c)
 	w.pendingBytes += len(p.data) - size
 	if w.ranges != nil {

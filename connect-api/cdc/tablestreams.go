@@ -268,6 +268,7 @@ func (r *Replicator) setDefinition(s *tableStream, definition *tablestream.Defin
 		return false
 	}
 
+	r.out.commits.beginStatement()
 	r.out.sendPending(s)
 	isRedefined = s.definition != nil
 	s.definition, s.digest = definition, digest

@@ -137,6 +137,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	canResume := true
 	if r := w.replicator; r != nil {
 		r.settle()
+		r.out.endBuffer() // the offset counts its commit
 		r.storeRanges()
 		r.store.write(r.tables)
 		r.cascades.Store(&r.state.Cascades)
@@ -158,7 +159,7 @@ func (w *Writer) flush(ctx context.Context, checkpoint Checkpoint) error {
 	}
 
 	if w.replicator != nil {
-		w.replicator.out.sendAllPending()
+		w.replicator.out.endBuffer()
 	}
 	w.current.checkpoint = checkpoint
 	select {

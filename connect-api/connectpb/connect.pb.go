@@ -2882,6 +2882,7 @@ type TableStatus struct {
 	LagMs         int64                  `protobuf:"varint,10,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
 	LoadsFor      string                 `protobuf:"bytes,11,opt,name=loads_for,json=loadsFor,proto3" json:"loads_for,omitempty"` // of a source: the targets of its load, with commas between them, or * for all
 	Loads         string                 `protobuf:"bytes,12,opt,name=loads,proto3" json:"loads,omitempty"`                       // the progress of loads in ranges, as JSON
+	Taken         int64                  `protobuf:"varint,13,opt,name=taken,proto3" json:"taken,omitempty"`                      // of a sink: the offset up to which an open transaction of its target has the records, or 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2998,6 +2999,13 @@ func (x *TableStatus) GetLoads() string {
 		return x.Loads
 	}
 	return ""
+}
+
+func (x *TableStatus) GetTaken() int64 {
+	if x != nil {
+		return x.Taken
+	}
+	return 0
 }
 
 // Condition is something about a task that its operator should know. Code and subject identify it.
@@ -5190,7 +5198,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
-	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xbd\x02\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xd3\x02\n" +
 	"\vTableStatus\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
@@ -5205,7 +5213,8 @@ const file_connect_proto_rawDesc = "" +
 	"\x06lag_ms\x18\n" +
 	" \x01(\x03R\x05lagMs\x12\x1b\n" +
 	"\tloads_for\x18\v \x01(\tR\bloadsFor\x12\x14\n" +
-	"\x05loads\x18\f \x01(\tR\x05loads\"\xbe\x02\n" +
+	"\x05loads\x18\f \x01(\tR\x05loads\x12\x14\n" +
+	"\x05taken\x18\r \x01(\x03R\x05taken\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +

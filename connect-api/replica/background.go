@@ -57,7 +57,7 @@ func (w *writer) run(ctx context.Context, t *topic, offset int64, work func(cont
 	t.work = c
 
 	if hasEnded = w.advance(ctx, t); !hasEnded {
-		w.task.Postpone(t.partition, offset)
+		w.postpone(t, offset)
 	}
 	return hasEnded, c.err
 }
@@ -86,7 +86,7 @@ func (w *writer) advance(ctx context.Context, t *topic) bool {
 func (w *writer) resumeFinished(ctx context.Context) error {
 	for t := range w.busy {
 		c := t.work
-		if !wait.IsClosed(c.callEnded) || !w.advance(ctx, t) {
+		if !wait.IsClosed(c.callEnded) || w.transactions.mustWait(t) || !w.advance(ctx, t) {
 			continue
 		}
 
@@ -114,7 +114,7 @@ func (w *writer) leave(t *topic) {
 func (t *replica) inBackgroundIfSlow(patience time.Duration, call stepFunc) stepFunc {
 	return func(ctx context.Context, s *Step) (err error) {
 		topic := t.topics[t.state.Topic]
-		if topic == nil || topic.work == nil {
+		if topic == nil || topic.work == nil || TransactionOf(ctx) != nil {
 			return call(ctx, s)
 		}
 

@@ -26,6 +26,11 @@
 // rangewriter.go). Slow steps of such a target go on in the background (background.go). Otherwise the rows come as blocks
 // in the topic, for which a target that writes files should be a [Spooler].
 //
+// # Whole transactions
+//
+// If the target is a [Transactor] and asks for it, the task writes its tables together, and commits only between two transactions
+// of the source (transactions.go). I4 then holds only for the tables that are being loaded.
+//
 // # Adoption
 //
 // An adopted table that has the past rows of another pipeline is continued, or archived if it had another mode or another

@@ -95,6 +95,10 @@ func (t *replica) unlessRejected(ctx context.Context, err error) error {
 
 // checkExistence notices if somebody has dropped or created the table.
 func (t *replica) checkExistence(ctx context.Context) error {
+	if q := t.transactions.memberFor(t); q != nil && q.isWritten { // Inspect would not see that write, which has checked it
+		return nil
+	}
+
 	exists, stored, err := t.target.Inspect(ctx, t.name)
 	switch {
 	case err != nil:

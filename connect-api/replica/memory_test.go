@@ -32,6 +32,9 @@ type memory struct {
 	// delay is called before each step, and may be nil.
 	delay func(context.Context) error
 
+	transaction  *memoryTransaction // nil unless one is open
+	commitFaults *rand.Rand
+
 	refusesRenames bool // of columns
 	loads          int
 }
@@ -66,7 +69,8 @@ func (*memory) ColumnType(c replica.Column) (string, table.Limits) {
 func (m *memory) Inspect(_ context.Context, name replica.Name) (bool, replica.State, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.tables[name] != nil, m.states[name], nil
+	seen, _ := m.committed(name)
+	return seen.table != nil, seen.state, nil
 }
 
 // step checks the revision, runs a change, and stores the state.
@@ -80,7 +84,7 @@ func (m *memory) step(ctx context.Context, s *replica.Step, mayLose bool, change
 	defer m.mu.Unlock()
 
 	name := s.Table.Name
-	if m.states[name].Revision != s.State.Revision-1 {
+	if m.lock(ctx, s.Table); m.states[name].Revision != s.State.Revision-1 {
 		return replica.ErrConflict
 	}
 
@@ -290,7 +294,8 @@ func (m *memory) read(_ *testing.T, name string) (rows []replicatest.Row) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	for _, row := range m.tables[replica.Name{Table: name}].rows {
+	seen, _ := m.committed(replica.Name{Table: name})
+	for _, row := range seen.table.rows {
 		rows = append(rows, maps.Clone(row))
 	}
 	return rows

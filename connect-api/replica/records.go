@@ -173,15 +173,26 @@ func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
 	case next.Mode == History:
 		t.state = next
 		t.fill(r, t.addTruncation)
+	default:
+		return t.removeRows(ctx, next)
+	}
+	return nil
+}
+
+// removeRows removes all rows of a mirror, or marks them as deleted.
+func (t *replica) removeRows(ctx context.Context, next state) error {
+	ctx, err := t.transactions.forRows(ctx, t, true)
+	switch {
+	case err != nil:
+		return err
 	case next.Mode == SoftDelete:
 		return t.change(ctx, next, nil, func(ctx context.Context, s *Step) error { return t.target.Sweep(ctx, s, 0) })
-	default:
+	case TransactionOf(ctx) == nil:
 		if err := t.guard(ctx); err != nil {
 			return err
 		}
-		return t.unlessLoadIsNeeded(t.change(ctx, next, nil, t.target.Truncate))
 	}
-	return nil
+	return t.unlessLoadIsNeeded(t.change(ctx, next, nil, t.target.Truncate))
 }
 
 // gapMark is in the column with RoleUnavailable of a truncation before which a history lacks changes.

@@ -81,7 +81,7 @@ func (w *writer) find(ctx context.Context, topic string, d *tablestream.Definiti
 		case !t.exists || w.mayTake(s, source):
 			first = t
 		default:
-			obstacle = t.notOurs(source)
+			obstacle = notOursError{t.notOurs(source)}
 		}
 	}
 
@@ -195,7 +195,12 @@ func (t *replica) store(ctx context.Context, s state, step Step, run stepFunc) e
 		step.AwaitsRanges, step.ExpectedRows = step.Table.IsStaged || s.Staged == nil, s.ExpectedRows
 		step.Generation, step.PublishedRanges = s.Generation, s.Load.Done.count()
 	}
-	if err := run(ctx, &step); err != nil {
+	if ctx, err = t.transactions.forDefinition(ctx, t); err != nil {
+		return err
+	}
+	if err := run(ctx, &step); err != nil && TransactionOf(ctx) != nil {
+		return abort(t.interpret(err))
+	} else if err != nil {
 		return t.interpret(err)
 	}
 
@@ -243,6 +248,10 @@ func (t *replica) showIfSlow(step *Step) (end func()) {
 }
 
 func (t *replica) write(ctx context.Context, s state, batches []*Batch) error {
+	ctx, err := t.transactions.forRows(ctx, t, len(batches) > 0)
+	if err != nil {
+		return err
+	}
 	return t.store(ctx, s, Step{Table: t.layout.Table}, t.asWrite(func(ctx context.Context, step *Step) error {
 		return t.target.Write(ctx, step, batches)
 	}))

@@ -240,7 +240,14 @@ func (t *replica) findRows(ctx context.Context) error {
 	if len(b.unfound) == 0 {
 		return nil
 	}
+	ctx, err := t.transactions.forRows(ctx, t, true)
+	if err != nil {
+		return err
+	}
 	found, err := t.target.Find(ctx, t.layout.Table, maps.Clone(b.unfound))
+	if err != nil && TransactionOf(ctx) != nil {
+		err = abort(err)
+	}
 	if err != nil {
 		return fmt.Errorf("finding the rows to delete: %w", err)
 	}

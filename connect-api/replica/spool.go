@@ -43,7 +43,7 @@ const (
 // spoolRows moves the rows in a table's buffer into a spool, if they are worth it. It reports whether they should be committed.
 func (t *replica) spoolRows(ctx context.Context) (isFull bool, err error) {
 	b, batchBytes := t.buffer, t.names.traits.BatchBytes
-	if b == nil || t.state.Load != nil || b.hasReceipts() {
+	if b == nil || t.state.Load != nil || b.hasReceipts() || t.transactions.memberFor(t) != nil {
 		return false, nil
 	}
 	if len(b.entries) > 0 || len(b.unfound) > 0 || len(b.data) < batchBytes/piecesPerBatch {

@@ -52,6 +52,9 @@ type state struct {
 	// HasGap is true if the table was adopted with its past rows, and lacks the changes until its next load.
 	HasGap bool `json:"gap,omitempty"`
 
+	// IsJoining says that a target which keeps transactions whole writes the table on its own, until it has caught up with the others.
+	IsJoining bool `json:"joining,omitempty"`
+
 	IsDropped bool   `json:"dropped,omitempty"`
 	MovedTo   string `json:"moved_to,omitempty"`
 }
@@ -99,7 +102,7 @@ func (s *state) isFollowing() bool {
 func (s *state) fitsVersion1() bool {
 	fits := func(s *shape) bool { return s == nil || !s.IsCompact && s.SecretID == "" }
 	hasClaim := s.Claim != claim{} || s.CreatedMillis != 0
-	return s.Load == nil && !hasClaim && !s.HasGap && !s.IsPrepared && fits(s.Live) && fits(s.Staged)
+	return s.Load == nil && !hasClaim && !s.HasGap && !s.IsJoining && !s.IsPrepared && fits(s.Live) && fits(s.Staged)
 }
 
 func encodeState(s state) ([]byte, error) {

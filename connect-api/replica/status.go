@@ -121,6 +121,7 @@ func (w *writer) report() {
 			tables = append(tables, t.status(name))
 		}
 	}
+	tables = w.transactions.amendStatus(tables)
 	slices.SortFunc(tables, func(a, b connectapi.TableStatus) int { return strings.Compare(a.Topic, b.Topic) })
 	w.task.Status.SetTables(tables)
 	w.hasFreshStatus, w.reportedAt = false, time.Now()
@@ -129,6 +130,11 @@ func (w *writer) report() {
 // hasMoved reports whether the table has got another name, under which it is reported from then on.
 func (t *topic) hasMoved() bool {
 	return t.failure == nil && t.replica != nil && t.replica.stored.MovedTo != ""
+}
+
+// hasFailed reports whether a table has an error that users should see.
+func (t *topic) hasFailed() bool {
+	return t.failure != nil && !errors.Is(t.failure, ErrConflict) && !errors.Is(t.failure, errWaiting)
 }
 
 func (t *topic) status(name string) connectapi.TableStatus {
@@ -140,7 +146,7 @@ func (t *topic) status(name string) connectapi.TableStatus {
 	approval, isUnapproved := errors.AsType[approvalError](t.failure)
 	_, isBlocked := errors.AsType[*BlockedError](t.failure)
 	switch {
-	case t.failure == nil, errors.Is(t.failure, ErrConflict), errors.Is(t.failure, errWaiting):
+	case !t.hasFailed():
 		return status
 	case isUnapproved:
 		status.State, status.Approval = connectapi.TablePaused, approval.approval
@@ -177,6 +183,8 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		status.State, status.Cause = connectapi.TableDropped, ""
 	case s.IsRejected && s.Load == nil:
 		status.State = connectapi.TableFailed
+	case s.isCurrent() && s.Load == nil && t.transactions.isJoining(t):
+		status.Cause = "it catches up with the other tables"
 	case !s.NeedsLoad && !s.IsLoading && s.Load == nil:
 		status.State = connectapi.TableStreaming
 	case s.HasLoaded:

@@ -99,6 +99,9 @@ type Traits struct {
 	// FillsColumns says that Alter gives the table's rows the values in [Step.Fill]. Otherwise a new column with a default needs a load.
 	FillsColumns bool
 
+	// KeepsTransactions says that the tables are written together, so that no transaction of the source is split. See [Transactor].
+	KeepsTransactions bool
+
 	// Writers is the number of tables that are written at once when many are due; 0: one. With more, any method may be called
 	// during a Write of another table.
 	Writers int

@@ -23,9 +23,14 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target T
 	traits.BatchBytes, traits.Linger = cmp.Or(traits.BatchBytes, 16<<20), cmp.Or(traits.Linger, 100*time.Millisecond)
 	cfg.Mode = cmp.Or(cfg.Mode, Mirror)
 
+	transactor, isTransactor := target.(Transactor)
+	if traits.KeepsTransactions && !isTransactor {
+		return nil, errors.Join(errors.New("a target that keeps transactions whole must be a replica.Transactor"), target.Close(ctx))
+	}
+
 	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true, HidesTopics: true}
 	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
-		return &writer{
+		w := &writer{
 			task:       task,
 			cfg:        cfg,
 			target:     target,
@@ -36,7 +41,11 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg Config, target T
 			busy:       map[*topic]bool{},
 			slots:      make(chan struct{}, maxBackgroundSteps),
 			replaced:   map[conditionKey]*connectapi.Condition{},
-		}, nil
+		}
+		if traits.KeepsTransactions {
+			return newTransactions(w, transactor), nil
+		}
+		return w, nil
 	})
 }
 
@@ -47,6 +56,8 @@ type writer struct {
 	target   Target
 	names    namer
 	openedAt time.Time
+
+	transactions *transactions // nil unless the task keeps transactions whole. It then passes the records on
 
 	topics        map[string]*topic
 	identities    map[string]string // by topic, see Identifier. They outlast the removal of a table from topics
@@ -73,6 +84,7 @@ type topic struct {
 	isIgnored  bool                    // replica.tables does not name it
 	replica    *replica                // nil before the first record, and after an error
 	hold       *table.Hold             // nil if all records are durable
+	heldFrom   int64                   // the offset of the hold's first record
 	last       int64                   // the offset of the last record
 
 	record *tablestream.Record // that is being taken, or nil
@@ -95,18 +107,37 @@ type topic struct {
 // Write takes a record.
 func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	origin := c.Record.Original
+	if err := checkPartition(origin); err != nil {
+		return err
+	}
+	if tablestream.IsCommit(c.Row.Encoded()) { // a user's pattern matches their topic
+		return nil
+	}
+
+	var last *tablestream.Definition
+	if t := w.topics[origin.Topic]; t != nil {
+		last = t.definition
+	}
+	r, err := tablestream.Decode(c.Row.Encoded(), last)
+	if err != nil {
+		return table.Reject(err)
+	}
+	return w.accept(ctx, origin, r)
+}
+
+func checkPartition(origin connectapi.Origin) error {
 	if origin.Partition != 0 {
 		return table.Reject(fmt.Errorf("topic %s has several partitions, but that of a table stream must have one", origin.Topic))
 	}
+	return nil
+}
+
+// accept passes a record to its table. It only returns errors of the connection, and errDeferred.
+func (w *writer) accept(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) error {
 	t := w.topics[origin.Topic]
 	if t == nil {
 		t = &topic{partition: origin.TopicPartition()}
 	}
-	r, err := tablestream.Decode(c.Row.Encoded(), t.definition)
-	if err != nil {
-		return table.Reject(err)
-	}
-
 	if t.definition != r.Definition {
 		t.definition, t.isIgnored = r.Definition, w.ignores(r.Definition.Name)
 		w.topics[origin.Topic] = t
@@ -122,10 +153,7 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 		}
 	}
 
-	if t.hold == nil {
-		t.hold = w.task.NewHold(r.Definition.Name.String())
-	}
-	t.hold.Add(origin)
+	w.holdRecord(t, origin)
 	t.last = origin.Offset
 
 	hasEnded, err := w.run(ctx, t, origin.Offset, func(ctx context.Context) error { return w.take(ctx, t, origin, r) })
@@ -165,21 +193,36 @@ func (w *writer) take(ctx context.Context, t *topic, origin connectapi.Origin, r
 	}
 
 	if origin.Offset == 0 && d.FormerTopic != "" && !t.replica.exists && t.replica.state.Offset == unknownOffset {
+		if w.transactions.mustWait(t) {
+			return w.transactions.admit(t, r)
+		}
 		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
 		if err := t.replica.takeOver(ctx, origin, d, time.Since(t.waitsFrom) < patience); err != nil {
 			t.replica = nil // the table may have got its new name all the same
 			return err
 		}
 	}
+
+	if err := w.transactions.admit(t, r); err != nil {
+		return err
+	}
 	return t.replica.take(ctx, origin, r)
+}
+
+// holdRecord keeps the offset of a table before a record, unless it is held before an earlier one.
+func (w *writer) holdRecord(t *topic, origin connectapi.Origin) {
+	if t.hold == nil {
+		t.hold, t.heldFrom = w.task.NewHold(t.definition.Name.String()), origin.Offset
+	}
+	t.hold.Add(origin)
 }
 
 // moveHoldToLoad lets the offset pass the records before a mark with which a round of ranges has begun. Its state is stored then.
 func (w *writer) moveHoldToLoad(t *topic, origin connectapi.Origin) {
 	if s := &t.replica.stored; s.takesRanges() && s.Load.Start == origin.Offset+1 {
 		earlier := t.hold
-		t.hold = w.task.NewHold(t.definition.Name.String())
-		t.hold.Add(origin)
+		t.hold = nil
+		w.holdRecord(t, origin)
 		earlier.Release()
 	}
 }
@@ -187,18 +230,24 @@ func (w *writer) moveHoldToLoad(t *topic, origin connectapi.Origin) {
 // settle handles the result of some work on a table. It only returns errors of the connection.
 func (w *writer) settle(t *topic, err error) error {
 	switch _, isRefusedLoad := errors.AsType[refusedLoadError](err); {
-	case err == nil:
-		return nil
+	case err == nil, errors.Is(err, errDeferred):
+		return err
 	case isRefusedLoad:
 		w.lookAhead(t, err)
 		return nil
 	case errors.Is(err, errRewound):
-		w.task.Postpone(t.partition, t.replica.state.Offset)
+		w.postpone(t, t.replica.state.Offset)
 		w.task.Resume(t.partition)
 		w.flushAt(t, time.Now())
 		return nil
 	}
 	return w.fail(t, err)
+}
+
+// postpone ignores the records of a table until its topic is resumed. They then come again from an offset.
+func (w *writer) postpone(t *topic, offset int64) {
+	w.task.Postpone(t.partition, offset)
+	w.transactions.noteRewind(t)
 }
 
 // schedule sets the time at which a table is flushed. It flushes at once after a drop, or if there is nothing to store.
@@ -240,9 +289,13 @@ func (w *writer) makeRoom(ctx context.Context) error {
 	for w.bufferedBytes >= w.names.traits.BatchBytes {
 		var largest *topic
 		for _, t := range w.topics {
-			if t.replica != nil && !t.isBusy() && (largest == nil || t.replica.counted > largest.replica.counted) {
+			mayFlush := t.replica != nil && !t.isBusy() && !w.transactions.mustWait(t)
+			if mayFlush && (largest == nil || t.replica.counted > largest.replica.counted) {
 				largest = t
 			}
+		}
+		if largest == nil || largest.replica.counted == 0 { // the others have to wait
+			return nil
 		}
 		if err := w.flush(ctx, largest); err != nil {
 			return err
@@ -260,6 +313,14 @@ func (w *writer) flush(ctx context.Context, t *topic) error {
 		}
 	}
 
+	if !w.transactions.isMember(t) {
+		w.noteDurable(t)
+	}
+	return nil
+}
+
+// noteDurable is called when the target has committed all records that a table has taken.
+func (w *writer) noteDurable(t *topic) {
 	if t.hold != nil && !t.replica.state.takesRanges() { // else the replay needs the records
 		t.hold.Release()
 		t.hold = nil
@@ -269,7 +330,6 @@ func (w *writer) flush(ctx context.Context, t *topic) error {
 		w.task.Recover(t.partition) // its offset may stay at the start of a load
 		w.noteStatusChange()
 	}
-	return nil
 }
 
 func isOfConnection(err error) bool {
@@ -279,6 +339,7 @@ func isOfConnection(err error) bool {
 
 // fail makes a table begin again from its stored state, after a pause (I4). It returns an error of the connection instead.
 func (w *writer) fail(t *topic, err error) error {
+	w.transactions.noteError(t, err)
 	if isOfConnection(err) {
 		return err
 	}
@@ -319,7 +380,7 @@ func (w *writer) Flush(ctx context.Context, all bool) error {
 			if err := w.endLookahead(t, all); err != nil {
 				return err
 			}
-		case t.replica == nil || !t.replica.isDirty || t.isBusy():
+		case t.replica == nil || !t.replica.isDirty || t.isBusy() || w.transactions.isMember(t):
 		case (!all || t.replica.isIdle && t.failure == nil) && time.Now().Before(t.replica.due):
 			w.task.FlushAt(t.replica.due)
 		case t.replica.state.Load != nil: // it may go on in the background

@@ -24,4 +24,5 @@
 //	    The exception is a load in ranges, whose targets the barrier names in LoadsFor.
 //	S6  Each range of a load in ranges was read after the position of its StepBegin, and before that of its StepRanges. The ranges
 //	    are disjoint, and a number always means the same range.
+//	S7  The records of a [Commit] that is not open, together with those of all commits that it continues, are whole transactions.
 package tablestream

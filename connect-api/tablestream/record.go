@@ -61,6 +61,9 @@ type Header struct {
 	// killed before it had stored that load.
 	IsSettled bool `json:"settled,omitempty"`
 
+	// Commit is the number of the [Commit] that lists the record, or 0 if none does.
+	Commit int64 `json:"commit,omitempty"`
+
 	// These are for loads.
 	Generation   int64    `json:"generation,omitempty"` // not 0
 	Targets      []string `json:"targets,omitempty"`    // of LoadBegin: those that must take it; empty: all

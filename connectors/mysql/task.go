@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -97,6 +98,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Con
 		Connector:     name,
 		Address:       s.Connection.Address(),
 		State:         &t.offset.SnapshotState,
+		SendsCommits:  s.Consistency == tablestream.Transactional,
 		SnapshotsOnly: !s.Streams,
 		MaxRetries:    s.Retries,
 		MaxRetryWait:  s.RetryWait,

@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
@@ -111,6 +112,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 		Connector:            connectorName,
 		Address:              s.Target.Address(),
 		State:                &t.offset.SnapshotState,
+		SendsCommits:         s.Consistency == tablestream.Transactional,
 		SnapshotsOnly:        !s.Streams,
 		MaxRetries:           s.Retries,
 		MaxRetryWait:         s.RetryWait,

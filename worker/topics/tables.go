@@ -68,6 +68,7 @@ type storedTable struct {
 	Approval     string                `json:"approval,omitempty"`
 	Rows         int64                 `json:"rows,omitempty"`
 	ExpectedRows int64                 `json:"expected_rows,omitempty"`
+	Taken        int64                 `json:"taken,omitempty"`
 	LagMillis    int64                 `json:"lag_ms,omitempty"`
 }
 
@@ -137,6 +138,7 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 			Approval:     t.Approval,
 			Rows:         t.Rows,
 			ExpectedRows: t.ExpectedRows,
+			Taken:        t.Taken,
 			LagMillis:    t.Lag.Milliseconds(),
 		}
 	}
@@ -195,6 +197,7 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 			Approval:     t.Approval,
 			Rows:         t.Rows,
 			ExpectedRows: t.ExpectedRows,
+			Taken:        t.Taken,
 			Lag:          time.Duration(t.LagMillis) * time.Millisecond,
 		}
 	}

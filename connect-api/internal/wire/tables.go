@@ -38,6 +38,7 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 			Approval:     t.Approval,
 			Rows:         t.Rows,
 			ExpectedRows: t.ExpectedRows,
+			Taken:        t.Taken,
 			LagMs:        t.Lag.Milliseconds(),
 		})
 	}
@@ -66,6 +67,7 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 			Approval:     t.Approval,
 			Rows:         t.Rows,
 			ExpectedRows: t.ExpectedRows,
+			Taken:        t.Taken,
 			Lag:          time.Duration(t.LagMs) * time.Millisecond,
 		}, &room)
 	}

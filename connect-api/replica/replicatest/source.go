@@ -22,7 +22,8 @@ type source struct {
 	prefix string
 	story  *story
 
-	hasRanges bool // most loads are in ranges
+	hasRanges bool       // most loads are in ranges
+	commits   *commitLog // nil unless the target keeps transactions whole
 
 	tables   []*sourceTable
 	topics   map[string][][]byte
@@ -237,11 +238,39 @@ func (s *source) send(t *sourceTable, h tablestream.Header, data []byte) {
 	must(s.t, d.Seal())
 
 	h.Position, h.Millis = tablestream.Position{0, s.position}, 1_700_000_000_000
-	value := (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil)
-	s.topics[t.topic()] = append(s.topics[t.topic()], value)
+	if s.commits != nil {
+		s.list(t, &h)
+	}
+	isRepeatable := h.Generation == 0 && h.Barrier == 0 && !h.IsSettled
+	s.produce(t.topic(), (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil), isRepeatable)
+
 	t.versions = append(t.versions, t.texts())
-	if h.Generation == 0 && h.Barrier == 0 && !h.IsSettled {
-		s.recent = append(s.recent, sent{t.topic(), value})
+	if s.commits != nil && !s.commits.isInTransaction {
+		s.sendCommit(isRepeatable)
+	}
+}
+
+func (s *source) produce(topic string, value []byte, isRepeatable bool) {
+	if s.commits == nil || topic != s.commits.lostTopic {
+		s.topics[topic] = append(s.topics[topic], value)
+	}
+	if isRepeatable {
+		s.recent = append(s.recent, sent{topic, value})
+	}
+}
+
+// repeat sends the records since the last offset again, as after a kill.
+func (s *source) repeat() {
+	s.story.add("the source repeats %d records", len(s.recent))
+	if c := s.commits; c != nil {
+		c.next.Number, c.next.Previous = c.next.Number+1000, c.stored
+	}
+
+	for _, r := range s.recent {
+		if s.commits != nil {
+			r.value = s.renumber(r.value)
+		}
+		s.topics[r.topic] = append(s.topics[r.topic], r.value)
 	}
 }
 
@@ -296,6 +325,8 @@ func (s *source) step() {
 	switch n := s.random.IntN(100); {
 	case n < 5 && s.hasRanges && t.load == nil:
 		s.load(t, []string{targetName})
+	case n < 50 && s.commits != nil:
+		s.transact()
 	case n < 70, n < 80 && t.load != nil: // or few loads would reach their end
 		s.changeRows(t)
 	case n < 85:
@@ -315,12 +346,11 @@ func (s *source) step() {
 		t.name, t.formerName, t.seen = name, t.name, unseen
 		s.send(t, tablestream.Header{Kind: tablestream.Describe}, nil)
 	case n < 96:
-		s.story.add("the source repeats %d records", len(s.recent))
-		for _, r := range s.recent {
-			s.topics[r.topic] = append(s.topics[r.topic], r.value)
-		}
+		s.repeat()
 	default:
-		s.recent = nil
+		if s.recent = nil; s.commits != nil {
+			s.commits.stored = s.commits.next.Previous
+		}
 	}
 }
 

@@ -84,6 +84,10 @@ func (w *worker) open() {
 	w.lanes.holdsLocks = w.hasAtomicWrites && !hasReceipts
 	w.lanes.overwritesByNumber = !w.hasAtomicWrites && w.system.Mode == replica.History
 
+	if target.Traits().KeepsTransactions && w.source.commits == nil {
+		w.source.commits = &commitLog{next: tablestream.Commit{Number: 1}}
+	}
+
 	task, err := replica.Open(w.t.Context(), w, w.config(), w.withFaults(target))
 	must(w.t, err)
 	w.task, w.next = task, maps.Clone(w.committed)
@@ -98,6 +102,9 @@ func (w *worker) close() {
 func (w *worker) reopen() {
 	w.source.story.add("the task is reopened")
 	w.close()
+	if w.source.commits != nil { // the task tells earlier commits by their times
+		time.Sleep(2 * time.Millisecond)
+	}
 	w.open()
 }
 
@@ -163,6 +170,9 @@ func (w *worker) finishLoads() {
 		}
 		if round%roundsPerTask == 0 { // a table that has failed would go on only after a pause
 			w.reopen()
+			if w.source.commits != nil { // the tables wait for a commit, which the leader brings about
+				w.sendBarrier()
+			}
 		}
 		w.catchUp()
 		w.lanes.writeAll()
@@ -178,16 +188,20 @@ func (w *worker) answer() {
 	}
 }
 
+func (w *worker) sendBarrier() {
+	w.barrier++
+	for _, table := range w.source.tables {
+		w.source.send(table, tablestream.Header{Kind: tablestream.Describe, Barrier: w.barrier}, nil)
+	}
+}
+
 // settle goes on until each table has committed a barrier, and is streaming.
 func (w *worker) settle() {
 	const maxRounds = 8
 	w.t.Helper()
 	for range maxRounds {
 		w.finishLoads()
-		w.barrier++
-		for _, table := range w.source.tables {
-			w.source.send(table, tablestream.Header{Kind: tablestream.Describe, Barrier: w.barrier}, nil)
-		}
+		w.sendBarrier()
 		w.catchUp()
 
 		isBehind := func(table *sourceTable) bool { return w.statusOf(table.topic()).Barrier != w.barrier }
@@ -219,6 +233,10 @@ func (w *worker) deliver(limit int) {
 	batch := connectapi.NewBatch(catalog)
 	for _, topic := range slices.Sorted(maps.Keys(w.source.topics)) {
 		tp, values := connectapi.TopicPartition{Topic: topic}, w.source.topics[topic]
+		if w.source.commits != nil && limit < len(values) && w.random.IntN(3) == 0 { // so that other topics get ahead
+			continue
+		}
+
 		route := &connectapi.Route{Topic: topic, Value: connectapi.OptionalBytesSchema}
 		for end := min(w.next[tp]+int64(limit), int64(len(values))); w.next[tp] < end; w.next[tp]++ {
 			batch.AppendConsumed(route, 1, w.next[tp], nil, values[w.next[tp]], connectapi.Headers{})
@@ -269,6 +287,7 @@ func (w *worker) callCommit(all bool) {
 		maps.Copy(w.committed, durable)
 		return err
 	})
+	w.checkTransactions()
 }
 
 // retry repeats a call after the errors that the test has made. Like a real worker, it also does so while a server is not ready,

@@ -14,6 +14,8 @@ type Config struct {
 	sqldb.Config
 	replicaConfig
 
+	Consistency string `connect:"replica.consistency,default=table,one_of=table|transactional,group=Replica,importance=low" doc:"With transactional, the tables are written together, so that no transaction of the source is split. The single task must also read the topic <prefix>.commits. Pipelines set it."`
+
 	// What a record does.
 	InsertMode  string   `connect:"insert.mode,default=insert,one_of=insert|upsert|update|multi,importance=high" doc:"Whether a row is inserted, replaces the one with its key, or only changes a row that exists. Aiven's multi is the same as insert."`
 	KeyMode     string   `connect:"pk.mode,old_name=primary.key.mode,default=none,one_of=none|kafka|record_key|record_value|record_header,importance=high,affects=keys" doc:"Where the key of a row comes from. With kafka it is the record's topic, partition and offset."`

@@ -19,6 +19,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/cells"
@@ -31,6 +32,8 @@ type replicaConfig = replica.Config
 type replicaTarget struct {
 	db   *sqldb.DB
 	user string
+
+	keepsTransactions bool
 
 	known   *replicaCache
 	batches sync.Pool   // of *batches.Batch, which only encode and write rows
@@ -57,10 +60,14 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 	if db.SetMaxOpenConns(maxConnections); db.Dialect == sqldb.SQLite { // it allows only one writer
 		db.SetMaxOpenConns(1)
 	}
+	keepsTransactions := cfg.Consistency == tablestream.Transactional
+	if keepsTransactions && db.Dialect == sqldb.SQLite { // tables are inspected beside the open transaction
+		db.SetMaxOpenConns(2)
+	}
 	db.SetConnMaxIdleTime(batches.MaxIdleInTransaction / 2)
 
 	r := &replicaTarget{db: db, user: cfg.User, known: newReplicaCache(), minRenamedBytes: minRenamedBytes}
-	r.namespaces = map[string]bool{}
+	r.namespaces, r.keepsTransactions = map[string]bool{}, keepsTransactions
 	r.batches.New = func() any {
 		reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
 		return batches.New(db, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})
@@ -77,13 +84,16 @@ func (r *replicaTarget) takeBatch() *batches.Batch {
 func (r *replicaTarget) Close(context.Context) error { return r.db.Close() }
 
 func (r *replicaTarget) Traits() replica.Traits {
+	traits := replica.Traits{HasAtomicWrites: true, FillsColumns: true, KeepsTransactions: r.keepsTransactions}
 	switch d := r.db.Dialect; {
 	case d == sqldb.PostgreSQL:
-		return replica.Traits{MaxNameBytes: 63, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true, Linger: 20 * time.Millisecond}
+		traits.MaxNameBytes, traits.HasAtomicDDL, traits.Linger = 63, true, 20*time.Millisecond
 	case d.IsMySQL():
-		return replica.Traits{MaxNameBytes: 64, IgnoresCase: true, HasAtomicWrites: true, FillsColumns: true}
+		traits.MaxNameBytes, traits.IgnoresCase = 64, true
+	default:
+		traits.IgnoresCase, traits.HasAtomicDDL = true, true
 	}
-	return replica.Traits{IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true}
+	return traits
 }
 
 // TableName keeps the namespace in PostgreSQL, and in MySQL if the URL names no database.
@@ -179,6 +189,10 @@ func (r *replicaTarget) quoted(t *replica.Table) string {
 
 // inTransaction runs a step, and says what its error means.
 func (r *replicaTarget) inTransaction(ctx context.Context, run func(*batches.Transaction) error) error {
+	if tx := sharedTransactionOf(ctx); tx != nil {
+		return r.explain(run(tx))
+	}
+
 	conn, err := r.db.Conn(ctx)
 	if err != nil {
 		return r.explain(err)

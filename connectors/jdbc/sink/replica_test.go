@@ -10,13 +10,18 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
 var replicaSeeds = flag.Uint64("replica.seeds", 1, "how many seeds the model of replicas runs with in each mode")
 
 func (db *database) replicaTarget(t *testing.T) replica.Target {
-	target, err := newReplicaTarget(Config{Config: sqldb.Config{
+	return db.replicaTargetWith(t, tablestream.TableConsistency)
+}
+
+func (db *database) replicaTargetWith(t *testing.T, consistency string) replica.Target {
+	target, err := newReplicaTarget(Config{Consistency: consistency, Config: sqldb.Config{
 		URL: db.keys["connection.url"], User: db.keys["connection.user"], Password: connectapi.Password(db.keys["connection.password"]),
 	}})
 	must(t, err)
@@ -63,6 +68,15 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 					replicatest.Run(t, seed, replicatest.System{Open: db.replicaTarget, Read: db.readReplica, Mode: mode, Steps: 100})
 				})
 			}
+		}
+	})
+}
+
+func TestReadersOfTransactionalReplicasSeeOnlyStatesOfTheSource(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		open := func(t *testing.T) replica.Target { return db.replicaTargetWith(t, tablestream.Transactional) }
+		for seed := range *replicaSeeds {
+			replicatest.Run(t, 100+seed, replicatest.System{Open: open, Read: db.readReplica, Steps: 60})
 		}
 	})
 }

@@ -62,6 +62,12 @@ func (c *replicaCache) forgetKey(name sqldb.TableName) {
 	delete(c.keyed, name)
 }
 
+func (c *replicaCache) forgetKeys() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.keyed)
+}
+
 // spelling returns the name under which the state of a table is stored, or "" if that is the table's own.
 func (c *replicaCache) spelling(name replica.Name) string {
 	c.mu.Lock()

@@ -224,6 +224,9 @@ func (r *replicaTarget) Truncate(ctx context.Context, s *replica.Step) error {
 		case sqldb.SQLite:
 			return tx.ExecAll(ctx, "DELETE FROM "+r.quoted(s.Table))
 		}
+		if sharedTransactionOf(ctx) != nil { // TRUNCATE would commit it
+			return r.withoutForeignKeys(ctx, tx, "DELETE FROM "+r.quoted(s.Table))
+		}
 		return r.withoutForeignKeys(ctx, tx, "TRUNCATE "+r.quoted(s.Table))
 	})
 }
@@ -261,7 +264,7 @@ func (r *replicaTarget) Find(ctx context.Context, t *replica.Table, wanted map[s
 }
 
 func (r *replicaTarget) findSome(ctx context.Context, query string, args []any, wanted map[string]int, found map[string][]int64) error {
-	rows, err := r.db.QueryContext(ctx, query, args...)
+	rows, err := r.readerFor(ctx).QueryContext(ctx, query, args...)
 	if err != nil {
 		return err
 	}

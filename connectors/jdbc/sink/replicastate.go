@@ -167,21 +167,7 @@ func (r *replicaTarget) checkRevision(ctx context.Context, tx *batches.Transacti
 func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*batches.Transaction) error) error {
 	r.known.forgetLayouts()
 	r.known.forgetKey(r.nameOf(s.Table))
-	conn, err := r.db.Conn(ctx)
-	if err != nil {
-		return r.explain(err)
-	}
-	defer func() { _ = conn.Close() }()
-
-	if r.db.Dialect == sqldb.SQLite {
-		restore, err := turnOffForeignKeysInSQLite(ctx, conn)
-		if err != nil {
-			return r.explain(err)
-		}
-		defer restore()
-	}
-
-	return r.transact(ctx, conn, func(tx *batches.Transaction) error {
+	step := func(tx *batches.Transaction) error {
 		name := s.Table.Name
 		if s.State.Revision == 1 {
 			if err := r.prepareNamespace(ctx, tx, name); err != nil {
@@ -195,5 +181,21 @@ func (r *replicaTarget) define(ctx context.Context, s *replica.Step, run func(*b
 			return err
 		}
 		return r.storeState(ctx, tx, s)
-	})
+	}
+	if r.db.Dialect != sqldb.SQLite || sharedTransactionOf(ctx) != nil {
+		return r.inTransaction(ctx, step)
+	}
+
+	conn, err := r.db.Conn(ctx)
+	if err != nil {
+		return r.explain(err)
+	}
+	defer func() { _ = conn.Close() }()
+
+	restore, err := turnOffForeignKeysInSQLite(ctx, conn)
+	if err != nil {
+		return r.explain(err)
+	}
+	defer restore()
+	return r.transact(ctx, conn, step)
 }

@@ -159,7 +159,7 @@ func (m *model) insert(t sourceTable) {
 }
 
 func (m *model) step() {
-	tables := m.db.tables()
+	tables := slices.DeleteFunc(m.db.tables(), func(t sourceTable) bool { return strings.HasPrefix(t.name, bankPrefix) })
 	t := pick(m, tables...)
 	c, some := pick(m, t.columns...), fmt.Sprintf("%s %s %s", t.columns[0].name, pick(m, "=", "<", ">"), m.value(t.columns[0].dataType))
 

@@ -115,16 +115,21 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 }
 
 // measure returns about how many bytes a target has left to read, and the sum of its offsets. Halted tables do not count. Nor do the
-// changes that have piled up during a load: a table is excused for those while it catches up, and measure notes how many are left.
+// records in a transaction that the target has yet to commit, or the changes that have piled up during a load: a table is excused
+// for those while it catches up, and measure notes how many are left.
 func (b Backlogs) measure(f Flow, target Side, wasExcused, excused map[Key]int64) (bytes, committed int64) {
 	for name, table := range f.Source.Tables {
 		key, sink := Key{target.Name, name}, target.Tables[name]
-		committed += b.Committed[key]
-		if !f.Keeps(target, table) || isHalted(sink) {
+		next := max(b.Committed[key], sink.Taken)
+		committed += next
+
+		// A transactional target may not get to a table before the source has sent a barrier.
+		awaitsSource := target.IsTransactional && target.IsRunning && !target.IsUnreachable && sink.Topic == ""
+		if !f.Keeps(target, table) || isHalted(sink) || awaitsSource {
 			continue
 		}
 
-		unread := b.unread(key)
+		unread := b.Topics[name].bytesFrom(next)
 		if sink.Loads != "" {
 			excused[key] = unread
 		} else if left := min(wasExcused[key], unread); left > 0 {
@@ -135,13 +140,15 @@ func (b Backlogs) measure(f Flow, target Side, wasExcused, excused map[Key]int64
 	return bytes, committed
 }
 
-func (b Backlogs) unread(key Key) int64 {
-	topic := b.Topics[key.Topic]
-	next := max(b.Committed[key], topic.Start)
-	if next >= topic.End {
+func (b Backlogs) unread(key Key) int64 { return b.Topics[key.Topic].bytesFrom(b.Committed[key]) }
+
+// bytesFrom estimates the size of the records from an offset on.
+func (t Topic) bytesFrom(offset int64) int64 {
+	next := max(offset, t.Start)
+	if next >= t.End {
 		return 0
 	}
-	return int64(float64(topic.Bytes) * float64(topic.End-next) / float64(topic.End-topic.Start))
+	return int64(float64(t.Bytes) * float64(t.End-next) / float64(t.End-t.Start))
 }
 
 func (p Pacing) deletions(f Flow, b Backlogs) map[string]int64 {
@@ -152,15 +159,39 @@ func (p Pacing) deletions(f Flow, b Backlogs) map[string]int64 {
 		for _, target := range f.Targets {
 			key := Key{target.Name, name}
 			isGivenUp := p.targets[target.Name].isDetached || b.hasWaitedTooMuch(key, target.Tables[name])
-			if f.Keeps(target, table) && !isGivenUp {
+			switch {
+			case !f.Keeps(target, table):
+			case !isGivenUp:
 				needed = min(needed, b.Committed[key])
+			case target.IsTransactional: // a commit waits for the last record, which also shows the gap
+				needed = min(needed, topic.End-1)
 			}
 		}
 		if needed > topic.Start {
 			deleteBefore[name] = needed
 		}
 	}
+
+	if needed := b.firstNeededCommit(f); needed > b.Topics[f.CommitsTopic()].Start {
+		deleteBefore[f.CommitsTopic()] = needed
+	}
 	return deleteBefore
+}
+
+// firstNeededCommit returns the offset before which no target needs the source's commits, or before which they are too many.
+func (b Backlogs) firstNeededCommit(f Flow) int64 {
+	end := b.Topics[f.CommitsTopic()].End
+	needed := end
+	for _, target := range f.Targets {
+		switch key := (Key{target.Name, f.CommitsTopic()}); {
+		case !target.IsTransactional:
+		case b.unread(key) > max(b.Limits.Bytes, MaxBacklogBytes):
+			needed = min(needed, end-1)
+		default:
+			needed = min(needed, b.Committed[key])
+		}
+	}
+	return needed
 }
 
 // hasWaitedTooMuch reports whether a table that does not pause the source has more records left than are kept for it.

@@ -183,6 +183,9 @@ func (in Input) compileTarget(name string) (map[string]string, error) {
 	if _, takesClaims := e.class.Config.Key(tablestream.ClaimKey); takesClaims {
 		fixed[tablestream.ClaimKey] = in.Claims[name]
 	}
+	if target.Consistency == tablestream.Transactional {
+		fixed["topics.regex"], fixed["tasks.max"] = tablestream.TopicPatternWithCommits(Prefix(in.File.Name, in.ID)), "1"
+	}
 	if target.Tasks > 0 {
 		fixed["tasks.max"] = strconv.Itoa(target.Tasks)
 	}

@@ -24,6 +24,8 @@ type Side struct {
 	Connector string
 	Patterns  []string // of the tables that a target keeps; none: all
 
+	IsTransactional bool // a target keeps transactions whole, and so it reads the source's commits
+
 	IsRunning     bool                              // a task of it runs
 	IsUnreachable bool                              // a task of it waits for its server
 	Failure       string                            // why a task of it does not run
@@ -43,6 +45,9 @@ func (f Flow) AllTables() map[string]connectapi.TableStatus {
 	maps.Copy(all, f.Source.Tables)
 	return all
 }
+
+// CommitsTopic returns the topic that tells transactional targets where transactions end.
+func (f Flow) CommitsTopic() string { return f.Prefix + tablestream.CommitsTopicSuffix }
 
 // Key names a table in a target.
 type Key struct{ Target, Topic string }

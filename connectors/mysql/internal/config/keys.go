@@ -29,6 +29,7 @@ type Options struct {
 	DatabaseInclude   string `connect:"database.include.list,old_name=database.whitelist,default=,selects,importance=high,affects=rows" doc:"Regular expressions of databases to capture."`
 	Database          string `connect:"replica.database,default=,group=Replica,importance=low,affects=rows" doc:"The only database to capture, by its exact name; default: all."`
 	ReplicaSchema     string `connect:"replica.schema,default=rows,one_of=rows|full,group=Replica,importance=low" doc:"With full, table streams also describe types, defaults, indexes, constraints and comments. Pipelines set it."`
+	Consistency       string `connect:"replica.consistency,default=table,one_of=table|transactional,group=Replica,importance=low,affects=topics" doc:"With transactional, the topic <prefix>.commits tells sinks where transactions end. Pipelines set it."`
 	DatabaseExclude   string `connect:"database.exclude.list,old_name=database.blacklist,default=,selects,affects=rows" doc:"Regular expressions of databases not to capture."`
 	IgnoresBuiltin    bool   `connect:"table.ignore.builtin,default=true,importance=low,affects=rows" doc:"Whether the server's own tables are left out."`
 	GTIDSourceInclude string `connect:"gtid.source.includes,default=,selects,importance=low,affects=rows" doc:"Regular expressions of the server UUIDs, or of MariaDB's domain-server, whose transactions matter."`

@@ -57,6 +57,7 @@ type Options struct {
 	ReplicaIdentity string `connect:"replica.identity,default=manual,suggest=manual|auto,group=Replica,importance=low" doc:"With auto, a table stream gives REPLICA IDENTITY FULL to a table that has none. Otherwise it pauses the table."`
 	Generated       string `connect:"replica.generated.columns,default=auto,suggest=auto|compute|omit,group=Replica,importance=low" doc:"Whether a table stream has the server compute the generated columns that the WAL lacks. With auto it does, except in tables that it already replicates without them."`
 	ReplicaSchema   string `connect:"replica.schema,default=rows,one_of=rows|full,group=Replica,importance=low" doc:"With full, table streams also describe types, defaults, indexes, constraints and comments. Pipelines set it."`
+	Consistency     string `connect:"replica.consistency,default=table,one_of=table|transactional,group=Replica,importance=low,affects=topics" doc:"With transactional, the topic <prefix>.commits tells sinks where transactions end. Pipelines set it."`
 	Identities      string `connect:"replica.identity.autoset.values,default=,importance=low" doc:"Replica identities that the connector sets, as table:FULL,table:INDEX name. A table is a regular expression."`
 
 	SnapshotMode      string        `connect:"snapshot.mode,default=initial,selects,suggest=initial|initial_only|no_data|when_needed|always|configuration_based|never" doc:"When the tables are read."`

@@ -202,7 +202,7 @@ func (e *editor) skipEarlierRecords(ctx context.Context, before, after topics.Pi
 	}
 
 	own, err := e.topicsOf(ctx, before)
-	tables := regexp.MustCompile("^" + tablestream.TopicPattern(pipeline.Prefix(before.File.Name, before.ID)))
+	tables := regexp.MustCompile("^" + tablestream.TopicPatternWithCommits(pipeline.Prefix(before.File.Name, before.ID)))
 	if own = slices.DeleteFunc(own, func(topic string) bool { return !tables.MatchString(topic) }); err != nil || len(own) == 0 {
 		return err
 	}

@@ -148,6 +148,9 @@ func (s *flowSet) measureBacklogs(ctx context.Context, flow pipeline.Flow) (pipe
 	if len(names) == 0 {
 		return b, nil
 	}
+	if slices.ContainsFunc(flow.Targets, func(target pipeline.Side) bool { return target.IsTransactional }) {
+		names = append(names, flow.CommitsTopic())
+	}
 
 	for _, target := range flow.Targets {
 		committed, err := s.admin.FetchOffsets(ctx, groupOf(target.Connector))

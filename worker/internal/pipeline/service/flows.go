@@ -172,6 +172,7 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 		side := s.observeSide(name, connector)
 		side.Name = cmp.Or(connector.Config[pipeline.TargetKey], strings.TrimPrefix(name, m.pipeline+"."))
 		side.Patterns = kafka.SplitList(connector.Config[pipeline.TablesKey])
+		side.IsTransactional = connector.Config[tablestream.ConsistencyKey] == tablestream.Transactional
 		f.Targets = append(f.Targets, side)
 	}
 	return f

@@ -1,0 +1,179 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// If the task keeps transactions whole, a table that fails holds the others back, since no commit is complete without it. The
+// target's transaction is rolled back, and the tables that it had written read their records again when the failed one is tried
+// again. Meanwhile they show as paused.
+//
+// A change that the target will never take would stop all tables for good. So a table leaves the others as soon as its topic has a
+// later load, which a user asks for with a resync. It then gets past its failure as any table does without transactions.
+
+// notOursError marks the error of a table that the task may not write, so that no reader expects it to be consistent.
+type notOursError struct{ error }
+
+func (e notOursError) Unwrap() error { return e.error }
+
+// noteError is called with any error of a table, before the table is failed. x may be nil.
+func (x *transactions) noteError(t *topic, err error) {
+	if x == nil {
+		return
+	}
+
+	q := x.queueOf(t.partition.Topic)
+	switch {
+	case !isOfConnection(err):
+		if q.isMember {
+			x.rollBack(q)
+			x.dismiss(q)
+		}
+		x.noteRewind(t)
+	case q.isMember:
+		x.rollBack(nil)
+		x.resumeHeld()
+		return
+	}
+
+	aborted, _ := errors.AsType[abortedError](err)
+	_, isForeign := errors.AsType[notOursError](err)
+	if aborted.needsLoad || isForeign || errors.Is(err, errRenamePending) || q.apartUntil > t.last {
+		q.isApart = true
+		x.resumeHeld()
+	}
+}
+
+// rollBack undoes the target's transaction. The tables that it had written are held, except for one that the caller rewinds.
+func (x *transactions) rollBack(except *queue) {
+	if x.open != nil {
+		x.open.Rollback()
+		x.open = nil
+	}
+
+	for _, q := range slices.Clone(x.members) {
+		if !q.isWritten || q == except {
+			continue
+		}
+
+		t := x.topics[q.partition.Topic]
+		x.postpone(t, t.heldFrom)
+		t.hold.Release()
+		t.forget()
+		x.dismiss(q)
+		q.isHeld = true
+	}
+}
+
+func (x *transactions) dismiss(q *queue) {
+	q.isMember, q.isNewMember, q.isWritten = false, false, false
+	x.members = slices.DeleteFunc(x.members, func(member *queue) bool { return member == q })
+}
+
+// resumeHeld asks for the records of the tables that rollBack has held. They are behind, and so they are pending.
+func (x *transactions) resumeHeld() {
+	for _, q := range x.pending {
+		if q.isHeld {
+			q.isHeld = false
+			x.task.Resume(q.partition)
+		}
+	}
+}
+
+// obstacle returns a table whose failure holds the others back, or nil.
+func (x *transactions) obstacle() *topic {
+	for _, q := range slices.Concat(x.pending, x.members) {
+		t := x.topics[q.partition.Topic]
+		if t != nil && t.hasFailed() && (q.isMember || q.isAwaited()) {
+			return t
+		}
+	}
+	return nil
+}
+
+// BeginBatch looks for a later load of the table that holds the others back. It has to look here, since the records of a failed
+// table are not passed on.
+func (x *transactions) BeginBatch(_ context.Context, records *connectapi.Records) error {
+	t := x.obstacle()
+	if t == nil {
+		return nil
+	}
+
+	q := x.queueOf(t.partition.Topic)
+	for record := range records.All() {
+		if record.Original.Topic != t.partition.Topic || record.Original.Offset <= t.failedAt {
+			continue
+		}
+		if r, err := tablestream.Decode(record.Value.Encoded(), t.definition); err != nil || !x.beginsLoad(r) {
+			continue
+		}
+
+		if q.apartUntil = record.Original.Offset; !q.isMember {
+			q.isApart = true
+			x.resumeHeld()
+			x.noteStatusChange()
+		}
+	}
+	return nil
+}
+
+// beginsLoad reports whether a record begins a load of either kind for this target.
+func (x *transactions) beginsLoad(r *tablestream.Record) bool {
+	isBegin := r.Kind == tablestream.LoadBegin || r.Ranges != nil && r.Ranges.Step == tablestream.StepBegin
+	return isBegin && (len(r.Targets) == 0 || slices.Contains(r.Targets, x.cfg.TargetName))
+}
+
+// isJoining reports whether a table is not known to be consistent with the others. x may be nil.
+func (x *transactions) isJoining(t *replica) bool {
+	return x != nil && (t.state.IsJoining || t.stored.IsJoining || x.queueOf(t.state.Topic).isNewMember)
+}
+
+// amendStatus returns the statuses of the tables with what the transactions add to them. x may be nil.
+func (x *transactions) amendStatus(tables []connectapi.TableStatus) []connectapi.TableStatus {
+	if x == nil {
+		return tables
+	}
+
+	obstacle := x.obstacle()
+	if obstacle == nil {
+		tables = slices.DeleteFunc(tables, func(s connectapi.TableStatus) bool {
+			return x.queueOf(s.Topic).needsListing && !x.topics[s.Topic].hasFailed()
+		})
+	} else {
+		tables = x.withHoldup(tables, obstacle)
+	}
+
+	for i := range tables {
+		if x.queueOf(tables[i].Topic).isWritten {
+			tables[i].Taken = x.topics[tables[i].Topic].last + 1
+		}
+	}
+	return tables
+}
+
+// withHoldup shows all tables but one as paused, also those that have not got to open their replicas.
+func (x *transactions) withHoldup(tables []connectapi.TableStatus, obstacle *topic) []connectapi.TableStatus {
+	for name, q := range x.queues {
+		t := x.topics[name]
+		isReported := t != nil && (t.replica != nil || t.failure != nil)
+		if !isReported && q.definition != nil && !x.ignores(q.definition.Name) {
+			tables = append(tables, connectapi.TableStatus{Topic: name, Table: q.definition.Name.String()})
+		}
+	}
+
+	cause := fmt.Sprintf("it waits for table %s, which can't be written, so that transactions stay whole", obstacle.definition.Name)
+	for i := range tables {
+		switch s := &tables[i]; s.State {
+		case connectapi.TableFailed, connectapi.TablePaused, connectapi.TableDropped:
+		default:
+			s.State, s.Cause, s.NeedsLoad = connectapi.TablePaused, cause, false
+		}
+	}
+	return tables
+}

@@ -1,0 +1,281 @@
+package replica
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// The worker passes the records of each topic as fast as it can read them, so some tables are always ahead of the commits. Their
+// records wait in queues. If those grow too large, the later records stay in their topics, and are read again when they are needed.
+
+const (
+	maxQueuedCommitBytes = 8 << 20
+	queuedBatches        = 2   // the queues of all tables may have so many times Traits.BatchBytes
+	queuedOverhead       = 400 // about what a queued record takes in memory beside its bytes
+)
+
+// queue is where a table stands among the commits.
+type queue struct {
+	partition  connectapi.TopicPartition
+	definition *tablestream.Definition // of the last record; nil before the first
+	records    []queuedRecord
+	bytes      int
+	cutOff     *int64 // the commit of the record at which its topic is postponed, since the queues were too large; or nil
+
+	// The table has all records of the commits so far when reached is at or after needed.
+	needed, reached tablestream.Position
+	neededBefore    tablestream.Position // the last commit that has listed it
+	passed          tablestream.Position // the highest of a record that it was passed, which it has to reach again after a rewind
+	listedIn        int64                // the number of that commit
+	isPending       bool                 // it is in transactions.pending
+	firstTaken      *connectapi.Origin   // the first record that the table has taken since the last commit, or nil
+
+	isMember    bool // it takes part in the next commit of the target
+	isNewMember bool // it joins the others with that commit
+	isWritten   bool // the target's open transaction has written it
+	isHeld      bool // its topic is postponed until a failed table is tried again
+
+	// No commit waits for a table that is apart. Nor does one while the table takes records that no commit lists.
+	isApart, isUnlisted bool
+	apartUntil          int64 // the offset of a load that lets the table get past its failure
+
+	// needsListing says that only a further commit can show whether the table is consistent with the others. It is not reported
+	// meanwhile, so the leader sends a barrier, whose commits list all tables.
+	needsListing bool
+}
+
+type queuedRecord struct {
+	*tablestream.Record
+	origin connectapi.Origin
+	last   tablestream.Position
+	size   int
+}
+
+// later returns the latest of some positions.
+func later(positions ...tablestream.Position) tablestream.Position {
+	return slices.MaxFunc(positions, tablestream.Position.Compare)
+}
+
+func (q *queue) isBehind() bool { return q.reached.Compare(q.needed) < 0 }
+
+// isAwaited reports whether the commits so far are incomplete without further records of the table.
+func (q *queue) isAwaited() bool {
+	return q.isBehind() && (q.isMember || !q.isApart && !q.isUnlisted)
+}
+
+// isDue reports whether a table should take its next record, which may be one that was cut off. A table that is behind takes even
+// the record of a later commit, since the one that it lacks is then lost.
+func (x *transactions) isDue(q *queue) bool {
+	commit := q.cutOff
+	if len(q.records) > 0 {
+		commit = &q.records[0].Commit
+	}
+	if commit == nil {
+		return false
+	}
+
+	isVoid := *commit > x.log.voidAfter && *commit < x.log.voidBefore
+	return *commit <= x.log.number && !isVoid || q.isBehind()
+}
+
+func (x *transactions) queueOf(topic string) *queue {
+	if x.queues[topic] == nil {
+		x.queues[topic] = &queue{partition: connectapi.TopicPartition{Topic: topic}}
+	}
+	return x.queues[topic]
+}
+
+// enqueue adds a record to the queue of its table.
+func (x *transactions) enqueue(origin connectapi.Origin, value []byte) error {
+	q := x.queueOf(origin.Topic)
+	r, err := tablestream.Decode(bytes.Clone(value), q.definition)
+	if err != nil {
+		return err
+	}
+	last, err := r.LastPosition()
+	if err != nil {
+		return err
+	}
+
+	if q.definition == nil {
+		x.noteStatusChange()
+	}
+	if q.definition = r.Definition; x.ignores(r.Definition.Name) {
+		return nil
+	}
+	if t := x.topics[origin.Topic]; t != nil && t.failure != nil { // it is tried again
+		x.resumeHeld()
+	}
+
+	size := len(value) + queuedOverhead
+	q.records = append(q.records, queuedRecord{Record: r, origin: origin, last: last, size: size})
+	q.bytes, x.queuedBytes = q.bytes+size, x.queuedBytes+size
+	if x.isDue(q) {
+		x.notePending(q)
+	}
+	return nil
+}
+
+func (x *transactions) notePending(q *queue) {
+	if !q.isPending {
+		q.isPending, x.pending = true, append(x.pending, q)
+	}
+}
+
+// dequeue removes the records from one index up to another.
+func (x *transactions) dequeue(q *queue, from, to int) {
+	for _, r := range q.records[from:to] {
+		q.bytes, x.queuedBytes = q.bytes-r.size, x.queuedBytes-r.size
+	}
+
+	clear(q.records[from:to])
+	if from == 0 {
+		q.records = q.records[to:]
+	} else {
+		q.records = slices.Delete(q.records, from, to)
+	}
+}
+
+// noteRewind is called when the records of a topic will come again, from one that its table has taken. x may be nil.
+func (x *transactions) noteRewind(t *topic) {
+	if x == nil {
+		return
+	}
+
+	q := x.queueOf(t.partition.Topic)
+	x.dequeue(q, 0, len(q.records))
+	q.needed, q.neededBefore = later(q.needed, q.passed), later(q.neededBefore, q.passed)
+	q.reached, q.cutOff = tablestream.Position{}, nil
+	x.notePending(q)
+}
+
+// boundQueues cuts the largest queues in half until all are within their limit.
+func (x *transactions) boundQueues() {
+	for x.queuedBytes > queuedBatches*x.names.traits.BatchBytes {
+		var largest *queue
+		for _, q := range x.queues {
+			if largest == nil || q.bytes > largest.bytes {
+				largest = q
+			}
+		}
+
+		half := len(largest.records) / 2
+		x.task.Postpone(largest.partition, largest.records[half].origin.Offset)
+		largest.cutOff = new(largest.records[half].Commit)
+		x.dequeue(largest, half, len(largest.records))
+	}
+}
+
+// commitQueue has the source's commits that the task has not begun yet.
+type commitQueue struct {
+	partition connectapi.TopicPartition // zero before the first commit
+	commits   []queuedCommit
+	bytes     int
+	next      int64 // the offset after the last one; 0 if that is not known
+	isCutOff  bool
+
+	number int64 // of the last commit that was begun
+
+	// missed is the number of the last commit that the task has not seen, because an earlier task has or because the broker has
+	// deleted it. A table that lacks a record of such a commit may be behind the others.
+	missed int64
+
+	// The commits between these two are void. A table takes their records only when a later commit asks for the same changes.
+	voidAfter, voidBefore int64
+
+	topics map[tablestream.Name]string // by the names of tables; "" for one that the sink ignores
+}
+
+type queuedCommit struct {
+	*tablestream.Commit
+	origin     connectapi.Origin
+	size       int
+	followsGap bool
+}
+
+// enqueueCommit adds a commit, and forgets those that it makes void.
+func (x *transactions) enqueueCommit(origin connectapi.Origin, value []byte) error {
+	c, err := tablestream.DecodeCommit(value)
+	if err != nil {
+		return err
+	}
+
+	log := &x.log
+	followsGap := log.next != 0 && origin.Offset > log.next
+	log.partition, log.next = origin.TopicPartition(), origin.Offset+1
+
+	for len(log.commits) > 0 && log.commits[len(log.commits)-1].Number > c.Previous {
+		followsGap = followsGap || log.commits[len(log.commits)-1].followsGap
+		log.bytes -= log.commits[len(log.commits)-1].size
+		log.commits = log.commits[:len(log.commits)-1]
+	}
+	if x.current != nil && x.current.Number > c.Previous {
+		x.voidCurrent()
+	}
+
+	size := len(value) + queuedOverhead
+	log.commits, log.bytes = append(log.commits, queuedCommit{c, origin, size, followsGap}), log.bytes+size
+	if log.bytes > maxQueuedCommitBytes {
+		x.task.Postpone(log.partition, log.next)
+		log.isCutOff = true
+	}
+	return nil
+}
+
+// noteNumber lets the tables take the records of a commit, and those of all commits that it has skipped.
+func (x *transactions) noteNumber(c queuedCommit) {
+	last := x.log.number
+	if x.log.number = c.Number; last == 0 || c.followsGap {
+		x.log.missed = c.Previous
+	}
+	if c.Number != c.Previous+1 {
+		x.log.voidAfter, x.log.voidBefore = c.Previous, c.Number
+	}
+	if c.Number == last+1 {
+		return
+	}
+
+	for _, q := range x.queues {
+		if q.needsListing = q.needsListing || c.followsGap; x.isDue(q) {
+			x.notePending(q)
+		}
+	}
+	x.noteStatusChange()
+}
+
+// dequeueCommit returns the first commit, and removes it.
+func (x *transactions) dequeueCommit() queuedCommit {
+	log := &x.log
+	c := log.commits[0]
+	log.commits[0], log.commits, log.bytes = queuedCommit{}, log.commits[1:], log.bytes-c.size
+
+	if log.isCutOff && log.bytes < maxQueuedCommitBytes/2 {
+		x.task.Resume(log.partition)
+		log.isCutOff = false
+	}
+	return c
+}
+
+// queueOfListed returns the queue of a table that a commit lists, or nil if the sink ignores the table.
+func (x *transactions) queueOfListed(name tablestream.Name) *queue {
+	log := &x.log
+	topic, isKnown := log.topics[name]
+	if !isKnown {
+		if log.topics == nil || len(log.topics) > connectapi.MaxTables {
+			log.topics = map[tablestream.Name]string{}
+		}
+		if !x.ignores(name) {
+			topic = tablestream.TopicOf(strings.TrimSuffix(log.partition.Topic, tablestream.CommitsTopicSuffix), name)
+		}
+		log.topics[name] = topic
+	}
+
+	if topic == "" {
+		return nil
+	}
+	return x.queueOf(topic)
+}
