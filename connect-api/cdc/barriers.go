@@ -51,6 +51,7 @@ func (r *Replicator) awaitEnd(ctx context.Context, s Stream) (err error) {
 			return errNoTableStreams
 		}
 		b.number = r.state.AskedBarrier
+		r.structures.checkSoon()
 		if b.isReached, err = finder.FindEnd(); err != nil {
 			return err
 		}
@@ -61,6 +62,9 @@ func (r *Replicator) awaitEnd(ctx context.Context, s Stream) (err error) {
 
 	if r.settle(); len(r.driver.state.ConsistentJobs) > 0 {
 		return nil
+	}
+	if areReached, err := r.structures.step(s); !areReached || err != nil {
+		return err
 	}
 
 	b.isReached = nil

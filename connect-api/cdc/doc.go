@@ -72,6 +72,8 @@
 // If its database is a [Joiner] too, its tables can be joined into documents (internal/joined). It then calls
 // [Settings.CheckDocuments] when it is validated, and has [Settings.NewPreviewer] for previews.
 //
+// If its database is a [StructureReader], its table streams can have the full schema (structures.go).
+//
 // If its database is a [Planner], and its session has [WithPlans], users can see the plan of a pipeline before they start it.
 //
 // # Offsets

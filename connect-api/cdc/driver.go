@@ -41,6 +41,9 @@ type Options struct {
 	// SendsCommits lets sinks keep transactions whole. The source's [Checkpoint] must then say when a transaction is partial.
 	SendsCommits bool
 
+	// ReadsStructures makes table streams have the full schema of their tables. The database must be a [StructureReader].
+	ReadsStructures bool
+
 	// StaleReason is the cause that the status shows for a load after [Replicator.Doubt]. The default blames the binlog or WAL.
 	StaleReason string
 }

@@ -102,6 +102,9 @@ func (s planSession) run(ctx context.Context, stored *tablescan.PlanRequest) (*t
 	if err := r.documents.Survey(ctx, true); err != nil {
 		return nil, err
 	}
+	if err := run.addStructures(); err != nil {
+		return nil, err
+	}
 	r.showUnmatchedRules()
 	return run.describe(), nil
 }
@@ -188,6 +191,9 @@ func (d *dryRun) whyUncaptured(id TableID) string {
 func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 	t := tablescan.PlannedTable{Name: s.name, Problem: s.obstacle.forDocuments().Cause}
 	t.Topic, t.Definition, t.Domain = s.route.Topic, s.definition, d.Domain
+	if d.structures != nil {
+		t.Structure = d.structures.structureOf(s)
+	}
 	if s.load.isNeeded && s.load.isRepeated {
 		t.LoadReason = s.load.Reason
 	}

@@ -172,6 +172,9 @@ func (r *Replicator) prepareLoads(ctx context.Context, snapshot Snapshot) error 
 	}
 	r.settle()
 	r.state.HasBegun = true
+	if err := r.structures.readDue(); err != nil {
+		return err
+	}
 	if err := r.prepareDocumentLoads(ctx); err != nil {
 		return err
 	}
@@ -407,7 +410,7 @@ func (w *loadWriter) endLoad(s *tableStream) {
 	}
 
 	s.load = loadState{rows: l.rows, expectedRows: l.rows}
-	if w.state.Barrier != 0 {
+	if w.state.Barrier != 0 || w.structures != nil {
 		w.describeLater(s)
 	}
 }

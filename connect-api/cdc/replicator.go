@@ -52,6 +52,8 @@ type Replicator struct {
 	omissions omissions
 	dryRun    *dryRun // nil unless the task only makes a plan
 
+	structures *structureSet // nil without the full schema
+
 	errands   errands
 	repairing wait.Mutex
 
@@ -103,6 +105,7 @@ type sourceTable struct {
 
 	stream     *tableStream
 	projection *rules.Projection
+	structure  tableStructure
 	checked    *Table // the last one that was found to have its columns
 	isChanged  bool
 }
@@ -130,6 +133,7 @@ func newReplicator(d *Driver) *Replicator {
 	if d.options.ReadsRanges && d.settings.Loads == tablestream.InRanges && !d.settings.SendsEvents {
 		r.ranges = load.NewScheduler(d.status.log)
 	}
+	r.structures = newStructureSet(r)
 	r.store, r.out = newTableStore(d), &streamWriter{Replicator: r}
 	if d.options.SendsCommits {
 		r.out.commits = newCommitWriter(r.out)
@@ -274,6 +278,7 @@ func (r *Replicator) changeEpoch(t *sourceTable) {
 
 func (r *Replicator) touch(t *sourceTable) {
 	r.store.note(t)
+	r.structures.noteRedefined(t)
 	if !t.isChanged {
 		t.isChanged, r.changedTables = true, append(r.changedTables, t)
 	}

@@ -131,6 +131,9 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		return result, err
 	case r.Op == tablescan.OpCommitted:
 		return result, s.noteCommitted(ctx, r.Barriers)
+	case r.Op == tablescan.OpSequences:
+		result.Sequences, err = s.readSequences(ctx)
+		return result, err
 	case s.definition == nil:
 		return result, errors.New("the session has no table")
 	}

@@ -37,6 +37,9 @@ func (d *Driver) follow(ctx context.Context, s Stream) error {
 
 	return d.runStream(ctx, s, isSnapshotDue, func() error {
 		if r := d.Replicator(); r != nil {
+			if _, err := r.structures.step(s); err != nil {
+				return err
+			}
 			if err := r.awaitEnd(ctx, s); err != nil {
 				return err
 			}

@@ -182,6 +182,7 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 		header.Millis = w.commitMillis()
 	}
 	header.Commit = w.commits.list(s, last)
+	data = w.structures.dataFor(s, &header, data)
 
 	encoded, b := tablestream.Record{Header: header, Definition: s.definition, Data: data}, w.driver.out.current
 	b.noteTime()

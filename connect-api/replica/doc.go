@@ -37,6 +37,10 @@
 // secret for its hashes. Any other adopted table gets its rows from a staging table. If the target is an [Adopter], a table that a user
 // has prepared keeps its types and constraints. Claims decide between two pipelines that want the same tables (claims.go).
 //
+// # The full schema
+//
+// A [Furnisher] can also give its tables the types, defaults, indexes and constraints of their sources (structure.go).
+//
 // # Verification
 //
 // A target that holds current rows should be a [Scanner], and its sink should offer [NewSession].

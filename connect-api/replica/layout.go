@@ -38,6 +38,8 @@ func (t *replica) newLayout(name Name, s *shape, isStaged bool) (*layout, error)
 		parts:    map[string]*Batch{},
 	}
 
+	l.IsFull, l.Layout = s.IsFull && !l.IsPrepared, s.Layout
+
 	for i, stored := range s.Columns {
 		c := stored.column()
 		c.IsCompact = s.IsCompact

@@ -21,7 +21,7 @@ func (t *replica) beginLoad(ctx context.Context, r *tablestream.Record) error {
 	}
 
 	if next.IsLoading = true; !t.exists || next.Mode == Mirror || next.Live == nil {
-		return t.createOrStage(ctx, next, r.Definition)
+		return t.createOrStage(ctx, next, r)
 	}
 
 	next.MayOverlap = true
@@ -63,21 +63,23 @@ func (t *replica) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 }
 
 // createOrStage makes the empty table that a load fills.
-func (t *replica) createOrStage(ctx context.Context, next state, d *tablestream.Definition) error {
+func (t *replica) createOrStage(ctx context.Context, next state, r *tablestream.Record) error {
+	d := r.Definition
 	if !t.exists {
 		next.Live = t.evolve(nil, d).next
 		if next.Claim.Millis != 0 {
 			next.CreatedMillis = time.Now().UnixMilli()
 		}
-		return t.unlessRejected(ctx, t.define(ctx, next, nil, t.target.Create))
+		return t.unlessRejected(ctx, t.define(ctx, next, nil, t.withStructure(r, next.Live, t.target.Create)))
 	}
 
 	next.Staged = t.evolve(next.Live, d).next
+	next.Staged.Layout = ""
 	var from *shape
 	if next.IsPrepared {
 		from = next.Live
 	}
-	return t.unlessRejected(ctx, t.define(ctx, next, from, t.target.Stage))
+	return t.unlessRejected(ctx, t.define(ctx, next, from, t.withStructure(r, next.Staged, t.target.Stage)))
 }
 
 // unlessRejected skips a load whose definition the target has refused, so that a later one with a corrected definition is reached.

@@ -36,6 +36,9 @@ func (w *writer) plan(ctx context.Context, r *tablescan.PlanRequest) (map[string
 		} else if err != nil {
 			return nil, fmt.Errorf("%w: table %s: %s", tablescan.ErrNoPlan, stream.Definition.Name, err.Error())
 		}
+		if err := w.planStructure(ctx, &planned, stream); err != nil {
+			return nil, fmt.Errorf("%w: table %s: %s", tablescan.ErrNoPlan, stream.Definition.Name, err.Error())
+		}
 		replicas[stream.Topic] = planned
 	}
 	return replicas, nil

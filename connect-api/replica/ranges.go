@@ -134,7 +134,7 @@ func (t *replica) beginRanges(ctx context.Context, offset int64, r *tablestream.
 	}
 
 	if !t.exists || next.Mode == Mirror || next.Live == nil {
-		err := t.createOrStage(ctx, next, r.Definition)
+		err := t.createOrStage(ctx, next, r)
 		if _, isBlocked := errors.AsType[*BlockedError](err); isBlocked && next.IsPrepared && !t.state.keepsPastRows() {
 			return refusedLoadError{err}
 		}

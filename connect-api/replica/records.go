@@ -66,7 +66,10 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 			s.needLoad(cause)
 		}
 		if order >= 0 {
-			return t.follow(ctx, r)
+			if err := t.follow(ctx, r); err != nil {
+				return err
+			}
+			return t.takeStructure(ctx, r)
 		}
 	case tablestream.Truncate:
 		if order > 0 {
@@ -75,6 +78,9 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 	case tablestream.Drop:
 		if order > 0 || order == 0 && r.Barrier != 0 {
 			if err := t.abandonRanges("the table was dropped or renamed during its load"); err != nil {
+				return err
+			}
+			if err := t.release(ctx, r); err != nil {
 				return err
 			}
 			s.Position, s.IsDropped, s.MovedTo = r.Position, true, r.MovedTo

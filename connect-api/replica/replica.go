@@ -35,6 +35,8 @@ type replica struct {
 	isIdle      bool      // only the offset and the barrier differ, and need not be stored yet
 	idleSince   time.Time // of the first record that is not stored
 
+	furnished furnished
+
 	layout  *layout                 // of state.current(); nil if there is none
 	fitted  *tablestream.Definition // the last that the layout was found to be for
 	buffer  *buffer                 // nil: no row waits
@@ -144,6 +146,9 @@ func (t *replica) resume(ctx context.Context) error {
 	}
 	t.stored = t.state
 	if err := t.useShape(); err != nil {
+		return err
+	}
+	if err := t.relax(ctx); err != nil {
 		return err
 	}
 	return t.audit(ctx)

@@ -20,7 +20,7 @@ func (t *replica) follow(ctx context.Context, r *tablestream.Record) error {
 		t.state.IsDropped, t.state.MovedTo = false, ""
 		t.state.needLoad("the source has a table of this name again")
 	}
-	if !t.state.isFollowing() || t.fitted == d {
+	if t.checkSchemaOption(); !t.state.isFollowing() || t.fitted == d {
 		return nil
 	}
 
@@ -112,7 +112,7 @@ func (t *replica) alter(ctx context.Context, d *tablestream.Definition) error {
 
 // table returns a table with only the columns of a shape.
 func (s *shape) table() *Table {
-	t := &Table{}
+	t := &Table{IsFull: s.IsFull}
 	for _, c := range s.Columns {
 		t.Columns = append(t.Columns, c.column())
 	}

@@ -21,6 +21,8 @@ type shape struct {
 	LastID    int           `json:"last_id"`               // of a column
 	IsCompact bool          `json:"compact,omitempty"`     // see ErrTooWide
 	SecretID  string        `json:"hash_key_id,omitempty"` // see tablestream.Definition
+	IsFull    bool          `json:"full,omitempty"`        // see Table.IsFull
+	Layout    string        `json:"layout,omitempty"`      // see Table.Layout
 }
 
 type shapeColumn struct {
@@ -38,9 +40,13 @@ type shapeColumn struct {
 func (c shapeColumn) isOfSource() bool { return c.Role == "" && !c.IsKept }
 
 func (c shapeColumn) column() Column {
-	return Column{
+	column := Column{
 		ID: strconv.Itoa(c.ID), Name: c.Name, Native: c.Native, Type: table.TypeOf(c.Schema.Schema), Role: c.Role, IsKey: c.IsKey,
 	}
+	if c.isOfSource() {
+		column.Source = c.Source
+	}
+	return column
 }
 
 var roleSchemas = map[Role]*connectapi.Schema{
@@ -132,10 +138,13 @@ func (e *evolution) needLoad(format string, args ...any) {
 // evolve returns the shape for a definition. old is the present one, or nil.
 func (w *writer) evolve(old *shape, d *tablestream.Definition) evolution {
 	if old == nil {
-		old = &shape{Epoch: d.Epoch}
+		old = &shape{Epoch: d.Epoch, IsFull: w.wantsFullSchema()}
 	}
 	e := evolution{next: &shape{Epoch: d.Epoch, SourceKey: d.Key, LastID: old.LastID, IsCompact: old.IsCompact}}
-	e.next.SecretID = d.SecretID
+	e.next.SecretID, e.next.IsFull, e.next.Layout = d.SecretID, w.wantsFullSchema(), old.Layout
+	if old.IsFull != e.next.IsFull {
+		e.needLoad("%s", causeOfSwitch(e.next.IsFull))
+	}
 	if old.Epoch != d.Epoch {
 		e.needLoad("the source's table was replaced or rewritten, or its rule was edited")
 	}
@@ -205,7 +214,7 @@ func (w *writer) addSourceColumn(e *evolution, old *shape, d *tablestream.Defini
 		if was.Source == of.Name {
 			c.Name = was.Name
 		}
-		if was.IsKey == c.IsKey && was.Schema.Equal(of.Schema.Schema) {
+		if was.IsKey == c.IsKey && was.Schema.Equal(of.Schema.Schema) && old.IsFull == e.next.IsFull {
 			c.Native = was.Native
 		}
 	}

@@ -100,7 +100,7 @@ func (s *state) isFollowing() bool {
 // fitsVersion1 reports whether the state has no member that version 1 lacks. A plugin of that version would ignore such a member,
 // and erase it with its next write. Fidelity does not count, since a table without it is only audited again.
 func (s *state) fitsVersion1() bool {
-	fits := func(s *shape) bool { return s == nil || !s.IsCompact && s.SecretID == "" }
+	fits := func(s *shape) bool { return s == nil || !s.IsCompact && s.SecretID == "" && !s.IsFull }
 	hasClaim := s.Claim != claim{} || s.CreatedMillis != 0
 	return s.Load == nil && !hasClaim && !s.HasGap && !s.IsJoining && !s.IsPrepared && fits(s.Live) && fits(s.Staged)
 }

@@ -27,6 +27,7 @@ type Column struct {
 	ID     string // stays when the column is renamed
 	Name   string // in the target
 	Native string // its type there
+	Source string // its name in the definition; empty if the source does not have it
 	Type   *table.Type
 	Role   Role
 	IsKey  bool // its values are never null. The target must tell them apart by their bytes, whatever their case
@@ -45,6 +46,12 @@ type Table struct {
 
 	// IsPrepared says that a user has created the table, see [Adopter]. Its columns may have other types than their Native.
 	IsPrepared bool
+
+	// IsFull says that the table has the full schema, see [Furnisher]. Its columns may have closer types than their Native.
+	IsFull bool
+
+	// Layout differs for two tables with the full schema if they have other generated columns, or another partition key.
+	Layout string
 }
 
 // ColumnWith returns the column with a role, or nil.
@@ -76,7 +83,7 @@ func (s *Step) Alterations() []Alteration {
 		switch from, to := &s.From.Columns[i], find(s.Table, s.From.Columns[i].ID); {
 		case to == nil:
 			dropped = append(dropped, Alteration{From: from})
-		case to.Name != from.Name || to.Native != from.Native:
+		case to.Name != from.Name || s.Retypes(Alteration{from, to}):
 			changed = append(changed, Alteration{From: from, To: to})
 		}
 	}
@@ -86,6 +93,14 @@ func (s *Step) Alterations() []Alteration {
 		}
 	}
 	return slices.Concat(dropped, changed, added)
+}
+
+// Retypes reports whether an alteration gives a column another type. With the full schema, any change of the source's type counts.
+func (s *Step) Retypes(a Alteration) bool {
+	if a.From == nil || a.To == nil {
+		return false
+	}
+	return a.From.Native != a.To.Native || s.Table.IsFull && !a.From.Type.Schema.AsOptional().Equal(a.To.Type.Schema.AsOptional())
 }
 
 // NewFieldNames is for the Alter of a target whose rows name their own fields. It returns the new names of the columns that are

@@ -146,6 +146,9 @@ type Step struct {
 	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad.
 	Fill *Batch
 
+	// Structure is for Create, Stage and [Furnisher.Furnish] of a table with the full schema. The first two may lack it.
+	Structure *tablestream.Structure
+
 	// State is to be stored. If the stored one, which for Rename is that of From, does not have the revision before it, the step fails
 	// with ErrConflict. That stops a task which has lost the table to another.
 	State State

@@ -37,6 +37,7 @@ type PlannedStream struct {
 	Definition *tablestream.Definition `json:"definition,omitempty"`  // nil if the source does not know the columns
 	LoadReason string                  `json:"load_reason,omitempty"` // why the source would load the table into all targets
 	Domain     table.Domain            `json:"domain,omitzero"`
+	Structure  *tablestream.Structure  `json:"structure,omitempty"` // with the full schema
 }
 
 // SourcePlan is what the task of a source would send.
@@ -102,6 +103,8 @@ type PlannedReplica struct {
 	Action  Action          `json:"action"`
 	Cause   string          `json:"cause,omitempty"`
 	Columns []ReplicaColumn `json:"columns,omitempty"`
+
+	LeftOut []tablestream.Omission `json:"left_out,omitempty"` // of the full schema
 }
 
 // ReplicaColumn is a column of a [PlannedReplica].

@@ -86,6 +86,7 @@ type Result struct {
 	IsAwaited  bool                    `json:"awaited,omitempty"`    // of OpEndCascade
 	Preview    *Preview                `json:"preview,omitempty"`    // of OpPreview
 	Exceptions []Exception             `json:"exceptions,omitempty"` // of OpDigests and OpRows in a source
+	Sequences  []Sequence              `json:"sequences,omitempty"`  // of OpSequences
 
 	Plan     *SourcePlan               `json:"plan,omitempty"`     // of OpPlan in a source
 	Replicas map[string]PlannedReplica `json:"replicas,omitempty"` // of OpPlan in a sink, by topic

@@ -25,4 +25,6 @@
 //	S6  Each range of a load in ranges was read after the position of its StepBegin, and before that of its StepRanges. The ranges
 //	    are disjoint, and a number always means the same range.
 //	S7  The records of a [Commit] that is not open, together with those of all commits that it continues, are whole transactions.
+//	S8  A [Structure] without IsAhead was true of the table at a position at or before that of its record, and has the columns of
+//	    the record's definition. So all its constraints have held, but the source may have dropped some of them since.
 package tablestream

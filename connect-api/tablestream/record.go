@@ -25,7 +25,7 @@ type Kind string
 // The kinds of records.
 const (
 	Changes   Kind = "changes"    // Data has changes of rows, see [AppendChange]
-	Describe  Kind = "describe"   // only the definition and the barrier count
+	Describe  Kind = "describe"   // only the definition, the barrier and a [Structure] in Data count
 	Truncate  Kind = "truncate"   // all rows are gone
 	Invalid   Kind = "invalid"    // changes are missing before this record, so replicas need a load
 	Drop      Kind = "drop"       // the table is gone, or is no longer replicated

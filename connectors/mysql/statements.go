@@ -65,6 +65,7 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 			return err
 		}
 		s.noteSent(index+1, 0)
+		s.noteAltered(query.Statement)
 		if err := s.followForeignKeys(query); err != nil {
 			return err
 		}

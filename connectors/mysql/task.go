@@ -95,15 +95,16 @@ func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Con
 		source:    newSourceFormat(name, s.Prefix),
 	}
 	t.driver = cdc.NewDriver(host, s.Settings.Settings, t, cdc.Options{
-		Connector:     name,
-		Address:       s.Connection.Address(),
-		State:         &t.offset.SnapshotState,
-		SendsCommits:  s.Consistency == tablestream.Transactional,
-		SnapshotsOnly: !s.Streams,
-		MaxRetries:    s.Retries,
-		MaxRetryWait:  s.RetryWait,
-		ReadsRanges:   true,
-		Counters:      []string{conditions.SkippedEvents, conditions.ReplacedValues, conditions.UnloggedChanges},
+		Connector:       name,
+		Address:         s.Connection.Address(),
+		State:           &t.offset.SnapshotState,
+		SendsCommits:    s.Consistency == tablestream.Transactional,
+		SnapshotsOnly:   !s.Streams,
+		MaxRetries:      s.Retries,
+		MaxRetryWait:    s.RetryWait,
+		ReadsRanges:     true,
+		Counters:        []string{conditions.SkippedEvents, conditions.ReplacedValues, conditions.UnloggedChanges},
+		ReadsStructures: s.ReplicaSchema == tablestream.FullSchema,
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.replicas, t.status.IsReplica = t.driver.Replicator(), s.IsReplica

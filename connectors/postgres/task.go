@@ -120,6 +120,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 		Counters:             []string{captures.ReplacedValues, skippedGaps},
 		SplitsBeforeSkipping: true,
 		ReadsRanges:          true,
+		ReadsStructures:      s.ReplicaSchema == tablestream.FullSchema,
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.replicas, t.status.IsReplica, t.looked = t.driver.Replicator(), s.IsReplica, map[uint32]lookedMark{}

@@ -35,6 +35,7 @@ type replicaTarget struct {
 
 	keepsTransactions bool
 
+	full    fullSchema
 	known   *replicaCache
 	batches sync.Pool   // of *batches.Batch, which only encode and write rows
 	server  mySQLServer // it is read before any call goes on in the background
@@ -57,6 +58,9 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 	if !db.Dialect.IsProven() {
 		return nil, errors.Join(connectapi.ConfigErrorf("replica.enabled", "replicas in %s are not supported", db.Dialect), db.Close())
 	}
+	if err := checkSchemaOption(cfg, db); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
 	if db.SetMaxOpenConns(maxConnections); db.Dialect == sqldb.SQLite { // it allows only one writer
 		db.SetMaxOpenConns(1)
 	}
@@ -68,6 +72,7 @@ func newReplicaTarget(cfg Config) (*replicaTarget, error) {
 
 	r := &replicaTarget{db: db, user: cfg.User, known: newReplicaCache(), minRenamedBytes: minRenamedBytes}
 	r.namespaces, r.keepsTransactions = map[string]bool{}, keepsTransactions
+	r.full.isWanted, r.full.violations = cfg.ReplicaSchema == tablestream.FullSchema, newViolations()
 	r.batches.New = func() any {
 		reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
 		return batches.New(db, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})
@@ -157,6 +162,10 @@ func (r *replicaTarget) ColumnType(c replica.Column) (string, table.Limits) {
 		native = cmp.Or(cells.CompactType(c.Type), native)
 	}
 	limits := cells.ReplicaLimits(d, c.Type, native)
+	if server := r.schemaServer(); r.full.isWanted {
+		native = server.Native(c, native)
+		limits.NoReferenceSystems = limits.NoReferenceSystems && !server.HoldsInPostGIS(c.Type)
+	}
 	limits.MisreadsJSONNumbers = limits.RoundsJSONNumbers && r.server.misreadsNumbers
 	return native, limits
 }
@@ -248,6 +257,10 @@ func (r *replicaTarget) begin(ctx context.Context) (*batches.Transaction, error)
 }
 
 func (r *replicaTarget) beginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transaction, err error) {
+	settings, err := r.prepareConnection(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
 	tx := &batches.Transaction{Conn: conn}
 	if tx.Tx, err = conn.BeginTx(ctx, nil); err != nil {
 		return nil, err
@@ -256,9 +269,9 @@ func (r *replicaTarget) beginOn(ctx context.Context, conn *sql.Conn) (_ *batches
 	// A table that another session has locked must not hold up the others.
 	switch d := r.db.Dialect; {
 	case d == sqldb.PostgreSQL:
-		_, err = tx.ExecContext(ctx, "SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = 0")
+		_, err = tx.ExecContext(ctx, "SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = 0"+settings)
 	case d.IsMySQL():
-		_, err = tx.ExecContext(ctx, "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5")
+		_, err = tx.ExecContext(ctx, "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5"+settings)
 	}
 	if err != nil {
 		_ = tx.Rollback()

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,17 +21,32 @@ import (
 
 // defineColumn returns the name and the type of a column.
 func (r *replicaTarget) defineColumn(t *replica.Table, c *replica.Column) string {
-	declaration := c.Native
-	if r.db.Dialect.IsMySQL() && hasVariableLength(*c) {
-		if declaration += fmt.Sprintf("(%d)", keyLength(t, c)); c.Native == cells.KeyText {
-			declaration += " " + cells.KeyCharacterSet + " COLLATE " + r.server.collation
-		}
-	}
-
+	declaration := r.nativeType(t, c)
 	if c.IsKey {
 		declaration += " NOT NULL"
+	} else if r.db.Dialect.IsMySQL() && mySQLTimestamp.MatchString(declaration) { // some servers would make it NOT NULL
+		declaration += " NULL"
 	}
 	return r.db.Dialect.Quote(c.Name) + " " + declaration
+}
+
+var (
+	mySQLTimestamp = regexp.MustCompile(`^timestamp(\(\d\))?$`)
+	mySQLText      = regexp.MustCompile(`^(LONGTEXT|VARCHAR\(\d+\))$`)
+)
+
+// nativeType returns the Native of a column, with what MySQL needs besides.
+func (r *replicaTarget) nativeType(t *replica.Table, c *replica.Column) string {
+	switch {
+	case !r.db.Dialect.IsMySQL():
+	case c.Native == cells.KeyText:
+		return fmt.Sprintf("%s(%d) %s COLLATE %s", c.Native, keyLength(t, c), cells.KeyCharacterSet, r.server.collation)
+	case c.Native == cells.KeyBytes:
+		return fmt.Sprintf("%s(%d)", c.Native, keyLength(t, c))
+	case t.IsFull && mySQLText.MatchString(c.Native): // the table has the source's character set
+		return c.Native + " " + cells.KeyCharacterSet
+	}
+	return c.Native
 }
 
 func (r *replicaTarget) primaryKey(t *replica.Table) string {
@@ -127,6 +143,10 @@ func (r *replicaTarget) Create(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
+	if err := r.prepareTypesFor(ctx, s); err != nil {
+		return err
+	}
+
 	r.known.forgetKey(r.nameOf(s.Table))
 	return r.inTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.prepareNamespace(ctx, tx, s.Table.Name); err != nil {
@@ -138,7 +158,7 @@ func (r *replicaTarget) Create(ctx context.Context, s *replica.Step) error {
 		if err := r.freeName(ctx, tx, s.Table.Name); err != nil {
 			return err
 		}
-		return r.allowingWidth(ctx, tx, s.Table, func() error { return tx.ExecAll(ctx, r.createForLoad(s, s.Table)...) })
+		return r.allowingWidth(ctx, tx, s.Table, func() error { return r.createFor(ctx, tx, s, s.Table) })
 	})
 }
 
@@ -152,6 +172,10 @@ func (r *replicaTarget) Stage(ctx context.Context, s *replica.Step) error {
 		}
 	}
 
+	if err := r.prepareTypesFor(ctx, s); err != nil {
+		return err
+	}
+
 	return r.define(ctx, s, func(tx *batches.Transaction) error {
 		staged := s.Table
 		if staged.IsPrepared {
@@ -163,7 +187,10 @@ func (r *replicaTarget) Stage(ctx context.Context, s *replica.Step) error {
 				return err
 			}
 		}
-		return tx.ExecAll(ctx, slices.Insert(r.createForLoad(s, staged), 0, "DROP TABLE IF EXISTS "+r.quoted(s.Table))...)
+		if err := tx.ExecAll(ctx, "DROP TABLE IF EXISTS "+r.quoted(s.Table)); err != nil {
+			return err
+		}
+		return r.createFor(ctx, tx, s, staged)
 	})
 }
 
@@ -177,12 +204,17 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	d, alterations := r.db.Dialect, s.Alterations()
-	return r.define(ctx, s, func(tx *batches.Transaction) error {
+	alterations, err := r.clearForAlter(ctx, s)
+	if err != nil {
+		return err
+	}
+
+	d := r.db.Dialect
+	err = r.define(ctx, s, func(tx *batches.Transaction) error {
 		switch {
 		case s.Table.IsPrepared:
 			return r.alterPrepared(ctx, tx, s)
-		case d.IsMySQL():
+		case d.IsMySQL() && len(alterations) > 0:
 			return r.alterInMySQL(ctx, tx, s.Table, alterations, defaults)
 		}
 
@@ -199,13 +231,14 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 				}
 			case a.From.Native != a.To.Native && d == sqldb.SQLite:
 				return fmt.Errorf("%w: SQLite can't change the type of column %s", replica.ErrNeedsLoad, a.To.Name)
-			case a.From.Native != a.To.Native:
+			case s.Retypes(a):
 				name := d.Quote(a.To.Name)
 				others = append(others, alter+"ALTER COLUMN "+name+" TYPE "+a.To.Native+" USING "+name+"::"+a.To.Native)
 			}
 		}
 		return tx.ExecAll(ctx, slices.Concat(drops, r.renameColumns(s.Table, alterations), others)...)
 	})
+	return unlessTypeIsInTheWay(ctx, s, err)
 }
 
 // defaultsFor returns the clauses that give older rows the values of a step's fills, by the IDs of their columns.
@@ -308,6 +341,7 @@ func (r *replicaTarget) Rename(ctx context.Context, s *replica.Step) error {
 			func() error { return r.freeName(ctx, tx, to) },
 			func() error { return r.checkRevision(ctx, tx, from, s.State) },
 			func() error { return r.forgetRanges(ctx, tx, from) },
+			func() error { return r.moveRecord(ctx, tx, from, to) },
 			func() error { return r.deleteState(ctx, tx, to) },
 			func() error { return r.insertState(ctx, tx, to, s.State) },
 			func() error { return tx.ExecAll(ctx, statements...) },

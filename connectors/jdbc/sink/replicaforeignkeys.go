@@ -75,6 +75,10 @@ func (r *replicaTarget) findReferences(ctx context.Context, tx *batches.Transact
 		return found, err
 	}
 
+	if r.full.isWanted && r.schemaServer().TurnsOffForeignKeys {
+		return references{exist: true}, nil
+	}
+
 	// Without row_security, a query fails instead of leaving out hidden rows. A deferred check would keep the table from being altered.
 	err = tx.ExecAll(ctx, "LOCK TABLE "+r.quoted(t)+" IN EXCLUSIVE MODE", "SET LOCAL row_security = off", "SET CONSTRAINTS ALL IMMEDIATE")
 	if err != nil {
@@ -194,7 +198,7 @@ func explainForeignKey(err error) error {
 	case isOfPostgreSQL && ofPostgreSQL.Code == violation, isOfMySQL && slices.Contains(violations, ofMySQL.Number),
 		strings.Contains(err.Error(), "FOREIGN KEY constraint failed"):
 		err = fmt.Errorf("%w: %w. Tables are not written in the order of the source's transactions, so drop the foreign key "+
-			"if this lasts", replica.ErrPending, err)
+			"if this lasts, or give the target the full schema, with which a privileged user writes without foreign keys", replica.ErrPending, err)
 		if table.IsRejection(err) {
 			return err
 		}

@@ -178,7 +178,7 @@ func (w *serverRanges) unlessStored(ctx context.Context, number int64, err error
 		w.isSkipped = true
 		return nil
 	}
-	return w.target.explain(err)
+	return w.target.relaxForLoad(ctx, w.load.Table, err)
 }
 
 // EndRange commits the range. Another target may keep the lane from its Commit for a minute, and no lock should last that long.

@@ -22,6 +22,8 @@ type replicaLayouts struct {
 	of       *replica.Table
 	table    *catalog.Table
 	bySchema map[*connectapi.Schema]*batches.Layout
+
+	hasUniqueIndex bool
 }
 
 // Each column outside the key allows null, so an upsert of some columns is a patch.
@@ -42,7 +44,7 @@ func (r *replicaTarget) Write(ctx context.Context, s *replica.Step, all []*repli
 
 	err := r.write(ctx, s, all)
 	if !r.isKeyTooLong(s.Table, err) {
-		return err
+		return r.unlessViolation(s.Table, err)
 	}
 	if err := r.hashKey(ctx, s.Table); err != nil {
 		return err
@@ -55,21 +57,22 @@ func (r *replicaTarget) write(ctx context.Context, s *replica.Step, all []*repli
 		if err := r.storeState(ctx, tx, s); err != nil {
 			return err
 		}
-
-		for _, b := range all {
-			if err := r.writeBatch(ctx, tx, s.Table, b); err != nil {
-				return err
-			}
-		}
-		return nil
+		return r.writeBatches(ctx, tx, s.Table, all)
 	})
 }
 
 func (r *replicaTarget) writeBatch(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) error {
+	l, err := r.layoutOf(ctx, tx, t, b)
+	if err != nil {
+		return err
+	}
+	return r.writeRows(ctx, tx, l, b)
+}
+
+func (r *replicaTarget) writeRows(ctx context.Context, tx *batches.Transaction, l *batches.Layout, b *replica.Batch) (err error) {
 	encoded := r.takeBatch()
 	defer r.batches.Put(encoded)
 
-	l, err := r.layoutOf(ctx, tx, t, b)
 	for rows := b.Rows; len(rows) > 0 && err == nil; {
 		if rows, err = encodeSome(encoded, l, b, rows); err == nil {
 			err = runBatch(ctx, tx, encoded)
@@ -78,7 +81,7 @@ func (r *replicaTarget) writeBatch(ctx context.Context, tx *batches.Transaction,
 	return err
 }
 
-func (r *replicaTarget) layoutOf(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) (*batches.Layout, error) {
+func (r *replicaTarget) layoutsOf(ctx context.Context, tx *batches.Transaction, t *replica.Table) (*replicaLayouts, error) {
 	const maxLayouts = 256
 	name := r.nameOf(t)
 	known := r.known.layoutsOf(name)
@@ -88,7 +91,18 @@ func (r *replicaTarget) layoutOf(ctx context.Context, tx *batches.Transaction, t
 			return nil, err
 		}
 		known = &replicaLayouts{of: t, table: target, bySchema: map[*connectapi.Schema]*batches.Layout{}}
+		if known.hasUniqueIndex, err = r.hasUniqueIndex(ctx, tx, name); err != nil {
+			return nil, err
+		}
 		r.known.setLayouts(name, known)
+	}
+	return known, nil
+}
+
+func (r *replicaTarget) layoutOf(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) (*batches.Layout, error) {
+	known, err := r.layoutsOf(ctx, tx, t)
+	if err != nil {
+		return nil, err
 	}
 	if l := known.bySchema[b.Schema]; l != nil {
 		return l, nil
@@ -107,7 +121,7 @@ func (r *replicaTarget) newLayout(target *catalog.Table, b *replica.Batch) (*bat
 		f := cells.NewField(c.Name, c.Type.Schema)
 		if f.Index, f.IsKey = i, c.IsKey; c.IsKey {
 			key = append(key, f)
-		} else {
+		} else if b.Op != replica.Delete {
 			others = append(others, f)
 		}
 	}
@@ -122,7 +136,7 @@ func (r *replicaTarget) newLayout(target *catalog.Table, b *replica.Batch) (*bat
 		switch {
 		case c == nil:
 			return nil, fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, f.Name)
-		case !c.IsGenerated || !c.IsPrepared:
+		case !c.IsGenerated || !c.IsPrepared && !c.HasFullSchema:
 			encoders = append(encoders, cells.NewEncoder(r.db, f, c))
 		}
 	}
@@ -136,10 +150,19 @@ func (r *replicaTarget) describeForRows(ctx context.Context, tx *batches.Transac
 		return nil, err
 	}
 	for _, c := range target.Columns {
-		c.IsPrepared = t.IsPrepared
-		c.ReplacesNull = t.IsPrepared && r.isMySQLTimestamp(c) && !c.IsNullable
+		c.IsPrepared, c.HasFullSchema = t.IsPrepared, t.IsFull
+		c.ReplacesNull = (t.IsPrepared || t.IsFull) && r.isMySQLTimestamp(c) && !c.IsNullable
 	}
-	return target, nil
+	if !t.IsFull || r.db.Dialect != sqldb.PostgreSQL {
+		return target, nil
+	}
+
+	const enumsQuery = "SELECT attname FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1::regclass AND typtype = 'e'"
+	enums, err := sqldb.Texts(ctx, tx, enumsQuery, r.quoted(t))
+	for _, c := range target.Columns {
+		c.IsEnum = slices.ContainsFunc(enums, func(row []string) bool { return row[0] == c.Name })
+	}
+	return target, err
 }
 
 func (r *replicaTarget) describe(ctx context.Context, tx *batches.Transaction, name sqldb.TableName) (*catalog.Table, error) {
@@ -165,7 +188,8 @@ func (r *replicaTarget) describe(ctx context.Context, tx *batches.Transaction, n
 func encodeSome(into *batches.Batch, l *batches.Layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
 	into.Reset()
 	statement := statements.Statement{Verb: replicaVerbs[b.Op], Shape: l.Shape}
-	if b.Op == replica.Patch && l.Shape.Columns[0].IsPrepared { // an upsert would be refused for the columns that allow no null
+	if first := l.Shape.Columns[0]; b.Op == replica.Patch && (first.IsPrepared || first.HasFullSchema) {
+		// An upsert would be refused for the columns that allow no null.
 		statement.Verb = statements.Patch
 	}
 

@@ -73,6 +73,9 @@ func (r *replicaTarget) CheckColumns(ctx context.Context, t *replica.Table, colu
 			return fmt.Errorf("%w: it lacks the column %s", tablescan.ErrAltered, c.Name)
 		}
 
+		if t.IsFull { // its types follow the source's catalog
+			continue
+		}
 		if t.IsPrepared {
 			if !cells.Fits(r.db.Dialect, c.Type, c.Native, cells.NewColumn(r.db.Dialect, *found)) {
 				return fmt.Errorf("%w: its column %s has the type %s, and the source has %s", tablescan.ErrAltered, c.Name, found.Declaration, c.Type)
@@ -107,7 +110,7 @@ func (r *replicaTarget) Scan(
 		selected = append(selected, cells.Selection(d, c.Name, c.Type))
 		decoders = append(decoders, cells.NewDecoder(d, c.Native, c.Type))
 	}
-	if t.IsPrepared {
+	if t.IsPrepared || t.IsFull {
 		description, err := r.db.Describe(ctx, r.db, r.nameOf(t))
 		if description == nil {
 			return cmp.Or(r.explain(err), error(tablescan.ErrChanged))
@@ -121,7 +124,7 @@ func (r *replicaTarget) Scan(
 			}
 			present := cells.NewColumn(d, *found)
 			selected[i], decoders[i] = cells.PreparedReading(d, c.Type, c.Native, present)
-			if columns[i].Name, columns[i].Native = present.Name, present.Declaration; present.Kind != cells.Declare(d, c.Name, c.Native).Kind {
+			if columns[i].Name, columns[i].Native = present.Name, present.Declaration; !cells.ComparesAs(d, present, c.Native) {
 				columns[i].Native = "" // the database can't compare it with the source's values
 			}
 		}

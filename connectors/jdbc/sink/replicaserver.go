@@ -20,6 +20,9 @@ type mySQLServer struct {
 
 // readServer is called before a table is inspected or defined.
 func (r *replicaTarget) readServer(ctx context.Context) error {
+	if err := r.readSchemaServer(ctx, r.db); err != nil {
+		return r.explain(fmt.Errorf("reading what the server can do: %w", err))
+	}
 	if !r.db.Dialect.IsMySQL() || r.server.collation != "" {
 		return nil
 	}

@@ -60,7 +60,7 @@ func (r *replicaTarget) newSpool(ctx context.Context, t *replica.Table) (_ *spoo
 }
 
 func (s *spool) Add(ctx context.Context, b *replica.Batch) error {
-	return s.target.explain(s.insert(ctx, b))
+	return s.target.unlessViolation(s.of, s.target.explain(s.insert(ctx, b)))
 }
 
 // insert is like Add, but leaves its errors unexplained.
@@ -125,7 +125,7 @@ func (s *spool) Commit(ctx context.Context, step *replica.Step) error {
 	if err = s.target.explain(err); connectapi.KindOf(err) == connectapi.Transient {
 		return errors.New(err.Error()) // another call could not help, since the rows are gone with the transaction
 	}
-	return err
+	return s.target.unlessViolation(s.of, err)
 }
 
 func (s *spool) Close() {

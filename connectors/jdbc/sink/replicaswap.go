@@ -27,7 +27,12 @@ type swap struct {
 }
 
 func (r *replicaTarget) Swap(ctx context.Context, step *replica.Step) error {
-	return r.define(ctx, step, func(tx *batches.Transaction) error {
+	record, err := r.clearForSwap(ctx, step)
+	if err != nil {
+		return err
+	}
+
+	err = r.define(ctx, step, func(tx *batches.Transaction) error {
 		d := r.db.Dialect
 		present, err := r.describe(ctx, tx, r.nameOf(step.Table))
 		if err != nil {
@@ -44,16 +49,30 @@ func (r *replicaTarget) Swap(ctx context.Context, step *replica.Step) error {
 			s.alterations = slices.DeleteFunc(step.Alterations(), isGone)
 		}
 
-		switch {
-		case step.Table.IsPrepared:
-			return s.swapPrepared(ctx)
-		case d == sqldb.PostgreSQL:
-			return s.swapInPostgreSQL(ctx, present)
-		case d.IsMySQL():
-			return s.swapInMySQL(ctx, present)
+		if err := s.run(ctx, present, record); err != nil {
+			return err
 		}
-		return s.renameInSQLite(ctx)
+		return s.noteSwapped(ctx, record)
 	})
+	return r.unlessViolation(step.Table, err)
+}
+
+// run replaces the table. record is nil unless it has had the full schema, or gets that.
+func (s swap) run(ctx context.Context, present *catalog.Table, record *schemaRecord) error {
+	if s.Table.IsPrepared {
+		return s.swapPrepared(ctx)
+	}
+	if isSwapped, err := s.swapLayout(ctx, record); isSwapped || err != nil {
+		return err
+	}
+
+	switch d := s.db.Dialect; {
+	case d == sqldb.PostgreSQL:
+		return s.swapInPostgreSQL(ctx, present)
+	case d.IsMySQL():
+		return s.swapInMySQL(ctx, present)
+	}
+	return s.renameInSQLite(ctx)
 }
 
 // replaceRows alters the table and copies the rows into it.
@@ -99,6 +118,9 @@ func (s swap) alterInPostgreSQL(ctx context.Context, found references) error {
 		if present, err = s.describe(ctx, s.tx, s.nameOf(s.Table)); err != nil {
 			return err
 		}
+	}
+	if err := s.useExactTypes(ctx, present, staged); err != nil {
+		return err
 	}
 	if statements, err = s.matchColumns(ctx, present, staged, found); err != nil {
 		return err
@@ -200,6 +222,9 @@ func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table, 
 		}
 	}
 	for _, c := range s.Table.Columns {
+		if s.Table.IsFull {
+			c.Native = staged.Columns[c.Name].Declaration
+		}
 		switch was := present.Columns[c.Name]; {
 		case was == nil:
 			statements = append(statements, alter+"ADD COLUMN "+quote(c.Name)+" "+c.Native)

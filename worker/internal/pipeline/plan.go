@@ -63,6 +63,7 @@ func (f Forecast) addSource(plan *api.PipelinePlan) {
 	for _, t := range f.Source.LeftOut {
 		plan.LeftOut = append(plan.LeftOut, api.LeftOutTable{Name: t.Name, Reason: wording.Reword(t.Reason)})
 	}
+	f.addSchemaOmissions(plan)
 	for _, change := range f.Source.Changes {
 		plan.SourceChanges = append(plan.SourceChanges, api.SourceChange(change))
 	}
@@ -70,6 +71,24 @@ func (f Forecast) addSource(plan *api.PipelinePlan) {
 	if len(plan.Problems) == 0 { // the warnings of a refused source often repeat its problems
 		for _, warning := range f.Source.Warnings {
 			plan.Warnings = append(plan.Warnings, api.PlanMessage{Subject: pipelinefile.SourceName, Message: wording.Reword(warning)})
+		}
+	}
+}
+
+// addSchemaOmissions lists the parts of the tables' schemas that no target, or one of the targets, would get.
+func (f Forecast) addSchemaOmissions(plan *api.PipelinePlan) {
+	add := func(t tablescan.PlannedTable, omissions []tablestream.Omission, where string) {
+		for _, o := range omissions {
+			plan.LeftOut = append(plan.LeftOut, api.LeftOutTable{Name: o.Object + " of " + t.Name.String(), Reason: where + o.Reason})
+		}
+	}
+
+	for _, t := range f.Source.Tables {
+		if t.Structure != nil {
+			add(t, t.Structure.Omissions, "")
+		}
+		for _, target := range pipelinefile.TargetNames(f.File) {
+			add(t, f.Targets[target][t.Topic].LeftOut, "in "+target+", ")
 		}
 	}
 }

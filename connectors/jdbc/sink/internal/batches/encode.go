@@ -14,6 +14,12 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/statements"
 )
 
+// These are the errors of rows that the database would accept, and then store wrongly.
+var (
+	ErrNullRefused = errors.New("does not allow null")
+	ErrOtherKey    = errors.New("a row with another key has the same value in a unique index")
+)
+
 // Layout says how values become the cells of a shape.
 type Layout struct {
 	Shape          *catalog.Shape
@@ -65,8 +71,8 @@ func (b *Batch) encodeText(c *Change, l *Layout, values []connectapi.Value, unav
 			leftOut = append(leftOut, encoder.Column())
 		case v.IsNull() && f.IsKey:
 			return NullKeyError(f.Name)
-		case v.IsNull() && encoder.Column().ReplacesNull && encoder.Column().IsPrepared:
-			return fmt.Errorf("column %s does not allow null", encoder.Column().Name)
+		case v.IsNull() && encoder.Column().ReplacesNull && (encoder.Column().IsPrepared || encoder.Column().HasFullSchema):
+			return fmt.Errorf("column %s %w", encoder.Column().Name, ErrNullRefused)
 		case v.IsNull() && encoder.Column().ReplacesNull:
 			return fmt.Errorf("the field %q is null, which its column in table %s does not allow. Let the column "+
 				"allow null, or leave the field out with field.exclude.list", f.Name, c.Table.Name)

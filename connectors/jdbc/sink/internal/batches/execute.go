@@ -86,8 +86,7 @@ func (b *Batch) Run(ctx context.Context, tx *Transaction, s statements.Statement
 	case err == nil:
 		return found, nil
 	case isGuardError(err) && s.Verb == statements.Upsert:
-		return 0, table.Reject(fmt.Errorf("writing table %s: a row with another key has the same value in a unique index",
-			s.Table.Name))
+		return 0, table.Reject(fmt.Errorf("writing table %s: %w", s.Table.Name, ErrOtherKey))
 	case lacksUniqueKey(err) && s.Verb == statements.Upsert:
 		return 0, catalog.NoUniqueKeyError(s.Shape)
 	case isCollationError(err) && (s.Verb == statements.Remove || s.Verb == statements.Update):

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -83,6 +84,29 @@ func appendHstore(dst []byte, v connectapi.Value) ([]byte, error) {
 		}
 	}
 	return dst, in.Err()
+}
+
+func (c *Column) isHstore() bool { return c.Type == "hstore" || strings.HasSuffix(c.Type, ".hstore") }
+
+// appendHstoreOfJSON is like appendHstore for an object of JSON whose values are strings or null.
+func appendHstoreOfJSON(dst, text []byte) ([]byte, error) {
+	var pairs map[string]*string
+	if err := json.Unmarshal(text, &pairs); err != nil {
+		return nil, err
+	}
+
+	start := len(dst)
+	for key, value := range pairs {
+		if len(dst) > start {
+			dst = append(dst, ',')
+		}
+		if dst = append(appendQuoted(dst, []byte(key)), "=>"...); value == nil {
+			dst = append(dst, "NULL"...)
+		} else {
+			dst = appendQuoted(dst, []byte(*value))
+		}
+	}
+	return dst, nil
 }
 
 // appendQuoted appends an element of an array or of an hstore.

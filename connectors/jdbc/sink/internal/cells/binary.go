@@ -45,13 +45,21 @@ var binaryTypes = map[string]BinaryType{
 	"timestamp with time zone":    {pgtype.TimestamptzOID, pgtype.TimestamptzArrayOID},
 }
 
+// binaryType returns the type in whose binary format the cells of a column go. That of an enum is its label.
+func (c *Column) binaryType() BinaryType {
+	if c.IsEnum {
+		return textType
+	}
+	return binaryTypes[c.Type]
+}
+
 // BinaryEncoder appends a value that is not null in the binary format of its column, and reports whether it could.
 type BinaryEncoder func(dst []byte, v connectapi.Value) ([]byte, bool)
 
 // ArrayType returns the type of the array in which the cells of a column go to PostgreSQL.
 func ArrayType(c *Column, areBinary bool) BinaryType {
 	if areBinary || c.Type == "bytea" {
-		return binaryTypes[c.Type]
+		return c.binaryType()
 	}
 	return textType
 }
@@ -65,7 +73,7 @@ func (e *Encoder) BinaryEncoder() BinaryEncoder {
 	f, c := e.field, e.column
 	hasTexts := f.Kind == table.String || f.Kind == table.UUID || f.Kind == table.JSON && !f.IsJSONText()
 	keepsAllDigits := c.Size < 0 || e.field.Scale <= c.Scale
-	switch oid := binaryTypes[c.Type].OID; {
+	switch oid := c.binaryType().OID; {
 	case oid == pgtype.TextOID && hasTexts:
 		return e.appendBinaryText
 	case oid == pgtype.JSONBOID && hasTexts:
@@ -76,6 +84,8 @@ func (e *Encoder) BinaryEncoder() BinaryEncoder {
 		return appendBinaryBytes
 	case oid == pgtype.BoolOID && f.Kind == table.Bool:
 		return appendBinaryBool
+	case oid == pgtype.BoolOID && f.Kind.IsInteger():
+		return appendBinaryFlag
 	case oid == pgtype.Int2OID && f.Kind.IsInteger():
 		return appendBinaryInt16
 	case oid == pgtype.Int4OID && f.Kind.IsInteger():
@@ -141,6 +151,12 @@ func appendBinaryBool(dst []byte, v connectapi.Value) ([]byte, bool) {
 		return append(dst, 1), err == nil
 	}
 	return append(dst, 0), err == nil
+}
+
+// appendBinaryFlag appends an integer that is 0 or 1 as a boolean.
+func appendBinaryFlag(dst []byte, v connectapi.Value) ([]byte, bool) {
+	n, err := v.Int64()
+	return append(dst, byte(n)), err == nil && (n == 0 || n == 1)
 }
 
 func appendBinaryInt16(dst []byte, v connectapi.Value) ([]byte, bool) {

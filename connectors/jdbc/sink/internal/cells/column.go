@@ -16,10 +16,12 @@ type Column struct {
 	sqldb.Column
 	Kind table.Kind
 
-	IsExactText  bool // its texts are only equal if their bytes are
-	ReplacesNull bool // the database may store the current time in place of a null
-	IsPrepared   bool // a user has made it for a replica, so a value that it would change is refused
-	MoneyScale   int  // of PostgreSQL's money, which depends on lc_monetary
+	IsExactText   bool // its texts are only equal if their bytes are
+	ReplacesNull  bool // the database may store the current time in place of a null
+	IsPrepared    bool // a user has made it for a replica, so a value that it would change is refused
+	HasFullSchema bool // it belongs to a replica with the full schema
+	IsEnum        bool // of PostgreSQL, in such a replica
+	MoneyScale    int  // of PostgreSQL's money, which depends on lc_monetary
 }
 
 // NewColumn returns a column with the kind of its type.

@@ -156,6 +156,8 @@ func (e *Encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 		return e.appendArray(dst, v)
 	case c.Type == "hstore" && k == table.Map:
 		return appendHstore(dst, v)
+	case c.isHstore() && c.HasFullSchema && k == table.JSON:
+		return appendHstoreOfJSON(dst, v.Encoded())
 	case isDocument(k):
 		return e.json.Append(dst, v)
 	}

@@ -142,6 +142,14 @@ func PreparedReading(d sqldb.Dialect, t *table.Type, native string, c *Column) (
 	switch {
 	case t.Kind.IsInteger() && c.Kind == table.Bool && isPostgreSQL:
 		selection += "::int"
+	case t.Kind == table.Decimal && c.Type == "money" && isPostgreSQL:
+		selection += "::numeric"
+	case t.Kind == table.JSON && c.isHstore() && isPostgreSQL:
+		selection += "::json"
+	case t.Kind == table.Array && isPostgreSQL && (strings.HasSuffix(c.Type, "vector") || strings.HasSuffix(c.Type, "halfvec")):
+		return "translate(" + selection + "::text, '[]', '{}')", NewDecoder(d, native+"[]", t)
+	case t.Kind == table.Bool && c.Kind == table.Bits && isPostgreSQL, c.Type == "year" && d.IsMySQL():
+		selection = map[bool]string{true: selection + "::int::boolean", false: selection + " + 0"}[isPostgreSQL]
 	case t.Kind.IsInteger() && c.Kind == table.Decimal && d != sqldb.SQLite:
 		selection = "FLOOR(" + selection + ")"
 	case d.IsMySQL() && (t.Kind == table.Bool && c.Kind == table.Bits || strings.HasSuffix(c.Declaration, "zerofill")):
@@ -158,6 +166,12 @@ func PreparedReading(d sqldb.Dialect, t *table.Type, native string, c *Column) (
 		return selection + "::bytea", appendPlainShape
 	}
 	return selection, NewDecoder(d, native, t)
+}
+
+// ComparesAs reports whether the database can compare a column with the values for which a replica would have the type native.
+func ComparesAs(d sqldb.Dialect, c *Column, native string) bool {
+	own := Declare(d, c.Name, native)
+	return c.Kind == own.Kind && (c.Kind != table.String || c.Type == own.Type || d != sqldb.PostgreSQL || plainTextType.MatchString(c.Type))
 }
 
 const lengthParameter = "__debezium.source.column.length"

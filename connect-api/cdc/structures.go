@@ -1,0 +1,374 @@
+package cdc
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// With the full schema, the records that describe a table also have its [tablestream.Structure]. That is read from the catalog,
+// which is ahead of the stream, so a constraint in it may refuse rows that are yet to be sent. A structure is therefore sent
+// twice: at once with IsAhead, for the types that those rows may need, and again when the stream has reached the end that the
+// log had after the read. Sinks create constraints only from the second one.
+//
+// A constraint that the source drops is thus never dropped in time. A sink whose row it refuses drops it by itself, and restores
+// it with the next structure if that still has it. So a table that had changes is described again now and then.
+
+// CodeSchemaUnreadable is the code of the condition which says that the full schema can't be read from the source.
+const CodeSchemaUnreadable = "schema-unreadable"
+
+const (
+	catalogCheckInterval = 2 * time.Second
+	redescribeInterval   = 30 * time.Second
+)
+
+// StructureReader is a [Database] that can describe the full schema of its tables. See [Options.ReadsStructures].
+type StructureReader interface {
+	// ReadStructures returns the structure of each table as the catalog has it now, with the names that the source has. That of
+	// a table which is gone, or locked for the moment, is nil.
+	ReadStructures(tables []TableRef) ([]*tablestream.Structure, error)
+
+	// CatalogVersion returns a text that changes whenever a structure may have. It is empty if the source calls
+	// [Replicator.NoteAltered] instead.
+	CatalogVersion() (string, error)
+
+	// ReadSequences returns the present values of the sequences of some tables, with the names that the source has.
+	ReadSequences(tables []TableRef) ([]tablescan.Sequence, error)
+
+	// ListOtherObjects returns what belongs to no table and is not replicated, such as routines. It is for plans.
+	ListOtherObjects(tables []TableRef) ([]Omission, error)
+}
+
+// TableRef names a table. Its number is that of its [Version].
+type TableRef struct {
+	ID     TableID
+	Number uint32
+}
+
+// structurePhase says how the structure that was last read of a table relates to the stream.
+type structurePhase uint8
+
+const (
+	structureOutdated structurePhase = iota // the table has changed since, or none was read
+	structureAhead
+	structureAwaited // it is ahead, and the stream is on its way to an end of the log that is after the read
+	structureReached
+)
+
+// tableStructure is what a source table knows of its structure.
+type tableStructure struct {
+	*tablestream.Structure // before the rules; nil until it is read
+	phase                  structurePhase
+}
+
+// structureSet keeps the structures of a replicator's tables. It is nil without the full schema.
+type structureSet struct {
+	*Replicator
+	reader StructureReader
+
+	hasBegun bool
+	due      map[*sourceTable]bool // to be read
+	missed   map[*sourceTable]bool // could not be read, and are due with the next check
+	version  string                // of the catalog, before its last read
+	checkAt  time.Time
+
+	hasAhead  bool
+	awaitedBy Stream               // nil unless some structures are awaited
+	isReached func() (bool, error) // the end for which they wait
+
+	children map[tablestream.Name][]*sourceTable // by the names of their parents in the source; nil if it is outdated
+
+	written      map[*tableStream]bool // have had changes since redescribeAt was set
+	redescribeAt time.Time
+}
+
+func newStructureSet(r *Replicator) *structureSet {
+	reader, canRead := r.driver.db.(StructureReader)
+	if !canRead || !r.driver.options.ReadsStructures {
+		return nil
+	}
+	return &structureSet{
+		Replicator: r,
+		reader:     reader,
+		due:        map[*sourceTable]bool{},
+		missed:     map[*sourceTable]bool{},
+		written:    map[*tableStream]bool{},
+	}
+}
+
+// NoteAltered says that a statement may have changed the structure of the table with a name, or has renamed it.
+func (r *Replicator) NoteAltered(id TableID) {
+	if r.structures == nil {
+		return
+	}
+	if t := r.byName[id]; t != nil {
+		r.structures.due[t] = true
+	}
+	for _, child := range r.structures.childrenOf(id.name()) {
+		r.structures.due[child] = true
+	}
+}
+
+// noteRedefined is called when the stream has changed a table, which its structure then no longer describes.
+func (set *structureSet) noteRedefined(t *sourceTable) {
+	if set != nil {
+		t.structure.phase, set.due[t] = structureOutdated, true
+	}
+}
+
+// checkSoon has the catalog checked in the next step.
+func (set *structureSet) checkSoon() {
+	if set != nil {
+		set.checkAt = time.Time{}
+	}
+}
+
+// step reads the structures that are due, and describes the tables whose structures the stream has reached. It reports whether
+// none is ahead. It is called between two transactions.
+func (set *structureSet) step(s Stream) (areReached bool, err error) {
+	if set == nil {
+		return true, nil
+	}
+	if err := set.readDue(); err != nil {
+		return false, err
+	}
+	set.redescribeWritten()
+
+	if set.awaitedBy != nil && set.awaitedBy != s { // an end belongs to the stream that has found it
+		set.awaitedBy, set.hasAhead = nil, true
+	}
+	if set.awaitedBy == nil && set.hasAhead {
+		if err := set.awaitAhead(s); err != nil {
+			return false, err
+		}
+	}
+	if set.awaitedBy != nil {
+		if isReached, err := set.isReached(); !isReached || err != nil {
+			return false, err
+		}
+		set.reachAwaited()
+	}
+	return !set.hasAhead && len(set.due) == 0, nil
+}
+
+func (set *structureSet) awaitAhead(s Stream) (err error) {
+	finder, canFind := s.(EndFinder)
+	if !canFind {
+		return errNoTableStreams
+	}
+	if set.isReached, err = finder.FindEnd(); err != nil {
+		return err
+	}
+
+	set.awaitedBy, set.hasAhead = s, false
+	for _, t := range set.tables {
+		if t.structure.phase == structureAhead {
+			t.structure.phase = structureAwaited
+		}
+	}
+	return nil
+}
+
+func (set *structureSet) reachAwaited() {
+	set.awaitedBy = nil
+	set.settle()
+	for _, t := range set.liveTables() {
+		if t.structure.phase != structureAwaited {
+			continue
+		}
+
+		t.structure.phase = structureReached
+		set.describeTable(t)
+		for _, key := range t.structure.ForeignKeys { // a sink that has the parent last creates the key then
+			set.describeTable(set.byName[TableID{key.Parent.Namespace, key.Parent.Table}])
+		}
+	}
+}
+
+// describeTable has a table described if sinks know it. The table may be nil.
+func (set *structureSet) describeTable(t *sourceTable) {
+	if t != nil && t.stream != nil && t.stream.isSent {
+		set.describeLater(t.stream)
+	}
+}
+
+func (set *structureSet) redescribeWritten() {
+	if len(set.written) == 0 || time.Now().Before(set.redescribeAt) {
+		return
+	}
+	for s := range set.written {
+		set.describeLater(s)
+	}
+	clear(set.written)
+}
+
+// readDue reads the structures that may have changed. It only returns errors of the connection.
+func (set *structureSet) readDue() error {
+	if set == nil || len(set.due) == 0 && time.Now().Before(set.checkAt) {
+		return nil
+	}
+
+	err := set.checkCatalog()
+	if err == nil {
+		err = set.read()
+	}
+	switch status := set.driver.status; {
+	case err == nil && len(set.missed) == 0:
+		status.Clear(CodeSchemaUnreadable, connectapi.Subject{})
+	case err == nil:
+	case set.driver.db.Classify(err) == Transient:
+		return err
+	default:
+		status.Set(connectapi.Condition{
+			Code:     CodeSchemaUnreadable,
+			Severity: connectapi.SeverityWarning,
+			Message:  fmt.Sprintf("the full schema can't be read, so the targets do not follow its changes: %.1000s", err),
+		})
+	}
+
+	maps.Copy(set.missed, set.due)
+	clear(set.due)
+	return nil
+}
+
+// checkCatalog makes all tables due if the catalog has changed. It does nothing before its time.
+func (set *structureSet) checkCatalog() error {
+	began := time.Now()
+	if began.Before(set.checkAt) {
+		return nil
+	}
+	set.checkAt = began.Add(catalogCheckInterval)
+	maps.Copy(set.due, set.missed)
+	clear(set.missed)
+
+	version, err := set.reader.CatalogVersion()
+	if err != nil || set.hasBegun && version == set.version {
+		return err
+	}
+	set.version, set.hasBegun = version, true
+	for _, t := range set.tables {
+		set.due[t] = true
+	}
+	return nil
+}
+
+// read reads the structures that are due. The tables whose structures it can't get stay due.
+func (set *structureSet) read() error {
+	const idleFactor = 20 // with many tables, the catalog must not take all of the task's time
+	set.settle()
+	maps.DeleteFunc(set.due, func(t *sourceTable, _ bool) bool { return t.IsGone || t.stream == nil || t.stream.isSilent })
+	if len(set.due) == 0 {
+		return nil
+	}
+
+	tables, began := slices.Collect(maps.Keys(set.due)), time.Now()
+	structures, err := set.reader.ReadStructures(refsOf(tables))
+	set.checkAt = set.checkAt.Add(min(idleFactor*time.Since(began), time.Minute-time.Until(set.checkAt)))
+	if err != nil {
+		return err
+	}
+
+	for i, t := range tables {
+		if structures[i] == nil {
+			continue
+		}
+		delete(set.due, t)
+		delete(set.missed, t)
+
+		isOther := !reflect.DeepEqual(structures[i], t.structure.Structure)
+		if isOther {
+			set.children = nil
+			set.describeTable(t)
+		}
+		if isOther || t.structure.phase == structureOutdated {
+			t.structure, set.hasAhead = tableStructure{structures[i], structureAhead}, true
+		}
+	}
+	return nil
+}
+
+func refsOf(tables []*sourceTable) (refs []TableRef) {
+	for _, t := range tables {
+		refs = append(refs, TableRef{ID: t.id(), Number: t.Number})
+	}
+	return refs
+}
+
+// childrenOf returns the tables whose foreign keys refer to a table of the source. Some of them may be gone.
+func (set *structureSet) childrenOf(parent tablestream.Name) []*sourceTable {
+	if set.children == nil {
+		set.children = map[tablestream.Name][]*sourceTable{}
+		for _, t := range set.liveTables() {
+			for _, key := range cmp.Or(t.structure.Structure, &tablestream.Structure{}).ForeignKeys {
+				if known := set.children[key.Parent]; len(known) == 0 || known[len(known)-1] != t {
+					set.children[key.Parent] = append(known, t)
+				}
+			}
+		}
+	}
+	return set.children[parent]
+}
+
+// dataFor returns the data of a record: the table's structure if the record is of a kind that has one, and otherwise data.
+func (set *structureSet) dataFor(s *tableStream, h *tablestream.Header, data []byte) []byte {
+	switch {
+	case set == nil:
+	case h.Kind == tablestream.Changes:
+		if len(set.written) == 0 {
+			set.redescribeAt = time.Now().Add(redescribeInterval)
+		}
+		set.written[s] = true
+	case h.Kind == tablestream.LoadBegin, h.Kind == tablestream.Describe && (h.Ranges == nil || h.Ranges.Step == tablestream.StepBegin):
+		if structure := set.structureOf(s); structure != nil {
+			return encodeWithinLimit(structure)
+		}
+	}
+	return data
+}
+
+// encodeWithinLimit leaves out of a structure what makes it too large for a record.
+func encodeWithinLimit(s *tablestream.Structure) []byte {
+	data := s.Encode()
+	if len(data) <= tablestream.MaxStructureBytes {
+		return data
+	}
+
+	reason := fmt.Sprintf("the description of the table has more than %d KiB", tablestream.MaxStructureBytes>>10)
+	if s.Partitioning != nil {
+		dropPartitions(s, reason)
+		return encodeWithinLimit(s)
+	}
+	bare := tablestream.Structure{Table: s.Table, Dialect: s.Dialect, IsAhead: s.IsAhead}
+	bare.Omit("the schema", reason)
+	return bare.Encode()
+}
+
+// readSequences answers [tablescan.OpSequences].
+func (s *scanSession) readSequences(ctx context.Context) ([]tablescan.Sequence, error) {
+	r := s.replicator
+	if r.structures == nil {
+		return nil, nil
+	}
+
+	return onDriver(ctx, r, atOnce, func(context.Context, Stream) ([]tablescan.Sequence, error) {
+		tables := slices.DeleteFunc(r.liveTables(), func(t *sourceTable) bool { return !isCopiedAlone(t) })
+		all, err := r.structures.reader.ReadSequences(refsOf(tables))
+
+		var sequences []tablescan.Sequence
+		for _, sequence := range all {
+			if t := r.byName[TableID{sequence.Table.Namespace, sequence.Table.Table}]; isCopiedAlone(t) {
+				sequence.Table = t.stream.name
+				sequences = append(sequences, sequence)
+			}
+		}
+		return sequences, err
+	})
+}

@@ -1,0 +1,85 @@
+package mysql
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+var _ cdc.StructureReader = (*task)(nil)
+
+// ReadStructures implements [cdc.StructureReader].
+func (t *task) ReadStructures(tables []cdc.TableRef) ([]*tablestream.Structure, error) {
+	structures := make([]*tablestream.Structure, len(tables))
+	for i, table := range tables {
+		var s *schema.Structure
+		err := t.conn.UnlessLocked(func() (err error) {
+			s, err = t.conn.StructureOf(schema.FromCDC(table.ID))
+			return err
+		})
+		if errors.Is(err, server.ErrLocked) || server.IsMissing(err) || server.IsDenied(err) {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+
+		for j, key := range s.ForeignKeys {
+			parent := t.replicaName(schema.TableID{Database: key.Parent.Namespace, Name: key.Parent.Table})
+			s.ForeignKeys[j].Parent = tablestream.Name{Namespace: parent.Namespace, Table: parent.Name}
+		}
+		structures[i] = &s.Structure
+	}
+	return structures, nil
+}
+
+// CatalogVersion implements [cdc.StructureReader]. The binlog has the statements, so the catalog is not polled.
+func (*task) CatalogVersion() (string, error) { return "", nil }
+
+// noteAltered tells the replicator, if there is one, of the tables that a statement names.
+func (t *task) noteAltered(statement *schema.Statement) {
+	if t.replicas == nil {
+		return
+	}
+	for _, id := range statement.Tables {
+		t.replicas.NoteAltered(t.replicaName(id))
+	}
+}
+
+// ReadSequences implements [cdc.StructureReader].
+func (t *task) ReadSequences(tables []cdc.TableRef) (values []tablescan.Sequence, _ error) {
+	for _, table := range tables {
+		s, err := t.conn.StructureOf(schema.FromCDC(table.ID))
+		if err != nil {
+			return nil, err
+		}
+
+		name := tablestream.Name{Namespace: table.ID.Namespace, Table: table.ID.Name}
+		for _, c := range s.Columns {
+			if c.Identity != "" {
+				values = append(values, tablescan.Sequence{Table: name, Column: c.Name, Next: s.AutoIncrement})
+			}
+		}
+	}
+	return values, nil
+}
+
+// ListOtherObjects implements [cdc.StructureReader].
+func (t *task) ListOtherObjects(tables []cdc.TableRef) (omissions []cdc.Omission, _ error) {
+	var databases []string
+	for _, table := range tables {
+		if !slices.Contains(databases, table.ID.Namespace) {
+			databases = append(databases, table.ID.Namespace)
+		}
+	}
+
+	objects, err := t.conn.OtherObjectsIn(databases)
+	for _, o := range objects {
+		omissions = append(omissions, cdc.Omission{Table: schema.ToCDC(o.ID), Reason: "pipelines copy no " + o.Kind})
+	}
+	return omissions, err
+}
