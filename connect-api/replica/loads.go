@@ -58,6 +58,9 @@ func (t *replica) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 	next.Generation, next.Position, next.Rows, next.ExpectedRows = r.Generation, r.Position, 0, r.ExpectedRows
 	next.Load, next.IsLoading, next.MayOverlap, next.NeedsLoad, next.IsRejected = nil, false, false, false, false
 	next.IsDropped, next.MovedTo = false, ""
+	if t.wantsFullSchema() { // the barrier comes again after the load, and then also waits for the indexes and constraints
+		next.Barrier = 0
+	}
 	next.HasGap = next.HasGap && next.Mode == History && next.Live != nil // until addTruncation has marked it
 	return next, nil
 }

@@ -251,13 +251,10 @@ func TestFullSchemaOutlastsAResyncAndASwitchToRows(t *testing.T) {
 				expectUsable(g)
 				g.run("CREATE INDEX of_user ON @book (published); UPDATE @member SET email = 'wrong' WHERE id = 1")
 			}
-			p.start()
-			p.awaitStreaming()
 			if code, _ := p.run("pipeline", "resync", db.name, "branch", "member", "book", "loan"); code != 0 {
 				t.Fatalf("the resync has exited with %d", code)
 			}
 			p.expectVerified()
-			p.once()
 			for _, g := range targets {
 				g.run("DROP INDEX " + map[string]string{postgres: "@of_user", mySQL: "of_user ON book", sqlite: "of_user"}[g.kind])
 				g.expectRefusal("UPDATE @member SET branch = 9")
