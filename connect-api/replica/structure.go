@@ -86,13 +86,22 @@ func (t *replica) checkSchemaOption() {
 	}
 }
 
+// withOpen returns the context for DDL that stores no state. If a transaction of the target is open, any other could wait for its
+// locks for good. x may be nil.
+func (x *transactions) withOpen(ctx context.Context) context.Context {
+	if x == nil || x.open == nil || !x.names.traits.HasAtomicDDL {
+		return ctx
+	}
+	return context.WithValue(ctx, transactionKey{}, x.open)
+}
+
 // relax is called when a table is opened.
 func (t *replica) relax(ctx context.Context) error {
 	furnisher, canFurnish := t.target.(Furnisher)
 	if !canFurnish || t.layout == nil || !t.layout.IsFull {
 		return nil
 	}
-	return t.interpret(furnisher.Relax(ctx, t.layout.Table))
+	return t.interpret(furnisher.Relax(t.transactions.withOpen(ctx), t.layout.Table))
 }
 
 // release is called when the source has dropped the table.
@@ -103,7 +112,7 @@ func (t *replica) release(ctx context.Context, r *tablestream.Record) error {
 	}
 
 	t.task.Status.Clear(CodeSchemaLeftOut, connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()})
-	return t.interpret(furnisher.Release(ctx, t.layout.Table))
+	return t.interpret(furnisher.Release(t.transactions.withOpen(ctx), t.layout.Table))
 }
 
 // layoutFor returns what only a new table can get of a structure, which may be nil: its generated columns, and the key of its

@@ -197,9 +197,9 @@ func (r *replicaTarget) takenNames(ctx context.Context, t *replica.Table, design
 	switch d := r.db.Dialect; {
 	case len(names) == 0 || d.IsMySQL():
 	case d == sqldb.PostgreSQL:
-		rows, err = sqldb.Texts(ctx, r.db, takenNamesQuery, r.quoted(t), names)
+		rows, err = sqldb.Texts(ctx, r.readerFor(ctx), takenNamesQuery, r.quoted(t), names)
 	default:
-		rows, err = sqldb.Texts(ctx, r.db, "SELECT name FROM sqlite_schema WHERE tbl_name <> ?1 COLLATE NOCASE", t.Name.Table)
+		rows, err = sqldb.Texts(ctx, r.readerFor(ctx), "SELECT name FROM sqlite_schema WHERE tbl_name <> ?1 COLLATE NOCASE", t.Name.Table)
 	}
 
 	taken := slices.Concat(rows...)

@@ -67,7 +67,7 @@ func (r *replicaTarget) newFurnisher(ctx context.Context, t *replica.Table) (*fu
 	if err := r.readServer(ctx); err != nil {
 		return nil, err
 	}
-	record, err := r.readRecord(ctx, r.db, t.Name)
+	record, err := r.readRecord(ctx, r.readerFor(ctx), t.Name)
 	return &furnisher{replicaTarget: r, table: t, record: record}, err
 }
 
@@ -263,7 +263,7 @@ func (f *furnisher) change(ctx context.Context, c fullschema.Change) (cause, err
 
 	defer f.known.forgetLayouts()
 	var present *presentSchema
-	cause, err = f.attempt(ctx, func(tx *batches.Transaction) (err error) {
+	cause, err = attempt(ctx, f.alone, func(tx *batches.Transaction) (err error) {
 		if err := f.runChange(ctx, tx, c, kept); err != nil {
 			return err
 		}

@@ -43,7 +43,7 @@ func (f *furnisher) linkOne(ctx context.Context, key fullschema.Object) (isLinke
 	if isValid == "true" || exists && key.IsNotValid {
 		return true, nil
 	}
-	if parent, err := f.readRecord(ctx, f.db, key.Parent); err != nil || !parent.IsReady && !f.isFinal {
+	if parent, err := f.readRecord(ctx, f.readerFor(ctx), key.Parent); err != nil || !parent.IsReady && !f.isFinal {
 		return false, err
 	}
 
@@ -53,7 +53,7 @@ func (f *furnisher) linkOne(ctx context.Context, key fullschema.Object) (isLinke
 	}
 	if !exists {
 		f.full.linking.Lock()
-		cause, err := f.attempt(ctx, func(tx *batches.Transaction) error {
+		cause, err := attempt(ctx, f.alone, func(tx *batches.Transaction) error {
 			return tx.ExecAll(ctx, fullschema.AddForeignKey(d, f.table.Name, key, suffix)...)
 		})
 		f.full.linking.Unlock()
@@ -65,7 +65,7 @@ func (f *furnisher) linkOne(ctx context.Context, key fullschema.Object) (isLinke
 		return true, nil
 	}
 
-	cause, err := f.attempt(ctx, func(tx *batches.Transaction) error {
+	cause, err := attempt(ctx, f.alone, func(tx *batches.Transaction) error {
 		return tx.ExecAll(ctx, "ALTER TABLE "+fullschema.TableOf(d, f.table.Name, key)+" VALIDATE CONSTRAINT "+d.Quote(key.Name))
 	})
 	if cause != nil || err != nil {
@@ -143,7 +143,7 @@ func (f *furnisher) unlinkChildren(ctx context.Context, columns []string) error 
 	} else if d == sqldb.PostgreSQL {
 		query, args = postgreSQLChildrenQuery, []any{d.QuoteTable(f.sqlName(name))}
 	}
-	children, err := sqldb.Texts(ctx, f.db, query, args...)
+	children, err := sqldb.Texts(ctx, f.readerFor(ctx), query, args...)
 	if err != nil {
 		return f.explain(err)
 	}
@@ -234,7 +234,7 @@ func (r *replicaTarget) openFurnisher(ctx context.Context, t *replica.Table) (*f
 		return nil, err
 	}
 
-	if description, err := r.db.Describe(ctx, r.db, r.nameOf(&live)); description == nil {
+	if description, err := r.db.Describe(ctx, r.readerFor(ctx), r.nameOf(&live)); description == nil {
 		return nil, r.explain(err)
 	}
 	if err := f.readCatalog(ctx); err != nil {

@@ -171,7 +171,7 @@ func (f *furnisher) furnishPartitions(ctx context.Context, design *fullschema.De
 		return err
 	}
 
-	cause, err := f.attempt(ctx, func(tx *batches.Transaction) error {
+	cause, err := attempt(ctx, f.alone, func(tx *batches.Transaction) error {
 		return partitioned{f.replicaTarget, tx, f.table.Name}.arrange(ctx, design.Partitions)
 	})
 	if cause != nil {

@@ -212,13 +212,14 @@ func (r *replicaTarget) relaxTypeInPostgreSQL(ctx context.Context, v *violation)
 	d := r.db.Dialect
 	domain := "ALTER DOMAIN " + fullschema.QuoteName(d, replica.Name{Namespace: e.SchemaName, Table: e.DataTypeName})
 
-	var statement string
+	statement, transact := "", r.alone
 	switch label := unknownLabel.FindStringSubmatch(e.Message); {
 	case e.DataTypeName != "" && e.ConstraintName != "":
 		statement = domain + " DROP CONSTRAINT IF EXISTS " + d.Quote(e.ConstraintName)
 	case e.DataTypeName != "":
 		statement = domain + " DROP NOT NULL"
 	case label != nil:
+		transact = r.apart
 		statement = "ALTER TYPE " + label[1] + " ADD VALUE IF NOT EXISTS " + fullschema.QuoteText(d, label[2])
 	default:
 		return r.revertColumns(ctx, v, func(c replica.Column, present *presentSchema) bool {
@@ -233,7 +234,7 @@ func (r *replicaTarget) relaxTypeInPostgreSQL(ctx context.Context, v *violation)
 		})
 	}
 
-	cause, err := r.attempt(ctx, func(tx *batches.Transaction) error { return tx.ExecAll(ctx, statement) })
+	cause, err := attempt(ctx, transact, func(tx *batches.Transaction) error { return tx.ExecAll(ctx, statement) })
 	return cause == nil && err == nil, err
 }
 
@@ -269,7 +270,7 @@ func (r *replicaTarget) revertColumns(ctx context.Context, v *violation, isSuspe
 	if err := r.clearForNative(ctx, t, names); err != nil {
 		return false, err
 	}
-	cause, err := r.attempt(ctx, func(tx *batches.Transaction) error {
+	cause, err := attempt(ctx, r.alone, func(tx *batches.Transaction) error {
 		return tx.ExecAll(ctx, "ALTER TABLE "+r.quoted(t)+" "+strings.Join(clauses, ", "))
 	})
 	if err == nil {

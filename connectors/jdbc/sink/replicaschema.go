@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"database/sql"
@@ -157,6 +158,12 @@ func schemaRecordName(name replica.Name) string {
 
 // readRecord returns the record of a table, which has the version 0 if there is none.
 func (r *replicaTarget) readRecord(ctx context.Context, q sqldb.Querier, name replica.Name) (*schemaRecord, error) {
+	if tx := sharedTransactionOf(ctx); tx != nil && r.db.Dialect == sqldb.PostgreSQL { // an error would end that
+		if exists, err := sqldb.Texts(ctx, tx, "SELECT 'yes' WHERE to_regclass($1) IS NOT NULL", r.states(name)); len(exists) == 0 {
+			return &schemaRecord{}, r.explain(err)
+		}
+	}
+
 	var text []byte
 	query := "SELECT state FROM " + r.states(name) + " WHERE name = " + r.db.Dialect.Param(1)
 	err := q.QueryRowContext(ctx, query, schemaRecordName(name)).Scan(&text)
@@ -215,24 +222,38 @@ func (r *replicaTarget) moveRecord(ctx context.Context, tx *batches.Transaction,
 	return r.writeRecord(ctx, tx, to, *record)
 }
 
-// alone runs a transaction on a connection of its own. If another session has a lock that it needs, the table waits.
+// transactFunc runs a function in a transaction.
+type transactFunc = func(context.Context, func(*batches.Transaction) error) error
+
+// alone is like inTransaction for DDL. If another session has a lock that it needs, the table waits.
 func (r *replicaTarget) alone(ctx context.Context, run func(*batches.Transaction) error) error {
+	return waitingForLocks(r.inTransaction(ctx, run))
+}
+
+// apart is like alone, but never uses the transaction that tables share. A new label of an enum can only be used after its commit.
+func (r *replicaTarget) apart(ctx context.Context, run func(*batches.Transaction) error) error {
 	conn, err := r.db.Conn(ctx)
 	if err != nil {
 		return r.explain(err)
 	}
 	defer func() { _ = conn.Close() }()
+	return waitingForLocks(r.transact(ctx, conn, run))
+}
 
-	err = r.transact(ctx, conn, run)
+func waitingForLocks(err error) error {
 	if _, isBlocked := errors.AsType[*replica.BlockedError](err); isBlocked && sqldb.Classify(err) == sqldb.Conflict {
 		return fmt.Errorf("%w: %w", replica.ErrPending, err)
 	}
 	return err
 }
 
-// attempt is like alone, but returns the server's error as a refusal if trying again would not help.
-func (r *replicaTarget) attempt(ctx context.Context, run func(*batches.Transaction) error) (refusal, err error) {
-	err = r.alone(ctx, func(tx *batches.Transaction) error {
+// attempt runs a function in a transaction. It returns the server's error as a refusal if trying again would not help.
+func attempt(ctx context.Context, transact transactFunc, run func(*batches.Transaction) error) (refusal, err error) {
+	err = transact(ctx, func(tx *batches.Transaction) (err error) {
+		if tx == sharedTransactionOf(ctx) { // it has to outlast a refusal
+			refusal, err = trySavepoint(ctx, tx, func() error { return run(tx) })
+			return cmp.Or(err, refusal)
+		}
 		refusal = run(tx)
 		return refusal
 	})

@@ -44,8 +44,11 @@ func (r *replicaTarget) prepareTypes(
 	if d != sqldb.PostgreSQL {
 		return nil, nil
 	}
+	if sharedTransactionOf(ctx) != nil { // a new constraint would wait for the locks of that transaction
+		mode = widenTypes
+	}
 	try := func(object string, run func(*batches.Transaction) error) error {
-		cause, err := r.attempt(ctx, func(tx *batches.Transaction) error {
+		cause, err := attempt(ctx, r.apart, func(tx *batches.Transaction) error {
 			if err := tx.ExecAll(ctx, lockTypes); err != nil {
 				return err
 			}

@@ -164,20 +164,25 @@ func expectUsable(g *sqlTarget) {
 func TestFullSchemaMakesCopiesThatAnApplicationCanUse(t *testing.T) {
 	tier.In(t, tier.Full)
 	for _, source := range []string{postgres, mySQL} {
-		t.Run(source, func(t *testing.T) { copyLibrary(t, source, postgres, mySQL, mariaDB, sqlite) })
+		t.Run(source, func(t *testing.T) { copyLibrary(t, source, []string{postgres, mySQL, sqlite}) })
 	}
 }
 
-func TestFullSchemaOfMariaDBMakesCopiesThatAnApplicationCanUse(t *testing.T) {
+func TestFullSchemaGoesBetweenAllDatabasesWithWholeTransactions(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	copyLibrary(t, mariaDB, postgres, mySQL, mariaDB, sqlite)
+	for _, source := range []string{postgres, mySQL, mariaDB} {
+		t.Run(source, func(t *testing.T) {
+			copyLibrary(t, source, []string{postgres, mySQL, mariaDB, sqlite}, "--consistency", "transactional")
+		})
+	}
 }
 
-func copyLibrary(t *testing.T, source string, kinds ...string) {
+func copyLibrary(t *testing.T, source string, kinds []string, flags ...string) {
 	db := newDatabase(t, source)
 	db.exec(db.either(libraryInMySQL, libraryInPostgres))
 	p, targets := newFullPipeline(db, kinds...)
 	same := targets[slices.Index(kinds, source)]
+	p.args = append(p.args, flags...)
 
 	p.once()
 

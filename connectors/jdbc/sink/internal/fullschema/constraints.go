@@ -156,8 +156,9 @@ func (d designer) hasLooseColumn(sources []string) bool {
 
 func (d designer) addCheck(check tablestream.Check) {
 	o := Object{Kind: Check, Name: check.Name, Partition: check.Partition, Columns: d.namesOf(check.Columns)}
-	isJSON := len(check.Columns) == 1 && isJSONCheck(check, check.Columns[0])
-	if !d.hasPartition(o.String(), check.Partition) || isJSON && d.Dialect == sqldb.PostgreSQL {
+	c := d.column(check.Name)
+	isInType := c != nil && d.isJSONOfMariaDB(c) && (d.Dialect == sqldb.PostgreSQL || d.Dialect == sqldb.MariaDB)
+	if !d.hasPartition(o.String(), check.Partition) || isInType {
 		return
 	}
 	if o.SQL = d.sqlOf(o.String(), check.Expression); o.SQL == "" {

@@ -119,7 +119,7 @@ func (d designer) fromMySQL(c *replica.Column, details *tablestream.ColumnDetail
 		return "boolean"
 	case details.Type == "json" && !c.IsKey:
 		return "jsonb"
-	case slices.ContainsFunc(d.source.Checks, func(check tablestream.Check) bool { return isJSONCheck(check, c.Source) }) && !c.IsKey:
+	case d.isJSONOfMariaDB(c):
 		return "json"
 	case details.Type == "enum" && !c.IsKey && !d.isInForeignKey(c.Source):
 		return d.addEnum(c, details.Labels)
@@ -134,9 +134,14 @@ func (d designer) isBoolean(c *replica.Column, details *tablestream.ColumnDetail
 	return details.Type == "tinyint(1)" && !c.IsKey && details.Identity == "" && !d.isInForeignKey(c.Source)
 }
 
-// isJSONCheck reports whether a check is the one by which MariaDB marks a column as JSON.
+// isJSONOfMariaDB reports whether a column was declared as JSON in MariaDB, which makes it a text with a check.
+func (d designer) isJSONOfMariaDB(c *replica.Column) bool {
+	isMark := func(check tablestream.Check) bool { return isJSONCheck(check, c.Source) }
+	return d.details(c).Type == "longtext" && !c.IsKey && slices.ContainsFunc(d.source.Checks, isMark)
+}
+
 func isJSONCheck(check tablestream.Check, column string) bool {
-	return check.SQL == "(json_valid("+sqldb.MariaDB.Quote(column)+"))"
+	return check.Name == column && check.SQL == "(json_valid("+sqldb.MariaDB.Quote(column)+"))"
 }
 
 func (d designer) isInForeignKey(source string) bool {
@@ -176,6 +181,8 @@ func (d designer) withinMySQL(c *replica.Column, details *tablestream.ColumnDeta
 	case c.IsKey && (strings.HasSuffix(declared, "text") || strings.HasSuffix(declared, "blob")):
 		d.omit("the type of column "+c.Name, "the key of a replica has whole values, and no prefixes")
 		return ""
+	case d.Dialect == sqldb.MariaDB && d.isJSONOfMariaDB(c):
+		return "json"
 	case len(details.Labels) > 0:
 		declared += QuoteLabels(d.Dialect, details.Labels)
 	case details.SRID != "" && d.Dialect == sqldb.MySQL && d.source.Dialect == tablestream.MySQL:
