@@ -122,7 +122,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"not fit them. The page of each target has the details, such as that of " +
 			"[SQL databases](connectors/jdbc-sink.md#tables-that-you-have-prepared)."},
 		"schema": {"`rows`", "With `full`, tables get native types, defaults, indexes and constraints, so that an " +
-			"[application can run on them](database-copies.md#the-full-schema). A search index gets " +
+			"[application can run on them](full-schema.md). A search index gets " +
 			"[native types](connectors/elasticsearch.md#native-types)."},
 		"consistency": {"`table`", "With `transactional`, every query on a SQL target sees a state that the source really " +
 			"had, [across all tables](database-copies.md#whole-transactions). With `table`, each table is written on its own."},
