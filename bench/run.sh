@@ -95,6 +95,7 @@ part sync-readers "8 readers beside 1, over slow connections" program path -only
 part sync-workers "how three workers on Apache Kafka share a load" benchmark ./internal/e2e/pipelines ThreeWorkers 1
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
+part sync-schema "the full schema from MariaDB into PostgreSQL, beside pgloader" program path -only sync-schema -rows 10000000 -rounds 3
 part sync-cascades "a backlog with cascading foreign keys, beside one without" program path -only sync-cascades -rows 600000 -rounds 3
 part sync-outage "the disk that a load takes while its target is down" program path -only sync-outage -rows 30000000
 part sync-documents "joined documents beside PGSync, and a change to all of them" program path -only sync-documents -rows 500000 -rounds 1

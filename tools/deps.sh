@@ -189,6 +189,7 @@ need_pg_repack() { # for the system's newest PostgreSQL
   [ -x "$bin/pg_repack" ] || install_packages "postgresql-$(basename "${bin%/bin}")-repack"
 }
 
+need_pgloader() { install_commands pgloader:pgloader; }
 need_percona_toolkit() { install_commands pt-online-schema-change:percona-toolkit; }
 
 need_prometheus() {

@@ -36,6 +36,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-cascades":   cascadesSection,
 	"sync-documents":  documentsSection,
 	"sync-verify":     verifySection,
+	"sync-schema":     fullSchemaSection,
 }
 
 // syncRun is the data directory of a pipeline, with a folder for the targets that are files.
@@ -44,7 +45,11 @@ type syncRun struct {
 }
 
 func newSyncRun() (syncRun, error) {
-	bin, err := testenv.Build("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch", "clickhouse", "redis", "mongodb")
+	return newSyncRunWith("mysql", "postgres", "iceberg", "lake", "jdbc", "elasticsearch", "clickhouse", "redis", "mongodb")
+}
+
+func newSyncRunWith(plugins ...string) (syncRun, error) {
+	bin, err := testenv.Build(plugins...)
 	return syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}, err
 }
 
