@@ -2168,6 +2168,7 @@ components:
               key: {type: array, items: {type: string}}
               mapping: {type: object, additionalProperties: {type: object, additionalProperties: {type: string}}}
               index_settings: {type: object, additionalProperties: {type: string}}
+              vectors: {type: object, additionalProperties: {$ref: "#/components/schemas/VectorRule"}}
         documents:
           type: object
           description: Tables whose rows join those of several. With them and without rules, no other table is taken.
@@ -2182,6 +2183,24 @@ components:
               mapping: {type: object, additionalProperties: {type: object, additionalProperties: {type: string}}}
               index_settings: {type: object, additionalProperties: {type: string}}
               max_bytes: {type: integer, minimum: 1, maximum: 15000000}
+              vectors: {type: object, additionalProperties: {$ref: "#/components/schemas/VectorRule"}}
+        models:
+          type: object
+          description: Embedding models at servers with OpenAI's embeddings API
+          additionalProperties:
+            type: object
+            required: [url, model]
+            additionalProperties: false
+            properties:
+              url: {type: string}
+              model: {type: string}
+              api_key: {type: string}
+              dimensions: {type: integer, minimum: 0, maximum: 16000}
+              max_characters: {type: integer, minimum: 0, maximum: 100000}
+              batch_size: {type: integer, minimum: 0, maximum: 2048}
+              concurrency: {type: integer, minimum: 0, maximum: 256}
+              requests_per_minute: {type: integer, minimum: 0}
+              tokens_per_minute: {type: integer, minimum: 0}
         targets:
           type: object
           minProperties: 1
@@ -2215,6 +2234,14 @@ components:
             every: {type: string, description: Such as 12h or 7d}
             rows_per_second: {type: integer, minimum: 0, description: That are read from the source}
             repair: {type: boolean}
+
+    VectorRule:
+      type: object
+      required: [model, text]
+      additionalProperties: false
+      properties:
+        model: {type: string, description: One of the pipeline's models}
+        text: {type: string, description: An expression of CEL}
 
     Embedding:
       type: object
@@ -2298,6 +2325,16 @@ components:
               name: {type: string}
               type: {type: string}
               rule: {enum: [exclude, hash, "null", add]}
+        vectors:
+          type: array
+          items:
+            type: object
+            required: [name, model, dimensions, tokens]
+            properties:
+              name: {type: string}
+              model: {type: string}
+              dimensions: {type: integer}
+              tokens: {type: integer, description: "An estimate for a first load; -1: there is none"}
         problem: {type: string, description: "Why the source would pause the table, or fail to read it"}
         targets: {type: object, additionalProperties: {$ref: "#/components/schemas/PlannedReplica"}}
 

@@ -51,6 +51,9 @@ type Config struct {
 	// TenantHosts has the hosts that connectors with an owner may call over HTTP. nil: any.
 	TenantHosts *httpclient.Allowlist
 
+	// NewPreparer returns what completes the records for a task of a sink that reads table streams. It may be nil.
+	NewPreparer func(connector string) sink.Preparer
+
 	// UserMemory bounds what the connectors of each owner take together.
 	UserMemory budget.Config
 

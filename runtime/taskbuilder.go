@@ -275,7 +275,8 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		InstanceID:        b.rt.taskIDPrefix(b.connector) + b.taskLabel(),
 		SessionTimeout:    b.rt.cfg.SessionTimeout,
 
-		MayRead: b.rights.mayRead,
+		MayRead:  b.rights.mayRead,
+		Preparer: b.rt.preparerFor(b.connector, b.connectorConfig),
 
 		Transforms:      b.transforms,
 		KeyConverter:    b.converters.key,

@@ -228,6 +228,12 @@ need_seekdb() {
   install_python seekdb --no-deps pylibseekdb==1.4.0.post1
 }
 
+need_embedding_model() { # the example's server downloads the model itself
+  local python
+  mapfile -t python < "$here/examples/embeddings/requirements.txt"
+  install_python embeddings "${python[@]}"
+}
+
 need_event_ruler() { install_jars event-ruler; }
 
 need_cloudevents() {

@@ -274,8 +274,8 @@ type configValues struct {
 	// or without a port, and ranges such as 10.0.0.0/8. A name that leads to a private address needs an entry for that too.
 	WebhookHosts []string `connect:"bus.webhook.allowed,default="`
 
-	// Hosts that the HTTP sinks, HTTP sources and schema.registry.url of users who are no super users may call, written as in
-	// bus.webhook.allowed. Empty: any host.
+	// Hosts that the HTTP sinks, HTTP sources, embedding models and schema.registry.url of users who are no super users may call,
+	// written as in bus.webhook.allowed. Empty: any host.
 	TenantHosts []string `connect:"tenant.http.allowed,default="`
 
 	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.

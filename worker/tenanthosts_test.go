@@ -60,3 +60,30 @@ func TestTenantsCallOnlyListedHosts(t *testing.T) {
 	w.check(w.put(w.admin, "unrestricted", "http-sink", "topics", "shop.a", "http.url", unlisted))
 	w.await("the connector of a super user calls any host", func() bool { return unlistedCalls.Load() > 0 })
 }
+
+func TestTheModelsOfTenantsMustBeOnListedHosts(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	w := startSecuredWorker(t)
+	listed, listedCalls := countingServer(t)
+	unlisted, unlistedCalls := countingServer(t)
+	accesstest.Allow(t, w.store, "User:shop", access.Plugin, "*", access.Describe)
+	w.check(os.Link(plugintest.Build(t, "connectors/postgres/plugin"), w.path("plugins/postgres")))
+	w.stop()
+	w.start(w.path("data"), map[string]string{"tenant.http.allowed": strings.TrimPrefix(listed, "http://")})
+
+	for url, want := range map[string]string{unlisted: "tenant.http.allowed", listed: "one embedding for each text"} {
+		plan, err := w.PlanPipeline(w.shop, api.Pipeline{
+			Name:   "shop",
+			Source: api.PipelineSource{URL: strings.Replace(listed, "http://", "postgres://me@", 1) + "/shop"},
+			Models: map[string]api.Model{"small": {URL: url, Model: "m"}},
+			Tables: []api.TableRule{{Match: "t", Vectors: map[string]api.VectorRule{"v": {Model: "small", Text: "row.a"}}}},
+		})
+		if err != nil || len(plan.Problems) != 1 || !strings.Contains(plan.Problems[0].Message, want) {
+			t.Errorf("the plan has the problems %v and the error %v, want %q", plan.Problems, err, want)
+		}
+	}
+
+	if listedCalls.Load() != 1 || unlistedCalls.Load() != 0 {
+		t.Errorf("the listed host got %d requests, and the other %d", listedCalls.Load(), unlistedCalls.Load())
+	}
+}

@@ -326,6 +326,7 @@ func (w *Worker) Run(ctx context.Context) error {
 
 		PipelinesReleased: w.opts.PipelinesReleased,
 		OnlyPlans:         w.opts.OnlyPlans,
+		DataDir:           w.opts.DataDir,
 		MaxBacklogBytes:   w.cfg.MaxBacklogBytes,
 		MaxBacklogWait:    w.cfg.MaxBacklogWait,
 	})
@@ -391,6 +392,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		UserMemory:               budget.Config{Bytes: w.cfg.MaxUserMemory, Tasks: w.cfg.MaxUserTasks},
 
 		TenantHosts:           w.tenantHosts,
+		NewPreparer:           w.NewPreparer,
 		Secrets:               w.secrets,
 		SecretRefreshInterval: w.cfg.SecretRefreshInterval,
 

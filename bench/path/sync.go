@@ -37,6 +37,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-documents":  documentsSection,
 	"sync-verify":     verifySection,
 	"sync-schema":     fullSchemaSection,
+	"sync-vectors":    vectorsSection,
 }
 
 // syncRun is the data directory of a pipeline, with a folder for the targets that are files.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 // Config contains the keys that all connectors for change data capture have. A key with suggested values allows only
@@ -63,6 +64,9 @@ type Config struct {
 	Loads         string              `connect:"replica.loads,default=blocks,suggest=blocks|ranges,group=Replica,importance=low" doc:"How tables are loaded. With ranges, workers copy the rows to the targets while the changes keep streaming. With blocks, the rows pass through the topics, and the changes wait. Pipelines set it."`
 	SendsEvents   bool                `connect:"replica.debezium.topics,default=false,group=Replica,importance=low,affects=topics" doc:"Whether each row of a table stream is also sent as an event to its usual topic, after the rules, as JSON without a schema."`
 	MaxRowBytes   int                 `connect:"replica.max.row.bytes,default=15000000,min=1,max=60000000,group=Replica,importance=low" doc:"Size of a row above which its table fails. Keep it below what the topics accept, since a record that they refuse stops all tables."`
+
+	Models        string        `connect:"replica.models,default=,group=Replica,importance=low" doc:"JSON object with the embedding models that vectors use. Only pipelines can set it."`
+	VectorCleanup time.Duration `connect:"replica.vectors.cleanup.ms,default=86400000,min=0,group=Replica,importance=low" doc:"Time between two removals of the stored vectors that no row uses; 0: never. Each removal reads the tables that have vectors."`
 }
 
 // OtherKeys describes Debezium's keys that are not fields of Config. A source declares them in [connectapi.Info].
@@ -71,6 +75,7 @@ var OtherKeys = []connectapi.OtherKey{
 	{Pattern: hashKey.String(), Affects: connectapi.AffectsColumns},
 	{Pattern: truncateKey.String(), Affects: connectapi.AffectsColumns},
 	{Pattern: `snapshot\.select\.statement\.overrides\..+`, Affects: connectapi.AffectsRows},
+	{Pattern: tablestream.ModelKeyPattern},
 
 	{
 		Pattern: `column\.(mask|truncate)\..*`,

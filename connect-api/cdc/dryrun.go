@@ -106,7 +106,10 @@ func (s planSession) run(ctx context.Context, stored *tablescan.PlanRequest) (*t
 		return nil, err
 	}
 	r.showUnmatchedRules()
-	return run.describe(), nil
+
+	plan := run.describe()
+	run.sampleVectors(ctx, plan)
+	return plan, nil
 }
 
 // storedTask is the host of a dry run.

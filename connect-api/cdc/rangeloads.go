@@ -200,6 +200,9 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 	}
 
 	d := &load.Description{Digest: rules.Digest(stream.digest, names), Members: len(names), IsExact: len(stream.definition.Key) == 0}
+	if len(stream.definition.Vectors) > 0 {
+		d.WithVectors = stream.definition
+	}
 	d.Plan, err = json.Marshal(plan)
 	return d, err
 }

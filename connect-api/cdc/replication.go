@@ -132,6 +132,9 @@ func (s *Settings) readRules() error {
 	if len(s.documents) > 0 && strings.TrimSpace(s.ReplicaRules) == "" {
 		s.rules = &rules.Set{}
 	}
+	if err := s.readModels(); err != nil {
+		return err
+	}
 
 	keys := []string{
 		"column.include.list", "column.exclude.list", "message.key.columns", "snapshot.include.collection.list", selectsKey,

@@ -61,6 +61,8 @@ type pendingRows struct {
 	// These are for commits. The first earlierBytes of data are of earlier transactions than the last change.
 	last, earlierLast tablestream.Position
 	earlierBytes      int
+
+	vectorBytes int // that the worker will add to the rows
 }
 
 // At says where in the log the following changes and versions are: in the transaction at a place, and at an index that grows
@@ -223,8 +225,11 @@ func (w *streamWriter) endBuffer() {
 func (w *streamWriter) pendingFor(s *tableStream, kind tablestream.Kind, size int) *pendingRows {
 	const changeOverhead = 64
 	p := &s.pending
-	if p.header.Kind != kind || len(p.data)+size+changeOverhead > tablestream.BlockBytes {
+	if p.header.Kind != kind || len(p.data)+size+changeOverhead > tablestream.BlockBytes || p.vectorBytes >= maxVectorBytes {
 		w.sendPending(s)
+	}
+	if s.definition != nil {
+		p.vectorBytes += s.definition.VectorBytes()
 	}
 
 	if p.header.Kind == "" {
@@ -395,5 +400,5 @@ func (r *Replicator) NeedsWholeRows(id TableID, number uint32) bool {
 	r.settle()
 	t := r.find(id, number)
 	return t != nil && t.projection != nil && (t.stream == nil || !t.stream.isSilent) &&
-		(t.projection.NeedsWholeRows() || r.driver.settings.SendsEvents)
+		(t.projection.NeedsWholeRows() || t.projection.HasVectors() || r.driver.settings.SendsEvents)
 }

@@ -142,6 +142,7 @@ func (s *scanSession) scanRows(ctx context.Context, t *Table, columns []Column, 
 		if row.Truncate(count); isDeleted || !filter.Accepts(row) {
 			return nil
 		}
+		row.CheckVectors(s.definition)
 		return out.Add(row)
 	})
 }

@@ -56,6 +56,14 @@ type PlannedTable struct {
 	Size    Size             `json:"size"`
 	Columns []PlannedColumn  `json:"columns,omitempty"`
 	Problem string           `json:"problem,omitempty"` // why it would be paused or fail
+	Texts   *TextSample      `json:"texts,omitempty"`   // nil if it has no vectors, or no rows could be read
+}
+
+// TextSample measures the texts for the vectors in the first rows of a table.
+type TextSample struct {
+	Rows    int64   `json:"rows"`            // before the rule's filter
+	Bytes   []int64 `json:"bytes"`           // of all these rows, for each vector
+	IsWhole bool    `json:"whole,omitempty"` // the table has no other rows
 }
 
 // Size is an estimate of a table's size. Each number is -1 if it is not known.

@@ -154,7 +154,13 @@ func NewEncoder(d *tablestream.Definition, limits []table.Limits) (*Encoder, err
 }
 
 // Row returns the texts of an encoded struct of all columns. They are valid until the next call.
-func (e *Encoder) Row(encoded []byte) (*Row, error) {
+func (e *Encoder) Row(encoded []byte) (_ *Row, err error) {
+	if len(e.definition.Vectors) > 0 {
+		if encoded, err = hashVectorTexts(e.definition, encoded); err != nil {
+			return nil, err
+		}
+	}
+
 	var isUsual bool
 	if e.fitted, _, isUsual = e.whole.Append(e.fitted[:0], encoded); isUsual {
 		return e.readFitted()

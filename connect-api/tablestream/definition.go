@@ -163,6 +163,9 @@ type Definition struct {
 	Columns []Column `json:"columns"`
 	Key     []int    `json:"key,omitempty"` // indexes of Columns; empty: equal rows can exist
 
+	// Vectors describes the embeddings in the last columns. See [Definition.VectorColumn].
+	Vectors []Vector `json:"vectors,omitempty"`
+
 	row, key *connectapi.Schema
 	encoded  []byte
 }
@@ -171,6 +174,9 @@ type Definition struct {
 func (d *Definition) Seal() (err error) {
 	if d.Name.Table == "" || len(d.Columns) == 0 {
 		return errors.New("a table needs a name and a column")
+	}
+	if d.VectorColumn(0) < 1 {
+		return fmt.Errorf("table %s lacks the columns of its vectors", d.Name)
 	}
 
 	row, key, ids := connectapi.NewStruct(""), connectapi.NewStruct(""), map[string]bool{}

@@ -42,6 +42,8 @@ type Rule struct {
 	// These are for search indexes, see [Definition.Mapping].
 	Mapping       map[string]map[string]string `json:"mapping,omitempty"`
 	IndexSettings map[string]string            `json:"index_settings,omitempty"`
+
+	Vectors map[string]VectorRule `json:"vectors,omitempty"` // embeddings, by the names of new columns
 }
 
 // Matches reports whether a pattern matches a table. In it, * stands for any text and ? for one character. It is compared with the

@@ -80,6 +80,9 @@ type Config struct {
 	Secret       connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
 	ChecksSecret bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether replica.secret is refused if it is shorter than 16 bytes, or a reference that the worker has not resolved. Pipelines set it for mask_secret."`
 
+	Models        string        `connect:"replica.models,default=,group=Replica,importance=low" doc:"JSON object with the embedding models that vectors use. Only pipelines can set it."`
+	VectorCleanup time.Duration `connect:"replica.vectors.cleanup.ms,default=86400000,min=0,group=Replica,importance=low" doc:"Time between two removals of the stored vectors that no row uses; 0: never. Each removal reads the tables that have vectors."`
+
 	TaskIndex int `connect:"task.index,default=0,min=0,internal" doc:"Number of the task."`
 	TaskCount int `connect:"task.count,default=1,min=1,internal" doc:"Number of all tasks."`
 }

@@ -47,6 +47,14 @@ type job struct {
 	failure *Failure
 }
 
+// awaitWriter returns when the lane's writer has begun with the job.
+func (j *job) awaitWriter() {
+	select {
+	case <-j.ready:
+	case <-j.ctx.Done():
+	}
+}
+
 // heldPiece is a message with rows on its way from the reader to the writers.
 type heldPiece struct {
 	data []byte
@@ -127,13 +135,13 @@ func (l *lane) readNext(ctx context.Context, running *sync.WaitGroup) error {
 	defer close(j.pieces)
 
 	if j.IsProbe {
-		select {
-		case <-j.ready:
-		case <-j.ctx.Done():
-		}
+		j.awaitWriter()
 	}
 	if j.failure = l.read(j, running); j.failure != nil && j.failure.Kind == SourceAway {
 		return j.failure // the source may have too few connections, so the lanes that have one should go on
+	}
+	if j.WithVectors != nil {
+		j.awaitWriter() // so that the ranges of other tables never wait behind many that need a model
 	}
 	return nil
 }

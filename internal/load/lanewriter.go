@@ -33,6 +33,8 @@ type laneWriter struct {
 	open     []*job // the jobs of the present commit; nil if the writers are not open
 	openedAt time.Time
 	outcome  outcome
+
+	conditions []connectapi.Condition // about the vectors of the present commit
 }
 
 func newLaneWriter(l *lane) *laneWriter {
@@ -101,6 +103,11 @@ func (w *laneWriter) write(j *job) (wantsMore bool, failure *Failure) {
 		return false, j.refusal
 	}
 
+	if j.WithVectors != nil {
+		if failure := w.writeWithVectors(j); failure != nil {
+			return false, failure
+		}
+	}
 	for p := range j.pieces {
 		w.outcome.HasWritten = true
 		if _, failure := w.passToAll(j.ctx, p, writeTimeout); failure != nil {
@@ -144,6 +151,7 @@ func (w *laneWriter) commit(ctx context.Context) {
 
 	w.outcome.Receipts = map[string]tablestream.Receipt{}
 	for i, target := range first.Targets {
+		results[i].Receipt.Replaced = append(results[i].Receipt.Replaced, w.conditions...)
 		w.outcome.Receipts[target] = results[i].Receipt
 	}
 	for _, j := range w.open {
@@ -171,7 +179,7 @@ func (w *laneWriter) discard(ctx context.Context, failure *Failure) {
 func (w *laneWriter) end(ctx context.Context) {
 	w.continues.CompareAndSwap(w.open[0].Load, anyLoad)
 	w.giveBack(ctx, w.open, w.outcome)
-	w.open = nil
+	w.open, w.conditions = nil, nil
 }
 
 func refuseData([]byte) error { return errors.New("the writer has sent data that was not asked for") }

@@ -200,6 +200,9 @@ func (s *Scheduler) countLanes(own laneID) (lanes map[string]map[laneID]bool, fe
 }
 
 func (l *load) targetsKey() string {
+	if l.hasVectors() { // its model counts as one more target
+		return strings.Join(l.Targets, ",") + ",+"
+	}
 	if len(l.Targets) == 1 {
 		return l.Targets[0]
 	}
@@ -250,7 +253,8 @@ func (s *Scheduler) grant(l *load, c claim, now time.Time) assignment {
 		Read:    ReadRequest{PlanID: t.planID, RowsPerSecond: s.settings.RowsPerSecond},
 		IsProbe: s.probeOutages(l, now) || l.problem.Target != "" || t.description.IsExact,
 
-		WasBehind: l.problem.Kind == TargetBehind,
+		WasBehind:   l.problem.Kind == TargetBehind,
+		WithVectors: t.description.WithVectors,
 	}
 	if c.KnownPlan != t.planID {
 		a.Read.Plan = t.description.Plan
@@ -286,6 +290,9 @@ func (s *Scheduler) maxRows(l *load) int {
 	}
 	if rate := s.settings.RowsPerSecond; rate > 0 {
 		limit(rate / rangesPerSecond)
+	}
+	if l.hasVectors() {
+		limit(min(cmp.Or(l.rangeRows, firstVectorRows), maxVectorRows))
 	}
 	return rows
 }

@@ -37,7 +37,7 @@ func (p *problem) note(f *Failure, now time.Time) {
 
 	first, longest := 20*time.Millisecond, time.Second
 	switch f.Kind {
-	case SourceAway, SourceChanged, TargetAway:
+	case SourceAway, SourceChanged, TargetAway, ModelFailed:
 		first, longest = 100*time.Millisecond, 10*time.Second
 	case TargetBlocked, TargetFailed:
 		first, longest = time.Second, time.Minute

@@ -154,6 +154,8 @@ type assignment struct {
 	Table   Destination `json:"table,omitzero"`
 	Read    ReadRequest `json:"read,omitzero"`
 
+	WithVectors *tablestream.Definition `json:"with_vectors,omitempty"` // see Description
+
 	IsAlone    bool `json:"alone,omitempty"`      // see I3
 	IsRepeated bool `json:"repeated,omitempty"`   // a target may have the range already
 	IsProbe    bool `json:"probe,omitempty"`      // the lane reads nothing before the targets are ready
@@ -210,6 +212,9 @@ const (
 	TargetLost    FailureKind = "target-lost"    // the target no longer has the load, so that begins again
 	TargetBlocked FailureKind = "target-blocked" // a user has to remove an obstacle
 	TargetFailed  FailureKind = "target-failed"  // the target has refused rows
+
+	ModelSlow   FailureKind = "model-slow"   // the lane turns to other tables while a model embeds the texts of the range
+	ModelFailed FailureKind = "model-failed" // the requests to a model fail
 )
 
 // Failure is why a range was not loaded. Its message has no value of any row.

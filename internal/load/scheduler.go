@@ -65,6 +65,8 @@ type Description struct {
 	Digest  string          // if it changes, the ranges so far are void
 	Members int             // the number of its source tables
 	IsExact bool            // it has no key, so all its rows must be read at one position
+
+	WithVectors *tablestream.Definition // its definition if it has vectors, and else nil
 }
 
 // Scheduler decides which ranges are loaded when. Serve and Acknowledge may be called from any goroutine. The other methods belong

@@ -122,6 +122,10 @@ func (s *Scheduler) progressOf(l *load, now time.Time) Progress {
 		problem = cmp.Or(s.outages[target], problem)
 	}
 	switch {
+	case problem.Kind == ModelSlow, problem.Kind == ModelFailed:
+		if p.Cause = "its load waits for " + problem.Message; problem.Kind == ModelFailed && now.Sub(problem.since) > outagePatience {
+			p.State = connectapi.TableFailed
+		}
 	case problem.Kind != "" && (problem.isLasting() || l.restarts > 0 || problem.Kind == TargetBlocked || problem.Kind == TargetFailed):
 		p.State, p.Cause = problem.describe(l, now)
 	case !l.isTried && !l.isSmall() && len(s.leases) > 0:

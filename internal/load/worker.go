@@ -31,6 +31,7 @@ type Worker struct {
 	OpenTarget func(ctx context.Context, name string) (connectapi.Scanner, error)
 
 	CountRows func(rows int64) // is told of the rows of each commit; it may be nil
+	Fill      Fill             // is needed for tables with vectors
 
 	mu        sync.Mutex
 	jobs      map[int64]*job // by lease

@@ -53,6 +53,7 @@ func CheckDraft(p api.Pipeline) error {
 		checkMaskSecret(p.MaskSecret),
 		checkSchedule(p.Verify),
 		checkLoads(p.Loads),
+		checkModels(p),
 	}
 	if len(p.Targets) > maxTargets {
 		problems = append(problems, errTargetCount)

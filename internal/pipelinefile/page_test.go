@@ -42,6 +42,27 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"columns. With it, the hashes stay the same after you have [lost the data directory](recovery.md#hashed-columns)."},
 		"verify": {"", "A [schedule](#verify) on which the targets are compared with the source."},
 		"loads":  {"", "[Limits](#loads) for how hard loads work the source."},
+		"models": {"", "Up to 16 embedding [models](#models), each under a name that you choose."},
+	}},
+
+	reflect.TypeFor[api.Model](): {"Models", "models.NAME.", map[string]keyDoc{
+		"url": {required, "The address of a server with OpenAI's embeddings API, such as `https://api.openai.com/v1`. Penstock adds " +
+			"`/embeddings` unless the path ends with it."},
+		"model":   {required, "The name by which the server knows the model. Another name builds all vectors again."},
+		"api_key": {"", "The key that is sent as a bearer token, best as a reference such as `${env:OPENAI_API_KEY}`."},
+		"dimensions": {"what the model returns", "The length of a vector, for a model that can shorten its vectors. It can be at " +
+			"most 16,000."},
+		"max_characters":      {"8,000", "The length to which a longer text is shortened. It can be at most 100,000."},
+		"batch_size":          {"32", "How many texts a request has at most, up to 2,048."},
+		"concurrency":         {"4", "How many requests the pipeline sends at once, up to 256."},
+		"requests_per_minute": {"no limit", "How many requests the pipeline sends in a minute at most."},
+		"tokens_per_minute":   {"no limit", "How many tokens the pipeline sends in a minute at most. Four bytes count as a token."},
+	}},
+
+	reflect.TypeFor[api.VectorRule](): {"Vectors", "vectors.NAME.", map[string]keyDoc{
+		"model": {required, "The name of one of the pipeline's [models](#models)."},
+		"text": {required, "The [text that is embedded](embeddings.md#the-text), as an expression in CEL such as " +
+			"`row.title + \" \" + row.description`. It sees the values after they are masked."},
 	}},
 
 	reflect.TypeFor[api.PipelineSource](): {"Source", "source.", map[string]keyDoc{
@@ -81,6 +102,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"mapping": {"", "Elasticsearch's [mapping parameters](connectors/elasticsearch.md#mappings-and-index-settings) for each " +
 			"column, as in `{title: {analyzer: english}}`. An edit rebuilds the table only in search targets."},
 		"index_settings": {"", "Settings of the table's Elasticsearch index, as in `{number_of_shards: 3}`."},
+		"vectors":        {"", "Up to 8 [embeddings](#vectors), each under the name of its new column."},
 	}},
 
 	reflect.TypeFor[api.Document](): {"Documents", "documents.NAME.", map[string]keyDoc{
@@ -93,6 +115,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"index_settings": {"", "Settings of the Elasticsearch index, as in `{analysis.analyzer.names.tokenizer: standard}`. Write " +
 			"a list as one text with commas."},
 		"max_bytes": {"1 MiB", "The size above which a document is left out, measured in Penstock's own encoding. It can be at most 15 MB."},
+		"vectors":   {"", "Up to 8 [embeddings](#vectors), each under the name of its new field."},
 	}},
 
 	reflect.TypeFor[api.Embedding](): {"Embedded fields", "embed.FIELD.", map[string]keyDoc{

@@ -53,7 +53,7 @@ func replaceSecrets(
 	}
 
 	p.Source.URL, p.Source.Config = replaceIn(SourceName, p.Source.URL, p.Source.Config)
-	p.Targets = maps.Clone(p.Targets)
+	p.Targets, p.Models = maps.Clone(p.Targets), replaceModelSecrets(p.Models, replace)
 	for name, target := range p.Targets {
 		target.URL, target.Config = replaceIn(name, target.URL, target.Config)
 		p.Targets[name] = target

@@ -16,6 +16,8 @@ type Document struct {
 
 	IndexSettings map[string]string `json:"index_settings,omitempty"`
 	MaxBytes      int               `json:"max_bytes,omitempty"`
+
+	Vectors map[string]VectorRule `json:"vectors,omitempty"` // embeddings, by the names of new fields
 }
 
 // Embedding is a field of a document that has the rows of another table.

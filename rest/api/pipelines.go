@@ -19,6 +19,8 @@ type Pipeline struct {
 	MaskSecret    string                    `json:"mask_secret,omitempty"`    // a reference to the key of the mask hash
 	Verify        VerifySchedule            `json:"verify,omitzero"`
 	Loads         LoadLimits                `json:"loads,omitzero"`
+
+	Models map[string]Model `json:"models,omitempty"` // for the vectors of rules and documents
 }
 
 // LoadLimits limit how hard the loads of a pipeline work its source.
@@ -56,6 +58,8 @@ type TableRule struct {
 
 	Mapping       map[string]map[string]string `json:"mapping,omitempty"` // settings of a search index, by column
 	IndexSettings map[string]string            `json:"index_settings,omitempty"`
+
+	Vectors map[string]VectorRule `json:"vectors,omitempty"` // embeddings, by the names of new columns
 }
 
 // PipelineTarget is a system in which a pipeline keeps replicas.

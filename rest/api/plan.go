@@ -41,6 +41,7 @@ type PlannedTable struct {
 
 	Key     []string        `json:"key,omitempty"` // none: the table has no key
 	Columns []PlannedColumn `json:"columns,omitempty"`
+	Vectors []PlannedVector `json:"vectors,omitempty"`
 
 	Problem string                    `json:"problem,omitempty"` // why the source would pause the table, or fail to read it
 	Targets map[string]PlannedReplica `json:"targets,omitempty"` // those that take the table

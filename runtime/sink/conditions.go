@@ -12,6 +12,9 @@ func (t *Task) Conditions() (conditions []connectapi.Condition) {
 			conditions = append(conditions, *c)
 		}
 	}
+	if t.cfg.Preparer != nil {
+		conditions = append(conditions, t.cfg.Preparer.Conditions()...)
+	}
 	return conditions
 }
 

@@ -168,6 +168,7 @@ func (t *Task) changeSubscription(ctx context.Context, from, to []string) {
 
 	// Their offsets must not be committed any more: they could count for a new topic of the same name.
 	t.partitions.removeTopics(removed)
+	t.dropHeld(func(tp connectapi.TopicPartition) bool { return has(removed, tp.Topic) })
 
 	// The client may wait for a broker here. Closing it ends that.
 	done := make(chan struct{})

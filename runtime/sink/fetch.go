@@ -91,6 +91,7 @@ func (t *Task) poll(ctx context.Context) (kgo.Fetches, error) {
 		}
 	}
 
+	t.held.interruptWhenPrepared(interrupt)
 	fetches := kafka.Poll(polling, t.client, maxPollRecords)
 	if polling.Err() != nil && errors.Is(fetches.Err0(), polling.Err()) && fetches.Empty() {
 		return nil, nil
@@ -179,13 +180,19 @@ func (t *Task) expireFetchFailure(ctx context.Context, now time.Time) {
 
 // sendRecords converts fetched records and sends them to the plugin.
 func (t *Task) sendRecords(ctx context.Context, batch *outgoingBatch, fetches kgo.Fetches) error {
+	t.held.sending.Lock()
+	defer t.held.sending.Unlock()
 	defer t.endTurn()
+
 	err := t.converter.noteTopicIDs(fetches)
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if err == nil {
-			err = t.addRecords(ctx, batch, p)
+			err = t.addRecords(ctx, batch, t.hold(ctx, p))
 		}
 	})
+	if err == nil {
+		err = t.addPrepared(ctx, batch)
+	}
 
 	hasRead := len(batch.read) > 0
 	isStopped := ctx.Err() != nil && batch.Len() == 0

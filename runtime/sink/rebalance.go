@@ -111,6 +111,7 @@ func (t *Task) onRevoked(ctx context.Context, _ *kgo.Client, revoked map[string]
 		return
 	}
 
+	t.dropHeldOf(revoked)
 	if err := t.flushAndCommit(ctx, flushAll); err != nil && !t.hasEnded() {
 		t.cfg.Log.Warn("flushing before partitions move failed; their records will be read again", "error", err)
 	}
@@ -124,6 +125,7 @@ func (t *Task) onLost(ctx context.Context, _ *kgo.Client, lost map[string][]int3
 		return
 	}
 
+	t.dropHeldOf(lost)
 	t.removePartitions(ctx, lost, t.stream.Lost)
 }
 

@@ -65,6 +65,7 @@ func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
 	if len(offsets) == 0 {
 		return nil
 	}
+	t.dropHeld(func(tp connectapi.TopicPartition) bool { _, isMoved := offsets[tp]; return isMoved })
 	t.partitions.start(offsets)
 
 	// The plugin waits for the very offsets that it has asked for, even if its records begin later.

@@ -47,6 +47,8 @@ type Config struct {
 	// ExpectsNewTopics makes a task with topics.regex look for them several times a second, for as long as it runs.
 	ExpectsNewTopics bool
 
+	Preparer Preparer // may be nil
+
 	Transforms      *transform.Chain
 	KeyConverter    convert.Converter
 	ValueConverter  convert.Converter
@@ -76,6 +78,7 @@ type Task struct {
 	stream      *host.Sink
 	resetPolicy resetPolicy
 	partitions  partitions
+	held        heldRecords
 
 	// work outlives the context of Run, so that a stopped task can drain. Its cause is why the task has ended:
 	// errDrained, or the first failure after which nothing more can be committed.

@@ -33,6 +33,7 @@ func (h *Herder) openPipelines(cfg Config) {
 		Backlog:  pipeline.Limits{Bytes: cfg.MaxBacklogBytes, Wait: cfg.MaxBacklogWait},
 
 		OnlyPlans: cfg.OnlyPlans,
+		DataDir:   cfg.DataDir,
 	})
 }
 

@@ -152,6 +152,7 @@ func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) strin
 		parts = append(parts, plannedTables(plan).String())
 	}
 	section("Rules", describeRules(plan))
+	section("Vectors", describeVectors(plan))
 	if columns := plannedColumns(plan, showsColumns); len(columns.rows) > 0 {
 		title := "Columns that get another name or kind of type"
 		if showsColumns {
@@ -233,6 +234,19 @@ func describeRules(plan api.PipelinePlan) (lines []string) {
 		}
 		if len(effects) > 0 {
 			lines = append(lines, oneLine(table.Name)+": "+strings.Join(effects, "; "))
+		}
+	}
+	return lines
+}
+
+func describeVectors(plan api.PipelinePlan) (lines []string) {
+	for _, table := range plan.Tables {
+		for _, v := range table.Vectors {
+			tokens := "the tokens of a first load can't be estimated"
+			if v.Tokens >= 0 {
+				tokens = fmt.Sprintf("a first load takes about %d tokens", v.Tokens)
+			}
+			lines = append(lines, oneLine(fmt.Sprintf("%s.%s: %d dimensions from model %s; %s", table.Name, v.Name, v.Dimensions, v.Model, tokens)))
 		}
 	}
 	return lines

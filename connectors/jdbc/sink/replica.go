@@ -45,6 +45,8 @@ type replicaTarget struct {
 
 	hasSpool        atomic.Bool
 	minRenamedBytes int // see the constant
+
+	pgvector pgvector // it is read together with server
 }
 
 // maxConnections is enough for the task, its spool, and the steps that go on in the background.
@@ -152,6 +154,8 @@ func (r *replicaTarget) ColumnType(c replica.Column) (string, table.Limits) {
 		return "CHAR(32)", table.Limits{}
 	case c.Role == replica.RoleHash && d.IsMySQL():
 		return "CHAR(32) CHARACTER SET ascii", table.Limits{}
+	case r.pgvector.typeOf(c) != "":
+		return r.pgvector.typeOf(c), table.Limits{}
 	}
 
 	if r.server.isMariaDB {

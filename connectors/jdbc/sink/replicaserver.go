@@ -24,7 +24,7 @@ func (r *replicaTarget) readServer(ctx context.Context) error {
 		return r.explain(fmt.Errorf("reading what the server can do: %w", err))
 	}
 	if !r.db.Dialect.IsMySQL() || r.server.collation != "" {
-		return nil
+		return r.readPgvector(ctx)
 	}
 
 	const number = "913.7018079871985" // MySQL 8 changes its last digit

@@ -134,6 +134,9 @@ func (in Input) compileSource() (map[string]string, error) {
 		}
 		fixed[tablestream.SecretCheckKey] = "true"
 	}
+	if err := in.addModels(fixed, e); err != nil {
+		return nil, err
+	}
 	if err := addAccess(fixed, "source", e, source.SSH, source.Auth); err != nil {
 		return nil, err
 	}

@@ -108,6 +108,7 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 		described.Columns = append(described.Columns, api.PlannedColumn(c))
 	}
 	if d := t.Definition; d != nil {
+		described.Vectors = describeVectors(t)
 		for _, i := range d.Key {
 			described.Key = append(described.Key, d.Columns[i].Name)
 		}

@@ -41,6 +41,7 @@ func (b *Builder) encode(r root) []byte {
 	if r.row == nil || r.isTooLarge {
 		return nil
 	}
+	b.document = b.plan.vectors.Append(b.document, 0, nil)
 	return b.document
 }
 

@@ -34,6 +34,7 @@ type Plan struct {
 	Unlogged  []Columns // join columns whose old values the log lacks
 
 	rules    *rules.Set
+	vectors  *rules.Vectors
 	nodes    []*node // each is after its parent
 	sources  []int   // for each output of the root, its column, or -1
 	identity []any   // all that the epoch depends on

@@ -91,6 +91,9 @@ func (p *planner) addContent(n *node, c Content) (fields []tablestream.Column, e
 
 	for _, name := range sortedKeys(c.Mapping) {
 		i := slices.IndexFunc(fields, func(f tablestream.Column) bool { return f.Name == n.table.presentName(name) || f.Name == name })
+		if _, isVector := p.Spec.Vectors[name]; isVector && n.parent == nil {
+			continue
+		}
 		if i < 0 {
 			p.Missing = append(p.Missing, errorAt(n.path, "mapping names %s, which is none of its fields", name))
 			continue
@@ -285,6 +288,9 @@ func NewPlan(spec *Spec, set *rules.Set, tables []*Table, earlier Joins) (*Plan,
 	}
 	for _, output := range replicated.Definition.Key {
 		p.Definition.Key = append(p.Definition.Key, slices.Index(root.outputs, output))
+	}
+	if err := p.addVectors(root); err != nil {
+		return nil, errorAt(spec.Name, "%v", err)
 	}
 	if err := p.Definition.Seal(); err != nil {
 		return nil, errorAt(spec.Name, "%v", err)

@@ -28,6 +28,8 @@ type Spec struct {
 	IndexSettings map[string]string `json:"index_settings,omitempty"`
 	MaxBytes      int               `json:"max_bytes,omitempty"`
 
+	Vectors map[string]tablestream.VectorRule `json:"vectors,omitempty"`
+
 	tables []string // that it names
 }
 

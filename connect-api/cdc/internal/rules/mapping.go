@@ -31,7 +31,8 @@ func (s *Set) addMapping(p *Plan, tables []*Table) {
 
 // adds reports whether the rule gives its tables a column with a name.
 func (r *rule) adds(name string) bool {
-	return r.Add[name] != "" || name == shardColumn && r.To != ""
+	_, isVector := r.Vectors[name]
+	return r.Add[name] != "" || isVector || name == shardColumn && r.To != ""
 }
 
 // mappedColumns returns the columns of the source that the rule's mapping names.

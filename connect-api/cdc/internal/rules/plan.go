@@ -41,10 +41,12 @@ func Digest(values ...any) string {
 
 // Plan returns the plan for the tables that go into a replicated table, which are given in the order of their names.
 func (s *Set) Plan(name tablestream.Name, tables []*Table) *Plan {
-	return s.plan(&Plan{IsMerged: len(tables) > 1 || s.Merges(tables[0].Name)}, name, tables)
+	p := s.plan(&Plan{IsMerged: len(tables) > 1 || s.Merges(tables[0].Name)}, name, tables)
+	s.addVectors(p, tables)
+	return p
 }
 
-// PlanAlone returns the plan for the rows of one table, even if its rule merges it with others.
+// PlanAlone returns the plan for the rows of one table, even if its rule merges it with others. It has no vectors.
 func (s *Set) PlanAlone(t *Table) *Plan {
 	return s.plan(&Plan{}, t.Name, []*Table{t})
 }

@@ -38,6 +38,7 @@ type Projection struct {
 	outputs []output
 	key     []int // indexes of outputs
 	where   *evaluator
+	vectors *Vectors // their columns follow the outputs
 	mac     hash.Hash
 	text    []byte // reused
 
@@ -82,6 +83,9 @@ func (p *Projection) HasKey() bool {
 
 // SourceOf returns the index of the source's column whose values a replicated column has unchanged, or -1.
 func (p *Projection) SourceOf(column int) int {
+	if column >= len(p.outputs) {
+		return -1
+	}
 	if o := &p.outputs[column]; o.readsColumn() && !o.isText {
 		return o.source
 	}
@@ -103,7 +107,7 @@ func (p *Projection) Inputs(columns []int) (inputs []int, isComplete bool) {
 
 // IsMasked reports whether a replicated column has a mask.
 func (p *Projection) IsMasked(column int) bool {
-	return p.outputs[column].isHashed || p.outputs[column].isNulled
+	return column < len(p.outputs) && (p.outputs[column].isHashed || p.outputs[column].isNulled)
 }
 
 // HasFilter reports whether some rows may not match.
@@ -161,6 +165,7 @@ func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
 		p.runs = p.findRuns()
 	}
 
+	start := len(dst)
 	for i := 0; i < len(p.outputs) && err == nil; {
 		o, run := &p.outputs[i], p.runs[i]
 		if run == 0 {
@@ -172,6 +177,9 @@ func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
 		end := row.Ends[o.source+run-1]
 		dst = append(dst, row.Data[row.Ends[o.source]-len(row.Value(o.source)):end]...)
 		i += run
+	}
+	if p.vectors != nil && err == nil {
+		dst = p.vectors.Append(dst, start, p.AppendUnavailable(nil, row))
 	}
 	return dst, err
 }

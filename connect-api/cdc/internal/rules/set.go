@@ -28,12 +28,15 @@ var maskKinds = map[string]hiding{"hash": hashed, "null": nulled}
 type Set struct {
 	rules  []*rule
 	secret []byte
+	models map[string]tablestream.Model
 }
 
 type rule struct {
 	tablestream.Rule
 	where *expression // nil: all rows
 	added map[string]*expression
+
+	vectors VectorRules // see UseModels
 }
 
 // Parse compiles the value of replica.rules. Its errors name the rule.

@@ -282,6 +282,10 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 		}
 	}
 
+	if err := e.addModels(ctx, before, after); err != nil {
+		return before, err
+	}
+
 	after.Connectors = e.withLoads(after)
 	after.Retired = slices.DeleteFunc(slices.Concat(before.Retired, connectorsOf(before)), func(connector string) bool {
 		return after.Connectors[connector] != nil

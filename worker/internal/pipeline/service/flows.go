@@ -223,6 +223,7 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 				side.Tables[table.Topic] = table
 			}
 		}
+		addModelWaits(side.Tables, task.Status)
 	}
 	return side
 }

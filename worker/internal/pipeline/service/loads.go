@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/embedding"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
@@ -29,6 +30,7 @@ type loader struct {
 	*environment
 	flows      *flowSet
 	recorder   *recorder
+	vectors    *embedders
 	loadedRows *prometheus.CounterVec
 	counted    map[string]bool // the pipelines that may have a series in loadedRows; it belongs to followLoads
 }
@@ -126,6 +128,7 @@ func (l *lanes) run(ctx context.Context, version int64) {
 		Settings:  pipeline.LoadSettings(l.pipeline.File, l.pipeline.Connectors[sourceOf(name)], l.backlogLimits),
 		Log:       l.log.With("pipeline", name),
 		Scheduler: l.callScheduler,
+		Fill:      l.vectors.fillerOf(l.pipeline).FillRange,
 		CountRows: func(rows int64) {
 			l.loadedRows.WithLabelValues(name).Add(float64(rows))
 			l.recorder.countLoadedRows(l.pipeline, rows)
@@ -213,21 +216,28 @@ func (l *loader) findSource(ctx context.Context, source string) (string, error) 
 	return workerURL, nil
 }
 
-// ServeLoads passes a message from a lane of another worker to the source of a pipeline, whose task runs here.
+// ServeLoads passes a message from a lane of another worker to the source of a pipeline, whose task runs here. It passes a
+// request for vectors to the pipeline's embedder.
 func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.SignedBody) (result peer.LoadMessage, err error) {
 	if err := l.herder.VerifySignature(signed); err != nil {
 		return result, err
 	}
 
 	var request peer.LoadMessage
-	if json.Unmarshal(signed.Body, &request) != nil || !load.IsMessage(request.Message) {
+	if json.Unmarshal(signed.Body, &request) != nil || !load.IsMessage(request.Message) && !embedding.IsMessage(request.Message) {
 		return result, errs.Errorf(errs.Invalid, "The body is not a message about loads")
 	}
-	if p, exists := l.configs.Pipeline(name); !exists || p.ID != request.PipelineID {
+	p, exists := l.configs.Pipeline(name)
+	if !exists || p.ID != request.PipelineID {
 		return result, pipelineNotFound(name)
 	}
 
-	if result.Message, err = l.callSource(ctx, name, request.Message); err != nil {
+	if embedding.IsMessage(request.Message) {
+		result.Message, err = l.vectors.serve(ctx, p, request.Message)
+	} else {
+		result.Message, err = l.callSource(ctx, name, request.Message)
+	}
+	if err != nil {
 		return result, errs.Errorf(errs.NotReady, "%v", err)
 	}
 	return result, nil

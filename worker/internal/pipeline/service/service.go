@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/worker/internal/embedding"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
@@ -107,7 +108,8 @@ type Config struct {
 	Released <-chan struct{} // no table is loaded here until it is closed; may be nil
 	Backlog  pipeline.Limits
 
-	OnlyPlans bool // see worker.Options
+	OnlyPlans bool   // see worker.Options
+	DataDir   string // may be empty
 }
 
 // environment is what all parts of a service share.
@@ -140,6 +142,7 @@ type Service struct {
 	verifier
 	loader
 	recorder
+	vectors embedders
 
 	isOpen atomic.Bool
 }
@@ -185,6 +188,15 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		recorder:    &s.recorder,
 		loadedRows:  newLoadedRows(),
 		counted:     map[string]bool{},
+		vectors:     &s.vectors,
+	}
+	s.vectors = embedders{
+		environment: env,
+		loader:      &s.loader,
+		verifier:    &s.verifier,
+		metrics:     embedding.NewMetrics(),
+		dir:         vectorDir(cfg),
+		byID:        map[string]*embedder{},
 	}
 	s.isOpen.Store(true)
 }
@@ -196,6 +208,7 @@ func (s *Service) RunPipelines(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { s.followSchedules(ctx) })
 	running.Go(func() { s.followLoads(ctx) })
+	running.Go(func() { s.vectors.run(ctx) })
 	running.Go(func() { s.recordHistories(ctx) })
 	running.Go(func() { s.editor.flows.storeCaptures(ctx) })
 	running.Wait()

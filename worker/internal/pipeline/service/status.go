@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/worker/internal/embedding"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -173,6 +174,7 @@ type collector struct{ service *Service }
 // Describe implements [prometheus.Collector].
 func (collector) Describe(descs chan<- *prometheus.Desc) {
 	newLoadedRows().Describe(descs)
+	embedding.NewMetrics().Describe(descs)
 	descs <- pipelineTables
 	descs <- pipelineLag
 	descs <- pipelineStreamingLag
@@ -188,6 +190,7 @@ func (c collector) Collect(values chan<- prometheus.Metric) {
 	if !c.service.isOpen.Load() {
 		return
 	}
+	c.service.vectors.metrics.Collect(values)
 	if c.service.loadedRows.Collect(values); !c.service.editor.herder.Leads() {
 		return
 	}
