@@ -129,6 +129,11 @@ func (x *transactions) beginsLoad(r *tablestream.Record) bool {
 	return isBegin && (len(r.Targets) == 0 || slices.Contains(r.Targets, x.cfg.TargetName))
 }
 
+// mayHaveGoneOnWithout reports whether the other tables may be ahead of one that gets its new name only now. x may be nil.
+func (x *transactions) mayHaveGoneOnWithout(topic string) bool {
+	return x != nil && (x.queueOf(topic).isApart || x.current == nil || x.current.Millis < x.openedAt.UnixMilli())
+}
+
 // isJoining reports whether a table is not known to be consistent with the others. x may be nil.
 func (x *transactions) isJoining(t *replica) bool {
 	return x != nil && (t.state.IsJoining || t.stored.IsJoining || x.queueOf(t.state.Topic).isNewMember)

@@ -388,7 +388,7 @@ func (x *transactions) commit(ctx context.Context) error {
 	}
 	for _, q := range x.touched {
 		q.firstTaken = nil
-		if q.needsListing && !q.isApart && q.listedIn > x.log.missed {
+		if q.needsListing && !q.isApart && q.listedIn > x.log.missed && !x.othersMayBeAhead() {
 			q.needsListing = false
 			x.noteStatusChange()
 		}

@@ -330,7 +330,9 @@ func (s *source) step() {
 	case n < 70, n < 80 && t.load != nil: // or few loads would reach their end
 		s.changeRows(t)
 	case n < 85:
-		s.alter(t)
+		if s.alter(t); s.commits != nil { // a repeated definition would take the table back to its earlier columns for a moment
+			s.storeOffset()
+		}
 	case n < 87:
 		t.rows = nil
 		s.announce(t, tablestream.Header{Kind: tablestream.Truncate}, "truncate")
@@ -348,9 +350,14 @@ func (s *source) step() {
 	case n < 96:
 		s.repeat()
 	default:
-		if s.recent = nil; s.commits != nil {
-			s.commits.stored = s.commits.next.Previous
-		}
+		s.storeOffset()
+	}
+}
+
+// storeOffset keeps a restart from repeating the records so far.
+func (s *source) storeOffset() {
+	if s.recent = nil; s.commits != nil {
+		s.commits.stored = s.commits.next.Previous
 	}
 }
 
