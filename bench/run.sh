@@ -94,6 +94,7 @@ part sync-lag "the lag of a small table during a load and a resync" program path
 part sync-readers "8 readers beside 1, over slow connections" program path -only sync-readers -rows 1000000 -rounds 1
 part sync-workers "how three workers on Apache Kafka share a load" benchmark ./internal/e2e/pipelines ThreeWorkers 1
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
+part sync-transactions "whole transactions, beside a native subscription" program path -only sync-transactions -rows 200000 -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
 part sync-schema "the full schema from MariaDB into PostgreSQL, beside pgloader" program path -only sync-schema -rows 10000000 -rounds 3
 part sync-cascades "a backlog with cascading foreign keys, beside one without" program path -only sync-cascades -rows 600000 -rounds 3

@@ -60,6 +60,9 @@ type Capabilities struct {
 	// DeletesOnTombstones holds if only a tombstone deletes a row. The worker warns if the source sends none.
 	DeletesOnTombstones Rule `json:"deletes_on_tombstones,omitempty"`
 
+	// CutsOver is true if an application can take over the sink's replicas when their pipeline ends. See replica.Finisher.
+	CutsOver bool `json:"cuts_over,omitempty"`
+
 	// StoresOffsets holds if the target has offsets of its own, which count more than those of the consumer group.
 	StoresOffsets Rule `json:"stores_offsets,omitempty"`
 

@@ -758,6 +758,38 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/Barrier"}}}
 
+  /pipelines/{name}/cutover:
+    post:
+      operationId: startCutover
+      summary: Start to hand the SQL targets over to an application, which ends the pipeline for good
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Cutover"}}}
+    get:
+      operationId: getCutover
+      summary: The steps and the result of the last cutover
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Cutover"}}}
+    delete:
+      operationId: cancelCutover
+      summary: Cancel a cutover that has not stopped the pipeline yet
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Cutover"}}}
+
   /pipelines/{name}/preview:
     get:
       operationId: previewStoredPipeline
@@ -2214,6 +2246,8 @@ components:
               tables: {type: array, minItems: 1, items: {type: string}}
               adopt: {type: [boolean, array], items: {type: string}, description: Existing tables that may be replaced}
               tasks: {type: integer, minimum: 1}
+              schema: {enum: [rows, full]}
+              consistency: {enum: [table, transactional]}
               ssh: {$ref: "#/components/schemas/SSHTunnel"}
               auth: {enum: [password, aws-iam]}
               config: {type: object, additionalProperties: {type: string}}
@@ -2390,12 +2424,41 @@ components:
       properties:
         barrier: {type: integer}
 
+    Cutover:
+      type: object
+      required: [pipeline, state, targets, steps, verified]
+      properties:
+        pipeline: {type: string}
+        state: {enum: [running, failed, done]}
+        step: {type: string, description: That is running or has failed}
+        problem: {type: string}
+        stopped_at_ms: {type: integer, description: When the pipeline has stopped for good}
+        targets: {type: array, items: {type: string}, description: That an application can take over}
+        steps:
+          type: array
+          items:
+            type: object
+            required: [name, ms]
+            properties:
+              name: {type: string}
+              ms: {type: integer}
+        verified:
+          type: object
+          description: The tables by what their last verification has found
+          required: [equal, different, unknown]
+          properties:
+            equal: {type: integer}
+            different: {type: integer}
+            unknown: {type: integer}
+            oldest_at_ms: {type: integer}
+        warnings: {type: array, items: {type: string}}
+
     PipelineStatus:
       type: object
       required: [name, state, source, targets, counts, lag_ms]
       properties:
         name: {type: string}
-        state: {enum: [loading, streaming, resyncing, paused, failed, deleting]}
+        state: {enum: [loading, streaming, resyncing, paused, failed, deleting, cut_over]}
         paused: {type: boolean, description: By a user}
         source: {$ref: "#/components/schemas/PipelineConnector"}
         targets: {type: array, items: {$ref: "#/components/schemas/PipelineConnector"}}

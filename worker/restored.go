@@ -49,7 +49,7 @@ func StopAll(ctx context.Context, clients *kafka.Clients, configTopic string, lo
 
 	for _, name := range configs.PipelineNames() {
 		p, _ := configs.Pipeline(name)
-		if p.IsPaused || p.IsDeleting || p.Problem != nil {
+		if p.IsPaused || p.IsDeleting || p.Cutover != nil || p.Problem != nil {
 			continue
 		}
 		p.IsPaused = true

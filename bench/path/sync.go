@@ -31,6 +31,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-lag":        lagSection,
 	"sync-readers":    readersSection,
 	"sync-changes":    changesSection,
+	"sync-transactions": transactionsSection,
 	"sync-scale":      scaleSection,
 	"sync-outage":     outageSection,
 	"sync-cascades":   cascadesSection,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc/internal/rules"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/wait"
@@ -45,6 +46,7 @@ type Replicator struct {
 	undescribed    []*tableStream
 	retryAt        time.Time // the earliest of the failed streams; zero if there is none
 
+	activity  tablescan.Activity
 	barriers  barriers
 	board     board
 	cascades  cascadeQueue
@@ -124,6 +126,7 @@ func newReplicator(d *Driver) *Replicator {
 		byNumber: map[uint32]*sourceTable{},
 		streams:  map[string]*tableStream{},
 		similar:  streamsByName{},
+		activity: tablescan.Activity{Task: time.Now().UnixMicro()},
 	}
 	r.errands.arriving, r.repairing = make(chan *errand), wait.NewMutex()
 	r.cascades.ready = make(chan struct{}, 1)

@@ -129,6 +129,9 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 	case r.Op == tablescan.OpEndCascade:
 		result.IsAwaited, err = s.endCascade(ctx, r.Outcome)
 		return result, err
+	case r.Op == tablescan.OpActivity:
+		result.Activity, err = s.readActivity(ctx)
+		return result, err
 	case r.Op == tablescan.OpCommitted:
 		return result, s.noteCommitted(ctx, r.Barriers)
 	case r.Op == tablescan.OpSequences:

@@ -268,6 +268,7 @@ func (t *sourceTable) fits(table *Table) bool {
 func (w *streamWriter) addChange(c *Change) {
 	w.settle()
 	t := w.find(c.Table.ID, c.TableNumber)
+	w.noteActivity(t)
 	if c.Operation == Truncate {
 		w.cascades.NoteReplaced(cascades.TableID(c.Table.ID))
 	} else {

@@ -45,6 +45,10 @@
 //
 // A target that holds current rows should be a [Scanner], and its sink should offer [NewSession].
 //
+// # Cutover
+//
+// If the target is a [Finisher], the same session can hand its tables over to an application.
+//
 // # Invariants
 //
 //	I1  A table's State describes exactly the records that it has. Where a target can't store both at once, a step that must not

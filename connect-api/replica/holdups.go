@@ -148,7 +148,8 @@ func (x *transactions) amendStatus(tables []connectapi.TableStatus) []connectapi
 	obstacle := x.obstacle()
 	if obstacle == nil {
 		tables = slices.DeleteFunc(tables, func(s connectapi.TableStatus) bool {
-			return x.queueOf(s.Topic).needsListing && !x.topics[s.Topic].hasFailed()
+			t := x.topics[s.Topic]
+			return x.queueOf(s.Topic).needsListing && !t.hasFailed() && !t.isBusy()
 		})
 	} else {
 		tables = x.withHoldup(tables, obstacle)

@@ -74,6 +74,9 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		result.Replicas, err = s.plan(ctx, r.Plan)
 		return result, err
 	}
+	if r.Op == tablescan.OpValidate || r.Op == tablescan.OpSetSequences || r.Op == tablescan.OpHandOver {
+		return result, s.cutOver(ctx, r)
+	}
 	if r.Op == tablescan.OpOpen {
 		s.topic = r.Topic
 		if s.definition, err = s.customize(r.Definition); err != nil {

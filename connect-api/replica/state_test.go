@@ -199,6 +199,7 @@ func TestAStateHasVersion2OnlyWithAMemberThatVersion1Lacks(t *testing.T) {
 		"claim":                    {state{Claim: claim{Claim: tablestream.Claim{Millis: 1}}}, 2},
 		"created_ms":               {state{CreatedMillis: 1}, 2},
 		"gap":                      {state{HasGap: true}, 2},
+		"joining":                  {state{IsJoining: true}, 2},
 		"prepared":                 {state{IsPrepared: true}, 2},
 		"hash_key_id":              {state{Live: &shape{SecretID: "id"}}, 2},
 		"compact":                  {state{Staged: &shape{IsCompact: true}}, 2},

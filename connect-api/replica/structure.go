@@ -153,6 +153,13 @@ func (t *replica) withStructure(r *tablestream.Record, created *shape, call step
 	}
 }
 
+// awaitsStructure reports whether a table that has taken a record is yet to get its indexes, which may take hours. A barrier
+// without a structure shows that the source has none to send.
+func (t *replica) awaitsStructure(r *tablestream.Record) bool {
+	return t.wantsFullSchema() && t.layout != nil && t.layout.IsFull && t.furnished.shape != t.state.Live &&
+		(r.Barrier == 0 || len(r.Data) > 0)
+}
+
 // takeStructure gives the table the structure in a record that describes it. The table has the record's definition.
 func (t *replica) takeStructure(ctx context.Context, r *tablestream.Record) error {
 	furnisher, canFurnish := t.target.(Furnisher)

@@ -21,7 +21,7 @@ import (
 // the next boundary (transactor.go). So a transaction of any size takes bounded memory.
 //
 // A table that is being loaded is apart: no commit waits for it, and it is written on its own, as without this file. It joins the
-// others when it has caught up with them. Any other table holds them back while it fails (holdups.go).
+// others when it has its indexes and has caught up with them. Any other table holds them back while it fails (holdups.go).
 //
 // The task stores nothing about commits. It lets no offset pass a commit or its records until the target has them all, so the next
 // task meets a commit together with its records. A table then skips what it has already, by its stored state.
@@ -346,7 +346,7 @@ func (x *transactions) reviewMembership(q *queue, r queuedRecord) {
 
 	isLoaded := s.isCurrent() && s.Load == nil && r.origin.Offset+1 >= s.Offset && r.origin.Offset >= q.apartUntil
 	hasCaughtUp := !q.isBehind() || len(q.records) == 0 && time.Since(r.Time()) < joiningLag
-	q.needsListing = isLoaded && x.othersMayBeAhead()
+	q.needsListing = isLoaded && (x.othersMayBeAhead() || t.replica.awaitsStructure(r.Record))
 	if isLoaded && hasCaughtUp && !q.needsListing && r.Commit > x.log.missed {
 		q.isApart, s.IsJoining, t.replica.isDirty = false, false, true
 		x.holdRecord(t, r.origin) // it may have been stored already

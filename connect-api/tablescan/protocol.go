@@ -57,6 +57,8 @@ type Request struct {
 	Count      int                     `json:"count,omitempty"`      // of OpPreview
 	Plan       *PlanRequest            `json:"plan,omitempty"`       // of OpPlan
 
+	Sequences []Sequence `json:"sequences,omitempty"` // of OpSetSequences
+
 	AvoidsLookups bool `json:"avoids_lookups,omitempty"` // of OpRows and OpRepair
 
 	Query // of OpDigests and OpRows
@@ -87,6 +89,8 @@ type Result struct {
 	Preview    *Preview                `json:"preview,omitempty"`    // of OpPreview
 	Exceptions []Exception             `json:"exceptions,omitempty"` // of OpDigests and OpRows in a source
 	Sequences  []Sequence              `json:"sequences,omitempty"`  // of OpSequences
+
+	Activity *Activity `json:"activity,omitempty"` // of OpActivity
 
 	Plan     *SourcePlan               `json:"plan,omitempty"`     // of OpPlan in a source
 	Replicas map[string]PlannedReplica `json:"replicas,omitempty"` // of OpPlan in a sink, by topic

@@ -84,7 +84,7 @@ type PipelineResult struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// The states of a table in a target. A pipeline has one of them too, or PipelineDeleting.
+// The states of a table in a target. A pipeline has one of them too, or PipelineDeleting or PipelineCutOver.
 const (
 	TableLoading   = "loading"
 	TableStreaming = "streaming"

@@ -18,6 +18,9 @@ import (
 const (
 	pipelinePrefix  = "penstock-pipeline-"
 	pipelineVersion = 1
+
+	// cutoverVersion is that of a record with a cutover. An earlier worker would let such a pipeline be applied again.
+	cutoverVersion = 2
 )
 
 // Pipeline is what the config topic says about a pipeline.
@@ -33,9 +36,16 @@ type Pipeline struct {
 	IsPaused   bool     `json:"paused,omitempty"`
 	IsDeleting bool     `json:"deleting,omitempty"`
 
+	// Cutover is set once the pipeline has stopped for good. IsDeleting is set too until its connectors are gone and its targets are
+	// handed over. The record then stays, without Connectors.
+	Cutover *api.Cutover `json:"cutover,omitempty"`
+
 	// Problem is why the record can't be read. Nothing else but File.Name is set then.
 	Problem error `json:"-"`
 }
+
+// HasEnded reports whether only the record of the pipeline is left, after a cutover.
+func (p Pipeline) HasEnded() bool { return p.Cutover != nil && !p.IsDeleting }
 
 // Pipeline returns a pipeline. The caller must not change its maps and slices.
 func (c *Config) Pipeline(name string) (_ Pipeline, exists bool) {
@@ -75,7 +85,7 @@ func (c *Config) applyPipeline(name string, value []byte) {
 func decodePipeline(name string, value []byte) *Pipeline {
 	p := &Pipeline{}
 	err := json.Unmarshal(value, p)
-	if p.Version > pipelineVersion {
+	if p.Version > cutoverVersion {
 		err = fmt.Errorf("it has version %d of the format: upgrade this worker", p.Version)
 	}
 	if err != nil {
@@ -86,7 +96,9 @@ func decodePipeline(name string, value []byte) *Pipeline {
 
 // PutPipeline writes a pipeline, and in the same transaction those of its connectors that are missing or differ.
 func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
-	p.Version = pipelineVersion
+	if p.Version = pipelineVersion; p.Cutover != nil {
+		p.Version = cutoverVersion
+	}
 	records := []table.Record{{Key: []byte(pipelinePrefix + p.File.Name), Value: encodeJSON(p)}}
 
 	for _, name := range slices.Sorted(maps.Keys(p.Connectors)) {

@@ -36,8 +36,33 @@ func TestPipelineRecordKeepsItsFormat(t *testing.T) {
 	if got := decodePipeline("shop", encodeJSON(want)); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if later := decodePipeline("shop", []byte(`{"version": 2, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
+	if later := decodePipeline("shop", []byte(`{"version": 3, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
 		t.Errorf("a later version gives %+v", later)
+	}
+}
+
+func TestRecordOfACutoverKeepsItsFormat(t *testing.T) {
+	want := &Pipeline{
+		Version: 2,
+		ID:      "abcdefghij",
+		File: api.Pipeline{
+			Name:    "shop",
+			Source:  api.PipelineSource{URL: "db://h/shop"},
+			Targets: map[string]api.PipelineTarget{"new": {URL: "db://new/shop", Schema: "full"}},
+		},
+		Cutover: &api.Cutover{
+			Pipeline:  "shop",
+			State:     api.CutoverDone,
+			StoppedAt: 1000,
+			Targets:   []string{"new"},
+			Steps:     []api.CutoverStep{{Name: "catch up", Millis: 20}},
+			Verified:  api.CutoverVerified{Equal: 2, OldestAt: 900},
+		},
+	}
+
+	golden.Compare(t, "pipelines/pipeline-2.json", encodeJSON(want))
+	if got := decodePipeline("shop", encodeJSON(want)); !reflect.DeepEqual(got, want) || !got.HasEnded() {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 

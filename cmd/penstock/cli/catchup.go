@@ -65,6 +65,10 @@ func (s *session) follow(
 func (s *session) catchUp(ctx context.Context, name string) (api.PipelineStatus, error) {
 	goal := newCatchUpGoal()
 	return s.follow(ctx, name, func(status api.PipelineStatus) (bool, error) {
+		if status.State == api.PipelineCutOver {
+			return true, nil
+		}
+
 		// Before the source has listed its tables, a task with an earlier configuration could answer.
 		if goal.barrier == 0 && status.Source.HasListed && !status.IsPaused {
 			info, err := s.worker.SendBarrier(ctx, name)

@@ -28,6 +28,7 @@ func (s *session) pipelineCommand() *cobra.Command {
 		s.pipelineResumeCommand(),
 		s.pipelineResyncCommand(),
 		s.pipelineVerifyCommand(),
+		s.pipelineCutoverCommand(),
 		s.pipelineDeleteCommand(),
 	)
 

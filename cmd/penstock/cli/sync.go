@@ -9,12 +9,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 )
+
+// cutoverGrace is how long sync keeps its server after a cutover, so that the command which has asked for that gets its report.
+const cutoverGrace = 3 * time.Second
 
 type syncOptions struct {
 	file     string
@@ -198,7 +203,14 @@ func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipe
 		if server.RESTAddress != "" {
 			s.notef("The console and the REST API are at %s.", server.RESTAddress)
 		}
-		status, err = s.follow(ctx, file.Name, func(api.PipelineStatus) (bool, error) { return false, nil })
+		status, err = s.follow(ctx, file.Name, func(now api.PipelineStatus) (bool, error) {
+			return now.State == api.PipelineCutOver && len(now.Problems) == 0, nil
+		})
+		if status.State == api.PipelineCutOver && err == nil {
+			s.notef("Pipeline %s was cut over.", file.Name)
+			wait.Sleep(ctx, cutoverGrace)
+			return nil
+		}
 		if exitCodeOf(err) == exitNotFound {
 			s.notef("Pipeline %s was deleted.", file.Name)
 			return nil

@@ -47,12 +47,7 @@ It uses the penstock sync that runs in the data directory. If none does, it runs
 	var targets targetFlags
 	targets.addTo(command)
 
-	command.PreRunE = func(*cobra.Command, []string) error {
-		if command.Flags().Changed("data-dir") || s.contextName != "" || s.given != (target{}) {
-			return nil
-		}
-		return command.Flags().Set("data-dir", cmp.Or(os.Getenv(dataDirVariable), defaultDataDir)) // as for sync
-	}
+	s.defaultToDataDir(command)
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
 		file, err := s.pipelineToSync(ctx, *path, args, targets)
 		if err != nil {
@@ -71,6 +66,16 @@ It uses the penstock sync that runs in the data directory. If none does, it runs
 		}
 		return s.verify(ctx, stored.Name, request)
 	})
+}
+
+// defaultToDataDir makes a command use the data directory of penstock sync, unless it is told of a server.
+func (s *session) defaultToDataDir(command *cobra.Command) {
+	command.PreRunE = func(*cobra.Command, []string) error {
+		if command.Flags().Changed("data-dir") || s.contextName != "" || s.given != (target{}) {
+			return nil
+		}
+		return command.Flags().Set("data-dir", cmp.Or(os.Getenv(dataDirVariable), defaultDataDir))
+	}
 }
 
 // findStored returns the pipeline that reads the source of a file. Verify changes no pipeline, and creates none.

@@ -240,6 +240,38 @@ func TestAFailedTableHoldsTheOthersBackUntilItIsFixedOrResynced(t *testing.T) {
 	expectEqual(db, targetIn(copied))
 }
 
+func TestTheIndexesOfALoadedTableHoldNoOtherBack(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	const function = "CREATE FUNCTION gate(n INT) RETURNS INT IMMUTABLE LANGUAGE plpgsql AS 'BEGIN %s RETURN n; END'"
+	db.exec(fmt.Sprintf(function, ""), "CREATE TABLE small (id INT PRIMARY KEY)", "CREATE TABLE large (id INT PRIMARY KEY)",
+		"CREATE INDEX slow ON large (gate(id))", "INSERT INTO large VALUES (1)")
+
+	// In the copy, the index can't be finished while the test has a lock.
+	copied.exec(fmt.Sprintf(function, "PERFORM pg_advisory_xact_lock_shared(1);"))
+	lock, err := copied.Begin()
+	must(t, err)
+	_, err = lock.Exec("SELECT pg_advisory_xact_lock(1)")
+	must(t, err)
+
+	s := startServer(db)
+	s.file.Targets["copy"] = api.PipelineTarget{URL: copied.url, Schema: "full", Consistency: "transactional"}
+	s.apply()
+	testenv.Eventually(t, patience, "the index is being built", func() bool {
+		var waiting int
+		must(t, copied.QueryRow(`SELECT count(*) FROM pg_stat_activity
+			WHERE datname = current_database() AND wait_event = 'advisory' AND query LIKE '%slow%'`).Scan(&waiting))
+		return waiting > 0
+	})
+
+	db.exec("BEGIN; INSERT INTO small VALUES (1); INSERT INTO large VALUES (2); COMMIT")
+	s.awaitIDs(copied.DB, "small", 1, 1)
+
+	must(t, lock.Rollback())
+	s.await("both tables stream", func(status api.PipelineStatus) bool { return status.Counts[api.TableStreaming] == 2 })
+	expectEqual(db, targetIn(copied))
+}
+
 func TestTargetsWithoutTransactionsRefuseTheKey(t *testing.T) {
 	tier.In(t, tier.Full)
 	p := newPipeline(newDatabase(t, postgres), parquet)

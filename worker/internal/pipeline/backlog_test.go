@@ -95,3 +95,35 @@ func TestChangesThatHaveWaitedForALoadDoNotPauseTheSource(t *testing.T) {
 	expect("", 2, false)
 	expect("", 4, true) // it falls behind by itself
 }
+
+func TestAnUnfinishedTransactionDoesNotPauseTheSource(t *testing.T) {
+	w, b := newWorld(t, "b"), topicOf("b")
+	w.sink("all").IsTransactional = true
+	backlogs := Backlogs{Topics: map[string]Topic{b: {End: 100, Bytes: 4 * MaxBacklogBytes}}}
+
+	for taken, isThrottled := range map[int64]bool{10: true, 95: false} {
+		w.sink("all").Tables = map[string]connectapi.TableStatus{b: {Topic: b, State: connectapi.TableStreaming, Taken: taken}}
+		pacing, deleted := Pace(Pacing{}, w.flow, backlogs, w.now)
+
+		if pacing.IsThrottled != isThrottled || len(deleted) > 0 {
+			t.Errorf("when the target has taken %d records, it deletes %v, with %+v", taken, deleted, pacing)
+		}
+	}
+}
+
+func TestCommitsAreKeptForTransactionalTargets(t *testing.T) {
+	w := newWorld(t)
+	commits := w.flow.CommitsTopic()
+	w.sink("all").IsTransactional = true
+
+	for bytes, want := range map[int64]int64{5 << 20: 40, 4 * MaxBacklogBytes: 99} {
+		_, deleted := Pace(Pacing{}, w.flow, Backlogs{
+			Topics:    map[string]Topic{commits: {End: 100, Bytes: bytes}},
+			Committed: map[Key]int64{{"all", commits}: 40},
+		}, w.now)
+
+		if deleted[commits] != want {
+			t.Errorf("of commits with %d bytes it deletes those before %d, want %d", bytes, deleted[commits], want)
+		}
+	}
+}

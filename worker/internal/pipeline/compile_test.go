@@ -86,6 +86,8 @@ func TestNothingInAFileIsIgnored(t *testing.T) {
 		{"tasks: 2", "config: {penstock.owner: ''}", "the pipeline decides penstock.owner itself"},
 		{"tasks: 2", "ssh: {host: bastion, user: u}", "targets.lake.ssh is not supported for files://"},
 		{"replica_identity: auto", "auth: aws-iam", "source.auth is not supported for db://"},
+		{"mode: history, tables: [a, b], adopt: true, tasks: 2", "consistency: transactional", "does not support consistency: transactional"},
+		{"mode: history", "schema: full", "targets.lake: a source with db:// does not support schema: full"},
 		{"schema_changes: pause", "mask_secret: ${env:SECRET}", "has no setting replica.secret.check"},
 		{"schema_changes: pause", "topics: debezium", "has no setting replica.debezium.topics"},
 	} {

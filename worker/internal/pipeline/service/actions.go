@@ -29,6 +29,9 @@ func (e *editor) alter(ctx context.Context, name string, do func(topics.Pipeline
 	if err != nil {
 		return err
 	}
+	if p.Cutover != nil {
+		return errCutOver(name)
+	}
 	if p.IsDeleting {
 		return errs.Errorf(errs.Invalid, "Pipeline %s is being deleted", name)
 	}

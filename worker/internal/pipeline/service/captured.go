@@ -38,7 +38,7 @@ func (s *flowSet) storeCapture(ctx context.Context, name string) error {
 	if !isDue && !hasNewRetention {
 		return nil
 	}
-	if p, exists := s.configs.Pipeline(name); !exists || p.IsDeleting {
+	if p, exists := s.configs.Pipeline(name); !exists || p.IsDeleting || p.Cutover != nil {
 		return nil
 	}
 

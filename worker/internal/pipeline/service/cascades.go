@@ -13,7 +13,7 @@ import (
 // runsSourceOf reports whether this worker has the task of a pipeline's source.
 func (v *verifier) runsSourceOf(p topics.Pipeline) bool {
 	task, _ := v.statuses.Task(sourceOf(p.File.Name), 0)
-	return task.WorkerID == v.workerID && !p.IsPaused && !p.IsDeleting
+	return task.WorkerID == v.workerID && !p.IsPaused && !p.IsDeleting && p.Cutover == nil
 }
 
 // followCascades starts to repair the cascades of a pipeline, unless that is under way. It goes on while the source runs here.

@@ -239,6 +239,8 @@ func (e *editor) checkChange(ctx context.Context, before topics.Pipeline, file a
 	switch err := pipeline.CheckChange(before.File, file); {
 	case before.Problem != nil:
 		return errs.Errorf(errs.Failed, "%v", before.Problem)
+	case before.Cutover != nil:
+		return errCutOver(file.Name)
 	case before.IsDeleting:
 		return errs.Errorf(errs.AlreadyExists, "Pipeline %s is being deleted: try again when it is gone", file.Name)
 	case err != nil:

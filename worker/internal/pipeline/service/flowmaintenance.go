@@ -37,7 +37,7 @@ func (s *flowSet) maintain(ctx context.Context, f *flow) {
 		m := f.members
 		s.mu.Unlock()
 		p, exists := s.configs.Pipeline(m.pipeline)
-		if !exists {
+		if !exists || p.HasEnded() {
 			continue
 		}
 

@@ -129,7 +129,7 @@ func (s *flowSet) membersOf(p topics.Pipeline) members {
 func (s *flowSet) findFlows() (flows map[string]members, isComplete bool) {
 	flows, isComplete = map[string]members{}, true
 	for _, name := range s.configs.PipelineNames() {
-		if p, exists := s.configs.Pipeline(name); exists && p.Problem == nil {
+		if p, exists := s.configs.Pipeline(name); exists && p.Problem == nil && !p.HasEnded() {
 			flows[sourceOf(name)] = s.membersOf(p)
 		}
 	}
@@ -283,7 +283,7 @@ func (s *flowSet) step(ctx context.Context, f *flow, decide decision) (pipeline.
 	s.mu.Lock()
 	m, before := f.members, f.state
 	s.mu.Unlock()
-	if p, _ := s.configs.Pipeline(m.pipeline); p.IsDeleting { // a signal would create its topic again
+	if p, _ := s.configs.Pipeline(m.pipeline); p.IsDeleting || p.HasEnded() { // a signal would create its topic again
 		return before, nil
 	}
 

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -190,7 +191,12 @@ func (l *lanes) openSession(ctx context.Context, connector string) (_ connectapi
 
 // callScheduler implements [load.Call].
 func (l *lanes) callScheduler(ctx context.Context, request []byte) ([]byte, error) {
-	name := l.pipeline.File.Name
+	return l.callTask(ctx, l.pipeline, request)
+}
+
+// callTask passes a message to the task of a pipeline's source, on whichever worker that runs.
+func (l *loader) callTask(ctx context.Context, p topics.Pipeline, request []byte) ([]byte, error) {
+	name := p.File.Name
 	workerURL, err := l.findSource(ctx, sourceOf(name))
 	switch {
 	case err != nil:
@@ -198,7 +204,7 @@ func (l *lanes) callScheduler(ctx context.Context, request []byte) ([]byte, erro
 	case workerURL == "":
 		return l.callSource(ctx, name, request)
 	}
-	return l.peers.CallScheduler(ctx, workerURL, l.herder.Signer(), name, peer.LoadMessage{PipelineID: l.pipeline.ID, Message: request})
+	return l.peers.CallScheduler(ctx, workerURL, l.herder.Signer(), name, peer.LoadMessage{PipelineID: p.ID, Message: request})
 }
 
 // findSource returns the URL of the worker that runs the task of a source, or "" if that is this one.
@@ -216,15 +222,15 @@ func (l *loader) findSource(ctx context.Context, source string) (string, error) 
 	return workerURL, nil
 }
 
-// ServeLoads passes a message from a lane of another worker to the source of a pipeline, whose task runs here. It passes a
-// request for vectors to the pipeline's embedder.
+// ServeLoads passes a message from a lane or a cutover on another worker to the source of a pipeline, whose task runs here. It
+// passes a request for vectors to the pipeline's embedder.
 func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.SignedBody) (result peer.LoadMessage, err error) {
 	if err := l.herder.VerifySignature(signed); err != nil {
 		return result, err
 	}
 
 	var request peer.LoadMessage
-	if json.Unmarshal(signed.Body, &request) != nil || !load.IsMessage(request.Message) && !embedding.IsMessage(request.Message) {
+	if json.Unmarshal(signed.Body, &request) != nil || !mayComeFromPeer(request.Message) {
 		return result, errs.Errorf(errs.Invalid, "The body is not a message about loads")
 	}
 	p, exists := l.configs.Pipeline(name)
@@ -241,6 +247,10 @@ func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.Signed
 		return result, errs.Errorf(errs.NotReady, "%v", err)
 	}
 	return result, nil
+}
+
+func mayComeFromPeer(message []byte) bool {
+	return load.IsMessage(message) || embedding.IsMessage(message) || tablescan.IsCutoverRequest(message)
 }
 
 // callSource passes a message to the scheduler in the source's task on this worker.

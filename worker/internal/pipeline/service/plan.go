@@ -176,8 +176,22 @@ func (hide hider) inReplicas(replicas map[string]tablescan.PlannedReplica) {
 	}
 }
 
-// askPlugin calls ask with a session in a plugin process of its own, for a target or for pipelinefile.SourceName.
+// askPlugin is like withSession for a request about a plan.
 func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, ask func(tablescan.Client, hider) error) error {
+	return e.withSession(ctx, p, name, func(c tablescan.Client, hide hider) error {
+		switch err := ask(c, hide); {
+		case err == nil:
+			return nil
+		case errors.Is(err, tablescan.ErrNoPlan): // it has come in a result
+			return hide(err)
+		default:
+			return fmt.Errorf("its plugin has made no plan: %w. If the plugin is of an earlier release, upgrade it", err)
+		}
+	})
+}
+
+// withSession calls do with a session in a plugin process of its own, for a target or for pipelinefile.SourceName.
+func (e *editor) withSession(ctx context.Context, p topics.Pipeline, name string, do func(tablescan.Client, hider) error) error {
 	connector := pipelinefile.ConnectorName(p.File.Name, name)
 	reader, err := e.runtime.StartSinkReader(ctx, connector, p.Connectors[connector])
 	if err != nil {
@@ -192,14 +206,7 @@ func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, 
 	defer func() { _ = scanner.Close(context.WithoutCancel(ctx)) }() // it has nothing to store
 
 	hide := scanner.(interface{ Hide(error) error }).Hide // all sessions of the runtime have it
-	switch err := ask(tablescan.Client{Scanner: scanner}, hide); {
-	case err == nil:
-		return nil
-	case errors.Is(err, tablescan.ErrNoPlan): // it has come in a result
-		return hide(err)
-	default:
-		return fmt.Errorf("its plugin has made no plan: %w. If the plugin is of an earlier release, upgrade it", err)
-	}
+	return do(tablescan.Client{Scanner: scanner}, hide)
 }
 
 // hideProvisionalNames puts placeholders into the names that a new pipeline gets only when it is applied, so that nobody

@@ -36,6 +36,9 @@ func (e *editor) reconcile(ctx context.Context, name string) error {
 	if e.isReconciled(before) {
 		return nil
 	}
+	if before.IsDeleting && before.Cutover != nil {
+		return e.finishCutover(ctx, before)
+	}
 	if before.IsDeleting {
 		warnings, err := e.finishDeletion(ctx, before)
 		e.logLeftovers(name, warnings)
@@ -132,15 +135,8 @@ func (e *editor) DeletePipeline(ctx context.Context, name string, request api.Pi
 	}
 	defer unlock()
 
-	before, err := e.find(ctx, name, access.Delete)
+	before, err := e.findToDelete(ctx, name)
 	if err != nil {
-		return result, err
-	}
-	own, err := e.topicsOf(ctx, before)
-	if err != nil {
-		return result, err
-	}
-	if err := e.require(ctx, access.Delete, access.Topic, own...); err != nil {
 		return result, err
 	}
 
@@ -153,7 +149,7 @@ func (e *editor) DeletePipeline(ctx context.Context, name string, request api.Pi
 	}
 
 	after := before
-	after.IsDeleting = true
+	after.IsDeleting, after.Cutover = true, nil
 	if err := e.store(ctx, before, after); err != nil {
 		return result, err
 	}
@@ -161,8 +157,36 @@ func (e *editor) DeletePipeline(ctx context.Context, name string, request api.Pi
 	return result, err
 }
 
+// findToDelete returns a pipeline whose connectors and topics the caller may delete.
+func (e *editor) findToDelete(ctx context.Context, name string) (topics.Pipeline, error) {
+	p, err := e.find(ctx, name, access.Delete)
+	if err != nil {
+		return p, err
+	}
+	own, err := e.topicsOf(ctx, p)
+	if err != nil {
+		return p, err
+	}
+	return p, e.require(ctx, access.Delete, access.Topic, own...)
+}
+
 // finishDeletion removes all of a pipeline, and its record last. Each step can be repeated.
 func (e *editor) finishDeletion(ctx context.Context, p topics.Pipeline) (warnings []string, err error) {
+	if warnings, err = e.removeParts(ctx, p); err != nil {
+		return warnings, err
+	}
+
+	err = e.herder.WriteAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		return w.DeletePipeline(ctx, p.File.Name)
+	})
+	if err == nil {
+		e.log.Info("pipeline deleted", "pipeline", p.File.Name)
+	}
+	return warnings, err
+}
+
+// removeParts removes the connectors and the topics of a pipeline, and what it keeps in its source.
+func (e *editor) removeParts(ctx context.Context, p topics.Pipeline) (warnings []string, err error) {
 	ctx = context.WithValue(ctx, ownWork{}, true)
 	connectors := slices.Concat(connectorsOf(p), p.Retired)
 	for _, name := range connectors { // all at once, which takes fewer rebalances
@@ -180,13 +204,7 @@ func (e *editor) finishDeletion(ctx context.Context, p topics.Pipeline) (warning
 	if err := e.deleteTopics(ctx, p); err != nil {
 		warnings = append(warnings, fmt.Sprintf("topics that begin with %s are left: %v", pipeline.Prefix(p.File.Name, p.ID), err))
 	}
-	err = e.herder.WriteAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		return w.DeletePipeline(ctx, p.File.Name)
-	})
-	if err == nil {
-		e.log.Info("pipeline deleted", "pipeline", p.File.Name)
-	}
-	return warnings, err
+	return warnings, nil
 }
 
 // removeConnector deletes a connector with its offsets. What it can't remove from another system is a warning, since that system

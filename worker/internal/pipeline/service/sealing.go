@@ -27,7 +27,7 @@ func (e *editor) sealPipeline(ctx context.Context, name string) error {
 	defer unlock()
 
 	before, exists := e.configs.Pipeline(name)
-	if !exists || before.Problem != nil || before.IsDeleting {
+	if !exists || before.Problem != nil || before.IsDeleting || before.Cutover != nil {
 		return nil
 	}
 	after := before

@@ -142,6 +142,7 @@ type Service struct {
 	verifier
 	loader
 	recorder
+	cutovers
 	vectors embedders
 
 	isOpen atomic.Bool
@@ -198,6 +199,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		dir:         vectorDir(cfg),
 		byID:        map[string]*embedder{},
 	}
+	s.cutovers = cutovers{environment: env, pipelines: &s.editor, loads: &s.loader, byName: map[string]*cutover{}}
 	s.isOpen.Store(true)
 }
 

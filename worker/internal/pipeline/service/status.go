@@ -56,6 +56,10 @@ func (e *editor) awaitPlugins(ctx context.Context, p topics.Pipeline) {
 }
 
 func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
+	if p.Cutover != nil {
+		return describeCutOver(p)
+	}
+
 	status := api.PipelineStatus{Name: p.File.Name, IsPaused: p.IsPaused, Targets: []api.PipelineConnector{}}
 	flow := e.flows.observe(e.flows.membersOf(p))
 
@@ -83,6 +87,23 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	pipeline.Summarize(&status)
 	if p.IsDeleting {
 		status.State = api.PipelineDeleting
+	}
+	return status
+}
+
+// describeCutOver returns the status of a pipeline that has stopped for good.
+func describeCutOver(p topics.Pipeline) api.PipelineStatus {
+	side := func(name, url string) api.PipelineConnector {
+		return api.PipelineConnector{Name: name, Connector: pipelinefile.ConnectorName(p.File.Name, name), URL: url, State: api.Stopped}
+	}
+
+	status := api.PipelineStatus{Name: p.File.Name, State: api.PipelineCutOver, Counts: map[string]int{}}
+	status.Source = side(pipelinefile.SourceName, p.File.Source.URL)
+	for _, name := range pipelinefile.TargetNames(p.File) {
+		status.Targets = append(status.Targets, side(name, p.File.Targets[name].URL))
+	}
+	if !p.HasEnded() {
+		status.Problems = []string{"its cutover is not finished"}
 	}
 	return status
 }
@@ -197,7 +218,7 @@ func (c collector) Collect(values chan<- prometheus.Metric) {
 
 	e := &c.service.editor
 	for _, name := range e.configs.PipelineNames() {
-		if p, exists := e.configs.Pipeline(name); exists {
+		if p, exists := e.configs.Pipeline(name); exists && p.Cutover == nil {
 			status := e.describePipeline(p)
 			e.collectSource(values, status)
 			for _, target := range status.Targets {

@@ -63,6 +63,8 @@ func (v *verifier) StartVerification(ctx context.Context, name string, request a
 	switch {
 	case request.RowsPerSecond < 0:
 		return api.Verification{}, errs.Errorf(errs.Invalid, "rows_per_second must not be negative")
+	case p.Cutover != nil:
+		return api.Verification{}, errs.Errorf(errs.Invalid, "Pipeline %s was cut over, so it no longer reads its source", name)
 	case p.IsDeleting:
 		return api.Verification{}, errs.Errorf(errs.Invalid, "Pipeline %s is being deleted", name)
 	case p.IsPaused:

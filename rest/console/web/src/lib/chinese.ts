@@ -55,6 +55,7 @@ export const chinese = {
   'Begin at': '起点',
   Behind: '落后',
   'Being deleted': '删除中',
+  'Cut over': '已切换',
   Body: '消息体',
   Cancel: '取消',
   'Cancel the reload': '取消重建',

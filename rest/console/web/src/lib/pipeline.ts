@@ -32,7 +32,7 @@ export interface Side {
 
 export interface Pipeline {
   name: string;
-  state: TableStateName | 'deleting';
+  state: TableStateName | 'deleting' | 'cut_over';
   paused?: boolean;
   source: Side;
   targets: Side[];

@@ -18,6 +18,7 @@ const looks = {
   held: ['Paused', 'quiet'], // by a user
   dropped: ['Dropped', 'quiet'],
   deleting: ['Being deleted', 'quiet'],
+  cut_over: ['Cut over', 'quiet'],
 } satisfies Record<string, Look>;
 
 export type Health = keyof typeof looks;

@@ -1,0 +1,177 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+const cutoverHelp = `Hands the SQL targets of a pipeline over to an application. Stop the application's writes to the source first.
+
+It waits until the targets have caught up, and refuses to go on if the source is still being written. It then validates the
+constraints, sets the sequences, and ends the pipeline for good: it drops the replication slot, and Penstock's own tables and
+columns in the targets. It never changes the source's tables. After an interruption, run it again.`
+
+const cutoverVerifyHelp = "compare all rows first, and do not cut over if they differ"
+
+func (s *session) cutoverCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "cutover {SOURCE TARGET... | -f FILE}",
+		Short: "End penstock sync, so that an application can run on its target",
+		Long: cutoverHelp + `
+
+It uses the penstock sync that runs in the data directory. If none does, it runs that pipeline itself.`,
+		Example: `  penstock cutover mysql://cdc@old/shop postgres://app@new/shop --data-dir ./state
+  penstock cutover -f shop.yaml --data-dir ./state --verify`,
+	}
+
+	var targets targetFlags
+	targets.addTo(command)
+	path := command.Flags().StringP("file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
+	verifies := command.Flags().Bool("verify", false, cutoverVerifyHelp)
+	command.Flags().Bool("adopt", false, "has no effect; it lets you repeat the arguments of penstock sync")
+	s.defaultToDataDir(command)
+
+	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		file, err := s.pipelineToSync(ctx, *path, args, targets)
+		if err != nil {
+			return err
+		}
+		stored, err := s.findStored(ctx, file)
+		if err != nil {
+			return err
+		}
+
+		named, err := storedTargetsOf(file, stored)
+		if err != nil {
+			return err
+		}
+		if len(named) < len(stored.Targets) {
+			return usageErrorf("pipeline %s has further targets, and a cutover ends it for all of them: name them all", stored.Name)
+		}
+		return s.cutOver(ctx, stored.Name, *verifies)
+	})
+}
+
+func (s *session) pipelineCutoverCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "cutover NAME",
+		Short: "End a pipeline, so that an application can run on its target",
+		Long:  cutoverHelp,
+		Args:  cobra.ExactArgs(1),
+	}
+	verifies := command.Flags().Bool("verify", false, cutoverVerifyHelp)
+
+	return s.forPipelines(command, func(ctx context.Context, args []string) error { return s.cutOver(ctx, args[0], *verifies) })
+}
+
+func (s *session) cutOver(ctx context.Context, name string, verifies bool) error {
+	began := time.Now()
+	status, err := s.catchUp(ctx, name)
+	if err != nil {
+		return err
+	}
+	earlier := []api.CutoverStep{{Name: "wait for loads and changes", Millis: time.Since(began).Milliseconds()}}
+
+	if status.State == api.PipelineCutOver {
+		earlier = nil
+	} else if verifies {
+		began = time.Now()
+		if err := s.verifyForCutover(ctx, name); err != nil {
+			return err
+		}
+		earlier = append(earlier, api.CutoverStep{Name: "verify", Millis: time.Since(began).Milliseconds()})
+	}
+
+	report, err := s.worker.StartCutover(ctx, name)
+	if err != nil {
+		return err
+	}
+	if report, err = s.awaitCutover(ctx, report); err != nil {
+		return err
+	}
+
+	report.Steps = append(earlier, report.Steps...)
+	s.noteOnce(report.Warnings)
+	if err := s.print(report, cutoverTable(report)); err != nil || report.State == api.CutoverDone {
+		return err
+	}
+	if report.StoppedAt != 0 {
+		return exitErrorf(exitFinding, "pipeline %s has stopped for good, but the cutover is not finished: %s. Run it again",
+			name, report.Problem)
+	}
+	return exitErrorf(exitFinding, "pipeline %s is not cut over, and can go on: %s", name, report.Problem)
+}
+
+// verifyForCutover prints a report only if a table differs, since the cutover has its own.
+func (s *session) verifyForCutover(ctx context.Context, name string) error {
+	started, err := s.worker.Verify(ctx, name, api.VerifyRequest{})
+	if err != nil {
+		return err
+	}
+	report, err := s.awaitVerification(ctx, started)
+	if err != nil || report.IsEqual {
+		return err
+	}
+
+	if err := s.print(report, verificationTable(report, api.VerifyRequest{Repairs: true})); err != nil {
+		return err
+	}
+	return exitErrorf(exitFinding, "pipeline %s is not cut over, since it is not verified as equal: %s. To fix that, run "+
+		"penstock verify --repair", name, countVerdicts(report))
+}
+
+// awaitCutover returns the report of a cutover that has ended. If ctx ends, it cancels that.
+func (s *session) awaitCutover(ctx context.Context, c api.Cutover) (api.Cutover, error) {
+	const noteInterval = 15 * time.Second
+	for began, noted, answered := time.Now(), time.Now(), time.Now(); c.State == api.CutoverRunning; {
+		if !wait.Sleep(ctx, min(20*time.Millisecond+time.Since(began)/100, time.Second)) {
+			return s.worker.CancelCutover(context.WithoutCancel(ctx), c.Pipeline)
+		}
+
+		switch now, err := s.worker.Cutover(ctx, c.Pipeline); {
+		case err == nil:
+			c, answered = now, time.Now()
+		case ctx.Err() == nil && (!isWorkerAway(err) || time.Since(answered) > unreachablePatience):
+			return c, err
+		}
+		if time.Since(noted) > noteInterval && c.Step != "" {
+			s.notef("The cutover is at the step %q.", c.Step)
+			noted = time.Now()
+		}
+	}
+	return c, nil
+}
+
+func cutoverTable(c api.Cutover) *table {
+	t := newTable("STEP", "TIME")
+	for _, step := range c.Steps {
+		t.add(step.Name, fmt.Sprintf("%.1f s", float64(step.Millis)/1000))
+	}
+
+	if c.State == api.CutoverDone {
+		t.footer = fmt.Sprintf("\n%s\nPipeline %s is cut over. The application can use %s now.\n",
+			describeLastVerify(c.Verified), c.Pipeline, strings.Join(c.Targets, " and "))
+	}
+	return t
+}
+
+func describeLastVerify(v api.CutoverVerified) string {
+	all := v.Equal + v.Different + v.Unknown
+	switch age := max(time.Since(time.UnixMilli(v.OldestAt)), 0).Round(time.Second); {
+	case v.Different > 0:
+		return fmt.Sprintf("The last verify found that %d of the %d tables DIFFER from the source.", v.Different, all)
+	case v.Equal == 0:
+		return "The tables were never verified."
+	case v.Unknown > 0:
+		return fmt.Sprintf("The last verify found %d of the %d tables equal, %s ago. The others were never verified.", v.Equal, all, age)
+	default:
+		return fmt.Sprintf("The last verify found all tables equal, %s ago.", age)
+	}
+}

@@ -1,0 +1,66 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+)
+
+// Finisher is a [Target] whose tables an application can take over. Its sink declares [connectapi.Capabilities.CutsOver]. All
+// methods are called in a session of their own, and may be called again after an interruption.
+type Finisher interface {
+	// ListTables returns the names of all tables that have a state, whoever owns them.
+	ListTables(ctx context.Context) ([]Name, error)
+
+	// Validate creates the constraints that have waited until no more changes come, and checks the rows against all constraints.
+	Validate(ctx context.Context, tables []*Table) error
+
+	// SetSequences gives the sequences of some tables the values that they have in the source.
+	SetSequences(ctx context.Context, tables []*Table, values []tablescan.Sequence) error
+
+	// HandOver removes the columns with a [Role] from some tables, then all else that the target keeps for them, and their states
+	// last. A table that does not exist, or that the sink has not written yet, has no columns.
+	HandOver(ctx context.Context, tables []*Table) error
+}
+
+// cutOver carries out a request of a cutover.
+func (s *scanSession) cutOver(ctx context.Context, r *tablescan.Request) error {
+	finisher, canFinish := s.target.(Finisher)
+	if !canFinish || s.cfg.Mode != Mirror {
+		return fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)
+	}
+
+	names, err := finisher.ListTables(ctx)
+	if err != nil {
+		return err
+	}
+	var own, current []*Table
+	for _, name := range names {
+		t, err := s.inspect(ctx, name)
+		switch {
+		case err != nil:
+			return fmt.Errorf("table %s: %w", name, err)
+		case t.state.Owner != s.cfg.Owner:
+		case !t.exists || t.state.Live == nil:
+			own = append(own, &Table{Name: name})
+		default:
+			l, err := t.newLayout(name, t.state.Live, false)
+			if err != nil {
+				return err
+			}
+			if own = append(own, l.Table); !t.state.IsDropped {
+				current = append(current, l.Table)
+			}
+		}
+	}
+
+	switch r.Op {
+	case tablescan.OpValidate:
+		return finisher.Validate(ctx, current)
+	case tablescan.OpSetSequences:
+		return finisher.SetSequences(ctx, current, r.Sequences)
+	default:
+		return finisher.HandOver(ctx, own)
+	}
+}

@@ -1,0 +1,65 @@
+package api
+
+import (
+	"context"
+	"net/http"
+)
+
+// PipelineCutOver is the state of a pipeline that has ended with a cutover. It never writes again.
+const PipelineCutOver = "cut_over"
+
+// The states of a [Cutover].
+const (
+	CutoverRunning = "running"
+	CutoverFailed  = "failed"
+	CutoverDone    = "done"
+)
+
+// Cutover is the answer to POST and GET /pipelines/{name}/cutover.
+type Cutover struct {
+	Pipeline string `json:"pipeline"`
+	State    string `json:"state"`
+	Step     string `json:"step,omitempty"`  // that is running, or has failed
+	Problem  string `json:"problem,omitempty"` // why it has failed
+
+	// StoppedAt is when the pipeline has stopped for good, in milliseconds since 1970. While it is 0, a cutover that fails leaves the
+	// pipeline running.
+	StoppedAt int64 `json:"stopped_at_ms,omitempty"`
+
+	Targets  []string        `json:"targets"` // that an application can take over. The others only stop
+	Steps    []CutoverStep   `json:"steps"`   // that are done
+	Verified CutoverVerified `json:"verified"`
+	Warnings []string        `json:"warnings,omitempty"`
+}
+
+// CutoverStep is a step of a cutover, and the time that it has taken.
+type CutoverStep struct {
+	Name   string `json:"name"`
+	Millis int64  `json:"ms"`
+}
+
+// CutoverVerified counts the tables of a cutover's targets by what their last verification has found.
+type CutoverVerified struct {
+	Equal     int   `json:"equal"`
+	Different int   `json:"different"`
+	Unknown   int   `json:"unknown"`                // it was never verified, or without a result
+	OldestAt  int64 `json:"oldest_at_ms,omitempty"` // of the verifications that have found a table equal
+}
+
+// StartCutover starts the cutover of a pipeline, or continues one that was interrupted. It does not wait for that.
+func (c *Client) StartCutover(ctx context.Context, name string) (cutover Cutover, err error) {
+	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/cutover", nil, &cutover)
+	return cutover, err
+}
+
+// Cutover returns the last cutover of a pipeline.
+func (c *Client) Cutover(ctx context.Context, name string) (cutover Cutover, err error) {
+	err = c.do(ctx, http.MethodGet, pipelinePath(name)+"/cutover", nil, &cutover)
+	return cutover, err
+}
+
+// CancelCutover ends a cutover that has not stopped its pipeline yet, and returns how far it has got.
+func (c *Client) CancelCutover(ctx context.Context, name string) (cutover Cutover, err error) {
+	err = c.do(ctx, http.MethodDelete, pipelinePath(name)+"/cutover", nil, &cutover)
+	return cutover, err
+}

@@ -1,0 +1,69 @@
+package pipeline
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestASourceIsQuietOnlyWithoutChangesAndOpenWrites(t *testing.T) {
+	orders := tablestream.Name{Namespace: "shop", Table: "orders"}
+	first := tablescan.Activity{Task: 1, Changes: 5, LastTable: orders}
+
+	for want, later := range map[string]tablescan.Activity{
+		"<nil>":                             first,
+		"table shop.orders has had changes": {Task: 1, Changes: 6, LastTable: orders},
+		"written table shop.orders is open": {Task: 1, Changes: 5, OpenTable: orders},
+		"task was restarted":                {Task: 2, Changes: 5},
+	} {
+		if got := fmt.Sprint(CheckQuiet(first, later)); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func statusWith(states ...api.TableState) api.PipelineStatus {
+	status := api.PipelineStatus{Source: api.PipelineConnector{HasListed: true}}
+	for i, state := range states {
+		table := api.PipelineTable{Name: fmt.Sprint("t", i), Source: &api.TableState{}, Targets: map[string]api.TableState{"new": state}}
+		status.Tables = append(status.Tables, table)
+	}
+	return status
+}
+
+func TestACutoverWaitsForEachTable(t *testing.T) {
+	current := api.TableState{State: api.TableStreaming, Barrier: 7}
+
+	for _, c := range []struct {
+		other       api.TableState
+		hasCaughtUp bool
+		obstacle    string
+	}{
+		{current, true, ""},
+		{api.TableState{State: api.TableStreaming, Barrier: 6}, false, ""},
+		{api.TableState{State: api.TableResyncing, Barrier: 7}, false, ""},
+		{api.TableState{State: api.TablePaused, Cause: "why"}, false, "table t1 is paused in target new: why"},
+	} {
+		if hasCaughtUp, obstacle := HasCaughtUp(statusWith(current, c.other), 7); hasCaughtUp != c.hasCaughtUp || obstacle != c.obstacle {
+			t.Errorf("with %+v: got %t and %q", c.other, hasCaughtUp, obstacle)
+		}
+	}
+}
+
+func TestACutoverCountsTheLastVerdicts(t *testing.T) {
+	verified := func(last *api.LastVerified) api.TableState {
+		return api.TableState{State: api.TableStreaming, Verified: last}
+	}
+	status := statusWith(verified(nil), verified(&api.LastVerified{EqualAt: 9}), verified(&api.LastVerified{EqualAt: 4}),
+		verified(&api.LastVerified{EqualAt: 2, IsWrong: true}))
+
+	got := CountVerified(status, []string{"new"})
+
+	if want := (api.CutoverVerified{Equal: 2, Different: 1, Unknown: 1, OldestAt: 4}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -1,0 +1,351 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// A cutover has two halves. The first lets the targets catch up, checks that nobody writes to the source, and completes the
+// targets' constraints and sequences. It stores nothing, and if it fails the pipeline goes on as before. Then one write to the
+// pipeline's record ends the pipeline for good. The second half removes what the pipeline has in its source and its targets. It is a
+// deletion that leaves the record, so any leader finishes it after an interruption (reconcile.go).
+
+// cutovers runs the cutovers of pipelines, on the leader.
+type cutovers struct {
+	*environment
+	pipelines *editor
+	loads     *loader
+
+	mu     sync.Mutex
+	byName map[string]*cutover // the last of each pipeline
+}
+
+// cutover is one attempt.
+type cutover struct {
+	*cutovers
+	pipeline topics.Pipeline
+	cancel   context.CancelFunc
+	done     chan struct{}
+
+	report api.Cutover // protected by cutovers.mu
+}
+
+// errCutOver returns the error for anything that would make a pipeline write again after its cutover.
+func errCutOver(name string) error {
+	return errs.Errorf(errs.Invalid, "Pipeline %s was cut over, so it never writes again: its target now belongs to the application. "+
+		"To copy the source somewhere else, use another name or another data directory", name)
+}
+
+// StartCutover starts the cutover of a pipeline, unless one is running. It needs the ACLs that deleting the pipeline does.
+func (s *cutovers) StartCutover(ctx context.Context, name string) (api.Cutover, error) {
+	p, err := s.pipelines.findToDelete(ctx, name)
+	if err != nil {
+		return api.Cutover{}, err
+	}
+	report, err := s.firstReport(p)
+	if err != nil || report.State == api.CutoverDone {
+		return report, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if last := s.byName[name]; last != nil && !wait.IsClosed(last.done) {
+		return last.report, nil
+	}
+
+	ctx, cancel := context.WithCancel(s.workerCtx)
+	c := &cutover{cutovers: s, pipeline: p, cancel: cancel, done: make(chan struct{}), report: report}
+	s.byName[name] = c
+	go c.run(ctx)
+	return report, nil
+}
+
+// firstReport returns the report with which an attempt begins, or an error if a pipeline can't be cut over.
+func (s *cutovers) firstReport(p topics.Pipeline) (api.Cutover, error) {
+	name := p.File.Name
+	report := api.Cutover{Pipeline: name, State: api.CutoverRunning, Steps: []api.CutoverStep{}}
+	switch {
+	case p.Cutover != nil:
+		return *p.Cutover, nil
+	case p.IsDeleting:
+		return report, errs.Errorf(errs.Invalid, "Pipeline %s is being deleted", name)
+	case p.IsPaused:
+		return report, errs.Errorf(errs.Invalid, "Pipeline %s is paused, so its targets can't catch up: resume it first", name)
+	}
+
+	for _, target := range pipelinefile.TargetNames(p.File) {
+		config := p.Connectors[sinkOf(name, target)]
+		if mode := config["replica.mode"]; !s.herder.Capabilities(config).CutsOver || mode != "" && mode != "mirror" {
+			report.Warnings = append(report.Warnings, fmt.Sprintf("target %s is no mirror in a SQL database, so it only stops", target))
+			continue
+		}
+
+		report.Targets = append(report.Targets, target)
+		if config[tablestream.SchemaKey] != tablestream.FullSchema {
+			report.Warnings = append(report.Warnings, fmt.Sprintf("target %s does not have schema: full, so the cutover gives "+
+				"its tables no sequences, defaults, indexes or foreign keys", target))
+		}
+	}
+	if len(report.Targets) == 0 {
+		return report, errs.Errorf(errs.Invalid, "Pipeline %s has no target that an application can take over. A cutover needs "+
+			"a SQL database with the mode mirror. To end another pipeline, delete it", name)
+	}
+	return report, nil
+}
+
+// Cutover returns the last cutover of a pipeline.
+func (s *cutovers) Cutover(ctx context.Context, name string) (api.Cutover, error) {
+	p, err := s.pipelines.find(ctx, name, access.Describe)
+	if err != nil {
+		return api.Cutover{}, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch c := s.byName[name]; {
+	case p.Cutover != nil && (p.Cutover.State == api.CutoverDone || c == nil || c.pipeline.ID != p.ID):
+		return *p.Cutover, nil
+	case c != nil && c.pipeline.ID == p.ID:
+		return c.report, nil
+	}
+	return api.Cutover{}, errs.Errorf(errs.NotFound, "Pipeline %s has no cutover. One that has not stopped the pipeline yet is "+
+		"lost when its worker stops: run it again", name)
+}
+
+// CancelCutover ends a cutover in its first half, and waits for that.
+func (s *cutovers) CancelCutover(ctx context.Context, name string) (api.Cutover, error) {
+	if _, err := s.pipelines.findToDelete(ctx, name); err != nil {
+		return api.Cutover{}, err
+	}
+
+	s.mu.Lock()
+	c := s.byName[name]
+	s.mu.Unlock()
+	if c != nil {
+		c.cancel()
+		select {
+		case <-c.done:
+		case <-ctx.Done():
+		}
+	}
+	return s.Cutover(ctx, name)
+}
+
+func (c *cutover) run(ctx context.Context) {
+	defer close(c.done)
+	defer c.cancel()
+
+	var err error
+	if c.pipeline.Cutover == nil {
+		if err = c.prepare(ctx); err == nil {
+			err = c.stopPipeline(ctx)
+		}
+	}
+	if err == nil { // it is not given up if the user goes away
+		c.edit(func(r *api.Cutover) { r.Step = "clean up" })
+		err = c.pipelines.reconcile(c.workerCtx, c.pipeline.File.Name)
+	}
+
+	c.edit(func(r *api.Cutover) {
+		if now, _ := c.configs.Pipeline(r.Pipeline); now.ID == c.pipeline.ID && now.Cutover != nil {
+			*r = *now.Cutover
+		} else if err == nil {
+			err = errors.New("the pipeline was deleted")
+		}
+		if err != nil {
+			r.State, r.Problem = api.CutoverFailed, err.Error()
+		}
+	})
+}
+
+// edit changes the report. Earlier copies of it share its slices, so it may only append to those.
+func (c *cutover) edit(change func(*api.Cutover)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	change(&c.report)
+}
+
+// step runs a step, and notes its time.
+func (c *cutover) step(name string, run func() error) error {
+	c.edit(func(r *api.Cutover) { r.Step = name })
+	began := time.Now()
+	if err := run(); err != nil {
+		return err
+	}
+
+	c.edit(func(r *api.Cutover) { r.Step, r.Steps = "", withStep(r.Steps, name, began) })
+	return nil
+}
+
+func withStep(steps []api.CutoverStep, name string, began time.Time) []api.CutoverStep {
+	return append(slices.Clone(steps), api.CutoverStep{Name: name, Millis: time.Since(began).Milliseconds()})
+}
+
+// prepare is the first half.
+func (c *cutover) prepare(ctx context.Context) error {
+	source := tablescan.Client{Scanner: sourceTask{c.loads, c.pipeline}}
+	var first tablescan.Activity
+	var firstAt time.Time
+
+	checkQuiet := func() error {
+		now, err := source.Activity(ctx)
+		if err != nil {
+			return fmt.Errorf("watching the source: %w", err)
+		}
+		return pipeline.CheckQuiet(first, now)
+	}
+
+	for _, step := range []struct {
+		name string
+		run  func() error
+	}{
+		{"catch up", func() (err error) {
+			if first, err = source.Activity(ctx); err != nil {
+				return fmt.Errorf("watching the source: %w", err)
+			}
+			firstAt = time.Now()
+			return c.catchUp(ctx)
+		}},
+		{"check that the source is not written", func() error {
+			if !wait.Sleep(ctx, pipeline.QuietTime-time.Since(firstAt)) {
+				return ctx.Err()
+			}
+			return checkQuiet()
+		}},
+		{"validate constraints", func() error {
+			return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t tablescan.Client) error { return t.Validate(ctx) })
+		}},
+		{"set sequences", func() error { return c.setSequences(ctx, source) }},
+		{"check the source again", checkQuiet},
+	} {
+		if err := c.step(step.name, step.run); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// catchUp waits until all targets have all that the source has committed. A barrier follows the loads and the repairs of cascades
+// that are due.
+func (c *cutover) catchUp(ctx context.Context) error {
+	const patience, pause = 10 * time.Second, 50 * time.Millisecond
+	barrier, err := c.pipelines.flows.requestBarrier(ctx, c.pipelines.flows.membersOf(c.pipeline))
+	if err != nil {
+		return err
+	}
+
+	for workedAt := time.Now(); ; {
+		began := time.Now()
+		status := c.pipelines.describePipeline(c.pipeline)
+		switch hasCaughtUp, obstacle := pipeline.HasCaughtUp(status, barrier); {
+		case hasCaughtUp:
+			c.edit(func(r *api.Cutover) { r.Verified = pipeline.CountVerified(status, r.Targets) })
+			return nil
+		case obstacle == "":
+			workedAt = time.Now()
+		case time.Since(workedAt) > patience:
+			return errors.New(obstacle)
+		}
+
+		if !wait.Sleep(ctx, pause+10*time.Since(began)) {
+			return ctx.Err()
+		}
+	}
+}
+
+func (c *cutover) setSequences(ctx context.Context, source tablescan.Client) error {
+	values, err := source.Sequences(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the sequences of the source: %w", err)
+	}
+	return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t tablescan.Client) error { return t.SetSequences(ctx, values) })
+}
+
+// stopPipeline ends the pipeline for good, unless it was changed during the first half.
+func (c *cutover) stopPipeline(ctx context.Context) error {
+	unlock, err := c.pipelines.lock(ctx, c.pipeline.File.Name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	c.mu.Lock()
+	report := c.report
+	c.mu.Unlock()
+	report.StoppedAt = time.Now().UnixMilli()
+
+	after := c.pipeline
+	after.IsDeleting, after.Cutover = true, &report
+	if err := c.pipelines.store(context.WithoutCancel(ctx), c.pipeline, after); err != nil {
+		return err
+	}
+	c.edit(func(r *api.Cutover) { r.StoppedAt = report.StoppedAt })
+	c.log.Info("pipeline is cut over", "pipeline", report.Pipeline)
+	return nil
+}
+
+// finishCutover is the second half. Each step can be repeated. The slot goes first, since a target that is down must not make
+// the source keep its WAL.
+func (e *editor) finishCutover(ctx context.Context, p topics.Pipeline) error {
+	const stopStep, handOverStep = "stop the pipeline, and drop its slot", "drop Penstock's tables and columns"
+
+	if !slices.ContainsFunc(p.Cutover.Steps, func(s api.CutoverStep) bool { return s.Name == stopStep }) {
+		began := time.Now()
+		warnings, err := e.removeParts(ctx, p)
+		if err != nil {
+			return err
+		}
+
+		before, report := p, *p.Cutover
+		report.Steps, report.Warnings = withStep(report.Steps, stopStep, began), slices.Concat(report.Warnings, warnings)
+		p.Cutover = &report
+		if err := e.store(ctx, before, p); err != nil {
+			return err
+		}
+		p, _ = e.configs.Pipeline(p.File.Name)
+	}
+
+	began, report := time.Now(), *p.Cutover
+	if err := e.inEachTarget(ctx, p, report.Targets, func(t tablescan.Client) error { return t.HandOver(ctx) }); err != nil {
+		return err
+	}
+	report.State, report.Steps = api.CutoverDone, withStep(report.Steps, handOverStep, began)
+	return e.store(ctx, p, topics.Pipeline{ID: p.ID, File: p.File, Cutover: &report})
+}
+
+// inEachTarget calls do with a session for each of some targets, one after the other.
+func (e *editor) inEachTarget(ctx context.Context, p topics.Pipeline, targets []string, do func(tablescan.Client) error) error {
+	for _, target := range targets {
+		if err := e.withSession(ctx, p, target, func(c tablescan.Client, _ hider) error { return do(c) }); err != nil {
+			wording := pipeline.NewWording(p.File, target, e.runtime.Plugins().All())
+			return fmt.Errorf("target %s: %s", target, wording.Reword(err.Error()))
+		}
+	}
+	return nil
+}
+
+// sourceTask is a session with the task of a pipeline's source, on whichever worker that runs. Its requests get no rows.
+type sourceTask struct {
+	loads    *loader
+	pipeline topics.Pipeline
+}
+
+func (s sourceTask) Scan(ctx context.Context, request []byte, _ func([]byte) error) ([]byte, error) {
+	return s.loads.callTask(ctx, s.pipeline, request)
+}
+
+func (sourceTask) Close(context.Context) error { return nil }
