@@ -2201,6 +2201,8 @@ components:
               mapping: {type: object, additionalProperties: {type: object, additionalProperties: {type: string}}}
               index_settings: {type: object, additionalProperties: {type: string}}
               vectors: {type: object, additionalProperties: {$ref: "#/components/schemas/VectorRule"}}
+              partition_by: {type: array, items: {type: string}, description: "Columns, or transforms such as month(created_at)"}
+              sort_by: {type: array, items: {type: string}}
         documents:
           type: object
           description: Tables whose rows join those of several. With them and without rules, no other table is taken.
@@ -2248,6 +2250,7 @@ components:
               tasks: {type: integer, minimum: 1}
               schema: {enum: [rows, full]}
               consistency: {enum: [table, transactional]}
+              freshness: {type: string, description: "How often a lake commits, such as 1m"}
               ssh: {$ref: "#/components/schemas/SSHTunnel"}
               auth: {enum: [password, aws-iam]}
               config: {type: object, additionalProperties: {type: string}}
@@ -2390,6 +2393,9 @@ components:
               source: {type: string, description: "The column of the source; none: Penstock adds the column"}
               converted: {type: boolean, description: "The target has no such type, and stores the values as another"}
               losses: {type: array, items: {type: string}}
+        partition_by: {type: array, items: {type: string}}
+        sort_by: {type: array, items: {type: string}}
+        layout_problems: {type: array, items: {type: string}, description: Why fields of the table's rule are left out}
 
     PipelineResult:
       type: object

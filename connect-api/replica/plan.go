@@ -73,6 +73,7 @@ func (w *writer) planTable(ctx context.Context, stream tablescan.PlannedStream) 
 	}
 
 	p.Action, p.Columns = tablescan.ActionCreate, w.describeColumns(w.evolve(nil, d).next, stream.Domain)
+	w.planLayout(&p, state{}, d.Name, w.evolve(nil, d).next)
 	if !t.exists {
 		return p, nil
 	}
@@ -114,6 +115,7 @@ func (t *replica) planChange(p *tablescan.PlannedReplica, stream tablescan.Plann
 	e := t.evolve(live, d)
 	t.fillFor(&e, d)
 	p.Columns = t.describeColumns(e.next, stream.Domain)
+	hasOtherLayout := t.planLayout(p, *s, d.Name, e.next)
 	if err := errors.Join(t.checkMode(), t.awaitApproval(d)); err != nil {
 		return err
 	}
@@ -132,6 +134,8 @@ func (t *replica) planChange(p *tablescan.PlannedReplica, stream tablescan.Plann
 		p.Action, p.Cause = tablescan.ActionResync, s.Cause
 	case len((&Step{From: live.table(), Table: e.next.table()}).Alterations()) > 0:
 		p.Action, p.Cause = tablescan.ActionAlter, "the table gets other columns"
+	case hasOtherLayout:
+		p.Action, p.Cause = tablescan.ActionAlter, "the table gets another layout, for which the target rewrites its own rows"
 	default:
 		p.Action = tablescan.ActionKeep
 	}

@@ -53,7 +53,7 @@ func (w *writer) open(ctx context.Context, topic string, d *tablestream.Definiti
 	case err != nil:
 		return nil, err
 	case t.isOurs(topic):
-		return t, t.resume(ctx)
+		return t, t.resume(ctx, d.Name)
 	case t.exists:
 		return t, t.adopt(ctx, topic, d)
 	}
@@ -140,11 +140,13 @@ func (t *replica) checkMode() error {
 }
 
 // resume goes on with a table that is ours.
-func (t *replica) resume(ctx context.Context) error {
+func (t *replica) resume(ctx context.Context, source Name) error {
 	if err := t.checkMode(); err != nil {
 		return err
 	}
 	t.stored = t.state
+	t.chooseLayout(&t.state, source)
+	t.warnOfLayout()
 	if err := t.useShape(); err != nil {
 		return err
 	}
@@ -160,6 +162,7 @@ func (t *replica) begin(topic string, source Name) {
 	t.state = state{Version: stateVersion, Owner: t.cfg.Owner, Mode: t.cfg.Mode, Topic: topic, Offset: unknownOffset}
 	t.state.Fidelity, t.state.Claim = t.fidelity(), t.claimTo(source)
 	t.state.needLoad("")
+	t.chooseLayout(&t.state, source)
 	if t.exists && former.Version != 0 {
 		t.state.takeFrom(former)
 	}
@@ -311,6 +314,7 @@ func (t *replica) change(ctx context.Context, next state, from *shape, run stepF
 	}
 	t.state, t.exists, t.layout, t.fitted = next, true, to, nil
 	t.checkIdentity(ctx) // only notes the new one
+	t.warnOfLayout()
 	return t.useShape()
 }
 

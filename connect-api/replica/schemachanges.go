@@ -206,6 +206,7 @@ func (t *replica) takeOver(ctx context.Context, origin connectapi.Origin, d *tab
 		s.Topic, s.History, s.Offset, s.Barrier = t.state.Topic, origin.History, origin.Offset, 0
 		s.IsDropped, s.MovedTo, s.Staged = false, "", nil
 		s.IsJoining = s.IsJoining || t.transactions.mayHaveGoneOnWithout(origin.Topic)
+		t.passOnLayout(&s, d)
 		if err := former.rename(ctx, t.name, s); err != nil {
 			return fmt.Errorf("renaming %s: %w", name, err)
 		}

@@ -35,6 +35,8 @@ type shapeColumn struct {
 	Role     Role               `json:"role,omitempty"`
 	IsKey    bool               `json:"key,omitempty"`
 	IsKept   bool               `json:"kept,omitempty"` // the source no longer has it
+
+	FormerNames []string `json:"former_names,omitempty"` // in the source, for layouts
 }
 
 func (c shapeColumn) isOfSource() bool { return c.Role == "" && !c.IsKept }
@@ -202,6 +204,7 @@ func (w *writer) addSourceColumn(e *evolution, old *shape, d *tablestream.Defini
 	}
 
 	was := old.Columns[at]
+	c.FormerNames = w.formerNamesAfter(was, of.Name)
 	from, to := table.TypeOf(was.Schema.Schema), table.TypeOf(of.Schema.Schema)
 	identifiesRows := c.IsKey || w.findsRowsByHash(d)
 	isWider := holdsAllOf(to, from) && (!identifiesRows || to.Scale == from.Scale && to.Unit == from.Unit)

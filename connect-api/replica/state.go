@@ -25,6 +25,9 @@ type state struct {
 	IsPrepared bool   `json:"prepared,omitempty"` // see Table.IsPrepared
 	Fidelity   string `json:"fidelity,omitempty"` // see Auditor
 
+	Layout   tablestream.Layout `json:"layout,omitzero"`    // as the rules have it, see tablelayout.go
+	LayoutOf Name               `json:"layout_of,omitzero"` // the former name of the table, if the rule for that counts
+
 	Topic    string               `json:"topic"`
 	History  string               `json:"history,omitempty"`
 	Offset   int64                `json:"offset"` // of the next record

@@ -52,6 +52,8 @@ type Table struct {
 
 	// Layout differs for two tables with the full schema if they have other generated columns, or another partition key.
 	Layout string
+
+	Layout Layout // zero unless the target has [Traits.Layouts]
 }
 
 // ColumnWith returns the column with a role, or nil.

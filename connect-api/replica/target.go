@@ -111,6 +111,8 @@ type Traits struct {
 
 	// CheckInterval is how often tables without changes are inspected, since somebody may have dropped or restored them; 0: 30 s.
 	CheckInterval time.Duration
+
+	Layouts *Layouts // nil: the target neither partitions nor sorts its tables
 }
 
 // State is what the package stores with a table.

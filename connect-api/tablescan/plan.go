@@ -113,6 +113,11 @@ type PlannedReplica struct {
 	Columns []ReplicaColumn `json:"columns,omitempty"`
 
 	LeftOut []tablestream.Omission `json:"left_out,omitempty"` // of the full schema
+
+	// These say how the target partitions and sorts the table, by its own names of the columns.
+	PartitionBy    []string `json:"partition_by,omitempty"`
+	SortBy         []string `json:"sort_by,omitempty"`
+	LayoutProblems []string `json:"layout_problems,omitempty"` // why fields of the table's rule are left out
 }
 
 // ReplicaColumn is a column of a [PlannedReplica].

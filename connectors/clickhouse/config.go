@@ -38,6 +38,7 @@ type Config struct {
 
 	tlsconfig.Settings
 	replica.Config
+	Layouts string `connect:"replica.layouts,default=,group=Replica,importance=low" doc:"JSON array of the rules by which tables are partitioned and sorted. Pipelines set it."`
 }
 
 const useJar = "install the jar of ClickHouse's connector for that"
@@ -76,7 +77,8 @@ func (c Config) check() error {
 func (c Config) newClient() (*server.Client, error) {
 	settings, settingsErr := parsePairs("clickhouseSettings", c.ServerSettings)
 	tlsConfig, tlsErr := c.TLSConfig()
-	if err := errors.Join(c.check(), settingsErr, tlsErr); err != nil {
+	_, layoutsErr := replica.NewLayouts(c.Layouts, nil)
+	if err := errors.Join(c.check(), settingsErr, tlsErr, layoutsErr); err != nil {
 		return nil, err
 	}
 

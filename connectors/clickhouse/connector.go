@@ -89,7 +89,8 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		return nil, err
 	}
 	if cfg.IsEnabled {
-		return replica.Open(ctx, host, cfg.Config, replicas.New(client))
+		layouts, _ := replica.NewLayouts(cfg.Layouts, replicas.CanUse) // newClient has checked them
+		return replica.Open(ctx, host, cfg.Config, replicas.New(client, layouts))
 	}
 
 	names, _ := parsePairs("topic2TableMap", cfg.TableNames) // newClient has checked it
@@ -111,5 +112,6 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewSession(cfg.Config, replicas.New(client)), nil
+	layouts, _ := replica.NewLayouts(cfg.Layouts, replicas.CanUse) // newClient has checked them
+	return replica.NewSession(cfg.Config, replicas.New(client, layouts)), nil
 }

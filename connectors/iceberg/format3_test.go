@@ -147,7 +147,7 @@ func TestColumnsThatOnlyFormat3HasAreRefused(t *testing.T) {
 	} {
 		l := newLake(t, nil)
 		schema := iceberg.NewSchema(0, column)
-		must(t, l.catalog.CreateNew(t.Context(), tableName, schema, *iceberg.UnpartitionedSpec, config{"format-version": "3"}))
+		must(t, l.catalog.Create(t.Context(), tableName, schema, *iceberg.UnpartitionedSpec, config{"format-version": "3"}))
 
 		_, err := l.catalog.Load(t.Context(), tableName, "main")
 

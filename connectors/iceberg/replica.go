@@ -34,6 +34,7 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 		Connector:   s.Connector,
 		BatchBytes:  int(s.BufferBytes / 2), // the rows are converted before they are written
 		Linger:      s.CommitInterval,
+		Layouts:     s.TableLayouts,
 		PartitionBy: func(table string) string { return cmp.Or(s.Raw["iceberg.table."+table+".partition-by"], s.Partitions) },
 		OnCommit:    func(table string) { housekeeper.Notice(table, icebergtable.MainBranch) },
 		OnClose:     housekeeper.Stop,
@@ -52,6 +53,6 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := replicas.Options{Namespace: s.Namespace, LowersNames: s.LowersNames, OnClose: func() {}}
+	options := replicas.Options{Namespace: s.Namespace, LowersNames: s.LowersNames, Layouts: s.TableLayouts, OnClose: func() {}}
 	return replica.NewSession(s.ReplicaConfig, replicas.New(catalog, options)), nil
 }

@@ -25,7 +25,7 @@ func historyTarget(cfg Config) (_ replica.Target, check func(context.Context) er
 			"Remove the mode, or use an Iceberg target")
 	}
 
-	options := history.Options{Version: Version}
+	options := history.Options{Version: Version, Freshness: cfg.Freshness}
 	if l.Folder != "" {
 		check = func(ctx context.Context) error {
 			return store.NewLocal(l.Folder, l.Key).Check(ctx, store.CheckOptions{})

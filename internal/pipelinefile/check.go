@@ -54,6 +54,8 @@ func CheckDraft(p api.Pipeline) error {
 		checkSchedule(p.Verify),
 		checkLoads(p.Loads),
 		checkModels(p),
+
+		checkLayouts(p),
 	}
 	if len(p.Targets) > maxTargets {
 		problems = append(problems, errTargetCount)

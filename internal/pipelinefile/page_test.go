@@ -90,7 +90,9 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"where": {"all rows", "A condition in the Common Expression Language (CEL), such as `row.status != \"draft\"`. A row that " +
 			"stops meeting it is deleted from the targets. If the condition fails on a row, as when it compares null with a " +
 			"number, the row is left out and the status warns."},
-		"exclude": {"", "Columns that are [left out](pipelines.md#hidden-columns)."},
+		"partition_by": {"", "How Iceberg, Delta Lake and ClickHouse [partition](layouts.md) the table, as in `[\"month(created_at)\"]`."},
+		"sort_by":      {"", "The columns by which those targets [sort](layouts.md) the table."},
+		"exclude":      {"", "Columns that are [left out](pipelines.md#hidden-columns)."},
 		"mask": {"", "Columns whose values are replaced, as in `{email: hash, phone: \"null\"}`. `hash` is a keyed hash with a " +
 			"secret that the pipeline stores, or with `mask_secret`, so equal values get equal hashes. A column of the key can " +
 			"only be hashed."},
@@ -134,7 +136,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	}},
 
 	reflect.TypeFor[api.PipelineTarget](): {"Targets", "targets.NAME.", map[string]keyDoc{
-		"url": {required, "The address of the target. [Sources and targets](sources-and-targets.md#targets) lists the forms."},
+		"freshness": {"`10s`", "How often Iceberg, Delta Lake or Parquet [commits](layouts.md#freshness), from `1s` to `4m`."},
+		"url":       {required, "The address of the target. [Sources and targets](sources-and-targets.md#targets) lists the forms."},
 		"mode": {"`mirror`; for Parquet `history`", "`mirror`, `soft_delete` or `history`. The [mode](pipelines.md#modes) says " +
 			"whether the target keeps deleted rows and old versions. You can't change it later."},
 		"tables": {"all tables", "Patterns of the tables and documents that this target gets."},

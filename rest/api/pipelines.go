@@ -60,6 +60,9 @@ type TableRule struct {
 	IndexSettings map[string]string            `json:"index_settings,omitempty"`
 
 	Vectors map[string]VectorRule `json:"vectors,omitempty"` // embeddings, by the names of new columns
+
+	PartitionBy []string `json:"partition_by,omitempty"` // such as month(created_at)
+	SortBy      []string `json:"sort_by,omitempty"`      // columns
 }
 
 // PipelineTarget is a system in which a pipeline keeps replicas.
@@ -75,6 +78,7 @@ type PipelineTarget struct {
 
 	Schema      string `json:"schema,omitempty"`      // rows or full
 	Consistency string `json:"consistency,omitempty"` // table or transactional
+	Freshness   string `json:"freshness,omitempty"`   // how often a lake commits, such as 1m
 }
 
 // PipelineResult is the answer to a call that changes a pipeline.

@@ -71,6 +71,11 @@ type PlannedReplica struct {
 	Cause  string `json:"cause,omitempty"`
 
 	Columns []ReplicaColumn `json:"columns,omitempty"`
+
+	// These say how the target partitions and sorts the table, by its own names of the columns.
+	PartitionBy    []string `json:"partition_by,omitempty"`
+	SortBy         []string `json:"sort_by,omitempty"`
+	LayoutProblems []string `json:"layout_problems,omitempty"` // why fields of the table's rule are left out
 }
 
 // ReplicaColumn is a column of a table in a target.

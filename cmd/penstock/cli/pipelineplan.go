@@ -160,6 +160,7 @@ func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) strin
 		}
 		section(title, []string{strings.TrimSuffix(columns.String(), "\n")})
 	}
+	section("Layouts", describeLayouts(plan))
 	section("Values that a target can't hold", describeLosses(plan))
 	section("Left out", describeLeftOut(plan))
 	section("Changes in the source", describeSourceChanges(plan))
@@ -302,6 +303,27 @@ func describeLosses(plan api.PipelinePlan) []string {
 		}
 	}
 	return columns.lines(func(loss, names string) string { return loss + ": " + names })
+}
+
+// describeLayouts returns a line for each way in which a target partitions or sorts tables, and for each field that it ignores.
+func describeLayouts(plan api.PipelinePlan) []string {
+	replicas := groupedNames{}
+	for _, r := range replicasOf(plan) {
+		var parts []string
+		if len(r.PartitionBy) > 0 {
+			parts = append(parts, "partitioned by "+strings.Join(r.PartitionBy, ", "))
+		}
+		if len(r.SortBy) > 0 {
+			parts = append(parts, "sorted by "+strings.Join(r.SortBy, ", "))
+		}
+
+		for _, text := range append([]string{strings.Join(parts, "; ")}, r.LayoutProblems...) {
+			if text != "" {
+				replicas.add(oneLine(text), r.table.Name+" in "+r.target)
+			}
+		}
+	}
+	return replicas.lines(namesFirst)
 }
 
 func describeLeftOut(plan api.PipelinePlan) []string {

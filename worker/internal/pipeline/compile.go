@@ -153,7 +153,7 @@ func encodeRules(rules []api.TableRule) string {
 
 	converted := make([]tablestream.Rule, len(rules))
 	for i, rule := range rules {
-		converted[i] = tablestream.Rule(rule)
+		converted[i] = sourceRule(rule)
 	}
 	encoded, _ := json.Marshal(converted) // texts always can be
 	return string(encoded)
@@ -196,6 +196,9 @@ func (in Input) compileTarget(name string) (map[string]string, error) {
 		return nil, err
 	}
 	if err := in.addOptions(fixed, e, name); err != nil {
+		return nil, err
+	}
+	if err := in.addLayouts(fixed, e, name); err != nil {
 		return nil, err
 	}
 	return merge(path+".config", config, target.Config, fixed)

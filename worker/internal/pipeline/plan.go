@@ -125,6 +125,7 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 // describeReplica returns the plan of a table in a target. A table that the source holds back is paused in each target.
 func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isHeldBack bool) api.PlannedReplica {
 	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Wordings[target].Reword(r.Cause)}
+	described.PartitionBy, described.SortBy, described.LayoutProblems = r.PartitionBy, r.SortBy, r.LayoutProblems
 	if isHeldBack && r.Action != tablescan.ActionPause || r.Action == "" {
 		described.Action, described.Cause = api.PlanPause, ""
 	}

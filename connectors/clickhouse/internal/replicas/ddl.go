@@ -39,7 +39,14 @@ func (t *Target) create(ctx context.Context, of *replica.Table) error {
 	if hash := of.ColumnWith(replica.RoleHash); hash != nil {
 		parts = append(parts, fmt.Sprintf("INDEX %s %s TYPE bloom_filter GRANULARITY 1", hashIndex, server.Quote(hash.Name)))
 	}
-	return t.client.CreateTable(ctx, nameOf(of), parts, keyOf(of))
+	if commentFor(of.Layout) == "" {
+		return t.client.CreateTable(ctx, nameOf(of), parts, keyOf(of))
+	}
+
+	for _, index := range lookupIndexes(of) {
+		parts = append(parts, "INDEX "+index)
+	}
+	return t.client.CreateReplacing(ctx, nameOf(of), parts, clausesFor(of, of.Layout))
 }
 
 func definitionOf(c replica.Column) string {
@@ -146,6 +153,9 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 	}
 
 	return t.step(ctx, s, func(uint64) error {
+		if err := t.freeAlteredColumns(ctx, s); err != nil {
+			return err
+		}
 		present, err := t.describe(ctx, nameOf(s.Table))
 		if err != nil {
 			return err

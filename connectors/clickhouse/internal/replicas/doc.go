@@ -6,6 +6,8 @@
 //
 // ClickHouse has no transactions. A step checks the stored revision, changes the table, and then stores the state.
 //
+// A table with partitions or sort columns needs more work for each change; see layout.go.
+//
 // # Invariants
 //
 //	I1  The rows and the state of a step have the same version. If two tasks pass the check at once, the state that stays is

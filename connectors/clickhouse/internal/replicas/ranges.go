@@ -29,6 +29,7 @@ type rangeWriter struct {
 	insert  server.Insert
 	columns []replica.Column // with the types of the table
 	end     []byte           // of each row
+	version uint64
 }
 
 func (w *rangeWriter) Add(ctx context.Context, _ int64, b *replica.Batch) (err error) {
@@ -68,6 +69,7 @@ func (w *rangeWriter) begin(ctx context.Context, b *replica.Batch) error {
 	}
 
 	w.body, w.insert, w.columns, w.end = w.target.takeBody(), newInsert(w.load.Table, b), b.Columns, rowEnd(version, b.Op)
+	w.version = version
 	w.insert.Data = appendHeader((*w.body)[:0], w.insert.Columns, w.insert.Types)
 	return nil
 }
@@ -85,7 +87,19 @@ func (w *rangeWriter) send(ctx context.Context) error {
 	if !w.load.IsCurrent(state) {
 		return replica.ErrLoadEnded
 	}
-	return unlessChanged(w.target.send(ctx, w.insert, w.body))
+	if err := w.target.send(ctx, w.insert, w.body); err != nil {
+		return unlessChanged(err)
+	}
+
+	// Otherwise two rows with one key differ only if the row has changed during the load, and then the replay retires them.
+	if !w.load.MayOverlap && w.load.Table.ColumnWith(replica.RoleID) == nil {
+		return nil
+	}
+	present, err := w.target.arrangementOf(ctx, w.load.Table)
+	if err != nil {
+		return err
+	}
+	return unlessChanged(w.target.retire(ctx, w.load.Table, present.sortingKey, w.version))
 }
 
 func (w *rangeWriter) EndRange(context.Context, int64) (wantsMore bool, err error) {

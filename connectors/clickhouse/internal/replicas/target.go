@@ -27,17 +27,20 @@ type Target struct {
 	client *server.Client
 	bodies sync.Pool             // of *[]byte
 	years  atomic.Pointer[years] // nil before the first Inspect
+
+	layouts      *replica.Layouts
+	arrangements sync.Map // by the names of tables
 }
 
 // New returns a target, which closes the client with itself.
-func New(client *server.Client) *Target {
-	return &Target{client: client, bodies: sync.Pool{New: func() any { return new([]byte) }}}
+func New(client *server.Client, layouts *replica.Layouts) *Target {
+	return &Target{client: client, layouts: layouts, bodies: sync.Pool{New: func() any { return new([]byte) }}}
 }
 
 // Traits implements [replica.Target]. Each insert makes a part that the server has to merge, so changes wait for a second.
-func (*Target) Traits() replica.Traits {
+func (t *Target) Traits() replica.Traits {
 	const maxNameBytes = 64 // a file is named after it, with three bytes for each that is no letter or digit
-	return replica.Traits{MaxNameBytes: maxNameBytes, FillsColumns: true, Writers: 4, Linger: time.Second}
+	return replica.Traits{MaxNameBytes: maxNameBytes, FillsColumns: true, Writers: 4, Linger: time.Second, Layouts: t.layouts}
 }
 
 // TableName implements [replica.Target].
@@ -115,17 +118,31 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 	}
 
 	return t.step(ctx, s, func(version uint64) error {
-		for _, b := range batches {
-			if err := t.insert(ctx, s.Table, b, version); err != nil {
+		if !s.AwaitsRanges && !s.Table.IsStaged { // the writers of a load would not know of the copy
+			if err := t.arrange(ctx, s.Table, s.Table.Layout); err != nil {
 				return err
 			}
 		}
-		return nil
+		if len(batches) == 0 {
+			return nil
+		}
+
+		present, err := t.arrangementOf(ctx, s.Table)
+		if err != nil {
+			return err
+		}
+		for _, b := range batches {
+			in := newInsert(s.Table, b)
+			in.MayRepeatKeys = present.sortingKey != nil
+			if err := t.insert(ctx, s.Table, in, b, version); err != nil {
+				return err
+			}
+		}
+		return t.retire(ctx, s.Table, present.sortingKey, version)
 	})
 }
 
-func (t *Target) insert(ctx context.Context, into *replica.Table, b *replica.Batch, version uint64) (err error) {
-	in := newInsert(into, b)
+func (t *Target) insert(ctx context.Context, into *replica.Table, in server.Insert, b *replica.Batch, version uint64) (err error) {
 	keepsValues := b.Op == replica.Patch
 	if b.Op == replica.Delete && into.IsPrepared {
 		if keepsValues, err = t.hasTTL(ctx, into); err != nil {

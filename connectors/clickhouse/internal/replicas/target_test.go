@@ -33,20 +33,21 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func open(s *testenv.ClickHouse) *Target {
+func open(s *testenv.ClickHouse) *Target { return openWith(s, nil) }
+
+func openWith(s *testenv.ClickHouse, layouts *replica.Layouts) *Target {
 	return New(server.New(server.Options{
 		URL:      url.URL{Scheme: "http", Host: fmt.Sprint("127.0.0.1:", s.Port)},
 		User:     testenv.ClickHouseUser,
 		Password: testenv.ClickHousePassword,
 		Database: "copy",
-	}))
+	}), layouts)
 }
 
 func TestReplicasEqualTheirSources(t *testing.T) {
 	tier.In(t, tier.Chaos)
 	s := testenv.SharedClickHouse(t)
 	system := replicatest.System{
-		Open: func(*testing.T) replica.Target { return open(s) },
 		Read: func(t *testing.T, name string) (rows []replicatest.Row) {
 			for _, row := range s.MustQuery(t, "SELECT * FROM copy."+server.Quote(name)+" FINAL") {
 				rows = append(rows, row)
@@ -57,6 +58,17 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 	}
 
 	for seed := range *seeds {
+		// Every other seed has layouts.
+		layouts := replicatest.Layouts(seed)
+		system.Open = func(t *testing.T) replica.Target {
+			if seed%2 == 0 {
+				return open(s)
+			}
+			rules, err := replica.NewLayouts(layouts(), CanUse)
+			must(t, err)
+			return openWith(s, rules)
+		}
+
 		for _, system.Mode = range []string{replica.Mirror, replica.SoftDelete, replica.History} {
 			t.Run(fmt.Sprint(system.Mode, seed), func(t *testing.T) { replicatest.Run(t, seed, system) })
 		}

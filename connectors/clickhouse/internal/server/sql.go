@@ -37,14 +37,25 @@ func List(names []string) string {
 	return strings.Join(quoted, ", ")
 }
 
+// ReplacingEngine is the engine of the tables that have a key.
+const ReplacingEngine = "ReplacingMergeTree(" + VersionColumn + ", " + DeletedColumn + ")"
+
 // CreateTable creates a table, and its database if necessary. Its parts are the definitions of its columns and indexes. With a
 // key it is a ReplacingMergeTree.
 func (c *Client) CreateTable(ctx context.Context, name string, parts, key []string) error {
-	engine := "MergeTree ORDER BY tuple()"
-	if len(key) > 0 {
-		parts = append(slices.Clip(parts), VersionColumn+" UInt64", DeletedColumn+" UInt8")
-		engine = fmt.Sprintf("ReplacingMergeTree(%s, %s) ORDER BY (%s)", VersionColumn, DeletedColumn, List(key))
+	if len(key) == 0 {
+		return c.create(ctx, name, parts, "MergeTree ORDER BY tuple()")
 	}
+	return c.CreateReplacing(ctx, name, parts, "ORDER BY ("+List(key)+")")
+}
+
+// CreateReplacing is like CreateTable for a ReplacingMergeTree with some clauses, such as ORDER BY.
+func (c *Client) CreateReplacing(ctx context.Context, name string, parts []string, clauses string) error {
+	parts = append(slices.Clip(parts), VersionColumn+" UInt64", DeletedColumn+" UInt8")
+	return c.create(ctx, name, parts, ReplacingEngine+" "+clauses)
+}
+
+func (c *Client) create(ctx context.Context, name string, parts []string, engine string) error {
 	if err := c.Check(ctx, true); err != nil {
 		return err
 	}
@@ -73,6 +84,8 @@ type Insert struct {
 	Kept    []string
 	Types   []string // of Columns
 	Deleted string   // the column that marks deleted rows
+
+	MayRepeatKeys bool // the table may have several rows for a key, of which that with the highest VersionColumn counts
 }
 
 // Insert inserts rows. If the server refuses one, it has inserted none, and the error is marked with table.Reject.
@@ -142,6 +155,9 @@ func (c *Client) patchStatement(in Insert) string {
 		in.Format, Literal(strings.Join(structure, ", ")), hex.EncodeToString(in.Data))
 	present := fmt.Sprintf("SELECT %s, %s FROM %s FINAL WHERE (%[1]s) IN (SELECT %[1]s FROM _changes) AND %[4]s = 0",
 		key, List(in.Kept), target, Quote(in.Deleted))
+	if in.MayRepeatKeys {
+		present += " ORDER BY " + VersionColumn + " DESC LIMIT 1 BY " + key
+	}
 	return fmt.Sprintf("INSERT INTO %s (%s, %s) WITH _changes AS (%s) SELECT %s FROM _changes AS _new LEFT JOIN (%s) AS _old USING (%s)",
 		target, List(in.Columns), List(in.Kept), changes, strings.Join(selected, ", "), present, key)
 }

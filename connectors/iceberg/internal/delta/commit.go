@@ -167,6 +167,9 @@ func (l *tableLog) fileActions(ctx context.Context, next *logtables.Version, op 
 
 		a := &add{Path: path, PartitionValues: none, Size: f.Size, ModificationTime: now, Stats: f.Stats}
 		a.Tags = map[string]string{rowBytesTag: strconv.FormatInt(f.RowBytes, 10)}
+		if f.Order != "" {
+			a.Tags[orderTag] = f.Order
+		}
 		if earlier := removed[path]; earlier != nil {
 			*a = *earlier
 		}

@@ -1,13 +1,16 @@
 package delta
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/internal/buckets"
 )
 
@@ -18,6 +21,9 @@ type Config struct {
 	Interval    time.Duration `connect:"delta.commit.interval.ms,default=60000,min=1" doc:"How long a change may wait for its commit."`
 	UsesVectors bool          `connect:"delta.deletion.vectors,default=false,affects=creation" doc:"Whether new tables get deletion vectors. Updates of large tables are much faster with them, but not all programs read them."`
 	Retention   time.Duration `connect:"delta.retention.ms,default=3600000,min=3600000,affects=creation" doc:"How long new tables keep old versions and their files."`
+
+	Layouts   string        `connect:"replica.layouts,default=,group=Replica,importance=low" doc:"JSON array of the rules by which tables are partitioned and sorted. Pipelines set it."`
+	Freshness time.Duration `connect:"replica.freshness.ms,default=0,min=0,group=Replica,importance=low" doc:"How often replicas are committed, unless it is 0. Pipelines set it."`
 
 	logsink.Config
 	CloudConfig
@@ -48,6 +54,11 @@ var Sink = logsink.Sink(connectapi.Info{
 }, Config.options)
 
 func (c Config) options() (logsink.Options, error) {
+	layouts, err := Layouts(c.Layouts)
+	if c.IsEnabled {
+		c.Interval = cmp.Or(c.Freshness, c.Interval)
+	}
+
 	return logsink.Options{
 		Config:      c.Config,
 		Format:      Format(c.Retention, c.UsesVectors),
@@ -55,8 +66,20 @@ func (c Config) options() (logsink.Options, error) {
 		Location:    c.Warehouse,
 		Clouds:      &c.CloudConfig,
 		Interval:    c.Interval,
+		Layouts:     layouts,
 		OnlyAppends: c.Mode == "append",
-	}, nil
+	}, err
+}
+
+// Layouts returns the layouts for the setting replica.layouts. Delta's partitions can only be whole columns, unless a table has
+// generated columns, which few writers support. So the sink sorts by the fields of the partitions, and readers skip files by
+// their statistics.
+func Layouts(setting string) (*replica.Layouts, error) {
+	layouts, err := replica.NewLayouts(setting, replicarows.CanUse)
+	if err == nil {
+		layouts.SortsPartitions = true
+	}
+	return layouts, err
 }
 
 // Format returns the table format. The arguments apply to new tables.

@@ -19,7 +19,9 @@ import (
 const (
 	logFolder = "_delta_log"
 
-	rowBytesTag = "penstock.rowBytes" // of a file, see logtables.File
+	// These are the tags of a file, see logtables.File.
+	rowBytesTag = "penstock.rowBytes"
+	orderTag    = "penstock.order"
 )
 
 func commitName(number int64) string { return fmt.Sprintf("%020d.json", number) }
@@ -206,7 +208,7 @@ func (l *tableLog) fileOf(ctx context.Context, a *add) (_ *logtables.File, err e
 	}
 	_ = json.Unmarshal([]byte(a.Stats), &stats) // they are optional
 
-	f := &logtables.File{Size: a.Size, Rows: stats.Rows, Stats: a.Stats}
+	f := &logtables.File{Size: a.Size, Rows: stats.Rows, Stats: a.Stats, Order: a.Tags[orderTag]}
 	f.RowBytes, _ = strconv.ParseInt(a.Tags[rowBytesTag], 10, 64)
 	if f.Path, err = localPath(a.Path); err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package housekeeping
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -106,7 +107,9 @@ func (h *Housekeeper) run(ctx context.Context) {
 
 func (h *Housekeeper) keep(ctx context.Context, table, branch string) error {
 	t, err := h.catalog.Load(ctx, table, branch)
-	if err != nil {
+	if errors.Is(err, tables.ErrNoSuchTable) { // it was renamed or dropped
+		return nil
+	} else if err != nil {
 		return err
 	}
 
@@ -122,6 +125,9 @@ func (h *Housekeeper) keep(ctx context.Context, table, branch string) error {
 
 	result, err := RunUpkeep(ctx, t, h.settings, options)
 	h.CompactedBytes.Add(result.WrittenBytes)
+	if result.IsUnfinished && err == nil {
+		h.Notice(table, branch)
+	}
 	if result != (upkeep.Result{}) {
 		h.log.Info("maintained a table", "table", table, "result", result.String())
 	}

@@ -52,6 +52,7 @@ type PlaceIn[F File] struct {
 
 // Index is the index of one version of a table.
 type Index[F File] struct {
+	store  *Store
 	db     *pebble.DB
 	prefix []byte
 	state  state
@@ -71,7 +72,7 @@ type indexedFile[F File] struct {
 
 // Follow returns the index of a table. progress is called with the number of rows that are yet to be read.
 func Follow[F File](ctx context.Context, s *Store, t *Table[F], progress func(left int64)) (*Index[F], error) {
-	x := &Index[F]{db: s.db, prefix: []byte(hashOf(t.ID)), files: map[uint64]indexedFile[F]{}}
+	x := &Index[F]{store: s, db: s.db, prefix: []byte(hashOf(t.ID)), files: map[uint64]indexedFile[F]{}}
 	if err := x.begin(t); err != nil {
 		return nil, err
 	}
@@ -84,12 +85,19 @@ func Follow[F File](ctx context.Context, s *Store, t *Table[F], progress func(le
 	for _, f := range missing {
 		left += f.Count()
 	}
-	for _, f := range missing {
+	begin := func(f F) {
 		progress(left)
+		left -= f.Count()
+	}
+	if left >= minBulkRows {
+		return x, x.addFiles(ctx, t, missing, begin)
+	}
+
+	for _, f := range missing {
+		begin(f)
 		if err := x.addFile(ctx, t, indexedFile[F]{f, t.Deleted(f)}); err != nil {
 			return nil, err
 		}
-		left -= f.Count()
 	}
 	return x, nil
 }

@@ -1,6 +1,7 @@
 package keyindex
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -97,16 +98,30 @@ func (s *Store) IsDamaged() bool {
 	return s.isDamaged.Load()
 }
 
+// flush writes what is in memory. Pebble tries that again and again while the disk is full.
+func (s *Store) flush(ctx context.Context) error {
+	const timeout = time.Minute
+	flushed, err := s.db.AsyncFlush()
+	if err != nil {
+		return err
+	}
+
+	select {
+	case <-flushed:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(timeout):
+		return fmt.Errorf("the index of keys in %s can't be written. Check that its disk has room", s.folder)
+	}
+}
+
 // Close writes what is in memory, and closes the database.
 func (s *Store) Close() error {
-	// Pebble tries a flush again and again while the disk is full.
 	const flushTimeout = 2 * time.Second
-	if flushed, err := s.db.AsyncFlush(); err == nil {
-		select {
-		case <-flushed:
-		case <-time.After(flushTimeout):
-		}
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
+	defer cancel()
+	_ = s.flush(ctx) // what is lost is read from the tables again
 
 	err := s.db.Close()
 	if s.IsDamaged() {

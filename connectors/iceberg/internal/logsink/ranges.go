@@ -37,7 +37,7 @@ type rangeWriter struct {
 
 // OpenRanges implements [replica.Loader]. Its writer needs no fence, since only the sink commits files.
 func (r *Replicas) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {
-	edit, err := r.table(l.Table.Name).Begin(ctx)
+	edit, err := r.tableToWrite(l.Table).Begin(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -24,6 +25,7 @@ type Replicas struct {
 	Warehouse  *logtables.Warehouse
 	BatchBytes int
 	Linger     time.Duration
+	Layouts    *replica.Layouts // nil if the format has none
 }
 
 // Close closes the warehouse.
@@ -34,7 +36,7 @@ func (r *Replicas) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Writers:    3, // a small commit mostly waits for its files
-		BatchBytes: r.BatchBytes, Linger: r.Linger,
+		BatchBytes: r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
 	}
 }
 
@@ -58,6 +60,19 @@ func (*Replicas) ColumnType(c replica.Column) (string, table.Limits) {
 
 func (r *Replicas) table(name replica.Name) *logtables.Table {
 	return r.Warehouse.Table(path.Join(name.Namespace, name.Table))
+}
+
+// tableToWrite returns a table whose new files get the sort order of a replica.
+func (r *Replicas) tableToWrite(of *replica.Table) *logtables.Table {
+	var id []string
+	for _, f := range of.Layout.SortBy {
+		f.Column = of.Columns[slices.IndexFunc(of.Columns, func(c replica.Column) bool { return c.Name == f.Column })].ID
+		id = append(id, f.String())
+	}
+
+	t := r.table(of.Name)
+	t.Order = logtables.Order{Fields: of.Layout.SortBy, ID: strings.Join(id, ",")}
+	return t
 }
 
 // Inspect reads the state from the newest version.
@@ -130,7 +145,7 @@ func contentsOf(v *logtables.Version, t *replica.Table) (*logtables.Contents, er
 
 // run commits a step together with its state.
 func (r *Replicas) run(ctx context.Context, s *replica.Step, change func(*logtables.Edit) error) error {
-	err := r.table(s.Table.Name).Change(ctx, func(e *logtables.Edit) error {
+	err := r.tableToWrite(s.Table).Change(ctx, func(e *logtables.Edit) error {
 		if !e.Exists() {
 			return errDropped
 		}
@@ -175,7 +190,7 @@ func (r *Replicas) Create(ctx context.Context, s *replica.Step) error {
 }
 
 func (r *Replicas) create(ctx context.Context, s *replica.Step, fill func(*logtables.Edit) error) error {
-	return r.table(s.Table.Name).Change(ctx, func(e *logtables.Edit) error {
+	return r.tableToWrite(s.Table).Change(ctx, func(e *logtables.Edit) error {
 		if e.Exists() {
 			return replica.ErrConflict
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/delta"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -22,10 +23,19 @@ func runModel(t *testing.T, v variant, mode string, seed uint64, read func(*lake
 }
 
 func (l *lake) runModel(t *testing.T, mode string, seed uint64, read func(*lake, string) []map[string]string) {
+	layouts := replicatest.Layouts(seed)
 	replicatest.Run(t, seed, replicatest.System{
 		Mode:  mode,
 		Steps: 100,
-		Open:  func(*testing.T) replica.Target { return &logsink.Replicas{Warehouse: l.warehouse()} },
+		Open: func(t *testing.T) replica.Target {
+			target := &logsink.Replicas{Warehouse: l.warehouse()}
+			if l.connector == "delta" {
+				var err error
+				target.Layouts, err = delta.Layouts(layouts())
+				must(t, err)
+			}
+			return target
+		},
 		Read: func(_ *testing.T, name string) (all []replicatest.Row) {
 			for _, row := range read(l, strings.Replace(name, ".", "/", 1)) {
 				all = append(all, row)

@@ -56,6 +56,7 @@ type Options struct {
 	Location, LocationKey string          // an absolute path or the URL of a bucket, and its setting
 	Clouds                *buckets.Config // nil: the only store is S3
 	Interval              time.Duration
+	Layouts               *replica.Layouts // nil if the format has none
 
 	// These don't apply to a pipeline.
 	IsOneTable  bool     // the location is the table of all topics. Otherwise it has a folder for each
@@ -102,7 +103,7 @@ func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) conne
 				return nil, err
 			}
 			gcpace.Start()
-			return replica.NewSession(o.ReplicaConfig, &Replicas{Warehouse: w}), nil
+			return replica.NewSession(o.ReplicaConfig, &Replicas{Warehouse: w, Layouts: o.Layouts}), nil
 		},
 	}
 }
@@ -219,7 +220,8 @@ func (o Options) checkStore(ctx context.Context, root objects.Store) error {
 func (o Options) openTask(ctx context.Context, w *logtables.Warehouse, host connectapi.SinkContext) (connectapi.SinkTask, error) {
 	gcpace.Start()
 	if o.IsEnabled {
-		return replica.Open(ctx, host, o.ReplicaConfig, &Replicas{Warehouse: w, BatchBytes: int(o.BufferBytes), Linger: o.Interval})
+		target := &Replicas{Warehouse: w, BatchBytes: int(o.BufferBytes), Linger: o.Interval, Layouts: o.Layouts}
+		return replica.Open(ctx, host, o.ReplicaConfig, target)
 	}
 
 	return table.OpenTarget(ctx, host, newTopics(w, o), table.TargetOptions{

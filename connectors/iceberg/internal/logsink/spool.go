@@ -32,7 +32,7 @@ type spool struct {
 
 // OpenSpool implements [replica.Spooler].
 func (r *Replicas) OpenSpool(ctx context.Context, t *replica.Table) (replica.Spool, error) {
-	edit, err := r.table(t.Name).Begin(ctx)
+	edit, err := r.tableToWrite(t).Begin(ctx)
 	if err != nil {
 		return nil, err
 	}

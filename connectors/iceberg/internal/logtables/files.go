@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/sorting"
 )
 
 // maxFileBytes bounds the rows of a new file before compression, and so the work that a change of one row causes.
@@ -26,6 +27,13 @@ type FileWriter struct {
 	contents  *Contents
 	replaces  *File // if set, all rows go into one file
 	isForLoad bool
+
+	// Rows that are to be sorted wait in the sorter until Flush.
+	order         *rows.Order // nil: there is none
+	orderID       string
+	sorter        sorting.Sorter
+	sortKey       []byte
+	unsortedBytes int
 
 	upload   objects.Upload // nil between files
 	plan     FilePlan
@@ -39,10 +47,24 @@ type FileWriter struct {
 }
 
 // NewWriter returns a writer for the table's contents, or those of its staging table.
-func (e *Edit) NewWriter(c *Contents) *FileWriter { return &FileWriter{edit: e, contents: c} }
+func (e *Edit) NewWriter(c *Contents) *FileWriter {
+	w := &FileWriter{edit: e, contents: c, order: e.table.Order.of(c.Columns)}
+	if w.order != nil {
+		w.orderID = e.table.Order.ID
+	}
+	return w
+}
 
 // Add writes a row, see [FilePlan.Encode].
 func (w *FileWriter) Add(ctx context.Context, row rows.Row) error {
+	if w.order == nil {
+		return w.write(ctx, row)
+	}
+	w.sortKey, w.unsortedBytes = w.order.AppendKey(w.sortKey[:0], row), w.unsortedBytes+len(row)
+	return w.sorter.Add(ctx, w.sortKey, row)
+}
+
+func (w *FileWriter) write(ctx context.Context, row rows.Row) error {
 	if w.upload == nil {
 		if err := w.beginFile(); err != nil {
 			return fmt.Errorf("creating %s: %w", w.plan.Path, err)
@@ -60,7 +82,7 @@ func (w *FileWriter) Add(ctx context.Context, row rows.Row) error {
 	}
 
 	if w.rowBytes += len(row); w.rowBytes >= maxFileBytes && w.replaces == nil {
-		return w.Flush(ctx)
+		return w.endFile(ctx)
 	}
 	return nil
 }
@@ -80,15 +102,27 @@ func (w *FileWriter) beginFile() error {
 	w.upload, w.counter, w.rowBytes = upload, countingWriter{out: upload}, 0
 	w.buffered = bufio.NewWriterSize(&w.counter, 64<<10)
 	w.parquet, err = rows.NewWriter(w.buffered, w.plan.Columns.Layout(), compress.Codecs.Zstd)
+	if err == nil && w.orderID != "" {
+		w.parquet.GroupBytes = rows.SortedGroupBytes
+	}
 	return err
 }
 
-// Flush ends the present file, if there is one, and adds it to the contents.
+// Flush adds all rows so far to the contents.
 func (w *FileWriter) Flush(ctx context.Context) error {
+	w.unsortedBytes = 0
+	if err := w.sorter.Drain(ctx, func(_, row []byte) error { return w.write(ctx, row) }); err != nil {
+		return err
+	}
+	return w.endFile(ctx)
+}
+
+// endFile ends the present file, if there is one, and adds it to the contents.
+func (w *FileWriter) endFile(ctx context.Context) error {
 	if w.upload == nil {
 		return nil
 	}
-	defer w.Close()
+	defer w.closeFile()
 
 	footer, err := w.parquet.Finish()
 	if err == nil {
@@ -101,7 +135,7 @@ func (w *FileWriter) Flush(ctx context.Context) error {
 		return fmt.Errorf("writing %s: %w", w.plan.Path, err)
 	}
 
-	f := &File{Path: w.plan.Path, Size: w.counter.size, Rows: footer.NumRows, RowBytes: int64(w.rowBytes)}
+	f := &File{Path: w.plan.Path, Size: w.counter.size, Rows: footer.NumRows, RowBytes: int64(w.rowBytes), Order: w.orderID}
 	if w.plan.Stats != nil {
 		f.Stats = w.plan.Stats(footer)
 	}
@@ -114,6 +148,11 @@ func (w *FileWriter) Flush(ctx context.Context) error {
 
 // Close discards the rows since the last file.
 func (w *FileWriter) Close() {
+	w.sorter.Close()
+	w.closeFile()
+}
+
+func (w *FileWriter) closeFile() {
 	if w.upload != nil {
 		w.upload.Close()
 		w.upload, w.parquet = nil, nil
@@ -149,7 +188,7 @@ func (e *Edit) Copy(ctx context.Context, to *Contents, from *Table, files map[st
 
 // rewrite replaces a file by one with what change returns for its rows, which are read with some columns. Nil deletes a row.
 func (e *Edit) rewrite(ctx context.Context, c *Contents, f *File, columns Columns, change func(uint32, rows.Row) rows.Row) error {
-	w := &FileWriter{edit: e, contents: c, replaces: f}
+	w := &FileWriter{edit: e, contents: c, replaces: f, orderID: f.Order}
 	defer w.Close()
 	delete(c.Files, f.Path)
 

@@ -109,7 +109,8 @@ type File struct {
 	Rows  int64  `json:"rows"` // with the deleted ones; 0: unknown
 	Stats string `json:"stats,omitempty"`
 
-	RowBytes int64 `json:"row_bytes,omitempty"` // before compression; 0: unknown
+	RowBytes int64  `json:"row_bytes,omitempty"` // before compression; 0: unknown
+	Order    string `json:"order,omitempty"`     // the ID of the Order in which it was written
 
 	Deleted *roaring.Bitmap `json:"-"` // its deletion vector, or nil
 }

@@ -4,16 +4,23 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 )
 
 // NewLoadWriter returns a writer for files that [Edit.AddLoaded] takes in another process. They have only the table's columns.
 func (e *Edit) NewLoadWriter(c *Contents) *FileWriter {
-	return &FileWriter{edit: e, contents: c, isForLoad: true}
+	w := e.NewWriter(c)
+	w.isForLoad = true
+	return w
 }
 
 // AddEncoded writes encoded structs with the columns of a writer from [Edit.NewLoadWriter], see [rows.Writer.AddEncoded].
 func (w *FileWriter) AddEncoded(ctx context.Context, converter *rows.RowConverter, structs [][]byte) error {
+	if w.order != nil {
+		return w.addUnsorted(ctx, converter, structs)
+	}
+
 	if w.upload == nil {
 		if err := w.beginFile(); err != nil {
 			return fmt.Errorf("creating %s: %w", w.plan.Path, err)
@@ -24,13 +31,32 @@ func (w *FileWriter) AddEncoded(ctx context.Context, converter *rows.RowConverte
 	}
 
 	if w.rowBytes = w.parquet.RowBytes(); w.rowBytes >= maxFileBytes {
-		return w.Flush(ctx)
+		return w.endFile(ctx)
 	}
 	return nil
 }
 
-// IsSmall reports whether the present file is much smaller than it may be, if there is one.
-func (w *FileWriter) IsSmall() bool { return w.upload == nil || w.rowBytes < maxFileBytes*3/4 }
+func (w *FileWriter) addUnsorted(ctx context.Context, converter *rows.RowConverter, structs [][]byte) (err error) {
+	var row rows.Row
+	for _, encoded := range structs {
+		if row, err = converter.Append(row[:0], encoded); err != nil {
+			return table.Reject(err)
+		}
+		if err := w.Add(ctx, row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsSmall reports whether the present file is much smaller than it may be, if there is one, or whether more
+// rows should be sorted together.
+func (w *FileWriter) IsSmall() bool {
+	if w.order != nil {
+		return w.unsortedBytes < maxSortedBytes
+	}
+	return w.upload == nil || w.rowBytes < maxFileBytes*3/4
+}
 
 // AddLoaded adds the rows of some files from [Edit.NewLoadWriter] to contents. With mayOverlap, they replace the rows that have
 // their keys. It reports whether it has copied the rows, so that the files are not needed after the commit.

@@ -17,7 +17,7 @@ const (
 
 // maintain compacts and cleans a table that has just got a version.
 func (t *Table) maintain(ctx context.Context, v *Version) error {
-	if filesToMerge(&v.Contents) != nil {
+	if t.filesToRewrite(&v.Contents) != nil {
 		if _, err := t.commit(ctx, func(e *Edit) error { return e.compact(ctx) }); err != nil {
 			return err
 		}
@@ -28,6 +28,14 @@ func (t *Table) maintain(ctx context.Context, v *Version) error {
 		return t.Clean(ctx, now)
 	}
 	return nil
+}
+
+// filesToRewrite returns the files for the next compaction, or nil.
+func (t *Table) filesToRewrite(c *Contents) map[string]*File {
+	if unsorted := t.filesToSort(c); unsorted != nil {
+		return unsorted
+	}
+	return filesToMerge(c)
 }
 
 // filesToMerge returns the files that are worth a compaction, or nil.
@@ -46,14 +54,14 @@ func filesToMerge(c *Contents) map[string]*File {
 }
 
 func (e *Edit) compact(ctx context.Context) error {
-	small := filesToMerge(&e.Contents)
-	if small == nil {
+	files := e.table.filesToRewrite(&e.Contents)
+	if files == nil {
 		return ErrUnchanged
 	}
 
 	e.Op = Compact
-	for path := range small {
+	for path := range files {
 		delete(e.Files, path)
 	}
-	return e.Copy(ctx, &e.Contents, e.table, small, e.withOrigin(e.Columns))
+	return e.Copy(ctx, &e.Contents, e.table, files, e.withOrigin(e.Columns))
 }

@@ -68,6 +68,8 @@ func (w *Warehouse) Close() error {
 // Table is a table that may or may not exist. It is not safe for concurrent use.
 type Table struct {
 	Log
+	Order Order // of the files that are written from now on
+
 	warehouse *Warehouse
 	folder    objects.Store
 	cleanAt   time.Time

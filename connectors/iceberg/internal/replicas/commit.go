@@ -26,6 +26,7 @@ type stored struct {
 	Stamp    int64           `json:"stamp,omitempty"`    // that of the main branch
 	Snapshot int64           `json:"snapshot,omitempty"` // which the step has added
 	State    json.RawMessage `json:"state,omitempty"`
+	Renamed  *renaming       `json:"renamed,omitempty"`
 }
 
 func (s stored) properties() map[string]string {
@@ -39,6 +40,9 @@ func storedIn(t *tables.Table) (s stored, isOurs bool, err error) {
 		if err := json.Unmarshal([]byte(text), &s); err != nil {
 			return s, true, fmt.Errorf("the property %s of table %s is damaged: %w. Drop the table", stateProperty, t.Name, err)
 		}
+	}
+	if r := s.Renamed; r != nil && r.Name == t.Name {
+		s.Revision, s.State = r.Revision, r.State
 	}
 	return s, isOurs, nil
 }
@@ -83,6 +87,17 @@ func (t *Target) run(ctx context.Context, of *replica.Table, s *replica.Step, pl
 	return t.runAfter(ctx, of, s.State.Revision-1, s, plan)
 }
 
+// redefine is like run for a step that gives the main branch other columns. It then applies the layout to those.
+func (t *Target) redefine(ctx context.Context, of *replica.Table, s *replica.Step, plan func(*commit) error) error {
+	if err := t.run(ctx, of, s, plan); err != nil || layoutProperty(s.Table.Layout) == "" {
+		return err
+	}
+	if loaded, err := t.load(ctx, s.Table); err == nil {
+		_, _ = t.arrange(ctx, loaded, s) // the step has taken effect, and the next one tries this again
+	}
+	return nil
+}
+
 func (t *Target) runAfter(
 	ctx context.Context, of *replica.Table, revision int64, s *replica.Step, plan func(*commit) error,
 ) error {
@@ -90,6 +105,13 @@ func (t *Target) runAfter(
 	loaded, err := t.load(ctx, of)
 	if err != nil {
 		return err
+	}
+
+	// A task that has lost the table must not change its layout. Before a schema change, the layout may name other columns.
+	if before, _, err := storedIn(loaded); err == nil && before.Revision == revision && s.From == nil {
+		if loaded, err = t.arrange(ctx, loaded, s); err != nil {
+			return explain(err)
+		}
 	}
 
 	tx, snapshot, isMain := loaded.Begin(), tables.NewSnapshotID(), !of.IsStaged

@@ -5,5 +5,6 @@
 //
 // The writers of a load in ranges only create data files, in any process. The sink adds those in a step; see ranges.go.
 //
-// Not every catalog can rename a table, and none moves its files. So a rename copies the rows into a new table, and drops the old one.
+// A table is renamed in its catalog if that can do it, and is copied otherwise (rename.go). Its partitions and its sort order
+// follow the layout of each step (layout.go).
 package replicas

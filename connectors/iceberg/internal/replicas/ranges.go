@@ -25,11 +25,8 @@ const (
 	// A larger receipt goes into a file, and the one in the topic only names that.
 	maxReceiptBytes = 16 << 10
 
-	// maxUngroupedBytes bounds the rows of a partitioned table that a writer holds before it writes a file for each partition.
-	maxUngroupedBytes = 24 << 20
-
-	// maxFileRows keeps the positions in a file within 32 bits, however well its rows compress.
-	maxFileRows = 1 << 30
+	// A writer that sorts asks for ranges until its rows have so many times the size of a file, since they compress about so well.
+	rowBytesPerFileByte = 3
 )
 
 // receipt names the files of a writer. docs/formats/iceberg.md describes it.
@@ -52,9 +49,10 @@ type rangeWriter struct {
 	spec      iceberg.PartitionSpec
 	fileBytes int64 // the size at which a file ends
 
-	open     *tables.FileWriter // of a table without partitions; nil between files
+	open     *tables.FileWriter // of a table without partitions and sort order; nil between files
 	openRows int
-	pack     rows.Pack // of a table with partitions
+	arranger *tables.Arranger // of any other table, or nil
+	row      rows.Row
 
 	files       []iceberg.DataFile
 	isCommitted bool
@@ -92,14 +90,19 @@ func (t *Target) openWriter(ctx context.Context, of *replica.Table) (_ *rangeWri
 	case !tables.HasSources(w.spec, loaded.Schema()):
 		return nil, errLostPartitionColumn
 	}
-	w.layout, err = layoutOf(loaded, of)
+	if w.layout, err = layoutOf(loaded, of); err != nil {
+		return nil, err
+	}
+	if !w.spec.IsUnpartitioned() || w.table.Order(w.layout) != nil {
+		w.arranger, err = w.table.NewArranger(w.spec, w.layout)
+	}
 	return w, err
 }
 
 func (w *rangeWriter) Add(ctx context.Context, _ int64, b *replica.Batch) (err error) {
 	defer context.AfterFunc(ctx, w.cancel)()
-	if !w.spec.IsUnpartitioned() {
-		return explain(w.addUngrouped(b))
+	if w.arranger != nil {
+		return explain(w.addUnsorted(ctx, b))
 	}
 
 	if w.open == nil {
@@ -111,56 +114,55 @@ func (w *rangeWriter) Add(ctx context.Context, _ int64, b *replica.Batch) (err e
 	if err := w.open.Rows.AddEncoded(w.converter, b.Rows); err != nil {
 		return explain(err)
 	}
-	if w.openRows += len(b.Rows); w.open.Size() < w.fileBytes && w.openRows < maxFileRows {
+	if w.openRows += len(b.Rows); w.open.Size() < w.fileBytes && w.openRows < tables.MaxFileRows {
 		return nil
 	}
-	return explain(w.endFiles())
+	return explain(w.endFiles(ctx))
 }
 
-func (w *rangeWriter) addUngrouped(b *replica.Batch) error {
+func (w *rangeWriter) addUnsorted(ctx context.Context, b *replica.Batch) (err error) {
 	for _, encoded := range b.Rows {
-		if err := w.pack.Add(w.converter, encoded); err != nil {
+		if w.row, err = w.converter.Append(w.row[:0], encoded); err != nil {
 			return table.Reject(err)
 		}
+		if err := w.arranger.Add(ctx, w.row); err != nil {
+			return err
+		}
 	}
-	if w.pack.Size() < maxUngroupedBytes {
-		return nil
-	}
-	return w.endFiles()
+	return nil
 }
 
 // endFiles makes all rows so far durable.
-func (w *rangeWriter) endFiles() error {
-	if open := w.open; open != nil {
-		w.open, w.openRows = nil, 0
-		file, err := open.Finish()
-		if err == nil {
-			w.files = append(w.files, file)
-		}
+func (w *rangeWriter) endFiles(ctx context.Context) error {
+	if w.arranger != nil {
+		files, err := w.arranger.Finish(ctx)
+		w.files = append(w.files, files...)
 		return err
 	}
 
-	tx := w.table.Begin()
-	files, err := tx.WriteRows(w.table, w.spec.ID(), iceberg.EntryContentData, w.layout, slices.Collect(w.pack.All()))
-	if err != nil {
-		tx.End()
+	open := w.open
+	if open == nil {
+		return nil
 	}
-	w.files = append(w.files, files...)
-	w.pack.Reset()
+	w.open, w.openRows = nil, 0
+	file, err := open.Finish()
+	if err == nil {
+		w.files = append(w.files, file)
+	}
 	return err
 }
 
 // EndRange wants more until the file is so large that compaction leaves it alone.
 func (w *rangeWriter) EndRange(context.Context, int64) (wantsMore bool, err error) {
-	if w.open != nil {
-		return len(w.files) == 0 && w.open.Size() < w.fileBytes*3/4, nil
+	if w.arranger != nil {
+		return w.arranger.RowBytes() < w.fileBytes*rowBytesPerFileByte, nil
 	}
-	return len(w.files) == 0 && w.pack.Size() < maxUngroupedBytes*3/4, nil
+	return len(w.files) == 0 && (w.open == nil || w.open.Size() < w.fileBytes*3/4), nil
 }
 
 func (w *rangeWriter) Commit(ctx context.Context) ([]byte, error) {
 	defer context.AfterFunc(ctx, w.cancel)()
-	if err := w.endFiles(); err != nil || len(w.files) == 0 {
+	if err := w.endFiles(ctx); err != nil || len(w.files) == 0 {
 		return nil, explain(err)
 	}
 
@@ -200,6 +202,9 @@ func (w *rangeWriter) Close() {
 		}
 	}
 
+	if w.arranger != nil {
+		w.arranger.Close()
+	}
 	w.cancel() // so that an upload is abandoned
 	if w.open != nil {
 		w.open.Discard()

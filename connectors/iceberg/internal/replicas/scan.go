@@ -1,7 +1,6 @@
 package replicas
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -34,27 +33,24 @@ func (t *Target) scan(
 	return nil
 }
 
-// adder plans to add rows, in files that take a bounded memory.
-type adder struct {
-	*commit
-	layout *rows.Layout
-	rows   []rows.Row
-	bytes  int
-}
-
-func (a *adder) add(row rows.Row) error {
-	const maxBytes = 64 << 20
-	a.rows, a.bytes = append(a.rows, row), a.bytes+len(row)
-	if a.bytes < maxBytes {
-		return nil
+// addAll plans to add any number of rows, which produce passes to a function that does not keep them.
+func (c *commit) addAll(ctx context.Context, layout *rows.Layout, produce func(add func(rows.Row) error) error) error {
+	into, err := c.tableForRows()
+	if err != nil {
+		return err
 	}
-	return a.flush()
-}
+	a, err := into.NewArranger(*c.Spec, layout)
+	if err != nil {
+		return err
+	}
+	defer a.Close()
 
-func (a *adder) flush() error {
-	all := a.rows
-	a.rows, a.bytes = nil, 0
-	return a.addRows(a.layout, all)
+	if err := produce(func(row rows.Row) error { return a.Add(ctx, row) }); err != nil {
+		return err
+	}
+	files, err := c.tx.Finish(ctx, a)
+	c.Added = append(c.Added, files...)
+	return err
 }
 
 // copyTable plans to add the rows of the table that a step renames.
@@ -63,38 +59,36 @@ func (c *commit) copyTable(ctx context.Context, from *tables.Table, s *replica.S
 	if err != nil {
 		return err
 	}
-	a := &adder{commit: c}
-	if a.layout, err = layoutOf(c.table, s.Table); err != nil {
-		return err
-	}
-
-	err = c.scan(ctx, from, fromLayout, func(_ *tables.File, _ uint32, row rows.Row) error { return a.add(bytes.Clone(row)) })
+	layout, err := layoutOf(c.table, s.Table)
 	if err != nil {
 		return err
 	}
-	return a.flush()
+
+	return c.addAll(ctx, layout, func(add func(rows.Row) error) error {
+		return c.scan(ctx, from, fromLayout, func(_ *tables.File, _ uint32, row rows.Row) error { return add(row) })
+	})
 }
 
 // Sweep replaces the rows that it marks.
 func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	sweep := replicarows.Sweeper(s.Table, generation)
-	return t.run(ctx, s.Table, s, func(c *commit) (err error) {
-		a, replaced := &adder{commit: c}, map[*tables.File][]uint32{}
-		if a.layout, err = layoutOf(c.table, s.Table); err != nil {
+	return t.run(ctx, s.Table, s, func(c *commit) error {
+		layout, err := layoutOf(c.table, s.Table)
+		if err != nil {
 			return err
 		}
 
-		err = c.scan(ctx, c.table, a.layout, func(file *tables.File, position uint32, row rows.Row) error {
-			marked := sweep(row)
-			if marked == nil {
-				return nil
-			}
-			replaced[file] = append(replaced[file], position)
-			return a.add(marked)
+		replaced := map[*tables.File][]uint32{}
+		err = c.addAll(ctx, layout, func(add func(rows.Row) error) error {
+			return c.scan(ctx, c.table, layout, func(file *tables.File, position uint32, row rows.Row) error {
+				marked := sweep(row)
+				if marked == nil {
+					return nil
+				}
+				replaced[file] = append(replaced[file], position)
+				return add(marked)
+			})
 		})
-		if err == nil {
-			err = a.flush()
-		}
 		if err != nil {
 			return err
 		}

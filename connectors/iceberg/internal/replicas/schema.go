@@ -1,7 +1,6 @@
 package replicas
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -46,20 +45,11 @@ func columnsOf(
 	return columns, identifiers
 }
 
-func columnNamed(schema *iceberg.Schema, name string) (iceberg.NestedField, bool) {
-	for _, column := range schema.Fields() { // FindFieldByName would take a dot for that of a path
-		if column.Name == name {
-			return column, true
-		}
-	}
-	return iceberg.NestedField{}, false
-}
-
 // layoutOf returns the layout for rows with the columns of a replica, in their order.
 func layoutOf(t *tables.Table, of *replica.Table) (*rows.Layout, error) {
 	var columns []iceberg.NestedField
 	for _, c := range of.Columns {
-		column, exists := columnNamed(t.Schema(), c.Name)
+		column, exists := tables.ColumnNamed(t.Schema(), c.Name)
 		if !exists || !rows.HasSameForm(column.Type, rows.ExactType(c.Type, func() int { return 0 })) {
 			return nil, fmt.Errorf("%w: somebody has altered its column %s", replica.ErrNeedsLoad, c.Name)
 		}
@@ -74,6 +64,10 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 		return replica.ErrConflict
 	}
 
+	if err := t.makeRoomFor(ctx, s.Table.Name); err != nil {
+		return explain(err)
+	}
+
 	properties := stored{Revision: s.State.Revision, State: s.State.Data}.properties()
 	if s.AwaitsRanges {
 		properties[tables.LoadingProperty] = "true"
@@ -81,42 +75,44 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 	return explain(t.create(ctx, s.Table, properties, nil))
 }
 
-// create creates an empty table. It replaces one with the revision 0, which counts as none. A table that is renamed brings
-// its partition fields, which the settings for the new name replace only if they fit its columns.
-func (t *Target) create(ctx context.Context, of *replica.Table, properties map[string]string, renamed *tables.Table) error {
-	name := of.Name.String()
-	switch left, err := t.catalog.Load(ctx, name, icebergtable.MainBranch); {
-	case errors.Is(err, tables.ErrNoSuchTable):
-	case err != nil:
+// makeRoomFor drops a table with the revision 0, which counts as none. It returns replica.ErrConflict if another table has the name.
+func (t *Target) makeRoomFor(ctx context.Context, name replica.Name) error {
+	left, err := t.catalog.Load(ctx, name.String(), icebergtable.MainBranch)
+	if errors.Is(err, tables.ErrNoSuchTable) {
+		return nil
+	} else if err != nil {
 		return err
-	default:
-		if s, isOurs, err := storedIn(left); err != nil || !isOurs || s.Revision != 0 {
-			return errors.Join(replica.ErrConflict, err)
-		}
-		if err := t.catalog.Drop(ctx, name); err != nil {
-			return err
-		}
 	}
 
+	if s, isOurs, err := storedIn(left); err != nil || !isOurs || s.Revision != 0 {
+		return errors.Join(replica.ErrConflict, err)
+	}
+	return t.catalog.Drop(ctx, name.String())
+}
+
+// create creates an empty table. renamed is the table whose rows it is going to get, or nil.
+func (t *Target) create(ctx context.Context, of *replica.Table, properties map[string]string, renamed *tables.Table) (err error) {
 	columns, identifiers := columnsOf(of, 0, func(replica.Column) (iceberg.NestedField, bool) { return iceberg.NestedField{}, false })
-	schema := iceberg.NewSchemaWithIdentifiers(0, identifiers, columns...)
-	fields, err := rows.ParsePartitionFields(t.options.PartitionBy(name))
-	if err != nil {
+	d := tables.Definition{Schema: iceberg.NewSchemaWithIdentifiers(0, identifiers, columns...), Properties: properties}
+	if d.Spec, d.Order, err = t.firstLayout(of, d.Schema, renamed); err != nil {
 		return err
-	}
-	spec, err := rows.NewPartitionSpec(schema, fields)
-	if renamed != nil && (err != nil || len(fields) == 0) {
-		spec, err = rows.NewPartitionSpec(schema, partitionFieldsOf(renamed, schema))
-	}
-	if err != nil {
-		return fmt.Errorf("%w. Correct iceberg.table.%s.partition-by or iceberg.tables.default-partition-by", err, name)
 	}
 
 	maps.Copy(properties, t.options.Properties)
-	if err = t.catalog.CreateNew(ctx, name, schema, spec, properties); errors.Is(err, tables.ErrTableExists) {
-		return replica.ErrConflict
+	if decided := layoutProperty(of.Layout); decided != "" {
+		properties[tables.LayoutProperty] = decided
 	}
-	return err
+	if err = t.catalog.CreateNew(ctx, of.Name.String(), d); errors.Is(err, tables.ErrTableExists) {
+		return replica.ErrConflict
+	} else if err != nil || !t.catalog.CanRename() {
+		return err
+	}
+
+	created, err := t.catalog.Load(ctx, of.Name.String(), icebergtable.MainBranch)
+	if err != nil {
+		return err
+	}
+	return created.LeaveSharedFolder(ctx)
 }
 
 // partitionFieldsOf returns those partition fields of a table that another schema has the columns for, by their names.
@@ -153,9 +149,13 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 		if err := checkPrepared(s, c.table.Table.Schema()); err != nil {
 			return err
 		}
+		if !c.table.HasBranches() {
+			return &replica.BlockedError{Err: errors.New("a resync needs a branch of the table, which Nessie does not have. " +
+				"Drop the table in the catalog, and it is loaded again")}
+		}
 
 		columns, identifiers := columnsOf(s.Table, c.table.Metadata().LastColumnID(), func(of replica.Column) (iceberg.NestedField, bool) {
-			return columnNamed(c.table.Table.Schema(), of.Name)
+			return tables.ColumnNamed(c.table.Table.Schema(), of.Name)
 		})
 		c.Schema = c.table.NewSchema(identifiers, columns)
 		if err := c.table.CheckRefs(c.Schema); err != nil {
@@ -169,7 +169,7 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 	staged := *s.Table
 	staged.IsStaged = true
-	return t.run(ctx, &staged, s, func(c *commit) error {
+	return t.redefine(ctx, &staged, s, func(c *commit) error {
 		if c.Publishes = true; c.table.Head() == nil {
 			return errNoStaging
 		}
@@ -192,26 +192,24 @@ func (c *commit) repartition(ctx context.Context, of *replica.Table) error {
 	if len(c.table.SpecsToRemove(c.table.Schema())) == 0 || !slices.ContainsFunc(contents.All(), isMisplaced) {
 		return nil
 	}
-	return c.rewriteAll(ctx, of, func(row rows.Row) rows.Row { return bytes.Clone(row) })
+	return c.rewriteAll(ctx, of, func(row rows.Row) rows.Row { return row })
 }
 
-// rewriteAll plans to replace each row by the new one that change returns for it.
+// rewriteAll plans to replace each row by what change returns for it.
 func (c *commit) rewriteAll(ctx context.Context, of *replica.Table, change func(rows.Row) rows.Row) error {
 	contents, err := c.contentsOf(ctx, c.table)
 	if err != nil {
 		return err
 	}
 
-	a := &adder{commit: c}
-	if a.layout, err = layoutOf(c.table, of); err != nil {
-		return err
-	}
-	err = c.scan(ctx, c.table, a.layout, func(_ *tables.File, _ uint32, row rows.Row) error { return a.add(change(row)) })
+	layout, err := layoutOf(c.table, of)
 	if err != nil {
 		return err
 	}
 	c.Removed = contents.All()
-	return a.flush()
+	return c.addAll(ctx, layout, func(add func(rows.Row) error) error {
+		return c.scan(ctx, c.table, layout, func(_ *tables.File, _ uint32, row rows.Row) error { return add(change(row)) })
+	})
 }
 
 var errNoStaging = fmt.Errorf("%w: somebody has removed its branch %s", replica.ErrNeedsLoad, tables.StagingBranch)
@@ -224,7 +222,7 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	return t.run(ctx, s.Table, s, func(c *commit) error {
+	return t.redefine(ctx, s.Table, s, func(c *commit) error {
 		if err := checkPrepared(s, c.table.Schema()); err != nil {
 			return err
 		}
@@ -240,7 +238,7 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 
 		columns, identifiers := columnsOf(s.Table, lastID, func(of replica.Column) (iceberg.NestedField, bool) {
 			name, existed := formerName(of)
-			column, exists := columnNamed(c.table.Schema(), name)
+			column, exists := tables.ColumnNamed(c.table.Schema(), name)
 			return column, existed && exists
 		})
 		for i, of := range s.Table.Columns {
@@ -262,24 +260,4 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		c.table = c.table.WithSchema(c.Schema)
 		return c.rewriteAll(ctx, s.Table, fill)
 	})
-}
-
-// Rename copies the table, and drops it.
-func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
-	from, err := t.load(ctx, s.From)
-	if err != nil {
-		return err
-	}
-	if before, _, err := storedIn(from); err != nil || before.Revision != s.State.Revision-1 {
-		return errors.Join(replica.ErrConflict, err)
-	}
-	if err := t.create(ctx, s.Table, stored{}.properties(), from); err != nil {
-		return explain(err)
-	}
-
-	err = t.runAfter(ctx, s.Table, 0, s, func(c *commit) error { return c.copyTable(ctx, from, s) })
-	if err != nil {
-		return err
-	}
-	return explain(t.catalog.Drop(ctx, from.Name))
 }

@@ -14,15 +14,11 @@ type spool struct {
 	receipt []byte // nil until the files are complete
 }
 
-// OpenSpool begins a data file, unless the table has partitions.
+// OpenSpool begins the data files of some blocks.
 func (t *Target) OpenSpool(ctx context.Context, of *replica.Table) (replica.Spool, error) {
 	w, err := t.openWriter(ctx, of)
 	if err != nil {
 		return nil, err
-	}
-	if !w.spec.IsUnpartitioned() {
-		w.Close()
-		return nil, nil
 	}
 	return &spool{rangeWriter: w, target: t}, nil
 }

@@ -31,7 +31,8 @@ type Options struct {
 	BatchBytes int
 	Linger     time.Duration
 
-	PartitionBy func(table string) string // see rows.ParsePartitionFields
+	Layouts     *replica.Layouts
+	PartitionBy func(table string) string // for the tables whose layouts have no partitions; see rows.ParsePartitionFields
 	OnCommit    func(table string)        // is called after each commit to a main branch
 	OnClose     func()
 }
@@ -66,7 +67,7 @@ func (t *Target) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Writers:    3, // a small commit mostly waits for its files
-		BatchBytes: t.options.BatchBytes, Linger: t.options.Linger,
+		BatchBytes: t.options.BatchBytes, Linger: t.options.Linger, Layouts: t.options.Layouts,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
@@ -53,8 +54,9 @@ func TestReplicasInEachStoreEqualTheirSources(t *testing.T) {
 	})
 }
 
+// runModel runs the model with random layouts. Some of them leave a table without partitions and sort order.
 func runModel(t *testing.T, seed uint64, mode string, options tables.Options, version string) {
-	indexes := t.TempDir()
+	indexes, layouts := t.TempDir(), replicatest.Layouts(seed)
 	open := func(t *testing.T) *tables.Catalog {
 		catalog, err := tables.Open(t.Context(), options)
 		must(t, err)
@@ -65,7 +67,10 @@ func runModel(t *testing.T, seed uint64, mode string, options tables.Options, ve
 		Mode:  mode,
 		Steps: 100,
 		Open: func(t *testing.T) replica.Target {
+			rules, err := replica.NewLayouts(layouts(), replicarows.CanUse)
+			must(t, err)
 			return replicas.New(open(t), replicas.Options{
+				Layouts:    rules,
 				Properties: map[string]string{"format-version": version}, IndexFolder: indexes,
 				PartitionBy: func(string) string { return "" }, OnCommit: func(string) {}, OnClose: func() {},
 			})

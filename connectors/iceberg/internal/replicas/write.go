@@ -59,7 +59,7 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 		if err := c.deleteReplaced(ctx, layout, key, ch); err != nil {
 			return err
 		}
-		return c.addRows(layout, ch.added)
+		return c.addRows(ctx, layout, ch.added)
 	})
 }
 
@@ -174,15 +174,23 @@ func (c *commit) deletePositions(ctx context.Context, byFile map[*tables.File][]
 	return c.tx.WriteDeletes(ctx, c.table, tables.Deletes{ByFile: byFile, Contents: c.contentsOf}, c.Change)
 }
 
-func (c *commit) addRows(layout *rows.Layout, all []rows.Row) error {
+// tableForRows returns the table as new data files are written to it, and sets the spec of the commit.
+func (c *commit) tableForRows() (*tables.Table, error) {
 	if c.Spec == nil {
 		c.Spec = new(c.table.BranchSpec())
 	}
 	if !tables.HasSources(*c.Spec, c.table.Schema()) {
-		return errLostPartitionColumn
+		return nil, errLostPartitionColumn
 	}
+	return c.table.WithSpec(c.Spec), nil
+}
 
-	files, err := c.tx.WriteRows(c.table.WithSpec(c.Spec), c.Spec.ID(), iceberg.EntryContentData, layout, all)
+func (c *commit) addRows(ctx context.Context, layout *rows.Layout, all []rows.Row) error {
+	into, err := c.tableForRows()
+	if err != nil {
+		return err
+	}
+	files, err := c.tx.WriteRows(ctx, into, c.Spec.ID(), iceberg.EntryContentData, layout, all)
 	c.Added = append(c.Added, files...)
 	return err
 }

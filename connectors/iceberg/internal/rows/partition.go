@@ -3,12 +3,12 @@ package rows
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/apache/iceberg-go"
 	"github.com/google/uuid"
 
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/avroname"
 )
 
@@ -19,11 +19,8 @@ type PartitionField struct {
 	Transform iceberg.Transform
 }
 
-var (
-	// specEntry matches an entry up to the next comma outside of parentheses.
-	specEntry     = regexp.MustCompile(`(?:[^,(]|\([^)]*\)?)+`)
-	transformCall = regexp.MustCompile(`^(\w+)\(\s*([^(),]+?)\s*(?:,\s*(\d+)\s*)?\)$`)
-)
+// specEntry matches an entry up to the next comma outside of parentheses.
+var specEntry = regexp.MustCompile(`(?:[^,(]|\([^)]*\)?)+`)
 
 // ParsePartitionFields reads a list such as "region, day(created), bucket(id, 16)".
 func ParsePartitionFields(text string) (fields []PartitionField, err error) {
@@ -32,37 +29,27 @@ func ParsePartitionFields(text string) (fields []PartitionField, err error) {
 			continue
 		}
 
-		field, ok := parsePartitionField(entry)
-		if !ok {
-			return nil, fmt.Errorf("%q is none of: column, year(column), month(column), day(column), hour(column), "+
-				"bucket(column, count), truncate(column, width)", entry)
+		field, err := tablestream.ParseLayoutField(entry)
+		if err != nil {
+			return nil, err
 		}
-		fields = append(fields, field)
+		fields = append(fields, PartitionFieldOf(field))
 	}
 	return fields, nil
 }
 
-func parsePartitionField(entry string) (_ PartitionField, ok bool) {
-	if !strings.ContainsAny(entry, "()") {
-		return PartitionField{entry, entry, iceberg.IdentityTransform{}}, true
+// PartitionFieldOf returns a field of a layout with Iceberg's transform, and with the name that Iceberg would give it.
+func PartitionFieldOf(f tablestream.LayoutField) PartitionField {
+	switch f.Transform {
+	case tablestream.ByValue:
+		return PartitionField{f.Column, f.Column, iceberg.IdentityTransform{}}
+	case tablestream.ByBucket:
+		return PartitionField{f.Column, f.Column + "_bucket", iceberg.BucketTransform{NumBuckets: f.Number}}
+	case tablestream.ByTruncate:
+		return PartitionField{f.Column, f.Column + "_trunc", iceberg.TruncateTransform{Width: f.Number}}
 	}
-	match := transformCall.FindStringSubmatch(entry)
-	if match == nil {
-		return PartitionField{}, false
-	}
-
-	name, column := strings.TrimSuffix(strings.ToLower(match[1]), "s"), match[2]
-	number, err := strconv.ParseInt(match[3], 10, 32)
-	switch name {
-	case "year", "month", "day", "hour":
-		transform, _ := iceberg.ParseTransform(name)
-		return PartitionField{column, column + "_" + name, transform}, match[3] == ""
-	case "bucket":
-		return PartitionField{column, column + "_bucket", iceberg.BucketTransform{NumBuckets: int(number)}}, err == nil && number > 0
-	case "truncate":
-		return PartitionField{column, column + "_trunc", iceberg.TruncateTransform{Width: int(number)}}, err == nil && number > 0
-	}
-	return PartitionField{}, false
+	transform, _ := iceberg.ParseTransform(string(f.Transform)) // the others have the same names
+	return PartitionField{f.Column, f.Column + "_" + string(f.Transform), transform}
 }
 
 // NewPartitionSpec returns the partition spec of a new table.
@@ -136,7 +123,7 @@ func (p *Partitioner) Group(all []Row) (groups [][]Row) {
 
 	indexes := map[string]int{}
 	for _, row := range all {
-		key := p.keyOf(row)
+		key := p.KeyOf(row)
 		i, isKnown := indexes[string(key)]
 		if !isKnown {
 			i = len(groups)
@@ -147,8 +134,8 @@ func (p *Partitioner) Group(all []Row) (groups [][]Row) {
 	return groups
 }
 
-// keyOf returns bytes that are equal for the rows of one partition. They are valid until the next call.
-func (p *Partitioner) keyOf(row Row) []byte {
+// KeyOf returns bytes that are equal for the rows of one partition. They are valid until the next call.
+func (p *Partitioner) KeyOf(row Row) []byte {
 	p.key = p.key[:0]
 	for _, source := range p.sources {
 		value := source.valueOf(row)

@@ -63,6 +63,8 @@ func Write(out io.Writer, l *Layout, codec compress.Compression, rows iter.Seq2[
 
 // Writer collects rows by their columns, and passes those to a Parquet file.
 type Writer struct {
+	GroupBytes int // of the rows in a row group
+
 	file    *file.Writer
 	columns []node
 	leaves  []*leaf
@@ -95,7 +97,7 @@ func NewWriter(out io.Writer, l *Layout, codec compress.Compression) (*Writer, e
 		return nil, err
 	}
 
-	w := &Writer{}
+	w := &Writer{GroupBytes: rowGroupBytes}
 	for i := range schema.NumColumns() {
 		column := schema.Column(i)
 		w.leaves = append(w.leaves, newLeaf(column))
@@ -131,7 +133,7 @@ func (w *Writer) drain() (err error) {
 	if w.bytes == 0 {
 		return nil
 	}
-	if w.group == nil || w.groupBytes >= rowGroupBytes {
+	if w.group == nil || w.groupBytes >= w.GroupBytes {
 		if w.group, err = w.file.AppendBufferedRowGroupChecked(); err != nil {
 			return err
 		}

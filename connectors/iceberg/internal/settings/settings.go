@@ -9,8 +9,10 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -18,10 +20,11 @@ import (
 // Settings is a configuration that was checked, with all defaults applied.
 type Settings struct {
 	Config
-	Shape     connectapi.RecordShape
-	Connector string
-	Catalog   tables.Options
-	Router    *router
+	Shape        connectapi.RecordShape
+	Connector    string
+	Catalog      tables.Options
+	Router       *router
+	TableLayouts *replica.Layouts
 
 	CreatesTables, Evolves bool
 	SkipsFailures          bool // the worker goes on after a record that has failed
@@ -34,10 +37,11 @@ func New(cfg Config, shape connectapi.RecordShape) (*Settings, error) {
 	s := &Settings{Config: cfg, Shape: shape, Connector: cfg.Raw["name"]}
 	s.applyDefaults()
 
-	var catalogErr, routerErr error
+	var catalogErr, routerErr, layoutsErr error
 	s.Catalog, catalogErr = s.catalogOptions()
 	s.Router, routerErr = newRouter(&s.Config)
-	return s, errors.Join(catalogErr, routerErr, s.checkPartitions(), s.checkKeysOfTables(), s.checkCodec(), checkMode(cfg))
+	s.TableLayouts, layoutsErr = replica.NewLayouts(s.Layouts, replicarows.CanUse)
+	return s, errors.Join(catalogErr, routerErr, layoutsErr, s.checkPartitions(), s.checkKeysOfTables(), s.checkCodec(), checkMode(cfg))
 }
 
 func (s *Settings) applyDefaults() {
@@ -61,6 +65,9 @@ func (s *Settings) applyDefaults() {
 		s.HasIDColumns = s.HasIDColumns || strings.HasSuffix(key, "id-columns") && value != ""
 	}
 
+	if s.IsEnabled {
+		s.CommitInterval = cmp.Or(s.Freshness, s.CommitInterval)
+	}
 	if s.IndexFolder == "" {
 		s.IndexFolder = keyindex.DefaultFolder()
 	}

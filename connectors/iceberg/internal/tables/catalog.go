@@ -72,6 +72,7 @@ type backend interface {
 // Catalog finds tables by their names. It is safe for concurrent use.
 type Catalog struct {
 	catalog backend
+	kind    string
 	db      *sql.DB // of a SQL catalog
 	home    string  // the local warehouse, if the catalog is a part of it
 
@@ -85,6 +86,7 @@ type Catalog struct {
 func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 	properties := iceberg.Properties(maps.Clone(o.Properties))
 	c := &Catalog{
+		kind:            o.Kind,
 		clients:         objects.NewClients(KeyPrefix),
 		isS3Tables:      isS3Tables(properties),
 		location:        o.Location,
@@ -289,28 +291,39 @@ var ErrTableExists = catalog.ErrTableAlreadyExists
 func (c *Catalog) Create(
 	ctx context.Context, name string, schema *iceberg.Schema, spec iceberg.PartitionSpec, properties map[string]string,
 ) error {
-	if err := c.CreateNew(ctx, name, schema, spec, properties); !errors.Is(err, ErrTableExists) {
+	if err := c.CreateNew(ctx, name, Definition{schema, spec, table.UnsortedSortOrder, properties}); !errors.Is(err, ErrTableExists) {
 		return err
 	}
 	return nil
 }
 
+// Definition describes a new table.
+type Definition struct {
+	Schema     *iceberg.Schema
+	Spec       iceberg.PartitionSpec
+	Order      table.SortOrder
+	Properties map[string]string
+}
+
+// createNamespaces creates the namespaces of a table, as far as they are missing.
+func (c *Catalog) createNamespaces(ctx context.Context, id table.Identifier) (err error) {
+	for length := 1; length < len(id); length++ {
+		err = c.catalog.CreateNamespace(ctx, id[:length], nil)
+	}
+	if errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
+		return nil
+	}
+	return err
+}
+
 // CreateNew creates a table, and its namespace if needed.
-func (c *Catalog) CreateNew(
-	ctx context.Context, name string, schema *iceberg.Schema, spec iceberg.PartitionSpec, properties map[string]string,
-) error {
+func (c *Catalog) CreateNew(ctx context.Context, name string, d Definition) error {
 	ctx, cancel := context.WithTimeout(c.withClients(ctx), catalogTimeout)
 	defer cancel()
-	id := catalog.ToIdentifier(name)
+	id, properties := catalog.ToIdentifier(name), d.Properties
 
 	// A user may be allowed to create tables but no namespaces, so this error counts only if the next step fails.
-	var namespaceErr error
-	for length := 1; length < len(id); length++ {
-		namespaceErr = c.catalog.CreateNamespace(ctx, id[:length], nil)
-	}
-	if errors.Is(namespaceErr, catalog.ErrNamespaceAlreadyExists) {
-		namespaceErr = nil
-	}
+	namespaceErr := c.createNamespaces(ctx, id)
 
 	if c.isS3Tables { // which stops expiring the snapshots of a table with such properties
 		properties = maps.Clone(properties)
@@ -318,8 +331,8 @@ func (c *Catalog) CreateNew(
 	}
 
 	err := c.createAtSomeLocation(ctx, id, func(location string) error {
-		_, err := c.catalog.CreateTable(ctx, id, schema,
-			catalog.WithPartitionSpec(&spec), catalog.WithProperties(properties), catalog.WithLocation(location))
+		_, err := c.catalog.CreateTable(ctx, id, d.Schema, catalog.WithPartitionSpec(&d.Spec), catalog.WithSortOrder(d.Order),
+			catalog.WithProperties(properties), catalog.WithLocation(location))
 		return err
 	})
 	if err != nil {
@@ -333,19 +346,29 @@ func (c *Catalog) createAtSomeLocation(ctx context.Context, id table.Identifier,
 	below := func(folder string, names ...string) string {
 		return strings.TrimSuffix(folder, "/") + "/" + strings.Join(names, "/")
 	}
+	location := ""
 	if c.location != "" {
-		return create(below(c.location, id...))
+		location = below(c.location, id...)
+	}
+	err := create(location)
+	isRefused := errors.Is(err, rest.ErrBadRequest) || errors.Is(err, rest.ErrForbidden)
+	if !isRefused || !strings.Contains(strings.ToLower(err.Error()), "location") {
+		return err
 	}
 
-	err := create("")
-	if !errors.Is(err, rest.ErrBadRequest) || !strings.Contains(strings.ToLower(err.Error()), "location") {
-		return err
+	// Polaris forbids the usual location while a renamed table still has it.
+	suffix := ""
+	if errors.Is(err, rest.ErrForbidden) {
+		suffix = uniqueSuffix()
+	}
+	if location != "" {
+		return create(location + suffix)
 	}
 
 	// Glue chooses none, not even if the database has one.
 	ofNamespace, loadErr := c.catalog.LoadNamespaceProperties(ctx, catalog.NamespaceFromIdent(id))
 	if folder := cmp.Or(ofNamespace["location"], ofNamespace["locationUri"]); folder != "" {
-		return create(below(folder, id[len(id)-1]))
+		return create(below(folder, id[len(id)-1]) + suffix)
 	}
 	if loadErr != nil && !errors.Is(loadErr, catalog.ErrNoSuchNamespace) {
 		return fmt.Errorf("reading the location of its namespace: %w", loadErr)

@@ -178,9 +178,8 @@ func (t *Table) CheckRefs(schema *iceberg.Schema) error {
 
 // specUpdates returns the updates that go before and after the one that makes a schema the current one.
 func (t *Table) specUpdates(change Change, schema *iceberg.Schema) (before, after []table.Update) {
-	const lastAdded = -1
 	if !hasSortColumns(t.SortOrder(), schema) && (change.Publishes || t.Branch == table.MainBranch) {
-		before = append(before, table.NewAddSortOrderUpdate(new(table.UnsortedSortOrder)), table.NewSetDefaultSortOrderUpdate(lastAdded))
+		before, _ = t.orderUpdates(nil) // only fields can be wrong
 	}
 
 	misfits := t.SpecsToRemove(schema)

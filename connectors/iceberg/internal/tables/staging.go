@@ -46,16 +46,30 @@ func (t *Table) WithSchema(schema *iceberg.Schema) *Table {
 	return &other
 }
 
-// replicaUpdates returns what commits a snapshot of a replica.
-func (t *Table) replicaUpdates(change Change, snapshot *table.Snapshot) (updates []table.Update, requirements []table.Requirement) {
-	for _, branch := range []string{table.MainBranch, StagingBranch} {
+// HasBranches reports whether the table can have other branches than the main one. In Nessie it can't, since that has branches of
+// the whole catalog instead.
+func (t *Table) HasBranches() bool { return t.Properties()["nessie.catalog.content-id"] == "" }
+
+// branchRequirements returns the requirements that neither branch of a replica has moved.
+func (t *Table) branchRequirements() (requirements []table.Requirement) {
+	branches := []string{table.MainBranch}
+	if t.HasBranches() {
+		branches = append(branches, StagingBranch)
+	}
+
+	for _, branch := range branches {
 		var expected *int64
 		if head := t.SnapshotByName(branch); head != nil {
 			expected = &head.SnapshotID
 		}
 		requirements = append(requirements, table.AssertRefSnapshotID(branch, expected))
 	}
-	requirements = append(requirements,
+	return requirements
+}
+
+// replicaUpdates returns what commits a snapshot of a replica.
+func (t *Table) replicaUpdates(change Change, snapshot *table.Snapshot) (updates []table.Update, requirements []table.Requirement) {
+	requirements = append(t.branchRequirements(),
 		table.AssertCurrentSchemaID(t.Table.Schema().ID), table.AssertLastAssignedFieldID(t.Metadata().LastColumnID()))
 
 	branch := t.Branch

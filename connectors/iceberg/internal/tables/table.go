@@ -92,9 +92,11 @@ func (t *Table) HasAncestor(id int64) bool {
 	})
 }
 
+const filePrefix = "penstock-"
+
 // FilePrefix returns what the names of all files begin with that this package writes for the table.
 func (t *Table) FilePrefix() string {
-	return "penstock-" + t.Metadata().TableUUID().String()[:8] + "-"
+	return filePrefix + t.Metadata().TableUUID().String()[:8] + "-"
 }
 
 func (t *Table) newFileName(extension string) string {
@@ -105,7 +107,6 @@ func (t *Table) newFileName(extension string) string {
 func (t *Table) Alter(ctx context.Context, schema *iceberg.Schema, properties map[string]string) error {
 	updates := []table.Update{table.NewSetPropertiesUpdate(properties)}
 	if schema != nil {
-		const lastAdded = -1
 		updates = append(updates, table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(lastAdded))
 	}
 

@@ -45,15 +45,19 @@ func (tx *Transaction) Keep(f iceberg.DataFile, err error) (iceberg.DataFile, er
 	return f, err
 }
 
-// WriteRows writes one file for each partition that the rows have.
+// WriteRows writes one file for each partition that the rows have. Data files get the table's sort order.
 func (tx *Transaction) WriteRows(
-	t *Table, specID int, content iceberg.ManifestEntryContent, layout *rows.Layout, all []rows.Row,
+	ctx context.Context, t *Table, specID int, content iceberg.ManifestEntryContent, layout *rows.Layout, all []rows.Row,
 ) (files []iceberg.DataFile, err error) {
 	spec := t.SpecByID(specID)
 	if spec == nil {
 		return nil, fmt.Errorf("the partition spec %d of table %s was removed, which is %w while it is written",
 			specID, t.Name, ErrUnsupported)
 	}
+	if content == iceberg.EntryContentData && t.Order(layout) != nil {
+		return tx.writeSorted(ctx, t, *spec, layout, all)
+	}
+
 	partitioner, err := rows.NewPartitioner(layout, *spec)
 	if err != nil {
 		return nil, fmt.Errorf("the partitions of table %s are %w: %w", t.Name, ErrUnsupported, err)
@@ -78,6 +82,23 @@ func (tx *Transaction) WriteRows(
 		files = append(files, file)
 	}
 	return files, nil
+}
+
+func (tx *Transaction) writeSorted(
+	ctx context.Context, t *Table, spec iceberg.PartitionSpec, layout *rows.Layout, all []rows.Row,
+) ([]iceberg.DataFile, error) {
+	a, err := t.NewArranger(spec, layout)
+	if err != nil {
+		return nil, err
+	}
+	defer a.Close()
+
+	for _, row := range all {
+		if err := a.Add(ctx, row); err != nil {
+			return nil, err
+		}
+	}
+	return tx.Finish(ctx, a)
 }
 
 // Deletes are rows to delete from a version of a table.

@@ -2,7 +2,6 @@ package upkeep
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
@@ -17,10 +16,14 @@ import (
 type Compaction struct {
 	RemovedFiles, AddedFiles int
 	WrittenBytes             int64
+	IsUnfinished             bool // it has left files for the next one
 }
 
-// Compact merges small files, and rewrites files with many deleted rows. It begins no further file when it has read
-// maxBytes of data files.
+// maxMovedRows bounds the rows whose new positions a compaction has to remember, at four bytes each.
+const maxMovedRows = 16 << 20
+
+// Compact merges small files, and rewrites files with many deleted rows or with an earlier layout. It begins no further file
+// when it has read maxBytes of data files.
 func Compact(ctx context.Context, t *tables.Table, maxBytes int64) (Compaction, error) {
 	contents, err := t.Contents(ctx, nil)
 	if err != nil {
@@ -35,8 +38,9 @@ func Compact(ctx context.Context, t *tables.Table, maxBytes int64) (Compaction, 
 	}
 	defer c.tx.End()
 
+	isUnfinished := false
 	for _, files := range c.groups() {
-		if maxBytes <= 0 {
+		if isUnfinished = maxBytes <= 0 || c.movedRows >= maxMovedRows; isUnfinished {
 			break
 		}
 		if err := c.copyRows(ctx, files); err != nil {
@@ -53,6 +57,7 @@ func Compact(ctx context.Context, t *tables.Table, maxBytes int64) (Compaction, 
 		result = resultOf(change)
 		return change, err
 	})
+	result.IsUnfinished = isUnfinished || c.hasRepartitioned // whose small files are yet to be merged
 	return result, err
 }
 
@@ -74,18 +79,43 @@ type compactor struct {
 	tx         *tables.Transaction
 	targetSize int64
 	copies     []fileCopy
+
+	movedRows        int
+	hasRepartitioned bool
 }
 
-// fileCopy is a new data file with the rows of others.
+// fileCopy is new data files with the rows of others.
 type fileCopy struct {
-	file    iceberg.DataFile // nil if no row was left
+	files   []iceberg.DataFile // none if no row was left
 	sources []source
+
+	// moved has for each row in the order of the sources how many rows of the files come before it. Nil: the order has stayed.
+	moved []uint32
+}
+
+// placeOf returns where the row is that had so many rows before it in the sources.
+func (c fileCopy) placeOf(ordinal uint32) (_ iceberg.DataFile, position uint32) {
+	if position = ordinal; c.moved != nil {
+		position = c.moved[ordinal]
+	}
+
+	files := c.files
+	for ; int64(position) >= files[0].Count(); files = files[1:] {
+		position -= uint32(files[0].Count())
+	}
+	return files[0], position
 }
 
 type source struct {
 	*tables.File
 	deleted *roaring.Bitmap // the rows that were not copied
-	start   uint32          // where its rows begin in the copy
+	start   uint32          // how many rows of earlier sources were copied
+}
+
+// isOutOfPlace reports whether a file is to be moved into the table's present layout. Equality deletes apply only within a
+// partition, so no row is moved while the table has any.
+func (c *compactor) isOutOfPlace(f *tables.File) bool {
+	return len(c.contents.EqualityDeletes) == 0 && c.start.IsOutOfPlace(f)
 }
 
 // groups returns the data files to rewrite.
@@ -93,7 +123,7 @@ func (c *compactor) groups() (groups [][]*tables.File) {
 	byPartition := map[string][]candidate{}
 	for _, f := range c.contents.Data {
 		file := newCandidate(f, uint64(f.Count())-c.contents.Deleted(f).GetCardinality())
-		file.isDue = file.isDue || len(equalityDeletesOf(c.contents, f)) >= maxEqualityDeletes
+		file.isDue = file.isDue || len(equalityDeletesOf(c.contents, f)) >= maxEqualityDeletes || c.isOutOfPlace(f)
 
 		key := tables.PartitionOf(f).Key()
 		byPartition[key] = append(byPartition[key], file)
@@ -105,12 +135,9 @@ func (c *compactor) groups() (groups [][]*tables.File) {
 	return groups
 }
 
-// errStopped ends the reading of a file whose rows are no longer wanted.
-var errStopped = errors.New("stopped")
-
-// copyRows writes the rows of files that are not deleted into a new one.
-func (c *compactor) copyRows(ctx context.Context, files []*tables.File) (err error) {
-	// Rows stay in the order in which they came, which keeps the bounds of row groups narrow.
+// copyRows writes the rows of files that are not deleted into new ones.
+func (c *compactor) copyRows(ctx context.Context, files []*tables.File) error {
+	// Unless the table has a sort order, rows stay in the order in which they came, which keeps the bounds of row groups narrow.
 	slices.SortStableFunc(files, func(a, b *tables.File) int { return int(a.Sequence - b.Sequence) })
 
 	var result fileCopy
@@ -125,34 +152,43 @@ func (c *compactor) copyRows(ctx context.Context, files []*tables.File) (err err
 	}
 
 	layout := copyLayout(c.start)
-	liveRows := func(yield func(rows.Row, error) bool) {
-		for _, s := range result.sources {
-			complete := lineageOf(c.start, s.File)
-			err := c.start.Read(ctx, s, layout, func(position uint32, row rows.Row) error {
-				if s.deleted.Contains(position) || yield(complete(position, row), nil) {
-					return nil
-				}
-				return errStopped
-			})
-			if err != nil {
-				if !errors.Is(err, errStopped) {
-					yield(nil, err)
-				}
-				return
+	a, err := c.arrangerFor(files, layout)
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+
+	for _, s := range result.sources {
+		complete := lineageOf(c.start, s.File)
+		err := c.start.Read(ctx, s, layout, func(position uint32, row rows.Row) error {
+			if s.deleted.Contains(position) {
+				return nil
 			}
+			return a.Add(ctx, complete(position, row))
+		})
+		if err != nil {
+			return err
 		}
 	}
 
-	if count > 0 {
-		result.file, err = c.tx.Keep(c.start.Write(tables.NewFile{
-			Content:   iceberg.EntryContentData,
-			Partition: tables.PartitionOf(files[0]),
-			Layout:    layout,
-			Rows:      liveRows,
-		}))
+	if a.Reorders() {
+		written := uint32(0)
+		result.moved, c.movedRows = make([]uint32, count), c.movedRows+int(count)
+		a.OnRow = func(ordinal uint64) { result.moved[ordinal], written = written, written+1 }
 	}
+	result.files, err = c.tx.Finish(ctx, a)
 	c.copies = append(c.copies, result)
 	return err
+}
+
+// arrangerFor returns what writes the rows of some files of one partition.
+func (c *compactor) arrangerFor(files []*tables.File, layout *rows.Layout) (*tables.Arranger, error) {
+	spec := c.start.Spec()
+	if int(files[0].SpecID()) != spec.ID() && c.isOutOfPlace(files[0]) {
+		c.hasRepartitioned = true
+		return c.start.NewArranger(spec, layout)
+	}
+	return c.start.NewArrangerIn(tables.PartitionOf(files[0]), layout), nil
 }
 
 // plan returns the change that puts the copies in the place of their sources, and tidies up the delete files.
@@ -221,7 +257,7 @@ type partitionDeletes struct {
 	positions tables.Positions // for its new delete file
 }
 
-func (p *planner) deletesBeside(f *tables.File) *partitionDeletes {
+func (p *planner) deletesBeside(f iceberg.DataFile) *partitionDeletes {
 	partition := tables.PartitionOf(f)
 	key := partition.Key()
 	if p.partitions[key] == nil {
@@ -235,22 +271,16 @@ func (p *planner) replace(copied fileCopy) {
 	if slices.ContainsFunc(copied.sources, func(s source) bool { return p.contents.Data[s.FilePath()] == nil }) {
 		return
 	}
-	if copied.file != nil {
-		p.change.Added = append(p.change.Added, copied.file)
-	}
+	p.change.Added = append(p.change.Added, copied.files...)
 
 	for _, s := range copied.sources {
 		present := p.contents.Data[s.FilePath()]
 		p.change.Removed, p.isRemoved[s.FilePath()] = append(p.change.Removed, present), true
 
-		deletedMeanwhile := roaring.AndNot(p.contents.Deleted(present), s.deleted)
-		if deletedMeanwhile.IsEmpty() || copied.file == nil {
-			continue
-		}
-		inCopy := p.deletesBeside(present).positions.In(copied.file.FilePath())
-		for position := range roaring.Values(deletedMeanwhile) {
+		for position := range roaring.Values(roaring.AndNot(p.contents.Deleted(present), s.deleted)) { // meanwhile
 			if int64(position) < s.Count() {
-				inCopy.Add(s.start + position - uint32(s.deleted.Rank(position)))
+				file, position := copied.placeOf(s.start + position - uint32(s.deleted.Rank(position)))
+				p.deletesBeside(file).positions.In(file.FilePath()).Add(position)
 			}
 		}
 	}

@@ -94,7 +94,7 @@ func (c *commit) plan(ctx context.Context, t *tables.Table) (*tables.Change, err
 	}
 
 	if c.files == nil || c.fileEntries != len(c.Buffer.Entries) {
-		if c.files, err = c.tx.WriteRows(t, c.Buffer.Spec, iceberg.EntryContentData, c.Buffer.Layout, c.Buffer.NewRows()); err != nil {
+		if c.files, err = c.tx.WriteRows(ctx, t, c.Buffer.Spec, iceberg.EntryContentData, c.Buffer.Layout, c.Buffer.NewRows()); err != nil {
 			return nil, err
 		}
 		c.fileEntries = len(c.Buffer.Entries)
@@ -182,7 +182,7 @@ func (c *commit) writeEqualityDeletes(ctx context.Context, t *tables.Table) (fil
 			}
 		}
 
-		written, err := c.tx.WriteRows(t, id, iceberg.EntryContentEqDeletes, c.Buffer.Key.Layout, keys)
+		written, err := c.tx.WriteRows(ctx, t, id, iceberg.EntryContentEqDeletes, c.Buffer.Key.Layout, keys)
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,16 +15,18 @@ import (
 
 // Options configure a target.
 type Options struct {
-	Version string // of the connector, which the files name
+	Version   string        // of the connector, which the files name
+	Freshness time.Duration // how long a change waits for its file; 0: 10 seconds
 }
 
 // format has what the targets for a folder and for a bucket have in common.
 type format struct{ Options }
 
 // Traits asks for large files.
-func (format) Traits() replica.Traits {
+func (f format) Traits() replica.Traits {
 	return replica.Traits{
-		MaxNameBytes: 255, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, BatchBytes: 64 << 20, Linger: 10 * time.Second,
+		MaxNameBytes: 255, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true,
+		BatchBytes: 64 << 20, Linger: cmp.Or(f.Freshness, 10*time.Second),
 	}
 }
 

@@ -1,0 +1,72 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	iofs "io/fs"
+	"path"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/catalog"
+	"github.com/apache/iceberg-go/catalog/rest"
+	iceio "github.com/apache/iceberg-go/io"
+	"github.com/apache/iceberg-go/table"
+	"github.com/google/uuid"
+)
+
+// CanRename reports whether it is worth asking the catalog to rename a table. In a folder, the name is the location.
+func (c *Catalog) CanRename() bool { return c.kind != Folder }
+
+// PrepareRename sets properties and removes the staging branch, unless the table has changed.
+func (t *Table) PrepareRename(ctx context.Context, properties iceberg.Properties) error {
+	updates := []table.Update{table.NewSetPropertiesUpdate(properties)}
+	if t.SnapshotByName(StagingBranch) != nil {
+		updates = append(updates, table.NewRemoveSnapshotRefUpdate(StagingBranch))
+	}
+	return t.update(ctx, updates, t.branchRequirements()...)
+}
+
+// Rename gives a table another name. Its files stay where they are. The error wraps [ErrUnsupported] if the catalog refuses that.
+func (c *Catalog) Rename(ctx context.Context, from, to string) error {
+	ctx, cancel := context.WithTimeout(c.withClients(ctx), catalogTimeout)
+	defer cancel()
+
+	id := catalog.ToIdentifier(to)
+	_ = c.createNamespaces(ctx, id) // if they are missing, the next call says so
+	_, err := c.catalog.RenameTable(ctx, catalog.ToIdentifier(from), id)
+	if err == nil {
+		return nil
+	}
+
+	mayPass := errors.Is(err, rest.ErrServerError) || errors.Is(err, rest.ErrServiceUnavailable) || errors.Is(err, rest.ErrAuthorizationExpired)
+	if errors.Is(err, rest.ErrEndpointNotSupported) || errors.Is(err, rest.ErrRESTError) && !mayPass {
+		err = fmt.Errorf("%w by the catalog: %w", ErrUnsupported, err)
+	}
+	return fmt.Errorf("renaming table %s: %w", from, err)
+}
+
+// LeaveSharedFolder gives a new table a location of its own, if a renamed table still has its files in the usual one. Whoever
+// purged one of the two, or removed its orphans, would otherwise destroy the other.
+func (t *Table) LeaveSharedFolder(ctx context.Context) error {
+	listable, canList := t.fs.(iceio.ListableIO)
+	if !canList || t.IsManaged() {
+		return nil
+	}
+
+	isShared := false
+	_ = listable.WalkDir(t.Location()+"/metadata", func(name string, _ iofs.DirEntry, err error) error { // not all users may list
+		name = path.Base(name)
+		if isShared = strings.HasPrefix(name, filePrefix) && !strings.HasPrefix(name, t.FilePrefix()); isShared {
+			return iofs.SkipAll
+		}
+		return err
+	})
+	if !isShared {
+		return nil
+	}
+	return t.update(ctx, []table.Update{table.NewSetLocationUpdate(t.Location() + uniqueSuffix())})
+}
+
+func uniqueSuffix() string { return "-" + uuid.NewString()[:8] }
