@@ -248,6 +248,12 @@ need_spark() {
   install_python pyspark pyspark==3.5.6
 }
 
+need_spark_lakes() {
+  need_spark
+  install_jars spark-lakes
+}
+need_trino() { install_conda trino-server trino-server=434 trino; }
+
 need_opensearch() { OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" bash "$parts/opensearch/start.sh" "$cache/opensearch" 0; }
 need_schemathesis() { install_python schemathesis schemathesis==4.32.5; }
 need_redis() { install_commands redis-check-rdb:redis-tools; } # the server is in the program that checks its files
@@ -291,6 +297,7 @@ need_iceberg() { install_jars iceberg; }
 need_flink() { install_jars flink; }
 need_streams() { install_jars streams; }
 need_lake_readers() { install_python venv deltalake==1.7.0 hudi==0.5.0; }
+need_duckdb_s3() { install_python venv duckdb-extension-httpfs==1.5.5; }
 need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
 need_azurite() {
   install_commands node:nodejs npm:npm

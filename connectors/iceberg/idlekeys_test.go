@@ -63,3 +63,18 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)
 	}
 }
+
+func TestFrequentCommitsIntoS3TablesAreWarnedOf(t *testing.T) {
+	for interval, want := range map[string]bool{"10000": true, "60000": false} {
+		values := map[string]string{
+			"iceberg.catalog.type": "rest", "iceberg.catalog.uri": "http://127.0.0.1:1", "iceberg.control.commit.interval-ms": interval,
+			"iceberg.catalog.warehouse": "arn:aws:s3tables:eu-west-1:123456789012:bucket/lake",
+		}
+
+		warning := must1(settings.New(decode(t, values), shapetest.Of(values))).WarnOfFrequentCommits()
+
+		if (warning != nil) != want {
+			t.Errorf("with an interval of %s ms, the warning is %v", interval, warning)
+		}
+	}
+}

@@ -21,11 +21,55 @@ for row in spark.read.format("iceberg").load(sys.argv[2]).selectExpr(sys.argv[3]
 func Spark(t testing.TB, folder, expression string) (values []string, err error) {
 	t.Helper()
 	Need(t, "spark")
-	jars, _ := filepath.Glob(filepath.Join(Cache(), "spark", "lib", "*.jar"))
+	return runSpark(t, sparkProgram, jarsOf("spark", "*"), folder, expression)
+}
 
-	python := exec.CommandContext(t.Context(), filepath.Join(Cache(), "pyspark", "bin", "python"),
-		"-c", sparkProgram, strings.Join(jars, ","), folder, expression)
-	python.Dir, python.Env = t.TempDir(), append(python.Environ(), "SPARK_LOCAL_IP=127.0.0.1")
+const sparkSQLProgram = `
+import sys
+from pyspark.sql import SparkSession
+
+builder = SparkSession.builder.master("local[1]").config("spark.jars", sys.argv[1]).config("spark.ui.enabled", "false")
+for setting in sys.argv[2].split() + ["spark.sql.shuffle.partitions=1", "spark.sql.codegen.wholeStage=false", "spark.sql.session.timeZone=UTC"]:
+    builder = builder.config(*setting.split("=", 1))
+spark = builder.getOrCreate()
+for statement in sys.argv[3:]:
+    rows = spark.sql(statement).collect()
+for row in rows:
+    print("row:", "|".join("NULL" if value is None else str(value) for value in row))
+`
+
+// SparkInCatalog runs statements in a Spark whose catalog lake is a REST catalog of Iceberg. It returns the rows of the last one
+// as [Result.Lines] does.
+func SparkInCatalog(t testing.TB, catalogURL string, statements ...string) ([]string, error) {
+	t.Helper()
+	Need(t, "spark")
+	settings := "spark.sql.extensions=org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions " +
+		"spark.sql.catalog.lake=org.apache.iceberg.spark.SparkCatalog spark.sql.catalog.lake.type=rest " +
+		"spark.sql.catalog.lake.io-impl=org.apache.iceberg.hadoop.HadoopFileIO spark.sql.catalog.lake.uri=" + catalogURL
+	return runSpark(t, sparkSQLProgram, append([]string{jarsOf("spark", "*"), settings}, statements...)...)
+}
+
+// SparkWith is like [SparkInCatalog] for a Spark that knows the format delta or hudi.
+func SparkWith(t testing.TB, format string, statements ...string) ([]string, error) {
+	t.Helper()
+	Need(t, "spark-lakes")
+	settings := "spark.sql.extensions=io.delta.sql.DeltaSparkSessionExtension spark.databricks.delta.snapshotPartitions=1 " +
+		"spark.sql.catalog.spark_catalog=org.apache.spark.sql.delta.catalog.DeltaCatalog"
+	if format == "hudi" {
+		settings = "spark.serializer=org.apache.spark.serializer.KryoSerializer"
+	}
+	return runSpark(t, sparkSQLProgram, append([]string{jarsOf("spark-lakes", format+"*"), settings}, statements...)...)
+}
+
+func jarsOf(part, pattern string) string {
+	jars, _ := filepath.Glob(filepath.Join(Cache(), part, "lib", pattern+".jar"))
+	return strings.Join(jars, ",")
+}
+
+func runSpark(t testing.TB, program string, args ...string) (values []string, err error) {
+	python := exec.CommandContext(t.Context(), filepath.Join(Cache(), "pyspark", "bin", "python"), append([]string{"-c", program}, args...)...)
+	python.Dir = t.TempDir()
+	python.Env = append(python.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
 	printed, err := runWith(python, nil)
 
 	for line := range strings.Lines(string(printed)) {

@@ -14,6 +14,7 @@ type action struct {
 	Protocol    *protocol      `json:"protocol,omitempty"`
 	Metadata    *metadata      `json:"metaData,omitempty"`
 	Transaction *transaction   `json:"txn,omitempty"`
+	Domain      *domain        `json:"domainMetadata,omitempty"`
 	Add         *add           `json:"add,omitempty"`
 	Remove      *remove        `json:"remove,omitempty"`
 }
@@ -39,6 +40,13 @@ type transaction struct {
 	AppID       string `json:"appId"`
 	Version     int64  `json:"version"`
 	LastUpdated int64  `json:"lastUpdated,omitempty"`
+}
+
+// domain is metadata that a commit can change without making the concurrent commits of other writers fail.
+type domain struct {
+	Name          string `json:"domain"`
+	Configuration string `json:"configuration"`
+	IsRemoved     bool   `json:"removed"`
 }
 
 type add struct {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -25,6 +26,9 @@ const (
 
 func checkpointName(number int64) string { return fmt.Sprintf("%020d.checkpoint.parquet", number) }
 
+// v2Checkpoint matches what follows the version in the name of a checkpoint that has a UUID.
+var v2Checkpoint = regexp.MustCompile(`^checkpoint\.[0-9a-fA-F-]{36}\.(json|parquet)$`)
+
 // checkpointColumns are those of an action. Its JSON is the bridge between the two.
 var checkpointColumns = func() logtables.Columns {
 	text, long, integer, boolean := types.String, types.Int64, types.Int32, types.Bool
@@ -43,6 +47,7 @@ var checkpointColumns = func() logtables.Columns {
 		"metaData", structOf("id", text, "name", text, "description", text, "format", structOf("provider", text, "options", textMap),
 			"schemaString", text, "partitionColumns", texts, "createdTime", long, "configuration", textMap),
 		"txn", structOf("appId", text, "version", long, "lastUpdated", long),
+		"domainMetadata", structOf("domain", text, "configuration", text, "removed", boolean),
 		"add", structOf("path", text, "partitionValues", textMap, "size", long, "modificationTime", long, "dataChange", boolean,
 			"stats", text, "tags", textMap, "deletionVector", vector),
 		"remove", structOf("path", text, "deletionTimestamp", long, "dataChange", boolean, "extendedFileMetadata", boolean,
@@ -94,7 +99,7 @@ func (l *tableLog) checkpointIfDue(ctx context.Context) error {
 	if err != nil || interval < 1 {
 		interval = defaultCheckpointInterval
 	}
-	if l.commits-max(l.checkpointed, 1) < interval {
+	if l.commits-max(l.checkpointed, 1) < interval && !l.needsCheckpoint {
 		return nil
 	}
 	return l.checkpoint(ctx)
@@ -126,7 +131,7 @@ func (l *tableLog) checkpoint(ctx context.Context) error {
 		return fmt.Errorf("writing the checkpoint of version %d: %w", number, err)
 	}
 
-	l.checkpointed = l.commits
+	l.checkpointed, l.needsCheckpoint = l.commits, false
 	return nil
 }
 
@@ -135,6 +140,9 @@ func (l *tableLog) checkpointActions() []action {
 	actions := []action{{Protocol: l.protocol}, {Metadata: l.metadata}}
 	for _, t := range l.transactions {
 		actions = append(actions, action{Transaction: t})
+	}
+	for _, d := range l.domains {
+		actions = append(actions, action{Domain: d})
 	}
 	for _, a := range l.files {
 		copied := *a

@@ -46,7 +46,9 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 	if err != nil {
 		return err
 	}
-	actions := slices.Concat([]*action{l.commitInfo(op, now)}, l.tableActions(next, now), ofFiles)
+	info, isReset := l.commitInfo(op, now), l.chain.isBroken && !next.LacksCommit
+	l.link(info.CommitInfo, isReset)
+	actions := slices.Concat([]*action{info}, l.tableActions(next, now), ofFiles)
 
 	var text bytes.Buffer
 	for _, a := range actions {
@@ -62,6 +64,9 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 		l.apply(a)
 	}
 	l.commits, l.lastHash = l.commits+1, sha256.Sum256(text.Bytes())
+	if isReset { // readers may have replayed other commits than the sink, and agree with it again from its checkpoint on
+		l.chain.isBroken, l.needsCheckpoint = false, true
+	}
 	_ = l.checkpointIfDue(ctx) // the next commit tries again, and Clean returns the error
 	return nil
 }
@@ -69,7 +74,7 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 // writeNext writes the next commit. A log that has lost the last one since it was loaded counts as changed by another writer.
 func (l *tableLog) writeNext(ctx context.Context, text []byte) error {
 	if hadLastCommit := l.commits > 0 && l.lastHash != sha256.Sum256(nil); hadLastCommit {
-		if isIntact, err := l.hasLastCommit(ctx); !isIntact {
+		if isIntact, _, err := l.hasLastCommit(ctx); !isIntact {
 			return cmp.Or(err, fs.ErrExist)
 		}
 	}
@@ -91,7 +96,7 @@ func (l *tableLog) commitInfo(op logtables.Operation, now int64) *action {
 	}}
 }
 
-// tableActions returns the protocol and the metadata of a version, as far as they are new.
+// tableActions returns the protocol and the metadata of a version, as far as they are new, and its replica.
 func (l *tableLog) tableActions(next *logtables.Version, now int64) (actions []*action) {
 	p, m := l.protocol, metadata{
 		ID:               uuid.NewString(),
@@ -114,7 +119,12 @@ func (l *tableLog) tableActions(next *logtables.Version, now int64) (actions []*
 	if m.Configuration = properties; !slices.Equal(next.Key, l.version.Key) {
 		properties[keyProperty] = textOf(next.Key)
 	}
-	if next.Replica != nil {
+	switch {
+	case next.Replica == nil:
+	case slices.Contains(p.WriterFeatures, domainsFeature):
+		delete(properties, replicaProperty)
+		actions = append(actions, &action{Domain: &domain{Name: replicaProperty, Configuration: textOf(next.Replica)}})
+	default:
 		properties[replicaProperty] = textOf(next.Replica)
 	}
 

@@ -30,6 +30,7 @@ func commitName(number int64) string { return fmt.Sprintf("%020d.json", number) 
 type tableLog struct {
 	folder, log objects.Store
 	properties  map[string]string // of a new table
+	chain       chain
 	snapshot
 }
 
@@ -44,12 +45,20 @@ type snapshot struct {
 	files        map[fileID]*add
 	tombstones   map[fileID]*remove
 	transactions map[string]*transaction
+	domains      map[string]*domain
+
+	needsCheckpoint bool // whatever the interval is
 
 	version *logtables.Version // nil until it is needed
 }
 
 func newSnapshot() snapshot {
-	return snapshot{files: map[fileID]*add{}, tombstones: map[fileID]*remove{}, transactions: map[string]*transaction{}}
+	return snapshot{
+		files:        map[fileID]*add{},
+		tombstones:   map[fileID]*remove{},
+		transactions: map[string]*transaction{},
+		domains:      map[string]*domain{},
+	}
 }
 
 func (s *snapshot) apply(a *action) {
@@ -61,6 +70,10 @@ func (s *snapshot) apply(a *action) {
 		s.metadata = a.Metadata
 	case a.Transaction != nil:
 		s.transactions[a.Transaction.AppID] = a.Transaction
+	case a.Domain != nil && a.Domain.IsRemoved:
+		delete(s.domains, a.Domain.Name)
+	case a.Domain != nil:
+		s.domains[a.Domain.Name] = a.Domain
 	case a.Add != nil:
 		id := idOf(a.Add.Path, a.Add.Vector)
 		s.files[id] = a.Add
@@ -76,7 +89,7 @@ func (s *snapshot) apply(a *action) {
 func (l *tableLog) Load(ctx context.Context) (_ *logtables.Version, err error) {
 	if err = l.catchUp(ctx); err != nil {
 		l.snapshot = newSnapshot()
-	} else if l.version == nil {
+	} else if err = l.checkChainIfDue(ctx); err == nil && l.version == nil {
 		l.version, err = l.newVersion(ctx)
 	}
 	if err != nil {
@@ -86,15 +99,33 @@ func (l *tableLog) Load(ctx context.Context) (_ *logtables.Version, err error) {
 }
 
 func (l *tableLog) catchUp(ctx context.Context) error {
-	var listed int64
-	isIntact, err := l.hasLastCommit(ctx)
-	if err == nil && !isIntact {
-		listed, err = l.startOver(ctx)
+	isIntact, isOther, err := l.hasLastCommit(ctx)
+	switch {
+	case err != nil:
+		return err
+	case isIntact:
+		return l.readCommits(ctx, 0)
+	}
+
+	before := l.metadata
+	listed, err := l.startOver(ctx)
+	if err == nil {
+		err = l.readCommits(ctx, listed)
 	}
 	if err != nil {
 		return err
 	}
 
+	if isSameTable := before != nil && l.metadata != nil && before.ID == l.metadata.ID; isSameTable {
+		l.chain.isBroken = l.chain.isBroken || isOther
+	} else if before != nil {
+		l.chain = chain{}
+	}
+	return nil
+}
+
+// readCommits reads to the end of the log, which is known to have a number of commits.
+func (l *tableLog) readCommits(ctx context.Context, listed int64) error {
 	for {
 		text, err := l.log.Read(ctx, commitName(l.commits))
 		switch {
@@ -117,16 +148,18 @@ func (l *tableLog) catchUp(ctx context.Context) error {
 	}
 }
 
-// hasLastCommit reports whether the log still has the commit that was read last. If not, it was cleaned, dropped or replaced.
-func (l *tableLog) hasLastCommit(ctx context.Context) (bool, error) {
+// hasLastCommit reports whether the log still has the commit that was read last. If not, it was cleaned or dropped, or another
+// one has its number.
+func (l *tableLog) hasLastCommit(ctx context.Context) (isIntact, isOther bool, err error) {
 	if l.commits == 0 {
-		return false, nil
+		return false, false, nil
 	}
 	text, err := l.log.Read(ctx, commitName(l.commits-1))
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+		return false, false, nil
 	}
-	return sha256.Sum256(text) == l.lastHash, err
+	isIntact = sha256.Sum256(text) == l.lastHash
+	return isIntact, !isIntact && l.lastHash != sha256.Sum256(nil), err
 }
 
 // startOver reads the newest checkpoint, if there is one. It returns how many commits the log has had.
@@ -137,8 +170,11 @@ func (l *tableLog) startOver(ctx context.Context) (commits int64, err error) {
 		return 0, err
 	}
 	for _, e := range entries {
-		if number, rest, isNumbered := splitName(e.Name); isNumbered && rest == "json" {
+		switch number, rest, isNumbered := splitName(e.Name); {
+		case isNumbered && rest == "json":
 			commits = number + 1
+		case isNumbered && v2Checkpoint.MatchString(rest):
+			return 0, unsupported("the feature v2Checkpoint")
 		}
 	}
 
@@ -164,7 +200,7 @@ func splitName(name string) (number int64, rest string, isNumbered bool) {
 }
 
 func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err error) {
-	v := &logtables.Version{}
+	v := &logtables.Version{LacksCommit: l.chain.isBroken}
 	if l.commits == 0 {
 		return v, nil
 	}
@@ -185,6 +221,12 @@ func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err er
 			}
 		}
 	}
+	if d := l.domains[replicaProperty]; d != nil {
+		v.Replica = nil
+		if err := json.Unmarshal([]byte(d.Configuration), &v.Replica); err != nil {
+			return nil, fmt.Errorf("its domain %s is not valid: %w. Drop the table", d.Name, err)
+		}
+	}
 	if slices.Contains(v.KeyIndexes(), -1) { // somebody has replaced the schema
 		v.Key = nil
 	}
@@ -193,7 +235,7 @@ func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err er
 	v.Files = make(map[string]*logtables.File, len(l.files))
 	for _, a := range l.files {
 		if a.file == nil {
-			if a.file, err = l.fileOf(ctx, a); err != nil {
+			if a.file, err = l.fileOf(ctx, a, v.Columns); err != nil {
 				return nil, err
 			}
 		}
@@ -202,17 +244,22 @@ func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err er
 	return v, nil
 }
 
-func (l *tableLog) fileOf(ctx context.Context, a *add) (_ *logtables.File, err error) {
+func (l *tableLog) fileOf(ctx context.Context, a *add, columns logtables.Columns) (_ *logtables.File, err error) {
+	path, err := localPath(a.Path)
+	if err == nil && a.Stats == "" {
+		err = l.restoreStats(ctx, a, path, columns)
+	}
+	if err != nil {
+		return nil, err
+	}
+
 	var stats struct {
 		Rows int64 `json:"numRecords"`
 	}
 	_ = json.Unmarshal([]byte(a.Stats), &stats) // they are optional
 
-	f := &logtables.File{Size: a.Size, Rows: stats.Rows, Stats: a.Stats, Order: a.Tags[orderTag]}
+	f := &logtables.File{Path: path, Size: a.Size, Rows: stats.Rows, Stats: a.Stats, Order: a.Tags[orderTag]}
 	f.RowBytes, _ = strconv.ParseInt(a.Tags[rowBytesTag], 10, 64)
-	if f.Path, err = localPath(a.Path); err != nil {
-		return nil, err
-	}
 	if a.Vector != nil {
 		if f.Deleted, err = a.Vector.read(ctx, l.folder); err != nil {
 			return nil, fmt.Errorf("reading the deletion vector of %s: %w", f.Path, err)

@@ -23,6 +23,7 @@ const (
 const (
 	vectorsFeature    = "deletionVectors"
 	timestampsFeature = "timestampNtz"
+	domainsFeature    = "domainMetadata"
 
 	// From these versions on, a protocol lists its features.
 	featuresReader, featuresWriter = 3, 7
@@ -70,7 +71,7 @@ func checkSupport(p *protocol, m *metadata) error {
 	if p.Reader > featuresReader || p.Writer > featuresWriter {
 		return unsupported(fmt.Sprintf("reader version %d and writer version %d", p.Reader, p.Writer))
 	}
-	known := append(slices.Concat(legacyFeatures[:]...), vectorsFeature, timestampsFeature, "vacuumProtocolCheck", "variantType")
+	known := append(slices.Concat(legacyFeatures[:]...), vectorsFeature, timestampsFeature, domainsFeature, "vacuumProtocolCheck", "variantType")
 	for _, feature := range slices.Concat(p.ReaderFeatures, p.WriterFeatures) {
 		if !slices.Contains(known, feature) {
 			return unsupported("the feature " + feature)

@@ -1,10 +1,17 @@
 package delta
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/apache/arrow-go/v18/parquet/file"
 	parquetmetadata "github.com/apache/arrow-go/v18/parquet/metadata"
 	"github.com/apache/iceberg-go"
 
@@ -16,11 +23,39 @@ const (
 	maxBoundBytes       = 64 // of a string
 )
 
+// restoreStats takes the statistics of a file from its footer. The checkpoint of another writer may have them only as a struct, and
+// a file with a deletion vector must have its number of rows.
+func (l *tableLog) restoreStats(ctx context.Context, a *add, path string, columns logtables.Columns) error {
+	in, err := l.folder.Open(ctx, path)
+	var parquetFile *file.Reader
+	if err == nil {
+		defer func() { _ = in.Close() }()
+		parquetFile, err = file.NewParquetReader(io.NewSectionReader(in, 0, a.Size))
+	}
+	if errors.Is(err, fs.ErrNotExist) { // whoever needs its rows reports that
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("reading the footer of %s: %w", path, err)
+	}
+
+	if !strings.HasSuffix(path, dataSuffix) { // its bounds may have other units
+		columns = nil
+	}
+	if a.Stats = statsOf(columns, parquetFile.MetaData()); a.Vector != nil {
+		a.Stats = withWideBounds(a.Stats)
+	}
+	return nil
+}
+
 // statsOf returns the statistics by which readers skip a file. They have the bounds of integers, dates, timestamps and strings.
 func statsOf(columns logtables.Columns, footer *parquetmetadata.FileMetaData) string {
 	lowest, highest, nulls := map[string]any{}, map[string]any{}, map[string]int64{}
 	for leaf := range min(footer.Schema.NumColumns(), maxColumnsWithStats) {
-		column := columns[columns.Index(footer.Schema.ColumnRoot(leaf).Name())]
+		at := columns.Index(footer.Schema.ColumnRoot(leaf).Name())
+		if at < 0 {
+			continue
+		}
+		column := columns[at]
 		if _, isNested := column.Type.(iceberg.NestedType); isNested {
 			continue
 		}

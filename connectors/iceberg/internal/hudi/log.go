@@ -190,14 +190,12 @@ func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
 		return err
 	}
 
-	var cleaned string // the last instant whose replaced files are gone
-	for _, file := range entries {
-		if file.Name >= entryName(l.number) || file.Modified.After(now.Add(-l.retention)) {
-			break
-		}
-		if cleaned, err = l.expire(ctx, file.Name); err != nil {
-			return err
-		}
+	expired := slices.IndexFunc(entries, func(file objects.Entry) bool {
+		return file.Name >= entryName(l.number) || file.Modified.After(now.Add(-l.retention))
+	})
+	cleaned, err := l.expire(ctx, entries[:max(expired, 0)])
+	if err != nil {
+		return err
 	}
 
 	isOrphan := func(e objects.Entry) bool {
@@ -216,25 +214,46 @@ func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
 	)
 }
 
-// expire removes an entry and the files that it has replaced. It returns its instant.
-func (l *tableLog) expire(ctx context.Context, name string) (instant string, err error) {
-	text, err := l.log.Read(ctx, name)
+// expire removes some entries and the files that they have replaced. It returns the instant of the last one.
+func (l *tableLog) expire(ctx context.Context, files []objects.Entry) (instant string, err error) {
+	if len(files) == 0 {
+		return "", nil
+	}
+	last, err := l.readEntry(ctx, files[len(files)-1].Name)
+	if err == nil && last.Instant != "" {
+		err = l.announceClean(ctx, last.Instant)
+	}
 	if err != nil {
 		return "", err
 	}
-	e, err := parseEntry(text)
-	if err != nil {
-		return "", fmt.Errorf("%s/%s: %w", logFolder, name, err)
-	}
 
-	if e.Commit != nil {
-		for _, file := range e.Commit.Removed {
-			if err := l.folder.Remove(ctx, path.Base(file)); err != nil {
+	for _, file := range files {
+		e, err := l.readEntry(ctx, file.Name)
+		if err != nil {
+			return "", err
+		}
+		for _, removed := range cmp.Or(e.Commit, &commit{}).Removed {
+			if err := l.folder.Remove(ctx, path.Base(removed)); err != nil {
 				return "", err
 			}
 		}
+		if err := l.log.Remove(ctx, file.Name); err != nil {
+			return "", err
+		}
 	}
-	return e.Instant, l.log.Remove(ctx, name)
+	return last.Instant, nil
+}
+
+func (l *tableLog) readEntry(ctx context.Context, name string) (*entry, error) {
+	text, err := l.log.Read(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	e, err := parseEntry(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s/%s: %w", logFolder, name, err)
+	}
+	return e, nil
 }
 
 // Drop removes the log last, from its oldest entry on.

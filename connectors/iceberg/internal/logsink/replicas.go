@@ -77,11 +77,15 @@ func (r *Replicas) tableToWrite(of *replica.Table) *logtables.Table {
 
 // Inspect reads the state from the newest version.
 func (r *Replicas) Inspect(ctx context.Context, name replica.Name) (bool, replica.State, error) {
-	v, err := r.table(name).Load(ctx)
+	t := r.table(name)
+	v, err := t.Load(ctx)
 	if err != nil {
 		return false, replica.State{}, err
 	}
-	return v.Exists(), stateOf(v), nil
+
+	state := stateOf(v)
+	state.IsDamaged, t.HasReportedLoss = v.LacksCommit, false
+	return v.Exists(), state, nil
 }
 
 // Survey implements [replica.Adopter].
@@ -120,8 +124,9 @@ func newContents(t *replica.Table) logtables.Contents {
 }
 
 var (
-	errDropped   = fmt.Errorf("%w, or somebody has dropped it", replica.ErrConflict)
-	errNoStaging = fmt.Errorf("%w: its staging table is gone", replica.ErrNeedsLoad)
+	errDropped     = fmt.Errorf("%w, or somebody has dropped it", replica.ErrConflict)
+	errOverwritten = fmt.Errorf("%w: another writer has overwritten one of its commits", replica.ErrNeedsLoad)
+	errNoStaging   = fmt.Errorf("%w: its staging table is gone", replica.ErrNeedsLoad)
 )
 
 // contentsOf returns those of a table or of its staging table, if they are as the replica expects them. The columns may
@@ -228,7 +233,7 @@ func (r *Replicas) Swap(ctx context.Context, s *replica.Step) error {
 // Write adds and rewrites files.
 func (r *Replicas) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
 	if len(batches) == 0 {
-		return r.run(ctx, s, func(*logtables.Edit) error { return nil })
+		return r.run(ctx, s, func(e *logtables.Edit) error { return r.reportLoss(s, e) })
 	}
 
 	changes := &logtables.Changes{}
@@ -237,7 +242,26 @@ func (r *Replicas) Write(ctx context.Context, s *replica.Step, batches []*replic
 			return table.Reject(err)
 		}
 	}
-	return r.runOn(ctx, s, func(e *logtables.Edit, c *logtables.Contents) error { return e.Apply(ctx, c, changes) })
+	return r.runOn(ctx, s, func(e *logtables.Edit, c *logtables.Contents) error {
+		if e.LacksCommit {
+			r.table(s.Table.Name).HasReportedLoss = true
+			return errOverwritten
+		}
+		return e.Apply(ctx, c, changes)
+	})
+}
+
+// reportLoss fails once for a table that lacks a commit. The next write without rows stores the state that asks for a load.
+func (r *Replicas) reportLoss(s *replica.Step, e *logtables.Edit) error {
+	t := r.table(s.Table.Name)
+	if e.LacksCommit && !t.HasReportedLoss {
+		t.HasReportedLoss = true
+		return errOverwritten
+	}
+
+	t.HasReportedLoss = e.LacksCommit // in case this commit is made again
+	e.LacksCommit = false
+	return nil
 }
 
 func addBatch(changes *logtables.Changes, t *replica.Table, b *replica.Batch) (err error) {

@@ -197,6 +197,7 @@ func TestTablesWithRulesOfOthersAreRefused(t *testing.T) {
 		{plainDelta, commit, `{"metaData":{"partitionColumns":["id"]}}`, "partition columns"},
 		{plainDelta, commit, `{"add":{"path":"../other/file.parquet"}}`, "outside its folder"},
 		{plainDelta, commit, `{"add":`, "version 2 is damaged"},
+		{plainDelta, "_delta_log/00000000000000000001.checkpoint.80a083e8-7026-4e79-81be-64bd76c43a11.json", "{}", "v2Checkpoint"},
 		{plainDelta, "_delta_log/00000000000000000005.json", "{}", "lacks version 2"},
 	} {
 		l := newLake(t, c.variant)

@@ -79,6 +79,9 @@ type Version struct {
 	Replica *Replica  // nil if no pipeline has written the table
 
 	AllowsVectors bool
+
+	// LacksCommit says that another writer has overwritten a commit, so that rows may be wrong. It stays until a commit unsets it.
+	LacksCommit bool
 }
 
 // Replica is what a pipeline stores with a table.

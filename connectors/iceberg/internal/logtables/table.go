@@ -70,6 +70,8 @@ type Table struct {
 	Log
 	Order Order // of the files that are written from now on
 
+	HasReportedLoss bool // of a commit, see Version.LacksCommit
+
 	warehouse *Warehouse
 	folder    objects.Store
 	cleanAt   time.Time
@@ -135,6 +137,11 @@ func (t *Table) commit(ctx context.Context, change func(*Edit) error) (*Version,
 			return nil, err
 		}
 
+		if e.LacksCommit && e.Replica == nil { // only a pipeline can load the rows again
+			t.warehouse.Log.Error("another writer has overwritten a commit, whose changes are lost; write the topic again",
+				"table", t.folder.URL())
+			e.LacksCommit = false
+		}
 		if err := change(e); errors.Is(err, ErrUnchanged) {
 			return nil, nil
 		} else if err != nil {

@@ -26,7 +26,7 @@ func Read(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit func(
 }
 
 // ReadByName is like [Read] for the table formats that find columns by their names. Those have no unit below microseconds, but
-// Spark stores timestamps in a type that counts nanoseconds.
+// other writers may store timestamps in a type that counts nanoseconds.
 func ReadByName(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit func(position uint32, row Row) error) error {
 	return reader{usesNames: true}.read(ctx, in, l, visit)
 }
@@ -37,7 +37,7 @@ type reader struct {
 }
 
 func (r reader) read(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit func(uint32, Row) error) error {
-	parquetFile, err := file.NewParquetReader(in)
+	parquetFile, err := openParquet(ctx, in)
 	if err != nil {
 		return err
 	}
@@ -163,6 +163,10 @@ func (r reader) planFieldReader(column iceberg.NestedField, values arrow.Array) 
 }
 
 func (r reader) planValueReader(t iceberg.Type, values arrow.Array) (readFunc, error) {
+	if a, isFixed := values.(*array.FixedSizeBinary); isFixed && wasInt96(t, a) {
+		return func(dst []byte, i int) []byte { return appendInt(dst, microsOfInt96(a.Value(i))) }, nil
+	}
+
 	switch a := values.(type) {
 	case *array.Boolean:
 		return func(dst []byte, i int) []byte { return connectapi.AppendBool(dst, a.Value(i)) }, nil

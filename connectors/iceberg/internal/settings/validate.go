@@ -3,6 +3,7 @@ package settings
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -25,7 +26,21 @@ func Validate(ctx context.Context, cfg Config) error {
 	if version := strings.TrimSpace(s.Raw[versionKey]); version != "" && version != "2" && version != "3" && s.CreatesTables {
 		return connectapi.ConfigError(versionKey, errors.New("this sink writes only tables of the versions 2 and 3"))
 	}
-	return errors.Join(s.checkAccess(ctx), s.WarnOfIdleKeys(), s.warnOfIdleAccessKeys())
+	return errors.Join(s.checkAccess(ctx), s.WarnOfIdleKeys(), s.warnOfIdleAccessKeys(), s.WarnOfFrequentCommits())
+}
+
+// WarnOfFrequentCommits warns if tables in Amazon S3 Tables would get more snapshots than Glue can serve.
+func (s *Settings) WarnOfFrequentCommits() error {
+	if !tables.IsS3Tables(s.Catalog.Properties) || s.CommitInterval >= time.Minute {
+		return nil
+	}
+
+	key, remedy := "iceberg.control.commit.interval-ms", "Raise this setting to a minute or more"
+	if s.IsEnabled {
+		remedy = "Set the target's freshness to 1m or more"
+	}
+	return &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf("S3 Tables keeps snapshots for five days by default, so a commit "+
+		"every %s can make a table's metadata too large for Glue. %s, or let S3 Tables expire snapshots sooner", s.CommitInterval, remedy)}
 }
 
 func (s *Settings) checkAccess(ctx context.Context) error {

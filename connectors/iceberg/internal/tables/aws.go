@@ -60,8 +60,8 @@ func withFallback(machine aws.CredentialsProvider, keys aws.Credentials) aws.Cre
 	}))
 }
 
-// isS3Tables reports whether a catalog is that of Amazon S3 Tables, at its own address or at Glue's.
-func isS3Tables(p iceberg.Properties) bool {
+// IsS3Tables reports whether a catalog is that of Amazon S3 Tables, at its own address or at Glue's.
+func IsS3Tables(p iceberg.Properties) bool {
 	return strings.Contains(p["warehouse"], ":s3tables:") || strings.Contains(p["warehouse"], ":s3tablescatalog/")
 }
 

@@ -88,7 +88,7 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 	c := &Catalog{
 		kind:            o.Kind,
 		clients:         objects.NewClients(KeyPrefix),
-		isS3Tables:      isS3Tables(properties),
+		isS3Tables:      IsS3Tables(properties),
 		location:        o.Location,
 		writeProperties: o.WriteProperties,
 	}
