@@ -24,7 +24,7 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-var minutes = flag.Int("minutes", 60, "how long the section upkeep runs")
+var minutes = flag.Int("minutes", 60, "how long the sections upkeep and sync-queries update rows")
 
 func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")

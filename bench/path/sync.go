@@ -26,6 +26,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"files-s3":        filesInS3Section,
 	"sftp-sink":       sftpSinkSection,
 	"sync-lakes":      loadIntoOtherLakes,
+	"sync-queries":    lakeQueriesSection,
 	"sync-tables":     loadManyTables,
 	"sync-many":       loadManyTablesTwice,
 	"sync-lag":        lagSection,
