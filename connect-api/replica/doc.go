@@ -40,7 +40,7 @@
 // # The full schema
 //
 // A [Furnisher] can also give its tables the types, defaults, indexes and constraints of their sources (structure.go).
-
+//
 // # Layouts
 //
 // A target with [Traits.Layouts] finds in each [Table] how that should be partitioned and sorted (tablelayout.go).

@@ -53,7 +53,8 @@ type Table struct {
 	// Layout differs for two tables with the full schema if they have other generated columns, or another partition key.
 	Layout string
 
-	Layout Layout // zero unless the target has [Traits.Layouts]
+	// Arrangement is how the table's rule has it partitioned and sorted. It is zero unless the target has [Traits.Layouts].
+	Arrangement Layout
 }
 
 // ColumnWith returns the column with a role, or nil.

@@ -54,7 +54,6 @@ func CheckDraft(p api.Pipeline) error {
 		checkSchedule(p.Verify),
 		checkLoads(p.Loads),
 		checkModels(p),
-
 		checkLayouts(p),
 	}
 	if len(p.Targets) > maxTargets {

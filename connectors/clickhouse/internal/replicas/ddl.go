@@ -39,14 +39,14 @@ func (t *Target) create(ctx context.Context, of *replica.Table) error {
 	if hash := of.ColumnWith(replica.RoleHash); hash != nil {
 		parts = append(parts, fmt.Sprintf("INDEX %s %s TYPE bloom_filter GRANULARITY 1", hashIndex, server.Quote(hash.Name)))
 	}
-	if commentFor(of.Layout) == "" {
+	if commentFor(of.Arrangement) == "" {
 		return t.client.CreateTable(ctx, nameOf(of), parts, keyOf(of))
 	}
 
 	for _, index := range lookupIndexes(of) {
 		parts = append(parts, "INDEX "+index)
 	}
-	return t.client.CreateReplacing(ctx, nameOf(of), parts, clausesFor(of, of.Layout))
+	return t.client.CreateReplacing(ctx, nameOf(of), parts, clausesFor(of, of.Arrangement))
 }
 
 func definitionOf(c replica.Column) string {

@@ -128,7 +128,7 @@ func (t *Target) arrangementOf(ctx context.Context, of *replica.Table) (arrangem
 
 	comments, err := t.client.Query(ctx, "SELECT comment FROM system.tables WHERE "+t.isTable("name", nameOf(of)))
 	if err != nil || len(comments) == 0 {
-		return arrangement{comment: commentFor(of.Layout)}, err // the next statement reports a missing table
+		return arrangement{comment: commentFor(of.Arrangement)}, err // the next statement reports a missing table
 	}
 	if strings.HasPrefix(comments[0][0], layoutPrefix) {
 		a.comment = comments[0][0]

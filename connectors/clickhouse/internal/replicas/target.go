@@ -119,7 +119,7 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 
 	return t.step(ctx, s, func(version uint64) error {
 		if !s.AwaitsRanges && !s.Table.IsStaged { // the writers of a load would not know of the copy
-			if err := t.arrange(ctx, s.Table, s.Table.Layout); err != nil {
+			if err := t.arrange(ctx, s.Table, s.Table.Arrangement); err != nil {
 				return err
 			}
 		}

@@ -65,13 +65,13 @@ func (r *Replicas) table(name replica.Name) *logtables.Table {
 // tableToWrite returns a table whose new files get the sort order of a replica.
 func (r *Replicas) tableToWrite(of *replica.Table) *logtables.Table {
 	var id []string
-	for _, f := range of.Layout.SortBy {
+	for _, f := range of.Arrangement.SortBy {
 		f.Column = of.Columns[slices.IndexFunc(of.Columns, func(c replica.Column) bool { return c.Name == f.Column })].ID
 		id = append(id, f.String())
 	}
 
 	t := r.table(of.Name)
-	t.Order = logtables.Order{Fields: of.Layout.SortBy, ID: strings.Join(id, ",")}
+	t.Order = logtables.Order{Fields: of.Arrangement.SortBy, ID: strings.Join(id, ",")}
 	return t
 }
 

@@ -89,7 +89,7 @@ func (t *Target) run(ctx context.Context, of *replica.Table, s *replica.Step, pl
 
 // redefine is like run for a step that gives the main branch other columns. It then applies the layout to those.
 func (t *Target) redefine(ctx context.Context, of *replica.Table, s *replica.Step, plan func(*commit) error) error {
-	if err := t.run(ctx, of, s, plan); err != nil || layoutProperty(s.Table.Layout) == "" {
+	if err := t.run(ctx, of, s, plan); err != nil || layoutProperty(s.Table.Arrangement) == "" {
 		return err
 	}
 	if loaded, err := t.load(ctx, s.Table); err == nil {

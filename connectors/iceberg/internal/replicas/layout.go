@@ -38,7 +38,7 @@ func layoutProperty(l replica.Layout) string {
 
 // partitionFields returns those of a table's layout, or else those of the connector's settings.
 func (t *Target) partitionFields(of *replica.Table) (fields []rows.PartitionField, _ error) {
-	for _, f := range of.Layout.PartitionBy {
+	for _, f := range of.Arrangement.PartitionBy {
 		fields = append(fields, rows.PartitionFieldOf(f))
 	}
 	if fields != nil {
@@ -52,13 +52,13 @@ func (t *Target) partitionFields(of *replica.Table) (fields []rows.PartitionFiel
 func (t *Target) firstLayout(
 	of *replica.Table, schema *iceberg.Schema, renamed *tables.Table,
 ) (spec iceberg.PartitionSpec, order icebergtable.SortOrder, _ error) {
-	sortFields, _ := replicarows.SortFields(of.Layout.SortBy, schema.Fields())
+	sortFields, _ := replicarows.SortFields(of.Arrangement.SortBy, schema.Fields())
 	order, orderErr := tables.NewSortOrder(icebergtable.InitialSortOrderID, sortFields)
 	fields, err := t.partitionFields(of)
 	if err := errors.Join(err, orderErr); err != nil {
 		return spec, order, err
 	}
-	if len(of.Layout.PartitionBy) > 0 {
+	if len(of.Arrangement.PartitionBy) > 0 {
 		spec, _ = tables.NewSpec(schema, fields, nil, 0)
 		return spec, order, nil
 	}
@@ -76,7 +76,7 @@ func (t *Target) firstLayout(
 // arrange gives a table the layout of a step, and returns its new version. It leaves alone what the pipeline has never decided,
 // and waits with a part whose columns only the staging branch has.
 func (t *Target) arrange(ctx context.Context, loaded *tables.Table, s *replica.Step) (*tables.Table, error) {
-	before, after := loaded.Properties()[tables.LayoutProperty], layoutProperty(s.Table.Layout)
+	before, after := loaded.Properties()[tables.LayoutProperty], layoutProperty(s.Table.Arrangement)
 	if before+after == "" || !tables.HasSources(loaded.Spec(), loaded.Table.Schema()) {
 		return loaded, nil
 	}
@@ -96,7 +96,7 @@ func (t *Target) arrange(ctx context.Context, loaded *tables.Table, s *replica.S
 			spec = wanted
 		}
 	}
-	if wanted, hasAll := replicarows.SortFields(s.Table.Layout.SortBy, loaded.Table.Schema().Fields()); hasAll &&
+	if wanted, hasAll := replicarows.SortFields(s.Table.Arrangement.SortBy, loaded.Table.Schema().Fields()); hasAll &&
 		strings.Contains(before+after, decidesOrder) {
 		order = wanted
 	}

@@ -29,7 +29,7 @@ func laidOut(partitionBy, sortBy string) *replica.Table {
 	}
 
 	of := tableWith("v", connectapi.Int32Schema)
-	of.Layout = replica.Layout{PartitionBy: parse(partitionBy), SortBy: parse(sortBy)}
+	of.Arrangement = replica.Layout{PartitionBy: parse(partitionBy), SortBy: parse(sortBy)}
 	return of
 }
 

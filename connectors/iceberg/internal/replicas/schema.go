@@ -99,7 +99,7 @@ func (t *Target) create(ctx context.Context, of *replica.Table, properties map[s
 	}
 
 	maps.Copy(properties, t.options.Properties)
-	if decided := layoutProperty(of.Layout); decided != "" {
+	if decided := layoutProperty(of.Arrangement); decided != "" {
 		properties[tables.LayoutProperty] = decided
 	}
 	if err = t.catalog.CreateNew(ctx, of.Name.String(), d); errors.Is(err, tables.ErrTableExists) {
