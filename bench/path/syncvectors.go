@@ -27,7 +27,8 @@ const (
 	modelBatch       = 32
 	modelConcurrency = 4
 
-	otherUpdates = 1_000_000
+	// Few rows are updated many times, since Elasticsearch would take long to index a million vectors again.
+	otherUpdates, updatedRows = 1_000_000, 1000
 )
 
 const vectorPipeline = `
@@ -138,8 +139,8 @@ func (b *vectorsBench) checkAndDelete() error {
 
 func (b *vectorsBench) updateAnotherColumn(once func() (cost, error)) error {
 	updates, before := 0, b.model.Requests()
-	for ; updates < min(otherUpdates, 10*b.rows); updates += b.rows {
-		if err := b.mysql.Exec("update shop.orders set quantity = quantity + 1"); err != nil {
+	for ; updates < min(otherUpdates, 10*b.rows); updates += min(b.rows, updatedRows) {
+		if err := b.mysql.Exec(fmt.Sprint("update shop.orders set quantity = quantity + 1 where id <= ", updatedRows)); err != nil {
 			return err
 		}
 	}

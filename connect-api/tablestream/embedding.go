@@ -63,7 +63,7 @@ func (d *Definition) VectorBytes() (size int) {
 	return size
 }
 
-// NeedsVectors reports whether a value is a record with rows whose table has vectors. It is much faster than [Decode].
+// NeedsVectors reports whether a value is a record with data whose table has vectors. It is much faster than [Decode].
 func NeedsVectors(value []byte) bool {
 	rest, isKnown := bytes.CutPrefix(value, []byte(magic))
 	in := connectapi.NewReader(rest)

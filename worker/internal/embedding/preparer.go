@@ -34,7 +34,7 @@ func NewPreparer(filler func() (Filler, error)) *Preparer {
 	return &Preparer{filler: filler, waits: map[string]*connectapi.Condition{}, counts: tally{}}
 }
 
-// Needs reports whether a record has rows with vectors.
+// Needs reports whether a record may have rows with vectors.
 func (p *Preparer) Needs(value []byte) bool { return tablestream.NeedsVectors(value) }
 
 // Conditions returns what the tables wait for, and what has happened to their texts.
@@ -89,6 +89,10 @@ func readRecords(values [][]byte) (records []record, rows []*row, d *tablestream
 
 		if r.decoded, err = tablestream.Decode(value, d); err != nil {
 			return nil, nil, nil, err
+		}
+		if kind := r.decoded.Kind; kind != tablestream.Changes && kind != tablestream.Block { // its data are no rows
+			records = append(records, record{value: value})
+			continue
 		}
 		if d != nil && (r.decoded.Definition != d || len(rows)*d.VectorBytes() >= maxPreparedBytes) {
 			break
