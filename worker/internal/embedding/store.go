@@ -192,7 +192,7 @@ func (s *Store) catchUp(ctx context.Context) error {
 // apply writes records to the copy.
 func (s *Store) apply(records []Record, end int64) (err error) {
 	batch := s.db.NewBatch()
-	defer batch.Close()
+	defer func() { _ = batch.Close() }() // that only releases its memory
 
 	for _, r := range records {
 		switch {

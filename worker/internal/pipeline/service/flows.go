@@ -223,7 +223,7 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 				side.Tables[table.Topic] = table
 			}
 		}
-		addModelWaits(side.Tables, task.Status)
+		addModelWaits(side.Tables, task.Status, connector.Config)
 	}
 	return side
 }

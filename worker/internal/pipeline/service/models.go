@@ -78,18 +78,26 @@ func (e *environment) endpointOf(p topics.Pipeline, model string) (embedding.End
 	}, nil
 }
 
-// addModelWaits shows in the tables of a sink that the worker holds back their changes, which the plugin does not know.
-func addModelWaits(tables map[string]connectapi.TableStatus, task topics.Status) {
+// addModelWaits shows in the tables of a sink that the worker holds back their changes, which the plugin does not know. If the sink
+// keeps transactions whole, its other streaming tables wait too.
+func addModelWaits(tables map[string]connectapi.TableStatus, task topics.Status, config map[string]string) {
+	isTransactional := config[tablestream.ConsistencyKey] == tablestream.Transactional
 	for _, c := range task.TaskConditions() {
-		table, isReported := tables[c.Subject.Topic]
-		isOfModel := c.Code == embedding.CodeModelWaiting || c.Code == embedding.CodeModelFailed
-		if !isOfModel || !isReported || table.State == connectapi.TablePaused || table.State == connectapi.TableFailed {
+		if c.Code != embedding.CodeModelWaiting && c.Code != embedding.CodeModelFailed {
 			continue
 		}
 
-		if table.Cause = c.Message; c.Code == embedding.CodeModelFailed {
-			table.State = connectapi.TableFailed
+		holdsOthers := isTransactional && tables[c.Subject.Topic].State == connectapi.TableStreaming
+		for topic, table := range tables {
+			isWaiting := topic == c.Subject.Topic || holdsOthers && table.State == connectapi.TableStreaming
+			if !isWaiting || table.State == connectapi.TablePaused || table.State == connectapi.TableFailed {
+				continue
+			}
+
+			if table.Cause = c.Message; c.Code == embedding.CodeModelFailed {
+				table.State = connectapi.TableFailed
+			}
+			tables[topic] = table
 		}
-		tables[c.Subject.Topic] = table
 	}
 }
