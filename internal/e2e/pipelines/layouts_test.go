@@ -2,7 +2,6 @@ package pipelines
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -104,9 +103,6 @@ func TestEachFormatIsWrittenIntoEachStoreByItsURL(t *testing.T) {
 
 func TestSparkAndTrinoReadTablesThatSparkCompactsWhileTheyStream(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	if os.Getenv("PENSTOCK_TEST_ENGINES") == "" {
-		t.Skip("it has not passed yet: on a busy machine, Spark's compaction committed nothing. Set PENSTOCK_TEST_ENGINES=1 to run it")
-	}
 	db, catalog, folder := newOrders(t), testenv.StartIcebergCatalog(t), t.TempDir()
 	p := newPipelineOf(t, db.url, postgres,
 		&target{kind: iceberg, plugin: iceberg, url: "iceberg+rest+" + catalog}, lakeTarget(t, deltaVectors, folder))
@@ -120,7 +116,7 @@ func TestSparkAndTrinoReadTablesThatSparkCompactsWhileTheyStream(t *testing.T) {
 	namespace := db.tables()[0].namespace
 
 	// Spark gives up the partitions in which a row changes meanwhile, so only some get changes.
-	compacted, ticks := make(chan string), time.Tick(200*time.Millisecond)
+	compacted, ticks := make(chan string), time.Tick(3*time.Second)
 	go func() {
 		lines, err := testenv.SparkInCatalog(t, catalog, "CALL lake.system.rewrite_data_files(table => '"+namespace+".orders', "+
 			"options => map('rewrite-all', 'true', 'partial-progress.enabled', 'true', 'partial-progress.max-commits', '20'))")
