@@ -13,6 +13,15 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
+// A cloud library that gets no credentials asks the machine's metadata service for some, and on a cloud machine a test would then
+// act with that machine's role. These variables turn the lookup off, also in the processes that a test starts. They are set here and
+// not in [Main], which not all packages call.
+func init() {
+	_ = os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	_ = os.Setenv("GOOGLE_APPLICATION_CREDENTIALS", os.DevNull)
+	_ = os.Setenv("AZURE_TOKEN_CREDENTIALS", "EnvironmentCredential")
+}
+
 // ObjectStore is a running server with one empty bucket, which stands for the store of a cloud.
 type ObjectStore struct {
 	Location string // the URL of the bucket, such as gs://lake

@@ -22,11 +22,6 @@ var (
 // Main runs the tests of a package and stops the servers that they share. Call it from TestMain.
 func Main(m *testing.M) {
 	killServersOnInterrupt()
-
-	// Without these, the libraries of Google and Azure would look for a metadata service if a test gives them no credentials.
-	_ = os.Setenv("GOOGLE_APPLICATION_CREDENTIALS", os.DevNull)
-	_ = os.Setenv("AZURE_TOKEN_CREDENTIALS", "EnvironmentCredential")
-
 	code := m.Run()
 	StopAll()
 	os.Exit(code)
