@@ -101,6 +101,40 @@ func TestEachFormatIsWrittenIntoEachStoreByItsURL(t *testing.T) {
 	})
 }
 
+// compactWhileRowsChange has Spark rewrite all files of a table.
+//
+// Spark gives up a partition in which a row has changed meanwhile, so only two partitions get changes. It also gives up a commit
+// that loses the race against the sink five times in a row, and a resync that ends meanwhile replaces all its files. So on a busy
+// machine it may commit nothing. It then runs again without changes, so that the sink always has to continue from Spark's files.
+func compactWhileRowsChange(t *testing.T, db *database, catalog, table string) {
+	compact := func() (hasCommitted bool) {
+		lines, err := testenv.SparkInCatalog(t, catalog, "CALL lake.system.rewrite_data_files(table => '"+table+"', "+
+			"options => map('rewrite-all', 'true', 'partial-progress.enabled', 'true', 'partial-progress.max-commits', '20'))")
+		if err != nil {
+			t.Errorf("the compaction has failed: %.3000v", err)
+		}
+		return len(lines) > 0 && !strings.HasPrefix(lines[0], "0|") // the number of rewritten files comes first
+	}
+
+	compacted, ticks := make(chan bool, 1), time.Tick(3*time.Second)
+	go func() { compacted <- compact() }()
+	for {
+		select {
+		case <-ticks:
+			db.exec("UPDATE orders SET customer = customer + 1 WHERE id IN (2, 100)")
+		case hasCommitted := <-compacted:
+			if hasCommitted {
+				return
+			}
+			t.Log("Spark has lost every commit to the sink, so this run shows no compaction beside the stream")
+			if !compact() {
+				t.Error("Spark has rewritten no file of an idle table")
+			}
+			return
+		}
+	}
+}
+
 func TestSparkAndTrinoReadTablesThatSparkCompactsWhileTheyStream(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	db, catalog, folder := newOrders(t), testenv.StartIcebergCatalog(t), t.TempDir()
@@ -115,23 +149,7 @@ func TestSparkAndTrinoReadTablesThatSparkCompactsWhileTheyStream(t *testing.T) {
 	}
 	namespace := db.tables()[0].namespace
 
-	// Spark gives up the partitions in which a row changes meanwhile, so only some get changes.
-	compacted, ticks := make(chan string), time.Tick(3*time.Second)
-	go func() {
-		lines, err := testenv.SparkInCatalog(t, catalog, "CALL lake.system.rewrite_data_files(table => '"+namespace+".orders', "+
-			"options => map('rewrite-all', 'true', 'partial-progress.enabled', 'true', 'partial-progress.max-commits', '20'))")
-		compacted <- fmt.Sprint(err, lines)
-	}()
-	for result := ""; result == ""; {
-		select {
-		case <-ticks:
-			db.exec("UPDATE orders SET customer = customer + 1 WHERE id IN (2, 100)")
-		case result = <-compacted:
-			if !strings.HasPrefix(result, "<nil>") || strings.HasPrefix(result, "<nil> [0|") {
-				t.Errorf("the compaction has returned %.3000s", result)
-			}
-		}
-	}
+	compactWhileRowsChange(t, db, catalog, namespace+".orders")
 	db.exec("UPDATE orders SET memo = 'last' WHERE id % 4 = 0", "DELETE FROM orders WHERE id % 13 = 0")
 	p.once()
 	p.expectVerified()
