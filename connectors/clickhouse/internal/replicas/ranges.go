@@ -91,7 +91,8 @@ func (w *rangeWriter) send(ctx context.Context) error {
 		return unlessChanged(err)
 	}
 
-	// Otherwise two rows with one key differ only if the row has changed during the load, and then the replay retires them.
+	// In most loads, a key has two different rows only if the row has changed during the load. The replay of that change then
+	// deletes the older row, so the lookup can be left out.
 	if !w.load.MayOverlap && w.load.Table.ColumnWith(replica.RoleID) == nil {
 		return nil
 	}

@@ -9,8 +9,9 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
-// A catalog can't rename a table and set a property at once. So the table first gets the state for its next name beside its present
-// one. That counts from the moment in which it has that name, see storedIn.
+// A catalog can't rename a table and set a property in one commit. So the table first stores the state for its new name beside its
+// present state, and is then renamed. storedIn returns the new state only once the table has the new name, so a crash between the
+// two requests leaves the table with its old name and its old state.
 
 // renaming is the state that a table has once it has a name.
 type renaming struct {
