@@ -764,6 +764,8 @@ paths:
       summary: Start to hand the SQL targets over to an application, which ends the pipeline for good
       parameters:
         - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/CutoverRequest"}}}
       responses:
         <<: *errors
         "200":
@@ -2430,6 +2432,10 @@ components:
       properties:
         barrier: {type: integer}
 
+    CutoverRequest:
+      type: object
+      properties:
+        allow_missing: {type: boolean, description: "Go on although a target has refused some indexes, constraints or defaults"}
     Cutover:
       type: object
       required: [pipeline, state, targets, steps, verified]
@@ -2439,7 +2445,8 @@ components:
         step: {type: string, description: That is running or has failed}
         problem: {type: string}
         stopped_at_ms: {type: integer, description: When the pipeline has stopped for good}
-        targets: {type: array, items: {type: string}, description: That an application can take over}
+        targets: {type: array, items: {type: string}, description: Those that an application can take over}
+        missing: {type: array, items: {type: string}, description: What the tables lack of the source's schema}
         steps:
           type: array
           items:

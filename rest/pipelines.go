@@ -28,7 +28,7 @@ type pipelineWorker interface {
 	ResumePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
 	ResyncPipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
 	DeletePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error)
-	StartCutover(ctx context.Context, name string) (api.Cutover, error)
+	StartCutover(ctx context.Context, name string, request api.CutoverRequest) (api.Cutover, error)
 	Cutover(ctx context.Context, name string) (api.Cutover, error)
 	CancelCutover(ctx context.Context, name string) (api.Cutover, error)
 	SendBarrier(ctx context.Context, name string) (api.BarrierInfo, error)
@@ -68,7 +68,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.POST("/:name/resume", leader(onlyOnce, changePipeline(pipelineWorker.ResumePipeline)))
 	root.POST("/:name/resync", leader(onlyOnce, changePipeline(pipelineWorker.ResyncPipeline)))
 	root.POST("/:name/barrier", leader(repeatable, getOfPipeline(pipelineWorker.SendBarrier)))
-	root.POST("/:name/cutover", leader(repeatable, getOfPipeline(pipelineWorker.StartCutover)))
+	root.POST("/:name/cutover", leader(repeatable, startCutover))
 	root.GET("/:name/cutover", leader(repeatable, getOfPipeline(pipelineWorker.Cutover)))
 	root.DELETE("/:name/cutover", leader(repeatable, getOfPipeline(pipelineWorker.CancelCutover)))
 	root.GET("/:name/preview", leader(repeatable, previewPipeline))
@@ -102,6 +102,17 @@ func changePipeline(
 		result, err := do(worker, ctx, pathParam(c, "name"), request)
 		return success(result), err
 	}
+}
+
+func startCutover(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
+	var request api.CutoverRequest
+	if c.Request.ContentLength != 0 {
+		if err := decodeBody(c, &request); err != nil {
+			return response{}, err
+		}
+	}
+	report, err := worker.StartCutover(ctx, pathParam(c, "name"), request)
+	return success(report), err
 }
 
 // applyPipeline answers PUT, and POST, which only creates.

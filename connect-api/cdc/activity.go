@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"context"
+	"hash/fnv"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
@@ -33,11 +34,29 @@ func (s *scanSession) readActivity(ctx context.Context) (*tablescan.Activity, er
 
 	return onDriver(ctx, r, atEndOfLog, func(context.Context, Stream) (*tablescan.Activity, error) {
 		activity := r.activity
+		activity.Schema = r.hashSchema()
 		if open != nil {
 			activity.OpenTable = open.Name
 		}
 		return &activity, nil
 	})
+}
+
+// hashSchema returns a hash that changes when a table is created, dropped or altered.
+func (r *Replicator) hashSchema() uint64 {
+	hash := fnv.New64a()
+	for _, s := range r.sortedStreams() {
+		for _, t := range s.members {
+			if t.IsGone {
+				continue
+			}
+			hash.Write([]byte(t.Name.String() + "\x00" + s.digest))
+			if t.structure.Structure != nil {
+				hash.Write(t.structure.Encode())
+			}
+		}
+	}
+	return hash.Sum64()
 }
 
 // findOpenWrite returns a captured table that an open transaction has written, or nil.

@@ -49,8 +49,8 @@ func (c *commitWriter) noteChange(p *pendingRows, at tablestream.Position) {
 
 func isSameTransaction(a, b tablestream.Position) bool { return a[0] == b[0] && a[1] == b[1] }
 
-// list adds a record to the next commit, and returns the number of that, or 0. Joined documents are read at other times than their tables
-// change, so they belong to no transaction.
+// list adds a record to the next commit, and returns that commit's number. It returns 0 for joined documents: they are read
+// at other times than their tables change, so they belong to no transaction.
 func (c *commitWriter) list(s *tableStream, last tablestream.Position) int64 {
 	if c == nil || s.document != nil {
 		return 0
@@ -68,7 +68,7 @@ func (c *commitWriter) list(s *tableStream, last tablestream.Position) int64 {
 	return c.number()
 }
 
-// number returns that of the next commit. The first of a task is the time, which is above all that earlier tasks have counted to.
+// number returns the number of the next commit. A task begins with the time, which is above the numbers of all earlier tasks.
 func (c *commitWriter) number() int64 {
 	if c.next.Number == 0 {
 		c.next.Number = max(time.Now().UnixMicro(), c.out.state.Commit+1)

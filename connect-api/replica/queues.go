@@ -14,7 +14,7 @@ import (
 
 const (
 	maxQueuedCommitBytes = 8 << 20
-	queuedBatches        = 2   // the queues of all tables may have so many times Traits.BatchBytes
+	queuedBatches        = 2   // the limit of all queues together, as a multiple of Traits.BatchBytes
 	queuedOverhead       = 400 // about what a queued record takes in memory beside its bytes
 )
 
@@ -28,9 +28,9 @@ type queue struct {
 
 	// The table has all records of the commits so far when reached is at or after needed.
 	needed, reached tablestream.Position
-	neededBefore    tablestream.Position // the last commit that has listed it
+	neededBefore    tablestream.Position // what needed was before the commit listedIn
 	passed          tablestream.Position // the highest of a record that it was passed, which it has to reach again after a rewind
-	listedIn        int64                // the number of that commit
+	listedIn        int64                // the number of the last commit that has listed the table
 	isPending       bool                 // it is in transactions.pending
 	firstTaken      *connectapi.Origin   // the first record that the table has taken since the last commit, or nil
 

@@ -74,8 +74,10 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		result.Replicas, err = s.plan(ctx, r.Plan)
 		return result, err
 	}
-	if r.Op == tablescan.OpValidate || r.Op == tablescan.OpSetSequences || r.Op == tablescan.OpHandOver {
-		return result, s.cutOver(ctx, r)
+	switch r.Op {
+	case tablescan.OpValidate, tablescan.OpSetSequences, tablescan.OpAddDeferred, tablescan.OpHandOver:
+		result.Gaps, err = s.cutOver(ctx, r)
+		return result, err
 	}
 	if r.Op == tablescan.OpOpen {
 		s.topic = r.Topic

@@ -40,8 +40,9 @@ type Furnisher interface {
 	// PrepareTypes makes the types of a table's columns accept the values of a structure that is ahead. It adds no constraint.
 	PrepareTypes(ctx context.Context, t *Table, s *tablestream.Structure) error
 
-	// Relax removes the constraints that have refused the last step of a table, and those that would harm its next one.
-	Relax(ctx context.Context, t *Table) error
+	// Relax removes the constraints that have refused the last step of a table, and those that would harm its next one. It
+	// returns the former.
+	Relax(ctx context.Context, t *Table) ([]tablestream.Omission, error)
 
 	// Release removes the foreign keys of a table that is no longer replicated, since they would hold on to other tables' rows.
 	Release(ctx context.Context, t *Table) error
@@ -101,7 +102,12 @@ func (t *replica) relax(ctx context.Context) error {
 	if !canFurnish || t.layout == nil || !t.layout.IsFull {
 		return nil
 	}
-	return t.interpret(furnisher.Relax(t.transactions.withOpen(ctx), t.layout.Table))
+
+	removed, err := furnisher.Relax(t.transactions.withOpen(ctx), t.layout.Table)
+	if len(removed) > 0 {
+		t.showOmissions(removed, true)
+	}
+	return t.interpret(err)
 }
 
 // release is called when the source has dropped the table.

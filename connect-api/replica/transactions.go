@@ -20,7 +20,7 @@ import (
 // their buffers as usual. If those grow too large, they are written into a transaction of the target, which then stays open until
 // the next boundary (transactor.go). So a transaction of any size takes bounded memory.
 //
-// A table that is being loaded is apart: no commit waits for it, and it is written on its own, as without this file. It joins the
+// A table that is being loaded is apart: no commit waits for it, and it is written on its own. It joins the
 // others when it has its indexes and has caught up with them. Any other table holds them back while it fails (holdups.go).
 //
 // The task stores nothing about commits. It lets no offset pass a commit or its records until the target has them all, so the next
@@ -433,7 +433,7 @@ func (x *transactions) Assigned(ctx context.Context, committed connectapi.Offset
 	return x.writer.Assigned(ctx, committed)
 }
 
-// Revoked forgets tables, and with the topic of the commits all that those have asked for.
+// Revoked forgets tables. If the topic of the commits is among the partitions, it forgets the commits too.
 func (x *transactions) Revoked(ctx context.Context, partitions []connectapi.TopicPartition, areLost bool) error {
 	for _, tp := range partitions {
 		x.leaveTopic(tp)

@@ -101,8 +101,8 @@ func (x *transactions) commitWrites(ctx context.Context) error {
 	return nil
 }
 
-// abortedError is the error of a step within a transaction, which a table would otherwise get past by giving up its rows. It hides
-// its cause, since the table can't go on in that transaction.
+// abortedError is the error of a step within a transaction. Outside one, a table may answer such an error by dropping its rows and
+// asking for a load. Within one it can't go on, so abortedError does not wrap its cause.
 type abortedError struct {
 	message   string
 	needsLoad bool // another attempt would fail too

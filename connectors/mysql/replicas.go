@@ -171,7 +171,7 @@ func (t *task) showOmissions(workTables []cdc.TableID) error {
 
 	omissions := relational.OmitWorkTables(workTables)
 	for _, id := range others {
-		omissions = append(omissions, cdc.Omission{Table: schema.ToCDC(id), Reason: "pipelines copy neither views nor sequences"})
+		omissions = append(omissions, cdc.Omission{Table: schema.ToCDC(id), Reason: "it is a view or a sequence, and pipelines copy only tables"})
 	}
 	t.replicas.ShowOmissions(omissions)
 	return t.showPartialGrant()

@@ -15,19 +15,30 @@ const (
 	CutoverDone    = "done"
 )
 
+// CutoverRequest is the body of POST /pipelines/{name}/cutover.
+type CutoverRequest struct {
+	// AllowsMissing lets the cutover go on although a target's server has refused some indexes, constraints or defaults.
+	AllowsMissing bool `json:"allow_missing,omitempty"`
+}
+
 // Cutover is the answer to POST and GET /pipelines/{name}/cutover.
 type Cutover struct {
 	Pipeline string `json:"pipeline"`
 	State    string `json:"state"`
-	Step     string `json:"step,omitempty"`  // that is running, or has failed
+	Step     string `json:"step,omitempty"`  // the step that is running, or has failed
 	Problem  string `json:"problem,omitempty"` // why it has failed
 
 	// StoppedAt is when the pipeline has stopped for good, in milliseconds since 1970. While it is 0, a cutover that fails leaves the
 	// pipeline running.
 	StoppedAt int64 `json:"stopped_at_ms,omitempty"`
 
-	Targets  []string        `json:"targets"` // that an application can take over. The others only stop
-	Steps    []CutoverStep   `json:"steps"`   // that are done
+	// Targets are those that an application can take over. The other targets only stop.
+	Targets []string `json:"targets"`
+
+	// Missing has a sentence for each part of the source's schema that a table lacks.
+	Missing []string `json:"missing,omitempty"`
+
+	Steps    []CutoverStep   `json:"steps"` // those that are done
 	Verified CutoverVerified `json:"verified"`
 	Warnings []string        `json:"warnings,omitempty"`
 }
@@ -47,8 +58,8 @@ type CutoverVerified struct {
 }
 
 // StartCutover starts the cutover of a pipeline, or continues one that was interrupted. It does not wait for that.
-func (c *Client) StartCutover(ctx context.Context, name string) (cutover Cutover, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/cutover", nil, &cutover)
+func (c *Client) StartCutover(ctx context.Context, name string, request CutoverRequest) (cutover Cutover, err error) {
+	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/cutover", request, &cutover)
 	return cutover, err
 }
 

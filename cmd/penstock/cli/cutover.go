@@ -18,7 +18,17 @@ It waits until the targets have caught up, and refuses to go on if the source is
 constraints, sets the sequences, and ends the pipeline for good: it drops the replication slot, and Penstock's own tables and
 columns in the targets. It never changes the source's tables. After an interruption, run it again.`
 
-const cutoverVerifyHelp = "compare all rows first, and do not cut over if they differ"
+// cutoverFlags are those that both commands for a cutover have.
+type cutoverFlags struct {
+	verifies bool
+	request  api.CutoverRequest
+}
+
+func (f *cutoverFlags) addTo(command *cobra.Command) {
+	command.Flags().BoolVar(&f.verifies, "verify", false, "compare all rows first, and do not cut over if they differ")
+	command.Flags().BoolVar(&f.request.AllowsMissing, "allow-missing", false,
+		"cut over although a target has refused some indexes, constraints or defaults")
+}
 
 func (s *session) cutoverCommand() *cobra.Command {
 	command := &cobra.Command{
@@ -34,7 +44,8 @@ It uses the penstock sync that runs in the data directory. If none does, it runs
 	var targets targetFlags
 	targets.addTo(command)
 	path := command.Flags().StringP("file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
-	verifies := command.Flags().Bool("verify", false, cutoverVerifyHelp)
+	var flags cutoverFlags
+	flags.addTo(command)
 	command.Flags().Bool("adopt", false, "has no effect; it lets you repeat the arguments of penstock sync")
 	s.defaultToDataDir(command)
 
@@ -55,7 +66,7 @@ It uses the penstock sync that runs in the data directory. If none does, it runs
 		if len(named) < len(stored.Targets) {
 			return usageErrorf("pipeline %s has further targets, and a cutover ends it for all of them: name them all", stored.Name)
 		}
-		return s.cutOver(ctx, stored.Name, *verifies)
+		return s.cutOver(ctx, stored.Name, flags)
 	})
 }
 
@@ -66,12 +77,13 @@ func (s *session) pipelineCutoverCommand() *cobra.Command {
 		Long:  cutoverHelp,
 		Args:  cobra.ExactArgs(1),
 	}
-	verifies := command.Flags().Bool("verify", false, cutoverVerifyHelp)
+	var flags cutoverFlags
+	flags.addTo(command)
 
-	return s.forPipelines(command, func(ctx context.Context, args []string) error { return s.cutOver(ctx, args[0], *verifies) })
+	return s.forPipelines(command, func(ctx context.Context, args []string) error { return s.cutOver(ctx, args[0], flags) })
 }
 
-func (s *session) cutOver(ctx context.Context, name string, verifies bool) error {
+func (s *session) cutOver(ctx context.Context, name string, flags cutoverFlags) error {
 	began := time.Now()
 	status, err := s.catchUp(ctx, name)
 	if err != nil {
@@ -81,7 +93,7 @@ func (s *session) cutOver(ctx context.Context, name string, verifies bool) error
 
 	if status.State == api.PipelineCutOver {
 		earlier = nil
-	} else if verifies {
+	} else if flags.verifies {
 		began = time.Now()
 		if err := s.verifyForCutover(ctx, name); err != nil {
 			return err
@@ -89,7 +101,7 @@ func (s *session) cutOver(ctx context.Context, name string, verifies bool) error
 		earlier = append(earlier, api.CutoverStep{Name: "verify", Millis: time.Since(began).Milliseconds()})
 	}
 
-	report, err := s.worker.StartCutover(ctx, name)
+	report, err := s.worker.StartCutover(ctx, name, flags.request)
 	if err != nil {
 		return err
 	}
@@ -156,8 +168,11 @@ func cutoverTable(c api.Cutover) *table {
 	}
 
 	if c.State == api.CutoverDone {
-		t.footer = fmt.Sprintf("\n%s\nPipeline %s is cut over. The application can use %s now.\n",
-			describeLastVerify(c.Verified), c.Pipeline, strings.Join(c.Targets, " and "))
+		for _, sentence := range c.Missing {
+			t.footer += "\nMissing: " + sentence
+		}
+		t.footer += fmt.Sprintf("\n%s\nPipeline %s is cut over. The application can use %s now.\n",
+			describeLastVerify(c.Verified), c.Pipeline, strings.Join(c.Targets, ", "))
 	}
 	return t
 }

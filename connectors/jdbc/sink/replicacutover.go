@@ -56,13 +56,30 @@ func (r *replicaTarget) namesWithStates(ctx context.Context, q sqldb.Querier, na
 }
 
 // Validate implements [replica.Finisher].
-func (r *replicaTarget) Validate(ctx context.Context, tables []*replica.Table) error {
+func (r *replicaTarget) Validate(ctx context.Context, tables []*replica.Table) ([]tablescan.SchemaGap, error) {
 	return r.finishConstraints(ctx, tables)
 }
 
 // SetSequences implements [replica.Finisher].
 func (r *replicaTarget) SetSequences(ctx context.Context, tables []*replica.Table, values []tablescan.Sequence) error {
 	return r.setSequences(ctx, tables, values)
+}
+
+// AddDeferred implements [replica.Finisher].
+func (r *replicaTarget) AddDeferred(ctx context.Context, tables []*replica.Table) (gaps []tablescan.SchemaGap, _ error) {
+	for _, t := range tables {
+		if !t.IsFull {
+			continue
+		}
+		refusals, err := r.addDeferred(ctx, t)
+		if err != nil {
+			return nil, fmt.Errorf("creating the last constraints of table %s: %w", t.Name, err)
+		}
+		for _, refused := range refusals {
+			gaps = append(gaps, tablescan.SchemaGap{Table: t.Name, Omission: refused.omission(), IsRefused: true})
+		}
+	}
+	return gaps, nil
 }
 
 // HandOver implements [replica.Finisher].

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,9 +18,9 @@ import (
 
 // These are the last steps of tables with the full schema, when no more changes come. Each can be repeated.
 
-// finishConstraints creates the objects that have waited for the end of the changes, and checks the rows against all
-// constraints. Its error names those that the rows violate. What the target can't have at all is no error.
-func (r *replicaTarget) finishConstraints(ctx context.Context, tables []*replica.Table) error {
+// finishConstraints creates the objects that are still missing, and checks the rows against all constraints. Its error names
+// those that the rows violate. It only tries the deferred foreign keys, since the pipeline may go on after all.
+func (r *replicaTarget) finishConstraints(ctx context.Context, tables []*replica.Table) (gaps []tablescan.SchemaGap, _ error) {
 	var all []*furnisher
 	for _, t := range tables {
 		if !t.IsFull {
@@ -27,15 +28,19 @@ func (r *replicaTarget) finishConstraints(ctx context.Context, tables []*replica
 		}
 		f, err := r.newFurnisher(ctx, t)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if f.record.Structure == nil || !f.record.IsReady {
-			return fmt.Errorf("table %s has not got its indexes and constraints yet. Let the pipeline catch up", t.Name)
+			return nil, fmt.Errorf("table %s has not got its indexes and constraints yet. Let the pipeline catch up", t.Name)
 		}
 
 		f.isFinal = true
-		if _, err := f.furnish(ctx, f.record.Structure); err != nil {
-			return fmt.Errorf("completing the schema of table %s: %w", t.Name, err)
+		design, err := f.furnish(ctx, f.record.Structure)
+		if err != nil {
+			return nil, fmt.Errorf("completing the schema of table %s: %w", t.Name, err)
+		}
+		for _, omitted := range slices.Concat(design.Omitted, f.record.Structure.Omissions) {
+			gaps = append(gaps, tablescan.SchemaGap{Table: t.Name, Omission: omitted})
 		}
 		all = append(all, f)
 	}
@@ -44,18 +49,73 @@ func (r *replicaTarget) finishConstraints(ctx context.Context, tables []*replica
 	for _, f := range all {
 		violated, err := f.findViolated(ctx)
 		if err != nil {
-			return fmt.Errorf("validating the constraints of table %s: %w", f.table.Name, err)
+			return nil, fmt.Errorf("validating the constraints of table %s: %w", f.table.Name, err)
 		}
 		for _, object := range violated {
 			violations = append(violations, fmt.Errorf("rows of table %s violate the %s", f.table.Name, object))
+		}
+		for _, refused := range f.refusals {
+			gaps = append(gaps, tablescan.SchemaGap{Table: f.table.Name, Omission: refused.omission(), IsRefused: !refused.isOfRows()})
 		}
 	}
 	if len(violations) > 0 {
 		const maxNamed = 20
 		advice := errors.New("run penstock verify, or correct the rows or drop the constraint in the source")
-		return errors.Join(append(violations[:min(len(violations), maxNamed)], advice)...)
+		return nil, errors.Join(append(violations[:min(len(violations), maxNamed)], advice)...)
+	}
+	return gaps, nil
+}
+
+var errOnlyTried = errors.New("the statement was only tried")
+
+// tryDeferredKeys notes the deferred foreign keys that the server would refuse. It creates each and rolls that back. Only
+// PostgreSQL has deferred keys, and it has transactions for DDL.
+func (f *furnisher) tryDeferredKeys(ctx context.Context) error {
+	for _, key := range fullschema.OfKind(f.missingDeferred(), fullschema.ForeignKey) {
+		suffix := ""
+		if key.IsNotValid {
+			suffix = " NOT VALID"
+		}
+
+		cause, err := attempt(ctx, f.alone, func(tx *batches.Transaction) error {
+			return cmp.Or(tx.ExecAll(ctx, fullschema.AddForeignKey(f.db.Dialect, f.table.Name, key, suffix)...), errOnlyTried)
+		})
+		if err != nil {
+			return err
+		}
+		if !errors.Is(cause, errOnlyTried) {
+			f.refusals = append(f.refusals, refusal{key.String(), key.Kind, cause})
+		}
 	}
 	return nil
+}
+
+func (f *furnisher) missingDeferred() []fullschema.Object {
+	return fullschema.Select(f.record.Objects, func(o fullschema.Object) bool { return o.IsDeferred && !f.present.has(o) })
+}
+
+// addDeferred gives a table the objects that would have been in the way of its changes. The pipeline must have stopped for good:
+// a cascade would remove the rows that refer to one whose key it changes. It returns those that the server has refused.
+func (r *replicaTarget) addDeferred(ctx context.Context, t *replica.Table) ([]refusal, error) {
+	f, err := r.openFurnisher(ctx, t)
+	if f == nil {
+		return nil, err
+	}
+
+	f.isFinal = true
+	for _, o := range f.record.Objects {
+		switch {
+		case !o.IsDeferred:
+		case o.Kind == fullschema.ForeignKey:
+			_, err = f.linkOne(ctx, o)
+		case !f.present.has(o):
+			err = f.addSeparately(ctx, []fullschema.Object{o})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return f.refusals, nil
 }
 
 // findViolated creates the table's missing foreign keys, and returns the constraints that its rows violate. The server has checked
@@ -67,6 +127,9 @@ func (f *furnisher) findViolated(ctx context.Context) (violated []string, _ erro
 	}
 	before := f.present
 	if _, err := f.link(ctx, nil); err != nil {
+		return nil, err
+	}
+	if err := f.tryDeferredKeys(ctx); err != nil {
 		return nil, err
 	}
 
@@ -82,7 +145,7 @@ func (f *furnisher) findViolated(ctx context.Context) (violated []string, _ erro
 		wasValid, _ := before.of(key)
 		isJustValidated := d == sqldb.PostgreSQL && wasValid != "true"
 		isRefused := slices.ContainsFunc(f.refusals, func(r refusal) bool { return r.object == key.String() })
-		if key.IsNotValid || isJustValidated || isRefused {
+		if key.IsNotValid || key.IsDeferred || isJustValidated || isRefused {
 			continue
 		}
 

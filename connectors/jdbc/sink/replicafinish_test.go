@@ -57,9 +57,16 @@ func newFamily(t *testing.T, db *database, turnsOffKeys bool) family {
 
 func (f family) expectOrphan(t *testing.T) {
 	t.Helper()
-	err := f.target.finishConstraints(t.Context(), f.tables)
+	_, err := f.target.finishConstraints(t.Context(), f.tables)
 	if err == nil || !strings.Contains(err.Error(), "table children violate the foreign key has_parent") {
 		t.Fatalf("the error is %v", err)
+	}
+}
+
+func (f family) finish(t *testing.T) {
+	t.Helper()
+	if gaps, err := f.target.finishConstraints(t.Context(), f.tables); err != nil || len(gaps) > 0 {
+		t.Fatalf("the tables lack %v: %v", gaps, err)
 	}
 }
 
@@ -70,23 +77,27 @@ func TestFinishingNamesAForeignKeyThatRowsViolate(t *testing.T) {
 
 		db.exec("UPDATE children SET parent = 1")
 
-		must(t, f.target.finishConstraints(t.Context(), f.tables))
-		must(t, f.target.finishConstraints(t.Context(), f.tables))
+		f.finish(t)
+		f.finish(t)
 	})
 }
 
-func TestWithoutThePrivilegeOnlyFinishingCreatesForeignKeys(t *testing.T) {
+func TestWithoutThePrivilegeForeignKeysWaitUntilThePipelineHasStopped(t *testing.T) {
 	const keys = "SELECT count(*) FROM pg_constraint WHERE contype = 'f'"
 	f := newFamily(t, newDatabase(t, sqldb.PostgreSQL), false)
 	f.expect(keys, "0")
 	f.expectOrphan(t)
 
 	f.exec("UPDATE children SET parent = 1")
-	must(t, f.target.finishConstraints(t.Context(), f.tables))
-	f.expect(keys+" AND convalidated", "1")
+	f.finish(t)
+	f.expect(keys, "0") // the pipeline may go on after all
 
-	must(t, f.target.Relax(t.Context(), f.tables[1])) // the pipeline goes on after all
-	f.expect(keys, "0")
+	for range 2 {
+		if refused, err := f.target.AddDeferred(t.Context(), f.tables); err != nil || len(refused) > 0 {
+			t.Fatalf("the server has refused %v: %v", refused, err)
+		}
+		f.expect(keys+" AND convalidated", "1")
+	}
 }
 
 func TestSequencesGetTheValuesOfTheSource(t *testing.T) {

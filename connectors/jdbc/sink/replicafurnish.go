@@ -24,7 +24,7 @@ type furnisher struct {
 	record  *schemaRecord
 	present *presentSchema
 
-	isFinal  bool // no more changes come, so the deferred objects are due
+	isFinal  bool // no more changes are expected, so nothing waits for other tables or for rows
 	refusals []refusal
 }
 
@@ -125,7 +125,7 @@ func (f *furnisher) furnish(ctx context.Context, s *tablestream.Structure) (*ful
 	}
 	for _, isInPhase := range f.phases() {
 		missing := fullschema.Select(f.record.Objects, func(o fullschema.Object) bool {
-			return isInPhase(o) && !f.present.has(o) && (f.isFinal || !o.IsDeferred)
+			return isInPhase(o) && !f.present.has(o) && !o.IsDeferred
 		})
 		if err := f.addSeparately(ctx, missing); err != nil {
 			return nil, err

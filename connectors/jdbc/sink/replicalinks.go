@@ -16,14 +16,15 @@ import (
 // The two tables may be at different points of the log. So PostgreSQL gets the key as NOT VALID, and is then asked to validate
 // it. If the rows do not agree yet, that is tried again with the next structure, and at the latest by the cutover.
 
-// link creates the table's foreign keys that are missing, or only those to one parent. It reports whether some have to wait.
+// link creates the table's foreign keys that are missing and not deferred, or only those to one parent. It reports whether some
+// have to wait.
 func (f *furnisher) link(ctx context.Context, parent *replica.Name) (hasWaiting bool, err error) {
 	if f.db.Dialect == sqldb.SQLite {
 		return false, nil
 	}
 
 	for _, key := range fullschema.OfKind(f.record.Objects, fullschema.ForeignKey) {
-		if key.IsDeferred && !f.isFinal || parent != nil && key.Parent != *parent {
+		if key.IsDeferred || parent != nil && key.Parent != *parent {
 			continue
 		}
 		isLinked, err := f.linkOne(ctx, key)

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/fullschema"
@@ -26,6 +27,8 @@ type violation struct {
 	table *replica.Table
 	kind  fullschema.Kind
 	cause error
+
+	dropped []tablestream.Omission // by relax
 }
 
 // violations has those that wait for Relax. It is safe for concurrent use.
@@ -33,12 +36,12 @@ type violations struct {
 	mu      sync.Mutex
 	byTable map[replica.Name]*violation
 
-	areOfUser map[replica.Name]bool // the last one was none of the sink's own objects
+	ofUser map[replica.Name]string // the last error that none of the sink's own objects has caused
 	reverted  map[string]bool       // the columns that have got their Native back since they were last furnished
 }
 
 func newViolations() *violations {
-	return &violations{byTable: map[replica.Name]*violation{}, areOfUser: map[replica.Name]bool{}, reverted: map[string]bool{}}
+	return &violations{byTable: map[replica.Name]*violation{}, ofUser: map[replica.Name]string{}, reverted: map[string]bool{}}
 }
 
 var (
@@ -93,18 +96,18 @@ func (r *replicaTarget) unlessViolation(t *replica.Table, err error) error {
 	v := r.full.violations
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	kind, isOfUser := violatedKind(err), v.areOfUser[t.Name]
-	if delete(v.areOfUser, t.Name); kind == "" || isOfUser {
+	kind := violatedKind(err)
+	if kind == "" || v.ofUser[t.Name] == err.Error() {
 		return err
 	}
 	v.byTable[t.Name] = &violation{table: t, kind: kind, cause: err}
-	return fmt.Errorf("%w: a constraint has refused a row that the source has accepted, and is removed for now", replica.ErrPending)
+	return fmt.Errorf("%w: a constraint has refused a row that the source has accepted", replica.ErrPending)
 }
 
 // Relax implements [replica.Furnisher].
-func (r *replicaTarget) Relax(ctx context.Context, t *replica.Table) error {
+func (r *replicaTarget) Relax(ctx context.Context, t *replica.Table) ([]tablestream.Omission, error) {
 	if err := r.dropHarmfulKeys(ctx, t); err != nil {
-		return err
+		return nil, err
 	}
 
 	v := r.full.violations
@@ -112,42 +115,37 @@ func (r *replicaTarget) Relax(ctx context.Context, t *replica.Table) error {
 	pending := v.byTable[t.Name]
 	v.mu.Unlock()
 	if pending == nil {
-		return nil
+		return nil, nil
 	}
 
 	isRelaxed, err := r.relax(ctx, pending)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.byTable, t.Name)
-	v.areOfUser[t.Name] = !isRelaxed
-	return nil
+	if !isRelaxed {
+		v.ofUser[t.Name] = pending.cause.Error()
+	}
+	return pending.dropped, nil
 }
 
-// dropHarmfulKeys removes the objects that a cutover has added, or that have become harmful since the user has lost the privilege
-// to turn foreign keys off. A cascade would otherwise remove the rows that refer to one whose key changes.
+// dropHarmfulKeys removes the foreign keys from and to a table if the user has lost the privilege to turn them off. A cascade would
+// otherwise remove the rows that refer to one whose key changes.
 func (r *replicaTarget) dropHarmfulKeys(ctx context.Context, t *replica.Table) error {
 	if r.db.Dialect != sqldb.PostgreSQL || !r.full.isWanted {
 		return nil
 	}
-	f, err := r.newFurnisher(ctx, t)
-	if err != nil {
+	if err := r.readServer(ctx); err != nil || r.schemaServer().TurnsOffForeignKeys {
 		return err
 	}
 
-	hasKeysOn := !r.schemaServer().TurnsOffForeignKeys
-	harmful := fullschema.Select(f.record.Objects, func(o fullschema.Object) bool {
-		return o.Kind == fullschema.ForeignKey && hasKeysOn || o.Kind == fullschema.Always && o.IsDeferred && o.IsDone
-	})
-	if len(harmful) == 0 && !hasKeysOn {
-		return nil
-	}
-	if f, err = r.openFurnisher(ctx, t); f == nil {
+	f, err := r.openFurnisher(ctx, t)
+	if f == nil {
 		return err
 	}
-	if err := f.unlink(ctx, harmful); err != nil || !hasKeysOn {
+	if err := f.unlink(ctx, fullschema.OfKind(f.record.Objects, fullschema.ForeignKey)); err != nil {
 		return err
 	}
 	return f.unlinkChildren(ctx, nil)
@@ -195,6 +193,10 @@ func (r *replicaTarget) relax(ctx context.Context, v *violation) (isRelaxed bool
 	named := fullschema.Select(suspects, func(o fullschema.Object) bool { return namesWord(v.cause.Error(), o.Name) })
 	if len(named) > 0 {
 		suspects = named
+	}
+	for _, o := range suspects {
+		const reason = "it has refused a row that the source has accepted. It is restored if the source still has it"
+		v.dropped = append(v.dropped, tablestream.Omission{Object: o.String(), Reason: reason})
 	}
 	return len(suspects) > 0, f.drop(ctx, suspects)
 }
@@ -311,10 +313,11 @@ func (v *violations) noteReverted(t *replica.Table, columns []string) {
 	}
 }
 
-// forgetReverted is called when the columns of a table may get closer types again.
+// forgetReverted is called when a table may get closer types and other constraints.
 func (v *violations) forgetReverted(t *replica.Table) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	delete(v.ofUser, t.Name)
 	for _, c := range t.Columns {
 		delete(v.reverted, revertedKey(t, c.Name))
 	}

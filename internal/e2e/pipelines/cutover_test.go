@@ -109,6 +109,58 @@ func TestCutoverFromMariaDBSetsCountersAndRemovesOurColumns(t *testing.T) {
 	expectRows(t, mariaDBCopy, "SHOW TABLES", "users visits")
 }
 
+func (s *server) awaitCutover(what string, isThere func(api.Cutover) bool) (report api.Cutover) {
+	s.t.Helper()
+	testenv.Eventually(s.t, patience, what, func() bool {
+		var err error
+		report, err = s.Client().Cutover(s.t.Context(), s.file.Name)
+		return err == nil && isThere(report)
+	})
+	return report
+}
+
+func hasFailed(c api.Cutover) bool { return c.State == api.CutoverFailed }
+
+func TestCutoverStopsForANewTableAndForARefusedIndex(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.exec("CREATE TABLE parents (id INT PRIMARY KEY)", "CREATE TABLE children (id INT PRIMARY KEY, parent INT REFERENCES parents)",
+		"CREATE FUNCTION twice(n INT) RETURNS INT IMMUTABLE RETURN 2 * n", "CREATE INDEX doubled ON parents (twice(id))")
+	s := startServer(db)
+	s.file.Targets["copy"] = api.PipelineTarget{URL: copied.url, Schema: "full"}
+	s.apply()
+	s.await("the tables stream", func(status api.PipelineStatus) bool { return status.Counts[api.TableStreaming] == 2 })
+	start := func(request api.CutoverRequest) {
+		_, err := s.Client().StartCutover(t.Context(), "shop", request)
+		must(t, err)
+	}
+
+	start(api.CutoverRequest{})
+	if report := s.awaitCutover("the copy lacks a function", hasFailed); !strings.Contains(report.Problem, "lacks index doubled") {
+		t.Fatalf("the cutover should name the index: %+v", report)
+	}
+
+	// The lock holds the cutover where it looks for orphans.
+	lock, err := copied.Begin()
+	must(t, err)
+	_, err = lock.Exec("LOCK TABLE children")
+	must(t, err)
+	start(api.CutoverRequest{AllowsMissing: true})
+	s.awaitCutover("it validates", func(c api.Cutover) bool { return c.Step == "validate constraints" })
+	db.exec("CREATE TABLE late AS SELECT 1 AS id; ALTER TABLE late ADD PRIMARY KEY (id)")
+	must(t, lock.Rollback())
+	if report := s.awaitCutover("it sees the table", hasFailed); !strings.Contains(report.Problem, "still being written") {
+		t.Fatalf("the cutover should have seen the new table: %+v", report)
+	}
+
+	start(api.CutoverRequest{AllowsMissing: true})
+	report := s.awaitCutover("it ends", func(c api.Cutover) bool { return c.State != api.CutoverRunning })
+	if report.State != api.CutoverDone || len(report.Missing) != 1 || !strings.Contains(report.Missing[0], "doubled") {
+		t.Errorf("the cutover should be done, and should list the index: %+v", report)
+	}
+	expectRows(t, copied.DB, "SELECT * FROM late", "1")
+}
+
 func TestAnInterruptedCutoverIsFinishedLater(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
@@ -120,13 +172,9 @@ func TestAnInterruptedCutoverIsFinishedLater(t *testing.T) {
 
 	// A view keeps the last step from dropping our columns.
 	copied.exec("CREATE VIEW everything AS SELECT * FROM events")
-	_, err := s.Client().StartCutover(t.Context(), "shop")
+	_, err := s.Client().StartCutover(t.Context(), "shop", api.CutoverRequest{})
 	must(t, err)
-	var report api.Cutover
-	testenv.Eventually(t, patience, "the cutover fails", func() bool {
-		report, err = s.Client().Cutover(t.Context(), "shop")
-		return err == nil && report.State == api.CutoverFailed
-	})
+	report := s.awaitCutover("the cutover fails", hasFailed)
 	if report.StoppedAt == 0 || !strings.Contains(report.Problem, "view everything") {
 		t.Fatalf("the cutover should have stopped the pipeline, and should name the view: %+v", report)
 	}

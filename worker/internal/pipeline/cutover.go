@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -22,6 +23,8 @@ func CheckQuiet(before, after tablescan.Activity) error {
 		return fmt.Errorf("the source's task was restarted, so it is not known whether the source is still being written. %s", advice)
 	case before.Changes != after.Changes:
 		return fmt.Errorf("the source is still being written: table %s has had changes during the cutover. %s", after.LastTable, advice)
+	case before.Schema != after.Schema:
+		return fmt.Errorf("the source is still being written: a table was created, dropped or altered during the cutover. %s", advice)
 	case open != tablestream.Name{}:
 		return fmt.Errorf("the source is still being written: a transaction that has written table %s is open. %s", open, advice)
 	}
@@ -69,4 +72,42 @@ func CountVerified(status api.PipelineStatus, targets []string) (v api.CutoverVe
 		}
 	}
 	return v
+}
+
+// maxNamedGaps bounds the lists of what a target lacks, since the report of a cutover is stored in one record.
+const maxNamedGaps = 100
+
+// DescribeGaps returns a sentence for each of the first things that a target lacks.
+func DescribeGaps(target string, gaps []tablescan.SchemaGap) (sentences []string) {
+	for _, gap := range gaps[:min(len(gaps), maxNamedGaps)] {
+		sentences = append(sentences, fmt.Sprintf("table %s in %s lacks %.200s, because %.300s", gap.Table, target, gap.Object, gap.Reason))
+	}
+	if rest := len(gaps) - maxNamedGaps; rest > 0 {
+		sentences = append(sentences, fmt.Sprintf("%s lacks %d more objects", target, rest))
+	}
+	return sentences
+}
+
+// CheckGaps returns an error if the server of a target has refused some objects.
+func CheckGaps(target string, gaps []tablescan.SchemaGap) error {
+	refused := slices.DeleteFunc(slices.Clone(gaps), func(gap tablescan.SchemaGap) bool { return !gap.IsRefused })
+	if len(refused) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s. Remove the cause and run the cutover again, or add --allow-missing to go on without them",
+		strings.Join(DescribeGaps(target, refused), "; "))
+}
+
+// DescribeDropped returns a warning for the tables of some targets that the source no longer has, or "".
+func DescribeDropped(status api.PipelineStatus, targets []string) string {
+	var names []string
+	for _, table := range status.Tables {
+		if slices.ContainsFunc(targets, func(target string) bool { return table.Targets[target].State == api.TableDropped }) {
+			names = append(names, table.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the source no longer has these tables, but their copies stay: %.2000s", strings.Join(names, ", "))
 }

@@ -38,6 +38,7 @@ type cutovers struct {
 type cutover struct {
 	*cutovers
 	pipeline topics.Pipeline
+	request api.CutoverRequest
 	cancel   context.CancelFunc
 	done     chan struct{}
 
@@ -47,11 +48,11 @@ type cutover struct {
 // errCutOver returns the error for anything that would make a pipeline write again after its cutover.
 func errCutOver(name string) error {
 	return errs.Errorf(errs.Invalid, "Pipeline %s was cut over, so it never writes again: its target now belongs to the application. "+
-		"To copy the source somewhere else, use another name or another data directory", name)
+		"To copy the source once more, use another target, and another name or data directory", name)
 }
 
 // StartCutover starts the cutover of a pipeline, unless one is running. It needs the ACLs that deleting the pipeline does.
-func (s *cutovers) StartCutover(ctx context.Context, name string) (api.Cutover, error) {
+func (s *cutovers) StartCutover(ctx context.Context, name string, request api.CutoverRequest) (api.Cutover, error) {
 	p, err := s.pipelines.findToDelete(ctx, name)
 	if err != nil {
 		return api.Cutover{}, err
@@ -68,7 +69,7 @@ func (s *cutovers) StartCutover(ctx context.Context, name string) (api.Cutover, 
 	}
 
 	ctx, cancel := context.WithCancel(s.workerCtx)
-	c := &cutover{cutovers: s, pipeline: p, cancel: cancel, done: make(chan struct{}), report: report}
+	c := &cutover{cutovers: s, pipeline: p, request: request, cancel: cancel, done: make(chan struct{}), report: report}
 	s.byName[name] = c
 	go c.run(ctx)
 	return report, nil
@@ -99,6 +100,9 @@ func (s *cutovers) firstReport(p topics.Pipeline) (api.Cutover, error) {
 			report.Warnings = append(report.Warnings, fmt.Sprintf("target %s does not have schema: full, so the cutover gives "+
 				"its tables no sequences, defaults, indexes or foreign keys", target))
 		}
+	}
+	if len(p.File.Models) > 0 {
+		report.Warnings = append(report.Warnings, "the columns with vectors stay, but nothing updates them after the cutover")
 	}
 	if len(report.Targets) == 0 {
 		return report, errs.Errorf(errs.Invalid, "Pipeline %s has no target that an application can take over. A cutover needs "+
@@ -199,12 +203,22 @@ func withStep(steps []api.CutoverStep, name string, began time.Time) []api.Cutov
 func (c *cutover) prepare(ctx context.Context) error {
 	source := tablescan.Client{Scanner: sourceTask{c.loads, c.pipeline}}
 	var first tablescan.Activity
-	var firstAt time.Time
 
-	checkQuiet := func() error {
+	// A barrier also makes the source look for new tables and read their structures, so each look at it follows one.
+	catchUpAndLook := func() (tablescan.Activity, error) {
+		if err := c.catchUp(ctx); err != nil {
+			return tablescan.Activity{}, err
+		}
 		now, err := source.Activity(ctx)
 		if err != nil {
-			return fmt.Errorf("watching the source: %w", err)
+			return now, fmt.Errorf("watching the source: %w", err)
+		}
+		return now, nil
+	}
+	checkQuiet := func() error {
+		now, err := catchUpAndLook()
+		if err != nil {
+			return err
 		}
 		return pipeline.CheckQuiet(first, now)
 	}
@@ -214,21 +228,16 @@ func (c *cutover) prepare(ctx context.Context) error {
 		run  func() error
 	}{
 		{"catch up", func() (err error) {
-			if first, err = source.Activity(ctx); err != nil {
-				return fmt.Errorf("watching the source: %w", err)
-			}
-			firstAt = time.Now()
-			return c.catchUp(ctx)
+			first, err = catchUpAndLook()
+			return err
 		}},
 		{"check that the source is not written", func() error {
-			if !wait.Sleep(ctx, pipeline.QuietTime-time.Since(firstAt)) {
+			if !wait.Sleep(ctx, pipeline.QuietTime) {
 				return ctx.Err()
 			}
 			return checkQuiet()
 		}},
-		{"validate constraints", func() error {
-			return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t tablescan.Client) error { return t.Validate(ctx) })
-		}},
+		{"validate constraints", func() error { return c.validate(ctx) }},
 		{"set sequences", func() error { return c.setSequences(ctx, source) }},
 		{"check the source again", checkQuiet},
 	} {
@@ -236,6 +245,14 @@ func (c *cutover) prepare(ctx context.Context) error {
 			return err
 		}
 	}
+
+	status := c.pipelines.describePipeline(c.pipeline)
+	c.edit(func(r *api.Cutover) {
+		r.Verified = pipeline.CountVerified(status, r.Targets)
+		if warning := pipeline.DescribeDropped(status, r.Targets); warning != "" {
+			r.Warnings = append(r.Warnings, warning)
+		}
+	})
 	return nil
 }
 
@@ -253,7 +270,6 @@ func (c *cutover) catchUp(ctx context.Context) error {
 		status := c.pipelines.describePipeline(c.pipeline)
 		switch hasCaughtUp, obstacle := pipeline.HasCaughtUp(status, barrier); {
 		case hasCaughtUp:
-			c.edit(func(r *api.Cutover) { r.Verified = pipeline.CountVerified(status, r.Targets) })
 			return nil
 		case obstacle == "":
 			workedAt = time.Now()
@@ -265,6 +281,21 @@ func (c *cutover) catchUp(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// validate checks the rows against the constraints, and notes what the targets will lack.
+func (c *cutover) validate(ctx context.Context) error {
+	for _, target := range c.report.Targets {
+		gaps, err := c.pipelines.askForGaps(ctx, c.pipeline, target, tablescan.Client.Validate)
+		if err == nil && !c.request.AllowsMissing {
+			err = pipeline.CheckGaps(target, gaps)
+		}
+		if err != nil {
+			return err
+		}
+		c.edit(func(r *api.Cutover) { r.Missing = append(r.Missing, pipeline.DescribeGaps(target, gaps)...) })
+	}
+	return nil
 }
 
 func (c *cutover) setSequences(ctx context.Context, source tablescan.Client) error {
@@ -298,33 +329,71 @@ func (c *cutover) stopPipeline(ctx context.Context) error {
 	return nil
 }
 
-// finishCutover is the second half. Each step can be repeated. The slot goes first, since a target that is down must not make
-// the source keep its WAL.
+// finishCutover is the second half. Each step can be repeated, and is stored when it is done. The slot goes first, since a target
+// that is down must not make the source keep its WAL.
 func (e *editor) finishCutover(ctx context.Context, p topics.Pipeline) error {
-	const stopStep, handOverStep = "stop the pipeline, and drop its slot", "drop Penstock's tables and columns"
-
-	if !slices.ContainsFunc(p.Cutover.Steps, func(s api.CutoverStep) bool { return s.Name == stopStep }) {
+	report := *p.Cutover
+	for _, step := range []struct {
+		name string
+		run  func() error
+	}{
+		{"stop the pipeline, and drop its slot", func() error {
+			warnings, err := e.removeParts(ctx, p)
+			report.Warnings = slices.Concat(report.Warnings, warnings)
+			return err
+		}},
+		{"add the last constraints", func() error { return e.addDeferred(ctx, p, &report) }},
+	} {
+		if slices.ContainsFunc(report.Steps, func(done api.CutoverStep) bool { return done.Name == step.name }) {
+			continue
+		}
 		began := time.Now()
-		warnings, err := e.removeParts(ctx, p)
-		if err != nil {
+		if err := step.run(); err != nil {
 			return err
 		}
 
-		before, report := p, *p.Cutover
-		report.Steps, report.Warnings = withStep(report.Steps, stopStep, began), slices.Concat(report.Warnings, warnings)
-		p.Cutover = &report
-		if err := e.store(ctx, before, p); err != nil {
+		report.Steps = withStep(report.Steps, step.name, began)
+		after := p
+		after.Cutover = new(report)
+		if err := e.store(ctx, p, after); err != nil {
 			return err
 		}
 		p, _ = e.configs.Pipeline(p.File.Name)
 	}
 
-	began, report := time.Now(), *p.Cutover
+	began := time.Now()
 	if err := e.inEachTarget(ctx, p, report.Targets, func(t tablescan.Client) error { return t.HandOver(ctx) }); err != nil {
 		return err
 	}
-	report.State, report.Steps = api.CutoverDone, withStep(report.Steps, handOverStep, began)
+	report.State, report.Steps = api.CutoverDone, withStep(report.Steps, "drop Penstock's tables and columns", began)
 	return e.store(ctx, p, topics.Pipeline{ID: p.ID, File: p.File, Cutover: &report})
+}
+
+// addDeferred has the targets create the constraints that would have been in the way of changes. The first half has tried them, so
+// a refusal is only reported.
+func (e *editor) addDeferred(ctx context.Context, p topics.Pipeline, report *api.Cutover) error {
+	for _, target := range report.Targets {
+		gaps, err := e.askForGaps(ctx, p, target, tablescan.Client.AddDeferred)
+		if err != nil {
+			return err
+		}
+		for _, sentence := range pipeline.DescribeGaps(target, gaps) {
+			if !slices.Contains(report.Missing, sentence) {
+				report.Missing = append(slices.Clip(report.Missing), sentence)
+			}
+		}
+	}
+	return nil
+}
+
+type gapsRequest = func(tablescan.Client, context.Context) ([]tablescan.SchemaGap, error)
+
+func (e *editor) askForGaps(ctx context.Context, p topics.Pipeline, target string, ask gapsRequest) (gaps []tablescan.SchemaGap, _ error) {
+	err := e.inEachTarget(ctx, p, []string{target}, func(t tablescan.Client) (err error) {
+		gaps, err = ask(t, ctx)
+		return err
+	})
+	return gaps, err
 }
 
 // inEachTarget calls do with a session for each of some targets, one after the other.

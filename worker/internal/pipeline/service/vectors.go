@@ -222,7 +222,7 @@ func (v *embedders) closeIf(matches func(id string, e *embedder) bool) {
 	}
 }
 
-// removeUnused removes the stored vectors of the pipelines that are gone, or have no models any more.
+// removeUnused removes the stored vectors of the pipelines that are gone, were cut over, or have no models any more.
 func (v *embedders) removeUnused(ctx context.Context) {
 	folders, _ := os.ReadDir(v.dir) // it is missing until a pipeline has vectors
 	if len(folders) == 0 {
@@ -239,7 +239,7 @@ func (v *embedders) removeUnused(ctx context.Context) {
 
 	for _, folder := range folders {
 		p, exists := byID[folder.Name()]
-		if len(p.File.Models) > 0 || p.Problem != nil || v.byID[folder.Name()] != nil {
+		if len(p.File.Models) > 0 && !p.HasEnded() || p.Problem != nil || v.byID[folder.Name()] != nil {
 			continue
 		}
 
