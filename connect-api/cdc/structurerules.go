@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -33,6 +34,7 @@ func (set *structureSet) structureOf(stream *tableStream) *tablestream.Structure
 	s.IsAhead, s.Omissions = t.structure.phase != structureReached, slices.Clip(s.Omissions)
 	f := structureFilter{set, t, &s}
 	f.filterColumns()
+	f.filterTypes()
 	f.filterConstraints()
 
 	for _, child := range set.childrenOf(t.Name) {
@@ -119,6 +121,25 @@ func (f structureFilter) filterColumns() {
 	if p := f.Partitioning; p != nil && f.whyChanged(p.Columns, "") != "" {
 		dropPartitions(f.Structure, f.whyChanged(p.Columns, ""))
 	}
+}
+
+// filterTypes leaves out the types that only hidden columns have, since the labels of an enum are values. The parts of a type come
+// before it in the list.
+func (f structureFilter) filterTypes() {
+	var uses []string
+	for _, c := range f.Columns {
+		uses = append(uses, c.Type)
+	}
+
+	var kept []tablestream.UserType
+	for _, u := range slices.Backward(f.Types) {
+		name := regexp.MustCompile(`(^|[ (])` + regexp.QuoteMeta(u.Declared) + `($|[ ,)\[])`)
+		if slices.ContainsFunc(uses, name.MatchString) {
+			kept, uses = append(kept, u), append(uses, u.SQL)
+		}
+	}
+	slices.Reverse(kept)
+	f.Types = kept
 }
 
 func (f structureFilter) filterConstraints() {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"reflect"
 	"slices"
 	"time"
@@ -28,12 +29,18 @@ const CodeSchemaUnreadable = "schema-unreadable"
 const (
 	catalogCheckInterval = 2 * time.Second
 	redescribeInterval   = 30 * time.Second
+
+	// After a look at the catalog, the task streams for idleFactor times as long before the next one.
+	idleFactor = 20
+
+	// The stream waits while structures are read, so a step reads those of only so many tables.
+	maxTablesPerStep = 200
 )
 
 // StructureReader is a [Database] that can describe the full schema of its tables. See [Options.ReadsStructures].
 type StructureReader interface {
 	// ReadStructures returns the structure of each table as the catalog has it now, with the names that the source has. That of
-	// a table which is gone, or locked for the moment, is nil.
+	// a table which is gone, or locked for the moment, is nil. With an error, it may still return those of the other tables.
 	ReadStructures(tables []TableRef) ([]*tablestream.Structure, error)
 
 	// CatalogVersion returns a text that changes whenever a structure may have. It is empty if the source calls
@@ -137,12 +144,12 @@ func (set *structureSet) step(s Stream) (areReached bool, err error) {
 	if set == nil {
 		return true, nil
 	}
-	if err := set.readDue(); err != nil {
+	if err := set.readAtMost(maxTablesPerStep); err != nil {
 		return false, err
 	}
 	set.redescribeWritten()
 
-	if set.awaitedBy != nil && set.awaitedBy != s { // an end belongs to the stream that has found it
+	if set.awaitedBy != nil && set.awaitedBy != s { // an end position is only valid for the stream that has found it
 		set.awaitedBy, set.hasAhead = nil, true
 	}
 	if set.awaitedBy == nil && set.hasAhead {
@@ -211,31 +218,39 @@ func (set *structureSet) redescribeWritten() {
 }
 
 // readDue reads the structures that may have changed. It only returns errors of the connection.
-func (set *structureSet) readDue() error {
+func (set *structureSet) readDue() error { return set.readAtMost(math.MaxInt) }
+
+// readAtMost is like readDue, but leaves the tables beyond a limit due.
+func (set *structureSet) readAtMost(limit int) error {
 	if set == nil || len(set.due) == 0 && time.Now().Before(set.checkAt) {
 		return nil
 	}
 
 	err := set.checkCatalog()
 	if err == nil {
-		err = set.read()
+		err = set.read(limit)
+	} else {
+		maps.Copy(set.missed, set.due)
+		clear(set.due)
 	}
-	switch status := set.driver.status; {
-	case err == nil && len(set.missed) == 0:
-		status.Clear(CodeSchemaUnreadable, connectapi.Subject{})
-	case err == nil:
-	case set.driver.db.Classify(err) == Transient:
+	if err != nil && set.driver.db.Classify(err) == Transient {
+		set.checkSoon()
 		return err
-	default:
-		status.Set(connectapi.Condition{
-			Code:     CodeSchemaUnreadable,
-			Severity: connectapi.SeverityWarning,
-			Message:  fmt.Sprintf("the full schema can't be read, so the targets do not follow its changes: %.1000s", err),
-		})
 	}
 
-	maps.Copy(set.missed, set.due)
-	clear(set.due)
+	c := connectapi.Condition{Code: CodeSchemaUnreadable, Severity: connectapi.SeverityWarning}
+	switch {
+	case err != nil:
+		c.Message = fmt.Sprintf("the full schema can't be read, so the targets do not follow its changes: %.1000s", err)
+	case len(set.missed) > 0:
+		c.Severity = connectapi.SeverityInfo
+		c.Message = fmt.Sprintf("the full schema of %d tables can't be read for now, since they are locked or the user lacks a "+
+			"privilege, so the targets do not follow its changes", len(set.missed))
+	default:
+		set.driver.status.Clear(c.Code, c.Subject)
+		return nil
+	}
+	set.driver.status.Set(c)
 	return nil
 }
 
@@ -250,6 +265,7 @@ func (set *structureSet) checkCatalog() error {
 	clear(set.missed)
 
 	version, err := set.reader.CatalogVersion()
+	set.postponeCheck(began)
 	if err != nil || set.hasBegun && version == set.version {
 		return err
 	}
@@ -260,27 +276,35 @@ func (set *structureSet) checkCatalog() error {
 	return nil
 }
 
-// read reads the structures that are due. The tables whose structures it can't get stay due.
-func (set *structureSet) read() error {
-	const idleFactor = 20 // with many tables, the catalog must not take all of the task's time
+// postponeCheck is called after some work on the catalog. With many tables, that work must not take all of the task's time.
+func (set *structureSet) postponeCheck(began time.Time) {
+	set.checkAt = set.checkAt.Add(min(idleFactor*time.Since(began), time.Minute-time.Until(set.checkAt)))
+}
+
+// read reads some of the structures that are due. The tables whose structures it can't get are missed.
+func (set *structureSet) read(limit int) error {
 	set.settle()
-	maps.DeleteFunc(set.due, func(t *sourceTable, _ bool) bool { return t.IsGone || t.stream == nil || t.stream.isSilent })
-	if len(set.due) == 0 {
+	var tables []*sourceTable
+	for t := range set.due {
+		if len(tables) == limit {
+			break
+		}
+		if delete(set.due, t); !t.IsGone && t.stream != nil && !t.stream.isSilent {
+			tables, set.missed[t] = append(tables, t), true
+		}
+	}
+	if len(tables) == 0 {
 		return nil
 	}
 
-	tables, began := slices.Collect(maps.Keys(set.due)), time.Now()
+	began := time.Now()
 	structures, err := set.reader.ReadStructures(refsOf(tables))
-	set.checkAt = set.checkAt.Add(min(idleFactor*time.Since(began), time.Minute-time.Until(set.checkAt)))
-	if err != nil {
-		return err
-	}
+	set.postponeCheck(began)
 
-	for i, t := range tables {
+	for i, t := range tables[:len(structures)] {
 		if structures[i] == nil {
 			continue
 		}
-		delete(set.due, t)
 		delete(set.missed, t)
 
 		isOther := !reflect.DeepEqual(structures[i], t.structure.Structure)
@@ -292,7 +316,7 @@ func (set *structureSet) read() error {
 			t.structure, set.hasAhead = tableStructure{structures[i], structureAhead}, true
 		}
 	}
-	return nil
+	return err
 }
 
 func refsOf(tables []*sourceTable) (refs []TableRef) {
@@ -364,7 +388,8 @@ func (s *scanSession) readSequences(ctx context.Context) ([]tablescan.Sequence, 
 
 		var sequences []tablescan.Sequence
 		for _, sequence := range all {
-			if t := r.byName[TableID{sequence.Table.Namespace, sequence.Table.Table}]; isCopiedAlone(t) {
+			t := r.byName[TableID{sequence.Table.Namespace, sequence.Table.Table}]
+			if isCopiedAlone(t) && r.structures.maskOf(t, sequence.Column) == "" {
 				sequence.Table = t.stream.name
 				sequences = append(sequences, sequence)
 			}

@@ -197,7 +197,7 @@ func (t *replica) takeStructure(ctx context.Context, r *tablestream.Record) erro
 }
 
 func (t *replica) furnish(ctx context.Context, f Furnisher, structure *tablestream.Structure, digest [sha256.Size]byte) error {
-	const idleFactor = 20 // a large index that is refused must not take all of the table's time
+	const idleFactor = 20 // a large index or validation that fails must not take all of the table's time
 	if err := t.nameRelatives(ctx, structure); err != nil {
 		return err
 	}
@@ -213,8 +213,8 @@ func (t *replica) furnish(ctx context.Context, f Furnisher, structure *tablestre
 	}
 
 	t.furnished = furnished{digest: digest, shape: t.state.Live, report: t.furnished.report}
-	if len(result.Refused) > 0 {
-		t.furnished.retryAt = time.Now().Add(idleFactor * time.Since(began))
+	if took := time.Since(began); len(result.Refused) > 0 || result.HasWaiting && took > time.Second {
+		t.furnished.retryAt = time.Now().Add(idleFactor * took)
 	} else if result.HasWaiting {
 		t.furnished.retryAt = began
 	}

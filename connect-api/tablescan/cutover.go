@@ -13,7 +13,7 @@ const (
 	OpActivity     Op = "activity"      // of a source's task
 	OpValidate     Op = "validate"      // of a sink
 	OpSetSequences Op = "set-sequences" // of a sink
-	OpAddDeferred Op = "add-deferred" // of a sink
+	OpAddDeferred  Op = "add-deferred"  // of a sink
 	OpHandOver     Op = "hand-over"     // of a sink
 )
 
@@ -23,7 +23,7 @@ type Activity struct {
 	Task      int64            `json:"task"` // tells the task from earlier ones
 	Changes   int64            `json:"changes"`
 	LastTable tablestream.Name `json:"last_table,omitzero"` // that has had a change
-	Schema uint64 `json:"schema"` // a hash of all tables' names, columns, indexes and constraints
+	Schema    uint64           `json:"schema"`              // a hash of all tables' names, columns, indexes and constraints
 
 	// OpenTable is a table that a transaction has written which is still open, if the database shows that.
 	OpenTable tablestream.Name `json:"open_table,omitzero"`

@@ -90,8 +90,8 @@ type Result struct {
 	Exceptions []Exception             `json:"exceptions,omitempty"` // of OpDigests and OpRows in a source
 	Sequences  []Sequence              `json:"sequences,omitempty"`  // of OpSequences
 
-	Activity *Activity `json:"activity,omitempty"` // of OpActivity
-	Gaps []SchemaGap `json:"gaps,omitempty"` // of OpValidate and OpAddDeferred
+	Activity *Activity   `json:"activity,omitempty"` // of OpActivity
+	Gaps     []SchemaGap `json:"gaps,omitempty"`     // of OpValidate and OpAddDeferred
 
 	Plan     *SourcePlan               `json:"plan,omitempty"`     // of OpPlan in a source
 	Replicas map[string]PlannedReplica `json:"replicas,omitempty"` // of OpPlan in a sink, by topic

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -15,6 +16,7 @@ var _ cdc.StructureReader = (*task)(nil)
 
 // ReadStructures implements [cdc.StructureReader].
 func (t *task) ReadStructures(tables []cdc.TableRef) ([]*tablestream.Structure, error) {
+	var firstErr error
 	structures := make([]*tablestream.Structure, len(tables))
 	for i, table := range tables {
 		var s *schema.Structure
@@ -22,10 +24,14 @@ func (t *task) ReadStructures(tables []cdc.TableRef) ([]*tablestream.Structure, 
 			s, err = t.conn.StructureOf(schema.FromCDC(table.ID))
 			return err
 		})
-		if errors.Is(err, server.ErrLocked) || server.IsMissing(err) || server.IsDenied(err) {
+		switch {
+		case errors.Is(err, server.ErrLocked) || server.IsMissing(err) || server.IsDenied(err):
 			continue
-		} else if err != nil {
+		case err != nil && t.Classify(err) == cdc.Transient:
 			return nil, err
+		case err != nil: // it must not hold up the other tables
+			firstErr = cmp.Or(firstErr, err)
+			continue
 		}
 
 		for j, key := range s.ForeignKeys {
@@ -34,7 +40,7 @@ func (t *task) ReadStructures(tables []cdc.TableRef) ([]*tablestream.Structure, 
 		}
 		structures[i] = &s.Structure
 	}
-	return structures, nil
+	return structures, firstErr
 }
 
 // CatalogVersion implements [cdc.StructureReader]. The binlog has the statements, so the catalog is not polled.

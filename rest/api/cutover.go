@@ -25,7 +25,7 @@ type CutoverRequest struct {
 type Cutover struct {
 	Pipeline string `json:"pipeline"`
 	State    string `json:"state"`
-	Step     string `json:"step,omitempty"`  // the step that is running, or has failed
+	Step     string `json:"step,omitempty"`    // the step that is running, or has failed
 	Problem  string `json:"problem,omitempty"` // why it has failed
 
 	// StoppedAt is when the pipeline has stopped for good, in milliseconds since 1970. While it is 0, a cutover that fails leaves the

@@ -31,7 +31,7 @@ func (r *replicaTarget) prepareTypesFor(ctx context.Context, s *replica.Step) er
 // createFor creates the table or the staging table of a step. t is that table, or has the types of a prepared one.
 func (r *replicaTarget) createFor(ctx context.Context, tx *batches.Transaction, s *replica.Step, t *replica.Table) error {
 	r.full.violations.forgetReverted(t)
-	if !t.IsStaged { // that of a table which somebody has dropped
+	if !t.IsStaged { // a record remains if somebody has dropped the table
 		if err := r.deleteRecord(ctx, tx, t.Name); err != nil {
 			return err
 		}
@@ -320,6 +320,10 @@ func (s swap) swapLayout(ctx context.Context, record *schemaRecord) (isSwapped b
 
 // replaceTable drops a table in PostgreSQL, and gives its grants to a new one with the rows of its staging table.
 func (s swap) replaceTable(ctx context.Context, design *fullschema.Design, structure *tablestream.Structure) error {
+	if err := s.checkReplaceable(ctx); err != nil {
+		return err
+	}
+
 	copyGrants := func(from, to string) error {
 		grants, err := sqldb.Texts(ctx, s.tx, grantsQuery, from, to)
 		if err != nil {
@@ -344,6 +348,21 @@ func (s swap) replaceTable(ctx context.Context, design *fullschema.Design, struc
 		return err
 	}
 	return s.copyRows(ctx, references{})
+}
+
+// checkReplaceable returns an error if a table has something of the user that restricts its readers or its writers. A new table
+// would keep the grants, but lose that.
+func (s swap) checkReplaceable(ctx context.Context) error {
+	const query = `
+SELECT 'row level security' FROM pg_class WHERE oid = $1::regclass AND relrowsecurity
+UNION ALL SELECT 'the trigger ' || tgname FROM pg_trigger WHERE tgrelid = $1::regclass AND NOT tgisinternal`
+
+	found, err := sqldb.Texts(ctx, s.tx, query, s.live)
+	if err != nil || len(found) == 0 {
+		return err
+	}
+	return &replica.BlockedError{Err: fmt.Errorf("the resync has to replace the table, which would lose %s. Remove that, "+
+		"and add it again when the table streams", found[0][0])}
 }
 
 // noteSwapped brings the record of a table up to date in the transaction of its swap. The record may be nil.

@@ -36,8 +36,8 @@ type violations struct {
 	mu      sync.Mutex
 	byTable map[replica.Name]*violation
 
-	ofUser map[replica.Name]string // the last error that none of the sink's own objects has caused
-	reverted  map[string]bool       // the columns that have got their Native back since they were last furnished
+	ofUser   map[replica.Name]string // the last error that none of the sink's own objects has caused
+	reverted map[string]bool         // the columns that have got their Native back since they were last furnished
 }
 
 func newViolations() *violations {
@@ -210,7 +210,7 @@ var unknownLabel = regexp.MustCompile(`(?s)^invalid input value for enum (.+?): 
 
 // relaxTypeInPostgreSQL widens an enum or a domain, which takes no time. Other columns go back to their Native.
 func (r *replicaTarget) relaxTypeInPostgreSQL(ctx context.Context, v *violation) (isRelaxed bool, _ error) {
-	e, _ := errors.AsType[*pgconn.PgError](v.cause) // no other has the kind
+	e, _ := errors.AsType[*pgconn.PgError](v.cause) // in PostgreSQL, only such an error can be the violation of a type
 	d := r.db.Dialect
 	domain := "ALTER DOMAIN " + fullschema.QuoteName(d, replica.Name{Namespace: e.SchemaName, Table: e.DataTypeName})
 

@@ -158,7 +158,7 @@ func schemaRecordName(name replica.Name) string {
 
 // readRecord returns the record of a table, which has the version 0 if there is none.
 func (r *replicaTarget) readRecord(ctx context.Context, q sqldb.Querier, name replica.Name) (*schemaRecord, error) {
-	if tx := sharedTransactionOf(ctx); tx != nil && r.db.Dialect == sqldb.PostgreSQL { // an error would end that
+	if tx := sharedTransactionOf(ctx); tx != nil && r.db.Dialect == sqldb.PostgreSQL { // a failed query would abort that transaction
 		if exists, err := sqldb.Texts(ctx, tx, "SELECT 'yes' WHERE to_regclass($1) IS NOT NULL", r.states(name)); len(exists) == 0 {
 			return &schemaRecord{}, r.explain(err)
 		}
@@ -263,7 +263,7 @@ func attempt(ctx context.Context, transact transactFunc, run func(*batches.Trans
 	return refusal, nil
 }
 
-// isPassing reports whether a statement has failed for a reason that has nothing to do with what it says.
+// isPassing reports whether a statement has failed because of the connection, a lock or a cancellation.
 func isPassing(ctx context.Context, err error) bool {
 	class := sqldb.Classify(err)
 	return class == sqldb.Away || class == sqldb.Conflict || ctx.Err() != nil

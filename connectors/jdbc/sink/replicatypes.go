@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -74,10 +75,24 @@ func (r *replicaTarget) prepareTypes(
 		}
 	}
 
+	var former []tablestream.UserType
+	if mode == followTypes {
+		record, err := r.readRecord(ctx, r.readerFor(ctx), t.Name)
+		if err != nil {
+			return nil, err
+		}
+		former = cmp.Or(record.Structure, &tablestream.Structure{}).Types
+	}
+
 	for _, u := range design.UserTypes {
+		var was tablestream.UserType
+		if at := slices.IndexFunc(former, func(f tablestream.UserType) bool { return f.Name == u.Name }); at >= 0 {
+			was = former[at]
+		}
+
 		hasOtherLabels := false
 		err := try("type "+u.Name.String(), func(tx *batches.Transaction) (err error) {
-			hasOtherLabels, err = prepareType(ctx, tx, u, mode)
+			hasOtherLabels, err = prepareType(ctx, tx, was, u, mode)
 			return err
 		})
 		if err != nil {
@@ -90,7 +105,8 @@ func (r *replicaTarget) prepareTypes(
 	return refusals, nil
 }
 
-func prepareType(ctx context.Context, tx *batches.Transaction, u tablestream.UserType, mode typeMode) (hasOtherLabels bool, _ error) {
+// prepareType creates or alters a type. was is the type as the table's last structure had it, or zero.
+func prepareType(ctx context.Context, tx *batches.Transaction, was, u tablestream.UserType, mode typeMode) (hasOtherLabels bool, _ error) {
 	const query = "SELECT typnotnull::text, COALESCE(obj_description(oid, 'pg_type'), '') FROM pg_type WHERE oid = to_regtype($1)"
 	d := sqldb.PostgreSQL
 	name := fullschema.QuoteName(d, u.Name)
@@ -116,7 +132,7 @@ func prepareType(ctx context.Context, tx *batches.Transaction, u tablestream.Use
 	case u.Kind == tablestream.EnumType:
 		statements, hasOtherLabels, err = addLabels(ctx, tx, name, u.Labels)
 	case u.Kind == tablestream.DomainType && mode == followTypes:
-		statements, err = followDomain(ctx, tx, name, u, found[0][0] == "true")
+		statements, err = followDomain(ctx, tx, was, u, found[0][0] == "true")
 	}
 	if err != nil {
 		return false, err
@@ -145,14 +161,17 @@ func addLabels(ctx context.Context, tx *batches.Transaction, name string, wanted
 	return statements, !slices.Equal(labels, wanted), err
 }
 
-// followDomain returns the statements that give a domain the constraints of the source.
-func followDomain(ctx context.Context, tx *batches.Transaction, name string, u tablestream.UserType, isNotNull bool) ([]string, error) {
+// followDomain returns the statements that give a domain the constraints of the source. It drops only those that the source has had,
+// since any other is the user's.
+func followDomain(ctx context.Context, tx *batches.Transaction, was, u tablestream.UserType, isNotNull bool) ([]string, error) {
+	name := fullschema.QuoteName(sqldb.PostgreSQL, u.Name)
 	rows, err := sqldb.Texts(ctx, tx, "SELECT conname, pg_get_expr(conbin, 0) FROM pg_constraint WHERE contypid = $1::regtype AND contype = 'c'", name)
 	alter, quote := "ALTER DOMAIN "+name, sqldb.PostgreSQL.Quote
 
 	var statements []string
 	for _, row := range rows {
-		if !slices.ContainsFunc(u.Checks, func(c tablestream.Check) bool { return c.Name == row[0] && c.SQL == row[1] }) {
+		isOfSource := slices.ContainsFunc(slices.Concat(was.Checks, u.Checks), func(c tablestream.Check) bool { return c.Name == row[0] })
+		if isOfSource && !slices.ContainsFunc(u.Checks, func(c tablestream.Check) bool { return c.Name == row[0] && c.SQL == row[1] }) {
 			statements = append(statements, alter+" DROP CONSTRAINT "+quote(row[0]))
 		}
 	}
@@ -162,8 +181,11 @@ func followDomain(ctx context.Context, tx *batches.Transaction, name string, u t
 		}
 	}
 
-	if isWanted := strings.HasSuffix(u.SQL, " NOT NULL"); isWanted != isNotNull {
-		statements = append(statements, alter+map[bool]string{true: " SET NOT NULL", false: " DROP NOT NULL"}[isWanted])
+	switch isWanted := strings.HasSuffix(u.SQL, " NOT NULL"); {
+	case isWanted && !isNotNull:
+		statements = append(statements, alter+" SET NOT NULL")
+	case !isWanted && isNotNull && strings.HasSuffix(was.SQL, " NOT NULL"):
+		statements = append(statements, alter+" DROP NOT NULL")
 	}
 	return statements, err
 }

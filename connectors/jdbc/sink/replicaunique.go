@@ -54,7 +54,9 @@ func (r *replicaTarget) writeBatches(ctx context.Context, tx *batches.Transactio
 			changed += len(b.Rows)
 		}
 	}
-	if changed < 2 || t.IsPrepared {
+
+	// Other tables may have triggers of the user, which a delete would set off.
+	if changed < 2 || t.IsPrepared || !t.IsFull && !r.keepsTransactions {
 		return writeInOrder()
 	}
 	known, err := r.layoutsOf(ctx, tx, t)
@@ -177,10 +179,10 @@ func (w reinsertion) deleteRowsOf(ctx context.Context, b *replica.Batch) error {
 func (w reinsertion) save(ctx context.Context, number int, b *replica.Batch) (insert func() error, _ error) {
 	d, live, lacked := w.db.Dialect, w.quoted(w.table), w.lackedBy(b)
 	own := slices.DeleteFunc(writableColumns(w.present.Description), func(name string) bool { return slices.Contains(lacked, name) })
-	var key, matches []string
+	var matches []string
 	for _, i := range w.table.Key {
 		name := d.Quote(w.table.Columns[i].Name)
-		key, matches = append(key, name), append(matches, "t."+name+" = n."+name)
+		matches = append(matches, "t."+name+" = n."+name)
 	}
 
 	changes := w.temporaryTable(fmt.Sprint("changes_", number))
@@ -192,7 +194,7 @@ func (w reinsertion) save(ctx context.Context, number int, b *replica.Batch) (in
 		overriding = " OVERRIDING SYSTEM VALUE"
 	}
 	name := d.QuoteTable(changes.Name)
-	join := " JOIN " + live + " t ON " + strings.Join(matches, " AND ")
+	join := " LEFT JOIN " + live + " t ON " + strings.Join(matches, " AND ")
 
 	err := w.tx.ExecAll(ctx, drop+name, drop+saved, "CREATE TEMPORARY TABLE "+name+" AS SELECT "+w.listOf("", own)+" FROM "+live+" LIMIT 0")
 	if err == nil {
@@ -205,7 +207,6 @@ func (w reinsertion) save(ctx context.Context, number int, b *replica.Batch) (in
 	return func() error {
 		return w.tx.ExecAll(ctx,
 			"INSERT INTO "+live+" ("+w.listOf("", slices.Concat(own, lacked))+")"+overriding+" SELECT * FROM "+saved,
-			"INSERT INTO "+live+" ("+w.listOf("", own)+")"+overriding+" SELECT n.* FROM "+name+" n LEFT"+join+" WHERE t."+key[0]+" IS NULL",
 			drop+name, drop+saved)
 	}, err
 }

@@ -296,7 +296,7 @@ func TestRowsSwapAUniqueValueWithoutARebuildOfItsIndex(t *testing.T) {
 		g.expectRows("SELECT id, place, length(note) FROM @seat ORDER BY id", "1,2,9000 2,3,9000 3,4,1 4,1,1 6,5,1")
 	}
 	targets[0].expectRows(indexQuery, before[0]["oid"])
-	if strings.Contains(p.output.String(), "removed for now") {
+	if strings.Contains(p.output.String(), "has refused a row") {
 		t.Error("a target has dropped the index")
 	}
 }
@@ -341,7 +341,7 @@ func TestFullSchemaLeavesOutWhatWouldBeWrong(t *testing.T) {
 	code, _ := p.tryOnce()
 
 	for _, line := range []string{
-		"people: pipelines copy neither views", "stamp: pipelines copy no triggers", "tidy(): pipelines copy no functions",
+		"people: it is a view", "stamp: pipelines copy no triggers", "tidy(): pipelines copy no functions",
 		"foreign key plays_in of person: a rule filters the rows", "check has_at of person: a rule masks the column email",
 		"foreign key lives_in of person: in copy, the source's collation", "check is_near of person: in copy, it compares texts",
 	} {
@@ -356,4 +356,25 @@ func TestFullSchemaLeavesOutWhatWouldBeWrong(t *testing.T) {
 	targets[0].expectRows("SELECT code, is_big, founded, kind::text = '' FROM @country", "de,2,NULL,true")
 	targets[0].expectRows("SELECT country, team, length(email), pin FROM @person", "DE,1,64,NULL")
 	targets[0].expectRefusal("INSERT INTO @person (id, email) SELECT 2, email FROM @person")
+}
+
+func TestFullSchemaRespectsHiddenColumnsAndWhatTheUserHasAdded(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec(`CREATE TYPE diagnosis AS ENUM ('flu'); CREATE TYPE ward AS ENUM ('east'); CREATE DOMAIN wards AS ward[];
+		CREATE DOMAIN age AS int CONSTRAINT is_born CHECK (VALUE >= 0);
+		CREATE TABLE patient (id int PRIMARY KEY, diagnosis diagnosis, visited wards, age age)`)
+	p, targets := newSQLPipeline(db, postgres)
+	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {copy: {url: 'TARGET0', schema: full}},
+		tables: [{match: patient, mask: {diagnosis: hash}}]}`)
+	p.once()
+	copied := targets[0]
+	copied.expectRows("SELECT enumlabel FROM pg_enum", "east")
+
+	_, err := copied.Exec("ALTER DOMAIN age ADD CONSTRAINT mine CHECK (VALUE < 200)")
+	must(t, err)
+	db.exec("ALTER DOMAIN age DROP CONSTRAINT is_born; CREATE INDEX ON patient (age)")
+	p.once()
+
+	copied.expectRows("SELECT conname FROM pg_constraint WHERE contypid = 'age'::regtype", "mine")
 }

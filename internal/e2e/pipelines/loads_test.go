@@ -65,7 +65,10 @@ func runLoadModel(t *testing.T, seed uint64, kind string, targets ...string) {
 		if m.IntN(10) == 0 && p.isListening() {
 			target := pick(m, "a", "b")
 			m.story = append(m.story, "-- all tables are resynced in "+target)
-			p.run("pipeline", "resync", "loads", "--target", target, "--yes") // it fails while the server starts
+			const usageError = 2 // it may fail in other ways while the server starts
+			if code, printed := p.run("pipeline", "resync", "loads", "--target", target); code == usageError {
+				t.Fatal(printed)
+			}
 		}
 	}
 

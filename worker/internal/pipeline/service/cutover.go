@@ -38,7 +38,7 @@ type cutovers struct {
 type cutover struct {
 	*cutovers
 	pipeline topics.Pipeline
-	request api.CutoverRequest
+	request  api.CutoverRequest
 	cancel   context.CancelFunc
 	done     chan struct{}
 

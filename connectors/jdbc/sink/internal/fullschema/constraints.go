@@ -61,7 +61,8 @@ func (d designer) addIndex(index tablestream.Index) {
 	d.addCommentOn(o, index.Comment)
 }
 
-// addCommentOn adds the comment on an index or a check. MySQL has the first within the definition, and no second.
+// addCommentOn adds the comment on an index or a check. In MySQL, an index's comment is part of its definition, and
+// checks have none.
 func (d designer) addCommentOn(o Object, comment string) {
 	remark := Object{Kind: TableRemark, Name: o.Name, Partition: o.Partition, Columns: o.Columns, Comment: comment}
 	remark.IsConstraint = o.IsConstraint || o.Kind == Check
@@ -86,6 +87,8 @@ func (d designer) translateIndex(o *Object, index tablestream.Index) error {
 	case index.IsConstraint && strings.Contains(index.SQL, ") DEFERRABLE"):
 		d.omit("the uniqueness of index "+index.Name, d.Dialect.String()+" can't defer it")
 		o.Kind = Index
+	case strings.Contains(index.SQL, "NULLS NOT DISTINCT"):
+		d.omit("the NULLS NOT DISTINCT of index "+index.Name, d.Dialect.String()+" always allows several nulls")
 	}
 
 	var parts []string
@@ -122,7 +125,7 @@ func (d designer) translateIndex(o *Object, index tablestream.Index) error {
 }
 
 func (d designer) translatePart(part tablestream.IndexPart, index tablestream.Index) (string, error) {
-	const usualPrefix, maxWholeLength = 191, 600 // the latter fits into a page of PostgreSQL's B-trees
+	const usualPrefix, maxWholeLength = 191, 600 // a text of maxWholeLength fits into a page of PostgreSQL's B-trees
 	if part.Column == "" {
 		if d.Dialect == sqldb.MariaDB {
 			return "", errors.New("MariaDB has no indexes of expressions")
@@ -202,6 +205,8 @@ func (d designer) addForeignKey(key tablestream.ForeignKey) {
 		quoteAll(d.Dialect, o.Columns), QuoteName(d.Dialect, o.Parent), quoteAll(d.Dialect, o.ParentColumns))
 	if key.Match != "" && d.Dialect == sqldb.PostgreSQL {
 		o.SQL += " MATCH " + key.Match
+	} else if key.Match != "" && len(key.Columns) > 1 {
+		d.omit("the MATCH "+key.Match+" of "+o.String(), d.Dialect.String()+" does not enforce it")
 	}
 	if key.OnUpdate != "" {
 		o.SQL += " ON UPDATE " + key.OnUpdate

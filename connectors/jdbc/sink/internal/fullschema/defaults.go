@@ -1,10 +1,13 @@
 package fullschema
 
 import (
+	"bytes"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math/big"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -39,6 +42,12 @@ func (d designer) translateConstant(c *replica.Column, value term) (string, erro
 		return "", errors.New("it is no valid date")
 	case value.class == bytesClass && (kind == table.Bool || kind == table.Bits):
 		return d.translateBits(c, text)
+	case value.class == bytesClass && kind == table.String: // MySQL prints a default with an emoji in this way
+		decoded, err := hex.DecodeString(text)
+		if err != nil || !utf8.Valid(decoded) || bytes.IndexByte(decoded, 0) >= 0 {
+			return "", errors.New("it is no text in UTF-8")
+		}
+		return QuoteText(d.Dialect, string(decoded)), nil
 	case isLargeInMySQL && len(d.details(c).Labels) == 0:
 		return "(" + value.sql + ")", nil
 	case d.Dialect == sqldb.PostgreSQL && kind == table.Instant:

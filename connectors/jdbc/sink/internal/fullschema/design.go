@@ -103,7 +103,7 @@ func (d designer) column(source string) *replica.Column {
 	return nil
 }
 
-// details returns those of a column. They are empty if the source has sent none.
+// details returns the attributes of a column. They are empty if the source has sent none.
 func (d designer) details(c *replica.Column) *tablestream.ColumnDetails {
 	if details := d.source.Column(c.Source); details != nil {
 		return details

@@ -33,18 +33,19 @@ const (
 
 // term is a translated part of an expression.
 type term struct {
-	sql     string
-	class   class
-	literal *string // the value of a constant
-	isLoose bool    // it has texts that the source compares by a collation
-	isNow   bool
-	list    []term // of an array
+	sql       string
+	class     class
+	literal   *string // the value of a constant
+	isLoose   bool    // it has texts that the source compares by a collation
+	isNow     bool
+	isRounded bool   // it is a decimal that the target computes in floating point
+	list      []term // of an array
 }
 
 // maxDepth bounds the recursion.
 const maxDepth = 200
 
-// translator reads an expression. After the first error it behaves as if that had ended.
+// translator parses an expression. After the first error, it discards the remaining tokens.
 type translator struct {
 	designer
 	tokens []token
@@ -252,6 +253,13 @@ func (t *translator) arithmetic(left term, operator string, right term) term {
 	if left.class != numberClass || right.class != numberClass {
 		return t.refuse(operator + " for other values than numbers")
 	}
+	if left.isRounded || right.isRounded {
+		return t.refuse(operator + " for decimals")
+	}
+
+	if t.Dialect == sqldb.PostgreSQL { // it would overflow in the type of the operands, where MySQL computes in 64 bits
+		left.sql += "::numeric"
+	}
 	return term{sql: "(" + left.sql + " " + operator + " " + right.sql + ")", class: numberClass}
 }
 
@@ -396,7 +404,10 @@ func (t *translator) columnTerm(c *replica.Column, name string) term {
 
 	details := t.details(c)
 	result := term{sql: t.Dialect.Quote(c.Name), isLoose: details.IsLoose}
+	result.isRounded = t.Dialect == sqldb.SQLite && c.Type.Kind == table.Decimal
 	switch kind := c.Type.Kind; {
+	case t.isFromPostgreSQL() && strings.HasPrefix(details.Type, "character("): // PostgreSQL ignores its padding
+		result.sql, result.class = "rtrim("+result.sql+")", textClass
 	case t.Dialect == sqldb.PostgreSQL && t.isBoolean(c, details):
 		result.sql, result.class = result.sql+"::integer", numberClass
 	case t.Dialect == sqldb.SQLite && kind.IsNumber() && c.Native == "TEXT":
@@ -429,10 +440,11 @@ func (t *translator) call(name string, args []term) term {
 	var first term
 	for _, arg := range args {
 		sqls, first.isLoose = append(sqls, arg.sql), first.isLoose || arg.isLoose
-		first.class = args[0].class
+		first.class, first.isRounded = args[0].class, first.isRounded || arg.isRounded
 	}
 	with := func(function string, result class) term {
-		return term{sql: function + "(" + strings.Join(sqls, ", ") + ")", class: result, isLoose: first.isLoose && result == textClass}
+		sql := function + "(" + strings.Join(sqls, ", ") + ")"
+		return term{sql: sql, class: result, isLoose: first.isLoose && result == textClass, isRounded: first.isRounded}
 	}
 	hasOneText := len(args) == 1 && first.class == textClass
 	is := func(names ...string) bool { return slices.Contains(names, name) }

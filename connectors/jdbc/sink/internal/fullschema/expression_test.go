@@ -46,7 +46,7 @@ func TestExpressionsAreTranslatedOrRefused(t *testing.T) {
 		{toMySQL, `(s < 'a'::text)`, "!collation"},
 		{toMySQL, `((s)::character varying(2) = 'a'::text)`, "!a cast"},
 		{toMySQL, `public.is_valid(s)`, "!is_valid()"},
-		{toPostgreSQL, "(`a` not between -(1) and `b` * 2)", `(NOT (("a" >= -1) AND ("a" <= ("b" * 2))))`},
+		{toPostgreSQL, "(`a` not between -(1) and `b` * 2)", `(NOT (("a" >= -1) AND ("a" <= ("b"::numeric * 2))))`},
 		{toPostgreSQL, "(`s` <> _utf8mb4'a\\'); DROP TABLE t; --\\\\')", `("s" <> E'a''); DROP TABLE t; --\\')`},
 		{toPostgreSQL, "(`ci` <> '')", `("ci" <> '')`},
 		{toPostgreSQL, "(lower(`ci`) = 'a')", "!collation"},
@@ -100,5 +100,22 @@ func TestTranslatedConditionsKeepTheirMeaning(t *testing.T) {
 
 		cut := r.IntN(len(original))
 		_, _ = d.translate(original[:cut]+original[cut+r.IntN(len(original)-cut):], nil) // damage must not panic or hang
+	}
+}
+
+func TestDefaultsAndTermsKeepTheirValues(t *testing.T) {
+	toPostgreSQL := designerFor(tablestream.MySQL, sqldb.PostgreSQL)
+	if got, err := toPostgreSQL.translateDefault(&toPostgreSQL.table.Columns[2], "x'F09F9880'"); got != "'😀'" {
+		t.Errorf("a text in hexadecimal has become %s: %v", got, err)
+	}
+
+	toSQLite := designerFor(tablestream.PostgreSQL, sqldb.SQLite)
+	toSQLite.table.Columns[0].Type.Kind = table.Decimal
+	toSQLite.source.Columns = []tablestream.ColumnDetails{{Name: "s", Type: "character(3)"}}
+	if got, err := toSQLite.translate("(abs(a) + b = 1)", nil); err == nil {
+		t.Errorf("a sum of decimals has become %s, which SQLite would round", got)
+	}
+	if got, err := toSQLite.translate("(s = 'A')", nil); got != "(rtrim(`s`) = 'A')" {
+		t.Errorf("a padded text has become %s: %v", got, err)
 	}
 }

@@ -193,7 +193,7 @@ func (d designer) withinMySQL(c *replica.Column, details *tablestream.ColumnDeta
 	}
 
 	collation := d.collationFor(details.Collation)
-	if collation == "" { // no other is sure to keep all values apart
+	if collation == "" { // only a binary collation is sure to keep distinct values distinct
 		collation = d.ExactCollation
 		d.omit("the collation of column "+c.Name, "the server has no "+details.Collation+". The column compares texts by their bytes")
 	}
