@@ -1,6 +1,7 @@
 package load
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -13,6 +14,17 @@ import (
 // slower than any database, so such ranges begin small. A lane that would have to wait for long returns its range. The vectors that
 // were made by then are stored, so the next attempt gets further.
 const firstVectorRows, maxVectorRows = 500, 20_000
+
+// A model only gets the texts of the calls of [Fill] that are under way. If these calls have few rows, most of the model's concurrent
+// requests stay unused.
+const (
+	// fillBytes is the size at which a lane stops collecting rows for a call. One piece has only a few dozen long texts.
+	fillBytes = 4 << 20
+
+	// vectorRangeStretch is how many times longer than other ranges a range with vectors should take. No range is faster than one
+	// request. So with a model that needs a second for a request, ranges that aim for one second would shrink to their minimum.
+	vectorRangeStretch = 3
+)
 
 // Fill passes encoded rows to emit with their vectors, in parts that are valid during the call. It returns the conditions about
 // their texts. An error that is no [Failure] counts as ModelFailed.
@@ -34,11 +46,16 @@ func (w *laneWriter) writeWithVectors(j *job) *Failure {
 	}
 
 	var taken time.Duration
-	for p := range j.pieces {
-		began := time.Now()
-		err := w.fillPiece(j, p.data)
-		w.recycle(p) // the writers have got copies
-		taken += time.Since(began)
+	for {
+		message, header, err := w.joinPieces(j)
+		if err == nil && len(message) == 0 {
+			break
+		}
+		if err == nil {
+			began := time.Now()
+			err = w.fillRows(j, message[:header], message[header:])
+			taken += time.Since(began)
+		}
 
 		if err != nil && j.ctx.Err() != nil {
 			return Fail(Released, errRevoked)
@@ -47,20 +64,34 @@ func (w *laneWriter) writeWithVectors(j *job) *Failure {
 		}
 	}
 
-	j.report.Seconds = max(j.report.Seconds, taken.Seconds())
+	j.report.Seconds = max(j.report.Seconds, taken.Seconds()/vectorRangeStretch)
 	return nil
 }
 
-func (w *laneWriter) fillPiece(j *job, data []byte) error {
-	m, err := decode(data)
-	if err != nil {
-		return err
-	}
+// joinPieces returns one message with the rows of the next pieces of a job, and the length of its part before the rows. The message
+// is empty after the last piece. The rows are copied, since the reader may be waiting for the memory of the pieces.
+func (w *laneWriter) joinPieces(j *job) (message []byte, header int, _ error) {
+	for p := range j.pieces {
+		m, err := decode(p.data)
+		if err == nil && message == nil {
+			message, header = bytes.Clone(p.data), len(p.data)-len(m.rows)
+		} else if err == nil {
+			message = append(message, m.rows...)
+		}
+		w.recycle(p)
 
-	message := append([]byte(nil), data[:len(data)-len(m.rows)]...)
-	header := len(message)
-	conditions, err := w.Fill(j.ctx, j.WithVectors, m.rows, func(rows []byte) error {
-		message, w.outcome.HasWritten = append(message[:header], rows...), true
+		if err != nil || len(message) >= fillBytes {
+			return message, header, err
+		}
+	}
+	return message, header, nil
+}
+
+// fillRows sends rows with their vectors to the targets, in messages that begin with a header.
+func (w *laneWriter) fillRows(j *job, header, rows []byte) error {
+	message := bytes.Clone(header)
+	conditions, err := w.Fill(j.ctx, j.WithVectors, rows, func(filled []byte) error {
+		message, w.outcome.HasWritten = append(message[:len(header)], filled...), true
 		if _, failure := w.sendToAll(j.ctx, message, writeTimeout); failure != nil {
 			return failure
 		}
