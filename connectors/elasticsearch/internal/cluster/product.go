@@ -26,9 +26,18 @@ func (p Product) IsKnown() bool {
 
 // IsElasticsearchSince reports whether the server is an Elasticsearch of a version, or a later one.
 func (p Product) IsElasticsearchSince(major, minor int) bool {
+	return !p.IsOpenSearch() && p.isSince(major, minor)
+}
+
+// IsOpenSearchSince reports whether the server is an OpenSearch of a version, or a later one.
+func (p Product) IsOpenSearchSince(major, minor int) bool {
+	return p.IsOpenSearch() && p.isSince(major, minor)
+}
+
+func (p Product) isSince(major, minor int) bool {
 	var ownMajor, ownMinor int
 	_, _ = fmt.Sscanf(p.Version.Number, "%d.%d", &ownMajor, &ownMinor) // what is missing counts as 0
-	return !p.IsOpenSearch() && (ownMajor > major || ownMajor == major && ownMinor >= minor)
+	return ownMajor > major || ownMajor == major && ownMinor >= minor
 }
 
 // HasDataStreams reports whether the server has data streams.

@@ -228,6 +228,8 @@ func TestVectorFieldsSuitEachProduct(t *testing.T) {
 			`{"index.mapping.exclude_source_vectors":false}]`,
 		`{"number":"2.19.0","distribution":"opensearch"}`: `[{"dimension":3,"method":{"engine":"lucene","name":"hnsw",` +
 			`"space_type":"cosinesimil"},"type":"knn_vector"},{"index.knn":true}]`,
+		`{"number":"3.3.0","distribution":"opensearch"}`: `[{"dimension":3,"method":{"engine":"lucene","name":"hnsw",` +
+			`"space_type":"cosinesimil"},"type":"knn_vector"},{"index.knn":true,"index.knn.derived_source.enabled":false}]`,
 	} {
 		var product cluster.Product
 		must(t, json.Unmarshal([]byte(info), &product.Version))

@@ -67,8 +67,12 @@ func adaptVector(product cluster.Product, field, settings object) {
 		}
 	}
 
-	if product.IsElasticsearchSince(9, 2) { // I3
+	// By default, newer servers remove vectors from the _source and rebuild them from the index, which may change their values (I3).
+	switch {
+	case product.IsElasticsearchSince(9, 2):
 		settings["index.mapping.exclude_source_vectors"] = false
+	case product.IsOpenSearchSince(3, 0):
+		settings["index.knn.derived_source.enabled"] = false
 	}
 }
 
