@@ -26,7 +26,8 @@ type consistencyRun struct {
 	consistency, url string
 }
 
-// transactionsSection measures a backlog of so many of pgbench's transactions, and then one transaction of about 600 MB.
+// transactionsSection measures a backlog of so many of pgbench's transactions, and then one transaction with three times as
+// many rows.
 func transactionsSection(transactions, rounds int) error {
 	from, err := startPostgres()
 	if err != nil {
@@ -44,19 +45,24 @@ func transactionsSection(transactions, rounds int) error {
 		return err
 	}
 
-	const clients = 4
-	fmt.Printf("\na backlog of %d transactions of pgbench, PostgreSQL into PostgreSQL, median of %d rounds\n", transactions, rounds)
-	err = b.compare(transactions, "transaction", rounds, func() error {
-		return b.pgbench("--no-vacuum", "--protocol=prepared", "--client="+strconv.Itoa(clients), "--transactions="+strconv.Itoa(transactions/clients))
-	})
-	if err != nil {
+	if err := b.compareBacklog(transactions, rounds); err != nil {
 		return err
 	}
 
+	// Hashes can't be compressed, so the transaction is larger than the backlog limit in the topic too.
+	const insert = `insert into letters select n, (select string_agg(sha512(int8send(16 * n + i)), '') from generate_series(1, 16) i)
+		from generate_series(1::bigint, %d) n`
 	rows := 3 * transactions
 	fmt.Printf("\none transaction with %d rows of 1 KB\n", rows)
-	return b.compare(rows, "row", 1, func() error {
-		return execOn(b.sourceURL, fmt.Sprintf("insert into letters select n, repeat(md5(n::text), 32) from generate_series(1, %d) n", rows))
+	return b.compare(rows, "row", 1, func() error { return execOn(b.sourceURL, fmt.Sprintf(insert, rows)) })
+}
+
+func (b *transactionsBench) compareBacklog(transactions, rounds int) error {
+	const clients = 4
+	fmt.Printf("\na backlog of %d transactions of pgbench, PostgreSQL into PostgreSQL, median of %d rounds\n", transactions, rounds)
+	return b.compare(transactions, "transaction", rounds, func() error {
+		return b.pgbench("--no-vacuum", "--protocol=prepared", "--client="+strconv.Itoa(clients),
+			"--transactions="+strconv.Itoa(transactions/clients))
 	})
 }
 
@@ -73,7 +79,7 @@ func (b *transactionsBench) start(to *testenv.Postgres) (err error) {
 		return err
 	}
 	if err := execOn(b.sourceURL, `alter table pgbench_history replica identity full; create table marks (id int primary key);
-		create table letters (id int primary key, content text); create publication native for all tables`); err != nil {
+		create table letters (id int primary key, content bytea); create publication native for all tables`); err != nil {
 		return err
 	}
 
@@ -94,7 +100,7 @@ func (b *transactionsBench) start(to *testenv.Postgres) (err error) {
 
 	for _, consistency := range []string{"transactional", "table"} {
 		run := consistencyRun{consistency: consistency}
-		if run.syncRun, err = newSyncRun(); err != nil {
+		if run.syncRun, err = newSyncRunWith("postgres", "jdbc"); err != nil {
 			return err
 		}
 		if run.url, err = emptyDatabase(to, "ours_"+consistency); err != nil {
