@@ -356,7 +356,7 @@ func (t *replica) guard(ctx context.Context) error {
 	}
 
 	guarded := t.state
-	guarded.needLoad("a change of the target's table was interrupted")
+	guarded.needLoad("a change of the target's table has begun, and has not ended")
 	if err := t.write(ctx, guarded, nil); err != nil {
 		return err
 	}
