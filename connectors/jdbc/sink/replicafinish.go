@@ -55,7 +55,7 @@ func (r *replicaTarget) finishConstraints(ctx context.Context, tables []*replica
 			violations = append(violations, fmt.Errorf("rows of table %s violate the %s", f.table.Name, object))
 		}
 		for _, refused := range f.refusals {
-			gaps = append(gaps, tablescan.SchemaGap{Table: f.table.Name, Omission: refused.omission(), IsRefused: !refused.isOfRows()})
+			gaps = append(gaps, tablescan.SchemaGap{Table: f.table.Name, Omission: refused.omission(), IsRefused: refused.isAvoidable()})
 		}
 	}
 	if len(violations) > 0 {
@@ -64,6 +64,15 @@ func (r *replicaTarget) finishConstraints(ctx context.Context, tables []*replica
 		return nil, errors.Join(append(violations[:min(len(violations), maxNamed)], advice)...)
 	}
 	return gaps, nil
+}
+
+// isAvoidable reports whether the user could get the object after all. That is not so if the rows of the target are unlike those of
+// the source, or if an enum has a label too many.
+func (r refusal) isAvoidable() bool {
+	if errors.Is(r.cause, errOtherLabels) {
+		return false
+	}
+	return !r.isOfRows() || r.kind == fullschema.Default || r.kind == fullschema.Index
 }
 
 var errOnlyTried = errors.New("the statement was only tried")

@@ -113,6 +113,12 @@ func (f *furnisher) furnish(ctx context.Context, s *tablestream.Structure) (*ful
 	if f.refusals, err = f.prepareTypes(ctx, f.table, design, followTypes); err != nil {
 		return nil, err
 	}
+	if haveFollowed := len(f.refusals) == 0 && sharedTransactionOf(ctx) == nil; haveFollowed {
+		f.record.FormerTypes = nil
+	} else if f.record.FormerTypes == nil && f.record.Structure != nil {
+		f.record.FormerTypes = f.record.Structure.Types
+	}
+
 	if err := f.readCatalog(ctx); err != nil {
 		return nil, err
 	}

@@ -146,6 +146,9 @@ type schemaRecord struct {
 	// Objects are recorded before they are created, since MySQL can't do both at once. So the table may lack some.
 	Objects []fullschema.Object `json:"objects,omitempty"`
 
+	// FormerTypes are those of an earlier structure, until the target's types have followed a later one.
+	FormerTypes []tablestream.UserType `json:"former_types,omitempty"`
+
 	IsReady bool `json:"ready,omitempty"` // the table has its indexes, so that foreign keys may refer to it
 }
 

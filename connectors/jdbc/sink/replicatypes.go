@@ -81,13 +81,15 @@ func (r *replicaTarget) prepareTypes(
 		if err != nil {
 			return nil, err
 		}
-		former = cmp.Or(record.Structure, &tablestream.Structure{}).Types
+		former = slices.Concat(record.FormerTypes, cmp.Or(record.Structure, &tablestream.Structure{}).Types)
 	}
 
 	for _, u := range design.UserTypes {
 		var was tablestream.UserType
-		if at := slices.IndexFunc(former, func(f tablestream.UserType) bool { return f.Name == u.Name }); at >= 0 {
-			was = former[at]
+		for _, f := range former {
+			if f.Name == u.Name {
+				was.SQL, was.Checks = cmp.Or(was.SQL, f.SQL), slices.Concat(was.Checks, f.Checks)
+			}
 		}
 
 		hasOtherLabels := false
@@ -105,7 +107,7 @@ func (r *replicaTarget) prepareTypes(
 	return refusals, nil
 }
 
-// prepareType creates or alters a type. was is the type as the table's last structure had it, or zero.
+// prepareType creates or alters a type. was has what the table's earlier structures have said about it.
 func prepareType(ctx context.Context, tx *batches.Transaction, was, u tablestream.UserType, mode typeMode) (hasOtherLabels bool, _ error) {
 	const query = "SELECT typnotnull::text, COALESCE(obj_description(oid, 'pg_type'), '') FROM pg_type WHERE oid = to_regtype($1)"
 	d := sqldb.PostgreSQL

@@ -177,12 +177,13 @@ func (w reinsertion) deleteRowsOf(ctx context.Context, b *replica.Batch) error {
 
 // save completes the rows of a batch in a temporary table. It returns the function that inserts them.
 func (w reinsertion) save(ctx context.Context, number int, b *replica.Batch) (insert func() error, _ error) {
+	const isNew = ownPrefix + "new"
 	d, live, lacked := w.db.Dialect, w.quoted(w.table), w.lackedBy(b)
 	own := slices.DeleteFunc(writableColumns(w.present.Description), func(name string) bool { return slices.Contains(lacked, name) })
-	var matches []string
+	var key, matches []string
 	for _, i := range w.table.Key {
 		name := d.Quote(w.table.Columns[i].Name)
-		matches = append(matches, "t."+name+" = n."+name)
+		key, matches = append(key, name), append(matches, "t."+name+" = n."+name)
 	}
 
 	changes := w.temporaryTable(fmt.Sprint("changes_", number))
@@ -201,13 +202,22 @@ func (w reinsertion) save(ctx context.Context, number int, b *replica.Batch) (in
 		err = w.writeInto(ctx, changes, b, replica.Append)
 	}
 	if err == nil {
-		err = w.tx.ExecAll(ctx, "CREATE TEMPORARY TABLE "+saved+" AS SELECT "+w.listOf("n.", own)+", "+w.listOf("t.", lacked)+" FROM "+name+" n"+join)
+		err = w.tx.ExecAll(ctx, "CREATE TEMPORARY TABLE "+saved+" AS SELECT "+w.listOf("n.", own)+", "+w.listOf("t.", lacked)+
+			", t."+key[0]+" IS NULL AS "+isNew+" FROM "+name+" n"+join)
 	}
 
+	// A new row gets the defaults of the user's columns. The others are named, since MariaDB refuses a statement that lacks a
+	// NOT NULL column even if it inserts no row.
+	all := slices.Concat(own, lacked)
+	ofSource := slices.DeleteFunc(slices.Clone(all), func(name string) bool {
+		return !slices.ContainsFunc(w.table.Columns, func(c replica.Column) bool { return c.Name == name })
+	})
+	insertWhere := func(columns []string, condition string) string {
+		list := w.listOf("", columns)
+		return "INSERT INTO " + live + " (" + list + ")" + overriding + " SELECT " + list + " FROM " + saved + " WHERE " + condition
+	}
 	return func() error {
-		return w.tx.ExecAll(ctx,
-			"INSERT INTO "+live+" ("+w.listOf("", slices.Concat(own, lacked))+")"+overriding+" SELECT * FROM "+saved,
-			drop+name, drop+saved)
+		return w.tx.ExecAll(ctx, insertWhere(all, "NOT "+isNew), insertWhere(ofSource, isNew), drop+name, drop+saved)
 	}, err
 }
 

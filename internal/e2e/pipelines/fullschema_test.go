@@ -287,6 +287,8 @@ func TestRowsSwapAUniqueValueWithoutARebuildOfItsIndex(t *testing.T) {
 	p.once()
 	const indexQuery = "SELECT 'seat_place_key'::regclass::oid AS oid"
 	_, before := query(t, targets[0].DB, indexQuery)
+	_, err := targets[0].Exec("ALTER TABLE seat ADD mine int NOT NULL DEFAULT 7")
+	must(t, err)
 
 	db.exec(`BEGIN; UPDATE seat SET place = -place; UPDATE seat SET place = 1 + -place % 4 WHERE id < 5; DELETE FROM seat WHERE id = 5;
 		INSERT INTO seat VALUES (6, 5, 'f'); COMMIT`)
@@ -296,6 +298,7 @@ func TestRowsSwapAUniqueValueWithoutARebuildOfItsIndex(t *testing.T) {
 		g.expectRows("SELECT id, place, length(note) FROM @seat ORDER BY id", "1,2,9000 2,3,9000 3,4,1 4,1,1 6,5,1")
 	}
 	targets[0].expectRows(indexQuery, before[0]["oid"])
+	targets[0].expectRows("SELECT mine FROM @seat WHERE id = 6", "7")
 	if strings.Contains(p.output.String(), "has refused a row") {
 		t.Error("a target has dropped the index")
 	}

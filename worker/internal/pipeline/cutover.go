@@ -77,8 +77,9 @@ func CountVerified(status api.PipelineStatus, targets []string) (v api.CutoverVe
 // maxNamedGaps bounds the lists of what a target lacks, since the report of a cutover is stored in one record.
 const maxNamedGaps = 100
 
-// DescribeGaps returns a sentence for each of the first things that a target lacks.
+// DescribeGaps returns a sentence for each of the first things that a target lacks, beginning with those that it has refused.
 func DescribeGaps(target string, gaps []tablescan.SchemaGap) (sentences []string) {
+	gaps = slices.Concat(selectGaps(gaps, true), selectGaps(gaps, false))
 	for _, gap := range gaps[:min(len(gaps), maxNamedGaps)] {
 		sentences = append(sentences, fmt.Sprintf("table %s in %s lacks %.200s, because %.300s", gap.Table, target, gap.Object, gap.Reason))
 	}
@@ -88,9 +89,13 @@ func DescribeGaps(target string, gaps []tablescan.SchemaGap) (sentences []string
 	return sentences
 }
 
+func selectGaps(gaps []tablescan.SchemaGap, areRefused bool) []tablescan.SchemaGap {
+	return slices.DeleteFunc(slices.Clone(gaps), func(gap tablescan.SchemaGap) bool { return gap.IsRefused != areRefused })
+}
+
 // CheckGaps returns an error if the server of a target has refused some objects.
 func CheckGaps(target string, gaps []tablescan.SchemaGap) error {
-	refused := slices.DeleteFunc(slices.Clone(gaps), func(gap tablescan.SchemaGap) bool { return !gap.IsRefused })
+	refused := selectGaps(gaps, true)
 	if len(refused) == 0 {
 		return nil
 	}

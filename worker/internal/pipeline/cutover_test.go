@@ -18,6 +18,7 @@ func TestASourceIsQuietOnlyWithoutChangesAndOpenWrites(t *testing.T) {
 		"<nil>":                             first,
 		"table shop.orders has had changes": {Task: 1, Changes: 6, LastTable: orders},
 		"written table shop.orders is open": {Task: 1, Changes: 5, OpenTable: orders},
+		"was created, dropped or altered":   {Task: 1, Changes: 5, Schema: 7},
 		"task was restarted":                {Task: 2, Changes: 5},
 	} {
 		if got := fmt.Sprint(CheckQuiet(first, later)); !strings.Contains(got, want) {
@@ -65,5 +66,19 @@ func TestACutoverCountsTheLastVerdicts(t *testing.T) {
 
 	if want := (api.CutoverVerified{Equal: 2, Different: 1, Unknown: 1, OldestAt: 4}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestRefusedObjectsAreNamedFirstAndStopACutover(t *testing.T) {
+	gaps := make([]tablescan.SchemaGap, 2*maxNamedGaps)
+	if err := CheckGaps("copy", gaps); err != nil {
+		t.Errorf("what a target can't have has caused %v", err)
+	}
+
+	gaps = append(gaps, tablescan.SchemaGap{Omission: tablestream.Omission{Object: "index by_name"}, IsRefused: true})
+	sentences, err := DescribeGaps("copy", gaps), CheckGaps("copy", gaps)
+
+	if len(sentences) != maxNamedGaps+1 || !strings.Contains(sentences[0], "by_name") || !strings.Contains(fmt.Sprint(err), "by_name") {
+		t.Errorf("there are %d sentences, the first is %q, and the error is %v", len(sentences), sentences[0], err)
 	}
 }

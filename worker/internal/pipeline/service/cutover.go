@@ -64,7 +64,7 @@ func (s *cutovers) StartCutover(ctx context.Context, name string, request api.Cu
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if last := s.byName[name]; last != nil && !wait.IsClosed(last.done) {
+	if last := s.byName[name]; last != nil && last.report.State == api.CutoverRunning && !wait.IsClosed(last.done) {
 		return last.report, nil
 	}
 

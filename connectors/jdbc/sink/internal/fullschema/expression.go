@@ -319,6 +319,9 @@ func (t *translator) cast(operand term, name string) term {
 	isText := slices.Contains(textTypes, name)
 
 	switch {
+	case name == "bpchar" && operand.class == textClass && operand.literal != nil: // its padding does not count
+		trimmed := strings.TrimRight(*operand.literal, " ")
+		return term{sql: QuoteText(t.Dialect, trimmed), class: textClass, literal: &trimmed}
 	case operand.class == nullClass, operand.class == textClass && isText:
 		return operand
 	case operand.list != nil && slices.Contains(textTypes, strings.TrimSuffix(name, "[]")):

@@ -115,7 +115,7 @@ func TestDefaultsAndTermsKeepTheirValues(t *testing.T) {
 	if got, err := toSQLite.translate("(abs(a) + b = 1)", nil); err == nil {
 		t.Errorf("a sum of decimals has become %s, which SQLite would round", got)
 	}
-	if got, err := toSQLite.translate("(s = 'A')", nil); got != "(rtrim(`s`) = 'A')" {
+	if got, err := toSQLite.translate("(s = 'A '::bpchar)", nil); got != "(rtrim(`s`) = 'A')" {
 		t.Errorf("a padded text has become %s: %v", got, err)
 	}
 }
