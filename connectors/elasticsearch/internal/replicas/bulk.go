@@ -112,8 +112,11 @@ func (b *bulk) deliver(r *request) error {
 
 // send sends a request once, and returns the items for which the server was too busy.
 func (b *bulk) send(r *request) (*request, error) {
+	ctx, cancel := withGrace(b.ctx)
+	defer cancel()
+
 	t, doing := b.target, "writing to "+b.alias
-	status, reply, err := t.client.BulkToAlias(b.ctx, b.alias, r.body, len(r.ends))
+	status, reply, err := t.client.BulkToAlias(ctx, b.alias, r.body, len(r.ends))
 	switch {
 	case err != nil:
 		return nil, t.unanswered(doing, err)

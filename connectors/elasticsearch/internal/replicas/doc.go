@@ -19,4 +19,5 @@
 //	I4  Mappings are not dynamic, and no value of a column can be refused by its field.
 //	I5  No name of a table contains "_replica.".
 //	I6  The _meta of an index lists the columns that its documents have. So an Alter can be repeated after an interruption.
+//	I7  An alias never gets a second index, even if the server carries out the request of a killed task late.
 package replicas

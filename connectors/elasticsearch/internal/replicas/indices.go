@@ -27,6 +27,9 @@ const (
 	maxTableBytes = 255 - len(infix) - suffixDigits
 
 	hiddenSetting = "index.hidden"
+
+	// writeIndex is a property that only one index of an alias can have. It makes the server refuse a second index (I7).
+	writeIndex = "is_write_index"
 )
 
 var ownIndex = regexp.MustCompile(fmt.Sprintf("%s[0-9a-f]{%d}$", regexp.QuoteMeta(infix), suffixDigits))
@@ -145,7 +148,7 @@ func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, erro
 		return nil, err
 	}
 	definition.Settings[hiddenSetting] = true // searches with a wildcard must not find each document twice
-	definition.Aliases = map[string]map[string]any{stagingAlias(name): {"is_hidden": true}}
+	definition.Aliases = map[string]map[string]any{stagingAlias(name): {"is_hidden": true, writeIndex: true}}
 	return present, blameUser(table, t.createIndex(ctx, newIndexName(name), definition))
 }
 
@@ -157,12 +160,23 @@ func (t *Target) dropStaging(ctx context.Context, table string) error {
 	return t.dropOwn(ctx, stagingAlias(table))
 }
 
+// dropOwn deletes the indices of an alias that this package has created.
 func (t *Target) dropOwn(ctx context.Context, alias string) error {
 	found, err := t.resolve(ctx, alias)
-	if err != nil || found.own() == "" {
+	if err != nil {
 		return err
 	}
-	return t.call(ctx, "deleting index "+found.own(), esapi.IndicesDeleteRequest{Index: cluster.InPath(found.own())}, nil)
+
+	for index := range found {
+		if !ownIndex.MatchString(index) {
+			continue
+		}
+		request := esapi.IndicesDeleteRequest{Index: cluster.InPath(index)}
+		if err := t.call(ctx, "deleting index "+index, request, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // aliasAction is a part of a request that changes aliases at once.

@@ -110,7 +110,7 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 	if err != nil {
 		return err
 	}
-	definition.Aliases = map[string]map[string]any{name: {}}
+	definition.Aliases = map[string]map[string]any{name: {writeIndex: true}}
 	t.isSlowed.Delete(name)
 	return blameUser(s.Table, t.createIndex(ctx, newIndexName(name), definition))
 }
