@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/replicas"
+	"github.com/penstockio/penstock/connectors/internal/gctune"
 )
 
 // endpoint returns how a pipeline configures the sink for the URLs with a protocol.
@@ -26,6 +27,7 @@ func endpoint(protocol string) connectapi.Endpoint {
 
 // openReplicas returns the task for table streams.
 func openReplicas(ctx context.Context, set *config.Settings, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	gctune.ForBuffers()
 	client, err := set.NewClient(set.Servers...)
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ type Preparer interface {
 	Needs(value []byte) bool
 
 	// Prepare returns the new values for the first one or more of some successive records of a topic. Not all of them may need it.
-	// It may wait until ctx ends. Any other error fails the task.
+	// It may wait until ctx ends. Any other error fails the task. ctx also ends when the task no longer holds the new values.
 	Prepare(ctx context.Context, topic string, values [][]byte) ([][]byte, error)
 
 	// Conditions returns what the task's status should show.
@@ -133,7 +133,6 @@ func (t *Task) prepare(ctx context.Context, tp connectapi.TopicPartition, q *hel
 	ctx, cancel := context.WithCancel(ctx)
 	q.cancel = cancel
 	go func() {
-		defer cancel()
 		prepared, err := t.cfg.Preparer.Prepare(ctx, tp.Topic, values)
 
 		h := &t.held
@@ -182,6 +181,7 @@ func (t *Task) takePrepared(ctx context.Context) (taken []kgo.FetchTopicPartitio
 			continue
 		}
 
+		q.cancel()
 		records := slices.Clone(q.records[:len(q.prepared)])
 		for i, r := range records {
 			q.bytes, h.bytes = q.bytes-heldSize(r), h.bytes-heldSize(r)

@@ -3,11 +3,11 @@ package main
 
 import (
 	"github.com/penstockio/penstock/connect-api/serve"
-	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/internal/gctune"
 	"github.com/penstockio/penstock/connectors/mysql"
 )
 
 func main() {
-	relational.TuneMemory()
+	gctune.ForBuffers()
 	serve.Main(mysql.Source)
 }

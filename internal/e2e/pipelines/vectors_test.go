@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -389,12 +390,15 @@ func TestVectorsUnderRandomChangesAndFiftyKills(t *testing.T) {
 	pgvector, _ := newPgvectorTarget(t)
 	p := newPipelineOf(t, db.url, postgres, newTarget(t, elasticsearch), pgvector)
 	p.useFile(db, p.fileWith(modelsAt(server, "model: m")+"tables: ["+productRule+"]"))
+	seed := testenv.Seed(t)
+	var requests atomic.Uint64
 	server.SetIntercept(func(w http.ResponseWriter, r modeltest.Request) bool {
-		time.Sleep(rand.N(50 * time.Millisecond))
-		return rand.N(10) == 0 && failWith([]int{429, 500}[rand.N(2)])(w, r)
+		random := rand.New(rand.NewPCG(uint64(seed), requests.Add(1)))
+		time.Sleep(time.Duration(random.IntN(50)) * time.Millisecond)
+		return random.IntN(10) == 0 && failWith([]int{429, 500}[random.IntN(2)])(w, r)
 	})
 
-	m := newModel(t, testenv.Seed(t), db)
+	m := newModel(t, seed, db)
 	m.killFiftyTimes(p, func() { m.changeProducts(p) })
 
 	expectVectors(db, "m", "products", productTexts, p.targets...)

@@ -131,12 +131,19 @@ func numbered(count int) (texts []string) {
 func TestConcurrentCallersShareTheirTextsWithinTheLimitsOfTheModel(t *testing.T) {
 	f := newFixture(t)
 	f.restart(t.TempDir())
-	var running, mostRunning, largest atomic.Int64
+	var mu sync.Mutex
+	var running, mostRunning, largest int
 	f.server.SetIntercept(func(w http.ResponseWriter, r modeltest.Request) bool {
-		mostRunning.Store(max(mostRunning.Load(), running.Add(1)))
-		defer running.Add(-1)
-		largest.Store(max(largest.Load(), int64(len(r.Input))))
+		mu.Lock()
+		running++
+		mostRunning, largest = max(mostRunning, running), max(largest, len(r.Input))
+		mu.Unlock()
+
 		time.Sleep(time.Millisecond)
+
+		mu.Lock()
+		defer mu.Unlock()
+		running--
 		return false
 	})
 
@@ -153,8 +160,10 @@ func TestConcurrentCallersShareTheirTextsWithinTheLimitsOfTheModel(t *testing.T)
 	callers.Wait()
 
 	f.expectEachEmbeddedOnce()
-	if mostRunning.Load() > 3 || largest.Load() != 8 {
-		t.Errorf("%d requests ran at once, and the largest had %d texts", mostRunning.Load(), largest.Load())
+	mu.Lock()
+	defer mu.Unlock()
+	if mostRunning > 3 || largest != 8 {
+		t.Errorf("%d requests ran at once, and the largest had %d texts", mostRunning, largest)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -25,14 +26,20 @@ type bulk struct {
 	ctx      context.Context // of the requests
 	sending  context.Context // ends when a request has failed
 	requests *errgroup.Group
-	next     request
+	next     *request // nil until it gets an item
 }
 
 // request is the body of a bulk request.
 type request struct {
 	body []byte
 	ends []int // of its items
+
+	// A server may refuse a request before it has read the body, which the HTTP client then still sends in the background.
+	mayBeRead bool
 }
+
+// spareRequests has empty requests. A body of vectors has megabytes, and would be copied many times while it grows.
+var spareRequests = sync.Pool{New: func() any { return &request{} }}
 
 // copyItem appends an item of another request.
 func (r *request) copyItem(from *request, i int) {
@@ -59,6 +66,10 @@ func (t *Target) bulk(ctx context.Context, alias string, fill func(*bulk) error)
 
 // add adds an operation. An update has some fields of a document, and creates it if necessary.
 func (b *bulk) add(op cluster.Op, id, source []byte) error {
+	if b.next == nil {
+		b.next = spareRequests.Get().(*request)
+	}
+
 	body := append(append(b.next.body, `{"`...), op.String()...)
 	body = append(jsonvalue.AppendString(append(body, `":{"_id":`...), id), "}}\n"...)
 	switch op {
@@ -67,7 +78,7 @@ func (b *bulk) add(op cluster.Op, id, source []byte) error {
 	case cluster.OpUpdate:
 		body = append(append(append(body, `{"doc_as_upsert":true,"doc":`...), source...), "}\n"...)
 	}
-	b.next = request{body, append(b.next.ends, len(body))}
+	b.next.body, b.next.ends = body, append(b.next.ends, len(body))
 
 	if len(b.next.ends) < b.target.options.BulkItems && len(body) < b.target.options.BulkBytes {
 		return nil
@@ -76,13 +87,20 @@ func (b *bulk) add(op cluster.Op, id, source []byte) error {
 }
 
 func (b *bulk) flush() error {
-	if err := b.sending.Err(); err != nil || len(b.next.ends) == 0 {
+	if err := b.sending.Err(); err != nil || b.next == nil {
 		return err
 	}
 
 	full := b.next
-	b.next = request{}
-	b.requests.Go(func() error { return b.deliver(&full) })
+	b.next = nil
+	b.requests.Go(func() error {
+		err := b.deliver(full)
+		if err == nil && !full.mayBeRead {
+			full.body, full.ends = full.body[:0], full.ends[:0]
+			spareRequests.Put(full)
+		}
+		return err
+	})
 	return nil
 }
 
@@ -117,6 +135,7 @@ func (b *bulk) send(r *request) (*request, error) {
 
 	t, doing := b.target, "writing to "+b.alias
 	status, reply, err := t.client.BulkToAlias(ctx, b.alias, r.body, len(r.ends))
+	r.mayBeRead = r.mayBeRead || status != http.StatusOK
 	switch {
 	case err != nil:
 		return nil, t.unanswered(doing, err)
