@@ -18,6 +18,7 @@ type MariaDB struct {
 	Port    int
 	Socket  string
 	Dir     string
+	base    string // the folder usr of another version than the installed one
 	args    []string
 	process *process
 }
@@ -36,9 +37,21 @@ func SharedMariaDB(t testing.TB) *MariaDB {
 
 // StartMariaDB starts a new server. args are added to its command line. The caller has to stop it.
 func StartMariaDB(args ...string) (*MariaDB, error) {
+	return startMariaDB(os.Getenv(mariaDBVariable), args)
+}
+
+// StartMariaDB11 is like StartMariaDB, for a version that has vectors.
+func StartMariaDB11() (*MariaDB, error) {
+	if err := install("mariadb-11"); err != nil {
+		return nil, err
+	}
+	return startMariaDB(filepath.Join(Cache(), "mariadb-11/usr"), nil)
+}
+
+func startMariaDB(base string, args []string) (*MariaDB, error) {
 	dir := TempDir("psmaria")
-	s := &MariaDB{Port: FreePort(), Dir: dir, Socket: filepath.Join(dir, "s.sock"), args: args}
-	install, err := mariaDBProgram("bin/mariadb-install-db")
+	s := &MariaDB{Port: FreePort(), Dir: dir, Socket: filepath.Join(dir, "s.sock"), base: base, args: args}
+	install, err := s.program("bin/mariadb-install-db")
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +64,7 @@ func StartMariaDB(args ...string) (*MariaDB, error) {
 		"--no-defaults", "--user=" + currentUser(), "--auth-root-authentication-method=normal",
 		"--skip-test-db", "--skip-name-resolve", "--force", smallRedoLog,
 	}
-	if base := os.Getenv(mariaDBVariable); base != "" {
+	if base != "" {
 		initArgs = append(initArgs, "--basedir="+base)
 		s.args = append([]string{"--basedir=" + base}, args...)
 	}
@@ -67,10 +80,10 @@ func StartMariaDB(args ...string) (*MariaDB, error) {
 // mariaDBVariable may name the folder usr of another version.
 const mariaDBVariable = "PENSTOCK_MARIADB"
 
-// mariaDBProgram returns the path of a program, which is given relative to the folder usr.
-func mariaDBProgram(name string) (string, error) {
-	if base := os.Getenv(mariaDBVariable); base != "" {
-		return filepath.Join(base, name), nil
+// program returns the path of a program, which is given relative to the folder usr.
+func (s *MariaDB) program(name string) (string, error) {
+	if s.base != "" {
+		return filepath.Join(s.base, name), nil
 	}
 	return Lookup(filepath.Base(name))
 }
@@ -87,7 +100,7 @@ func (s *MariaDB) Start() error { return s.StartWith() }
 
 // StartWith is like Start, with more arguments for this one time.
 func (s *MariaDB) StartWith(more ...string) error {
-	bin, err := mariaDBProgram("sbin/mariadbd")
+	bin, err := s.program("sbin/mariadbd")
 	if err != nil {
 		return err
 	}

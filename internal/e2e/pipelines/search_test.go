@@ -2,11 +2,13 @@ package pipelines
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/modeltest"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -142,4 +144,62 @@ func TestEditingAMappingRebuildsOnlyItsSearchIndex(t *testing.T) {
 		}
 		search.expectHits(t, "books", `{"term":{"title":"society"}}`, "1")
 	}
+}
+
+// The Elasticsearch of the tests lacks geo_shape, so this test checks the shapes for both products.
+func TestOpenSearchFindsRowsByShapeMemberAndMeaning(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	server, err := testenv.StartOpenSearch()
+	must(t, err)
+	t.Cleanup(server.Stop)
+	db, model := newDatabase(t, mySQL), startModel(t)
+	db.exec(`CREATE TABLE places (id INT PRIMARY KEY, title TEXT, p POINT SRID 4326, area GEOMETRY, info JSON, v VECTOR(2));
+		INSERT INTO places VALUES (1, 'a harbor', ST_GeomFromText('POINT(31.2 121.5)', 4326),
+			ST_GeomFromText('POLYGON((31 121, 31 122, 32 122, 32 121, 31 121))', 4326), '{"k": 1}', STRING_TO_VECTOR('[1,0]'))`)
+	p := newPipelineOf(t, db.url, mySQL, newSearchTarget(t, "opensearch", server))
+	search := p.targets[0]
+	file := p.fileWith(modelsAt(model, "model: m") + "tables: [{match: places, vectors: {meaning: {model: small, text: row.title}}}]")
+	p.useFile(db, strings.Replace(file, "'TARGET0'", "'TARGET0', schema: full", 1))
+	p.once()
+
+	db.exec(`INSERT INTO places VALUES (2, 'a brewery', ST_GeomFromText('POINT(48.1 11.5)', 4326),
+		ST_GeomFromText('LINESTRING(48 11, 49 12)', 4326), '{"k": {"x": "y"}}', STRING_TO_VECTOR('[0,1]'))`)
+	// A field can't index these values, and must not refuse their rows.
+	db.exec(`INSERT INTO places (id, area, info, v) VALUES
+		(3, ST_GeomFromText('POLYGON((0 0, 2 2, 2 0, 0 2, 0 0))'), '[1, [null, {}], "a"]', STRING_TO_VECTOR('[0,0]')),
+		(4, ST_GeomFromText('POINT(500000 500000)', 3857), '{"": 1, "a.": null, "b": {}, "c": [], ".": [null]}', STRING_TO_VECTOR('[1]')),
+		(5, ST_GeomFromText('GEOMETRYCOLLECTION EMPTY'), 'null', NULL),
+		(6, ST_GeomFromText('GEOMETRYCOLLECTION(POINT(1 1), LINESTRING(3 3, 3 3))'), '{}', NULL),
+		(7, NULL, '{"a": null}', NULL), (8, NULL, '{"a": [{"b": [null, 1]}, {}], "a.b": "c"}', NULL), (9, NULL, '7', NULL)`)
+	p.once()
+
+	const touches = `{"geo_shape":{"area":{"shape":{"type":"envelope","coordinates":%s}}}}`
+	brewery, _ := json.Marshal(modeltest.Vector("m", "a brewery", dimensions))
+	search.expectHits(t, "places", nearMunich, "2")
+	search.expectHits(t, "places", fmt.Sprintf(touches, "[[121.4,31.3],[121.6,31.1]]"), "1")
+	search.expectHits(t, "places", fmt.Sprintf(touches, "[[11.4,48.6],[11.6,48.4]]"), "2")
+	search.expectHits(t, "places", `{"term":{"info.k.x":"y"}}`, "2")
+	search.expectHits(t, "places", `{"knn":{"v":{"vector":[0,1],"k":1}}}`, "2")
+	search.expectHits(t, "places", fmt.Sprintf(`{"knn":{"meaning":{"vector":%s,"k":1}}}`, brewery), "2")
+	p.expectVerified()
+}
+
+func TestVectorsOfMariaDBCanBeSearched(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	server, err := testenv.StartMariaDB11()
+	must(t, err)
+	t.Cleanup(server.Stop)
+	db := newDatabaseAt(t, mariaDB, server.Port, newName())
+	db.exec(`CREATE TABLE places (id INT PRIMARY KEY, v VECTOR(2) NOT NULL, VECTOR INDEX (v));
+		INSERT INTO places VALUES (1, VEC_FromText('[1,0]'))`)
+	p := newPipeline(db, elasticsearch)
+	p.useFile(db, strings.Replace(p.fileWith("tables: [{match: places}]"), "'TARGET0'", "'TARGET0', schema: full", 1))
+	p.once()
+
+	db.exec(`INSERT INTO places VALUES (2, VEC_FromText('[0,1]'))`)
+	p.once()
+
+	p.targets[0].expectHits(t, "places", nearestToY, "2")
+	p.targets[0].expectHits(t, "places", strings.Replace(nearestToY, "[0,1]", "[1,0]", 1), "1")
+	p.expectVerified()
 }

@@ -1,23 +1,27 @@
 #!/bin/bash
 # start.sh DIR PORT   start a real OpenSearch on 127.0.0.1:PORT, with everything under DIR.
-# This process becomes the server, and SIGTERM stops it. The slim distribution is fetched by Maven and unpacked once into
-# OS_CACHE. With OS_ONLY_FETCH set, the script ends after that. User nobody must be able to search both folders.
+# This process becomes the server, and SIGTERM stops it. The server comes from conda-forge and its plugin for vectors
+# from Maven, once, into OS_CACHE. With OS_ONLY_FETCH set, the script ends after that.
+# User nobody must be able to search both folders.
 # OS_VERSION chooses another version, and OS_JAVA_HOME the Java for it: OpenSearch 3 needs 21 or later.
 set -euo pipefail
 DIR=$(mkdir -p "$1" && cd "$1" && pwd)
 PORT=$2
-VERSION=${OS_VERSION:-2.19.6}
+VERSION=${OS_VERSION:-2.19.1}
 JAVA=${OS_JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")}
 CACHE=$(mkdir -p "$OS_CACHE" && cd "$OS_CACHE" && pwd)
-SERVER=$CACHE/opensearch-$VERSION
+PREFIX=$CACHE/conda-$VERSION
+SERVER=$PREFIX/libexec/opensearch
 
 exec 9> "$CACHE/.lock"
 flock 9
 if [ ! -e "$SERVER/.ok" ]; then
+  rm -rf "$PREFIX"
+  micromamba create -q -y --no-deps -p "$PREFIX" -c conda-forge "opensearch=$VERSION"
   mvn -q -B -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy \
-    -Dartifact=org.opensearch.distribution.integ-test-zip:opensearch:$VERSION:zip -DoutputDirectory="$CACHE/zip"
-  rm -rf "$SERVER"
-  unzip -q "$CACHE/zip/opensearch-$VERSION.zip" -d "$CACHE"
+    -Dartifact="org.opensearch.plugin:opensearch-knn:$VERSION.0:zip" -DoutputDirectory="$CACHE/zip"
+  mkdir -p "$SERVER/plugins" "$SERVER/logs"
+  unzip -q "$CACHE/zip/opensearch-knn-$VERSION.0.zip" -d "$SERVER/plugins/opensearch-knn"
   rm -r "$CACHE/zip"
   touch "$SERVER/.ok"
 fi
