@@ -60,7 +60,8 @@ type TableRef struct {
 	Number uint32
 }
 
-// structurePhase says how the structure that was last read of a table relates to the stream.
+// structurePhase says whether the change stream has caught up with the indexes and constraints that were last read for a table.
+// They are read from the source's catalog, which is usually newer than the stream's position.
 type structurePhase uint8
 
 const (
@@ -111,7 +112,7 @@ func newStructureSet(r *Replicator) *structureSet {
 	}
 }
 
-// NoteAltered says that a statement may have changed the structure of the table with a name, or has renamed it.
+// NoteAltered is called for a statement that renames a table, or that may change its indexes, constraints or defaults.
 func (r *Replicator) NoteAltered(id TableID) {
 	if r.structures == nil {
 		return

@@ -27,7 +27,8 @@ func (w *writer) customize(d *tablestream.Definition) (*tablestream.Definition, 
 // customization is the last definition that a table has received, and what [writer.customize] has made of it.
 type customization struct{ received, customized *tablestream.Definition }
 
-// customizeRecord gives a record the definition that the target wants. Equal definitions keep having the same pointer.
+// customizeRecord replaces the definition of a record by the result of [writer.customize]. It keeps the last result, since other
+// code compares definitions by their pointers.
 func (t *replica) customizeRecord(r *tablestream.Record) error {
 	if last := t.customization; r.Definition != last.received && r.Definition != last.customized {
 		customized, err := t.customize(r.Definition)

@@ -33,8 +33,9 @@ type Furnisher interface {
 	// WantsFullSchema reports whether the user has asked for it. If not, Swap must remove what Furnish has added to a table.
 	WantsFullSchema() bool
 
-	// Furnish gives a table that has caught up all of s.Structure, and removes what it has got from earlier structures and
-	// that one lacks. What the target can't create is no error. It also adds the foreign keys that have waited for the table.
+	// Furnish creates the indexes and constraints of s.Structure, and drops those of earlier structures that it no longer lists.
+	// It is called once the table has caught up, and also adds the foreign keys that have waited for the table. It is no error
+	// if the target can't create some of them.
 	Furnish(ctx context.Context, s *Step) (Furnishing, error)
 
 	// PrepareTypes makes the types of a table's columns accept the values of a structure that is ahead. It adds no constraint.
@@ -166,7 +167,7 @@ func (t *replica) awaitsStructure(r *tablestream.Record) bool {
 		(r.Barrier == 0 || len(r.Data) > 0)
 }
 
-// takeStructure gives the table the structure in a record that describes it. The table has the record's definition.
+// takeStructure applies the indexes and constraints that a Describe record lists. The table must already have the record's columns.
 func (t *replica) takeStructure(ctx context.Context, r *tablestream.Record) error {
 	furnisher, canFurnish := t.target.(Furnisher)
 	if len(r.Data) == 0 || !canFurnish || !furnisher.WantsFullSchema() || t.layout == nil || !t.layout.IsFull {
@@ -222,7 +223,7 @@ func (t *replica) furnish(ctx context.Context, f Furnisher, structure *tablestre
 	return nil
 }
 
-// nameRelatives gives the other tables in a structure the names that they have in the target.
+// nameRelatives renames the tables that a structure refers to, such as the parents of foreign keys, to their names in the target.
 func (w *writer) nameRelatives(ctx context.Context, s *tablestream.Structure) (err error) {
 	s.ForeignKeys = slices.DeleteFunc(s.ForeignKeys, func(key tablestream.ForeignKey) bool {
 		if w.ignores(key.Parent) {
