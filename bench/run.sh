@@ -120,6 +120,7 @@ part jdbc-source "bulk mode beside COPY TO STDOUT through the same driver (x-cop
   benchmark ./connectors/jdbc/source BulkBesideCopy 3
 part share-groups "beside Kafka's" benchmark ./broker ShareGroupAgainstKafka 1
 part rocketmq "RocketMQ's protocol, beside RocketMQ (ratio: ours divided by its)" benchmark ./internal/e2e/rocketmq BesideRocketMQ 3
+part rocketmq-classic "RocketMQ's classic client, beside RocketMQ (ratio: ours divided by SYNC_FLUSH)" benchmark ./internal/e2e/rocketmq ClassicClient 3
 part mqtt "MQTT, beside mosquitto (ratio: ours divided by its)" benchmark ./internal/e2e/mqtt BesideMosquitto 3
 part mqtt-sessions "a million offline sessions" benchmark ./internal/e2e/mqtt MillionSessions 1
 part bus-match "patterns beside event-ruler (x-ruler: our rate divided by its)" benchmark ./internal/eventbus/pattern BesideRuler 2

@@ -40,6 +40,8 @@ type Config struct {
 	RocketMQListen string // host:port for the clients of RocketMQ 5; "": they are not served
 	MQTTListen     string // the same for MQTT clients
 
+	NameServerListen string // host:port for RocketMQ's classic clients; "": they are not served
+
 	// OpenAccessKey returns the secret of a user's sealed access key. nil: RocketMQ clients can't log in with one.
 	OpenAccessKey func(user, sealed string) (string, error)
 
@@ -98,12 +100,13 @@ type Broker struct {
 	following       sync.WaitGroup
 	stopFollowing   context.CancelFunc // nil until the broker has started
 
-	listeners []boundListener
-	rocketMQ  *rocketMQListener         // nil: there is none
-	mqtt      *mqttListener             // nil: there is none
-	endpoints map[string]kafka.Endpoint // the advertised address of each listener, by its name
-	inProcess *kafka.Listener           // for the connections of Dial
-	accepting sync.WaitGroup            // a goroutine for each listener
+	listeners  []boundListener
+	rocketMQ   *rocketMQListener         // nil: there is none
+	nameServer *nameServerListener       // nil: there is none
+	mqtt       *mqttListener             // nil: there is none
+	endpoints  map[string]kafka.Endpoint // the advertised address of each listener, by its name
+	inProcess  *kafka.Listener           // for the connections of Dial
+	accepting  sync.WaitGroup            // a goroutine for each listener
 
 	mu          sync.Mutex
 	phase       phase
@@ -186,6 +189,9 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	if err := b.listenForRocketMQ(cfg); err != nil {
 		return nil, err
 	}
+	if err := b.listenAsNameServer(cfg, values); err != nil {
+		return nil, err
+	}
 	if err := b.listenForMQTT(cfg); err != nil {
 		return nil, err
 	}
@@ -214,6 +220,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	b.addCoordinators(values, log, registerer)
 	b.addServer(cfg, values, log, registerer)
 	b.addRocketMQServer(log, registerer)
+	b.addNameServer(log, registerer)
 	b.addMQTTServer(log, registerer)
 	if registerer != nil {
 		registerer.MustRegister(groupCollector{b})
@@ -377,6 +384,7 @@ func (b *Broker) Start(ctx context.Context) error {
 			"advertised", endpointAddress(b.endpoints[l.Name]))
 	}
 	b.serveRocketMQ()
+	b.serveAsNameServer()
 	b.log.Info("broker is ready", "cluster", b.clusterID, "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }

@@ -103,6 +103,9 @@ func (b *Broker) allListeners() []boundListener {
 	if b.rocketMQ != nil {
 		all = append(all, b.rocketMQ.boundListener)
 	}
+	if b.nameServer != nil {
+		all = append(all, b.nameServer.boundListener)
+	}
 	if b.mqtt != nil {
 		all = append(all, b.mqtt.boundListener)
 	}
@@ -111,15 +114,16 @@ func (b *Broker) allListeners() []boundListener {
 
 // checkOtherListeners checks the listeners whose protocols are not Kafka's.
 func checkOtherListeners(cfg Config) error {
-	return errors.Join(checkRocketMQListen(cfg), checkMQTTListen(cfg))
+	return errors.Join(checkRocketMQListen(cfg), checkNameServerListen(cfg), checkMQTTListen(cfg))
 }
 
 // drainServers drains the servers of all protocols at the same time.
 func (b *Broker) drainServers(ctx context.Context) error {
 	drained := make(chan error)
 	go func() { drained <- b.drainRocketMQ(ctx) }()
+	go func() { drained <- b.drainNameServer(ctx) }()
 	go func() { drained <- b.drainMQTT(ctx) }()
-	return errors.Join(b.server.Drain(ctx), <-drained, <-drained)
+	return errors.Join(b.server.Drain(ctx), <-drained, <-drained, <-drained)
 }
 
 // advertisedEndpoints returns the address that clients of each listener are told to connect to, by the listener's name.

@@ -48,11 +48,10 @@ func (b *Broker) listenForRocketMQ(cfg Config) error {
 		return nil
 	}
 
-	config, err := b.rocketMQConfig(settingsOf(rocketmq.ListenerName, cfg.Settings))
+	config, err := b.rocketMQConfig(rocketmq.ListenerName, cfg)
 	if err != nil {
 		return fmt.Errorf("broker listener %s: %w", rocketmq.ListenerName, err)
 	}
-	config.OpenAccessKey = cfg.OpenAccessKey
 
 	socket, err := net.Listen("tcp", cfg.RocketMQListen)
 	if err != nil {
@@ -66,7 +65,9 @@ func (b *Broker) listenForRocketMQ(cfg Config) error {
 	return nil
 }
 
-func (b *Broker) rocketMQConfig(given map[string]string) (rocketmq.Config, error) {
+// rocketMQConfig reads the settings of a listener for either of RocketMQ's protocols.
+func (b *Broker) rocketMQConfig(listener string, cfg Config) (rocketmq.Config, error) {
+	given := settingsOf(listener, cfg.Settings)
 	values, err := resolveSettings(given, slog.New(slog.DiscardHandler)) // unknown ones were logged already
 	if err != nil {
 		return rocketmq.Config{}, err
@@ -74,6 +75,7 @@ func (b *Broker) rocketMQConfig(given map[string]string) (rocketmq.Config, error
 
 	limits := values.limits()
 	config := rocketmq.Config{
+		OpenAccessKey:      cfg.OpenAccessKey,
 		RequiresTLS:        values.isTrue(rocketMQTLSRequired),
 		AllowsAnonymous:    values.isTrue(rocketMQAllowAnonymous),
 		MaxClockSkew:       values.duration(rocketMQMaxSkewMs),
@@ -91,7 +93,7 @@ func (b *Broker) rocketMQConfig(given map[string]string) (rocketmq.Config, error
 		return config, nil
 	}
 
-	if config.TLS, err = servertls.New(given, b.log.With("listener", rocketmq.ListenerName)); err != nil {
+	if config.TLS, err = servertls.New(given, b.log.With("listener", listener)); err != nil {
 		return config, err
 	}
 	names, err := login.NewNameMapping(given)
@@ -102,21 +104,25 @@ func (b *Broker) rocketMQConfig(given map[string]string) (rocketmq.Config, error
 	return config, err
 }
 
-// loadRocketMQCertificate gives the listener a self-signed certificate, unless the operator has given it one.
+// loadRocketMQCertificate gives RocketMQ's listeners a self-signed certificate, unless the operator has given them one.
 func (b *Broker) loadRocketMQCertificate(dataDir string) (err error) {
 	if l := b.rocketMQ; l != nil && l.config.TLS == nil {
+		l.config.SelfSigned, err = rocketmq.SelfSigned(filepath.Join(dataDir, "keys"), b.log)
+	}
+	if l := b.nameServer; l != nil && l.config.TLS == nil && err == nil {
 		l.config.SelfSigned, err = rocketmq.SelfSigned(filepath.Join(dataDir, "keys"), b.log)
 	}
 	return err
 }
 
 func (b *Broker) addRocketMQServer(log *slog.Logger, registerer prometheus.Registerer) {
-	l := b.rocketMQ
-	if l == nil {
-		return
+	if l := b.rocketMQ; l != nil {
+		l.server = rocketmq.New(l.config, b.rocketMQBackend(), log, registerer)
 	}
+}
 
-	l.server = rocketmq.New(l.config, rocketmq.Backend{
+func (b *Broker) rocketMQBackend() rocketmq.Backend {
+	return rocketmq.Backend{
 		Store:       b.store,
 		Topics:      b.topics,
 		Groups:      b.groups,
@@ -127,7 +133,7 @@ func (b *Broker) addRocketMQServer(log *slog.Logger, registerer prometheus.Regis
 		Transit:     b.transit,
 		Access:      b.access,
 		Meter:       b.server,
-	}, log, registerer)
+	}
 }
 
 // serveRocketMQ begins to accept RocketMQ clients.

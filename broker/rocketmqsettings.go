@@ -6,8 +6,9 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-// The names of the settings of the listener for RocketMQ clients.
+// The names of the settings of the listeners for RocketMQ clients.
 const (
+	nameServerAdvertised   = "namesrv.advertised.address"
 	rocketMQAllowAnonymous = "rocketmq.allow.anonymous"
 	rocketMQMaxBodyBytes   = "rocketmq.max.body.bytes"
 	rocketMQMaxReceives    = "rocketmq.max.receives"
@@ -19,6 +20,12 @@ const (
 )
 
 var rocketMQKeys = []Key{
+	{
+		Name: nameServerAdvertised,
+		Type: topic.String,
+		Doc: "The host:port that routes name for RocketMQ's classic clients, as behind a port mapping. " +
+			"By default it is the address at which their connection has arrived. Not in Kafka.",
+	},
 	{
 		Name:    rocketMQAllowAnonymous,
 		Type:    topic.Boolean,

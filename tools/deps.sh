@@ -285,6 +285,12 @@ need_rocketmq_clients() {
   [ -e "$cache/rocketmq-clients/node_modules/.package-lock.json" ] ||
     npm install --silent --ignore-scripts --prefix "$cache/rocketmq-clients" rocketmq-client-nodejs@1.0.8
 }
+need_rocketmq_classic() {
+  locked rocketmq need_rocketmq
+  install_jars rocketmq-4
+  install_jars rocketmq-spring
+  go -C "$here/examples/rocketmq" mod download
+}
 need_artemis() {
   [ ! -e "$cache/artemis/.ok" ] || return 0
   install_commands javac:default-jdk-headless mvn:maven

@@ -27,6 +27,9 @@ func CPU(pid int) time.Duration {
 // ResidentMB returns the resident memory of a process, including the pages that it shares with others.
 func ResidentMB(pid int) (float64, error) { return statusMB(pid, "VmRSS") }
 
+// AnonymousMB returns the resident memory of a process without the pages of files that it has mapped.
+func AnonymousMB(pid int) (float64, error) { return statusMB(pid, "RssAnon") }
+
 // ResidentTogetherMB returns the resident memory of processes. The pages of a program that several of them run count once.
 func ResidentTogetherMB(pids []int) (total float64) {
 	programs := map[string]float64{}

@@ -29,6 +29,9 @@ func (c *Coordinator) List(states []string) []Listing {
 	for _, g := range c.allGroups() {
 		g.mu.Lock()
 		l := Listing{ID: g.id, ProtocolType: g.protocolType, State: g.state, Members: len(g.members)}
+		if g.occupants != nil {
+			l.ProtocolType, l.State, l.Members = consumerProtocolType, Stable, g.occupants.Count()
+		}
 		g.mu.Unlock()
 
 		isWanted := len(states) == 0 || wanted[strings.ToLower(string(l.State))]
@@ -82,6 +85,12 @@ func (c *Coordinator) Describe(id string) (Description, bool) {
 		State:        g.state,
 		Generation:   g.generation,
 	}
+	if g.occupants != nil {
+		d.ProtocolType, d.Protocol, d.State = consumerProtocolType, selfAssignedProtocol, Stable
+		d.Members = g.occupants.Describe()
+		return d, true
+	}
+
 	if g.state == Stable {
 		d.Protocol = g.protocol
 	}
@@ -137,6 +146,9 @@ func (c *Coordinator) Delete(id string) error {
 func (g *group) checkDeletion() error {
 	if len(g.pendingOffsets) > 0 {
 		return fmt.Errorf("a transaction that is still open commits offsets to it: %w", kerr.NonEmptyGroup)
+	}
+	if g.occupants != nil {
+		return fmt.Errorf("it has %d members: %w", g.occupants.Count(), kerr.NonEmptyGroup)
 	}
 	if len(g.members) > 0 || g.state != Empty {
 		return fmt.Errorf("it has %d members: %w", len(g.members), kerr.NonEmptyGroup)

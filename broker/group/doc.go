@@ -33,6 +33,7 @@
 // CommitOffsets appends the offsets of one request as one metadata record. When it is durable, they become
 // visible. Offsets of a transaction are appended, too, but stay pending until the transaction ends
 // (transactions.go). The broker itself commits offsets for partitions that are added to a topic (seed.go).
+// RocketMQ's classic consumers commit without joining (selfassigned.go).
 //
 // # Invariants
 //

@@ -30,7 +30,7 @@ func (c *Coordinator) expireOffsets() {
 }
 
 func (g *group) expireOffsets(now time.Time) {
-	if g.state == Dead || len(g.pendingMembers) > 0 {
+	if g.state == Dead || len(g.pendingMembers) > 0 || g.occupants != nil {
 		return
 	}
 

@@ -45,6 +45,7 @@ type group struct {
 	joinOrder      []string               // the ids of the members, in the order in which they joined
 	staticMembers  map[string]string      // the ids of the static members, by their group.instance.id
 	pendingMembers map[string]*groupTimer // ids given with MEMBER_ID_REQUIRED that have not joined yet
+	occupants      Occupants              // nil unless self-assigned consumers have the group; see selfassigned.go
 
 	rebalanceTimer      groupTimer    // ends the wait for members to join, or to sync
 	initialDelay        *initialDelay // set while the first rebalance of an empty group is delayed
@@ -97,7 +98,7 @@ func (g *group) lockUnlessDead() bool {
 // expireOffsets removes it, as in Kafka.
 func (g *group) removeIfUnusedAndUnlock() {
 	defer g.mu.Unlock()
-	if g.wasUsed || g.isRecorded || g.state != Empty {
+	if g.wasUsed || g.isRecorded || g.state != Empty || g.occupants != nil {
 		return
 	}
 	if len(g.members) == 0 && len(g.pendingMembers) == 0 && !g.hasOffsets() && len(g.unfinishedCommits) == 0 {

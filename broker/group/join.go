@@ -130,6 +130,9 @@ func (g *group) checkJoin(r JoinRequest) error {
 	if err := g.coordinator.writeRates.check(r.User); err != nil {
 		return err
 	}
+	if g.occupants != nil {
+		return fmt.Errorf("group %q has classic consumers of RocketMQ: %w", g.id, kerr.InconsistentGroupProtocol)
+	}
 	if !g.supportsProtocols(r.ProtocolType, r.Protocols) {
 		return fmt.Errorf("group %q has protocol type %q, and no protocol that all members and this client support: %w",
 			g.id, g.protocolType, kerr.InconsistentGroupProtocol)

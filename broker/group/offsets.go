@@ -43,6 +43,8 @@ type CommitRequest struct {
 	MemberID   string
 	InstanceID string
 	Offsets    []PartitionOffset
+
+	IsSelfAssigned bool // the sender may commit to a group that is occupied; see selfassigned.go
 }
 
 // lockForCommit returns the group of a commit and locks it. It creates the group if it does not exist and the client
@@ -76,6 +78,9 @@ func (c *Coordinator) CommitOffsets(r CommitRequest) (wait func() error, err err
 	if err := checkOffsetMemory(g, r, g.offsets); err != nil {
 		return nil, err
 	}
+	if r.IsSelfAssigned {
+		r.Offsets = g.withoutRepeated(r.Offsets)
+	}
 	if len(r.Offsets) == 0 {
 		return func() error { return nil }, nil
 	}
@@ -105,6 +110,9 @@ func lastOfEachPartition(offsets []PartitionOffset) []PartitionOffset {
 // admitCommit returns an error if the sender may not commit offsets now. A commit that is admitted also counts as a
 // heartbeat of its member.
 func (g *group) admitCommit(r CommitRequest) error {
+	if g.occupants != nil && !r.IsSelfAssigned {
+		return kerr.UnknownMemberID
+	}
 	if r.Generation < 0 && g.state == Empty {
 		return nil // the client chooses its partitions itself, and uses the group only to store offsets
 	}
@@ -247,7 +255,7 @@ func (c *Coordinator) DeleteOffsets(groupID string, partitions []PartitionOffset
 	if g == nil {
 		return nil, kerr.GroupIDNotFound
 	}
-	if len(g.members) > 0 && g.protocolType != consumerProtocolType {
+	if g.occupants != nil || len(g.members) > 0 && g.protocolType != consumerProtocolType {
 		g.mu.Unlock()
 		return nil, kerr.NonEmptyGroup
 	}

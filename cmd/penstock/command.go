@@ -40,6 +40,9 @@ const (
 	rocketMQListenKey = "broker.rocketmq.listen"
 	rocketMQListenDoc = "address for the clients of RocketMQ 5, such as 127.0.0.1:8081 (default: none)"
 
+	nameServerListenKey = "broker.namesrv.listen"
+	nameServerListenDoc = "address of the name server for RocketMQ's classic clients, such as 127.0.0.1:9876 (default: none)"
+
 	mqttListenKey = "broker.mqtt.listen"
 	mqttListenDoc = "address for MQTT clients over TCP, TLS and WebSocket, such as 127.0.0.1:1883 (default: none)"
 	mqttMapDoc    = "which topics have the messages of MQTT clients, such as 'devices/#=>devices'"
@@ -62,6 +65,12 @@ var nodeFlags = []nodeFlag{
 		name:  "rocketmq-listen",
 		key:   rocketMQListenKey,
 		doc:   rocketMQListenDoc,
+		isFor: func(p parts) bool { return p.broker },
+	},
+	{
+		name:  "namesrv-listen",
+		key:   nameServerListenKey,
+		doc:   nameServerListenDoc,
 		isFor: func(p parts) bool { return p.broker },
 	},
 	{

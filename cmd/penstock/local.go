@@ -37,6 +37,7 @@ func (localServer) AddFlags(command *cobra.Command, canListen bool) {
 			"address of the REST API and the console (default "+defaultRESTListener+", if it is free)")
 		flags.String("broker-listen", "", "address of the broker (default "+defaultBrokerListeners+", if it is free)")
 		flags.String("rocketmq-listen", "", rocketMQListenDoc)
+		flags.String("namesrv-listen", "", nameServerListenDoc)
 		flags.String("mqtt-listen", "", mqttListenDoc)
 		flags.String("mqtt-topic-map", "", mqttMapDoc)
 	}
@@ -57,6 +58,7 @@ func (localServer) Prepare(command *cobra.Command, listens bool) (cli.PreparedSe
 	if !listens {
 		delete(s.values, "admin.listeners")
 		delete(s.values, rocketMQListenKey)
+		delete(s.values, nameServerListenKey)
 		delete(s.values, mqttListenKey)
 	}
 	s.lacksRESTListener = !listens || s.values["listeners"] == "" && !isFree(defaultRESTListener)

@@ -100,7 +100,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 	}
 	slog.SetDefault(n.log)
 	tuned := p
-	tuned.hasSmallRequests = s.get(rocketMQListenKey, "") != "" || s.get(mqttListenKey, "") != ""
+	tuned.hasSmallRequests = s.get(rocketMQListenKey, "")+s.get(nameServerListenKey, "")+s.get(mqttListenKey, "") != ""
 	if s.isForOnePipeline {
 		tuneMemory(tuned, smallMemoryLimit)
 	} else {
@@ -186,6 +186,7 @@ func (n *node) brokerConfig() (broker.Config, error) {
 	delete(brokerSettings, "advertised.listeners")
 	delete(brokerSettings, "backup.dirs")
 	delete(brokerSettings, "rocketmq.listen")
+	delete(brokerSettings, "namesrv.listen")
 	delete(brokerSettings, "mqtt.listen")
 
 	return broker.Config{
@@ -193,6 +194,7 @@ func (n *node) brokerConfig() (broker.Config, error) {
 		Listeners:           listeners,
 		AdvertisedListeners: advertised,
 		RocketMQListen:      n.settings.get(rocketMQListenKey, ""),
+		NameServerListen:    n.settings.get(nameServerListenKey, ""),
 		MQTTListen:          n.settings.get(mqttListenKey, ""),
 		Settings:            brokerSettings,
 		Security:            n.security,

@@ -75,6 +75,7 @@ func defaultValues(p parts) map[string]string {
 		defaults["broker.advertised.listeners"] = ""
 		defaults["broker.backup.dirs"] = ""
 		defaults[rocketMQListenKey] = ""
+		defaults[nameServerListenKey] = ""
 		defaults[mqttListenKey] = ""
 		for _, key := range broker.Keys {
 			defaults["broker."+key.Name] = key.Default

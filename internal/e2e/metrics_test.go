@@ -92,10 +92,11 @@ func metricCells(name, kind string, labels []string) []string {
 func allMetrics(t *testing.T) catalog {
 	all, log := catalog{}, slog.New(slog.DiscardHandler)
 	b, err := broker.Open(broker.Config{
-		DataDir:        t.TempDir(),
-		RocketMQListen: "127.0.0.1:0",
-		MQTTListen:     "127.0.0.1:0",
-		Settings:       map[string]string{"mqtt.topic.map": "#=>devices", broker.TierURL: "file://" + t.TempDir()},
+		DataDir:          t.TempDir(),
+		RocketMQListen:   "127.0.0.1:0",
+		NameServerListen: "127.0.0.1:0",
+		MQTTListen:       "127.0.0.1:0",
+		Settings:         map[string]string{"mqtt.topic.map": "#=>devices", broker.TierURL: "file://" + t.TempDir()},
 	}, log, all)
 	if err != nil {
 		t.Fatal(err)
@@ -131,6 +132,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 		{"Workers", "worker|group|user"},
 		{"The broker", "broker"},
 		{"The listener for RocketMQ clients", "rocketmq"},
+		{"The listener for RocketMQ's classic clients", "namesrv"},
 		{"The listener for MQTT clients", "mqtt"},
 		{"The broker's storage", "store|log|cold_log"},
 		{"Tiered storage", "tier"},

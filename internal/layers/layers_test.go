@@ -61,7 +61,7 @@ var within = map[string][]string{
 		"broker/internal/aborted",
 		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",
 		"broker/internal/parked", "broker/internal/records", "broker/internal/keyindex", "broker/internal/trace",
-		"broker/internal/search", "broker/internal/rocketmq",
+		"broker/internal/search", "broker/internal/rocketmq", "broker/internal/remoting/wire", "broker/internal/remoting",
 		"broker/internal/mqtt/packet", "broker/internal/mqtt", "broker",
 	},
 }

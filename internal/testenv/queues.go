@@ -161,6 +161,22 @@ func StartRocketMQ(t testing.TB) *QueueServer {
 	return s
 }
 
+// StartClassicRocketMQ starts a name server, whose address is that of the result, and a broker with further settings. Like
+// StartRocketMQ it needs a namespace.
+func StartClassicRocketMQ(t testing.TB, settings ...string) *QueueServer {
+	t.Helper()
+	if os.Getenv(inNamespaceVariable) == "" {
+		t.Fatal("RocketMQ needs a network namespace; call InLoopbackNamespace")
+	}
+
+	s := newQueueServer(t, "rocketmq", 5)
+	s.readyLine = "boot success. serializeType=JSON and name server is"
+	s.write(t, "classic.conf", "%s\n", strings.Join(settings, "\n"))
+	s.command = func() *exec.Cmd { return s.script("rocketmq", "classic") }
+	s.Start(t)
+	return s
+}
+
 // Admin runs rabbitmqctl or RocketMQ's mqadmin, and returns its output.
 func (s *QueueServer) Admin(t testing.TB, args ...string) string {
 	t.Helper()

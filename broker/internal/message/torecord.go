@@ -61,13 +61,19 @@ func ToRecord(m *v2.Message, rules Rules) (batch.Record, error) {
 	h.addProperties(m.UserProperties)
 
 	r := batch.Record{Value: body, Headers: h.list}
-	r.Key = Header(r, HeaderGroup)
-	if r.Key == nil && rules.IsCompacted {
-		if i := slices.IndexFunc(r.Headers, func(h batch.Header) bool { return h.Key == HeaderKeys }); i >= 0 {
-			r.Key = r.Headers[i].Value
-		}
-	}
+	r.Key = keyOf(r, rules)
 	return r, nil
+}
+
+// keyOf returns the key for the record of a message, or nil.
+func keyOf(r batch.Record, rules Rules) []byte {
+	if group := Header(r, HeaderGroup); group != nil || !rules.IsCompacted {
+		return group
+	}
+	if i := slices.IndexFunc(r.Headers, func(h batch.Header) bool { return h.Key == HeaderKeys }); i >= 0 {
+		return r.Headers[i].Value
+	}
+	return nil
 }
 
 // headers collects the headers of a record. Their values share one allocation.
@@ -124,11 +130,19 @@ func (h *headers) addIfSet(name, value string) {
 }
 
 func (h *headers) addTime(name string, t *timestamppb.Timestamp) {
-	if t == nil {
-		return
+	if t != nil {
+		h.addNumber(name, t.AsTime().UnixMilli())
 	}
+}
 
+func (h *headers) addNumberIfSet(name string, n int64) {
+	if n != 0 {
+		h.addNumber(name, n)
+	}
+}
+
+func (h *headers) addNumber(name string, n int64) {
 	start := len(h.values)
-	h.values = strconv.AppendInt(h.values, t.AsTime().UnixMilli(), 10)
+	h.values = strconv.AppendInt(h.values, n, 10)
 	h.list = append(h.list, batch.Header{Key: name, Value: slices.Clip(h.values[start:])})
 }

@@ -2,6 +2,7 @@ package parked
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/penstockio/penstock/broker/topic"
@@ -28,11 +29,16 @@ type Producers interface {
 	Ask(m *Message) bool
 }
 
-// SetProducers sets whom to ask. Call it before Start.
-func (c *Coordinator) SetProducers(p Producers) { c.producers = p }
+// AddProducers adds the producers of a protocol to those that are asked. Call it before Start.
+func (c *Coordinator) AddProducers(p Producers) { c.producers = append(c.producers, p) }
 
 func (c *Coordinator) canAsk(t *topic.Topic) bool {
-	return t != nil && c.producers != nil && c.producers.CanAsk(t)
+	return t != nil && slices.ContainsFunc(c.producers, func(p Producers) bool { return p.CanAsk(t) })
+}
+
+// ask reports whether a producer has got the question about a message.
+func (c *Coordinator) ask(m *Message) bool {
+	return slices.ContainsFunc(c.producers, func(p Producers) bool { return p.CanAsk(m.Topic) && p.Ask(m) })
 }
 
 // checkDue checks a page of the transactions whose time has come, and one for each topic that has a producer again. It also
@@ -43,13 +49,16 @@ func (c *Coordinator) checkDue(now int64) (next int64, err error) {
 		if !c.canAsk(c.topics.GetByID(id)) {
 			continue
 		}
+		questions := c.questions
 		again, err := c.workOff(schedule{Orphaned, id}, never, now, func(entries []entry) error {
 			return c.check(entries[:min(len(entries), orphansAtOnce)], now)
 		})
 		if err != nil {
 			return now, err
 		}
-		next = min(next, max(again, now+orphanPause))
+		if c.questions > questions { // otherwise the producers of these messages are still away
+			next = min(next, max(again, now+orphanPause))
+		}
 	}
 
 	nextCheck, err := c.workOff(schedule{state: Undecided}, now, now, func(entries []entry) error {
@@ -81,13 +90,16 @@ func (c *Coordinator) check(entries []entry, now int64) error {
 		case m.checks >= c.cfg.MaxChecks:
 			c.noteAbandoned(m.entry)
 			checked.replace(m.entry, m.with(Abandoned, now+abandonedRetention.Milliseconds()))
-		case c.canAsk(t) && c.producers.Ask(m.message(t)):
+		case t != nil && c.ask(m.message(t)):
+			c.questions++
 			c.metrics.checks.Inc()
 			asked := m.with(Undecided, now+c.pauseAfterCheck(m.checks).Milliseconds())
 			asked.checks++
 			checked.replace(m.entry, asked)
 		case m.state == Undecided:
 			checked.replace(m.entry, m.with(Orphaned, m.time))
+		case len(entries) == orphansAtOnce && c.canAsk(t): // it must not hold up the messages of the connected producers
+			checked.replace(m.entry, m.with(Orphaned, max(now, m.time+1)))
 		}
 	}
 	return c.write(&checked)

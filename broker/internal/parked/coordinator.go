@@ -37,7 +37,7 @@ type Coordinator struct {
 	cfg       Config
 	store     store.API
 	topics    *topic.Registry
-	producers Producers // nil: none can be asked
+	producers []Producers // of each protocol
 	index     *index.DB
 	log       *slog.Logger
 	metrics   *metrics
@@ -49,6 +49,8 @@ type Coordinator struct {
 	appendMu sync.Mutex // held from the prediction of offsets in the hidden queue until the append has got them
 	claims   claims
 	tally    tally
+
+	questions int // how many checks were sent; only the job that checks uses it
 
 	isStarted bool
 	beginJobs sync.Once

@@ -82,7 +82,7 @@ func (m *machine) start() {
 	must(m.t, err)
 	topics := topic.New(st, topic.NewDefaults(nil), log, nil)
 	c := New(st, topics, m.cfg, log, nil)
-	c.SetProducers(m)
+	c.AddProducers(m)
 	c.spareBytes = 16 << 10
 
 	must(m.t, st.Start(m.t.Context()))

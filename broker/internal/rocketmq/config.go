@@ -73,7 +73,8 @@ type Config struct {
 	StallTimeout   time.Duration // for a piece of a request to arrive, or a message to be read; default 20 s
 }
 
-func (c Config) withDefaults(users *access.Store) Config {
+// WithDefaults returns the configuration with the defaults in the place of its zero values.
+func (c Config) WithDefaults(users *access.Store) Config {
 	if c.Logins == nil {
 		c.Logins = login.New(login.Config{Store: users})
 	}

@@ -226,7 +226,7 @@ func (h handshaker) ServerHandshake(socket net.Conn) (net.Conn, credentials.Auth
 	case first[0] <= 1: // a frame of that protocol begins with its length, which is at most 16 MiB
 		s.metrics.refuse(refusedProtocol)
 		err = errors.New("the client seems to use the remoting protocol of RocketMQ 4.x, or Kafka's; " +
-			"this port serves only the gRPC clients of RocketMQ 5")
+			"this port serves only the gRPC clients of RocketMQ 5, and --namesrv-listen serves the classic ones")
 	case !bytes.Equal(first, []byte(http2Preface)):
 		s.metrics.refuse(refusedProtocol)
 		err = errors.New("the client uses neither TLS nor HTTP/2; this port serves only the gRPC clients of RocketMQ 5")

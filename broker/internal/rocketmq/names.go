@@ -7,14 +7,15 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
 // RocketMQ names some topics after a group.
 const (
-	deadLetterAlias  = "%DLQ%"
-	deadLetterPrefix = "DLQ." // takes the place of the alias, since no topic can have a % in its name
-	retryAlias       = "%RETRY%"
+	deadLetterAlias  = message.DeadLetterAlias
+	deadLetterPrefix = message.DeadLetterPrefix
+	retryAlias       = message.RetryAlias
 	systemPrefix     = "rmq_sys_"
 )
 

@@ -57,7 +57,7 @@ type Server struct {
 
 // New returns a server. It serves nothing until Serve is called. Call Drain in the end, also without Serve.
 func New(config Config, backend Backend, log *slog.Logger, registerer prometheus.Registerer) *Server {
-	config = config.withDefaults(backend.Access)
+	config = config.WithDefaults(backend.Access)
 	s := &Server{
 		Backend:     backend,
 		config:      config,
@@ -69,7 +69,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		receives:    waitingReceives{byUser: map[string]int{}},
 	}
 	s.metrics = newMetrics(registerer, s)
-	s.Parked.SetProducers(&producers{server: s})
+	s.Parked.AddProducers(&producers{server: s})
 	s.draining, s.startDraining = context.WithCancel(context.Background())
 
 	s.grpc = grpc.NewServer(

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"slices"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -137,18 +136,7 @@ func (s *Server) copyDeadLetter(c *caller, group string, from *topic.Topic, m *s
 		return nil, err
 	}
 
-	id := []byte(message.ID(record, placeOf(m, from)))
-	added := []batch.Header{
-		{Key: message.HeaderOriginTopic, Value: []byte(from.Name)},
-		{Key: message.HeaderOriginID, Value: id},
-		{Key: message.HeaderOriginGroup, Value: []byte(group)},
-	}
-	if message.Header(record, message.HeaderID) == nil {
-		added = append(added, batch.Header{Key: message.HeaderID, Value: id})
-	}
-	record.Headers = append(slices.DeleteFunc(record.Headers, func(h batch.Header) bool {
-		return slices.ContainsFunc(added, func(a batch.Header) bool { return a.Key == h.Key })
-	}), added...)
+	record = message.AsDeadLetter(record, message.ID(record, placeOf(m, from)), from.Name, group)
 
 	// The limit is that of the topic which has taken the message, with room for the new headers.
 	const headerRoom = 2 << 10

@@ -93,7 +93,8 @@ func (p *producers) CanAsk(t *topic.Topic) bool {
 // producers in turn, so that a sender which hangs does not use them all up.
 func (p *producers) Ask(m *parked.Message) bool {
 	candidates := p.of(m.Topic)
-	if len(candidates) == 0 {
+	_, isOfClassicProducer := m.Record.Header(message.HeaderProducerGroup) // only that group knows the outcome
+	if len(candidates) == 0 || isOfClassicProducer {
 		return false
 	}
 

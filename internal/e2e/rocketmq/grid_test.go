@@ -85,7 +85,7 @@ func buildExample(t *testing.T, folder string) string {
 
 // grid runs the program of examples/rocketmq/clients in each language. Each receives what all have sent.
 type grid struct {
-	t         *testing.T
+	t         testing.TB
 	programs  []*program
 	unchecked []string // consumer groups
 }
@@ -100,7 +100,7 @@ type program struct {
 }
 
 // await waits until a condition holds, and fails at once if the program ends.
-func (p *program) await(t *testing.T, what string, holds func() bool) {
+func (p *program) await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	testenv.Eventually(t, patience, p.language+" "+what, func() bool {
 		if wait.IsClosed(p.ended) {

@@ -47,7 +47,7 @@ func (p *penstock) run(t testing.TB, input, command string) []byte {
 	must(t, err)
 
 	args := strings.Fields(command)
-	if args[0] == "topic" {
+	if args[0] == "topic" || args[0] == "group" {
 		args = append(args, "--bootstrap-servers", p.Addr)
 	} else {
 		args = append(args, "--data-dir", p.dataDir())

@@ -1,0 +1,246 @@
+package remoting
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/broker/internal/rocketmq"
+	"github.com/penstockio/penstock/broker/lograte"
+	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+// ListenerName is the name of the listener in settings, metrics and the audit log.
+const ListenerName = "NAMESRV"
+
+// Backend holds the parts of the broker that answer requests.
+type Backend struct {
+	rocketmq.Backend
+	Finder messages.Finder
+}
+
+// Config is the configuration of a server. Its MaxReceives limits the pulls, and its MaxSessions the members of groups.
+type Config struct {
+	rocketmq.Config
+
+	AdvertisedAddress string // host:port in routes; default: the address at which a connection has arrived
+	CreatesTopics     bool   // the first send creates a topic
+}
+
+const (
+	// clientTimeout is how long a connection may be silent, and how long a heartbeat is good for. Clients send a
+	// heartbeat every 30 seconds.
+	clientTimeout = 2 * time.Minute
+
+	sweepInterval = 10 * time.Second
+
+	// maxStateBytes limits the subscriptions, locks and producer groups of all clients together.
+	maxStateBytes = 128 << 20
+
+	// maxSearches is how many searches may wait for their turn.
+	maxSearches = 32
+)
+
+// Server serves RocketMQ's remoting protocol on one listener.
+type Server struct {
+	Backend
+	config  Config
+	tls     *tls.Config
+	log     *slog.Logger
+	metrics *metrics
+
+	// Requests take their memory from three budgets, so that large ones never hold up small ones, and so that no request
+	// waits for a budget of which it holds a part.
+	smallRequests, largeRequests, decompressed budget
+	responses                                  budget
+	pulls, searches, members, stateBytes       allowance
+
+	groups    consumerGroups
+	locks     queueLocks
+	producers producers
+	batches   batchCache
+
+	mu          sync.Mutex
+	connections map[*connection]struct{}
+	byUser      map[string]int // the number of connections
+
+	draining      context.Context // ends when the server takes no more requests
+	startDraining context.CancelFunc
+	running       sync.WaitGroup // the connections, and the work in the background
+
+	refusalLog, failureLog lograte.Limiter
+}
+
+// New returns a server. It serves nothing until Serve is called. Call Drain in the end, also without Serve.
+func New(config Config, backend Backend, log *slog.Logger, registerer prometheus.Registerer) *Server {
+	config.Config = config.WithDefaults(backend.Access)
+	s := &Server{
+		Backend:     backend,
+		config:      config,
+		tls:         &tls.Config{Certificates: []tls.Certificate{config.SelfSigned}, MinVersion: tls.VersionTLS12},
+		log:         log.With("component", "namesrv"),
+		pulls:       allowance{limit: config.MaxReceives},
+		searches:    allowance{limit: maxSearches},
+		members:     allowance{limit: config.MaxSessions},
+		stateBytes:  allowance{limit: maxStateBytes},
+		groups:      consumerGroups{all: map[string]*consumerGroup{}},
+		locks:       queueLocks{byGroup: map[string]locksOfGroup{}},
+		connections: map[*connection]struct{}{},
+		byUser:      map[string]int{},
+	}
+	s.smallRequests = budget{limit: config.RequestMemory / 4, relieve: s.closeStalled}
+	s.largeRequests = budget{limit: config.RequestMemory / 2, relieve: s.closeStalled}
+	s.decompressed = budget{limit: config.RequestMemory / 4}
+	s.responses = budget{limit: config.ResponseMemory, relieve: s.closeStalled}
+	s.producers = producers{
+		server:  s,
+		byGroup: map[string]map[*connection]producer{},
+		groups:  map[*connection]map[string]struct{}{},
+	}
+	s.metrics = newMetrics(registerer, s)
+	s.Parked.AddProducers(&s.producers)
+	s.draining, s.startDraining = context.WithCancel(context.Background())
+
+	s.running.Go(s.sweep)
+	if config.TLS != nil {
+		s.tls = config.TLS.Config()
+		s.running.Go(func() { config.TLS.Watch(s.draining, s.closeUntrusted) })
+	}
+	return s
+}
+
+// Serve accepts the connections of a listener. It returns nil after Drain, and an error if the listener fails.
+func (s *Server) Serve(listener net.Listener) error {
+	defer context.AfterFunc(s.draining, func() { listener.Close() })()
+
+	gate := admission.NewGate(s.config.Admission, s.metrics.refuse)
+	for {
+		socket, err := listener.Accept()
+		switch {
+		case err == nil:
+			s.admit(gate, socket)
+		case s.draining.Err() != nil:
+			return nil
+		case errors.Is(err, net.ErrClosed):
+			return fmt.Errorf("accepting RocketMQ's classic clients: %w", err)
+		default: // such as too many open files
+			s.failureLog.Log(s.log, slog.LevelError, "a connection could not be accepted", "error", err)
+			wait.Sleep(s.draining, 100*time.Millisecond)
+		}
+	}
+}
+
+func (s *Server) admit(gate *admission.Gate, socket net.Conn) {
+	ticket, err := gate.Admit(s.draining, socket, admission.AddressOf(socket))
+	if err != nil {
+		socket.Close()
+		s.refusalLog.Log(s.log, slog.LevelWarn, "refusing a connection", "peer", socket.RemoteAddr().String(), "error", err)
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.draining.Err() != nil {
+		ticket.Close()
+		socket.Close()
+		return
+	}
+	c := s.newConnection(socket, ticket)
+	s.connections[c] = struct{}{}
+	s.running.Go(c.serve)
+}
+
+// countForUser counts a connection for the first user who logs in on it. It returns false if that user has too many.
+func (s *Server) countForUser(c *connection, user string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if c.countedUser == "" && s.byUser[user] < s.config.ConnectionsPerUser {
+		s.byUser[user]++
+		c.countedUser = user
+	}
+	return c.countedUser != ""
+}
+
+func (s *Server) forget(c *connection) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	delete(s.connections, c)
+	if s.byUser[c.countedUser]--; s.byUser[c.countedUser] <= 0 {
+		delete(s.byUser, c.countedUser)
+	}
+}
+
+func (s *Server) listConnections() []*connection {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.connections))
+}
+
+// closeStalled closes the connections that hold memory which others wait for, because their clients are slow to send
+// a request or to read responses.
+func (s *Server) closeStalled() {
+	for _, c := range s.listConnections() {
+		if c.reading.hasLasted(stallUnderPressure) || c.outbox.writing.hasLasted(stallUnderPressure) {
+			c.abort(refusedSlowClient, errors.New("the client is slow, and others wait for its memory"))
+		}
+	}
+}
+
+// closeUntrusted closes the connections whose certificates are not trusted any more.
+func (s *Server) closeUntrusted() {
+	for _, c := range s.listConnections() {
+		certificates := c.certificates.Load()
+		if certificates == nil {
+			continue
+		}
+		if err := s.config.TLS.Verify(*certificates); err != nil {
+			if last := c.lastLogin.Load(); last != nil {
+				last.Record(audit.Session, "", err.Error())
+			}
+			c.abort(refusedSessionEnded, err)
+		}
+	}
+}
+
+// sweep removes the members and the locks that have expired, until the server drains.
+func (s *Server) sweep() {
+	for wait.Sleep(s.draining, sweepInterval) {
+		s.expireMembers(time.Now())
+		s.expireLocks(time.Now())
+	}
+}
+
+// Drain answers the requests in flight, and closes all connections. When ctx ends, it closes the remaining ones without
+// answering, and returns an error.
+func (s *Server) Drain(ctx context.Context) error {
+	s.startDraining()
+	for _, c := range s.listConnections() {
+		_ = c.socket.SetReadDeadline(time.Now()) // the connection may be closed already
+	}
+
+	stopCutting := context.AfterFunc(ctx, func() {
+		for _, c := range s.listConnections() {
+			c.close()
+		}
+	})
+	s.running.Wait()
+
+	if !stopCutting() {
+		return fmt.Errorf("draining the connections of classic clients: the last ones were cut: %w", context.Cause(ctx))
+	}
+	return nil
+}
