@@ -30,7 +30,7 @@ type Preparer interface {
 	Needs(value []byte) bool
 
 	// Prepare returns the new values for the first one or more of some successive records of a topic. Not all of them may need it.
-	// It may wait until ctx ends. Any other error fails the task. ctx also ends when the task no longer holds the new values.
+	// It may wait until ctx ends. Any other error fails the task. ctx also ends when the new values are passed on or dropped.
 	Prepare(ctx context.Context, topic string, values [][]byte) ([][]byte, error)
 
 	// Conditions returns what the task's status should show.

@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/semaphore"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -18,10 +15,6 @@ import (
 const (
 	// maxPreparedBytes limits the vectors of the records that are prepared together, unless one record has more.
 	maxPreparedBytes = 4 << 20
-
-	// maxModelBytes limits the vectors that a task holds for all tables with the same models. Each model has this room for itself,
-	// so that a slow one holds up no table of another.
-	maxModelBytes = 16 << 20
 
 	// The status shows that changes wait after noticeableWait. Their table has failed if the model has for outagePatience.
 	noticeableWait, outagePatience = 3 * time.Second, time.Minute
@@ -33,7 +26,7 @@ type Preparer struct {
 
 	mu     sync.Mutex
 	waits  map[string]*connectapi.Condition // by topic
-	rooms  map[string]*semaphore.Weighted   // by the names of the models; see maxModelBytes
+	rooms  map[string]*room                 // by the names of the models
 	counts tally
 }
 
@@ -42,7 +35,7 @@ func NewPreparer(filler func() (Filler, error)) *Preparer {
 	return &Preparer{
 		filler: filler,
 		waits:  map[string]*connectapi.Condition{},
-		rooms:  map[string]*semaphore.Weighted{},
+		rooms:  map[string]*room{},
 		counts: tally{},
 	}
 }
@@ -191,44 +184,10 @@ func (p *Preparer) fill(ctx context.Context, topic string, d *tablestream.Defini
 		return nil
 	}}
 
-	if err := p.takeRoom(ctx, &job, len(rows)); err != nil {
-		return err
-	}
-
-	return job.fill(ctx, rows, func(some []*row) error {
+	return p.roomFor(d).fill(ctx, job, rows, func(some []*row) error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.counts.add(d, some)
 		return nil
 	})
-}
-
-// takeRoom waits until the task may hold the vectors of so many more rows. The room is free again when ctx ends.
-func (p *Preparer) takeRoom(ctx context.Context, job *filling, rows int) error {
-	var names []string
-	for _, v := range job.definition.Vectors {
-		names = append(names, v.Model)
-	}
-	models := strings.Join(names, ", ")
-	room, size := p.roomFor(models), int64(min(rows*job.definition.VectorBytes(), maxModelBytes))
-
-	// The wait goes through the job, so that the status shows it.
-	turn := &chunk{done: make(chan struct{})}
-	turn.wait.Store(&modelWait{model: models})
-	go func() {
-		defer close(turn.done)
-		if room.Acquire(ctx, size) == nil {
-			context.AfterFunc(ctx, func() { room.Release(size) })
-		}
-	}()
-	return job.await(ctx, turn)
-}
-
-func (p *Preparer) roomFor(models string) *semaphore.Weighted {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.rooms[models] == nil {
-		p.rooms[models] = semaphore.NewWeighted(maxModelBytes)
-	}
-	return p.rooms[models]
 }

@@ -79,3 +79,25 @@ func TestTablesOfAModelShareABoundedRoomForTheirVectors(t *testing.T) {
 		}
 	})
 }
+
+func TestTablesThatWaitForRoomShowTheOutageOfTheirModel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		embed := func(_ context.Context, r Request) (Response, error) {
+			return Response{Results: make([]Result, len(r.Texts)), Wait: Wait{Reason: "it is away", IsFailing: true}}, nil
+		}
+		p := NewPreparer(func() (Filler, error) { return Filler{Embed: embed}, nil })
+		topics, values := []string{"a", "b", "c", "d", "e", "f"}, blockFor(t, "small")
+		for _, topic := range topics {
+			go func() { _, _ = p.Prepare(t.Context(), topic, values) }() // it ends with the test
+		}
+
+		time.Sleep(2 * outagePatience)
+
+		failed := slices.DeleteFunc(p.Conditions(), func(c connectapi.Condition) bool {
+			return c.Code != CodeModelFailed || !strings.Contains(c.Message, "it is away")
+		})
+		if len(failed) != len(topics) {
+			t.Errorf("got the conditions %+v, want a failure for each table", p.Conditions())
+		}
+	})
+}
