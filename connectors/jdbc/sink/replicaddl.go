@@ -215,7 +215,7 @@ func (r *replicaTarget) Alter(ctx context.Context, s *replica.Step) error {
 		case s.Table.IsPrepared:
 			return r.alterPrepared(ctx, tx, s)
 		case d.IsMySQL() && len(alterations) > 0:
-			return r.alterInMySQL(ctx, tx, s.Table, alterations, defaults)
+			return r.alterInMySQL(ctx, tx, s, alterations, defaults)
 		}
 
 		alter := "ALTER TABLE " + r.quoted(s.Table) + " "
@@ -255,8 +255,9 @@ func (r *replicaTarget) defaultsFor(s *replica.Step) (map[string]string, error) 
 }
 
 func (r *replicaTarget) alterInMySQL(
-	ctx context.Context, tx *batches.Transaction, t *replica.Table, alterations []replica.Alteration, defaults map[string]string,
+	ctx context.Context, tx *batches.Transaction, s *replica.Step, alterations []replica.Alteration, defaults map[string]string,
 ) error {
+	t := s.Table
 	if slices.ContainsFunc(alterations, func(a replica.Alteration) bool { return a.From != nil && a.From.IsKey }) {
 		if present, err := r.describe(ctx, tx, r.nameOf(t)); err != nil {
 			return err
@@ -266,11 +267,39 @@ func (r *replicaTarget) alterInMySQL(
 	}
 
 	err := tx.ExecAll(ctx, r.alterMySQL(t, alterations, defaults))
+	if err != nil && r.isAlteredAlready(ctx, tx, s) {
+		return nil
+	}
+
 	mayNotFit := t.Columns[0].IsCompact || len(defaults) > 0
 	if mayNotFit && isBadValue(err) || len(defaults) > 0 && refusesDefault(err) {
 		return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
 	}
 	return err
+}
+
+// isAlteredAlready reports whether a table with past rows has the new names of a step's columns, and none of the old ones. MySQL
+// finishes an ALTER TABLE even if the task has stopped, and the next task then repeats the step. A mirror is loaded again instead.
+func (r *replicaTarget) isAlteredAlready(ctx context.Context, tx *batches.Transaction, s *replica.Step) bool {
+	if s.Table.ColumnWith(replica.RoleOp) == nil && s.Table.ColumnWith(replica.RoleDeleted) == nil {
+		return false
+	}
+	present, err := r.db.Describe(ctx, tx, r.nameOf(s.Table))
+	if err != nil || present == nil {
+		return false
+	}
+
+	has := func(t *replica.Table, name string) bool {
+		return slices.ContainsFunc(t.Columns, func(c replica.Column) bool { return strings.EqualFold(c.Name, name) })
+	}
+	changesNames := false
+	for _, c := range slices.Concat(s.From.Columns, s.Table.Columns) {
+		if has(s.Table, c.Name) != (present.Column(c.Name) != nil) {
+			return false
+		}
+		changesNames = changesNames || has(s.From, c.Name) != has(s.Table, c.Name)
+	}
+	return changesNames
 }
 
 // refusesDefault reports whether a server may not allow a column's default, as MySQL before 8.0.13 does for texts.
