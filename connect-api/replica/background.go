@@ -101,6 +101,14 @@ func (w *writer) resumeFinished(ctx context.Context) error {
 	return nil
 }
 
+// interrupt cancels the work on a table that goes on in the background, and does not wait for it. A call may take some time to
+// end, so a task that leaves several tables interrupts all of them first. t may be nil.
+func (t *topic) interrupt() {
+	if t != nil && t.isBusy() {
+		t.work.cancel()
+	}
+}
+
 // leave ends the work on a table that goes on in the background, if there is any.
 func (w *writer) leave(t *topic) {
 	if t.isBusy() {

@@ -432,6 +432,9 @@ func (w *writer) Assigned(_ context.Context, committed connectapi.Offsets) (conn
 // Revoked forgets tables, which another task may write now.
 func (w *writer) Revoked(_ context.Context, partitions []connectapi.TopicPartition, _ bool) error {
 	for _, tp := range partitions {
+		w.topics[tp.Topic].interrupt()
+	}
+	for _, tp := range partitions {
 		w.remove(tp.Topic)
 		delete(w.identities, tp.Topic)
 	}
@@ -456,6 +459,9 @@ func (w *writer) remove(name string) {
 
 // Close closes the target. The rows that wait were not reported as durable.
 func (w *writer) Close(ctx context.Context) error {
+	for _, t := range w.topics {
+		t.interrupt()
+	}
 	for _, t := range w.topics {
 		w.leave(t)
 		t.forget()

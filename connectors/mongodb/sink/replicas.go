@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/internal/inflight"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
 
@@ -111,10 +112,17 @@ func (t *target) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
 
 func (t *target) writeBatch(ctx context.Context, described *replica.Table, b *replica.Batch) error {
 	const requestRows, requests = 2000, 3
-	group, ctx := errgroup.WithContext(ctx)
+	group, sending := errgroup.WithContext(ctx)
 	group.SetLimit(requests)
 	for rows := range slices.Chunk(b.Rows, requestRows) {
-		group.Go(func() error { return t.writeRows(ctx, described, b, rows) })
+		group.Go(func() error {
+			if err := sending.Err(); err != nil { // a failure stops further requests, but those on their way finish
+				return err
+			}
+			ctx, cancel := inflight.WithGrace(ctx)
+			defer cancel()
+			return t.writeRows(ctx, described, b, rows)
+		})
 	}
 	return group.Wait()
 }

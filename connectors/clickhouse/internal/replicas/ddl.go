@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
+	"github.com/penstockio/penstock/connectors/internal/inflight"
 )
 
 const (
@@ -95,7 +96,10 @@ func (t *Target) copyIndexes(ctx context.Context, name replica.Name) error {
 func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 	name := s.Table.Name
 	return t.step(ctx, s, func(uint64) error {
-		if err := t.client.Exec(ctx, "EXCHANGE TABLES "+t.client.Table(name.Table)+" AND "+t.client.Table(stagingName(name))); err != nil {
+		request, cancel := inflight.WithGrace(ctx)
+		defer cancel()
+		exchange := "EXCHANGE TABLES " + t.client.Table(name.Table) + " AND " + t.client.Table(stagingName(name))
+		if err := t.client.Exec(request, exchange); err != nil {
 			return err
 		}
 		return t.dropStagingTable(ctx, name)
@@ -203,21 +207,24 @@ func (t *Target) alter(ctx context.Context, of *replica.Table, commands []string
 	return nil
 }
 
-// commandsFor returns the commands of ALTER TABLE for what is not yet done of some alterations (I2).
+// commandsFor returns the commands of ALTER TABLE for what is not yet done of some alterations (I2). The server may still be
+// running a command of the task before, so a column that is present may be gone by the time of its command.
 func commandsFor(alterations []replica.Alteration, present []replica.Column, defaults map[string]string) ([]string, error) {
 	find := func(id string) int {
 		return slices.IndexFunc(present, func(c replica.Column) bool { return c.ID == id })
 	}
-	rename := func(from, to string) string { return "RENAME COLUMN " + server.Quote(from) + " TO " + server.Quote(to) }
+	rename := func(from, to string) string {
+		return "RENAME COLUMN IF EXISTS " + server.Quote(from) + " TO " + server.Quote(to)
+	}
 
 	var first, renames, last []string
 	for _, a := range alterations {
 		switch {
 		case a.To == nil:
 			if i := find(a.From.ID); i >= 0 {
-				first = append(first, "DROP COLUMN "+server.Quote(present[i].Name))
+				first = append(first, "DROP COLUMN IF EXISTS "+server.Quote(present[i].Name))
 			} else if slices.ContainsFunc(present, func(c replica.Column) bool { return c.Name == a.From.Name && c.ID == "" }) {
-				first = append(first, "DROP COLUMN "+server.Quote(a.From.Name)) // somebody has changed its comment
+				first = append(first, "DROP COLUMN IF EXISTS "+server.Quote(a.From.Name)) // somebody has changed its comment
 			}
 			continue
 		case a.From == nil:

@@ -238,8 +238,8 @@ func TestAnInterruptedSwapOfNamesGoesOn(t *testing.T) {
 	alterations := []replica.Alteration{{From: column("1", "a"), To: column("1", "b")}, {From: column("2", "b"), To: column("2", "a")}}
 
 	for names, want := range map[[2]string][]string{
-		{"_penstock_1", "b"}: {"RENAME COLUMN `b` TO `_penstock_2`", "RENAME COLUMN `_penstock_1` TO `b`", "RENAME COLUMN `_penstock_2` TO `a`"},
-		{"b", "_penstock_2"}: {"RENAME COLUMN `_penstock_2` TO `a`"},
+		{"_penstock_1", "b"}: {"RENAME COLUMN IF EXISTS `b` TO `_penstock_2`", "RENAME COLUMN IF EXISTS `_penstock_1` TO `b`", "RENAME COLUMN IF EXISTS `_penstock_2` TO `a`"},
+		{"b", "_penstock_2"}: {"RENAME COLUMN IF EXISTS `_penstock_2` TO `a`"},
 		{"b", "a"}:           nil,
 	} {
 		got, err := commandsFor(alterations, []replica.Column{*column("1", names[0]), *column("2", names[1])}, nil)

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
+	"github.com/penstockio/penstock/connectors/internal/inflight"
 )
 
 // bulk sends the operations that it gets in bounded requests. They are applied in any order.
@@ -130,7 +131,7 @@ func (b *bulk) deliver(r *request) error {
 
 // send sends a request once, and returns the items for which the server was too busy.
 func (b *bulk) send(r *request) (*request, error) {
-	ctx, cancel := withGrace(b.ctx)
+	ctx, cancel := inflight.WithGrace(b.ctx)
 	defer cancel()
 
 	t, doing := b.target, "writing to "+b.alias

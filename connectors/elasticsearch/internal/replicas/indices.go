@@ -27,9 +27,6 @@ const (
 	maxTableBytes = 255 - len(infix) - suffixDigits
 
 	hiddenSetting = "index.hidden"
-
-	// writeIndex is a property that only one index of an alias can have. It makes the server refuse a second index (I7).
-	writeIndex = "is_write_index"
 )
 
 var ownIndex = regexp.MustCompile(fmt.Sprintf("%s[0-9a-f]{%d}$", regexp.QuoteMeta(infix), suffixDigits))
@@ -148,7 +145,7 @@ func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, erro
 		return nil, err
 	}
 	definition.Settings[hiddenSetting] = true // searches with a wildcard must not find each document twice
-	definition.Aliases = map[string]map[string]any{stagingAlias(name): {"is_hidden": true, writeIndex: true}}
+	definition.Aliases = map[string]map[string]any{stagingAlias(name): asWriteIndex(object{"is_hidden": true})}
 	return present, blameUser(table, t.createIndex(ctx, newIndexName(name), definition))
 }
 
@@ -188,6 +185,14 @@ func addAlias(index, alias string, properties map[string]any) aliasAction {
 	return aliasAction{"add": action}
 }
 
+// asWriteIndex returns the properties of an alias with the one that makes the server refuse a second index for it (I7).
+func asWriteIndex(properties map[string]any) map[string]any {
+	extended := map[string]any{}
+	maps.Copy(extended, properties)
+	extended["is_write_index"] = true
+	return extended
+}
+
 func removeAlias(index, alias string) aliasAction {
 	return aliasAction{"remove": {"index": index, "alias": alias}}
 }
@@ -221,7 +226,7 @@ func (t *Target) swap(ctx context.Context, table string) error {
 	aliases := map[string]map[string]any{table: nil}
 	actions := []aliasAction{removeAlias(staged, stagingAlias(table))}
 	for name, index := range present {
-		if name != table && name != present.own() {
+		if name != table && !ownIndex.MatchString(name) {
 			actions = append(actions, removeAlias(name, table))
 			continue
 		}
@@ -235,6 +240,7 @@ func (t *Target) swap(ctx context.Context, table string) error {
 		}
 		actions = append(actions, addAlias(name, retiredAlias(table), map[string]any{"is_hidden": true}))
 	}
+	aliases[table] = asWriteIndex(aliases[table])
 	for alias, properties := range aliases {
 		actions = append(actions, addAlias(staged, alias, properties))
 	}

@@ -2,11 +2,13 @@ package replicas
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,22 +23,25 @@ func TestCanceledStepWaitsForTheRequestOnItsWay(t *testing.T) {
 	must(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	var isAwaited atomic.Bool
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPut && strings.HasPrefix(r.URL.Path, "/canceled"+infix) {
-			cancel()
-			time.Sleep(100 * time.Millisecond)
+		if r.Method != http.MethodPut || !strings.HasPrefix(r.URL.Path, "/canceled"+infix) {
+			httputil.NewSingleHostReverseProxy(behind).ServeHTTP(w, r)
+			return
 		}
-		httputil.NewSingleHostReverseProxy(behind).ServeHTTP(w, r.WithContext(t.Context()))
+
+		_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice a client that leaves
+		cancel()
+		time.Sleep(100 * time.Millisecond)
+		isAwaited.Store(r.Context().Err() == nil)
 	}))
 	defer proxy.Close()
 	f := newFixture(t, "canceled", connectapi.StringSchema)
 
-	if err := connect(t, proxy.URL).Stage(ctx, f.next()); err == nil {
-		t.Error("the step has gone on after it was canceled")
-	}
+	err = connect(t, proxy.URL).Stage(ctx, f.next())
 
-	if _, err := f.resolveOwn(t.Context(), stagingAlias("canceled")); err != nil {
-		t.Errorf("the step has returned before the server had created its index: %v", err)
+	if err == nil || !isAwaited.Load() {
+		t.Errorf("got %v, want a step that waits for its request to create an index, and then stops", err)
 	}
 }
 
@@ -51,8 +56,9 @@ func TestLateRequestOfAKilledTaskGivesNoAliasASecondIndex(t *testing.T) {
 		must(t, err)
 		definition := found[found.own()]
 		definition.Settings = nil
-		if err := f.createIndex(t.Context(), newIndexName("late"), definition); err == nil {
-			t.Errorf("alias %s has got a second index", alias)
+		err = f.createIndex(t.Context(), newIndexName("late"), definition)
+		if err == nil || !strings.Contains(err.Error(), "write index") {
+			t.Errorf("got %v for a second index of alias %s, want a refusal", err, alias)
 		}
 	}
 
@@ -61,9 +67,10 @@ func TestLateRequestOfAKilledTaskGivesNoAliasASecondIndex(t *testing.T) {
 	expectIDs(t, "late", "1", "2")
 }
 
-func TestLoadRepairsAStagingAliasWithTwoIndices(t *testing.T) {
+func TestLoadRepairsAliasesWithTwoIndices(t *testing.T) {
 	tier.In(t, tier.Full)
 	for range 2 {
+		ask(t, "PUT", "/"+newIndexName("twice"), `{"aliases":{"twice":{}}}`)
 		ask(t, "PUT", "/"+newIndexName("twice"), `{"aliases":{"`+stagingAlias("twice")+`":{"is_hidden":true}}}`)
 	}
 	f := newFixture(t, "twice", connectapi.StringSchema)
@@ -71,5 +78,8 @@ func TestLoadRepairsAStagingAliasWithTwoIndices(t *testing.T) {
 	f.stageRow("1")
 	must(t, f.Swap(t.Context(), f.next()))
 
-	expectIDs(t, "twice*", "1")
+	expectIDs(t, "twice", "1")
+	if left, err := f.resolve(t.Context(), "twice*"); err != nil || len(left) != 1 {
+		t.Errorf("got the indices %v and %v, want one", left, err)
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
@@ -15,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
-	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/connectors/internal/inflight"
 )
 
 // maxReply bounds a response, in bytes. The largest is a page of documents.
@@ -30,30 +29,9 @@ var (
 // invalidError is that of a request which the server will never accept as it is.
 type invalidError struct{ error }
 
-// stopGrace is how long a request that is on its way may take after its step has been canceled.
-const stopGrace = 5 * time.Second
-
-// withGrace returns the context for one request. The server carries a request out even if its client has left. So a task that stops
-// waits for the response, or else the request could take effect after those of the next task.
-func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
-	if ctx.Err() != nil {
-		return ctx, func() {}
-	}
-
-	request, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		wait.Sleep(request, stopGrace)
-		cancel()
-	})
-	return request, func() {
-		stop()
-		cancel()
-	}
-}
-
 // call sends a request once, and decodes the response into result unless that is nil.
 func (t *Target) call(ctx context.Context, doing string, request esapi.Request, result any) error {
-	ctx, cancel := withGrace(ctx)
+	ctx, cancel := inflight.WithGrace(ctx)
 	defer cancel()
 
 	status, reply, err := t.client.Do(ctx, t.client.ReadTimeout, maxReply, request)

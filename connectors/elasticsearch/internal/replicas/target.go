@@ -110,7 +110,7 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 	if err != nil {
 		return err
 	}
-	definition.Aliases = map[string]map[string]any{name: {writeIndex: true}}
+	definition.Aliases = map[string]map[string]any{name: asWriteIndex(nil)}
 	t.isSlowed.Delete(name)
 	return blameUser(s.Table, t.createIndex(ctx, newIndexName(name), definition))
 }
@@ -315,7 +315,7 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 	if err := t.dropStaging(ctx, from); err != nil {
 		return err
 	}
-	if err := t.changeAliases(ctx, from, removeAlias(index, from), addAlias(index, to, nil)); err != nil {
+	if err := t.changeAliases(ctx, from, removeAlias(index, from), addAlias(index, to, asWriteIndex(nil))); err != nil {
 		return err
 	}
 	return t.remove(ctx, former)

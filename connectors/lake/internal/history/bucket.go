@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/internal/buckets"
+	"github.com/penstockio/penstock/connectors/internal/inflight"
 	"github.com/penstockio/penstock/internal/objstore"
 )
 
@@ -290,5 +291,8 @@ func (t *BucketTarget) completeRename(ctx context.Context, from, to replica.Name
 			}
 		}
 	}
-	return t.bucket.Delete(ctx, t.stateObject(from))
+
+	request, cancel := inflight.WithGrace(ctx) // a new table may get the former name at once
+	defer cancel()
+	return t.bucket.Delete(request, t.stateObject(from))
 }
