@@ -39,7 +39,7 @@ func (x *Index[F]) addFiles(ctx context.Context, t *Table[F], files []F, progres
 		x.state.LastFile++
 		number, deleted := x.state.LastFile, t.Deleted(f)
 		err := t.ReadKeys(ctx, f, func(position uint32, key rows.Row) error {
-			if deleted.Contains(position) {
+			if x.build.giveWay(); deleted.Contains(position) {
 				return nil
 			}
 			place = appendPlace(place[:0], number, position)
@@ -81,7 +81,7 @@ func (x *Index[F]) ingest(ctx context.Context, sorter *sorting.Sorter) (err erro
 	keep := func(file uint64, position uint32) { places = appendPlace(places, file, position) }
 
 	err = sorter.Drain(ctx, func(next, place []byte) (err error) {
-		if !bytes.Equal(next, key[start:]) {
+		if x.build.giveWay(); !bytes.Equal(next, key[start:]) {
 			if err := out.set(ctx, key, places); err != nil {
 				return err
 			}

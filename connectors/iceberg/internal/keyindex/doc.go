@@ -2,7 +2,7 @@
 //
 // The index is a Pebble database on the worker's disk. It is only a cache: [Follow] reads the keys of all data files
 // that it has not seen yet, whoever wrote them. So the same code serves the first start, a lost disk, the commits of other
-// tasks, and compaction by any program.
+// tasks, and compaction by any program. [Find] does not wait if there are many such keys; see background.go.
 //
 // Each key of the database begins with 16 bytes, a hash of [Table.ID].
 // Then it has one of these forms:

@@ -42,6 +42,9 @@ type Table[F File] struct {
 	Files    map[string]F // by path
 	Deleted  func(F) *roaring.Bitmap
 	ReadKeys func(ctx context.Context, f F, visit func(position uint32, key rows.Row) error) error
+
+	// ReadKeysLater is ReadKeys for the goroutine that [Find] starts, which may run until the store is closed.
+	ReadKeysLater func(ctx context.Context, f F, visit func(position uint32, key rows.Row) error) error
 }
 
 // PlaceIn is where a row is.
@@ -57,6 +60,7 @@ type Index[F File] struct {
 	prefix []byte
 	state  state
 	files  map[uint64]indexedFile[F] // those that are in the table, by their numbers
+	build  *build                    // that has taken the index over, or nil
 }
 
 type state struct {
@@ -70,9 +74,13 @@ type indexedFile[F File] struct {
 	deleted *roaring.Bitmap
 }
 
-// Follow returns the index of a table. progress is called with the number of rows that are yet to be read.
+// Follow returns the index of a table when it has all rows. progress is called with the number of rows that are yet to be read.
 func Follow[F File](ctx context.Context, s *Store, t *Table[F], progress func(left int64)) (*Index[F], error) {
-	x := &Index[F]{store: s, db: s.db, prefix: []byte(hashOf(t.ID)), files: map[uint64]indexedFile[F]{}}
+	if err := s.awaitBuild(ctx); err != nil {
+		return nil, err
+	}
+
+	x := newIndex(s, t)
 	if err := x.begin(t); err != nil {
 		return nil, err
 	}
@@ -80,26 +88,43 @@ func Follow[F File](ctx context.Context, s *Store, t *Table[F], progress func(le
 	if err != nil {
 		return nil, err
 	}
-
-	var left int64
-	for _, f := range missing {
-		left += f.Count()
+	if err := x.add(ctx, t, missing, progress); err != nil {
+		return nil, err
 	}
+
+	delete(s.failedBuilds, t.ID)
+	return x, nil
+}
+
+func newIndex[F File](s *Store, t *Table[F]) *Index[F] {
+	return &Index[F]{store: s, db: s.db, prefix: []byte(hashOf(t.ID)), files: map[uint64]indexedFile[F]{}}
+}
+
+func countRows[F File](files []F) (count int64) {
+	for _, f := range files {
+		count += f.Count()
+	}
+	return count
+}
+
+// add adds the keys of the files that the index lacks.
+func (x *Index[F]) add(ctx context.Context, t *Table[F], missing []F, progress func(left int64)) error {
+	left := countRows(missing)
 	begin := func(f F) {
 		progress(left)
 		left -= f.Count()
 	}
 	if left >= minBulkRows {
-		return x, x.addFiles(ctx, t, missing, begin)
+		return x.addFiles(ctx, t, missing, begin)
 	}
 
 	for _, f := range missing {
 		begin(f)
 		if err := x.addFile(ctx, t, indexedFile[F]{f, t.Deleted(f)}); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return x, nil
+	return nil
 }
 
 // hashOf returns 16 hexadecimal digits.

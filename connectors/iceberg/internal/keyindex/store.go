@@ -30,6 +30,9 @@ type Store struct {
 	lock      *pebble.Lock
 	db        *pebble.DB
 	isDamaged atomic.Bool
+
+	build        *build          // nil if there is none
+	failedBuilds map[string]bool // by the IDs of tables, until Follow has completed their indexes
 }
 
 // DefaultFolder returns the root folder for a user who has set none.
@@ -47,7 +50,8 @@ func Open(root, connector string) (*Store, error) {
 
 	var lastErr error
 	for number := range maxTasks {
-		s := &Store{folder: filepath.Join(root, version+"-"+hashOf(connector)+"-"+strconv.Itoa(number))}
+		name := version + "-" + hashOf(connector) + "-" + strconv.Itoa(number)
+		s := &Store{folder: filepath.Join(root, name), failedBuilds: map[string]bool{}}
 		if err := os.MkdirAll(s.folder, 0o700); err != nil {
 			return nil, err
 		}
@@ -68,8 +72,8 @@ func (s *Store) open() (err error) {
 	options := &pebble.Options{
 		Lock:          s.lock,
 		DisableWAL:    true,
-		MemTableSize:  16 << 20,
-		CacheSize:     64 << 20, // includes the memtables
+		MemTableSize:  8 << 20,
+		CacheSize:     24 << 20, // includes the memtables. Lookups are sorted, so they need each block only once
 		Logger:        silentLogger{},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) { s.isDamaged.Store(true) }},
 	}
@@ -116,8 +120,13 @@ func (s *Store) flush(ctx context.Context) error {
 	}
 }
 
-// Close writes what is in memory, and closes the database.
+// Close gives up a build, writes what is in memory, and closes the database.
 func (s *Store) Close() error {
+	if s.build != nil {
+		s.build.cancel()
+		<-s.build.done
+	}
+
 	const flushTimeout = 2 * time.Second
 	ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()

@@ -224,3 +224,19 @@ func TestARenamedTableKeepsItsPartitions(t *testing.T) {
 	p.table = &renamed
 	p.expect("1", "month(c)")
 }
+
+func TestAnotherBranchBlocksTheLossOfAPartitionColumn(t *testing.T) {
+	p := newPartitioned(t, inFolder(t), "month(c)", tableWith("c", dayType))
+	audit, err := p.catalog.Load(t.Context(), "shop.t", "audit")
+	must(t, err)
+	_, err = audit.Commit(t.Context(), tables.Change{SnapshotID: tables.NewSnapshotID()})
+	must(t, err)
+	staged := tableWith()
+	staged.IsStaged = true
+
+	err = p.step(staged, func(s *replica.Step) error { return p.target.Stage(t.Context(), s) })
+
+	if _, isBlocked := errors.AsType[*replica.BlockedError](err); !isBlocked || !strings.Contains(err.Error(), "audit") {
+		t.Errorf("got %v, want an obstacle that names the branch", err)
+	}
+}

@@ -114,7 +114,7 @@ func (w *rangeWriter) Add(ctx context.Context, _ int64, b *replica.Batch) (err e
 	if err := w.open.Rows.AddEncoded(w.converter, b.Rows); err != nil {
 		return explain(err)
 	}
-	if w.openRows += len(b.Rows); w.open.Size() < w.fileBytes && w.openRows < tables.MaxFileRows {
+	if w.openRows += len(b.Rows); w.open.Weight(w.openRows) < w.fileBytes && w.openRows < tables.MaxFileRows {
 		return nil
 	}
 	return explain(w.endFiles(ctx))
@@ -157,7 +157,7 @@ func (w *rangeWriter) EndRange(context.Context, int64) (wantsMore bool, err erro
 	if w.arranger != nil {
 		return w.arranger.RowBytes() < w.fileBytes*rowBytesPerFileByte, nil
 	}
-	return len(w.files) == 0 && (w.open == nil || w.open.Size() < w.fileBytes*3/4), nil
+	return len(w.files) == 0 && (w.open == nil || w.open.Weight(w.openRows) < w.fileBytes*3/4), nil
 }
 
 func (w *rangeWriter) Commit(ctx context.Context) ([]byte, error) {
@@ -299,8 +299,12 @@ func (c *commit) deleteOverlap(ctx context.Context, key *rows.Projection) error 
 	deleted := map[*tables.File][]uint32{}
 	findKeys := func() error {
 		defer func() { keys = keys[:0] }()
-		return c.findKeys(ctx, key, keys, func(_ string, at keyindex.Place) {
-			deleted[at.File] = append(deleted[at.File], at.Position)
+		return c.withIndex(ctx, key, func(indexed *keyindex.Table[*tables.File]) error {
+			index, err := keyindex.Follow(ctx, c.indexes, indexed, func(int64) {}) // so many lookups are worth the wait
+			if err != nil {
+				return err
+			}
+			return index.Find(keys, func(_ string, at keyindex.Place) { deleted[at.File] = append(deleted[at.File], at.Position) })
 		})
 	}
 

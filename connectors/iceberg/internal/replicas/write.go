@@ -119,7 +119,7 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 	}
 
 	deleted, patches := map[*tables.File][]uint32{}, map[*tables.File]map[uint32]*patch{}
-	err := c.findKeys(ctx, key, slices.Collect(maps.Keys(ch.replaced)), func(key string, at keyindex.Place) {
+	found := func(key string, at keyindex.Place) {
 		deleted[at.File] = append(deleted[at.File], at.Position)
 		if p := ch.replaced[key]; p != nil {
 			if patches[at.File] == nil {
@@ -127,6 +127,9 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 			}
 			patches[at.File][at.Position] = p
 		}
+	}
+	err := c.withIndex(ctx, key, func(indexed *keyindex.Table[*tables.File]) error {
+		return keyindex.Find(ctx, c.indexes, indexed, slices.Collect(maps.Keys(ch.replaced)), found)
 	})
 	if err != nil {
 		return err
@@ -146,7 +149,8 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 	return c.deletePositions(ctx, deleted)
 }
 
-func (c *commit) findKeys(ctx context.Context, key *rows.Projection, keys []string, found func(string, keyindex.Place)) error {
+// withIndex calls use while c.indexes is open, and no other commit uses it.
+func (c *commit) withIndex(ctx context.Context, key *rows.Projection, use func(*keyindex.Table[*tables.File]) error) error {
 	contents, err := c.contentsOf(ctx, c.table)
 	if err != nil {
 		return err
@@ -160,10 +164,7 @@ func (c *commit) findKeys(ctx context.Context, key *rows.Projection, keys []stri
 		}
 	}
 
-	index, err := c.indexes.Follow(ctx, c.table, contents, key.Layout, func(int64) {})
-	if err == nil {
-		err = index.Find(keys, found)
-	}
+	err = use(keyindex.IcebergTable(c.table, contents, key.Layout))
 	if c.indexes.IsDamaged() {
 		err = errors.Join(errors.New("the index of keys is damaged, and will be built again"), err, c.closeIndexes())
 	}

@@ -39,6 +39,7 @@ type Arranger struct {
 	openKey  []byte      // of its partition
 	openRows int
 	files    []iceberg.DataFile
+	uploads  uploads
 }
 
 // NewArranger returns an arranger for the partitions of a spec. It must be closed.
@@ -106,6 +107,9 @@ func (a *Arranger) Finish(ctx context.Context) ([]iceberg.DataFile, error) {
 	if err == nil {
 		err = a.endFile()
 	}
+	if err == nil {
+		err = a.uploads.wait()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +120,8 @@ func (a *Arranger) Finish(ctx context.Context) ([]iceberg.DataFile, error) {
 }
 
 func (a *Arranger) write(partition []byte, row rows.Row) error {
-	if a.open != nil && (!bytes.Equal(partition, a.openKey) || a.open.Size() >= a.fileBytes || a.openRows == MaxFileRows) {
+	isFull := a.open != nil && (a.open.Weight(a.openRows) >= a.fileBytes || a.openRows == MaxFileRows)
+	if isFull || a.open != nil && !bytes.Equal(partition, a.openKey) {
 		if err := a.endFile(); err != nil {
 			return err
 		}
@@ -153,7 +158,7 @@ func (a *Arranger) endFile() error {
 	}
 
 	a.open = nil
-	file, err := open.Finish()
+	file, err := a.uploads.finish(open)
 	if err == nil {
 		a.files = append(a.files, file)
 	}
@@ -165,6 +170,7 @@ func (a *Arranger) Close() {
 	if a.sorter.Close(); a.open != nil {
 		a.open.Discard()
 	}
+	_ = a.uploads.wait() // the files are removed anyway
 	for _, f := range a.files {
 		a.table.Remove(f.FilePath())
 	}

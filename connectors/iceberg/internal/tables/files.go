@@ -56,8 +56,20 @@ func (t *Table) TargetFileSize() int64 {
 	return int64(t.WriteProperties().GetInt(table.WriteTargetFileSizeBytesKey, usual))
 }
 
+// Weight returns the size with which a file counts against [Table.TargetFileSize].
+//
+// Rows that compress very well count as minRowBytes, which limits a file of the usual size to four million rows. Readers look up
+// each row in a set of its file's deleted positions, and that gets slow when the set outgrows the CPU's cache. A file is also the
+// least that a compaction can rewrite, and that the index of keys then has to read again.
+func Weight(bytes, rows int64) int64 {
+	const minRowBytes = 32
+	return max(bytes, rows*minRowBytes)
+}
+
 // Write writes a file. It becomes part of the table with a commit.
-func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
+func (t *Table) Write(f NewFile) (iceberg.DataFile, error) { return t.write(f, (*FileWriter).Finish) }
+
+func (t *Table) write(f NewFile, finish func(*FileWriter) (iceberg.DataFile, error)) (iceberg.DataFile, error) {
 	w, err := t.NewFileWriter(f.Content, f.Partition, f.Layout)
 	if err != nil {
 		return nil, err
@@ -71,7 +83,7 @@ func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
 			return nil, w.out.end(err)
 		}
 	}
-	return w.Finish()
+	return finish(w)
 }
 
 // FileWriter writes a Parquet file. It must be finished or discarded.
@@ -120,19 +132,32 @@ func (t *Table) NewFileWriter(
 	return w, nil
 }
 
-// Size returns the bytes of the row groups that are complete.
-func (w *FileWriter) Size() int64 { return w.out.size }
+// Weight returns the [Weight] of the file so far, which has so many rows. Only the bytes of complete row groups count.
+func (w *FileWriter) Weight(rows int) int64 { return Weight(w.out.size, int64(rows)) }
 
 // Finish makes the file durable.
 func (w *FileWriter) Finish() (iceberg.DataFile, error) {
-	footer, err := w.Rows.Finish()
-	if err = w.out.end(err); err != nil {
+	file, err := w.seal()
+	if err != nil {
 		return nil, err
+	}
+	return file, w.out.end(nil)
+}
+
+// seal writes the footer and describes the file. Unless that fails, the caller must end w.out.
+func (w *FileWriter) seal() (iceberg.DataFile, error) {
+	footer, err := w.Rows.Finish()
+	if err != nil {
+		return nil, w.out.end(err)
 	}
 
 	w.args.Metadata, w.args.FileSize = footer, w.out.size
 	omitPartialBounds(w.args.Properties, w.args.Schema, footer)
-	return table.DataFileFromMetadata(w.args)
+	file, err := table.DataFileFromMetadata(w.args)
+	if err != nil {
+		return nil, w.out.end(err)
+	}
+	return file, nil
 }
 
 // Discard removes the file.
@@ -235,6 +260,10 @@ var positionsLayout = rows.NewLayout(iceberg.PositionalDeleteSchema)
 
 // WritePositions writes a file that deletes rows of a partition.
 func (t *Table) WritePositions(partition Partition, positions Positions) (iceberg.DataFile, error) {
+	return t.Write(positionsFile(partition, positions))
+}
+
+func positionsFile(partition Partition, positions Positions) NewFile {
 	sorted := func(yield func(rows.Row, error) bool) {
 		for _, path := range slices.Sorted(maps.Keys(positions)) {
 			prefix := slices.Grow(rows.Row{}.Append([]byte(path)), 16)
@@ -245,7 +274,7 @@ func (t *Table) WritePositions(partition Partition, positions Positions) (iceber
 			}
 		}
 	}
-	return t.Write(NewFile{iceberg.EntryContentPosDeletes, partition, positionsLayout, sorted})
+	return NewFile{iceberg.EntryContentPosDeletes, partition, positionsLayout, sorted}
 }
 
 func (t *Table) readPositions(ctx context.Context, f iceberg.DataFile) (Positions, error) {

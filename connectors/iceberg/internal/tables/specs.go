@@ -6,6 +6,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // A replica's schema can lose a column that a partition field comes from. Iceberg's Java library binds every partition spec of a
@@ -162,15 +164,15 @@ func (t *Table) schemaFor(spec iceberg.PartitionSpec) *iceberg.Schema {
 	return t.Schema()
 }
 
-// CheckRefs returns an error if a schema would cost the table a tag or a branch that somebody else has made.
+// CheckRefs returns a [replica.BlockedError] if a schema would cost the table a tag or a branch that somebody else has made.
 func (t *Table) CheckRefs(schema *iceberg.Schema) error {
 	if len(t.SpecsToRemove(schema)) == 0 {
 		return nil
 	}
 	for name := range t.Metadata().Refs() {
 		if name != table.MainBranch && name != StagingBranch {
-			return fmt.Errorf("a partition column of table %s is dropped or replaced, after which Iceberg could not read its "+
-				"tag or branch %s. Copy the rows of that if you need them, and drop it", t.Name, name)
+			return &replica.BlockedError{Err: fmt.Errorf("a partition column of table %s is dropped or replaced, after which "+
+				"Iceberg could not read its tag or branch %s. Copy the rows of that if you need them, and drop it", t.Name, name)}
 		}
 	}
 	return nil

@@ -63,8 +63,9 @@ func (tx *Transaction) WriteRows(
 		return nil, fmt.Errorf("the partitions of table %s are %w: %w", t.Name, ErrUnsupported, err)
 	}
 
+	var planned []NewFile
 	for _, group := range partitioner.Group(all) {
-		file, err := tx.Keep(t.Write(NewFile{
+		planned = append(planned, NewFile{
 			Content:   content,
 			Partition: Partition{Spec: spec.ID(), Values: partitioner.Values(group[0])},
 			Layout:    layout,
@@ -75,11 +76,25 @@ func (tx *Transaction) WriteRows(
 					}
 				}
 			},
-		}))
+		})
+	}
+	return tx.writeAll(t, planned)
+}
+
+// writeAll writes files, and uploads several of them at once.
+func (tx *Transaction) writeAll(t *Table, planned []NewFile) (files []iceberg.DataFile, _ error) {
+	var u uploads
+	for _, f := range planned {
+		file, err := tx.Keep(t.write(f, u.finish))
 		if err != nil {
+			_ = u.wait() // so that End finds the files
 			return nil, err
 		}
 		files = append(files, file)
+	}
+
+	if err := u.wait(); err != nil {
+		return nil, err
 	}
 	return files, nil
 }
@@ -136,7 +151,7 @@ func (tx *Transaction) WriteDeletes(ctx context.Context, t *Table, deletes Delet
 }
 
 // writePositions writes one file of position deletes for each partition that the data files have.
-func (tx *Transaction) writePositions(t *Table, byFile map[*File][]uint32) (files []iceberg.DataFile, err error) {
+func (tx *Transaction) writePositions(t *Table, byFile map[*File][]uint32) ([]iceberg.DataFile, error) {
 	partitions, positions := map[string]Partition{}, map[string]Positions{}
 	for file, found := range byFile {
 		partition := PartitionOf(file)
@@ -147,14 +162,11 @@ func (tx *Transaction) writePositions(t *Table, byFile map[*File][]uint32) (file
 		positions[key].In(file.FilePath()).AddMany(found)
 	}
 
+	var planned []NewFile
 	for key, partition := range partitions {
-		file, err := tx.Keep(t.WritePositions(partition, positions[key]))
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, file)
+		planned = append(planned, positionsFile(partition, positions[key]))
 	}
-	return files, nil
+	return tx.writeAll(t, planned)
 }
 
 // Commit commits what plan returns. If that fails and the table has changed, it asks for a new plan.

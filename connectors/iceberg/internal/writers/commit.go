@@ -226,7 +226,8 @@ func (c *commit) findRows(ctx context.Context, t *tables.Table, found func(strin
 		return err
 	}
 
-	index, err := store.Follow(ctx, t, contents, c.Buffer.Key.Layout, func(left int64) { c.set.Conditions.Indexing(t.Name, left) })
+	indexed := keyindex.IcebergTable(t, contents, c.Buffer.Key.Layout)
+	index, err := keyindex.Follow(ctx, store, indexed, func(left int64) { c.set.Conditions.Indexing(t.Name, left) })
 	if err == nil {
 		err = index.Find(slices.Collect(maps.Keys(c.Buffer.ByKey)), found)
 	}

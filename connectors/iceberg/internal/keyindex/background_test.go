@@ -1,0 +1,138 @@
+package keyindex
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+)
+
+// lookups is a store whose builds read nothing until the test lets them.
+type lookups struct {
+	*testing.T
+	store *Store
+	gate  chan error // what the reads of builds return; they succeed once it is closed
+	read  int64      // the rows that the last lookup has read
+}
+
+func newLookups(t *testing.T) *lookups {
+	s, err := Open(t.TempDir(), "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return &lookups{T: t, store: s, gate: make(chan error)}
+}
+
+// expect looks for a key, and checks its places.
+func (l *lookups) expect(of *Table[numbers], key int64, want ...string) {
+	l.Helper()
+	table := *of
+	table.ReadKeys = func(ctx context.Context, f numbers, visit func(uint32, rows.Row) error) error {
+		l.read += f.count
+		return of.ReadKeys(ctx, f, visit)
+	}
+	table.ReadKeysLater = func(ctx context.Context, f numbers, visit func(uint32, rows.Row) error) error {
+		select {
+		case err := <-l.gate:
+			return errors.Join(err, of.ReadKeys(ctx, f, visit))
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+
+	var got []string
+	l.read = 0
+	ctx, cancel := context.WithCancel(l.Context())
+	defer cancel() // a build has to outlast it
+	err := Find(ctx, l.store, &table, []string{string(rows.Row{}.AppendInt(key))}, func(_ string, at PlaceIn[numbers]) {
+		got = append(got, fmt.Sprint(at.File.FilePath(), "@", at.Position))
+	})
+	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+		l.Fatalf("key %d is at %q, want %q: %v", key, got, want, err)
+	}
+}
+
+func (l *lookups) expectRead(want int64) {
+	l.Helper()
+	if l.read != want {
+		l.Fatalf("the lookup has read %d rows, want %d", l.read, want)
+	}
+}
+
+var older, loaded, newer = numbers{0, 10}, numbers{5, minBulkRows}, numbers{7, 1}
+
+func TestLookupsGoOnWhileTheIndexIsBuilt(t *testing.T) {
+	l := newLookups(t)
+	l.expect(tableOf(nil, older), 7, "0+10@2")
+
+	l.expect(tableOf(nil, older, loaded), 7, "0+10@2", "5+200000@199997")
+	updated := tableOf(map[numbers][]uint32{older: {2}, loaded: {199997}}, older, loaded, newer)
+	l.expect(updated, 7, "7+1@0")
+	l.expectRead(loaded.count + newer.count)
+
+	close(l.gate)
+	<-l.store.build.done
+	l.expect(updated, 7, "7+1@0")
+	l.expectRead(newer.count)
+	l.expect(updated, 8, "0+10@1", "5+200000@199996")
+	l.expectRead(0)
+}
+
+func TestTheFileOfABusyCommitIsSearchedUntilSmallOnesJoinIt(t *testing.T) {
+	l, busy := newLookups(t), numbers{100, minSearchedRows}
+	for range 2 {
+		l.expect(tableOf(nil, busy), 100, "100+10000@9999")
+		l.expectRead(busy.count)
+	}
+
+	for range 2 {
+		l.expect(tableOf(nil, busy, older), 100, "100+10000@9999")
+	}
+	l.expectRead(0)
+}
+
+func TestOtherTablesAreFoundDuringABuild(t *testing.T) {
+	l := newLookups(t)
+	small, large := tableOf(nil, older), tableOf(nil, loaded)
+	small.ID, large.ID = "small", "large"
+
+	l.expect(tableOf(nil, loaded), 5, "5+200000@199999")
+
+	for range 2 {
+		l.expect(large, 6, "5+200000@199998")
+		l.expect(small, 6, "0+10@3")
+	}
+	l.expectRead(0)
+}
+
+func TestABuildThatHasFailedIsRepeatedInTheForeground(t *testing.T) {
+	l := newLookups(t)
+	l.expect(tableOf(nil, loaded), 5, "5+200000@199999")
+
+	l.gate <- errors.New("the store is away")
+	<-l.store.build.done
+
+	l.expect(tableOf(nil, loaded), 6, "5+200000@199998")
+	l.expect(tableOf(nil, loaded), 7, "5+200000@199997")
+	l.expectRead(0)
+}
+
+func TestARollbackDuringABuildBringsDeletedRowsBack(t *testing.T) {
+	l := newLookups(t)
+	before, after := tableOf(map[numbers][]uint32{loaded: {199999}}, loaded), tableOf(nil, loaded)
+	before.Snapshot, after.Snapshot, after.HasAncestor = 2, 1, func(id int64) bool { return id == 1 }
+	l.expect(before, 5)
+
+	l.expect(after, 5, "5+200000@199999")
+	l.expect(after, 5, "5+200000@199999")
+
+	l.expectRead(0)
+}
