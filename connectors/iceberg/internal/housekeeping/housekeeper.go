@@ -17,8 +17,15 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// orphanInterval is how often a table is searched for orphans, on average. The search lists all its files.
-const orphanInterval = 24 * time.Hour
+const (
+	// orphanInterval is how often a table is searched for orphans, on average. The search lists all its files.
+	orphanInterval = 24 * time.Hour
+
+	// A replica gets a commit every ten seconds, with a data file and a delete file that each query has to open. So unless the user
+	// has set the interval, a replica with busyCommits since its last upkeep gets an extra round, of which there is one each busyInterval.
+	busyCommits  = 5
+	busyInterval = time.Minute
+)
 
 // Housekeeper does the upkeep of the tables that a task has committed to, one table at a time, in a goroutine of its own.
 type Housekeeper struct {
@@ -29,10 +36,16 @@ type Housekeeper struct {
 	done     chan struct{}
 
 	mu      sync.Mutex
-	changed map[string]string // the branches that were committed to since the last round, by their tables
+	changed map[string]changes // by table
 
 	CompactedBytes, Failures atomic.Int64
 	lastError                atomic.Pointer[error] // of the last round; nil: it had none
+}
+
+// changes are what a table has got since its last upkeep.
+type changes struct {
+	branch  string
+	commits int
 }
 
 // Start starts a housekeeper, which runs until it is stopped.
@@ -44,7 +57,7 @@ func Start(s *settings.Settings, catalog *tables.Catalog, log *slog.Logger) *Hou
 		log:      log,
 		cancel:   cancel,
 		done:     make(chan struct{}),
-		changed:  map[string]string{},
+		changed:  map[string]changes{},
 	}
 	go h.run(ctx)
 	return h
@@ -68,15 +81,22 @@ func (h *Housekeeper) LastFailure() string {
 func (h *Housekeeper) Notice(table, branch string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.changed[table] = branch
+	h.changed[table] = changes{branch, h.changed[table].commits + 1}
 }
 
-func (h *Housekeeper) takeChanged() map[string]string {
+// takeChanged takes the tables with at least so many commits off the list, and returns their branches.
+func (h *Housekeeper) takeChanged(minCommits int) map[string]string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	changed := h.changed
-	h.changed = map[string]string{}
-	return changed
+
+	branches := map[string]string{}
+	for table, c := range h.changed {
+		if c.commits >= minCommits {
+			branches[table] = c.branch
+			delete(h.changed, table)
+		}
+	}
+	return branches
 }
 
 func (h *Housekeeper) run(ctx context.Context) {
@@ -86,26 +106,41 @@ func (h *Housekeeper) run(ctx context.Context) {
 		return
 	}
 
+	pause := interval
+	if _, isChosen := h.settings.Raw["iceberg.upkeep.interval-ms"]; h.settings.IsEnabled && !isChosen {
+		pause = busyInterval
+	}
+
 	// Tasks that write the same table begin at different times, so that they rarely do the same work.
-	for pause := rand.N(interval); wait.Sleep(ctx, pause); pause = interval {
-		var lastError *error
-		for table, branch := range h.takeChanged() {
-			err := h.keep(ctx, table, branch)
-			if ctx.Err() != nil {
-				return
-			}
-			if err != nil {
-				h.log.Warn("table maintenance has failed, and is tried again after its next commit",
-					"table", table, "error", err)
-				h.Failures.Add(1)
-				lastError = new(fmt.Errorf("the maintenance of table %s has failed: %w", table, err))
-			}
+	left := rand.N(interval) // until the next round for all tables
+	for wait.Sleep(ctx, min(pause, left)) {
+		if left -= pause; left > 0 {
+			h.keepAll(ctx, h.takeChanged(busyCommits), pause)
+			continue
 		}
-		h.lastError.Store(lastError)
+		h.keepAll(ctx, h.takeChanged(1), interval)
+		left = interval
 	}
 }
 
-func (h *Housekeeper) keep(ctx context.Context, table, branch string) error {
+// keepAll does the upkeep of some tables, which are given with their branches, in a round that comes at some interval.
+func (h *Housekeeper) keepAll(ctx context.Context, branches map[string]string, interval time.Duration) {
+	var lastError *error
+	for table, branch := range branches {
+		err := h.keep(ctx, table, branch, interval)
+		if ctx.Err() != nil {
+			return
+		}
+		if err != nil {
+			h.log.Warn("table maintenance has failed, and is tried again after its next commit", "table", table, "error", err)
+			h.Failures.Add(1)
+			lastError = new(fmt.Errorf("the maintenance of table %s has failed: %w", table, err))
+		}
+	}
+	h.lastError.Store(lastError)
+}
+
+func (h *Housekeeper) keep(ctx context.Context, table, branch string, interval time.Duration) error {
 	t, err := h.catalog.Load(ctx, table, branch)
 	if errors.Is(err, tables.ErrNoSuchTable) { // it was renamed or dropped
 		return nil
@@ -119,7 +154,7 @@ func (h *Housekeeper) keep(ctx context.Context, table, branch string) error {
 	}
 
 	options := upkeep.Options{MaxBytes: h.settings.UpkeepBytes}
-	if rand.N(orphanInterval) < h.settings.UpkeepInterval { // by chance, so that no state is needed
+	if rand.N(orphanInterval) < interval { // by chance, so that no state is needed
 		options.OrphanAge = h.settings.OrphanAge
 	}
 

@@ -10,7 +10,8 @@ import (
 )
 
 // SortedGroupBytes is the size of the row groups in a sorted file. Readers skip whole row groups, so smaller ones let them skip more.
-const SortedGroupBytes = 8 << 20
+// But a full scan sends a request to the store for each.
+const SortedGroupBytes = 12 << 20
 
 // Order makes keys whose bytes sort like the rows of a layout.
 type Order struct {

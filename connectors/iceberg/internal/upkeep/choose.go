@@ -13,6 +13,12 @@ const (
 	// A file is rewritten when this share of its rows is deleted, or in a delete file no longer needed.
 	maxWaste = 0.2
 
+	// A position delete costs a query several times as much as a row, so a scan of a large table would take twice its time before
+	// maxWaste is reached. Each compaction therefore also rewrites the file with the most deleted rows, if those are so many and
+	// such a share of it. One file at a time bounds the extra work, and spreads it out when all files fill with deletes at one rate.
+	minEarlyDeletes = 50_000
+	minEarlyWaste   = 0.04
+
 	// Files are rewritten when so many files of equality deletes apply to them.
 	maxEqualityDeletes = 4
 )
@@ -20,13 +26,26 @@ const (
 // candidate is a file that may be rewritten.
 type candidate struct {
 	*tables.File
-	size  int64 // of what a copy would hold
+	size  int64 // the tables.Weight of what a copy would hold
 	isDue bool  // it is worth rewriting even alone
 }
 
 func newCandidate(f *tables.File, liveRows uint64) candidate {
 	share := float64(liveRows) / float64(max(f.Count(), 1))
-	return candidate{File: f, size: int64(share * float64(f.FileSizeBytes())), isDue: share <= 1-maxWaste}
+	size := tables.Weight(int64(share*float64(f.FileSizeBytes())), int64(liveRows))
+	return candidate{File: f, size: size, isDue: share <= 1-maxWaste}
+}
+
+// mostDeleted returns the data file that is rewritten before it is due, or nil. Deletion vectors cost too little for that.
+func mostDeleted(contents *tables.Contents) (chosen *tables.File) {
+	most := uint64(minEarlyDeletes - 1)
+	for _, f := range contents.Data {
+		deleted := contents.Deleted(f).GetCardinality()
+		if deleted > most && float64(deleted) >= minEarlyWaste*float64(f.Count()) && contents.VectorOf(f) == nil {
+			chosen, most = f, deleted
+		}
+	}
+	return chosen
 }
 
 // choose returns the files of one partition that are worth rewriting, smallest first.

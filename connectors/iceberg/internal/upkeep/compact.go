@@ -120,10 +120,10 @@ func (c *compactor) isOutOfPlace(f *tables.File) bool {
 
 // groups returns the data files to rewrite.
 func (c *compactor) groups() (groups [][]*tables.File) {
-	byPartition := map[string][]candidate{}
+	byPartition, early := map[string][]candidate{}, mostDeleted(c.contents)
 	for _, f := range c.contents.Data {
 		file := newCandidate(f, uint64(f.Count())-c.contents.Deleted(f).GetCardinality())
-		file.isDue = file.isDue || len(equalityDeletesOf(c.contents, f)) >= maxEqualityDeletes || c.isOutOfPlace(f)
+		file.isDue = file.isDue || f == early || len(equalityDeletesOf(c.contents, f)) >= maxEqualityDeletes || c.isOutOfPlace(f)
 
 		key := tables.PartitionOf(f).Key()
 		byPartition[key] = append(byPartition[key], file)
