@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -33,8 +34,14 @@ const (
 	dollarsPerWrite, dollarsPerRead = 0.005 / 1000, 0.0004 / 1000
 )
 
-// lakeQueriesSection updates random rows of an Iceberg table in MinIO, first with the default layout and then with sort_by.
-func lakeQueriesSection(rows, _ int) error {
+// lakeQueriesSection keeps two Iceberg tables in MinIO equal to one table whose rows are updated at random: one with the default layout,
+// and one with sort_by. Both pipelines follow the updates at once, and everything else is measured alone. After a failure, the section
+// goes on with the figures that it can still measure.
+func lakeQueriesSection(rows, _ int) (err error) {
+	bin, err := testenv.Build("postgres", "iceberg")
+	if err != nil {
+		return err
+	}
 	source, err := startPostgres()
 	if err != nil {
 		return err
@@ -44,27 +51,40 @@ func lakeQueriesSection(rows, _ int) error {
 	if err != nil {
 		return err
 	}
-	defer store.Kill()
+	defer store.Remove()
 	readers := newCountingProxy(store)
 	defer readers.Close()
-	if err := errors.Join(createPostgresTable(source, rows), connectDuckDB(store, readers)); err != nil {
+	if err := connectDuckDB(store, readers); err != nil {
+		return err
+	}
+	if err := createPostgresTable(source, rows); err != nil {
 		return err
 	}
 
-	var customerBytes []float64
+	fmt.Printf("\n%d rows in Iceberg on MinIO, with 2,000 updates a second for %d minutes\n", rows, *minutes)
+	l := &lakeSetup{rows: rows, source: source.URL("postgres"), store: store, readers: readers}
 	for _, layout := range [][2]string{{"plain", ""}, {"sorted", ", sort_by: [customer]"}} {
-		fmt.Printf("\n%d rows in Iceberg on MinIO (%s), with 2,000 updates a second for %d minutes\n", rows, layout[0], *minutes)
-		b := &lakeBench{name: layout[0], rows: rows, source: source.URL("postgres"), store: store, readers: readers}
-		if err := b.measure(layout[1]); err != nil {
-			return err
+		b := &lakeBench{lakeSetup: l, name: layout[0], writers: newCountingProxy(store)}
+		b.run = syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}
+		defer b.writers.Close()
+		defer func() { err = errors.Join(err, b.run.remove(b.name)) }()
+
+		if l.check(b.name+", the first load", b.load(layout[1])) {
+			l.pipelines = append(l.pipelines, b)
 		}
-		customerBytes = append(customerBytes, b.customerBytes)
 	}
-	fmt.Printf("\nthe query for one customer reads %.3f times the bytes with sort_by (target: 0.1)\n", customerBytes[1]/customerBytes[0])
-	return nil
+
+	if len(l.pipelines) > 0 {
+		l.check("the updates", l.stream())
+		l.measureQueries()
+	}
+	for _, b := range l.pipelines {
+		l.check(b.name+", the restart", b.restart())
+	}
+	return errors.Join(l.failures...)
 }
 
-// countingProxy stands before a store.
+// countingProxy forwards requests to an object store. It counts them and their bytes, and notes each commit to an Iceberg table.
 type countingProxy struct {
 	*httptest.Server
 	writes, reads, bytesWritten, bytesRead atomic.Int64
@@ -116,16 +136,34 @@ func connectDuckDB(store *testenv.MinIO, through *countingProxy) error {
 	return err
 }
 
+// lakeSetup is what the pipelines of the section share.
+type lakeSetup struct {
+	rows    int
+	source  string
+	store   *testenv.MinIO
+	readers *countingProxy // of DuckDB
+
+	pipelines []*lakeBench // that have loaded the table
+	failures  []error
+}
+
+// check reports whether a step has succeeded. Otherwise it prints the error, and keeps it for the end of the section.
+func (l *lakeSetup) check(step string, err error) bool {
+	if err != nil {
+		fmt.Printf("  %s has failed: %v\n", step, err)
+		l.failures = append(l.failures, fmt.Errorf("%s: %w", step, err))
+	}
+	return err == nil
+}
+
 // lakeBench is one pipeline of the section.
 type lakeBench struct {
-	name, source string
-	rows         int
-	store        *testenv.MinIO
-	run          syncRun
+	*lakeSetup
+	name    string
+	run     syncRun
+	writers *countingProxy // of the pipeline
 
-	readers, writers *countingProxy // of DuckDB and of the pipeline
-
-	customerBytes float64
+	loadSeconds float64
 }
 
 func (b *lakeBench) table() string { return "s3://lake/" + b.name + "/shop/orders" }
@@ -136,146 +174,230 @@ func (b *lakeBench) command(args ...string) *exec.Cmd {
 	return command
 }
 
-func (b *lakeBench) measure(layout string) (err error) {
-	bin, err := testenv.Build("postgres", "iceberg")
-	if err != nil {
-		return err
-	}
-	b.run = syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}
-	b.writers = newCountingProxy(b.store)
-	defer b.writers.Close()
-	defer func() { err = errors.Join(err, b.run.remove(b.name)) }()
-
+func (b *lakeBench) load(layout string) error {
 	file := fmt.Sprintf("name: %[1]s\nsource: {url: %[2]q}\ntables: [{match: orders%[3]s}]\n"+
 		"targets: {lake: {url: \"iceberg+s3://%[4]s@lake/%[1]s?endpoint=%[5]s\"}}\n",
 		b.name, b.source, layout, url.UserPassword(b.store.AccessKey, b.store.SecretKey), b.writers.URL)
 	if err := os.WriteFile(filepath.Join(b.run.dir, "pipeline.yaml"), []byte(file), 0o600); err != nil {
 		return err
 	}
+
 	load, _, err := measureCommand(b.command("--once"), "")
-	if err != nil {
-		return err
+	if err == nil {
+		b.loadSeconds = load.seconds
+		load.print(b.name+", the first load", b.rows, "row")
 	}
-	load.print("the first load", b.rows, "row")
-
-	if err := b.stream(); err != nil {
-		return err
-	}
-	if err := b.measureQueries(); err != nil {
-		return err
-	}
-
-	err = errors.Join(os.RemoveAll(filepath.Join(b.run.dir, "cache")), execOn(b.source, b.update(0)))
-	if err != nil {
-		return err
-	}
-	restart, _, err := measureCommand(b.command("--once"), "")
-	fmt.Printf("  a restart without the key index: %.1f s and %.0f MB, %.2f times the first load (target: 0.5)\n",
-		restart.seconds, restart.togetherMB, restart.seconds/load.seconds)
 	return err
 }
 
-// update returns the statement of one batch. Each batch also changes the row 1, whose weight thus names the last one.
-func (b *lakeBench) update(batch int) string {
-	ids := []string{"1"}
-	for range lakeBatchRows - 1 {
-		ids = append(ids, strconv.Itoa(1+rand.IntN(b.rows)))
+// restart measures how long a process without the key index takes to apply a batch of updates.
+func (b *lakeBench) restart() error {
+	batch := lakeBatches() + 1 + slices.Index(b.pipelines, b)
+	if err := errors.Join(os.RemoveAll(filepath.Join(b.run.dir, "cache")), execOn(b.source, b.update(batch))); err != nil {
+		return err
+	}
+
+	const rowsRead = "select seq_tup_read + idx_tup_fetch from pg_stat_user_tables where relid = 'shop.orders'::regclass"
+	before, beforeErr := queryNumber(b.source, rowsRead)
+	restart, _, err := measureCommand(b.command("--once"), "")
+	if err != nil {
+		return err
+	}
+	after, afterErr := queryNumber(b.source, rowsRead)
+
+	fmt.Printf("  %s, a restart without the key index: %.1f s and %.0f MB, %.2f times the first load (target: 0.5); "+
+		"the source has read %d rows\n", b.name, restart.seconds, restart.togetherMB, restart.seconds/b.loadSeconds, after-before)
+	return errors.Join(beforeErr, afterErr, b.compare())
+}
+
+// compare returns an error unless the table has the rows of the source, with their updates.
+func (b *lakeBench) compare() error {
+	const checksum = "sum(id::bigint + CASE WHEN weight < 0 THEN -weight::bigint * (id % 1000 + 1) ELSE 0 END)::bigint"
+	want, err := queryNumber(b.source, "SELECT "+checksum+" FROM shop.orders")
+	if err != nil {
+		return err
+	}
+
+	got, err := testenv.DuckDB("SELECT count(*), " + checksum + " FROM iceberg_scan('" + b.table() + "')")
+	if err == nil && !slices.Equal(got.Rows[0], []string{strconv.Itoa(b.rows), strconv.Itoa(want)}) {
+		err = fmt.Errorf("the count and the checksum of the table are %s, and those of the source %d and %d", got.Rows[0], b.rows, want)
+	}
+	return err
+}
+
+func lakeBatches() int { return int(time.Duration(*minutes) * time.Minute / lakeBatchInterval) }
+
+// update returns the statement of one batch. The least weight in the table thus names the last batch that it has.
+func (l *lakeSetup) update(batch int) string {
+	var ids []string
+	for range lakeBatchRows {
+		ids = append(ids, strconv.Itoa(1+rand.IntN(l.rows)))
 	}
 	return fmt.Sprintf("update shop.orders set weight = %d, updated = now() where id in (%s)", -batch, strings.Join(ids, ","))
 }
 
-// stream runs the pipeline while rows are updated.
-func (b *lakeBench) stream() error {
-	command := b.command("--rest-listen", fmt.Sprint("127.0.0.1:", testenv.FreePort()), "--broker-listen", fmt.Sprint("127.0.0.1:", testenv.FreePort()))
-	if err := command.Start(); err != nil {
-		return err
+// stream runs the pipelines while rows are updated.
+func (l *lakeSetup) stream() error {
+	var followers []*lakeFollower
+	for _, b := range l.pipelines {
+		f, err := b.follow()
+		if l.check(b.name+", the start", err) {
+			defer f.stop()
+			followers = append(followers, f)
+		}
 	}
-	defer func() {
-		_ = command.Process.Signal(syscall.SIGTERM)
-		_ = command.Wait()
-	}()
-	if err := awaitNumber(b.source, "select count(*) from pg_replication_slots where active", 1); err != nil {
+	if err := awaitNumber(l.source, "select count(*) from pg_replication_slots where active", len(followers)); err != nil {
 		return err
 	}
 
-	w, duration := b.writers, time.Duration(*minutes)*time.Minute
-	for _, counter := range []*atomic.Int64{&w.writes, &w.reads, &w.bytesWritten} {
-		counter.Store(0)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var watchers sync.WaitGroup
+	for _, f := range followers {
+		watchers.Go(func() { f.err = f.watch(ctx) })
 	}
-	batches := int(duration / lakeBatchInterval)
-	var visible []time.Time
-	watched := make(chan error, 1)
-	go func() {
-		var err error
-		visible, err = b.watch(batches)
-		watched <- err
-	}()
 
-	committed, memory, err := b.updateRows(batches, command.Process.Pid)
+	committed, err := l.updateRows(followers)
 	if err != nil {
-		return err
+		cancel()
 	}
-	if err := <-watched; err != nil {
-		return err
-	}
+	watchers.Wait()
 
-	var lags []float64
-	for i, at := range committed {
-		lags = append(lags, visible[i].Sub(at).Seconds())
+	for _, f := range followers {
+		f.print(committed)
+		l.check(f.name+", streaming", f.err)
 	}
-	slices.Sort(lags)
-	changed, writes, reads := float64(batches*lakeBatchRows), float64(w.writes.Load()), float64(w.reads.Load())
-	fmt.Printf("  commit to visible: p99 %.1f s (target: 15); memory: %.0f MB (target: 600)\n", lags[len(lags)*99/100], memory)
-	fmt.Printf("  for each changed row: %.0f bytes written and %.5f requests; the requests of a month cost $%.2f\n",
-		float64(w.bytesWritten.Load())/changed, (writes+reads)/changed,
-		(writes*dollarsPerWrite+reads*dollarsPerRead)*30*24/duration.Hours())
-	return nil
+	return err
 }
 
-// updateRows returns when each batch was committed, and the peak of the memory of a process with its children.
-func (b *lakeBench) updateRows(batches, pid int) (committed []time.Time, memoryMB float64, err error) {
+// updateRows returns when each batch was committed. It prints the figures so far every minute.
+func (l *lakeSetup) updateRows(followers []*lakeFollower) (committed []time.Time, err error) {
 	ctx := context.Background()
-	conn, err := pgx.Connect(ctx, b.source)
+	conn, err := pgx.Connect(ctx, l.source)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	defer func() { _ = conn.Close(ctx) }()
 
 	began := time.Now()
-	for batch := 1; batch <= batches; batch++ {
-		time.Sleep(time.Until(began.Add(time.Duration(batch) * lakeBatchInterval)))
-		if _, err := conn.Exec(ctx, b.update(batch), pgx.QueryExecModeSimpleProtocol); err != nil {
-			return nil, 0, err
+	for batch := 1; batch <= lakeBatches(); batch++ {
+		due := time.Duration(batch) * lakeBatchInterval
+		time.Sleep(time.Until(began.Add(due)))
+		if _, err := conn.Exec(ctx, l.update(batch), pgx.QueryExecModeSimpleProtocol); err != nil {
+			return committed, err
 		}
 		committed = append(committed, time.Now())
-		memoryMB = max(memoryMB, process.ResidentTogetherMB(append(descendants(pid), pid)))
+
+		for _, f := range followers {
+			pid := f.process.Process.Pid
+			f.memoryMB = max(f.memoryMB, process.ResidentTogetherMB(append(descendants(pid), pid)))
+			if due%time.Minute != 0 {
+				continue
+			}
+			if lags := f.lags(committed); len(lags) > 0 {
+				fmt.Printf("    %s after %v: at most %.1f s and %.0f MB\n", f.name, due, lags[len(lags)-1], f.memoryMB)
+			}
+		}
 	}
-	return committed, memoryMB, nil
+	fmt.Printf("  the source has taken %.0f updates a second\n", float64(len(committed)*lakeBatchRows)/time.Since(began).Seconds())
+	return committed, nil
 }
 
-// watch returns when the store got the first version of the table that has each batch.
-func (b *lakeBench) watch(batches int) (visible []time.Time, err error) {
+// lakeFollower is a pipeline while it follows the updates.
+type lakeFollower struct {
+	*lakeBench
+	process  *exec.Cmd
+	memoryMB float64 // the peak of the process with its children
+	err      error   // of watch
+
+	mu      sync.Mutex
+	visible []time.Time // by batch, when the store got the first version of the table that has it
+}
+
+func (b *lakeBench) logPath() string { return filepath.Join(b.run.dir, "log") }
+
+func (b *lakeBench) follow() (*lakeFollower, error) {
+	log, err := os.Create(b.logPath())
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = log.Close() }() // the process has its own descriptor
+
+	address := func() string { return fmt.Sprint("127.0.0.1:", testenv.FreePort()) }
+	f := &lakeFollower{lakeBench: b, process: b.command("--rest-listen", address(), "--broker-listen", address())}
+	f.process.Stdout, f.process.Stderr = log, log
+	return f, f.process.Start()
+}
+
+func (f *lakeFollower) stop() {
+	_ = f.process.Process.Signal(syscall.SIGTERM)
+	_ = f.process.Wait()
+}
+
+// watch notes when batches become visible, until all are. It reads only the bounds in the manifests, which takes little CPU.
+func (f *lakeFollower) watch(ctx context.Context) error {
+	const patience = 3 * time.Minute
 	began := time.Now()
-	for len(visible) < batches {
+	for _, counter := range []*atomic.Int64{&f.writers.writes, &f.writers.reads, &f.writers.bytesWritten} {
+		counter.Store(0)
+	}
+
+	var readErr error
+	for stalled := time.NewTimer(patience); len(f.visible) < lakeBatches(); {
 		var c lakeCommit
 		select {
-		case c = <-b.writers.commits:
-		case <-time.After(10 * time.Minute):
-			return nil, errors.New("the pipeline commits nothing")
+		case c = <-f.writers.commits:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-stalled.C:
+			log, _ := os.ReadFile(f.logPath()) // it only explains the error
+			return errors.Join(fmt.Errorf("the table gets no changes: %s", log[max(0, len(log)-4000):]), readErr)
 		}
 		if c.at.Before(began) {
 			continue
 		}
 
-		result, err := testenv.DuckDB("SELECT (-weight)::INT FROM iceberg_scan('" + c.metadata + "') WHERE id = 1")
-		if err != nil || len(result.Rows) != 1 {
-			return nil, errors.Join(fmt.Errorf("%s has %d rows with the id 1", c.metadata, len(result.Rows)), err)
+		// The batches of a version that can't be read count with the next one.
+		result, err := testenv.DuckDB("SELECT -min(TRY_CAST(lower_bound AS DOUBLE))::INT FROM iceberg_column_stats('" + c.metadata + "') " +
+			"WHERE column_name = 'weight'")
+		if readErr = err; err != nil {
+			fmt.Printf("    %s can't be read: %v\n", c.metadata, err)
+			continue
 		}
-		for last, _ := strconv.Atoi(result.Rows[0][0]); len(visible) < last; {
-			visible = append(visible, c.at)
+
+		f.mu.Lock()
+		for last, _ := strconv.Atoi(result.Rows[0][0]); len(f.visible) < last; stalled.Reset(patience) {
+			f.visible = append(f.visible, c.at)
 		}
+		f.mu.Unlock()
 	}
-	return visible, nil
+	return nil
+}
+
+// lags returns the seconds that the visible batches have taken, in ascending order.
+func (f *lakeFollower) lags(committed []time.Time) (lags []float64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := range min(len(committed), len(f.visible)) {
+		lags = append(lags, f.visible[i].Sub(committed[i]).Seconds())
+	}
+	slices.Sort(lags)
+	return lags
+}
+
+func (f *lakeFollower) print(committed []time.Time) {
+	fmt.Printf("  %s, memory: %.0f MB (target: 600)\n", f.name, f.memoryMB)
+	lags := f.lags(committed)
+	if len(lags) == 0 {
+		return
+	}
+	fmt.Printf("  %s, commit to visible for %d of %d batches: p50 %.1f s, p99 %.1f s (target: 15), at most %.1f s\n",
+		f.name, len(lags), lakeBatches(), lags[len(lags)/2], lags[len(lags)*99/100], lags[len(lags)-1])
+
+	w, changed, hours := f.writers, float64(len(lags)*lakeBatchRows), float64(len(lags))*lakeBatchInterval.Hours()
+	writes, reads := float64(w.writes.Load()), float64(w.reads.Load())
+	fmt.Printf("  %s, for each changed row: %.0f bytes written and %.5f requests; the requests of a month cost $%.2f\n",
+		f.name, float64(w.bytesWritten.Load())/changed, (writes+reads)/changed, (writes*dollarsPerWrite+reads*dollarsPerRead)*30*24/hours)
 }
 
 const copyWithPyIceberg = `
@@ -291,7 +413,37 @@ result = pyarrow.table({"metadata": [table.metadata_location]})
 del rows
 `
 
-func (b *lakeBench) measureQueries() error {
+func (l *lakeSetup) measureQueries() {
+	var customerBytes []float64
+	for _, b := range l.pipelines {
+		l.check(b.name+", counting files", b.printFiles())
+
+		l.readers.bytesRead.Store(0)
+		_, err := testenv.DuckDB("SELECT * FROM iceberg_scan('" + b.table() + "') WHERE customer = 12345")
+		if read := float64(l.readers.bytesRead.Load()); l.check(b.name+", the query for one customer", err) {
+			fmt.Printf("  %s, the query for one customer reads %.1f MB\n", b.name, read/(1<<20))
+			customerBytes = append(customerBytes, read)
+		}
+	}
+	if len(customerBytes) == 2 {
+		fmt.Printf("  that query reads %.3f times the bytes with sort_by (target: 0.1)\n", customerBytes[1]/customerBytes[0])
+	}
+
+	for _, b := range l.pipelines {
+		l.check(b.name+", the full scan", b.measureScan())
+	}
+}
+
+func (b *lakeBench) printFiles() error {
+	result, err := testenv.DuckDB("SELECT count(*) || ' ' || lower(manifest_content) || ' files with ' || sum(record_count) || ' rows' " +
+		"FROM iceberg_metadata('" + b.table() + "') WHERE status <> 'DELETED' GROUP BY manifest_content")
+	if err == nil {
+		fmt.Printf("  %s, the table has %s\n", b.name, strings.Join(result.Lines(), " and "))
+	}
+	return err
+}
+
+func (b *lakeBench) measureScan() error {
 	fresh, err := testenv.RunLakeScript(copyWithPyIceberg, b.table(), map[string]string{
 		"warehouse": "s3://lake/fresh-" + b.name, "s3.endpoint": b.store.URL, "s3.region": "us-east-1",
 		"s3.access-key-id": b.store.AccessKey, "s3.secret-access-key": b.store.SecretKey,
@@ -299,23 +451,21 @@ func (b *lakeBench) measureQueries() error {
 	if err != nil {
 		return err
 	}
+	syscall.Sync()
 
-	var seconds [2][]float64
+	var seconds, cpu [2][]float64
 	for range 5 {
 		for i, table := range []string{b.table(), fresh.Rows[0][0]} {
 			result, err := testenv.DuckDB("SELECT max(COLUMNS(*)) FROM iceberg_scan('" + table + "')")
 			if err != nil {
 				return err
 			}
-			seconds[i] = append(seconds[i], result.Seconds)
+			seconds[i], cpu[i] = append(seconds[i], result.Seconds), append(cpu[i], result.CPU)
 		}
 	}
-	ours, theirs := stats.Median(seconds[0]), stats.Median(seconds[1])
-	fmt.Printf("  a full scan: %.2f s, %.2f times that of pyiceberg's copy (target: 1.5)\n", ours, ours/theirs)
 
-	b.readers.bytesRead.Store(0)
-	_, err = testenv.DuckDB("SELECT * FROM iceberg_scan('" + b.table() + "') WHERE customer = 12345")
-	b.customerBytes = float64(b.readers.bytesRead.Load())
-	fmt.Printf("  the query for one customer reads %.1f MB\n", b.customerBytes/(1<<20))
-	return err
+	ours, theirs := stats.Median(seconds[0]), stats.Median(seconds[1])
+	fmt.Printf("  %s, a full scan: %.2f s against %.2f s for pyiceberg's copy, which is %.2f times (target: 1.5), and %.2f times the CPU\n",
+		b.name, ours, theirs, ours/theirs, stats.Median(cpu[0])/stats.Median(cpu[1]))
+	return nil
 }
