@@ -1,9 +1,11 @@
 package pipelines
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -96,4 +98,36 @@ func TestTheExamplesForDeltaAndHudiRun(t *testing.T) {
 		folder := t.TempDir()
 		runExample(t, "examples/"+format+"/shop.yaml", lakeTarget(t, format, folder), "/tmp/lake", folder)
 	}
+}
+
+func TestADeltaTableIsResyncedAfterAnotherWriterHasOverwrittenACommit(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db, folder := newDatabase(t, postgres), t.TempDir()
+	g := lakeTarget(t, deltaVectors, folder)
+	db.exec("CREATE TABLE notes (id INT PRIMARY KEY, note TEXT)", "INSERT INTO notes VALUES (1, 'a'), (2, 'b'), (3, 'c')")
+	p := newPipelineOf(t, db.url, postgres, g)
+	commit := func(statements ...string) []string {
+		db.exec(statements...)
+		p.once()
+		paths, err := filepath.Glob(filepath.Join(folder, "*", "notes", "_delta_log", "*.json"))
+		must(t, err)
+		return paths
+	}
+	earlier := commit()
+	withUpdate := commit("UPDATE notes SET note = 'lost' WHERE id = 1")
+	commit("INSERT INTO notes VALUES (4, 'd')")
+
+	for _, path := range withUpdate[len(earlier):] {
+		if text, err := os.ReadFile(path); err != nil || strings.Contains(string(text), `"add":`) {
+			must(t, errors.Join(err, os.WriteFile(path, []byte(`{"commitInfo":{"operation":"OPTIMIZE"}}`), 0o600)))
+		}
+	}
+	if g.countDifferences(db, db.tables()[0]) == 0 {
+		t.Fatal("the table has lost nothing")
+	}
+	p.start()
+
+	testenv.Eventually(t, 2*patience, "the update is back", func() bool { return g.countDifferences(db, db.tables()[0]) == 0 })
+	p.awaitStreaming()
+	p.expectVerified()
 }
