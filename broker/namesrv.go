@@ -17,8 +17,9 @@ import (
 // nameServerListen is the key of Config.NameServerListen in a node's configuration.
 const nameServerListen = "broker.namesrv.listen"
 
-// nameServerListener is the listener for RocketMQ's classic clients, to which it is both the name server and the broker.
-// It shares the settings of the listener for RocketMQ's gRPC clients, and takes listener.name.namesrv.* for its own.
+// nameServerListener is the listener for RocketMQ's classic clients, to which it is both the name server and the
+// broker. It shares the settings of the listener for RocketMQ's gRPC clients, and takes listener.name.namesrv.* for its
+// own.
 type nameServerListener struct {
 	boundListener
 	config remoting.Config
@@ -40,7 +41,8 @@ func checkNameServerListen(cfg Config) error {
 	if advertised := cfg.Settings[nameServerAdvertised]; advertised != "" {
 		host, port, _ := net.SplitHostPort(advertised)
 		if parsed, err := netip.ParseAddrPort("0.0.0.0:" + port); host == "" || err != nil || parsed.Port() == 0 {
-			return fmt.Errorf("broker.%s=%s: want host:port, such as mq.example.com:9876", nameServerAdvertised, advertised)
+			return fmt.Errorf("broker.%s=%s: want host:port, such as mq.example.com:9876",
+				nameServerAdvertised, advertised)
 		}
 	}
 	return nil
@@ -58,7 +60,8 @@ func (b *Broker) listenAsNameServer(cfg Config, values settings) error {
 	}
 	socket, err := net.Listen("tcp", cfg.NameServerListen)
 	if err != nil {
-		return fmt.Errorf("listening for RocketMQ's classic clients; choose another address in %s: %w", nameServerListen, err)
+		return fmt.Errorf("listening for RocketMQ's classic clients; choose another address in %s: %w",
+			nameServerListen, err)
 	}
 
 	b.nameServer = &nameServerListener{

@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/internal/messages"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestClassicSendsKeepTheirOrderAndFailAlone(t *testing.T) {
@@ -51,7 +52,8 @@ func TestClassicSendCreatesItsTopicOnlyIfThatIsAllowed(t *testing.T) {
 		c.expect(code, wire.SendV2, sendTo("shop%new"), "m")
 
 		route := string(c.expect(code, wire.GetRoute, fields("topic=shop.new"), "").Body)
-		if code == wire.Success && !(strings.Contains(route, `"writeQueueNums":4`) && strings.Contains(route, "mq.example.com:1")) {
+		isRight := strings.Contains(route, `"writeQueueNums":4`) && strings.Contains(route, "mq.example.com:1")
+		if code == wire.Success && !isRight {
 			t.Errorf("the route is %s", route)
 		}
 	}
@@ -79,6 +81,29 @@ func TestClassicPullsReadTheCommittedRecordsOfLargeCompressedBatches(t *testing.
 		if offset := m.position & (1<<40 - 1); m.body != strconv.Itoa(i)+padding || offset != int64(401+i) {
 			t.Fatalf("message %d is %.10q at offset %d", i, m.body, offset)
 		}
+	}
+}
+
+func TestClassicIDsAndPullsReachMessagesThatHaveLeftTheDisk(t *testing.T) {
+	tier.In(t, tier.Full)
+	cfg := Config{DataDir: t.TempDir(), NameServerListen: anyRocketMQPort, Settings: tierSettings("file://" + t.TempDir())}
+	b := startBrokerWith(t, cfg)
+	createTopic(t, b, "jobs", 1, remoteTopic...)
+	id := dialNameServer(t, b).expect(wire.Success, wire.SendV2, sendTo("jobs"), "first").Fields["msgId"]
+	position, _ := strconv.ParseInt(id[16:], 16, 64) // a wrong one finds nothing
+	produceBulky(t, b, "jobs", 0, 400, time.Now())
+	admin := newAdmin(t, b)
+	waitFor(t, "the first messages have left the disk", func() bool {
+		return offsetOf(t, "jobs")(admin.ListLocalLogStartOffsets(t.Context(), "jobs")) > 0
+	})
+	stopBroker(t, b) // the end of the log is in memory until then
+	c := dialNameServer(t, startBrokerWith(t, cfg))
+
+	pulled := c.pullAll("jobs", 401)
+	viewed := messagesOf(c.expect(wire.Success, wire.ViewMessage, fields("offset=%d", position), ""))
+
+	if viewed[0].body != "first" || pulled[0] != viewed[0] || pulled[400].body != string(bulkyValue(399)) {
+		t.Errorf("the id finds %v, and the pulls go from %v to %.20v", viewed, pulled[0], pulled[400])
 	}
 }
 
@@ -127,7 +152,8 @@ func TestClassicResetReachesAWaitingPullAndOutlastsOldCommits(t *testing.T) {
 	c.expect(wire.Success, wire.UpdateOffset, fields("consumerGroup=g topic=orders queueId=1 commitOffset=9"), "")
 
 	next := c.response(waiting, wire.PullOffsetMoved).Fields["nextBeginOffset"]
-	stored := c.expect(wire.Success, wire.QueryOffset, fields("consumerGroup=g topic=orders queueId=1"), "").Fields["offset"]
+	stored := c.expect(wire.Success, wire.QueryOffset, fields("consumerGroup=g topic=orders queueId=1"),
+		"").Fields["offset"]
 	if next != "0" || stored != "0" {
 		t.Errorf("the pull is to go on at %s, and the other queue has the offset %s", next, stored)
 	}
@@ -158,7 +184,8 @@ func TestClassicMessageThatIsSentBackBecomesADeadLetter(t *testing.T) {
 
 	for _, topic := range []string{"orders", "%RETRY%g"} {
 		position := c.pullAll(topic, 1)[0].position
-		c.expect(wire.Success, wire.SendBack, fields("group=g offset=%d delayLevel=1 maxReconsumeTimes=1", position), "")
+		c.expect(wire.Success, wire.SendBack, fields("group=g offset=%d delayLevel=1 maxReconsumeTimes=1", position),
+			"")
 	}
 
 	dead, headers := consume(t, b, "DLQ.g", 1)[0], map[string]string{}
@@ -182,12 +209,14 @@ func TestClassicTransactionIsCheckedWithItsOwnGroupOnly(t *testing.T) {
 	gone.expect(wire.Success, wire.SendV2, fields("a=shop b=orders e=0 f=4 g=1 h=0"), "wanted")
 	gone.Close()
 
-	stranger.expect(wire.Success, wire.Heartbeat, fields(""), `{"clientID": "a", "producerDataSet": [{"groupName": "x"}]}`)
+	stranger.expect(wire.Success, wire.Heartbeat, fields(""),
+		`{"clientID": "a", "producerDataSet": [{"groupName": "x"}]}`)
 	waitFor(t, "all are orphaned", func() bool {
 		page, _ := b.Messages().Parked(t.Context(), messages.Query{Limit: 200}, func(string) bool { return true })
 		return !slices.ContainsFunc(page.Items, func(m messages.Message) bool { return m.NextCheck.After(time.Now()) })
 	})
-	successor.expect(wire.Success, wire.Heartbeat, fields(""), `{"clientID": "b", "producerDataSet": [{"groupName": "shop"}]}`)
+	successor.expect(wire.Success, wire.Heartbeat, fields(""),
+		`{"clientID": "b", "producerDataSet": [{"groupName": "shop"}]}`)
 	id := successor.request(wire.CheckTransaction).Fields["transactionId"]
 	successor.expect(wire.Success, wire.EndTransaction, fields("transactionId=%s commitOrRollback=8", id), "")
 
@@ -220,7 +249,8 @@ func TestClassicClientsNeedAKeyAndACLs(t *testing.T) {
 	c.expect(wire.NoPermission, wire.UpdateTopic, fields("topic=orders readQueueNums=3 writeQueueNums=3 perm=6"), "")
 	c.expect(wire.SystemError, wire.ViewMessage, fields("offset=%d", secret), "")
 	c.expect(wire.SystemError, wire.SendBack, fields("group=g offset=%d delayLevel=-1", secret), "")
-	if list := string(c.expect(wire.Success, wire.GetTopicList, fields(""), "").Body); list != `{"topicList":["%RETRY%g","orders"]}` {
+	list := string(c.expect(wire.Success, wire.GetTopicList, fields(""), "").Body)
+	if list != `{"topicList":["%RETRY%g","orders"]}` {
 		t.Errorf("the user sees %s", list)
 	}
 
@@ -241,7 +271,8 @@ func TestClassicSendsCountForQuotas(t *testing.T) {
 	accesstest.PutUser(t, b.Access(), access.User{Name: "shop", AccessKey: "key"})
 	accesstest.Allow(t, b.Access(), "User:shop", access.Topic, "orders", access.Write)
 	accesstest.Change(t, b.Access(), func(c *access.Changes) error {
-		return c.SetQuota(access.Quota{Entity: access.Entity{access.UserEntity: new("shop")}, Limits: map[string]float64{access.ProducerByteRate: 100}})
+		shop := access.Entity{access.UserEntity: new("shop")}
+		return c.SetQuota(access.Quota{Entity: shop, Limits: map[string]float64{access.ProducerByteRate: 100}})
 	})
 	c := dialNameServer(t, b)
 	c.user, c.secret = "shop", "key"
@@ -304,10 +335,17 @@ func TestSlowClassicClientsLoseTheMemoryThatOthersNeed(t *testing.T) {
 }
 
 func TestEveryClassicRequestWithRandomFieldsIsAnswered(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	c := dialNameServer(t, startNameServer(t, nil))
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	pick := func(values ...string) string { return values[random.IntN(len(values))] }
-	codes := []int{10, 11, 12, 14, 15, 29, 30, 32, 33, 34, 35, 36, 37, 38, 41, 42, 46, 105, 200, 202, 203, 208, 222, 310, 320, 351}
+	codes := []int{
+		wire.Send, wire.SendV2, wire.SendBatch, wire.EndTransaction, wire.Pull, wire.SendBack, wire.QueryMessage,
+		wire.ViewMessage, wire.QueryOffset, wire.UpdateOffset, wire.SearchOffset, wire.GetMaxOffset, wire.ResetOffset,
+		wire.GetEarliestTime, wire.Heartbeat, wire.Unregister, wire.GetConsumerList, wire.LockQueues, wire.UnlockQueues,
+		wire.CheckClientConfig, wire.GetRoute, wire.UpdateGroup, wire.GetTopicStats, wire.GetConnections,
+		wire.GetConsumeStats, wire.GetTopicConfig,
+	}
 
 	for range 1500 {
 		f := wire.Fields{"i": pick("", "DELAY\x01-1", "TIMER_DELAY_SEC\x019223372036854775807", "KEYS\x01 \x02\x01")}
@@ -316,7 +354,8 @@ func TestEveryClassicRequestWithRandomFieldsIsAnswered(t *testing.T) {
 		}
 		for name := range strings.FieldsSeq("d e f g h j l queueId sysFlag flag bornTimestamp queueOffset maxMsgNums offset " +
 			"commitOffset timestamp delayLevel maxNum beginTimestamp endTimestamp commitOrRollback") {
-			f[name] = pick("0", "0", "0", "1", "4", "-1", "1099511627776", "9223372036854775807", "-9223372036854775808")
+			f[name] = pick("0", "0", "0", "1", "4", "-1", "1099511627776", "9223372036854775807",
+				"-9223372036854775808")
 		}
 		body := pick("", "null", "{}", `{"clientID": "c", "consumerDataSet": [{"groupName": "g"}], "mqSet": [null]}`)
 

@@ -10,15 +10,15 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-// RocketMQ's classic consumers divide partitions among themselves, and use a group only for its offsets. The coordinator
-// does not rebalance or store them. While they occupy a group, it looks Stable, and is protected like any group with
-// members: nobody else can join it, commit to it or delete it, and its offsets do not expire.
+// RocketMQ's classic consumers divide partitions among themselves, and use a group only for its offsets. The
+// coordinator does not rebalance or store them. While they occupy a group, it looks Stable, and is protected like any
+// group with members: nobody else can join it, commit to it or delete it, and its offsets do not expire.
 
 // selfAssignedProtocol is the protocol that an occupied group shows.
 const selfAssignedProtocol = "rocketmq"
 
-// Occupants are the self-assigned consumers of a group. Their methods are called with the group's lock, so they must not
-// call the coordinator.
+// Occupants are the self-assigned consumers of a group. Their methods are called with the group's lock, so they must
+// not call the coordinator.
 type Occupants interface {
 	Count() int
 	Describe() []MemberDescription

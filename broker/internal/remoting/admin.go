@@ -15,7 +15,8 @@ func (s *Server) getClusterInfo(r *request) error {
 	})
 }
 
-// getRuntimeInfo returns the entries without which mqadmin's clusterList fails. The broker's figures are in its metrics.
+// getRuntimeInfo returns the entries without which mqadmin's clusterList fails. The broker's figures are in its
+// metrics.
 func (s *Server) getRuntimeInfo(r *request) error {
 	if err := r.require(access.Describe, access.Cluster, access.ClusterName); err != nil {
 		return err

@@ -10,8 +10,8 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 )
 
-// A group can be reset while its consumers run. They keep their offsets in memory, so the next pull of each queue is told
-// that its offset has moved. Until then their commits for the queue are dropped, since they would undo the reset.
+// A group can be reset while its consumers run. They keep their offsets in memory, so the next pull of each queue is
+// told that its offset has moved. Until then their commits for the queue are dropped, since they would undo the reset.
 
 // resetOffsets moves a group to a time in all queues of a topic, or to an offset in one queue.
 func (s *Server) resetOffsets(r *request) error {
@@ -107,8 +107,8 @@ func (g *consumerGroup) reset(offsets map[queue.ID]int64) {
 	g.untilReset, g.noteReset = context.WithCancel(context.Background())
 }
 
-// takeReset returns the offset at which a pull has to go on, which is its own unless the queue was reset. It also returns a
-// context that ends at the next reset.
+// takeReset returns the offset at which a pull has to go on, which is its own unless the queue was reset. It also
+// returns a context that ends at the next reset.
 func (g *consumerGroup) takeReset(q queue.ID, own int64) (offset int64, untilReset context.Context) {
 	if g == nil {
 		return own, context.Background()

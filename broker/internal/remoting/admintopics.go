@@ -87,7 +87,8 @@ func (r *request) decodeTopicChange() (topicChange, error) {
 	case len(c.Settings) == 0:
 		return c, refuse(wire.SystemError, "the permission must be 2 (W), 4 (R) or 6 (RW), not %d", permission)
 	case c.ReadQueues < 1 || c.ReadQueues > topic.MaxPartitions || c.WriteQueues < 0 || c.WriteQueues > c.ReadQueues:
-		return c, refuse(wire.SystemError, "a topic needs 1 to %d read queues, and no more write queues than read queues",
+		return c, refuse(wire.SystemError,
+			"a topic needs 1 to %d read queues, and no more write queues than read queues",
 			topic.MaxPartitions)
 	}
 
@@ -117,7 +118,8 @@ func (s *Server) updateTopic(r *request) error {
 	case t != nil:
 		err = r.allowChange(t, change)
 	case r.mayCreate(name.stored):
-		t, err = r.ensureTopic(topic.Spec{Name: name.stored, Partitions: int32(change.ReadQueues), Settings: change.Settings})
+		spec := topic.Spec{Name: name.stored, Partitions: int32(change.ReadQueues), Settings: change.Settings}
+		t, err = r.ensureTopic(spec)
 	default:
 		err = r.require(access.Create, access.Topic, name.stored)
 	}
@@ -201,7 +203,8 @@ func (s *Server) deleteTopicRoute(r *request) error {
 		return err
 	}
 	if s.Topics.Get(name.stored) != nil {
-		return refuse(wire.SystemError, "topic %s still exists: its route goes when it is deleted in the broker", name.stored)
+		return refuse(wire.SystemError, "topic %s still exists: its route goes when it is deleted in the broker",
+			name.stored)
 	}
 	return r.succeed(nil)
 }

@@ -27,8 +27,8 @@ var roundBuffers = buffer.NewPool(4 * maxRoundBytes)
 // appender appends the sends of one connection in their order. It is safe for concurrent use.
 //
 // A client sends a request for each message, but most work of the log, the indexes and consumers is for a batch. So the
-// sends that arrive while one append is made durable share the next append, and those for one queue share a batch. A send
-// that comes alone does not wait.
+// sends that arrive while one append is made durable share the next append, and those for one queue share a batch. A
+// send that comes alone does not wait.
 type appender struct {
 	mu        sync.Mutex
 	waiting   []*outgoing

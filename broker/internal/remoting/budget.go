@@ -74,8 +74,8 @@ func (b *budget) inUse() int64 {
 	return b.used
 }
 
-// allowance limits something that is refused when there is no room, such as the members of groups. A user who is no super
-// user may have a quarter. It is safe for concurrent use.
+// allowance limits something that is refused when there is no room, such as the members of groups. A user who is no
+// super user may have a quarter. It is safe for concurrent use.
 type allowance struct {
 	limit int
 

@@ -132,7 +132,8 @@ func (c *connection) close() bool {
 func (c *connection) abort(reason string, cause error) {
 	if s := c.server; c.close() {
 		s.metrics.refuse(reason)
-		s.refusalLog.Log(s.log, slog.LevelWarn, "ending a connection", "peer", c.remote, "reason", reason, "error", cause)
+		s.refusalLog.Log(s.log, slog.LevelWarn, "ending a connection", "peer", c.remote, "reason", reason, "error",
+			cause)
 	}
 }
 
@@ -195,7 +196,8 @@ func (c *connection) peek(n int, timeout time.Duration) ([]byte, error) {
 	return c.reader.Peek(n)
 }
 
-// setReadTimeout returns an error once the server drains, since it may have replaced the deadline that ends the reading.
+// setReadTimeout returns an error once the server drains, since it may have replaced the deadline that ends the
+// reading.
 func (c *connection) setReadTimeout(timeout time.Duration) error {
 	return cmp.Or(c.socket.SetReadDeadline(time.Now().Add(timeout)), c.ctx.Err())
 }

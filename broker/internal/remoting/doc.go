@@ -1,13 +1,13 @@
-// Package remoting serves RocketMQ's classic clients on the broker's topics. One port is both their name server and their
-// broker. The package keeps no state that must survive a restart: messages are records (package message), delayed and
-// transactional ones are parked, and groups commit their offsets as Kafka's do.
+// Package remoting serves RocketMQ's classic clients on the broker's topics. One port is both their name server and
+// their broker. The package keeps no state that must survive a restart: messages are records (package message), delayed
+// and transactional ones are parked, and groups commit their offsets as Kafka's do.
 //
 // # How a request is served
 //
 // A client sends all its requests over one connection, and responses may come in any order. One goroutine reads the
-// frames (connection.go), finds out who has signed each (login.go), and calls its handler (request.go). So handlers begin
-// in the order of the requests. A handler that has to wait goes on in a goroutine of its own. Responses, and the server's
-// own requests, go through the connection's outbox (outbox.go).
+// frames (connection.go), finds out who has signed each (login.go), and calls its handler (request.go). So handlers
+// begin in the order of the requests. A handler that has to wait goes on in a goroutine of its own. Responses, and the
+// server's own requests, go through the connection's outbox (outbox.go).
 //
 //	send.go, appender.go   sends; those that arrive while others are synced share an append
 //	transaction.go         decisions, and the checks that the server sends to producers
@@ -20,12 +20,12 @@
 //
 // # Invariants
 //
-//  1. A send is acknowledged after its messages are durable. The messages that a connection sends to a queue are appended
-//     in the order of their requests, unless they are parked.
+//  1. A send is acknowledged after its messages are durable. The messages that a connection sends to a queue are
+//     appended in the order of their requests, unless they are parked.
 //  2. A client sees only texts that were written for it, never that of another error.
 //  3. A handler gets topics and groups from its request, which checks the ACLs before it says whether they exist.
-//  4. Everything that a client can make grow is limited (budget.go). When memory runs short, the connections that hold it
-//     without progress are closed.
+//  4. Everything that a client can make grow is limited (budget.go). When memory runs short, the connections that hold
+//     it without progress are closed.
 //
 // # Locks
 //

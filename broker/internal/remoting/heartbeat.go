@@ -72,7 +72,8 @@ func compileFilter(language, expression string) (filter selector.Filter, err err
 	case languageSQL:
 		filter, err = selector.SQL(expression)
 	default:
-		return nil, refuse(wire.SubscriptionIllegal, "a filter must be %s or %s, not %.30q", languageTags, languageSQL, language)
+		return nil, refuse(wire.SubscriptionIllegal, "a filter must be %s or %s, not %.30q",
+			languageTags, languageSQL, language)
 	}
 	if err != nil {
 		return nil, refuse(wire.SubscriptionIllegal, "the filter is not valid: %v", err)

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// lockLifetime is RocketMQ's. An orderly consumer renews its locks every 20 seconds, and trusts them for 30. So a lock
-	// outlasts its connection: the consumer may still be working on the queue.
+	// lockLifetime is RocketMQ's. An orderly consumer renews its locks every 20 seconds, and trusts them for 30. So a
+	// lock outlasts its connection: the consumer may still be working on the queue.
 	lockLifetime = time.Minute
 
 	lockCost = 256 + maxClientIDBytes // its memory

@@ -120,7 +120,8 @@ func (c *connection) authenticate(claim login, f *wire.Frame) (_ *login, err err
 func (s *Server) checkSignature(f *wire.Frame, user, sealed string) ([]byte, error) {
 	secret, err := s.config.OpenAccessKey(user, sealed)
 	if err != nil {
-		s.failureLog.Log(s.log, slog.LevelError, "an access key can't be read; create it again", "user", user, "error", err)
+		s.failureLog.Log(s.log, slog.LevelError, "an access key can't be read; create it again", "user", user, "error",
+			err)
 		return nil, errors.New("the access key can't be unsealed")
 	}
 	if !isSigned(f, []byte(secret)) {
@@ -129,8 +130,8 @@ func (s *Server) checkSignature(f *wire.Frame, user, sealed string) ([]byte, err
 	return []byte(secret), nil
 }
 
-// isSigned reports whether a request has the right signature. That covers the values of its other fields, in the order of
-// their names, and its body.
+// isSigned reports whether a request has the right signature. That covers the values of its other fields, in the order
+// of their names, and its body.
 func isSigned(f *wire.Frame, secret []byte) bool {
 	mac := hmac.New(sha1.New, secret)
 	for _, name := range slices.Sorted(maps.Keys(f.Fields)) {
@@ -145,8 +146,8 @@ func isSigned(f *wire.Frame, secret []byte) bool {
 	return err == nil && hmac.Equal(mac.Sum(nil), given)
 }
 
-// beginPendingLogin counts the connection as one that has not logged in. The protocol has no login of its own, so the first
-// request with valid credentials takes its place.
+// beginPendingLogin counts the connection as one that has not logged in. The protocol has no login of its own, so the
+// first request with valid credentials takes its place.
 func (c *connection) beginPendingLogin() {
 	c.ticket.BeginLogin(func() { c.close() })
 	if s := c.server; !s.allowsAnonymous() {
@@ -176,8 +177,8 @@ func (r *request) require(op access.Operation, t access.ResourceType, name strin
 // requestCost is what each request counts for the quota request_percentage.
 const requestCost = 50 * time.Microsecond
 
-// checkQuota returns an error while the sender's account for a quota is in debt. As with the other protocols, a request is
-// served whole and paid for afterwards, and a short debt is waited out.
+// checkQuota returns an error while the sender's account for a quota is in debt. As with the other protocols, a request
+// is served whole and paid for afterwards, and a short debt is waited out.
 func (r *request) checkQuota(quota string) error {
 	const maxWait = time.Second
 

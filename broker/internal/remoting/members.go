@@ -39,11 +39,8 @@ type subscription struct {
 
 func newSubscription(data subscriptionData) *subscription {
 	version, _ := data.Version.Int64() // a client without versions has 0
-	return &subscription{
-		subscriptionData: data,
-		version:          version,
-		filter:           sync.OnceValues(func() (selector.Filter, error) { return compileFilter(data.Language, data.Expression) }),
-	}
+	compile := func() (selector.Filter, error) { return compileFilter(data.Language, data.Expression) }
+	return &subscription{subscriptionData: data, version: version, filter: sync.OnceValues(compile)}
 }
 
 // consumerGroups has the groups that have members.
@@ -59,8 +56,8 @@ func (gs *consumerGroups) get(name string) *consumerGroup {
 	return gs.all[name]
 }
 
-// consumerGroup has the members of a group. It implements [group.Occupants], and is safe for concurrent use. The methods
-// that only read take nil for a group without members.
+// consumerGroup has the members of a group. It implements [group.Occupants], and is safe for concurrent use. The
+// methods that only read take nil for a group without members.
 type consumerGroup struct {
 	mu      sync.Mutex
 	members map[*connection]*member
@@ -81,14 +78,19 @@ type puller struct {
 }
 
 func newConsumerGroup() *consumerGroup {
-	g := &consumerGroup{members: map[*connection]*member{}, pullers: map[queue.ID]*puller{}, resets: map[queue.ID]int64{}}
+	g := &consumerGroup{
+		members: map[*connection]*member{},
+		pullers: map[queue.ID]*puller{},
+		resets:  map[queue.ID]int64{},
+	}
 	g.untilReset, g.noteReset = context.WithCancel(context.Background())
 	return g
 }
 
 func (s *Server) refuseState() error {
 	s.metrics.refuse(refusedMembers)
-	return refuse(wire.SystemBusy, "there are too many producers, consumers (rocketmq.max.sessions), subscriptions or locks")
+	return refuse(wire.SystemBusy,
+		"there are too many producers, consumers (rocketmq.max.sessions), subscriptions or locks")
 }
 
 // join adds a member to a group, or replaces the one of the same connection.
@@ -144,8 +146,8 @@ func (s *Server) uncount(m *member) {
 	s.stateBytes.giveBack(m.owner, m.bytes)
 }
 
-// askForRebalance tells all members to divide the queues anew. One that misses this does so within 20 seconds anyway. The
-// caller holds g.mu.
+// askForRebalance tells all members to divide the queues anew. One that misses this does so within 20 seconds anyway.
+// The caller holds g.mu.
 func (g *consumerGroup) askForRebalance() {
 	for c, m := range g.members {
 		c.outbox.notify(wire.ConsumersChanged, wire.Fields{"consumerGroup": m.data.Group}, nil)
@@ -228,7 +230,8 @@ func (g *consumerGroup) listMembers() []*member {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return slices.SortedFunc(maps.Values(g.members), func(a, b *member) int { return cmp.Compare(a.clientID, b.clientID) })
+	return slices.SortedFunc(maps.Values(g.members),
+		func(a, b *member) int { return cmp.Compare(a.clientID, b.clientID) })
 }
 
 // clientIDs returns each id once. A client that has reconnected is a member twice until its old connection has ended.
@@ -239,8 +242,9 @@ func (g *consumerGroup) clientIDs() (ids []string) {
 	return slices.Compact(ids)
 }
 
-// notePull notes that a member reads a queue, and reports whether the offset that came with its pull should be committed.
-// Each pull has one, and a commit a second is enough: consumers also commit every five seconds, and when they leave a queue.
+// notePull notes that a member reads a queue, and reports whether the offset that came with its pull should be
+// committed. Each pull has one, and a commit a second is enough: consumers also commit every five seconds, and when
+// they leave a queue.
 func (g *consumerGroup) notePull(c *connection, from partition) (shouldCommit bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -285,7 +289,8 @@ func (g *consumerGroup) Describe() (described []group.MemberDescription) {
 		for _, name := range metadata.Topics {
 			if partitions := assigned[m.conn][name]; len(partitions) > 0 && !m.data.isBroadcasting() {
 				slices.Sort(partitions)
-				assignment.Topics = append(assignment.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: name, Partitions: partitions})
+				ofTopic := kmsg.ConsumerMemberAssignmentTopic{Topic: name, Partitions: partitions}
+				assignment.Topics = append(assignment.Topics, ofTopic)
 			}
 		}
 

@@ -11,8 +11,8 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-// A client with a namespace writes it before each name, with a % between them. The broker has a dot there, as it has for
-// the clients of gRPC. Classic clients refuse dots, so a % also lets them name any topic that has one.
+// A client with a namespace writes it before each name, with a % between them. The broker has a dot there, as it has
+// for the clients of gRPC. Classic clients refuse dots, so a % also lets them name any topic that has one.
 
 // topicName is the name of a topic.
 type topicName struct {
@@ -31,7 +31,8 @@ func parseTopicName(given string) (topicName, error) {
 	}
 
 	if topic.CheckName(name.stored) != nil {
-		return name, refuse(wire.TopicNotExist, "%.300q is no topic name: it needs 1 to %d of a-z, A-Z, 0-9, '%%', '_' and '-'",
+		return name, refuse(wire.TopicNotExist,
+			"%.300q is no topic name: it needs 1 to %d of a-z, A-Z, 0-9, '%%', '_' and '-'",
 			given, topic.MaxNameLength)
 	}
 	return name, nil
@@ -63,7 +64,8 @@ func (r *request) group(given string, op access.Operation) (string, error) {
 	}
 	name := withDots(given)
 	if name == "" || topic.CheckName(message.RetryPrefix+name) != nil {
-		return "", refuse(wire.GroupNotExist, "%.300q is no group name: it needs 1 to %d of a-z, A-Z, 0-9, '%%', '_' and '-'",
+		return "", refuse(wire.GroupNotExist,
+			"%.300q is no group name: it needs 1 to %d of a-z, A-Z, 0-9, '%%', '_' and '-'",
 			given, topic.MaxNameLength-len(message.RetryPrefix))
 	}
 	if err := r.require(op, access.Group, name); err != nil {
@@ -77,8 +79,8 @@ func (r *request) group(given string, op access.Operation) (string, error) {
 	return name, nil
 }
 
-// belongsToGroup reports whether the ACLs of a group decide on an operation, instead of those of the topic. As in RocketMQ,
-// whoever may read a group may use its retry topic. A rule that denies the topic holds all the same.
+// belongsToGroup reports whether the ACLs of a group decide on an operation, instead of those of the topic. As in
+// RocketMQ, whoever may read a group may use its retry topic. A rule that denies the topic holds all the same.
 func belongsToGroup(user *access.Session, name topicName, op access.Operation) bool {
 	isUse := op == access.Read || op == access.Write || op == access.Describe
 	return name.retryOf != "" && isUse && !user.IsDenied(op, access.Topic, name.stored)
@@ -149,7 +151,8 @@ type partition struct {
 
 func partitionOf(t *topic.Topic, index int64) (partition, error) {
 	if index < 0 || index >= int64(t.Partitions()) {
-		return partition{}, refuse(wire.SystemError, "topic %s has no queue %d: it has %d", t.Name, index, t.Partitions())
+		return partition{}, refuse(wire.SystemError, "topic %s has no queue %d: it has %d",
+			t.Name, index, t.Partitions())
 	}
 	q, _ := t.Queue(int32(index))
 	return partition{t, int32(index), q}, nil
@@ -175,7 +178,8 @@ func (r *request) partition(op access.Operation) (partition, error) {
 
 // mayCreate reports whether the ACLs allow the sender to create a topic.
 func (r *request) mayCreate(name string) bool {
-	mayCreateAll := r.user.IsAllowed(access.Create, access.Cluster, access.ClusterName) && name != r.server.Access.Topic()
+	mayCreateAll := r.user.IsAllowed(access.Create, access.Cluster,
+		access.ClusterName) && name != r.server.Access.Topic()
 	return mayCreateAll || r.user.IsAllowed(access.Create, access.Topic, name)
 }
 

@@ -14,8 +14,9 @@ import (
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 )
 
-// youngQueueBytes is the size up to which a queue that still has its first message is read from the start by a new group.
-// RocketMQ does that while the message is in memory. Applications rely on it when a topic is created after its consumers.
+// youngQueueBytes is the size up to which a queue that still has its first message is read from the start by a new
+// group. RocketMQ does that while the message is in memory. Applications rely on it when a topic is created after its
+// consumers.
 const youngQueueBytes = 256 << 20
 
 // queryOffset returns the offset that a group has committed. Without one, the consumer decides where it begins.
@@ -118,8 +119,8 @@ func (s *Server) getBound(r *request) error {
 	return r.succeed(wire.Fields{"offset": decimal(bounds.LastStable)})
 }
 
-// searchOffset returns the offset of the first message that is not older than a time. With the upper boundary, it returns
-// that of the last message that is not newer.
+// searchOffset returns the offset of the first message that is not older than a time. With the upper boundary, it
+// returns that of the last message that is not newer.
 func (s *Server) searchOffset(r *request) error {
 	ms := r.number("timestamp")
 	p, err := r.partition(access.Describe)

@@ -9,15 +9,15 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-// RocketMQ names a message by its offset in the commit log, in ids and when a consumer sends it back. Our log moves batches,
-// so the position that clients get has the id of the message's queue and its offset there instead. Neither ever changes, and
-// no id of a queue is used twice.
+// RocketMQ names a message by its offset in the commit log, in ids and when a consumer sends it back. Our log moves
+// batches, so the position that clients get has the id of the message's queue and its offset there instead. Neither
+// ever changes, and no id of a queue is used twice.
 const (
 	positionOffsetBits = 40
 	positionQueueBits  = 63 - positionOffsetBits
 
-	// noPosition is that of a parked message, and of one whose numbers are too large. A consumer that can't send a message
-	// back by its position sends a copy.
+	// noPosition is that of a parked message, and of one whose numbers are too large. A consumer that can't send a
+	// message back by its position sends a copy.
 	noPosition = -1
 )
 
@@ -30,8 +30,8 @@ func positionOf(q queue.ID, offset int64) int64 {
 
 var errNoMessage = refuse(wire.SystemError, "there is no such message: it is parked, or was deleted")
 
-// locate returns the partition and the offset at a position, if the sender may read its topic. The likely topics are those
-// that are looked at first.
+// locate returns the partition and the offset at a position, if the sender may read its topic. The likely topics are
+// those that are looked at first.
 func (r *request) locate(position int64, likely ...string) (at partition, offset int64, err error) {
 	q, offset := queue.ID(position>>positionOffsetBits), position&(1<<positionOffsetBits-1)
 	if position < 0 {
@@ -81,8 +81,8 @@ func (r *request) readRecord(at partition, offset int64) (found *batch.Raw, err 
 	return found, err
 }
 
-// lookUp is readRecord with the reservation of memory, which afterwards has the size of the record. A record that does not
-// exist is an error.
+// lookUp is readRecord with the reservation of memory, which afterwards has the size of the record. A record that does
+// not exist is an error.
 func (r *request) lookUp(at partition, offset int64) (*batch.Raw, error) {
 	if err := r.reserve(lookupBytes); err != nil {
 		return nil, err

@@ -74,15 +74,16 @@ func (p *pull) cursor() store.Cursor {
 	return c
 }
 
-// read returns the encoded messages from the pull's offset on, and the offset after the last record that it has looked at.
-// The body is from bodyBuffers, or nil.
+// read returns the encoded messages from the pull's offset on, and the offset after the last record that it has looked
+// at. The body is from bodyBuffers, or nil.
 func (p *pull) read() (body []byte, next int64, err error) {
 	for _, memory := range [...]int{usualReadBytes, largeReadBytes} {
 		if err := p.reserve(memory); err != nil {
 			return nil, 0, err
 		}
 
-		r := reading{pull: p, encoder: newEncoder(p.conn, p.topicName), next: p.offset, isLarge: memory == largeReadBytes}
+		r := reading{pull: p, encoder: newEncoder(p.conn, p.topicName), next: p.offset}
+		r.isLarge = memory == largeReadBytes
 		if err = r.readBatches(); r.next > p.offset || err == nil { // the next pull meets an error further on
 			return r.body, r.next, nil
 		}
@@ -201,7 +202,8 @@ func (r *reading) add(offset int64, record batch.Raw) error {
 
 	if r.filter == nil || r.filter(&record) {
 		if len(record.Value) > maxMessageBytes {
-			return refuse(wire.SystemError, "the message at offset %d has %d bytes, which classic clients can't receive",
+			return refuse(wire.SystemError,
+				"the message at offset %d has %d bytes, which classic clients can't receive",
 				offset, len(record.Value))
 		}
 		if r.body == nil {
@@ -218,9 +220,9 @@ func (r *reading) add(offset int64, record batch.Raw) error {
 // maxCachedBytes limits the batches in the cache, besides the newest one.
 const maxCachedBytes = 16 << 20
 
-// batchCache keeps the batches in the middle of which pulls have stopped. A batch of a Kafka producer can have thousands of
-// records, and a pull takes 32, so each pull would otherwise read and decompress the whole batch again. It is safe for
-// concurrent use.
+// batchCache keeps the batches in the middle of which pulls have stopped. A batch of a Kafka producer can have
+// thousands of records, and a pull takes 32, so each pull would otherwise read and decompress the whole batch again. It
+// is safe for concurrent use.
 type batchCache struct {
 	mu    sync.Mutex
 	all   map[cachedPlace]batch.Batch

@@ -73,8 +73,8 @@ type request struct {
 	name   string
 	user   *login // nil until the sender is known
 
-	// malformed is the error of the first field that was missing or not valid. The methods that resolve names return it,
-	// so a handler reads its numbers first.
+	// malformed is the error of the first field that was missing or not valid. The methods that resolve names return
+	// it, so a handler reads its numbers first.
 	malformed error
 
 	held       []holding

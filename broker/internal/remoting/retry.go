@@ -17,8 +17,8 @@ const (
 	firstRetryLevel = 3
 )
 
-// sendBack copies a message that a consumer has failed on into the group's retry topic, where it appears after a delay. After
-// its last retry it goes into the group's topic of dead letters instead.
+// sendBack copies a message that a consumer has failed on into the group's retry topic, where it appears after a delay.
+// After its last retry it goes into the group's topic of dead letters instead.
 func (s *Server) sendBack(r *request) error {
 	position, level := r.number("offset"), r.number("delayLevel")
 	maxRetries := r.numberOr("maxReconsumeTimes", defaultMaxRetries)

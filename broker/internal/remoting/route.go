@@ -64,7 +64,8 @@ func (s *Server) queuesInRoute(r *request, given string) (queueData, error) {
 		return queueDataOf(t), nil
 	}
 
-	// A consumer asks for its retry topic before its first heartbeat creates that, and would not ask again for 30 seconds.
+	// A consumer asks for its retry topic before its first heartbeat creates that, and would not ask again for 30
+	// seconds.
 	if name.retryOf != "" || given == traceTopic && s.config.CreatesTopics {
 		return planned(1), nil
 	}

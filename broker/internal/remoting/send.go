@@ -21,7 +21,8 @@ const maxMessagesOfSend = 16_384
 
 // sendFields are the names of a send's fields.
 type sendFields struct {
-	producerGroup, topic, templateQueues, queue, sysFlag, bornTime, flag, properties, retries, maxRetries, isBatch string
+	producerGroup, topic, templateQueues, queue, sysFlag, bornTime string
+	flag, properties, retries, maxRetries, isBatch                 string
 }
 
 var (
@@ -200,12 +201,14 @@ func timeOfLevel(level int64) int64 {
 	return time.Now().Add(delayLevels[min(level, int64(len(delayLevels)))-1]).UnixMilli()
 }
 
-// deliveryTime returns when a message is due in Unix ms, or 0 if it is not delayed. Of several delays, the first in the
-// list counts.
+// delayProperties delay a message. If it has several, the first one counts.
+var delayProperties = []string{message.HeaderDelayLevel, "TIMER_DELAY_SEC", "TIMER_DELAY_MS", message.HeaderDeliveryTime}
+
+// deliveryTime returns when a message is due in Unix ms, or 0 if it is not delayed.
 func deliveryTime(m *message.Classic) (int64, error) {
 	const farAhead = math.MaxInt64 / 2000 // seconds; no sum with it overflows
 
-	for _, name := range [...]string{message.HeaderDelayLevel, "TIMER_DELAY_SEC", "TIMER_DELAY_MS", message.HeaderDeliveryTime} {
+	for _, name := range delayProperties {
 		text := m.Property(name)
 		if text == "" {
 			continue
@@ -230,8 +233,8 @@ func deliveryTime(m *message.Classic) (int64, error) {
 	return 0, nil
 }
 
-// storeAt stores the messages so that consumers get them at a time in Unix ms, or at once if that has passed. The request
-// is answered when they are durable.
+// storeAt stores the messages so that consumers get them at a time in Unix ms, or at once if that has passed. The
+// request is answered when they are durable.
 func (o *outgoing) storeAt(deliverAt int64) error {
 	if err := o.server.Keys.Include(o.to.topic); err != nil {
 		return err
@@ -304,5 +307,6 @@ func (o *outgoing) result(offset int64) wire.Fields {
 
 // event returns an event of which the request's sender is the cause.
 func (r *request) event(kind trace.Kind) trace.Event {
-	return trace.Event{Kind: kind, Client: cmp.Or(r.user.clientID, r.conn.remote), User: r.user.User, Address: r.conn.remote}
+	client := cmp.Or(r.user.clientID, r.conn.remote)
+	return trace.Event{Kind: kind, Client: client, User: r.user.User, Address: r.conn.remote}
 }

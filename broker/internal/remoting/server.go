@@ -61,8 +61,8 @@ type Server struct {
 	log     *slog.Logger
 	metrics *metrics
 
-	// Requests take their memory from three budgets, so that large ones never hold up small ones, and so that no request
-	// waits for a budget of which it holds a part.
+	// Requests take their memory from three budgets, so that large ones never hold up small ones, and so that no
+	// request waits for a budget of which it holds a part.
 	smallRequests, largeRequests, decompressed budget
 	responses                                  budget
 	pulls, searches, members, stateBytes       allowance
@@ -146,7 +146,8 @@ func (s *Server) admit(gate *admission.Gate, socket net.Conn) {
 	ticket, err := gate.Admit(s.draining, socket, admission.AddressOf(socket))
 	if err != nil {
 		socket.Close()
-		s.refusalLog.Log(s.log, slog.LevelWarn, "refusing a connection", "peer", socket.RemoteAddr().String(), "error", err)
+		s.refusalLog.Log(s.log, slog.LevelWarn, "refusing a connection", "peer", socket.RemoteAddr().String(), "error",
+			err)
 		return
 	}
 

@@ -22,7 +22,8 @@ const (
 	maxFirstCheck = 24 * time.Hour
 )
 
-// transactionID returns the id by which a producer decides on a message. It has the topic, which most clients do not name.
+// transactionID returns the id by which a producer decides on a message. It has the topic, which most clients do not
+// name.
 func transactionID(handle parked.Handle, t *topic.Topic) string { return handle.String() + t.Name }
 
 // sendTransactional stores a message until its transaction ends. As in RocketMQ, such a message can't be delayed.
@@ -40,7 +41,7 @@ func (s *Server) sendTransactional(o *outgoing, m *message.Classic, producerGrou
 		return err
 	}
 
-	seconds, _ := strconv.ParseUint(m.Property("CHECK_IMMUNITY_TIME_IN_SECONDS"), 10, 32) // otherwise the default applies
+	seconds, _ := strconv.ParseUint(m.Property("CHECK_IMMUNITY_TIME_IN_SECONDS"), 10, 32) // 0: the default
 	how := parked.Request{
 		FirstCheck: min(time.Duration(seconds)*time.Second, maxFirstCheck),
 		Sender:     parked.SenderOf(o.conn.remote),
@@ -97,8 +98,8 @@ func (s *Server) endTransaction(r *request) error {
 	})
 }
 
-// producers asks the connected producers for the outcome of transactions. It implements [parked.Producers], and is safe for
-// concurrent use.
+// producers asks the connected producers for the outcome of transactions. It implements [parked.Producers], and is safe
+// for concurrent use.
 type producers struct {
 	server *Server
 
@@ -179,7 +180,8 @@ func (p producer) mayDecide(t *topic.Topic) bool {
 
 // CanAsk implements [parked.Producers].
 func (p *producers) CanAsk(t *topic.Topic) bool {
-	if responses := &p.server.responses; checkPermission(t, access.Write) != nil || responses.inUse() > responses.limit {
+	responses := &p.server.responses
+	if checkPermission(t, access.Write) != nil || responses.inUse() > responses.limit {
 		return false
 	}
 	p.mu.Lock()
@@ -229,8 +231,8 @@ func (p *producers) Ask(m *parked.Message) bool {
 	return true
 }
 
-// choose returns the producer to ask about a message, or nil. The sender gets the first check and every second one after
-// it. The others go to any producer of the group, so that a sender which hangs does not use them all up.
+// choose returns the producer to ask about a message, or nil. The sender gets the first check and every second one
+// after it. The others go to any producer of the group, so that a sender which hangs does not use them all up.
 func (p *producers) choose(m *parked.Message) (chosen *connection, user *login) {
 	group, _ := m.Record.Header(message.HeaderProducerGroup)
 	p.mu.Lock()

@@ -1,5 +1,5 @@
-// Command classic sends each kind of message to the topic payments with RocketMQ's classic client for Go, and prints what its
-// consumer receives. Its argument is the name server. ACCESS_KEY and SECRET in the environment are optional.
+// Command classic sends each kind of message to the topic payments with RocketMQ's classic client for Go, and prints
+// what its consumer receives. Its argument is the name server. ACCESS_KEY and SECRET in the environment are optional.
 package main
 
 import (

@@ -39,7 +39,8 @@ func startClassicBroker(t testing.TB) *classicBroker {
 
 	settings := filepath.Join(t.TempDir(), "penstock.properties")
 	must(t, os.WriteFile(settings, []byte("broker.rocketmq.transaction.check.interval.ms=1000\n"), 0o600))
-	b.Broker = testenv.NewBroker(t, "--config", settings, "--namesrv-listen", b.nameServer, "--rocketmq-listen", b.endpoint(),
+	b.Broker = testenv.NewBroker(t, "--config", settings, "--namesrv-listen", b.nameServer, "--rocketmq-listen",
+		b.endpoint(),
 		"--mqtt-listen", b.mqtt, "--mqtt-topic-map", "in/#=>inbound,out/#=>outbound")
 	b.Start(t)
 	return b
@@ -53,14 +54,16 @@ func (b *classicBroker) requireAccessKey(t *testing.T) []string {
 	return []string{"ACCESS_KEY=" + key.AccessKey, "SECRET=" + key.Secret}
 }
 
-// javaCommand compiles the programs in a folder of testdata with a client's jars, and returns the command that runs one.
+// javaCommand compiles the programs in a folder of testdata with a client's jars, and returns the command that runs
+// one.
 func javaCommand(t testing.TB, jars, folder, nameServer string, arguments ...string) *exec.Cmd {
 	home, libraries := t.TempDir(), filepath.Join(testenv.Cache(), jars, "lib", "*") // the clients log into their home
 	sources, err := filepath.Glob(filepath.Join("testdata", folder, "*.java"))
 	must(t, err)
 
 	options := []string{"-J-XX:TieredStopAtLevel=1", "-encoding", "UTF-8", "-proc:none", "-cp", libraries, "-d", home}
-	if output, err := exec.CommandContext(t.Context(), "javac", append(options, sources...)...).CombinedOutput(); err != nil {
+	javac := exec.CommandContext(t.Context(), "javac", append(options, sources...)...)
+	if output, err := javac.CombinedOutput(); err != nil {
 		t.Fatalf("compiling: %v\n%s", err, output)
 	}
 
@@ -88,7 +91,8 @@ func (p *program) awaitEnd(t testing.TB) *program {
 // checkScenarios runs Scenarios.java, and returns the facts that it has found.
 func checkScenarios(t *testing.T, jars, nameServer string, env []string, options ...string) map[string]string {
 	const scenarios = 15
-	p := startProgram(t, jars, javaCommand(t, jars, "classic", nameServer, append(options, "Scenarios")...), env...).awaitEnd(t)
+	p := startProgram(t, jars, javaCommand(t, jars, "classic", nameServer, append(options, "Scenarios")...),
+		env...).awaitEnd(t)
 	if passed := p.lines("ok"); len(passed) != scenarios {
 		t.Errorf("%d of %d scenarios have passed, and these have failed: %v", len(passed), scenarios, p.lines("FAILED"))
 	}
@@ -132,7 +136,8 @@ func TestClassicJava5WithAccessKeyTLSAndBinaryHeaders(t *testing.T) {
 	tier.In(t, tier.Clients)
 	if testenv.InLoopbackNamespace(t, "rocketmq-classic") {
 		b := startClassicBroker(t)
-		checkScenarios(t, java5, b.nameServer, b.requireAccessKey(t), "-Dtls.enable=true", "-Drocketmq.serialize.type=ROCKETMQ")
+		checkScenarios(t, java5, b.nameServer, b.requireAccessKey(t), "-Dtls.enable=true",
+			"-Drocketmq.serialize.type=ROCKETMQ")
 	}
 }
 
@@ -155,15 +160,15 @@ func TestClassicGoWithAccessKey(t *testing.T) {
 	}
 }
 
-// TestClassicClientsBesideRocketMQ shows that the programs expect what RocketMQ does, and that the manual has each fact in
-// which the servers differ.
+// TestClassicClientsBesideRocketMQ shows that the programs expect what RocketMQ does, and that the manual has each fact
+// in which the servers differ.
 func TestClassicClientsBesideRocketMQ(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	if !testenv.InLoopbackNamespace(t, "rocketmq-classic") {
 		return
 	}
 	peer := testenv.StartClassicRocketMQ(t, "enablePropertyFilter=true", "traceTopicEnable=true",
-		"transactionCheckInterval=1000", "transactionTimeOut=1000")
+		"transactionCheckInterval=1000", "transactionTimeOut=1000", "brokerFastFailureEnable=false")
 
 	theirs := checkScenarios(t, java5, peer.Addr(), nil)
 	ours := checkScenarios(t, java5, startClassicBroker(t).nameServer, nil)

@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
-// TestClassicKills kills the broker while Java's client sends and consumes. Kills.java checks that no acknowledged message
-// is lost, and that each queue keeps its order.
+// TestClassicKills kills the broker while Java's client sends and consumes. Kills.java checks that no acknowledged
+// message is lost, and that each queue keeps its order.
 func TestClassicKills(t *testing.T) {
 	tier.In(t, tier.Clients, tier.Chaos)
 	if !testenv.InLoopbackNamespace(t, "rocketmq-classic") {

@@ -92,7 +92,8 @@ func connectDevice(t *testing.T, address string, received *inbox) *paho.Client {
 	})
 	_, err = device.Connect(t.Context(), &paho.Connect{ClientID: "device", CleanStart: true, KeepAlive: 600})
 	must(t, err)
-	_, err = device.Subscribe(t.Context(), &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: "out/#", QoS: 1}}})
+	_, err = device.Subscribe(t.Context(),
+		&paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: "out/#", QoS: 1}}})
 	must(t, err)
 	return device
 }

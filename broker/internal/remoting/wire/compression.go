@@ -45,7 +45,8 @@ func newDecompressor(compressed io.Reader, algorithm int32) (_ io.Reader, releas
 		return lz4.NewReader(compressed), func() {}, nil
 
 	case algorithmZstd:
-		reader, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxZstdWindow))
+		reader, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1),
+			zstd.WithDecoderMaxWindow(maxZstdWindow))
 		if err != nil {
 			return nil, nil, err
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func randomText(random *rand.Rand) string {
@@ -42,6 +43,7 @@ func randomFrame(random *rand.Rand) Frame {
 func encode(f *Frame) []byte { return append(f.AppendHeader(nil), f.Body...) }
 
 func TestFramesAreDecodedAsTheyWereEncoded(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	for range 2000 {
 		want := randomFrame(random)
@@ -56,6 +58,7 @@ func TestFramesAreDecodedAsTheyWereEncoded(t *testing.T) {
 
 // A damaged frame is refused, or else it is a frame that survives another round trip.
 func TestDamagedInputNeverPanics(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 1))
 	refused := 0
 	for range 20_000 {
@@ -91,7 +94,8 @@ func TestFieldsInJSONMayBeNumbersAndBooleans(t *testing.T) {
 
 	f, err := Decode(data)
 
-	if want := (Fields{"queueId": "3", "batch": "false", "topic": "t"}); err != nil || f.Opaque != 7 || !reflect.DeepEqual(f.Fields, want) {
+	want := Fields{"queueId": "3", "batch": "false", "topic": "t"}
+	if err != nil || f.Opaque != 7 || !reflect.DeepEqual(f.Fields, want) {
 		t.Errorf("got %+v and %v", f, err)
 	}
 }

@@ -27,7 +27,8 @@ class Admin extends Clients {
         prints(new UpdateTopicSubCommand(), "-c DefaultCluster -t managed -r 3 -w 3", "create topic to .* success");
         prints(new TopicListSubCommand(), "", "(?m)^managed$");
         prints(new TopicRouteSubCommand(), "-t managed", "\"writeQueueNums\":\\s*3");
-        prints(new UpdateSubGroupSubCommand(), "-c DefaultCluster -g managers", "create subscription group to .* success");
+        prints(new UpdateSubGroupSubCommand(), "-c DefaultCluster -g managers",
+            "create subscription group to .* success");
 
         var m = message("managed", "hello");
         m.setKeys("key-1");

@@ -7,8 +7,8 @@ import org.apache.rocketmq.client.producer.DefaultMQProducer;
 
 /**
  * Kills sends numbered messages to each queue of a topic while its broker is killed, until its input ends. A send is
- * repeated until it is acknowledged, so each queue must have all numbers in their order, some of them twice. One consumer
- * checks that during the kills, and another one reads everything again afterwards.
+ * repeated until it is acknowledged, so each queue must have all numbers in their order, some of them twice. One
+ * consumer checks that during the kills, and another one reads everything again afterwards.
  */
 public class Kills extends Clients {
     static final int QUEUES = 4;

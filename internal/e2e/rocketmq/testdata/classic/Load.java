@@ -13,8 +13,8 @@ import org.apache.rocketmq.client.producer.SendStatus;
 import org.apache.rocketmq.common.message.Message;
 
 /**
- * Load is the client of the benchmark. Each line of its input is "send" or "consume", a name server, a topic and a number of
- * messages. For each it prints "rate" and the messages a second. So one warm JVM serves all arms.
+ * Load is the client of the benchmark. Each line of its input is "send" or "consume", a name server, a topic and a
+ * number of messages. For each it prints "rate" and the messages a second. So one warm JVM serves all arms.
  */
 public class Load extends Clients {
     static final int SENDERS = 64;
@@ -27,7 +27,8 @@ public class Load extends Clients {
             for (String line; (line = input.readLine()) != null; ) {
                 String[] words = line.split(" ");
                 int count = Integer.parseInt(words[3]);
-                double rate = words[0].equals("send") ? send(words[1], words[2], count) : consume(words[1], words[2], count);
+                double rate = words[0].equals("send")
+                    ? send(words[1], words[2], count) : consume(words[1], words[2], count);
                 System.out.println("rate " + rate);
             }
         } catch (Throwable e) {

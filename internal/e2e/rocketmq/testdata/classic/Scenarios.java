@@ -30,8 +30,8 @@ import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
 
 /**
- * Scenarios runs all public methods of this class at the same time, each with topics and groups of its own. It prints "ok"
- * or "FAILED" for each, and "fact" for what may differ between servers.
+ * Scenarios runs all public methods of this class at the same time, each with topics and groups of its own. It prints
+ * "ok" or "FAILED" for each, and "fact" for what may differ between servers.
  */
 public class Scenarios extends Clients {
     static final PrintStream report = System.out;
@@ -97,7 +97,8 @@ public class Scenarios extends Clients {
         var received = collect("kinds", "kinds");
         await(() -> bodies(received), "async batch1 batch2 oneway sync");
         MessageExt got = received.stream().filter(m -> body(m).equals("sync")).findFirst().get();
-        expect(List.of(got.getMsgId(), got.getTopic(), got.getTags(), got.getKeys(), got.getFlag(), got.getUserProperty("note")),
+        expect(List.of(got.getMsgId(), got.getTopic(), got.getTags(), got.getKeys(), got.getFlag(),
+            got.getUserProperty("note")),
             List.of(sent.getMsgId(), "kinds", "paid", "order-1 customer-2", 7, "订单\n\"one\""));
         expect(List.of(got.getQueueId(), got.getQueueOffset(), got.getBornHostString(), got.getReconsumeTimes()),
             List.of(sent.getMessageQueue().getQueueId(), sent.getQueueOffset(), "127.0.0.1", 0));
@@ -136,7 +137,8 @@ public class Scenarios extends Clients {
         for (MessageExt m : received.subList(1, received.size())) {
             expect(m.getStoreTimestamp() - start >= 3900, true); // RocketMQ's timers are up to a second early
         }
-        fact("queue offset in the result of a delayed send", () -> sent.getQueueOffset() < 0 ? "-1" : "that of a system topic");
+        fact("queue offset in the result of a delayed send",
+            () -> sent.getQueueOffset() < 0 ? "-1" : "that of a system topic");
         fact("send with a delay of ten days", () -> {
             var distant = message("delayed", "distant");
             distant.getProperties().put("TIMER_DELAY_SEC", "864000");
@@ -154,17 +156,21 @@ public class Scenarios extends Clients {
 
             public LocalTransactionState checkLocalTransaction(MessageExt m) {
                 checked.add(body(m));
-                return body(m).endsWith("commit") ? LocalTransactionState.COMMIT_MESSAGE : LocalTransactionState.ROLLBACK_MESSAGE;
+                return body(m).endsWith("commit")
+                    ? LocalTransactionState.COMMIT_MESSAGE : LocalTransactionState.ROLLBACK_MESSAGE;
             }
         });
         transactional.setHeartbeatBrokerInterval(2000);
         start(transactional);
         producer.send(message("transactions", "plain"));
 
-        transactional.sendMessageInTransaction(message("transactions", "rollback"), LocalTransactionState.ROLLBACK_MESSAGE);
-        transactional.sendMessageInTransaction(message("transactions", "checked-rollback"), LocalTransactionState.UNKNOW);
+        transactional.sendMessageInTransaction(message("transactions", "rollback"),
+            LocalTransactionState.ROLLBACK_MESSAGE);
+        transactional.sendMessageInTransaction(message("transactions", "checked-rollback"),
+            LocalTransactionState.UNKNOW);
         transactional.sendMessageInTransaction(message("transactions", "checked-commit"), LocalTransactionState.UNKNOW);
-        var sent = transactional.sendMessageInTransaction(message("transactions", "commit"), LocalTransactionState.COMMIT_MESSAGE);
+        var sent = transactional.sendMessageInTransaction(message("transactions", "commit"),
+            LocalTransactionState.COMMIT_MESSAGE);
 
         var received = collect("transactions", "transactions");
         await(() -> checked.containsAll(List.of("checked-commit", "checked-rollback")), true);
@@ -330,7 +336,8 @@ public class Scenarios extends Clients {
         await(() -> System.currentTimeMillis() > between, true);
         producer.send(message("timed", "new"), BY_NUMBER, 0);
 
-        await(() -> List.of(producer.minOffset(queue), producer.searchOffset(queue, between), producer.maxOffset(queue)),
+        await(() -> List.of(producer.minOffset(queue), producer.searchOffset(queue, between),
+            producer.maxOffset(queue)),
             List.of(0, 1, 2));
         expect(producer.earliestMsgStoreTime(queue) < between, true);
 
@@ -355,7 +362,8 @@ public class Scenarios extends Clients {
         SendResult sent = producer.send(m);
         producer.send(message("queried", "other"));
 
-        await(() -> bodies(producer.queryMessage("queried", "customer-1", 10, 0, Long.MAX_VALUE).getMessageList()), "wanted");
+        await(() -> bodies(producer.queryMessage("queried", "customer-1", 10, 0, Long.MAX_VALUE).getMessageList()),
+            "wanted");
         expect(body(producer.viewMessage("queried", sent.getOffsetMsgId())), "wanted");
     }
 
@@ -378,7 +386,8 @@ public class Scenarios extends Clients {
         consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
             attempts.add(messages.get(0).getTopic() + " " + body(messages.get(0)));
             context.setDelayLevelWhenNextConsume(1);
-            return attempts.size() == 1 ? ConsumeConcurrentlyStatus.RECONSUME_LATER : ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+            return attempts.size() == 1
+                ? ConsumeConcurrentlyStatus.RECONSUME_LATER : ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
         });
         consumer.start();
         await(() -> attempts, List.of("spaced inside", "spaced inside"));

@@ -37,7 +37,8 @@ public class Shop {
         template.syncSend("orders:open", Order.named("filtered"));
         template.syncSend("orders:paid", Order.named("plain"));
         template.syncSend("orders:paid", MessageBuilder.withPayload(Order.named("delayed")).build(), 20_000, 1);
-        template.sendMessageInTransaction("orders:paid", MessageBuilder.withPayload(Order.named("checked")).build(), null);
+        template.sendMessageInTransaction("orders:paid", MessageBuilder.withPayload(Order.named("checked")).build(),
+            null);
         template.syncSendOrderly("steps", "orderly", "order-1");
 
         Set<String> all = new TreeSet<>();
