@@ -177,6 +177,7 @@ func TestClassicQueueLockHasOneHolder(t *testing.T) {
 }
 
 func TestClassicMessageThatIsSentBackBecomesADeadLetter(t *testing.T) {
+	t.Parallel()
 	b := startNameServer(t, nil)
 	c := dialNameServer(t, b)
 	c.join("c")
@@ -198,6 +199,7 @@ func TestClassicMessageThatIsSentBackBecomesADeadLetter(t *testing.T) {
 }
 
 func TestClassicTransactionIsCheckedWithItsOwnGroupOnly(t *testing.T) {
+	t.Parallel()
 	b := startNameServer(t, map[string]string{transactionCheckMs: "50"})
 	gone, stranger, successor := dialNameServer(t, b), dialNameServer(t, b), dialNameServer(t, b)
 	for range 130 { // more than the broker looks at in one step
@@ -266,6 +268,7 @@ func TestClassicClientsNeedAKeyAndACLs(t *testing.T) {
 }
 
 func TestClassicSendsCountForQuotas(t *testing.T) {
+	t.Parallel()
 	b := startNameServer(t, nil)
 	accesstest.PutUser(t, b.Access(), access.User{Name: "admin", IsSuper: true})
 	accesstest.PutUser(t, b.Access(), access.User{Name: "shop", AccessKey: "key"})
@@ -309,6 +312,7 @@ func TestClassicListenerEndsOnlyTheConnectionWithBadInput(t *testing.T) {
 }
 
 func TestSlowClassicClientsLoseTheMemoryThatOthersNeed(t *testing.T) {
+	t.Parallel()
 	b := startNameServer(t, map[string]string{
 		segmentBytes:           "33554432",
 		messageMaxBytes:        "5000000",

@@ -36,7 +36,7 @@ func BenchmarkClassicClient(b *testing.B) {
 	if !testenv.InLoopbackNamespace(b, "rocketmq-classic") {
 		return
 	}
-	messages := 60_000
+	messages := 50_000
 	if os.Getenv("SMOKE") != "" {
 		messages = 15_000
 	}
