@@ -115,7 +115,9 @@ func (h *Housekeeper) run(ctx context.Context) {
 	left := rand.N(interval) // until the next round for all tables
 	for wait.Sleep(ctx, min(pause, left)) {
 		if left -= pause; left > 0 {
-			h.keepAll(ctx, h.takeChanged(busyCommits), pause)
+			if busy := h.takeChanged(busyCommits); len(busy) > 0 { // an empty round would clear the last failure
+				h.keepAll(ctx, busy, pause)
+			}
 			continue
 		}
 		h.keepAll(ctx, h.takeChanged(1), interval)
