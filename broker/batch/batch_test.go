@@ -349,6 +349,17 @@ func TestLaterZstdFramesGetNoMoreMemoryThanTheFirst(t *testing.T) {
 	}
 }
 
+func TestLZ4BatchThatEndsInEmptyFramesIsRefused(t *testing.T) {
+	frames := bytes.Repeat([]byte{0x02, 0x21, 0x4c, 0x18}, 100_000)
+	b := reseal(append(build(t, sample(LZ4)), frames...), func(Batch) {})
+
+	_, err := Check(b, Rules{Txn: true})
+
+	if err == nil || !strings.Contains(err.Error(), "empty LZ4 frames") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestSequencesWrap(t *testing.T) {
 	for _, c := range []struct{ seq, n, want int32 }{{0, 1, 1}, {1<<31 - 1, 1, 0}, {1<<31 - 2, 4, 2}} {
 		if got := AddSequence(c.seq, c.n); got != c.want {

@@ -14,6 +14,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/penstockio/penstock/internal/lz4check"
 )
 
 const (
@@ -148,6 +150,9 @@ func (d *decompression) lz4(src []byte) error {
 	}
 	if src[lz4FlagsOffset]&lz4IndependentBlocks == 0 {
 		return errors.New("its blocks depend on each other, which Kafka's clients can't read")
+	}
+	if err := lz4check.Check(src); err != nil {
+		return err
 	}
 
 	blockSize := int64(256) << (2 * (src[lz4BlockSizeOffset] >> 4 & 7)) // from 4 for 64 KiB to 7 for 4 MiB

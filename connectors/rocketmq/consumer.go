@@ -21,6 +21,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/queue"
 	"github.com/penstockio/penstock/connectors/internal/rocketproxy"
+	"github.com/penstockio/penstock/internal/lz4check"
 )
 
 const (
@@ -92,7 +93,7 @@ func decompress(body []byte) (_ []byte, err error) {
 	case gzipStart:
 		r, err = gzip.NewReader(r)
 	case lz4Start:
-		r = lz4.NewReader(r)
+		r, err = lz4.NewReader(r), lz4check.Check(body)
 	case zstdStart:
 		var decoder *zstd.Decoder
 		decoder, err = zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(queue.MaxMessageBytes))

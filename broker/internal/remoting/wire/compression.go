@@ -9,6 +9,8 @@ import (
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
+
+	"github.com/penstockio/penstock/internal/lz4check"
 )
 
 // The algorithms in bits 8 to 10 of a message's sysFlag. Old clients know only zlib, and leave the bits 0.
@@ -26,7 +28,7 @@ var zlibReaders sync.Pool
 
 // Decompress returns the plain body of a compressed message, or an error if that has more than limit bytes.
 func Decompress(body []byte, sysFlag int32, limit int) ([]byte, error) {
-	reader, release, err := newDecompressor(bytes.NewReader(body), sysFlag>>8&7)
+	reader, release, err := newDecompressor(body, sysFlag>>8&7)
 	if err != nil {
 		return nil, err
 	}
@@ -39,10 +41,11 @@ func Decompress(body []byte, sysFlag int32, limit int) ([]byte, error) {
 	return plain, err
 }
 
-func newDecompressor(compressed io.Reader, algorithm int32) (_ io.Reader, release func(), err error) {
+func newDecompressor(body []byte, algorithm int32) (_ io.Reader, release func(), err error) {
+	compressed := bytes.NewReader(body)
 	switch algorithm {
 	case algorithmLZ4:
-		return lz4.NewReader(compressed), func() {}, nil
+		return lz4.NewReader(compressed), func() {}, lz4check.Check(body)
 
 	case algorithmZstd:
 		reader, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1),
