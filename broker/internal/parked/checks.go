@@ -98,7 +98,8 @@ func (c *Coordinator) check(entries []entry, now int64) error {
 			checked.replace(m.entry, asked)
 		case m.state == Undecided:
 			checked.replace(m.entry, m.with(Orphaned, m.time))
-		case len(entries) == orphansAtOnce && c.canAsk(t): // it must not hold up the messages of the connected producers
+		case c.tally.count(m.topic, Orphaned) > int64(len(entries)) && c.canAsk(t):
+			// It goes to the end, so that it does not hold up the messages of the connected producers.
 			checked.replace(m.entry, m.with(Orphaned, max(now, m.time+1)))
 		}
 	}

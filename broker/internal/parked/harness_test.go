@@ -38,6 +38,7 @@ type machine struct {
 	clock       atomic.Int64 // Unix ms
 	hasProducer bool
 	asked       []string // the bodies of the messages
+	unwanted    string   // no producer takes a message with this body
 }
 
 func newMachine(t testing.TB, changes ...func(*machine)) *machine {
@@ -108,6 +109,9 @@ func (m *machine) cutPower(random *rand.Rand) { m.restartOn(m.disk.Crash(random)
 func (m *machine) CanAsk(*topic.Topic) bool { return m.hasProducer }
 
 func (m *machine) Ask(message *Message) bool {
+	if m.unwanted != "" && string(message.Record.Value) == m.unwanted {
+		return false
+	}
 	m.asked = append(m.asked, string(message.Record.Value))
 	return true
 }

@@ -234,6 +234,25 @@ func TestRepairedLogStartsWithoutStaleKeys(t *testing.T) {
 	}
 }
 
+func TestLargeOrphansOfAbsentProducersHoldUpNoOther(t *testing.T) {
+	m := newMachine(t)
+	m.unwanted = strings.Repeat("x", 100<<10)
+	for range 5 { // a page has room for two
+		m.park(m.unwanted, 0)
+	}
+	m.park("wanted", 0)
+	m.pass(time.Minute)
+
+	m.hasProducer = true
+	for range 5 {
+		m.pass(time.Second)
+	}
+
+	if !slices.Equal(m.asked, []string{"wanted"}) {
+		t.Errorf("producers were asked about %q", m.asked)
+	}
+}
+
 func TestLostMessageHoldsUpNoOther(t *testing.T) {
 	m := newMachine(t)
 	m.park("lost", time.Second)

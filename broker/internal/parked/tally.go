@@ -108,10 +108,13 @@ func (t *tally) totals() (messages amount, decisions int64) {
 	return t.total, t.decisions
 }
 
-func (t *tally) has(id topic.ID, s State) bool {
+func (t *tally) has(id topic.ID, s State) bool { return t.count(id, s) > 0 }
+
+// count returns how many messages of a topic are in a state.
+func (t *tally) count(id topic.ID, s State) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.byTopic[topicState{id, s}] > 0
+	return t.byTopic[topicState{id, s}]
 }
 
 // topicsWith returns the topics that have messages in a state.
