@@ -333,7 +333,7 @@ func TestSlowClassicClientsLoseTheMemoryThatOthersNeed(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	_ = good.SetDeadline(time.Now().Add(15 * time.Second)) // before the slow clients would time out
+	good.patience = 15 * time.Second // before the slow clients would time out
 	good.expect(wire.Success, wire.SendV2, sendTo("orders"), large)
 	good.pullAll("orders", 2)
 }

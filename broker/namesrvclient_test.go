@@ -38,7 +38,8 @@ type classicClient struct {
 	reader       *bufio.Reader
 	user, secret string
 	lastID       int32
-	unclaimed    []wire.Frame // were read while the client waited for others
+	unclaimed    []wire.Frame  // were read while the client waited for others
+	patience     time.Duration // for each read and write
 }
 
 func dialNameServer(t *testing.T, b *Broker) *classicClient {
@@ -47,8 +48,11 @@ func dialNameServer(t *testing.T, b *Broker) *classicClient {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(30 * time.Second)) // it only makes a failure quick
-	return &classicClient{Conn: conn, t: t, reader: bufio.NewReader(conn)}
+	return &classicClient{Conn: conn, t: t, reader: bufio.NewReader(conn), patience: time.Minute}
+}
+
+func (c *classicClient) renewDeadline() {
+	_ = c.SetDeadline(time.Now().Add(c.patience)) // a closed connection fails at its next use
 }
 
 // fields returns the fields in a text such as "topic=orders queueId=0".
@@ -75,6 +79,7 @@ func (c *classicClient) begin(code int, fields wire.Fields, body string) int32 {
 		fields["Signature"] = base64.StdEncoding.EncodeToString(mac.Sum(nil))
 	}
 
+	c.renewDeadline()
 	if _, err := c.Write(append(f.AppendHeader(nil), body...)); err != nil {
 		c.t.Fatal(err)
 	}
@@ -91,6 +96,7 @@ func (c *classicClient) await(matches func(wire.Frame) bool) wire.Frame {
 			return f
 		}
 
+		c.renewDeadline()
 		prefix, err := c.reader.Peek(4)
 		if err != nil {
 			c.t.Fatal(err)
@@ -128,6 +134,7 @@ func (c *classicClient) expect(want, code int, fields wire.Fields, body string) 
 
 func (c *classicClient) expectEnd() {
 	c.t.Helper()
+	c.renewDeadline()
 	_, err := io.Copy(io.Discard, c.reader)
 	if e, ok := err.(net.Error); ok && e.Timeout() { //nolint:errorlint // Copy does not wrap it
 		c.t.Fatal("the connection is still open")

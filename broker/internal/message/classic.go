@@ -61,6 +61,12 @@ func eachProperty(properties string) iter.Seq2[string, string] {
 	}
 }
 
+// MaxHeadersOf returns how many headers the record of a message with some properties has at most.
+func MaxHeadersOf(properties string) int {
+	const added = 7                                                                       // by addFields, and for a last property without its end
+	return added + strings.Count(properties, endOfValue) + strings.Count(properties, " ") // spaces separate keys
+}
+
 // Property returns the value of a property, or "".
 func (m *Classic) Property(name string) (value string) {
 	if !strings.Contains(m.Properties, name) {

@@ -38,7 +38,7 @@ func (s *Server) updateGroup(r *request) error {
 		if err := r.user.RecordChange("alter", "topic:"+t.Name, t.AllPartitions(), config.RetryQueues); err != nil {
 			return err
 		}
-		if err := s.Topics.CreatePartitions(r.changeContext(), t.Name, config.RetryQueues, topic.Apply); err != nil {
+		if err := r.growTopic(t, config.RetryQueues); err != nil {
 			return err
 		}
 	}

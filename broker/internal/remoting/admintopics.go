@@ -1,6 +1,7 @@
 package remoting
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"strings"
@@ -167,7 +168,7 @@ func (r *request) applyChange(t *topic.Topic, change topicChange) error {
 		if err := setQueues(all, all); err != nil {
 			return err
 		}
-		if err := topics.CreatePartitions(ctx, t.Name, int32(change.ReadQueues), topic.Apply); err != nil {
+		if err := r.growTopic(t, int32(change.ReadQueues)); err != nil {
 			return err
 		}
 		all = change.ReadQueues
@@ -189,7 +190,10 @@ func (s *Server) deleteTopic(r *request) error {
 	if err := r.user.RecordChange("delete", "topic:"+t.Name, nil, nil); err != nil {
 		return err
 	}
-	if err := errors.Join(s.Topics.Delete(r.changeContext(), []topic.ID{t.ID})...); err != nil {
+	err = r.changePartitions(t.AllPartitions(), func(ctx context.Context) error {
+		return errors.Join(s.Topics.Delete(ctx, []topic.ID{t.ID})...)
+	})
+	if err != nil {
 		r.user.RecordFailure("delete", "topic:"+t.Name, err.Error())
 		return err
 	}

@@ -1,70 +1,199 @@
 package remoting
 
 import (
+	"container/list"
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// stallUnderPressure is how long a client may take for one read or write while others wait for memory.
-const stallUnderPressure = time.Second
+const (
+	// stallUnderPressure is how long a client may take for one read or write while others wait for its memory.
+	stallUnderPressure = time.Second
 
-// budget is memory that requests wait for. It is safe for concurrent use.
-type budget struct {
-	limit   int64
-	relieve func() // is called now and then while somebody waits; may be nil
+	// evictionInterval is how often a budget that has waiters looks for holders that have stalled.
+	evictionInterval = stallUnderPressure / 10
+)
 
-	mu         sync.Mutex
-	used       int64
-	freed      chan struct{} // is closed when used shrinks; nil while nobody waits
-	relievedAt time.Time
+// pools are the budgets of the server, or a share of each of them.
+//
+// Large requests have a budget of their own, so that they never hold up small ones. A request takes from each budget at
+// most once, and so never waits for memory that it holds itself.
+type pools struct {
+	smallRequests, largeRequests *budget // frames
+	decompressed                 *budget // bodies
+	decoded                      *budget // the properties and values of requests that have many
+	responses                    *budget
 }
 
-// take waits until n bytes fit, and takes them. More than the limit fits when nothing else is taken.
-func (b *budget) take(ctx context.Context, n int) error {
-	const interval = stallUnderPressure / 4
-
-	for {
-		b.mu.Lock()
-		if b.used == 0 || b.used+int64(n) <= b.limit {
-			b.used += int64(n)
-			b.mu.Unlock()
-			return nil
-		}
-		if b.freed == nil {
-			b.freed = make(chan struct{})
-		}
-		freed, needsRelief := b.freed, b.relieve != nil && time.Since(b.relievedAt) >= interval
-		if needsRelief {
-			b.relievedAt = time.Now()
-		}
-		b.mu.Unlock()
-
-		if needsRelief {
-			b.relieve()
-		}
-		select {
-		case <-freed:
-		case <-time.After(interval):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+func newPools(requestMemory, responseMemory int64) *pools {
+	return &pools{
+		smallRequests: &budget{limit: requestMemory / 4, evicts: true},
+		largeRequests: &budget{limit: requestMemory / 8 * 3, evicts: true},
+		decompressed:  &budget{limit: requestMemory / 4},
+		decoded:       &budget{limit: requestMemory / 8},
+		responses:     &budget{limit: responseMemory, evicts: true},
 	}
+}
+
+// share returns pools that can take at most so many quarters of these.
+func (p *pools) share(quarters int64) *pools {
+	partOf := func(b *budget) *budget { return &budget{limit: b.limit / 4 * quarters, evicts: b.evicts, parent: b} }
+	return &pools{
+		smallRequests: partOf(p.smallRequests),
+		largeRequests: partOf(p.largeRequests),
+		decompressed:  partOf(p.decompressed),
+		decoded:       partOf(p.decoded),
+		responses:     partOf(p.responses),
+	}
+}
+
+// ofRequests returns how much memory requests take.
+func (p *pools) ofRequests() int64 {
+	return p.smallRequests.inUse() + p.largeRequests.inUse() + p.decompressed.inUse() + p.decoded.inUse()
+}
+
+// holder is a connection, as a budget sees it.
+type holder interface {
+	// evictIfStalled closes the connection if its client is slow to send a request or to read responses.
+	evictIfStalled()
+}
+
+// budget is memory that requests wait for, in the order in which they come. It is safe for concurrent use.
+type budget struct {
+	limit  int64
+	parent *budget // counts the same memory too; may be nil
+	evicts bool    // while somebody waits, the holders that have stalled are closed
+
+	mu            sync.Mutex
+	used          int64
+	holders       map[holder]int64 // only if it evicts
+	waiters       list.List        // of *waiter
+	isEvictionDue bool             // a timer will call evict
+}
+
+type waiter struct {
+	holder  holder
+	bytes   int64
+	granted chan struct{}
+}
+
+// take waits until n bytes fit, and takes them. More than the limit fits when nothing else is taken. Taking nothing
+// waits only while the budget is overdrawn.
+func (b *budget) take(ctx context.Context, h holder, n int) error {
+	if err := b.takeOwn(ctx, h, int64(n)); err != nil || b.parent == nil {
+		return err
+	}
+
+	err := b.parent.take(ctx, h, n)
+	if err != nil {
+		b.addOwn(h, -int64(n))
+	}
+	return err
+}
+
+// takeOwn is take without the parent.
+func (b *budget) takeOwn(ctx context.Context, h holder, n int64) error {
+	b.mu.Lock()
+	if isNext := n == 0 || b.waiters.Len() == 0; isNext && b.fitsLocked(n) {
+		b.countLocked(h, n)
+		b.mu.Unlock()
+		return nil
+	}
+
+	w := &waiter{holder: h, bytes: n, granted: make(chan struct{})}
+	place := b.waiters.PushBack(w)
+	if n == 0 {
+		b.waiters.MoveToFront(place)
+	}
+	b.planEvictionLocked()
+	b.mu.Unlock()
+
+	select {
+	case <-w.granted:
+		return nil
+	case <-ctx.Done():
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	select {
+	case <-w.granted:
+		b.countLocked(h, -n)
+	default:
+		b.waiters.Remove(place)
+	}
+	b.grantLocked()
+	return ctx.Err()
 }
 
 // add counts memory that is in use already, even beyond the limit. A negative n gives memory back.
-func (b *budget) add(n int) {
-	if n == 0 {
-		return
+func (b *budget) add(h holder, n int) {
+	for ; b != nil && n != 0; b = b.parent {
+		b.addOwn(h, int64(n))
 	}
+}
+
+// addOwn is add without the parent.
+func (b *budget) addOwn(h holder, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	b.used += int64(n)
-	if n < 0 && b.freed != nil {
-		close(b.freed)
-		b.freed = nil
+	b.countLocked(h, n)
+	b.grantLocked()
+}
+
+func (b *budget) fitsLocked(n int64) bool { return b.used == 0 || b.used+n <= b.limit }
+
+func (b *budget) countLocked(h holder, n int64) {
+	if b.used += n; !b.evicts {
+		return
+	}
+
+	if b.holders == nil {
+		b.holders = map[holder]int64{}
+	}
+	if b.holders[h] += n; b.holders[h] == 0 {
+		delete(b.holders, h)
+	}
+}
+
+// grantLocked gives memory to the first waiters, as far as it goes.
+func (b *budget) grantLocked() {
+	for first := b.waiters.Front(); first != nil; first = b.waiters.Front() {
+		w := first.Value.(*waiter)
+		if !b.fitsLocked(w.bytes) {
+			return
+		}
+
+		b.waiters.Remove(first)
+		b.countLocked(w.holder, w.bytes)
+		close(w.granted)
+	}
+}
+
+func (b *budget) planEvictionLocked() {
+	if b.evicts && !b.isEvictionDue {
+		b.isEvictionDue = true
+		time.AfterFunc(evictionInterval, b.evict)
+	}
+}
+
+// evict closes the holders that have stalled, if somebody still waits.
+func (b *budget) evict() {
+	var holders []holder
+	b.mu.Lock()
+	if b.isEvictionDue = false; b.waiters.Len() > 0 {
+		holders = slices.Collect(maps.Keys(b.holders))
+		b.planEvictionLocked()
+	}
+	b.mu.Unlock()
+
+	for _, h := range holders {
+		h.evictIfStalled()
 	}
 }
 
@@ -72,6 +201,11 @@ func (b *budget) inUse() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.used
+}
+
+// isOverdrawn reports whether the budget or its parent is beyond its limit.
+func (b *budget) isOverdrawn() bool {
+	return b.inUse() > b.limit || b.parent != nil && b.parent.isOverdrawn()
 }
 
 // allowance limits something that is refused when there is no room, such as the members of groups. A user who is no

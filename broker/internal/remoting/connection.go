@@ -55,15 +55,17 @@ type connection struct {
 
 	certificates atomic.Pointer[[]*x509.Certificate] // nil until the handshake is done
 	lastLogin    atomic.Pointer[login]
-	usesBinary   atomic.Bool // the encoding of the client's last header
-	countedUser  string      // under Server.mu
+	pools        atomic.Pointer[pools] // from which its next request takes memory
+	usesBinary   atomic.Bool           // the encoding of the client's last header
+	countedUser  string                // under Server.mu
 
 	// Only the goroutine that reads uses these.
-	reader       *bufio.Reader
-	clientID     string      // empty until a heartbeat has named it
-	loginTimeout *time.Timer // nil unless a login is pending
-	failedLogins int
-	nextQueue    int32 // for sends that leave the choice to the server
+	reader         *bufio.Reader
+	clientID       string // empty until a heartbeat has named it
+	isLoginPending bool
+	loginTimeout   *time.Timer // nil unless a pending login has a deadline
+	failedLogins   int
+	nextQueue      int32 // for sends that leave the choice to the server
 
 	reading  stopwatch // of a large request
 	requests budget
@@ -84,6 +86,7 @@ func (s *Server) newConnection(socket net.Conn, ticket *admission.Ticket) *conne
 	}
 	c.ctx, c.cancel = context.WithCancel(s.draining)
 	c.outbox = outbox{conn: c, memory: budget{limit: connectionResponseBytes}}
+	c.pools.Store(s.strangers)
 
 	var err error
 	if c.storeHost, err = netip.ParseAddrPort(s.config.AdvertisedAddress); err != nil {
@@ -133,7 +136,14 @@ func (c *connection) abort(reason string, cause error) {
 	if s := c.server; c.close() {
 		s.metrics.refuse(reason)
 		s.refusalLog.Log(s.log, slog.LevelWarn, "ending a connection", "peer", c.remote, "reason", reason, "error",
-			cause)
+			fmt.Sprintf("%.300v", cause)) // it may quote the client
+	}
+}
+
+// evictIfStalled implements [holder].
+func (c *connection) evictIfStalled() {
+	if c.reading.hasLasted(stallUnderPressure) || c.outbox.writing.hasLasted(stallUnderPressure) {
+		c.abort(refusedSlowClient, errors.New("the client is slow, and others wait for its memory"))
 	}
 }
 
@@ -207,11 +217,12 @@ func (c *connection) serveRequest() error {
 	if _, err := c.peek(1, clientTimeout); err != nil {
 		return err
 	}
-	if err := c.outbox.memory.take(c.ctx, 0); err != nil {
+	c.noteIfLoggedOut()
+	if err := c.outbox.awaitRoom(); err != nil {
 		return err
 	}
 
-	r := &request{conn: c, server: c.server}
+	r := &request{conn: c, server: c.server, pools: c.pools.Load()}
 	c.inFlight.Add(1)
 	data, err := c.readFrame(r)
 	if errors.Is(err, os.ErrDeadlineExceeded) && c.ctx.Err() == nil {
@@ -229,11 +240,16 @@ func (c *connection) serveRequest() error {
 
 	c.usesBinary.Store(r.IsBinary)
 	r.serve()
-	return nil
+	if c.failedLogins > maxFailedLogins {
+		err = errors.New("the client keeps sending requests without valid credentials")
+		c.abort(refusedLogin, err)
+	}
+	return err
 }
 
 // readFrame reads the bytes of a request, within the limits of memory. A small request takes memory only when it is
-// complete, so a slow client can't keep that memory from others.
+// complete, so a slow client can't keep that memory from others. The signature covers the body, so the memory counts
+// for whoever has sent the request before this one.
 func (c *connection) readFrame(r *request) ([]byte, error) {
 	s := c.server
 	prefix, err := c.peek(wire.PrefixSize, s.config.StallTimeout)
@@ -249,9 +265,9 @@ func (c *connection) readFrame(r *request) ([]byte, error) {
 		return nil, err
 	}
 
-	pool := &s.smallRequests
+	pool := r.pools.smallRequests
 	if size > readBufferBytes {
-		pool = &s.largeRequests
+		pool = r.pools.largeRequests
 	}
 	if err := r.hold(&c.requests, size+requestOverhead); err != nil {
 		return nil, err

@@ -24,8 +24,9 @@
 //     appended in the order of their requests, unless they are parked.
 //  2. A client sees only texts that were written for it, never that of another error.
 //  3. A handler gets topics and groups from its request, which checks the ACLs before it says whether they exist.
-//  4. Everything that a client can make grow is limited (budget.go). When memory runs short, the connections that hold
-//     it without progress are closed.
+//  4. Everything that a client can make grow is limited (budget.go). A user gets a share of the memory, and so do all
+//     connections without a login together. When a budget runs short, the connections that hold it without progress
+//     are closed.
 //
 // # Locks
 //

@@ -13,7 +13,10 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-const maxClientIDBytes = 512
+const (
+	maxClientIDBytes  = 512
+	maxGroupsOfClient = 1024 // each may need a new retry topic
+)
 
 // heartbeatBody lists the producers and consumers of a client.
 type heartbeatBody struct {
@@ -104,6 +107,9 @@ func (s *Server) heartbeat(r *request) error {
 	if err := checkClientID(body.ClientID); err != nil {
 		return err
 	}
+	if len(body.Consumers) > maxGroupsOfClient {
+		return refuse(wire.SystemError, "a client may have consumers of at most %d groups", maxGroupsOfClient)
+	}
 	r.conn.clientID = body.ClientID
 
 	var refusal error
@@ -138,7 +144,7 @@ func (s *Server) consumerIsAlive(r *request, data *consumerData) error {
 	m := &member{
 		conn:          r.conn,
 		clientID:      r.conn.clientID,
-		language:      r.Language[:min(len(r.Language), 16)],
+		language:      r.Language,
 		version:       r.Version,
 		data:          *data,
 		subscriptions: map[string]*subscription{},

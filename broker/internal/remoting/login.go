@@ -1,6 +1,7 @@
 package remoting
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/sha1"
 	"encoding/base64"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/penstockio/penstock/access"
@@ -32,6 +34,7 @@ const (
 type login struct {
 	*access.Session
 	limits map[string]access.ClientLimit // the quotas; mostly there are none
+	pools  *pools
 
 	// It holds for further requests while these are the same, and while their signatures fit the secret.
 	accessKey, clientID string
@@ -57,30 +60,29 @@ func (c *connection) logIn(f *wire.Frame) (*login, error) {
 	if !s.Access.IsOpen() { // otherwise no key exists, and clients that were given one work all the same
 		claim.accessKey = f.Fields[fieldAccessKey]
 	}
-	if last := c.lastLogin.Load(); last != nil && last.holdsFor(&claim, f) {
-		c.failedLogins = 0
-		return last, nil
-	}
 
-	result, err := c.authenticate(claim, f)
-	if err != nil {
-		if c.failedLogins++; c.failedLogins > maxFailedLogins {
-			c.abort(refusedLogin, err)
+	result := c.lastLogin.Load()
+	if result == nil || !result.holdsFor(&claim, f) {
+		var err error
+		if result, err = c.authenticate(claim, f); err != nil {
+			c.failedLogins++
+			return nil, err
 		}
-		return nil, err
+		c.lastLogin.Store(result)
 	}
 
 	c.failedLogins = 0
-	c.lastLogin.Store(result)
+	c.pools.Store(result.pools)
 	c.endPendingLogin()
 	return result, nil
 }
 
 func (l *login) holdsFor(claim *login, f *wire.Frame) bool {
 	isSameClaim := l.accessKey == claim.accessKey && l.clientID == claim.clientID && l.version == claim.version
-	hasExpired := !l.Until.IsZero() && time.Now().After(l.Until)
-	return isSameClaim && !hasExpired && (l.accessKey == "" || isSigned(f, l.secret))
+	return isSameClaim && !l.hasExpired() && (l.accessKey == "" || isSigned(f, l.secret))
 }
+
+func (l *login) hasExpired() bool { return !l.Until.IsZero() && time.Now().After(l.Until) }
 
 // authenticate checks a claim, and completes it. A signature counts before a certificate.
 func (c *connection) authenticate(claim login, f *wire.Frame) (_ *login, err error) {
@@ -112,7 +114,7 @@ func (c *connection) authenticate(claim login, f *wire.Frame) (_ *login, err err
 		s.metrics.refuse(refusedUserConnections)
 		return nil, refuse(wire.SystemBusy, "the user has too many connections (max.connections.per.user)")
 	}
-	claim.limits = s.Access.ClientLimits(claim.User, claim.clientID)
+	claim.limits, claim.pools = s.Access.ClientLimits(claim.User, claim.clientID), s.poolsOf(claim.owner())
 	return &claim, nil
 }
 
@@ -146,9 +148,38 @@ func isSigned(f *wire.Frame, secret []byte) bool {
 	return err == nil && hmac.Equal(mac.Sum(nil), given)
 }
 
-// beginPendingLogin counts the connection as one that has not logged in. The protocol has no login of its own, so the
-// first request with valid credentials takes its place.
+// noteIfLoggedOut treats the connection like a new one if nobody is logged in on it, as after its user's access key was
+// deleted. Otherwise its client could keep the connection and the user's memory with frames that need no login.
+func (c *connection) noteIfLoggedOut() {
+	s := c.server
+	switch last := c.lastLogin.Load(); {
+	case last != nil && s.isValid(last):
+	case s.Access.IsOpen():
+		c.pools.Store(s.pools)
+	default:
+		c.pools.Store(s.strangers)
+		if !s.allowsAnonymous() {
+			c.beginPendingLogin()
+		}
+	}
+}
+
+// isValid reports whether the credentials of a login would still be accepted.
+func (s *Server) isValid(l *login) bool {
+	if l.User == access.Anonymous && !s.allowsAnonymous() {
+		return false
+	}
+	return !l.hasExpired() && l.Ended() == nil
+}
+
+// beginPendingLogin counts the connection as one that has not logged in, unless it counts as one already. The protocol
+// has no login of its own, so the first request with valid credentials takes its place.
 func (c *connection) beginPendingLogin() {
+	if c.isLoginPending {
+		return
+	}
+
+	c.isLoginPending = true
 	c.ticket.BeginLogin(func() { c.close() })
 	if s := c.server; !s.allowsAnonymous() {
 		c.loginTimeout = time.AfterFunc(s.config.LoginTimeout, func() {
@@ -158,6 +189,11 @@ func (c *connection) beginPendingLogin() {
 }
 
 func (c *connection) endPendingLogin() {
+	if !c.isLoginPending {
+		return
+	}
+
+	c.isLoginPending = false
 	c.ticket.EndLogin()
 	if c.loginTimeout != nil {
 		c.loginTimeout.Stop()
@@ -195,8 +231,31 @@ func (r *request) checkQuota(quota string) error {
 	if wait.Sleep(r.conn.ctx, min(debt, maxWait)); debt <= maxWait {
 		return nil
 	}
-	return refuse(wire.SystemBusy, "the quota %s=%.0f is used up for the next %v",
-		quota, limit.Rate, (debt - maxWait).Round(time.Millisecond))
+	return errQuota(quota, limit, debt-maxWait)
+}
+
+// changePartitions makes a change that creates or deletes so many partitions, unless the sender's quota for these is
+// used up. It does not wait for the quota, since one heartbeat can ask for many changes.
+func (r *request) changePartitions(count int32, change func(context.Context) error) error {
+	const quota = access.ControllerMutationRate
+
+	if limit, isLimited := r.user.limits[quota]; isLimited {
+		if debt := r.server.Meter.ChargeQuota(limit, 0); debt > 0 {
+			r.server.metrics.refuse(quota)
+			return errQuota(quota, limit, debt)
+		}
+	}
+
+	err := change(r.changeContext())
+	if err == nil {
+		r.chargeQuota(quota, float64(count))
+	}
+	return err
+}
+
+func errQuota(quota string, limit access.ClientLimit, debt time.Duration) error {
+	return refuse(wire.SystemBusy, "the quota %s=%s is used up for the next %v",
+		quota, strconv.FormatFloat(limit.Rate, 'f', -1, 64), debt.Round(time.Millisecond))
 }
 
 // chargeQuota takes an amount from the sender's account for a quota, if there is one.

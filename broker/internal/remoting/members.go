@@ -75,7 +75,11 @@ type puller struct {
 	topic       string
 	partition   int32
 	committedAt time.Time // of the last commit that came with a pull
+	owner       string    // for whom its memory counts
 }
+
+// pullerCost is the memory of a puller.
+const pullerCost = 128
 
 func newConsumerGroup() *consumerGroup {
 	g := &consumerGroup{
@@ -200,7 +204,12 @@ func (s *Server) leaveLocked(name string, c *connection) {
 func (s *Server) removeLocked(name string, g *consumerGroup, m *member) {
 	g.mu.Lock()
 	delete(g.members, m.conn)
-	maps.DeleteFunc(g.pullers, func(_ queue.ID, p *puller) bool { return p.conn == m.conn })
+	for q, p := range g.pullers {
+		if p.conn == m.conn {
+			s.stateBytes.giveBack(p.owner, pullerCost)
+			delete(g.pullers, q)
+		}
+	}
 	if s.draining.Err() == nil { // otherwise all members are about to go
 		g.askForRebalance()
 	}
@@ -254,7 +263,10 @@ func (g *consumerGroup) notePull(c *connection, from partition) (shouldCommit bo
 
 	p := g.pullers[from.queue]
 	if p == nil {
-		p = &puller{topic: from.topic.Name, partition: from.index}
+		p = &puller{topic: from.topic.Name, partition: from.index, owner: g.members[c].owner}
+		if !c.server.stateBytes.take(p.owner, pullerCost) { // the pull is served all the same
+			return false
+		}
 		g.pullers[from.queue] = p
 	}
 	p.conn = c

@@ -63,9 +63,9 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 		gauge("penstock_namesrv_consumers", "Classic consumers that are members of a group.", s.members.inUse),
 		gauge("penstock_namesrv_pulls", "Pulls of classic consumers that wait for messages.", s.pulls.inUse),
 		gauge("penstock_namesrv_request_memory_bytes", "Memory that is reserved for requests of classic clients.",
-			func() int { return int(s.smallRequests.inUse() + s.largeRequests.inUse() + s.decompressed.inUse()) }),
+			func() int { return int(s.pools.ofRequests()) }),
 		gauge("penstock_namesrv_response_memory_bytes", "Memory that is reserved for responses to classic clients.",
-			func() int { return int(s.responses.inUse()) }),
+			func() int { return int(s.pools.responses.inUse()) }),
 	)
 	return m
 }

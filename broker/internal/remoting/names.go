@@ -1,6 +1,7 @@
 package remoting
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -199,16 +200,25 @@ func (r *request) ensureTopic(spec topic.Spec) (*topic.Topic, error) {
 		return t, nil
 	}
 
-	if err := r.user.RecordChange("create", "topic:"+spec.Name, nil, spec); err != nil {
-		return nil, err
-	}
-	result := topics.Create(r.changeContext(), []topic.Spec{spec}, topic.Apply)[0]
+	err := r.changePartitions(spec.Partitions, func(ctx context.Context) error {
+		if err := r.user.RecordChange("create", "topic:"+spec.Name, nil, spec); err != nil {
+			return err
+		}
+		err := topics.Create(ctx, []topic.Spec{spec}, topic.Apply)[0].Err
+		if err != nil && topics.Get(spec.Name) == nil {
+			r.user.RecordFailure("create", "topic:"+spec.Name, err.Error())
+		}
+		return err
+	})
 	if t := topics.Get(spec.Name); t != nil { // another request may have been first
 		return t, nil
 	}
-	if result.Err == nil {
-		return nil, errNoTopic(topicName{stored: spec.Name})
-	}
-	r.user.RecordFailure("create", "topic:"+spec.Name, result.Err.Error())
-	return nil, result.Err
+	return nil, cmp.Or(err, errNoTopic(topicName{stored: spec.Name}))
+}
+
+// growTopic gives a topic so many partitions in all. It checks no ACL.
+func (r *request) growTopic(t *topic.Topic, partitions int32) error {
+	return r.changePartitions(partitions-t.AllPartitions(), func(ctx context.Context) error {
+		return r.server.Topics.CreatePartitions(ctx, t.Name, partitions, topic.Apply)
+	})
 }

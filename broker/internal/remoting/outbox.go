@@ -38,6 +38,7 @@ type frames struct {
 	pieces net.Buffers
 	pooled [][]byte // the pieces that belong to bodyBuffers
 	bytes  int
+	charge *budget // counts the bytes, besides the outbox's own budget
 }
 
 // put adds a frame. If isPooled is set, its body goes back to bodyBuffers when it is written.
@@ -52,7 +53,10 @@ func (o *outbox) put(f *wire.Frame, isPooled bool) {
 		return
 	}
 
-	o.count(size)
+	if o.waiting.charge == nil {
+		o.waiting.charge = o.conn.pools.Load().responses
+	}
+	o.count(o.waiting.charge, size)
 	o.waiting.bytes += size
 	o.waiting.pieces = append(o.waiting.pieces, header)
 	if len(f.Body) > 0 {
@@ -67,16 +71,30 @@ func (o *outbox) put(f *wire.Frame, isPooled bool) {
 	}
 }
 
-// count changes the memory that the connection's responses take.
-func (o *outbox) count(bytes int) {
-	o.memory.add(bytes)
-	o.conn.server.responses.add(bytes)
+// count changes the memory that the connection's responses take, also in a budget that it shares with others.
+func (o *outbox) count(shared *budget, bytes int) {
+	o.memory.add(o.conn, bytes)
+	shared.add(o.conn, bytes)
 }
+
+// awaitRoom waits until the connection may cause further responses. Small responses reserve no memory before they are
+// made. So a client that is behind with its reading also waits while the responses of all clients take too much.
+func (o *outbox) awaitRoom() error {
+	c := o.conn
+	if err := o.memory.take(c.ctx, c, 0); err != nil || !o.isBehind() {
+		return err
+	}
+	return c.pools.Load().responses.take(c.ctx, c, 0)
+}
+
+// isBehind reports whether a write waits for the client.
+func (o *outbox) isBehind() bool { return o.writing.hasLasted(evictionInterval) }
 
 // notify sends the client a request without a response. It returns false, and sends nothing, if the client is too far
 // behind with its reading.
 func (o *outbox) notify(code int, fields wire.Fields, body []byte) bool {
-	if o.memory.inUse() > 2*o.memory.limit {
+	lacksSharedMemory := o.isBehind() && o.conn.pools.Load().responses.isOverdrawn()
+	if lacksSharedMemory || o.memory.inUse() > 2*o.memory.limit {
 		return false
 	}
 
@@ -118,7 +136,7 @@ func (o *outbox) write() {
 		for _, body := range next.pooled {
 			bodyBuffers.Give(body)
 		}
-		o.count(-next.bytes)
+		o.count(next.charge, -next.bytes)
 	}
 }
 

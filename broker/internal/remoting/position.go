@@ -68,36 +68,43 @@ func findQueue(q queue.ID, topics []*topic.Topic) (partition, bool) {
 	return partition{}, false
 }
 
-// readRecord returns a copy of the record at an offset, or nil. The caller has reserved lookupBytes.
-func (r *request) readRecord(at partition, offset int64) (found *batch.Raw, err error) {
+// readRecord returns a copy of the record at an offset, or nil. The limit is one of readLimits, and the caller has
+// reserved its memory.
+func (r *request) readRecord(at partition, offset int64, limit int) (found *batch.Raw, err error) {
 	err = records.WithBatch(r.conn.ctx, r.server.Store, at.queue, offset, func(b batch.Batch) error {
-		return b.EachRaw(records.MaxDecompressed, func(record batch.Raw) error {
+		return b.EachRaw(int64(limit), func(record batch.Raw) error {
 			if b.BaseOffset()+int64(record.Delta) == offset {
 				found = new(record.Clone())
 			}
 			return nil
 		})
 	})
+	if needsHigherLimit(err, limit) {
+		return nil, errLargeBatch
+	}
 	return found, err
 }
 
 // lookUp is readRecord with the reservation of memory, which afterwards has the size of the record. A record that does
 // not exist is an error.
-func (r *request) lookUp(at partition, offset int64) (*batch.Raw, error) {
-	if err := r.reserve(lookupBytes); err != nil {
+func (r *request) lookUp(at partition, offset int64) (record *batch.Raw, err error) {
+	err = r.readWithin(readLimits[1:], func(limit int) (err error) {
+		record, err = r.readRecord(at, offset, limit)
+		return err
+	})
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	record, err := r.readRecord(at, offset)
-	if err != nil {
-		return nil, err
-	}
-	if record == nil {
+	case record == nil:
 		return nil, errNoMessage
+	case record.Size() > maxMessageBytes:
+		return nil, refuse(wire.SystemError, "the message has %d bytes, which classic clients can't receive",
+			record.Size())
 	}
 
 	r.setReserved(record.Size())
 	return record, nil
 }
 
-// lookupBytes is the memory for reading a batch whose size is not known. It lets a connection read two at once.
-const lookupBytes = connectionResponseBytes / 2
+// lookupBytes is the memory for reading a batch whose size is not known. It has room for a body of 4 MiB.
+const lookupBytes = 5 << 20

@@ -18,6 +18,9 @@ const (
 	// A response takes no further message when it has this many, or this size.
 	maxPulledMessages = 1024
 	maxPulledBytes    = 256 << 10
+
+	// A pull keeps its compiled filter while it waits. So it counts as one more pull for each so many bytes of text.
+	filterBytesOfPull = 256
 )
 
 // pull is a request for the messages of a queue.
@@ -30,6 +33,7 @@ type pull struct {
 	offset    int64
 
 	filter      selector.Filter
+	filterBytes int // of its text
 	maxMessages int
 	maxBytes    int
 }
@@ -54,6 +58,7 @@ func (s *Server) pull(r *request) (err error) {
 	p.group = s.groups.get(p.groupName)
 
 	if flags&wire.PullHasSubscription != 0 {
+		p.filterBytes = len(r.Fields["subscription"])
 		p.filter, err = compileFilter(r.Fields["expressionType"], r.Fields["subscription"])
 	} else {
 		p.filter, err = p.subscribedFilter(version)
@@ -62,8 +67,8 @@ func (s *Server) pull(r *request) (err error) {
 		return err
 	}
 
-	owner := r.user.owner()
-	if !s.pulls.take(owner, 1) {
+	owner, weight := r.user.owner(), 1+p.filterBytes/filterBytesOfPull
+	if !s.pulls.take(owner, weight) {
 		s.metrics.refuse(refusedPulls)
 		return refuse(wire.SystemBusy, "too many pulls are waiting (rocketmq.max.receives)")
 	}
@@ -77,7 +82,7 @@ func (s *Server) pull(r *request) (err error) {
 	r.releaseFrame()
 	deadline := time.Now().Add(time.Duration(min(pollMs, maxPollTime.Milliseconds())) * time.Millisecond)
 	return r.later(func() error {
-		defer s.pulls.giveBack(owner, 1)
+		defer s.pulls.giveBack(owner, weight)
 		return p.serve(deadline)
 	})
 }
@@ -86,6 +91,7 @@ func (s *Server) pull(r *request) (err error) {
 func (p *pull) subscribedFilter(version int64) (selector.Filter, error) {
 	if m := p.group.memberOf(p.conn); m != nil {
 		if known := m.subscriptions[p.from.topic.Name]; known != nil && known.version >= version {
+			p.filterBytes = len(known.Expression)
 			return known.filter()
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/broker/internal/records"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/internal/messages"
@@ -63,7 +64,7 @@ func timeOrNone(ms int64) time.Time {
 
 // respondWithFound responds with as many of the published messages as fit.
 func (r *request) respondWithFound(t *topic.Topic, found []messages.Message) error {
-	if err := r.reserve(lookupBytes); err != nil {
+	if err := r.reserve(largeReadBytes); err != nil {
 		return err
 	}
 
@@ -78,7 +79,7 @@ func (r *request) respondWithFound(t *topic.Topic, found []messages.Message) err
 		if err != nil {
 			return err
 		}
-		record, err := r.readRecord(at, offset)
+		record, err := r.readRecord(at, offset, records.MaxDecompressed)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// usualReadBytes is the memory that a pull reserves at first. If a batch needs more, it reserves largeReadBytes.
+	// usualReadBytes is the memory that a pull reserves at first, and largeReadBytes is the most that it reserves.
 	usualReadBytes = 1 << 20
 	largeReadBytes = 32 << 20
 
@@ -77,32 +77,49 @@ func (p *pull) cursor() store.Cursor {
 // read returns the encoded messages from the pull's offset on, and the offset after the last record that it has looked
 // at. The body is from bodyBuffers, or nil.
 func (p *pull) read() (body []byte, next int64, err error) {
-	for _, memory := range [...]int{usualReadBytes, largeReadBytes} {
-		if err := p.reserve(memory); err != nil {
-			return nil, 0, err
+	err = p.readWithin(readLimits, func(limit int) error {
+		r := reading{pull: p, encoder: newEncoder(p.conn, p.topicName), limit: limit, next: p.offset}
+		err := r.readBatches()
+		if body, next = r.body, r.next; next > p.offset { // the next pull meets an error further on
+			return nil
 		}
+		return err
+	})
+	return body, next, err
+}
 
-		r := reading{pull: p, encoder: newEncoder(p.conn, p.topicName), next: p.offset}
-		r.isLarge = memory == largeReadBytes
-		if err = r.readBatches(); r.next > p.offset || err == nil { // the next pull meets an error further on
-			return r.body, r.next, nil
+// readLimits are the sizes up to which a read takes a batch, when it is decompressed. They are tried in turn.
+var readLimits = []int{usualReadBytes, lookupBytes, records.MaxDecompressed}
+
+// readWithin reserves memory and calls read, with one limit after the other for as long as read returns errLargeBatch.
+func (r *request) readWithin(limits []int, read func(limit int) error) (err error) {
+	for _, limit := range limits {
+		if err := r.reserve(min(limit, largeReadBytes)); err != nil {
+			return err
 		}
-		if !errors.Is(err, errLargeBatch) {
+		if err = read(limit); !errors.Is(err, errLargeBatch) {
 			break
 		}
 	}
-	return nil, 0, err
+	return err
+}
+
+// needsHigherLimit reports whether a batch could not be decompressed within a limit that is not the last one.
+func needsHigherLimit(err error, limit int) bool {
+	e, ok := errors.AsType[*batch.Error](err)
+	return ok && e.Code == batch.CodeMessageTooLarge && limit < records.MaxDecompressed
 }
 
 // reading is the making of one response.
 type reading struct {
 	*pull
 	encoder *encoder
-	isLarge bool // largeReadBytes are reserved
+	limit   int // one of readLimits
 
-	body     []byte
-	messages int
-	next     int64
+	body         []byte
+	messages     int
+	next         int64
+	decompressed int // bytes
 }
 
 func (r *reading) readBatches() error {
@@ -111,8 +128,8 @@ func (r *reading) readBatches() error {
 	}
 
 	cursor := r.cursor()
-	if !r.isLarge {
-		cursor.MaxFirstBatch = usualReadBytes
+	if r.limit < records.MaxDecompressed {
+		cursor.MaxFirstBatch = r.limit
 	}
 	result, err := r.server.Store.Read(r.conn.ctx, cursor.MaxBytes, cursor)
 	if err != nil {
@@ -153,25 +170,22 @@ func (r *reading) addBatch(b batch.Batch) error {
 		return errFull
 	}
 
-	limit := int64(usualReadBytes)
-	if r.isLarge {
-		limit = records.MaxDecompressed
-	}
-	plain, err := b.Uncompressed(limit)
-	if e, ok := errors.AsType[*batch.Error](err); ok && e.Code == batch.CodeMessageTooLarge && !r.isLarge {
+	plain, err := b.Uncompressed(int64(r.limit))
+	if needsHigherLimit(err, r.limit) {
 		return errLargeBatch
 	}
 	if err != nil {
 		return refuse(wire.SystemError, "the records from offset %d on can't be read: %v", b.BaseOffset(), err)
 	}
-	if err := r.addRecords(plain, true); err != nil || r.next-r.offset < maxFilteredRecords {
+	r.decompressed += len(plain)
+	if err := r.addRecords(plain, true); err != nil || r.decompressed < maxFilteredBytes {
 		return err
 	}
 	return errFull
 }
 
-// maxFilteredRecords ends a pull whose filter takes nothing from compressed batches, each of which can be large.
-const maxFilteredRecords = 16 << 10
+// maxFilteredBytes ends a pull whose filter takes nothing from compressed batches, each of which can be large.
+const maxFilteredBytes = 4 << 20
 
 // addRecords adds the records of an uncompressed batch until the response is full. isOwn says that the batch shares no
 // memory with the store.

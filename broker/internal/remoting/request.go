@@ -72,6 +72,7 @@ type request struct {
 	conn   *connection
 	name   string
 	user   *login // nil until the sender is known
+	pools  *pools
 
 	// malformed is the error of the first field that was missing or not valid. The methods that resolve names return
 	// it, so a handler reads its numbers first.
@@ -100,6 +101,7 @@ func (r *request) serve() {
 		if r.user, err = r.conn.logIn(&r.Frame); err != nil {
 			return err
 		}
+		r.pools = r.user.pools
 		if err := r.checkQuota(access.RequestPercentage); err != nil {
 			return err
 		}
@@ -133,17 +135,36 @@ func (r *request) later(step func() error) error {
 
 // hold waits for memory, which the request keeps until it is finished.
 func (r *request) hold(from *budget, bytes int) error {
-	if err := from.take(r.conn.ctx, bytes); err != nil {
+	if err := from.take(r.conn.ctx, r.conn, bytes); err != nil {
 		return err
 	}
 	r.held = append(r.held, holding{from, bytes})
 	return nil
 }
 
+// holdDecoded waits for the memory that so many properties or values take when they are decoded, which can be twenty
+// times that of their text. A request calls it at most once.
+func (r *request) holdDecoded(count int) error {
+	const (
+		bytesOfEach  = 64
+		maxUncounted = 128 // these are a part of requestOverhead
+		maxCount     = 500_000
+		maxHeld      = 8 << 20 // leaves room for the requests of others
+	)
+
+	switch {
+	case count <= maxUncounted:
+		return nil
+	case count > maxCount:
+		return refuse(wire.MessageIllegal, "the request has too many properties, keys or values: send fewer at once")
+	}
+	return r.hold(r.pools.decoded, min(count*bytesOfEach, maxHeld))
+}
+
 // releaseFrame frees the memory of the request's frame. Afterwards the request has neither fields nor a body.
 func (r *request) releaseFrame() {
 	for _, h := range r.held {
-		h.from.add(-h.bytes)
+		h.from.add(r.conn, -h.bytes)
 	}
 	r.held, r.Fields, r.Body, r.Remark, r.Language = nil, nil, nil, "", ""
 }
@@ -151,12 +172,12 @@ func (r *request) releaseFrame() {
 // reserve waits for memory with which to make the response. It replaces an earlier reservation.
 func (r *request) reserve(bytes int) error {
 	r.setReserved(0)
-	ofConnection := &r.conn.outbox.memory
-	if err := ofConnection.take(r.conn.ctx, bytes); err != nil {
+	c := r.conn
+	if err := c.outbox.memory.take(c.ctx, c, bytes); err != nil {
 		return err
 	}
-	if err := r.server.responses.take(r.conn.ctx, bytes); err != nil {
-		ofConnection.add(-bytes)
+	if err := r.pools.responses.take(c.ctx, c, bytes); err != nil {
+		c.outbox.memory.add(c, -bytes)
 		return err
 	}
 	r.reserved = bytes
@@ -165,7 +186,7 @@ func (r *request) reserve(bytes int) error {
 
 // setReserved changes the reservation without waiting.
 func (r *request) setReserved(bytes int) {
-	r.conn.outbox.count(bytes - r.reserved)
+	r.conn.outbox.count(r.pools.responses, bytes-r.reserved)
 	r.reserved = bytes
 }
 
@@ -243,6 +264,10 @@ const maxJSONBytes = 1 << 20
 func (r *request) decodeBody(into any) error {
 	if len(r.Body) > maxJSONBytes {
 		return refuse(wire.SystemError, "the body has more than %d bytes", maxJSONBytes)
+	}
+	const weightOfValue = 2 // an empty object can become a struct with several strings
+	if err := r.holdDecoded(weightOfValue * wire.CountValues(r.Body)); err != nil {
+		return err
 	}
 	if err := json.Unmarshal(r.Body, into); err != nil {
 		return refuse(wire.SystemError, "the body is not the JSON of %s: %.200v", r.name, err)

@@ -57,6 +57,14 @@ func (s *Server) sendBack(r *request) error {
 
 // copyForRetry returns a record with the headers of its next attempt, and how many retries it has had so far.
 func (r *request) copyForRetry(raw *batch.Raw, from partition, offset int64) (_ batch.Record, retries int64, _ error) {
+	count := 0
+	for range raw.Headers() {
+		count++
+	}
+	if err := r.holdDecoded(count); err != nil {
+		return batch.Record{}, 0, err
+	}
+
 	record, err := raw.Record()
 	if err != nil {
 		return record, 0, err
@@ -88,6 +96,9 @@ func (r *request) originTopic(t *topic.Topic) string {
 
 // sendDeadLetter stores a message that a consumer has sent to its retry topic, although it is not to be retried.
 func (s *Server) sendDeadLetter(r *request, group string, m *message.Classic) error {
+	if err := r.holdDecoded(message.MaxHeadersOf(m.Properties)); err != nil {
+		return err
+	}
 	record, err := m.ToRecord(message.Rules{MaxBodyBytes: s.config.MaxBodyBytes})
 	if err != nil {
 		return err

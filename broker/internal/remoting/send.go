@@ -64,10 +64,11 @@ func (s *Server) send(r *request) error {
 	if err := r.checkQuota(access.ProducerByteRate); err != nil {
 		return err
 	}
-	if err := r.decompress(&m, sysFlag); err != nil {
+	err = r.decompress(&m, sysFlag)
+	r.chargeQuota(access.ProducerByteRate, float64(max(len(m.Body), len(r.Body))+len(m.Properties)))
+	if err != nil {
 		return err
 	}
-	r.chargeQuota(access.ProducerByteRate, float64(len(m.Body)+len(m.Properties)))
 
 	// An orderly consumer gives a message up by sending it to its retry topic. A retry would break the order.
 	if group := name.retryOf; group != "" && (int64(m.Retries) > maxRetries || s.locks.hasAny(group)) {
@@ -80,6 +81,9 @@ func (s *Server) send(r *request) error {
 	}
 	if r.Code == wire.SendBatch || r.Fields[fields.isBatch] == "true" {
 		return s.sendBatch(o, m)
+	}
+	if err := r.holdDecoded(message.MaxHeadersOf(m.Properties)); err != nil {
+		return err
 	}
 	if sysFlag&wire.TransactionMask == wire.TransactionPrepared {
 		return s.sendTransactional(o, &m, r.Fields[fields.producerGroup])
@@ -99,13 +103,13 @@ func (r *request) decompress(m *message.Classic, sysFlag int32) (err error) {
 	if sysFlag&wire.Compressed == 0 {
 		return nil
 	}
-	memory, limit := &r.server.decompressed, r.server.config.MaxBodyBytes
-	if err := memory.take(r.conn.ctx, limit); err != nil {
+	memory, limit := r.pools.decompressed, r.server.config.MaxBodyBytes
+	if err := memory.take(r.conn.ctx, r.conn, limit); err != nil {
 		return err
 	}
 
 	m.Body, err = wire.Decompress(m.Body, sysFlag, limit)
-	memory.add(len(m.Body) - limit)
+	memory.add(r.conn, len(m.Body)-limit)
 	r.held = append(r.held, holding{memory, len(m.Body)})
 	if err != nil {
 		return refuse(wire.MessageIllegal, "the compressed body was refused: %v", err)
@@ -159,6 +163,14 @@ func (s *Server) sendBatch(o *outgoing, whole message.Classic) error {
 	}
 	if len(messages) == 0 {
 		return refuse(wire.MessageIllegal, "the batch has no message")
+	}
+
+	headers := 0
+	for _, sent := range messages {
+		headers += message.MaxHeadersOf(sent.Properties)
+	}
+	if err := o.holdDecoded(headers); err != nil {
+		return err
 	}
 
 	for _, sent := range messages {

@@ -61,11 +61,10 @@ type Server struct {
 	log     *slog.Logger
 	metrics *metrics
 
-	// Requests take their memory from three budgets, so that large ones never hold up small ones, and so that no
-	// request waits for a budget of which it holds a part.
-	smallRequests, largeRequests, decompressed budget
-	responses                                  budget
-	pulls, searches, members, stateBytes       allowance
+	pools     *pools // all memory for requests and responses
+	strangers *pools // the share of the connections on which nobody is logged in
+
+	pulls, searches, members, stateBytes allowance
 
 	groups    consumerGroups
 	locks     queueLocks
@@ -74,7 +73,8 @@ type Server struct {
 
 	mu          sync.Mutex
 	connections map[*connection]struct{}
-	byUser      map[string]int // the number of connections
+	byUser      map[string]int    // the number of connections
+	shares      map[string]*pools // of each user who is no super user
 
 	draining      context.Context // ends when the server takes no more requests
 	startDraining context.CancelFunc
@@ -99,11 +99,10 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		locks:       queueLocks{byGroup: map[string]locksOfGroup{}},
 		connections: map[*connection]struct{}{},
 		byUser:      map[string]int{},
+		shares:      map[string]*pools{},
 	}
-	s.smallRequests = budget{limit: config.RequestMemory / 4, relieve: s.closeStalled}
-	s.largeRequests = budget{limit: config.RequestMemory / 2, relieve: s.closeStalled}
-	s.decompressed = budget{limit: config.RequestMemory / 4}
-	s.responses = budget{limit: config.ResponseMemory, relieve: s.closeStalled}
+	s.pools = newPools(config.RequestMemory, config.ResponseMemory)
+	s.strangers = s.pools.share(1)
 	s.producers = producers{
 		server:  s,
 		byGroup: map[string]map[*connection]producer{},
@@ -191,14 +190,22 @@ func (s *Server) listConnections() []*connection {
 	return slices.Collect(maps.Keys(s.connections))
 }
 
-// closeStalled closes the connections that hold memory which others wait for, because their clients are slow to send
-// a request or to read responses.
-func (s *Server) closeStalled() {
-	for _, c := range s.listConnections() {
-		if c.reading.hasLasted(stallUnderPressure) || c.outbox.writing.hasLasted(stallUnderPressure) {
-			c.abort(refusedSlowClient, errors.New("the client is slow, and others wait for its memory"))
-		}
+// poolsOf returns the memory that a user may take, which is three quarters. The owner is empty for a super user.
+func (s *Server) poolsOf(owner string) *pools {
+	const maxShares = 10_000 // certificates can name any number of users
+	if owner == "" {
+		return s.pools
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.shares[owner] == nil {
+		if len(s.shares) >= maxShares {
+			clear(s.shares)
+		}
+		s.shares[owner] = s.pools.share(3)
+	}
+	return s.shares[owner]
 }
 
 // closeUntrusted closes the connections whose certificates are not trusted any more.

@@ -180,18 +180,15 @@ func (p producer) mayDecide(t *topic.Topic) bool {
 
 // CanAsk implements [parked.Producers].
 func (p *producers) CanAsk(t *topic.Topic) bool {
-	responses := &p.server.responses
-	if checkPermission(t, access.Write) != nil || responses.inUse() > responses.limit {
+	if checkPermission(t, access.Write) != nil || p.server.pools.responses.isOverdrawn() {
 		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	for _, group := range p.byGroup {
-		for _, candidate := range group {
-			if candidate.mayDecide(t) {
-				return true
-			}
+	for c, groups := range p.groups { // it is called for each message, and one connection can name thousands of groups
+		if len(groups) > 0 && c.lastLogin.Load().IsAllowed(access.Write, access.Topic, t.Name) {
+			return true
 		}
 	}
 	return false

@@ -16,7 +16,11 @@ const (
 	// MaxHeaderBytes leaves room for the largest properties of a message, with the escapes of JSON.
 	MaxHeaderBytes = 256 << 10
 
-	maxFields = 128
+	maxFields        = 128
+	maxLanguageBytes = 16
+
+	// The values of a larger header in JSON are counted before they are decoded.
+	maxUncountedBytes = 4 << 10
 )
 
 // The flags of a frame.
@@ -36,6 +40,8 @@ var languages = [...]string{
 }
 
 const otherLanguage = 7
+
+var errManyFields = fmt.Errorf("it has more than %d fields", maxFields)
 
 // Fields are the named values in the header of a frame.
 type Fields map[string]string
@@ -87,12 +93,15 @@ func Decode(data []byte) (f Frame, err error) {
 		err = f.decodeJSON(data[PrefixSize:end])
 	}
 	if err == nil && len(f.Fields) > maxFields {
-		err = fmt.Errorf("it has more than %d fields", maxFields)
+		err = errManyFields
 	}
 	if err != nil {
 		return Frame{}, fmt.Errorf("decoding the header of a frame: %w", err)
 	}
 
+	if len(f.Language) > maxLanguageBytes { // the server keeps it for each consumer
+		f.Language = languages[otherLanguage]
+	}
 	f.Body = data[end:]
 	return f, nil
 }
@@ -117,7 +126,28 @@ func (f *Frame) decodeBinary(header []byte) error {
 	return errors.Join(d.err, fields.err)
 }
 
+// CountValues returns about how many values a text in JSON has. Each can take far more memory than text when it is
+// decoded.
+func CountValues(text []byte) int {
+	count, isInString := 1, false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			isInString = !isInString
+		case c == ',' && !isInString:
+			count++
+		}
+	}
+	return count
+}
+
 func (f *Frame) decodeJSON(header []byte) error {
+	if len(header) > maxUncountedBytes && CountValues(header) > 2*maxFields {
+		return errManyFields
+	}
+
 	f.Fields = make(Fields, 16)
 	err := json.Unmarshal(header, f)
 	mismatch, isMismatch := errors.AsType[*json.UnmarshalTypeError](err)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/zlib"
 	"encoding/binary"
+	"errors"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -90,9 +91,8 @@ func TestDamagedInputNeverPanics(t *testing.T) {
 
 func TestFieldsInJSONMayBeNumbersAndBooleans(t *testing.T) {
 	header := `{"code":10,"extFields":{"queueId":3,"batch":false,"topic":"t"},"language":"CPP","opaque":7}`
-	data := append(appendInt32(appendInt32(nil, int32(4+len(header))), int32(len(header))), header...)
 
-	f, err := Decode(data)
+	f, err := decodeJSONHeader(header)
 
 	want := Fields{"queueId": "3", "batch": "false", "topic": "t"}
 	if err != nil || f.Opaque != 7 || !reflect.DeepEqual(f.Fields, want) {
@@ -111,5 +111,34 @@ func TestDecompressionStopsAtItsLimit(t *testing.T) {
 
 	if len(plain) != 1001 || err != nil || errAboveLimit == nil || !strings.Contains(errAboveLimit.Error(), "1000 bytes") {
 		t.Errorf("got %d bytes and %v, and above the limit %v", len(plain), err, errAboveLimit)
+	}
+}
+
+func TestBodyOfEmptyLZ4FramesIsRefused(t *testing.T) {
+	body := bytes.Repeat([]byte{0x02, 0x21, 0x4c, 0x18}, 100_000)
+
+	if _, err := Decompress(body, Compressed|algorithmLZ4<<8, 1000); err == nil {
+		t.Error("the body was accepted")
+	}
+}
+
+func decodeJSONHeader(header string) (Frame, error) {
+	return Decode(append(appendInt32(appendInt32(nil, int32(4+len(header))), int32(len(header))), header...))
+}
+
+func TestValuesOfALargeHeaderAreCountedButNotTheCommasInItsStrings(t *testing.T) {
+	_, errOfValues := decodeJSONHeader(`{"extFields":{` + strings.Repeat(`"a":"",`, 1000) + `"a":""}}`)
+	_, errOfCommas := decodeJSONHeader(`{"extFields":{"a":"` + strings.Repeat(`\",\\,`, 1000) + `"}}`)
+
+	if !errors.Is(errOfValues, errManyFields) || errOfCommas != nil {
+		t.Errorf("many values give %v, and many commas give %v", errOfValues, errOfCommas)
+	}
+}
+
+func TestLongLanguageIsNotKept(t *testing.T) {
+	f, err := decodeJSONHeader(`{"language":"` + strings.Repeat("x", 100_000) + `"}`)
+
+	if err != nil || f.Language != "OTHER" {
+		t.Errorf("got %.20q and %v", f.Language, err)
 	}
 }
