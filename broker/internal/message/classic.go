@@ -25,7 +25,14 @@ const (
 	HeaderDelayLevel    = "DELAY"
 )
 
-const propertyTransactional = "TRAN_MSG"
+// The properties that the broker adds for classic clients, and does not store.
+const (
+	PropertyRegion        = "MSG_REGION"
+	PropertyTransactionID = "__transactionId__"
+	PropertyChecks        = "TRANSACTION_CHECK_TIMES"
+
+	propertyTransactional = "TRAN_MSG"
+)
 
 // In the properties of a classic message, one byte ends each name, and another ends each value.
 const (
@@ -84,8 +91,8 @@ func (m *Classic) Property(name string) (value string) {
 // only for themselves, and the others have fields.
 func isTransient(name string) bool {
 	switch name {
-	case "WAIT", "MIN_OFFSET", "MAX_OFFSET", "CONSUME_START_TIME", "MAX_RECONSUME_TIMES", "__transactionId__",
-		"TIMER_DELAY_SEC", "TIMER_DELAY_MS", propertyTransactional:
+	case "WAIT", "MIN_OFFSET", "MAX_OFFSET", "CONSUME_START_TIME", "MAX_RECONSUME_TIMES", "TIMER_DELAY_SEC",
+		"TIMER_DELAY_MS", PropertyRegion, PropertyTransactionID, PropertyChecks, propertyTransactional:
 		return true
 	case HeaderType, HeaderBornTime, HeaderBornHost, HeaderDeliveryTime, HeaderFlag, HeaderRetries, HeaderProducerGroup:
 		return true
@@ -238,6 +245,11 @@ func (v *ClassicView) add(name string, value []byte) {
 		value = base64.StdEncoding.AppendEncode(nil, value)
 	}
 	v.Properties = appendProperty(v.Properties, []byte(name), value)
+}
+
+// AddProperty adds a property to those that Read has found, if it fits. The value must have no separator.
+func (v *ClassicView) AddProperty(name, value string) {
+	v.Properties = appendProperty(v.Properties, []byte(name), []byte(value))
 }
 
 // appendProperty appends a property, if it has a plain name and a value, and fits.

@@ -1,7 +1,6 @@
 package remoting
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/penstockio/penstock/access"
@@ -45,7 +44,7 @@ func (s *Server) updateGroup(r *request) error {
 	return r.succeed(nil)
 }
 
-// getConsumeStats returns the offsets of a group in the topics that it has committed to, or in one of them.
+// getConsumeStats returns the offsets of a group in the topics that it has committed to, or in a given one.
 func (s *Server) getConsumeStats(r *request) error {
 	name, err := r.group(r.Fields["consumerGroup"], access.Describe)
 	if err != nil {
@@ -54,10 +53,16 @@ func (s *Server) getConsumeStats(r *request) error {
 	only, _ := parseTopicName(r.Fields["topic"]) // no topic has a name that is not valid
 
 	return r.laterWithLookups(func() error {
+		topics := []*topic.Topic{s.Topics.Get(only.stored)}
+		if only.stored == "" {
+			for id := range s.Groups.FetchAllOffsets(name) {
+				topics = append(topics, s.Topics.GetByID(id))
+			}
+		}
+
 		var table offsetTable
-		for id := range s.Groups.FetchAllOffsets(name) {
-			t := s.Topics.GetByID(id)
-			if t != nil && r.maySee(t) && cmp.Or(only.stored, t.Name) == t.Name {
+		for _, t := range topics {
+			if t != nil && r.maySee(t) {
 				r.addProgress(&table, name, t)
 			}
 		}

@@ -107,21 +107,21 @@ func (g *consumerGroup) reset(offsets map[queue.ID]int64) {
 	g.untilReset, g.noteReset = context.WithCancel(context.Background())
 }
 
-// takeReset returns the offset at which a pull has to go on, which is its own unless the queue was reset. It also
-// returns a context that ends at the next reset.
-func (g *consumerGroup) takeReset(q queue.ID, own int64) (offset int64, untilReset context.Context) {
+// takeReset returns the offset to which a queue was reset, if the pull of a connection is to learn of that. It also
+// returns a context that ends at the next reset. After a rebalance, the last pull of the queue's previous consumer may
+// still wait. That pull must leave the reset to the member that has the queue now.
+func (g *consumerGroup) takeReset(c *connection, q queue.ID) (offset int64, wasReset bool, untilReset context.Context) {
 	if g == nil {
-		return own, context.Background()
+		return 0, false, context.Background()
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
-	offset, wasReset := g.resets[q]
-	if !wasReset {
-		return own, g.untilReset
+	if last := g.pullers[q]; last == nil || last.conn == c {
+		offset, wasReset = g.resets[q]
+		delete(g.resets, q)
 	}
-	delete(g.resets, q)
-	return offset, g.untilReset
+	return offset, wasReset, g.untilReset
 }
 
 func (g *consumerGroup) isBeingReset(q queue.ID) bool {

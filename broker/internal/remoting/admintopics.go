@@ -176,6 +176,21 @@ func (r *request) applyChange(t *topic.Topic, change topicChange) error {
 	return setQueues(change.ReadQueues, change.WriteQueues)
 }
 
+// The codes of the requests for the name server's store of keys and values.
+const (
+	codePutKeyValue = 100
+	codeGetKeyValue = 101
+)
+
+// ignoreOrderConfig serves `updateTopic -o true`, which stores the list of a topic's queues so that it stays the same
+// while one of several brokers is down. With one broker that makes no difference.
+func (s *Server) ignoreOrderConfig(r *request) error {
+	if namespace := r.Fields["namespace"]; namespace != "ORDER_TOPIC_CONFIG" {
+		return refuse(wire.NotSupported, "keys and values in the namespace %.100q are not supported", namespace)
+	}
+	return r.succeed(wire.Fields{"value": ""})
+}
+
 // deleteTopic deletes a topic with its messages. As in RocketMQ, it succeeds if there is none.
 func (s *Server) deleteTopic(r *request) error {
 	name, err := r.topicName(r.Fields["topic"], access.Delete)

@@ -33,8 +33,10 @@ func (s *Server) queryOffset(r *request) error {
 		return r.succeed(wire.Fields{"offset": decimal(offset)})
 	}
 
-	m := s.groups.get(name).memberOf(r.conn)
-	decidesItself := r.Fields["setZeroIfNotFound"] == "false" || m != nil && m.data.startsAtTime()
+	// A consumer that begins at a time would begin at the end of its retry topic, and so skip the retries that wait.
+	m, isRetryTopic := s.groups.get(name).memberOf(r.conn), p.topic.Name == retryTopicOf(name).stored
+	startsAtTime := m != nil && m.data.startsAtTime() && !isRetryTopic
+	decidesItself := r.Fields["setZeroIfNotFound"] == "false" || startsAtTime
 	if !decidesItself && s.isYoung(p) {
 		return r.succeed(wire.Fields{"offset": "0"})
 	}

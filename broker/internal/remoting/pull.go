@@ -97,8 +97,9 @@ func (p *pull) subscribedFilter(version int64) (selector.Filter, error) {
 	}
 
 	// Consumers check the tags again themselves, because RocketMQ compares only their hashes. So after a restart of the
-	// broker they can go on at once, instead of after their next heartbeat.
-	if cmp.Or(p.Fields["expressionType"], languageTags) == languageTags {
+	// broker they can go on at once, instead of after their next heartbeat. The client for Go says that it has tags
+	// even if its filter is SQL92, which it does not check.
+	if cmp.Or(p.Fields["expressionType"], languageTags) == languageTags && !p.isFromGo() {
 		return nil, nil
 	}
 	return nil, refuse(wire.SubscriptionNotLatest, "no heartbeat has brought the consumer's filter yet")
@@ -122,8 +123,12 @@ func (p *pull) serve(deadline time.Time) error {
 		if err != nil {
 			return err
 		}
-		offset, untilReset := p.group.takeReset(p.from.queue, p.offset)
-		if offset = min(max(offset, bounds.LogStart), bounds.HighWatermark); offset != p.offset {
+		// A pull learns of a reset even if it is at the new offset, since its consumer may hold older messages.
+		offset, wasReset, untilReset := p.group.takeReset(p.conn, p.from.queue)
+		if !wasReset {
+			offset = p.offset
+		}
+		if offset = min(max(offset, bounds.LogStart), bounds.HighWatermark); wasReset || offset != p.offset {
 			return p.answer(wire.PullOffsetMoved, offset, bounds, nil)
 		}
 

@@ -40,8 +40,14 @@ func newEncoder(c *connection, topicName string) *encoder {
 
 // append appends the message for the record at an offset.
 func (e *encoder) append(b []byte, at partition, offset int64, r *batch.Raw) []byte {
+	e.view.Read(r, placeOf(at, offset))
+	return e.appendViewed(b, at, offset, r)
+}
+
+// appendViewed is like append for a record that the view has read already.
+func (e *encoder) appendViewed(b []byte, at partition, offset int64, r *batch.Raw) []byte {
 	v, m := &e.view, &e.message
-	v.Read(r, placeOf(at, offset))
+	v.AddProperty(message.PropertyRegion, regionName) // without it, consumers of version 5 send no traces
 
 	m.Queue, m.QueueOffset, m.Position = at.index, offset, positionOf(at.queue, offset)
 	m.Flag, m.Retries, m.BornTime, m.BornHost = v.Flag, v.Retries, v.BornTime, v.BornHost

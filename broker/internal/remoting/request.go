@@ -59,6 +59,9 @@ var handlers = map[int]handler{
 	wire.GetConnections:     {"GET_CONSUMER_CONNECTION_LIST", (*Server).getConnections},
 	wire.QueryGroupsOfTopic: {"QUERY_TOPIC_CONSUME_BY_WHO", (*Server).queryGroupsOfTopic},
 	wire.ResetOffset:        {"INVOKE_BROKER_TO_RESET_OFFSET", (*Server).resetOffsets},
+
+	codePutKeyValue: {"PUT_KV_CONFIG", (*Server).ignoreOrderConfig},
+	codeGetKeyValue: {"GET_KV_CONFIG", (*Server).ignoreOrderConfig},
 }
 
 var unsupported = handler{"OTHER", func(_ *Server, r *request) error {
@@ -213,6 +216,7 @@ func (r *request) respond(response *wire.Frame, isPooled bool) {
 
 func (r *request) fail(err error) {
 	code, remark := r.server.statusOf(err)
+	r.withholdRefusedSendBack(err, remark)
 	r.respond(&wire.Frame{Code: code, Remark: remark}, false)
 }
 

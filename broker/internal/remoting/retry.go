@@ -1,6 +1,8 @@
 package remoting
 
 import (
+	"errors"
+	"log/slog"
 	"math/rand/v2"
 
 	"github.com/penstockio/penstock/access"
@@ -54,6 +56,25 @@ func (s *Server) sendBack(r *request) error {
 		return s.storeCopy(r, retryTopicOf(group).stored, record, timeOfLevel(level))
 	})
 }
+
+// withholdRefusedSendBack sees to it that the client for Go gets no response when its send-back has failed. Up to
+// version 2.1.2 it takes any response for a success and commits past the message, which a quota, a full disk or a
+// shutdown would then lose. After a timeout it keeps the message instead, and tries again.
+func (r *request) withholdRefusedSendBack(err error, remark string) {
+	if r.Code != wire.SendBack || !r.isFromGo() {
+		return
+	}
+	if errors.Is(err, errNoMessage) && r.conn.ctx.Err() == nil { // no further attempt could succeed
+		return
+	}
+
+	r.Flag |= wire.FlagOneWay
+	r.server.refusalLog.Log(r.server.log, slog.LevelWarn,
+		"a message can't be stored for a retry, so its consumer keeps it", "peer", r.conn.remote, "error", remark)
+}
+
+// isFromGo reports whether rocketmq-client-go has sent the request.
+func (r *request) isFromGo() bool { return r.Language == "GO" }
 
 // copyForRetry returns a record with the headers of its next attempt, and how many retries it has had so far.
 func (r *request) copyForRetry(raw *batch.Raw, from partition, offset int64) (_ batch.Record, retries int64, _ error) {

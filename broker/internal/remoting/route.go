@@ -9,6 +9,7 @@ import (
 const (
 	clusterName = "DefaultCluster" // RocketMQ's default, which scripts for mqadmin name
 	brokerName  = "penstock"
+	regionName  = "DefaultRegion"
 
 	// A producer that finds no route for its topic takes that of templateTopic. It then uses at most templateQueues.
 	templateTopic  = "TBW102"
@@ -54,6 +55,9 @@ func (s *Server) queuesInRoute(r *request, given string) (queueData, error) {
 	planned := func(queues int32) queueData { return queueData{brokerName, queues, queues, permissions["RW"]} }
 	if given == templateTopic && s.config.CreatesTopics {
 		return planned(templateQueues), nil
+	}
+	if given == clusterName && s.Topics.Get(given) == nil { // tools find the brokers of a cluster by this route
+		return planned(0), nil
 	}
 
 	name, err := r.topicName(given, access.Describe)

@@ -131,11 +131,15 @@ func (s *Server) destination(r *request, name topicName, queueID, newQueues int6
 		return partition{}, err
 	}
 
-	if queueID < 0 && t.WritablePartitions > 0 {
-		r.conn.nextQueue = (r.conn.nextQueue + 1) % t.WritablePartitions
+	switch open := t.WritablePartitions; {
+	case open == 0: // the store refuses the send
+	case queueID < 0:
+		r.conn.nextQueue = (r.conn.nextQueue + 1) % open
 		queueID = int64(r.conn.nextQueue)
+	case queueID < int64(t.AllPartitions()): // a producer learns that a queue was closed only with its next route
+		queueID %= int64(open)
 	}
-	return partitionOf(t, queueID) // the store refuses a partition that is closed for writing
+	return partitionOf(t, queueID)
 }
 
 // topicToSend returns a topic, which it creates with the queues that the producer expects, if that is allowed.
@@ -176,7 +180,7 @@ func (s *Server) sendBatch(o *outgoing, whole message.Classic) error {
 	for _, sent := range messages {
 		m := whole
 		m.Body, m.Properties, m.Flag = sent.Body, sent.Properties, sent.Flag
-		if at, err := deliveryTime(&m); at != 0 || err != nil {
+		if at, err := deliveryTime(&m); at > time.Now().UnixMilli() || err != nil {
 			return refuse(wire.MessageIllegal, "a batch can't have delayed messages")
 		}
 		if err := o.add(&m); err != nil {
@@ -312,7 +316,7 @@ func (o *outgoing) result(offset int64) wire.Fields {
 		"msgId":       strings.Join(ids, ","),
 		"queueId":     decimal(o.to.index),
 		"queueOffset": decimal(offset),
-		"MSG_REGION":  "DefaultRegion",
+		"MSG_REGION":  regionName,
 		"TRACE_ON":    "true", // clients that are told to trace do so only then
 	}
 }

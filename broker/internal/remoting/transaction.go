@@ -202,8 +202,6 @@ func (p *producers) Ask(m *parked.Message) bool {
 	}
 
 	id := transactionID(m.Handle, m.Topic)
-	to := partition{topic: m.Topic, index: m.Partition}
-	body := newEncoder(c, clientTopicName(m.Topic.Name)).append(nil, to, noOffset, &m.Record)
 	messageID, _ := m.Record.Header(message.HeaderID)
 	fields := wire.Fields{
 		"topic":                clientTopicName(m.Topic.Name),
@@ -213,7 +211,7 @@ func (p *producers) Ask(m *parked.Message) bool {
 		"tranStateTableOffset": decimal(noOffset),
 		"commitLogOffset":      decimal(noPosition),
 	}
-	if !c.outbox.notify(wire.CheckTransaction, fields, body) {
+	if !c.outbox.notify(wire.CheckTransaction, fields, encodeForCheck(c, m, id)) {
 		return false
 	}
 
@@ -226,6 +224,16 @@ func (p *producers) Ask(m *parked.Message) bool {
 		Attempt: m.Checks + 1,
 	})
 	return true
+}
+
+// encodeForCheck returns the message as a producer gets it with a check. It repeats the id of the transaction, because
+// the client for Go, up to version 2.1.2, loses the one in the fields of the request.
+func encodeForCheck(c *connection, m *parked.Message, id string) []byte {
+	to, e := partition{topic: m.Topic, index: m.Partition}, newEncoder(c, clientTopicName(m.Topic.Name))
+	e.view.Read(&m.Record, placeOf(to, noOffset))
+	e.view.AddProperty(message.PropertyTransactionID, id)
+	e.view.AddProperty(message.PropertyChecks, decimal(int64(m.Checks)+1))
+	return e.appendViewed(nil, to, noOffset, &m.Record)
 }
 
 // choose returns the producer to ask about a message, or nil. The sender gets the first check and every second one

@@ -5,6 +5,7 @@ import org.apache.commons.cli.Options;
 import org.apache.commons.cli.PosixParser;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendResult;
+import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.srvutil.ServerUtil;
 import org.apache.rocketmq.tools.command.SubCommand;
 import org.apache.rocketmq.tools.command.cluster.ClusterListSubCommand;
@@ -49,6 +50,12 @@ class Admin extends Clients {
         consumer.shutdown();
         prints(new ResetOffsetByTimeCommand(), "-g managers -t managed -s 1000", "(?m)^\\S+ +1 +0 *$");
         prints(new ConsumerProgressSubCommand(), "-g managers", "(?m)^managed +\\S+ +1 +1 +0 +1 ");
+
+        prints(new UpdateTopicSubCommand(), "-c DefaultCluster -t sorted -o true", "set cluster orderConf");
+        prints(new UpdateTopicSubCommand(), "-c DefaultCluster -t managed -r 3 -w 2", "create topic to .* success");
+        var closed = new MessageQueue("managed", sent.getMessageQueue().getBrokerName(), 2);
+        Scenarios.fact("queue that gets a send to queue 2 after `updateTopic -r 3 -w 2`",
+            () -> producer.send(message("managed", "late"), closed).getMessageQueue().getQueueId());
 
         noteFacts();
         prints(new DeleteTopicSubCommand(), "-c DefaultCluster -t managed", "from NameServer success");

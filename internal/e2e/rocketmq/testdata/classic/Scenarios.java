@@ -17,6 +17,7 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
+import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.LocalTransactionState;
 import org.apache.rocketmq.client.producer.SendCallback;
@@ -155,7 +156,9 @@ public class Scenarios extends Clients {
             }
 
             public LocalTransactionState checkLocalTransaction(MessageExt m) {
-                checked.add(body(m));
+                if (Integer.parseInt(m.getProperty("TRANSACTION_CHECK_TIMES")) > 0) {
+                    checked.add(body(m));
+                }
                 return body(m).endsWith("commit")
                     ? LocalTransactionState.COMMIT_MESSAGE : LocalTransactionState.ROLLBACK_MESSAGE;
             }
@@ -371,8 +374,15 @@ public class Scenarios extends Clients {
         var traced = start(new DefaultMQProducer("traced", CREDENTIALS, true, null));
         SendResult sent = traced.send(message("traced", "m"));
 
-        await(() -> bodies(producer.queryMessage("RMQ_SYS_TRACE_TOPIC", sent.getMsgId(), 10, 0, Long.MAX_VALUE)
-            .getMessageList()).startsWith("Pub"), true);
+        Callable<String> traces = () -> bodies(
+            producer.queryMessage("RMQ_SYS_TRACE_TOPIC", sent.getMsgId(), 10, 0, Long.MAX_VALUE).getMessageList());
+        await(() -> traces.call().startsWith("Pub"), true);
+
+        var consumer = configure(
+            new DefaultMQPushConsumer("traced", CREDENTIALS, new AllocateMessageQueueAveragely(), true, null));
+        consumer.subscribe("traced", "*");
+        collect(consumer);
+        await(() -> traces.call().contains("SubAfter"), true);
     }
 
     public static void namespacesKeepTopicsApart() throws Exception {
