@@ -176,12 +176,6 @@ func (r *request) applyChange(t *topic.Topic, change topicChange) error {
 	return setQueues(change.ReadQueues, change.WriteQueues)
 }
 
-// The codes of the requests for the name server's store of keys and values.
-const (
-	codePutKeyValue = 100
-	codeGetKeyValue = 101
-)
-
 // ignoreOrderConfig serves `updateTopic -o true`, which stores the list of a topic's queues so that it stays the same
 // while one of several brokers is down. With one broker that makes no difference.
 func (s *Server) ignoreOrderConfig(r *request) error {

@@ -59,9 +59,8 @@ var handlers = map[int]handler{
 	wire.GetConnections:     {"GET_CONSUMER_CONNECTION_LIST", (*Server).getConnections},
 	wire.QueryGroupsOfTopic: {"QUERY_TOPIC_CONSUME_BY_WHO", (*Server).queryGroupsOfTopic},
 	wire.ResetOffset:        {"INVOKE_BROKER_TO_RESET_OFFSET", (*Server).resetOffsets},
-
-	codePutKeyValue: {"PUT_KV_CONFIG", (*Server).ignoreOrderConfig},
-	codeGetKeyValue: {"GET_KV_CONFIG", (*Server).ignoreOrderConfig},
+	wire.PutKeyValue:        {"PUT_KV_CONFIG", (*Server).ignoreOrderConfig},
+	wire.GetKeyValue:        {"GET_KV_CONFIG", (*Server).ignoreOrderConfig},
 }
 
 var unsupported = handler{"OTHER", func(_ *Server, r *request) error {

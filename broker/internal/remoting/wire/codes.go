@@ -22,6 +22,8 @@ const (
 	LockQueues         = 41
 	UnlockQueues       = 42
 	CheckClientConfig  = 46
+	PutKeyValue        = 100
+	GetKeyValue        = 101
 	GetRoute           = 105
 	GetClusterInfo     = 106
 	UpdateGroup        = 200
