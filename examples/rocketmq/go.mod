@@ -3,7 +3,7 @@ module github.com/penstockio/penstock/examples/rocketmq
 go 1.26.0
 
 require (
-	github.com/apache/rocketmq-client-go/v2 v2.1.3-0.20251226070945-2173d070fd1b
+	github.com/apache/rocketmq-client-go/v2 v2.1.2
 	github.com/apache/rocketmq-clients/golang/v5 v5.1.4
 	golang.org/x/sync v0.25.0
 )

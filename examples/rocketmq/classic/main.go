@@ -132,7 +132,7 @@ func send(ctx context.Context, nameServer primitive.NamesrvAddr) error {
 type lateDecision struct{}
 
 func (lateDecision) ExecuteLocalTransaction(*primitive.Message) primitive.LocalTransactionState {
-	return primitive.UnkonwnState
+	return primitive.UnknowState
 }
 
 func (lateDecision) CheckLocalTransaction(*primitive.MessageExt) primitive.LocalTransactionState {
