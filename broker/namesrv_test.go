@@ -3,7 +3,10 @@ package broker
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -104,6 +107,26 @@ func TestClassicIDsAndPullsReachMessagesThatHaveLeftTheDisk(t *testing.T) {
 
 	if viewed[0].body != "first" || pulled[0] != viewed[0] || pulled[400].body != string(bulkyValue(399)) {
 		t.Errorf("the id finds %v, and the pulls go from %v to %.20v", viewed, pulled[0], pulled[400])
+	}
+}
+
+func TestClassicIDFindsItsMessageAfterRelocation(t *testing.T) {
+	dir := t.TempDir()
+	b := startBrokerWith(t, Config{DataDir: dir, NameServerListen: anyRocketMQPort, Settings: constantMaintenance})
+	createTopic(t, b, "short-lived", 1, "retention.ms", "1")
+	c := dialNameServer(t, b)
+	id := c.expect(wire.Success, wire.SendV2, sendTo("kept"), "first").Fields["msgId"]
+	position, _ := strconv.ParseInt(id[16:], 16, 64) // a wrong one finds nothing
+
+	waitFor(t, "the first segment is deleted", func() bool {
+		c.expect(wire.Success, wire.SendV2, sendTo("short-lived"), strings.Repeat("x", 60_000))
+		_, err := os.Stat(filepath.Join(dir, "log", fmt.Sprintf("%020d.log", 0)))
+		return os.IsNotExist(err)
+	})
+
+	viewed := messagesOf(c.expect(wire.Success, wire.ViewMessage, fields("offset=%d", position), ""))
+	if pulled := c.pullAll("kept", 1); viewed[0].body != "first" || pulled[0] != viewed[0] {
+		t.Errorf("the id finds %v, and a pull finds %v", viewed, pulled)
 	}
 }
 
@@ -228,7 +251,7 @@ func TestClassicTransactionIsCheckedWithItsOwnGroupOnly(t *testing.T) {
 }
 
 func TestClassicClientsNeedAKeyAndACLs(t *testing.T) {
-	b := startNameServer(t, map[string]string{"connection.failed.authentication.delay.ms": "0"})
+	b := startNameServer(t, map[string]string{"connection.failed.authentication.delay.ms": "0", loginTimeoutMs: "600000"})
 	createTopic(t, b, "secret", 1)
 	open := dialNameServer(t, b)
 	open.expect(wire.Success, wire.SendV2, sendTo("secret"), "m")
@@ -311,8 +334,10 @@ func TestClassicListenerEndsOnlyTheConnectionWithBadInput(t *testing.T) {
 	good.expect(wire.Success, wire.SendV2, sendTo("orders"), "m")
 }
 
+// TestSlowClassicClientsLoseTheMemoryThatOthersNeed is not for CI, because a busy machine can make the good client slow
+// too. The tests of the package remoting cover the eviction with a fake clock.
 func TestSlowClassicClientsLoseTheMemoryThatOthersNeed(t *testing.T) {
-	t.Parallel()
+	tier.In(t, tier.Clients)
 	b := startNameServer(t, map[string]string{
 		segmentBytes:           "33554432",
 		messageMaxBytes:        "5000000",

@@ -144,7 +144,7 @@ func (c *classicClient) expectEnd() {
 func sendTo(topic string) wire.Fields { return fields("a=producers b=%s d=4 e=0 f=0 g=1 h=0", topic) }
 
 func pullFrom(topic string, offset int) wire.Fields {
-	return fields("consumerGroup=g topic=%s queueId=0 queueOffset=%d maxMsgNums=32 sysFlag=2 suspendTimeoutMillis=20000",
+	return fields("consumerGroup=g topic=%s queueId=0 queueOffset=%d maxMsgNums=32 sysFlag=2 suspendTimeoutMillis=60000",
 		topic, offset)
 }
 

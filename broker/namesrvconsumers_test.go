@@ -146,12 +146,11 @@ func TestClassicBatchMayHaveMessagesWhoseDelayIsOver(t *testing.T) {
 }
 
 func TestClassicAdminRequestsOfCommonOptionsAreServed(t *testing.T) {
-	const putKeyValue, getKeyValue = 100, 101
 	c := dialNameServer(t, startNameServer(t, nil))
 
-	c.expect(wire.Success, getKeyValue, fields("namespace=ORDER_TOPIC_CONFIG key=orders"), "")
-	c.expect(wire.Success, putKeyValue, fields("namespace=ORDER_TOPIC_CONFIG key=orders value=penstock:2"), "")
-	c.expect(wire.NotSupported, putKeyValue, fields("namespace=own key=k value=v"), "")
+	c.expect(wire.Success, wire.GetKeyValue, fields("namespace=ORDER_TOPIC_CONFIG key=orders"), "")
+	c.expect(wire.Success, wire.PutKeyValue, fields("namespace=ORDER_TOPIC_CONFIG key=orders value=penstock:2"), "")
+	c.expect(wire.NotSupported, wire.PutKeyValue, fields("namespace=own key=k value=v"), "")
 	c.expect(wire.Success, wire.GetRoute, fields("topic=DefaultCluster"), "")
 	progress := c.expect(wire.Success, wire.GetConsumeStats, fields("consumerGroup=new topic=orders"), "").Body
 
