@@ -86,16 +86,16 @@ func TestClassicRequestsWithTooManyPartsAreRefused(t *testing.T) {
 }
 
 func TestClassicPullWithALongFilterCountsAsSeveral(t *testing.T) {
-	c := dialNameServer(t, startNameServer(t, map[string]string{rocketMQMaxReceives: "100"}))
-	pull := func() wire.Fields {
-		f := pullFrom("orders", 0)
-		f["sysFlag"], f["subscription"], f["suspendTimeoutMillis"] = "6", strings.Repeat("a||b", 4000), "60000"
-		return f
+	filters := map[string]string{"TAG": strings.Repeat("a||b", 4000), "SQL92": strings.Repeat("a+", 2000) + "a>1"}
+	for language, filter := range filters {
+		c := dialNameServer(t, startNameServer(t, map[string]string{rocketMQMaxReceives: "100"}))
+		pull := pullFrom("orders", 0)
+		pull["sysFlag"], pull["expressionType"], pull["subscription"] = "6", language, filter
+
+		c.begin(wire.Pull, pull, "")
+
+		c.expect(wire.SystemBusy, wire.Pull, pull, "")
 	}
-
-	c.begin(wire.Pull, pull(), "")
-
-	c.expect(wire.SystemBusy, wire.Pull, pull(), "")
 }
 
 func TestClassicClientsCreateTopicsWithinTheirQuota(t *testing.T) {

@@ -84,6 +84,16 @@ func compileFilter(language, expression string) (filter selector.Filter, err err
 	return filter, nil
 }
 
+// filterCost returns about how many bytes a compiled filter takes at most, which is many times the size of its text.
+func filterCost(language, expression string) int {
+	const tagsFactor, sqlFactor = 16, 64
+
+	if language == languageSQL {
+		return sqlFactor * len(expression)
+	}
+	return tagsFactor * len(expression)
+}
+
 // checkSubscription tells a consumer that starts whether its filter is valid.
 func (s *Server) checkSubscription(r *request) error {
 	var body struct {
@@ -134,8 +144,7 @@ func checkClientID(id string) error {
 
 // consumerIsAlive makes a consumer a member of its group, and creates the group's retry topic if the consumer reads it.
 func (s *Server) consumerIsAlive(r *request, data *consumerData) error {
-	// A member takes little memory, but a compiled filter takes many times that of its text.
-	const memberCost, subscriptionCost, filterFactor = 2048, 512, 16
+	const memberCost, subscriptionCost = 2048, 512
 
 	group, err := r.group(data.Group, access.Read)
 	if err != nil {
@@ -157,7 +166,8 @@ func (s *Server) consumerIsAlive(r *request, data *consumerData) error {
 	for _, given := range data.Subscriptions {
 		if name, err := parseTopicName(given.Topic); err == nil { // otherwise its pulls get the error
 			m.subscriptions[name.stored] = newSubscription(given)
-			m.bytes += subscriptionCost + len(given.Language) + len(given.Version) + filterFactor*len(given.Expression)
+			m.bytes += subscriptionCost + len(given.Language) + len(given.Version)
+			m.bytes += filterCost(given.Language, given.Expression)
 		}
 	}
 	if retry := retryTopicOf(group).stored; m.subscriptions[retry] != nil {

@@ -19,8 +19,8 @@ const (
 	maxPulledMessages = 1024
 	maxPulledBytes    = 256 << 10
 
-	// A pull keeps its compiled filter while it waits. So it counts as one more pull for each so many bytes of text.
-	filterBytesOfPull = 256
+	// A pull keeps its compiled filter while it waits. So it counts as one more pull for each so many bytes of that.
+	filterBytesOfPull = 4 << 10
 )
 
 // pull is a request for the messages of a queue.
@@ -33,7 +33,7 @@ type pull struct {
 	offset    int64
 
 	filter      selector.Filter
-	filterBytes int // of its text
+	filterBytes int // of memory
 	maxMessages int
 	maxBytes    int
 }
@@ -58,7 +58,7 @@ func (s *Server) pull(r *request) (err error) {
 	p.group = s.groups.get(p.groupName)
 
 	if flags&wire.PullHasSubscription != 0 {
-		p.filterBytes = len(r.Fields["subscription"])
+		p.filterBytes = filterCost(r.Fields["expressionType"], r.Fields["subscription"])
 		p.filter, err = compileFilter(r.Fields["expressionType"], r.Fields["subscription"])
 	} else {
 		p.filter, err = p.subscribedFilter(version)
@@ -91,7 +91,7 @@ func (s *Server) pull(r *request) (err error) {
 func (p *pull) subscribedFilter(version int64) (selector.Filter, error) {
 	if m := p.group.memberOf(p.conn); m != nil {
 		if known := m.subscriptions[p.from.topic.Name]; known != nil && known.version >= version {
-			p.filterBytes = len(known.Expression)
+			p.filterBytes = filterCost(known.Language, known.Expression)
 			return known.filter()
 		}
 	}
