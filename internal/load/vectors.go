@@ -24,6 +24,10 @@ const (
 	// vectorRangeStretch is how many times longer than other ranges a range with vectors should take. No range is faster than one
 	// request. So with a model that needs a second for a request, ranges that aim for one second would shrink to their minimum.
 	vectorRangeStretch = 3
+
+	// vectorWriteStretch is the same for the time in which targets take the rows, which a search index does slowly if they have vectors.
+	// The targets are idle at the start of each range, until the model has embedded its first rows.
+	vectorWriteStretch = 10
 )
 
 // Fill passes encoded rows to emit with their vectors, in parts that are valid during the call. It returns the conditions about
@@ -45,7 +49,7 @@ func (w *laneWriter) writeWithVectors(j *job) *Failure {
 		return Fail(SourceFailed, err)
 	}
 
-	var taken time.Duration
+	var taken, writing time.Duration
 	for {
 		message, header, err := w.joinPieces(j)
 		if err == nil && len(message) == 0 {
@@ -53,7 +57,7 @@ func (w *laneWriter) writeWithVectors(j *job) *Failure {
 		}
 		if err == nil {
 			began := time.Now()
-			err = w.fillRows(j, message[:header], message[header:])
+			err = w.fillRows(j, message[:header], message[header:], &writing)
 			taken += time.Since(began)
 		}
 
@@ -64,7 +68,8 @@ func (w *laneWriter) writeWithVectors(j *job) *Failure {
 		}
 	}
 
-	j.report.Seconds = max(j.report.Seconds, taken.Seconds()/vectorRangeStretch)
+	stretched := (taken-writing)/vectorRangeStretch + writing/vectorWriteStretch
+	j.report.Seconds = max(j.report.Seconds, stretched.Seconds())
 	return nil
 }
 
@@ -87,10 +92,14 @@ func (w *laneWriter) joinPieces(j *job) (message []byte, header int, _ error) {
 	return message, header, nil
 }
 
-// fillRows sends rows with their vectors to the targets, in messages that begin with a header.
-func (w *laneWriter) fillRows(j *job, header, rows []byte) error {
+// fillRows sends rows with their vectors to the targets, in messages that begin with a header. It adds the time that the targets
+// take to writing.
+func (w *laneWriter) fillRows(j *job, header, rows []byte, writing *time.Duration) error {
 	message := bytes.Clone(header)
 	conditions, err := w.Fill(j.ctx, j.WithVectors, rows, func(filled []byte) error {
+		began := time.Now()
+		defer func() { *writing += time.Since(began) }()
+
 		message, w.outcome.HasWritten = append(message[:len(header)], filled...), true
 		if _, failure := w.sendToAll(j.ctx, message, writeTimeout); failure != nil {
 			return failure

@@ -2,6 +2,7 @@ package replicas
 
 import (
 	"context"
+	"slices"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
@@ -19,10 +20,14 @@ const (
 
 // paceRefreshes slows the refreshes of an index down when a load turns out to be large, and restores them at the first
 // write after the load. It leaves an interval alone that a user has set.
+//
+// An index with vectors keeps its interval. Each segment has a graph of its vectors, and adding one to a large graph takes several
+// times as long as adding it to a small one.
 func (t *Target) paceRefreshes(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
 	const largeWrite = 20_000 // rows
 	alias := aliasOf(s.Table)
 	isLarge := s.AwaitsRanges && s.ExpectedRows >= largeWrite || len(batches) > 0 && len(batches[0].Rows) >= largeWrite
+	isLarge = isLarge && !slices.ContainsFunc(s.Table.Columns, func(c replica.Column) bool { return formOf(c.Type) == vectorForm })
 	if wasSlowed, isKnown := t.isSlowed.Load(alias); isKnown && wasSlowed == s.IsLoading || s.IsLoading && !isLarge {
 		return nil
 	}

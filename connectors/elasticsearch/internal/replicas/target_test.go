@@ -23,6 +23,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
@@ -654,6 +655,12 @@ func TestRefreshesAreRareOnlyDuringALargeLoad(t *testing.T) {
 
 	expectAfter(true, loadRefresh)
 	expectAfter(false, "")
+
+	vector := connectapi.NewArray(connectapi.Float32Schema).Parameter(tablestream.DimensionsParameter, "2").MustBuild()
+	f.table.Columns = append(f.table.Columns, replica.Column{Type: table.TypeOf(vector)})
+	expectAfter(true, "")
+	f.table.Columns = f.table.Columns[:1]
+
 	ask(t, "PUT", "/paced/_settings", `{"refresh_interval": "7s"}`)
 	expectAfter(true, "7s")
 	expectAfter(false, "7s")
