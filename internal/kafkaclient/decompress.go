@@ -8,6 +8,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/lz4check"
 )
 
 // MaxDecompressed is how many bytes a fetched batch may have after it is decompressed.
@@ -42,6 +44,12 @@ func NewDecompressor(client *kgo.Client) (kgo.Decompressor, error) {
 
 // Decompress returns the records of a batch.
 func (d decompressor) Decompress(compressed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if codec == kgo.CodecLz4 {
+		if err := lz4check.Check(compressed); err != nil {
+			return nil, fmt.Errorf("%w: %w", kgo.ErrMaxDecompress, err)
+		}
+	}
+
 	records, err := d.Decompressor.Decompress(compressed, codec)
 	if errors.Is(err, zstd.ErrWindowSizeExceeded) {
 		records, err = decompressLargeWindow(compressed)
