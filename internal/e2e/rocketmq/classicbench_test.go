@@ -3,6 +3,7 @@ package rocketmq
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -84,18 +85,18 @@ func withChildren(b *testing.B, pid int) []int {
 	return pids
 }
 
-// measure fills a new topic, and reads it.
+// measure fills a new topic, and reads it with several groups in turn.
 func (a *classicArm) measure(b *testing.B, client *program, topic string, messages int) {
-	var figures []float64
-	for _, action := range []string{"send", "consume"} {
-		before, cpu := len(client.lines("rate")), a.cpu()
-		_, err := fmt.Fprintln(client.stdin, action, a.nameServer, topic, messages)
-		must(b, err)
-		client.await(b, "has a rate", func() bool { return len(client.lines("rate")) > before })
+	const reads = 5 // one takes only half a second
 
-		rate, err := strconv.ParseFloat(client.lines("rate")[before], 64)
-		must(b, err)
-		figures = append(figures, rate, float64((a.cpu()-cpu).Microseconds())/float64(messages))
+	var figures []float64
+	for _, actions := range [][]string{{"send"}, slices.Repeat([]string{"consume"}, reads)} {
+		var rates []float64
+		cpu := a.cpu()
+		for _, action := range actions {
+			rates = append(rates, a.rateOf(b, client, action, topic, messages))
+		}
+		figures = append(figures, stats.Median(rates), float64((a.cpu()-cpu).Microseconds())/float64(messages*len(actions)))
 	}
 
 	var anonymous, resident float64
@@ -109,6 +110,18 @@ func (a *classicArm) measure(b *testing.B, client *program, topic string, messag
 	for i, figure := range append(figures, anonymous, resident) {
 		a.figures[i] = append(a.figures[i], figure)
 	}
+}
+
+// rateOf has the client send or consume so many messages, and returns how many that were a second.
+func (a *classicArm) rateOf(b *testing.B, client *program, action, topic string, messages int) float64 {
+	before := len(client.lines("rate"))
+	_, err := fmt.Fprintln(client.stdin, action, a.nameServer, topic, messages)
+	must(b, err)
+	client.await(b, "has a rate", func() bool { return len(client.lines("rate")) > before })
+
+	rate, err := strconv.ParseFloat(client.lines("rate")[before], 64)
+	must(b, err)
+	return rate
 }
 
 func (a *classicArm) cpu() (total time.Duration) {
