@@ -393,7 +393,7 @@ func TestVectorsUnderRandomChangesAndFiftyKills(t *testing.T) {
 	seed := testenv.Seed(t)
 	var requests atomic.Uint64
 	server.SetIntercept(func(w http.ResponseWriter, r modeltest.Request) bool {
-		random := rand.New(rand.NewPCG(uint64(seed), requests.Add(1)))
+		random := rand.New(rand.NewPCG(seed, requests.Add(1)))
 		time.Sleep(time.Duration(random.IntN(50)) * time.Millisecond)
 		return random.IntN(10) == 0 && failWith([]int{429, 500}[random.IntN(2)])(w, r)
 	})
