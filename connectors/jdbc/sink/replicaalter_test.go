@@ -41,11 +41,19 @@ func TestAnAlterThatMySQLHasFinishedAfterAStopIsNotRepeated(t *testing.T) {
 		}))
 		must(t, alter("DROP COLUMN b", func(columns []replica.Column) []replica.Column { return columns[:2] }))
 
-		err := alter("ADD COLUMN c BIGINT", func(columns []replica.Column) []replica.Column {
-			return adding("d", "")(adding("c", "")(columns))
-		})
-		if !errors.Is(err, replica.ErrNeedsLoad) {
-			t.Errorf("got %v for a table that has only a part of the change, want a load", err)
+		streaming := l.table
+		for byHand, change := range map[string]func([]replica.Column) []replica.Column{
+			"ADD COLUMN c BIGINT": func(columns []replica.Column) []replica.Column { return adding("d", "")(adding("c", "")(columns)) },
+			"ADD COLUMN e INT":    adding("e", ""),
+			"ADD COLUMN f BIGINT": func(columns []replica.Column) []replica.Column {
+				columns[1].Native = "DECIMAL(30)"
+				return adding("f", "")(columns)
+			},
+		} {
+			if err := alter(byHand, change); !errors.Is(err, replica.ErrNeedsLoad) {
+				t.Errorf("got %v after %s, which is only a part of the change, want a load", err, byHand)
+			}
+			l.table, l.revision = streaming, l.revision-1
 		}
 	})
 }

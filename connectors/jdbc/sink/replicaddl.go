@@ -280,13 +280,25 @@ func (r *replicaTarget) alterInMySQL(
 
 // isAlteredAlready reports whether a table with past rows has the new names of a step's columns, and none of the old ones. MySQL
 // finishes an ALTER TABLE even if the task has stopped, and the next task then repeats the step. A mirror is loaded again instead.
+//
+// The names could also come from a user who has added a column by hand. So it reports false for a step that also changes a type, and
+// unless the new columns have the types and the defaults that the step would give them.
 func (r *replicaTarget) isAlteredAlready(ctx context.Context, tx *batches.Transaction, s *replica.Step) bool {
 	if s.Table.ColumnWith(replica.RoleOp) == nil && s.Table.ColumnWith(replica.RoleDeleted) == nil {
 		return false
 	}
-	present, err := r.db.Describe(ctx, tx, r.nameOf(s.Table))
-	if err != nil || present == nil {
+	if s.Table.IsFull || slices.ContainsFunc(s.Alterations(), s.Retypes) {
 		return false
+	}
+
+	present, err := r.db.Describe(ctx, tx, r.nameOf(s.Table))
+	if err != nil || present == nil || r.compareColumns(present, s.Table, s.Table.Columns) != nil {
+		return false
+	}
+	for c := range s.Fills() {
+		if !present.Column(c.Name).HasDefault {
+			return false
+		}
 	}
 
 	has := func(t *replica.Table, name string) bool {

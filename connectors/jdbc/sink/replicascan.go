@@ -66,7 +66,11 @@ func (r *replicaTarget) CheckColumns(ctx context.Context, t *replica.Table, colu
 	if description == nil {
 		return cmp.Or(r.explain(err), error(tablescan.ErrMissing))
 	}
+	return r.compareColumns(description, t, columns)
+}
 
+// compareColumns returns an error unless the description of a table has some of its columns, with their types.
+func (r *replicaTarget) compareColumns(description *sqldb.Table, t *replica.Table, columns []replica.Column) error {
 	for _, c := range columns {
 		found := description.Column(c.Name)
 		if found == nil {
