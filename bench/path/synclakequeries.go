@@ -34,9 +34,9 @@ const (
 	dollarsPerWrite, dollarsPerRead = 0.005 / 1000, 0.0004 / 1000
 )
 
-// lakeQueriesSection keeps two Iceberg tables in MinIO equal to one table whose rows are updated at random: one with the default layout,
-// and one with sort_by. Both pipelines follow the updates at once, and everything else is measured alone. After a failure, the section
-// goes on with the figures that it can still measure.
+// lakeQueriesSection keeps two Iceberg tables in MinIO equal to one table whose rows are updated at random. One has the
+// default layout, and one has sort_by. Both pipelines follow the updates at once, and everything else is measured alone.
+// After a failure, the section goes on with the figures that it can still measure.
 func lakeQueriesSection(rows, _ int) (err error) {
 	bin, err := testenv.Build("postgres", "iceberg")
 	if err != nil {
@@ -101,6 +101,7 @@ func newCountingProxy(store *testenv.MinIO) *countingProxy {
 	address, _ := url.Parse(store.URL) // which is valid
 	p, forward := &countingProxy{commits: make(chan lakeCommit, 1000)}, httputil.NewSingleHostReverseProxy(address)
 	forward.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
+
 	forward.ModifyResponse = func(answer *http.Response) error {
 		switch r := answer.Request; {
 		case r.Method == http.MethodPut || r.Method == http.MethodPost || r.URL.Query().Has("list-type"):
@@ -117,6 +118,7 @@ func newCountingProxy(store *testenv.MinIO) *countingProxy {
 		}
 		return nil
 	}
+
 	p.Server = httptest.NewServer(forward)
 	return p
 }
@@ -358,8 +360,8 @@ func (f *lakeFollower) watch(ctx context.Context) error {
 		}
 
 		// The batches of a version that can't be read count with the next one.
-		result, err := testenv.DuckDB("SELECT -min(TRY_CAST(lower_bound AS DOUBLE))::INT FROM iceberg_column_stats('" + c.metadata + "') " +
-			"WHERE column_name = 'weight'")
+		result, err := testenv.DuckDB("SELECT -min(TRY_CAST(lower_bound AS DOUBLE))::INT " +
+			"FROM iceberg_column_stats('" + c.metadata + "') WHERE column_name = 'weight'")
 		if readErr = err; err != nil {
 			fmt.Printf("    %s can't be read: %v\n", c.metadata, err)
 			continue
@@ -397,7 +399,8 @@ func (f *lakeFollower) print(committed []time.Time) {
 	w, changed, hours := f.writers, float64(len(lags)*lakeBatchRows), float64(len(lags))*lakeBatchInterval.Hours()
 	writes, reads := float64(w.writes.Load()), float64(w.reads.Load())
 	fmt.Printf("  %s, for each changed row: %.0f bytes written and %.5f requests; the requests of a month cost $%.2f\n",
-		f.name, float64(w.bytesWritten.Load())/changed, (writes+reads)/changed, (writes*dollarsPerWrite+reads*dollarsPerRead)*30*24/hours)
+		f.name, float64(w.bytesWritten.Load())/changed, (writes+reads)/changed,
+		(writes*dollarsPerWrite+reads*dollarsPerRead)*30*24/hours)
 }
 
 const copyWithPyIceberg = `
@@ -435,7 +438,8 @@ func (l *lakeSetup) measureQueries() {
 }
 
 func (b *lakeBench) printFiles() error {
-	result, err := testenv.DuckDB("SELECT count(*) || ' ' || lower(manifest_content) || ' files with ' || sum(record_count) || ' rows' " +
+	result, err := testenv.DuckDB("SELECT count(*) || ' ' || lower(manifest_content) || ' files with ' || " +
+		"sum(record_count) || ' rows' " +
 		"FROM iceberg_metadata('" + b.table() + "') WHERE status <> 'DELETED' GROUP BY manifest_content")
 	if err == nil {
 		fmt.Printf("  %s, the table has %s\n", b.name, strings.Join(result.Lines(), " and "))
@@ -465,7 +469,8 @@ func (b *lakeBench) measureScan() error {
 	}
 
 	ours, theirs := stats.Median(seconds[0]), stats.Median(seconds[1])
-	fmt.Printf("  %s, a full scan: %.2f s against %.2f s for pyiceberg's copy, which is %.2f times (target: 1.5), and %.2f times the CPU\n",
+	fmt.Printf("  %s, a full scan: %.2f s against %.2f s for pyiceberg's copy, which is %.2f times (target: 1.5), "+
+		"and %.2f times the CPU\n",
 		b.name, ours, theirs, ours/theirs, stats.Median(cpu[0])/stats.Median(cpu[1]))
 	return nil
 }

@@ -24,7 +24,8 @@ type Occupants interface {
 	Describe() []MemberDescription
 }
 
-// Occupy gives a group to self-assigned consumers until Vacate is called. user is empty for a super user.
+// Occupy reserves a group for consumers that assign partitions themselves, until Vacate is called. It fails if the group has
+// members that use Kafka's protocol. user is empty for a super user.
 func (c *Coordinator) Occupy(id, user string, occupants Occupants) error {
 	if err := checkGroupName(id); err != nil {
 		return err

@@ -70,8 +70,11 @@ func eachProperty(properties string) iter.Seq2[string, string] {
 
 // MaxHeadersOf returns how many headers the record of a message with some properties has at most.
 func MaxHeadersOf(properties string) int {
-	const added = 7                                                                       // by addFields, and for a last property without its end
-	return added + strings.Count(properties, endOfValue) + strings.Count(properties, " ") // spaces separate keys
+	// addFields adds some headers, and the last property may lack its terminator.
+	const added = 7
+
+	// Each key is a header of its own, and spaces separate the keys.
+	return added + strings.Count(properties, endOfValue) + strings.Count(properties, " ")
 }
 
 // Property returns the value of a property, or "".

@@ -35,7 +35,7 @@ type appender struct {
 	isRunning bool
 }
 
-// add takes a send over, and answers it when it is durable.
+// add queues a send and returns at once. The appender responds to the client when the messages are durable.
 func (a *appender) add(o *outgoing) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -148,7 +148,7 @@ func (s *Server) appendRound(batches []*sharedBatch) bool {
 	return true
 }
 
-// beginRound gives batches to the store, unless one of them is not valid.
+// beginRound encodes batches and starts one append for all of them. If one is not valid, it appends none.
 func (s *Server) beginRound(batches []*sharedBatch) (*store.PendingAppend, error) {
 	size := 0
 	for _, b := range batches {

@@ -161,7 +161,7 @@ func (b *budget) countLocked(h holder, n int64) {
 	}
 }
 
-// grantLocked gives memory to the first waiters, as far as it goes.
+// grantLocked wakes the waiters in their order, and stops at the first one whose bytes do not fit.
 func (b *budget) grantLocked() {
 	for first := b.waiters.Front(); first != nil; first = b.waiters.Front() {
 		w := first.Value.(*waiter)

@@ -13,7 +13,7 @@ type stalledClient struct{ isEvicted atomic.Bool }
 
 func (c *stalledClient) evictIfStalled() { c.isEvicted.Store(true) }
 
-// beginTake takes memory in the background. Its result is true once the memory is granted.
+// beginTake calls take in a goroutine, and returns a flag that is set when the call has succeeded.
 func beginTake(ctx context.Context, b *budget, h holder, n int) *atomic.Bool {
 	isGranted := new(atomic.Bool)
 	go func() { isGranted.Store(b.take(ctx, h, n) == nil) }()

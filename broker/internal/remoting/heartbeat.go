@@ -94,7 +94,7 @@ func filterCost(language, expression string) int {
 	return tagsFactor * len(expression)
 }
 
-// checkSubscription tells a consumer that starts whether its filter is valid.
+// checkSubscription responds with an error if a filter does not compile. Consumers send this request when they start.
 func (s *Server) checkSubscription(r *request) error {
 	var body struct {
 		Subscription subscriptionData `json:"subscriptionData"`

@@ -16,7 +16,7 @@ const (
 	lockCost = 256 + maxClientIDBytes // its memory
 )
 
-// queueLocks says which orderly consumer of each group may work on a queue.
+// queueLocks holds the locks of orderly consumers. A lock keeps the other members of a group away from a queue.
 type queueLocks struct {
 	mu      sync.Mutex
 	byGroup map[string]locksOfGroup
@@ -66,7 +66,8 @@ func (r *request) decodeLockRequest() (l lockRequest, err error) {
 	return l, checkClientID(body.ClientID)
 }
 
-// lockQueues takes or renews the locks that nobody else holds, and returns their queues.
+// lockQueues locks the requested queues for the sender, or renews its locks, and responds with the queues that it now
+// holds. It skips the queues that another consumer has locked.
 func (s *Server) lockQueues(r *request) error {
 	l, err := r.decodeLockRequest()
 	if err != nil {
@@ -104,7 +105,7 @@ func (s *Server) lock(group string, q queue.ID, wanted queueLock) bool {
 	return true
 }
 
-// unlockQueues gives up those of the locks that the sender holds.
+// unlockQueues releases the sender's locks on the requested queues. The locks of other consumers stay.
 func (s *Server) unlockQueues(r *request) error {
 	l, err := r.decodeLockRequest()
 	if err != nil {

@@ -258,7 +258,7 @@ func errQuota(quota string, limit access.ClientLimit, debt time.Duration) error 
 		quota, strconv.FormatFloat(limit.Rate, 'f', -1, 64), debt.Round(time.Millisecond))
 }
 
-// chargeQuota takes an amount from the sender's account for a quota, if there is one.
+// chargeQuota counts an amount against one of the sender's quotas. It does nothing if that quota is not set.
 func (r *request) chargeQuota(quota string, amount float64) {
 	if limit, isLimited := r.user.limits[quota]; isLimited {
 		r.server.Meter.ChargeQuota(limit, amount)

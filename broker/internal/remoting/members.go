@@ -150,8 +150,8 @@ func (s *Server) uncount(m *member) {
 	s.stateBytes.giveBack(m.owner, m.bytes)
 }
 
-// askForRebalance tells all members to divide the queues anew. One that misses this does so within 20 seconds anyway.
-// The caller holds g.mu.
+// askForRebalance notifies all members that the group has changed, so that they assign the queues again. A lost
+// notification does little harm, since clients also rebalance every 20 seconds. The caller holds g.mu.
 func (g *consumerGroup) askForRebalance() {
 	for c, m := range g.members {
 		c.outbox.notify(wire.ConsumersChanged, wire.Fields{"consumerGroup": m.data.Group}, nil)

@@ -216,7 +216,7 @@ func (r *request) ensureTopic(spec topic.Spec) (*topic.Topic, error) {
 	return nil, cmp.Or(err, errNoTopic(topicName{stored: spec.Name}))
 }
 
-// growTopic gives a topic so many partitions in all. It checks no ACL.
+// growTopic adds partitions to a topic until it has the given number. The caller must check the ACLs.
 func (r *request) growTopic(t *topic.Topic, partitions int32) error {
 	return r.changePartitions(partitions-t.AllPartitions(), func(ctx context.Context) error {
 		return r.server.Topics.CreatePartitions(ctx, t.Name, partitions, topic.Apply)

@@ -178,7 +178,8 @@ func (s *session) describeGroup(ctx context.Context, args []string) error {
 }
 
 func (s *session) resetGroupCommand() *cobra.Command {
-	command := s.commandForGroups("reset GROUP", "Move the offsets of a group that has no members, or only gRPC consumers of RocketMQ", cobra.ExactArgs(1))
+	command := s.commandForGroups("reset GROUP",
+		"Move the offsets of a group that has no members, or only gRPC consumers of RocketMQ", cobra.ExactArgs(1))
 	command.Example = "  penstock group reset billing --to 2h --topic orders --dry-run"
 	to := command.Flags().String("to", "", "earliest, latest, an offset, "+timeForms)
 	topics := command.Flags().StringSlice("topic", nil, "topics to change (default: all for which the group has offsets)")

@@ -16,6 +16,7 @@ SERVER=$PREFIX/libexec/opensearch
 exec 9> "$CACHE/.lock"
 flock 9
 if [ ! -e "$SERVER/.ok" ]; then
+  command -v micromamba > /dev/null || { echo "please install micromamba, which gets OpenSearch from conda-forge" >&2 && exit 1; }
   rm -rf "$PREFIX"
   micromamba create -q -y --no-deps -p "$PREFIX" -c conda-forge "opensearch=$VERSION"
   mvn -q -B -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy \
