@@ -21,7 +21,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// A copy is a pipeline in a temporary data directory, whose source reads each table once. connect-api/replica/copies.go describes
+// A copy is a pipeline in a temporary data directory, whose source reads each table once. The sink engine's copies.go describes
 // its two steps in the targets. It ends with a cutover, which removes Penstock's own tables and columns from SQL targets.
 
 type copyOptions struct {

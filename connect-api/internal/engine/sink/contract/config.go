@@ -1,0 +1,31 @@
+package contract
+
+// The modes.
+const (
+	Mirror     = "mirror"
+	SoftDelete = "soft_delete"
+	History    = "history"
+)
+
+// What happens at a schema change.
+const (
+	Evolve      = "evolve"
+	KeepColumns = "keep_columns"
+	Pause       = "pause"
+)
+
+// Config has the settings of a sink that keeps replicas.
+type Config struct {
+	IsEnabled     bool     `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=rows" doc:"Whether the topics are table streams, and the target has a replica of each table. Pipelines set it."`
+	Owner         string   `connect:"replica.owner,default=,group=Replica,importance=low" doc:"Marks the tables that this connector may alter and empty. Each connector that writes into a target needs its own."`
+	TargetName    string   `connect:"replica.target,default=,group=Replica,importance=low" doc:"Name by which loads are addressed to this connector."`
+	Mode          string   `connect:"replica.mode,default=mirror,one_of=mirror|soft_delete|history,group=Replica,importance=low" doc:"Whether a table has the source's rows, also its deleted rows, or all its changes."`
+	SchemaChanges string   `connect:"replica.schema.changes,default=evolve,one_of=evolve|keep_columns|pause,group=Replica,importance=low" doc:"Whether tables follow schema changes, also keep dropped columns, or wait for approval."`
+	Tables        []string `connect:"replica.tables,default=,group=Replica,importance=low" doc:"Patterns of the tables to keep, with * and ?; default: all."`
+	Adopted       []string `connect:"replica.adopt,default=,group=Replica,importance=low" doc:"Patterns of the tables that may replace one which this connector has not created."`
+	Claim         string   `connect:"replica.claim,default=,group=Replica,importance=low" doc:"Decides between two pipelines that want the same tables. Pipelines set it."`
+	Approved      []string `connect:"replica.approved,default=,group=Replica,importance=low" doc:"Schema changes that are approved, as the status of a paused table names them."`
+	Skipped       string   `connect:"replica.skipped,default=,group=Replica,importance=low" doc:"JSON object with the records that a user has given up, by topic. Pipelines set it."`
+	Hiding        string   `connect:"replica.hiding,default=,group=Replica,importance=low" doc:"JSON object with the columns that the rules hide, which older records may still have. Pipelines set it."`
+	Copy          string   `connect:"replica.copy,default=,group=Replica,importance=low" doc:"The step of a one-off copy: load or finish. Only penstock copy sets it."`
+}

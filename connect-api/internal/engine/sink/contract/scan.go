@@ -1,0 +1,19 @@
+package contract
+
+import (
+	"context"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+)
+
+// Scanner is a [Target] whose rows can be read, so that they can be verified.
+type Scanner interface {
+	Target
+
+	// CheckColumns returns an error that wraps tablescan.ErrAltered if a table lacks one of some columns, or has it with another type.
+	CheckColumns(ctx context.Context, t *Table, columns []Column) error
+
+	// Scan calls emit with the canonical texts that the rows of a table have in some columns. It sees all that was written. It may
+	// leave out the rows that the filter refuses, whose indexes are those of the columns. emit may change the row.
+	Scan(ctx context.Context, t *Table, columns []Column, f *tablescan.Filter, emit func(*tablescan.Row) error) error
+}

@@ -1,0 +1,81 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pollspec"
+)
+
+// penstock copy runs a pipeline in two steps, which replica.copy names. In the first, a table that exists keeps its rows: its
+// staging table waits like one whose swap was refused (lateswap.go). When all tables of all targets are loaded, the command
+// starts the sinks again for the second step, which swaps the tables in.
+
+const maxFormerCopies = 8
+
+func (c *catalog) isCopy() bool { return c.cfg.Copy != "" }
+
+func (c *catalog) holdsSwaps() bool { return c.cfg.Copy == pollspec.CopyLoads }
+
+// copyObstacle returns why a copy may not take a table that exists, or nil.
+func (c *catalog) copyObstacle(s *tablestate.State, source contract.Name) error {
+	switch {
+	case slices.Contains(s.FormerOwners, c.cfg.Owner):
+		return errors.New("was taken over by another copy or pipeline. Run only one at a time")
+	case s.Copy == tablestate.CopyCreating:
+		return nil
+	case s.Version != 0 && s.Copy == "":
+		return fmt.Errorf("belongs to a pipeline (%.200s), and a copy never replaces such a table. Drop it, or choose another target",
+			s.Owner)
+	case c.cfg.Mode != contract.Mirror || s.KeepsPastRows():
+		return errors.New("can't be replaced, since this target only appends rows. Remove the table, or choose another target")
+	case !matchesAny(c.cfg.Adopted, source):
+		return errors.New("exists already. To replace it, add --replace")
+	}
+	return nil
+}
+
+// firstCopyState returns the CopyState of a table that is about to be created or taken.
+func (t *storedTable) firstCopyState(former tablestate.State) tablestate.CopyState {
+	switch {
+	case !t.catalog.isCopy():
+		return ""
+	case !t.exists || former.Copy == tablestate.CopyCreating:
+		return tablestate.CopyCreating
+	}
+	return tablestate.CopyReplacing
+}
+
+// holdSwap lets a complete staging table wait for the second step.
+func (ld *loader) holdSwap() {
+	ld.table.state.PostponeSwap("")
+	ld.writer.isDirty = true
+}
+
+// finishCopy does the second step for a table. It is called for each of its records.
+func (ld *loader) finishCopy(ctx context.Context) error {
+	if ld.cfg.Copy != pollspec.CopyFinishes {
+		return nil
+	}
+	// Each copy has an owner of its own, so the former ones would pile up in a lake.
+	ld.table.state.FormerOwners = ld.table.state.FormerOwners[max(len(ld.table.state.FormerOwners)-maxFormerCopies, 0):]
+	if ld.table.state.Copy = tablestate.CopyFinished; ld.table.state.IsHeld() {
+		return ld.swap(ctx)
+	}
+	return nil
+}
+
+// describeCopy shows a table as streaming exactly if it has done the present step.
+func (t *replica) describeCopy(s *tablestate.State, status *connectapi.TableStatus) {
+	switch {
+	case s.IsHeld() && t.catalog.holdsSwaps():
+		status.State = connectapi.TableStreaming
+	case s.IsHeld(), t.cfg.Copy == pollspec.CopyFinishes && s.Copy != tablestate.CopyFinished && status.State == connectapi.TableStreaming:
+		status.State = connectapi.TableLoading
+	}
+}

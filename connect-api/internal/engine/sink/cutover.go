@@ -1,0 +1,114 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/dbobjects"
+)
+
+// ownTables are all tables that belong to the sink.
+type ownTables struct {
+	contract.OwnTables
+	absent []*contract.Table // they have a state, but do not exist or were never written
+}
+
+// objectKeeper is a [contract.Finisher] that also knows the objects beside its tables.
+type objectKeeper interface {
+	HandleObjects(ctx context.Context, r dbobjects.Request, list func() (contract.OwnTables, error)) (dbobjects.Response, error)
+}
+
+// handleObjects is the [dbobjects.Handler].
+func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (dbobjects.Response, error) {
+	finisher, canFinish := s.target.(contract.Finisher)
+	keeper, isKeeper := s.target.(objectKeeper)
+	if !canFinish || !isKeeper {
+		return dbobjects.Response{}, errors.New("only a SQL database has views, routines and triggers")
+	}
+	return keeper.HandleObjects(ctx, r, func() (contract.OwnTables, error) {
+		own, err := s.listOwn(ctx, finisher)
+		return own.OwnTables, err
+	})
+}
+
+// cutOver carries out a request of a cutover.
+func (s *scanSession) cutOver(ctx context.Context, r *tablescan.Request) ([]tablescan.SchemaGap, error) {
+	finisher, canFinish := s.target.(contract.Finisher)
+	if !canFinish || s.cfg.Mode != contract.Mirror {
+		return nil, fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)
+	}
+	own, err := s.listOwn(ctx, finisher)
+	if err != nil {
+		return nil, err
+	}
+
+	switch r.Op {
+	case tablescan.OpValidate:
+		return finisher.Validate(ctx, own.Current)
+	case tablescan.OpSetSequences:
+		own.findSources(r.Sequences)
+		return nil, finisher.SetSequences(ctx, own.Current, r.Sequences)
+	case tablescan.OpAddDeferred:
+		gaps, err := finisher.AddDeferred(ctx, own.Current)
+		if tidier, canTidy := finisher.(contract.Tidier); canTidy && err == nil {
+			refused, err := tidier.Tidy(ctx, own.OwnTables)
+			return append(gaps, refused...), err
+		}
+		return gaps, err
+	default:
+		return nil, finisher.HandOver(ctx, slices.Concat(own.Current, own.Dropped, own.absent))
+	}
+}
+
+func (s *scanSession) listOwn(ctx context.Context, finisher contract.Finisher) (ownTables, error) {
+	var own ownTables
+	own.Topics = map[contract.Name]string{}
+	names, err := finisher.ListTables(ctx)
+	if err != nil {
+		return own, err
+	}
+
+	for _, name := range names {
+		t, err := s.catalog.inspect(ctx, name)
+		switch {
+		case err != nil:
+			return own, fmt.Errorf("table %s: %w", name, err)
+		case t.state.Owner != s.cfg.Owner:
+		case !t.exists || t.state.Live == nil:
+			own.absent = append(own.absent, &contract.Table{Name: name})
+		default:
+			l, err := t.newEncoder(name, t.state.Live, false)
+			if err != nil {
+				return own, err
+			}
+			if own.Topics[name] = t.state.Topic; t.state.IsDropped {
+				own.Dropped = append(own.Dropped, l.Table)
+			} else {
+				own.Current = append(own.Current, l.Table)
+			}
+		}
+	}
+	return own, nil
+}
+
+// findSources sets the Source of each table that has one of some sequences. The state of a table has only its topic.
+func (own ownTables) findSources(sequences []tablescan.Sequence) {
+	if len(own.Current) == 0 {
+		return
+	}
+
+	prefix, _, _ := strings.Cut(own.Topics[own.Current[0].Name], ".table.")
+	byTopic := map[string]contract.Name{}
+	for _, sequence := range sequences {
+		byTopic[tablestream.TopicOf(prefix, sequence.Table)] = sequence.Table
+	}
+	for _, t := range own.Current {
+		t.Source = byTopic[own.Topics[t.Name]]
+	}
+}

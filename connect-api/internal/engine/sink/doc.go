@@ -1,0 +1,38 @@
+// Package sink is the sink's half of the engine. It applies table streams to a [contract.Target], for package replica.
+//
+// # The way of a record
+//
+// The dispatcher passes each record to the replica of its topic. The replica asks the state machine (package follow) for the
+// record's actions, and has its parts carry them out. A part only calls those that are listed after it:
+//
+//	loader         begins and ends loads, and swaps staging tables in
+//	fullSchema     gives the table its indexes and constraints
+//	schemaChanger  creates, alters, renames and archives the table
+//	tableWriter    buffers rows, and writes them
+//	storedTable    has the table's state, and stores it with each step of the target
+//
+// All tables of a task share these:
+//
+//	catalog        finds the table for a topic, and decides whether the task may take it
+//	transactions   comes before the dispatcher if the target keeps transactions whole, and commits the tables together
+//	background     lets a slow step of one table go on while the others stream
+//	reporter       shows conditions and the list of tables
+//
+// A session (session.go) uses the catalog and stored tables to write ranges, to scan, to plan and to cut over.
+//
+// The packages below do no input or output. shapes decides on names, types and schema changes, rowbuffer makes the rows of each
+// mode, tablestate is the stored state, and errclass says what an error means.
+//
+// # Invariants
+//
+//	I1  A table's State describes exactly the records that it has. Where a target can't store both at once, a step that must not
+//	    be repeated is preceded by a state which says that the table needs a load.
+//	I2  A table is only changed if its State names this pipeline and the table's topic, or if the user has said to adopt it.
+//	    The exception is a new table of another instance of the same pipeline that started just after this one (claims.go).
+//	    A table with a cutover mark is never changed, unless a later cutover has it attached.
+//	I3  An offset is committed only after a State with it, if the table exists. So a gap in the offsets means lost records.
+//	I4  No error of one table stops another, unless it is one of the connection.
+//	I5  A task holds at most Traits.BatchBytes of rows, and one record more, apart from the steps in the background.
+//	I6  The past rows of the modes soft_delete and history are never removed.
+//	I7  From its first load on, a table of those modes takes every change in its topic, or has a gap that it reports (gaps.go).
+package sink

@@ -1,0 +1,49 @@
+package sink
+
+import (
+	"cmp"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/shapes"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// parts has the settings of a task or a session, and the parts that all its tables share. It does not change once it is made.
+type parts struct {
+	cfg        contract.Config
+	target     contract.Target
+	traits     contract.Traits
+	designer   *shapes.Designer
+	catalog    *catalog
+	status     *reporter
+	memory     *memory
+	background *background
+
+	// A session lacks these.
+	task         *table.Task
+	openedAt     time.Time
+	waiting      waitingRules
+	transactions *transactions // nil unless the task keeps transactions whole
+}
+
+func newParts(cfg contract.Config, target contract.Target) *parts {
+	traits := target.Traits()
+	traits.BatchBytes, traits.Linger = cmp.Or(traits.BatchBytes, 16<<20), cmp.Or(traits.Linger, 100*time.Millisecond)
+	cfg.Mode = cmp.Or(cfg.Mode, contract.Mirror)
+
+	p := &parts{cfg: cfg, target: target, traits: traits}
+	p.designer, p.memory = shapes.NewDesigner(cfg, target, traits), &memory{}
+	p.catalog = &catalog{parts: p, identities: map[string]string{}}
+	p.status = &reporter{parts: p, replaced: map[conditionKey]*connectapi.Condition{}}
+	p.background = &background{parts: p, busy: map[*topic]bool{}, slots: make(chan struct{}, maxBackgroundSteps)}
+	return p
+}
+
+// memory accounts for the buffers of all tables (I5).
+type memory struct {
+	bufferedBytes int
+	spools        int    // that are open
+	spareData     []byte // for the next buffer
+}
