@@ -29,7 +29,8 @@ func (ld *loader) beginBlocks(ctx context.Context, r *tablestream.Record) error 
 
 // takeBlock adds the rows of a block, unless its definition ends the load.
 func (ld *loader) takeBlock(ctx context.Context, r *tablestream.Record) error {
-	if r.MayOverlap && ld.table.state.Mode != contract.History && ld.writer.buffer.HasLoadedRows() { // it may replace the rows of earlier blocks
+	// The block may replace the rows of earlier ones.
+	if r.MayOverlap && ld.table.state.Mode != contract.History && ld.writer.buffer.HasLoadedRows() {
 		if err := ld.writer.flush(ctx); err != nil {
 			return err
 		}

@@ -46,7 +46,9 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 	case obstacle != nil:
 		return nil, obstacle
 	case first == nil:
-		return nil, &contract.BlockedError{Err: errors.New("other tables have all names that it can get. Give it another with \"to\" in its rule")}
+		return nil, &contract.BlockedError{
+			Err: errors.New("other tables have all names that it can get. Give it another with \"to\" in its rule"),
+		}
 	}
 	return first, nil
 }

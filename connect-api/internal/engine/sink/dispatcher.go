@@ -71,7 +71,7 @@ type topic struct {
 
 	pendingFrom time.Time // of the first ErrPending since the table last got past its failure
 
-	// These are for a prepared table, see replica.unlessMisfit.
+	// These are for a prepared table, see storedTable.unlessMisfit.
 	generation  int64     // of the last load
 	loadBeganAt time.Time // zero if no load has begun since the task was opened
 	awaitsLoad  bool
@@ -174,7 +174,8 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 		d.status.noteChange()
 	}
 
-	if origin.Offset == 0 && r.Definition.FormerTopic != "" && !t.replica.table.exists && t.replica.table.state.Offset == tablestate.UnknownOffset {
+	isNew := !t.replica.table.exists && t.replica.table.state.Offset == tablestate.UnknownOffset
+	if isNew && origin.Offset == 0 && r.Definition.FormerTopic != "" {
 		if d.transactions.mustWait(t) {
 			return d.transactions.admit(t, r)
 		}

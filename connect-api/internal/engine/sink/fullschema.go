@@ -115,7 +115,9 @@ func (fs *fullSchema) takeStructure(ctx context.Context, r *tablestream.Record) 
 	return fs.writer.unlessLoadIsNeeded(fs.applyStructure(ctx, furnisher, structure, digest))
 }
 
-func (fs *fullSchema) applyStructure(ctx context.Context, f contract.Furnisher, structure *tablestream.Structure, digest [sha256.Size]byte) error {
+func (fs *fullSchema) applyStructure(
+	ctx context.Context, f contract.Furnisher, structure *tablestream.Structure, digest [sha256.Size]byte,
+) error {
 	const idleFactor = 20 // a large index or validation that fails must not take all of the table's time
 	if err := fs.catalog.nameRelatives(ctx, structure); err != nil {
 		return err

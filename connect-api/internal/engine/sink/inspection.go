@@ -12,12 +12,12 @@ import (
 	"github.com/penstockio/penstock/internal/follow"
 )
 
-// A write notices that somebody has dropped or restored its table. A table whose source is idle gets no writes, so the task inspects
-// all its tables in rounds. It forgets a table that is not as it has left it. The leader sends a barrier for each table that no task
-// reports, and the task then finds that this one needs a load.
+// A write notices that somebody has dropped or restored its table. A table whose source is idle gets no writes, so the task
+// inspects all its tables in rounds. It forgets a table that is not as it has left it. The leader sends a barrier for each
+// table that no task reports, and the task then finds that this one needs a load.
 //
-// A table that is restored alone from a dump keeps its state, since that is in another table. Only an [contract.Identifier] shows that it is
-// no longer the same table. Identities are not stored, so such a restore is noticed only while the task runs.
+// A table that is restored alone from a dump keeps its state, since that is in another table. Only an [contract.Identifier]
+// shows that it is no longer the same table. Identities are not stored, so such a restore is noticed only while the task runs.
 
 const (
 	defaultCheckInterval = 30 * time.Second

@@ -226,7 +226,9 @@ func (pl *planner) checkIsNotIn(ctx context.Context, t *storedTable, sources []s
 }
 
 // planAttachment fills in the plan of a table that would be attached.
-func (pl *planner) planAttachment(ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
+func (pl *planner) planAttachment(
+	ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream,
+) error {
 	// The source is still the target of a pipeline, whose cutover will drop the columns that it has added.
 	d := *stream.Definition
 	if len(d.Key) == 1 && d.Columns[d.Key[0]].Name == "_"+string(contract.RoleID) {

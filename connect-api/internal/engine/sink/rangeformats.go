@@ -92,7 +92,11 @@ func (s *rangeSession) ownVectors(rows int) []columns.Vector {
 	}
 
 	op := []byte{byte(tablestream.Read)}
-	constants := map[contract.Role]int64{contract.RoleTime: s.began.Millis, contract.RoleDeleted: 0, contract.RoleGeneration: state.Generation}
+	constants := map[contract.Role]int64{
+		contract.RoleTime:       s.began.Millis,
+		contract.RoleDeleted:    0,
+		contract.RoleGeneration: state.Generation,
+	}
 	for i, c := range l.Columns[l.SourceCount():] {
 		v := &s.own.Vectors[i]
 		constant, isConstant := constants[c.Role]

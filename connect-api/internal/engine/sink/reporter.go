@@ -72,8 +72,9 @@ func (r *reporter) isOverdue() bool {
 	return r.hasFreshStatus && time.Since(r.reportedAt) >= interval
 }
 
-// tablesDueAt returns when the list of tables should be made again. A long list is costly here and in the worker. So it is made when
-// the tables have been quiet for a while, and only now and then while they keep changing. A short list is always due.
+// tablesDueAt returns when the list of tables should be made again. A long list is costly here and in the worker. So it is
+// made when the tables have been quiet for a while, and only now and then while they keep changing. A short list is always
+// due.
 func (r *reporter) tablesDueAt(count int) time.Time {
 	const quietPerHundredTables, intervalPerHundredTables = 10 * time.Millisecond, 60 * time.Millisecond
 	hundreds := time.Duration(count / 100)

@@ -79,7 +79,10 @@ func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
 		return nil
 	}
 	settings := map[string]string{"replica.approved": strings.Join(append(slices.Clone(t.cfg.Approved), approval), ",")}
-	return &contract.BlockedError{Err: approvalError{approval}, Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings}}
+	return &contract.BlockedError{
+		Err:    approvalError{approval},
+		Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings},
+	}
 }
 
 // alter gives the table the columns of a definition. If that is not possible, a mirror waits for a load, and any other table
@@ -220,8 +223,8 @@ func (sc *schemaChanger) takeLineages(r *tablestream.Record) {
 // customization is the last definition that a table has received, and what [shapes.Designer.Customize] has made of it.
 type customization struct{ received, customized *tablestream.Definition }
 
-// customizeRecord replaces the definition of a record by the result of [shapes.Designer.Customize]. It keeps the last result, since other
-// code compares definitions by their pointers.
+// customizeRecord replaces the definition of a record by the result of [shapes.Designer.Customize]. It keeps the last result,
+// since other code compares definitions by their pointers.
 func (sc *schemaChanger) customizeRecord(r *tablestream.Record) error {
 	if last := sc.customization; r.Definition != last.received && r.Definition != last.customized {
 		customized, err := sc.designer.Customize(r.Definition)

@@ -163,7 +163,10 @@ func TestATableWhoseNameMustChangeTakesNoOtherOnesName(t *testing.T) {
 }
 
 func TestAnEmptyTargetKeepsANameForTheOlderTable(t *testing.T) {
-	d := &tablestream.Definition{Name: contract.Name{Namespace: "archive", Table: "users"}, Namesakes: []contract.Name{{Namespace: "public", Table: "users"}}}
+	d := &tablestream.Definition{
+		Name:      contract.Name{Namespace: "archive", Table: "users"},
+		Namesakes: []contract.Name{{Namespace: "public", Table: "users"}},
+	}
 	for tables, want := range map[string]string{"": "users_" + d.Name.Hash(), "archive.*": "users"} {
 		got, err := plainParts(contract.Config{Tables: strings.Fields(tables)}).catalog.find(t.Context(), "topic", d)
 
@@ -204,7 +207,12 @@ func TestTheStateOfAnAdoptedTable(t *testing.T) {
 
 func TestTheStateOfVersion3(t *testing.T) {
 	const path = "testdata/state-v3.json"
-	want := tablestate.State{Version: 3, Owner: "shop", Mode: contract.History, Live: plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, define("1:a")).Next}
+	want := tablestate.State{
+		Version: 3,
+		Owner:   "shop",
+		Mode:    contract.History,
+		Live:    plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, define("1:a")).Next,
+	}
 	want.Gap, want.ChangeMillis, want.FailedLoads = tablestate.Gap{Cause: "why", FromMillis: 1, UntilMillis: 2}, 2, 1
 	want.Load = &tablestate.RangeLoad{Start: 3, End: 4, Task: 5, KeepsEarly: true, EarlyID: 6, Snapshot: tablestream.Position{7, 8}}
 	want.IsWayBack, want.Live.KnowsCounters = true, true

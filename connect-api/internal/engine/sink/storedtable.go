@@ -49,7 +49,13 @@ func (t *storedTable) checkMode() error {
 // begin makes the state that of a table which has yet to be created or adopted.
 func (t *storedTable) begin(topic string, source contract.Name) {
 	former := t.state
-	t.state = tablestate.State{Version: tablestate.FirstVersion, Owner: t.cfg.Owner, Mode: t.cfg.Mode, Topic: topic, Offset: tablestate.UnknownOffset}
+	t.state = tablestate.State{
+		Version: tablestate.FirstVersion,
+		Owner:   t.cfg.Owner,
+		Mode:    t.cfg.Mode,
+		Topic:   topic,
+		Offset:  tablestate.UnknownOffset,
+	}
 	t.state.Fidelity, t.state.Claim = t.catalog.fidelity(), t.catalog.claimTo(source)
 	t.state.Copy = t.firstCopyState(former)
 	t.state.NeedLoad("")

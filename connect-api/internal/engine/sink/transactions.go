@@ -319,8 +319,8 @@ func (x *transactions) enlist(q *queue) {
 	}
 }
 
-// reviewMembership is called when a table has taken a record. If it joins the others or leaves them, the next commit stores that. So
-// a reader can tell from the stored states which tables are consistent.
+// reviewMembership is called when a table has taken a record. If it joins the others or leaves them, the next commit stores
+// that. So a reader can tell from the stored states which tables are consistent.
 func (x *transactions) reviewMembership(q *queue, r queuedRecord) {
 	t := x.dispatcher.topics[q.partition.Topic]
 	if t.refusal != nil { // it skips its changes
@@ -349,8 +349,8 @@ func (x *transactions) reviewMembership(q *queue, r queuedRecord) {
 	}
 }
 
-// othersMayBeAhead reports whether the target may have later transactions than those of the present commit, because an earlier task of
-// the sink or of the source has got further. No table can join then.
+// othersMayBeAhead reports whether the target may have later transactions than those of the present commit, because an earlier
+// task of the sink or of the source has got further. No table can join then.
 func (x *transactions) othersMayBeAhead() bool {
 	return x.current == nil || x.current.MayRepeat || x.current.Millis < x.openedAt.UnixMilli()
 }

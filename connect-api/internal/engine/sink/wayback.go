@@ -15,9 +15,9 @@ import (
 // at that moment, so the sink attaches the old tables: it stores a state for each, and loads nothing. It does that only while
 // the cutover tells it to, since nothing else could know that the tables are equal.
 //
-// A table of the way back may be the only good copy of its rows. So it never asks for a load, but shows as paused until a user does. It
-// is a prepared table that gets no further columns, not even those with a [contract.Role]. If it has no key, its rows are deleted with
-// [contract.DeleteEqual].
+// A table of the way back may be the only good copy of its rows. So it never asks for a load, but shows as paused until a user
+// does. It is a prepared table that gets no further columns, not even those with a [contract.Role]. If it has no key, its rows
+// are deleted with [contract.DeleteEqual].
 
 // attacher returns the target if it is attaching tables, and otherwise nil.
 func (c *catalog) attacher() contract.Attacher {

@@ -7,8 +7,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
-// Adopter is a [Target] in which users can prepare a table with types and constraints of their own. It must keep those in each step
-// of a table with [Table.IsPrepared], and return the error of [Misfit] if they do not fit. Stage then also gets the table in Step.From.
+// Adopter is a [Target] in which users can prepare a table with types and constraints of their own. It must keep those in each
+// step of a table with [Table.IsPrepared], and return the error of [Misfit] if they do not fit. Stage then also gets the table
+// in Step.From.
 type Adopter interface {
 	// Survey describes a table that exists, and is about to be adopted.
 	Survey(ctx context.Context, name Name) (Survey, error)
@@ -30,8 +31,8 @@ func (e DefinitionError) Error() string {
 	return strings.Join(e.problems[:min(len(e.problems), maxProblems)], "; ")
 }
 
-// Misfit returns the error of an [Adopter] for a prepared table whose definition does not fit, or nil if there are no problems. Each
-// of those is a clause such as "column id has the type text, and the source has int32".
+// Misfit returns the error of an [Adopter] for a prepared table whose definition does not fit, or nil if there are no
+// problems. Each of those is a clause such as "column id has the type text, and the source has int32".
 func Misfit(problems []string) error {
 	if len(problems) == 0 {
 		return nil

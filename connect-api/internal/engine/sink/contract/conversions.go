@@ -31,9 +31,9 @@ type Lineage struct {
 	IsCounted bool `json:"counted,omitempty"`
 }
 
-// Customizer is a [Target] whose types depend on more than the schemas of the source's columns, such as on its own settings or on
-// [tablestream.Definition.Mapping]. It notes all that in parameters of the schemas, which are stored with the table. So an edit looks
-// like any other schema change, and only this target has to follow it.
+// Customizer is a [Target] whose types depend on more than the schemas of the source's columns, such as on its own settings or
+// on [tablestream.Definition.Mapping]. It notes all that in parameters of the schemas, which are stored with the table. So an
+// edit looks like any other schema change, and only this target has to follow it.
 type Customizer interface {
 	// Customize returns the columns of a definition with further parameters in their schemas. It returns nil if it adds none.
 	Customize(d *tablestream.Definition) []tablestream.Column

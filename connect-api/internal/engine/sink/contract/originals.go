@@ -45,6 +45,7 @@ func withMark(s *connectapi.Schema) *connectapi.Schema {
 	return s.Builder().Parameter(needsOriginalsParameter, "true").MustBuild()
 }
 
+// HasMark reports whether [MarkOriginals] has marked a schema.
 func HasMark(s *connectapi.Schema) bool {
 	_, isMarked := s.Parameter(needsOriginalsParameter)
 	return isMarked

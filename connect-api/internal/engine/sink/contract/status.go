@@ -11,7 +11,8 @@ const CodeContinued = "table-continued"
 // CodeCorrected is that of the condition which says that a table is resynced after an upgrade, see [Auditor].
 const CodeCorrected = "table-corrected"
 
-// CodeUnverified is that of the condition which says that a table may have wrong values from before an upgrade, and is not resynced.
+// CodeUnverified is that of the condition which says that a table may have wrong values from before an upgrade, and is not
+// resynced.
 const CodeUnverified = "table-unverified"
 
 const (

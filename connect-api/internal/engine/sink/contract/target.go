@@ -13,7 +13,7 @@ import (
 // Name names a table in a target. Its namespace is empty if the target has none.
 type Name = tablestream.Name
 
-// Target is a system that keeps replicas. Its methods are not called at the same time, unless [Traits.Writers] allows it.
+// Target is a system that keeps replicas. Its methods are not called at the same time, unless its [Traits] allow it.
 //
 // A method that gets a [Step] also stores its State, which is opaque. Only methods with a Step change anything.
 //
@@ -57,7 +57,8 @@ type Target interface {
 	// There may be none, so that only the State is stored. That must work even if the staging table is gone.
 	Write(ctx context.Context, s *Step, batches []*Batch) error
 
-	// Alter turns s.From into s.Table, see [Step.Alterations]. Both have the same key. A changed type holds all values of the one before.
+	// Alter turns s.From into s.Table, see [Step.Alterations]. Both have the same key. A changed type holds all values of the one
+	// before.
 	Alter(ctx context.Context, s *Step) error
 
 	// Truncate removes all rows of a table.
@@ -96,7 +97,8 @@ type Traits struct {
 	// interrupted. Create and Rename must then store the new State first.
 	HasAtomicDDL bool
 
-	// FillsColumns says that Alter gives the table's rows the values in [Step.Fill]. Otherwise a new column with a default needs a load.
+	// FillsColumns says that Alter gives the table's rows the values in [Step.Fill]. Otherwise a new column with a default needs a
+	// load.
 	FillsColumns bool
 
 	// KeepsTransactions says that the tables are written together, so that no transaction of the source is split. See [Transactor].
@@ -105,6 +107,10 @@ type Traits struct {
 	// Writers is the number of tables that are written at once when many are due; 0: one. With more, any method may be called
 	// during a Write of another table.
 	Writers int
+
+	// Concurrency is the number of tables for which calls of any method may be in flight at once, which hides the round trips to a
+	// distant system. It counts in place of Writers, and not within a [Transaction]. With 0 the task takes one table after another.
+	Concurrency int
 
 	BatchBytes int           // bounds the rows of all tables that wait; 0: 16 MiB
 	Linger     time.Duration // how long a change may wait for others; 0: 100 ms
@@ -193,8 +199,8 @@ const (
 type Batch struct {
 	Op Op
 
-	// Columns are all of the table's for Append and Upsert, those of the key for Delete, and those of the key and some others for Patch.
-	// They are in the order of the table. All values are within their limits.
+	// Columns are all of the table's for Append and Upsert, those of the key for Delete, and those of the key and some others for
+	// Patch. They are in the order of the table. All values are within their limits.
 	Columns []Column
 
 	Schema *connectapi.Schema // a struct with a field for each column, by its name in the target

@@ -33,6 +33,7 @@ const (
 // Is reports whether an error, which may be nil, has one of some meanings.
 func Is(err error, wanted Class) bool { return err != nil && Of(err)&wanted != 0 }
 
+// Of returns all meanings of an error.
 func Of(err error) (c Class) {
 	if e, isReclassified := errors.AsType[*reclassifiedError](err); isReclassified {
 		return e.class
@@ -63,6 +64,7 @@ type reclassifiedError struct {
 	cause error
 }
 
+// Reclassify returns an error with another class than its cause has.
 func Reclassify(c Class, cause error) error { return &reclassifiedError{c, cause} }
 
 func (e *reclassifiedError) Error() string {

@@ -42,6 +42,7 @@ type entry struct {
 	missing  []int // of Patch, in ascending order
 }
 
+// NewBuffer returns an empty buffer for the rows of an encoder.
 func NewBuffer(enc *Encoder) *Buffer {
 	return &Buffer{
 		Encoder:     enc,
@@ -53,6 +54,7 @@ func NewBuffer(enc *Encoder) *Buffer {
 	}
 }
 
+// Size returns about how many bytes of memory the rows take.
 func (b *Buffer) Size() int {
 	return len(b.data) + 32*len(b.loaded) + entryOverhead*(len(b.entries)+len(b.unfound)+len(b.fieldHashes))
 }

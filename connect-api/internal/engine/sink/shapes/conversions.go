@@ -34,6 +34,7 @@ func (ds *Designer) NoteLineages(table contract.Name, s *tablestream.Structure) 
 	ds.lineages[table] = lineages
 }
 
+// Converts reports whether a user can choose the types of the target's columns.
 func (ds *Designer) Converts() bool {
 	_, isConverter := ds.target.(contract.Converter)
 	return isConverter

@@ -88,7 +88,12 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 	}
 
 	for _, role := range rolesOf(ds.cfg.Mode, len(d.Key) > 0) {
-		c := Column{Source: "_" + string(role), Schema: tablestream.Schema{Schema: roleSchemas[role]}, Role: role, IsKey: role == contract.RoleID}
+		c := Column{
+			Source: "_" + string(role),
+			Schema: tablestream.Schema{Schema: roleSchemas[role]},
+			Role:   role,
+			IsKey:  role == contract.RoleID,
+		}
 		if i := slices.IndexFunc(old.Columns, func(c Column) bool { return c.Role == role }); i >= 0 {
 			c = old.Columns[i]
 		}
@@ -190,6 +195,7 @@ func holdsAllOf(wider, t *table.Type) bool {
 	return wider.Unit <= t.Unit && wider.Length == t.Length && wider.IsPoint == t.IsPoint
 }
 
+// CauseOfSwitch returns why a table needs a load when it gains or loses the full schema.
 func CauseOfSwitch(isFull bool) string {
 	if isFull {
 		return "the target now has the full schema"

@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// FillFor returns the batch for [contract.Step.Fill]. If older rows have values in a new column that can't be filled in, it notes that the
-// evolution needs a load, and returns nil.
+// FillFor returns the batch for [contract.Step.Fill]. If older rows have values in a new column that can't be filled in, it
+// notes that the evolution needs a load, and returns nil.
 //
 // Only a mirror is filled. In the other modes the table also has rows that the source had deleted before it got the column. A table
 // without a key finds its rows by a hash of all their values, which would be outdated. And the columns of a prepared table are its

@@ -24,6 +24,7 @@ type Shape struct {
 	KnowsCounters bool `json:"counters,omitempty"` // see Lineage.IsCounted
 }
 
+// Column is the stored description of a column.
 type Column struct {
 	ID       int                `json:"id"`
 	Name     string             `json:"name"`
@@ -41,8 +42,10 @@ type Column struct {
 	Lineage    contract.Lineage    `json:"lineage,omitzero"` // if the conversion depends on it
 }
 
+// IsOfSource reports whether the source has the column.
 func (c Column) IsOfSource() bool { return c.Role == "" && !c.IsKept }
 
+// Column returns the column as a target sees it.
 func (c Column) Column() contract.Column {
 	column := contract.Column{
 		ID: strconv.Itoa(c.ID), Name: c.Name, Native: c.Native, Type: table.TypeOf(c.Schema.Schema), Role: c.Role, IsKey: c.IsKey,

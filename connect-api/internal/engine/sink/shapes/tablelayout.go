@@ -8,10 +8,10 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// The layout that the rules ask for is a member of a table's state. So an edit of the rules makes the state differ from the stored
-// one, and leads to a step even for an idle table, and the writers of a load find the layout in the state. Each [contract.Table] has it with
-// the present names of its columns, and the target makes its table match that in any step. A column is also found by the names
-// that it has had, so the rules need not be edited after a rename.
+// The layout that the rules ask for is a member of a table's state. So an edit of the rules makes the state differ from the
+// stored one, and leads to a step even for an idle table, and the writers of a load find the layout in the state. Each
+// [contract.Table] has it with the present names of its columns, and the target makes its table match that in any step. A
+// column is also found by the names that it has had, so the rules need not be edited after a rename.
 
 // maxFormerNames bounds the names that a column remembers.
 const maxFormerNames = 16

@@ -15,6 +15,7 @@ type Gap struct {
 	UntilMillis int64  `json:"until_ms,omitempty"` // the start of the load that has marked it; 0 before that load
 }
 
+// IsUnmarked reports whether there is a gap for which no load has begun.
 func (g Gap) IsUnmarked() bool { return g.Cause != "" && g.UntilMillis == 0 }
 
 // AddGap adds a gap, or extends the one whose load has not ended.
@@ -34,4 +35,5 @@ func (s *State) MigrateGap() {
 	}
 }
 
+// CauseAdopted is the cause of the gap that an adopted table has.
 const CauseAdopted = "it was adopted, and no pipeline has read these changes"

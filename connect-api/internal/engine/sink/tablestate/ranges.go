@@ -42,8 +42,10 @@ type RangeSet struct {
 	Others []int64 `json:"others,omitempty"` // in ascending order
 }
 
+// Count returns the number of ranges.
 func (s RangeSet) Count() int64 { return s.Below + int64(len(s.Others)) }
 
+// Has reports whether the set has a range.
 func (s RangeSet) Has(number int64) bool {
 	_, isFound := slices.BinarySearch(s.Others, number)
 	return number < s.Below || isFound

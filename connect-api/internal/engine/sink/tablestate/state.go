@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// These are the versions of the format in docs/formats/replica-state.md. A state is stored with the lowest version that can hold it,
-// so that the workers of both releases can write an existing table during a rolling upgrade.
+// These are the versions of the format in docs/formats/replica-state.md. A state is stored with the lowest version that can
+// hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
 const FirstVersion, loadsVersion, latestVersion = 1, 2, 3
 
 // State is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
@@ -98,6 +98,7 @@ func (s *State) fitsVersion2() bool {
 	return s.Gap == Gap{} && !hasEarlyChanges && !(s.IsRejected && s.KeepsPastRows())
 }
 
+// Encode returns a state in the lowest version of the format that holds it.
 func Encode(s State) ([]byte, error) {
 	switch {
 	case !s.fitsVersion2():
@@ -110,6 +111,7 @@ func Encode(s State) ([]byte, error) {
 	return json.Marshal(s)
 }
 
+// Decode reads a stored state of any version.
 func Decode(data []byte) (s State, err error) {
 	if err := json.Unmarshal(data, &s); err != nil {
 		return s, fmt.Errorf("its stored state is damaged: %w. Drop the table, and it is resynced", err)
