@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -87,18 +88,48 @@ type faultyTarget struct {
 	w *worker
 }
 
-// withFaults returns a faulty target that is a Loader and an Indexer if another is.
+// withFaults returns a faulty target that is a Loader and an Indexer if another is. A Loader also stays a Grouper.
 func (w *worker) withFaults(target replica.Target) replica.Target {
 	faulty := &faultyTarget{Target: target, faults: w.faults, w: w}
 	loader, isLoader := target.(replica.Loader)
 	indexer, isIndexer := target.(replica.Indexer)
-	switch {
+	grouper, isGrouper := target.(replica.Grouper)
+	switch loads, groups := (faultyLoader{faulty, loader}), (faultyGrouper{grouper, faulty}); {
 	case !isLoader:
 		return faulty
-	case !isIndexer:
-		return faultyLoader{faulty, loader}
+	case isGrouper && isIndexer:
+		return struct {
+			faultyIndexer
+			faultyGrouper
+		}{faultyIndexer{loads, indexer}, groups}
+	case isGrouper:
+		return struct {
+			faultyLoader
+			faultyGrouper
+		}{loads, groups}
+	case isIndexer:
+		return faultyIndexer{loads, indexer}
+	default:
+		return loads
 	}
-	return faultyIndexer{faultyLoader{faulty, loader}, indexer}
+}
+
+type faultyGrouper struct {
+	replica.Grouper
+	target *faultyTarget
+}
+
+func (f faultyGrouper) RunGroup(ctx context.Context, calls []*replica.Call) error {
+	calls = slices.DeleteFunc(slices.Clone(calls), func(call *replica.Call) bool {
+		if len(call.Batches) > 0 {
+			call.Err = f.target.w.outages.refuse()
+		}
+		return call.Err != nil
+	})
+	if len(calls) == 0 {
+		return nil
+	}
+	return f.target.call("RunGroup", func() error { return f.Grouper.RunGroup(ctx, calls) })
 }
 
 type faultyLoader struct {

@@ -12,20 +12,20 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/errclass"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/wave"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Some steps copy or index a whole table, which can take hours. The task's other tables must not wait for that. So the work on a
 // table runs as a coroutine. If a call of the target is slow, the coroutine is suspended in the middle of its step, and the later
 // records of its topic are postponed. Only the call itself goes on in another goroutine. When that has returned, Flush resumes the
-// coroutine, and the topic's records come again. So all state still belongs to the task's one goroutine.
+// coroutine, and the topic's records come again. So only one goroutine at a time uses the task's state.
 
 // background has the steps that go on while the task takes further records.
 type background struct {
 	*parts
 	busy  map[*topic]bool // those whose step goes on in the background
 	slots chan struct{}   // has an element for each call that runs and may go on in the background
-	turn  *sync.Mutex     // while several goroutines flush, each holds it except during Target.Write; else nil
 }
 
 // maxBackgroundSteps bounds the calls that go on in the background, each of which may have a connection. Further tables wait
@@ -56,7 +56,7 @@ func (t *topic) isBusy() bool { return t.work != nil && t.work.callEnded != nil 
 // run does some work on a table, and reports whether that has ended. Otherwise the records from an offset on are postponed, and
 // resumeFinished passes the result to settle later.
 func (d *dispatcher) run(ctx context.Context, t *topic, offset int64, work func(context.Context) error) (hasEnded bool, err error) {
-	if _, isConcurrent := d.target.(contract.Loader); !isConcurrent || d.background.turn != nil {
+	if _, isLoader := d.target.(contract.Loader); !isLoader && !d.calls.isConcurrent() {
 		return true, work(ctx)
 	}
 
@@ -96,10 +96,15 @@ func (b *background) advance(ctx context.Context, t *topic) bool {
 
 // resumeFinished goes on with the tables whose calls have returned.
 func (d *dispatcher) resumeFinished(ctx context.Context) error {
-	for _, t := range slices.SortedFunc(maps.Keys(d.background.busy), compareTopics) {
+	busy, width := slices.SortedFunc(maps.Keys(d.background.busy), compareTopics), d.calls.width()
+	if slices.ContainsFunc(busy, d.transactions.isMember) { // it may begin the target's transaction, or roll that back
+		width = 1
+	}
+
+	return wave.Run(d.calls.waves, width, busy, func(t *topic) error {
 		c := t.work
 		if !wait.IsClosed(c.callEnded) || d.transactions.mustWait(t) || !d.background.advance(ctx, t) {
-			continue
+			return nil
 		}
 
 		d.task.Resume(t.partition)
@@ -109,8 +114,8 @@ func (d *dispatcher) resumeFinished(ctx context.Context) error {
 		if t.replica != nil && t.replica.writer.isDirty {
 			d.flushAt(t, time.Now())
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // interrupt cancels the work on a table that goes on in the background, and does not wait for it. A call may take some time to
@@ -134,12 +139,12 @@ func (b *background) leave(t *topic) {
 func (b *background) ifSlow(topic *topic, patience time.Duration, call stepFunc) stepFunc {
 	return func(ctx context.Context, s *contract.Step) (err error) {
 		if topic == nil || topic.work == nil || contract.TransactionOf(ctx) != nil {
-			return call(ctx, s)
+			return b.calls.overlap(ctx, func() error { return call(ctx, s) })
 		}
 
 		ended, c := make(chan struct{}), topic.work
 		waitFor := patience
-		if len(b.slots) == cap(b.slots) {
+		if len(b.slots) == cap(b.slots) && !(b.calls.isConcurrent() && b.calls.waves.IsActive()) { // a wave waits only once
 			waitFor = 0
 		}
 		var running sync.WaitGroup
@@ -154,10 +159,14 @@ func (b *background) ifSlow(topic *topic, patience time.Duration, call stepFunc)
 			}
 		})
 
-		select {
-		case <-ended:
+		b.calls.waves.Await(func() {
+			select {
+			case <-ended:
+			case <-time.After(waitFor):
+			}
+		})
+		if wait.IsClosed(ended) {
 			return err
-		case <-time.After(waitFor):
 		}
 		running.Go(func() {
 			<-ended
@@ -189,9 +198,10 @@ func (b *background) suspend(topic *topic, c *coroutine, ended <-chan struct{}) 
 	return c.yield(struct{}{})
 }
 
-// A step that takes longer than these goes on in the background; see background.go.
+// A step that takes longer than these goes on in the background.
 const (
 	definitionPatience = 100 * time.Millisecond // of a step that may copy or index a whole table
 	loadWritePatience  = 500 * time.Millisecond // of a write of rows during a load, whose records then have to be read again
 	loadStatePatience  = 50 * time.Millisecond  // of a write of the state alone
+	retryPatience      = 50 * time.Millisecond  // of a write that has failed in its group, and may wait for a lock
 )

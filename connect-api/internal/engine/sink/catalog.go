@@ -16,7 +16,8 @@ import (
 // catalog finds tables in the target, and decides which of them the connector may write.
 type catalog struct {
 	*parts
-	identities map[string]string // by topic, see contract.Identifier. They outlast the replicas
+	identities map[string]string                     // by topic, see contract.Identifier. They outlast the replicas
+	prefetched map[contract.Name]contract.Inspection // each serves one inspection
 }
 
 // find returns the table for a topic, one that may be adopted, or a free name (I2). It changes nothing.
@@ -30,15 +31,15 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 		case err != nil:
 			return nil, err
 		case t.isOurs(topic):
-			return t, c.checkCutoverMark(ctx, name)
+			return t, c.checkCutoverMark(ctx, t)
 		case first != nil || obstacle != nil || c.isOfNamesake(name, d):
 		case s.Version != 0 && s.Owner == c.cfg.Owner && s.Topic != topic: // another of our tables has the name
 		case t.mayAttach():
 			first = t
 		case !t.exists || c.mayTake(s, source):
-			first, obstacle = t, c.checkCutoverMark(ctx, name)
+			first, obstacle = t, c.checkCutoverMark(ctx, t)
 		default:
-			obstacle = cmp.Or[error](c.checkCutoverMark(ctx, name), notOursError{c.notOurs(t, source)})
+			obstacle = cmp.Or[error](c.checkCutoverMark(ctx, t), notOursError{c.notOurs(t, source)})
 		}
 	}
 
@@ -74,21 +75,54 @@ func matchesAny(patterns []string, name tablestream.Name) bool {
 
 // inspect returns a table with its stored state, whoever owns it.
 func (c *catalog) inspect(ctx context.Context, name contract.Name) (*storedTable, error) {
-	exists, stored, err := c.target.Inspect(ctx, name)
-	t := &storedTable{parts: c.parts, name: name, exists: exists, revision: stored.Revision}
-	if !stored.IsDamaged {
+	if found, isPrefetched := c.prefetched[name]; isPrefetched {
+		delete(c.prefetched, name)
+		return c.tableOf(name, found)
+	}
+
+	found, err := c.calls.inspect(ctx, name)
+	if err != nil {
+		return &storedTable{parts: c.parts, name: name}, err
+	}
+	return c.tableOf(name, found)
+}
+
+func (c *catalog) tableOf(name contract.Name, found contract.Inspection) (t *storedTable, err error) {
+	t = &storedTable{parts: c.parts, name: name, exists: found.Exists, revision: found.State.Revision, found: found}
+	if t.found.State.Data = nil; !found.State.IsDamaged {
 		t.inspectedAt = time.Now()
 	}
-	if err == nil && stored.Revision != 0 {
-		if t.state, err = tablestate.Decode(stored.Data); !exists {
+	if t.revision != 0 {
+		if t.state, err = tablestate.Decode(found.State.Data); !t.exists {
 			err = nil
 		}
 	}
 	return t, err
 }
 
+// prefetch inspects the replicas of some tables together, for a caller that has to find them one after another. It does nothing
+// unless the target is a Grouper. The results serve until forgetPrefetched. After an error, each table meets that on its own.
+func (c *catalog) prefetch(ctx context.Context, sources []contract.Name) {
+	if c.calls.grouper == nil {
+		return
+	}
+
+	var names []contract.Name
+	for _, source := range sources {
+		names = append(names, c.designer.TableNames(source)...)
+	}
+	found, err := c.calls.inspectAll(ctx, names)
+
+	c.prefetched = map[contract.Name]contract.Inspection{}
+	for i := 0; i < len(names) && err == nil; i++ {
+		c.prefetched[names[i]] = found[i]
+	}
+}
+
+func (c *catalog) forgetPrefetched() { c.prefetched = nil }
+
 // nameRelatives renames the tables that a structure refers to, such as the parents of foreign keys, to their names in the target.
-func (c *catalog) nameRelatives(ctx context.Context, s *tablestream.Structure) (err error) {
+func (c *catalog) nameRelatives(ctx context.Context, s *tablestream.Structure) error {
 	s.ForeignKeys = slices.DeleteFunc(s.ForeignKeys, func(key tablestream.ForeignKey) bool {
 		if c.ignores(key.Parent) {
 			s.Omit("foreign key "+key.Name, "the target does not have the table "+key.Parent.String())
@@ -97,25 +131,33 @@ func (c *catalog) nameRelatives(ctx context.Context, s *tablestream.Structure) (
 	})
 	s.ReferencedBy = slices.DeleteFunc(s.ReferencedBy, c.ignores)
 
-	for i := 0; i < len(s.ForeignKeys) && err == nil; i++ {
-		s.ForeignKeys[i].Parent, err = c.nameInTarget(ctx, s.ForeignKeys[i].Parent)
+	var relatives []*contract.Name
+	for i := range s.ForeignKeys {
+		relatives = append(relatives, &s.ForeignKeys[i].Parent)
 	}
-	for i := 0; i < len(s.ReferencedBy) && err == nil; i++ {
-		s.ReferencedBy[i], err = c.nameInTarget(ctx, s.ReferencedBy[i])
+	for i := range s.ReferencedBy {
+		relatives = append(relatives, &s.ReferencedBy[i])
 	}
-	return err
+	return c.nameInTarget(ctx, relatives)
 }
 
-// nameInTarget returns the name that the replica of a table has, or is likely to get.
-func (c *catalog) nameInTarget(ctx context.Context, source contract.Name) (contract.Name, error) {
-	names := c.designer.TableNames(source)
-	if len(names) == 1 {
-		return names[0], nil
+// nameInTarget replaces the names of some tables by those that their replicas have, or are likely to get.
+func (c *catalog) nameInTarget(ctx context.Context, tables []*contract.Name) error {
+	var undecided []*contract.Name
+	var hashed []contract.Name // no other table gets such a name
+	for _, name := range tables {
+		names := c.designer.TableNames(*name)
+		if *name = names[0]; len(names) > 1 {
+			undecided, hashed = append(undecided, name), append(hashed, names[1])
+		}
 	}
 
-	hashed, err := c.inspect(ctx, names[1]) // no other table gets that name
-	if err == nil && hashed.exists && hashed.state.Owner == c.cfg.Owner {
-		return names[1], nil
+	found, err := c.calls.inspectAll(ctx, hashed)
+	for i := 0; i < len(hashed) && err == nil; i++ {
+		var t *storedTable
+		if t, err = c.tableOf(hashed[i], found[i]); t.exists && t.state.Owner == c.cfg.Owner {
+			*undecided[i] = hashed[i]
+		}
 	}
-	return names[0], err
+	return err
 }

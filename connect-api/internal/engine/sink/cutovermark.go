@@ -13,13 +13,19 @@ import (
 // table that it has handed over, and no pipeline takes a name that has one (I2).
 
 // checkCutoverMark returns the obstacle of a table that a cutover has handed over, and nil for any other table.
-func (c *catalog) checkCutoverMark(ctx context.Context, name contract.Name) error {
+func (c *catalog) checkCutoverMark(ctx context.Context, t *storedTable) (err error) {
 	marker, hasMarks := c.target.(contract.CutoverMarker)
 	if !hasMarks {
 		return nil
 	}
 
-	mark, err := marker.FindCutoverMark(ctx, name)
+	name, mark := t.name, t.found.CutoverMark
+	if c.calls.grouper == nil {
+		err = c.calls.overlap(ctx, func() (err error) {
+			mark, err = marker.FindCutoverMark(ctx, name)
+			return err
+		})
+	}
 	if mark == nil || err != nil {
 		return err
 	}

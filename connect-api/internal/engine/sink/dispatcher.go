@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/errclass"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/tablestate"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/wave"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -34,7 +34,7 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg contract.Config,
 	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true, HidesTopics: true}
 	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
 		p.task, p.waiting, p.openedAt = task, waiting, time.Now()
-		d := &dispatcher{parts: p, topics: map[string]*topic{}}
+		d := &dispatcher{parts: p, topics: map[string]*topic{}, inbox: inbox{byTopic: map[string][]queuedRecord{}}}
 		if p.traits.KeepsTransactions {
 			return newTransactions(d, transactor), nil
 		}
@@ -47,6 +47,7 @@ type dispatcher struct {
 	*parts
 	topics     map[string]*topic
 	sorted     []*topic // see topicsInOrder; nil after a change of topics
+	inbox      inbox
 	inspection inspection
 }
 
@@ -98,14 +99,16 @@ func (d *dispatcher) Write(ctx context.Context, c *table.Change) error {
 	}
 
 	var last *tablestream.Definition
-	if t := d.topics[origin.Topic]; t != nil {
+	if waiting := d.inbox.byTopic[origin.Topic]; len(waiting) > 0 {
+		last = waiting[len(waiting)-1].Definition
+	} else if t := d.topics[origin.Topic]; t != nil {
 		last = t.definition
 	}
 	r, err := tablestream.Decode(c.Row.Encoded(), last)
 	if err != nil {
 		return table.Reject(err)
 	}
-	return d.accept(ctx, origin, r)
+	return d.receive(ctx, origin, r)
 }
 
 func checkPartition(origin connectapi.Origin) error {
@@ -170,12 +173,12 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 			t.replica = nil
 			return err
 		}
-		t.replica.table.checkIdentity(ctx)
+		t.replica.table.checkFoundIdentity(ctx)
 		d.status.noteChange()
 	}
 
 	isNew := !t.replica.table.exists && t.replica.table.state.Offset == tablestate.UnknownOffset
-	if isNew && origin.Offset == 0 && r.Definition.FormerTopic != "" {
+	if isNew && followsRename(origin, r) {
 		if d.transactions.mustWait(t) {
 			return d.transactions.admit(t, r)
 		}
@@ -275,24 +278,35 @@ func (d *dispatcher) flushAt(t *topic, due time.Time) {
 	d.task.FlushAt(t.replica.writer.due)
 }
 
-// makeRoom flushes the largest buffers until the rest are within their bound (I5).
-func (d *dispatcher) makeRoom(ctx context.Context) error {
-	for d.memory.bufferedBytes >= d.traits.BatchBytes {
-		var largest *topic
-		for _, t := range d.topicsInOrder() {
-			mayFlush := t.replica != nil && !t.isBusy() && !d.transactions.mustWait(t)
-			if mayFlush && (largest == nil || t.replica.writer.counted > largest.replica.writer.counted) {
-				largest = t
-			}
-		}
-		if largest == nil || largest.replica.writer.counted == 0 { // the others have to wait
+// makeRoom flushes the largest buffers until the rest are within their bound (I5). During a wave, that has to wait for its end.
+func (d *dispatcher) makeRoom(ctx context.Context) (err error) {
+	for err == nil && d.memory.bufferedBytes >= d.traits.BatchBytes && !d.calls.waves.IsActive() {
+		switch largest := d.largestBuffers(); {
+		case len(largest) == 0: // the others have to wait
 			return nil
-		}
-		if err := d.flush(ctx, largest); err != nil {
-			return err
+		case d.calls.isConcurrent() && d.transactions == nil:
+			err = d.flushTogether(ctx, largest)
+		default:
+			err = d.flush(ctx, largest[0])
 		}
 	}
-	return nil
+	return err
+}
+
+// largestBuffers returns the fewest tables whose flush frees a third of the memory, with the largest first.
+func (d *dispatcher) largestBuffers() []*topic {
+	tables := slices.DeleteFunc(slices.Clone(d.topicsInOrder()), func(t *topic) bool {
+		return t.replica == nil || t.replica.writer.counted == 0 || t.isBusy() || d.transactions.mustWait(t)
+	})
+	slices.SortStableFunc(tables, func(a, b *topic) int { return b.replica.writer.counted - a.replica.writer.counted })
+
+	freed := 0
+	for i, t := range tables {
+		if freed += t.replica.writer.counted; freed >= d.traits.BatchBytes/3 {
+			return tables[:i+1]
+		}
+	}
+	return tables
 }
 
 // flush makes the records of a table durable, or leaves that to the background. It only returns errors of the connection.
@@ -352,6 +366,9 @@ func (t *topic) forget() {
 // Flush flushes the tables that are due, or all.
 func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 	defer d.report()
+	if err := d.emptyInbox(ctx); err != nil {
+		return err
+	}
 	if err := d.resumeFinished(ctx); err != nil {
 		return err
 	}
@@ -359,7 +376,7 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 		d.inspectIdleTables(ctx)
 	}
 
-	var due []*topic
+	var due, soon []*topic
 	for _, t := range d.topicsInOrder() {
 		switch {
 		case t.refusal != nil:
@@ -368,8 +385,10 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 			}
 		case t.replica == nil || !t.replica.writer.isDirty || t.isBusy() || d.transactions.isMember(t):
 		case (!all || t.replica.writer.isIdle && t.failure == nil) && time.Now().Before(t.replica.writer.due):
-			d.task.FlushAt(t.replica.writer.due)
-		case t.replica.table.state.Load != nil: // it may go on in the background
+			if d.task.FlushAt(t.replica.writer.due); time.Until(t.replica.writer.due) <= d.traits.Linger {
+				soon = append(soon, t)
+			}
+		case t.replica.table.state.Load != nil && !d.calls.isConcurrent(): // it may go on in the background
 			if err := d.flush(ctx, t); err != nil {
 				return err
 			}
@@ -377,6 +396,10 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 			due = append(due, t)
 		}
 	}
+	if len(due) > 0 && d.calls.grouper != nil { // they would otherwise wait for this group, and then cost another
+		due = append(due, soon...)
+	}
+
 	err := d.flushTogether(ctx, due)
 	if err == nil && !all {
 		d.retrySwaps(ctx)
@@ -386,29 +409,10 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 
 // flushTogether flushes tables, as many at once as the target allows.
 func (d *dispatcher) flushTogether(ctx context.Context, due []*topic) error {
-	var err error
-	d.background.turn = &sync.Mutex{}
-	defer func() { d.background.turn = nil }()
-	flushRest := func() {
-		d.background.turn.Lock()
-		defer d.background.turn.Unlock()
-		for len(due) > 0 && err == nil {
-			t := due[0]
-			due = due[1:]
-			if failure := d.flush(ctx, t); failure != nil {
-				err = failure
-			}
-			d.reportIfDue()
-		}
-	}
-
-	var others sync.WaitGroup
-	for range min(d.traits.Writers, len(due)) - 1 {
-		others.Go(flushRest)
-	}
-	flushRest()
-	others.Wait()
-	return err
+	return wave.Run(d.calls.waves, max(d.calls.width(), d.traits.Writers), due, func(t *topic) error {
+		defer d.reportIfDue()
+		return d.flush(ctx, t)
+	})
 }
 
 // Assigned lets topics begin at their committed offsets, which are never after those in the target (I3).
@@ -433,6 +437,7 @@ func (d *dispatcher) Revoked(_ context.Context, partitions []connectapi.TopicPar
 }
 
 func (d *dispatcher) remove(name string) {
+	delete(d.inbox.byTopic, name)
 	t := d.topics[name]
 	if t == nil {
 		return

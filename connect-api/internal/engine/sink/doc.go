@@ -15,6 +15,7 @@
 //
 //	catalog        finds the table for a topic, and decides whether the task may take it
 //	transactions   comes before the dispatcher if the target keeps transactions whole, and commits the tables together
+//	caller         groups and overlaps the calls of the tables that work in the same wave (package wave)
 //	background     lets a slow step of one table go on while the others stream
 //	reporter       shows conditions and the list of tables
 //
@@ -32,7 +33,7 @@
 //	    A table with a cutover mark is never changed, unless a later cutover has it attached.
 //	I3  An offset is committed only after a State with it, if the table exists. So a gap in the offsets means lost records.
 //	I4  No error of one table stops another, unless it is one of the connection.
-//	I5  A task holds at most Traits.BatchBytes of rows, and one record more, apart from the steps in the background.
+//	I5  A task holds at most Traits.BatchBytes of rows, and its inbox, apart from the steps in the background.
 //	I6  The past rows of the modes soft_delete and history are never removed.
 //	I7  From its first load on, a table of those modes takes every change in its topic, or has a gap that it reports (gaps.go).
 package sink

@@ -41,11 +41,16 @@ func (sc *schemaChanger) checkSchemaOption() {
 // relax is called when a table is opened.
 func (fs *fullSchema) relax(ctx context.Context) error {
 	furnisher, canFurnish := fs.target.(contract.Furnisher)
-	if !canFurnish || fs.table.encoder == nil || !fs.table.encoder.IsFull {
+	if !canFurnish || fs.table.encoder == nil || !fs.table.encoder.IsFull || fs.table.found.IsRelaxed {
 		return nil
 	}
 
-	removed, err := furnisher.Relax(fs.transactions.withOpen(ctx), fs.table.encoder.Table)
+	var removed []tablestream.Omission
+	ctx = fs.transactions.withOpen(ctx)
+	err := fs.calls.overlap(ctx, func() (err error) {
+		removed, err = furnisher.Relax(ctx, fs.table.encoder.Table)
+		return err
+	})
 	if len(removed) > 0 {
 		fs.showOmissions(removed, true)
 	}
@@ -103,7 +108,8 @@ func (fs *fullSchema) takeStructure(ctx context.Context, r *tablestream.Record) 
 	}
 
 	if structure.IsAhead || s.Phase() != follow.Streaming {
-		return fs.table.interpret(furnisher.PrepareTypes(ctx, fs.table.encoder.Table, structure))
+		prepare := func() error { return furnisher.PrepareTypes(ctx, fs.table.encoder.Table, structure) }
+		return fs.table.interpret(fs.calls.overlap(ctx, prepare))
 	}
 	if err := fs.writer.flushRows(ctx); err != nil || s.NeedsLoad {
 		return err
@@ -123,16 +129,17 @@ func (fs *fullSchema) applyStructure(
 		return err
 	}
 
-	var result contract.Furnishing
+	call := &contract.Call{Kind: contract.CallFurnish}
 	began, step := time.Now(), contract.Step{Table: fs.table.encoder.Table, From: fs.table.encoder.Table, Structure: structure}
-	err := fs.table.store(ctx, fs.table.state, step, fs.background.ifSlow(fs.table.topic, definitionPatience, func(ctx context.Context, s *contract.Step) (err error) {
-		result, err = f.Furnish(ctx, s)
+	furnish := fs.table.asLongStep(func(ctx context.Context, s *contract.Step) (err error) {
+		call.Furnishing, err = f.Furnish(ctx, s)
 		return err
-	}))
-	if err != nil {
+	})
+	if err := fs.table.store(ctx, fs.table.state, step, fs.calls.grouped(call, furnish)); err != nil {
 		return err
 	}
 
+	result := call.Furnishing
 	fs.applied = appliedStructure{digest: digest, shape: fs.table.state.Live, report: fs.applied.report}
 	if took := time.Since(began); len(result.Refused) > 0 || result.HasWaiting && took > time.Second {
 		fs.applied.retryAt = time.Now().Add(idleFactor * took)

@@ -46,8 +46,8 @@ func (t *storedTable) stillExists(ctx context.Context) bool {
 	if time.Since(t.inspectedAt) < maxInspectionAge {
 		return true
 	}
-	exists, stored, err := t.target.Inspect(ctx, t.name)
-	if err != nil || !exists || stored.Revision != t.revision || stored.IsDamaged {
+	found, err := t.calls.inspect(ctx, t.name)
+	if err != nil || !found.Exists || found.State.Revision != t.revision || found.State.IsDamaged {
 		return false
 	}
 	t.inspectedAt = time.Now()

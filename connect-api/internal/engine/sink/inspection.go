@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/errclass"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/wave"
 	"github.com/penstockio/penstock/internal/follow"
 )
 
@@ -50,21 +50,18 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, inspectionTimeout)
 	defer cancel()
 	for len(i.remaining) > 0 && time.Since(began) < inspectionSlice {
-		name := i.remaining[0]
-		i.remaining = i.remaining[1:]
-		if t := d.topics[name]; t != nil && t.replica != nil && !t.isBusy() && t.replica.table.isReplaced(ctx) {
-			if t.hasOnlyStoredRows() { // it is noticed again when the leader's barrier opens the table
-				d.remove(name)
-			} else {
-				t.replica.table.state.NeedLoad(causeReplaced)
-			}
+		some := i.remaining[:min(len(i.remaining), d.calls.width())]
+		if d.calls.grouper == nil {
+			some = some[:min(len(some), max(d.traits.Concurrency, 1))]
 		}
-		if t := d.topics[name]; t != nil && t.hasOnlyStoredRows() && time.Since(t.replica.table.inspectedAt) >= interval/2 {
-			// Any other error is reported by the next write, if it lasts.
-			if err := t.replica.table.checkExistence(ctx); errclass.Is(err, errclass.Conflict) {
+		i.remaining = i.remaining[len(some):]
+
+		_ = wave.Run(d.calls.waves, len(some), some, func(name string) error {
+			if t := d.topics[name]; t != nil && t.replica != nil && !t.isBusy() && t.isStale(ctx, interval/2) {
 				d.remove(name)
 			}
-		}
+			return nil
+		})
 	}
 
 	i.sliceAt = time.Now().Add(min(restsPerSlice*time.Since(began), interval))
@@ -73,17 +70,26 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 	}
 }
 
+// isStale reports whether the task should forget a table, because that is not as the task has left it. The cause is noticed again
+// when the leader's barrier opens the table. Its state is only checked if the last inspection has some age.
+func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
+	stored := t.replica.table
+	if stored.isReplaced(stored.identify(ctx)) {
+		if t.hasOnlyStoredRows() {
+			return true
+		}
+		stored.state.NeedLoad(causeReplaced)
+	}
+
+	// Any other error is reported by the next write, if it lasts.
+	return t.hasOnlyStoredRows() && time.Since(stored.inspectedAt) >= age && errclass.Is(stored.checkExistence(ctx), errclass.Conflict)
+}
+
 const causeReplaced = "somebody has restored or replaced the target's table"
 
 // isReplaced reports whether a streaming table has another identity than before. It notes the identity if none is known.
-func (t *storedTable) isReplaced(ctx context.Context) bool {
-	identifier, canIdentify := t.target.(contract.Identifier)
+func (t *storedTable) isReplaced(identity string) bool {
 	topic := t.state.Topic
-	if !canIdentify || t.topic == nil || !t.exists {
-		return false
-	}
-
-	identity, _ := identifier.Identify(ctx, t.name) // after an error, the next round asks again
 	t.catalog.identities[topic] = cmp.Or(t.catalog.identities[topic], identity)
 	isStreaming := t.state.Phase() == follow.Streaming && !t.state.IsDropped
 	return isStreaming && identity != "" && identity != t.catalog.identities[topic]
@@ -91,9 +97,25 @@ func (t *storedTable) isReplaced(ctx context.Context) bool {
 
 // checkIdentity makes a table wait for a load if it was replaced. The caller has to store the state.
 func (t *storedTable) checkIdentity(ctx context.Context) {
-	if t.isReplaced(ctx) {
+	if t.isReplaced(t.identify(ctx)) {
 		t.state.NeedLoad(causeReplaced)
 	}
+}
+
+// checkFoundIdentity is checkIdentity for a table that has just been opened.
+func (t *storedTable) checkFoundIdentity(ctx context.Context) {
+	if t.calls.grouper == nil {
+		t.checkIdentity(ctx)
+	} else if t.exists && t.isReplaced(t.found.Identity) {
+		t.state.NeedLoad(causeReplaced)
+	}
+}
+
+func (t *storedTable) identify(ctx context.Context) string {
+	if t.topic == nil || !t.exists {
+		return ""
+	}
+	return t.calls.identify(ctx, t.name)
 }
 
 // forgetIdentity is called before a step that may replace the table, and before a load, which makes any table right.

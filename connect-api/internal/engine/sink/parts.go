@@ -17,6 +17,7 @@ type parts struct {
 	traits     contract.Traits
 	designer   *shapes.Designer
 	catalog    *catalog
+	calls      *caller
 	status     *reporter
 	memory     *memory
 	background *background
@@ -35,9 +36,11 @@ func newParts(cfg contract.Config, target contract.Target) *parts {
 
 	p := &parts{cfg: cfg, target: target, traits: traits}
 	p.designer, p.memory = shapes.NewDesigner(cfg, target, traits), &memory{}
+	p.calls = newCaller(p)
 	p.catalog = &catalog{parts: p, identities: map[string]string{}}
 	p.status = &reporter{parts: p, replaced: map[conditionKey]*connectapi.Condition{}}
-	p.background = &background{parts: p, busy: map[*topic]bool{}, slots: make(chan struct{}, maxBackgroundSteps)}
+	p.background = &background{parts: p, busy: map[*topic]bool{}}
+	p.background.slots = make(chan struct{}, max(maxBackgroundSteps, traits.Concurrency))
 	return p
 }
 

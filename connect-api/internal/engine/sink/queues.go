@@ -3,11 +3,13 @@ package sink
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -291,4 +293,24 @@ func (qs *queueSet) ofListed(name tablestream.Name) *queue {
 		return nil
 	}
 	return qs.of(topic)
+}
+
+// prefetch inspects all tables that have records and are not open, as soon as one of them is due. The commits would otherwise open
+// them one after another.
+func (qs *queueSet) prefetch(ctx context.Context, topics map[string]*topic) {
+	isClosed := func(q *queue) bool {
+		t := topics[q.partition.Topic]
+		return len(q.records) > 0 && (t == nil || t.replica == nil)
+	}
+	if qs.calls.grouper == nil || qs.catalog.prefetched != nil || !slices.ContainsFunc(qs.pending, isClosed) {
+		return
+	}
+
+	var sources []contract.Name
+	for _, q := range qs.byTopic {
+		if isClosed(q) {
+			sources = append(sources, q.definition.Name)
+		}
+	}
+	qs.catalog.prefetch(ctx, sources)
 }

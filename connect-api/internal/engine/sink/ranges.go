@@ -140,9 +140,10 @@ func (w *tableWriter) commitReceipts(ctx context.Context) error {
 	}
 
 	b := w.buffer
-	return w.table.store(ctx, w.table.state, contract.Step{Table: b.Encoder.Table}, w.table.asWrite(true, func(ctx context.Context, s *contract.Step) error {
+	commit := func(ctx context.Context, s *contract.Step) error {
 		return committer.CommitRanges(ctx, s, b.Receipts, b.MayOverlap)
-	}))
+	}
+	return w.table.store(ctx, w.table.state, contract.Step{Table: b.Encoder.Table}, w.table.asWrite(true, commit))
 }
 
 // BeginReplay ends a round of ranges. If changes have come meanwhile, it returns errRewound, so that they come again.
@@ -193,15 +194,18 @@ func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 	if err != nil {
 		return err
 	}
-	run := func(work func(context.Context, *contract.Step) error) error {
-		return ld.table.store(ctx, ld.table.state, contract.Step{Table: loaded.Table}, ld.background.ifSlow(ld.table.topic, definitionPatience, work))
-	}
+	step := contract.Step{Table: loaded.Table}
 
 	if hasIndexes {
-		err = run(func(ctx context.Context, s *contract.Step) error { return indexer.EndRanges(ctx, s, isLast) })
+		end := ld.table.asLongStep(func(ctx context.Context, s *contract.Step) error { return indexer.EndRanges(ctx, s, isLast) })
+		if isLast {
+			end = ld.calls.grouped(&contract.Call{Kind: contract.CallEndRanges}, end)
+		}
+		err = ld.table.store(ctx, ld.table.state, step, end)
 	}
 	if generation := ld.table.state.Generation; sweeps && err == nil { // first, or a delete without a key could find an old row
-		err = run(func(ctx context.Context, s *contract.Step) error { return ld.target.Sweep(ctx, s, generation) })
+		sweep := func(ctx context.Context, s *contract.Step) error { return ld.target.Sweep(ctx, s, generation) }
+		err = ld.table.store(ctx, ld.table.state, step, ld.table.asLongStep(sweep))
 	}
 	return err
 }

@@ -118,10 +118,10 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 		return err
 	}
 
-	err := sc.table.define(ctx, next, old, func(ctx context.Context, s *contract.Step) error {
+	err := sc.table.define(ctx, next, old, sc.table.asLongStep(func(ctx context.Context, s *contract.Step) error {
 		s.Fill = fill
 		return sc.target.Alter(ctx, s)
-	})
+	}))
 	if errclass.Is(err, errclass.NeedsLoad) && next.Mode != contract.Mirror {
 		return sc.archiveForSchemaChange(ctx)
 	}
@@ -257,7 +257,8 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 		if next.Claim.Millis != 0 {
 			next.CreatedMillis = time.Now().UnixMilli()
 		}
-		return sc.unlessRejected(ctx, sc.table.define(ctx, next, nil, sc.withStructure(r, next.Live, sc.target.Create)))
+		create := sc.calls.grouped(&contract.Call{Kind: contract.CallCreate}, sc.table.asLongStep(sc.target.Create))
+		return sc.unlessRejected(ctx, sc.table.define(ctx, next, nil, sc.withStructure(r, next.Live, create)))
 	}
 
 	next.Staged = sc.designer.Evolve(next.Live, d).Next
@@ -266,7 +267,8 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 	if next.IsPrepared {
 		from = next.Live
 	}
-	return sc.unlessRejected(ctx, sc.table.define(ctx, next, from, sc.withStructure(r, next.Staged, sc.target.Stage)))
+	stage := sc.table.asLongStep(sc.target.Stage)
+	return sc.unlessRejected(ctx, sc.table.define(ctx, next, from, sc.withStructure(r, next.Staged, stage)))
 }
 
 // unlessRejected skips a load whose definition the target has refused, so that a later one with a corrected definition is reached.

@@ -80,7 +80,10 @@ func (w *tableWriter) commitSpool(ctx context.Context) error {
 		return err
 	}
 	w.buffer.IsSealed = true
-	if err := w.table.store(ctx, w.table.state, contract.Step{Table: w.table.encoder.Table}, w.buffer.Spool.Commit); err != nil {
+	commit := func(ctx context.Context, s *contract.Step) error {
+		return w.calls.overlap(ctx, func() error { return w.buffer.Spool.Commit(ctx, s) })
+	}
+	if err := w.table.store(ctx, w.table.state, contract.Step{Table: w.table.encoder.Table}, commit); err != nil {
 		return err
 	}
 

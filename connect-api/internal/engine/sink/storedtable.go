@@ -19,7 +19,8 @@ type storedTable struct {
 	*parts
 	topic       *topic // nil unless a task has opened the table
 	name        contract.Name
-	exists      bool // the target has a table of that name
+	exists      bool                // the target has a table of that name
+	found       contract.Inspection // when it was opened, without the data of its state
 	inspectedAt time.Time
 
 	state    tablestate.State // after all records so far
@@ -97,6 +98,7 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 	if ctx, err = t.transactions.forDefinition(ctx, t); err != nil {
 		return err
 	}
+	delete(t.catalog.prefetched, step.Table.Name)
 	if err := run(ctx, &step); err != nil && contract.TransactionOf(ctx) != nil {
 		return abort(t.interpret(err))
 	} else if err != nil {
@@ -136,27 +138,34 @@ func (t *storedTable) write(ctx context.Context, s tablestate.State, batches []*
 	if err != nil {
 		return err
 	}
-	return t.store(ctx, s, contract.Step{Table: t.encoder.Table}, t.asWrite(len(batches) > 0, func(ctx context.Context, step *contract.Step) error {
-		return t.target.Write(ctx, step, batches)
-	}))
+
+	call := &contract.Call{Kind: contract.CallWrite, Batches: batches}
+	write := func(ctx context.Context, step *contract.Step) error { return t.target.Write(ctx, step, batches) }
+	alone := func(ctx context.Context, step *contract.Step) error {
+		if call.Err != nil {
+			return t.background.ifSlow(t.topic, retryPatience, write)(ctx, step)
+		}
+		return t.asWrite(len(batches) > 0, write)(ctx, step)
+	}
+	return t.store(ctx, s, contract.Step{Table: t.encoder.Table}, t.calls.grouped(call, alone))
 }
 
 // asWrite returns a call of the target during which other tables are written, if several are flushed at once or it is slow.
 func (t *storedTable) asWrite(hasRows bool, call stepFunc) stepFunc {
-	turn := t.background.turn
 	switch {
-	case turn != nil:
-		return func(ctx context.Context, step *contract.Step) error {
-			turn.Unlock()
-			defer turn.Lock()
-			return call(ctx, step)
-		}
 	case t.state.Load != nil && !hasRows:
 		return t.background.ifSlow(t.topic, loadStatePatience, call)
 	case t.state.Load != nil:
 		return t.background.ifSlow(t.topic, loadWritePatience, call)
 	}
-	return call
+	return func(ctx context.Context, step *contract.Step) error {
+		return t.calls.overlapWrite(ctx, func() error { return call(ctx, step) })
+	}
+}
+
+// asLongStep returns a call of the target that goes on in the background if it is slow, since it may copy or index the whole table.
+func (t *storedTable) asLongStep(call stepFunc) stepFunc {
+	return t.background.ifSlow(t.topic, definitionPatience, call)
 }
 
 // stages reports whether the step that leads to a state makes a new staging table.
@@ -166,6 +175,11 @@ func (t *storedTable) stages(next *tablestate.State) bool {
 
 // change runs a step after which the table has the state next. Its buffer must be empty. from is the table's shape before, or nil.
 func (t *storedTable) change(ctx context.Context, next tablestate.State, from *shapes.Shape, run stepFunc) error {
+	return t.changeWith(ctx, next, from, t.asLongStep(run))
+}
+
+// changeWith is like change for a step that decides itself whether it goes on in the background.
+func (t *storedTable) changeWith(ctx context.Context, next tablestate.State, from *shapes.Shape, run stepFunc) error {
 	changed, isStaged := next.Current(), next.IsStaging()
 	if t.stages(&next) {
 		changed, isStaged = next.Staged, true
@@ -185,7 +199,7 @@ func (t *storedTable) change(ctx context.Context, next tablestate.State, from *s
 	}
 
 	t.forgetIdentity()
-	if err := t.store(ctx, next, step, t.background.ifSlow(t.topic, definitionPatience, run)); err != nil {
+	if err := t.store(ctx, next, step, run); err != nil {
 		return err
 	}
 	t.state, t.exists, t.encoder, t.fitted = next, true, to, nil
@@ -194,14 +208,14 @@ func (t *storedTable) change(ctx context.Context, next tablestate.State, from *s
 	return t.useShape()
 }
 
-// define is like change for a step that defines the columns of a table. It makes them compact if they are too wide.
+// define is like changeWith for a step that defines the columns of a table. It makes them compact if they are too wide.
 func (t *storedTable) define(ctx context.Context, next tablestate.State, from *shapes.Shape, run stepFunc) error {
 	defined := &next.Live
 	if t.stages(&next) {
 		defined = &next.Staged
 	}
 
-	err := t.change(ctx, next, from, run)
+	err := t.changeWith(ctx, next, from, run)
 	if !errclass.Is(err, errclass.TooWide) || (*defined).IsCompact || next.IsPrepared {
 		return err
 	}
@@ -210,7 +224,7 @@ func (t *storedTable) define(ctx context.Context, next tablestate.State, from *s
 	}
 
 	*defined = t.designer.Compact(*defined)
-	return t.change(ctx, next, from, run)
+	return t.changeWith(ctx, next, from, run)
 }
 
 // rereadRevision is called after a step has failed. If that was Create, it may have stored its state.
@@ -276,11 +290,11 @@ func (t *storedTable) checkExistence(ctx context.Context) error {
 		return nil
 	}
 
-	exists, stored, err := t.target.Inspect(ctx, t.name)
+	found, err := t.calls.inspect(ctx, t.name)
 	switch {
 	case err != nil:
 		return err
-	case exists != t.exists || stored.Revision != t.revision:
+	case found.Exists != t.exists || found.State.Revision != t.revision:
 		return fmt.Errorf("%w, or somebody has dropped or created it", contract.ErrConflict)
 	}
 	return nil

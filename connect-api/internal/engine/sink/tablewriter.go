@@ -193,7 +193,7 @@ func (w *tableWriter) findRows(ctx context.Context) error {
 		return err
 	}
 
-	found, err := w.target.Find(ctx, w.table.encoder.Table, wanted)
+	found, err := w.calls.find(ctx, w.table.encoder.Table, wanted)
 	if err != nil && contract.TransactionOf(ctx) != nil {
 		err = abort(err)
 	}

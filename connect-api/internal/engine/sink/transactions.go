@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/wave"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -107,6 +109,7 @@ func (x *transactions) Flush(ctx context.Context, all bool) error {
 // follow goes through the commits as far as their records have come. With isUrgent, it does not wait for more before it commits.
 func (x *transactions) follow(ctx context.Context, isUrgent bool) error {
 	defer x.queues.bound()
+	defer x.catalog.forgetPrefetched()
 
 	for {
 		if err := x.passRecords(ctx); err != nil {
@@ -196,6 +199,11 @@ func (x *transactions) voidCurrent() {
 
 // passRecords passes the records that are due to their tables. It only returns errors of the connection.
 func (x *transactions) passRecords(ctx context.Context) error {
+	x.queues.prefetch(ctx, x.dispatcher.topics)
+	if err := x.passDescriptions(ctx); err != nil {
+		return err
+	}
+
 	for i := 0; i < len(x.queues.pending); i++ { // a failure adds to them
 		q := x.queues.pending[i]
 		for len(q.records) > 0 && x.queues.isDue(q) {
@@ -217,6 +225,27 @@ func (x *transactions) passRecords(ctx context.Context) error {
 		return !q.isPending
 	})
 	return nil
+}
+
+// passDescriptions lets the tables take their due barriers and marks in a wave, as far as those need no transaction.
+func (x *transactions) passDescriptions(ctx context.Context) error {
+	hasDescription := func(q *queue) bool {
+		if len(q.records) == 0 || q.isMember || !x.queues.isDue(q) {
+			return false
+		}
+		r := q.records[0]
+		return r.Kind == tablestream.Describe && !followsRename(r.origin, r.Record)
+	}
+	if x.open != nil || !x.calls.isConcurrent() || !slices.ContainsFunc(x.queues.pending, hasDescription) {
+		return nil
+	}
+
+	return wave.Run(x.calls.waves, x.calls.width(), slices.Clone(x.queues.pending), func(q *queue) (err error) {
+		for hasPassed := true; hasPassed && err == nil && hasDescription(q); {
+			hasPassed, err = x.pass(ctx, q)
+		}
+		return err
+	})
 }
 
 // errDeferred says that a table can take a record only when the target's transaction has ended.
@@ -360,17 +389,27 @@ func (x *transactions) commit(ctx context.Context) error {
 	x.isCommitting = true
 	defer func() { x.isCommitting = false }()
 
-	for _, q := range x.members {
+	var failed *topic
+	err := wave.Run(x.calls.waves, x.calls.width(), x.members, func(q *queue) error {
 		t := x.dispatcher.topics[q.partition.Topic]
 		if q.isNewMember && !q.isApart { // not earlier, since a schema change would store that while the table is still behind
 			t.replica.table.state.IsJoining, t.replica.writer.isDirty = false, true
 		}
-		if t.replica.writer.isDirty {
-			if err := t.replica.writer.flush(ctx); err != nil {
-				return x.dispatcher.fail(t, err)
-			}
+		if !t.replica.writer.isDirty {
+			return nil
 		}
+
+		err := t.replica.writer.flush(ctx)
+		if err == nil || errors.Is(err, errTransactionBroken) { // the table that has broken it returns its own error
+			return nil
+		}
+		failed = cmp.Or(failed, t)
+		return err
+	})
+	if err != nil {
+		return x.dispatcher.fail(failed, err)
 	}
+
 	wasOpen := x.open != nil
 	if err := x.commitWrites(ctx); err != nil {
 		written := slices.IndexFunc(x.members, func(q *queue) bool { return q.isWritten })

@@ -49,7 +49,7 @@ func (x *transactions) enter(ctx context.Context, q *queue) (context.Context, er
 		if err != nil {
 			return ctx, err
 		}
-		x.open = transaction
+		x.open, x.calls.isBroken = transaction, false
 	}
 
 	q.isWritten = true
@@ -60,6 +60,10 @@ func (x *transactions) enter(ctx context.Context, q *queue) (context.Context, er
 func (x *transactions) commitWrites(ctx context.Context) error {
 	if x.open == nil {
 		return nil
+	}
+
+	if x.calls.isBroken {
+		return errTransactionBroken
 	}
 
 	transaction := x.open

@@ -110,6 +110,7 @@ type Traits struct {
 
 	// Concurrency is the number of tables for which calls of any method may be in flight at once, which hides the round trips to a
 	// distant system. It counts in place of Writers, and not within a [Transaction]. With 0 the task takes one table after another.
+	// As many slow steps again, and at least 8, may go on in the background.
 	Concurrency int
 
 	BatchBytes int           // bounds the rows of all tables that wait; 0: 16 MiB
