@@ -3,6 +3,7 @@ package cdc
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 )
 
 // Operation is the field op of an event.
@@ -52,7 +53,7 @@ func OperationOf(before, after *Row) Operation {
 func (w *Writer) AddChange(c *Change) {
 	w.counts.count(c)
 	if w.replicator != nil {
-		w.replicator.engine.Changes.Add(&source.Change{
+		w.replicator.engine.Settled().Changes.Add(&source.Change{
 			Table:           c.Table.ID.name(),
 			TableNumber:     c.TableNumber,
 			Layout:          &c.Table.layout,
@@ -88,10 +89,10 @@ func (w *Writer) addChange(c *Change) {
 }
 
 func (w *Writer) addKeyChange(c *Change) {
-	keyHeader := func(name string, row *Row) []header {
-		return []header{{name, connectapi.NewValue(c.Table.events.Key, appendColumns(nil, row, c.Table.key))}}
+	keyHeader := func(name string, row *Row) []outbox.Header {
+		return []outbox.Header{{Name: name, Value: connectapi.NewValue(c.Table.events.Key, appendColumns(nil, row, c.Table.key))}}
 	}
-	addUnlessSkipped := func(part *Change, headers []header) {
+	addUnlessSkipped := func(part *Change, headers []outbox.Header) {
 		if !w.splitsBeforeSkipping || !w.isSkipped[part.Operation] {
 			w.addEvent(part, headers)
 		}
@@ -107,8 +108,8 @@ func (w *Writer) addKeyChange(c *Change) {
 	addUnlessSkipped(&created, keyHeader("__debezium.oldkey", c.Before))
 }
 
-func (w *Writer) addEvent(c *Change, headers []header) {
-	t, b := c.Table, w.current
+func (w *Writer) addEvent(c *Change, headers []outbox.Header) {
+	t, b := c.Table, w.box.Current
 	w.countEvent(t.name, c.IsRepeated)
 	if c.IsRepeated && !c.MayBeUnfinished {
 		return
@@ -118,26 +119,26 @@ func (w *Writer) addEvent(c *Change, headers []header) {
 		headers = t.appendUnavailableHeader(headers, c.After)
 	}
 
-	event := record{route: t.events, headers: headers}
+	event := outbox.Record{Route: t.events, Headers: headers}
 	hasKey := t.HasKey() && (c.Operation != Delete || !c.LacksOldKey)
 	switch {
 	case c.Operation == Truncate:
-		event.route = t.truncates
+		event.Route = t.truncates
 	case !hasKey:
 	case c.Operation == Delete:
-		event.key = b.extend(appendColumns(b.data, c.Before, t.key))
+		event.Key = b.Extend(appendColumns(b.Data, c.Before, t.key))
 	default:
-		event.key = b.extend(appendColumns(b.data, c.After, t.key))
+		event.Key = b.Extend(appendColumns(b.Data, c.After, t.key))
 	}
 
-	b.noteTime()
-	event.value = b.extend(w.appendEnvelope(b.data, c))
+	b.NoteTime()
+	event.Value = b.Extend(w.appendEnvelope(b.Data, c))
 	if !c.IsRepeated {
-		b.records = append(b.records, event)
+		b.Records = append(b.Records, event)
 	}
 
 	if c.Operation == Delete && w.settings.SendsTombstones && hasKey {
-		b.records = append(b.records, record{route: t.tombstones, key: event.key, headers: headers})
+		b.Records = append(b.Records, outbox.Record{Route: t.tombstones, Key: event.Key, Headers: headers})
 	}
 }
 
@@ -152,5 +153,5 @@ func (w *Writer) appendEnvelope(dst []byte, c *Change) []byte {
 	dst = append(dst, c.Source...)
 	dst = w.transaction.appendBlock(dst, t.name)
 	dst = connectapi.AppendBytes(dst, []byte{byte(c.Operation)})
-	return append(dst, w.current.times...)
+	return append(dst, w.box.Current.Times...)
 }

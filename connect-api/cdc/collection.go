@@ -63,6 +63,6 @@ func (w *Writer) appendCollectionEvent(dst []byte, c *Change) []byte {
 	dst = appendValue(dst, c.After, descriptionValue)
 	dst = append(dst, c.Source...)
 	dst = connectapi.AppendBytes(connectapi.AppendNotNull(dst), []byte{byte(c.Operation)})
-	dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), w.current.millis)
+	dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), w.box.Current.Millis)
 	return w.transaction.appendBlock(dst, c.Table.name)
 }

@@ -105,14 +105,14 @@ func (d *Driver) Start(ctx context.Context) {
 	ctx, d.stop = context.WithCancel(context.WithoutCancel(ctx))
 	d.running.Go(func() {
 		defer d.noteOutage(errTaskEnded)
-		d.out.close(d.run(ctx))
+		d.out.box.Close(d.run(ctx))
 	})
 	d.running.Go(func() { d.signals.run(ctx) })
 }
 
 // Read implements [connectapi.SourceTask].
 func (d *Driver) Read(ctx context.Context, batch *connectapi.Batch) error {
-	return d.out.read(ctx, batch)
+	return d.out.box.Read(ctx, batch)
 }
 
 // Close implements [connectapi.SourceTask]. It returns when the database is disconnected.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source"
@@ -33,7 +34,8 @@ func newReplicator(d *Driver) *Replicator {
 		SendsCommits: d.options.SendsCommits,
 		StaleReason:  d.options.StaleReason,
 		State:        (*source.State)(&d.state.Replica),
-		Host:         engineHost{d.out, d.status.host, d.status},
+		Host:         engineHost{d.status.host, d.status},
+		Outbox:       d.out.box,
 		Jobs:         loadJobs{&d.state.ConsistentJobs},
 		Database:     engineDatabase{d.db},
 		Status:       d.status.Status,
@@ -98,15 +100,8 @@ func (d *Driver) OpenScanner(context.Context) (connectapi.Scanner, error) {
 
 // engineHost is the [source.Host].
 type engineHost struct {
-	*Writer
 	connectapi.SourceContext
 	status *Status
-}
-
-func (h engineHost) AddRecord(route *connectapi.Route, r tablestream.Record) {
-	b := h.current
-	b.noteTime()
-	b.records = append(b.records, record{route: route, value: b.extend(r.Append(b.data))})
 }
 
 func (h engineHost) AddCounters(counters map[string]float64) { h.status.addCounters(counters) }
@@ -145,6 +140,20 @@ func (e engineDatabase) Dialect() string {
 type engineLog struct {
 	stream Stream
 	driver *Driver
+}
+
+func (l engineLog) ReadNext(ctx context.Context, patience time.Duration) error {
+	return l.stream.ReadNext(ctx, min(patience, l.driver.options.OffsetInterval))
+}
+
+func (l engineLog) PassSignals() error { return l.driver.signals.handleTopic() }
+
+func (l engineLog) Maintain(ctx context.Context, now time.Time) error {
+	return maintain(ctx, l.stream, now)
+}
+
+func (l engineLog) Report(ctx context.Context, now time.Time) error {
+	return l.driver.doPeriodicWork(ctx, l.stream, now)
 }
 
 func (l engineLog) FindEnd() (func() (bool, error), error) {

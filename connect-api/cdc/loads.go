@@ -289,7 +289,7 @@ func (w *loadWriter) endChunk(ctx context.Context, c *plannedChunk) error {
 
 	// An offset has all jobs, so it is not worth its cost after each small table.
 	const offsetInterval = 100 * time.Millisecond
-	if out := w.driver.out; c.Last != nil || out.IsFull() || time.Since(out.flushedAt) > offsetInterval {
+	if out := w.driver.out; c.Last != nil || out.IsFull() || time.Since(out.box.FlushedAt) > offsetInterval {
 		w.report()
 		return out.Flush(ctx)
 	}

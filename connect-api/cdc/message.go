@@ -45,9 +45,9 @@ func (w *Writer) AddMessage(m Message) {
 	}
 	key := connectapi.AppendString(connectapi.AppendNotNull(nil), m.Prefix)
 
-	w.current.noteTime()
+	w.box.Current.NoteTime()
 	value := connectapi.AppendString(nil, "m")
-	value = connectapi.AppendInt(connectapi.AppendNotNull(value), w.current.millis)
+	value = connectapi.AppendInt(connectapi.AppendNotNull(value), w.box.Current.Millis)
 	value = w.transaction.appendBlock(append(value, m.Source...), messageCollection)
 	value = append(connectapi.AppendNotNull(append(value, key...)), m.Content...)
 	w.Add(w.routes.messages, key, value)

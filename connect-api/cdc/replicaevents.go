@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -56,14 +57,15 @@ func (w *eventWriter) Add(route *connectapi.Route, d *tablestream.Definition, e 
 		return out.settings.forEngine().RowTooLarge(size)
 	}
 
-	out.Add(route, key, w.text)
+	var headers []outbox.Header
 	if len(e.Unavailable) > 0 {
 		var names []string
 		for _, column := range e.Unavailable {
 			names = append(names, d.Columns[column].Name)
 		}
-		out.current.records[len(out.current.records)-1].headers = []header{unavailableHeader(names)}
+		headers = []outbox.Header{unavailableHeader(names)}
 	}
+	out.box.Add(route, key, w.text, headers...)
 	if e.Operation == source.Delete && key != nil && out.settings.SendsTombstones {
 		out.Add(route, key, nil)
 	}

@@ -13,7 +13,7 @@ import (
 
 // passToEngine does what a signal asks of table streams.
 func (h *signalHandler) passToEngine(e *source.Engine, signal *signal) error {
-	e.Streams.Settle()
+	e.NoteSignal()
 	switch signal.Type {
 	case logMessage:
 		return nil

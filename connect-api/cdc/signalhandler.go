@@ -105,7 +105,6 @@ func (h *signalHandler) handleTopic() error {
 				return err
 			}
 			cursor.advance(h.next)
-			h.timers.signalExpectedAt = time.Now()
 		}
 		h.next = nil
 	}

@@ -12,11 +12,7 @@ import (
 
 const (
 	// idleWait is how long a stream waits for a transaction before the driver looks at signals and timers.
-	idleWait = 200 * time.Millisecond
-
-	// flushInterval is the shortest time between two flushes of buffers that are not full. A change after a quiet time
-	// is flushed at once.
-	flushInterval = 5 * time.Millisecond
+	idleWait = source.IdleWait
 
 	// reportInterval is the longest time between two updates of the status.
 	reportInterval = time.Second
@@ -27,17 +23,6 @@ type timers struct {
 	heartbeat, heartbeatQuery, report, offset time.Time
 
 	lastOffset connectapi.Offset // that was flushed because its timer was due
-
-	signalExpectedAt time.Time // when the stream last began, got a signal, or was busy with a load
-}
-
-// signalPatience returns how long a stream may wait for a transaction before the driver looks for signals again.
-//
-// A signal can't interrupt that wait. But signals come in series: the worker responds to the start of a stream, to the result of
-// a signal and to the end of a load with a barrier, and waits for it. So the wait is short after these, and then grows to idleWait.
-func (t *timers) signalPatience(now time.Time) time.Duration {
-	const shortest, shareOfQuietTime = 2 * time.Millisecond, 16
-	return min(max(now.Sub(t.signalExpectedAt)/shareOfQuietTime, shortest), idleWait)
 }
 
 // follow reads a stream until a consistent snapshot is due.
@@ -47,13 +32,11 @@ func (d *Driver) follow(ctx context.Context, s Stream) error {
 		isSnapshotDue = scheduler.IsSnapshotDue
 	}
 
-	var log source.Log = engineLog{s, d}
+	d.timers = timers{}
+	if r := d.Replicator(); r != nil {
+		return r.engine.Follow(ctx, engineLog{s, d}, isSnapshotDue)
+	}
 	return d.runStream(ctx, s, isSnapshotDue, func() error {
-		if r := d.Replicator(); r != nil {
-			if err := r.engine.Step(ctx, log); err != nil {
-				return err
-			}
-		}
 		if isBusy, err := d.stepIncremental(ctx, s); isBusy || err != nil {
 			return err
 		}
@@ -64,21 +47,17 @@ func (d *Driver) follow(ctx context.Context, s Stream) error {
 // CatchUp reads a stream until hasArrived returns true. Incremental snapshots wait meanwhile.
 func (d *Driver) CatchUp(ctx context.Context, s Stream, hasArrived func() bool) error {
 	isDone := func() (bool, error) { return hasArrived(), nil }
+
+	d.timers = timers{}
+	if r := d.Replicator(); r != nil {
+		return r.engine.CatchUp(ctx, engineLog{s, d}, isDone)
+	}
 	return d.runStream(ctx, s, isDone, func() error { return d.readNext(ctx, s) })
 }
 
-// runStream repeats a step, and handles signals and timers in between.
+// runStream repeats a step, and handles signals and timers in between. It is the loop for Debezium's events.
 func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, error), step func() error) error {
-	d.timers = timers{signalExpectedAt: time.Now()}
 	defer d.RestartIncremental() // a fence belongs to its stream
-	maintainer, _ := s.(Maintainer)
-	replicator := d.Replicator()
-	if replicator != nil {
-		defer replicator.engine.EndStream()
-		if err := replicator.engine.BeginStream(ctx); err != nil {
-			return err
-		}
-	}
 
 	for ctx.Err() == nil {
 		if err := d.signals.handleTopic(); err != nil {
@@ -95,15 +74,8 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 		}
 
 		now := time.Now()
-		if maintainer != nil {
-			if err := maintainer.Maintain(ctx, now); err != nil {
-				return err
-			}
-		}
-		if replicator != nil {
-			if err := replicator.engine.Maintain(ctx, now); err != nil {
-				return err
-			}
+		if err := maintain(ctx, s, now); err != nil {
+			return err
 		}
 		if err := d.doPeriodicWork(ctx, s, now); err != nil {
 			return err
@@ -112,28 +84,18 @@ func (d *Driver) runStream(ctx context.Context, s Stream, isDone func() (bool, e
 	return ctx.Err()
 }
 
+func maintain(ctx context.Context, s Stream, now time.Time) error {
+	if maintainer, ok := s.(Maintainer); ok {
+		return maintainer.Maintain(ctx, now)
+	}
+	return nil
+}
+
 // readNext reads the next transaction. Records are not held back while it waits for that.
 func (d *Driver) readNext(ctx context.Context, s Stream) error {
-	patience := min(idleWait, d.options.OffsetInterval)
-	if d.out.Size() > 0 {
-		if left := flushInterval - time.Since(d.out.flushedAt); left > 0 && !d.out.isNearlyFull() {
-			patience = left
-		} else if err := d.out.Flush(ctx); err != nil {
-			return err
-		}
-	}
-	if r := d.Replicator(); r != nil {
-		defer r.engine.Changes.EndTransaction()
-
-		now := time.Now()
-		if r.engine.IsLoading() {
-			d.timers.signalExpectedAt, patience = now, min(patience, flushInterval)
-		} else {
-			patience = min(patience, d.timers.signalPatience(now))
-		}
-		if r.engine.IsBusy() {
-			patience = min(patience, flushInterval)
-		}
+	patience, err := d.out.box.FlushIfDue(ctx, min(idleWait, d.options.OffsetInterval))
+	if err != nil {
+		return err
 	}
 	return s.ReadNext(ctx, patience)
 }

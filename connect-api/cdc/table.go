@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/internal/avroname"
 )
 
@@ -324,7 +325,7 @@ func (t *Table) appendValue(dst []byte, row *Row) []byte {
 }
 
 // appendUnavailableHeader adds the header that lists the fields whose values the log has left out, if there are any.
-func (t *Table) appendUnavailableHeader(headers []header, row *Row) []header {
+func (t *Table) appendUnavailableHeader(headers []outbox.Header, row *Row) []outbox.Header {
 	var names []string
 	for _, f := range t.fields {
 		if slices.Contains(row.Unavailable, f.column) {
@@ -338,9 +339,9 @@ func (t *Table) appendUnavailableHeader(headers []header, row *Row) []header {
 	return append(headers, unavailableHeader(names))
 }
 
-func unavailableHeader(fields []string) header {
+func unavailableHeader(fields []string) outbox.Header {
 	text, _ := json.Marshal(fields) // strings always can be
-	return header{"__penstock.unavailable", connectapi.NewValue(connectapi.StringSchema, text)}
+	return outbox.Header{Name: "__penstock.unavailable", Value: connectapi.NewValue(connectapi.StringSchema, text)}
 }
 
 func (f field) append(dst, encoded []byte) []byte {

@@ -5,12 +5,16 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/joined"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 )
 
 // Barriers waits until the task has reached the end of the log, and then sends the definition of each table. It does so
 // after the task has connected, and on request.
 type Barriers struct {
-	*task
+	outbox *outbox.Outbox
+	jobs   JobQueue
+	state  *taskState
+
 	streams    *Streams
 	structures *Structures
 	documents  *joined.Set
@@ -27,7 +31,7 @@ func (b *Barriers) forgetEnd() { b.isReached = nil }
 
 // step describes all tables once the stream has caught up with a barrier, or with the task's start.
 func (b *Barriers) step(ctx context.Context, log Log) (err error) {
-	if b.isCaughtUp && b.state.AskedBarrier <= b.state.Barrier {
+	if b.state.isCaughtUp && b.state.AskedBarrier <= b.state.Barrier {
 		return nil
 	}
 
@@ -42,7 +46,7 @@ func (b *Barriers) step(ctx context.Context, log Log) (err error) {
 		return err
 	}
 
-	if b.streams.Settle(); !b.jobs.IsEmpty() {
+	if !b.jobs.IsEmpty() {
 		return nil
 	}
 	if areReached, err := b.structures.step(log); !areReached || err != nil {
@@ -50,7 +54,7 @@ func (b *Barriers) step(ctx context.Context, log Log) (err error) {
 	}
 
 	b.isReached = nil
-	b.isCaughtUp, b.state.HasBegun, b.state.Barrier = true, true, max(b.state.Barrier, b.number)
+	b.state.isCaughtUp, b.state.HasBegun, b.state.Barrier = true, true, max(b.state.Barrier, b.number)
 	b.statuses.endReplacement()
 
 	if slices.ContainsFunc(b.documents.All(), func(d *joined.Document) bool { return d.Root == nil }) {
@@ -66,13 +70,13 @@ func (b *Barriers) step(ctx context.Context, log Log) (err error) {
 	}
 
 	b.statuses.Publish()
-	return b.host.Flush(ctx)
+	return b.outbox.Flush(ctx)
 }
 
 // barrierOf returns the last barrier that all records of a stream so far satisfy.
-func (t *task) barrierOf(s *tableStream) int64 {
+func (t *taskState) barrierOf(s *tableStream) int64 {
 	if s.document == nil {
-		return t.state.Barrier
+		return t.Barrier
 	}
-	return min(max(s.document.Barrier(), 1), t.state.Barrier) // 0 would mean that the source reports no barriers
+	return min(max(s.document.Barrier(), 1), t.Barrier) // 0 would mean that the source reports no barriers
 }

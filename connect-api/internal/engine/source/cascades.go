@@ -13,27 +13,23 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
 )
 
 // Cascades tracks the effects of foreign keys that the log does not record, such as ON DELETE CASCADE in MySQL. It passes
 // the log's changes to package cascades, and implements [cascades.Tables]. cascadesession.go handles the worker's requests.
 type Cascades struct {
 	cascades.Queue
-	*task
+	scheduler *load.Scheduler
+	state     *taskState
+	status    *connectapi.Status
+
 	tables    *Catalog
 	streams   *Streams
 	documents *joined.Set
 
 	ready   chan struct{} // has an element if a cascade is due
 	columns map[*cascades.Link]*parentColumns
-}
-
-func newCascades(streams *Streams, set *joined.Set) *Cascades {
-	cs := &Cascades{task: streams.task, tables: streams.tables, streams: streams, documents: set, ready: make(chan struct{}, 1)}
-	if len(cs.settings.Documents) > 0 {
-		cs.DocumentsMissedBy = cs.documentsMissedBy
-	}
-	return cs
 }
 
 func cascadeID(name tablestream.Name) cascades.TableID {

@@ -78,7 +78,7 @@ func (s *scanSession) endCascade(ctx context.Context, o tablescan.Outcome) (isAw
 
 		e.Cascades.show(o.Missed)
 		e.Statuses.Publish()
-		return false, e.host.Flush(ctx)
+		return false, e.outbox.Flush(ctx)
 	})
 }
 

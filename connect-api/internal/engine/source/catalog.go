@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 
@@ -22,7 +23,10 @@ const maxGoneTables = 1000
 // A change of the catalog reaches the streams with the next [Streams.Settle]. So a table that is dropped and created in one
 // statement is only loaded again.
 type Catalog struct {
-	*task
+	logger *slog.Logger
+	rules  *rules.Set
+	state  *taskState
+
 	out        *streamWriter
 	structures interface{ noteRedefined(*sourceTable) }
 	store      *tableStore
@@ -91,11 +95,13 @@ func (t *sourceTable) fits(l *tableread.Layout) bool {
 	return t.checked == l
 }
 
-func newCatalog(t *task, out *streamWriter) *Catalog {
+func newCatalog(c Config, out *streamWriter) *Catalog {
 	return &Catalog{
-		task:     t,
+		logger:   c.Logger,
+		rules:    c.Settings.Rules,
+		state:    out.state,
 		out:      out,
-		store:    newTableStore(t),
+		store:    newTableStore(c, out.state),
 		bySerial: map[int64]*sourceTable{},
 		byName:   map[tablestream.Name]*sourceTable{},
 		byNumber: map[uint32]*sourceTable{},

@@ -41,7 +41,9 @@ type Change struct {
 
 // ChangeWriter applies the rules to the changes of the log, and adds them to their streams.
 type ChangeWriter struct {
-	*task
+	events   EventWriter // may be nil
+	settings *tableread.Settings
+
 	tables    *Catalog
 	streams   *Streams
 	out       *streamWriter
@@ -57,7 +59,6 @@ type ChangeWriter struct {
 // At sets the position of the following changes and versions: the place of their transaction in the log, and an index that
 // grows within the transaction. Both must be the same whenever the log is read. Each change needs its own index, below 2^60.
 func (w *ChangeWriter) At(place load.Place, index uint64, committed time.Time) {
-	w.streams.Settle()
 
 	out := w.out
 	out.isInTransaction, out.millis = true, committed.UnixMilli()
@@ -70,14 +71,12 @@ func (w *ChangeWriter) At(place load.Place, index uint64, committed time.Time) {
 
 // EndTransaction is called when the source has returned from a transaction.
 func (w *ChangeWriter) EndTransaction() {
-	w.streams.Settle()
 	w.out.isInTransaction = false
 	w.out.commits.endTransaction()
 }
 
 // Add adds a change of the log to the stream of its table.
 func (w *ChangeWriter) Add(c *Change) {
-	w.streams.Settle()
 	t := w.tables.find(c.Table, c.TableNumber)
 	w.noteActivity(t)
 	if c.Operation == Truncate {

@@ -137,8 +137,8 @@ func (c *commitWriter) isWithinTransaction() bool {
 func (c *commitWriter) send(isOpen bool) {
 	number := c.number()
 	c.next.Previous, c.next.IsOpen, c.out.state.Commit = c.out.state.Commit, isOpen, number
-	c.next.Millis, c.next.MayRepeat = time.Now().UnixMilli(), !c.out.isCaughtUp
-	c.out.host.Add(c.route, nil, c.next.Append(nil))
+	c.next.Millis, c.next.MayRepeat = time.Now().UnixMilli(), !c.out.state.isCaughtUp
+	c.out.outbox.Add(c.route, nil, c.next.Append(nil))
 
 	c.next = tablestream.Commit{Number: number + 1, Position: c.next.Position, Tables: c.next.Tables[:0]}
 	c.hasRows, c.isOpen = false, isOpen

@@ -3,6 +3,7 @@ package source
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -79,8 +80,8 @@ func appendTransactionID(dst []byte, origin connectapi.Value) []byte {
 }
 
 // firstLoadReason returns the reason of the load of a table that no sink knows.
-func (t *task) firstLoadReason() string {
-	if t.settings.Details != "" && t.state.HasBegun {
+func firstLoadReason(settings *tableread.Settings, state *State) string {
+	if settings.Details != "" && state.HasBegun {
 		return "the table was added"
 	}
 	return tablestream.FirstLoadReason

@@ -1,5 +1,6 @@
 // Package source is the source's half of the pipeline engine. It turns the definitions and changes of a database's tables
-// into table streams (package tablestream). Package cdc runs it, and adapts connectors to the interfaces in host.go.
+// into table streams (package tablestream). It owns the loop that reads the log (loop.go). Package cdc connects to
+// the database, and adapts connectors to the interfaces in host.go.
 //
 // # The parts
 //
@@ -21,16 +22,18 @@
 //
 // # The path of a change
 //
-//  1. [ChangeWriter.At] notes its place in the log, and [Streams.Settle] applies the schema changes before it.
+//  1. [Engine.Follow] has the source read a transaction. For each change, [Engine.Settled] applies the schema changes
+//     before it, and [ChangeWriter.At] notes its place in the log.
 //  2. [ChangeWriter.Add] finds its table in the catalog. It drops the change if the table is paused or awaits a required load.
 //  3. The table's projection filters and masks the row, and the streamWriter appends it to the stream's pending record.
-//  4. Before the host flushes, [Engine.Checkpoint] ends the pending records and updates the [State] for the offset.
+//  4. Before the outbox hands the records to the worker, [Engine.Checkpoint] ends the pending records and updates
+//     the [State] for the offset.
 //
 // # The path of a resync
 //
 //  1. [Loads.Request] gets the request of a sink or a user from cdc/replicasignals.go. [RangeLoader.Start]
 //     passes it to the scheduler of internal/load.
-//  2. In [Engine.Step], the scheduler has the table described for its readers, and sends the mark that begins the load.
+//  2. In [RangeLoader.Step], the scheduler has the table described for its readers, and sends the mark that begins the load.
 //  3. Workers lease ranges through [RangeLoader.Serve], and read them with a tableread.RangeReader.
 //  4. After the last range the scheduler sends the mark that ends the load, and the table is described again.
 //

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/documents"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/joined"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
 )
@@ -29,7 +30,13 @@ const silentSuffix = "\x00"
 // documentSet lets package joined work with the tables and the streams. It is the [joined.Host].
 type documentSet struct {
 	joined.Set
-	*task
+	db       Database
+	host     Host
+	outbox   *outbox.Outbox
+	settings *tableread.Settings
+	state    *taskState
+	status   *connectapi.Status
+
 	tables   *Catalog
 	streams  *Streams
 	out      *streamWriter
@@ -54,7 +61,7 @@ func (ds *documentSet) open() error {
 
 	stored := ds.state.Documents
 	ds.state.Documents = ""
-	ds.Set = joined.Set{Host: ds, Database: joinedDatabase{&ds.reader, ds}, Rules: ds.rules, Status: ds.status}
+	ds.Set = joined.Set{Host: ds, Database: joinedDatabase{&ds.reader, ds}, Rules: ds.settings.Rules, Status: ds.status}
 	return ds.Open(specs, stored)
 }
 
@@ -86,12 +93,11 @@ func (ds *documentSet) StreamOf(d *joined.Document, name tablestream.Name) joine
 	return documentStream{ds, s}
 }
 
-func (ds *documentSet) Settle()                               { ds.streams.Settle() }
 func (ds *documentSet) MarkStale(t *documents.Table)          { ds.tables.MarkStale(t.Name, t.Number) }
 func (ds *documentSet) AskedBarrier() int64                   { return ds.state.AskedBarrier }
-func (ds *documentSet) IsCaughtUp() bool                      { return ds.isCaughtUp }
-func (ds *documentSet) Flush(ctx context.Context) error       { return ds.host.Flush(ctx) }
-func (ds *documentSet) FlushIfFull(ctx context.Context) error { return ds.host.FlushIfFull(ctx) }
+func (ds *documentSet) IsCaughtUp() bool                      { return ds.state.isCaughtUp }
+func (ds *documentSet) Flush(ctx context.Context) error       { return ds.outbox.Flush(ctx) }
+func (ds *documentSet) FlushIfFull(ctx context.Context) error { return ds.outbox.FlushIfFull(ctx) }
 
 func (ds *documentSet) IsRetriable(err error) bool {
 	return errors.Is(err, tableread.ErrBusy) || ds.db.IsTransient(err)

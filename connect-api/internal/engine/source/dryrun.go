@@ -42,7 +42,7 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ 
 	}
 
 	e.Streams.Settle()
-	e.state.HasBegun, e.isCaughtUp = true, true
+	e.state.HasBegun, e.state.isCaughtUp = true, true
 	if err := e.documents.Survey(ctx, true); err != nil {
 		return nil, err
 	}

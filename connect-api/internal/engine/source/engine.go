@@ -9,14 +9,13 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// Engine sends the table streams of one source task. The task's loop calls its methods, which run the parts in the
-// right order. A source calls the exported parts directly.
+// Engine sends the table streams of one source task. Its loop runs the parts in the right order, and a source calls
+// the exported parts directly.
 type Engine struct {
 	Tables     *Catalog
 	Streams    *Streams
@@ -28,82 +27,35 @@ type Engine struct {
 	Omissions  *Omissions
 	Structures *Structures // nil without the full schema
 
-	*task
+	settings  *tableread.Settings
+	rules     *rules.Set
+	host      Host
+	outbox    *outbox.Outbox
+	jobs      JobQueue
+	db        Database
+	status    *connectapi.Status
+	logger    *slog.Logger
+	scheduler *load.Scheduler
+	state     *taskState
+
 	out       *streamWriter
 	documents *documentSet
 	requests  *requestQueue
 	repairing wait.Mutex
+
+	signalExpectedAt time.Time // when the stream last began, got a signal, or was busy with a load
 }
 
-// task is what all parts of an engine share.
-type task struct {
-	settings    *tableread.Settings
-	rules       *rules.Set
-	staleReason string
-
-	host      Host
-	jobs      JobQueue
-	db        Database
-	events    EventWriter // may be nil
-	status    *connectapi.Status
-	logger    *slog.Logger
-	scheduler *load.Scheduler // has the running loads in ranges
-
-	state      *State
-	isPolled   bool // see [Engine.UsePolling]
+// taskState is how far a task has come.
+type taskState struct {
+	*State
 	isCaughtUp bool // all tables were described since the task last connected
 }
 
-func (t *task) topicOf(name tablestream.Name) string {
-	return tablestream.TopicOf(t.settings.Prefix, name)
-}
-
-// New returns an engine that is not open yet. The caller must give it a loader with [Loads.Use].
-func New(c Config) *Engine {
-	t := &task{
-		settings:    c.Settings,
-		rules:       c.Settings.Rules,
-		staleReason: c.StaleReason,
-		host:        c.Host,
-		jobs:        c.Jobs,
-		db:          c.Database,
-		events:      c.Events,
-		status:      c.Status,
-		logger:      c.Logger,
-		scheduler:   load.NewScheduler(c.Logger),
-		state:       c.State,
-	}
-	out := &streamWriter{task: t, hidingID: c.HidingID}
-	if c.SendsCommits {
-		out.commits = newCommitWriter(out)
-	}
-
-	tables := newCatalog(t, out)
-	streams := &Streams{task: t, tables: tables, out: out, byTopic: map[string]*tableStream{}, similar: streamsByName{}}
-
-	e := &Engine{task: t, Tables: tables, Streams: streams, Omissions: &Omissions{task: t}, out: out, repairing: wait.NewMutex()}
-	e.requests = &requestQueue{task: t, streams: streams, arriving: make(chan *request)}
-	e.documents = &documentSet{task: t, tables: tables, streams: streams, out: out, joiner: c.Joiner}
-	e.Structures = newStructures(streams, c.Structures)
-	e.Cascades = newCascades(streams, &e.documents.Set)
-	e.Statuses = &StatusTable{task: t, tables: tables, streams: streams, cascades: e.Cascades}
-	e.Loads = &Loads{task: t, tables: tables, streams: streams, out: out, cascades: e.Cascades, statuses: e.Statuses}
-	e.Barriers = &Barriers{task: t, streams: streams, structures: e.Structures, documents: &e.documents.Set, statuses: e.Statuses}
-	e.Changes = &ChangeWriter{
-		task:      t,
-		tables:    tables,
-		streams:   streams,
-		out:       out,
-		loads:     e.Loads,
-		cascades:  e.Cascades,
-		documents: &e.documents.Set,
-		activity:  tablescan.Activity{Task: time.Now().UnixMicro()},
-	}
-
-	// Earlier parts call back into later ones through small interfaces.
-	out.structures, tables.structures = e.Structures, e.Structures
-	streams.loads, streams.statuses, streams.cascades, streams.documents = e.Loads, e.Statuses, e.Cascades, &e.documents.Set
-	e.documents.loads, e.documents.statuses, e.documents.cascades = e.Loads, e.Statuses, e.Cascades
+// Settled applies what the source has said about its tables so far, and returns the engine. A source calls it before
+// it uses another part than the catalog. Within the loop, the engine does so itself.
+func (e *Engine) Settled() *Engine {
+	e.Streams.Settle()
 	return e
 }
 
@@ -145,65 +97,12 @@ func (e *Engine) Open(ctx context.Context) error {
 
 // NoteConnected is called when the task has connected to its database.
 func (e *Engine) NoteConnected() {
-	e.isCaughtUp = false
+	e.state.isCaughtUp = false
 	e.requests.outage.Store(nil)
 }
 
 // NoteOutage makes the requests of scan sessions fail until the task has connected again.
 func (e *Engine) NoteOutage(cause error) { e.requests.outage.Store(&cause) }
-
-// BeginStream is called when the task has opened a stream of the log. EndStream must follow, also after an error.
-func (e *Engine) BeginStream(ctx context.Context) error {
-	if e.isPolled {
-		return nil
-	}
-
-	// An end of the log is only valid for the stream that has found it.
-	e.Barriers.forgetEnd()
-	e.requests.forgetEnds()
-	for _, s := range e.Streams.byTopic {
-		s.mismatch.isReached = nil
-	}
-
-	e.scheduler.RefreshAll() // the server may have been restarted
-	return e.documents.Survey(ctx, false)
-}
-
-// EndStream is called when the task stops reading a stream.
-func (e *Engine) EndStream() { e.documents.Leave() }
-
-// Step does the work that needs the log. It is called before each transaction, unless the task is catching up with a snapshot.
-func (e *Engine) Step(ctx context.Context, log Log) error {
-	if _, err := e.Structures.step(log); err != nil {
-		return err
-	}
-	if err := e.Barriers.step(ctx, log); err != nil {
-		return err
-	}
-	if err := e.Loads.loader.Step(ctx, log); err != nil {
-		return err
-	}
-	if err := e.requests.step(ctx, log); err != nil {
-		return err
-	}
-	return e.documents.Send(ctx, joinedLog{log, &e.documents.reader})
-}
-
-// Maintain does the work that is due after each transaction, and after each wait for one.
-func (e *Engine) Maintain(ctx context.Context, now time.Time) error {
-	e.Streams.followPlace()
-	e.Streams.Settle()
-	e.Streams.retryFailed(now)
-	e.Cascades.offerDue(now)
-	e.Statuses.publishIfDue(now)
-	return e.Streams.describeChanged(ctx)
-}
-
-// IsLoading reports whether loads in ranges need a call of Step every few milliseconds.
-func (e *Engine) IsLoading() bool { return e.scheduler.IsBusy() }
-
-// IsBusy reports whether requests or joined documents need a call of Step every few milliseconds.
-func (e *Engine) IsBusy() bool { return e.requests.areFrequent() || e.documents.IsBusy() }
 
 // DefineTables is called when the task has opened a snapshot for its jobs. define passes the tables of the snapshot to
 // the catalog. The loader runs the jobs afterwards.
@@ -231,13 +130,13 @@ func (e *Engine) DefineTables(ctx context.Context, define func() error) error {
 // LoseLog reloads all tables, because the changes after the task's position can't be read.
 func (e *Engine) LoseLog(reason string) {
 	e.logger.Warn("all tables are resynced", "reason", reason)
-	e.Changes.EndTransaction()
+	e.EndTransaction()
 	e.state.Log = ""
 	e.Statuses.endReplacement()
 	e.Streams.reloadAll(reason)
 }
 
-// PendingBytes returns the size of the rows that are not in the host's buffer yet.
+// PendingBytes returns the size of the rows that are not in the outbox yet.
 func (e *Engine) PendingBytes() int { return e.out.pendingBytes }
 
 // EndBuffer adds all that has to be flushed together with the records so far.

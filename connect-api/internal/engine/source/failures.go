@@ -26,7 +26,6 @@ type failure struct {
 
 // Invalidate records that a table's stream lacks changes. Its sinks then ask for a load.
 func (set *Streams) Invalidate(name tablestream.Name, number uint32, reason string) {
-	set.Settle()
 	if t := set.tables.find(name, number); t != nil {
 		set.invalidate(t, reason)
 	}
@@ -34,7 +33,6 @@ func (set *Streams) Invalidate(name tablestream.Name, number uint32, reason stri
 
 // InvalidateAll is like Invalidate for all tables.
 func (set *Streams) InvalidateAll(reason string) {
-	set.Settle()
 	for _, t := range set.tables.live() {
 		set.invalidate(t, reason)
 	}
@@ -43,7 +41,6 @@ func (set *Streams) InvalidateAll(reason string) {
 // Rewrite is like Invalidate for a statement that the log has no changes for, such as DROP PARTITION. It leaves no gap
 // in a history.
 func (set *Streams) Rewrite(name tablestream.Name, number uint32, reason string) {
-	set.Settle()
 	if t := set.tables.find(name, number); t != nil {
 		set.rewrite(t, reason)
 	}
@@ -103,7 +100,6 @@ func (set *Streams) reloadAll(reason string) {
 // Fail records that a table can't be read. Its changes are dropped, and a load is retried with exponential backoff.
 // statement is SQL that a user can run to fix the cause, or empty.
 func (set *Streams) Fail(name tablestream.Name, number uint32, cause error, statement string) {
-	set.Settle()
 	if t := set.tables.find(name, number); t != nil && t.stream != nil {
 		set.fail(t.stream, cause, statement)
 	}
@@ -149,7 +145,6 @@ func (set *Streams) retryFailed(now time.Time) {
 			set.retryNoLaterThan(f.at.Add(f.pause))
 		}
 	}
-	set.Settle()
 }
 
 // pauseForRepeatedKey stops a stream until a user resumes it, or the task starts again.

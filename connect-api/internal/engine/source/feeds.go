@@ -24,8 +24,7 @@ type Feed struct {
 
 // FeedOf returns the feed of a table, or nil if the table is unknown, paused or failed.
 func (e *Engine) FeedOf(name tablestream.Name) *Feed {
-	e.Streams.Settle()
-	t := e.Tables.find(name, 0)
+	t := e.Settled().Tables.find(name, 0)
 	if t == nil || t.stream == nil || t.stream.obstacle.cause != "" || !t.stream.canBeRead() {
 		return nil
 	}
@@ -39,7 +38,7 @@ func (f *Feed) Detach() {
 	for _, t := range s.members {
 		tables = append(tables, &t.Table)
 	}
-	f.projection = f.out.rules.Apply(s.name, tables).Projections[slices.Index(s.members, f.table)]
+	f.projection = f.out.settings.Rules.Apply(s.name, tables).Projections[slices.Index(s.members, f.table)]
 }
 
 // Version returns a text that changes when earlier results of Project can't be compared with later ones.
@@ -90,4 +89,4 @@ func (c *Catalog) HidesColumns(name tablestream.Name) bool {
 // UsePolling marks the source as polled. It is called before [Engine.Open], and has two effects. An interrupted load
 // begins again, since the source hashes its rows. And an end of the log stays valid after a load. Otherwise a table
 // that each round resyncs would keep a barrier from ever being reached.
-func (e *Engine) UsePolling() { e.isPolled = true }
+func (e *Engine) UsePolling() { e.Loads.isPolled = true }

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"iter"
 	"log/slog"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
 )
@@ -22,6 +24,7 @@ type Config struct {
 
 	State    *State // the engine keeps it up to date, and the host stores it with each offset
 	Host     Host
+	Outbox   *outbox.Outbox
 	Jobs     JobQueue
 	Database Database
 	Status   *connectapi.Status
@@ -33,18 +36,8 @@ type Config struct {
 	Events     EventWriter
 }
 
-// Host is the task that runs an engine. It buffers records, and hands them to the worker.
+// Host is the task that runs an engine.
 type Host interface {
-	// Add buffers a record whose key and value are encoded. AddRecord buffers a record of a table stream.
-	Add(route *connectapi.Route, key, value []byte)
-	AddRecord(route *connectapi.Route, r tablestream.Record)
-
-	// Flush calls [Engine.Checkpoint], and sends the buffer with an offset.
-	Flush(ctx context.Context) error
-
-	// FlushIfFull calls [Engine.EndBuffer] if the buffer is full, and sends it without an offset.
-	FlushIfFull(ctx context.Context) error
-
 	ReadTopic(ctx context.Context, topic string, follow bool) iter.Seq2[connectapi.Record, error]
 	Warn(subject, message string, cause error)
 	AddCounters(counters map[string]float64)
@@ -72,6 +65,17 @@ type Database interface {
 
 // Log is an open stream of the database's log. It is called between two transactions, and must be comparable.
 type Log interface {
+	// ReadNext passes the next transaction to the [ChangeWriter]. If none begins within about the given time, it returns nil.
+	ReadNext(ctx context.Context, patience time.Duration) error
+
+	// PassSignals passes the signals that have arrived to the parts. See [Engine.NoteSignal].
+	PassSignals() error
+
+	// Maintain does the source's periodic work, which may define tables. Report follows when the engine has done its
+	// own, and sends heartbeats, the status and idle offsets. Both must be cheap while nothing is due.
+	Maintain(ctx context.Context, now time.Time) error
+	Report(ctx context.Context, now time.Time) error
+
 	// FindEnd returns a function that reports whether the engine has been told of all that is in the log now.
 	FindEnd() (isReached func() (bool, error), err error)
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
@@ -93,13 +94,19 @@ func (l *loadState) dropsChanges() bool { return l.phase == loadQueued && l.IsRe
 
 // Loads decides when the streams are loaded.
 type Loads struct {
-	*task
+	jobs      JobQueue
+	logger    *slog.Logger
+	scheduler *load.Scheduler
+	settings  *tableread.Settings
+	state     *taskState
+
 	tables   *Catalog
 	streams  *Streams
 	out      *streamWriter
 	cascades *Cascades
 	statuses *StatusTable
 	loader   Loader
+	isPolled bool // see [Engine.UsePolling]
 }
 
 // Use sets the loader. It is called once, before [Engine.Open].
@@ -107,7 +114,6 @@ func (l *Loads) Use(loader Loader) { l.loader = loader }
 
 // IsLoading reports whether a table has a load that is queued or running.
 func (l *Loads) IsLoading(name tablestream.Name) bool {
-	l.streams.Settle()
 	t := l.tables.find(name, 0)
 	return t != nil && t.stream != nil && (t.stream.load.hasJobs() || l.scheduler.LoadsFor(t.stream.route.Topic) != "")
 }
@@ -121,7 +127,6 @@ func (l *Loads) Request(topics []string, r load.Request) {
 
 // RequestTable starts or queues a load of a source table into all targets. The table must be in [Catalog.All].
 func (l *Loads) RequestTable(name tablestream.Name, reason string) {
-	l.streams.Settle()
 	l.request(l.tables.byName[name].stream, load.Request{Reason: reason})
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -24,7 +25,9 @@ func (o Omission) String() string {
 
 // Omissions are those that a source has last reported, with the subjects of their conditions.
 type Omissions struct {
-	*task
+	rules  *rules.Set
+	status *connectapi.Status
+
 	all   []Omission
 	shown []connectapi.Subject
 }

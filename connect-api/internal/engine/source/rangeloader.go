@@ -9,18 +9,26 @@ import (
 	"strings"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/cascades"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/documents"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/joined"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
 )
 
 // RangeLoader is the [Loader] whose rows do not pass the broker. It connects the streams to the scheduler of internal/load.
 type RangeLoader struct {
-	*task
+	host      Host
+	outbox    *outbox.Outbox
+	scheduler *load.Scheduler
+	state     *taskState
+	db        Database
+	status    *connectapi.Status
+
 	loads     *Loads
 	tables    *Catalog
 	streams   *Streams
@@ -31,7 +39,20 @@ type RangeLoader struct {
 
 // NewRangeLoader returns a loader for an engine.
 func NewRangeLoader(e *Engine) *RangeLoader {
-	return &RangeLoader{e.task, e.Loads, e.Tables, e.Streams, e.out, e.Cascades, &e.documents.Set}
+	return &RangeLoader{
+		host:      e.host,
+		outbox:    e.outbox,
+		scheduler: e.scheduler,
+		state:     e.state,
+		db:        e.db,
+		status:    e.status,
+		loads:     e.Loads,
+		tables:    e.Tables,
+		streams:   e.Streams,
+		out:       e.out,
+		cascades:  e.Cascades,
+		documents: &e.documents.Set,
+	}
 }
 
 // Start implements [Loader].
@@ -66,12 +87,11 @@ func (r *RangeLoader) RunJobs(ctx context.Context) error {
 		return err
 	}
 	r.loads.statuses.Publish()
-	return r.host.Flush(ctx)
+	return r.outbox.Flush(ctx)
 }
 
 // Step implements [Loader].
 func (r *RangeLoader) Step(ctx context.Context, log Log) error {
-	r.streams.Settle()
 	needsFlush, err := r.scheduler.Step(time.Now(), scheduledStream{r, log})
 	if err != nil || !needsFlush {
 		return err
@@ -81,7 +101,7 @@ func (r *RangeLoader) Step(ctx context.Context, log Log) error {
 		return err
 	}
 	r.loads.statuses.publishIfDue(time.Now())
-	return r.host.Flush(ctx)
+	return r.outbox.Flush(ctx)
 }
 
 // canBeRead reports whether a stream has what a reader needs.
@@ -248,6 +268,7 @@ func (s scheduledStream) Note(topic string, text json.RawMessage) {
 }
 
 func (s scheduledStream) Fail(topic string, f *load.Failure) error {
+	defer s.streams.Settle() // the scheduler must not go on with a load that this ends
 	stream := s.streams.byTopic[topic]
 
 	switch {
@@ -256,7 +277,6 @@ func (s scheduledStream) Fail(topic string, f *load.Failure) error {
 	case f.Kind == load.KeyRepeated:
 		s.streams.pauseForRepeatedKey(stream, f)
 	case f.Detail != nil && s.log.NoteRangeError(f.Detail):
-		s.streams.Settle()
 	case f.Statement != "" && !strings.Contains(f.Message, f.Statement):
 		s.streams.fail(stream, fmt.Errorf("%w. Run %s", f, f.Statement), f.Statement)
 	default:
@@ -296,8 +316,6 @@ func (s scheduledStream) noteMismatch(stream *tableStream, cause error) (err err
 	default:
 		m.isPassed, err = m.isReached()
 	}
-
-	s.streams.Settle()
 	return err
 }
 

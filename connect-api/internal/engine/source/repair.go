@@ -186,7 +186,7 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 				return none, err
 			}
 		}
-		return none, e.host.Flush(ctx)
+		return none, e.outbox.Flush(ctx)
 	})
 	return err
 }
@@ -218,5 +218,5 @@ func (w *ChangeWriter) addRepair(ctx context.Context, s *tableStream, key tables
 			return err
 		}
 	}
-	return w.host.FlushIfFull(ctx)
+	return w.out.outbox.FlushIfFull(ctx)
 }

@@ -11,7 +11,8 @@ import (
 
 // requestQueue runs the requests of other goroutines on the task's goroutine, between two transactions of the log.
 type requestQueue struct {
-	*task
+	jobs JobQueue
+
 	streams *Streams
 
 	arriving chan *request
@@ -102,7 +103,6 @@ func (q *requestQueue) step(ctx context.Context, log Log) error {
 
 func (q *requestQueue) isDue(work *request, log Log) (isDue bool, err error) {
 	if !work.needsEnd {
-		q.streams.Settle()
 		return true, nil
 	}
 
@@ -112,7 +112,6 @@ func (q *requestQueue) isDue(work *request, log Log) (isDue bool, err error) {
 		}
 	}
 	isDue, err = work.isReached()
-	q.streams.Settle()
 	if stream := q.streams.byTopic[work.drainedTopic]; isDue && stream != nil && stream.document != nil {
 		if work.mark == nil {
 			work.mark = new(stream.document.Queue.Mark())

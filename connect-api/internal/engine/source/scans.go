@@ -344,7 +344,7 @@ func (s *scanSession) sendBarrier(ctx context.Context, lowest int64) (int64, err
 		header := tablestream.Header{Kind: tablestream.Describe, Position: e.out.position(describeSlot), IsSettled: true}
 		header.Barrier = stream.ownBarrier
 		e.out.send(stream, header, nil)
-		return header.Barrier, e.host.Flush(ctx)
+		return header.Barrier, e.outbox.Flush(ctx)
 	})
 }
 

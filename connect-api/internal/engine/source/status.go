@@ -22,7 +22,11 @@ const (
 
 // StatusTable publishes the status of the tables.
 type StatusTable struct {
-	*task
+	rules     *rules.Set
+	scheduler *load.Scheduler
+	state     *taskState
+	status    *connectapi.Status
+
 	tables   *Catalog
 	streams  *Streams
 	cascades *Cascades
@@ -76,7 +80,7 @@ func (st *StatusTable) Publish() {
 
 	// An empty list says that there are no tables. That is known only when the task has caught up.
 	var tables []connectapi.TableStatus
-	if st.isCaughtUp {
+	if st.state.isCaughtUp {
 		tables = []connectapi.TableStatus{}
 	}
 
@@ -102,7 +106,7 @@ func (st *StatusTable) statusOf(s *tableStream) connectapi.TableStatus {
 		Topic:        s.route.Topic,
 		Table:        s.name.String(),
 		State:        connectapi.TableStreaming,
-		Barrier:      st.barrierOf(s),
+		Barrier:      st.state.barrierOf(s),
 		Rows:         s.load.rows,
 		ExpectedRows: s.load.expectedRows,
 	}

@@ -13,12 +13,25 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/joined"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/load"
 )
 
 // Streams holds the table streams, and keeps them in line with the tables of the catalog.
 type Streams struct {
-	*task
+	settings    *tableread.Settings
+	rules       *rules.Set
+	staleReason string // see Config
+	outbox      *outbox.Outbox
+	db          Database
+	status      *connectapi.Status
+	scheduler   *load.Scheduler
+	state       *taskState
+
+	hasEvents bool // see EventWriter
+
 	tables    *Catalog
 	out       *streamWriter
 	documents *joined.Set
@@ -86,6 +99,10 @@ func (s *tableStream) isFlowing() bool {
 
 func (s *tableStream) isDropped() bool {
 	return len(s.members) == 0 && s.document == nil
+}
+
+func (set *Streams) topicOf(name tablestream.Name) string {
+	return tablestream.TopicOf(set.settings.Prefix, name)
 }
 
 func (set *Streams) named(name tablestream.Name) *tableStream {
@@ -248,7 +265,7 @@ func (set *Streams) refresh(s *tableStream) {
 	case isStale && s.isSent:
 		set.loads.require(s, reason)
 	case isStale:
-		set.loads.require(s, set.firstLoadReason())
+		set.loads.require(s, firstLoadReason(set.settings, set.state.State))
 	default:
 		set.loads.keep(s, isRedefined || s.hasOtherMembers)
 	}
@@ -302,7 +319,7 @@ func (set *Streams) setDefinition(s *tableStream, definition *tablestream.Defini
 	set.out.sendPending(s)
 	isRedefined = s.definition != nil
 	s.definition, s.digest = definition, digest
-	if s.document == nil || set.isCaughtUp { // sinks would not take an old definition of documents for a repeat
+	if s.document == nil || set.state.isCaughtUp { // sinks would not take an old definition of documents for a repeat
 		set.describeLater(s)
 	}
 	return isRedefined
@@ -327,7 +344,7 @@ func (set *Streams) describeChanged(ctx context.Context) error {
 		header := tablestream.Header{
 			Kind:     tablestream.Describe,
 			Position: set.out.position(describeSlot),
-			Barrier:  set.barrierOf(s),
+			Barrier:  set.state.barrierOf(s),
 		}
 		if s.owesBarrier {
 			header.Barrier, s.owesBarrier = max(header.Barrier, s.ownBarrier), false
@@ -339,7 +356,7 @@ func (set *Streams) describeChanged(ctx context.Context) error {
 		}
 
 		set.out.send(s, header, nil)
-		if err := set.host.FlushIfFull(ctx); err != nil {
+		if err := set.outbox.FlushIfFull(ctx); err != nil {
 			return err
 		}
 	}
@@ -389,7 +406,6 @@ func (set *Streams) restore() {
 
 // Wants reports whether the changes of a table are sent. The source need not read the others, since a load follows.
 func (set *Streams) Wants(name tablestream.Name, number uint32) bool {
-	set.Settle()
 	t := set.tables.find(name, number)
 	return t != nil && t.stream != nil && t.stream.isFlowing()
 }
@@ -397,16 +413,14 @@ func (set *Streams) Wants(name tablestream.Name, number uint32) bool {
 // NeedsWholeRows reports whether the source should fetch the values that the log has left out of an update. It must do so
 // in any case if the key has changed.
 func (set *Streams) NeedsWholeRows(name tablestream.Name, number uint32) bool {
-	set.Settle()
 	t := set.tables.find(name, number)
 	return t != nil && t.projection != nil && (t.stream == nil || !t.stream.isSilent) &&
-		(t.projection.NeedsWholeRows() || t.projection.HasVectors() || set.events != nil)
+		(t.projection.NeedsWholeRows() || t.projection.HasVectors() || set.hasEvents)
 }
 
 // KeyOf returns the columns of a table's key after the rules, and a function that encodes it. Both are nil if the table has no
 // key, or is not replicated.
 func (set *Streams) KeyOf(name tablestream.Name) (columns []string, encode func([]byte, *rules.Row) ([]byte, bool, error)) {
-	set.Settle()
 	t := set.tables.find(name, 0)
 	if t == nil || t.stream == nil || t.projection == nil {
 		return nil, nil
@@ -440,7 +454,6 @@ func (set *Streams) cancelDescriptions() {
 
 // withTopics returns the streams with the given topics, or all streams if topics is empty.
 func (set *Streams) withTopics(topics []string) []*tableStream {
-	set.Settle()
 	isUnwanted := func(s *tableStream) bool { return len(topics) > 0 && !slices.Contains(topics, s.route.Topic) }
 	return slices.DeleteFunc(set.sorted(), isUnwanted)
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
 )
@@ -32,7 +34,13 @@ const maxSpareBuffers = 8
 
 // streamWriter makes the records of table streams.
 type streamWriter struct {
-	*task
+	db          Database
+	outbox      *outbox.Outbox
+	scheduler   *load.Scheduler
+	settings    *tableread.Settings
+	staleReason string // see Config
+	state       *taskState
+
 	hidingID   string
 	structures interface {
 		dataFor(s *tableStream, h *tablestream.Header, data []byte) []byte
@@ -157,7 +165,8 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 	}
 	data = w.structures.dataFor(s, &header, data)
 
-	w.host.AddRecord(s.route, tablestream.Record{Header: header, Definition: s.definition, Data: data})
+	record := tablestream.Record{Header: header, Definition: s.definition, Data: data}
+	w.outbox.AddValue(s.route, record.Append)
 	s.isSent = true
 }
 

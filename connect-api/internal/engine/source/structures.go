@@ -11,6 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -64,7 +65,10 @@ type tableStructure struct {
 
 // Structures keeps the structures of an engine's tables. It is nil without the full schema.
 type Structures struct {
-	*task
+	db     Database
+	rules  *rules.Set
+	status *connectapi.Status
+
 	tables  *Catalog
 	streams *Streams
 	reader  StructureReader
@@ -85,15 +89,17 @@ type Structures struct {
 	redescribeAt time.Time
 }
 
-func newStructures(streams *Streams, reader StructureReader) *Structures {
-	if reader == nil {
+func newStructures(c Config, streams *Streams) *Structures {
+	if c.Structures == nil {
 		return nil
 	}
 	return &Structures{
-		task:    streams.task,
+		db:      c.Database,
+		rules:   c.Settings.Rules,
+		status:  c.Status,
 		tables:  streams.tables,
 		streams: streams,
-		reader:  reader,
+		reader:  c.Structures,
 		due:     map[*sourceTable]bool{},
 		missed:  map[*sourceTable]bool{},
 		written: map[*tableStream]bool{},
@@ -171,7 +177,6 @@ func (set *Structures) awaitAhead(s Log) (err error) {
 
 func (set *Structures) reachAwaited() {
 	set.awaitedBy = nil
-	set.streams.Settle()
 	for _, t := range set.tables.live() {
 		if t.structure.phase != structureAwaited {
 			continue
@@ -269,7 +274,6 @@ func (set *Structures) postponeCheck(began time.Time) {
 
 // read reads up to limit structures that are due. It adds the tables that it can't read to missed.
 func (set *Structures) read(limit int) error {
-	set.streams.Settle()
 	var tables []*sourceTable
 	for t := range set.due {
 		if len(tables) == limit {

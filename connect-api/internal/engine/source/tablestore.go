@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
 )
@@ -33,7 +34,10 @@ const (
 // Its records form chains. The key of each has its own id and that of the one before it, and the offset has the id of the
 // last one. So a task finds the tables exactly as they were at its offset. It deletes the records of all other chains.
 type tableStore struct {
-	*task
+	host   Host
+	outbox *outbox.Outbox
+	state  *taskState
+
 	route  *connectapi.Route
 	length int // of the chain
 
@@ -52,14 +56,16 @@ type storedTables struct {
 	Loads map[string]*load.Request `json:"loads,omitempty"` // by topic; null for a table that has no load any more
 }
 
-func newTableStore(t *task) *tableStore {
+func newTableStore(c Config, state *taskState) *tableStore {
 	return &tableStore{
-		task:         t,
+		host:         c.Host,
+		outbox:       c.Outbox,
+		state:        state,
 		changed:      map[int64]*sourceTable{},
 		loads:        map[string]load.Request{},
 		changedLoads: map[string]bool{},
 		route: &connectapi.Route{
-			Topic:       t.settings.Prefix + tablestream.StateTopicSuffix,
+			Topic:       c.Settings.Prefix + tablestream.StateTopicSuffix,
 			Key:         connectapi.BytesSchema,
 			Value:       connectapi.OptionalBytesSchema,
 			Raw:         true,
@@ -143,7 +149,7 @@ func (s *tableStore) add(stored storedTables) {
 	value, _ := json.Marshal(stored) // strings, numbers and schemas always can be
 
 	last, id := &s.state.Tables, rand.Text()[:16]
-	s.host.Add(s.route, []byte(id+"<"+*last), value)
+	s.outbox.Add(s.route, []byte(id+"<"+*last), value)
 	*last = id
 	s.length++
 }
@@ -191,7 +197,7 @@ func (s *tableStore) read(ctx context.Context) (map[int64]*sourceTable, error) {
 	}
 
 	for id, previousID := range previous {
-		s.host.Add(s.route, []byte(id+"<"+previousID), nil)
+		s.outbox.Add(s.route, []byte(id+"<"+previousID), nil)
 	}
 	return tables, nil
 }

@@ -39,7 +39,6 @@ func (s *Set) Send(ctx context.Context, log Log) error {
 		return nil
 	}
 	now := time.Now()
-	s.Host.Settle()
 	s.surveyIfDue(ctx, now)
 
 	if s.isFreshDue(now) {
@@ -108,7 +107,6 @@ func (s *Set) workOnAll(ctx context.Context, log Log, due func(*Document) work) 
 		if err != nil {
 			return err
 		}
-		s.Host.Settle() // the wait may have redefined tables
 
 		if work := due(d); isOver && work != nil {
 			if err := s.do(ctx, log, d, work); err != nil {

@@ -16,9 +16,6 @@ type Host interface {
 	// StreamOf returns the stream with a name, which has the given documents from now on.
 	StreamOf(d *Document, name tablestream.Name) Stream
 
-	// Settle applies what the log has said of tables so far. That may call [Set.Refresh].
-	Settle()
-
 	// MarkStale has a table defined and loaded again.
 	MarkStale(t *documents.Table)
 

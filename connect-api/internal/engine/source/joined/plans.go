@@ -22,7 +22,6 @@ func (s *Set) Survey(ctx context.Context, isFinal bool) error {
 		return nil
 	}
 
-	s.Host.Settle()
 	catalog, err := s.Database.Survey(ctx)
 	if err != nil {
 		return err

@@ -1,0 +1,231 @@
+// Package outbox buffers the records of a source that follows a log, and hands them to the worker with their offsets.
+// The pipeline engine adds table streams to it, and package cdc adds Debezium's events.
+package outbox
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+const (
+	// bufferBytes is the size at which a buffer is full. Larger ones are no faster.
+	bufferBytes = 256 << 10
+
+	// FlushInterval is the shortest time between two flushes of buffers that are not full. A change after a quiet time
+	// is flushed at once.
+	FlushInterval = 5 * time.Millisecond
+)
+
+// Checkpoint is the state of a task after some records.
+type Checkpoint struct {
+	Offset    connectapi.Offset // empty if the task could not resume there
+	IsPartial bool              // more records of the same transaction follow
+}
+
+// Options connect an outbox to its task. All functions are required.
+type Options struct {
+	Partition         connectapi.Partition
+	MarksTransactions bool // transaction.boundary is connector
+
+	Checkpoint func() Checkpoint                // describes the records that were added so far
+	Err        func() error                     // an error keeps the records from being sent
+	HeadersOf  func(*connectapi.Route) []Header // that all records of a route have; Read calls it
+}
+
+// Collector collects rows before it adds them to an outbox as one record.
+type Collector interface {
+	// PendingBytes returns the size of the rows that it has not added yet.
+	PendingBytes() int
+
+	// EndBuffer adds all that has to be flushed together with the records so far.
+	EndBuffer()
+
+	// Checkpoint brings its part of the offset up to date, and reports whether a task could resume from that.
+	Checkpoint() (canResume bool)
+}
+
+// Outbox belongs to the goroutine that follows the log. Only Read is called by another one.
+type Outbox struct {
+	Current   *Buffer
+	Collector Collector // may be nil
+	FlushedAt time.Time // of the last call of Flush
+
+	options Options
+	flushed chan *Buffer // closed by Close
+	free    chan *Buffer
+	err     error // passed to Close
+
+	isInTransaction bool // belongs to Read
+}
+
+// New returns an empty outbox.
+func New(options Options) *Outbox {
+	return &Outbox{Current: &Buffer{}, options: options, flushed: make(chan *Buffer), free: make(chan *Buffer, 2)}
+}
+
+// Add adds a copy of a record whose key and value are encoded. Nil is null.
+func (o *Outbox) Add(route *connectapi.Route, key, value []byte, headers ...Header) {
+	b := o.Current
+	b.NoteTime()
+	b.Records = append(b.Records, Record{Route: route, Key: b.keep(key), Value: b.keep(value), Headers: headers})
+}
+
+// AddValue adds a record without a key, whose value is encoded straight into the buffer.
+func (o *Outbox) AddValue(route *connectapi.Route, appendValue func(dst []byte) []byte) {
+	b := o.Current
+	b.NoteTime()
+	b.Records = append(b.Records, Record{Route: route, Value: b.Extend(appendValue(b.Data))})
+}
+
+// Size returns the number of bytes that wait for the next flush.
+func (o *Outbox) Size() int {
+	if o.Collector != nil {
+		return len(o.Current.Data) + o.Collector.PendingBytes()
+	}
+	return len(o.Current.Data)
+}
+
+// IsFull reports whether the outbox must be flushed before more is added.
+func (o *Outbox) IsFull() bool { return o.Size() >= bufferBytes }
+
+// Flush hands the records to the worker, with a checkpoint. It waits while the worker takes none.
+func (o *Outbox) Flush(ctx context.Context) error {
+	checkpoint := Checkpoint{IsPartial: true}
+	if o.Collector == nil || o.Collector.Checkpoint() {
+		checkpoint = o.options.Checkpoint()
+	}
+
+	err := o.send(ctx, checkpoint)
+	o.FlushedAt = time.Now()
+	return err
+}
+
+// FlushIfFull makes room for more records where the task could not resume.
+func (o *Outbox) FlushIfFull(ctx context.Context) error {
+	if !o.IsFull() {
+		return nil
+	}
+	return o.send(ctx, Checkpoint{IsPartial: true})
+}
+
+// FlushIfDue is called before a wait for the next transaction. It returns how long that wait may take without holding
+// records back, which is at most patience. It flushes a buffer that is nearly full, so that the transaction is not split.
+func (o *Outbox) FlushIfDue(ctx context.Context, patience time.Duration) (time.Duration, error) {
+	size := o.Size()
+	if size == 0 {
+		return patience, nil
+	}
+
+	if left := FlushInterval - time.Since(o.FlushedAt); left > 0 && size < bufferBytes*3/4 {
+		return min(left, patience), nil
+	}
+	return patience, o.Flush(ctx)
+}
+
+func (o *Outbox) send(ctx context.Context, checkpoint Checkpoint) error {
+	if err := o.options.Err(); err != nil {
+		return err
+	}
+
+	if o.Collector != nil {
+		o.Collector.EndBuffer()
+	}
+	o.Current.checkpoint = checkpoint
+	select {
+	case o.flushed <- o.Current:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	select {
+	case o.Current = <-o.free:
+	default:
+		o.Current = &Buffer{}
+	}
+	return nil
+}
+
+// Close makes Read return err after all records that were flushed.
+func (o *Outbox) Close(err error) {
+	o.err = err
+	close(o.flushed)
+}
+
+// Read adds the next flushed buffer to a batch. It is called by the SDK's goroutine.
+func (o *Outbox) Read(ctx context.Context, batch *connectapi.Batch) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case b, isOpen := <-o.flushed:
+		if !isOpen {
+			return o.err
+		}
+
+		defer o.recycle(b)
+		return o.fill(batch, b)
+	}
+}
+
+func (o *Outbox) fill(batch *connectapi.Batch, b *Buffer) error {
+	if o.options.MarksTransactions && !o.isInTransaction {
+		batch.BeginTransaction()
+		o.isInTransaction = true
+	}
+
+	for i := range b.Records {
+		r := &b.Records[i]
+		if common := o.options.HeadersOf(r.Route); common != nil {
+			r.Headers = slices.Concat(r.Headers, common)
+		}
+
+		if r.Headers == nil {
+			batch.AppendEncoded(r.Route, b.Millis, r.Key, r.Value, connectapi.Headers{})
+		} else if err := appendWithHeaders(batch, r, b.Millis); err != nil {
+			return err
+		}
+	}
+
+	if b.checkpoint.Offset != "" {
+		batch.Position(o.options.Partition, b.checkpoint.Offset)
+	}
+	if o.isInTransaction && !b.checkpoint.IsPartial {
+		batch.CommitTransaction()
+		o.isInTransaction = false
+	}
+	return nil
+}
+
+func appendWithHeaders(batch *connectapi.Batch, r *Record, millis int64) error {
+	row := batch.Begin(r.Route, time.UnixMilli(millis))
+	if r.Key != nil {
+		row.Key.Encoded(r.Key)
+	}
+	if r.Value != nil {
+		row.Value.Encoded(r.Value)
+	}
+
+	for _, h := range r.Headers {
+		value, err := h.Value.Decode()
+		if err != nil {
+			return err
+		}
+		row.Header(h.Name, h.Value.Schema(), value)
+	}
+	return row.End()
+}
+
+func (o *Outbox) recycle(b *Buffer) {
+	if cap(b.Data) > 4*bufferBytes { // it held a very large row
+		return
+	}
+
+	clear(b.Records)
+	b.Records, b.Data, b.Times = b.Records[:0], b.Data[:0], b.Times[:0]
+	select {
+	case o.free <- b:
+	default:
+	}
+}
