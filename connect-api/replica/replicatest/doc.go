@@ -9,5 +9,6 @@
 // steps. Readers of a mirror must never go back in time during a resync.
 //
 // With [System.ReadAll], the target also refuses rows for a while, tables wait for approval, and changes get lost. A history must then
-// have each change that the source has made, and may lack one only where it marks a gap.
+// have each change that the source has made, and may lack one only where it marks a gap. With atomic writes it must have
+// none twice, also when a refusal, a resync and a crash come together.
 package replicatest

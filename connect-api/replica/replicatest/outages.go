@@ -120,6 +120,8 @@ func (o *outages) step() {
 		time.Sleep(time.Minute) // the tables that have failed are tried again
 	case n < 30:
 		o.approve()
+	case n >= 97 && o.source.hasRanges:
+		o.crashDuringResync(t)
 	case !o.losesChanges || o.begun[t] != t.topic():
 	case n == 30:
 		o.source.story.add("%s: the broker deletes the records before %d", t.name.Table, end-1)
@@ -137,6 +139,28 @@ func (o *outages) step() {
 	case n == 32:
 		o.source.dropChanges(t)
 	}
+}
+
+// crashDuringResync kills the source and the sink while the target refuses rows, and a resync waits behind those. The source
+// begins its load again at its last offset, which is before changes that it has sent.
+func (o *outages) crashDuringResync(t *sourceTable) {
+	s := o.source
+	s.story.add("%s: the target refuses rows, a resync begins, and all is killed", t.name.Table)
+	o.isRefusing.Store(true)
+	s.changeRows(t)
+	s.beginRanges(t, []string{targetName})
+
+	s.storeOffset()
+	stored := s.position
+	s.changeRows(t)
+	o.catchUp()
+	o.reopen()
+
+	reached := s.position
+	s.position = stored
+	s.beginRanges(t, []string{targetName})
+	s.position = reached
+	s.repeat()
 }
 
 // lose notes that the records of a table before an offset may not reach it.
@@ -174,7 +198,7 @@ func (o *outages) end() {
 	}
 }
 
-// compare fails the test unless the histories have each change of the source, or a marked gap where that may be lost.
+// compare fails the test unless the histories have each change of the source once, or a marked gap where that may be lost.
 // It is called when all tables are streaming.
 func (o *outages) compare() {
 	if o == nil {
@@ -200,6 +224,9 @@ func (o *outages) compare() {
 			isMarked := r.mayBeLost && lastGap >= r.millis && o.warned[r.topic]
 			if got := found[r.millis][op]; got < count && !isMarked {
 				o.t.Fatalf("table %s has %d of the %d changes %s at position %d, and no gap for them, after\n%s",
+					r.topic, got, count, op, r.millis-firstMillis, o.source.story)
+			} else if got > count && o.hasAtomicWrites {
+				o.t.Fatalf("table %s has %d rows for the %d changes %s at position %d, after\n%s",
 					r.topic, got, count, op, r.millis-firstMillis, o.source.story)
 			}
 		}

@@ -38,12 +38,18 @@ func (ld *loader) noteForReplay(r *tablestream.Record) {
 // beginRanges prepares the table for the writers, who wait for the state that it stores.
 func (ld *loader) beginRanges(ctx context.Context, offset int64, r *tablestream.Record) error {
 	wasCurrent := ld.table.state.IsCurrent()
+	hasSameEpoch := ld.table.state.KeepsPastRows() && ld.table.state.Live.Epoch == r.Definition.Epoch
 	next, err := ld.prepareLoad(ctx, r)
 	if err != nil {
 		return err
 	}
 
-	if next.BeginCopy(r, offset, wasCurrent); !ld.loadsInPlace() {
+	reached := next.Position
+	if next.BeginCopy(r, offset, wasCurrent); hasSameEpoch {
+		next.SkipRepeats(reached)
+	}
+
+	if !ld.loadsInPlace() {
 		err := ld.schema.createOrStage(ctx, next, r)
 		if errclass.Is(err, errclass.Blocked) && next.IsPrepared && !ld.table.state.KeepsPastRows() {
 			return refusedLoadError{err}

@@ -136,6 +136,18 @@ func (s *State) BeginCopy(r *tablestream.Record, offset int64, wasCurrent bool) 
 	}
 }
 
+// SkipRepeats follows BeginCopy for a table with past rows, which has the changes up to a position.
+//
+// A source that is restarted may begin a load at its last offset, and then repeat those changes. The replay must skip them, or they
+// would become past rows again. The ranges are read after the changes were first sent, so they have their effect. Only positions of
+// the same epoch are compared, since a source that has lost its state may count from the start.
+func (s *State) SkipRepeats(reached tablestream.Position) {
+	if reached.Compare(s.Position) > 0 {
+		s.Position = reached
+		s.EditLoad(func(l *RangeLoad) { l.From = reached })
+	}
+}
+
 // BeginReplay ends a round of ranges at the mark with an offset, and goes back to the position at which the round has begun.
 func (s *State) BeginReplay(offset int64, mark *tablestream.RangeMark) {
 	s.setProgress(s.Progress().BeginReplay(offset))
