@@ -199,7 +199,9 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		s.IsJoining = s.IsJoining || sc.transactions.mayHaveGoneOnWithout(origin.Topic)
 		s.PassOnLayout(sc.designer, d)
 		former.topic = sc.table.topic
-		if err := former.rename(ctx, sc.table.name, s); err != nil {
+		if err := former.rename(ctx, sc.table.name, s); errors.Is(err, errors.ErrUnsupported) && s.Mode == contract.Mirror {
+			return nil
+		} else if err != nil {
 			return fmt.Errorf("renaming %s: %w", name, err)
 		}
 

@@ -65,7 +65,7 @@ type Target interface {
 	Truncate(ctx context.Context, s *Step) error
 
 	// Rename gives the table s.From the name of s.Table, which no table has. It removes the State of the old name, and
-	// replaces any that the new name has.
+	// replaces any that the new name has. After [errors.ErrUnsupported], a mirror is loaded under its new name instead.
 	Rename(ctx context.Context, s *Step) error
 
 	// Sweep sets the column with RoleDeleted in the rows whose column with RoleGeneration is not generation.
