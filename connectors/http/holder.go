@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"time"
 
@@ -23,6 +24,8 @@ type holder struct {
 	next    connectapi.Offsets // the records before these are delivered
 	refused map[connectapi.TopicPartition]*refusal
 	outage  backoff.Backoff
+
+	maxBytes int // of a body. It shrinks when the endpoint responds with 413
 }
 
 type refusal struct {
@@ -33,11 +36,12 @@ type refusal struct {
 
 func newHolder(s *sender) *holder {
 	return &holder{
-		sender:  s,
-		status:  connectapi.NewStatus(s.host),
-		next:    connectapi.Offsets{},
-		refused: map[connectapi.TopicPartition]*refusal{},
-		outage:  s.cfg.newBackoff(),
+		sender:   s,
+		status:   connectapi.NewStatus(s.host),
+		next:     connectapi.Offsets{},
+		refused:  map[connectapi.TopicPartition]*refusal{},
+		outage:   s.cfg.newBackoff(),
+		maxBytes: s.cfg.BatchBytes,
 	}
 }
 
@@ -79,7 +83,7 @@ func (h *holder) Write(ctx context.Context, records *connectapi.Records) error {
 
 // deliver sends the messages of a partition, which end before an offset. It returns an error if all partitions have to wait.
 func (h *holder) deliver(ctx context.Context, tp connectapi.TopicPartition, messages []message, end int64) error {
-	for _, batch := range h.divide(messages) {
+	for _, batch := range h.divide(messages, h.maxBytes) {
 		h.next[tp] = batch[0].origin.Offset
 		response, err := h.client.do(ctx, h.encoder.request(batch))
 		if err == nil && isOutage(response.StatusCode) {
@@ -97,16 +101,35 @@ func (h *holder) deliver(ctx context.Context, tp connectapi.TopicPartition, mess
 		case err != nil:
 			h.hold(tp, err, 0)
 			return nil
+		case response.StatusCode == http.StatusRequestEntityTooLarge && len(batch) > 1:
+			h.shrinkBelow(batch)
+			return h.deliver(ctx, tp, messages, end)
+		case response.StatusCode == http.StatusRequestEntityTooLarge:
+			h.hold(tp, fmt.Errorf("%w: it has a single record of %d bytes, so a lower batch.max.bytes can't help. "+
+				"Raise the endpoint's limit for a body", response.Err(), len(batch[0].value)), response.RetryAfter())
+			return nil
 		case response.Err() != nil:
 			h.hold(tp, fmt.Errorf("%w: %.300q", response.Err(), response.Body), response.RetryAfter())
 			return nil
 		}
 		h.outage.Reset()
 		h.release(tp)
+		messages = messages[len(batch):]
 	}
 
 	h.next[tp] = end
 	return nil
+}
+
+// shrinkBelow limits all later bodies to half the size of a batch that was too large.
+func (h *holder) shrinkBelow(batch []message) {
+	size := 0
+	for _, m := range batch {
+		size += len(m.value)
+	}
+	h.maxBytes = min(size/2, h.maxBytes-1)
+	h.host.Log().Info("the endpoint has refused a body as too large, so batches are halved; batch.max.bytes sets their first size",
+		"bytes", h.maxBytes)
 }
 
 func (h *holder) hold(tp connectapi.TopicPartition, cause error, retryAfter time.Duration) {

@@ -34,3 +34,20 @@ func TestHolderHonorsRetryAfterAndRepeatsOnlyTheFailedRequest(t *testing.T) {
 		t.Errorf("the pause was %v", pause)
 	}
 }
+
+func TestHolderHalvesBatchesThatAreTooLargeAndKeepsTheSize(t *testing.T) {
+	s := startServer(t, func(w http.ResponseWriter, r received, _ int) {
+		if len(r.body) > 10 {
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+		}
+	})
+	task := startSink(t, "http.url="+s.URL, "http.refusals=hold", "batching.enabled=true", "batch.separator=,", "batch.suffix=.")
+
+	task.Write(values("aaa", "bbb", "ccc", "ddd", "eee", "fff")...)
+	task.Expect(6)
+	task.Write(values("ggg", "hhh", "iii")...)
+	task.Expect(9)
+
+	expectLines(t, s.lines(), "POST / aaa,bbb,ccc,ddd,eee,fff.", "POST / aaa,bbb.", "POST / ccc,ddd.", "POST / eee,fff.",
+		"POST / ggg,hhh.", "POST / iii.")
+}

@@ -111,7 +111,7 @@ func (s *sender) plan(records *connectapi.Records) {
 	}
 
 	for i := range s.lanes {
-		s.lanes[i].requests = s.divide(s.lanes[i].messages)
+		s.lanes[i].requests = s.divide(s.lanes[i].messages, s.cfg.BatchBytes)
 	}
 }
 
@@ -140,15 +140,18 @@ func (s *sender) add(index int, record *connectapi.Record) error {
 	return nil
 }
 
-// divide returns the messages of each request.
-func (s *sender) divide(messages []message) (requests [][]message) {
+// divide returns the messages of each request. Only a body with a single message may exceed maxBytes.
+func (s *sender) divide(messages []message, maxBytes int) (requests [][]message) {
+	f := &s.encoder.framing
+	room := maxBytes - len(f.prefix) - len(f.suffix)
+
 	start, size := 0, 0
 	for i, m := range messages {
-		isFull := i-start == s.encoder.framing.maxRecords || size+len(m.value) > s.cfg.BatchBytes
+		isFull := i-start == f.maxRecords || size+len(m.value) > room
 		if i > start && (isFull || m.isDelete || m.address != messages[start].address) {
 			requests, start, size = append(requests, messages[start:i]), i, 0
 		}
-		size += len(m.value)
+		size += len(m.value) + len(f.separator)
 	}
 
 	if start < len(messages) {

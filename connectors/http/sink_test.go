@@ -278,6 +278,7 @@ func TestMistakesInTheSinksSettingsAreNamed(t *testing.T) {
 		"http.idempotency.header=a b":    "http.idempotency.header",
 		"auth.type=static":               "http.headers.authorization",
 		"connection.user=anna":           "connection.user",
+		"http.signing.secret=s3cret":     "http.signing.secret",
 		"batch.max.size=10":              "batch.max.size",
 	} {
 		err := validateSink(t.Context(), decode[SinkConfig](t, "http.url=http://127.0.0.1:1", setting))

@@ -25,7 +25,7 @@ type SinkConfig struct {
 
 	IsBatching bool   `connect:"batching.enabled,default=false,importance=high" doc:"Whether a request has several records. With http.api.url, setting batch.max.size is enough."`
 	BatchSize  int    `connect:"batch.max.size,default=500,min=1,max=1000000" doc:"Most records of a request."`
-	BatchBytes int    `connect:"batch.max.bytes,default=1048576,min=1" doc:"Most bytes of their values. A larger one is sent alone."`
+	BatchBytes int    `connect:"batch.max.bytes,default=1048576,min=1" doc:"Most bytes of a body. A larger record is sent alone."`
 	IsArray    bool   `connect:"batch.json.as.array,default=true" doc:"Whether a body of the format json is an array, even for one record."`
 	Prefix     string `connect:"batch.prefix,default=,importance=low" doc:"Text before the records of a batch."`
 	Separator  string `connect:"batch.separator,default=,importance=low" doc:"Text between them. Default: a line break, and a comma in an array or with http.api.url."`
@@ -37,7 +37,7 @@ type SinkConfig struct {
 	RetriedCodes      string `connect:"retry.on.status.codes,default=,importance=low" doc:"Statuses that are retried besides 408, 425, 429 and 5xx, such as 404,409-410."`
 
 	Refusals string              `connect:"http.refusals,default=fail,one_of=fail|hold" doc:"With fail, errors.tolerance decides about a refused record. With hold, its partition is retried with backoff while the others go on, and a task sends one request at a time."`
-	Secret   connectapi.Password `connect:"http.signing.secret,default=" doc:"Signs each request as the Standard Webhooks specification says."`
+	Secret   connectapi.Password `connect:"http.signing.secret,default=" doc:"Signs each request as the Standard Webhooks specification says. It should be whsec_ and base64, such as the output of openssl rand -base64 32."`
 
 	Connection
 }
@@ -80,12 +80,22 @@ var Sink = connectapi.Sink[SinkConfig]{
 func validateSink(_ context.Context, cfg SinkConfig) error {
 	_, err := newSender(cfg, nil)
 	isSingle := cfg.framing().maxRecords == 1
-	return errors.Join(err, idlekeys.Warnings[SinkConfig](cfg.Raw, append(cfg.idleKeys(),
+	return errors.Join(err, cfg.checkSecret(), idlekeys.Warnings[SinkConfig](cfg.Raw, append(cfg.idleKeys(),
 		idlekeys.When(isSingle && cfg.BatchSize > 1, "without batching.enabled=true", "batch.max.size", "batch.max.bytes"),
 		idlekeys.When(!cfg.IsBatching && !cfg.isConfluent(), "without batching.enabled=true", "batch.prefix", "batch.suffix"),
 		idlekeys.When(cfg.Refusals == "hold", "with http.refusals=hold", "http.max.in.flight", "max.retries", "retry.on.status.codes"),
 		idlekeys.When(cfg.Format != "json", "without request.body.format=json", "batch.json.as.array"),
 	)))
+}
+
+// checkSecret warns of a secret from which the receiver's library would make another key than the sink does.
+func (c SinkConfig) checkSecret() error {
+	if c.Secret == "" || strings.HasPrefix(string(c.Secret), "whsec_") {
+		return nil
+	}
+	return &connectapi.ConfigWarning{Key: "http.signing.secret", Text: "the secret does not begin with whsec_, so its own bytes " +
+		"are the key. Libraries for Standard Webhooks decode a secret from base64, and would refuse each signature. " +
+		`Make a secret for them with: echo "whsec_$(openssl rand -base64 32)"`}
 }
 
 // isConfluent reports whether the configuration was written for Confluent's connector, which has other defaults than Aiven's.
