@@ -66,7 +66,6 @@ func (b *taskBuilder) openEvents(ctx context.Context) (runningTask, error) {
 
 	cfg.Clients, cfg.TransactionalID = b.clients(), b.rt.taskIDPrefix(b.connector)+b.taskLabel()
 	cfg.Group, cfg.FollowerGroup = b.rt.consumerGroup(b.connector, settings), b.rt.consumerGroup(cfg.Spec.Follower, nil)
-	cfg.Overrides["compression.type"] = cmp.Or(cfg.Clients.ProducerSetting("compression.type", cfg.Overrides), "lz4")
 	if b.rt.ReplicationOf(settings).ApplyTo(&cfg.OwnTopic); settings[eventspec.ServersKey] == "" {
 		b.rt.ReplicationOf(settings).ApplyTo(&cfg.NewTopic)
 	}

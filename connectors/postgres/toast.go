@@ -42,6 +42,26 @@ func (s *sender) completeRow(ctx context.Context, table *streamedTable, m *pgout
 	return nil
 }
 
+// fetchStandIns gives the unchanged values whose types have no placeholder the texts that their table has now. A change event
+// would show them as null or zero otherwise. They stay marked as unchanged, so that other targets keep their own values.
+func (s *sender) fetchStandIns(ctx context.Context, table *streamedTable, row pgoutput.Tuple) error {
+	needsStandIn := func(c captures.Column) bool { return row[c.Index].IsUnchanged && !c.HasPlaceholder() }
+	columns := table.capture.Columns
+	if s.settings.Details == "" || s.settings.ToastMode != "placeholder" || !slices.ContainsFunc(columns, needsStandIn) {
+		return nil
+	}
+
+	fetched := slices.Clone(row)
+	for _, c := range columns {
+		fetched[c.Index].IsUnchanged = needsStandIn(c)
+	}
+	err := s.fetchValues(ctx, table, fetched)
+	for i := range row {
+		row[i].Text = fetched[i].Text
+	}
+	return err
+}
+
 // fetchValues reads the missing values of a row from its table. They stay missing if the row is gone by now.
 func (s *sender) fetchValues(ctx context.Context, table *streamedTable, row pgoutput.Tuple) error {
 	lookup, missing, err := s.lookupFor(table, row)
@@ -147,7 +167,13 @@ func (s *sender) awaitVisibility(ctx context.Context) error {
 	return nil
 }
 
-func (s *sender) appendUnavailable(dst []byte, column *captures.Column) []byte {
+// appendUnavailable appends the field for an unchanged value. standIn is nil unless fetchStandIns has found a text.
+func (s *sender) appendUnavailable(dst []byte, column *captures.Column, standIn []byte, limit int) []byte {
+	if standIn != nil {
+		if extended, err := column.AppendWithin(dst, standIn, limit); err == nil {
+			return extended
+		}
+	}
 	if s.settings.ToastMode == "omit" {
 		return column.AppendAbsent(dst)
 	}

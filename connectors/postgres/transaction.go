@@ -235,6 +235,11 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 	if err := s.computeColumns(ctx, table, m); err != nil {
 		return change, err
 	}
+	if m.Kind == pgoutput.Update {
+		if err := s.fetchStandIns(ctx, table, m.New); err != nil {
+			return change, err
+		}
+	}
 
 	for s.capture = table.capture; ; {
 		c := s.capture
@@ -288,7 +293,7 @@ func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tu
 		case isPartial && !column.IsInIdentity:
 			row.Data = column.AppendAbsent(row.Data)
 		case value.IsUnchanged:
-			row.Data, row.Unavailable = s.appendUnavailable(row.Data, column), append(row.Unavailable, i)
+			row.Data, row.Unavailable = s.appendUnavailable(row.Data, column, value.Text, limit), append(row.Unavailable, i)
 		case value.Text == nil && !column.IsNullable: // it was made NOT NULL after this change
 			table.Nullable = append(table.Nullable, column.Name)
 			if err := s.buildCapture(table); err != nil {

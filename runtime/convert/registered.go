@@ -157,14 +157,9 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 			"use JsonConverter with schemas.enable=false", c.format.schemaType()))
 	}
 
-	key := encoderKey{record.Topic, v.Schema()}
-	e, ok := c.encoders.get(key)
-	if !ok {
-		var err error
-		if e, err = c.register(ctx, key); err != nil {
-			return nil, err
-		}
-		c.encoders.put(key, e, key.schema.MemorySize()+e.version.Size()+e.translatorSize)
+	e, err := c.encoderFor(ctx, encoderKey{record.Topic, v.Schema()})
+	if err != nil {
+		return nil, err
 	}
 
 	encoded := c.encoded[:0]
@@ -175,7 +170,7 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 		encoded = binary.BigEndian.AppendUint32(encoded, uint32(e.version.ID))
 		encoded = append(encoded, c.format.idSuffix()...)
 	}
-	encoded, err := e.Append(encoded, v)
+	encoded, err = e.Append(encoded, v)
 	if err != nil {
 		return nil, connectapi.DataError(err)
 	}
@@ -184,6 +179,27 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 	}
 	c.encoded = reusable(encoded, c.maxKept)
 	return encoded, nil
+}
+
+// Prepare registers or looks up a schema for a topic, as the converter would for the first value with that schema. It does nothing
+// for a converter without a schema registry.
+func Prepare(ctx context.Context, c Converter, topic string, s *connectapi.Schema) (err error) {
+	if registered, hasRegistry := c.(*registeredConverter); hasRegistry {
+		_, err = registered.encoderFor(ctx, encoderKey{topic, s})
+	}
+	return err
+}
+
+func (c *registeredConverter) encoderFor(ctx context.Context, key encoderKey) (*registeredEncoder, error) {
+	if e, isCached := c.encoders.get(key); isCached {
+		return e, nil
+	}
+
+	e, err := c.register(ctx, key)
+	if err == nil {
+		c.encoders.put(key, e, key.schema.MemorySize()+e.version.Size()+e.translatorSize)
+	}
+	return e, err
 }
 
 // register returns an encoder for a schema, which it registers if it is new.

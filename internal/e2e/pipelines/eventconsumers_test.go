@@ -31,6 +31,7 @@ type changeEvent struct {
 	Op            string
 	Source        struct {
 		Table, TxID string
+		Unavailable []string
 		ID          string `json:"event_id"`
 		Sequence    int64  `json:"event_sequence"`
 	}

@@ -18,9 +18,9 @@ func (k *Task) hiddenIn(d *tablestream.Definition, hidingID string) []int {
 	return k.Hiding.RevealedIn(d)
 }
 
-func (t *table) envelopeOf(d *tablestream.Definition) (*envelope, error) {
+func (t *table) envelopeOf(d *tablestream.Definition, fields fieldNames) (*envelope, error) {
 	if t.envelope == nil || t.envelope.definition != d {
-		e, err := newEnvelope(&t.task.Spec, d)
+		e, err := newEnvelope(&t.task.Spec, d, fields)
 		if err != nil {
 			return nil, err
 		}
@@ -82,7 +82,7 @@ func (t *table) advanceTo(at tablestream.Position) bool {
 
 // eventOf returns an event without its sequence.
 func (t *table) eventOf(r *tablestream.Record, c *tablestream.Change) (ev event, err error) {
-	if ev.envelope, err = t.envelopeOf(r.Definition); err != nil {
+	if ev.envelope, err = t.envelopeOf(r.Definition, t.state.Fields); err != nil {
 		return ev, err
 	}
 

@@ -1,10 +1,12 @@
 package events
 
 import (
+	"fmt"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/runtime/convert"
 )
 
 // follow adopts the definition of a record. It asks for a load if the events so far no longer describe the rows.
@@ -20,7 +22,16 @@ func (t *table) follow(r *tablestream.Record) error {
 		return nil
 	}
 
+	fields := s.Fields.afterChange(old, next)
 	if !keepsKeys(old, next) && s.Sequence != 0 {
+		// The deletes need the old schemas, which may not have been used yet.
+		if err := t.task.prepareEvents(old, s.Fields); err != nil {
+			return err
+		}
+		if err := t.task.prepareEvents(next, fields); err != nil {
+			return fmt.Errorf("its key has changed, but its rows can't be sent with the new key, so consumers keep the "+
+				"old rows: %w", err)
+		}
 		if err := t.removeAllRows(r.Millis); err != nil {
 			return err
 		}
@@ -41,8 +52,22 @@ func (t *table) follow(r *tablestream.Record) error {
 		s.needLoad("it was altered during its load")
 	}
 
-	s.Definition = next
+	s.Definition, s.Fields = next, fields
 	return nil
+}
+
+// prepareEvents registers the schemas for a definition, and returns an error if its events can't be sent (I7).
+func (k *Task) prepareEvents(d *tablestream.Definition, fields fieldNames) error {
+	e, err := newEnvelope(&k.Spec, d, fields)
+	if err != nil {
+		return err
+	}
+	if len(d.Key) > 0 {
+		if err := convert.Prepare(k.work, k.KeyConverter, e.topic, e.key); err != nil {
+			return err
+		}
+	}
+	return convert.Prepare(k.work, k.ValueConverter, e.topic, e.value)
 }
 
 func columnWithID(d *tablestream.Definition, id string) *tablestream.Column {

@@ -18,4 +18,5 @@
 //	I4  A key is stored before its row is sent, and removed after its delete is delivered.
 //	I5  The sequence of an event follows from a stored state and the stream, so it is the same when the event is sent again.
 //	I6  An event that can't be sent fails only its table, which begins again from its stored state.
+//	I7  The old keys of a table are deleted only when the schema registry has accepted the schemas for its new key.
 package events

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/avroname"
@@ -46,6 +48,7 @@ var sourceSchema = connectapi.NewStruct("io.penstock.Source").
 	Field("txId", connectapi.OptionalStringSchema).
 	Field("event_id", connectapi.StringSchema).
 	Field("event_sequence", connectapi.Int64Schema).
+	Field("unavailable", connectapi.NewArray(connectapi.StringSchema).Optional().MustBuild()).
 	MustBuild()
 
 var transactionSchema = connectapi.NewStruct("event.block").Version(1).Optional().
@@ -67,7 +70,7 @@ type envelope struct {
 
 // newEnvelope returns the envelope for a definition. All columns outside the key are nullable, so that a delete needs
 // no made-up values, and a new column is a compatible change for a schema registry.
-func newEnvelope(spec *eventspec.Spec, d *tablestream.Definition) (*envelope, error) {
+func newEnvelope(spec *eventspec.Spec, d *tablestream.Definition, fields fieldNames) (*envelope, error) {
 	if spec.SendsRows && len(d.Key) == 0 {
 		return nil, errors.New(`it has no key, so format: row can't show its deletes. ` +
 			`Give it one with "key" in its rule, or remove format`)
@@ -82,10 +85,10 @@ func newEnvelope(spec *eventspec.Spec, d *tablestream.Definition) (*envelope, er
 	}
 	e.origin = connectapi.AppendString(appendOptional(connectapi.AppendString(nil, database), []byte(namespace)), d.Name.Table)
 
-	return e, e.makeSchemas()
+	return e, e.makeSchemas(fields.extendedTo(d))
 }
 
-func (e *envelope) makeSchemas() (err error) {
+func (e *envelope) makeSchemas(fields fieldNames) (err error) {
 	d, mode := e.definition, "none"
 	if e.spec.NeedsAvroNames {
 		mode = "avro"
@@ -101,7 +104,7 @@ func (e *envelope) makeSchemas() (err error) {
 
 		field := c.Name
 		if e.spec.NeedsAvroNames {
-			field = avroname.Adjust(mode, eventspec.EscapeNonASCII(field))
+			field = fields[c.Name]
 		}
 		row.Field(field, schema)
 	}
@@ -228,7 +231,8 @@ func (e *envelope) appendKeyAsRow(dst, key []byte) []byte {
 }
 
 // appendID appends the id of an event. That of a change comes from its place in the log. Rows of a load and deletes of a
-// sweep share a sequence, so their keys tell them apart.
+// sweep share a sequence, so their keys tell them apart. A range that is read again may have newer rows, so the id of its row
+// also has a hash of the values.
 func (ev *event) appendID(dst []byte) []byte {
 	const maxKeyBytes = 16
 
@@ -241,6 +245,10 @@ func (ev *event) appendID(dst []byte) []byte {
 	}
 
 	dst = append(strconv.AppendInt(append(dst, '-'), ev.sequence, 16), '-')
+	if ev.op == tablestream.Read && !ev.isOfStream {
+		dst = append(strconv.AppendUint(dst, xxhash.Sum64(ev.after), 16), '-')
+	}
+
 	switch {
 	case len(ev.key) == 0:
 		return strconv.AppendInt(dst, ev.rowNumber, 16)
@@ -276,10 +284,24 @@ func (ev *event) appendValue(dst, id []byte, now time.Time) []byte {
 	dst = connectapi.AppendString(dst, strconv.FormatBool(ev.op == tablestream.Read))
 	dst = appendOptional(append(dst, e.origin...), ev.transaction)
 	dst = connectapi.AppendInt(connectapi.AppendBytes(dst, id), ev.sequence)
+	dst = ev.appendUnavailable(dst)
 
 	dst = connectapi.AppendBytes(connectapi.AppendNull(dst), []byte{byte(ev.op)})
 	for _, at := range [...]int64{now.UnixMilli(), now.UnixMicro(), now.UnixNano()} {
 		dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), at)
 	}
 	return dst
+}
+
+// appendUnavailable appends the names of the fields that the source's log has left out, or null.
+func (ev *event) appendUnavailable(dst []byte) []byte {
+	if len(ev.unavailable) == 0 {
+		return connectapi.AppendNull(dst)
+	}
+
+	dst = connectapi.AppendBlock(connectapi.AppendNotNull(dst), len(ev.unavailable))
+	for _, i := range ev.unavailable {
+		dst = connectapi.AppendString(dst, ev.envelope.row.Fields()[i].Name)
+	}
+	return connectapi.AppendEnd(dst)
 }

@@ -140,7 +140,8 @@ func (t *table) admit(r request) response {
 func (t *table) addRows(ctx context.Context, rows []byte, hasOriginals bool) (count int64, err error) {
 	s := &t.state
 	block := &tablestream.Record{Definition: s.Definition, Data: rows}
-	block.Kind, block.Millis, block.HasOriginals = tablestream.Block, time.Now().UnixMilli(), hasOriginals
+	block.Kind, block.HasOriginals = tablestream.Block, hasOriginals
+	block.Millis = s.Sequence / 1000 // the start of the round, so that a repeated row has the same time
 
 	for c, err := range block.All() {
 		if err != nil {

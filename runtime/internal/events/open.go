@@ -1,10 +1,12 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -53,7 +55,8 @@ func Open(ctx context.Context, cfg Config) (_ *Task, err error) {
 	k.status = connectapi.NewStatus(&k.reporter)
 	k.events.what, k.store.what = "change events", "the state of change events"
 
-	for _, step := range []func(context.Context) error{k.connect, k.fence, k.readStates, k.readQueueStarts} {
+	steps := []func(context.Context) error{k.connect, k.fence, k.readStates, k.resyncDeletedTopics, k.readQueueStarts}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			k.Close()
 			return nil, err
@@ -72,9 +75,14 @@ func (k *Task) connect(context.Context) (err error) {
 		return err
 	}
 
+	// The limits come first, since only a compression that the user has chosen turns off those of the topics.
+	overrides := map[string]string{}
+	maps.Copy(overrides, k.Overrides)
+	overrides["compression.type"] = cmp.Or(k.Clients.ProducerSetting("compression.type", k.Overrides), "lz4")
+
 	// Each new table needs metadata. Another cluster may also serve pipelines of the same name, which the prefix tells apart.
 	prompt, id := kgo.MetadataMinAge(10*time.Millisecond), k.TransactionalID+"-"+k.Spec.Prefix
-	k.events.client, err = k.Clients.TransactionalProducer("events-"+k.Group, k.Overrides, id, prompt, k.limits.Option())
+	k.events.client, err = k.Clients.TransactionalProducer("events-"+k.Group, overrides, id, prompt, k.limits.Option())
 	if err != nil {
 		return err
 	}
@@ -193,7 +201,8 @@ func (t *table) resume(ctx context.Context, stored state) error {
 	}
 
 	if destination := k.destinationOf(s.Definition); s.Destination != destination {
-		s.Destination, s.QueueEnd = destination, 0
+		s.Destination = destination
+		s.forgetDestination()
 		t.wantLoad("its events go to another topic")
 	} else if s.EventBytes > 0 && !s.IsDropped {
 		k.writers[topic] = t

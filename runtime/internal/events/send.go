@@ -105,7 +105,10 @@ func (t *table) openTopic(ctx context.Context) (err error) {
 	}
 	k.limits.SetRules(topic, t.rules)
 	k.writers[topic] = t
-	return nil
+
+	topics, err := k.describeTopics(ctx, topic)
+	t.noteDestinationID(topics[topic])
+	return err
 }
 
 func (k *Task) createOwnTopic(ctx context.Context, topic, cleanup string) error {

@@ -15,6 +15,8 @@ type state struct {
 	TopicID     string `json:"topic_id,omitempty"` // of the stream
 	Destination string `json:"destination"`
 
+	DestinationID string `json:"destination_id,omitempty"` // the id of the events' topic, see destinations.go
+
 	Offset   int64                `json:"offset"` // of the next record
 	Position tablestream.Position `json:"position"`
 	Barrier  int64                `json:"barrier,omitempty"`
@@ -24,6 +26,7 @@ type state struct {
 	Definition     *tablestream.Definition `json:"definition"`
 	DroppedColumns []string                `json:"dropped_columns,omitempty"` // since the last load
 	KeyLayout      int64                   `json:"key_layout,omitempty"`      // counts the changes of the key's columns
+	Fields         fieldNames              `json:"fields,omitempty"`
 
 	Generation int64     `json:"generation,omitempty"`
 	Load       loadState `json:"load,omitzero"`
@@ -73,6 +76,9 @@ func (s *state) needLoad(cause string) {
 		s.NeedsLoad, s.Cause = true, cause
 	}
 }
+
+// forgetDestination notes that the next event goes into a new topic.
+func (s *state) forgetDestination() { s.DestinationID, s.QueueEnd, s.EventBytes = "", 0, 0 }
 
 func (s *state) abandonLoad() {
 	if s.Load.Phase != noLoad {

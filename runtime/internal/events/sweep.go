@@ -33,6 +33,7 @@ type sweep struct {
 	Millis     int64                   `json:"millis"`
 	KeyLayout  int64                   `json:"key_layout,omitempty"`
 	Definition *tablestream.Definition `json:"definition"`
+	Fields     fieldNames              `json:"fields,omitempty"`
 }
 
 func (t *table) beginSweep(keeps, millis int64) {
@@ -43,6 +44,7 @@ func (t *table) beginSweep(keeps, millis int64) {
 		Millis:     millis,
 		KeyLayout:  s.KeyLayout,
 		Definition: s.Definition,
+		Fields:     s.Fields,
 	}
 	t.mustSeek = true
 }
@@ -110,7 +112,7 @@ func (t *table) deleteKeys(ctx context.Context, w *sweep, keys [][]byte) error {
 	}
 	defer k.mu.Unlock()
 
-	e, err := t.envelopeOf(w.Definition)
+	e, err := t.envelopeOf(w.Definition, w.Fields)
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return err
 	}

@@ -287,7 +287,7 @@ func (t *table) removeAllRows(millis int64) error {
 		return nil
 	}
 
-	e, err := t.envelopeOf(s.Definition)
+	e, err := t.envelopeOf(s.Definition, s.Fields)
 	if err != nil {
 		return err
 	}

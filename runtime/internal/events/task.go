@@ -57,7 +57,7 @@ type Task struct {
 	isUrgent     bool // somebody waits for the next checkpoint
 	hasNewStatus bool
 
-	listedAt, storedAt, committedAt, followedAt, trimmedAt, checkedAt time.Time
+	listedAt, storedAt, committedAt, followedAt, trimmedAt, checkedAt, destinationsCheckedAt time.Time
 }
 
 func (k *Task) err() error { return cmp.Or(k.events.err(), k.store.err()) }
@@ -100,6 +100,9 @@ func (k *Task) step(ctx context.Context, fetches kgo.Fetches) (pollTimeout time.
 	defer k.mu.Unlock()
 
 	if err := k.takeFetches(k.work, fetches); err != nil {
+		return 0, err
+	}
+	if err := k.checkDestinations(k.work); err != nil {
 		return 0, err
 	}
 

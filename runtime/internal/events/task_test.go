@@ -284,7 +284,7 @@ func TestNamesOutsideASCIIStayDistinct(t *testing.T) {
 		Columns: []tablestream.Column{{Name: "姓名", Schema: text}, {Name: "地址", Schema: text}},
 	}
 
-	e, err := newEnvelope(&eventspec.Spec{Topic: "my_shop.{table}", NeedsAvroNames: true}, d)
+	e, err := newEnvelope(&eventspec.Spec{Topic: "my_shop.{table}", NeedsAvroNames: true}, d, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -292,4 +292,42 @@ func TestNamesOutsideASCIIStayDistinct(t *testing.T) {
 	if field := e.row.Fields()[0].Name; e.topic != "my_shop._u7528_u6237_" || field != "_u59d3_u540d" {
 		t.Errorf("the topic is %s, and the first field is %s", e.topic, field)
 	}
+}
+
+// sources returns the source blocks of all events.
+func (f *fixture) sources() (sources []map[string]any) {
+	f.must(f.task.readTopic(f.Context(), "t", func(r *kgo.Record) error {
+		var e struct{ Source map[string]any }
+		err := json.Unmarshal(r.Value, &e)
+		sources = append(sources, e.Source)
+		return err
+	}))
+	return sources
+}
+
+func TestARowThatIsLoadedAgainKeepsItsIDOnlyIfItIsUnchanged(t *testing.T) {
+	f := newFixture(t)
+	f.mark(tablestream.StepBegin, 1)
+	f.start()
+	f.must(f.write(f.openRange(1, 0), 1, "a"))
+	f.stop()
+
+	f.start()
+	f.must(f.write(f.openRange(1, 0), 1, "a"))
+	f.must(f.write(f.openRange(1, 0), 1, "b"))
+
+	if s := f.sources(); fmt.Sprint(s[0]) != fmt.Sprint(s[1]) || s[1]["event_id"] == s[2]["event_id"] {
+		t.Errorf("the rows a, a and b have the sources %v", s)
+	}
+}
+
+func TestALargerRequestSizeKeepsTheLimitsOfTopics(t *testing.T) {
+	f := newFixture(t)
+	f.cfg.Overrides = map[string]string{"max.request.size": "8000000"}
+	f.cfg.NewTopic.Settings = map[string]string{"max.message.bytes": "2000"}
+	f.update(1, strings.Repeat("a", 3000))
+
+	f.start()
+
+	f.await("only the table fails", func() bool { return strings.Contains(f.status().Cause, "the limit is 2000") })
 }

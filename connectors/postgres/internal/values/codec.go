@@ -244,6 +244,9 @@ func (c *Codec) AppendAbsent(dst []byte) []byte {
 	return append(dst, c.absent...)
 }
 
+// HasPlaceholder reports whether the type has a value that stands for an unchanged one.
+func (c *Codec) HasPlaceholder() bool { return c.placeholder != nil }
+
 // AppendUnavailable appends the placeholder for a large value that an update has not changed. If the type has none, it
 // appends null, or zero if the column is NOT NULL, which a consumer can't tell from a real value.
 func (c *Codec) AppendUnavailable(dst []byte) (_ []byte, isRecognizable bool) {
