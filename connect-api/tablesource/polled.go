@@ -25,6 +25,15 @@ type CursorReader interface {
 	IsIndexed(ctx context.Context, t Table, column string) (bool, error)
 }
 
+// CursorProber is a [CursorReader] with which a round can notice that one high number hides the later writes.
+type CursorProber interface {
+	// HighestBelow is like Highest for the values below a number.
+	HighestBelow(ctx context.Context, t Table, column, limit string) (string, error)
+}
+
+// WriteBlocker is a [Source] whose reads may block its writers. Plans then warn, and a rate limit only pauses between reads.
+type WriteBlocker = polling.WriteBlocker
+
 // Freezer is a [Source] that has snapshots, but no log. A copy with one reader then has all tables of the same moment.
 type Freezer interface {
 	// Freeze makes all later calls of the session see the tables as they are now.
@@ -68,6 +77,13 @@ type polledSession struct{ *session }
 func (*polledSession) Begin(context.Context, ...cdc.Scan) error { return nil }
 func (*polledSession) End() error                               { return nil }
 func (s *polledSession) Close()                                 { s.close() }
+
+func (s *polledSession) BlocksWriters(ctx context.Context) string {
+	if blocker, ok := s.source.(WriteBlocker); ok {
+		return blocker.BlocksWriters(ctx)
+	}
+	return ""
+}
 
 func (s *polledSession) Freeze(ctx context.Context, _ string) (string, error) {
 	if freezer, ok := s.source.(Freezer); ok {
@@ -146,6 +162,14 @@ type cursorScan struct {
 
 func (s cursorScan) Highest(ctx context.Context, column string) (string, error) {
 	return s.cursors.Highest(ctx, s.definition.Table, column)
+}
+
+// HighestBelow finds no value if the source can't look for one.
+func (s cursorScan) HighestBelow(ctx context.Context, column, limit string) (string, error) {
+	if prober, ok := s.cursors.(CursorProber); ok {
+		return prober.HighestBelow(ctx, s.definition.Table, column, limit)
+	}
+	return "", nil
 }
 
 func (s cursorScan) IsIndexed(ctx context.Context, column string) (bool, error) {

@@ -210,7 +210,16 @@ func (s *polledScan) Highest(_ context.Context, column string) (string, error) {
 	case "datetime", "date": // they may be in any time zone
 		rows = rows.Where(name + " <= NOW(6) + INTERVAL 14 HOUR")
 	}
+	return s.highestIn(rows, name)
+}
 
+// HighestBelow implements [polling.CursorProber].
+func (s *polledScan) HighestBelow(_ context.Context, column, limit string) (string, error) {
+	name := server.QuoteName(column)
+	return s.highestIn(s.chunker.Where(name+" < "+server.QuoteText(limit)), name)
+}
+
+func (s *polledScan) highestIn(rows *server.Chunker, name string) (string, error) {
 	row, err := s.conn.Row(1, rows.Select("CONCAT(MAX("+name+"))", server.Range{}))
 	if err != nil {
 		return "", s.explain(err)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -19,6 +21,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // polledSystem returns the database as package polling reads it: with SELECT alone, and without a slot.
@@ -35,7 +38,7 @@ func polledSystem(raw map[string]string) (*polling.System, error) {
 			if err != nil {
 				return nil, err
 			}
-			return &polledSession{rangeSession: opened.(*rangeSession)}, nil
+			return &polledSession{rangeSession: opened.(*rangeSession), status: status}, nil
 		},
 		Classify:        classifyPolled,
 		Name:            connectorName,
@@ -59,6 +62,7 @@ func classifyPolled(err error) cdc.Failure {
 // polledSession is the [polling.Session].
 type polledSession struct {
 	*rangeSession
+	status   *cdc.Status
 	tables   map[cdc.TableID]*server.Table // of the last call of List
 	snapshot string                        // that each transaction imports; may be empty
 }
@@ -76,11 +80,41 @@ func (s *polledSession) IdentifyDatabase(context.Context, string) (string, error
 	return identity, err
 }
 
-func (s *polledSession) Freeze(_ context.Context, shared string) (_ string, err error) {
-	if s.snapshot = shared; shared == "" {
-		return s.conn.ExportSnapshot()
+// Freeze returns the name of the snapshot with the start time of its server, since no other server has that snapshot.
+func (s *polledSession) Freeze(ctx context.Context, shared string) (string, error) {
+	if shared == "" {
+		name, err := s.conn.ExportSnapshot()
+		return name + "@" + s.conn.StartedAt(), err
 	}
-	return shared, nil
+
+	name, startedAt, _ := strings.Cut(shared, "@")
+	s.snapshot = name
+	return shared, s.reachServer(ctx, startedAt)
+}
+
+// reachServer connects again until a load balancer leads to the server with a start time.
+func (s *polledSession) reachServer(ctx context.Context, startedAt string) error {
+	const maxAttempts = 50
+
+	backoff := wait.Backoff{First: time.Millisecond, Max: time.Second} // a name may keep its address for some seconds
+	for attempt := 1; s.conn.StartedAt() != startedAt; attempt++ {
+		if attempt == maxAttempts {
+			return fmt.Errorf("the copy has lost its snapshot, since %s now leads to another server, or the server was restarted. "+
+				"Run the copy again. If that address is a load balancer or a reader endpoint, use the endpoint of one instance",
+				s.settings.Target.Address())
+		}
+		if !wait.Sleep(ctx, backoff.Next()) {
+			return ctx.Err()
+		}
+
+		opened, err := openRangeSession(ctx, s.settings, s.status)
+		if err != nil {
+			return err
+		}
+		s.Close()
+		s.rangeSession = opened.(*rangeSession)
+	}
+	return nil
 }
 
 func (s *polledSession) begin() error {
@@ -118,6 +152,9 @@ func (s *polledSession) List(context.Context) (objects []polling.Object, _ error
 	s.tables = map[cdc.TableID]*server.Table{}
 	add := func(t *server.Table, o polling.Object) {
 		o.ID, o.Number, o.IsLeftOut = t.ID, t.OID, o.IsLeftOut || !s.settings.IsCaptured(t.ID)
+		if t.IsUnlogged && !t.IsPartitioned && s.conn.IsStandby && !s.settings.IsNamedByRule(t.ID) {
+			o.Omission = "a standby lacks the rows of unlogged tables. To copy those, read the primary"
+		}
 		objects, s.tables[t.ID] = append(objects, o), t
 	}
 
@@ -184,6 +221,7 @@ func (s *polledSession) Begin(_ context.Context, scans ...cdc.Scan) error {
 // These are found by type assertions.
 var _ interface {
 	polling.CursorScan
+	polling.CursorProber
 	cdc.LockWatcher
 	cdc.ColumnScan
 	cdc.NativeScan
@@ -254,6 +292,11 @@ func (s *polledScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 
 func (s *polledScan) Highest(_ context.Context, column string) (string, error) {
 	text, err := s.chunker.Highest(s.conn, column)
+	return text, s.explain(err)
+}
+
+func (s *polledScan) HighestBelow(_ context.Context, column, limit string) (string, error) {
+	text, err := s.chunker.HighestBelow(s.conn, column, limit)
 	return text, s.explain(err)
 }
 

@@ -168,6 +168,11 @@ func (s *session) copy(ctx context.Context, file api.Pipeline) error {
 	if problems := obstaclesOfCopy(plan); len(problems) > 0 {
 		return fmt.Errorf("nothing was copied:\n%s", listProblems(problems))
 	}
+	for _, w := range plan.Warnings {
+		if _, isOfTarget := file.Targets[w.Subject]; isOfTarget { // the source's come with its status
+			s.noteOnce([]string{w.Subject + ": " + w.Message})
+		}
+	}
 
 	if _, err := s.runCopyStep(ctx, file, s.stderr); err != nil {
 		return fmt.Errorf("the copy has failed, and the tables that the targets had are as they were:\n%w", err)

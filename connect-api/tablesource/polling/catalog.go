@@ -94,6 +94,8 @@ func (s *System) list(ctx context.Context, session Session) (l listing, _ error)
 		case hasQuery && o.ID.Namespace == s.Namespace: // the query takes its place
 		case o.IsLeftOut || !s.Settings.Captures(o.ID):
 			l.uncaptured = append(l.uncaptured, o.ID)
+		case o.Omission != "":
+			l.omitted = append(l.omitted, cdc.Omission{Table: o.ID, Reason: o.Omission})
 		case o.IsView && s.Settings.CompiledRules().Restricts() && !s.Settings.IsNamedByRule(o.ID):
 			l.omitted = append(l.omitted, cdc.Omission{Table: o.ID, Reason: reason})
 		default:
@@ -193,7 +195,9 @@ func (t *task) forgetDropped() error {
 		return nil
 	}
 	for _, name := range t.store.Tables() {
-		if namespace, own, _ := strings.Cut(name, "\x00"); t.tables[cdc.TableID{Namespace: namespace, Name: own}] == nil {
+		namespace, own, _ := strings.Cut(name, "\x00")
+		if id := (cdc.TableID{Namespace: namespace, Name: own}); t.tables[id] == nil {
+			t.showCursorProblem(id, nil, progress{})
 			if err := t.store.Drop(name); err != nil {
 				return ofStore(err)
 			}

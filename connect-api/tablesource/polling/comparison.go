@@ -20,6 +20,9 @@ const (
 
 	// maxUnaskedDeletes is how many rows a comparison may delete even if they are most of their table.
 	maxUnaskedDeletes = 1000
+
+	// maxQuietDistrust is how long a table without changes is compared in each round after its cursor has missed rows.
+	maxQuietDistrust = 24 * time.Hour
 )
 
 var errRepeatedKey = errors.New("two of its rows have the same key")
@@ -35,6 +38,8 @@ type comparison struct {
 	waiting      []tablestream.Change
 	waitingBytes int
 	rows         int
+	changedRows  int
+	audit        cursorAudit
 	reportedAt   time.Time
 }
 
@@ -55,30 +60,31 @@ func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) erro
 	defer c.deferred.close()
 	c.reportedAt = time.Now()
 
-	r, next, cursor := newReader(t.session, opened, t.spec.RowsPerSecond), last, t.cursorOf(p.ID)
+	var cursor *cursorColumn
 	if c.hasKey() {
-		if next.Mark, err = r.mark(ctx, cursor); err != nil {
+		cursor = opened.cursorColumn(t.cursorOf(p.ID))
+	}
+	r, next := newReader(t.session, opened, t.spec.RowsPerSecond), last
+	if next.Mark, err = r.mark(ctx, cursor); err != nil {
+		return err
+	}
+
+	isDue := p.needsComparison || t.store.HasDoubts(storeName(p.ID)) || time.Since(last.ComparedAt).Abs() >= t.spec.CompareEvery
+	usesCursor := !isDue && next.Mark.continues(last.Mark) && last.MissedAt.IsZero() && cursor.isSortable(last.Mark)
+	if usesCursor {
+		if usesCursor, err = r.checkProbes(ctx, cursor, last.Mark); err != nil {
 			return err
 		}
 	}
-
-	emit := func(_ *cdc.Table, row *cdc.Row) error { return c.add(ctx, row) }
-	hasCursor := last.Mark.Column != "" && last.Mark.Column == next.Mark.Column
-	isDue := p.needsComparison || t.store.HasDoubts(storeName(p.ID)) || time.Since(last.ComparedAt).Abs() >= t.spec.CompareEvery
-	if hasCursor && !isDue {
-		if err = r.readSince(ctx, cursor, last.Mark, emit); err == nil {
-			err = c.send(ctx)
-		}
+	if usesCursor {
+		err = c.readByCursor(ctx, r, cursor, last, &next)
 	} else {
-		c.pass.Defers = c.hasTextInKey()
-		if err = r.readAll(ctx, emit); err == nil {
-			err = c.finish(ctx, last)
-		}
-		next.ComparedAt, next.Sequence = t.rounds.beganAt, t.store.Position().Sequence
+		err = c.readAll(ctx, r, cursor, last, &next)
 	}
 	if err != nil {
 		return err
 	}
+	t.showCursorProblem(p.ID, cursor, next)
 
 	// A crash may lose the pause. The comparison then has to be due again.
 	if p.needsComparison = false; !t.replicator.Wants(p.ID, 0) {
@@ -90,6 +96,45 @@ func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) erro
 	return next.saveIn(c.pass)
 }
 
+// readByCursor sends the changed rows that the cursor finds. A round that somebody waits for always looks back.
+func (c *comparison) readByCursor(ctx context.Context, r *reader, cursor *cursorColumn, last progress, next *progress) error {
+	rounds, lowest := &c.task.rounds, stepBack(last.Mark.Value, cursor.overlap)
+	isLookBackDue := rounds.wanted > rounds.complete || rounds.begun%roundsPerLookBack == 1
+	if isLookBackDue || !cursor.keepsPace(last.Mark, next.Mark, rounds.beganAt.Sub(rounds.currentAsOf)) {
+		lowest, next.LookedBackAt = cursor.lookBack(last.Mark, last.completeAsOf()), rounds.beganAt
+	}
+
+	if err := r.readFrom(ctx, cursor, lowest, func(_ *cdc.Table, row *cdc.Row) error { return c.add(ctx, row) }); err != nil {
+		return err
+	}
+	return c.send(ctx)
+}
+
+// readAll compares all rows, and notes whether the cursor would have found the changed ones. The cursor may be nil.
+func (c *comparison) readAll(ctx context.Context, r *reader, cursor *cursorColumn, last progress, next *progress) error {
+	t, hasCursor := c.task, next.Mark.continues(last.Mark)
+	if hasCursor && !t.store.HasDoubts(storeName(c.id)) { // a row in doubt seems changed
+		c.audit = cursorAudit{cursor: cursor, lowest: cursor.lookBack(last.Mark, last.completeAsOf())}
+	}
+
+	c.pass.Defers = c.hasTextInKey()
+	if err := r.readAll(ctx, func(_ *cdc.Table, row *cdc.Row) error { return c.add(ctx, row) }); err != nil {
+		return err
+	}
+	if err := c.finish(ctx, last); err != nil {
+		return err
+	}
+
+	next.ComparedAt, next.Sequence = t.rounds.beganAt, t.store.Position().Sequence
+	switch {
+	case c.audit.missed > 0:
+		next.MissedAt = next.ComparedAt
+	case c.audit.found > 0, !hasCursor, time.Since(last.MissedAt) >= maxQuietDistrust:
+		next.MissedAt = time.Time{}
+	}
+	return nil
+}
+
 func (c *comparison) add(ctx context.Context, row *cdc.Row) error {
 	if err := c.keepAlive(ctx); err != nil {
 		return err
@@ -97,12 +142,22 @@ func (c *comparison) add(ctx context.Context, row *cdc.Row) error {
 	if hasEntry, err := c.take(row); !hasEntry {
 		return err
 	}
-	return c.compare(ctx)
+
+	changedBefore := c.changedRows
+	err := c.compare(ctx)
+	if c.changedRows > changedBefore && c.audit.cursor != nil {
+		c.audit.add(row)
+	}
+	return err
 }
 
 // compare queues or defers the hasher's row if it differs from the store.
 func (c *comparison) compare(ctx context.Context) error {
 	outcome, err := c.pass.Compare(c.storedKey, c.hash)
+	if outcome != keyhash.Unchanged {
+		c.changedRows++
+	}
+
 	switch outcome {
 	case keyhash.Unchanged:
 		return ofStore(err)

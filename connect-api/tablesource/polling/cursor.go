@@ -4,6 +4,7 @@ import (
 	"math/big"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -45,13 +46,30 @@ func stepBack(value string, overlap int64) string {
 		return n.Sub(n, big.NewRat(overlap, 1)).FloatString(len(match[1]))
 	}
 
-	for _, layout := range []string{time.DateTime, "2006-01-02T15:04:05", time.DateOnly} {
-		if at, err := time.Parse(layout, value[:min(len(value), len(layout))]); err == nil && len(value) >= len(layout) {
-			earlier := time.Unix(max(at.Unix()-overlap, time.Time{}.Unix()), 0)
-			return earlier.UTC().Format(layout) + value[len(layout):] // a fraction and a zone stay
-		}
+	if at, layout, isTime := parseTime(value); isTime {
+		earlier := time.Unix(max(at.Unix()-overlap, time.Time{}.Unix()), 0)
+		return earlier.UTC().Format(layout) + value[len(layout):] // a fraction and a zone stay
 	}
 	return value
+}
+
+const layoutWithT = "2006-01-02T15:04:05"
+
+// parseTime returns the time with which a value begins, without its fraction and its zone.
+func parseTime(value string) (at time.Time, layout string, isTime bool) {
+	for _, layout := range []string{time.DateTime, layoutWithT, time.DateOnly} {
+		if at, err := time.Parse(layout, value[:min(len(value), len(layout))]); err == nil && len(value) >= len(layout) {
+			return at, layout, true
+		}
+	}
+	return at, "", false
+}
+
+func parseNumber(value string) (*big.Rat, bool) {
+	if _, err := strconv.ParseFloat(value, 64); err != nil {
+		return nil, false
+	}
+	return new(big.Rat).SetString(value)
 }
 
 var decimalNumber = regexp.MustCompile(`^-?(?:0|[1-9]\d{0,99})(?:\.(\d{1,99}))?$`)

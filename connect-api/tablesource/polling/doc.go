@@ -6,7 +6,8 @@
 //
 // A round reads the catalog (catalog.go), and then one table after another (rounds.go). Each row is compared with the hash that
 // was stored when it was last sent (comparison.go). A cursor only narrows which rows are read (cursor.go). A read of all rows also
-// finds the deleted ones. A table without a key has a single hash, and is resynced when that differs.
+// finds the deleted ones. A table without a key has a single hash, and is resynced when that differs. cursorchecks.go keeps
+// a cursor from hiding rows.
 //
 // For the engine, the sequence numbers of the store are the log, and the end of the log is the end of the next round.
 //

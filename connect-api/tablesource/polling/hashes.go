@@ -22,6 +22,18 @@ type progress struct {
 	Sequence   int64      `json:"sequence,omitempty"` // of the store, after the last comparison
 	Mark       cursorMark `json:"cursor,omitzero"`
 	Content    content    `json:"content,omitzero"` // of a table without a key
+
+	// These are for the checks in cursorchecks.go.
+	LookedBackAt time.Time `json:"looked_back_at,omitzero"`
+	MissedAt     time.Time `json:"missed_at,omitzero"` // when the cursor last missed a row; zero while it works
+}
+
+// completeAsOf returns the start of the last round that has looked back, or has read all rows.
+func (p progress) completeAsOf() time.Time {
+	if p.LookedBackAt.After(p.ComparedAt) {
+		return p.LookedBackAt
+	}
+	return p.ComparedAt
 }
 
 // content is a digest of rows that does not depend on their order.

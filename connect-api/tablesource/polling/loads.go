@@ -128,7 +128,7 @@ func (l *tableLoad) readForAll(ctx context.Context, r *reader, emit emitFunc) (e
 	defer pass.Close()
 
 	next := progress{Version: l.feed.Version(), ComparedAt: time.Now()}
-	if next.Mark, err = r.mark(ctx, t.cursorOf(id)); err != nil {
+	if next.Mark, err = r.mark(ctx, r.table.cursorColumn(t.cursorOf(id))); err != nil {
 		return err
 	}
 	err = r.readAll(ctx, h.before(emit, func() error { return pass.Fill(h.storedKey, h.hash) }))

@@ -9,7 +9,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pollspec"
 )
 
 type emitFunc = func(*cdc.Table, *cdc.Row) error
@@ -41,11 +40,24 @@ func (r *reader) inTransaction(ctx context.Context, read func(context.Context) e
 	return r.session.End()
 }
 
-func (r *reader) paced(ctx context.Context, emit emitFunc) emitFunc {
-	return func(t *cdc.Table, row *cdc.Row) error {
+// readPaced runs a read in a transaction, at the limited rate. If the transaction blocks writers, the pauses follow it.
+func (r *reader) readPaced(ctx context.Context, emit emitFunc, read func(context.Context, emitFunc) error) error {
+	pausesAfterwards, unpaced := r.pace.RowsPerSecond > 0 && blockingOf(ctx, r.session) != "", 0
+	err := r.inTransaction(ctx, func(ctx context.Context) error {
+		return read(ctx, func(t *cdc.Table, row *cdc.Row) error {
+			if pausesAfterwards {
+				unpaced++
+			} else {
+				r.pace.Wait(ctx)
+			}
+			return emit(t, row)
+		})
+	})
+
+	for range unpaced {
 		r.pace.Wait(ctx)
-		return emit(t, row)
 	}
+	return err
 }
 
 // readAll reads one range after another.
@@ -57,7 +69,7 @@ func (r *reader) readAll(ctx context.Context, emit emitFunc) (err error) {
 		if c.Last, err = bounds.Next(c.After); err != nil {
 			return err
 		}
-		err := r.inTransaction(ctx, func(ctx context.Context) error { return r.table.Scan.Read(ctx, c, r.paced(ctx, emit)) })
+		err := r.readPaced(ctx, emit, func(ctx context.Context, emit emitFunc) error { return r.table.Scan.Read(ctx, c, emit) })
 		if err != nil || c.Last == nil {
 			return err
 		}
@@ -76,32 +88,46 @@ func (s boundScan) NextBound(after []string, rows int) ([]string, error) {
 
 // cursorMark is how far a cursor had got before a read. It is zero if the table has no cursor, or no value in it.
 type cursorMark struct {
-	Column string `json:"column"`
-	Value  string `json:"value"`
+	Column string  `json:"column"`
+	Value  string  `json:"value"`
+	Probes []probe `json:"probes,omitempty"`
 }
 
+// continues reports whether two marks are of the same cursor.
+func (m cursorMark) continues(last cursorMark) bool { return m.Column != "" && m.Column == last.Column }
+
 // mark must precede the read. The highest value among the rows could be newer than a change in a range that was read earlier.
-func (r *reader) mark(ctx context.Context, c pollspec.Cursor) (m cursorMark, err error) {
-	scan, column := r.table.cursorScan(c)
-	if scan == nil {
+func (r *reader) mark(ctx context.Context, c *cursorColumn) (m cursorMark, err error) {
+	if c == nil {
 		return m, nil
 	}
 	err = r.inTransaction(ctx, func(ctx context.Context) (err error) {
-		m.Value, err = scan.Highest(ctx, column)
+		if m.Value, err = c.scan.Highest(ctx, c.name); err == nil && m.Value != "" {
+			m.Column = c.name
+			m.Probes, err = c.takeProbes(ctx, m.Value)
+		}
 		return err
 	})
-	if m.Value != "" {
-		m.Column = column
-	}
 	return m, err
 }
 
-// readSince reads the rows from the cursor's overlap before a mark on.
-func (r *reader) readSince(ctx context.Context, c pollspec.Cursor, m cursorMark, emit emitFunc) error {
-	scan, column := r.table.cursorScan(c)
-	return r.inTransaction(ctx, func(ctx context.Context) error {
-		return scan.ReadFrom(ctx, column, stepBack(m.Value, c.Overlap), r.paced(ctx, emit))
+// checkProbes reports whether no probe of a mark has risen. It must follow the next mark, so that no write falls between them.
+func (r *reader) checkProbes(ctx context.Context, c *cursorColumn, m cursorMark) (bool, error) {
+	if len(m.Probes) == 0 {
+		return true, nil
+	}
+
+	var hasRisen bool
+	err := r.inTransaction(ctx, func(ctx context.Context) (err error) {
+		hasRisen, err = c.hasRisen(ctx, m.Probes)
+		return err
 	})
+	return !hasRisen, err
+}
+
+// readFrom reads the rows whose cursor has at least some value.
+func (r *reader) readFrom(ctx context.Context, c *cursorColumn, lowest string, emit emitFunc) error {
+	return r.readPaced(ctx, emit, func(ctx context.Context, emit emitFunc) error { return c.scan.ReadFrom(ctx, c.name, lowest, emit) })
 }
 
 // PrepareRead implements [cdc.TableReader]. The function reads the whole table, and the engine picks the rows that it needs.

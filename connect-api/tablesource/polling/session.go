@@ -41,6 +41,19 @@ type Identifier interface {
 	IdentifyDatabase(ctx context.Context, namespace string) (string, error)
 }
 
+// WriteBlocker is a [Session] whose reads may block the database's writers.
+type WriteBlocker interface {
+	// BlocksWriters returns a warning with a remedy if reads block writers, and otherwise "".
+	BlocksWriters(ctx context.Context) string
+}
+
+func blockingOf(ctx context.Context, s Session) string {
+	if blocker, mayBlock := s.(WriteBlocker); mayBlock {
+		return blocker.BlocksWriters(ctx)
+	}
+	return ""
+}
+
 // Object is a table, a view or a query.
 type Object struct {
 	ID     cdc.TableID
@@ -50,6 +63,9 @@ type Object struct {
 
 	IsLeftOut      bool // the configuration does not capture it
 	NeedsOriginals bool // see [cdc.TableRead]
+
+	// Omission says why the object is not read although the rules match it. It is the Reason of a [cdc.Omission].
+	Omission string `json:",omitempty"`
 
 	// Misfits counts how often a [MisfitError] has named each column.
 	Misfits map[string]int
@@ -78,6 +94,12 @@ type CursorScan interface {
 
 	// IsIndexed reports whether an index begins with the column.
 	IsIndexed(ctx context.Context, column string) (bool, error)
+}
+
+// CursorProber is a [CursorScan] with which a round can notice that one high number hides the later writes.
+type CursorProber interface {
+	// HighestBelow is like Highest for the values below a number.
+	HighestBelow(ctx context.Context, column, limit string) (string, error)
 }
 
 // MisfitError says that the schemas of some columns do not hold their values, and that Describe can give them wider ones. The table

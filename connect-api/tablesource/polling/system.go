@@ -59,10 +59,20 @@ func (s *System) configure(spec string) (err error) {
 
 func (s *System) queries() (all []Object) {
 	for _, name := range slices.Sorted(maps.Keys(s.spec.Queries)) {
-		text := strings.TrimRight(s.spec.Queries[name].SQL, "; \t\r\n")
+		text := pollspec.TrimQuery(s.spec.Queries[name].SQL, s.syntax())
 		all = append(all, Object{ID: cdc.TableID{Namespace: s.Namespace, Name: name}, IsView: true, SQL: text})
 	}
 	return all
+}
+
+func (s *System) syntax() pollspec.Syntax {
+	switch s.Dialect {
+	case tablestream.PostgreSQL:
+		return pollspec.PostgreSQL
+	case tablestream.MySQL:
+		return pollspec.MySQL
+	}
+	return pollspec.SQLite
 }
 
 func (s *System) isCopy() bool { return s.spec.Copy != "" }

@@ -25,6 +25,9 @@ func (s *System) validate(ctx context.Context) error {
 	}
 
 	var findings []error
+	if warning := blockingOf(ctx, session); warning != "" {
+		findings = append(findings, warningf("%s", warning))
+	}
 	if s.spec.Copy == pollspec.CopyInParallel && s.Settings.Loads == tablestream.InRanges && !s.SharesSnapshots {
 		findings = append(findings, warningf("the parts of the tables are read at different moments, so the copy is only "+
 			"consistent if nobody writes meanwhile. With --consistent, a single reader reads all tables in one transaction"))

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -62,7 +63,30 @@ func namesOf(t tablesource.Table) (names []string) {
 }
 
 func (s *session) Read(ctx context.Context, t tablesource.Table, r tablesource.Range, emit func(tablesource.Row) error) error {
+	if r.After == nil {
+		if err := s.checkKeysStayDistinct(ctx, t); err != nil {
+			return cmp.Or(s.checkColumns(ctx, t), err)
+		}
+	}
 	return s.readWhere(ctx, t, emit, within(t, r))
+}
+
+// checkKeysStayDistinct returns an error if a wider type makes two keys equal, as it does with 1 and '1'.
+func (s *session) checkKeysStayDistinct(ctx context.Context, t tablesource.Table) error {
+	isWidenedKey := func(c tablesource.Column) bool {
+		return slices.Contains(t.Key, c.Name) && slices.Contains(c.Wider, c.Schema)
+	}
+	if !slices.ContainsFunc(t.Columns, isWidenedKey) {
+		return nil
+	}
+
+	found, err := s.texts(ctx, "SELECT 1"+s.from(t.Name)+" WHERE "+listOf(t.Key, "%s NOTNULL", " AND ")+
+		" GROUP BY "+listOf(t.Key, "CAST(%s AS BLOB)", ", ")+" HAVING count(*) > 1 LIMIT 1")
+	if len(found) > 0 {
+		return errors.New("two of its keys differ only in their types, as 1 and '1' do, so they would be equal in a target. " +
+			"Change one of them, or copy the table without a key: name it under queries, with a SELECT of all its rows")
+	}
+	return err
 }
 
 func (s *session) readWhere(
@@ -92,22 +116,44 @@ func (s *session) readWhere(
 // Highest ignores the texts of times that are in the future in all time zones. One such row would hide all later changes.
 func (s *session) Highest(ctx context.Context, t tablesource.Table, column string) (string, error) {
 	const query = "SELECT max(%[1]s)%[2]s WHERE (%[1]s GLOB '????-*' AND julianday(%[1]s) > julianday('now', '+14 hours')) IS NOT 1"
-	found, err := s.texts(ctx, fmt.Sprintf(query, quote(column), s.from(t.Name)))
+	highest, err := s.textIn(ctx, t, fmt.Sprintf(query, quote(column), s.from(t.Name)))
+	if _, isText := cursorValue(highest).(string); !isText || err != nil {
+		return highest, err
+	}
+
+	// All numbers sort before all texts, so one text would hide the later numbers. A read from the highest number on has both.
+	number, err := s.HighestBelow(ctx, t, column, "")
+	return cmp.Or(number, highest), err
+}
+
+func (s *session) HighestBelow(ctx context.Context, t tablesource.Table, column, limit string) (string, error) {
+	return s.textIn(ctx, t, "SELECT max("+quote(column)+")"+s.from(t.Name)+" WHERE "+quote(column)+" < ?", cursorValue(limit))
+}
+
+// textIn returns the only value of a query of a table.
+func (s *session) textIn(ctx context.Context, t tablesource.Table, query string, args ...any) (string, error) {
+	found, err := s.texts(ctx, query, args...)
 	if err != nil {
 		return "", cmp.Or(s.checkColumns(ctx, t), err)
 	}
 	return strings.Join(found, ""), nil
 }
 
-// ReadFrom passes a number as a number, since a column without a type orders all numbers before all texts.
 func (s *session) ReadFrom(ctx context.Context, t tablesource.Table, column, lowest string, emit func(tablesource.Row) error) error {
-	var value any = lowest
-	if n, err := strconv.ParseInt(lowest, 10, 64); err == nil {
-		value = n
-	} else if f, err := strconv.ParseFloat(lowest, 64); err == nil {
-		value = f
+	return s.readWhere(ctx, t, emit, quote(column)+" >= ?", cursorValue(lowest))
+}
+
+// cursorValue returns a number as a number, since a column without a type orders all numbers before all texts. Padded digits
+// stay a text, which would sort elsewhere without its zeros.
+func cursorValue(text string) any {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && textOf(n) == text {
+		return n
 	}
-	return s.readWhere(ctx, t, emit, quote(column)+" >= ?", value)
+	isPadded := strings.HasPrefix(text, "0") && !strings.HasPrefix(text, "0.")
+	if f, err := strconv.ParseFloat(text, 64); err == nil && !isPadded {
+		return f
+	}
+	return text
 }
 
 func (s *session) IsIndexed(ctx context.Context, t tablesource.Table, column string) (bool, error) {

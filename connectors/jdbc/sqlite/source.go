@@ -15,6 +15,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablesource"
+	"github.com/penstockio/penstock/internal/pollspec"
 )
 
 // namespace is SQLite's own name for the file of a connection.
@@ -53,6 +54,8 @@ type session struct {
 var _ interface {
 	tablesource.Splitter
 	tablesource.CursorReader
+	tablesource.CursorProber
+	tablesource.WriteBlocker
 	tablesource.Freezer
 	tablesource.Querier
 } = (*session)(nil)
@@ -61,6 +64,9 @@ func open(ctx context.Context, cfg Config) (_ tablesource.Source, err error) {
 	s := &session{path: cfg.Path, queries: map[tablesource.Name]string{}}
 	if s.file, err = os.Stat(s.path); err != nil {
 		return nil, connectapi.NotConnectedError(err)
+	}
+	if err := checkOwner(s.path, s.file, account{os.Geteuid(), os.Getegid()}); err != nil {
+		return nil, err
 	}
 
 	address := url.URL{Scheme: "file", Path: s.path, RawQuery: "mode=ro&_pragma=busy_timeout(5000)&_pragma=query_only(1)"}
@@ -80,11 +86,16 @@ func open(ctx context.Context, cfg Config) (_ tablesource.Source, err error) {
 
 func (s *session) Close() error { return errors.Join(s.conn.Close(), s.db.Close()) }
 
-// explain marks the error of a file that a writer has locked.
+// explain marks the error of a file that a writer has locked, and adds a remedy to that of a read-only folder.
 func explain(err error) error {
 	const primaryCode = 0xff
-	if failed, ok := errors.AsType[*driver.Error](err); ok && failed.Code()&primaryCode == sqlite3.SQLITE_BUSY {
+	switch failed, ok := errors.AsType[*driver.Error](err); {
+	case !ok:
+	case failed.Code()&primaryCode == sqlite3.SQLITE_BUSY:
 		return connectapi.Retry(err, 0)
+	case failed.Code() == sqlite3.SQLITE_READONLY_DIRECTORY:
+		return fmt.Errorf("%w. To read a file in WAL mode, SQLite must create two files beside it. Run Penstock as a user who "+
+			"may write to its folder, or read a copy of the file", err)
 	}
 	return err
 }
@@ -160,7 +171,11 @@ func (s *session) from(name tablesource.Name) string {
 
 func (s *session) Describe(ctx context.Context, name tablesource.Name) (t tablesource.Table, err error) {
 	t.Name = name
-	if _, isQuery := s.queries[name]; !isQuery {
+	if text, isQuery := s.queries[name]; isQuery {
+		if err := pollspec.CheckSubquery(text, pollspec.SQLite); err != nil {
+			return t, err
+		}
+	} else {
 		if found, err := s.texts(ctx, "SELECT name FROM sqlite_schema WHERE name = ?", name.Table); len(found) == 0 {
 			return t, cmp.Or(err, error(tablesource.ErrChanged))
 		}

@@ -3,9 +3,11 @@ package sqlite
 import (
 	"database/sql"
 	"errors"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -68,7 +70,7 @@ func TestRangesAndCursorsOfAFrozenFileHaveEachRowOnce(t *testing.T) {
 func TestAQueryCanWriteNoFile(t *testing.T) {
 	cfg, _ := newFile(t)
 	name, other := tablesource.Name{Namespace: namespace, Table: "q"}, filepath.Join(t.TempDir(), "other.db")
-	for _, statement := range []string{"DROP TABLE notes", "VACUUM INTO '" + other + "'", "ATTACH '" + other + "' AS o"} {
+	for _, statement := range []string{"SELECT 2", "DROP TABLE notes", "VACUUM INTO '" + other + "'", "ATTACH '" + other + "' AS o"} {
 		s := newSession(t, cfg)
 		s.DefineQuery(name, "SELECT 1); PRAGMA query_only = 0; "+statement+"; SELECT (1")
 
@@ -111,6 +113,40 @@ func TestACursorIgnoresTimesInTheFuture(t *testing.T) {
 	for column, want := range map[string]string{"id": "2020-01-01 10:00:00", "n": "3000000"} {
 		if got, err := s.Highest(t.Context(), tablesource.Table{Name: notes}, column); got != want {
 			t.Errorf("the highest %s is %q (%v), want %q", column, got, err, want)
+		}
+	}
+}
+
+func TestAnotherUserMayNotCreateTheFilesOfTheWAL(t *testing.T) {
+	for _, c := range []struct {
+		journal            string
+		mode               os.FileMode
+		isInUse, isRefused bool
+	}{
+		{journal: "wal", mode: 0o644, isRefused: true},
+		{journal: "wal", mode: 0o644, isInUse: true},
+		{journal: "wal", mode: 0o664},
+		{journal: "delete", mode: 0o644},
+	} {
+		path := filepath.Join(t.TempDir(), "app.db")
+		db, _ := sql.Open("sqlite", path+"?_pragma=journal_mode("+c.journal+")")
+		t.Cleanup(func() { db.Close() })
+		if _, err := db.Exec("CREATE TABLE t (n)"); err != nil || os.Chmod(path, c.mode) != nil {
+			t.Fatal("preparing the file has failed:", err)
+		}
+		if !c.isInUse {
+			db.Close()
+		}
+		file, _ := os.Stat(path)
+		owner := ownerOf(file)
+
+		err := checkOwner(path, file, account{owner.uid + 1, owner.gid})
+
+		if isRefused := err != nil && strings.Contains(err.Error(), "Run Penstock as"); isRefused != c.isRefused {
+			t.Errorf("%+v: got %v", c, err)
+		}
+		if warning := newSession(t, Config{path}).BlocksWriters(t.Context()); (warning == "") != (c.journal == "wal") {
+			t.Errorf("%+v: the warning is %q", c, warning)
 		}
 	}
 }

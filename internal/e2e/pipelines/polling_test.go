@@ -88,6 +88,12 @@ func testWithoutLog(t *testing.T, s loglessServer) {
 	if s.kind == postgres {
 		t.Run("cancel", func(t *testing.T) { testCanceledSnapshot(s.newDatabase(t)) })
 		t.Run("model", func(t *testing.T) { runPollingModel(s.newDatabase(t), testenv.Seed(t)) })
+		t.Run("balancer", func(t *testing.T) { testCopyThroughALoadBalancer(s, s.newDatabase(t)) })
+		t.Run("unlogged", func(t *testing.T) {
+			db := s.newDatabase(t)
+			db.write("CREATE UNLOGGED TABLE cache (n INT); CREATE TABLE t AS SELECT 1 AS n")
+			newPipeline(db, sqlite).copy(0, "a standby lacks the rows of unlogged tables")
+		})
 		t.Run("unpopulated", func(t *testing.T) {
 			db := s.newDatabase(t)
 			db.write("CREATE MATERIALIZED VIEW later AS SELECT 1 AS n WITH NO DATA")
@@ -130,7 +136,7 @@ func testCursor(db *database) {
 	p.once()
 
 	t.Log("The cursor finds rows that share its value or come late, and reads no others.")
-	db.write(`INSERT INTO orders VALUES (5, 0, '2020-01-01 12:00:00'), (6, 0, '2020-01-01 11:51:00'), (7, 0, '2020-01-01 11:49:00');
+	db.write(`INSERT INTO orders VALUES (5, 0, '2020-01-01 12:00:00'), (6, 0, '2020-01-01 11:51:00'), (7, 0, '2020-01-01 10:49:00');
 		UPDATE orders SET n = 1, at = '2020-01-01 13:00:00' WHERE id = 3; UPDATE orders SET n = 1 WHERE id = 1;
 		DELETE FROM orders WHERE id = 2`)
 	p.once()
@@ -151,7 +157,7 @@ func testViewsAndQueries(db *database) {
 		CREATE ` + db.either("", "MATERIALIZED") + ` VIEW large AS SELECT id, total FROM orders WHERE total >= 2`)
 	const file = `{name: shop, source: {url: "SOURCE", changes: poll}, targets: {copy: {url: "TARGET0"}},
 		tables: [{match: orders, mask: {email: hash}}, {match: large}, {match: "*"}], queries: {revenue: {key: day, sql: "%s"}}}`
-	p.useFile(db, fmt.Sprintf(file, "SELECT day, sum(total) AS total, count(*) AS n, concat('ü', min(id)) AS s FROM orders GROUP BY day;"))
+	p.useFile(db, fmt.Sprintf(file, "SELECT day, sum(total) AS total, count(*) AS n, concat('ü', min(id)) AS s FROM orders GROUP BY day; -- all days"))
 	p.once()
 	p.expectOutput("leak is not replicated", "the query revenue does not get the masks")
 

@@ -33,6 +33,7 @@ func (f Forecast) Complete(plan *api.PipelinePlan) {
 	if f.Source != nil {
 		f.addSource(plan)
 		f.addUnmatched(plan)
+		f.addUnusedTypes(plan)
 	}
 
 	// Remove repeated warnings, and those with which the validation announces the problem of a table.

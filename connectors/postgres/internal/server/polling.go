@@ -81,7 +81,7 @@ func (d *Definition) Named(name string) *Column {
 }
 
 // Highest returns the text of a column's highest value that is not in the future, or "".
-func (k *Chunker) Highest(c *Conn, column string) (text string, _ error) {
+func (k *Chunker) Highest(c *Conn, column string) (string, error) {
 	condition := " IS NOT NULL"
 	switch k.definition.Named(column).Type {
 	case pgtype.TimestamptzOID:
@@ -89,7 +89,22 @@ func (k *Chunker) Highest(c *Conn, column string) (text string, _ error) {
 	case pgtype.TimestampOID, pgtype.DateOID: // they may be in any time zone
 		condition = " OPERATOR(pg_catalog.<=) (LOCALTIMESTAMP OPERATOR(pg_catalog.+) INTERVAL '14 hours')"
 	}
+	return k.highestWhere(c, column, condition)
+}
 
+// HighestBelow returns the text of a column's highest value below a limit, or "".
+func (k *Chunker) HighestBelow(c *Conn, column, limit string) (string, error) {
+	return k.highestWhere(c, column, " OPERATOR(pg_catalog.<) "+k.literalFor(column, limit))
+}
+
+func (k *Chunker) literalFor(column, text string) string {
+	if t := k.definition.Named(column).Type; t == pgtype.Int2OID || t == pgtype.Int4OID { // an overlap may lead out of their range
+		return QuoteText(text) + "::pg_catalog.int8"
+	}
+	return QuoteText(text)
+}
+
+func (k *Chunker) highestWhere(c *Conn, column, condition string) (text string, _ error) {
 	name := QuoteName(column)
 	query := "SELECT " + name + from(k.table) + " WHERE " + name + condition + " ORDER BY 1 DESC LIMIT 1"
 	err := c.Select(query, nil, nil, func(values [][]byte) error {
@@ -102,12 +117,7 @@ func (k *Chunker) Highest(c *Conn, column string) (text string, _ error) {
 // AtLeast returns a chunker for the rows whose column has at least some value. They are one range in no order, so that the server
 // uses the index of that column.
 func (k *Chunker) AtLeast(column, text string) *Chunker {
-	literal := QuoteText(text)
-	if t := k.definition.Named(column).Type; t == pgtype.Int2OID || t == pgtype.Int4OID { // an overlap may lead out of their range
-		literal += "::pg_catalog.int8"
-	}
-
-	other := k.Where(QuoteName(column) + " OPERATOR(pg_catalog.>=) " + literal)
+	other := k.Where(QuoteName(column) + " OPERATOR(pg_catalog.>=) " + k.literalFor(column, text))
 	other.key = nil
 	return other
 }

@@ -35,7 +35,7 @@ func (c *Conn) checkPooler(cfg *pgconn.Config) error {
 	if isShared {
 		return fmt.Errorf("%s is a pooler that shares the server's sessions between its clients, as PgBouncer does with "+
 			"pool_mode=transaction. The connector's settings would reach the sessions of other clients. Connect to the server "+
-			"itself, or to a pool with session pooling", c.host)
+			"itself, or to a pool with session pooling. With RDS Proxy, use the database's own endpoint", c.host)
 	}
 	c.target.sessionPoolers.Store(c.host, true)
 	return nil

@@ -264,7 +264,8 @@ func (p *Projection) appendField(dst []byte, o *output, row *Row) (_ []byte, err
 			return appendStandIn(dst, o.Schema.Schema), nil
 		}
 		if !isOptional {
-			return dst, fmt.Errorf("a row has null, or a value that can't be sent, in the column %s of its key", o.Name)
+			return dst, fmt.Errorf("a row has null, or a value that can't be sent, in the column %s of its key. Give that row "+
+				"another value, or leave it out with where in the table's rule", o.Name)
 		}
 		return connectapi.AppendNull(dst), nil
 	}

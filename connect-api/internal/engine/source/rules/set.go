@@ -209,11 +209,20 @@ func (s *Set) Unmatched(tables []*Table) (problems []error) {
 			}
 			if !slices.ContainsFunc(matched, mayHave) {
 				problems = append(problems,
-					fmt.Errorf("rule %d (match: %q) names the column %s, which none of its tables has", i+1, r.Match, column))
+					fmt.Errorf("rule %d (match: %q) names the column %s, which none of its tables has%s",
+						i+1, r.Match, column, listHint(column)))
 			}
 		}
 	}
 	return problems
+}
+
+// listHint returns a further sentence for the error about an unknown column, if its name looks like several names.
+func listHint(column string) string {
+	if !strings.Contains(column, ",") {
+		return ""
+	}
+	return ". Write several columns as a list: [" + column + "]"
 }
 
 func (r *rule) namedColumns() []string {

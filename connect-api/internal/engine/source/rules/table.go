@@ -235,7 +235,8 @@ func (s *Set) keyOf(t *Table) (key []int, err error) {
 		i := t.Find(name)
 		switch {
 		case i < 0 || slices.Contains(key, i):
-			return nil, fmt.Errorf("table %s lacks the column %s, which its rule names as key. Correct the rule", t.Name, name)
+			return nil, fmt.Errorf("table %s lacks the column %s, which its rule names as key. Correct the rule%s",
+				t.Name, name, listHint(name))
 		case s.hidingOf(t, &t.Columns[i]) > hashed:
 			return nil, fmt.Errorf("column %s is in the key of table %s, so it can only be hashed. Correct the rule", name, t.Name)
 		}
