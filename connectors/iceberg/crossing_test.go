@@ -11,7 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/writers"
@@ -278,10 +278,10 @@ func TestWarningOfAnEmptiedColumnLastsUntilASnapshot(t *testing.T) {
 }
 
 func TestColumnIsAddedAfterTheClockWasSetBack(t *testing.T) {
-	source := schemas.SourceSchema{Topic: topic, Since: events.LogPlace{Time: 1700000000000 + 120_000, File: "log.000001", Position: -1}}
+	source := schemas.SourceSchema{Topic: topic, Since: rowops.LogPlace{Time: 1700000000000 + 120_000, File: "log.000001", Position: -1}}
 	r := fruit.insert(1, "kiwi")
 
-	got := source.OrderOf(&events.Event{Envelope: r.value, IsWholeSchema: true, Origin: connectapi.Origin{Topic: topic}})
+	got := source.OrderOf(&rowops.Event{Envelope: r.value, IsWholeSchema: true, Origin: connectapi.Origin{Topic: topic}})
 
 	if got != schemas.UnknownOrder {
 		t.Errorf("an older time at a later position has the order %d", got)

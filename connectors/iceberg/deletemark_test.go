@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 )
 
 // withTransform returns a configuration with one transform. keys are pairs such as add.fields=op.
@@ -35,23 +35,23 @@ func TestAFieldDeletesItsRowOnlyIfItWasAddedForThat(t *testing.T) {
 	for name, c := range map[string]struct {
 		config config
 		record record
-		want   events.Operation
+		want   rowops.Operation
 	}{
-		"envelope":                  {nil, table.insert(1, "true"), events.UpsertRow},
-		"source only unwraps":       {nil, after, events.UpsertRow},
-		"source rewrites":           {nil, widened, events.DeleteRow},
-		"source rewrites JSON":      {nil, deleted, events.DeleteRow},
-		"sink only unwraps":         {withTransform(class), deleted, events.UpsertRow},
-		"sink adds another field":   {withTransform(class, "add.fields=table"), widened, events.UpsertRow},
-		"sink takes the field":      {withTransform("ExtractField$Value", "field=after"), deleted, events.UpsertRow},
-		"sink rewrites":             {withTransform(class, rewrite+"-with-tombstone"), deleted, events.DeleteRow},
-		"sink rewrites, old key":    {withTransform(class, "delete.handling.mode=rewrite"), widened, events.DeleteRow},
-		"sink unwraps some":         {withTransform(class, "predicate=p"), deleted, events.DeleteRow},
-		"column __op":               {withTransform(class), op, events.UpsertRow},
-		"column __op, other prefix": {withTransform(class, "add.fields=op", "add.fields.prefix="), op, events.UpsertRow},
-		"added __op":                {withTransform(class, "add.fields=table, op"), op, events.DeleteRow},
+		"envelope":                  {nil, table.insert(1, "true"), rowops.UpsertRow},
+		"source only unwraps":       {nil, after, rowops.UpsertRow},
+		"source rewrites":           {nil, widened, rowops.DeleteRow},
+		"source rewrites JSON":      {nil, deleted, rowops.DeleteRow},
+		"sink only unwraps":         {withTransform(class), deleted, rowops.UpsertRow},
+		"sink adds another field":   {withTransform(class, "add.fields=table"), widened, rowops.UpsertRow},
+		"sink takes the field":      {withTransform("ExtractField$Value", "field=after"), deleted, rowops.UpsertRow},
+		"sink rewrites":             {withTransform(class, rewrite+"-with-tombstone"), deleted, rowops.DeleteRow},
+		"sink rewrites, old key":    {withTransform(class, "delete.handling.mode=rewrite"), widened, rowops.DeleteRow},
+		"sink unwraps some":         {withTransform(class, "predicate=p"), deleted, rowops.DeleteRow},
+		"column __op":               {withTransform(class), op, rowops.UpsertRow},
+		"column __op, other prefix": {withTransform(class, "add.fields=op", "add.fields.prefix="), op, rowops.UpsertRow},
+		"added __op":                {withTransform(class, "add.fields=table, op"), op, rowops.DeleteRow},
 		"column beside added __op": {
-			withTransform(class, "add.fields=op"), asJSON(`"__deleted":"true","__op":"c"`), events.UpsertRow,
+			withTransform(class, "add.fields=op"), asJSON(`"__deleted":"true","__op":"c"`), rowops.UpsertRow,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -60,7 +60,7 @@ func TestAFieldDeletesItsRowOnlyIfItWasAddedForThat(t *testing.T) {
 			task.write(c.record)
 
 			b := task.Writers[tableName].Buffer
-			if isKept := b != nil && b.Entries[0].Row != nil; isKept != (c.want == events.UpsertRow) {
+			if isKept := b != nil && b.Entries[0].Row != nil; isKept != (c.want == rowops.UpsertRow) {
 				t.Errorf("the row is kept: %t", isKept)
 			}
 		})

@@ -6,13 +6,13 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
 )
 
 // writeByField writes an event into the tables that iceberg.tables.route-field names.
-func (t *task) writeByField(ctx context.Context, e *events.Event, value connectapi.Value) error {
+func (t *task) writeByField(ctx context.Context, e *rowops.Event, value connectapi.Value) error {
 	if value.IsNull() {
 		t.noteTombstone(e)
 		return nil
@@ -20,10 +20,10 @@ func (t *task) writeByField(ctx context.Context, e *events.Event, value connecta
 
 	r, field := t.Settings.Router, t.Settings.Router.Field
 	isInRow := !e.Envelope.IsNull() && field[0] == "after"
-	if isInRow && e.Operation == events.TruncateTable && !r.IsDynamic { // its rows may be in any of the tables
+	if isInRow && e.Operation == rowops.TruncateTable && !r.IsDynamic { // its rows may be in any of the tables
 		return t.WriteTo(ctx, r.Tables, e)
 	}
-	if isInRow && e.Operation == events.DeleteRow {
+	if isInRow && e.Operation == rowops.DeleteRow {
 		value, field = e.Row, field[1:]
 	}
 	names, err := r.TablesByField(value, field)
@@ -31,8 +31,8 @@ func (t *task) writeByField(ctx context.Context, e *events.Event, value connecta
 		return table.Reject(err)
 	}
 
-	isUpsert := e.Operation == events.UpsertRow || e.KeyedOperation == events.UpsertRow && t.Settings.HasIDColumns
-	if isInRow && events.IsPresentStruct(e.Before) {
+	isUpsert := e.Operation == rowops.UpsertRow || e.KeyedOperation == rowops.UpsertRow && t.Settings.HasIDColumns
+	if isInRow && rowops.IsPresentStruct(e.Before) {
 		names = slices.Clone(names)
 		if err := t.deleteMovedRow(ctx, e, names); err != nil {
 			return err
@@ -48,7 +48,7 @@ func (t *task) writeByField(ctx context.Context, e *events.Event, value connecta
 }
 
 // deleteMovedRow deletes the row of an update from the tables that it was in before, and does not stay in.
-func (t *task) deleteMovedRow(ctx context.Context, e *events.Event, staysIn []string) error {
+func (t *task) deleteMovedRow(ctx context.Context, e *rowops.Event, staysIn []string) error {
 	r := t.Settings.Router
 	wasIn, err := r.TablesByField(e.Before, r.Field[1:])
 	if err != nil {
@@ -56,7 +56,7 @@ func (t *task) deleteMovedRow(ctx context.Context, e *events.Event, staysIn []st
 	}
 
 	deletion := *e
-	deletion.Operation, deletion.Row, deletion.Before = events.DeleteRow, e.Before, connectapi.Value{}
+	deletion.Operation, deletion.Row, deletion.Before = rowops.DeleteRow, e.Before, connectapi.Value{}
 	left := slices.DeleteFunc(wasIn, func(name string) bool { return slices.Contains(staysIn, name) })
 	return t.WriteTo(ctx, left, &deletion)
 }
@@ -65,7 +65,7 @@ const routeByEnvelope = "Route change events with an envelope that has the field
 	"(iceberg.tables.route-field=after.FIELD), or by their topic"
 
 // noteTombstone warns if a tombstone, which has no field to be routed by, is all that tells of a delete.
-func (t *task) noteTombstone(e *events.Event) {
+func (t *task) noteTombstone(e *rowops.Event) {
 	if followsDelete := t.events.HasDeleteRecords || t.Settings.CDCField != ""; !followsDelete {
 		t.Conditions.WarnOnce("", table.CodeDeletesLost,
 			"the tables keep rows that topic %s has deleted, because a tombstone has no field %s that names its table. "+
@@ -76,7 +76,7 @@ func (t *task) noteTombstone(e *events.Event) {
 
 // noteBlindUpsert is called for a change that does not say what its row was before. It warns that a row can move to another
 // table unseen, unless the field of the row that names its table is part of its key.
-func (t *task) noteBlindUpsert(e *events.Event, field []string) {
+func (t *task) noteBlindUpsert(e *rowops.Event, field []string) {
 	if t.hasSeenBlindUpsert {
 		return
 	}
@@ -90,7 +90,7 @@ func (t *task) noteBlindUpsert(e *events.Event, field []string) {
 }
 
 // noteRoutedSnapshot warns if a table is loaded again, unless the field that names a row's table is part of its key.
-func (t *task) noteRoutedSnapshot(e *events.Event, field []string) {
+func (t *task) noteRoutedSnapshot(e *rowops.Event, field []string) {
 	if e.SnapshotMark() != "incremental" {
 		return
 	}

@@ -6,8 +6,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/writers"
@@ -16,7 +16,7 @@ import (
 // task is the sink's table.Writer. It finds the tables of each record, and passes it to their writers.
 type task struct {
 	*writers.Set
-	events *events.Reader
+	events *rowops.Reader
 	named  namedTables
 
 	hasSeenBlindUpsert, hasSeenRoutedSnapshot bool // see route.go
@@ -51,11 +51,11 @@ func openTask(ctx context.Context, cfg settings.Config, host connectapi.SinkCont
 		return nil, sinkTask, err
 	}
 
-	t := &task{events: events.NewReader(s.Mode, s.CDCField), named: namedTables{missing: s.NamedTables()}}
+	t := &task{events: rowops.NewReader(s.Mode, s.CDCField), named: namedTables{missing: s.NamedTables()}}
 	options := toolkit.Options{StopsAtFailure: !s.SkipsFailures, ReaderOptions: toolkit.ReaderOptions{
 		JSON:           toolkit.NestedJSON,
-		SkipsKeys:      s.Mode == events.AppendMode,
-		KeepsEnvelopes: s.Mode == events.AppendMode || s.CDCField != "",
+		SkipsKeys:      s.Mode == rowops.AppendMode,
+		KeepsEnvelopes: s.Mode == rowops.AppendMode || s.CDCField != "",
 	}}
 	sinkTask, err := toolkit.Open(ctx, host, options, func(task *toolkit.Task) (toolkit.Writer, error) {
 		t.Set = writers.NewSet(task, s, catalog)
@@ -102,7 +102,7 @@ func (t *task) write(ctx context.Context, c *toolkit.Change) error {
 	switch {
 	case err != nil:
 		return toolkit.Reject(err)
-	case e.Operation == events.Nothing:
+	case e.Operation == rowops.Nothing:
 		return t.LeaveOut(ctx, c.Record.Topic, &e)
 	case t.Settings.RouteField != "" && e.Envelope.IsNull():
 		return t.writeByField(ctx, &e, e.Row)

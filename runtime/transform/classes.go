@@ -9,9 +9,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/runtime/transform/internal/apache"
+	"github.com/penstockio/penstock/runtime/transform/internal/busrules"
 	"github.com/penstockio/penstock/runtime/transform/internal/confluent"
 	"github.com/penstockio/penstock/runtime/transform/internal/debezium"
-	"github.com/penstockio/penstock/runtime/transform/internal/events"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -25,11 +25,11 @@ type catalog[T any] struct {
 // The catalogs are made when they are first needed, so that they do not delay the start of the program.
 var (
 	transforms = sync.OnceValue(func() catalog[smt.Transform] {
-		classes := slices.Concat(apache.Transforms(), debezium.Transforms(), confluent.Transforms(), events.Transforms())
+		classes := slices.Concat(apache.Transforms(), debezium.Transforms(), confluent.Transforms(), busrules.Transforms())
 		return catalog[smt.Transform]{kind: "transform", listKey: "transforms", classes: classes}
 	})
 	predicates = sync.OnceValue(func() catalog[smt.Predicate] {
-		classes := slices.Concat(apache.Predicates(), events.Predicates())
+		classes := slices.Concat(apache.Predicates(), busrules.Predicates())
 		return catalog[smt.Predicate]{kind: "predicate", listKey: "predicates", classes: classes}
 	})
 )

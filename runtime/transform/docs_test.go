@@ -13,9 +13,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/runtime/transform/internal/apache"
+	"github.com/penstockio/penstock/runtime/transform/internal/busrules"
 	"github.com/penstockio/penstock/runtime/transform/internal/confluent"
 	"github.com/penstockio/penstock/runtime/transform/internal/debezium"
-	"github.com/penstockio/penstock/runtime/transform/internal/events"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -33,10 +33,10 @@ func TestDocumentListsAllClassesAndKeys(t *testing.T) {
 
 	page := bytes.NewBufferString(introduction + generatedBelow)
 	writeClasses(page, "Kafka's transforms", apache.Transforms())
-	writeClasses(page, "Predicates", slices.Concat(apache.Predicates(), events.Predicates()))
+	writeClasses(page, "Predicates", slices.Concat(apache.Predicates(), busrules.Predicates()))
 	writeClasses(page, "Debezium's transforms", debezium.Transforms())
 	writeClasses(page, "Confluent's transforms", confluent.Transforms())
-	writeClasses(page, "Transforms of event buses", events.Transforms())
+	writeClasses(page, "Transforms of event buses", busrules.Transforms())
 
 	golden.Compare(t, filepath.Join("..", document), page.Bytes())
 }

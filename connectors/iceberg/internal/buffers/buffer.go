@@ -8,8 +8,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 )
 
@@ -24,7 +24,7 @@ type Form struct {
 	Layout    *rows.Layout
 	Spec      int              // the id of the partition spec
 	Key       *rows.Projection // nil: the records have none
-	RecordKey string           // see events.DescribeKey; empty for records that are appended, or whose key does not tell its types
+	RecordKey string           // see rowops.DescribeKey; empty for records that are appended, or whose key does not tell its types
 }
 
 // Buffer holds the changes to a table that wait for their commit.
@@ -40,7 +40,7 @@ type Buffer struct {
 	Spans      map[connectapi.TopicPartition]*Span
 
 	truncationTime int64             // in milliseconds
-	KeyOfTopic     map[string]string // see events.DescribeKey; a topic whose records have no key is missing
+	KeyOfTopic     map[string]string // see rowops.DescribeKey; a topic whose records have no key is missing
 	lastForm       *Form             // of the last record
 
 	Doubt string // why the order of some changes is not known; see overtaking.go
@@ -88,7 +88,7 @@ func New(f *Form, hold *toolkit.Hold) *Buffer {
 }
 
 // Takes reports whether a record of a form may join the rows that are there.
-func (b *Buffer) Takes(f *Form, e *events.Event) bool {
+func (b *Buffer) Takes(f *Form, e *rowops.Event) bool {
 	if f != b.lastForm {
 		if key := b.KeyOfTopic[e.Origin.Topic]; key != "" && f.RecordKey != "" && key != f.RecordKey {
 			return false
@@ -100,14 +100,14 @@ func (b *Buffer) Takes(f *Form, e *events.Event) bool {
 }
 
 // NoteKey notes the key of a record that is added. A form belongs to one topic, so once is enough for each.
-func (b *Buffer) NoteKey(f *Form, e *events.Event) {
+func (b *Buffer) NoteKey(f *Form, e *rowops.Event) {
 	if f != b.lastForm && f.RecordKey != "" {
 		b.KeyOfTopic[e.Origin.Topic] = f.RecordKey
 	}
 	b.lastForm = f
 }
 
-func (b *Buffer) newEntry(e *events.Event) Entry {
+func (b *Buffer) newEntry(e *rowops.Event) Entry {
 	s := b.Spans[e.Origin.TopicPartition()]
 	if s == nil {
 		s = &Span{
@@ -138,7 +138,7 @@ func (b *Buffer) addEntry(e Entry) {
 }
 
 // Append adds a copy of a row that has no key.
-func (b *Buffer) Append(e *events.Event, row rows.Row) {
+func (b *Buffer) Append(e *rowops.Event, row rows.Row) {
 	added := b.newEntry(e)
 	added.Row = bytes.Clone(row)
 	b.addEntry(added)
@@ -146,7 +146,7 @@ func (b *Buffer) Append(e *events.Event, row rows.Row) {
 }
 
 // Put makes a copy of a row the last change to its key, unless the buffer has a newer one. A nil row deletes the key.
-func (b *Buffer) Put(e *events.Event, key, row rows.Row, lacks *LeftOut) {
+func (b *Buffer) Put(e *rowops.Event, key, row rows.Row, lacks *LeftOut) {
 	changed := b.newEntry(e)
 	changed.Row, changed.LeftOut, changed.wasPartial = bytes.Clone(row), lacks, lacks != nil
 
@@ -173,7 +173,7 @@ func (b *Buffer) Put(e *events.Event, key, row rows.Row, lacks *LeftOut) {
 }
 
 // Truncate replaces all entries by the order to empty the table.
-func (b *Buffer) Truncate(e *events.Event) {
+func (b *Buffer) Truncate(e *rowops.Event) {
 	b.Truncation, b.truncationTime = new(b.newEntry(e)), e.Time
 	b.Entries, b.Size = nil, 0
 	clear(b.ByKey)

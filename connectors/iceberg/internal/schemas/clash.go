@@ -8,13 +8,13 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
 // WithRemedy adds to a clash of types what can be done about it. It names only what works for this record and this table.
-func (p *Planner) WithRemedy(err error, t *tables.Table, e *events.Event) error {
+func (p *Planner) WithRemedy(err error, t *tables.Table, e *rowops.Event) error {
 	clash, isClash := errors.AsType[*rows.ClashError](err)
 	if !isClash {
 		return err
@@ -33,7 +33,7 @@ func (p *Planner) WithRemedy(err error, t *tables.Table, e *events.Event) error 
 			"unless it does so by itself", err, keys)
 	}
 
-	isFlattened := e.IsFlattened && e.Operation != events.AppendRow
+	isFlattened := e.IsFlattened && e.Operation != rowops.AppendRow
 	if e.Envelope.IsNull() && !isFlattened {
 		return fmt.Errorf("%w. %s", err, p.remedyForRows(t, e, clash, rows.ColumnOf(err)))
 	}
@@ -46,7 +46,7 @@ func (p *Planner) WithRemedy(err error, t *tables.Table, e *events.Event) error 
 }
 
 // remedyForRows returns the remedy for a clash in records that no source can be asked to send again.
-func (p *Planner) remedyForRows(t *tables.Table, e *events.Event, clash *rows.ClashError, path string) string {
+func (p *Planner) remedyForRows(t *tables.Table, e *rowops.Event, clash *rows.ClashError, path string) string {
 	s := p.Settings
 	var remedies []string
 

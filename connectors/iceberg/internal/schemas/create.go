@@ -11,7 +11,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	toolkit "github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -26,7 +26,7 @@ var DefaultProperties = map[string]string{
 }
 
 // Create creates the table for a record.
-func (p *Planner) Create(ctx context.Context, catalog *tables.Catalog, e *events.Event) error {
+func (p *Planner) Create(ctx context.Context, catalog *tables.Catalog, e *rowops.Event) error {
 	s := p.Settings
 	if !s.CreatesTables {
 		return toolkit.Reject(errors.New("it does not exist. Create it, or set iceberg.tables.auto-create-enabled=true"))
@@ -50,7 +50,7 @@ func (p *Planner) Create(ctx context.Context, catalog *tables.Catalog, e *events
 	return catalog.Create(ctx, p.Name, schema, spec, properties)
 }
 
-func (p *Planner) newSchema(e *events.Event) (*iceberg.Schema, error) {
+func (p *Planner) newSchema(e *rowops.Event) (*iceberg.Schema, error) {
 	columns, err := rows.NewColumns(e.Row.Schema().Fields(), p.rules())
 	if err != nil {
 		return nil, err

@@ -9,8 +9,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/changeevent"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -35,7 +35,7 @@ const (
 )
 
 // PlanAlteration returns what a record needs changed in the table, as far as the settings allow. An error is that of the record.
-func (p *Planner) PlanAlteration(t *tables.Table, e *events.Event) (Alteration, error) {
+func (p *Planner) PlanAlteration(t *tables.Table, e *rowops.Event) (Alteration, error) {
 	s, policy := p.Settings, keepColumns
 	if !s.Evolves {
 		fields := e.Row.Schema().Fields()
@@ -51,14 +51,14 @@ func (p *Planner) PlanAlteration(t *tables.Table, e *events.Event) (Alteration, 
 }
 
 // planEvolution returns the alteration with which a table takes a record. It changes nothing.
-func (p *Planner) planEvolution(t *tables.Table, e *events.Event, policy onClash) (Alteration, error) {
+func (p *Planner) planEvolution(t *tables.Table, e *rowops.Event, policy onClash) (Alteration, error) {
 	s, order := p.Settings, p.Source.OrderOf(e)
 	a := Alteration{Fields: e.Row.Schema().Fields()}
 
 	rules := p.rules()
 	rules.AreTypesInferred = !e.IsWholeSchema
 	isFollowed := order == later && p.Writer.IsOnlyTopic(e.Origin.Topic)
-	columns := events.NamesOf(a.Fields)
+	columns := rowops.NamesOf(a.Fields)
 	switch {
 	case order == earlier && !e.IsWholeSchema:
 		if policy == replaceColumns {
@@ -98,7 +98,7 @@ func (p *Planner) planEvolution(t *tables.Table, e *events.Event, policy onClash
 		a.Schema = nil
 	}
 	if isFollowed && (a.Schema != nil || p.Source.Topic == "" || !slices.Equal(p.Source.Columns, columns)) {
-		encoded, _ := json.Marshal(SourceSchema{Columns: columns, Topic: e.Origin.Topic, Since: events.LogPlaceOf(e.Envelope)})
+		encoded, _ := json.Marshal(SourceSchema{Columns: columns, Topic: e.Origin.Topic, Since: rowops.LogPlaceOf(e.Envelope)})
 		if a.Properties == nil {
 			a.Properties = map[string]string{}
 		}
@@ -108,7 +108,7 @@ func (p *Planner) planEvolution(t *tables.Table, e *events.Event, policy onClash
 }
 
 // keptColumns returns the ids of the columns that partitions, sort orders, equality deletes or the record's key need.
-func (p *Planner) keptColumns(t *tables.Table, e *events.Event) (ids []int) {
+func (p *Planner) keptColumns(t *tables.Table, e *rowops.Event) (ids []int) {
 	for _, spec := range t.Metadata().PartitionSpecs() {
 		for _, field := range spec.Fields() {
 			ids = append(ids, field.SourceID())
@@ -129,7 +129,7 @@ func (p *Planner) keptColumns(t *tables.Table, e *events.Event) (ids []int) {
 
 // evolvedSchema returns the schema with new columns, and with the record's key as its identifier fields.
 func (p *Planner) evolvedSchema(
-	t *tables.Table, e *events.Event, columns []iceberg.NestedField, fields []connectapi.Field,
+	t *tables.Table, e *rowops.Event, columns []iceberg.NestedField, fields []connectapi.Field,
 ) (*iceberg.Schema, error) {
 	identifiers := slices.DeleteFunc(slices.Clone(t.Schema().IdentifierFieldIDs), func(id int) bool {
 		return !slices.ContainsFunc(columns, func(c iceberg.NestedField) bool { return c.ID == id })
@@ -139,7 +139,7 @@ func (p *Planner) evolvedSchema(
 	}
 
 	schema := iceberg.NewSchemaWithIdentifiers(0, identifiers, columns...)
-	if e.Operation == events.AppendRow {
+	if e.Operation == rowops.AppendRow {
 		return schema, nil
 	}
 	key, err := p.KeyIDs(schema, e, fields)

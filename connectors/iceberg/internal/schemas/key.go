@@ -7,21 +7,21 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 )
 
 // keyNames returns the names of the fields that identify a record's row, or nil if neither it nor the configuration says.
-func (p *Planner) keyNames(e *events.Event) []string {
+func (p *Planner) keyNames(e *rowops.Event) []string {
 	key := e.Key.Schema()
-	if len(p.IDColumns) > 0 || e.Operation == events.AppendRow || key == nil || key.Type() != connectapi.TypeStruct {
+	if len(p.IDColumns) > 0 || e.Operation == rowops.AppendRow || key == nil || key.Type() != connectapi.TypeStruct {
 		return p.IDColumns
 	}
-	return events.NamesOf(key.Fields())
+	return rowops.NamesOf(key.Fields())
 }
 
 // KeyIDs returns the sorted ids of the columns that identify a record's row. fields are those of the row with the names of
 // their columns, or nil if these are the same.
-func (p *Planner) KeyIDs(schema *iceberg.Schema, e *events.Event, fields []connectapi.Field) (ids []int, err error) {
+func (p *Planner) KeyIDs(schema *iceberg.Schema, e *rowops.Event, fields []connectapi.Field) (ids []int, err error) {
 	names := p.keyNames(e)
 	if len(names) == 0 {
 		return slices.Sorted(slices.Values(schema.IdentifierFieldIDs)), nil
@@ -34,7 +34,7 @@ func (p *Planner) KeyIDs(schema *iceberg.Schema, e *events.Event, fields []conne
 		}
 
 		i := slices.IndexFunc(columns, func(c iceberg.NestedField) bool { return p.IsSameName(c.Name, name) })
-		if i < 0 && slices.Contains(events.NullsOf(e.Key.Schema()), name) {
+		if i < 0 && slices.Contains(rowops.NullsOf(e.Key.Schema()), name) {
 			return nil, fmt.Errorf("the key's field %s is null, and the table has no such column yet. "+
 				"A null does not tell its type: add the column, or give the records a schema", name)
 		}

@@ -3,8 +3,8 @@ package schemas
 import (
 	"context"
 
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -21,12 +21,12 @@ func sourceTableProperty(s *settings.Settings, branch string) string {
 }
 
 // IsFromOtherTable reports whether an event comes from a table of the source that is not noted yet.
-func (p *Planner) IsFromOtherTable(e *events.Event) bool {
+func (p *Planner) IsFromOtherTable(e *rowops.Event) bool {
 	return e.SourceTable != "" && e.SourceTable != p.Source.Table && p.Source.Table != SeveralTables
 }
 
 // NoteSourceTable notes where an event comes from, for which IsFromOtherTable is true.
-func (p *Planner) NoteSourceTable(ctx context.Context, t *tables.Table, e *events.Event) error {
+func (p *Planner) NoteSourceTable(ctx context.Context, t *tables.Table, e *rowops.Event) error {
 	name := e.SourceTable
 	if p.Source.Table != "" {
 		name = SeveralTables

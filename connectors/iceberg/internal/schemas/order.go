@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -19,7 +19,7 @@ import (
 type SourceSchema struct {
 	Columns []string        `json:"columns"`
 	Topic   string          `json:"topic"`
-	Since   events.LogPlace `json:"since"`
+	Since   rowops.LogPlace `json:"since"`
 
 	Table string `json:"-"` // from a property of its own; see merged.go
 }
@@ -48,12 +48,12 @@ const (
 const maxClockError = time.Minute
 
 // OrderOf returns how an event relates to the source's schema.
-func (s *SourceSchema) OrderOf(e *events.Event) Order {
+func (s *SourceSchema) OrderOf(e *rowops.Event) Order {
 	hasOtherEvents := s.Table == SeveralTables || s.Topic != "" && s.Topic != e.Origin.Topic
 	if e.Envelope.IsNull() || hasOtherEvents {
 		return UnknownOrder
 	}
-	place := events.LogPlaceOf(e.Envelope)
+	place := rowops.LogPlaceOf(e.Envelope)
 
 	// Positions are exact, but begin again when the log is reset or another server takes over.
 	sign := cmp.Or(cmp.Compare(place.Time, s.Since.Time), cmp.Compare(place.File, s.Since.File))
@@ -66,7 +66,7 @@ func (s *SourceSchema) OrderOf(e *events.Event) Order {
 	isContradictory := sign < 0 && cmp.Or(cmp.Compare(place.File, s.Since.File), cmp.Compare(place.Position, s.Since.Position)) > 0
 
 	switch {
-	case place == events.LogPlace{} || sign == 0 || isContradictory:
+	case place == rowops.LogPlace{} || sign == 0 || isContradictory:
 		return UnknownOrder
 	case sign < 0:
 		return earlier

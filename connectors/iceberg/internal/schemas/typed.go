@@ -7,8 +7,8 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
@@ -19,7 +19,7 @@ import (
 // followTypedColumns returns the properties to set before a record's fields go into the columns of a schema, or nil.
 // It returns a clash if a field has become a string.
 func (p *Planner) followTypedColumns(
-	t *tables.Table, e *events.Event, schema *iceberg.Schema, fields []connectapi.Field,
+	t *tables.Table, e *rowops.Event, schema *iceberg.Schema, fields []connectapi.Field,
 ) (map[string]string, error) {
 	if !e.HasSchema {
 		return nil, nil

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/internal/objstore"
@@ -32,9 +32,9 @@ func (s *Settings) KeyConditions() []idlekeys.Condition {
 	signs := strings.EqualFold(s.Catalog.Properties["rest.sigv4-enabled"], "true")
 
 	return []idlekeys.Condition{
-		when(s.Mode == events.AppendMode, "on records that are appended; it is for iceberg.tables.write-mode=upsert",
+		when(s.Mode == rowops.AppendMode, "on records that are appended; it is for iceberg.tables.write-mode=upsert",
 			typeChange, dropColumns, all+"delete-mode", "unavailable.value.placeholder"),
-		when(s.Mode == events.AppendMode && !s.CreatesTables,
+		when(s.Mode == rowops.AppendMode && !s.CreatesTables,
 			"on records that are appended; it is for iceberg.tables.write-mode=upsert",
 			idColumns...),
 		when(unwrapsAll,
@@ -104,7 +104,7 @@ func (s *Settings) WarnOfIdleKeys() error {
 		}
 	}
 
-	if key := s.Shape.DeletesDroppedBy.Setting; key != "" && s.Mode != events.AppendMode {
+	if key := s.Shape.DeletesDroppedBy.Setting; key != "" && s.Mode != rowops.AppendMode {
 		const text = "the transform drops deletes, so deleted rows stay in the tables; set this key to tombstone to delete them"
 		warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/internal/javaregexp"
 )
@@ -117,7 +117,7 @@ func (r *router) TableOfTopic(topic string) string {
 
 // TablesByField returns the names of the tables that a field of the value names. They are valid until the next call.
 func (r *router) TablesByField(value connectapi.Value, field []string) ([]string, error) {
-	text, err := events.TextAt(value, field)
+	text, err := rowops.TextAt(value, field)
 	if err != nil {
 		return nil, fmt.Errorf("reading iceberg.tables.route-field: %w", err)
 	}

@@ -10,9 +10,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -46,9 +46,9 @@ func New(cfg Config, shape connectapi.RecordShape) (*Settings, error) {
 
 func (s *Settings) applyDefaults() {
 	// A configuration that was written for a Java connector must do what it did there.
-	mode, isEnabled := events.AutoMode, "true"
+	mode, isEnabled := rowops.AutoMode, "true"
 	if strings.HasSuffix(strings.TrimSpace(s.Raw["connector.class"]), "IcebergSinkConnector") {
-		mode, isEnabled = events.AppendMode, "false"
+		mode, isEnabled = rowops.AppendMode, "false"
 	}
 	s.CreatesTables, s.Evolves = cmp.Or(s.AutoCreate, isEnabled) == "true", cmp.Or(s.EvolveSchema, isEnabled) == "true"
 
@@ -57,9 +57,9 @@ func (s *Settings) applyDefaults() {
 	isModeChosen := s.Mode != "" || s.Raw["iceberg.tables.upsert-mode-enabled"] != ""
 	s.Mode = cmp.Or(s.Mode, mode)
 	if s.IsUpsert || s.CDCField != "" {
-		s.Mode = events.UpsertMode
+		s.Mode = rowops.UpsertMode
 	}
-	s.AppendsByDefault = s.Mode == events.AppendMode && !isModeChosen
+	s.AppendsByDefault = s.Mode == rowops.AppendMode && !isModeChosen
 
 	for key, value := range WithPrefix(s.Raw, "iceberg.table") {
 		s.HasIDColumns = s.HasIDColumns || strings.HasSuffix(key, "id-columns") && value != ""
@@ -123,7 +123,7 @@ func (s *Settings) checkCodec() error {
 }
 
 func checkMode(cfg Config) error {
-	if cfg.Mode == events.AppendMode && (cfg.IsUpsert || cfg.CDCField != "") {
+	if cfg.Mode == rowops.AppendMode && (cfg.IsUpsert || cfg.CDCField != "") {
 		return connectapi.ConfigErrorf("iceberg.tables.write-mode",
 			"append contradicts iceberg.tables.upsert-mode-enabled and iceberg.tables.cdc-field: leave one out")
 	}

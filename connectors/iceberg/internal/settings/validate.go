@@ -9,7 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
@@ -83,7 +83,7 @@ func (s *Settings) checkFolders(ctx context.Context) error {
 		}
 	}
 
-	if s.Mode != events.AppendMode && s.DeleteMode == "position" {
+	if s.Mode != rowops.AppendMode && s.DeleteMode == "position" {
 		if tables.LocalFolder(s.IndexFolder) == "" {
 			errs = append(errs, connectapi.ConfigErrorf("iceberg.index.dir",
 				"%q is not an absolute path", s.IndexFolder))

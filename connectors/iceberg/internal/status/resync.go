@@ -5,7 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 )
 
@@ -33,7 +33,7 @@ func (s *Status) LacksEarlierRows(table, topic, reason string) {
 }
 
 // DoubtOlderRows warns if the older rows of a table may differ from the source's after an alteration for an event.
-func (s *Status) DoubtOlderRows(table string, a schemas.Alteration, e *events.Event) {
+func (s *Status) DoubtOlderRows(table string, a schemas.Alteration, e *rowops.Event) {
 	if len(a.Doubts) == 0 {
 		return
 	}
@@ -55,7 +55,7 @@ func (s *Status) DoubtOlderRows(table string, a schemas.Alteration, e *events.Ev
 
 // NoteSnapshot withdraws the warnings that a snapshot mends, if an event shows that the source loads the table again. An earlier
 // task may have given them.
-func (s *Status) NoteSnapshot(table string, e *events.Event) {
+func (s *Status) NoteSnapshot(table string, e *rowops.Event) {
 	if !e.IsRead || s.isLoaded[table] || !e.MayBeginSnapshot() {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 )
 
@@ -130,7 +130,7 @@ func (s *Status) ShowOnce(table, code, format string, args ...any) {
 }
 
 // LeftOut warns of empty JSON values for which a table has no columns.
-func (s *Status) LeftOut(table string, paths []string, e *events.Event) {
+func (s *Status) LeftOut(table string, paths []string, e *rowops.Event) {
 	s.ShowOnce(table, codeEmptyValue,
 		"table %s has no column for %.200s, which is empty at offset %d of topic %s. Until a value tells "+
 			"its type, such rows will have null instead of [] or {}. To keep those, add the column yourself, "+

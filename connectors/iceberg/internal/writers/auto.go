@@ -5,7 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
 )
 
@@ -15,7 +15,7 @@ import (
 
 // guessesMode reports whether the records alone decide if they are appended to the table.
 func (w *Writer) guessesMode() bool {
-	return w.Settings.Mode == events.AutoMode && len(w.IDColumns) == 0
+	return w.Settings.Mode == rowops.AutoMode && len(w.IDColumns) == 0
 }
 
 // ignoresIDColumns reports whether the table has id columns, and records are only appended because Apache's class does that
@@ -25,8 +25,8 @@ func (w *Writer) ignoresIDColumns() bool {
 }
 
 // withIDColumns returns an event as it applies to this table: id columns in the configuration ask for upserts.
-func (w *Writer) withIDColumns(e *events.Event) *events.Event {
-	if e.Operation != events.AppendRow || w.Settings.Mode != events.AutoMode || len(w.IDColumns) == 0 {
+func (w *Writer) withIDColumns(e *rowops.Event) *rowops.Event {
+	if e.Operation != rowops.AppendRow || w.Settings.Mode != rowops.AutoMode || len(w.IDColumns) == 0 {
 		return e
 	}
 
@@ -36,8 +36,8 @@ func (w *Writer) withIDColumns(e *events.Event) *events.Event {
 }
 
 // isPlainTombstone reports whether a record is a tombstone of which neither its key nor the configuration says that it deletes a row.
-func (w *Writer) isPlainTombstone(e *events.Event) bool {
-	if !e.Row.IsNull() || w.Settings.Mode != events.AutoMode {
+func (w *Writer) isPlainTombstone(e *rowops.Event) bool {
+	if !e.Row.IsNull() || w.Settings.Mode != rowops.AutoMode {
 		return false
 	}
 
@@ -50,7 +50,7 @@ const chooseMode = "To keep one row for each key, set iceberg.tables.write-mode=
 	"name its columns in iceberg.tables.default-id-columns. To keep all records, set iceberg.tables.write-mode=append"
 
 // noteIgnoredTombstone warns that a tombstone deletes nothing, unless a record before it has done that.
-func (w *Writer) noteIgnoredTombstone(e *events.Event) {
+func (w *Writer) noteIgnoredTombstone(e *rowops.Event) {
 	switch s := w.set.Conditions; {
 	case w.hasDeleteRecords:
 	case !e.Key.IsNull():
@@ -66,7 +66,7 @@ func (w *Writer) noteIgnoredTombstone(e *events.Event) {
 }
 
 // noteChange warns if a flattened event or a tombstone is the first change by key to a table with appended rows.
-func (w *Writer) noteChange(e *events.Event) {
+func (w *Writer) noteChange(e *rowops.Event) {
 	if !w.guessesMode() || !e.Envelope.IsNull() || w.Source.Topic != "" || w.lastKeyOf(e.Origin.Topic) != "" {
 		return
 	}
@@ -80,7 +80,7 @@ func (w *Writer) noteChange(e *events.Event) {
 }
 
 // noteAppend warns if there is a sign that an appended record changes an earlier row.
-func (w *Writer) noteAppend(e *events.Event) {
+func (w *Writer) noteAppend(e *rowops.Event) {
 	const text = "the records of topic %s are appended to table %s, but %s. An update adds a second row, " +
 		"and a deleted row stays. %s"
 
@@ -122,7 +122,7 @@ type recentKey struct {
 }
 
 // isRepeated notes the key of a record, and reports whether another recent record for the table had it.
-func (r *recentKeys) isRepeated(name string, e *events.Event) bool {
+func (r *recentKeys) isRepeated(name string, e *rowops.Event) bool {
 	if r.slots == nil {
 		r.seed, r.slots = maphash.MakeSeed(), make([]recentKey, recentKeySlots)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/changeevent"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/buffers"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 )
@@ -42,7 +42,7 @@ var errMergedTruncation = errors.New("a table of the source was truncated, but t
 	"so it is not known which of them are gone. " + settings.StartAgain)
 
 // checkTruncation returns an error if it is not known which rows came before a truncation.
-func (w *Writer) checkTruncation(e *events.Event) error {
+func (w *Writer) checkTruncation(e *rowops.Event) error {
 	own := e.Origin.TopicPartition()
 	switch {
 	case w.progress.HasOtherThan(own), w.Buffer.HasPartition(func(tp connectapi.TopicPartition) bool { return tp != own }):
@@ -87,7 +87,7 @@ func (w *Writer) warnOfDoubts() {
 
 // watchColumns warns if a column may have taken over the name of another, in a table that does not follow the source's
 // columns. For the others, planEvolution finds that out.
-func (w *Writer) watchColumns(e *events.Event) {
+func (w *Writer) watchColumns(e *rowops.Event) {
 	if !e.IsWholeSchema || e.Row.IsNull() {
 		return
 	}
@@ -112,8 +112,8 @@ func (w *Writer) watchColumns(e *events.Event) {
 
 // noteDroppedFields warns if fields of an earlier event are left out although its time is later. Only its position has
 // made it an earlier one, and the log may have been reset.
-func (w *Writer) noteDroppedFields(s *shape, e *events.Event) {
-	if len(s.droppedFields) == 0 || events.LogPlaceOf(e.Envelope).Time <= w.Source.Since.Time {
+func (w *Writer) noteDroppedFields(s *shape, e *rowops.Event) {
+	if len(s.droppedFields) == 0 || rowops.LogPlaceOf(e.Envelope).Time <= w.Source.Since.Time {
 		return
 	}
 

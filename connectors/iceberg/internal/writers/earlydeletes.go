@@ -9,7 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 )
 
@@ -21,12 +21,12 @@ const maxEarlyDeletes = 100_000
 
 // earlyDelete is a delete whose table did not exist when it came.
 type earlyDelete struct {
-	events.Event
+	rowops.Event
 	since time.Time
 }
 
 // keepEarlyDelete lets a delete wait for its table.
-func (w *Writer) keepEarlyDelete(e *events.Event) {
+func (w *Writer) keepEarlyDelete(e *rowops.Event) {
 	if w.set.earlyDeletes >= maxEarlyDeletes {
 		w.giveUpEarlyDeletes()
 	}

@@ -8,8 +8,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/buffers"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -25,7 +25,7 @@ func (w *Writer) gapsProperty() string {
 }
 
 // LeaveOut is called for a record that asks nothing of any table, such as a tombstone where rows are appended.
-func (t *Set) LeaveOut(ctx context.Context, topic string, e *events.Event) error {
+func (t *Set) LeaveOut(ctx context.Context, topic string, e *rowops.Event) error {
 	if !t.watchesGaps {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (t *Set) LeaveOut(ctx context.Context, topic string, e *events.Event) error
 }
 
 // noteGap notes in the table that a record is left out. It does so once, and before the record's offset is reported.
-func (w *Writer) noteGap(ctx context.Context, e *events.Event) error {
+func (w *Writer) noteGap(ctx context.Context, e *rowops.Event) error {
 	isMissing := w.progress != nil && w.uuid == uuid.Nil
 	if !w.set.watchesGaps || w.hasGaps || isMissing {
 		return nil

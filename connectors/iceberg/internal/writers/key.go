@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
@@ -17,13 +17,13 @@ import (
 )
 
 // notePartialKey warns if the id columns are only a part of a record's key. Other columns may be another unique key.
-func (w *Writer) notePartialKey(e *events.Event) {
+func (w *Writer) notePartialKey(e *rowops.Event) {
 	key := e.Key.Schema()
 	if len(w.IDColumns) == 0 || key == nil || key.Type() != connectapi.TypeStruct {
 		return
 	}
 
-	names := events.NamesOf(key.Fields())
+	names := rowops.NamesOf(key.Fields())
 	leftOut := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return slices.ContainsFunc(w.IDColumns, func(column string) bool { return w.IsSameName(column, name) })
 	})
@@ -37,9 +37,9 @@ func (w *Writer) notePartialKey(e *events.Event) {
 }
 
 // keyOf returns the key of a record's row, or nil if it has none.
-func (w *Writer) keyOf(t *tables.Table, e *events.Event, fields []connectapi.Field) (*rows.Projection, error) {
+func (w *Writer) keyOf(t *tables.Table, e *rowops.Event, fields []connectapi.Field) (*rows.Projection, error) {
 	ids, err := w.KeyIDs(t.Schema(), e, fields)
-	if err != nil || len(ids) == 0 || e.Operation == events.AppendRow {
+	if err != nil || len(ids) == 0 || e.Operation == rowops.AppendRow {
 		return nil, err
 	}
 
@@ -90,7 +90,7 @@ func (w *Writer) structKeyConverter(
 // of the key is masked, truncated or cast in the value alone. Rows could then replace each other, and no delete would find them.
 //
 // Id columns need not be the record's key. If they are not, it only notes that tombstones must not be applied.
-func (w *Writer) checkKey(s *shape, e *events.Event) error {
+func (w *Writer) checkKey(s *shape, e *rowops.Event) error {
 	if s.ownKey == nil || e.Key.IsNull() {
 		return nil
 	}
@@ -125,7 +125,7 @@ var errStrayKey = errors.New("the record deletes the row with its key, but the k
 
 // noteChangingIDColumns is called for a change event that does not say what its row was before. It warns if that is applied by
 // columns which the source lets change without a delete.
-func (w *Writer) noteChangingIDColumns(e *events.Event) {
+func (w *Writer) noteChangingIDColumns(e *rowops.Event) {
 	key := e.Key.Schema()
 	if key == nil || key.Type() != connectapi.TypeStruct || w.set.Conditions.HasWarned(w.Name, status.CodeChangingID) {
 		return
@@ -144,13 +144,13 @@ func (w *Writer) noteChangingIDColumns(e *events.Event) {
 
 // changedKey returns the key that a row had before an update, or nil if that is the same or not known. A source sends a
 // delete for a change of the record's key, but knows nothing of other id columns.
-func (w *Writer) changedKey(s *shape, e *events.Event) rows.Row {
+func (w *Writer) changedKey(s *shape, e *rowops.Event) rows.Row {
 	if e.LacksBefore() && len(w.IDColumns) > 0 {
 		w.noteChangingIDColumns(e)
 	}
 
 	isOwnKey := len(w.IDColumns) > 0 || e.Key.IsNull()
-	if !isOwnKey || !events.IsPresentStruct(e.Before) {
+	if !isOwnKey || !rowops.IsPresentStruct(e.Before) {
 		return nil
 	}
 

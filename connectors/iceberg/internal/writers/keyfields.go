@@ -7,7 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 )
 
 // A key may have fields that its row lacks, such as the one by which ByLogicalTableRouter tells shards apart. A table can
@@ -23,7 +23,7 @@ type addedFields struct {
 }
 
 // writeWithKey is like write, for an event whose row may lack fields of its key.
-func (w *Writer) writeWithKey(ctx context.Context, e *events.Event) error {
+func (w *Writer) writeWithKey(ctx context.Context, e *rowops.Event) error {
 	e, err := w.withKeyFields(e)
 	if err != nil {
 		return toolkit.Reject(err)
@@ -32,9 +32,9 @@ func (w *Writer) writeWithKey(ctx context.Context, e *events.Event) error {
 }
 
 // withKeyFields returns an event whose row has all fields of the key that identifies it. It is valid until the next call.
-func (w *Writer) withKeyFields(e *events.Event) (*events.Event, error) {
-	usesRecordKey := len(w.IDColumns) == 0 && (e.Operation == events.UpsertRow || e.Operation == events.DeleteRow)
-	if !usesRecordKey || !events.IsPresentStruct(e.Key) || !events.IsPresentStruct(e.Row) {
+func (w *Writer) withKeyFields(e *rowops.Event) (*rowops.Event, error) {
+	usesRecordKey := len(w.IDColumns) == 0 && (e.Operation == rowops.UpsertRow || e.Operation == rowops.DeleteRow)
+	if !usesRecordKey || !rowops.IsPresentStruct(e.Key) || !rowops.IsPresentStruct(e.Row) {
 		return e, nil
 	}
 	added, err := w.addedFieldsOf(keyAndRow{e.Key.Schema(), e.Row.Schema()})
@@ -67,7 +67,7 @@ func (w *Writer) addedFieldsOf(schemas keyAndRow) (added addedFields, err error)
 	builder := connectapi.NewStruct(schemas.row.Name())
 	for i, f := range schemas.key.Fields() {
 		isSame := func(other connectapi.Field) bool { return w.IsSameName(f.Name, other.Name) }
-		if !events.IsUntyped(f) && !slices.ContainsFunc(schemas.row.Fields(), isSame) {
+		if !rowops.IsUntyped(f) && !slices.ContainsFunc(schemas.row.Fields(), isSame) {
 			added.indexes = append(added.indexes, i)
 			builder.Field(f.Name, f.Schema)
 		}

@@ -15,11 +15,11 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/buffers"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/housekeeping"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/receipts"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
@@ -107,7 +107,7 @@ func (t *Set) PartitionOf(origin connectapi.Origin) *progress.Assignment {
 }
 
 // WriteTo puts an event into the buffers of tables. If some refuse it, the others still get it.
-func (t *Set) WriteTo(ctx context.Context, names []string, e *events.Event) error {
+func (t *Set) WriteTo(ctx context.Context, names []string, e *rowops.Event) error {
 	var failures []error
 	for _, name := range names {
 		w := t.writerOf(name)

@@ -12,7 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/buffers"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -28,7 +28,7 @@ const (
 
 // shapeID is what decides how a record becomes a row.
 type shapeID struct {
-	operation   events.Operation
+	operation   rowops.Operation
 	row, key    *connectapi.Schema
 	topic       string
 	order       schemas.Order // only set for records whose columns are not the source's present ones
@@ -53,7 +53,7 @@ type shape struct {
 	hasPresentColumns bool // the records have just the columns that the source's table has now, or say nothing of those
 }
 
-func (w *Writer) shapeOf(ctx context.Context, e *events.Event) (*shape, error) {
+func (w *Writer) shapeOf(ctx context.Context, e *rowops.Event) (*shape, error) {
 	id := shapeID{
 		operation:   e.Operation,
 		row:         e.Row.Schema(),
@@ -77,8 +77,8 @@ func (w *Writer) shapeOf(ctx context.Context, e *events.Event) (*shape, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if e.Operation != events.AppendRow && !e.Key.IsNull() && len(events.NullsOf(e.Key.Schema())) == 0 {
-		s.RecordKey = events.DescribeKey(e.Key.Schema())
+	if e.Operation != rowops.AppendRow && !e.Key.IsNull() && len(rowops.NullsOf(e.Key.Schema())) == 0 {
+		s.RecordKey = rowops.DescribeKey(e.Key.Schema())
 	}
 	if s.Key != nil {
 		w.noteChange(e)
@@ -92,7 +92,7 @@ func (w *Writer) shapeOf(ctx context.Context, e *events.Event) (*shape, error) {
 }
 
 // remember caches a shape. The order takes time to find out, so it is left out where it makes no difference.
-func (w *Writer) remember(id shapeID, s *shape, e *events.Event) {
+func (w *Writer) remember(id shapeID, s *shape, e *rowops.Event) {
 	id.order = w.Source.OrderOf(e)
 	if s.hasPresentColumns {
 		id.order = schemas.UnknownOrder
@@ -105,7 +105,7 @@ func (w *Writer) remember(id shapeID, s *shape, e *events.Event) {
 }
 
 // newShape finds out how a record becomes a row. It creates or alters the table if the record needs that.
-func (w *Writer) newShape(ctx context.Context, e *events.Event) (*shape, error) {
+func (w *Writer) newShape(ctx context.Context, e *rowops.Event) (*shape, error) {
 	const maxSteps = 20 // other tasks may alter the table at the same time
 	var alterErr error
 
@@ -127,9 +127,9 @@ func (w *Writer) newShape(ctx context.Context, e *events.Event) (*shape, error) 
 				return nil, err
 			}
 			continue
-		case e.Operation == events.TruncateTable:
+		case e.Operation == rowops.TruncateTable:
 			return &shape{Form: w.presentForm()}, nil
-		case e.Operation == events.DeleteRow && (e.Row.IsNull() || !e.IsWholeSchema):
+		case e.Operation == rowops.DeleteRow && (e.Row.IsNull() || !e.IsWholeSchema):
 			return w.shapeOfDelete(t, e)
 		}
 
@@ -160,7 +160,7 @@ func (w *Writer) presentForm() buffers.Form {
 }
 
 // createTable creates the table, and warns if that is in the middle of its topic.
-func (w *Writer) createTable(ctx context.Context, e *events.Event) error {
+func (w *Writer) createTable(ctx context.Context, e *rowops.Event) error {
 	t, origin := w.set, e.Origin
 	if err := w.Create(ctx, t.Catalog, e); err != nil {
 		return err
@@ -177,7 +177,7 @@ func (w *Writer) createTable(ctx context.Context, e *events.Event) error {
 }
 
 // noteAlteration is called when the table was altered for an event.
-func (w *Writer) noteAlteration(a schemas.Alteration, e *events.Event) {
+func (w *Writer) noteAlteration(a schemas.Alteration, e *rowops.Event) {
 	if a.Schema != nil {
 		w.set.Host.Log().Info("changed the schema of a table", "table", w.Name, "schema", a.Schema.String())
 	}
@@ -187,10 +187,10 @@ func (w *Writer) noteAlteration(a schemas.Alteration, e *events.Event) {
 var errKeyDropped = errors.New("the source's table no longer has its key")
 
 // shapeOfRow returns the shape of a record with a row, whose fields have these names in the table.
-func (w *Writer) shapeOfRow(t *tables.Table, e *events.Event, fields []connectapi.Field) (_ *shape, err error) {
+func (w *Writer) shapeOfRow(t *tables.Table, e *rowops.Event, fields []connectapi.Field) (_ *shape, err error) {
 	s := &shape{Form: w.presentForm(), fields: fields}
 	s.hasPresentColumns = len(fields) == len(e.Row.Schema().Fields()) &&
-		(!e.IsWholeSchema || slices.Equal(events.NamesOf(e.Row.Schema().Fields()), w.Source.Columns))
+		(!e.IsWholeSchema || slices.Equal(rowops.NamesOf(e.Row.Schema().Fields()), w.Source.Columns))
 	for _, f := range e.Row.Schema().Fields() {
 		if !slices.ContainsFunc(fields, func(kept connectapi.Field) bool { return kept.Index == f.Index }) {
 			s.droppedFields = append(s.droppedFields, f.Name)
@@ -211,7 +211,7 @@ func (w *Writer) shapeOfRow(t *tables.Table, e *events.Event, fields []connectap
 		if e.Envelope.IsNull() && e.SignOfChange != "" {
 			w.noteChangingIDColumns(e)
 		}
-		if s.converter, err = w.structKeyConverter(s.Key, e.Row.Schema(), fields, events.NullsOf(e.Key.Schema())); err != nil {
+		if s.converter, err = w.structKeyConverter(s.Key, e.Row.Schema(), fields, rowops.NullsOf(e.Key.Schema())); err != nil {
 			return nil, toolkit.Reject(err)
 		}
 		if s.converter.ParsesKey {
@@ -219,7 +219,7 @@ func (w *Writer) shapeOfRow(t *tables.Table, e *events.Event, fields []connectap
 		}
 		s.ownKey, _ = w.keyConverter(s.Key, e.Key.Schema()) // without it, deletes go by their row
 	}
-	if e.Operation != events.DeleteRow {
+	if e.Operation != rowops.DeleteRow {
 		s.converter, err = rows.NewConverter(w.Layout, e.Row.Schema(), fields, w.Settings.IgnoreCase)
 		if err == nil && len(s.converter.LeftOut) > 0 {
 			w.set.Conditions.LeftOut(w.Name, s.converter.LeftOut, e)
@@ -235,7 +235,7 @@ func (w *Writer) shapeOfRow(t *tables.Table, e *events.Event, fields []connectap
 }
 
 // shapeOfDelete returns the shape of a tombstone, or of a delete that says nothing of the source's columns.
-func (w *Writer) shapeOfDelete(t *tables.Table, e *events.Event) (_ *shape, err error) {
+func (w *Writer) shapeOfDelete(t *tables.Table, e *rowops.Event) (_ *shape, err error) {
 	isTombstone := e.Row.IsNull()
 	followsEnvelope := isTombstone && w.Source.Topic != "" // the event before it has deleted the row, if the topic still has that
 	if !followsEnvelope && w.isPlainTombstone(e) && w.lastKeyOf(e.Origin.Topic) == "" {
@@ -266,7 +266,7 @@ func (w *Writer) shapeOfDelete(t *tables.Table, e *events.Event) (_ *shape, err 
 }
 
 // leftOutOf returns the columns that the source has left out of an event, whose row add has converted.
-func (w *Writer) leftOutOf(s *shape, e *events.Event) *buffers.LeftOut {
+func (w *Writer) leftOutOf(s *shape, e *rowops.Event) *buffers.LeftOut {
 	found := w.set.placeholders.In(w.set.row)
 	for _, name := range e.Unavailable {
 		// A field may have another name in the table. One that is null in JSON without a schema is not among the fields.

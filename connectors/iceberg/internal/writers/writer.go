@@ -12,8 +12,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/buffers"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/events"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/status"
@@ -47,7 +47,7 @@ type Writer struct {
 }
 
 // write puts the change of a record into the buffer.
-func (w *Writer) write(ctx context.Context, e *events.Event) error {
+func (w *Writer) write(ctx context.Context, e *rowops.Event) error {
 	if w.progress == nil {
 		if _, err := w.load(ctx); err != nil {
 			return err
@@ -70,7 +70,7 @@ func (w *Writer) write(ctx context.Context, e *events.Event) error {
 			return err
 		}
 		return w.write(ctx, e)
-	case s.isIgnored && w.uuid == uuid.Nil && e.Operation == events.DeleteRow && !w.isPlainTombstone(e):
+	case s.isIgnored && w.uuid == uuid.Nil && e.Operation == rowops.DeleteRow && !w.isPlainTombstone(e):
 		w.keepEarlyDelete(e)
 		return nil
 	case s.isIgnored:
@@ -116,7 +116,7 @@ func (w *Writer) refuse(ctx context.Context, cause error) error {
 }
 
 // has reports whether the table or the buffer has a record already.
-func (w *Writer) has(e *events.Event) bool {
+func (w *Writer) has(e *rowops.Event) bool {
 	if w.progress.Covers(e.Origin.TopicPartition(), e.Origin.Offset, e.Origin.History) {
 		w.set.Conditions.Skipped(w.Name, e.Origin, w.progress.Of(e.Origin.TopicPartition()).Next)
 		return true
@@ -129,12 +129,12 @@ func (w *Writer) has(e *events.Event) bool {
 	return span != nil && span.Covers(e.Origin.Offset, e.Origin.History)
 }
 
-func (w *Writer) add(s *shape, e *events.Event) (err error) {
+func (w *Writer) add(s *shape, e *rowops.Event) (err error) {
 	t := w.set
 	switch {
-	case e.Operation == events.TruncateTable:
+	case e.Operation == rowops.TruncateTable:
 		err = w.checkTruncation(e)
-	case s.Key == nil && e.Operation != events.AppendRow && !e.IsInsert:
+	case s.Key == nil && e.Operation != rowops.AppendRow && !e.IsInsert:
 		err = errNoKey
 	case s.isFromKey && e.Key.IsNull():
 		err = errors.New("the record deletes a row, but its key is null")
@@ -145,7 +145,7 @@ func (w *Writer) add(s *shape, e *events.Event) (err error) {
 		err = errStrayKey
 	case s.isFromKey:
 		t.key, err = s.converter.Convert(t.key[:0], e.Key)
-	case e.Operation == events.DeleteRow:
+	case e.Operation == rowops.DeleteRow:
 		t.key, err = s.converter.Convert(t.key[:0], e.Row)
 	default:
 		t.row, err = s.converter.Convert(t.row[:0], e.Row)
@@ -158,7 +158,7 @@ func (w *Writer) add(s *shape, e *events.Event) (err error) {
 	}
 
 	var lacks *buffers.LeftOut
-	if e.Operation == events.UpsertRow && s.Key != nil {
+	if e.Operation == rowops.UpsertRow && s.Key != nil {
 		w.noteDroppedFields(s, e)
 		t.key = s.Key.Apply(t.key[:0], t.row)
 		if err := w.checkKey(s, e); err != nil {
@@ -170,7 +170,7 @@ func (w *Writer) add(s *shape, e *events.Event) (err error) {
 		}
 	}
 
-	if e.Operation == events.AppendRow {
+	if e.Operation == rowops.AppendRow {
 		w.noteAppend(e)
 	} else if s.Key == nil && e.IsInsert && !t.Conditions.HasWarned(w.Name, status.CodeNoKey) {
 		t.Conditions.ShowOnce(w.Name, status.CodeNoKey,
@@ -198,14 +198,14 @@ var errNoKey = errors.New("the record changes or deletes a row, but has no key. 
 	"A pipeline (docs/pipelines.md) copies tables without a key")
 
 // addToBuffer adds the row or the key that add has converted.
-func (w *Writer) addToBuffer(s *shape, e *events.Event, lacks *buffers.LeftOut) {
+func (w *Writer) addToBuffer(s *shape, e *rowops.Event, lacks *buffers.LeftOut) {
 	t := w.set
 	switch {
-	case e.Operation == events.TruncateTable:
+	case e.Operation == rowops.TruncateTable:
 		w.Buffer.Truncate(e)
-	case e.Operation == events.DeleteRow:
+	case e.Operation == rowops.DeleteRow:
 		w.Buffer.Put(e, t.key, nil, nil)
-	case e.Operation == events.AppendRow || s.Key == nil:
+	case e.Operation == rowops.AppendRow || s.Key == nil:
 		w.Buffer.Append(e, t.row)
 	default:
 		if old := w.changedKey(s, e); old != nil {

@@ -1,4 +1,4 @@
-package events
+package rowops
 
 import (
 	"errors"
