@@ -59,11 +59,11 @@ func (s State) Next(offset int64, r *tablestream.Record) (State, []Action) {
 	if r.FollowsGap && s.MindsGaps {
 		m.add(NoteGap, m.NeedLoad(), r.Reason)
 	}
-	if s.Phase == Replaying && offset >= s.Round.End && !m.EndsRound(r) {
+	if s.Phase == Replaying && offset >= s.Round.End && !m.endsRound(r) {
 		m.add(AbandonLoad, m.AbandonLoad(), "its last load was interrupted")
 	}
 
-	if m.Phase == Copying && m.EndsRound(r) {
+	if m.Phase == Copying && m.endsRound(r) {
 		m.Offset = m.Round.Start
 		m.add(Rewind, m.BeginReplay(offset), "")
 		return m.State, m.actions
@@ -80,8 +80,8 @@ func (s State) Next(offset int64, r *tablestream.Record) (State, []Action) {
 	return m.State, m.actions
 }
 
-// EndsRound reports whether a record is the mark after which no more ranges of the present round come.
-func (s State) EndsRound(r *tablestream.Record) bool {
+// endsRound reports whether a record is the mark after which no more ranges of the present round come.
+func (s State) endsRound(r *tablestream.Record) bool {
 	if !s.isOwnMark(r) {
 		return false
 	}

@@ -3,8 +3,10 @@ package events
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/follow"
 )
 
 const stateVersion = 1
@@ -44,7 +46,7 @@ type state struct {
 	EventBytes int64 `json:"event_bytes,omitempty"`
 }
 
-// phase is where a table stands in a load.
+// phase is the stored form of a [follow.Phase].
 type phase string
 
 const (
@@ -61,6 +63,31 @@ type loadState struct {
 	Snapshot tablestream.Position `json:"snapshot,omitzero"` // at which a table without a key was read
 	HidingID string               `json:"hiding,omitempty"`
 	Sweeps   bool                 `json:"sweeps,omitempty"` // consumers may have had rows before it
+}
+
+var storedPhases = [...]phase{follow.Copying: copying, follow.Replaying: replaying, follow.InBlocks: inBlocks}
+
+// progress returns the state of the state machine. The offset and the position stay at the start of a round until its replay.
+func (s *state) progress() follow.State {
+	p := follow.State{
+		Offset:     s.Offset,
+		Position:   s.Position,
+		Barrier:    s.Barrier,
+		IsDropped:  s.IsDropped,
+		Phase:      follow.Phase(max(slices.Index(storedPhases[:], s.Load.Phase), 0)),
+		Generation: s.Generation,
+		Round:      follow.Round{Number: s.Load.Round, Start: s.Offset, From: s.Position, End: s.Load.Until},
+	}
+	if p.Phase == follow.Streaming && s.NeedsLoad {
+		p.Phase = follow.AwaitingLoad
+	}
+	return p
+}
+
+// setProgress stores the result of a transition within a load.
+func (s *state) setProgress(p follow.State) {
+	s.Position, s.Generation = p.Position, p.Generation
+	s.Load.Phase, s.Load.Round, s.Load.Until = storedPhases[p.Phase], p.Round.Number, p.Round.End
 }
 
 // nextSequence returns a number above all earlier ones. It is at least a time in microseconds, so that it also grows when the

@@ -4,17 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/follow"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
-
-const deletedChangesCause = "the target lacks changes that are no longer kept, as after a restore or a long outage"
 
 // table is what a task knows of one table stream. The task's lock protects it.
 type table struct {
@@ -83,136 +81,96 @@ func (t *table) take(ctx context.Context, offset int64, value []byte) error {
 		return nil
 	case offset != s.Offset:
 		s.Sequence = max(s.Sequence, t.sent) // the events before a failure do not come again
-		t.noteGap(deletedChangesCause)
+		t.noteGap(follow.CauseOfJump)
 		s.abandonLoad()
 	}
 
 	s.Offset, t.isDirty = offset, true
-	if isTaken, err := t.apply(offset, r); !isTaken || err != nil {
-		return err
+	return t.apply(offset, r)
+}
+
+// next asks the state machine (package follow) what to do for the record at an offset.
+func (t *table) next(offset int64, r *tablestream.Record) (follow.State, []follow.Action) {
+	p := t.state.progress()
+	p.Target, p.Offset = t.task.Spec.Target, offset
+	p.MindsGaps = r.Reason != tablestream.FirstLoadReason || t.state.Sequence != 0
+	return p.Next(offset, r)
+}
+
+// lookForEndOfRound begins the replay if no more rows of the present round can come. Consumers need the changes that have waited
+// even if the load is given up, so all other actions wait for the replay.
+func (t *table) lookForEndOfRound(offset int64, r *tablestream.Record, isJump bool) {
+	s := &t.state
+	next, _ := t.next(offset, r)
+	if !isJump && next.Phase == follow.Copying && next.Generation == s.Generation {
+		return
 	}
 
-	s.Offset++
-	if r.Barrier > s.Barrier && !t.awaitsLoadIn(r) {
+	s.setProgress(s.progress().BeginReplay(offset))
+	if next.Phase == follow.Replaying {
+		s.Load.Snapshot = r.Ranges.Snapshot
+	}
+	t.isDirty, t.mustSeek = true, true
+}
+
+// apply carries out the actions for a record. If a sweep must run first, the offset stays before the record.
+func (t *table) apply(offset int64, r *tablestream.Record) error {
+	s := &t.state
+	next, actions := t.next(offset, r)
+	for _, action := range actions {
+		if needsDefinition(action, r) {
+			if err := t.follow(r); err != nil || s.Sweep != nil {
+				return err
+			}
+		}
+		if err := t.carryOut(action, r); err != nil {
+			return err
+		}
+	}
+
+	s.Offset = next.Offset
+	if r.Barrier == next.Barrier && r.Barrier > s.Barrier {
 		s.Barrier, t.task.isUrgent = r.Barrier, true
 	}
 	return nil
 }
 
-// lookForEndOfRound begins the replay if no more rows of the present round can come.
-func (t *table) lookForEndOfRound(offset int64, r *tablestream.Record, isJump bool) {
-	if !isJump && !t.endsRound(r) && !t.beginsLoad(r) && !t.showsLoadIsGone(r) {
-		return
+// needsDefinition reports whether the table has to follow the definition of a record before an action.
+func needsDefinition(action follow.Action, r *tablestream.Record) bool {
+	switch action.Kind {
+	case follow.Describe, follow.Apply, follow.Truncate, follow.AskForLoad, follow.BeginLoad, follow.AddBlock:
+		return true
 	}
-
-	l := &t.state.Load
-	l.Phase, l.Until = replaying, offset
-	if t.endsRound(r) {
-		l.Snapshot = r.Ranges.Snapshot
-	}
-	t.isDirty, t.mustSeek = true, true
+	return action.Kind == follow.EndLoad && r.Ranges == nil
 }
 
-func (t *table) awaitsLoadIn(r *tablestream.Record) bool {
-	return tablestream.NamesTarget(r.LoadsFor, t.task.Spec.Target)
-}
-
-func (t *table) showsLoadIsGone(r *tablestream.Record) bool {
-	isSettled := r.Kind == tablestream.Describe && r.Ranges == nil && r.IsSettled && !t.awaitsLoadIn(r)
-	return (isSettled || r.Kind == tablestream.Drop) && r.Position.Compare(t.state.Position) >= 0
-}
-
-func (t *table) endsRound(r *tablestream.Record) bool {
-	mark := r.Ranges
-	if mark == nil || r.Generation != t.state.Generation || !slices.Contains(r.Targets, t.task.Spec.Target) {
-		return false
-	}
-	return mark.Step == tablestream.StepEnd || mark.Step == tablestream.StepReplay && mark.Round == t.state.Load.Round
-}
-
-func (t *table) beginsLoad(r *tablestream.Record) bool {
-	s, isNamed := &t.state, slices.Contains(r.Targets, t.task.Spec.Target)
-	switch {
-	case r.Generation == s.Generation:
-		return false
-	case r.Kind == tablestream.LoadBegin: // it takes the place of any other load in the source
-		return isNamed || len(r.Targets) == 0 || s.NeedsLoad || s.Load.Phase != noLoad
-	}
-	return isNamed && r.Ranges != nil && r.Ranges.Step == tablestream.StepBegin
-}
-
-// apply updates the state and adds the events for a record. It reports false if a sweep must run first.
-func (t *table) apply(offset int64, r *tablestream.Record) (isTaken bool, err error) {
-	s := &t.state
-	if isStart := r.Reason == tablestream.FirstLoadReason && s.Sequence == 0; r.FollowsGap && !isStart {
-		t.noteGap(r.Reason)
-	}
-	if s.Load.Phase == replaying && offset >= s.Load.Until {
-		if t.endsRound(r) {
-			t.endRound(r)
-			return true, nil
-		}
+// carryOut updates the state and adds the events for an action.
+func (t *table) carryOut(action follow.Action, r *tablestream.Record) error {
+	switch s := &t.state; action.Kind {
+	case follow.NoteGap:
+		s.Position = action.Position
+		t.noteGap(action.Cause)
+	case follow.AskForLoad:
+		s.Position = action.Position
+		s.needLoad(action.Cause)
+	case follow.Apply, follow.AddBlock:
+		return t.addRecord(r)
+	case follow.Truncate:
+		s.Position = action.Position
+		return t.removeAllRows(r.Millis)
+	case follow.Drop:
 		s.abandonLoad()
-	}
-
-	if isNew, err := t.isNew(r); !isNew || err != nil {
-		return true, err
-	}
-	if t.showsLoadIsGone(r) {
-		s.abandonLoad()
-	}
-	if r.Kind == tablestream.Drop {
-		s.Position, s.IsDropped, s.HasMoved = r.Position, true, r.MovedTo != ""
-		return true, nil
-	}
-	if err := t.follow(r); err != nil || s.Sweep != nil {
-		return false, err
-	}
-
-	switch {
-	case t.beginsLoad(r):
-		return true, t.beginLoad(r)
-	case r.Kind == tablestream.Changes, r.Kind == tablestream.Block:
-		return true, t.addRecord(r)
-	case r.Kind == tablestream.LoadEnd:
+		s.Position, s.IsDropped, s.HasMoved = action.Position, true, r.MovedTo != ""
+	case follow.BeginLoad:
+		return t.beginLoad(r)
+	case follow.BeginRound:
+		t.beginRound(r)
+	case follow.EndLoad:
 		t.endLoad(r)
-	case r.Kind == tablestream.Truncate:
-		s.Position = r.Position
-		return true, t.removeAllRows(r.Millis)
-	case r.Kind == tablestream.Invalid && r.IsRewrite:
-		s.Position = r.Position
-		s.needLoad(r.Reason)
-	case r.Kind == tablestream.Invalid:
-		s.Position = r.Position
-		t.noteGap(r.Reason)
-	case r.Kind != tablestream.Describe:
-		t.noteGap("the source has sent a record of a later release, of the kind " + string(r.Kind))
+	case follow.AbandonLoad:
+		s.abandonLoad()
 	}
-	return true, nil
-}
-
-// isNew reports false for a record that a restarted source repeats, and for the loads of other targets.
-func (t *table) isNew(r *tablestream.Record) (bool, error) {
-	s := &t.state
-	switch {
-	case t.beginsLoad(r):
-		return true, nil
-	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadEnd:
-		return s.Load.Phase == inBlocks && r.Generation == s.Generation, nil
-	case r.Ranges != nil, r.Kind == tablestream.LoadBegin:
-		return false, nil
-	case r.Kind == tablestream.Describe, r.Kind == tablestream.Drop && r.Barrier != 0:
-		return r.Position.Compare(s.Position) >= 0, nil
-	case r.Kind != tablestream.Changes:
-		return r.Position.Compare(s.Position) > 0, nil
-	}
-
-	for c, err := range r.All() {
-		if err != nil || c.Position.Compare(s.Position) > 0 {
-			return true, err
-		}
-	}
-	return false, nil
+	return nil
 }
 
 func (t *table) isUnwantedLoad(r *tablestream.Record) bool {
@@ -235,11 +193,9 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 	}
 
 	hadRows, hasKey := s.Sequence != 0, len(r.Definition.Key) > 0
-	s.Load = loadState{Phase: inBlocks, HidingID: r.HidingID, Sweeps: hadRows && hasKey}
-	if r.Ranges != nil {
-		s.Load.Phase = copying
-	}
-	s.Position, s.Barrier, s.Rows = r.Position, 0, 0 // the source sends the barrier again after the load
+	s.Load = loadState{HidingID: r.HidingID, Sweeps: hadRows && hasKey}
+	s.setProgress(s.progress().BeginLoad(s.Offset, r))
+	s.Barrier, s.Rows = 0, 0 // the source sends the barrier again after the load
 	s.NeedsLoad, s.Gap, s.DroppedColumns = false, "", nil
 
 	if hadRows && !hasKey {
@@ -251,17 +207,15 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 	return nil
 }
 
-// endRound is called when the replay has reached the mark that has begun it.
-func (t *table) endRound(r *tablestream.Record) {
-	switch s := &t.state; {
-	case r.Ranges.Step == tablestream.StepEnd:
-		t.endLoad(r)
-	case s.NeedsLoad:
+// beginRound lets the copiers go on after a replay, unless that has spoiled the load.
+func (t *table) beginRound(r *tablestream.Record) {
+	s := &t.state
+	if s.NeedsLoad {
 		s.abandonLoad()
-	default:
-		s.Load.Phase, s.Load.Round = copying, s.Load.Round+1
-		s.nextSequence(r.Millis)
+		return
 	}
+	s.setProgress(s.progress().BeginRound(s.Offset))
+	s.nextSequence(r.Millis)
 }
 
 func (t *table) endLoad(r *tablestream.Record) {
@@ -317,7 +271,7 @@ func (t *table) noteGap(cause string) {
 func (s *state) canHaveGap() bool { return s.HasLoaded && !s.IsDropped && s.Generation+s.Sequence != 0 }
 
 func (t *table) reportGap() {
-	name, cause := t.state.Definition.Name.String(), cmp.Or(t.state.Gap, deletedChangesCause)
+	name, cause := t.state.Definition.Name.String(), cmp.Or(t.state.Gap, follow.CauseOfJump)
 	t.task.status.Set(connectapi.Condition{
 		Code:     tablestream.CodeChangesMissing,
 		Subject:  connectapi.Subject{Topic: t.stream, Table: name},
