@@ -20,7 +20,7 @@ import (
 	"github.com/penstockio/penstock/internal/eventspec"
 	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/pollspec"
-	"github.com/penstockio/penstock/runtime/internal/events"
+	"github.com/penstockio/penstock/runtime/internal/eventwriter"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -40,7 +40,7 @@ func (e *environment) commitIntervalOf(cfg map[string]string) time.Duration {
 
 // eventsTask ends with the process of its plugin, as the runner expects of all tasks.
 type eventsTask struct {
-	*events.Task
+	*eventwriter.Task
 	process *host.Process
 }
 
@@ -75,7 +75,7 @@ func (b *taskBuilder) openEvents(ctx context.Context) (runningTask, error) {
 	cfg.Folder = filepath.Join(cmp.Or(b.rt.plugins.HashFolder(), os.TempDir()), pollspec.FolderOf(cfg.Spec.Prefix), "sweeps")
 	cfg.Pause, cfg.HideSecrets, cfg.Log = b.task.pause, b.hideSecrets, b.log
 
-	task, err := events.Open(ctx, cfg)
+	task, err := eventwriter.Open(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (b *taskBuilder) openEvents(ctx context.Context) (runningTask, error) {
 	return &eventsTask{task, b.task.process}, nil
 }
 
-func readEventSettings(settings map[string]string) (cfg events.Config, err error) {
+func readEventSettings(settings map[string]string) (cfg eventwriter.Config, err error) {
 	const defaultQueueBytes = 128 << 20
 
 	number := func(key string) int64 {
@@ -114,11 +114,11 @@ func (b *taskBuilder) checkEventTopic(topic string) error {
 // NewEventSession returns the session in which a copier passes rows to a sink that [WritesEvents]. call must take each message to
 // [Runner.ServeEvents] on the worker of the sink's task.
 func NewEventSession(connector string, call load.Call) connectapi.Scanner {
-	return events.NewSession(connector, call)
+	return eventwriter.NewSession(connector, call)
 }
 
 // EventConnectorOf returns the connector that a message of such a session is for, or "" for any other message.
-func EventConnectorOf(message []byte) string { return events.ConnectorOf(message) }
+func EventConnectorOf(message []byte) string { return eventwriter.ConnectorOf(message) }
 
 // ServeEvents passes such a message to the task. The runner may be nil.
 func (r *Runner) ServeEvents(message []byte) ([]byte, error) {

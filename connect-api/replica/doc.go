@@ -1,5 +1,6 @@
 // Package replica keeps tables of a target equal to those in a table stream (package tablestream). A sink embeds [Config],
 // implements [Target], and returns the task of [Open] if replica.enabled is set.
+// Package tabletarget has a smaller interface, and the engine behind both is internal/engine/sink.
 //
 // The package decides everything that is the same for all targets: names, which schema changes are made in place, when a table needs a
 // load, which records are repeats, the columns of the modes, and rows without a key. A target only carries out the steps.
@@ -27,6 +28,10 @@
 //
 // If the source or a target can't do that, the rows come as blocks in the topic.
 // A target that writes files should be a [Spooler] for them.
+//
+// # Distant targets
+//
+// With Traits.Concurrency, the calls for different tables overlap. A [Grouper] gets those of many tables in one call.
 //
 // # Whole transactions
 //

@@ -192,6 +192,44 @@ func TestAHundredTablesTakeNoMoreRoundTripsThanTen(t *testing.T) {
 	}
 }
 
+func (p *pipeline) sendCommit() {
+	const topic = "p" + tablestream.CommitsTopicSuffix
+	c := p.nextCommit
+	c.Millis = time.Now().UnixMilli()
+	p.topics[topic] = append(p.topics[topic], c.Append(nil))
+	p.nextCommit = &tablestream.Commit{Number: c.Number + 1, Previous: c.Number}
+}
+
+func TestWholeTransactionsOfAHundredTablesTakeNoMoreRoundTripsThanOfTen(t *testing.T) {
+	trips := map[int]int64{}
+	for _, count := range []int{10, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newGroupingMemory(newMemory(true))
+			m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
+			p := newPipeline(t, m)
+			p.nextCommit, p.position = &tablestream.Commit{Number: 1}, 1
+
+			p.forEachTable(count, p.sendEmptyLoad)
+			p.sendCommit()
+			p.run()
+			p.restart()
+			p.forEachTable(count, func(topic string) {
+				p.insert(topic, 1)
+				p.sendCommit()
+			})
+
+			if rows := m.readAll(t); len(rows) != count {
+				t.Errorf("%d tables have %d rows", count, len(rows))
+			}
+			trips[count] = m.trips.Load()
+		})
+	}
+
+	if trips[100] != trips[10] {
+		t.Errorf("10 tables take %d round trips, and 100 take %d", trips[10], trips[100])
+	}
+}
+
 func TestALockedTableDoesNotHoldItsGroupBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unlocked, plain := make(chan struct{}), newMemory(true)

@@ -31,6 +31,7 @@ type pipeline struct {
 	column                 string // the name of the column
 	topics                 map[string][][]byte
 	position               uint64
+	nextCommit             *tablestream.Commit // nil unless the target keeps transactions whole
 	next, committed, seeks connectapi.Offsets
 
 	mu     sync.Mutex
@@ -97,6 +98,10 @@ func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	must(p.t, d.Seal())
 
 	h.Position, h.Millis = tablestream.Position{0, p.position}, time.Now().UnixMilli()
+	if c := p.nextCommit; c != nil {
+		topic, h.Commit, c.Position = tablestream.TopicOf("p", d.Name), c.Number, h.Position
+		c.Tables = append(c.Tables, tablestream.CommittedTable{Name: d.Name, Position: h.Position})
+	}
 	p.topics[topic] = append(p.topics[topic], (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil))
 }
 

@@ -18,7 +18,7 @@
 // The packages under internal are these:
 //
 //	settings      the configuration and its validation
-//	events        what a record asks of a table
+//	rowops        what a record asks of a table
 //	writers       from events to commits
 //	schemas       how tables are created and altered
 //	buffers       the changes that wait

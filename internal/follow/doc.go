@@ -1,9 +1,9 @@
 // Package follow is the state machine of a consumer that follows one table stream.
 //
-// [State.Next] takes a record, and returns the next state and the actions that lead there. It decides which records are repeats,
-// which loads concern the consumer, when a round ends, and when changes are missing. It does no input or output. Copies of tables
-// (connect-api/internal/engine/sink) and change events both carry out its actions. Each has a stored state of its own, which it
-// converts to and from a [State].
+// [State.Next] takes a record, and returns the next state and the actions that lead there. It decides which records are
+// repeats, which loads concern the consumer, when a round ends, and when changes are missing. It does no input or output.
+// Copies of tables (connect-api/internal/engine/sink) and change events (runtime/internal/eventwriter) both carry out its
+// actions. Each has a stored state of its own, which it converts to and from a [State].
 //
 //	transition   from                  to
 //	BeginLoad    any                   Copying, or InBlocks if the rows come in the stream

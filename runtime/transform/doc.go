@@ -1,7 +1,7 @@
 // Package transform runs the single message transforms and predicates of Kafka Connect between connectors and
 // converters. [New] makes the [Chain] of a connector's configuration.
 //
-// The classes are in the packages apache, debezium, confluent and events below internal, and smt there has what
+// The classes are in the packages apache, debezium, confluent and busrules below internal, and smt there has what
 // they are written with. They work on encoded values: for each schema a transform makes a plan once, which copies the
 // bytes of the fields that do not change. Values without a schema are JSON.
 //

@@ -103,7 +103,7 @@ func (p *Progress) Set(tp connectapi.TopicPartition, to Position) {
 type TurningPoint struct {
 	Partition int32  `json:"partition"`
 	Time      int64  `json:"time"`          // of the record, in milliseconds
-	Key       string `json:"key,omitempty"` // see events.DescribeKey
+	Key       string `json:"key,omitempty"` // see rowops.DescribeKey
 }
 
 // IsOvertaking reports whether the record has overtaken those of a partition that begin at a time.

@@ -1,4 +1,4 @@
-package events
+package eventwriter
 
 import (
 	"maps"

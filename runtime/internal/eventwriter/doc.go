@@ -1,4 +1,5 @@
-// Package events turns the table streams of a pipeline into change events in topics. One [Task] does that for a target.
+// Package eventwriter turns the table streams of a pipeline into change events in topics. One [Task] does that for a target.
+// The state machine of package follow says what each record means.
 //
 // A topic has no staging table, so all events of a table pass one place in one order. The copiers of a load send their
 // rows to the task (loads.go), while the table's changes wait in its stream. After the last range the task replays
@@ -19,4 +20,4 @@
 //	I5  The sequence of an event follows from a stored state and the stream, so it is the same when the event is sent again.
 //	I6  An event that can't be sent fails only its table, which begins again from its stored state.
 //	I7  The old keys of a table are deleted only when the schema registry has accepted the schemas for its new key.
-package events
+package eventwriter
