@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -97,18 +98,33 @@ func (q *queue) publishDeadLetter(m *message, reason string) error {
 	m.encodeProperties()
 
 	record, size := m.record()
-	for _, target := range q.server.topology.route(q.sibling(kindExchange, m.exchange), m.routingKeys(), m.decoded.Headers) {
-		if isCycle(deaths, target.name) || target.isFull(0) {
-			continue
-		}
-		if err := errorOfAppend(target.append(size, record)); err != nil {
-			return fmt.Errorf("writing a dead letter to %s: %w", target.address, err)
+	targets := q.server.topology.route(q.sibling(kindExchange, m.exchange), m.routingKeys(), m.decoded.Headers)
+	if len(targets) == 0 {
+		q.noteDroppedLetter("the dead letter exchange is missing, or has no route for it")
+	}
+	for _, target := range targets {
+		switch {
+		case isCycle(deaths, target.name):
+			q.noteDroppedLetter("it would circle for ever through the queue " + target.name)
+		case target.isFull(0):
+			q.noteDroppedLetter("the queue " + target.name + " is full")
+		default:
+			if err := errorOfAppend(target.append(size, record)); err != nil {
+				return fmt.Errorf("writing a dead letter to %s: %w", target.address, err)
+			}
 		}
 	}
 	return nil
 }
 
-// noteDeath adds the headers with which RabbitMQ describes a dead letter. It returns x-death, the latest death first.
+func (q *queue) noteDroppedLetter(cause string) {
+	s := q.server
+	s.metrics.messages.WithLabelValues("dropped").Inc()
+	s.dropLog.Log(s.log, slog.LevelWarn, "dropping a dead letter", "queue", q.address.String(), "cause", cause)
+}
+
+// noteDeath adds the headers with which RabbitMQ describes a dead letter. It returns the deaths since the message was
+// published, the latest first. A client that retries a message may publish the earlier ones again, and those make no cycle.
 func (m *message) noteDeath(queueName, reason string) []wire.Value {
 	if m.decoded.Headers == nil {
 		m.decoded.Headers = wire.Table{}
@@ -128,12 +144,15 @@ func (m *message) noteDeath(queueName, reason string) []wire.Value {
 		m.decoded.Delete(wire.Expiration)
 	}
 
-	deaths := make([]wire.Value, 1)
-	for _, v := range headers["x-death"].Array() {
+	deaths, own := make([]wire.Value, 1), 1
+	for i, v := range headers["x-death"].Array() {
 		if earlier := v.Table(); earlier["queue"] == death["queue"] && earlier["reason"] == death["reason"] {
 			death = earlier
-		} else {
-			deaths = append(deaths, v)
+			continue
+		}
+		deaths = append(deaths, v)
+		if i < m.ownDeaths {
+			own++
 		}
 	}
 
@@ -141,7 +160,8 @@ func (m *message) noteDeath(queueName, reason string) []wire.Value {
 	death["count"] = wire.Int(count + 1)
 	deaths[0] = death.Value()
 	headers["x-death"] = wire.Array(deaths...)
-	return deaths
+	m.ownDeaths = own
+	return deaths[:own]
 }
 
 // isCycle reports whether a dead letter would return to a queue although no client has rejected it on the way. Such a

@@ -15,6 +15,7 @@ import (
 const (
 	headerExchange   = "amqp.exchange"
 	headerProperties = "amqp.properties"
+	headerDeaths     = "amqp.deaths"
 )
 
 // never is the expiry of a message without a time to live.
@@ -25,6 +26,9 @@ type message struct {
 	wire.Content
 	exchange, routingKey string
 	decoded              wire.Properties // whoever changes them calls encodeProperties
+
+	// ownDeaths counts the first entries of x-death that the broker has written since a client published the message.
+	ownDeaths int
 }
 
 func (m *message) encodeProperties() { m.Properties = m.decoded.Encode() }
@@ -54,9 +58,12 @@ func (m *message) ttl() (int64, bool) {
 func (m *message) record() (r batch.Record, size int) {
 	r = batch.Record{Key: []byte(m.routingKey), Value: m.Body}
 	for _, name := range slices.Sorted(maps.Keys(m.decoded.Headers)) {
-		if text := m.decoded.Headers[name].Text(); text != "" && utf8.ValidString(name) {
+		if text := m.decoded.Headers[name].Text(); text != "" && utf8.ValidString(name) && name != headerDeaths {
 			r.Headers = append(r.Headers, batch.Header{Key: name, Value: []byte(text)})
 		}
+	}
+	if m.ownDeaths > 0 {
+		r.Headers = append(r.Headers, batch.Header{Key: headerDeaths, Value: []byte(strconv.Itoa(m.ownDeaths))})
 	}
 	r.Headers = append(r.Headers,
 		batch.Header{Key: headerExchange, Value: []byte(m.exchange)},
@@ -78,6 +85,9 @@ func (q *queue) messageOf(r *batch.Raw) *message {
 		if decoded, err := wire.DecodeProperties(encoded); err == nil {
 			exchange, _ := r.Header(headerExchange)
 			m.exchange, m.routingKey, m.Properties, m.decoded = string(exchange), string(r.Key), encoded, decoded
+			if deaths, hasDied := r.Header(headerDeaths); hasDied {
+				m.ownDeaths, _ = strconv.Atoi(string(deaths))
+			}
 			return m
 		}
 	}

@@ -25,6 +25,7 @@ var scenarios = map[string]func(testing.TB, *client){
 	"temporary queues": deletesTemporaryQueues,
 	"expiry":           expiresMessages,
 	"retry loop":       retriesThroughDeadLetters,
+	"delayed retries":  delaysARepublishedMessageAgain,
 	"length limit":     limitsLength,
 	"direct reply-to":  repliesDirectly,
 	"errors":           refusesMistakes,
@@ -230,6 +231,20 @@ func retriesThroughDeadLetters(t testing.TB, c *client) {
 		got = append(got, death.(args)["queue"], death.(args)["count"])
 	}
 	expect(t, fmt.Sprint(got), "[rejected pause pause 3 work 3]")
+}
+
+// Celery delays a task through a chain of queues, and retries it with the headers that it has got.
+func delaysARepublishedMessageAgain(t testing.TB, c *client) {
+	work := c.declare("", nil)
+	second := c.declare("", deadLettersTo(work, args{"x-message-ttl": 1}))
+	first := c.declare("", deadLettersTo(second, args{"x-message-ttl": 1}))
+	from := c.consume(work, nil)
+
+	var headers args
+	for range 3 {
+		c.publish("", first, message{Body: []byte("task"), Headers: headers})
+		headers = c.expectNext(from, "task").Headers
+	}
 }
 
 func limitsLength(t testing.TB, c *client) {

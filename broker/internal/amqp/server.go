@@ -88,7 +88,7 @@ type Server struct {
 	outgoing atomic.Int64        // bytes in all outboxes
 	readers  chan struct{}       // turns at reading from queues
 
-	refusalLog, failureLog lograte.Limiter
+	refusalLog, failureLog, dropLog lograte.Limiter
 
 	spawning      sync.RWMutex // keeps spawn from racing with Drain
 	running       sync.WaitGroup
@@ -120,7 +120,8 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 	m.Gauge("penstock_amqp_connections", "Open connections of AMQP clients.", s.conns.Len)
 	m.Gauge("penstock_amqp_queues", "Queues of AMQP clients.", func() int { return len(s.topology.allQueues()) })
 	messages := m.Counters("penstock_amqp_messages_total",
-		"Messages that were published, unroutable, delivered, rejected, expired, or beyond a length limit (maxlen).", "outcome")
+		"Messages that were published, unroutable, delivered, rejected, expired, beyond a length limit (maxlen), or dropped as dead letters.",
+		"outcome")
 	s.metrics = metrics{
 		Refusals:   m.Refusals("penstock_amqp_refusals_total", "Connections and methods that were refused or delayed."),
 		messages:   messages,
