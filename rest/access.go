@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"slices"
@@ -130,7 +131,13 @@ func applyUserChange(user *access.User, change api.UserChange) error {
 
 func (s *Server) deleteUser(c *gin.Context) (response, error) {
 	err := s.changeAccess(c, func(changes *access.Changes) error { return changes.DeleteUser(pathParam(c, "user")) })
-	return response{status: http.StatusNoContent}, err
+	if err != nil {
+		return response{}, err
+	}
+	if err := s.rejectRequestsOf(c, pathParam(c, "user")); err != nil {
+		return response{}, fmt.Errorf("the user is deleted, but may have pending requests that you should reject: %w", err)
+	}
+	return response{status: http.StatusNoContent}, nil
 }
 
 func (s *Server) changeRules(c *gin.Context) (response, error) {

@@ -188,7 +188,7 @@ func (s *Server) submitRequest(c *gin.Context) (response, error) {
 	if err := cmp.Or(err, decodeOnlyBody(c, &asked)); err != nil {
 		return response{}, err
 	}
-	if err := s.worker.Browser().RefuseInternal(asked.Topic); err != nil {
+	if err := s.refuseInternal(asked); err != nil {
 		return response{}, err
 	}
 
@@ -202,6 +202,36 @@ func (s *Server) submitRequest(c *gin.Context) (response, error) {
 		monitor.Announce(r)
 	}
 	return response{status: http.StatusCreated, body: r}, err
+}
+
+// refuseInternal returns an error if a request names a topic or the group of the workers.
+func (s *Server) refuseInternal(r api.NewRequest) error {
+	browser := s.worker.Browser()
+	return cmp.Or(browser.RefuseInternal(r.Topic), browser.RefuseWorkerGroup(r.Group))
+}
+
+// rejectRequestsOf rejects the pending requests of a user who was deleted. An approval would give access to whoever gets
+// that name next. The approval itself can't tell, since the users of certificates and tokens need not be stored.
+func (s *Server) rejectRequestsOf(c *gin.Context, user string) error {
+	if s.cfg.Requests == nil || !s.needsLogin() {
+		return nil
+	}
+	stored, err := s.requestStore(c)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := requestContext(c)
+	defer cancel()
+
+	all, err := stored.List(ctx)
+	decision := api.RequestDecision{State: api.RequestRejected, DecidedBy: sessionOf(c).User, Comment: "its author was deleted"}
+	for _, r := range all {
+		if r.User == user && r.State == api.RequestPending {
+			_, failure := stored.Decide(ctx, r.ID, decision)
+			err = cmp.Or(err, failure)
+		}
+	}
+	return err
 }
 
 // decideRequest returns a handler that gives a pending request a state.
@@ -227,6 +257,10 @@ func (s *Server) decideRequest(state api.RequestState) handler {
 }
 
 func (s *Server) approve(ctx context.Context, r api.Request, decision api.RequestDecision) (api.Request, error) {
+	if err := s.refuseInternal(r.NewRequest); err != nil { // an earlier release may have accepted it
+		return r, err
+	}
+
 	// A group often still has members. The request then stays pending, and can be approved once they have stopped.
 	if r.Kind == api.RequestOffsets && r.State == api.RequestPending {
 		if err := s.worker.Browser().CheckOffsets(ctx, r.Group, r.Offsets); err != nil {

@@ -54,7 +54,7 @@ func newApprovalServer(t *testing.T) approvalServer {
 	stored := requests.NewStore(clients, kafka.TopicSpec{Name: "requests"}, cfg.Log)
 	t.Cleanup(stored.Close)
 	cfg.Requests, cfg.Producers = func() *requests.Store { return stored }, b.Producers()
-	s.Server = New(cfg, browsingWorker{&fakeWorker{isReady: true}, browse.New(browse.Config{Clients: clients})})
+	s.Server = New(cfg, browsingWorker{&fakeWorker{isReady: true}, browse.New(browse.Config{Clients: clients, WorkerGroup: "connect-cluster"})})
 	s.admin = kadm.NewClient(s.client)
 	return s
 }
@@ -231,4 +231,25 @@ func TestNoACLLetsAUserForgeRequests(t *testing.T) {
 	if shop.IsAllowed(access.Write, access.Topic, "connect-access-requests") {
 		t.Error("a user may write to the topic of requests")
 	}
+}
+
+func TestARequestForTheGroupOfTheWorkersIsRefused(t *testing.T) {
+	s := newApprovalServer(t)
+	const body = `{"kind":"access","group":"connect-cluster","operations":["read"],"reason":"my consumer"}`
+	var asked api.NewRequest
+	s.must(json.Unmarshal([]byte(body), &asked))
+	stored, err := s.cfg.Requests().Submit(t.Context(), "shop", asked)
+	s.must(err)
+
+	s.expect("shop", "POST /api/v1/requests", body, 403, "the group of the workers")
+	s.expect("admin", "POST /api/v1/requests/"+stored.ID+"/approve", "{}", 403, "the group of the workers")
+}
+
+func TestTheRequestsOfADeletedUserCannotBeApproved(t *testing.T) {
+	s := newApprovalServer(t)
+	path := s.submit(`"kind":"access","topic":"sale","operations":["read"]`)
+
+	s.expect("admin", "DELETE /api/v1/access/users/shop", "", 204, "")
+
+	s.expect("admin", "POST "+path+"/approve", "{}", 409, "rejected")
 }

@@ -130,10 +130,18 @@ func offsetsAt(ctx context.Context, admin *kadm.Client, to string, topics []stri
 	return listed.Offsets(), explain(cmp.Or(err, listed.Error()), "topic "+strings.Join(topics, " or "), "")
 }
 
+// RefuseWorkerGroup returns an error for the group of the workers, whose members can run any connector and read its secrets.
+func (b *Browser) RefuseWorkerGroup(name string) error {
+	if name != "" && name == b.cfg.WorkerGroup {
+		return errs.Errorf(errs.Forbidden, "%s is the group of the workers, which can't be used or changed here", name)
+	}
+	return nil
+}
+
 // DeleteGroup deletes a group without members.
 func (b *Browser) DeleteGroup(ctx context.Context, name string) error {
-	if name == b.cfg.WorkerGroup {
-		return errs.Errorf(errs.Forbidden, "%s is the group of the workers", name)
+	if err := b.RefuseWorkerGroup(name); err != nil {
+		return err
 	}
 
 	answer, err := withAdmin(ctx, b, func(admin *kadm.Client) (kadm.DeleteGroupResponse, error) {
