@@ -39,14 +39,7 @@ func waitForChildren(t *testing.T, file string) (pids []int) {
 			}
 			pids = append(pids, pid)
 		}
-		isStarting := func(pid int) bool { // the environment is empty during an exec
-			if !isSleep(pid) {
-				return true
-			}
-			environ, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/environ")
-			return len(environ) == 0
-		}
-		return len(pids) == childCount && !slices.ContainsFunc(pids, isStarting)
+		return len(pids) == childCount
 	})
 
 	t.Cleanup(func() {

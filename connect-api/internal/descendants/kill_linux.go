@@ -9,6 +9,7 @@ import (
 
 const (
 	killTimeout = 5 * time.Second // long enough for processes that start others as fast as they are killed
+	execTimeout = time.Second
 	killPause   = time.Millisecond
 )
 
@@ -71,6 +72,20 @@ func (m Mark) find() []*Process {
 // isOn reports whether a process has the mark. It returns false for a process that has ended or belongs to
 // another user, because its environment can't be read.
 func (m Mark) isOn(pid int) bool {
-	environ, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
+	path := fmt.Sprintf("/proc/%d/environ", pid)
+	environ, err := os.ReadFile(path)
+	if err == nil && len(environ) == 0 { // it is also empty for a moment during an exec
+		for deadline := time.Now().Add(execTimeout); isInExec(pid) && time.Now().Before(deadline); {
+			time.Sleep(killPause)
+		}
+		environ, err = os.ReadFile(path)
+	}
 	return err == nil && m.isIn(string(environ))
+}
+
+// isInExec reports whether a process has new memory, in which the kernel has not yet set up its program.
+func isInExec(pid int) bool {
+	const memorySize, codeEnd = 20, 24 // the kernel sets the end of the code after the environment
+	fields := statOf(pid)
+	return len(fields) > codeEnd && fields[memorySize] != "0" && fields[codeEnd] == "0"
 }

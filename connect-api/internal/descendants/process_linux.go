@@ -67,17 +67,18 @@ func Below(pid int) []*Process {
 
 // parentOf returns the id of a process's parent, or 0 if the process has ended.
 func parentOf(pid int) int {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0
-	}
-
-	// The file contains "PID (NAME) STATE PARENT …". The name may contain anything, even parentheses.
-	afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
-	fields := strings.Fields(string(afterName))
+	fields := statOf(pid)
 	if len(fields) < 2 {
 		return 0
 	}
 	parent, _ := strconv.Atoi(fields[1])
 	return parent
+}
+
+// statOf returns the fields of /proc/PID/stat from the state on, or none if the process has ended.
+func statOf(pid int) []string {
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+
+	// The file contains "PID (NAME) STATE PARENT …". The name may contain anything, even parentheses.
+	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 }
