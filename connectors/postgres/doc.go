@@ -61,8 +61,6 @@
 //
 //   - A new table that is renamed, detached or dropped before the connector has seen it gets no warning, and may leave rows
 //     in a topic.
-//   - Before version 17, after a schema is renamed, changes can go to the old topic until the stream has caught up
-//     after the next poll, with a warning.
 //   - A domain or enum is dropped before its values are read. They may be sent as text.
 //   - A partition is a foreign table. It is in its root's snapshot, but has no changes.
 //   - Root and partition have different identity indexes. A key change is missed.

@@ -49,6 +49,10 @@ func (t *task) fitOffset(ctx context.Context, r *server.Replication) (*server.Sl
 		lost := lostLog(s, "slot %s does not exist on %s, so the changes after %s are gone. It was dropped, perhaps together with "+
 			"an earlier connector of this name, or the server is another one. If the offset is Debezium's, slot.name must be "+
 			"that of Debezium's slot", s.Slot, t.conn.Address(), o.Position)
+		if t.replicas != nil {
+			lost.reason = fmt.Sprintf("the pipeline's replication slot %s does not exist on %s, so the changes after %s are gone. "+
+				"Somebody has dropped it, or a failover or an upgrade has lost it", s.Slot, t.conn.Address(), o.Position)
+		}
 		lost.isSlotMissing = true
 		lost.isReplaced, err = t.lacksSentLog(r)
 		return nil, cmp.Or[error](err, lost)
