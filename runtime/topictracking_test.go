@@ -43,6 +43,10 @@ func TestTopicsAreReportedOnceUntilTheyAreReset(t *testing.T) {
 	}
 }
 
-func TestTopicsNeedNoTracker(t *testing.T) {
-	(&supervisor{environment: &environment{}}).trackTopics("c", 1)("a", [16]byte{}, 0)
+func TestTopicsCostNothingWithoutATracker(t *testing.T) {
+	track := (&supervisor{environment: &environment{}}).trackTopics("c", 1)
+
+	if n := testing.AllocsPerRun(100, func() { track("a", [16]byte{}, 0) }); n != 0 {
+		t.Errorf("%v allocations for a record", n)
+	}
 }
