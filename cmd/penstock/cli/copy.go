@@ -182,7 +182,7 @@ func (s *session) copy(ctx context.Context, file api.Pipeline) error {
 		return fmt.Errorf("all tables were loaded, but only some may be in place. Run the copy again with --replace:\n%w", err)
 	}
 	if err := s.handCopyOver(ctx, file.Name); err != nil {
-		return fmt.Errorf("the tables are copied, but still have Penstock's state: %w", err)
+		return fmt.Errorf("the tables are copied, but the last step has failed, and they may still have Penstock's state: %w", err)
 	}
 
 	if s.format != tableFormat {

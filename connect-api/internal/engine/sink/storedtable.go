@@ -89,6 +89,7 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 		return err
 	}
 	step.State, step.IsLoading = contract.State{Revision: t.revision + 1, Data: data}, s.IsApplying()
+	step.IsAwaited = !s.HasLoad() && (s.Barrier > t.stored.Barrier || t.stored.HasLoad())
 	step.EndsRanges = t.stored.Load != nil && (s.Load == nil || s.Generation != t.stored.Generation)
 	if s.TakesRanges() {
 		step.IsLoading = step.Table.IsStaged || !s.IsFollowing()

@@ -63,3 +63,14 @@ func (t *Target) setRefresh(ctx context.Context, index string, interval any) err
 	request := esapi.IndicesPutSettingsRequest{Index: cluster.InPath(index), Body: body}
 	return t.call(ctx, "setting the refresh interval of index "+index, request, nil)
 }
+
+// refreshIfAwaited lets searches find all rows of a table before a command says that it has them. The index may not exist yet.
+func (t *Target) refreshIfAwaited(ctx context.Context, s *replica.Step) error {
+	if !s.IsAwaited {
+		return nil
+	}
+	alias := s.Table.Name.Table
+	request := esapi.IndicesRefreshRequest{Index: cluster.InPath(alias), IgnoreUnavailable: new(true)}
+	_, err := t.callShards(ctx, "refreshing index "+alias, request)
+	return err
+}

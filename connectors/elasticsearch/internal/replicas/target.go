@@ -92,6 +92,9 @@ func (t *Target) step(ctx context.Context, s *replica.Step, change func(*slot) e
 	if err := change(claimed); err != nil {
 		return err
 	}
+	if err := t.refreshIfAwaited(ctx, s); err != nil {
+		return err
+	}
 	return t.store(ctx, claimed, s.State)
 }
 

@@ -84,6 +84,14 @@ func New(cfg Config) (*Target, error) {
 	return r, nil
 }
 
+// Close closes the target of a task, and leaves all rows of SQLite in its one file.
+func (r *Target) Close(ctx context.Context) error {
+	return errors.Join(r.Checkpoint(ctx), r.Store.Close(ctx))
+}
+
+// Close makes no checkpoint, since sessions come and go while a task writes.
+func (s sessionTarget) Close(ctx context.Context) error { return s.Store.Close(ctx) }
+
 // OpenSession returns a session for plans, loads, verification and the cutover.
 func OpenSession(cfg Config) (connectapi.Scanner, error) {
 	target, err := New(keepingJournalMode(cfg))
@@ -99,7 +107,7 @@ func Validate(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = s.Close(ctx) }()
+	defer func() { _ = s.Store.Close(ctx) }()
 
 	if s.DB.IsMissingFile() {
 		return s.DB.CheckFolder()

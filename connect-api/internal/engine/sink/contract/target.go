@@ -139,6 +139,10 @@ type Step struct {
 
 	IsLoading bool // more rows of a load follow. A target may favor speed until a step without it
 
+	// IsAwaited says that a command may report success after this step, which answers a barrier or ends a load. A target whose
+	// readers see its writes with a delay should make all rows of the table visible before it stores the State.
+	IsAwaited bool
+
 	// AwaitsRanges says that the writers of a [Loader] fill the table, with about ExpectedRows. After Create or Stage, a target may
 	// leave its indexes to [Indexer.EndRanges].
 	AwaitsRanges bool

@@ -8,5 +8,8 @@ import (
 
 // EndCopy is like HandOver for the tables of a one-off copy. They get no marks, so that nothing of Penstock's stays.
 func (f *Finisher) EndCopy(ctx context.Context, tables []*replica.Table) error {
-	return f.release(ctx, tables)
+	if err := f.release(ctx, tables); err != nil {
+		return err
+	}
+	return f.Checkpoint(ctx)
 }
