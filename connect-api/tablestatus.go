@@ -43,6 +43,10 @@ type TableStatus struct {
 	// Approval identifies a schema change at which a sink has paused the table. See replica.approved.
 	Approval string
 
+	// FailedAttempts counts how often in a row the task has tried a failed or paused table in vain. If it is not 0, the task will
+	// try again, and a command that waits for the table waits for that attempt.
+	FailedAttempts int64
+
 	Rows         int64 // that the present or the last load has read or written
 	ExpectedRows int64 // an estimate of all its rows; 0: unknown
 

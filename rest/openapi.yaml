@@ -2738,6 +2738,8 @@ components:
         lag_ms: {type: integer, description: The age of the oldest change that the target lacks}
         barrier: {type: integer}
         needs_approval: {type: boolean}
+        retry: {type: string, enum: [due, none], description: Whether a failed or paused table is tried again; absent if that is unknown}
+        failed_attempts: {type: integer, description: How often in a row a table with a due retry was tried in vain}
         failure: {type: string, description: Why a table that is being loaded has failed before}
         verified:
           type: object

@@ -2869,22 +2869,23 @@ func (x *TableList) GetTables() []*TableStatus {
 
 // TableStatus is what a task says about a table of a table stream.
 type TableStatus struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	Table         string                 `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`
-	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // loading, streaming, resyncing, paused, failed or dropped
-	Cause         string                 `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
-	NeedsLoad     bool                   `protobuf:"varint,5,opt,name=needs_load,json=needsLoad,proto3" json:"needs_load,omitempty"`
-	Barrier       int64                  `protobuf:"varint,6,opt,name=barrier,proto3" json:"barrier,omitempty"`
-	Approval      string                 `protobuf:"bytes,7,opt,name=approval,proto3" json:"approval,omitempty"`
-	Rows          int64                  `protobuf:"varint,8,opt,name=rows,proto3" json:"rows,omitempty"`
-	ExpectedRows  int64                  `protobuf:"varint,9,opt,name=expected_rows,json=expectedRows,proto3" json:"expected_rows,omitempty"`
-	LagMs         int64                  `protobuf:"varint,10,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
-	LoadsFor      string                 `protobuf:"bytes,11,opt,name=loads_for,json=loadsFor,proto3" json:"loads_for,omitempty"` // of a source: the targets of its load, with commas between them, or * for all
-	Loads         string                 `protobuf:"bytes,12,opt,name=loads,proto3" json:"loads,omitempty"`                       // the progress of loads in ranges, as JSON
-	Taken         int64                  `protobuf:"varint,13,opt,name=taken,proto3" json:"taken,omitempty"`                      // of a sink: the offset up to which an open transaction of its target has the records, or 0
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Topic          string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Table          string                 `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`
+	State          string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // loading, streaming, resyncing, paused, failed or dropped
+	Cause          string                 `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	NeedsLoad      bool                   `protobuf:"varint,5,opt,name=needs_load,json=needsLoad,proto3" json:"needs_load,omitempty"`
+	Barrier        int64                  `protobuf:"varint,6,opt,name=barrier,proto3" json:"barrier,omitempty"`
+	Approval       string                 `protobuf:"bytes,7,opt,name=approval,proto3" json:"approval,omitempty"`
+	Rows           int64                  `protobuf:"varint,8,opt,name=rows,proto3" json:"rows,omitempty"`
+	ExpectedRows   int64                  `protobuf:"varint,9,opt,name=expected_rows,json=expectedRows,proto3" json:"expected_rows,omitempty"`
+	LagMs          int64                  `protobuf:"varint,10,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	LoadsFor       string                 `protobuf:"bytes,11,opt,name=loads_for,json=loadsFor,proto3" json:"loads_for,omitempty"`                    // of a source: the targets of its load, with commas between them, or * for all
+	Loads          string                 `protobuf:"bytes,12,opt,name=loads,proto3" json:"loads,omitempty"`                                          // the progress of loads in ranges, as JSON
+	Taken          int64                  `protobuf:"varint,13,opt,name=taken,proto3" json:"taken,omitempty"`                                         // of a sink: the offset up to which an open transaction of its target has the records, or 0
+	FailedAttempts int64                  `protobuf:"varint,14,opt,name=failed_attempts,json=failedAttempts,proto3" json:"failed_attempts,omitempty"` // in a row, of a failed or paused table that the task will try again; else 0
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TableStatus) Reset() {
@@ -3004,6 +3005,13 @@ func (x *TableStatus) GetLoads() string {
 func (x *TableStatus) GetTaken() int64 {
 	if x != nil {
 		return x.Taken
+	}
+	return 0
+}
+
+func (x *TableStatus) GetFailedAttempts() int64 {
+	if x != nil {
+		return x.FailedAttempts
 	}
 	return 0
 }
@@ -5198,7 +5206,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
-	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xd3\x02\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xfc\x02\n" +
 	"\vTableStatus\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
@@ -5214,7 +5222,8 @@ const file_connect_proto_rawDesc = "" +
 	" \x01(\x03R\x05lagMs\x12\x1b\n" +
 	"\tloads_for\x18\v \x01(\tR\bloadsFor\x12\x14\n" +
 	"\x05loads\x18\f \x01(\tR\x05loads\x12\x14\n" +
-	"\x05taken\x18\r \x01(\x03R\x05taken\"\xbe\x02\n" +
+	"\x05taken\x18\r \x01(\x03R\x05taken\x12'\n" +
+	"\x0ffailed_attempts\x18\x0e \x01(\x03R\x0efailedAttempts\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +

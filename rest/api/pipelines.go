@@ -248,8 +248,18 @@ type TableState struct {
 	Barrier       int64 `json:"barrier,omitempty"`
 	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change
 
+	// Retry is RetryDue or RetryNone for a failed or paused table, or empty if its connector does not say.
+	Retry          string `json:"retry,omitempty"`
+	FailedAttempts int64  `json:"failed_attempts,omitempty"` // in a row, while a retry is due
+
 	Verified *LastVerified `json:"verified,omitempty"` // in a target; nil: it never was
 }
+
+// These are the values of [TableState.Retry].
+const (
+	RetryDue  = "due"  // the table is tried again after a backoff
+	RetryNone = "none" // it waits for a user's command
+)
 
 // PipelineResource is something that a pipeline keeps in its source until it is deleted, such as a replication slot.
 type PipelineResource struct {

@@ -57,19 +57,20 @@ type tablesRecord struct {
 }
 
 type storedTable struct {
-	Topic        string                `json:"topic"`
-	Table        string                `json:"table"`
-	State        connectapi.TableState `json:"state"`
-	Cause        string                `json:"cause,omitempty"`
-	NeedsLoad    bool                  `json:"needs_load,omitempty"`
-	LoadsFor     string                `json:"loads_for,omitempty"`
-	Loads        string                `json:"loads,omitempty"`
-	Barrier      int64                 `json:"barrier,omitempty"`
-	Approval     string                `json:"approval,omitempty"`
-	Rows         int64                 `json:"rows,omitempty"`
-	ExpectedRows int64                 `json:"expected_rows,omitempty"`
-	Taken        int64                 `json:"taken,omitempty"`
-	LagMillis    int64                 `json:"lag_ms,omitempty"`
+	Topic          string                `json:"topic"`
+	Table          string                `json:"table"`
+	State          connectapi.TableState `json:"state"`
+	Cause          string                `json:"cause,omitempty"`
+	NeedsLoad      bool                  `json:"needs_load,omitempty"`
+	LoadsFor       string                `json:"loads_for,omitempty"`
+	Loads          string                `json:"loads,omitempty"`
+	Barrier        int64                 `json:"barrier,omitempty"`
+	Approval       string                `json:"approval,omitempty"`
+	FailedAttempts int64                 `json:"failed_attempts,omitempty"`
+	Rows           int64                 `json:"rows,omitempty"`
+	ExpectedRows   int64                 `json:"expected_rows,omitempty"`
+	Taken          int64                 `json:"taken,omitempty"`
+	LagMillis      int64                 `json:"lag_ms,omitempty"`
 }
 
 // TableReport is the last list of tables of a task.
@@ -127,19 +128,20 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 	list := make([]storedTable, len(tables))
 	for i, t := range tables {
 		list[i] = storedTable{
-			Topic:        t.Topic,
-			Table:        t.Table,
-			State:        t.State,
-			Cause:        strings.ToValidUTF8(t.Cause[:min(len(t.Cause), maxCauseBytes)], ""),
-			NeedsLoad:    t.NeedsLoad,
-			LoadsFor:     t.LoadsFor,
-			Loads:        t.Loads,
-			Barrier:      t.Barrier,
-			Approval:     t.Approval,
-			Rows:         t.Rows,
-			ExpectedRows: t.ExpectedRows,
-			Taken:        t.Taken,
-			LagMillis:    t.Lag.Milliseconds(),
+			Topic:          t.Topic,
+			Table:          t.Table,
+			State:          t.State,
+			Cause:          strings.ToValidUTF8(t.Cause[:min(len(t.Cause), maxCauseBytes)], ""),
+			NeedsLoad:      t.NeedsLoad,
+			LoadsFor:       t.LoadsFor,
+			Loads:          t.Loads,
+			Barrier:        t.Barrier,
+			Approval:       t.Approval,
+			FailedAttempts: t.FailedAttempts,
+			Rows:           t.Rows,
+			ExpectedRows:   t.ExpectedRows,
+			Taken:          t.Taken,
+			LagMillis:      t.Lag.Milliseconds(),
 		}
 	}
 	return encodeJSON(list)
@@ -186,19 +188,20 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 	tables := make([]connectapi.TableStatus, len(list))
 	for i, t := range list {
 		tables[i] = connectapi.TableStatus{
-			Topic:        t.Topic,
-			Table:        t.Table,
-			State:        t.State,
-			Cause:        t.Cause,
-			NeedsLoad:    t.NeedsLoad,
-			LoadsFor:     t.LoadsFor,
-			Loads:        t.Loads,
-			Barrier:      t.Barrier,
-			Approval:     t.Approval,
-			Rows:         t.Rows,
-			ExpectedRows: t.ExpectedRows,
-			Taken:        t.Taken,
-			Lag:          time.Duration(t.LagMillis) * time.Millisecond,
+			Topic:          t.Topic,
+			Table:          t.Table,
+			State:          t.State,
+			Cause:          t.Cause,
+			NeedsLoad:      t.NeedsLoad,
+			LoadsFor:       t.LoadsFor,
+			Loads:          t.Loads,
+			Barrier:        t.Barrier,
+			Approval:       t.Approval,
+			FailedAttempts: t.FailedAttempts,
+			Rows:           t.Rows,
+			ExpectedRows:   t.ExpectedRows,
+			Taken:          t.Taken,
+			Lag:            time.Duration(t.LagMillis) * time.Millisecond,
 		}
 	}
 	return tables, nil

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +18,11 @@ import (
 const (
 	unreachablePatience = time.Minute
 	failedTaskPatience  = 20 * time.Second
+	retryPatience       = 5 * time.Minute // bounds the wait for a retry that is due, whose backoff is at most a minute
+
+	// These are for a table whose connector does not say whether it is retried.
 	failedTablePatience = 5 * time.Second
-	pausePatience       = 3 * time.Second // a sink first tries a paused table again after up to a second
+	pausePatience       = 3 * time.Second
 
 	recoveryTime = 5 * time.Second // for which a connector must work until its earlier trouble is forgotten
 )
@@ -144,12 +148,17 @@ var errNotCaughtUp = errors.New("has not caught up")
 type catchUpGoal struct {
 	barrier int64 // 0: none was sent yet
 
-	since     map[[2]string]time.Time // when something was first seen wrong, by connector or target, and topic or code
-	troubleAt map[string]time.Time    // when a connector was last seen in trouble
+	since        map[[2]string]time.Time // when something was first seen wrong, by connector or target, and topic or code
+	troubleAt    map[string]time.Time    // when a connector was last seen in trouble
+	lastAttempts map[[2]string]int64     // the attempt after which a table is given up, by target and topic
 }
 
 func newCatchUpGoal() *catchUpGoal {
-	return &catchUpGoal{since: map[[2]string]time.Time{}, troubleAt: map[string]time.Time{}}
+	return &catchUpGoal{
+		since:        map[[2]string]time.Time{},
+		troubleAt:    map[string]time.Time{},
+		lastAttempts: map[[2]string]int64{},
+	}
 }
 
 // lasted notes that something is wrong, and returns since how long.
@@ -273,13 +282,10 @@ func (g *catchUpGoal) checkConnector(c api.PipelineConnector, now time.Time) str
 func (g *catchUpGoal) checkTable(
 	table api.PipelineTable, target api.PipelineConnector, state api.TableState, now time.Time,
 ) (isSettled bool, problem string) {
-	patience := pausePatience
 	switch {
 	case target.State == api.Failed || target.IsUnreachable: // its tables may fail with it, and it gets more time
 		return false, ""
-	case state.State == api.TableFailed:
-		patience = failedTablePatience
-	case state.State == api.TablePaused:
+	case state.State == api.TableFailed, state.State == api.TablePaused:
 	case table.Source == nil: // no barrier comes for it
 		return true, ""
 	default:
@@ -287,9 +293,29 @@ func (g *catchUpGoal) checkTable(
 		return isCurrent && state.Barrier >= g.barrier, ""
 	}
 
-	if g.lasted(target.Name, table.Topic, now) < patience {
+	if g.awaitsRetry(target.Name, table.Topic, state, now) {
 		return false, ""
 	}
 	verb := map[string]string{api.TableFailed: "has failed", api.TablePaused: "is paused"}[state.State]
 	return true, fmt.Sprintf("table %s %s in target %s: %s", table.Name, verb, target.Name, state.Cause)
+}
+
+// awaitsRetry reports whether a failed or paused table may still recover. The user may have removed the cause just before the
+// command, so an attempt has to fail while the command watches. A new failure gets two retries, since it may be a deadlock.
+func (g *catchUpGoal) awaitsRetry(target, topic string, state api.TableState, now time.Time) bool {
+	patience, minAttempts := pausePatience, int64(2)
+	if state.State == api.TableFailed {
+		patience, minAttempts = failedTablePatience, 3
+	}
+
+	switch key, lasted := [2]string{target, topic}, g.lasted(target, topic, now); state.Retry {
+	case api.RetryNone:
+		return false
+	case api.RetryDue:
+		next := max(state.FailedAttempts+1, minAttempts)
+		g.lastAttempts[key] = min(cmp.Or(g.lastAttempts[key], next), next) // a new task counts from the start
+		return state.FailedAttempts < g.lastAttempts[key] && lasted < retryPatience
+	default:
+		return lasted < patience
+	}
 }

@@ -78,3 +78,29 @@ func TestTargetsKeepTheirNamesWhenTheirURLsAreReordered(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
+
+func TestCatchingUpWaitsOnlyForARetryThatIsDue(t *testing.T) {
+	goal, start := newCatchUpGoal(), time.Now()
+	for _, step := range []struct {
+		table, retry string
+		attempts     int64
+		after        time.Duration
+		isGivenUp    bool
+	}{
+		{"a", api.RetryNone, 0, 0, true},
+		{"b", api.RetryDue, 7, 0, false},
+		{"b", api.RetryDue, 7, time.Minute, false},
+		{"b", api.RetryDue, 8, time.Minute, true},
+		{"c", api.RetryDue, 1, 0, false},
+		{"c", api.RetryDue, 2, 0, false},
+		{"c", api.RetryDue, 3, 0, true},
+	} {
+		state := api.TableState{State: api.TableFailed, Retry: step.retry, FailedAttempts: step.attempts}
+
+		isGivenUp, _ := goal.checkTable(api.PipelineTable{Topic: step.table}, api.PipelineConnector{}, state, start.Add(step.after))
+
+		if isGivenUp != step.isGivenUp {
+			t.Errorf("%+v: got %v", step, isGivenUp)
+		}
+	}
+}

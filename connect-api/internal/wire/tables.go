@@ -27,19 +27,20 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 	for _, t := range tables[:min(len(tables), connectapi.MaxTables+1)] {
 		t = boundedTable(t, &room)
 		m.Tables = append(m.Tables, &connectpb.TableStatus{
-			Topic:        t.Topic,
-			Table:        t.Table,
-			State:        string(t.State),
-			Cause:        t.Cause,
-			NeedsLoad:    t.NeedsLoad,
-			LoadsFor:     t.LoadsFor,
-			Loads:        t.Loads,
-			Barrier:      t.Barrier,
-			Approval:     t.Approval,
-			Rows:         t.Rows,
-			ExpectedRows: t.ExpectedRows,
-			Taken:        t.Taken,
-			LagMs:        t.Lag.Milliseconds(),
+			Topic:          t.Topic,
+			Table:          t.Table,
+			State:          string(t.State),
+			Cause:          t.Cause,
+			NeedsLoad:      t.NeedsLoad,
+			LoadsFor:       t.LoadsFor,
+			Loads:          t.Loads,
+			Barrier:        t.Barrier,
+			Approval:       t.Approval,
+			FailedAttempts: t.FailedAttempts,
+			Rows:           t.Rows,
+			ExpectedRows:   t.ExpectedRows,
+			Taken:          t.Taken,
+			LagMs:          t.Lag.Milliseconds(),
 		})
 	}
 	return m
@@ -56,19 +57,20 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 	tables, room := make([]connectapi.TableStatus, len(m.Tables)), maxCausesBytes
 	for i, t := range m.Tables {
 		tables[i] = boundedTable(connectapi.TableStatus{
-			Topic:        t.Topic,
-			Table:        t.Table,
-			State:        connectapi.TableState(t.State),
-			Cause:        t.Cause,
-			NeedsLoad:    t.NeedsLoad,
-			LoadsFor:     t.LoadsFor,
-			Loads:        t.Loads,
-			Barrier:      t.Barrier,
-			Approval:     t.Approval,
-			Rows:         t.Rows,
-			ExpectedRows: t.ExpectedRows,
-			Taken:        t.Taken,
-			Lag:          time.Duration(t.LagMs) * time.Millisecond,
+			Topic:          t.Topic,
+			Table:          t.Table,
+			State:          connectapi.TableState(t.State),
+			Cause:          t.Cause,
+			NeedsLoad:      t.NeedsLoad,
+			LoadsFor:       t.LoadsFor,
+			Loads:          t.Loads,
+			Barrier:        t.Barrier,
+			Approval:       t.Approval,
+			FailedAttempts: t.FailedAttempts,
+			Rows:           t.Rows,
+			ExpectedRows:   t.ExpectedRows,
+			Taken:          t.Taken,
+			Lag:            time.Duration(t.LagMs) * time.Millisecond,
 		}, &room)
 	}
 	return tables, nil

@@ -43,6 +43,7 @@ type State struct {
 	config      string             // see Flow.Config
 	tables      map[Key]tableState // never changed
 	failures    map[Key]string     // the causes of the tables that have failed, and have not streamed since; never changed
+	loadedRows  map[Key]int64      // see followLoads; never changed
 }
 
 // tableState is what the controller remembers of a table in a target.
@@ -103,6 +104,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 		return s, nil
 	}
 
+	s.loadedRows = s.followLoads(f)
 	if s.failures = s.followFailures(f); s.config != f.Config { // the edit may have removed an obstacle
 		s.config, s.tables = f.Config, maps.Clone(s.tables)
 		maps.DeleteFunc(s.tables, func(_ Key, t tableState) bool { return t.hasFailed })

@@ -28,7 +28,9 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 			if state, isKept := stateIn(f, target, topic, s.HasFailed(key)); isKept {
 				if state.State == api.TableLoading || state.State == api.TableResyncing {
 					state.Failure = s.failures[key]
+					state.Rows = max(state.Rows, s.loadedRows[key])
 				}
+				state.Retry, state.FailedAttempts = s.retryOf(key, target.Tables[topic])
 				state.LagMillis = lags.Of(key, state.State, now).Milliseconds()
 				table.Targets[target.Name] = state
 			}
@@ -40,6 +42,34 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Topic, b.Topic))
 	})
 	return tables
+}
+
+// retryOf returns whether a table that has failed or is paused in its target is tried again, and how many attempts have failed.
+func (s State) retryOf(key Key, sink connectapi.TableStatus) (retry string, failedAttempts int64) {
+	switch {
+	case !isHalted(sink):
+		return "", 0
+	case sink.Approval != "", s.HasFailed(key) && isRefusingLoads(sink):
+		return api.RetryNone, 0
+	case sink.FailedAttempts > 0:
+		return api.RetryDue, sink.FailedAttempts
+	}
+	return "", 0
+}
+
+// followLoads returns the most rows that each running load in ranges has shown. The source counts rows before they are committed,
+// and stops counting before the sink has caught up, so their counts alone can fall.
+func (s State) followLoads(f Flow) map[Key]int64 {
+	rows := map[Key]int64{}
+	for topic, source := range f.Source.Tables {
+		for _, target := range f.Targets {
+			if sink := target.Tables[topic]; sink.Loads != "" && !isHalted(sink) {
+				key := Key{target.Name, topic}
+				rows[key] = max(s.loadedRows[key], describeInTarget(source, target, topic, false).Rows)
+			}
+		}
+	}
+	return rows
 }
 
 // stateIn returns the state of a table in a target, with the lag that its sink has reported.

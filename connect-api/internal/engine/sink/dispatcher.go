@@ -66,9 +66,10 @@ type topic struct {
 
 	refusal *refusal // nil unless it looks for a later load
 
-	failure   error // until the table has got past failedAt
-	failedAt  int64
-	waitsFrom time.Time // for its former name
+	failure        error // until the table has got past failedAt
+	failedAt       int64
+	failedAttempts int64     // since it last got past a failure
+	waitsFrom      time.Time // for its former name
 
 	pendingFrom time.Time // of the first ErrPending since the table last got past its failure
 
@@ -331,7 +332,7 @@ func (d *dispatcher) noteDurable(t *topic) {
 		t.hold = nil
 	}
 	if t.failure != nil && t.last >= t.failedAt {
-		t.failure, t.pendingFrom = nil, time.Time{}
+		t.failure, t.failedAttempts, t.pendingFrom = nil, 0, time.Time{}
 		d.task.Recover(t.partition) // its offset may stay at the start of a load
 		d.status.noteChange()
 	}
@@ -351,6 +352,7 @@ func (d *dispatcher) fail(t *topic, err error) error {
 	hold := t.hold
 	t.forget()
 	t.failure, t.failedAt = err, t.last
+	t.failedAttempts++
 	d.status.noteChange()
 	return d.task.Abandon(hold, failure)
 }

@@ -62,7 +62,7 @@ func (d *dispatcher) statusOf(t *topic) connectapi.TableStatus {
 	default:
 		status.State = connectapi.TableFailed
 	}
-	status.Cause, status.NeedsLoad = d.describeFailure(t), false
+	status.Cause, status.NeedsLoad, status.FailedAttempts = d.describeFailure(t), false, t.failedAttempts
 	return status
 }
 
