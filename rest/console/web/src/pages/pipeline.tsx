@@ -11,7 +11,7 @@ import { Plots } from '../parts/plots';
 import { Name } from '../parts/table';
 import { askToDelete, askToRepair, askToResync, preview, verify } from './pipeline/actions';
 import { LoadProgress } from './pipeline/loads';
-import { Problems } from './pipeline/problems';
+import { isInNotices, Problems } from './pipeline/problems';
 import { Tables } from './pipeline/tables';
 import { VerificationCard } from './pipeline/verification';
 
@@ -64,10 +64,10 @@ function Details({ list }: { list: PipelineTables }) {
       {parameter('verification') && <VerificationCard key={parameter('verification')} pipeline={pipeline.name} />}
 
       <div class="route">
-        <SideCard side={pipeline.source} label={t('Source')} backlog={pipeline.backlog} />
+        <SideCard side={pipeline.source} label={t('Source')} pipeline={pipeline} />
         <div>
           {pipeline.targets.map((target) => (
-            <SideCard key={target.name} side={target} label={target.name} />
+            <SideCard key={target.name} side={target} label={target.name} pipeline={pipeline} />
           ))}
         </div>
       </div>
@@ -96,17 +96,13 @@ function describeBacklog({ used_ratio, left_ms }: NonNullable<Pipeline['backlog'
   return left_ms ? `${used} · ${t('At the present rate it lasts {time}.', { time: duration(left_ms / 1000) })}` : used;
 }
 
-function SideCard({ side, label, backlog }: { side: Side; label: string; backlog?: Pipeline['backlog'] }) {
+function SideCard({ side, label, pipeline }: { side: Side; label: string; pipeline: Pipeline }) {
+  const backlog = side === pipeline.source ? pipeline.backlog : undefined;
   const { unread_bytes, retained_bytes } = side;
   const facts = [
     unread_bytes && t('Not read yet: {size}', { size: bytes(unread_bytes) }),
     retained_bytes && t('WAL kept for the slot: {size}', { size: bytes(retained_bytes) }),
   ].filter(Boolean);
-
-  // The problems of the pipeline already say why a side has failed or does not respond, up to this length.
-  const maxInProblems = 300;
-  const isTold =
-    (side.unreachable || side.stalled || side.state === 'FAILED') && (side.problem ?? '').length <= maxInProblems;
 
   return (
     <section class="card side">
@@ -127,7 +123,7 @@ function SideCard({ side, label, backlog }: { side: Side; label: string; backlog
       {backlog && (backlog.left_ms || backlog.used_ratio >= 0.01) && (
         <p class={`cause ${backlog.used_ratio > 0.5 ? 'warn' : 'quiet'}`}>{describeBacklog(backlog)}</p>
       )}
-      {side.problem && !isTold && <p class="cause sentence warn">{side.problem}</p>}
+      {side.problem && !isInNotices(pipeline, side.problem) && <p class="cause sentence warn">{side.problem}</p>}
     </section>
   );
 }

@@ -46,20 +46,40 @@ function noticesOf(side: Side) {
   });
 }
 
-export function Problems({ pipeline }: { pipeline: Pipeline }) {
-  const { name } = pipeline;
+/** repeats reports whether a text has the start of another. The server cuts long texts off. */
+const repeats = (text: string, other: string) => text.includes(other.slice(0, 100));
+
+/** isInNotices reports whether the notices above a pipeline show a text, so that its cards and rows need not repeat it. */
+export function isInNotices(pipeline: Pipeline, text?: string) {
+  const shown = sidesOf(pipeline).flatMap((side) => noticesOf(side).flatMap(({ messages }) => messages));
+  return !!text && [...problemsOf(pipeline), ...shown].some((notice) => notice.includes(text));
+}
+
+/** problemsOf returns the problems of a pipeline that no condition tells, with the whole error of a side that is down. */
+function problemsOf(pipeline: Pipeline) {
   const notices = sidesOf(pipeline).flatMap(noticesOf);
 
   // A condition that is a problem is shown as the condition, which has the whole text and the button. The list cuts it off.
-  const comparedLength = 100;
   const isCondition = (problem: string) =>
-    notices.some(({ messages }) => messages.some((message) => problem.includes(message.slice(0, comparedLength))));
+    notices.some(({ messages }) => messages.some((message) => repeats(problem, message)));
   const isGap = (problem: string) =>
     notices.some(
       ({ side, condition }) =>
         gapCodes.includes(condition.code) && problem.startsWith(`changes are missing in target ${side.name}:`),
     );
-  const problems = pipeline.problems?.filter((problem) => !isCondition(problem) && !isGap(problem)) ?? [];
+
+  const maxInProblems = 300; // characters
+  const uncut = (listed: string) => {
+    const whole = sidesOf(pipeline).find(({ problem }) => problem && repeats(listed, problem))?.problem ?? '';
+    return listed.replace([...whole].slice(0, maxInProblems).join(''), () => whole);
+  };
+  return pipeline.problems?.filter((problem) => !isCondition(problem) && !isGap(problem)).map(uncut) ?? [];
+}
+
+export function Problems({ pipeline }: { pipeline: Pipeline }) {
+  const { name } = pipeline;
+  const notices = sidesOf(pipeline).flatMap(noticesOf);
+  const problems = problemsOf(pipeline);
 
   const connectors = sidesOf(pipeline).map((side) => side.connector);
   const alerts = (usePoll<Alerts>('/api/v1/alerts', 4000).data?.firing ?? [])
