@@ -49,6 +49,10 @@ type coroutine struct {
 	callEnded <-chan struct{} // closed when the call for which it is suspended has returned; nil while it runs
 	err       error
 	offset    int64 // from which the topic is read again afterwards
+
+	// The status only mentions a call once it has taken longStep. Ordinary writes of a load are suspended all the time.
+	longAt time.Time
+	isLong bool
 }
 
 func (t *topic) isBusy() bool { return t.work != nil && t.work.callEnded != nil }
@@ -103,6 +107,7 @@ func (d *dispatcher) resumeFinished(ctx context.Context) error {
 
 	return wave.Run(d.calls.waves, width, busy, func(t *topic) error {
 		c := t.work
+		d.background.noteIfLong(c)
 		if !wait.IsClosed(c.callEnded) || d.transactions.mustWait(t) || !d.background.advance(ctx, t) {
 			return nil
 		}
@@ -116,6 +121,18 @@ func (d *dispatcher) resumeFinished(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+const longStep = 5 * time.Second
+
+// noteIfLong updates the status if the call of a suspended coroutine has become long, or else asks for a flush at that time.
+func (b *background) noteIfLong(c *coroutine) {
+	if time.Now().Before(c.longAt) {
+		b.task.FlushAt(c.longAt)
+	} else if !c.isLong {
+		c.isLong = true
+		b.status.noteChange()
+	}
 }
 
 // interrupt cancels the work on a table that goes on in the background, and does not wait for it. A call may take some time to
@@ -193,7 +210,8 @@ func (b *background) suspend(topic *topic, c *coroutine, ended <-chan struct{}) 
 		topic.replica.writer.uncountBuffer()
 	}
 
-	c.callEnded = ended
+	c.callEnded, c.longAt, c.isLong = ended, time.Now().Add(longStep), false
+	b.noteIfLong(c)
 	defer func() { c.callEnded = nil }()
 	return c.yield(struct{}{})
 }

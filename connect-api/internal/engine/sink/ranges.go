@@ -245,7 +245,7 @@ func (ld *loader) describeLoad(s *tablestate.State) string {
 	if !s.TakesRanges() {
 		p.Cause = "it applies the changes that have come during its load"
 	}
-	if topic := ld.table.topic; topic != nil && topic.isBusy() {
+	if topic := ld.table.topic; topic != nil && topic.isBusy() && topic.work.isLong {
 		p.Cause = "the target is working on it, for example to build an index or to swap it in"
 	}
 	return load.EncodeProgress(p)
