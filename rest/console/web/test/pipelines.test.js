@@ -228,6 +228,23 @@ test('a table without a key is told of once', async () => {
   await database('source', 'DROP TABLE keyless');
 });
 
+test('a long error of the source is shown once, and whole', async () => {
+  const error = `the slot is in use${', and more'.repeat(40)}: stop the other reader`;
+  await page.route('**/pipelines/shop/tables*', async (route) => {
+    const list = await read('/pipelines/shop/tables');
+    Object.assign(list.pipeline.source, { state: 'FAILED', problem: error });
+    list.pipeline.problems = [`the source has failed: ${error.slice(0, 300)}`];
+    list.items[0].cause = error;
+    await route.fulfill({ json: list });
+  });
+
+  await see('stop the other reader');
+  assert.equal(await page.getByText('the slot is in use').count(), 1);
+
+  await page.unrouteAll({ behavior: 'wait' });
+  await health('Streaming');
+});
+
 test('an edit keeps the secrets and the masks, and its load shows its progress', async () => {
   await page.getByRole('link', { name: 'Edit' }).click();
   await press('Edit as JSON');

@@ -52,7 +52,7 @@ const repeats = (text: string, other: string) => text.includes(other.slice(0, 10
 /** isInNotices reports whether the notices above a pipeline show a text, so that its cards and rows need not repeat it. */
 export function isInNotices(pipeline: Pipeline, text?: string) {
   const shown = sidesOf(pipeline).flatMap((side) => noticesOf(side).flatMap(({ messages }) => messages));
-  return !!text && [...problemsOf(pipeline), ...shown].some((notice) => notice.includes(text));
+  return !!text && [...problemsOf(pipeline), ...shown].some((notice) => notice.includes(text) || text.endsWith(notice));
 }
 
 /** problemsOf returns the problems of a pipeline that no condition tells, with the whole error of a side that is down. */

@@ -7,6 +7,7 @@ import { type Health, lagOf, StateBadge, VerdictBadge } from '../../parts/pipeli
 import { Table } from '../../parts/table';
 import { askToRepair, askToResume, askToResync, verify } from './actions';
 import { LoadProgress } from './loads';
+import { isInNotices } from './problems';
 
 /** Tables shows one page of the tables of a pipeline. The server filters and sorts them. */
 export function Tables({ list }: { list: PipelineTables }) {
@@ -20,8 +21,9 @@ export function Tables({ list }: { list: PipelineTables }) {
 
   const healthOf = ({ state, behind }: TableInTarget): Health =>
     behind ? 'behind' : pipeline.paused && state === 'streaming' ? 'held' : state;
-  // The failure of a whole target is a problem of the pipeline, and is not repeated for each table.
-  const isOfTarget = ({ cause }: TableInTarget) => pipeline.targets.some(({ problem }) => problem === cause);
+  // The failure of a whole target is a problem of the pipeline, and is not repeated for each table. Neither is a notice.
+  const isTold = ({ cause }: TableInTarget) =>
+    pipeline.targets.some(({ problem }) => problem === cause) || isInNotices(pipeline, cause);
   const describeName = ({ name, target }: TableInTarget) => (
     <>
       <bdi>{name}</bdi> {pipeline.targets.length > 1 && <small class="inline">→ {target}</small>}
@@ -55,7 +57,7 @@ export function Tables({ list }: { list: PipelineTables }) {
           { title: t('Last verified'), width: '17%', cell: describeVerified },
           { title: t('Action'), width: '10.25rem', kind: 'number', cell: (table) => actionsOn(pipeline.name, table) },
         ]}
-        detail={(table) => detailOf(isOfTarget(table) ? { ...table, cause: undefined } : table)}
+        detail={(table) => detailOf(isTold(table) ? { ...table, cause: undefined } : table)}
       />
       <Pager total={list.total} />
     </Card>
