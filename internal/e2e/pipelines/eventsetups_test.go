@@ -30,7 +30,8 @@ func TestEventsReachAClusterWithSASLAndItsRegistry(t *testing.T) {
 	other := testenv.NewPenstock(t, nil)
 	file := filepath.Join(other.Dir, "password")
 	must(t, os.WriteFile(file, []byte(password), 0o600))
-	other.Env = append(other.Env, "PENSTOCK_BOOTSTRAP_USER=admin", "PENSTOCK_BOOTSTRAP_PASSWORD_FILE="+file)
+	other.Env = append(other.Env, "PENSTOCK_BOOTSTRAP_USER=admin", "PENSTOCK_BOOTSTRAP_PASSWORD_FILE="+file,
+		"PENSTOCK_BROKER_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:SASL_PLAINTEXT")
 	other.Start(t)
 
 	config := map[string]string{

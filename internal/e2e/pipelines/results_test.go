@@ -31,8 +31,8 @@ func TestTheOneFileOfSQLiteHasAllRows(t *testing.T) {
 			p.expectPrinted(append(strings.Fields(c.command), p.args...), 0)
 
 			path, sent := strings.TrimPrefix(p.targets[0].url, "sqlite://"), filepath.Join(t.TempDir(), "sent.db")
-			if others, _ := filepath.Glob(path + "-*"); len(others) > 0 && !c.isInUse {
-				t.Errorf("the command has left %q", others)
+			if wal, _ := os.ReadFile(path + "-wal"); len(wal) > 0 {
+				t.Errorf("the command has left a WAL of %d bytes", len(wal))
 			}
 			content, err := os.ReadFile(path)
 			must(t, errors.Join(err, os.WriteFile(sent, content, 0o600)))
