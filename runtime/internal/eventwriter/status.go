@@ -90,6 +90,7 @@ func (t *table) describe() connectapi.TableStatus {
 	switch {
 	case t.failure != nil:
 		status.State, status.Cause, status.NeedsLoad = connectapi.TableFailed, fmt.Sprintf("%.1000s", t.failure), false
+		status.FailedAttempts = t.attempts
 	case s.IsDropped && len(t.undelivered) == 0:
 		status.State, status.Cause = connectapi.TableDropped, ""
 	case s.Sweep != nil:

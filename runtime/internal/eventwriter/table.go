@@ -47,6 +47,7 @@ type table struct {
 
 	failure  error
 	failedAt int64 // the cursor at the time of the failure
+	attempts int64 // that have failed in a row
 	retryAt  time.Time
 	backoff  wait.Backoff
 }
@@ -283,12 +284,13 @@ func (t *table) reportGap() {
 // fail resets the table to its stored state, and retries it with exponential backoff (I6).
 func (t *table) fail(err error) {
 	t.failure, t.failedAt, t.retryAt = err, t.cursor, time.Now().Add(t.backoff.Next())
+	t.attempts++
 	t.state, t.pending, t.rules, t.mustSeek = t.stored, nil, nil, true
 	t.task.hasNewStatus = true
 }
 
 func (t *table) clearFailure() {
-	t.failure, t.task.hasNewStatus = nil, true
+	t.failure, t.attempts, t.task.hasNewStatus = nil, 0, true
 	t.backoff.Reset()
 }
 
