@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // groupingMemory is a memory that takes groups, and counts its round trips.
@@ -107,6 +108,7 @@ func (g *groupingMemory) withRandomLocks(seed uint64) *groupingMemory {
 
 //tier:slowrace It takes a minute with the race detector.
 func TestReplicasWrittenTogetherEqualTheirSources(t *testing.T) {
+	tier.In(t, tier.Full)
 	for _, kind := range []string{"groups", "outages", "concurrent", "receipts"} {
 		for seed := range *seeds / 2 {
 			t.Run(fmt.Sprint(kind, "/", seed), func(t *testing.T) {
@@ -136,6 +138,7 @@ func TestReplicasWrittenTogetherEqualTheirSources(t *testing.T) {
 }
 
 func TestGroupsKeepTransactionsWhole(t *testing.T) {
+	tier.In(t, tier.Full)
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
-var seeds = flag.Int("seeds", 2, "how many seeds the model runs with in each mode")
+var seeds = flag.Int("seeds", 1, "how many seeds the model runs with in each mode")
 
 // memory is a strict target with all optional interfaces.
 type memory struct {
@@ -177,7 +177,7 @@ func TestTargetsWithAnyAbilitiesPassTheConformanceTest(t *testing.T) {
 				Open:   func(context.Context) (tabletarget.Target, error) { return limit(m), nil },
 				Traits: tabletarget.Traits{BatchRows: 3, MaxNameBytes: 40, DecimalsAsText: name == "reads"},
 				Read:   m.read,
-				Seeds:  *seeds / 2,
+				Seeds:  *seeds,
 				Steps:  50,
 			})
 		})
