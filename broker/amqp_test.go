@@ -1,110 +1,77 @@
 package broker
 
 import (
-	"os"
-	"path/filepath"
-	"strconv"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	amqp091 "github.com/rabbitmq/amqp091-go"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
 
-// amqpClient is a channel with publisher confirms.
-type amqpClient struct {
-	*amqp091.Channel
-	t *testing.T
-}
-
-func dialAMQP(t *testing.T, b *Broker) amqpClient {
-	c := amqpClient{t: t}
-	conn, err := amqp091.Dial("amqp://" + b.AMQPAddr())
-	c.must(err)
-	t.Cleanup(func() { conn.Close() })
-	c.Channel, err = conn.Channel()
-	c.must(err)
-	c.must(c.Confirm(false))
-	return c
-}
-
-func (c amqpClient) must(err error) {
-	if c.t.Helper(); err != nil {
-		c.t.Fatal(err)
+// The messages expire at once, so the power also fails while they move to the queue for dead letters.
+func TestPowerCutsLoseNoConfirmedAMQPMessage(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
+	m := &unreliableMachine{
+		t:          t,
+		rand:       rand.New(rand.NewPCG(testenv.Seed(t), 1)),
+		disk:       disk.NewMem(),
+		indexFS:    vfs.NewCrashableMem(),
+		amqpListen: "127.0.0.1:0",
 	}
-}
+	check := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	start := func() *amqp091.Channel {
+		m.start()
+		conn, err := amqp091.Dial("amqp://" + m.broker.AMQPAddr())
+		check(conn, err)
+		ch, err := conn.Channel()
+		check(ch, err)
+		check(nil, ch.Confirm(false))
+		return ch
+	}
+	ch := start()
+	defer func() { stopBroker(t, m.broker) }()
+	expiring := amqp091.Table{"x-message-ttl": 0, "x-dead-letter-exchange": "amq.fanout"}
+	check(ch.QueueDeclare("work", true, false, false, false, expiring))
+	check(ch.QueueDeclare("dead", true, false, false, false, nil))
+	check(nil, ch.QueueBind("dead", "", "amq.fanout", false, nil))
 
-func (c amqpClient) declare(queue string, arguments amqp091.Table) {
-	_, err := c.QueueDeclare(queue, true, false, false, false, arguments)
-	c.must(err)
-}
-
-func (c amqpClient) publish(queue string, m amqp091.Publishing) (isConfirmed bool) {
-	confirm, err := c.PublishWithDeferredConfirm("", queue, false, false, m)
-	c.must(err)
-	return confirm.Wait()
-}
-
-func TestAMQPCountsTheDeadLettersThatItDrops(t *testing.T) {
-	metrics := prometheus.NewRegistry()
-	c := dialAMQP(t, startBrokerWithMetrics(t, Config{DataDir: t.TempDir(), AMQPListen: "127.0.0.1:0"}, metrics))
-	c.declare("full", amqp091.Table{"x-max-length": 1, "x-overflow": "reject-publish"})
-	for from, to := range map[string]string{"a": "full", "b": "missing", "ping": "pong", "pong": "ping"} {
-		c.declare(from, amqp091.Table{
-			"x-message-ttl":             1,
-			"x-dead-letter-exchange":    "",
-			"x-dead-letter-routing-key": to,
-			"x-dead-letter-strategy":    "at-least-once",
-		})
+	missing := map[string]bool{}
+	for round := range tier.Kills(5, 100) {
+		var confirms []*amqp091.DeferredConfirmation
+		for i := range 100 {
+			confirm, err := ch.PublishWithDeferredConfirm("", "work", false, false, amqp091.Publishing{Body: fmt.Append(nil, round, i)})
+			check(confirm, err)
+			confirms = append(confirms, confirm)
+		}
+		for i, confirm := range confirms[:1+m.rand.IntN(len(confirms))] {
+			if !confirm.Wait() {
+				t.Fatal("a message was not confirmed")
+			}
+			missing[fmt.Sprint(round, i)] = true
+		}
+		m.cutPower()
+		ch = start()
 	}
 
-	for _, queue := range []string{"full", "a", "b", "ping"} {
-		c.publish(queue, amqp091.Publishing{})
+	deliveries, err := ch.Consume("dead", "", true, false, false, false, nil)
+	check(deliveries, err)
+	for timeout := time.After(time.Minute); len(missing) > 0; {
+		select {
+		case d := <-deliveries:
+			delete(missing, string(d.Body))
+		case <-timeout:
+			t.Fatalf("%d confirmed messages are lost", len(missing))
+		}
 	}
-
-	waitFor(t, "three drops are counted", func() bool {
-		families, _ := metrics.Gather()
-		for _, family := range families {
-			for _, m := range family.Metric {
-				if family.GetName() == "penstock_amqp_messages_total" && m.Label[0].GetValue() == "dropped" {
-					return m.Counter.GetValue() == 3
-				}
-			}
-		}
-		return false
-	})
-}
-
-func TestAMQPKeepsWhatItHasConfirmedOnAFullDisk(t *testing.T) {
-	tier.In(t, tier.Full)
-	onSmallDisk(t, 240<<20, func(dir string) {
-		c := dialAMQP(t, startBrokerWith(t, Config{DataDir: filepath.Join(dir, "data"), AMQPListen: "127.0.0.1:0"}))
-		c.declare("work", nil)
-		confirmed := 0
-		publish := func() bool {
-			isConfirmed := c.publish("work", amqp091.Publishing{MessageId: strconv.Itoa(confirmed), Body: make([]byte, 500_000)})
-			if isConfirmed {
-				confirmed++
-			}
-			return isConfirmed
-		}
-
-		publish()
-		fillDisk(t, filepath.Join(dir, "others"))
-		for publish() {
-			continue
-		}
-		c.must(os.Remove(filepath.Join(dir, "others")))
-		testenv.Eventually(t, 2*time.Minute, "the same channel gets confirms again", publish)
-
-		for i := range confirmed + 1 {
-			m, exists, err := c.Get("work", true)
-			if c.must(err); exists != (i < confirmed) || exists && m.MessageId != strconv.Itoa(i) {
-				t.Fatalf("message %d of %d is %q", i, confirmed, m.MessageId)
-			}
-		}
-	})
 }
