@@ -60,7 +60,7 @@ func KeepsColumns(before, after *schema.Table) bool {
 
 // KeepsRows reports whether it is certain that an ALTER TABLE has left each value under its name.
 func KeepsRows(statement *schema.Statement, before, after *schema.Table) bool {
-	if !slices.Equal(before.Key, after.Key) || after.Engine == "blackhole" || statement.ComputesColumn() {
+	if !slices.Equal(before.Key, after.Key) || after.Engine == "blackhole" || statement.ComputesValues(before) {
 		return false
 	}
 

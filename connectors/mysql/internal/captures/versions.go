@@ -110,7 +110,7 @@ func (a *Alteration) rewritesAll(after *schema.Table) bool {
 		return slices.ContainsFunc(t.Columns, func(c schema.Column) bool { return c.IsRowEnd })
 	}
 	hasOtherEngine := after.Engine != a.Before.Engine && after.Engine != "innodb"
-	return a.Statement.ComputesColumn() || hasOtherEngine || isVersioned(after) != isVersioned(a.Before)
+	return a.Statement.ComputesValues(a.Before) || hasOtherEngine || isVersioned(after) != isVersioned(a.Before)
 }
 
 var integerTypes = []string{"tinyint", "smallint", "mediumint", "int", "bigint"}

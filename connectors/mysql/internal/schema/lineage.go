@@ -80,9 +80,22 @@ func (s *Statement) Moves() (moves []Move) {
 	return moves
 }
 
-// ComputesColumn reports whether an ALTER TABLE adds or changes a generated column.
-func (s *Statement) ComputesColumn() bool {
-	return slices.ContainsFunc(s.alteration().columns, func(spec columnSpec) bool { return spec.IsGenerated })
+// ComputesValues reports whether an ALTER TABLE may give the rows of a table new values for another reason than a new type.
+// A server that copies a table computes all its generated columns again, with the settings of the statement's session.
+func (s *Statement) ComputesValues(before *Table) bool {
+	a, padsChars := s.alteration(), s.session.SQLMode&modePadChar != 0
+	for _, spec := range a.columns {
+		old := before.Column(spec.oldName)
+		keepsPadding := padsChars && old >= 0 && before.Columns[old].Type == "char" && spec.Type != "char"
+		if spec.IsGenerated || keepsPadding {
+			return true
+		}
+	}
+
+	mayChangeDefaults := len(a.columns)+len(a.attributes) > 0
+	return slices.ContainsFunc(before.Columns, func(c Column) bool {
+		return c.IsGenerated && padsChars || c.ReadsDefaults && mayChangeDefaults
+	})
 }
 
 // alteration returns what an ALTER TABLE does. It is empty for other statements.

@@ -3,6 +3,7 @@ package schema
 import (
 	"cmp"
 	"encoding/hex"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -156,8 +157,9 @@ func (p *parser) columnAttribute(c *columnSpec) {
 		c.IsGenerated, c.IsNullable = true, false
 		c.IsRowEnd = p.next().is("END")
 	case p.accept("AS"):
-		c.IsGenerated = true
+		start := p.peek(0).start
 		p.skip()
+		c.IsGenerated, c.ReadsDefaults = true, callsDefault.MatchString(p.lexer.sql[start:max(start, p.peek(0).start)])
 	case p.accept("WITH SYSTEM VERSIONING"):
 		c.isVersioned = true
 
@@ -321,3 +323,5 @@ func (p *parser) skipOperand() {
 		p.skip()
 	}
 }
+
+var callsDefault = regexp.MustCompile(`(?i)\bdefault\s*\(`)

@@ -49,6 +49,7 @@ type Statement struct {
 	droppedTemporary []TableID
 
 	dialect       Dialect
+	session       Session
 	operations    []operation
 	dropsDatabase bool
 	keepsColumns  bool            // ALTER TABLE that is only about partitions or storage
@@ -60,6 +61,7 @@ type Statement struct {
 func (d Dialect) Parse(sql string, session Session) *Statement {
 	p := newParser(d, sql, session)
 	s := p.statement
+	s.session = session
 	s.Kind = p.anyStatement()
 
 	switch s.Kind {

@@ -195,6 +195,9 @@ func (p structureParser) column() {
 	if len(c.Labels) > 0 { // the statement has question marks for some characters
 		c.Type = parsed.Type
 	}
+	if len(c.Labels) > 0 && parsed.Charset == "binary" { // MySQL lists no collation for it
+		c.Collation = parsed.Charset
+	}
 
 	for !p.isAtClauseEnd() {
 		p.attribute(&c, parsed)

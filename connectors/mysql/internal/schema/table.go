@@ -86,6 +86,9 @@ type Column struct {
 	IsGenerated     bool `json:"isGenerated,omitzero"`
 	IsJSON          bool `json:"isJSON,omitzero"` // MariaDB's JSON, which is LONGTEXT with a json_valid check
 
+	// ReadsDefaults marks a generated column whose expression calls DEFAULT().
+	ReadsDefaults bool `json:"readsDefaults,omitzero"`
+
 	// IsInvisible marks a column that SELECT * leaves out.
 	IsInvisible bool `json:"isInvisible,omitzero"`
 
