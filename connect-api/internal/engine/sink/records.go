@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
@@ -35,10 +36,13 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		return err
 	}
 
-	wasIdle := t.writer.isIdle
+	wasIdle, wasCurrent := t.writer.isIdle, s.IsCurrent()
 	t.writer.isIdle = false
 	if err := t.apply(ctx, origin.Offset, r); err != nil {
 		return err
+	}
+	if wasCurrent && t.holdsOthersForLoad(r) {
+		return &contract.BlockedError{Err: errors.New(adviseResync(s.Cause))}
 	}
 	t.writer.isDirty = true
 	if r.Kind == tablestream.Describe {

@@ -99,7 +99,7 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 
 	sc.table.checkIdentity(ctx) // the alteration forgets it
 	e, next := sc.designer.Evolve(old, old.WithoutNewMarks(d)), sc.table.state
-	fill := sc.designer.FillFor(&e, d, sc.table.state.IsPrepared)
+	fill := sc.designer.FillFor(&e, d, sc.allowsFills(d))
 	if next.Live = e.Next; e.WhyLoad != "" {
 		if sc.table.state.NeedLoad(e.WhyLoad); next.Mode == contract.Mirror {
 			return nil
@@ -110,15 +110,17 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 		return sc.archiveForSchemaChange(ctx)
 	}
 
-	if step := (contract.Step{From: old.Table(), Table: e.Next.Table()}); len(step.Alterations()) == 0 {
+	step := contract.Step{From: old.Table(), Table: e.Next.Table()}
+	if len(step.Alterations()) == 0 {
 		sc.table.state = next
 		return sc.table.useShape()
 	}
-	if err := sc.table.guard(ctx); err != nil {
+	ctx, err := sc.beginAlter(ctx, &step)
+	if err != nil {
 		return err
 	}
 
-	err := sc.table.define(ctx, next, old, sc.table.asLongStep(func(ctx context.Context, s *contract.Step) error {
+	err = sc.table.define(ctx, next, old, sc.table.asLongStep(func(ctx context.Context, s *contract.Step) error {
 		s.Fill = fill
 		return sc.target.Alter(ctx, s)
 	}))
@@ -126,6 +128,35 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 		return sc.archiveForSchemaChange(ctx)
 	}
 	return sc.writer.unlessLoadIsNeeded(err)
+}
+
+// allowsFills reports whether the older rows of the table may get the value of a new column. A table without a key finds its
+// rows by a hash of all their values, which would be outdated. And the columns of a prepared table are its user's. Neither
+// holds on the way back.
+func (sc *schemaChanger) allowsFills(d *tablestream.Definition) bool {
+	return sc.table.state.IsWayBack || len(d.Key) > 0 && !sc.table.state.IsPrepared
+}
+
+// beginAlter guards the table against an interruption of a step, and returns the context for that step.
+//
+// A table of the way back must not need a load because it has waited for its user. Its only DDL renames columns, which can
+// be repeated unless another column takes the old name. Without DDL, the step can be a part of the source's transaction.
+func (sc *schemaChanger) beginAlter(ctx context.Context, step *contract.Step) (context.Context, error) {
+	renames, reusesName := false, false
+	for _, a := range step.Alterations() {
+		if a.From != nil && a.To != nil && a.From.Name != a.To.Name {
+			hasOldName := func(c contract.Column) bool { return c.ID != a.To.ID && strings.EqualFold(c.Name, a.From.Name) }
+			renames, reusesName = true, reusesName || slices.ContainsFunc(step.Table.Columns, hasOldName)
+		}
+	}
+
+	switch {
+	case !sc.table.state.IsWayBack || reusesName:
+		return ctx, sc.table.guard(ctx)
+	case renames:
+		return ctx, nil
+	}
+	return sc.transactions.forRows(ctx, sc.table, false)
 }
 
 // archiveForSchemaChange archives a table whose past rows can't get its new columns or key.

@@ -66,8 +66,22 @@ func (t *replica) withholdLoad(status *connectapi.TableStatus) {
 	status.NeedsLoad = false
 	if t.catalog.attacher() == nil {
 		status.State = connectapi.TablePaused
-		status.Cause = fmt.Sprintf("it needs a resync, since %.600s. The way back replaces no table by itself. "+
-			"If the new database has the right rows, run penstock pipeline resync for this table",
-			cmp.Or(status.Cause, "it lacks changes"))
+		status.Cause = adviseResync(status.Cause)
 	}
+}
+
+func adviseResync(cause string) string {
+	return fmt.Sprintf("it needs a resync, since %.600s. The way back replaces no table by itself. "+
+		"If the new database has the right rows, run penstock pipeline resync for this table", cmp.Or(cause, "it lacks changes"))
+}
+
+// holdsOthersForLoad reports whether a table of the way back has to stop before a record that makes it need a load. The other
+// tables would otherwise go on without it until a user asks for the load, and show halves of transactions. A gap in the
+// source's stream stops all tables anyway.
+func (t *replica) holdsOthersForLoad(r *tablestream.Record) bool {
+	s := &t.table.state
+	if !s.IsWayBack || s.Phase() != follow.AwaitingLoad || t.transactions == nil || t.catalog.attacher() != nil {
+		return false
+	}
+	return !r.FollowsGap && r.Ranges == nil && !t.transactions.hasLaterLoad(t.table)
 }

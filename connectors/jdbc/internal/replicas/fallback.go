@@ -14,6 +14,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -90,8 +93,10 @@ UNION
 SELECT 'the database is read-only for the user. Stop the application in another way'
 WHERE current_setting('transaction_read_only')::boolean
 UNION
-SELECT format('its triggers or foreign keys would fire a second time. Run GRANT SET ON PARAMETER session_replication_role TO %I',
-	current_user) FROM actions WHERE mode = 'O' AND NOT $2::boolean
+SELECT 'its triggers or foreign keys would fire a second time. ' || CASE WHEN current_setting('server_version_num')::int < 150000
+	THEN 'Log in as a superuser, or with the administrator''s role of a managed service, such as rds_superuser'
+	ELSE format('Run GRANT SET ON PARAMETER session_replication_role TO %I', current_user) END
+FROM actions WHERE mode = 'O' AND NOT $2::boolean
 UNION
 SELECT format('its %s would fire a second time. Enable it without ALWAYS or REPLICA', name) FROM actions WHERE mode IN ('A', 'R')
 UNION
@@ -161,6 +166,49 @@ func lackedPrivileges(grants []string, database string) []string {
 	return slices.DeleteFunc(slices.Clone(mySQLPrivileges), func(privilege string) bool {
 		return slices.Contains(held, privilege) || slices.Contains(held, "ALL PRIVILEGES")
 	})
+}
+
+// fillOldColumn is for a column that both the source and the user have added to a table of the way back. It gives the older
+// rows the value that they have in the source. If that is null, it removes no value, and the table waits for the user.
+func (f *fitting) fillOldColumn(ctx context.Context, tx *batches.Transaction, s *replica.Step, i int) error {
+	r, column := f.target, f.columns[i]
+	for c, v := range s.Fills() {
+		if c.ID != s.Table.Columns[i].ID {
+			continue
+		}
+
+		constant, isExact := catalog.Constant(r.DB, column, v)
+		if !isExact {
+			return replica.Misfit([]string{"only a resync can give the older rows their value in column " + column.Name})
+		}
+		err := tx.ExecAll(ctx, f.updateAll(column, constant))
+		if store.IsBadValue(err) {
+			return table.Reject(err)
+		}
+		return err
+	}
+
+	hasValues, err := store.HasRows(ctx, tx, "FROM "+r.Quoted(s.Table)+" WHERE "+r.DB.Dialect.Quote(column.Name)+" IS NOT NULL")
+	if hasValues {
+		return replica.Misfit([]string{"the new column " + column.Name + " must be null in all rows, as it was in the source"})
+	}
+	return err
+}
+
+// updateAll returns the statement that sets a column to a constant. It does not write the rows that have that value.
+func (f *fitting) updateAll(column *cells.Column, constant string) string {
+	d := f.target.DB.Dialect
+	update := "UPDATE " + f.target.Quoted(f.table) + " SET " + d.Quote(column.Name) + " = " + constant
+	if d == sqldb.PostgreSQL {
+		return fmt.Sprintf("%s WHERE %s::text IS DISTINCT FROM CAST(%s AS %s)::text", update, d.Quote(column.Name), constant, column.Declaration)
+	}
+
+	for _, c := range f.present.Description.Columns {
+		if isTime := c.Type == "timestamp" || c.Type == "datetime"; isTime && !c.IsGenerated && c.Name != column.Name {
+			update += ", " + d.Quote(c.Name) + " = " + d.Quote(c.Name) // so that ON UPDATE CURRENT_TIMESTAMP does not apply
+		}
+	}
+	return update
 }
 
 // lacksColumn reports whether a column of a table exists only in the sink.

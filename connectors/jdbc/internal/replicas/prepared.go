@@ -228,6 +228,12 @@ func (r *Target) alterPrepared(ctx context.Context, tx *batches.Transaction, s *
 		if !isMirror || !isNew || f.columns[i] == nil {
 			continue
 		}
+		if s.Table.IsFallback {
+			if err := f.fillOldColumn(ctx, tx, s, i); err != nil {
+				return err
+			}
+			continue
+		}
 
 		hasValues, err := store.HasRows(ctx, tx, "FROM "+r.Quoted(s.Table)+" WHERE "+r.DB.Dialect.Quote(f.columns[i].Name)+" IS NOT NULL")
 		if hasValues {

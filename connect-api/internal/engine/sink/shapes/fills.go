@@ -10,14 +10,12 @@ import (
 // FillFor returns the batch for [contract.Step.Fill]. If older rows have values in a new column that can't be filled in, it
 // notes that the evolution needs a load, and returns nil.
 //
-// Only a mirror is filled. In the other modes the table also has rows that the source had deleted before it got the column. A table
-// without a key finds its rows by a hash of all their values, which would be outdated. And the columns of a prepared table are its
-// user's.
-func (ds *Designer) FillFor(e *evolution, d *tablestream.Definition, isPrepared bool) *contract.Batch {
+// Only a mirror is filled. In the other modes the table also has rows that the source had deleted before it got the column.
+func (ds *Designer) FillFor(e *evolution, d *tablestream.Definition, tableAllows bool) *contract.Batch {
 	if len(e.backfilled) == 0 {
 		return nil
 	}
-	mayFill := ds.traits.FillsColumns && ds.cfg.Mode == contract.Mirror && len(d.Key) > 0 && !isPrepared
+	mayFill := ds.traits.FillsColumns && ds.cfg.Mode == contract.Mirror && tableAllows
 
 	fill, schema := &contract.Batch{Op: contract.Patch, Rows: [][]byte{nil}}, connectapi.NewStruct("")
 	for _, i := range e.backfilled {
