@@ -57,7 +57,7 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 	}
 
 	first := s.conn
-	read.needsOriginals = r.NeedsOriginals
+	read.needsOriginals, read.capture.KeepsDimensions = r.NeedsOriginals, true
 	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) (err error) {
 		if read.conn, err = first.Sibling(ctx); err != nil {
 			return err

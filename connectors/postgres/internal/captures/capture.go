@@ -42,6 +42,10 @@ type Factory struct {
 
 // Capture turns the rows of one shape of a table into events. It is safe for concurrent use.
 type Capture struct {
+	// KeepsDimensions sends an array of several dimensions as its original, although its column is not sent as JSON. Binary
+	// COPY loads such arrays unnoticed, and a verification has to read them too.
+	KeepsDimensions bool
+
 	Events  *cdc.Table
 	Rules   *relational.ColumnRules
 	Columns []Column // one for each value of a Row

@@ -16,6 +16,9 @@ func (c *Capture) AddOriginal(row *cdc.Row, column int, codec *values.Codec, val
 	}
 
 	original, isNeeded := codec.Original(value, problem)
+	if c.KeepsDimensions && errors.Is(problem, values.ErrDimensions) {
+		original.Loss, isNeeded = tablestream.LossOfValue, true
+	}
 	if !isNeeded {
 		return problem
 	}
