@@ -2595,6 +2595,7 @@ components:
             type: object
             required: [name, ms]
             properties:
+              key: {type: string, description: Identifies a step that follows the end of the pipeline}
               name: {type: string}
               ms: {type: integer}
         verified:

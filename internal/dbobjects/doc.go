@@ -9,5 +9,7 @@
 //  2. [OpRehearse] tries all objects while a cutover can still fail, and stores them in the target.
 //  3. [OpRestore] creates the stored objects when the pipeline has ended. It does not need the source.
 //
+// Before the pipeline ends, the target also compares itself with the source's [Definition] of each object.
+//
 // Each step can be repeated. See docs/decisions/043-whole-databases.md and docs/formats/database-objects.md.
 package dbobjects

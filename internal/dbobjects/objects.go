@@ -16,6 +16,10 @@ type Database struct {
 	Objects []Object `json:"objects,omitempty"`
 	Roles   []Role   `json:"roles,omitempty"`
 
+	// Definitions are only there for a request with WantsDefinitions. If they could not be read, DefinitionsError says why.
+	Definitions      []Definition `json:"definitions,omitempty"`
+	DefinitionsError string       `json:"definitions_error,omitempty"`
+
 	// CopiesAhead is set if the source may have early objects and large objects. Otherwise everything waits for the cutover.
 	CopiesAhead bool `json:"copies_ahead,omitempty"`
 }
@@ -41,15 +45,20 @@ const (
 	Schema           = "schema"
 	Extension        = "extension"
 
-	RowSecurity     = "the row level security of"
-	ReplicaIdentity = "the replica identity of"
-	Grant           = "the grant of"
-	Locale          = "the locale"
-	Contents        = "the rows of"  // a materialized view
-	Value           = "the value of" // a sequence that belongs to no table
-	LargeObjects    = "the large objects"
-	Unseen          = "any" // stands for the objects that the source's user may not see
+	RowSecurity      = "the row level security of"
+	ReplicaIdentity  = "the replica identity of"
+	PartitionDefault = "the own default of" // a column of a partition
+	NameOf           = "the name of"        // an index of a partition, or a NOT NULL
+	Grant            = "the grant of"
+	Locale           = "the locale"
+	Contents         = "the rows of"  // a materialized view
+	Value            = "the value of" // a sequence that belongs to no table
+	LargeObjects     = "the large objects"
+	Unseen           = "any" // stands for the objects that the source's user may not see
 )
+
+// SearchPath is the key of that setting of a database. It is early, since the functions of indexes may rely on it.
+const SearchPath = "the setting search_path"
 
 // Object is something in a database, or a property of it such as its owner.
 type Object struct {
@@ -83,6 +92,8 @@ type Column struct {
 type Role struct {
 	Name string `json:"name"`
 	SQL  string `json:"sql"` // creates it without a password
+
+	IsOwner bool `json:"owner,omitempty"` // of any object
 }
 
 // Key identifies the object in its database, and names it for users.

@@ -50,6 +50,9 @@ type Request struct {
 
 	OnlyReferenced bool `json:"only_referenced,omitempty"` // of OpCompareLarge: a copied value must refer to each
 
+	// WantsDefinitions makes OpList and OpDump add the definitions, with which OpSecure and OpRehearse compare the target.
+	WantsDefinitions bool `json:"definitions,omitempty"`
+
 	// IsWayBack is set if the target is the old database. It has all objects, but their contents are as old as the
 	// cutover. OpList then adds the objects of the kinds Value and Contents, and OpSecure advances the sequences.
 	IsWayBack bool `json:"way_back,omitempty"`
@@ -65,7 +68,8 @@ type Response struct {
 	// Resyncs has the topics of the tables that were created before a function which one of their generated columns calls.
 	Resyncs []string `json:"resyncs,omitempty"`
 
-	Error string `json:"error,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+	Error    string   `json:"error,omitempty"`
 }
 
 // Handler carries out requests.

@@ -29,10 +29,11 @@ func (d Database) For(copies Copies) *Database {
 		o.LeftOut = cmp.Or(o.LeftOut, copies.whyLeftOut(o, g.usesOf(o, copies)))
 	}
 	g.leaveOutDependents()
+	d.Definitions = g.definitionsFor(d.Definitions, copies)
 
 	for i := range d.Objects {
 		o := &d.Objects[i]
-		if _, isCopied := copies[o.Table.String()]; isCopied && o.IsOfSchema || o.Kind == Extension {
+		if _, isCopied := copies[o.Table.String()]; isCopied && o.IsOfSchema || o.Kind == Extension || o.Key() == SearchPath {
 			g.markEarly(o)
 		}
 		if o.LeftOut != "" {

@@ -53,7 +53,8 @@ type Cutover struct {
 
 // CutoverStep is a step of a cutover, and the time that it has taken.
 type CutoverStep struct {
-	Name   string `json:"name"`
+	Key    string `json:"key,omitempty"` // identifies a step that follows the end of the pipeline
+	Name   string `json:"name"`          // for users; a release may change it
 	Millis int64  `json:"ms"`
 }
 

@@ -30,7 +30,7 @@ func (f *cutoverFlags) addTo(command *cobra.Command) {
 	command.Flags().BoolVar(&f.request.Reverses, "reverse", false, "start a pipeline that keeps the old database current, as a way back")
 	command.Flags().BoolVar(&f.verifies, "verify", false, "compare all rows first, and do not cut over if they differ")
 	command.Flags().BoolVar(&f.request.AllowsMissing, "allow-missing", false,
-		"cut over although a target has refused some indexes, constraints or other objects")
+		"cut over although a target has refused some objects, or its schema differs")
 }
 
 func (s *session) cutoverCommand() *cobra.Command {

@@ -8,11 +8,29 @@
 		('the row level security of', CASE WHEN relrowsecurity THEN ' ENABLE ROW LEVEL SECURITY' END),
 		('FORCE ROW LEVEL SECURITY on', CASE WHEN relforcerowsecurity THEN ' FORCE ROW LEVEL SECURITY' END),
 		('the replica identity of', ' REPLICA IDENTITY ' || CASE relreplident WHEN 'f' THEN 'FULL' WHEN 'n' THEN 'NOTHING' END),
+		('the type of', ' OF ' || NULLIF(reloftype, 0)::regtype),
+		('the access method of', (SELECT format(' SET ACCESS METHOD %I', amname) FROM pg_am WHERE oid = relam AND amname <> 'heap')),
 		('the storage parameters of', (
 			SELECT ' SET (' || string_agg(format('%s%I = %L', prefix, option_name, option_value), ', ') || ')' FROM (
 				SELECT '', t.reloptions UNION ALL SELECT 'toast.', reloptions FROM pg_class WHERE oid = t.reltoastrelid
 			) AS lists (prefix, options), pg_options_to_table(options)))) AS v (kind, clause)
 	WHERE clause IS NOT NULL
+	UNION ALL
+	-- A target creates each partition like its table, and turns row level security on for all of them.
+	SELECT kind, format('column %s.%I', name, a.attname), root, format('%s ALTER %I %s', statement, a.attname, clause),
+		jsonb_build_object('detail', is_detail, 'uses', ARRAY[jsonb_build_object('table', root, 'name', a.attname)])
+	FROM tables t JOIN pg_attribute a ON a.attrelid = t.oid AND a.attnum > 0 AND NOT a.attisdropped
+	JOIN pg_attribute top ON top.attrelid = pg_partition_root(t.oid) AND top.attname = a.attname
+	LEFT JOIN pg_attrdef own ON own.adrelid = t.oid AND own.adnum = a.attnum
+	LEFT JOIN pg_attrdef usual ON usual.adrelid = top.attrelid AND usual.adnum = top.attnum, LATERAL (VALUES
+		('the NOT NULL of', 'ALTER TABLE ' || name, 'SET NOT NULL', false, a.attnotnull AND NOT top.attnotnull),
+		('the own default of', alter_table, COALESCE('SET DEFAULT ' || pg_get_expr(own.adbin, t.oid), 'DROP DEFAULT'), true,
+			a.attgenerated = '' AND pg_get_expr(own.adbin, t.oid) IS DISTINCT FROM pg_get_expr(usual.adbin, top.attrelid))
+	) AS v (kind, statement, clause, is_detail, differs)
+	WHERE t.relispartition AND differs
+	UNION ALL
+	SELECT 'DISABLE ROW LEVEL SECURITY on', 'table ' || name, root, alter_table || ' DISABLE ROW LEVEL SECURITY', NULL
+	FROM tables t JOIN pg_class top ON top.oid = pg_partition_root(t.oid) WHERE top.relrowsecurity AND NOT t.relrowsecurity
 	UNION ALL
 	-- A target names the indexes of a partition itself.
 	SELECT 'the name of', 'index ' || c.oid::regclass, root, format('DO %L', format(

@@ -75,7 +75,7 @@ func CountVerified(status api.PipelineStatus, targets []string) (v api.CutoverVe
 }
 
 // These bound a list of what a target lacks, since the report of a cutover is stored in one record.
-const maxNamedGaps, maxGapsBytes = 1000, 64 << 10
+const maxNamedGaps, maxGapsBytes = 1000, 256 << 10
 
 // DescribeGaps returns a sentence for each of the first things that a target lacks, beginning with those that it has refused.
 func DescribeGaps(target string, gaps []tablescan.SchemaGap) (sentences []string) {
@@ -86,7 +86,7 @@ func DescribeGaps(target string, gaps []tablescan.SchemaGap) (sentences []string
 			return append(sentences, fmt.Sprintf("%s lacks %d more objects", target, len(gaps)-i))
 		}
 
-		sentence := fmt.Sprintf("%s lacks %.200s, because %.300s", target, gap.Object, gap.Reason)
+		sentence := fmt.Sprintf("%s lacks %.200s, because %.500s", target, gap.Object, gap.Reason)
 		if gap.Table != (tablestream.Name{}) {
 			sentence = fmt.Sprintf("table %s in %s", gap.Table, sentence)
 		}

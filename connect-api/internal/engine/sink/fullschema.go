@@ -146,12 +146,12 @@ func (fs *fullSchema) applyStructure(
 	} else if result.HasWaiting {
 		fs.applied.retryAt = began
 	}
-	fs.showOmissions(slices.Concat(result.Refused, result.Omitted, structure.Omissions), len(result.Refused) > 0)
+	fs.showOmissions(slices.Concat(result.Refused, result.Omitted, structure.Omissions), len(result.Refused) > 0 || result.NeedsWarning)
 	return nil
 }
 
 // showOmissions lists what the table lacks. A plan could not foretell what the target has refused, so that is a warning at first.
-func (fs *fullSchema) showOmissions(all []tablestream.Omission, hasRefused bool) {
+func (fs *fullSchema) showOmissions(all []tablestream.Omission, needsWarning bool) {
 	var clauses []string
 	for _, o := range all {
 		clauses = append(clauses, fmt.Sprintf("%s, because %.300s", o.Object, o.Reason))
@@ -172,7 +172,7 @@ func (fs *fullSchema) showOmissions(all []tablestream.Omission, hasRefused bool)
 	switch {
 	case len(all) == 0:
 		fs.task.Status.Clear(c.Code, c.Subject)
-	case hasRefused:
+	case needsWarning:
 		fs.status.announce(c)
 	default:
 		fs.task.Status.Set(c)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -134,7 +135,12 @@ func (f structureFilter) filterTypes() {
 
 	var kept []tablestream.UserType
 	for _, u := range slices.Backward(f.Types) {
-		name := regexp.MustCompile(`(^|[ (])` + regexp.QuoteMeta(u.Declared) + `($|[ ,)\[])`)
+		names := regexp.QuoteMeta(u.Declared)
+		if _, multirange, hasOne := strings.Cut(u.SQL, ", multirange_type_name = "); hasOne { // it is the last option
+			names += "|" + regexp.QuoteMeta(strings.TrimSuffix(multirange, ")"))
+		}
+
+		name := regexp.MustCompile(`(^|[ (])(` + names + `)($|[ ,)\[])`)
 		if slices.ContainsFunc(uses, name.MatchString) {
 			kept, uses = append(kept, u), append(uses, u.SQL)
 		}

@@ -38,7 +38,7 @@ func (r *Target) Write(ctx context.Context, s *replica.Step, all []*replica.Batc
 
 	err := r.write(ctx, s, all)
 	if !r.IsKeyTooLong(s.Table, err) {
-		return r.full.UnlessViolation(s.Table, err)
+		return r.full.UnlessViolation(s.Table, r.full.UnlessUncomputable(ctx, s.Table, err))
 	}
 	if err := r.HashKey(ctx, s.Table); err != nil {
 		return err

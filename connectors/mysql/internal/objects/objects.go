@@ -31,6 +31,9 @@ func NewHandler(cfg *server.Config) dbobjects.Handler {
 		default:
 			err = fmt.Errorf("the source has no operation %.40q", r.Op)
 		}
+		if err == nil && r.WantsDefinitions {
+			err = defineTables(conn, d)
+		}
 		return dbobjects.Response{Database: d}, err
 	}
 }
@@ -90,6 +93,33 @@ func dump(conn *server.Conn, d *dbobjects.Database, databases []string) error {
 		o := dbobjects.Object{Kind: dbobjects.Locale, Identity: "of " + database, SQL: "ALTER DATABASE COLLATE " + row[0]}
 		o.Name.Namespace = database
 		d.Objects = slices.Insert(d.Objects, 0, o)
+	}
+	return nil
+}
+
+// defineTables adds the definitions of the tables that the user may read.
+func defineTables(conn *server.Conn, d *dbobjects.Database) error {
+	for _, o := range d.Objects {
+		if o.Kind != dbobjects.Table {
+			continue
+		}
+
+		id := schema.TableID{Database: o.Name.Namespace, Name: o.Name.Table}
+		row, err := conn.Row(2, "SHOW CREATE TABLE "+server.QuoteTable(id))
+		if server.IsDenied(err) {
+			continue
+		} else if err != nil {
+			return fmt.Errorf("reading the definition of table %s: %w", id, err)
+		}
+
+		d.Definitions = append(d.Definitions, dbobjects.Definition{
+			Kind:       o.Kind,
+			Name:       id.Name,
+			Subject:    o.Key(),
+			Table:      o.Name,
+			SQL:        conn.Dialect.Parse(row[1], schema.Session{Database: id.Database}).Text, // without passwords
+			IsOfSchema: true,
+		})
 	}
 	return nil
 }

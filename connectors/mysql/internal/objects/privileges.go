@@ -8,7 +8,7 @@ import (
 	"github.com/penstockio/penstock/internal/dbobjects"
 )
 
-var grantOnDatabase = regexp.MustCompile("^GRANT ([A-Z_, ]+) ON (\\*|`(?:[^`]|``)+`)\\.\\* TO ")
+var grantOnDatabase = regexp.MustCompile("^GRANT ([A-Z0-9_, ]+) ON (\\*|`(?:[^`]|``)+`)\\.\\* TO ")
 
 // findUnseen returns the kinds of objects in a database that the server hides from a user without an error, and the
 // privileges that would show them. grants is the result of SHOW GRANTS.

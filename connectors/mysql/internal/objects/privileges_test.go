@@ -7,6 +7,7 @@ import (
 
 func TestTheGrantsTellWhichObjectsTheServerHides(t *testing.T) {
 	for grant, want := range map[string]string{
+		"SELECT, EVENT, TRIGGER, LOAD FROM S3, SELECT INTO S3 ON *.*": "",
 		"ALL PRIVILEGES ON *.*":               "",
 		"ALL PRIVILEGES ON `my\\_%`.*":        "",
 		"ALL PRIVILEGES ON `m\\_%`.*":         "routines triggers events",

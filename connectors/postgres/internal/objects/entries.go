@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connectors/internal/pgdump"
 	"github.com/penstockio/penstock/internal/dbobjects"
 )
 
@@ -32,7 +33,7 @@ type joiner struct {
 }
 
 // join returns the objects in the order of their entries, and then those without one.
-func join(listed []dbobjects.Object, entries []entry) []dbobjects.Object {
+func join(listed []dbobjects.Object, entries []pgdump.Entry) []dbobjects.Object {
 	withoutEntry := map[string]*dbobjects.Object{}
 	for i := range listed {
 		withoutEntry[listed[i].Address] = &listed[i]
@@ -40,8 +41,8 @@ func join(listed []dbobjects.Object, entries []entry) []dbobjects.Object {
 
 	j := joiner{byID: map[string]*dbobjects.Object{}}
 	for _, e := range entries {
-		if o := withoutEntry[e.address]; o != nil && e.kind != "SHELL TYPE" {
-			delete(withoutEntry, e.address)
+		if o := withoutEntry[e.Address]; o != nil && e.Kind != "SHELL TYPE" {
+			delete(withoutEntry, e.Address)
 			j.addListed(*o, e)
 		} else {
 			j.addUnlisted(e)
@@ -56,43 +57,43 @@ func join(listed []dbobjects.Object, entries []entry) []dbobjects.Object {
 	return j.objects
 }
 
-func (j *joiner) addListed(o dbobjects.Object, e entry) {
+func (j *joiner) addListed(o dbobjects.Object, e pgdump.Entry) {
 	switch {
 	case o.IsOfSchema:
-	case slices.Contains([]string{"SERVER", "FOREIGN TABLE", "FOREIGN DATA WRAPPER"}, e.kind) && secretOption.MatchString(e.sql):
+	case slices.Contains([]string{"SERVER", "FOREIGN TABLE", "FOREIGN DATA WRAPPER"}, e.Kind) && secretOption.MatchString(e.SQL):
 		o.LeftOut = "its options seem to have a password"
 	default:
-		o.SQL = e.sql
+		o.SQL = e.SQL
 	}
 	j.add(o, e)
 }
 
 // addUnlisted adds an entry that completes another object, such as its comment or its grants.
-func (j *joiner) addUnlisted(e entry) {
-	j.byID[e.id] = nil
-	o := dbobjects.Object{Kind: "the " + strings.ToLower(e.kind) + " of", Identity: e.tag, SQL: e.sql, IsDetail: true}
-	if e.schema != "-" {
-		o.Identity += " in schema " + e.schema
+func (j *joiner) addUnlisted(e pgdump.Entry) {
+	j.byID[e.ID] = nil
+	o := dbobjects.Object{Kind: "the " + strings.ToLower(e.Kind) + " of", Identity: e.Tag, SQL: e.SQL, IsDetail: true}
+	if e.Schema != "-" {
+		o.Identity += " in schema " + e.Schema
 	}
 
 	isOfTable := false
-	for _, id := range e.needs {
+	for _, id := range e.Needs {
 		if parent, isKnown := j.byID[id]; parent != nil {
 			o.Table, isOfTable = cmp.Or(o.Table, parent.Table), isOfTable || parent.IsOfSchema
 		} else if isKnown {
 			return
 		}
 	}
-	if match := columnInTag.FindStringSubmatch(e.tag); match != nil && isOfTable {
+	if match := columnInTag.FindStringSubmatch(e.Tag); match != nil && isOfTable {
 		o.Uses = []dbobjects.Column{{Table: o.Table, Name: dbobjects.Unquote(match[1])}}
 	}
 
-	switch subject, _, _ := strings.Cut(e.tag, " "); {
-	case slices.Contains(ignoredKinds, e.kind):
-	case e.kind == "COMMENT" && subject == "EXTENSION": // it comes with the extension, which the user may not own
-	case isOfTable && (e.kind == "SEQUENCE OWNED BY" || e.kind == "COMMENT" && subject == "CONSTRAINT"):
-	case e.kind == "ACL" && !strings.Contains(e.sql, "SET SESSION AUTHORIZATION"):
-		for _, statement := range grantLine.FindAllString(e.sql, -1) { // a REVOKE must not fail with the GRANT for a missing role
+	switch subject, _, _ := strings.Cut(e.Tag, " "); {
+	case slices.Contains(ignoredKinds, e.Kind):
+	case e.Kind == "COMMENT" && subject == "EXTENSION": // it comes with the extension, which the user may not own
+	case isOfTable && (e.Kind == "SEQUENCE OWNED BY" || e.Kind == "COMMENT" && subject == "CONSTRAINT"):
+	case e.Kind == "ACL" && !strings.Contains(e.SQL, "SET SESSION AUTHORIZATION"):
+		for _, statement := range grantLine.FindAllString(e.SQL, -1) { // a REVOKE must not fail with the GRANT for a missing role
 			o.Kind, o.Identity, o.SQL = "the statement", strings.Trim(statement, "\n;"), statement
 			j.add(o, e)
 		}
@@ -101,16 +102,16 @@ func (j *joiner) addUnlisted(e entry) {
 	}
 }
 
-func (j *joiner) add(o dbobjects.Object, e entry) {
-	for _, id := range e.needs {
+func (j *joiner) add(o dbobjects.Object, e pgdump.Entry) {
+	for _, id := range e.Needs {
 		if other := j.byID[id]; other != nil && other.Kind != "the statement" {
 			o.Needs = append(o.Needs, other.Key())
 		}
 	}
-	j.byID[e.id], j.objects = &o, append(j.objects, o)
+	j.byID[e.ID], j.objects = &o, append(j.objects, o)
 
-	if followsTable := o.Kind == dbobjects.Sequence && o.IsOfSchema; e.ownerSQL != "" && !followsTable {
-		j.objects = append(j.objects, detailOf(o, "the owner of", e.ownerSQL))
+	if followsTable := o.Kind == dbobjects.Sequence && o.IsOfSchema; e.OwnerSQL != "" && !followsTable {
+		j.objects = append(j.objects, detailOf(o, "the owner of", e.OwnerSQL))
 	}
 }
 

@@ -3,6 +3,7 @@ package objects
 import (
 	"testing"
 
+	"github.com/penstockio/penstock/connectors/internal/pgdump"
 	"github.com/penstockio/penstock/internal/dbobjects"
 )
 
@@ -20,7 +21,7 @@ func TestAForeignServerWithAPasswordIsLeftOut(t *testing.T) {
 	} {
 		sql := "CREATE SERVER other FOREIGN DATA WRAPPER w OPTIONS (\n    " + options + "\n);"
 
-		o := join([]dbobjects.Object{{Address: "1"}}, []entry{{address: "1", kind: "SERVER", sql: sql}})[0]
+		o := join([]dbobjects.Object{{Address: "1"}}, []pgdump.Entry{{Address: "1", Kind: "SERVER", SQL: sql}})[0]
 
 		if (o.SQL == "") != hasPassword || (o.LeftOut != "") != hasPassword {
 			t.Errorf("%s: the SQL is %q, and the reason to leave it out is %q", options, o.SQL, o.LeftOut)

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/inventory"
+	"github.com/penstockio/penstock/connectors/internal/pgdump"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/internal/dbobjects"
 )
@@ -53,8 +54,11 @@ func (s *session) handle(ctx context.Context, r dbobjects.Request) (response dbo
 			exposePartitions(response.Database)
 			err = s.addContents(response.Database, advanceSequence)
 		}
+		if err == nil && r.WantsDefinitions {
+			s.defineTables(ctx, response.Database, r.SearchPath)
+		}
 	case dbobjects.OpDump:
-		response.Database, err = s.dump(ctx, r.SearchPath)
+		response.Database, err = s.dump(ctx, r)
 	case dbobjects.OpListLarge:
 		response.Page, err = s.listLarge(r.Page.After)
 	case dbobjects.OpReadLarge:
@@ -84,18 +88,14 @@ func (s *session) identify() (*dbobjects.Database, error) {
 	return d, err
 }
 
-func (s *session) dump(ctx context.Context, searchPath string) (*dbobjects.Database, error) {
-	programs, err := findPrograms(ctx, searchPath, s.conn.Version)
-	if err != nil {
-		return nil, err
-	}
+func (s *session) dump(ctx context.Context, r dbobjects.Request) (*dbobjects.Database, error) {
 	d, err := s.identify()
 	if err != nil {
 		return nil, err
 	}
-	entries, err := programs.readEntries(ctx, s.conn)
+	entries, err := s.readEntries(ctx, r.SearchPath)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("schema: database can't read the database: %w", err)
 	}
 	listed, err := inventory.PostgreSQL(s.conn.Query)
 	if err != nil {
@@ -103,6 +103,9 @@ func (s *session) dump(ctx context.Context, searchPath string) (*dbobjects.Datab
 	}
 
 	d.Objects = join(listed, entries)
+	if r.WantsDefinitions {
+		d.Definitions = pgdump.Definitions(d.Objects, entries)
+	}
 	if err := s.addContents(d, setSequence); err != nil {
 		return nil, err
 	}
@@ -111,6 +114,31 @@ func (s *session) dump(ctx context.Context, searchPath string) (*dbobjects.Datab
 	}
 	d.Roles, err = s.readRoles(entries)
 	return d, err
+}
+
+func (s *session) readEntries(ctx context.Context, searchPath string) ([]pgdump.Entry, error) {
+	programs, err := pgdump.Find(ctx, searchPath, s.conn.Version)
+	if err != nil {
+		return nil, err
+	}
+
+	lent, err := s.conn.Sibling(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer lent.Close()
+	return programs.ReadEntries(ctx, lent.Lend())
+}
+
+// defineTables adds the definitions of what the full schema creates. That schema also works without pg_dump.
+func (s *session) defineTables(ctx context.Context, d *dbobjects.Database, searchPath string) {
+	entries, err := s.readEntries(ctx, searchPath)
+	if err != nil {
+		d.DefinitionsError = err.Error()
+	}
+	d.Definitions = slices.DeleteFunc(pgdump.Definitions(d.Objects, entries), func(d dbobjects.Definition) bool {
+		return !d.IsOfSchema && !d.IsShared()
+	})
 }
 
 // addContents adds the values of the sequences that belong to no table, and the refreshes of materialized views.
@@ -198,17 +226,18 @@ SELECT rolname, concat_ws(' ', format('CREATE ROLE %I', rolname), CASE WHEN NOT 
 		WHERE member = r.oid AND roleid IN (SELECT oid FROM used)))
 FROM pg_roles r JOIN (SELECT oid, max(depth) AS depth FROM used GROUP BY oid) deepest USING (oid) ORDER BY depth, rolname`
 
-func (s *session) readRoles(entries []entry) (roles []dbobjects.Role, _ error) {
+func (s *session) readRoles(entries []pgdump.Entry) (roles []dbobjects.Role, _ error) {
 	owners := []string{"NULL"}
 	for _, e := range entries {
-		if owner := server.QuoteText(e.owner); e.ownerSQL != "" && e.kind != "PUBLICATION" && !slices.Contains(owners, owner) {
+		if owner := server.QuoteText(e.Owner); e.OwnerSQL != "" && e.Kind != "PUBLICATION" && !slices.Contains(owners, owner) {
 			owners = append(owners, owner)
 		}
 	}
 
 	rows, err := s.conn.Query(strings.Replace(rolesQuery, "OWNERS", strings.Join(owners, ", "), 1))
 	for _, row := range rows {
-		roles = append(roles, dbobjects.Role{Name: row[0], SQL: row[1]})
+		isOwner := slices.Contains(owners, server.QuoteText(row[0]))
+		roles = append(roles, dbobjects.Role{Name: row[0], SQL: row[1], IsOwner: isOwner})
 	}
 	return roles, err
 }

@@ -419,3 +419,6 @@ func join[T any](items []T, text func(T) string) string {
 func formatOID(oid uint32) string {
 	return strconv.FormatUint(uint64(oid), 10)
 }
+
+// Lend returns the session for another client, such as pg_dump. Afterwards the connection can only be closed.
+func (c *Conn) Lend() *pgconn.PgConn { return c.pg }

@@ -109,6 +109,21 @@ SELECT json_build_object(
 		FROM tree JOIN pg_class c USING (oid) JOIN tree parent ON parent.oid = tree.parent))
 WHERE t.relkind = 'p'`
 
+// multirangeOf is the multirange of the range r. It also works before PostgreSQL 14, which has added the column.
+const multirangeOf = `(to_jsonb(r) ->> 'rngmultitypid')::oid`
+
+// rangeDefinition leaves out the options that need objects of users, which a target may lack, and the usual name of a
+// multirange that the table does not use, since an older target knows no multiranges.
+const rangeDefinition = `
+SELECT concat('RANGE (subtype = ', format_type(rngsubtype, NULL),
+	(SELECT ', collation = ' || rngcollation::regcollation FROM pg_type
+		WHERE oid = rngsubtype AND typcollation <> rngcollation AND rngcollation < 16384),
+	CASE WHEN rngsubdiff::oid BETWEEN 1 AND 16383 THEN ', subtype_diff = ' || rngsubdiff END,
+	(SELECT ', multirange_type_name = ' || format_type(oid, NULL) FROM pg_type WHERE oid = ` + multirangeOf + `
+		AND (oid IN (SELECT oid FROM used_types) OR typnamespace <> y.typnamespace OR typname <> CASE WHEN y.typname ~ 'range'
+			THEN regexp_replace(y.typname, 'range', 'multirange') ELSE y.typname || '_multirange' END)), ')')
+FROM pg_range r WHERE rngtypid = y.oid`
+
 // A deeper type is one that another is made of.
 var structureTypes = `
 SELECT json_agg(json_build_object(
@@ -118,7 +133,7 @@ SELECT json_agg(json_build_object(
 		WHEN 'd' THEN concat(format_type(y.typbasetype, y.typtypmod),
 			(SELECT ' COLLATE ' || y.typcollation::regcollation FROM pg_type WHERE oid = y.typbasetype AND typcollation <> y.typcollation),
 			' DEFAULT ' || pg_get_expr(y.typdefaultbin, 0), CASE WHEN y.typnotnull THEN ' NOT NULL' END)
-		WHEN 'r' THEN (SELECT 'RANGE (subtype = ' || format_type(rngsubtype, NULL) || ')' FROM pg_range WHERE rngtypid = y.oid)
+		WHEN 'r' THEN (` + rangeDefinition + `)
 		WHEN 'c' THEN (
 			SELECT '(' || string_agg(format('%I %s', attname, format_type(atttypid, atttypmod)), ', ' ORDER BY attnum) || ')'
 			FROM pg_attribute WHERE attrelid = y.typrelid AND attnum > 0 AND NOT attisdropped) END,
@@ -191,6 +206,7 @@ SELECT t.oid, (
 		SELECT part.oid, depth + 1 FROM used_types JOIN pg_type y USING (oid), LATERAL (
 			SELECT greatest(y.typbasetype, y.typelem)
 			UNION SELECT atttypid FROM pg_attribute WHERE attrelid = y.typrelid AND attnum > 0
+			UNION SELECT rngtypid FROM pg_range r WHERE y.typtype = 'm' AND ` + multirangeOf + ` = y.oid
 			UNION SELECT rngsubtype FROM pg_range WHERE rngtypid = y.oid) AS part (oid)
 		WHERE y.oid >= 16384 AND part.oid <> 0
 	)

@@ -214,12 +214,13 @@ func (c *cutover) step(name string, run func() error) error {
 		return err
 	}
 
-	c.edit(func(r *api.Cutover) { r.Step, r.Steps = "", withStep(r.Steps, name, began) })
+	c.edit(func(r *api.Cutover) { r.Step, r.Steps = "", withStep(r.Steps, api.CutoverStep{Name: name}, began) })
 	return nil
 }
 
-func withStep(steps []api.CutoverStep, name string, began time.Time) []api.CutoverStep {
-	return append(slices.Clone(steps), api.CutoverStep{Name: name, Millis: time.Since(began).Milliseconds()})
+func withStep(steps []api.CutoverStep, step api.CutoverStep, began time.Time) []api.CutoverStep {
+	step.Millis = time.Since(began).Milliseconds()
+	return append(slices.Clone(steps), step)
 }
 
 // prepare is the first half.
@@ -335,15 +336,21 @@ func (c *cutover) validate(ctx context.Context) error {
 	return nil
 }
 
-// checkObjects notes which views, triggers and other objects some targets will lack.
+// checkObjects notes which views, triggers and other objects some targets will lack, and how their schemas differ.
 func (c *cutover) checkObjects(ctx context.Context, targets []string) error {
 	objects := c.pipelines.objectsOf(c.pipeline)
+	objects.wantsDefinitions = !c.pipeline.File.IsWayBack
 	for _, target := range targets {
-		gaps, err := objects.findGaps(ctx, target)
+		found, err := objects.findGaps(ctx, target)
 		if err != nil {
 			return err
 		}
-		if err := c.noteGaps(target, gaps); err != nil {
+		for _, warning := range found.Warnings {
+			c.edit(func(r *api.Cutover) {
+				r.Warnings = append(r.Warnings, fmt.Sprintf("target %s: %.2000s", target, warning))
+			})
+		}
+		if err := c.noteGaps(target, found.Gaps); err != nil {
 			return err
 		}
 	}
@@ -405,25 +412,26 @@ func (c *cutover) stopPipeline(ctx context.Context) error {
 func (e *editor) finishCutover(ctx context.Context, p topics.Pipeline) error {
 	report := *p.Cutover
 	for _, step := range []struct {
+		key  string // it is stored, and must never change
 		name string
 		run  func() error
 	}{
-		{"stop the pipeline, and drop its slot", func() error {
+		{"stop", "stop the pipeline, and drop its slot", func() error {
 			warnings, err := e.removeParts(ctx, p)
 			report.Warnings = slices.Concat(report.Warnings, warnings)
 			return err
 		}},
-		{"add the last constraints", func() error { return e.addDeferred(ctx, p, &report) }},
-		{"drop Penstock's tables and columns", func() error {
+		{"add_deferred", "add the last constraints", func() error { return e.addDeferred(ctx, p, &report) }},
+		{"hand_over", "drop Penstock's tables and columns", func() error {
 			return e.inEachTarget(ctx, p, report.Targets, func(t tablescan.Client) error { return t.HandOver(ctx) })
 		}},
-		{"create the other objects", onlyIf(len(wholeTargets(p)) > 0, func() error {
+		{"restore_objects", "create the other objects", onlyIf(len(wholeTargets(p)) > 0, func() error {
 			return e.finishObjects(ctx, p, dbobjects.OpRestore, &report)
 		})},
-		{"start the way back", onlyIf(p.WayBack != nil, func() error { return e.createWayBack(ctx, *p.WayBack) })},
-		{"attach the old tables", onlyIf(p.WayBack != nil, func() error { return e.attachWayBack(ctx, p.WayBack.ID, &report) })},
+		{"start_way_back", "start the way back", onlyIf(p.WayBack != nil, func() error { return e.createWayBack(ctx, *p.WayBack) })},
+		{"attach_way_back", "attach the old tables", onlyIf(p.WayBack != nil, func() error { return e.attachWayBack(ctx, p.WayBack.ID, &report) })},
 	} {
-		if step.run == nil || slices.ContainsFunc(report.Steps, func(done api.CutoverStep) bool { return done.Name == step.name }) {
+		if step.run == nil || hasDone(report, step.key) {
 			continue
 		}
 		began := time.Now()
@@ -431,7 +439,7 @@ func (e *editor) finishCutover(ctx context.Context, p topics.Pipeline) error {
 			return err
 		}
 
-		report.Steps = withStep(report.Steps, step.name, began)
+		report.Steps = withStep(report.Steps, api.CutoverStep{Key: step.key, Name: step.name}, began)
 		after := p
 		after.Cutover = new(report)
 		if err := e.store(ctx, p, after); err != nil {
@@ -445,6 +453,23 @@ func (e *editor) finishCutover(ctx context.Context, p topics.Pipeline) error {
 	}
 	report.State = api.CutoverDone
 	return e.store(ctx, p, topics.Pipeline{ID: p.ID, File: p.File, Cutover: &report})
+}
+
+// legacyStepKeys has the keys for the steps that earlier releases have stored only with their names.
+var legacyStepKeys = map[string]string{
+	"stop the pipeline, and drop its slot": "stop",
+	"add the last constraints":             "add_deferred",
+	"drop Penstock's tables and columns":   "hand_over",
+	"create the other objects":             "restore_objects",
+	"start the way back":                   "start_way_back",
+	"attach the old tables":                "attach_way_back",
+}
+
+// hasDone reports whether a cutover has stored a step of its second half.
+func hasDone(report api.Cutover, key string) bool {
+	return slices.ContainsFunc(report.Steps, func(done api.CutoverStep) bool {
+		return cmp.Or(done.Key, legacyStepKeys[done.Name]) == key
+	})
 }
 
 // addDeferred has the targets create the constraints that would have been in the way of changes. The first half has tried them, so

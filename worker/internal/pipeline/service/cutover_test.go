@@ -117,3 +117,25 @@ func TestATargetThatIsDownInTheSecondHalfKeepsNeitherTheSlotNorThePipeline(t *te
 		w.contains(errorOf(w.leader.ResyncPipeline(w.ctx, "shop", everything)), "was cut over")
 	})
 }
+
+func TestAHalfDoneCutoverGoesOnWhateverItsStepsAreCalled(t *testing.T) {
+	for _, stored := range [][]api.CutoverStep{
+		{{Name: "stop the pipeline, and drop its slot"}, {Name: "add the last constraints"}}, // of an earlier release
+		{{Key: "stop", Name: "halt"}, {Key: "add_deferred", Name: "complete the tables"}},
+	} {
+		withShop(t, func(w *world) {
+			w.refuse("shop.a hand-over")
+			w.startCutover()
+			w.equal("state", w.awaitCutover().State, api.CutoverFailed)
+			before, after := w.record(), w.record()
+			after.Cutover = new(*before.Cutover)
+			after.Cutover.Steps = stored
+			w.equal("error", w.leader.cutovers.pipelines.store(w.ctx, before, after), nil)
+
+			w.refuse("shop.a add-deferred")
+			w.await("the leader has finished the cutover", func() bool { return w.record().HasEnded() })
+
+			w.equal("steps", len(w.record().Cutover.Steps), len(stored)+1)
+		})
+	}
+}

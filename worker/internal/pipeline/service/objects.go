@@ -22,6 +22,8 @@ type objectCopier struct {
 	*editor
 	pipeline topics.Pipeline
 
+	wantsDefinitions bool // the targets compare their schemas with that of the source
+
 	// These are read when they are first needed.
 	plan      *tablescan.SourcePlan
 	databases map[dbobjects.Op]*dbobjects.Database
@@ -98,10 +100,11 @@ func (c *objectCopier) readFor(ctx context.Context, name string) (*dbobjects.Dat
 
 	if c.databases[op] == nil {
 		request := dbobjects.Request{
-			Op:         op,
-			Namespaces: pipeline.NamespacesOf(c.plan),
-			SearchPath: os.Getenv("PATH"),
-			IsWayBack:  c.pipeline.File.IsWayBack,
+			Op:               op,
+			Namespaces:       pipeline.NamespacesOf(c.plan),
+			SearchPath:       os.Getenv("PATH"),
+			IsWayBack:        c.pipeline.File.IsWayBack,
+			WantsDefinitions: c.wantsDefinitions,
 		}
 		response, err := c.ask(ctx, pipelinefile.SourceName, request)
 		if err != nil {
@@ -118,7 +121,12 @@ func (c *objectCopier) pass(ctx context.Context, target string, op dbobjects.Op)
 	if err != nil {
 		return dbobjects.Response{}, err
 	}
-	return c.ask(ctx, target, dbobjects.Request{Op: op, Database: d, IsWayBack: c.pipeline.File.IsWayBack})
+	return c.ask(ctx, target, dbobjects.Request{
+		Op:         op,
+		Database:   d,
+		SearchPath: os.Getenv("PATH"),
+		IsWayBack:  c.pipeline.File.IsWayBack,
+	})
 }
 
 // prepare creates the objects that tables depend on in the targets, and resyncs the tables that were loaded without them.
@@ -172,20 +180,20 @@ func (c *objectCopier) copyLarge(ctx context.Context, name string) (gaps []table
 }
 
 // findGaps returns the objects that a target will lack after a cutover. With schema: database, it rehearses their creation.
-func (c *objectCopier) findGaps(ctx context.Context, target string) ([]tablescan.SchemaGap, error) {
+func (c *objectCopier) findGaps(ctx context.Context, target string) (dbobjects.Response, error) {
 	if slices.Contains(c.fullTargets(), target) {
 		response, err := c.pass(ctx, target, dbobjects.OpSecure)
 		if err != nil && ctx.Err() == nil { // the tables are complete, also with a plugin of an earlier release
 			unknown := dbobjects.Object{Kind: dbobjects.Unseen, Identity: "views, routines or triggers that the source may have"}
-			return []tablescan.SchemaGap{unknown.Gap("they could not be compared: " + err.Error())}, nil
+			response.Gaps, err = []tablescan.SchemaGap{unknown.Gap("they could not be compared: " + err.Error())}, nil
 		}
-		return response.Gaps, err
+		return response, err
 	}
 
 	response, err := c.pass(ctx, target, dbobjects.OpRehearse)
 	d := c.databases[dbobjects.OpDump]
 	if err != nil || !d.CopiesAhead {
-		return response.Gaps, err
+		return response, err
 	}
 
 	gaps, err := c.copyLarge(ctx, target)
@@ -193,7 +201,8 @@ func (c *objectCopier) findGaps(ctx context.Context, target string) ([]tablescan
 		others := dbobjects.Object{Kind: dbobjects.Unseen, Identity: "large objects that no copied value refers to"}
 		gaps = append(gaps, others.Gap("the pipeline does not copy all tables, columns and rows"))
 	}
-	return append(response.Gaps, gaps...), err
+	response.Gaps = append(response.Gaps, gaps...)
+	return response, err
 }
 
 // planObjects adds to a plan what its SQL targets would lack, and what keeps them from getting a whole database.

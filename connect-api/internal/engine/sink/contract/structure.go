@@ -47,5 +47,6 @@ type Furnishing struct {
 	Omitted []tablestream.Omission // the target has no such thing, or it would be wrong there
 	Refused []tablestream.Omission // the target has tried to create it, and may succeed later
 
-	HasWaiting bool // a foreign key waits for its parent, or for its validation
+	NeedsWarning bool // an omission changes the results of queries
+	HasWaiting   bool // a foreign key waits for its parent, or for its validation
 }

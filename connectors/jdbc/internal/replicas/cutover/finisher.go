@@ -128,7 +128,7 @@ func (f *Finisher) release(ctx context.Context, tables []*replica.Table) error {
 	return nil
 }
 
-// dropOwnObjects removes the columns that the sink has added to a table, and the tables that an interrupted resync has left.
+// dropOwnObjects removes the columns that the sink has added to a table, and the tables that an interrupted step has left.
 func (f *Finisher) dropOwnObjects(ctx context.Context, t *replica.Table) error {
 	d := f.DB.Dialect
 	var own []string
@@ -144,7 +144,7 @@ func (f *Finisher) dropOwnObjects(ctx context.Context, t *replica.Table) error {
 	}
 
 	return f.InTransaction(ctx, func(tx *batches.Transaction) error {
-		for _, purpose := range []string{"new", "old"} {
+		for _, purpose := range []string{"new", "old", "ref"} {
 			if err := tx.ExecAll(ctx, "DROP TABLE IF EXISTS "+d.QuoteTable(f.OwnName(purpose, t.Name))); err != nil {
 				return err
 			}

@@ -126,6 +126,8 @@ func (m *Manager) addDeferred(ctx context.Context, t *replica.Table) ([]refusal,
 		case !o.IsDeferred:
 		case o.Kind == ddl.ForeignKey:
 			_, err = r.linkOne(ctx, o)
+		case o.Kind == ddl.Generation:
+			err = r.addGeneration(ctx, o)
 		case !r.present.has(o):
 			err = r.addSeparately(ctx, []ddl.Object{o})
 		}
@@ -150,6 +152,12 @@ func (r *reconciler) findViolated(ctx context.Context) (violated []string, _ err
 	}
 	if err := r.tryDeferredKeys(ctx); err != nil {
 		return nil, err
+	}
+
+	for _, o := range ddl.OfKind(r.missingDeferred(), ddl.Generation) {
+		if _, err := r.tryGeneration(ctx, o); err != nil {
+			return nil, err
+		}
 	}
 
 	isSameKind := d != sqldb.SQLite && (d == sqldb.PostgreSQL) == (r.record.Structure.Dialect == tablestream.PostgreSQL)

@@ -48,6 +48,9 @@ type Record struct {
 	// Reverted names the columns whose closer types have refused a value since the table was last reconciled.
 	Reverted []string `json:"reverted,omitempty"`
 
+	// Uncomputed names the generated columns whose expressions have failed for a row. They are ordinary columns since.
+	Uncomputed []string `json:"uncomputed,omitempty"`
+
 	IsReady bool `json:"ready,omitempty"` // the table has its indexes, so that foreign keys may refer to it
 }
 
@@ -145,7 +148,11 @@ func (m *Manager) PlanStructure(t *replica.Table, s *tablestream.Structure) ([]s
 func describeDeferred(objects []ddl.Object) (omissions []tablestream.Omission) {
 	for _, o := range objects {
 		reason := "it would refuse updates. The cutover adds it"
-		if o.Kind == ddl.ForeignKey {
+		switch o.Kind {
+		case ddl.Generation:
+			reason = "it depends on the time zone or the locale of a session. The column has the source's values, and the " +
+				"cutover adds the expression if that changes none of them"
+		case ddl.ForeignKey:
 			reason = "the user may not set session_replication_role, which turns foreign keys off. The cutover adds it"
 		}
 		if o.IsDeferred {

@@ -50,10 +50,12 @@ func (r refusal) isOfRows() bool {
 func (r refusal) omission() tablestream.Omission {
 	reason := "the server has refused it: " + r.cause.Error()
 	if e, isOfPostgreSQL := errors.AsType[*pgconn.PgError](r.cause); isOfPostgreSQL {
-		reason = "the server has refused it: " + e.Message
+		reason = "the server has refused it: " + e.Message + AdviseSearchPath(e)
 	}
 
 	switch {
+	case errors.Is(r.cause, errUncomputable), errors.Is(r.cause, errOtherValues):
+		reason = r.cause.Error()
 	case r.isOfRows() && r.kind == ddl.NotNull:
 		reason = "some rows have null there, for example in the place of a value that the target can't hold"
 	case r.isOfRows() && r.kind == ddl.Type:
@@ -62,6 +64,19 @@ func (r refusal) omission() tablestream.Omission {
 		reason = "some rows in the target violate it"
 	}
 	return tablestream.Omission{Object: r.object, Reason: reason}
+}
+
+// AdviseSearchPath returns a sentence to append if PostgreSQL has not found a name within a function, and otherwise "".
+func AdviseSearchPath(err error) string {
+	const undefinedFunction, undefinedTable, undefinedObject = "42883", "42P01", "42704"
+	e, isOfPostgreSQL := errors.AsType[*pgconn.PgError](err)
+	if !isOfPostgreSQL || e.InternalQuery == "" || !slices.Contains([]string{undefinedFunction, undefinedTable, undefinedObject}, e.Code) {
+		return ""
+	}
+
+	place, _, _ := strings.Cut(e.Where, "\n")
+	return ", in " + place + ". If that function relies on the search path, run ALTER FUNCTION name SET search_path = schemas " +
+		"in both databases"
 }
 
 // newReconciler returns a reconciler for a table that exists. It has not read the catalog yet.
@@ -97,6 +112,7 @@ func (m *Manager) Furnish(ctx context.Context, s *replica.Step) (result replica.
 	}
 
 	result.Omitted = slices.Concat(design.Omitted, describeDeferred(design.Objects))
+	result.NeedsWarning = design.NeedsWarning
 	for _, refusal := range r.refusals {
 		result.Refused = append(result.Refused, refusal.omission())
 	}
@@ -180,9 +196,14 @@ func (r *reconciler) withoutImpossible(s *tablestream.Structure, design *ddl.Des
 				cause = fmt.Errorf("it calls %s, which must exist before the table is loaded. Create that in the target, "+
 					"and resync the table", strings.Join(routines, ", "))
 			}
+			if slices.Contains(r.record.Uncomputed, c.Name) {
+				cause = errUncomputable
+			}
 			r.refusals = append(r.refusals, refusal{object: "the expression of column " + c.Name, cause: cause})
 		}
 	}
+
+	r.noteRecomputed(design)
 
 	hasPartitions := r.present.facts[fact{kind: factPartition}] != ""
 	return ddl.Select(design.Objects, func(o ddl.Object) bool {
@@ -340,6 +361,10 @@ func (r *reconciler) runChange(ctx context.Context, tx *batches.Transaction, c d
 
 func (r *reconciler) changeInMySQL(ctx context.Context, tx *batches.Transaction, c ddl.Change, kept []ddl.Object) error {
 	d, collations := r.DB.Dialect, r.present.valuesOf(factCollation)
+
+	// A column that has become generated has lost its objects with the resync, and MODIFY would take its expression away.
+	c.Drops = ddl.Select(c.Drops, func(o ddl.Object) bool { return !o.Kind.IsOfColumn() || !r.isGenerated(o.Name) })
+
 	columns := map[string]ddl.MySQLColumn{}
 	for i, own := range r.table.Columns {
 		column := ddl.MySQLColumn{Type: r.NativeType(r.table, &r.table.Columns[i]), IsKey: own.IsKey}

@@ -155,6 +155,7 @@ func (m *Manager) dropHarmfulKeys(ctx context.Context, t *replica.Table) error {
 
 // RelaxForLoad returns the error of a writer of ranges. If a type has refused a row, it makes room, and the range is written again.
 func (m *Manager) RelaxForLoad(ctx context.Context, t *replica.Table, cause error) error {
+	cause = m.UnlessUncomputable(ctx, t, cause)
 	if !t.IsFull || ViolatedKind(cause) != ddl.Type {
 		return m.Explain(cause)
 	}

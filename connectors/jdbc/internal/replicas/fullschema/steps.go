@@ -78,7 +78,10 @@ func (m *Manager) createAsDesigned(ctx context.Context, tx *batches.Transaction,
 			return err
 		}
 		typed.Columns[i].Native = cmp.Or(declared, c.Native)
-		generated.Columns[i].Native = typed.Columns[i].Native + design.Generated[i]
+		generated.Columns[i].Native = typed.Columns[i].Native
+		if !slices.Contains(record.Uncomputed, c.Name) {
+			generated.Columns[i].Native += design.Generated[i]
+		}
 	}
 
 	keys := []string{""}

@@ -103,7 +103,7 @@ func (k *Keeper) readPresent(ctx context.Context, d *dbobjects.Database, op dbob
 		}
 		return index(objects), err
 	case db.Dialect.IsMySQL():
-		return mySQL{k.store}.readPresent(ctx, d)
+		return mySQL{Store: k.store}.readPresent(ctx, d)
 	}
 
 	err = k.store.InTransaction(ctx, func(tx *batches.Transaction) error {

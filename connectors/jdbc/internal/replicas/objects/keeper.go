@@ -35,7 +35,8 @@ type listTables = func() (replica.OwnTables, error)
 // steps has the operations that differ between the kinds of servers.
 type steps interface {
 	plan(ctx context.Context, d *dbobjects.Database) ([]tablescan.SchemaGap, error)
-	rehearse(ctx context.Context, d *dbobjects.Database) ([]tablescan.SchemaGap, error)
+	rehearse(ctx context.Context, r dbobjects.Request) (dbobjects.Response, error)
+	checkTables(ctx context.Context, r dbobjects.Request) (dbobjects.Response, error) // of a target with schema: full
 	restore(ctx context.Context) ([]tablescan.SchemaGap, error)
 	forget(ctx context.Context) error
 }
@@ -47,7 +48,9 @@ func (k *Keeper) HandleObjects(
 	d := cmp.Or(r.Database, &dbobjects.Database{})
 	if r.Op == dbobjects.OpCompare || r.Op == dbobjects.OpSecure {
 		response.Gaps, err = k.compare(ctx, d, r)
-		return response, err
+		if err != nil || r.Op == dbobjects.OpCompare || r.IsWayBack || !k.isSameKind(d) {
+			return response, err
+		}
 	}
 	if r.Database != nil && !k.isSameKind(d) {
 		return response, errors.New("schema: database only works between two PostgreSQL servers, or between MySQL and " +
@@ -60,7 +63,11 @@ func (k *Keeper) HandleObjects(
 	pg := postgreSQL{k.store, k.full, list}
 	var server steps = pg
 	if k.store.DB.Dialect.IsMySQL() {
-		server = mySQL{k.store}
+		server = mySQL{k.store, k.full, list}
+	}
+	r.Database = d
+	if d.DefinitionsError != "" {
+		response.Warnings = []string{notCompared("the schema", d.DefinitionsError)}
 	}
 
 	switch r.Op {
@@ -71,7 +78,13 @@ func (k *Keeper) HandleObjects(
 			response.Resyncs, err = pg.prepare(ctx, d)
 		}
 	case dbobjects.OpRehearse:
-		response.Gaps, err = server.rehearse(ctx, d)
+		return server.rehearse(ctx, r)
+	case dbobjects.OpSecure:
+		found, cause := server.checkTables(ctx, r)
+		if cause != nil {
+			found.Warnings = []string{notCompared("the schema", cause)}
+		}
+		response.Gaps, response.Warnings = append(response.Gaps, found.Gaps...), append(response.Warnings, found.Warnings...)
 	case dbobjects.OpRestore:
 		response.Gaps, err = server.restore(ctx)
 	case dbobjects.OpForget:
@@ -117,6 +130,7 @@ type record struct {
 	Source    string              `json:"source,omitempty"` // the ID of its database
 	Early     []dbobjects.Object  `json:"early,omitempty"`  // as they were created, and in that order
 	Rehearsed *dbobjects.Database `json:"rehearsed,omitempty"`
+	Rebuilds  []dbobjects.Object  `json:"rebuilds,omitempty"` // they precede the rehearsed objects, and run only once
 }
 
 const recordVersion = 1

@@ -13,13 +13,18 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/inventory"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/dbobjects"
 )
 
 // mySQL has the steps for MySQL and MariaDB.
-type mySQL struct{ *store.Store }
+type mySQL struct {
+	*store.Store
+	full *fullschema.Manager
+	list listTables
+}
 
 var quote = sqldb.MySQL.Quote
 
@@ -105,7 +110,20 @@ func (m mySQL) findRecord(ctx context.Context) (string, error) {
 
 func (m mySQL) recordIn(database string) string { return quote(database) + "." + m.recordName() }
 
-func (m mySQL) rehearse(ctx context.Context, d *dbobjects.Database) ([]tablescan.SchemaGap, error) {
+func (m mySQL) rehearse(ctx context.Context, r dbobjects.Request) (dbobjects.Response, error) {
+	stored := *r.Database
+	stored.Definitions = nil
+	gaps, err := m.tryObjects(ctx, &stored)
+	if err != nil {
+		return dbobjects.Response{}, err
+	}
+
+	response, err := m.checkTables(ctx, r)
+	response.Gaps = append(gaps, response.Gaps...)
+	return response, err
+}
+
+func (m mySQL) tryObjects(ctx context.Context, d *dbobjects.Database) ([]tablescan.SchemaGap, error) {
 	database, err := m.findRecord(ctx)
 	if err != nil {
 		return nil, err

@@ -114,48 +114,17 @@ func (p postgreSQL) prepare(ctx context.Context, d *dbobjects.Database) (resyncs
 	return resyncs, nil
 }
 
-func (p postgreSQL) rehearse(ctx context.Context, d *dbobjects.Database) (gaps []tablescan.SchemaGap, _ error) {
-	tables, err := p.list()
-	if err != nil {
-		return nil, err
-	}
-
-	quick := *d
-	isContents := func(o dbobjects.Object) bool { return o.Kind == dbobjects.Contents }
-	quick.Objects = slices.DeleteFunc(slices.Clone(d.Objects), isContents)
-
-	err = p.withRecord(ctx, func(r *restorer) error {
-		r.record.Rehearsed = d
-		if err := r.tx.ExecAll(ctx, "SAVEPOINT rehearsal"); err != nil {
-			return err
-		}
-
-		ofNames, err := p.full.RestoreNamesInPostgreSQL(ctx, r.tx, tables)
-		if err != nil {
-			return err
-		}
-		if err := r.readPresent(ctx); err != nil {
-			return err
-		}
-
-		ofObjects, err := r.createRest(ctx, &quick)
-		if err != nil {
-			return err
-		}
-
-		gaps = append(ofNames, ofObjects...)
-		return r.tx.ExecAll(ctx, "ROLLBACK TO rehearsal")
-	})
-	return gaps, err
-}
-
 func (p postgreSQL) restore(ctx context.Context) (gaps []tablescan.SchemaGap, _ error) {
 	err := p.withRecord(ctx, func(r *restorer) (err error) {
 		if r.record.Rehearsed == nil {
 			return errNotRehearsed
 		}
-		gaps, err = r.createRest(ctx, r.record.Rehearsed)
-		r.record.Early = nil
+		if _, gaps, err = r.rebuild(ctx, r.record.Rebuilds); err != nil {
+			return err
+		}
+
+		ofObjects, err := r.createRest(ctx, r.record.Rehearsed)
+		gaps, r.record.Early, r.record.Rebuilds = append(gaps, ofObjects...), nil, nil
 		return err
 	})
 	return gaps, err

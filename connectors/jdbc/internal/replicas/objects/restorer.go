@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -32,18 +33,24 @@ type restorer struct {
 	tx      *batches.Transaction
 	present byKey
 	record  *record
+
+	created map[string]string // the SQL of the objects that the transaction has created or replaced, by their keys
 }
 
 func newRestorer(ctx context.Context, tx *batches.Transaction) (*restorer, error) {
 	if err := tx.ExecAll(ctx, dumpSettings); err != nil {
 		return nil, err
 	}
-	r := &restorer{tx: tx}
+	r := &restorer{tx: tx, created: map[string]string{}}
 	return r, r.readPresent(ctx)
 }
 
+func (r *restorer) list(ctx context.Context) ([]dbobjects.Object, error) {
+	return inventory.PostgreSQL(func(sql string) ([][]string, error) { return sqldb.Texts(ctx, r.tx, sql) })
+}
+
 func (r *restorer) readPresent(ctx context.Context) error {
-	objects, err := inventory.PostgreSQL(func(sql string) ([][]string, error) { return sqldb.Texts(ctx, r.tx, sql) })
+	objects, err := r.list(ctx)
 	r.present = index(objects)
 	return err
 }
@@ -51,6 +58,22 @@ func (r *restorer) readPresent(ctx context.Context) error {
 // try runs statements atomically. It returns the server's refusal as the cause.
 func (r *restorer) try(ctx context.Context, statements ...string) (cause, err error) {
 	return store.TrySavepoint(ctx, r.tx, func() error { return r.tx.ExecAll(ctx, statements...) })
+}
+
+// tryDumped is like try for SQL of a dump that may call functions, which may rely on the database's search path.
+func (r *restorer) tryDumped(ctx context.Context, sql string) (cause, err error) {
+	if cause, err = r.try(ctx, sql); fullschema.AdviseSearchPath(cause) == "" {
+		return cause, err
+	}
+	return r.try(ctx, useDatabaseSearchPath, sql, dumpSettings)
+}
+
+// rehearse undoes all that run does. Calls may be nested.
+func (r *restorer) rehearse(ctx context.Context, run func() error) error {
+	if err := r.tx.ExecAll(ctx, "SAVEPOINT rehearsal"); err != nil {
+		return err
+	}
+	return cmp.Or(run(), r.tx.ExecAll(ctx, "ROLLBACK TO rehearsal", "RELEASE rehearsal"))
 }
 
 // secureRows turns on row level security, which the tables that a user has prepared may lack.
@@ -89,7 +112,7 @@ func (r *restorer) createEarly(ctx context.Context, d *dbobjects.Database) (hasC
 	_, err := createAll(early, func(o dbobjects.Object) (cause, err error) {
 		at := slices.IndexFunc(r.record.Early, func(was dbobjects.Object) bool { return was.Key() == o.Key() })
 		switch {
-		case o.IsDetail:
+		case o.IsDetail || o.Key() == dbobjects.SearchPath:
 			return r.create(ctx, o)
 		case !r.present.has(o):
 			cause, err = r.create(ctx, o)
@@ -151,15 +174,20 @@ func (r *restorer) create(ctx context.Context, o dbobjects.Object) (cause, err e
 		if cause, err = r.try(ctx, o.SQL); o.IsDetail && serverError(cause).Code == duplicateObject {
 			return nil, err
 		}
-		return cause, err
 	case o.IsRoutine() || o.Kind == dbobjects.View:
-		return r.try(ctx, strings.Replace(o.SQL, "CREATE ", "CREATE OR REPLACE ", 1))
+		cause, err = r.try(ctx, strings.Replace(o.SQL, "CREATE ", "CREATE OR REPLACE ", 1))
 	case o.Kind == dbobjects.Trigger || o.Kind == dbobjects.Policy || o.Kind == dbobjects.Rule:
-		return r.try(ctx, "DROP "+o.Key(), o.SQL)
+		cause, err = r.try(ctx, "DROP "+o.Key(), o.SQL)
 	case o.Kind == textSearchConfiguration:
 		return r.try(ctx, strings.ReplaceAll(o.SQL[strings.Index(o.SQL, ";")+1:], "\n    ADD MAPPING ", "\n    ALTER MAPPING "))
+	default:
+		return nil, nil
 	}
-	return nil, nil
+
+	if cause == nil {
+		r.created[o.Key()] = o.SQL
+	}
+	return cause, err
 }
 
 const textSearchConfiguration = "text search configuration"
@@ -200,7 +228,7 @@ func (r *restorer) createRest(ctx context.Context, d *dbobjects.Database) ([]tab
 				continue
 			}
 		}
-		gaps = append(gaps, o.Refusal(e.Message))
+		gaps = append(gaps, o.Refusal(e.Message+fullschema.AdviseSearchPath(cause)))
 	}
 
 	for i, role := range slices.Backward(roles) {
@@ -262,11 +290,22 @@ func (r *restorer) moveToDropped(ctx context.Context, o dbobjects.Object, inUse 
 	return r.try(ctx, "ALTER "+o.Key()+" SET SCHEMA "+rows[0][0])
 }
 
+// missingRoles returns the roles that the target lacks. Only a superuser can give objects to a role without a grant of it.
 func (r *restorer) missingRoles(ctx context.Context, d *dbobjects.Database) ([]dbobjects.Role, error) {
 	rows, err := sqldb.Texts(ctx, r.tx, "SELECT rolname FROM pg_roles")
+	if err != nil {
+		return nil, err
+	}
 	present := slices.Concat(rows...)
-	exists := func(role dbobjects.Role) bool { return slices.Contains(present, role.Name) }
-	return slices.DeleteFunc(slices.Clone(d.Roles), exists), err
+	missing := slices.DeleteFunc(slices.Clone(d.Roles), func(role dbobjects.Role) bool { return slices.Contains(present, role.Name) })
+
+	user, err := sqldb.Texts(ctx, r.tx, "SELECT quote_ident(current_user) WHERE current_setting('is_superuser') = 'off'")
+	for i, role := range missing {
+		if role.IsOwner && len(user) > 0 {
+			missing[i].SQL += "; GRANT " + sqldb.PostgreSQL.Quote(role.Name) + " TO " + user[0][0]
+		}
+	}
+	return missing, err
 }
 
 // serverError returns the code and the message of an error, which may be nil or not come from the server.

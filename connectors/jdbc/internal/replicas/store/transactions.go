@@ -122,6 +122,14 @@ func Release(tx *batches.Transaction) {
 const withAllDates = `CONCAT(REPLACE(REPLACE(REPLACE(@@sql_mode, 'TRADITIONAL', 'STRICT_ALL_TABLES'),
 	'NO_ZERO_DATE', 'STRICT_ALL_TABLES'), 'NO_ZERO_IN_DATE', 'STRICT_ALL_TABLES'), ',ALLOW_INVALID_DATES')`
 
+// fullSchemaMode also lets a generated column divide by zero, which gives null as it does in the source's rows.
+const fullSchemaMode = "REPLACE(REPLACE(" + withAllDates + `, 'NO_BACKSLASH_ESCAPES', 'STRICT_ALL_TABLES'),
+	'ERROR_FOR_DIVISION_BY_ZERO', 'STRICT_ALL_TABLES')`
+
+// extendSearchPath lets a transaction find the operators of a key whose type belongs to an extension in another schema.
+const extendSearchPath = `SELECT pg_catalog.set_config('search_path', concat_ws(',', NULLIF(current_setting('search_path'), ''),
+	string_agg(extnamespace::regnamespace::text, ',')), true) FROM pg_extension WHERE extnamespace <> 'pg_catalog'::regnamespace`
+
 // prepareConnection is called before each transaction. It returns what to append to the first statement of that, so that no
 // foreign key is checked and no trigger of PostgreSQL fires.
 func (s *Store) prepareConnection(ctx context.Context, conn *sql.Conn) (settings string, err error) {
@@ -136,9 +144,11 @@ func (s *Store) prepareConnection(ctx context.Context, conn *sql.Conn) (settings
 	case d == sqldb.SQLite:
 		_, err = conn.ExecContext(ctx, "PRAGMA foreign_keys = OFF")
 	case d.IsMySQL():
-		settings = "foreign_key_checks = 0, sql_mode = REPLACE(" + withAllDates + ", 'NO_BACKSLASH_ESCAPES', 'STRICT_ALL_TABLES')"
+		settings = "foreign_key_checks = 0, sql_mode = " + fullSchemaMode
 	case s.SchemaServer().TurnsOffForeignKeys:
-		settings = "; " + turnOffTriggers
+		settings = "; " + extendSearchPath + "; " + turnOffTriggers
+	default:
+		settings = "; " + extendSearchPath
 	}
 	return settings, err
 }

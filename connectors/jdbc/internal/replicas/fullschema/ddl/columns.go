@@ -52,9 +52,50 @@ func (d designer) addGeneration(i int, details *tablestream.ColumnDetails) {
 		d.omit(object, "the column is in the key of the replica. It has the source's values")
 	case details.IsVirtual && (d.Dialect.IsMySQL() || d.Version >= firstWithVirtualColumns):
 		d.Generated[i] = " GENERATED ALWAYS AS (" + d.sqlOf(object, *details.Generated) + ") VIRTUAL"
+	case d.Dialect.IsMySQL() && d.dependsOnSession(details):
+		o := columnObject(Generation, c, details.Generated.SQL)
+		o.IsDeferred = true
+		d.add(o)
 	default:
 		d.Generated[i] = " GENERATED ALWAYS AS (" + d.sqlOf(object, *details.Generated) + ") STORED"
 	}
+
+	if d.Generated[i] != "" && d.Dialect.IsMySQL() {
+		d.Generated[i] += d.attributesOfGenerated(details)
+	}
+}
+
+// attributesOfGenerated returns what follows the expression of a generated column in MySQL. No later statement alters it.
+func (d designer) attributesOfGenerated(details *tablestream.ColumnDetails) (sql string) {
+	if details.IsNotNull && d.Dialect == sqldb.MySQL {
+		sql += " NOT NULL"
+	}
+	if details.IsHidden {
+		sql += " INVISIBLE"
+	}
+	if details.Comment != "" {
+		sql += " COMMENT " + QuoteText(d.Dialect, details.Comment)
+	}
+	return sql
+}
+
+// usesSession matches the calls in MySQL whose results depend on time_zone or lc_time_names.
+var usesSession = regexp.MustCompile(`(?i:\b(unix_timestamp|from_unixtime|dayname|monthname)\()|date_format\(.*%[abMW]`)
+
+// dependsOnSession reports whether the value of a generated column in MySQL depends on the session that has written its row.
+// An expression can only use the generated columns before it.
+func (d designer) dependsOnSession(details *tablestream.ColumnDetails) bool {
+	depends := map[string]bool{}
+	for _, c := range d.source.Columns {
+		depends[c.Name] = strings.HasPrefix(c.Type, "timestamp")
+	}
+
+	for _, c := range d.source.Columns {
+		if e := c.Generated; e != nil && !depends[c.Name] {
+			depends[c.Name] = usesSession.MatchString(e.SQL) || slices.ContainsFunc(e.Columns, func(name string) bool { return depends[name] })
+		}
+	}
+	return depends[details.Name]
 }
 
 // nextValue matches the default of a serial column in PostgreSQL.

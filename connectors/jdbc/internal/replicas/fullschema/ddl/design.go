@@ -40,6 +40,8 @@ type Design struct {
 	Objects []Object
 	Omitted []tablestream.Omission
 
+	NeedsWarning bool // see replica.Furnishing
+
 	// Doubtful has what only works if the user has created something in the target.
 	Doubtful []tablestream.Omission
 }

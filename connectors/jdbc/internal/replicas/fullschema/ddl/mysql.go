@@ -74,14 +74,19 @@ func defineInMySQL(dialect sqldb.Dialect, c MySQLColumn, objects []Object) strin
 	}
 	for _, o := range objects {
 		parts[o.Kind] = map[Kind]string{
-			Type:      o.SQL,
-			NotNull:   " NOT NULL",
-			Default:   " DEFAULT " + o.SQL,
-			OnUpdate:  " ON UPDATE " + o.SQL,
-			Identity:  " AUTO_INCREMENT",
-			Invisible: " INVISIBLE",
-			Remark:    " COMMENT " + QuoteText(dialect, o.Comment),
+			Type:       o.SQL,
+			Generation: " GENERATED ALWAYS AS (" + o.SQL + ") STORED",
+			NotNull:    " NOT NULL",
+			Default:    " DEFAULT " + o.SQL,
+			OnUpdate:   " ON UPDATE " + o.SQL,
+			Identity:   " AUTO_INCREMENT",
+			Invisible:  " INVISIBLE",
+			Remark:     " COMMENT " + QuoteText(dialect, o.Comment),
 		}[o.Kind]
 	}
-	return parts[Type] + parts[NotNull] + parts[Default] + parts[OnUpdate] + parts[Identity] + parts[Invisible] + parts[Remark]
+	if parts[Generation] != "" && dialect == sqldb.MariaDB { // it takes neither NULL nor NOT NULL there
+		parts[NotNull] = ""
+	}
+	return parts[Type] + parts[Generation] + parts[NotNull] + parts[Default] + parts[OnUpdate] +
+		parts[Identity] + parts[Invisible] + parts[Remark]
 }

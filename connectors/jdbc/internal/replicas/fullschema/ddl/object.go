@@ -11,15 +11,16 @@ type Kind string
 
 // These belong to one column, whose name they have. MySQL and SQLite define them in this order.
 const (
-	Type      Kind = "type"
-	NotNull   Kind = "NOT NULL"
-	Sequence  Kind = "sequence"
-	Default   Kind = "default"
-	OnUpdate  Kind = "ON UPDATE"
-	Identity  Kind = "identity"
-	Always    Kind = "GENERATED ALWAYS"
-	Invisible Kind = "INVISIBLE"
-	Remark    Kind = "comment"
+	Type       Kind = "type"
+	Generation Kind = "expression" // in MySQL, if it depends on the settings of a session
+	NotNull    Kind = "NOT NULL"
+	Sequence   Kind = "sequence"
+	Default    Kind = "default"
+	OnUpdate   Kind = "ON UPDATE"
+	Identity   Kind = "identity"
+	Always     Kind = "GENERATED ALWAYS"
+	Invisible  Kind = "INVISIBLE"
+	Remark     Kind = "comment"
 )
 
 // These have names of their own.
@@ -40,7 +41,7 @@ const (
 
 // IsOfColumn reports whether objects of the kind belong to one column.
 func (k Kind) IsOfColumn() bool {
-	return slices.Contains([]Kind{Type, NotNull, Sequence, Default, OnUpdate, Identity, Always, Invisible, Remark}, k)
+	return slices.Contains([]Kind{Type, Generation, NotNull, Sequence, Default, OnUpdate, Identity, Always, Invisible, Remark}, k)
 }
 
 // IsIndex reports whether objects of the kind have an index.

@@ -215,6 +215,10 @@ func (d designer) withinMySQL(c *replica.Column, details *tablestream.ColumnDeta
 		return declared
 	}
 
+	if details.Collation == "binary" {
+		return declared + " CHARACTER SET binary"
+	}
+
 	collation := d.collationFor(details.Collation)
 	if collation == "" { // only a binary collation is sure to keep distinct values distinct
 		collation = d.ExactCollation
@@ -262,6 +266,7 @@ func (d designer) fromPostgreSQL(c *replica.Column, details *tablestream.ColumnD
 	case c.Type.Kind == table.Decimal && (c.Native == "LONGTEXT" || c.Native == cells.KeyText):
 		d.omit("the type of column "+c.Name, "DECIMAL holds at most 65 digits, 30 of them after the point. The column has the "+
 			"numbers as texts, which sort in another order. Give the source's column a precision within those limits")
+		d.NeedsWarning = true
 		return d.textWithCollation(c, collation), d.textWithCollation(c, collation)
 	case c.Type.Kind == table.Geometry && shape != nil && shapeTypes[strings.ToLower(shape[1])] != "":
 		if closest = shape[1]; shape[2] != "" && d.Dialect == sqldb.MySQL {

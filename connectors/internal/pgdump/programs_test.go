@@ -1,6 +1,7 @@
-package objects
+package pgdump
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -15,7 +16,7 @@ func TestProgramsThatAreMissingOrTooOldAreRefused(t *testing.T) {
 	folder := t.TempDir()
 	expect := func(serverVersion int, want string) {
 		t.Helper()
-		if _, err := findPrograms(t.Context(), folder, serverVersion); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := Find(t.Context(), folder, serverVersion); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("the error is %v, want %q", err, want)
 		}
 	}
@@ -54,12 +55,33 @@ func TestAScriptIsCutOnlyAtItsOwnHeaders(t *testing.T) {
 			t.Fatalf("%q has %d entries: %v", script, len(entries), err)
 		}
 		for i, e := range entries {
-			if e.sql != bodies[i] || e.ownerSQL != owner {
-				t.Fatalf("%q has become %q and %q", bodies[i], e.sql, e.ownerSQL)
+			if e.SQL != bodies[i] || e.OwnerSQL != owner {
+				t.Fatalf("%q has become %q and %q", bodies[i], e.SQL, e.OwnerSQL)
 			}
 		}
 		if _, err := parseScript(script+script+"\n-- Completed on Friday\n", list); err == nil {
 			t.Fatal("a script with repeated headers was accepted")
 		}
+	}
+}
+
+func TestDebiansWrapperIsPassedOver(t *testing.T) {
+	defer func(folders []string) { packageFolders = folders }(packageFolders)
+	onPath, versioned := t.TempDir(), t.TempDir()
+	packageFolders = []string{versioned}
+	script := []byte("#!/bin/sh\necho '(PostgreSQL) 15.2'")
+	err := os.WriteFile(filepath.Join(onPath, "pg_wrapper"), script, 0o700)
+	for _, name := range []string{"pg_dump", "pg_restore"} {
+		err = errors.Join(err, os.Symlink("pg_wrapper", filepath.Join(onPath, name)))
+		err = errors.Join(err, os.WriteFile(filepath.Join(versioned, name), script, 0o700))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	found, err := Find(t.Context(), onPath, 15)
+
+	if err != nil || found.folder != versioned {
+		t.Errorf("the programs are in %s, want %s: %v", found.folder, versioned, err)
 	}
 }

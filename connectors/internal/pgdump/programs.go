@@ -1,4 +1,4 @@
-package objects
+package pgdump
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // maxOutputBytes keeps the objects within one message of the plugin protocol.
@@ -24,11 +24,11 @@ var packageFolders = []string{"/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin", "
 
 var majorVersion = regexp.MustCompile(`\(PostgreSQL\) (\d+)`)
 
-// programs is a folder with pg_dump and pg_restore.
-type programs struct{ folder, searchPath string }
+// Programs is a folder with pg_dump and pg_restore.
+type Programs struct{ folder, searchPath string }
 
-// findPrograms returns the first programs that can dump a server.
-func findPrograms(ctx context.Context, searchPath string, serverVersion int) (programs, error) {
+// Find returns the first programs that can dump a server.
+func Find(ctx context.Context, searchPath string, serverVersion int) (Programs, error) {
 	folders := filepath.SplitList(searchPath)
 	for _, pattern := range packageFolders {
 		matches, _ := filepath.Glob(pattern) // the patterns are valid
@@ -37,22 +37,29 @@ func findPrograms(ctx context.Context, searchPath string, serverVersion int) (pr
 
 	problem := "they are not installed"
 	for _, folder := range folders {
-		if !filepath.IsAbs(folder) {
+		if !filepath.IsAbs(folder) || hasWrapper(folder) {
 			continue
 		}
-		p := programs{folder, searchPath}
+		p := Programs{folder, searchPath}
 		if version := min(p.versionOf(ctx, "pg_dump"), p.versionOf(ctx, "pg_restore")); version >= serverVersion {
 			return p, nil
 		} else if version > 0 {
 			problem = fmt.Sprintf("those in %s are too old, with version %d", folder, version)
 		}
 	}
-	return programs{}, fmt.Errorf("schema: database needs pg_dump and pg_restore of version %d or later, but %s. Install "+
+	return Programs{}, fmt.Errorf("pg_dump and pg_restore of version %d or later are needed, but %s. Install "+
 		"them on Penstock's PATH, for example with the package postgresql-client-%[1]d", serverVersion, problem)
 }
 
+// hasWrapper reports whether the programs in a folder are links to Debian's pg_wrapper. That script chooses a version by
+// the arguments of each call, so pg_restore could be too old for the archive of pg_dump.
+func hasWrapper(folder string) bool {
+	program, _ := filepath.EvalSymlinks(filepath.Join(folder, "pg_dump")) // it is empty if there is none
+	return filepath.Base(program) == "pg_wrapper"
+}
+
 // versionOf returns 0 if a program does not run.
-func (p programs) versionOf(ctx context.Context, name string) (version int) {
+func (p Programs) versionOf(ctx context.Context, name string) (version int) {
 	printed, _ := p.run(ctx, nil, name, "--version")
 	if match := majorVersion.FindSubmatch(printed); match != nil {
 		version, _ = strconv.Atoi(string(match[1]))
@@ -60,7 +67,7 @@ func (p programs) versionOf(ctx context.Context, name string) (version int) {
 	return version
 }
 
-func (p programs) run(ctx context.Context, input []byte, name string, args ...string) ([]byte, error) {
+func (p Programs) run(ctx context.Context, input []byte, name string, args ...string) ([]byte, error) {
 	var output, messages boundedBuffer
 	command := exec.CommandContext(ctx, filepath.Join(p.folder, name), args...)
 	command.Env = []string{"PATH=" + p.searchPath, "LC_ALL=C"}
@@ -68,7 +75,7 @@ func (p programs) run(ctx context.Context, input []byte, name string, args ...st
 
 	switch err := command.Run(); {
 	case output.isFull:
-		return nil, fmt.Errorf("the output of %s has more than %d MiB. Use schema: full", name, maxOutputBytes>>20)
+		return nil, fmt.Errorf("the output of %s has more than %d MiB", name, maxOutputBytes>>20)
 	case err != nil:
 		text := string(messages.data[max(bytes.Index(messages.data, []byte("error: ")), 0):])
 		return nil, fmt.Errorf("running %s: %w: %.500s", name, err, strings.Join(strings.Fields(text), " "))
@@ -89,8 +96,9 @@ func (b *boundedBuffer) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// readEntries returns the entries of a database's schema.
-func (p programs) readEntries(ctx context.Context, conn *server.Conn) ([]entry, error) {
+// ReadEntries returns the entries of a database's schema as a session sees it, also within an open transaction. pg_dump
+// leaves its settings, locks and prepared statements in the session.
+func (p Programs) ReadEntries(ctx context.Context, conn *pgconn.PgConn) ([]Entry, error) {
 	archive, err := p.dump(ctx, conn)
 	if err != nil {
 		return nil, err
@@ -113,16 +121,11 @@ WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't'
 	AND NOT (has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT'))`
 
 // dump returns an archive. pg_dump gets a session that is already logged in, through a socket in a private folder.
-func (p programs) dump(ctx context.Context, conn *server.Conn) ([]byte, error) {
-	unreadable, err := conn.Query(unreadableQuery)
+func (p Programs) dump(ctx context.Context, conn *pgconn.PgConn) ([]byte, error) {
+	unreadable, err := conn.Exec(ctx, "SET search_path = pg_catalog;"+unreadableQuery).ReadAll()
 	if err != nil {
 		return nil, err
 	}
-	lent, err := conn.Sibling(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer lent.Close()
 
 	folder, err := os.MkdirTemp("", "")
 	if err != nil {
@@ -138,7 +141,7 @@ func (p programs) dump(ctx context.Context, conn *server.Conn) ([]byte, error) {
 	go func() {
 		defer close(lending)
 		if client, err := listener.Accept(); err == nil {
-			lending <- lent.Lend(client)
+			lending <- relay(ctx, client, conn)
 		}
 	}()
 
@@ -147,8 +150,8 @@ func (p programs) dump(ctx context.Context, conn *server.Conn) ([]byte, error) {
 		"--format=custom", "--schema-only", "--no-subscriptions", "--lock-wait-timeout=10s",
 		"--exclude-schema=_penstock_*", "--exclude-schema=_timescaledb_*", "--exclude-table=*._penstock_*",
 	}
-	for _, row := range unreadable {
-		args = append(args, row[0])
+	for _, row := range unreadable[1].Rows {
+		args = append(args, string(row[0]))
 	}
 	archive, err := p.run(ctx, nil, "pg_dump", args...)
 	_ = listener.Close()

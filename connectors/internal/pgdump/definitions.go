@@ -1,0 +1,58 @@
+package pgdump
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/internal/dbobjects"
+)
+
+// Definitions returns the entries that belong to the objects of an inventory. An entry that the inventory does not list,
+// such as a comment, belongs to the object that it needs. The entries of an object that is left out have no SQL.
+func Definitions(listed []dbobjects.Object, entries []Entry) (definitions []dbobjects.Definition) {
+	byAddress := map[string]*dbobjects.Object{}
+	for i := range listed {
+		byAddress[listed[i].Address] = &listed[i]
+	}
+
+	subjects := map[string]*dbobjects.Object{} // by the IDs of the entries; nil for one that is ignored
+	for _, e := range entries {
+		subject, needs := byAddress[e.Address], []string(nil)
+		needsIgnored := false
+		for _, id := range e.Needs {
+			if other, isKnown := subjects[id]; other != nil {
+				subject, needs = cmp.Or(subject, other), append(needs, other.Key())
+			} else if isKnown {
+				needsIgnored = true
+			}
+		}
+
+		isUnlisted := byAddress[e.Address] == nil
+		if subject == nil || isUnlisted && (needsIgnored || !slices.Contains(detailKinds, e.Kind)) {
+			subjects[e.ID] = nil
+			continue
+		}
+		subjects[e.ID] = subject
+
+		d := dbobjects.Definition{
+			Kind:       strings.ToLower(e.Kind),
+			Name:       e.Tag,
+			Subject:    subject.Key(),
+			Table:      subject.Table,
+			Needs:      needs,
+			IsOfSchema: subject.IsOfSchema && e.Kind != "ACL",
+		}
+		if subject.LeftOut == "" {
+			d.SQL = e.SQL
+		}
+		definitions = append(definitions, d)
+	}
+	return definitions
+}
+
+// detailKinds are the entries that complete another object. User mappings are not among them, since they have passwords.
+var detailKinds = []string{
+	"ACL", "COMMENT", "SECURITY LABEL", "DEFAULT", "CHECK CONSTRAINT", "ROW SECURITY", "SEQUENCE OWNED BY",
+	"TABLE ATTACH", "INDEX ATTACH",
+}

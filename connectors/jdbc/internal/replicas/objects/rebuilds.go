@@ -1,0 +1,172 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema/ddl"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/dbobjects"
+)
+
+// No ALTER TABLE changes the order of columns or makes a column inherited, and PostgreSQL allows no rule with RETURNING on a
+// table that has ever lost a column. Such a table is rebuilt: it is created again from the source's own statements, and gets
+// its rows back in the same transaction. That happens before the views and triggers are created.
+
+// maxRebuiltBytes limits the size of all rebuilt tables, since the application is stopped meanwhile.
+const maxRebuiltBytes = 256 << 20
+
+const sizeQuery = `SELECT sum(pg_total_relation_size(id))::bigint
+	FROM (SELECT $1::regclass AS id UNION SELECT relid FROM pg_partition_tree($1::regclass)) tree`
+
+// planRebuilds returns the rebuilds that may remove the mismatches and the refusals of rules. Parents precede their children.
+func (c *dumpCheck) planRebuilds(ctx context.Context, s *store.Store) (rebuilds []dbobjects.Object, _ error) {
+	isNeeded, isHarmful := map[replica.Name]bool{}, map[replica.Name]bool{}
+	for _, m := range c.mismatches() {
+		if table := c.tables[m.Table]; table != nil {
+			isNeeded[m.Table] = isNeeded[m.Table] || m.IsOfSchema
+			isHarmful[m.Table] = isHarmful[m.Table] || c.wouldLose(m, table)
+		}
+	}
+
+	isChanged := map[string]bool{} // by a rule or a conversion
+	for _, d := range c.source {
+		table := c.tables[d.Table]
+		isChanged[d.Subject] = d.IsOfSchema && (d.SQL == "" || table == nil || hasChosenColumns(table))
+		inheritsChanges := d.Kind == dbobjects.Table && slices.ContainsFunc(d.Needs, func(key string) bool { return isChanged[key] })
+		isHarmful[d.Table] = isHarmful[d.Table] || isChanged[d.Subject] || inheritsChanges
+		isNeeded[d.Table] = isNeeded[d.Table] || d.Kind == dbobjects.Rule && c.isNamed[d.Subject] && table != nil
+	}
+
+	var total int64
+	for _, d := range c.source {
+		if d.Kind != dbobjects.Table || d.Name != d.Table.Table || !isNeeded[d.Table] || isHarmful[d.Table] {
+			continue
+		}
+		table := c.tables[d.Table]
+		delete(isNeeded, d.Table)
+
+		var size int64
+		if err := c.tx.QueryRowContext(ctx, sizeQuery, s.Quoted(table.Table)).Scan(&size); err != nil {
+			return nil, err
+		}
+		if total+size <= maxRebuiltBytes {
+			total += size
+			rebuilds = append(rebuilds, dbobjects.Object{Kind: sourcesDefinition, Identity: d.Subject, SQL: c.rebuildSQL(s, table)})
+		}
+	}
+	return rebuilds, nil
+}
+
+// hasChosenColumns reports whether a table keeps a column that the source does not have in that form.
+func hasChosenColumns(table *fullschema.Expectation) bool {
+	return slices.ContainsFunc(table.Table.Columns, func(c replica.Column) bool {
+		return c.Role == "" && slices.Contains(table.OwnColumns, c.Name)
+	})
+}
+
+var dumpedCheck = regexp.MustCompile(`^CONSTRAINT ` + dumpedName + ` `)
+
+// wouldLose reports whether a mismatch is something that a user has added, or a sequence whose value is not known.
+func (c *dumpCheck) wouldLose(m mismatch, table *fullschema.Expectation) bool {
+	actual, exists := c.target[m.Key()]
+	switch {
+	case m.Kind == dbobjects.Sequence:
+		return !exists || m.isSurplus
+	case m.isSurplus:
+		return m.Kind != kindDefault && !isPrimaryKey(m.Definition)
+	case m.Kind != dbobjects.Table:
+		return m.Kind == kindACL
+	}
+
+	isAddedColumn := func(name string) bool { return table.Source.Column(name) == nil }
+	isAddedCheck := func(line string) bool {
+		match := dumpedCheck.FindStringSubmatch(line)
+		hasName := func(check tablestream.Check) bool { return check.Name == dbobjects.Unquote(match[1]) }
+		return match != nil && !slices.ContainsFunc(table.Source.Checks, hasName)
+	}
+	return slices.ContainsFunc(c.linesOf(actual).columns, isAddedColumn) || slices.ContainsFunc(m.added, isAddedCheck)
+}
+
+// refuseIfPublished is a block that fails if a publication has a table, since the new table would not be in it.
+const refuseIfPublished = `BEGIN IF EXISTS (SELECT FROM pg_publication_rel WHERE COALESCE(pg_partition_root(prrelid), prrelid) = %s::regclass)
+	THEN RAISE 'the table is published'; END IF; END`
+
+// rebuildSQL returns the statements that rebuild a table. They fail if anything but a foreign key depends on the table.
+func (c *dumpCheck) rebuildSQL(s *store.Store, table *fullschema.Expectation) string {
+	const savedRows, savedSequences = "pg_temp." + store.OwnPrefix + "rows", "pg_temp." + store.OwnPrefix + "sequences"
+	literal := func(text string) string { return ddl.QuoteText(sqldb.PostgreSQL, text) }
+
+	var written []string
+	for _, column := range table.Source.Columns {
+		if column.Generated == nil {
+			written = append(written, column.Name)
+		}
+	}
+	name, columns := s.Quoted(table.Table), s.ListOf("", written)
+
+	beforeDrop := []string{
+		"DO " + literal(fmt.Sprintf(refuseIfPublished, literal(name))),
+		"SET LOCAL row_security = off", // a policy then causes an error instead of hiding rows
+		"LOCK TABLE " + name,
+		"CREATE TABLE " + savedRows + " AS SELECT " + columns + " FROM " + name,
+		"CREATE TABLE " + savedSequences + " (name text, last_value bigint, is_called boolean)",
+	}
+	var beforeRows, afterRows []string
+	isPart, isLinked := map[string]bool{}, map[string]bool{}
+	for _, d := range c.source {
+		switch {
+		case d.Table == table.Source.Table && d.IsOfSchema:
+			isPart[d.Subject] = true
+		case d.Kind == kindForeignKey && slices.ContainsFunc(d.Needs, func(key string) bool { return isPart[key] }):
+			isLinked[d.Subject], beforeDrop = true, append(beforeDrop, dropStatement(d))
+		case !isLinked[d.Subject]:
+			continue
+		}
+
+		if d.Kind == dbobjects.Sequence {
+			sequence := strings.TrimPrefix(d.Subject, dbobjects.Sequence+" ")
+			beforeDrop = append(beforeDrop, "INSERT INTO "+savedSequences+" SELECT "+literal(sequence)+", last_value, is_called FROM "+sequence)
+		}
+		if slices.Contains([]string{dbobjects.Table, "table attach", dbobjects.Sequence}, d.Kind) {
+			beforeRows = append(beforeRows, d.SQL)
+		} else {
+			afterRows = append(afterRows, d.SQL)
+		}
+	}
+
+	return strings.Join(slices.Concat(beforeDrop, []string{"DROP TABLE " + name}, beforeRows, []string{
+		"INSERT INTO " + name + " (" + columns + ") OVERRIDING SYSTEM VALUE SELECT * FROM " + savedRows,
+		"SELECT setval(name::regclass, last_value, is_called) FROM " + savedSequences,
+		"DROP TABLE " + savedRows + ", " + savedSequences,
+		"SET LOCAL row_security = on",
+	}, afterRows, []string{"ANALYZE " + name}), ";\n")
+}
+
+// rebuild runs some rebuilds. It returns those that the server has accepted, and gaps for the others.
+func (r *restorer) rebuild(
+	ctx context.Context, rebuilds []dbobjects.Object,
+) (accepted []dbobjects.Object, gaps []tablescan.SchemaGap, _ error) {
+	if len(rebuilds) == 0 {
+		return nil, nil, nil
+	}
+
+	for _, o := range rebuilds {
+		if cause, err := r.tryDumped(ctx, o.SQL); err != nil {
+			return nil, nil, err
+		} else if cause != nil {
+			gaps = append(gaps, o.Refusal(serverError(cause).Message))
+		} else {
+			accepted = append(accepted, o)
+		}
+	}
+	return accepted, gaps, r.readPresent(ctx)
+}
