@@ -17,12 +17,17 @@ func Definitions(listed []dbobjects.Object, entries []Entry) (definitions []dbob
 	}
 
 	subjects := map[string]*dbobjects.Object{} // by the IDs of the entries; nil for one that is ignored
+	tags := map[string]string{}
 	for _, e := range entries {
+		tags[e.ID] = e.Tag
 		subject, needs := byAddress[e.Address], []string(nil)
 		needsIgnored := false
 		for _, id := range e.Needs {
 			if other, isKnown := subjects[id]; other != nil {
 				subject, needs = cmp.Or(subject, other), append(needs, other.Key())
+				if isAttached := strings.HasSuffix(e.Kind, " ATTACH") && strings.HasSuffix(" "+tags[id], " "+e.Tag); isAttached {
+					subject = other // the order of its dependencies differs between two databases
+				}
 			} else if isKnown {
 				needsIgnored = true
 			}

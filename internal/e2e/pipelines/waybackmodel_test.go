@@ -117,7 +117,7 @@ type migration struct {
 func (w *wayBack) runModel(random *rand.Rand) {
 	const widenInMySQL, widenInPostgres = "MODIFY note VARCHAR(9)", "ALTER note TYPE VARCHAR(9)"
 	chains := [][]migration{
-		{{"ADD x INT", "x = 1", "lacks the column x", "ADD x INT"}, {clause: "RENAME COLUMN x TO y", update: "y = 2"}, {clause: "DROP COLUMN y"}},
+		{{"ADD x INT", "x = 1", "lacks the column x", "ADD x INT"}, {clause: "RENAME COLUMN x TO y", update: "y = 2"}},
 		{{"ADD n INT NOT NULL DEFAULT 5", "n = 6", "lacks the column n", "ADD n INT NOT NULL DEFAULT 5"}},
 		{{"ADD s VARCHAR(9) DEFAULT 'it''s'", "", "lacks the column s", "ADD s VARCHAR(9)"}},
 		{{w.moved.either(widenInMySQL, widenInPostgres), "note = 'longer'", "does not fit", w.old.either(widenInMySQL, widenInPostgres)}},
@@ -130,6 +130,11 @@ func (w *wayBack) runModel(random *rand.Rand) {
 			chains = slices.Delete(chains, i, i+1)
 		}
 	}
+
+	// After a restart, a PostgreSQL source takes a dropped column beside a new one for a rewrite. So no kill follows the drop.
+	w.change("ALTER TABLE @a DROP COLUMN y")
+	w.transfer("")
+	w.await("the tables are equal", w.isEqual)
 
 	// Only a resync gets past a rewrite, and the other table waits for that.
 	w.change("ALTER TABLE @a " + w.moved.either("MODIFY n INT AS (id * 2) STORED", "ALTER n TYPE INT USING id * 2"))

@@ -77,11 +77,12 @@ func adviseResync(cause string) string {
 
 // holdsOthersForLoad reports whether a table of the way back has to stop before a record that makes it need a load. The other
 // tables would otherwise go on without it until a user asks for the load, and show halves of transactions. A gap in the
-// source's stream stops all tables anyway.
+// source's stream is left out, since it usually stops all tables, which would then wait for each other.
 func (t *replica) holdsOthersForLoad(r *tablestream.Record) bool {
 	s := &t.table.state
 	if !s.IsWayBack || s.Phase() != follow.AwaitingLoad || t.transactions == nil || t.catalog.attacher() != nil {
 		return false
 	}
-	return !r.FollowsGap && r.Ranges == nil && !t.transactions.hasLaterLoad(t.table)
+	isGap := r.FollowsGap || r.Kind == tablestream.Invalid && !r.IsRewrite
+	return !isGap && r.Ranges == nil && !t.transactions.hasLaterLoad(t.table)
 }
