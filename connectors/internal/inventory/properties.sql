@@ -16,6 +16,10 @@
 			) AS lists (prefix, options), pg_options_to_table(options)))) AS v (kind, clause)
 	WHERE clause IS NOT NULL
 	UNION ALL
+	SELECT 'the access method of', 'materialized view ' || name, NULL,
+		format('ALTER MATERIALIZED VIEW %s SET ACCESS METHOD %I', name, amname), jsonb_build_object('needs', ARRAY['materialized view ' || name])
+	FROM relations JOIN pg_am m ON m.oid = relam WHERE relkind = 'm' AND amname <> 'heap'
+	UNION ALL
 	-- A target creates each partition like its table, and turns row level security on for all of them.
 	SELECT kind, format('column %s.%I', name, a.attname), root, format('%s ALTER %I %s', statement, a.attname, clause),
 		jsonb_build_object('detail', is_detail, 'uses', ARRAY[jsonb_build_object('table', root, 'name', a.attname)])

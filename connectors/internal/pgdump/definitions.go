@@ -25,8 +25,8 @@ func Definitions(listed []dbobjects.Object, entries []Entry) (definitions []dbob
 		for _, id := range e.Needs {
 			if other, isKnown := subjects[id]; other != nil {
 				subject, needs = cmp.Or(subject, other), append(needs, other.Key())
-				if isAttached := strings.HasSuffix(e.Kind, " ATTACH") && strings.HasSuffix(" "+tags[id], " "+e.Tag); isAttached {
-					subject = other // the order of its dependencies differs between two databases
+				if byAddress[e.Address] == nil && e.completes(tags[id]) {
+					subject = other
 				}
 			} else if isKnown {
 				needsIgnored = true
@@ -54,6 +54,15 @@ func Definitions(listed []dbobjects.Object, entries []Entry) (definitions []dbob
 		definitions = append(definitions, d)
 	}
 	return definitions
+}
+
+// completes reports whether an entry with several dependencies belongs to the one with a tag. The order of those dependencies
+// differs between two equal databases. The tag of a constraint or a default begins with the name of its table.
+func (e Entry) completes(tag string) bool {
+	if strings.HasSuffix(e.Kind, " ATTACH") {
+		return strings.HasSuffix(" "+tag, " "+e.Tag)
+	}
+	return strings.HasPrefix(e.Tag, tag+" ")
 }
 
 // detailKinds are the entries that complete another object. User mappings are not among them, since they have passwords.

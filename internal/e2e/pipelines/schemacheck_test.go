@@ -74,6 +74,16 @@ func TestATableThatDiffersIsRebuiltUnlessThatLosesSomething(t *testing.T) {
 	expectSameDump(db, copied)
 }
 
+func TestNoRebuildMovesAColumnThatWasInheritedLater(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	p, db, copied := loadedMove(t, postgres, "database", `CREATE TABLE animal (id int PRIMARY KEY);
+		CREATE TABLE cat (lives int, PRIMARY KEY (id)) INHERITS (animal); ALTER TABLE animal ADD legs int; INSERT INTO cat VALUES (1, 9, 4)`)
+
+	p.cutOver(0, "its columns would get another order")
+
+	expectSameRows(db, copied, "cat")
+}
+
 func TestAPartitionKeepsItsDefaultWithTheFullSchema(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, db, copied := loadedMove(t, postgres, "full", `

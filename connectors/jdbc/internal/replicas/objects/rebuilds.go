@@ -96,17 +96,24 @@ func (c *dumpCheck) wouldLose(m mismatch, table *fullschema.Expectation) bool {
 	return slices.ContainsFunc(c.linesOf(actual).columns, isAddedColumn) || slices.ContainsFunc(m.added, isAddedCheck)
 }
 
-// refuseIfPublished is a block that fails if a publication has a table, since the new table would not be in it.
-const refuseIfPublished = `BEGIN IF EXISTS (SELECT FROM pg_publication_rel WHERE COALESCE(pg_partition_root(prrelid), prrelid) = %s::regclass)
-	THEN RAISE 'the table is published'; END IF; END`
+// refuseIfPlaced is a block that fails if a table is in a publication or a tablespace, since the new table would not be.
+const refuseIfPlaced = `BEGIN IF EXISTS (SELECT FROM pg_class c WHERE (c.oid = %[1]s::regclass
+	OR c.oid IN (SELECT relid FROM pg_partition_tree(%[1]s))) AND (reltablespace <> 0 OR c.oid IN (SELECT prrelid FROM pg_publication_rel)))
+	THEN RAISE 'the table is in a publication or a tablespace'; END IF; END`
+
+// refuseOtherOrder is a block that fails unless a table has a list of columns. A dump puts inherited columns first, even if
+// the parent has got them later.
+const refuseOtherOrder = `BEGIN IF (SELECT string_agg(attname, ',' ORDER BY attnum) FROM pg_attribute
+	WHERE attrelid = %s::regclass AND attnum > 0) <> %s THEN RAISE 'its columns would get another order'; END IF; END`
 
 // rebuildSQL returns the statements that rebuild a table. They fail if anything but a foreign key depends on the table.
 func (c *dumpCheck) rebuildSQL(s *store.Store, table *fullschema.Expectation) string {
 	const savedRows, savedSequences = "pg_temp." + store.OwnPrefix + "rows", "pg_temp." + store.OwnPrefix + "sequences"
 	literal := func(text string) string { return ddl.QuoteText(sqldb.PostgreSQL, text) }
 
-	var written []string
+	var all, written []string
 	for _, column := range table.Source.Columns {
+		all = append(all, column.Name)
 		if column.Generated == nil {
 			written = append(written, column.Name)
 		}
@@ -114,7 +121,7 @@ func (c *dumpCheck) rebuildSQL(s *store.Store, table *fullschema.Expectation) st
 	name, columns := s.Quoted(table.Table), s.ListOf("", written)
 
 	beforeDrop := []string{
-		"DO " + literal(fmt.Sprintf(refuseIfPublished, literal(name))),
+		"DO " + literal(fmt.Sprintf(refuseIfPlaced, literal(name))),
 		"SET LOCAL row_security = off", // a policy then causes an error instead of hiding rows
 		"LOCK TABLE " + name,
 		"CREATE TABLE " + savedRows + " AS SELECT " + columns + " FROM " + name,
@@ -144,6 +151,7 @@ func (c *dumpCheck) rebuildSQL(s *store.Store, table *fullschema.Expectation) st
 	}
 
 	return strings.Join(slices.Concat(beforeDrop, []string{"DROP TABLE " + name}, beforeRows, []string{
+		"DO " + literal(fmt.Sprintf(refuseOtherOrder, literal(name), literal(strings.Join(all, ",")))),
 		"INSERT INTO " + name + " (" + columns + ") OVERRIDING SYSTEM VALUE SELECT * FROM " + savedRows,
 		"SELECT setval(name::regclass, last_value, is_called) FROM " + savedSequences,
 		"DROP TABLE " + savedRows + ", " + savedSequences,
