@@ -2398,6 +2398,7 @@ components:
           properties:
             readers: {type: integer, minimum: 0, maximum: 256, description: Ranges that are loaded at once}
             rows_per_second: {type: integer, minimum: 0, description: That all loads together read from the source}
+            max_range_time: {type: string, description: "Of a transaction that reads a table with scattered keys, such as 5m"}
         schema_changes: {enum: [evolve, keep_columns, pause]}
         topics: {enum: [debezium]}
         verify:
@@ -2463,6 +2464,7 @@ components:
             properties:
               name: {type: string}
               reason: {type: string}
+        round_trip_ms: {type: object, additionalProperties: {type: number}, description: "To each SQL server, by the name of its target, or source"}
         source_changes:
           type: array
           description: What the pipeline would create or alter in its source
@@ -2509,6 +2511,7 @@ components:
               model: {type: string}
               dimensions: {type: integer}
               tokens: {type: integer, description: "An estimate for a first load; -1: there is none"}
+        prefilter: {type: string, description: "The part of its rule's where that the source evaluates in a load, as SQL"}
         slow_load: {type: string, description: "Why its key or its rule makes its loads pass rows, which is the slower way"}
         problem: {type: string, description: "Why the source would pause the table, or fail to read it"}
         targets: {type: object, additionalProperties: {$ref: "#/components/schemas/PlannedReplica"}}

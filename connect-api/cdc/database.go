@@ -106,6 +106,7 @@ type Scan interface {
 type Chunk struct {
 	After, Last Bound // Last belongs to it, and After does not
 	Reader      int   // which of Plan.Readers reads it, counted from 0
+	Kind        ChunkKind
 }
 
 // Log is the log of changes, and the task's position in it.

@@ -119,6 +119,9 @@ func (d *Driver) Read(ctx context.Context, batch *connectapi.Batch) error {
 func (d *Driver) Close(context.Context) error {
 	d.stop()
 	d.running.Wait()
+	if r := d.Replicator(); r != nil {
+		r.engine.Close()
+	}
 	return nil
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/calls"
+	"github.com/penstockio/penstock/internal/calls/plans"
 )
 
 // Planner is a [Database] whose task can have a dry run, from which the plan of a pipeline comes.
@@ -37,55 +38,34 @@ type OpenPlanner func(ctx context.Context, host connectapi.SourceContext) (*Driv
 // WithPlans returns a session for [connectapi.Source.OpenScanner] that answers [tablescan.OpPlan], and passes on other requests.
 // session is nil if the source has no other one.
 func WithPlans(session connectapi.Scanner, open OpenPlanner) connectapi.Scanner {
-	return planSession{session, open}
+	router := calls.Router{}
+	plans.OfSource.Handle(router, func(ctx context.Context, r plans.Request) (plans.Source, error) {
+		plan, err := open.run(ctx, &r.Plan)
+		if err != nil {
+			return plans.Source{}, fmt.Errorf("%w: %s", tablescan.ErrNoPlan, err.Error())
+		}
+		return plan, nil
+	})
+	return router.Before(session)
 }
 
-type planSession struct {
-	other connectapi.Scanner
-	open  OpenPlanner
-}
-
-func (s planSession) Close(ctx context.Context) error {
-	if s.other == nil {
-		return nil
-	}
-	return s.other.Close(ctx)
-}
-
-func (s planSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-	if s.other != nil && (load.IsMessage(request) || !tablescan.IsPlanRequest(request)) {
-		return s.other.Scan(ctx, request, send)
-	}
-	return tablescan.Serve(ctx, request, send, s.handle)
-}
-
-func (s planSession) handle(ctx context.Context, r *tablescan.Request, _ *tablescan.Output) (result tablescan.Result, err error) {
-	if r.Op != tablescan.OpPlan || r.Plan == nil {
-		return result, fmt.Errorf("a source without a task has no operation %.40q", r.Op)
-	}
-	if result.Plan, err = s.run(ctx, r.Plan); err != nil {
-		return result, fmt.Errorf("%w: %s", tablescan.ErrNoPlan, err.Error())
-	}
-	return result, nil
-}
-
-func (s planSession) run(ctx context.Context, stored *tablescan.PlanRequest) (*tablescan.SourcePlan, error) {
-	d, err := s.open(ctx, storedTask{stored: stored})
+func (open OpenPlanner) run(ctx context.Context, stored *tablescan.PlanRequest) (none plans.Source, _ error) {
+	d, err := open(ctx, storedTask{stored: stored})
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	defer d.db.Disconnect()
 
 	r := d.Replicator()
 	planner, canPlan := d.db.(Planner)
 	if r == nil || !canPlan {
-		return nil, errors.New("only the source of a pipeline has a plan")
+		return none, errors.New("only the source of a pipeline has a plan")
 	}
 	if _, ok := d.db.(Placer); !ok {
-		return nil, errNoTableStreams
+		return none, errNoTableStreams
 	}
 
-	return r.engine.Plan(ctx, func() (source.Inventory, error) {
+	plan, err := r.engine.Plan(ctx, func() (source.Inventory, error) {
 		found, err := planner.DefineForPlan(ctx)
 		sizes := map[tablestream.Name]tablescan.Size{}
 		for id, size := range found.Sizes {
@@ -100,6 +80,10 @@ func (s planSession) run(ctx context.Context, stored *tablescan.PlanRequest) (*t
 			Databases:  found.Databases,
 		}, err
 	})
+	if err != nil {
+		return none, err
+	}
+	return plans.Source{Plan: *plan, RoundTrip: plans.MeasureRoundTrip(ctx, d.db)}, nil
 }
 
 // storedTask is the host of a dry run.

@@ -194,6 +194,19 @@ func (l engineLog) DescribeRanges(name tablestream.Name, number uint32) (json.Ra
 	return nil, nil
 }
 
+func (l engineLog) PrepareSnapshot(tables []source.TableRef) load.ShareFunc {
+	sharer, canShare := l.stream.(SnapshotSharer)
+	if !canShare {
+		return nil
+	}
+
+	share := sharer.PrepareSnapshot(convertAll(tables, func(t source.TableRef) uint32 { return t.Number }))
+	return func(ctx context.Context) (load.Snapshot, error) {
+		name, place, err := share(ctx)
+		return load.Snapshot{Name: name, Place: load.Place(place)}, err
+	}
+}
+
 func (l engineLog) NoteRangeError(detail []byte) bool {
 	s, ok := l.stream.(RangeStream)
 	return ok && s.NoteRangeError(detail)

@@ -91,7 +91,7 @@ func (s *Settings) CheckDocuments(ctx context.Context, open OpenJoin) error {
 
 // NewPreviewer returns the session for [connectapi.Source.OpenScanner], which shows some of replica.documents.
 func (s *Settings) NewPreviewer(open OpenJoin) connectapi.Scanner {
-	return tableread.Previewer{Settings: s.forEngine(), Open: open.forEngine()}
+	return tableread.NewPreviewer(s.forEngine(), open.forEngine())
 }
 
 // engineJoiner is the [source.Joiner].

@@ -170,34 +170,52 @@ type rangeSession struct {
 	ctx context.Context // with which it was opened
 }
 
-func (s rangeSession) Open(ctx context.Context, spec *tableread.RangeSpec, m *tableread.Member) (tableread.RangeScan, error) {
-	v := versionOf(source.Version{TableRef: source.TableRef{Name: m.Name, Number: m.Number}, Columns: m.Columns, Key: m.Key, Note: m.Note})
-	opened, err := s.RangeSession.Open(ctx, RangeTable{Version: v, Place: Place(spec.Place), Details: m.Details, IsJoined: spec.Joined != nil})
+func (s rangeSession) Open(ctx context.Context, spec *tableread.RangeSpec, members []*tableread.Member) (*tableread.OpenTables, error) {
+	var scans []RangeScan
+	for _, m := range members {
+		v := source.Version{TableRef: source.TableRef{Name: m.Name, Number: m.Number}, Columns: m.Columns, Key: m.Key, Note: m.Note}
+		scan, err := s.RangeSession.Open(ctx, RangeTable{Version: versionOf(v), Place: Place(spec.Place), Details: m.Details, IsJoined: spec.Joined != nil})
+		if narrower, canNarrow := scan.Scan.(Narrower); canNarrow && err == nil && m.Projection != nil {
+			if condition := m.Projection.Prefilter(&m.Table, narrower.Dialect()); condition != "" {
+				err = narrower.Narrow(condition)
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		scans = append(scans, scan)
+	}
 
-	scan := tableread.RangeScan{Scan: engineScan{opened.Scan}, Order: opened.Order, Rows: opened.Rows, HasIntegerKey: opened.HasIntegerKey}
-	scan.Watcher, _ = opened.Scan.(LockWatcher)
-	if inColumns, ok := opened.Scan.(ColumnScan); ok {
+	begin := func(ctx context.Context, r *load.ReadRequest) (load.Place, error) {
+		place, err := s.begin(ctx, r, scans)
+		return load.Place(place), err
+	}
+	return &tableread.OpenTables{Scans: convertAll(scans, RangeScan.forEngine), Begin: begin}, nil
+}
+
+func (s rangeSession) begin(ctx context.Context, r *load.ReadRequest, scans []RangeScan) (Place, error) {
+	switch importer, canImport := s.RangeSession.(SnapshotImporter); {
+	case r.Range.Member == load.AllMembers:
+		return s.BeginExact(ctx, scans)
+	case r.Snapshot.Name == "":
+		return s.Begin(ctx, scans[0])
+	case canImport:
+		return Place(r.Snapshot.Place), importer.BeginIn(ctx, r.Snapshot.Name, scans[0])
+	}
+	return Place{}, ErrSnapshotLost
+}
+
+func (s RangeScan) forEngine() tableread.RangeScan {
+	scan := tableread.RangeScan{Scan: engineScan{s.Scan}, Order: s.Order, Rows: s.Rows, HasIntegerKey: s.HasIntegerKey}
+	scan.Watcher, _ = s.Scan.(LockWatcher)
+	scan.Heap, _ = s.Scan.(HeapScan)
+	if inColumns, ok := s.Scan.(ColumnScan); ok {
 		scan.Columns = columnScan{inColumns}
 	}
-	if native, ok := opened.Scan.(NativeScan); ok {
+	if native, ok := s.Scan.(NativeScan); ok {
 		scan.Native = nativeScan{native}
 	}
-	return scan, err
-}
-
-// rangeScanOf returns a scan as the source has opened it.
-func rangeScanOf(s tableread.RangeScan) RangeScan {
-	return RangeScan{Scan: s.Scan.(engineScan).scan, Order: s.Order, Rows: s.Rows, HasIntegerKey: s.HasIntegerKey}
-}
-
-func (s rangeSession) Begin(ctx context.Context, scan tableread.RangeScan) (load.Place, error) {
-	place, err := s.RangeSession.Begin(ctx, rangeScanOf(scan))
-	return load.Place(place), err
-}
-
-func (s rangeSession) BeginExact(ctx context.Context, scans []tableread.RangeScan) (load.Place, error) {
-	place, err := s.RangeSession.BeginExact(ctx, convertAll(scans, rangeScanOf))
-	return load.Place(place), err
+	return scan
 }
 
 func (s rangeSession) FailureOf(err error) *load.Failure {

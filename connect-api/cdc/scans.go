@@ -95,7 +95,7 @@ func emitTo(emit tableread.Emit) func(*Table, *Row) error {
 	return func(t *Table, row *Row) error { return emit(&t.layout, row.forRules()) }
 }
 
-func chunkOf(c tableread.Chunk) Chunk { return Chunk{After: c.After, Last: c.Last} }
+func chunkOf(c tableread.Chunk) Chunk { return Chunk{After: c.After, Last: c.Last, Kind: c.Kind} }
 
 // engineScan is a [Scan] as a [tableread.Scan].
 type engineScan struct{ scan Scan }

@@ -96,6 +96,14 @@ func NewVector(t *table.Type, isRequired bool) Vector {
 	return v
 }
 
+// NewExactVector is like NewVector, but [Vector.ValueAt] returns the very bytes that an encoded row has. So an instant stays a text.
+func NewExactVector(t *table.Type, isRequired bool) Vector {
+	if FormOf(t) == Instant {
+		return Vector{Form: Text, Offsets: []int32{0}, typ: t, isRequired: isRequired}
+	}
+	return NewVector(t, isRequired)
+}
+
 // Len returns the number of rows.
 func (v *Vector) Len() int {
 	if v.Form.HasNumbers() {

@@ -2,6 +2,9 @@
 // sent again. Package cdc serves its requests for sources, and package replica for sinks. The worker uses a [Client].
 // docs/formats/table-scan.md has the bytes.
 //
+// The operations for plans, previews and cutovers remain for programs that use them. Penstock makes those requests through package
+// internal/calls, with the same bytes.
+//
 // # Canonical texts
 //
 // Systems store the same value in different forms, so both sides turn each value into a canonical text. A source does so

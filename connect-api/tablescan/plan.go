@@ -65,7 +65,8 @@ type PlannedTable struct {
 
 	SlowLoad string `json:"slow_load,omitempty"` // why its key or its rules make its loads pass encoded rows
 
-	IsFiltered bool `json:"filtered,omitempty"` // a rule leaves out some of its rows
+	IsFiltered bool   `json:"filtered,omitempty"`  // a rule leaves out some of its rows
+	Prefilter  string `json:"prefilter,omitempty"` // the part of that rule that the source evaluates in a load, as SQL
 }
 
 // TextSample measures the texts for the vectors in the first rows of a table.

@@ -9,6 +9,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls"
+	"github.com/penstockio/penstock/internal/calls/plans"
 	"github.com/penstockio/penstock/internal/eventspec"
 )
 
@@ -54,27 +56,23 @@ var Sink = connectapi.Sink[Config]{
 	},
 	OpenScanner: func(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 		spec, err := eventspec.Parse(cfg.Spec)
-		return planner{spec, cfg.Tables}, err
+		router := calls.Router{calls.Reads: calls.OfReads(refuseReads)}
+		plans.OfTarget.Handle(router, planner{spec, cfg.Tables}.plan)
+		return router, err
 	},
 }
 
-// planner is a session that names the topics of tables.
+// planner names the topics of tables.
 type planner struct {
 	spec     eventspec.Spec
 	patterns []string
 }
 
-func (p planner) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-	return tablescan.Serve(ctx, request, send, p.handle)
+func refuseReads(context.Context, *tablescan.Request, *tablescan.Output) (tablescan.Result, error) {
+	return tablescan.Result{}, fmt.Errorf("%w: the target gets change events, and has no rows to read", tablescan.ErrUnsupported)
 }
 
-func (planner) Close(context.Context) error { return nil }
-
-func (p planner) handle(_ context.Context, r *tablescan.Request, _ *tablescan.Output) (tablescan.Result, error) {
-	if r.Op != tablescan.OpPlan || r.Plan == nil {
-		return tablescan.Result{}, fmt.Errorf("%w: the target gets change events, and has no rows to read", tablescan.ErrUnsupported)
-	}
-
+func (p planner) plan(_ context.Context, r plans.Request) (plans.Target, error) {
 	replicas, tableOf := map[string]tablescan.PlannedReplica{}, map[string]tablestream.Name{}
 	for _, stream := range r.Plan.Streams {
 		d := stream.Definition
@@ -90,5 +88,5 @@ func (p planner) handle(_ context.Context, r *tablescan.Request, _ *tablescan.Ou
 		}
 		replicas[stream.Topic], tableOf[planned.Table] = planned, d.Name
 	}
-	return tablescan.Result{Replicas: replicas}, nil
+	return plans.Target{Replicas: replicas}, nil
 }

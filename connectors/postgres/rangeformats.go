@@ -41,5 +41,8 @@ func (s *rangeScan) ReadNative(
 	}
 
 	defer context.AfterFunc(ctx, s.conn.Disconnect)()
-	return s.explain(s.conn.CopyOut(s.chunker.Query(names, server.Range{After: c.After, Last: c.Last}), emit))
+	if err := s.prepareFor(c); err != nil {
+		return err
+	}
+	return s.explain(s.conn.CopyOut(s.chunker.Query(names, server.Range{After: c.After, Last: c.Last, Kind: c.Kind}), emit))
 }

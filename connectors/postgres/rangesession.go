@@ -159,10 +159,7 @@ func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (
 		scans, tables = append(scans, scan), append(tables, scan.table)
 	}
 
-	position, err := s.beginInQuietMoment(ctx, tables)
-	if position == 0 && err == nil {
-		position, err = s.beginAtSlot(ctx)
-	}
+	position, err := s.beginExact(ctx, tables)
 	if err != nil {
 		return cdc.Place{}, err
 	}
@@ -173,6 +170,13 @@ func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (
 		}
 	}
 	return scans[0].placeOf(position), nil
+}
+
+func (s *rangeSession) beginExact(ctx context.Context, tables []*server.Table) (pgoutput.LSN, error) {
+	if position, err := s.beginInQuietMoment(ctx, tables); position != 0 || err != nil {
+		return position, err
+	}
+	return s.beginAtSlot(ctx)
 }
 
 // beginInQuietMoment begins a transaction that sees exactly those changes of some tables that are before the position which it
@@ -260,7 +264,7 @@ func (s *rangeSession) beginAtSlot(ctx context.Context) (pgoutput.LSN, error) {
 	case err != nil:
 		return 0, err
 	}
-	return position, s.conn.ImportSnapshot(snapshot, server.LockTimeout)
+	return position, s.conn.BeginInSnapshot(snapshot, server.LockTimeout)
 }
 
 // rangeScan is the [cdc.Scan] of a rangeSession.
@@ -269,6 +273,10 @@ type rangeScan struct {
 	session   *rangeSession
 	described cdc.RangeTable
 	details   rangeDetails
+
+	prefilter string        // see Narrow
+	heap      *measuredHeap // nil until it is needed
+	plannedIn string        // the last shared snapshot
 
 	translate func(error) error // may explain an error first; nil unless the table is polled
 }
@@ -366,7 +374,7 @@ func (s *rangeScan) plan() error {
 	if err != nil {
 		return err
 	}
-	s.chunker, err = s.conn.NewChunker(s.table, d, key, filter)
+	s.chunker, err = s.conn.NewChunker(s.table, d, key, filter, s.prefilter)
 	s.chunkRows = chunkRows(settings, s.table, d)
 	return err
 }
@@ -401,14 +409,22 @@ func (s *rangeScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 	}
 
 	bound, err := s.tableScan.NextBound(within, rows)
-	if server.Code(err) != "" && !server.IsTransient(err) { // the table may be gone, or the bound may no longer fit its key
+	return bound, s.explainProbe(err)
+}
+
+// explainProbe is like explain for a query outside a transaction. The table may be gone, or a bound may no longer fit its key.
+func (s *rangeScan) explainProbe(err error) error {
+	if isPolled := s.translate != nil; server.Code(err) != "" && !server.IsTransient(err) && !isPolled {
 		err = cmp.Or(s.conn.InSnapshot(func(server.Visibility) error { return s.holdAsItIs() }), err)
 	}
-	return bound, s.explain(err)
+	return s.explain(err)
 }
 
 func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
 	defer context.AfterFunc(ctx, s.conn.Disconnect)()
+	if err := s.prepareFor(c); err != nil {
+		return err
+	}
 	return s.explain(s.selectRows(s.conn, c, emit, s.conn.Abort))
 }
 

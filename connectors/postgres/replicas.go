@@ -427,26 +427,6 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 	return s.replicas.Wants(table.id, oid), nil
 }
 
-// readCatalog reads what the catalog says of a replicated table now, and reports whether that has seen the present transaction.
-// own defines the table that the stream has described, which may be a leaf of it.
-func (s *stream) readCatalog(
-	ctx context.Context, table *streamedTable, partitions []uint32,
-) (c versions.Catalog, own *server.Definition, isVisible bool, err error) {
-	oid := table.Relation.OID
-	isVisible, err = s.afterCommit(ctx, s.sender.tx.XID, func() error {
-		definitions, err := s.conn.Definitions(oid, table.described.OID)
-		if err != nil {
-			return err
-		}
-
-		c.Partitions, err = s.conn.StorageOf(append(partitions, oid)...)
-		c.Definition, own, c.Storage = definitions[oid], definitions[table.described.OID], c.Partitions[oid]
-		delete(c.Partitions, oid)
-		return err
-	})
-	return c, own, isVisible, err
-}
-
 // skipReplicaRow handles the error of reading a row of the stream. It returns nil if only the table is concerned.
 func (s *stream) skipReplicaRow(table *streamedTable, err error) error {
 	bad, isBadValue := errors.AsType[*captures.ValueError](err)

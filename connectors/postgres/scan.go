@@ -57,7 +57,7 @@ func (s *tableScan) selectRows(conn *server.Conn, c cdc.Chunk, emit func(*cdc.Ta
 	}
 	var formats []int16
 	if query == "" {
-		query, formats = s.chunker.Query(names, server.Range{After: c.After, Last: c.Last}), s.capture.Formats()
+		query, formats = s.chunker.Query(names, server.Range{After: c.After, Last: c.Last, Kind: c.Kind}), s.capture.Formats()
 	}
 
 	if s.needsOriginals {

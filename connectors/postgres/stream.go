@@ -29,6 +29,8 @@ const (
 // stream is a task while it reads the slot over one connection.
 type stream struct {
 	*task
+	catalogs catalogRead
+
 	in  *pgoutput.Stream
 	end pgoutput.LSN // where it stops; zero if it does not
 

@@ -1,7 +1,6 @@
 package dbobjects
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/calls"
 )
 
 // Op is what a [Request] asks for.
@@ -40,7 +40,7 @@ const (
 
 // Request is what a worker sends in a session.
 type Request struct {
-	Op Op `json:"op"` // it must be the first member, see IsRequest
+	Op Op `json:"op"` // released plugins need it as the first member
 
 	Namespaces []string  `json:"namespaces,omitempty"`  // the databases of MySQL to list
 	SearchPath string    `json:"search_path,omitempty"` // the worker's PATH, which a plugin does not inherit
@@ -77,9 +77,6 @@ type Handler func(context.Context, Request) (Response, error)
 
 // ErrNoResponse means that a session has failed, as it does with a plugin that does not know these requests.
 var ErrNoResponse = errors.New("the plugin has failed, or can't copy whole databases")
-
-// IsRequest reports whether a message of a session is a [Request].
-func IsRequest(message []byte) bool { return bytes.HasPrefix(message, []byte(`{"op":"objects/`)) }
 
 // Serve responds to a message.
 func (h Handler) Serve(ctx context.Context, message []byte) ([]byte, error) {
@@ -119,17 +116,5 @@ func Remote(session connectapi.Scanner, hide func(error) error) Handler {
 
 // WithHandler returns a session that passes the requests of this package to a handler, and all others to a session.
 func WithHandler(session connectapi.Scanner, h Handler) connectapi.Scanner {
-	return handlingSession{session, h}
-}
-
-type handlingSession struct {
-	connectapi.Scanner
-	handler Handler
-}
-
-func (s handlingSession) Scan(ctx context.Context, message []byte, send func([]byte) error) ([]byte, error) {
-	if IsRequest(message) {
-		return s.handler.Serve(ctx, message)
-	}
-	return s.Scanner.Scan(ctx, message, send)
+	return calls.Router{calls.Objects: calls.WithoutRows(h.Serve)}.Before(session)
 }

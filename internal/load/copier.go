@@ -21,7 +21,7 @@ import (
 const (
 	copierBytes  = rangeBytes * 5 / 4   // of the rows that a copier has read and not yet written
 	spareBytes   = PieceBytes * 33 / 32 // a piece ends with the row that has filled it
-	maxJobsAhead = 16                   // of small tables
+	maxJobsAhead = 4                    // of small tables
 
 	anyLoad = -1
 )
@@ -158,7 +158,15 @@ func (c *copier) acquire(ctx context.Context) (assignment, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaseTime)
 	defer cancel()
 
-	request := leaseRequest{Worker: c.ID, Copier: c.index, Settings: c.Settings, Continues: c.continues.Load(), KnownSpec: c.specID}
+	request := leaseRequest{
+		Worker:          c.ID,
+		Copier:          c.index,
+		Settings:        c.Settings,
+		Continues:       c.continues.Load(),
+		KnownSpec:       c.specID,
+		PassesSnapshots: true,
+		TakesOnlyTiny:   c.Settings.Readers == 0 && c.index >= defaultCopiers(),
+	}
 	return call[assignment](ctx, c.Scheduler, opAcquire, request)
 }
 

@@ -17,6 +17,8 @@
 //   - A [Writer] is a session with a sink's plugin, which package replica implements. That package also has the sink's side of
 //     the marks.
 //
+// Tables with scattered keys get large ranges (largeranges.go), and tables without a key share a snapshot (snapshots.go).
+//
 // Rows travel as vectors, in a database's own format, or as encoded rows; see formats.go. docs/formats/loads.md describes
 // the messages and what is stored.
 //

@@ -27,6 +27,9 @@ type Offer struct {
 	Columns bool                     `json:"columns,omitempty"`
 	Native  tablestream.NativeFormat `json:"native,omitzero"`
 
+	// Exact says that they take the vectors of [columns.NewExactVector], which a table without a key needs for its hashes.
+	Exact bool `json:"exact,omitempty"`
+
 	Obstacle string `json:"obstacle,omitempty"` // why they take no other; may be empty
 }
 
@@ -49,7 +52,7 @@ func commonOffer(targets []string, results []writeResult) (common Offer) {
 		if i == 0 {
 			common = o
 		}
-		common.Columns = common.Columns && o.Columns
+		common.Columns, common.Exact = common.Columns && o.Columns, common.Exact && o.Exact
 		if o.Native.Name != common.Native.Name || !slices.Equal(o.Native.Types, common.Native.Types) {
 			common.Native = tablestream.NativeFormat{}
 		}
@@ -79,7 +82,7 @@ func (c *copier) offerFor(j *job) Offer {
 	switch {
 	case last != nil && last.load == j.Load:
 	case last != nil && j.IsTiny && slices.Equal(last.targets, j.Targets):
-		return Offer{Columns: last.Columns, Obstacle: "it has few rows"}
+		return Offer{Columns: last.Columns, Exact: last.Exact, Obstacle: "it has few rows"}
 	default:
 		_ = c.source.connect(j.ctx) // the plugins start at the same time; after an error, the read tries again
 		j.awaitWriter()
@@ -90,7 +93,7 @@ func (c *copier) offerFor(j *job) Offer {
 
 	// Only rows let a target replace a value, or name the one that it refuses.
 	if last.Native.Name != "" && (j.IsRepeated || c.refused.Load() == j.Load) {
-		return Offer{Columns: last.Columns, Obstacle: "native rows have failed, or the range is repeated"}
+		return Offer{Columns: last.Columns, Exact: last.Exact, Obstacle: "native rows have failed, or the range is repeated"}
 	}
 	return last.Offer
 }

@@ -62,6 +62,8 @@ type progress struct {
 	RoundMillis   int64 `json:"round_millis"`           // when it has begun
 	ChangeBytes   int64 `json:"change_bytes,omitempty"` // that were sent since then
 	hasProgressed bool  // in this round
+
+	shared *sharedSnapshot // nil unless the table has no key and several readers
 }
 
 // openRange is a range that is not published yet.
@@ -70,10 +72,13 @@ type openRange struct {
 	lease      *lease // nil if no copier has it
 	isRepeated bool   // a target may have its rows
 	isRestored bool   // an earlier task may have published it (I3)
+
+	interruptions int // of a large range
 }
 
+// hasSeveralRanges reports whether the progress is stored, so that the next task can go on with the load.
 func (p *progress) hasSeveralRanges() bool {
-	return p.SplitRanges > 1 || p.SplitRanges == 1 && !p.IsSplit
+	return p.shared == nil && (p.SplitRanges > 1 || p.SplitRanges == 1 && !p.IsSplit)
 }
 
 // clone returns a copy of a progress whose ranges have no leases.

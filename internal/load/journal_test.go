@@ -10,7 +10,12 @@ import (
 )
 
 func TestStoredProgressIsReadWhole(t *testing.T) {
-	stored, err := os.ReadFile("testdata/progress-v1.json")
+	expectReadWhole(t, "testdata/progress-v1.json")
+	expectReadWhole(t, "testdata/progress-v2.json")
+}
+
+func expectReadWhole(t *testing.T, path string) {
+	stored, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -118,8 +118,13 @@ func (s *Scheduler) acquire(ctx context.Context, request leaseRequest) (a assign
 		}
 
 		var l *load
-		if request.Copier < s.copiersOf(request.Worker, now) {
+		if request.TakesOnlyTiny {
+			l = s.chooseTiny(request.Continues != 0, now)
+		} else if request.Copier < s.copiersOf(request.Worker, now) {
 			l = s.choose(copierID{request.Worker, request.Copier}, request.Continues, now)
+		}
+		if l != nil && l.shared != nil && !request.PassesSnapshots {
+			l = nil
 		}
 
 		a.HasMore = l != nil && l.id == request.Continues
@@ -188,6 +193,20 @@ func (s *Scheduler) choose(copier copierID, continues int64, now time.Time) (bes
 	return cmp.Or(continued, large, best)
 }
 
+// chooseTiny returns a load that probably has a single small range, or nil. A copier without sessions is only worth it for many.
+func (s *Scheduler) chooseTiny(hasSessions bool, now time.Time) (first *load) {
+	const maxRows = 10 * tinyRows
+	count := 0
+	for _, l := range s.begun {
+		if l.size() < maxRows && l.SplitRows == 0 && !l.hasVectors() && s.hasWork(l, now) && s.hasFreeRange(l) {
+			if first, count = cmp.Or(first, l), count+1; hasSessions || count >= minTinyTables {
+				return first
+			}
+		}
+	}
+	return nil
+}
+
 // countCopiers returns the other copiers that have leases, by the targets of their loads, and the size of the smallest of those loads.
 func (s *Scheduler) countCopiers(own copierID) (copiers map[string]map[copierID]bool, fewestRows int64) {
 	copiers, fewestRows = map[string]map[copierID]bool{}, math.MaxInt64
@@ -215,7 +234,7 @@ func (l *load) targetsKey() string {
 // hasWork reports whether a load has a range to hand out now, or is about to have one.
 func (s *Scheduler) hasWork(l *load, now time.Time) bool {
 	const splitPatience = 500 * time.Millisecond
-	isWaiting := now.Before(l.problem.retryAt) || l.problem.isLasting() && l.leases > 0 || s.awaitsTarget(l, now)
+	isWaiting := now.Before(l.problem.retryAt) || l.problem.isLasting() && l.leases > 0 || s.awaitsTarget(l, now) || l.awaitsSnapshot()
 	if l.table.description == nil || l.table.revoked > 0 || isWaiting || s.isRoundOver(l, now) || l.isSpoiled() {
 		return false
 	}
@@ -253,8 +272,8 @@ func (s *Scheduler) grant(l *load, request leaseRequest, now time.Time) assignme
 		Load:    l.id,
 		Targets: l.Targets,
 		Table:   Destination{Topic: l.Topic, Name: t.name, Generation: l.Generation, Round: l.Round, Task: l.task},
-		Read:    ReadRequest{SpecID: t.specID, RowsPerSecond: s.settings.RowsPerSecond},
-		IsProbe: s.probeOutages(l, now) || l.problem.Target != "" || t.description.IsExact,
+		Read:    ReadRequest{SpecID: t.specID, RowsPerSecond: s.settings.RowsPerSecond, Large: s.largeRangesOf(l)},
+		IsProbe: s.probeOutages(l, now) || l.problem.Target != "" || t.description.IsExact && l.shared == nil,
 
 		WasBehind:   l.problem.Kind == TargetBehind,
 		IsTiny:      0 < t.expectedRows && t.expectedRows < tinyRows,
@@ -263,6 +282,9 @@ func (s *Scheduler) grant(l *load, request leaseRequest, now time.Time) assignme
 	}
 	if request.KnownSpec != t.specID {
 		a.Read.Spec = t.description.Spec
+	}
+	if a.Read.MayShare = t.description.Share != nil && !l.avoidsSharing && s.settings.Readers != 1; l.shared != nil {
+		a.Read.Snapshot = l.shared.Snapshot
 	}
 
 	maxRows := s.maxRows(l)
@@ -345,6 +367,7 @@ func (s *Scheduler) clear(ctx context.Context, c clearance) (v verdict) {
 func (s *Scheduler) split(le *lease) {
 	l, start := le.load, le.start
 	le.open = &openRange{Range: Range{Number: l.SplitRanges, Member: l.Member, After: l.After, Last: start.Last, Order: start.Order}, lease: le}
+	le.open.IsLarge = start.IsLarge
 	l.Open, l.SplitRanges, l.SplitRows = append(l.Open, le.open), l.SplitRanges+1, l.SplitRows+int64(start.Rows)
 
 	l.splitter, l.After, l.Order, l.hint = nil, start.Last, start.Order, start.Hint
@@ -431,7 +454,7 @@ func (s *Scheduler) takeReturned(now time.Time, stream Stream) error {
 			s.publish(l, r.leases, r.outcome, stream)
 		case r.Failure != nil:
 			s.blame(r.leases[0].copier.worker, r.Failure, now)
-			if err := s.fail(l, r.outcome, now, stream); err != nil {
+			if err := s.fail(l, r, now, stream); err != nil {
 				return err
 			}
 		}

@@ -12,8 +12,9 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("first", 0, "the first seed of the model")
-	seeds     = flag.Uint64("seeds", 200, "how many seeds the model has")
+	firstSeed  = flag.Uint64("first", 0, "the first seed of the model")
+	seeds      = flag.Uint64("seeds", 200, "how many seeds the model has")
+	largeSeeds = flag.Uint64("large", 40, "how many of those also run with large ranges and shared snapshots")
 )
 
 // TestLoadsConvergeUnderChangesAndKills checks each row that reaches a target, and each table whose load ends.
@@ -24,6 +25,17 @@ func TestLoadsConvergeUnderChangesAndKills(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runModel(newWorld(t, seed)) })
 		})
+		if seed >= *firstSeed+*largeSeeds {
+			continue
+		}
+
+		t.Run(fmt.Sprint(seed, " with large ranges and shared snapshots"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, seed)
+				w.snapshots, w.yieldsAfter = map[string]map[int]int{}, int(seed%2*60)
+				runModel(w)
+			})
+		})
 	}
 }
 
@@ -31,14 +43,14 @@ func runModel(w *world) {
 	const steps = 150
 	w.addTarget("lake", true)
 	w.addTarget("sql", false)
-	w.create("large", 200)
+	w.create("large", 200).isScattered = w.snapshots != nil
 	w.create("small", 15)
 	w.create("empty", 0)
 	w.create("keyless", 30).isKeyless = true
 
 	w.t.Cleanup(w.tellStory)
 	w.faults = 30 + w.random.IntN(200)
-	settings := Settings{Readers: w.random.IntN(6), BacklogBytes: int64(w.random.IntN(3) * 5)}
+	settings := Settings{Readers: w.random.IntN(6), BacklogBytes: int64(w.random.IntN(3) * 5), MaxRangeTime: DefaultRangeTime}
 	w.start(w.runSinks)
 	task, workers := w.start(w.runTask), []*process{w.startWorker("0", settings), w.startWorker("1", settings)}
 
@@ -222,6 +234,24 @@ func TestMalformedMessagesAreRefused(t *testing.T) {
 	for _, request := range []string{"", "{}", magic, magic + "\xff", string(encode(nil, "other", 1)), string(encode(nil, opAcquire, "text"))} {
 		if _, err := s.Serve(t.Context(), []byte(request)); err == nil {
 			t.Errorf("%q is accepted", request)
+		}
+	}
+}
+
+func TestLargeRangesFillWholeTurnsOfTheReaders(t *testing.T) {
+	for _, c := range []struct {
+		free, want           int
+		rows, bytes, maxRows int64
+	}{
+		{free: 3, rows: 1e6, bytes: 1e8, want: 3},
+		{free: 1, rows: 1e6, bytes: 1e8, want: 1},
+		{free: 3, rows: 1e6, bytes: 1e10, want: 6},
+		{free: 2, rows: 1e6, maxRows: 3e5, want: 5},
+		{free: 3, rows: 1e8, maxRows: 1e9, want: 6},
+	} {
+		large := LargeRanges{Readers: 3, Free: c.free, MaxRows: c.maxRows, MaxTime: DefaultRangeTime}
+		if got := large.Parts(c.rows, c.bytes); got != c.want {
+			t.Errorf("%+v gets %d ranges", c, got)
 		}
 	}
 }

@@ -69,11 +69,15 @@ func (s *Scheduler) blame(worker string, f *Failure, now time.Time) {
 }
 
 // fail handles the failure of a load's range.
-func (s *Scheduler) fail(l *load, o outcome, now time.Time, stream Stream) (err error) {
+func (s *Scheduler) fail(l *load, o returnedLeases, now time.Time, stream Stream) (err error) {
 	f := o.Failure
 	if f.Kind == TargetDone { // an earlier task has ended the load, and has not stored that
 		stream.NoteLoaded(l.Topic, []string{f.Target})
 		s.removeTargets(l, []string{f.Target})
+		return nil
+	}
+	if f.Kind == Divisible {
+		s.share(l)
 		return nil
 	}
 	if f.Kind != Released {
@@ -94,7 +98,8 @@ func (s *Scheduler) fail(l *load, o outcome, now time.Time, stream Stream) (err 
 	}
 
 	hasMissedMark := f.Kind == TargetBehind && now.Sub(l.problem.since) > doubled(markPatience, l.restarts, maxMarkPatience)
-	if f.Kind == TargetLost || f.Kind == OrderChanged || hasMissedMark {
+	isVoid := f.Kind == TargetLost || f.Kind == OrderChanged || f.Kind == SnapshotLost
+	if isVoid || hasMissedMark || l.shrinkLargeRanges(o) {
 		s.beginAgain(l, now)
 	}
 
@@ -117,6 +122,7 @@ func (s *Scheduler) beginAgain(l *load, now time.Time) {
 	const firstPause, maxPause = 100 * time.Millisecond, 5 * time.Minute
 	again := &load{progress: progress{Topic: l.Topic, Request: l.Request}, table: l.table, problem: l.problem, restarts: l.restarts + 1}
 	again.problem.since, again.losses, again.lossText = now, l.losses, l.lossText
+	again.largeRows, again.avoidsSharing = l.largeRows, l.avoidsSharing || l.problem.Kind == SnapshotLost
 	if l.problem.Kind == TargetLost {
 		if l.problem.Message != l.lossText {
 			again.losses, again.lossText = 0, l.problem.Message
@@ -148,7 +154,7 @@ func (s *Scheduler) detach(l *load, target string) *load {
 	s.removeTargets(l, []string{target})
 
 	own := &load{progress: l.clone(), table: l.table, id: newID(), isTried: true, problem: l.problem, restarts: l.restarts}
-	own.Targets, own.rangeRows, own.hint = []string{target}, l.rangeRows, l.hint
+	own.Targets, own.rangeRows, own.largeRows, own.hint = []string{target}, l.rangeRows, l.largeRows, l.hint
 	own.isRestored, own.task, own.losses, own.lossText = l.isRestored, l.task, l.losses, l.lossText
 	l.table.loads, s.begun = append(l.table.loads, own), append(s.begun, own)
 	l.problem, l.seconds = problem{}, nil

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -144,6 +145,8 @@ type Settings struct {
 	Readers       int   `json:"readers,omitempty"`         // in the whole pipeline; 0: as many as the workers have copiers
 	RowsPerSecond int   `json:"rows_per_second,omitempty"` // in the whole pipeline; 0: there is no limit
 	BacklogBytes  int64 `json:"backlog_bytes"`             // of the changes that may wait for the load of one table
+
+	MaxRangeTime time.Duration `json:"max_range_time,omitempty"` // of a large range; 0: there are none
 }
 
 // Target is a target of the pipeline.
@@ -169,6 +172,8 @@ type Range struct {
 	After  []string `json:"after,omitempty"`  // the key after which it begins; nil: it begins with the first row
 	Last   []string `json:"last,omitempty"`   // its last key; nil: it has all further rows
 	Order  string   `json:"order,omitempty"`  // describes the columns that the keys refer to
+
+	IsLarge bool `json:"large,omitempty"` // see largeranges.go
 }
 
 // leaseRequest asks for a range.
@@ -179,6 +184,9 @@ type leaseRequest struct {
 
 	Continues int64 `json:"continues,omitempty"` // the load for which the copier's writers are open
 	KnownSpec int64 `json:"known_plan,omitempty"`
+
+	TakesOnlyTiny   bool `json:"only_tiny,omitempty"`
+	PassesSnapshots bool `json:"snapshots,omitempty"` // workers of earlier releases would drop [ReadRequest.Snapshot]
 }
 
 // assignment is the response to a leaseRequest. Without a lease it has no range.
@@ -244,6 +252,9 @@ const (
 	OrderChanged  FailureKind = "order-changed"  // the bounds so far refer to another key, so the load begins again
 	KeyRepeated   FailureKind = "key-repeated"   // the key that a rule names is not unique, so the table pauses
 	NotNative     FailureKind = "not-native"     // the range has to be read as rows. The copier handles that itself
+	SnapshotLost  FailureKind = "snapshot-lost"  // the table can't be read in its shared snapshot, so the load begins again
+	Overdue       FailureKind = "overdue"        // a large range has taken longer than it may
+	Divisible     FailureKind = "divisible"      // a table without a key is worth a snapshot that several readers share
 
 	TargetAway    FailureKind = "target-away"    // the writer has no connection, which concerns all tables
 	TargetBehind  FailureKind = "target-behind"  // the sink has not taken the first mark of the load

@@ -33,6 +33,12 @@ type ReadRequest struct {
 
 	RowsPerSecond int `json:"rows_per_second,omitempty"` // for a range that is too long to be throttled between ranges
 
+	Large LargeRanges `json:"large,omitzero"` // zero: the reader must not choose a large range
+
+	// MayShare allows the failure Divisible. Snapshot then names the snapshot in which the ranges have to be read.
+	MayShare bool     `json:"may_share,omitempty"`
+	Snapshot Snapshot `json:"snapshot,omitzero"`
+
 	// The copier adds these.
 	Ring  RingAddress `json:"ring,omitzero"`
 	Offer Offer       `json:"offer,omitzero"`
@@ -44,6 +50,8 @@ type Start struct {
 	Order string   `json:"order,omitempty"`
 	Rows  int      `json:"rows,omitempty"` // that the range was meant to have
 	Hint  int      `json:"hint,omitempty"`
+
+	IsLarge bool `json:"large,omitempty"`
 
 	// Place is at or after all transactions that the read sees. For a table without a key, it sees exactly those before it.
 	Place Place `json:"place"`

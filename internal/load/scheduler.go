@@ -65,6 +65,7 @@ type Description struct {
 	Digest  string          // if it changes, the ranges so far are void
 	Members int             // the number of its source tables
 	IsExact bool            // it has no key, so all its rows must be read at one position
+	Share   ShareFunc       // nil unless several readers can do that
 
 	WithVectors *tablestream.Definition // its definition if it has vectors, and else nil
 
@@ -123,8 +124,10 @@ type load struct {
 	splitter *lease // that is finding the end of the next range
 	version  int64  // of the journal, which must be stored before a range is written (I2)
 
-	rangeRows, hint int // for the next range; see ReadRequest
+	rangeRows, hint int   // for the next range; see ReadRequest
+	largeRows       int64 // see LargeRanges.MaxRows
 	snapshot        *Place
+	avoidsSharing   bool               // its shared snapshot has failed
 	seconds         map[string]float64 // that each target has taken
 
 	// A load that an earlier task has begun gets a StepResume before its next range, with the number task.
@@ -309,6 +312,7 @@ func (s *Scheduler) end(l *load) {
 	isSame := func(other *load) bool { return other == l }
 	l.isEnded, l.table.loads, s.begun = true, slices.DeleteFunc(l.table.loads, isSame), slices.DeleteFunc(s.begun, isSame)
 	s.revoke(l)
+	l.releaseSnapshot()
 	s.journal.noteQueue(l.Topic)
 	s.journal.noteProgress(l)
 	s.forgetIfIdle(l.table)
@@ -489,7 +493,7 @@ func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 	l.id, l.Generation, l.Digest, l.Members = newID(), s.nextTime(), t.description.Digest, t.description.Members
 	l.ChangeBytes, l.RoundMillis = 0, now.UnixMilli()
 	if t.description.IsExact {
-		l.Open, l.SplitRanges, l.IsSplit = []*openRange{{Range: Range{Member: AllMembers}}}, 1, true
+		l.useSingleRange()
 	}
 
 	s.begun = append(s.begun, l)
@@ -535,6 +539,11 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 		s.beginAgain(l, now)
 		return
 	}
+	if l.shared != nil && l.shared.isFailed { // a single reader tries again, and shows what it waits for
+		l.releaseSnapshot()
+		l.shared, l.avoidsSharing = nil, true
+		l.useSingleRange()
+	}
 	s.detachAbsent(l, now)
 
 	if s.isRoundOver(l, now) && l.leases == 0 && l.table.revoked == 0 {
@@ -552,7 +561,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 func (s *Scheduler) isRoundOver(l *load, now time.Time) bool {
 	isTooMuch := s.settings.BacklogBytes > 0 && l.ChangeBytes > s.settings.BacklogBytes
 	isTooOld := now.Sub(time.UnixMilli(l.RoundMillis)) > maxRoundTime
-	return (isTooMuch || isTooOld) && l.hasProgressed
+	return (isTooMuch || isTooOld) && l.hasProgressed && l.shared == nil
 }
 
 // size returns about how many rows a load has. An estimate may be far too low.
@@ -567,9 +576,13 @@ func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) 
 		report := o.Reports[le.id]
 		mark.Ranges, l.Rows = append(mark.Ranges, le.open.Number), l.Rows+report.Rows
 		l.Open = slices.DeleteFunc(l.Open, func(r *openRange) bool { return r == le.open })
-		l.adapt(le.start, report)
+		if le.start.IsLarge {
+			s.timeLargeRange(le, report)
+		} else {
+			l.adapt(le.start, report)
+		}
 
-		if le.open.Member == AllMembers {
+		if le.open.Member == AllMembers || l.shared != nil {
 			l.snapshot = &le.start.Place
 		}
 		if report.Notes != nil {

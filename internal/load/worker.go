@@ -20,6 +20,10 @@ const MaxReaders = 256
 // defaultCopiers returns how many ranges a worker loads at once unless the pipeline says how many readers it has.
 func defaultCopiers() int { return min(max(runtime.NumCPU(), 2), 4) }
 
+// A tiny table costs only round trips. So unless the pipeline says how many readers it has, a worker has copiersOfTinyTables in all,
+// and the further ones take part while at least minTinyTables wait.
+const copiersOfTinyTables, minTinyTables = 8, 16
+
 // Worker loads ranges of one pipeline on one worker of the group.
 type Worker struct {
 	ID       string
@@ -43,7 +47,7 @@ func (w *Worker) Run(ctx context.Context) {
 	w.jobs = map[int64]*job{}
 
 	var running sync.WaitGroup
-	for index := range cmp.Or(w.Settings.Readers, defaultCopiers()) {
+	for index := range cmp.Or(w.Settings.Readers, copiersOfTinyTables) {
 		running.Go(func() { newCopier(w, index).run(ctx) })
 	}
 

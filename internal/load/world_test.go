@@ -34,6 +34,9 @@ type world struct {
 	readRows int
 	reads    struct{ now, most int }
 
+	snapshots   map[string]map[int]int // the shared ones that are open; nil if the source can't share any
+	yieldsAfter int                    // a read gives way to DDL after so many rows; 0: never
+
 	scheduler *Scheduler // nil while the source's task is down
 	passed    int        // the entries that any task has read
 	stored    offset
@@ -42,9 +45,10 @@ type world struct {
 }
 
 type sourceTable struct {
-	rows       map[int]int
-	definition int
-	isKeyless  bool
+	rows        map[int]int
+	definition  int
+	isKeyless   bool
+	isScattered bool
 }
 
 // entry is a change of a row, a change of a definition, or a request for a load.
@@ -139,6 +143,7 @@ func (w *world) runTask(ctx context.Context) {
 	}
 	w.locked(func() { w.scheduler = s })
 	defer w.locked(func() { w.scheduler = nil })
+	defer s.Close()
 
 	for wait.Sleep(ctx, 20*time.Millisecond) {
 		k.readLog(s)
@@ -218,8 +223,24 @@ func (k *task) Describe(topic string) (d *Description, err error) {
 	p := spec{topic, k.definitionOf(topic), k.position}
 	d = &Description{Digest: strconv.Itoa(p.Definition), Members: 1}
 	k.locked(func() { d.IsExact = k.tables[topic].isKeyless })
+	if k.snapshots != nil {
+		d.Share = func(ctx context.Context) (Snapshot, error) { return k.share(ctx, topic) }
+	}
 	d.Spec, err = json.Marshal(p)
 	return d, err
+}
+
+func (w *world) share(ctx context.Context, table string) (Snapshot, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.fails() {
+		return Snapshot{}, errAway
+	}
+
+	s := Snapshot{Name: fmt.Sprint(newID()), Place: Place{Offset: uint64(len(w.log))}}
+	w.snapshots[s.Name] = maps.Clone(w.tables[table].rows)
+	context.AfterFunc(ctx, func() { w.locked(func() { delete(w.snapshots, s.Name) }) })
+	return s, nil
 }
 
 func (k *task) HasPassed(p Place) (bool, error) { return uint64(k.position) >= p.Offset, nil }
@@ -279,6 +300,10 @@ func (r *reader) Read(_ context.Context, request *ReadRequest, out *Output) (Rep
 	}
 
 	for i := 0; i < len(rows) && err == nil; i++ {
+		if i > 0 && i == r.yieldsAfter {
+			time.Sleep(time.Second)
+			return Report{}, Fail(SourceBusy, errors.New("another session has waited for the table"))
+		}
 		text, _ := json.Marshal(rows[i])
 		out.Rows = append(out.Rows, text...)
 		err = out.Add()
@@ -311,12 +336,25 @@ func (r *reader) read(request *ReadRequest) (start Start, rows []row, err error)
 		return start, nil, Fail(SourceChanged, errors.New("the table was altered"))
 	}
 
-	keys := slices.Sorted(maps.Keys(t.rows))
+	seen, place := t.rows, Place{Offset: uint64(len(r.log))}
+	if request.Range.Member == AllMembers && request.MayShare {
+		return start, nil, &Failure{Kind: Divisible}
+	}
+	if shared := request.Snapshot; shared.Name != "" {
+		if seen, place = r.snapshots[shared.Name], shared.Place; seen == nil || t.definition != r.spec.Definition || r.fails() {
+			return start, nil, Fail(SnapshotLost, errAway)
+		}
+	}
+
+	keys := slices.Sorted(maps.Keys(seen))
 	keys = slices.DeleteFunc(keys, func(key int) bool { return request.Range.After != nil && key <= number(request.Range.After) })
-	start = Start{Last: request.Range.Last, Place: Place{Offset: uint64(len(r.log))}}
+	start = Start{Last: request.Range.Last, Place: place}
 	if request.IsOpenEnded {
 		if start.Rows = rowsPerRange; request.MaxRows > 0 {
 			start.Rows = min(request.MaxRows, rowsPerRange)
+		}
+		if start.IsLarge = t.isScattered && request.Large.Readers > 0; start.IsLarge {
+			start.Rows = len(keys)/request.Large.Parts(int64(len(keys)), 0) + 1
 		}
 		if len(keys) > start.Rows {
 			start.Last = []string{strconv.Itoa(keys[start.Rows-1])}
@@ -325,7 +363,7 @@ func (r *reader) read(request *ReadRequest) (start Start, rows []row, err error)
 
 	for _, key := range keys {
 		if start.Last == nil || key <= number(start.Last) {
-			rows = append(rows, row{key, t.rows[key], t.definition, len(r.log), r.spec.Position})
+			rows = append(rows, row{key, seen[key], t.definition, int(place.Offset), r.spec.Position})
 		}
 	}
 	r.readRows += len(rows)
@@ -354,8 +392,9 @@ type replica struct {
 	definition int
 	staged     map[int]int // nil unless it is being loaded
 	round      int
-	markAt     int // the position of the mark with which the round has begun
-	start      int // the position from which changes are replayed
+	markAt     int          // the position of the mark with which the round has begun
+	readAt     map[int]bool // the positions of the staged rows
+	start      int          // the position from which changes are replayed
 	ranges     map[int64]bool
 	published  map[int64]bool
 }
@@ -393,6 +432,7 @@ func (w *world) take(g *target, r record) {
 	case mark.Step == tablestream.StepBegin:
 		t.generation, t.definition, t.staged, t.round, t.start = h.Generation, r.definition, map[int]int{}, 0, r.position
 		t.ranges, t.published, t.markAt = map[int64]bool{}, map[int64]bool{}, r.position
+		t.readAt = map[int]bool{}
 	case h.Generation != t.generation && t.staged != nil && mark.Step == tablestream.StepEnd:
 		// A task has forgotten that it began another load. A real sink finds that out from the record after this one.
 		w.commit(entry{table: r.table, request: &Request{Targets: []string{g.name}}})
@@ -434,13 +474,16 @@ func (w *world) store(t *replica, rows []row) {
 		if _, exists := t.staged[r.Key]; exists && t.round == 0 {
 			w.t.Errorf("the row %+v is appended twice (I2)", r)
 		}
-		t.staged[r.Key] = r.Value
+		t.staged[r.Key], t.readAt[r.ReadAt] = r.Value, true
 	}
 }
 
 func (w *world) replay(t *replica, r record) {
 	if r.snapshot != nil {
 		t.start = int(r.snapshot.Offset)
+		if delete(t.readAt, t.start); len(t.readAt) > 0 || t.round > 0 {
+			w.t.Errorf("a table without a key was read at %d and at %v, in %d rounds", t.start, t.readAt, t.round+1)
+		}
 	}
 	for _, e := range w.log[min(t.start, t.position):t.position] {
 		if e.table == r.table && e.request == nil && !e.isRedefined {
@@ -622,5 +665,5 @@ func (w *world) isSettled() bool {
 			}
 		}
 	}
-	return w.stored.position == len(w.log) && len(w.stored.requests) == 0
+	return w.stored.position == len(w.log) && len(w.stored.requests) == 0 && len(w.snapshots) == 0
 }

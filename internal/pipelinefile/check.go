@@ -227,5 +227,9 @@ func checkLoads(l api.LoadLimits) error {
 	case l.RowsPerSecond < 0:
 		return errors.New("loads.rows_per_second: it must be above 0, or left out for no limit")
 	}
+
+	if _, err := ParseInterval(l.MaxRangeTime); err != nil && l.MaxRangeTime != "" {
+		return fmt.Errorf("loads.max_range_time: it %w", err)
+	}
 	return nil
 }

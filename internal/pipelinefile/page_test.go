@@ -192,11 +192,13 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	}},
 
 	reflect.TypeFor[api.LoadLimits](): {"Loads", "loads.", map[string]keyDoc{
-		"readers": {"2 to 4 for each worker, by its cores", "How many key ranges the whole pipeline [loads](pipelines.md#loads) at " +
+		"readers": {"2 to 4 for each worker, by its cores", "How many key ranges the whole pipeline [loads](loads.md) at " +
 			"once, up to 256. Each reader has a connection to the source and one to each target. Without this key, an explicit " +
 			"`snapshot.max.threads` in the source's `config` sets the number."},
 		"rows_per_second": {"no limit", "How many rows a second all loads of the pipeline read from the source at most. A change " +
 			"of either key takes effect in a running load."},
+		"max_range_time": {"`5m`", "How long a transaction may last that reads a PostgreSQL table with scattered keys. A shorter " +
+			"time holds back vacuum less and repeats less after a crash, but the table's pages are read more often."},
 	}},
 
 	reflect.TypeFor[api.Query](): {"Queries", "queries.NAME.", map[string]keyDoc{

@@ -32,6 +32,8 @@ type Pipeline struct {
 type LoadLimits struct {
 	Readers       int `json:"readers,omitempty"`         // ranges that are loaded at once; 0: 2 to 4 for each worker, by its cores
 	RowsPerSecond int `json:"rows_per_second,omitempty"` // 0: there is no limit
+
+	MaxRangeTime string `json:"max_range_time,omitempty"` // of a transaction that reads a table with scattered keys, such as 5m
 }
 
 // PipelineSource is the database that a pipeline reads.

@@ -22,6 +22,9 @@ type PipelinePlan struct {
 	Tables        []PlannedTable `json:"tables"` // sorted by name
 	LeftOut       []LeftOutTable `json:"left_out,omitempty"`
 	SourceChanges []SourceChange `json:"source_changes,omitempty"`
+
+	// RoundTripMillis has the round trip to each SQL server, by the name of its target, or "source".
+	RoundTripMillis map[string]float64 `json:"round_trip_ms,omitempty"`
 }
 
 // PlanMessage is a problem or a warning about the source or a target as a whole.
@@ -43,7 +46,8 @@ type PlannedTable struct {
 	Columns []PlannedColumn `json:"columns,omitempty"`
 	Vectors []PlannedVector `json:"vectors,omitempty"`
 
-	SlowLoad string `json:"slow_load,omitempty"` // why its key or its rules make its loads pass rows, which is the slower way
+	SlowLoad  string `json:"slow_load,omitempty"` // why its key or its rules make its loads pass rows, which is the slower way
+	Prefilter string `json:"prefilter,omitempty"` // the part of its rule's where that the source evaluates in a load, as SQL
 
 	Problem string                    `json:"problem,omitempty"` // why the source would pause the table, or fail to read it
 	Targets map[string]PlannedReplica `json:"targets,omitempty"` // those that take the table

@@ -156,8 +156,10 @@ func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) strin
 	if len(plan.Tables) > 0 {
 		parts = append(parts, plannedTables(plan).String())
 	}
+	section("Round trips", describeRoundTrips(plan))
 	section("Rules", describeRules(plan))
 	section("Loaded as rows, which is slower", describeSlowLoads(plan))
+	section("Filtered by the source in a load", describePrefilters(plan))
 	section("Vectors", describeVectors(plan))
 	if columns := plannedColumns(plan, showsColumns); len(columns.rows) > 0 {
 		title := "Columns that get another name or kind of type"
@@ -251,6 +253,22 @@ func describeSlowLoads(plan api.PipelinePlan) (lines []string) {
 	for _, table := range plan.Tables {
 		if table.SlowLoad != "" {
 			lines = append(lines, oneLine(table.Name+": "+table.SlowLoad))
+		}
+	}
+	return lines
+}
+
+func describeRoundTrips(plan api.PipelinePlan) (lines []string) {
+	for _, name := range slices.Sorted(maps.Keys(plan.RoundTripMillis)) {
+		lines = append(lines, oneLine(fmt.Sprintf("%s: %.1f ms", name, plan.RoundTripMillis[name])))
+	}
+	return lines
+}
+
+func describePrefilters(plan api.PipelinePlan) (lines []string) {
+	for _, table := range plan.Tables {
+		if table.Prefilter != "" {
+			lines = append(lines, oneLine(table.Name+": WHERE "+table.Prefilter))
 		}
 	}
 	return lines

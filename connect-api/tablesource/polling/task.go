@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/calls/plans"
 	"github.com/penstockio/penstock/internal/keyhash"
 	"github.com/penstockio/penstock/internal/pollspec"
 )
@@ -211,4 +212,12 @@ func (t *task) Follow(ctx context.Context, run func(cdc.Stream) error) error {
 		t.awaitFirstBarrier(ctx)
 	}
 	return run(t)
+}
+
+// Ping implements [plans.Pinger].
+func (t *task) Ping(ctx context.Context) error {
+	if pinger, canPing := t.session.(plans.Pinger); canPing {
+		return pinger.Ping(ctx)
+	}
+	return errors.ErrUnsupported
 }

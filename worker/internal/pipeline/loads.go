@@ -96,10 +96,12 @@ func BlockLoads(f Flow, file api.Pipeline, configs map[string]map[string]string,
 // LoadSettings returns the settings for the loads of a pipeline, without their version.
 func LoadSettings(file api.Pipeline, source map[string]string, limits Limits) load.Settings {
 	threads, _ := strconv.Atoi(strings.TrimSpace(source["snapshot.max.threads"])) // 0 unless it is set
+	rangeTime, _ := pipelinefile.ParseInterval(file.Loads.MaxRangeTime)           // the same
 	s := load.Settings{
 		Readers:       min(cmp.Or(file.Loads.Readers, max(threads, 0)), load.MaxReaders),
 		RowsPerSecond: file.Loads.RowsPerSecond,
 		BacklogBytes:  cmp.Or(limits.Bytes, MaxBacklogBytes),
+		MaxRangeTime:  cmp.Or(rangeTime, load.DefaultRangeTime),
 	}
 
 	for _, name := range pipelinefile.TargetNames(file) {

@@ -102,7 +102,8 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 		Problem: f.Wordings[pipelinefile.SourceName].Reword(t.Problem),
 		Targets: map[string]api.PlannedReplica{},
 
-		SlowLoad: t.SlowLoad,
+		SlowLoad:  t.SlowLoad,
+		Prefilter: t.Prefilter,
 	}
 	if !slices.Equal(t.Sources, []string{described.Name}) {
 		described.Sources = t.Sources

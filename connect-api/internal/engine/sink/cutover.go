@@ -10,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls"
+	"github.com/penstockio/penstock/internal/calls/cutovers"
 	"github.com/penstockio/penstock/internal/dbobjects"
 )
 
@@ -37,33 +39,51 @@ func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (d
 	})
 }
 
-// cutOver carries out a request of a cutover.
-func (s *scanSession) cutOver(ctx context.Context, r *tablescan.Request) ([]tablescan.SchemaGap, error) {
+// openCutover returns what each request of a cutover works with.
+func (s *scanSession) openCutover(ctx context.Context) (_ contract.Finisher, own ownTables, err error) {
 	finisher, canFinish := s.target.(contract.Finisher)
 	if !canFinish || s.cfg.Mode != contract.Mirror {
-		return nil, fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)
+		return nil, own, fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)
 	}
-	own, err := s.listOwn(ctx, finisher)
-	if err != nil {
-		return nil, err
-	}
+	own, err = s.listOwn(ctx, finisher)
+	return finisher, own, err
+}
 
-	switch r.Op {
-	case tablescan.OpValidate:
-		return finisher.Validate(ctx, own.Current)
-	case tablescan.OpSetSequences:
-		own.findSources(r.Sequences)
-		return nil, finisher.SetSequences(ctx, own.Current, r.Sequences)
-	case tablescan.OpAddDeferred:
-		gaps, err := finisher.AddDeferred(ctx, own.Current)
-		if tidier, canTidy := finisher.(contract.Tidier); canTidy && err == nil {
-			refused, err := tidier.Tidy(ctx, own.OwnTables)
-			return append(gaps, refused...), err
-		}
-		return gaps, err
-	default:
-		return nil, finisher.HandOver(ctx, slices.Concat(own.Current, own.Dropped, own.absent))
+func (s *scanSession) validate(ctx context.Context, _ calls.None) (result cutovers.Gaps, _ error) {
+	finisher, own, err := s.openCutover(ctx)
+	if err == nil {
+		result.Gaps, err = finisher.Validate(ctx, own.Current)
 	}
+	return result, err
+}
+
+func (s *scanSession) setSequences(ctx context.Context, r cutovers.Sequences) (none calls.None, _ error) {
+	finisher, own, err := s.openCutover(ctx)
+	if err != nil {
+		return none, err
+	}
+	own.findSources(r.Sequences)
+	return none, finisher.SetSequences(ctx, own.Current, r.Sequences)
+}
+
+func (s *scanSession) addDeferred(ctx context.Context, _ calls.None) (result cutovers.Gaps, _ error) {
+	finisher, own, err := s.openCutover(ctx)
+	if err == nil {
+		result.Gaps, err = finisher.AddDeferred(ctx, own.Current)
+	}
+	if tidier, canTidy := finisher.(contract.Tidier); canTidy && err == nil {
+		refused, err := tidier.Tidy(ctx, own.OwnTables)
+		return cutovers.Gaps{Gaps: append(result.Gaps, refused...)}, err
+	}
+	return result, err
+}
+
+func (s *scanSession) handOver(ctx context.Context, _ calls.None) (none calls.None, _ error) {
+	finisher, own, err := s.openCutover(ctx)
+	if err != nil {
+		return none, err
+	}
+	return none, finisher.HandOver(ctx, slices.Concat(own.Current, own.Dropped, own.absent))
 }
 
 func (s *scanSession) listOwn(ctx context.Context, finisher contract.Finisher) (ownTables, error) {

@@ -15,7 +15,7 @@ import (
 
 // makeOffer notes which formats the writer of the present commit takes.
 func (s *rangeSession) makeOffer(ctx context.Context, l *contract.Load) error {
-	s.offer = load.Offer{}
+	s.offer = load.Offer{Exact: true}
 	_, s.offer.Columns = s.ranges.(contract.ColumnWriter)
 
 	w, isNative := s.ranges.(contract.NativeWriter)
@@ -47,12 +47,12 @@ func (s *rangeSession) addColumns(ctx context.Context, number int64, message []b
 		return err
 	}
 
-	if w, takesColumns := s.ranges.(contract.ColumnWriter); takesColumns && l.Holds(b) {
-		b.Vectors = append(b.Vectors, s.ownVectors(b.Rows)...)
+	if w, takesColumns := s.ranges.(contract.ColumnWriter); takesColumns && l.Fit(&s.fitted, b) {
+		s.fitted.Vectors = append(s.fitted.Vectors, s.ownVectors(b.Rows)...)
 		if err := s.checkIDs(number); err != nil {
 			return err
 		}
-		return w.AddColumns(ctx, number, b)
+		return w.AddColumns(ctx, number, &s.fitted)
 	}
 
 	var fields []*connectapi.Schema
@@ -99,6 +99,11 @@ func (s *rangeSession) ownVectors(rows int) []columns.Vector {
 	}
 	for i, c := range l.Columns[l.SourceCount():] {
 		v := &s.own.Vectors[i]
+		if c.Role == contract.RoleHash {
+			l.AppendHashes(v, &s.vectors)
+			continue
+		}
+
 		constant, isConstant := constants[c.Role]
 		for range rows {
 			switch {

@@ -18,8 +18,9 @@ import (
 // rangeSession is the [load.Writer] for a target. It makes rows for the target in the same way as the sink's task does.
 type rangeSession struct {
 	*parts
-	rows    [][]byte // the memory of each batch
-	vectors columns.Batch
+	rows    [][]byte      // the memory of each batch
+	vectors columns.Batch // as the reader has sent them
+	fitted  columns.Batch // as the target gets them
 
 	// These are for the present commit.
 	table   *storedTable // only encodes rows; nil if no commit is open

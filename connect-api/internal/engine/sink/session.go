@@ -12,6 +12,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls"
+	"github.com/penstockio/penstock/internal/calls/cutovers"
+	"github.com/penstockio/penstock/internal/calls/plans"
 	"github.com/penstockio/penstock/internal/dbobjects"
 	"github.com/penstockio/penstock/internal/follow"
 	"github.com/penstockio/penstock/internal/load"
@@ -24,11 +27,29 @@ func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner 
 	s := &scanSession{parts: p, planner: planner{p}, ranges: rangeSession{parts: p}}
 	s.scanner, _ = target.(contract.Scanner)
 	s.messages.Writer = &s.ranges
+
+	s.router = calls.Router{
+		calls.Reads:   calls.OfReads(s.handle),
+		calls.Loads:   calls.WithoutRows(s.messages.Scan),
+		calls.Objects: calls.WithoutRows(dbobjects.Handler(s.handleObjects).Serve),
+	}
+	plans.OfTarget.Handle(s.router, func(ctx context.Context, r plans.Request) (result plans.Target, err error) {
+		result.Replicas, err = s.planner.plan(ctx, &r.Plan)
+		if err == nil {
+			result.RoundTrip = plans.MeasureRoundTrip(ctx, target)
+		}
+		return result, err
+	})
+	cutovers.Validate.Handle(s.router, s.validate)
+	cutovers.SetSequences.Handle(s.router, s.setSequences)
+	cutovers.AddDeferred.Handle(s.router, s.addDeferred)
+	cutovers.HandOver.Handle(s.router, s.handOver)
 	return s
 }
 
 type scanSession struct {
 	*parts
+	router   calls.Router
 	planner  planner
 	scanner  contract.Scanner // nil if the target can't be read
 	ranges   rangeSession
@@ -39,14 +60,7 @@ type scanSession struct {
 }
 
 func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-	if load.IsMessage(request) {
-		return s.messages.Scan(ctx, request)
-	}
-	if dbobjects.IsRequest(request) {
-		return dbobjects.Handler(s.handleObjects).Serve(ctx, request)
-	}
-
-	result, err := tablescan.Serve(ctx, request, send, s.handle)
+	result, err := s.router.Scan(ctx, request, send)
 	if connectapi.IsUnreachable(err) {
 		err = connectapi.NotConnectedError(err)
 	}
@@ -60,15 +74,6 @@ func (s *scanSession) Close(ctx context.Context) error {
 }
 
 func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
-	if r.Op == tablescan.OpPlan {
-		result.Replicas, err = s.planner.plan(ctx, r.Plan)
-		return result, err
-	}
-	switch r.Op {
-	case tablescan.OpValidate, tablescan.OpSetSequences, tablescan.OpAddDeferred, tablescan.OpHandOver:
-		result.Gaps, err = s.cutOver(ctx, r)
-		return result, err
-	}
 	if r.Op == tablescan.OpOpen {
 		s.topic = r.Topic
 		if s.definition, err = s.designer.Customize(r.Definition); err != nil {

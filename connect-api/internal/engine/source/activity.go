@@ -4,26 +4,27 @@ import (
 	"context"
 	"hash/fnv"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/calls"
+	"github.com/penstockio/penstock/internal/calls/cutovers"
 )
 
-// readActivity handles [tablescan.OpActivity].
-func (s *scanSession) readActivity(ctx context.Context) (*tablescan.Activity, error) {
+// readActivity handles [cutovers.ReadActivity].
+func (s *scanSession) readActivity(ctx context.Context, _ calls.None) (cutovers.Activity, error) {
 	e := s.engine
 
 	// Open transactions come first, so that one which commits meanwhile is seen by the second step.
 	open, err := onTask(ctx, e, atOnce, func(context.Context, Log) (*sourceTable, error) { return e.findOpenWrite() })
 	if err != nil {
-		return nil, err
+		return cutovers.Activity{}, err
 	}
 
-	return onTask(ctx, e, atEndOfLog, func(context.Context, Log) (*tablescan.Activity, error) {
+	return onTask(ctx, e, atEndOfLog, func(context.Context, Log) (cutovers.Activity, error) {
 		activity := e.Changes.activity
 		activity.Schema = e.Streams.hashSchema()
 		if open != nil {
 			activity.OpenTable = open.Name
 		}
-		return &activity, nil
+		return cutovers.Activity{Activity: activity}, nil
 	})
 }
 

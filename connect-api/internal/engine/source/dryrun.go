@@ -145,6 +145,9 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 		t.Size = sum(t.Size, d.sizeOf(member.Name))
 		t.Columns = d.addSourceColumns(t.Columns, &member.Table)
 		t.IsFiltered = t.IsFiltered || member.projection != nil && member.projection.HasFilter()
+		if member.projection != nil && t.Prefilter == "" {
+			t.Prefilter = member.projection.Prefilter(&member.Table, d.db.Dialect())
+		}
 	}
 
 	rule := "add"

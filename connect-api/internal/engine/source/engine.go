@@ -95,6 +95,9 @@ func (e *Engine) Open(ctx context.Context) error {
 	return nil
 }
 
+// Close is called when the task has ended.
+func (e *Engine) Close() { e.scheduler.Close() }
+
 // NoteConnected is called when the task has connected to its database.
 func (e *Engine) NoteConnected() {
 	e.state.isCaughtUp = false

@@ -92,6 +92,9 @@ type Log interface {
 	// DescribeRanges returns the Details of a [tableread.Member], or [ErrNotReady].
 	DescribeRanges(table tablestream.Name, number uint32) (json.RawMessage, error)
 
+	// PrepareSnapshot returns nil unless several readers can read some tables at one place.
+	PrepareSnapshot(tables []TableRef) load.ShareFunc
+
 	// NoteRangeError reports whether the source has dealt with the Detail of a reader's failure.
 	NoteRangeError(detail []byte) (isHandled bool)
 }

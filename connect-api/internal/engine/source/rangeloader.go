@@ -122,9 +122,7 @@ func (s *tableStream) whyRows() string {
 	if len(s.members) == 0 || s.members[0].projection == nil {
 		return ""
 	}
-
-	_, obstacle := tableread.PlainSources(&s.members[0].Table, s.members[0].projection)
-	return obstacle
+	return tableread.WhyRows(&s.members[0].Table, s.members[0].projection)
 }
 
 // scheduledStream is the [load.Stream]. The scheduler holds its lock during HasPassed, Send, NoteLoaded and Note, so those must
@@ -194,6 +192,9 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 	}
 	if len(stream.definition.Vectors) > 0 {
 		d.WithVectors = stream.definition
+	}
+	if d.IsExact {
+		d.Share = s.log.PrepareSnapshot(refsOf(stream.members))
 	}
 	d.Spec, err = json.Marshal(spec)
 	return d, err

@@ -15,14 +15,23 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls"
+	"github.com/penstockio/penstock/internal/calls/cutovers"
 	"github.com/penstockio/penstock/internal/load"
 )
 
 // OpenScanner returns a session in which the worker verifies and repairs tables, and leases ranges.
-func (e *Engine) OpenScanner() connectapi.Scanner { return &scanSession{engine: e} }
+func (e *Engine) OpenScanner() connectapi.Scanner {
+	s := &scanSession{engine: e}
+	s.Router = calls.Router{calls.Reads: calls.OfReads(s.handle), calls.Loads: calls.WithoutRows(e.Loads.loader.Serve)}
+	cutovers.ReadActivity.Handle(s.Router, s.readActivity)
+	cutovers.ReadSequences.Handle(s.Router, s.readSequences)
+	return s
+}
 
 // scanSession serves the requests of package tablescan. It reaches the engine's state only through requests.
 type scanSession struct {
+	calls.Router
 	engine *Engine
 
 	openTable
@@ -43,13 +52,6 @@ type openTable struct {
 	uncompared []tablescan.Exception
 }
 
-func (s *scanSession) Scan(ctx context.Context, message []byte, send func([]byte) error) ([]byte, error) {
-	if !load.IsMessage(message) {
-		return tablescan.Serve(ctx, message, send, s.handle)
-	}
-	return s.engine.Loads.loader.Serve(ctx, message)
-}
-
 func (s *scanSession) Close(context.Context) error {
 	s.watch.end()
 	s.hasEnded.Store(true)
@@ -68,14 +70,8 @@ func (s *scanSession) handle(
 	case r.Op == tablescan.OpEndCascade:
 		result.IsAwaited, err = s.endCascade(ctx, r.Outcome)
 		return result, err
-	case r.Op == tablescan.OpActivity:
-		result.Activity, err = s.readActivity(ctx)
-		return result, err
 	case r.Op == tablescan.OpCommitted:
 		return result, s.noteCommitted(ctx, r.Barriers)
-	case r.Op == tablescan.OpSequences:
-		result.Sequences, err = s.readSequences(ctx)
-		return result, err
 	case s.definition == nil:
 		return result, errors.New("the session has no table")
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls"
+	"github.com/penstockio/penstock/internal/calls/cutovers"
 )
 
 // With the full schema, the records that describe a table also have its [tablestream.Structure]. That is read from the catalog,
@@ -362,14 +364,14 @@ func encodeWithinLimit(s *tablestream.Structure) []byte {
 	return bare.Encode()
 }
 
-// readSequences handles [tablescan.OpSequences].
-func (s *scanSession) readSequences(ctx context.Context) ([]tablescan.Sequence, error) {
+// readSequences handles [cutovers.ReadSequences].
+func (s *scanSession) readSequences(ctx context.Context, _ calls.None) (cutovers.Sequences, error) {
 	e := s.engine
 	if e.Structures == nil {
-		return nil, nil
+		return cutovers.Sequences{}, nil
 	}
 
-	return onTask(ctx, e, atOnce, func(context.Context, Log) ([]tablescan.Sequence, error) {
+	return onTask(ctx, e, atOnce, func(context.Context, Log) (cutovers.Sequences, error) {
 		tables := slices.DeleteFunc(e.Tables.live(), func(t *sourceTable) bool { return !isCopiedAlone(t) })
 		all, err := e.Structures.reader.ReadSequences(refsOf(tables))
 
@@ -381,6 +383,6 @@ func (s *scanSession) readSequences(ctx context.Context) ([]tablescan.Sequence, 
 				sequences = append(sequences, sequence)
 			}
 		}
-		return sequences, err
+		return cutovers.Sequences{Sequences: sequences}, err
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +20,8 @@ type Chunker struct {
 	order     []string // describes each column of the key
 	condition string
 	from      string // empty: the table
+
+	prefilter string // see Narrow
 
 	collations map[string]string // of all columns
 }
@@ -110,8 +113,27 @@ func (c *Chunker) From() string { return cmp.Or(c.from, QuoteTable(c.table.ID)) 
 
 // Select returns the query for the rows of a range.
 func (c *Chunker) Select(columns string, r Range) string {
-	return "SELECT " + columns + " FROM " + c.From() + " WHERE " + c.where(r)
+	return "SELECT " + columns + " FROM " + c.From() + " WHERE " + c.prefilter + c.where(r)
 }
+
+// Narrow leaves out the rows that do not meet a condition. Bounds count only the other rows if an index finds those. Otherwise
+// a single range might have to search the whole table.
+func (c *Chunker) Narrow(conn *Conn, condition string) error {
+	plan, err := conn.Rows(1, "EXPLAIN FORMAT=JSON SELECT * FROM "+c.From()+" WHERE "+condition)
+	if err != nil && Code(err) == 0 { // a server may refuse to explain a view
+		return err
+	}
+
+	if len(plan) > 0 && indexAccess.MatchString(plan[0][0]) {
+		c.condition = condition
+	} else {
+		c.prefilter = "(" + condition + ") AND "
+	}
+	return nil
+}
+
+// indexAccess matches both versions of a plan in JSON that uses an index.
+var indexAccess = regexp.MustCompile(`access_type": "(const|ref|range|index_merge|index_lookup|index_range_scan)"`)
 
 // NextBound returns the key of the nth row of a range, or nil if it has fewer rows.
 func (c *Chunker) NextBound(conn *Conn, r Range, n int) (cdc.Bound, error) {
@@ -165,8 +187,8 @@ func (c *Chunker) keyAt(conn *Conn, r Range, direction string, offset int) (cdc.
 		literals = append(literals, literalOf(column))
 		order = append(order, QuoteName(column.Name)+" "+direction)
 	}
-	query := fmt.Sprintf("%s AND %s IS NOT NULL ORDER BY %s LIMIT 1 OFFSET %d",
-		c.Select(strings.Join(literals, ", "), r), QuoteName(c.key[0].Name), strings.Join(order, ", "), offset)
+	query := fmt.Sprintf("SELECT %s FROM %s WHERE %s AND %s IS NOT NULL ORDER BY %s LIMIT 1 OFFSET %d",
+		strings.Join(literals, ", "), c.From(), c.where(r), QuoteName(c.key[0].Name), strings.Join(order, ", "), offset)
 
 	rows, err := conn.Rows(len(c.key), query)
 	if len(rows) == 0 {

@@ -17,6 +17,7 @@ import (
 // Range is the part of a table after one bound, up to and including another one.
 type Range struct {
 	After, Last cdc.Bound
+	Kind        cdc.ChunkKind
 }
 
 // Chunker divides a table into ranges, and reads them. It goes by a key, or else by the pages of the table's file.
@@ -63,6 +64,13 @@ func (k *Chunker) Where(condition string) *Chunker {
 	if condition != "" {
 		other.conditions = append(slices.Clip(k.conditions), "("+condition+")")
 	}
+	return &other
+}
+
+// Unfiltered returns a chunker for all rows of the table.
+func (k *Chunker) Unfiltered() *Chunker {
+	other := *k
+	other.conditions = nil
 	return &other
 }
 
@@ -127,12 +135,17 @@ func (k *Chunker) HighestKey(c *Conn) (cdc.Bound, error) {
 
 func (k *Chunker) keyAt(c *Conn, clauses string) (bound cdc.Bound, err error) {
 	err = c.Select("SELECT "+k.keyList()+from(k.table)+clauses+" LIMIT 1", nil, nil, func(values [][]byte) error {
-		for _, value := range values {
-			bound = append(bound, url.PathEscape(string(value))) // an offset can only have UTF-8
-		}
+		bound = boundOf(values)
 		return nil
 	})
 	return bound, err
+}
+
+func boundOf(key [][]byte) (bound cdc.Bound) {
+	for _, value := range key {
+		bound = append(bound, url.PathEscape(string(value))) // an offset can only have UTF-8
+	}
+	return bound
 }
 
 func pageOf(bound cdc.Bound) int64 {
@@ -180,7 +193,7 @@ func where(conditions []string) string {
 // Query returns the query for some columns of the rows in a range. Rows with a NULL in their key are in the first one.
 func (k *Chunker) Query(columns []string, r Range) string {
 	head, conditions := "SELECT "+join(columns, QuoteName)+from(k.table), slices.Clone(k.conditions)
-	if !k.HasKey() {
+	if !k.HasKey() || r.Kind == cdc.PageRange {
 		if r.After != nil {
 			conditions = append(conditions, fmt.Sprintf("ctid OPERATOR(pg_catalog.>=) '(%d,0)'", pageOf(r.After)))
 		}
@@ -194,7 +207,10 @@ func (k *Chunker) Query(columns []string, r Range) string {
 	if k.isKeyNullable() && r.After == nil {
 		inRange = []string{"(" + strings.Join(inRange, " AND ") + " OR NOT (" + k.keyList() + ") IS NOT NULL)"}
 	}
-	return head + where(append(conditions, inRange...)) + " ORDER BY " + k.keyList()
+	if head += where(append(conditions, inRange...)); r.Kind == cdc.UnorderedKeyRange {
+		return head
+	}
+	return head + " ORDER BY " + k.keyList()
 }
 
 // Hold keeps others from altering the table, and returns ErrTableChanged if somebody has since the transaction's

@@ -30,6 +30,14 @@ func (c *Conn) ExportSnapshot() (string, error) {
 
 // ImportSnapshot begins a transaction that sees what the one of another session does.
 func (c *Conn) ImportSnapshot(name string, lockTimeout time.Duration) error {
+	if err := c.BeginInSnapshot(name, lockTimeout); err != nil {
+		return err
+	}
+	return c.KeepLocks()
+}
+
+// BeginInSnapshot is like ImportSnapshot for a transaction that keeps its locks until it ends.
+func (c *Conn) BeginInSnapshot(name string, lockTimeout time.Duration) error {
 	err := c.Exec(beginSQL + "; SET TRANSACTION SNAPSHOT " + QuoteText(name) + "; " + lockTimeoutSQL(lockTimeout))
 	if code := Code(err); code == "22023" || code == CodeUndefinedObject || code == CodeWrongState {
 		return fmt.Errorf("%w: the session that has exported the snapshot is gone: %s", errWrongServer, err.Error())
@@ -37,7 +45,7 @@ func (c *Conn) ImportSnapshot(name string, lockTimeout time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("importing a snapshot: %w", err)
 	}
-	return c.KeepLocks()
+	return nil
 }
 
 // KeepLocks makes ReleaseLocks leave the locks that the transaction has now.

@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls"
+	cutovercalls "github.com/penstockio/penstock/internal/calls/cutovers"
 	"github.com/penstockio/penstock/internal/dbobjects"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
@@ -240,11 +242,11 @@ func (c *cutover) prepare(ctx context.Context) error {
 		if _, err := c.pipelines.catchUp(ctx, c.pipeline); err != nil {
 			return tablescan.Activity{}, err
 		}
-		now, err := source.Activity(ctx)
+		now, err := cutovercalls.ReadActivity.Call(ctx, source, calls.None{})
 		if err != nil {
-			return now, fmt.Errorf("watching the source: %w", err)
+			return now.Activity, fmt.Errorf("watching the source: %w", err)
 		}
-		return now, nil
+		return now.Activity, nil
 	}
 	checkQuiet := func() error {
 		now, err := catchUpAndLook()
@@ -323,7 +325,7 @@ func (e *editor) catchUp(ctx context.Context, p topics.Pipeline) (int64, error) 
 // validate checks the rows against the constraints, and notes what the tables will lack.
 func (c *cutover) validate(ctx context.Context) error {
 	for _, target := range c.report.Targets {
-		gaps, err := c.pipelines.askForGaps(ctx, c.pipeline, target, tablescan.Client.Validate)
+		gaps, err := c.pipelines.askForGaps(ctx, c.pipeline, target, cutovercalls.Validate)
 		if err != nil {
 			return err
 		}
@@ -377,11 +379,14 @@ func addMissing(report *api.Cutover, target string, gaps []tablescan.SchemaGap) 
 }
 
 func (c *cutover) setSequences(ctx context.Context, source tablescan.Client) error {
-	values, err := source.Sequences(ctx)
+	values, err := cutovercalls.ReadSequences.Call(ctx, source, calls.None{})
 	if err != nil {
 		return fmt.Errorf("reading the sequences of the source: %w", err)
 	}
-	return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t tablescan.Client) error { return t.SetSequences(ctx, values) })
+	return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t tablescan.Client) error {
+		_, err := cutovercalls.SetSequences.Call(ctx, t, values)
+		return err
+	})
 }
 
 // stopPipeline ends the pipeline for good, unless it was changed during the first half.
@@ -423,7 +428,10 @@ func (e *editor) finishCutover(ctx context.Context, p topics.Pipeline) error {
 		}},
 		{"add_deferred", "add the last constraints", func() error { return e.addDeferred(ctx, p, &report) }},
 		{"hand_over", "drop Penstock's tables and columns", func() error {
-			return e.inEachTarget(ctx, p, report.Targets, func(t tablescan.Client) error { return t.HandOver(ctx) })
+			return e.inEachTarget(ctx, p, report.Targets, func(t tablescan.Client) error {
+				_, err := cutovercalls.HandOver.Call(ctx, t, calls.None{})
+				return err
+			})
 		}},
 		{"restore_objects", "create the other objects", onlyIf(len(wholeTargets(p)) > 0, func() error {
 			return e.finishObjects(ctx, p, dbobjects.OpRestore, &report)
@@ -476,7 +484,7 @@ func hasDone(report api.Cutover, key string) bool {
 // a refusal is only reported.
 func (e *editor) addDeferred(ctx context.Context, p topics.Pipeline, report *api.Cutover) error {
 	for _, target := range report.Targets {
-		gaps, err := e.askForGaps(ctx, p, target, tablescan.Client.AddDeferred)
+		gaps, err := e.askForGaps(ctx, p, target, cutovercalls.AddDeferred)
 		if err != nil {
 			return err
 		}
@@ -497,11 +505,12 @@ func (e *editor) finishObjects(ctx context.Context, p topics.Pipeline, op dbobje
 	return nil
 }
 
-type gapsRequest = func(tablescan.Client, context.Context) ([]tablescan.SchemaGap, error)
+type gapsRequest = calls.Method[calls.None, cutovercalls.Gaps]
 
 func (e *editor) askForGaps(ctx context.Context, p topics.Pipeline, target string, ask gapsRequest) (gaps []tablescan.SchemaGap, _ error) {
-	err := e.inEachTarget(ctx, p, []string{target}, func(t tablescan.Client) (err error) {
-		gaps, err = ask(t, ctx)
+	err := e.inEachTarget(ctx, p, []string{target}, func(t tablescan.Client) error {
+		found, err := ask.Call(ctx, t, calls.None{})
+		gaps = found.Gaps
 		return err
 	})
 	return gaps, err

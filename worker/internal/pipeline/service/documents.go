@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/calls/plans"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -29,8 +30,9 @@ func (e *editor) PreviewPipeline(ctx context.Context, name string, file *api.Pip
 	}
 
 	var found *tablescan.Preview
-	err = e.withSession(ctx, p, pipelinefile.SourceName, func(c tablescan.Client, _ hider) (err error) {
-		found, err = c.Preview(ctx, count)
+	err = e.withSession(ctx, p, pipelinefile.SourceName, func(c tablescan.Client, _ hider) error {
+		documents, err := plans.OfDocuments.Call(ctx, c, plans.Samples{Count: count})
+		found = &documents.Preview
 		return err
 	})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -13,7 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/calls"
+	cutovercalls "github.com/penstockio/penstock/internal/calls/cutovers"
 	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -255,6 +257,6 @@ func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.Signed
 }
 
 func mayComeFromPeer(message []byte) bool {
-	return load.IsMessage(message) || embedding.IsMessage(message) || tablescan.IsCutoverRequest(message) ||
-		runtime.EventConnectorOf(message) != ""
+	forSource := []calls.Name{calls.Loads, cutovercalls.ReadActivity.Name, cutovercalls.ReadSequences.Name}
+	return slices.Contains(forSource, calls.NameOf(message)) || embedding.IsMessage(message) || runtime.EventConnectorOf(message) != ""
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls/plans"
 	"github.com/penstockio/penstock/internal/dbobjects"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -82,8 +83,11 @@ func (c *objectCopier) readPlan(ctx context.Context) error {
 		return err
 	}
 
-	return c.askPlugin(ctx, c.pipeline, pipelinefile.SourceName, func(session tablescan.Client, _ hider) (err error) {
-		c.plan, err = session.PlanSource(ctx, stored)
+	return c.askPlugin(ctx, c.pipeline, pipelinefile.SourceName, func(session tablescan.Client, _ hider) error {
+		source, err := plans.OfSource.Call(ctx, session, plans.Request{Plan: stored})
+		if err == nil {
+			c.plan = &source.Plan
+		}
 		return err
 	})
 }

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls/plans"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -116,8 +118,11 @@ func (e *editor) forecast(
 		}
 	}
 
-	note(pipelinefile.SourceName, e.askPlugin(ctx, p, pipelinefile.SourceName, func(c tablescan.Client, hide hider) (err error) {
-		if f.Source, err = c.PlanSource(ctx, stored); err == nil {
+	note(pipelinefile.SourceName, e.askPlugin(ctx, p, pipelinefile.SourceName, func(c tablescan.Client, hide hider) error {
+		source, err := plans.OfSource.Call(ctx, c, plans.Request{Plan: stored})
+		if err == nil {
+			f.Source = &source.Plan
+			noteRoundTrip(plan, pipelinefile.SourceName, source.RoundTrip)
 			hide.inSource(f.Source)
 		}
 		return err
@@ -127,7 +132,8 @@ func (e *editor) forecast(
 	}
 
 	names, streams := slices.DeleteFunc(pipelinefile.TargetNames(p.File), isRefused), f.Streams()
-	replicas, failures := make([]map[string]tablescan.PlannedReplica, len(names)), make([]error, len(names))
+	request := plans.Request{Plan: tablescan.PlanRequest{Streams: streams, Databases: f.Source.Databases}}
+	targets, failures := make([]plans.Target, len(names)), make([]error, len(names))
 
 	var asking sync.WaitGroup
 	places := make(chan struct{}, maxProcesses)
@@ -136,8 +142,8 @@ func (e *editor) forecast(
 		asking.Go(func() {
 			defer func() { <-places }()
 			failures[i] = e.askPlugin(ctx, p, name, func(c tablescan.Client, hide hider) (err error) {
-				replicas[i], err = c.PlanTargetWith(ctx, tablescan.PlanRequest{Streams: streams, Databases: f.Source.Databases})
-				hide.inReplicas(replicas[i])
+				targets[i], err = plans.OfTarget.Call(ctx, c, request)
+				hide.inReplicas(targets[i].Replicas)
 				return err
 			})
 		})
@@ -146,10 +152,21 @@ func (e *editor) forecast(
 
 	for i, name := range names {
 		if note(name, failures[i]); failures[i] == nil {
-			f.Targets[name] = replicas[i]
+			f.Targets[name] = targets[i].Replicas
+			noteRoundTrip(plan, name, targets[i].RoundTrip)
 		}
 	}
 	return f
+}
+
+func noteRoundTrip(plan *api.PipelinePlan, name string, roundTrip time.Duration) {
+	if roundTrip == 0 {
+		return
+	}
+	if plan.RoundTripMillis == nil {
+		plan.RoundTripMillis = map[string]float64{}
+	}
+	plan.RoundTripMillis[name] = float64(roundTrip.Microseconds()) / 1000
 }
 
 // hider removes the secrets of a connector's configuration from an error. A session does that with its own errors, but not with

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/shapes"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -177,13 +176,22 @@ func (enc *Encoder) hashWith(originals tablestream.Originals) []byte {
 	for _, i := range enc.byID {
 		if o, exists := originals.Of(i); exists {
 			enc.hashed = connectapi.AppendBytes(connectapi.AppendInt(enc.hashed, -int64(enc.Shape.Columns[i].ID)), o.Data)
-		} else if v := enc.values[i]; !v.IsNull() {
-			enc.hashed = connectapi.AppendBytes(connectapi.AppendInt(enc.hashed, int64(enc.Shape.Columns[i].ID)), v.Encoded())
+		} else {
+			enc.hashValue(i, enc.values[i])
 		}
 	}
+	return enc.appendHash(nil)
+}
 
+func (enc *Encoder) hashValue(column int, v connectapi.Value) {
+	if !v.IsNull() {
+		enc.hashed = connectapi.AppendBytes(connectapi.AppendInt(enc.hashed, int64(enc.Shape.Columns[column].ID)), v.Encoded())
+	}
+}
+
+func (enc *Encoder) appendHash(dst []byte) []byte {
 	sum := sha256.Sum256(enc.hashed)
-	return hex.AppendEncode(nil, sum[:16])
+	return hex.AppendEncode(dst, sum[:hashBytes])
 }
 
 // appendRow appends the row, and passes on a condition for each value that it replaces.
@@ -237,17 +245,3 @@ const none = -1
 
 // SourceCount returns the number of the source's columns, which are first.
 func (enc *Encoder) SourceCount() int { return len(enc.byID) }
-
-// Holds reports whether the source's columns take some vectors as they are. The rows of a table without a key have to be hashed.
-func (enc *Encoder) Holds(b *columns.Batch) bool {
-	if len(b.Vectors) != enc.SourceCount() || len(enc.Shape.SourceKey) == 0 {
-		return false
-	}
-
-	for i := range b.Vectors {
-		if v := &b.Vectors[i]; v.Form != columns.FormOf(enc.Columns[i].Type) || !v.Fits(enc.fitters[i]) {
-			return false
-		}
-	}
-	return true
-}

@@ -29,6 +29,7 @@ var environment = sync.OnceValues(func() (*cel.Env, error) {
 type expression struct {
 	text    string
 	program cel.Program
+	tree    ast.Expr
 	result  *cel.Type
 
 	columns      []string // that it names
@@ -67,7 +68,7 @@ func compile(text string) (*expression, error) {
 		return nil, err
 	}
 
-	e := &expression{text: text, result: checked.OutputType()}
+	e := &expression{text: text, tree: checked.NativeRep().Expr(), result: checked.OutputType()}
 	e.findColumns(checked)
 	e.program, err = cellimits.Program(env, checked)
 	return e, err

@@ -99,6 +99,8 @@ func (p *Projection) SourceOf(column int) int {
 // returns what they do instead.
 func (p *Projection) PlainSources() (sources []int, obstacle string) {
 	switch {
+	case !p.HasKey():
+		return nil, "it has no key"
 	case p.where != nil:
 		return nil, "its rule has where"
 	case p.HasVectors():
@@ -120,8 +122,31 @@ func (p *Projection) PlainSources() (sources []int, obstacle string) {
 	return sources, ""
 }
 
-// IsRequired reports whether a replicated column allows no null.
-func (p *Projection) IsRequired(column int) bool { return !p.outputs[column].Schema.Optional() }
+// RuleInputs returns the source's columns that the filter, the masks and the computed columns read, in ascending order.
+func (p *Projection) RuleInputs() (inputs []int) {
+	add := func(e *evaluator) {
+		for i := 0; e != nil && i < len(e.inputs); i++ {
+			inputs = append(inputs, e.inputs[i].column)
+		}
+	}
+
+	add(p.where)
+	for i := range p.outputs {
+		o := &p.outputs[i]
+		if add(o.computed); o.readsColumn() && o.isText {
+			inputs = append(inputs, o.source)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(inputs)))
+}
+
+// Schemas returns the schemas of the replicated columns, without those of embeddings.
+func (p *Projection) Schemas() (schemas []*connectapi.Schema) {
+	for i := range p.outputs {
+		schemas = append(schemas, p.outputs[i].Schema.Schema)
+	}
+	return schemas
+}
 
 // Inputs returns the source's columns that some replicated ones are made of. It reports false if there may be more, since one is
 // computed.

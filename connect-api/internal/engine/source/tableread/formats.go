@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
-	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
@@ -25,70 +23,15 @@ type NativeScan interface {
 	ReadNative(ctx context.Context, c Chunk, f tablestream.NativeFormat, sources []int, emit func(row []byte) error) error
 }
 
-// ColumnOutput collects the rows of a [ColumnScan].
-type ColumnOutput struct {
-	// Vectors has a vector for each value of a row. It has nil for a column that no target gets.
-	Vectors []*columns.Vector
-
-	batch columns.Batch
-	size  int // of the batch
-	read  *rangeRead
-	ctx   context.Context
-}
-
-// newColumnOutput returns an output for the replicated columns of a table. sources has the index of each in the source table.
-func newColumnOutput(m *rangeMember, sources []int) *ColumnOutput {
-	o := &ColumnOutput{Vectors: make([]*columns.Vector, len(m.Columns))}
-	o.batch.Vectors = make([]columns.Vector, len(sources))
-	for i, source := range sources {
-		o.batch.Vectors[i] = columns.NewVector(table.TypeOf(m.Columns[source].Schema.Schema), m.Projection.IsRequired(i))
-		o.Vectors[source] = &o.batch.Vectors[i]
-	}
-	return o
-}
-
-// EndRow ends a row, and reports whether the output has accepted it. isComplete must be true only if each vector has
-// accepted its value. EndRow blocks while the targets are behind.
-func (o *ColumnOutput) EndRow(isComplete bool) (isTaken bool, err error) {
-	// A row that may exceed the limit once it is encoded is left to the row path, which checks its exact size.
-	const maxGrowth = 4
-	size := o.batch.Size()
-	if !isComplete || maxGrowth*(size-o.size) > o.read.settings.MaxRowBytes {
-		o.batch.DropRow()
-		return false, nil
-	}
-
-	o.read.pace.Wait(o.ctx)
-	o.batch.EndRow()
-	if o.size = size; size >= load.PieceBytes {
-		err = o.flush()
-	}
-	return true, err
-}
-
-func (o *ColumnOutput) flush() (err error) {
-	if o.batch.Rows > 0 {
-		err = o.read.out.AddColumns(o.batch.Rows, o.batch.AppendMessage)
-	}
-	o.reset()
-	return err
-}
-
-func (o *ColumnOutput) reset() {
-	o.batch.Reset()
-	o.size = o.batch.Size()
-}
-
-// PlainSources returns the index of the source column that each replicated column copies. If a rule or the table's key
-// needs encoded rows, it returns that obstacle instead.
-func PlainSources(t *rules.Table, p *rules.Projection) (sources []int, obstacle string) {
+// WhyRows returns why a table has to be loaded as encoded rows into any target, or "".
+func WhyRows(t *rules.Table, p *rules.Projection) string {
 	switch {
-	case !p.HasKey():
-		return nil, "it has no key"
-	case len(t.Key) == 0:
-		return nil, "only a rule names its key"
+	case p.HasKey() && len(t.Key) == 0:
+		return "only a rule names its key"
+	case p.HasVectors():
+		return "it has embeddings"
 	}
-	return p.PlainSources()
+	return ""
 }
 
 // DocumentsObstacle is why documents are loaded as rows.
@@ -100,18 +43,21 @@ func (r *rangeRead) readInOfferedFormat(
 	ctx context.Context, m *rangeMember, c Chunk, emit Emit,
 ) (isRead bool, err error) {
 	offer := r.request.Offer
-	sources, obstacle := PlainSources(&m.Table, m.Projection)
-	if r.report.Obstacle = obstacle; obstacle != "" {
+	if r.report.Obstacle = WhyRows(&m.Table, m.Projection); r.report.Obstacle != "" {
 		return false, nil
 	}
 
 	if scan := m.scan.Native; scan != nil && offer.Native.Name != "" {
-		if r.report.Obstacle = r.whyNotNative(scan, sources); r.report.Obstacle == "" {
+		sources, obstacle := m.Projection.PlainSources()
+		if obstacle == "" {
+			obstacle = r.whyNotNative(scan, sources)
+		}
+		if r.report.Obstacle = obstacle; obstacle == "" {
 			return true, r.readNative(ctx, m, scan, c, sources)
 		}
 	}
-	if scan := m.scan.Columns; scan != nil && offer.Columns {
-		return true, r.readColumns(ctx, m, scan, c, sources, emit)
+	if scan := m.scan.Columns; scan != nil && offer.Columns && (m.Projection.HasKey() || offer.Exact) {
+		return true, r.readColumns(ctx, m, scan, c, emit)
 	}
 
 	if r.report.Obstacle == "" && (offer.Columns || offer.Native.Name != "") {
@@ -161,15 +107,13 @@ func (r *rangeRead) readNative(ctx context.Context, m *rangeMember, scan NativeS
 	})
 }
 
-func (r *rangeRead) readColumns(
-	ctx context.Context, m *rangeMember, scan ColumnScan, c Chunk, sources []int, emit Emit,
-) error {
+func (r *rangeRead) readColumns(ctx context.Context, m *rangeMember, scan ColumnScan, c Chunk, emit Emit) error {
 	r.report.Format = load.InColumns
 	if !m.Fits(scan.Layout()) {
 		return tablescan.ErrChanged
 	}
 	if m.columns == nil {
-		m.columns = newColumnOutput(m, sources)
+		m.columns = newColumnOutput(&m.Member)
 	}
 
 	out := m.columns

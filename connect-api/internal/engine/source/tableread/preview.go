@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls"
+	"github.com/penstockio/penstock/internal/calls/plans"
 )
 
 // presentPlans makes plans without a task, from the tables as they are now.
@@ -98,23 +100,20 @@ func (s *Settings) CheckDocuments(ctx context.Context, open OpenJoin) error {
 	return err
 }
 
-// Previewer is the [connectapi.Scanner] that shows the first documents of each kind.
-type Previewer struct {
-	Settings *Settings
-	Open     OpenJoin
+// NewPreviewer returns the session that shows the first documents of each kind.
+func NewPreviewer(s *Settings, open OpenJoin) calls.Router {
+	router := calls.Router{}
+	plans.OfDocuments.Handle(router, func(ctx context.Context, r plans.Samples) (plans.Documents, error) {
+		return s.preview(ctx, open, r.Count)
+	})
+	return router
 }
 
-func (Previewer) Close(context.Context) error { return nil }
-
-func (v Previewer) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-	return tablescan.Serve(ctx, request, send, v.handle)
-}
-
-func (v Previewer) handle(ctx context.Context, r *tablescan.Request, _ *tablescan.Output) (result tablescan.Result, _ error) {
-	if r.Op != tablescan.OpPreview {
-		return result, fmt.Errorf("a source without a task has no operation %.40q", r.Op)
+func (s *Settings) preview(ctx context.Context, open OpenJoin, count int) (result plans.Documents, _ error) {
+	if open == nil {
+		return result, errors.New("the source has no documents to preview")
 	}
-	p, err := v.Settings.planDocuments(ctx, v.Open)
+	p, err := s.planDocuments(ctx, open)
 	defer p.release()
 	if err != nil {
 		return result, err
@@ -129,13 +128,13 @@ func (v Previewer) handle(ctx context.Context, r *tablescan.Request, _ *tablesca
 	for i, name := range names {
 		captured[i] = &rules.Table{Name: name}
 	}
-	if err := v.Settings.CheckRules(captured); err != nil {
+	if err := s.CheckRules(captured); err != nil {
 		return result, err
 	}
 
-	result.Preview = &tablescan.Preview{Warnings: p.problems()}
+	result.Preview = tablescan.Preview{Warnings: p.problems()}
 	for _, plan := range p.plans {
-		if err := p.addSample(ctx, result.Preview, plan, min(max(r.Count, 1), tablescan.MaxSamples)); err != nil {
+		if err := p.addSample(ctx, &result.Preview, plan, min(max(count, 1), tablescan.MaxSamples)); err != nil {
 			return result, fmt.Errorf("document %s: %w", plan.Spec.Name, err)
 		}
 	}

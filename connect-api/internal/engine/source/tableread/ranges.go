@@ -15,19 +15,27 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/calls"
 	"github.com/penstockio/penstock/internal/load"
 )
 
 // RangeSession reads ranges over a connection of its own. cdc.RangeSession has the contract of its methods.
 type RangeSession interface {
-	Open(ctx context.Context, spec *RangeSpec, m *Member) (RangeScan, error)
-	Begin(ctx context.Context, s RangeScan) (load.Place, error)
-	BeginExact(ctx context.Context, scans []RangeScan) (load.Place, error)
+	// Open opens the tables that one transaction reads together.
+	Open(ctx context.Context, spec *RangeSpec, members []*Member) (*OpenTables, error)
 	End() error
 	Close()
 
 	// FailureOf returns what an error of the database means for a load.
 	FailureOf(err error) *load.Failure
+}
+
+// OpenTables are tables that are open in a [RangeSession].
+type OpenTables struct {
+	Scans []RangeScan // one for each
+
+	// Begin begins the transaction for a request, and returns the place that the stream has to pass.
+	Begin func(ctx context.Context, r *load.ReadRequest) (load.Place, error)
 }
 
 // RangeScan reads a table in a [RangeSession].
@@ -41,6 +49,7 @@ type RangeScan struct {
 	Watcher LockWatcher
 	Columns ColumnScan
 	Native  NativeScan
+	Heap    HeapScan
 }
 
 // RangeSource opens the sessions of a [RangeReader].
@@ -79,14 +88,16 @@ type RangeNotes struct {
 // NewRangeReader returns the session in which a worker reads ranges and previews documents. openJoin is nil unless the source can
 // join tables.
 func NewRangeReader(s *Settings, from RangeSource, openJoin OpenJoin) *RangeReader {
-	r := &RangeReader{settings: s, source: from, joins: JoinReader{Open: openJoin}}
+	r := &RangeReader{settings: s, source: from, joins: JoinReader{Open: openJoin}, open: map[int]*OpenTables{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	r.messages.Reader = r
+	r.messages.Reader, r.Router = r, NewPreviewer(s, openJoin)
+	r.Router[calls.Loads] = r.serveLoad
 	return r
 }
 
 // RangeReader is the [load.Reader] of all sources. It applies the rules to the rows of a [RangeSession].
 type RangeReader struct {
+	calls.Router
 	settings *Settings
 	source   RangeSource
 	messages load.ReaderSession
@@ -100,27 +111,21 @@ type RangeReader struct {
 	specID   int64
 	spec     RangeSpec
 	members  []*rangeMember
-	document *documents.Plan // nil unless the stream has documents
+	open     map[int]*OpenTables // in the present session, by load.Range.Member
+	document *documents.Plan     // nil unless the stream has documents
 }
 
 // rangeMember is a source table that a reader has a spec for.
 type rangeMember struct {
 	Member
-	scan    *RangeScan    // nil until it is needed in the present session
+	scan    *RangeScan    // of the present read
 	columns *ColumnOutput // nil until it is needed
 }
 
-// Scan implements [connectapi.Scanner].
-func (r *RangeReader) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-	if load.IsMessage(request) {
-		defer context.AfterFunc(ctx, r.cancel)()
-		response, err := r.messages.Scan(ctx, request, send)
-		return response, cmp.Or(err, ctx.Err(), r.ctx.Err()) // the copier must not go on with a session that has been canceled
-	}
-	if r.joins.Open == nil {
-		return nil, errors.New("the source has no documents to preview")
-	}
-	return Previewer{r.settings, r.joins.Open}.Scan(ctx, request, send)
+func (r *RangeReader) serveLoad(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	defer context.AfterFunc(ctx, r.cancel)()
+	response, err := r.messages.Scan(ctx, request, send)
+	return response, cmp.Or(err, ctx.Err(), r.ctx.Err()) // the copier must not go on with a session that has been canceled
 }
 
 // Close implements [connectapi.Scanner].
@@ -138,9 +143,7 @@ func (r *RangeReader) disconnect() {
 	}
 
 	r.session = nil
-	for _, m := range r.members {
-		m.scan = nil
-	}
+	clear(r.open)
 }
 
 // Read implements [load.Reader].
@@ -156,7 +159,9 @@ func (r *RangeReader) Read(ctx context.Context, request *load.ReadRequest, out *
 	}
 
 	read := &rangeRead{RangeReader: r, request: request, out: out}
-	if err = read.run(ctx); err != nil {
+	if err = read.run(ctx); errors.Is(err, errDivisible) {
+		return report, load.Fail(load.Divisible, err)
+	} else if err != nil {
 		defer r.disconnect()
 		return report, r.failureOf(err)
 	}
@@ -172,6 +177,7 @@ func (r *RangeReader) useSpec(request *load.ReadRequest) error {
 	}
 
 	r.specID, r.spec, r.members, r.document = 0, RangeSpec{}, nil, nil
+	clear(r.open)
 	r.joins.Close()
 	if err := json.Unmarshal(request.Spec, &r.spec); err != nil || len(r.spec.Members) == 0 || r.settings.Rules == nil {
 		return errors.New("the reader has no spec for the table")
@@ -224,6 +230,10 @@ func (r *RangeReader) failureOf(err error) *load.Failure {
 	switch {
 	case errors.Is(err, ErrBusy), errors.Is(err, ErrYielded):
 		return load.Fail(load.SourceBusy, err)
+	case errors.Is(err, errOverdue):
+		return load.Fail(load.Overdue, err)
+	case errors.Is(err, ErrSnapshotLost):
+		return load.Fail(load.SnapshotLost, err)
 	case isRepeated:
 		return load.Fail(load.KeyRepeated, err)
 	case errors.Is(err, errLargeNativeRow):
@@ -284,102 +294,94 @@ type rangeRead struct {
 }
 
 func (r *rangeRead) run(ctx context.Context) error {
-	members, within := r.members, r.request.Range
-	isExact := within.Member == load.AllMembers
-	if !isExact {
-		if within.Member < 0 || within.Member >= len(members) {
-			return fmt.Errorf("the spec has no table %d", within.Member)
-		}
-		members = members[within.Member:][:1]
-	}
-
-	var scans []RangeScan
-	for _, m := range members {
-		if err := r.openScan(ctx, m); err != nil {
-			return err
-		}
-		scans = append(scans, *m.scan)
-	}
-
-	start, err := r.findEnd(scans[0])
+	members, tables, err := r.openTables(ctx)
 	if err != nil {
 		return err
 	}
-	if err := r.begin(ctx, scans, &start); err != nil {
+	start, err := r.findEnd(tables.Scans)
+	if err != nil {
 		return err
 	}
 
-	began := time.Now()
-	if start.Last == nil { // shorter ranges are throttled by the time between them
-		r.pace = Throttle{RowsPerSecond: r.request.RowsPerSecond, Due: began}
+	if start.Place, err = tables.Begin(ctx, r.request); err != nil {
+		return err
 	}
-	err = Yielding(ctx, watcherOf(scans), func(ctx context.Context, hasLock func()) error {
+	if err := r.out.Start(start); err != nil {
+		return err
+	}
+	if err := r.readChunk(ctx, members, watcherOf(tables.Scans), start); err != nil {
+		return err
+	}
+	return r.session.End()
+}
+
+// openTables opens the source tables of the range, unless the session has them.
+func (r *rangeRead) openTables(ctx context.Context) (members []*rangeMember, _ *OpenTables, _ error) {
+	members, index := r.members, r.request.Range.Member
+	if index != load.AllMembers {
+		if index < 0 || index >= len(members) {
+			return nil, nil, fmt.Errorf("the spec has no table %d", index)
+		}
+		members = members[index:][:1]
+	}
+
+	if r.open[index] == nil {
+		described := make([]*Member, len(members))
+		for i, m := range members {
+			described[i] = &m.Member
+		}
+		tables, err := r.session.Open(ctx, &r.spec, described)
+		if err != nil {
+			return nil, nil, err
+		}
+		r.open[index] = tables
+	}
+
+	for i, m := range members {
+		m.scan = &r.open[index].Scans[i]
+	}
+	return members, r.open[index], nil
+}
+
+var errOverdue = errors.New("a range has taken longer than loads.max_range_time")
+
+// readChunk reads the range within its transaction.
+func (r *rangeRead) readChunk(ctx context.Context, members []*rangeMember, watcher LockWatcher, start load.Start) error {
+	c, large, began := Chunk{After: r.request.Range.After, Last: start.Last}, r.request.Large, time.Now()
+	isLarge := (start.IsLarge || r.request.Range.IsLarge) && large.Readers > 0
+	switch {
+	case start.Order == pageOrder:
+		c.Kind = PageRange
+	case members[0].scan.Heap != nil && (isLarge || c.After == nil && c.Last == nil):
+		c.Kind = UnorderedKeyRange
+	}
+
+	if rate := r.request.RowsPerSecond; isLarge {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, large.MaxTime, errOverdue)
+		defer cancel()
+		r.pace = Throttle{RowsPerSecond: (rate + large.Readers - 1) / large.Readers, Due: began}
+	} else if start.Last == nil { // shorter ranges are throttled by the time between them
+		r.pace = Throttle{RowsPerSecond: rate, Due: began}
+	}
+
+	err := Yielding(ctx, watcher, func(ctx context.Context, hasLock func()) error {
 		hasLock()
 		for _, m := range members {
-			if err := r.readMember(ctx, m, Chunk{After: within.After, Last: start.Last}); err != nil {
+			if err := r.readMember(ctx, m, c); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	if err != nil {
-		return err
+	if errors.Is(context.Cause(ctx), errOverdue) {
+		return errOverdue
 	}
 
-	r.report.Seconds = (time.Since(began) - r.out.Waited()).Seconds()
-	return r.session.End()
-}
-
-func (r *rangeRead) openScan(ctx context.Context, m *rangeMember) error {
-	if m.scan != nil {
-		return nil
-	}
-
-	scan, err := r.session.Open(ctx, &r.spec, &m.Member)
-	if err == nil {
-		m.scan = &scan
+	if r.report.Seconds = time.Since(began).Seconds(); !isLarge { // the transaction of a usual range does not wait for targets
+		r.report.Seconds -= r.out.Waited().Seconds()
 	}
 	return err
-}
-
-// findEnd returns the last key of the range, which it has to find unless another copier has had the range before.
-func (r *rangeRead) findEnd(scan RangeScan) (start load.Start, err error) {
-	const maxDocuments = 20_000 // they are larger than their roots
-	request, within := r.request, r.request.Range
-	if within.Order != "" && within.Order != scan.Order {
-		return start, ErrOtherOrder
-	}
-
-	start.Last, start.Order = within.Last, scan.Order
-	if !request.IsOpenEnded || within.Member == load.AllMembers {
-		return start, nil
-	}
-
-	start.Rows = max(min(cmp.Or(request.MaxRows, scan.Rows), scan.Rows), 1)
-	if r.document != nil {
-		start.Rows = min(start.Rows, maxDocuments)
-	}
-
-	bounds := BoundFinder{Scan: scan.Scan, ChunkRows: start.Rows, HasIntegerKey: scan.HasIntegerKey, shortcuts: request.Hint}
-	start.Last, err = bounds.Next(within.After)
-	start.Hint = bounds.shortcuts
-	return start, err
-}
-
-// begin begins the transaction, and tells the copier which place the stream has to pass.
-func (r *rangeRead) begin(ctx context.Context, scans []RangeScan, start *load.Start) (err error) {
-	var place load.Place
-	if r.request.Range.Member == load.AllMembers {
-		place, err = r.session.BeginExact(ctx, scans)
-	} else {
-		place, err = r.session.Begin(ctx, scans[0])
-	}
-	if err != nil {
-		return err
-	}
-
-	start.Place = place
-	return r.out.Start(*start)
 }
 
 // readMember passes on the rows that the rules make of a chunk.

@@ -64,6 +64,7 @@ type Func func(ctx context.Context, emit Emit) error
 // Chunk has the keys after one bound, up to and including another. A nil bound leaves that side open.
 type Chunk struct {
 	After, Last []string
+	Kind        ChunkKind
 }
 
 // Scan reads a table in the order of a key.
@@ -91,6 +92,7 @@ var (
 	ErrBusy          = errors.New("the read would have to wait for a lock or a transaction")
 	ErrLookupRefused = errors.New("the database has refused a value of a key")
 	ErrOtherLog      = errors.New("a reader has connected to another server than the one whose changes are streamed")
+	ErrSnapshotLost  = errors.New("the snapshot that its readers share can't be read any more")
 	ErrOtherOrder    = errors.New("its key has another order than when its load began")
 )
 

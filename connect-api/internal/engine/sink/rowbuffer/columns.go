@@ -1,0 +1,58 @@
+package rowbuffer
+
+import (
+	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// hashBytes is how much of its SHA-256 identifies a row without a key.
+const hashBytes = 16
+
+// Fit replaces the vectors of fitted by those of a batch, in the forms of the source's columns. It reports false unless the columns take
+// all values as they are.
+func (enc *Encoder) Fit(fitted, b *columns.Batch) bool {
+	if len(b.Vectors) != enc.SourceCount() {
+		return false
+	}
+
+	fitted.Rows, fitted.Vectors = b.Rows, append(fitted.Vectors[:0], b.Vectors...)
+	for i := range fitted.Vectors {
+		v, t := &fitted.Vectors[i], enc.Columns[i].Type
+		if isExact := v.Form == columns.Text && columns.FormOf(t) == columns.Instant; isExact && !parseInstants(v, t) {
+			return false
+		}
+		if v.Form != columns.FormOf(t) || !v.Fits(enc.fitters[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// parseInstants replaces the texts of an exact vector by numbers, and reports whether all are usual.
+func parseInstants(v *columns.Vector, t *table.Type) bool {
+	parsed := columns.NewVector(t, false)
+	parsed.Numbers = make([]int64, 0, v.Len())
+	for row := range v.Len() {
+		if v.IsNull(row) {
+			parsed.AppendNull()
+		} else if micros, isUsual := table.ParseUTCMicros(v.BytesAt(row)); !isUsual || !parsed.AppendTime(micros) {
+			return false
+		}
+	}
+
+	*v = parsed
+	return true
+}
+
+// AppendHashes appends the hash of each row in a batch of exact vectors. It is the hash that a change of the row will have.
+func (enc *Encoder) AppendHashes(hashes *columns.Vector, b *columns.Batch) {
+	var scratch []byte
+	var text [2 * hashBytes]byte
+	for row := range b.Rows {
+		enc.hashed = enc.hashed[:0]
+		for _, i := range enc.byID {
+			enc.hashValue(i, b.Vectors[i].ValueAt(row, enc.Shape.Columns[i].Schema.Schema, &scratch))
+		}
+		hashes.AppendBytes(enc.appendHash(text[:0]))
+	}
+}

@@ -1,0 +1,24 @@
+package polling
+
+import (
+	"context"
+	"errors"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+)
+
+// PrepareSnapshot implements [cdc.SnapshotSharer]. All readers of a copy have its snapshot already.
+func (t *task) PrepareSnapshot([]uint32) cdc.ShareFunc {
+	snapshot, place := t.snapshot, t.Place()
+	return func(context.Context) (string, cdc.Place, error) {
+		if snapshot == "" {
+			return "", place, errors.New("its readers have no common snapshot")
+		}
+		return snapshot, place, nil
+	}
+}
+
+// BeginIn implements [cdc.SnapshotImporter].
+func (s *rangeSession) BeginIn(ctx context.Context, _ string, scan cdc.RangeScan) error {
+	return s.session.Begin(ctx, scan.Scan)
+}

@@ -1,0 +1,103 @@
+package postgres
+
+import (
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+// These are found by type assertions.
+var (
+	_ cdc.HeapScan = (*rangeScan)(nil)
+	_ cdc.Narrower = (*rangeScan)(nil)
+)
+
+// measuredHeap is what a scan has found out about the pages of its table.
+type measuredHeap struct {
+	cdc.Heap
+	stored server.Heap
+
+	isSampled        bool
+	needsLargeRanges bool // its keys are scattered, or an index finds the rows of its filter
+}
+
+// Dialect implements [cdc.Narrower].
+func (*rangeScan) Dialect() string { return tablestream.PostgreSQL }
+
+// Narrow implements [cdc.Narrower].
+func (s *rangeScan) Narrow(condition string) error {
+	s.prefilter, s.chunker = condition, s.chunker.Where(condition)
+	return nil
+}
+
+// Measure implements [cdc.HeapScan]. A user who has set the size of chunks gets those.
+func (s *rangeScan) Measure() (cdc.Heap, error) {
+	if s.session.settings.SnapshotChunkRows != 0 {
+		return cdc.Heap{}, nil
+	}
+	if s.heap == nil {
+		heap, err := s.measure()
+		if err != nil {
+			return cdc.Heap{}, s.explainProbe(err)
+		}
+		s.heap = heap
+	}
+	return s.heap.Heap, nil
+}
+
+// Measure implements [cdc.HeapScan].
+func (s *polledScan) Measure() (cdc.Heap, error) {
+	heap, err := s.rangeScan.Measure()
+	heap.IsFrozen = s.polled.snapshot != ""
+	return heap, err
+}
+
+func (s *rangeScan) measure() (*measuredHeap, error) {
+	stored, err := s.conn.MeasureHeap(s.table)
+	heap := &measuredHeap{Heap: cdc.Heap{Rows: s.table.Rows, Bytes: stored.Bytes}, stored: stored}
+	if canScanPages := s.conn.Version >= 14; canScanPages && stored.Bytes > 0 {
+		heap.Pages = max(stored.LargestPages, 1)
+	}
+	if err != nil || stored.Bytes <= cdc.ChunkBytes {
+		return heap, err
+	}
+
+	if heap.Rows, _, err = s.chunker.Unfiltered().Estimate(s.conn); err != nil || s.prefilter == "" {
+		return heap, err
+	}
+	rows, usesIndex, err := s.chunker.Estimate(s.conn)
+	if usesIndex {
+		heap.Heap = cdc.Heap{Rows: rows, Bytes: max(heap.Bytes/max(heap.Rows, 1)*rows, 1)}
+		heap.isSampled, heap.needsLargeRanges = true, true
+	}
+	return heap, err
+}
+
+// SampleKeys implements [cdc.HeapScan]. Keys count as scattered if a read in their order would touch each page more than twice.
+func (s *rangeScan) SampleKeys(after []string) (none cdc.KeySample, _ error) {
+	heap := s.heap
+	if heap.isSampled && !heap.needsLargeRanges {
+		return none, nil
+	}
+
+	keys, share, err := s.chunker.SampleKeys(s.conn, heap.stored, after)
+	if err == nil && !heap.isSampled && len(keys) > 0 {
+		var jumps float64
+		jumps, err = s.chunker.JumpsPerRow(s.conn, heap.stored, keys)
+		heap.needsLargeRanges = jumps*float64(heap.Rows) > float64(heap.stored.Pages)
+	}
+	if heap.isSampled = true; err != nil || !heap.needsLargeRanges {
+		return none, s.explainProbe(err)
+	}
+
+	rows := int64(float64(len(keys)) / share)
+	return cdc.KeySample{Keys: keys, Rows: rows, Bytes: heap.Bytes / max(heap.Rows, 1) * rows}, nil
+}
+
+// prepareFor is called in the transaction of a chunk, before its query.
+func (s *rangeScan) prepareFor(c cdc.Chunk) error {
+	if hasCondition := c.After != nil || c.Last != nil || s.prefilter != ""; c.Kind == cdc.UnorderedKeyRange && hasCondition {
+		return s.conn.PreferPageOrder()
+	}
+	return nil
+}
