@@ -48,7 +48,7 @@ func NewClient(o Options) (*Client, error) {
 	c := &Client{Options: o, http: httpclient.NewTransport(o.TLS, o.DialTimeout)}
 	c.http.DialContext = dialBulk(c.http.DialContext)
 	c.http.Proxy = http.ProxyURL(o.Proxy)
-	c.http.MaxIdleConnsPerHost = o.Connections
+	c.http.MaxIdleConnsPerHost = max(o.Connections, 16) // a pipeline writes so many tables at once
 	c.http.IdleConnTimeout = o.IdleTime
 	c.http.DisableCompression = !o.Compression
 

@@ -44,7 +44,7 @@ func New(client *cluster.Client, options Options) *Target {
 
 // Traits says that nothing is atomic.
 func (*Target) Traits() replica.Traits {
-	return replica.Traits{MaxNameBytes: maxTableBytes, FillsColumns: true}
+	return replica.Traits{MaxNameBytes: maxTableBytes, FillsColumns: true, Concurrency: 16}
 }
 
 // TableName returns the name of a table's alias.

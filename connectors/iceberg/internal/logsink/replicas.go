@@ -35,8 +35,8 @@ func (r *Replicas) Close(context.Context) error { return r.Warehouse.Close() }
 func (r *Replicas) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
-		Writers:    3, // a small commit mostly waits for its files
-		BatchBytes: r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
+		Concurrency: 8, // a small commit mostly waits for its files
+		BatchBytes:  r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
 	}
 }
 

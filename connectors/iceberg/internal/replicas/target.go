@@ -66,8 +66,8 @@ func (t *Target) Close(context.Context) error {
 func (t *Target) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
-		Writers:    3, // a small commit mostly waits for its files
-		BatchBytes: t.options.BatchBytes, Linger: t.options.Linger, Layouts: t.options.Layouts,
+		Concurrency: 8, // a small commit mostly waits for its files
+		BatchBytes:  t.options.BatchBytes, Linger: t.options.Linger, Layouts: t.options.Layouts,
 	}
 }
 

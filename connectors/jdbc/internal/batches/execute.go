@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 )
@@ -70,6 +71,10 @@ func (b *Batch) Run(ctx context.Context, tx *Transaction, s statements.Statement
 	switch d := b.db.Dialect; {
 	case s.Verb == statements.Truncate:
 		_, err = tx.ExecContext(ctx, s.SQL(d, 0))
+	case lockstep.IsMember(ctx): // a batch of statements can't have a COPY
+		found, err = b.runWithArrays(ctx, tx, s.SQL(d, len(rows)), s.Columns, rows)
+	case s.Verb == statements.Insert && tx.Loader != nil:
+		found, err = int64(len(rows)), b.runLoad(ctx, tx, s, rows)
 	case s.Verb == statements.Insert && s.Table.AllowsCopy:
 		found, err = b.runCopy(ctx, tx, s, rows)
 	case s.Verb == statements.Upsert && tx.Attempt == AllAtOnce && mayCopyUpserts(s, rows):
@@ -148,6 +153,10 @@ func (b *Batch) runWithIdentity(ctx context.Context, tx *Transaction, s statemen
 func (b *Batch) runPrepared(ctx context.Context, tx *Transaction, s statements.Statement, rows []*Change) (int64, error) {
 	var found int64
 	var args []any
+	if b.db.Dialect == sqldb.SQLite && (s.Verb == statements.Insert || s.Verb == statements.Upsert) {
+		ctx = context.WithoutCancel(ctx) // its driver would start a goroutine for each row. The transaction still ends with its context
+	}
+
 	for len(rows) > 0 {
 		n := b.rowsPerStatement(s, rows)
 		prepared, err := tx.prepare(ctx, b.db.Dialect, s, n)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 )
@@ -67,9 +68,17 @@ func (b *Batch) runWithArrays(
 	}
 	b.keepBuffer(buffer)
 
+	formats := []int16{pgtype.BinaryFormatCode}
+	if lockstep.IsMember(ctx) {
+		result, err := lockstep.Exec(ctx, lockstep.Statement{SQL: sql, Values: arrays, Types: types, Formats: formats})
+		if err != nil {
+			return 0, err
+		}
+		return result.CommandTag.RowsAffected(), nil
+	}
+
 	var found int64
 	err := tx.withPostgreSQL(func(server *pgconn.PgConn) error {
-		formats := []int16{pgtype.BinaryFormatCode}
 		result, err := server.ExecParams(ctx, sql, arrays, types, formats, nil).Close()
 		found = result.RowsAffected()
 		return err
@@ -122,11 +131,14 @@ func (tx *Transaction) copyRows(ctx context.Context, s statements.Statement, row
 	})
 }
 
+// appendTextRow appends a line for COPY or LOAD DATA.
 func (b *Batch) appendTextRow(dst []byte, row *Change) []byte {
 	for i, c := range row.Columns {
 		switch value, isNull := b.value(row, i); {
 		case isNull:
 			dst = append(dst, `\N`...)
+		case b.db.Dialect.IsMySQL() && c.IsBinary(b.db.Dialect):
+			dst = hex.AppendEncode(dst, value)
 		case c.Kind == table.Bytes:
 			dst = hex.AppendEncode(append(dst, `\\x`...), value)
 		default:
@@ -161,4 +173,13 @@ func (b *Batch) keepBuffer(buffer []byte) {
 // withPostgreSQL calls use with the driver's connection, which takes parameters as they are encoded.
 func (tx *Transaction) withPostgreSQL(use func(*pgconn.PgConn) error) error {
 	return tx.Conn.Raw(func(conn any) error { return use(conn.(*stdlib.Conn).Conn().PgConn()) })
+}
+
+// RunGroup is [lockstep.Run] in the transaction.
+func (tx *Transaction) RunGroup(ctx context.Context, first []string, jobs []lockstep.Job) (errs []error, _ error) {
+	err := tx.withPostgreSQL(func(server *pgconn.PgConn) (err error) {
+		errs, err = lockstep.Run(ctx, server, first, jobs)
+		return err
+	})
+	return errs, err
 }

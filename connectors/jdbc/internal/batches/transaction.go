@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 )
@@ -29,6 +30,7 @@ type Transaction struct {
 	*sql.Tx
 	Conn    *sql.Conn
 	Attempt Attempt
+	Loader  *DataLoader // nil unless it writes a load into MySQL
 
 	// The last prepared statement. A server allows only so many.
 	prepared     *sql.Stmt
@@ -119,4 +121,19 @@ func setupOf(d sqldb.Dialect) string {
 		return fmt.Sprintf("SET SESSION wait_timeout = %.0f", MaxIdleInTransaction.Seconds())
 	}
 	return ""
+}
+
+// ExecContext runs a statement, in the group of ctx if that has one.
+func (tx *Transaction) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
+	return lockstep.Or(ctx, tx.Tx).ExecContext(ctx, query, args...)
+}
+
+// QueryContext runs a query, in the group of ctx if that has one.
+func (tx *Transaction) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
+	return lockstep.Or(ctx, tx.Tx).QueryContext(ctx, query, args...)
+}
+
+// QueryRowContext runs a query, in the group of ctx if that has one.
+func (tx *Transaction) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
+	return lockstep.Or(ctx, tx.Tx).QueryRowContext(ctx, query, args...)
 }

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -32,6 +35,18 @@ func (r *Target) postponeKey(ctx context.Context, t *replica.Table) error {
 	})
 }
 
+// ensureKeyFor calls ensureKey, unless a write only appends rows of a load.
+func (r *Target) ensureKeyFor(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
+	isComplete := !s.IsLoading && !s.Table.IsStaged
+	if isComplete || slices.ContainsFunc(all, func(b *replica.Batch) bool { return b.Op != replica.Append }) {
+		return r.ensureKey(ctx, s.Table)
+	}
+	return nil
+}
+
+// sortMemory lets a transaction sort a key in memory, unless the server has another setting than the default of 64 MB.
+const sortMemory = "SELECT set_config(name, '256MB', true) FROM pg_settings WHERE name = 'maintenance_work_mem' AND source = 'default'"
+
 // ensureKey adds the primary key to a table in PostgreSQL that lacks it, and then also the index of its hashes.
 func (r *Target) ensureKey(ctx context.Context, t *replica.Table) error {
 	const query = `SELECT relname FROM pg_class c WHERE oid = to_regclass($1) AND relkind = 'r'
@@ -45,7 +60,10 @@ func (r *Target) ensureKey(ctx context.Context, t *replica.Table) error {
 		if keyless, err := sqldb.Texts(ctx, tx, query, r.Quoted(t)); err != nil || len(keyless) == 0 {
 			return err
 		}
-		if err := tx.ExecAll(ctx, "LOCK TABLE "+r.Quoted(t)); err != nil {
+		if lockstep.IsMember(ctx) {
+			return store.ErrSlowStep
+		}
+		if err := tx.ExecAll(ctx, "LOCK TABLE "+r.Quoted(t), sortMemory); err != nil {
 			return err
 		}
 		if keyless, err := sqldb.Texts(ctx, tx, query, r.Quoted(t)); err != nil || len(keyless) == 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
@@ -83,6 +84,10 @@ func (r *Target) OpenRanges(ctx context.Context, l *replica.Load) (replica.Range
 	}
 
 	w := &serverRanges{target: r, load: l}
+	isInstant := func(c replica.Column) bool { return columns.FormOf(c.Type) == columns.Instant }
+	if hasChosenTypes(l.Table) && slices.ContainsFunc(l.Table.Columns, isInstant) {
+		return struct{ replica.RangeWriter }{w}, nil // a column of texts needs the source's spelling, which vectors lack
+	}
 	if r.DB.Dialect == sqldb.PostgreSQL {
 		return &copyRanges{serverRanges: w}, nil
 	}
@@ -124,9 +129,18 @@ type serverRanges struct {
 }
 
 func (w *serverRanges) Add(ctx context.Context, number int64, b *replica.Batch) error {
+	return w.add(ctx, number, rowsOf(b))
+}
+
+// AddColumns implements [replica.ColumnWriter].
+func (w *serverRanges) AddColumns(ctx context.Context, number int64, b *columns.Batch) error {
+	return w.add(ctx, number, rowsIn(w.load, b))
+}
+
+func (w *serverRanges) add(ctx context.Context, number int64, rows *rowSource) error {
 	err := w.begin(ctx, number)
 	if err == nil && !w.isSkipped {
-		err = w.spool.insert(ctx, b)
+		err = w.spool.insert(ctx, rows)
 	}
 	return w.unlessStored(ctx, number, err)
 }
@@ -144,7 +158,7 @@ func (w *serverRanges) begin(ctx context.Context, number int64) (err error) {
 		return err
 	}
 	if w.target.DB.Dialect == sqldb.PostgreSQL {
-		return w.spool.tx.ExecAll(ctx, flushEarly, commitToDisk)
+		return w.spool.tx.ExecAll(ctx, flushEarly+"; "+commitToDisk)
 	}
 	return nil
 }
@@ -189,63 +203,3 @@ func (w *serverRanges) Close() {
 		w.spool = nil
 	}
 }
-
-// maxSQLiteRangeBytes bounds the rows that a writer collects for one transaction.
-const maxSQLiteRangeBytes = 16 << 20
-
-// sqliteRanges writes ranges into SQLite. A transaction locks the whole database, so it begins only when the rows have
-// arrived. A range that is too large for that takes several, of which the last has its record. So all rows are upserts.
-type sqliteRanges struct {
-	target *Target
-	load   *replica.Load
-
-	rows  replica.Batch
-	bytes int
-}
-
-func (w *sqliteRanges) Add(ctx context.Context, number int64, b *replica.Batch) error {
-	w.rows.Op, w.rows.Columns, w.rows.Schema = replica.Upsert, b.Columns, b.Schema
-	data := slices.Concat(b.Rows...)
-	w.bytes += len(data)
-	for _, row := range b.Rows {
-		w.rows.Rows, data = append(w.rows.Rows, data[:len(row)]), data[len(row):]
-	}
-
-	if w.bytes < maxSQLiteRangeBytes {
-		return nil
-	}
-	return w.write(ctx, number, func(*batches.Transaction) error { return nil })
-}
-
-func (w *sqliteRanges) EndRange(ctx context.Context, number int64) (wantsMore bool, err error) {
-	return false, w.write(ctx, number, func(tx *batches.Transaction) error { return w.target.recordRange(ctx, tx, w.load, number) })
-}
-
-// write stores the rows so far, and calls finish in their transaction.
-func (w *sqliteRanges) write(ctx context.Context, number int64, finish func(*batches.Transaction) error) error {
-	defer w.Close()
-
-	r := w.target
-	err := r.InTransaction(ctx, func(tx *batches.Transaction) error {
-		if err := r.fence(ctx, tx, w.load); err != nil {
-			return err
-		}
-		if err := r.checkRangeIsNew(ctx, tx, w.load, number); err != nil {
-			return err
-		}
-		if len(w.rows.Rows) > 0 {
-			if err := r.writeBatch(ctx, tx, w.load.Table, &w.rows); err != nil {
-				return err
-			}
-		}
-		return finish(tx)
-	})
-	if errors.Is(err, errHasRange) {
-		return nil
-	}
-	return err
-}
-
-func (*sqliteRanges) Commit(context.Context) ([]byte, error) { return nil, nil }
-
-func (w *sqliteRanges) Close() { w.rows.Rows, w.bytes = nil, 0 }

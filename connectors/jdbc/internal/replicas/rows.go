@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
@@ -29,11 +30,8 @@ var verbs = map[replica.Op]statements.Verb{
 }
 
 func (r *Target) Write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
-	isComplete := !s.IsLoading && !s.Table.IsStaged
-	if isComplete || slices.ContainsFunc(all, func(b *replica.Batch) bool { return b.Op != replica.Append }) {
-		if err := r.ensureKey(ctx, s.Table); err != nil {
-			return err
-		}
+	if err := r.ensureKeyFor(ctx, s, all); err != nil {
+		return err
 	}
 
 	err := r.write(ctx, s, all)
@@ -76,8 +74,8 @@ func (r *Target) writeRows(ctx context.Context, tx *batches.Transaction, l *batc
 	encoded := r.takeBatch()
 	defer r.batches.Put(encoded)
 
-	for rows := b.Rows; len(rows) > 0 && err == nil; {
-		if rows, err = encodeSome(encoded, l, b, rows); err == nil {
+	for rows := rowsOf(b); rows.hasMore() && err == nil; {
+		if err = encodeSome(ctx, encoded, l, rows); err == nil {
 			err = runBatch(ctx, tx, encoded)
 		}
 	}
@@ -184,8 +182,8 @@ func (r *Target) describeForRows(ctx context.Context, tx *batches.Transaction, t
 	return target, err
 }
 
-// encodeSome fills a batch of cells with as many rows as it takes, and returns the rest.
-func encodeSome(into *batches.Batch, usual *batches.Layout, b *replica.Batch, rows [][]byte) ([][]byte, error) {
+// encodeSome fills a batch of cells with as many rows as it takes.
+func encodeSome(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *rowSource) error {
 	into.Reset()
 	statement := statements.Statement{Verb: verbs[b.Op], Shape: usual.Shape}
 	if first := usual.Shape.Columns[0]; b.Op == replica.Patch && (first.IsPrepared || first.HasFullSchema) {
@@ -193,23 +191,19 @@ func encodeSome(into *batches.Batch, usual *batches.Layout, b *replica.Batch, ro
 		statement.Verb = statements.Patch
 	}
 
-	var values []connectapi.Value
-	for ; len(rows) > 0 && !into.IsFull(); rows = rows[1:] {
-		in := connectapi.NewReader(rows[0])
-		values = values[:0]
-		for _, f := range b.Schema.Fields() {
-			values = append(values, in.Value(f.Schema))
-		}
-		if in.Err() != nil {
-			return nil, in.Err()
+	mayCopy := b.Op == replica.Append && !lockstep.IsMember(ctx)
+	for b.hasMore() && !into.IsFull() {
+		values, originals, err := b.read()
+		if err != nil {
+			return err
 		}
 
 		l := usual
-		if in.Len() > 0 {
-			l = usual.WithOriginals(values, in.Rest())
+		if len(originals) > 0 {
+			l = usual.WithOriginals(values, originals)
 		}
 
-		if b.Op == replica.Append && into.AddLoaded(l, values) {
+		if mayCopy && into.AddLoaded(l, values) {
 			continue
 		}
 		into.Changes = append(into.Changes, batches.Change{Statement: statement})
@@ -217,10 +211,10 @@ func encodeSome(into *batches.Batch, usual *batches.Layout, b *replica.Batch, ro
 			if !into.HidesValues {
 				err = nameRow(err, b.Columns, values)
 			}
-			return nil, table.Reject(err)
+			return table.Reject(err)
 		}
 	}
-	return rows, nil
+	return nil
 }
 
 // runBatch writes the rows from encodeSome.

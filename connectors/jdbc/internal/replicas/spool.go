@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,18 +61,23 @@ func (r *Target) newSpool(ctx context.Context, t *replica.Table) (_ *spool, err 
 		return nil, err
 	}
 
+	if r.DB.Dialect.IsMySQL() && !r.DB.IsOceanBase() {
+		s.tx.Loader = cmp.Or(r.Cache.Loaders.Get(r.NameOf(t)), new(batches.DataLoader))
+		r.Cache.Loaders.Set(r.NameOf(t), s.tx.Loader)
+	}
+
 	go r.KeepAlive(s.ctx, s.tx, &s.inUse)
 	return s, nil
 }
 
 func (s *spool) Add(ctx context.Context, b *replica.Batch) error {
-	return s.target.full.UnlessViolation(s.of, s.target.Explain(s.insert(ctx, b)))
+	return s.target.full.UnlessViolation(s.of, s.target.Explain(s.insert(ctx, rowsOf(b))))
 }
 
 // insert is like Add, but leaves its errors unexplained.
-func (s *spool) insert(ctx context.Context, b *replica.Batch) error {
+func (s *spool) insert(ctx context.Context, rows *rowSource) error {
 	defer context.AfterFunc(ctx, s.cancel)()
-	return s.unlessKeyIsTooLong(ctx, s.add(b))
+	return s.unlessKeyIsTooLong(ctx, s.add(rows))
 }
 
 // unlessKeyIsTooLong returns an error of the spool's rows, unless they fit a table with a hashed key. The table then gets one,
@@ -89,15 +95,15 @@ func (s *spool) unlessKeyIsTooLong(ctx context.Context, err error) error {
 	return fmt.Errorf("%w: it has got room for longer keys", replica.ErrPending)
 }
 
-func (s *spool) add(b *replica.Batch) (err error) {
+func (s *spool) add(rows *rowSource) (err error) {
 	if s.layout == nil {
-		if s.layout, err = s.target.newLayout(s.table, b); err != nil {
+		if s.layout, err = s.target.newLayout(s.table, rows.Batch); err != nil {
 			return err
 		}
 	}
 
-	for rows := b.Rows; len(rows) > 0; {
-		if rows, err = encodeSome(s.next, s.layout, b, rows); err != nil {
+	for rows.hasMore() {
+		if err := encodeSome(s.ctx, s.next, s.layout, rows); err != nil {
 			return err
 		}
 		if err := s.inserting.Wait(); err != nil {

@@ -47,6 +47,7 @@ type Target struct {
 var _ interface {
 	replica.Loader
 	replica.Spooler
+	replica.Grouper
 	replica.Transactor
 	replica.Furnisher
 	replica.Finisher
@@ -136,6 +137,10 @@ func (r *Target) Traits() replica.Traits {
 		traits.MaxNameBytes, traits.IgnoresCase = 64, true
 	default:
 		traits.IgnoresCase, traits.HasAtomicDDL = true, true
+	}
+
+	if r.DB.Dialect != sqldb.SQLite {
+		traits.Concurrency = store.Concurrency
 	}
 	return traits
 }

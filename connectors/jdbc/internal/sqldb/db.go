@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
 	"github.com/penstockio/penstock/connectors/internal/dial"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 )
 
 // connectTimeout is how long connecting may take, unless the URL says otherwise.
@@ -151,4 +152,19 @@ func (db *DB) Check(ctx context.Context) error {
 		err = connectapi.NotConnectedError(err)
 	}
 	return connectapi.ConfigError(URLKey, fmt.Errorf("connecting to %s: %w", db, err))
+}
+
+// ExecContext runs a statement, in the group of ctx if that has one.
+func (db *DB) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
+	return lockstep.Or(ctx, db.DB).ExecContext(ctx, query, args...)
+}
+
+// QueryContext runs a query, in the group of ctx if that has one.
+func (db *DB) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
+	return lockstep.Or(ctx, db.DB).QueryContext(ctx, query, args...)
+}
+
+// QueryRowContext runs a query, in the group of ctx if that has one.
+func (db *DB) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
+	return lockstep.Or(ctx, db.DB).QueryRowContext(ctx, query, args...)
 }

@@ -58,11 +58,11 @@ func (r *reconciler) linkOne(ctx context.Context, key ddl.Object) (isLinked bool
 	}
 
 	if !exists {
-		r.linking.Lock()
+		unlock := r.lockLinks(ctx)
 		cause, err := store.Attempt(ctx, r.InDDLTransaction, func(tx *batches.Transaction) error {
 			return tx.ExecAll(ctx, ddl.AddForeignKey(d, r.table.Name, key, suffix)...)
 		})
-		r.linking.Unlock()
+		unlock()
 		if cause != nil || err != nil {
 			return r.noteUnlinked(ctx, key, cause, err)
 		}
@@ -180,8 +180,7 @@ func (r *reconciler) unlink(ctx context.Context, keys []ddl.Object) error {
 		return nil
 	}
 
-	r.linking.Lock()
-	defer r.linking.Unlock()
+	defer r.lockLinks(ctx)()
 
 	return r.InDDLTransaction(ctx, func(tx *batches.Transaction) (err error) {
 		name := r.SQLName(r.table.Name)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
@@ -23,6 +25,8 @@ import (
 // from its own steps, also for tables without the full schema.
 type Manager struct {
 	*store.Store
+	typeChanges singleflight.Group
+
 	linking    sync.Mutex // a foreign key locks two tables, so two at once could deadlock
 	violations *violations
 }

@@ -89,34 +89,13 @@ func (m *Manager) newReconciler(ctx context.Context, t *replica.Table) (*reconci
 }
 
 // Furnish implements [replica.Furnisher].
-func (m *Manager) Furnish(ctx context.Context, s *replica.Step) (result replica.Furnishing, err error) {
-	err = m.InDDLTransaction(ctx, func(tx *batches.Transaction) error { return m.CheckRevision(ctx, tx, s.Table.Name, s.State) })
-	if err != nil {
-		return result, err
+func (m *Manager) Furnish(ctx context.Context, s *replica.Step) (result replica.Furnishing, _ error) {
+	for _, stage := range m.FurnishInStages(s, &result) {
+		if err := stage(ctx); err != nil {
+			return result, err
+		}
 	}
-
-	r, err := m.newReconciler(ctx, s.Table)
-	if err != nil {
-		return result, err
-	}
-
-	design, err := r.reconcile(ctx, s.Structure)
-	if err != nil {
-		return result, err
-	}
-	if result.HasWaiting, err = r.link(ctx, nil); err != nil {
-		return result, err
-	}
-	if err := r.linkChildren(ctx, s.Structure.ReferencedBy); err != nil {
-		return result, err
-	}
-
-	result.Omitted = slices.Concat(design.Omitted, describeDeferred(design.Objects))
-	result.NeedsWarning = design.NeedsWarning
-	for _, refusal := range r.refusals {
-		result.Refused = append(result.Refused, refusal.omission())
-	}
-	return result, m.InDDLTransaction(ctx, func(tx *batches.Transaction) error { return m.StoreState(ctx, tx, s) })
+	return result, nil
 }
 
 // reconcile creates the objects of a structure in the table, apart from the foreign keys that need another table to be ready.

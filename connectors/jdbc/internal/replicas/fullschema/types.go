@@ -3,6 +3,7 @@ package fullschema
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
@@ -49,18 +51,6 @@ func (m *Manager) prepareTypes(
 	if store.SharedTransactionOf(ctx) != nil { // a new constraint would wait for the locks of that transaction
 		mode = widenTypes
 	}
-	try := func(object string, run func(*batches.Transaction) error) error {
-		cause, err := store.Attempt(ctx, m.InSeparateTransaction, func(tx *batches.Transaction) error {
-			if err := tx.ExecAll(ctx, LockTypes); err != nil {
-				return err
-			}
-			return run(tx)
-		})
-		if cause != nil {
-			refusals = append(refusals, refusal{object: object, cause: cause})
-		}
-		return err
-	}
 
 	extensions := design.Extensions
 	if slices.ContainsFunc(t.Columns, func(c replica.Column) bool { return server.HoldsInPostGIS(c.Type) }) {
@@ -68,10 +58,10 @@ func (m *Manager) prepareTypes(
 	}
 	for _, e := range extensions {
 		create := "CREATE EXTENSION IF NOT EXISTS " + d.Quote(e.Table) + " SCHEMA " + d.Quote(e.Namespace) + " CASCADE"
-		err := try("extension "+e.Table, func(tx *batches.Transaction) error {
-			return tx.ExecAll(ctx, ddl.CreateSchema(e.Namespace), create)
+		refused, err := m.changeType(ctx, "extension "+e.Table, e, func(ctx context.Context, tx *batches.Transaction) (bool, error) {
+			return false, tx.ExecAll(ctx, ddl.CreateSchema(e.Namespace), create)
 		})
-		if err != nil {
+		if refusals = append(refusals, refused...); err != nil {
 			return nil, err
 		}
 	}
@@ -93,19 +83,43 @@ func (m *Manager) prepareTypes(
 			}
 		}
 
-		hasOtherLabels := false
-		err := try("type "+u.Name.String(), func(tx *batches.Transaction) (err error) {
-			hasOtherLabels, err = prepareType(ctx, tx, was, u, mode)
-			return err
-		})
-		if err != nil {
-			return nil, err
+		prepare := func(ctx context.Context, tx *batches.Transaction) (bool, error) {
+			return prepareType(ctx, tx, was, u, mode)
 		}
-		if hasOtherLabels {
-			refusals = append(refusals, refusal{object: "the exact labels of type " + u.Name.String(), cause: errOtherLabels})
+		refused, err := m.changeType(ctx, "type "+u.Name.String(), []any{was, u, mode}, prepare)
+		if refusals = append(refusals, refused...); err != nil {
+			return nil, err
 		}
 	}
 	return refusals, nil
+}
+
+// changeType changes a type or an extension in a transaction of its own. Tables that ask for the same change at the same time
+// share that transaction. inputs has all that the change depends on.
+func (m *Manager) changeType(
+	ctx context.Context, object string, inputs any, change func(context.Context, *batches.Transaction) (hasOtherLabels bool, err error),
+) ([]refusal, error) {
+	ctx = lockstep.Aside(ctx)
+	key, _ := json.Marshal(inputs) // texts and numbers always can be
+	result, err, _ := m.typeChanges.Do(string(key), func() (any, error) {
+		var hasOtherLabels bool
+		cause, err := store.Attempt(ctx, m.InSeparateTransaction, func(tx *batches.Transaction) (err error) {
+			if err = tx.ExecAll(ctx, LockTypes); err == nil {
+				hasOtherLabels, err = change(ctx, tx)
+			}
+			return err
+		})
+
+		var refusals []refusal
+		if cause != nil {
+			refusals = append(refusals, refusal{object: object, cause: cause})
+		}
+		if hasOtherLabels {
+			refusals = append(refusals, refusal{object: "the exact labels of " + object, cause: errOtherLabels})
+		}
+		return refusals, err
+	})
+	return result.([]refusal), err
 }
 
 // prepareType creates or alters a type. was has what the table's earlier structures have said about it.

@@ -14,6 +14,7 @@ import (
 // table, and so to one call at a time.
 type Cache struct {
 	Layouts lockedMap[sqldb.TableName, *Layouts]
+	Loaders lockedMap[sqldb.TableName, *batches.DataLoader]
 	HasKey  lockedMap[sqldb.TableName, bool] // true if the table is known to have its primary key
 
 	// spellings has the names under which states are stored, where they differ in case from those that were inspected.

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -25,6 +27,10 @@ type mySQLServer struct {
 
 // ReadServer reads and caches the server's version and features. It is called before a table is inspected or defined.
 func (s *Store) ReadServer(ctx context.Context) error {
+	s.serverMu.Lock()
+	defer s.serverMu.Unlock()
+	ctx = lockstep.Aside(ctx)
+
 	if err := s.readSchemaServer(ctx, s.DB); err != nil {
 		return s.Explain(fmt.Errorf("reading what the server can do: %w", err))
 	}
@@ -153,4 +159,12 @@ func (v pgvector) TypeOf(c replica.Column) string {
 		return ""
 	}
 	return fmt.Sprintf("%s(%d)", v.typeName, tablestream.DimensionsOf(c.Type.Schema))
+}
+
+// Ping lets a plan measure the round trip to the server.
+func (s *Store) Ping(ctx context.Context) error {
+	if s.DB.Dialect == sqldb.SQLite {
+		return errors.ErrUnsupported
+	}
+	return s.DB.PingContext(ctx)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -79,6 +80,7 @@ func IsUnknownDatabase(err error, name replica.Name) bool {
 // PrepareNamespaceOnce calls PrepareNamespace in a transaction of its own, before the first step in a namespace. If two
 // steps ran at once and both had to create it, PostgreSQL would refuse one of them.
 func (s *Store) PrepareNamespaceOnce(ctx context.Context, name replica.Name) error {
+	ctx = lockstep.Aside(ctx)
 	s.namespacesMu.Lock()
 	defer s.namespacesMu.Unlock()
 	if s.DB.Dialect != sqldb.PostgreSQL || s.namespaces[name.Namespace] {

@@ -41,7 +41,8 @@ type Store struct {
 	Attaches      bool
 	MaxIdle       time.Duration // see maxIdle
 
-	// ReadServer sets these, before any call goes on in the background.
+	// ReadServer sets these once, before anything else uses them.
+	serverMu          sync.Mutex
 	MySQL             mySQLServer
 	Pgvector          pgvector
 	PostgreSQLVersion int
@@ -52,8 +53,11 @@ type Store struct {
 	namespaces   map[string]bool // see PrepareNamespaceOnce
 }
 
+// Concurrency is the [replica.Traits.Concurrency] of a server.
+const Concurrency = 8
+
 // maxConnections is enough for the task, its spool, and the steps that go on in the background.
-const maxConnections = 10
+const maxConnections = 2*Concurrency + 2
 
 // Open returns a store. It does not connect yet.
 func Open(cfg Config) (*Store, error) {
@@ -72,6 +76,7 @@ func Open(cfg Config) (*Store, error) {
 	switch {
 	case db.Dialect != sqldb.SQLite:
 		db.SetMaxOpenConns(maxConnections)
+		db.SetMaxIdleConns(Concurrency + 1) // a new connection takes several round trips
 	case cfg.Consistency == tablestream.Transactional: // tables are inspected beside the open transaction
 		db.SetMaxOpenConns(2)
 	default: // it allows only one writer

@@ -12,11 +12,15 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
 // InTransaction calls run in the shared transaction of ctx, or else in a new one. Its error has passed [Store.Explain].
 func (s *Store) InTransaction(ctx context.Context, run func(*batches.Transaction) error) error {
+	if lockstep.IsMember(ctx) { // all its statements go to the group
+		return s.Explain(run(&batches.Transaction{}))
+	}
 	if tx := SharedTransactionOf(ctx); tx != nil {
 		return s.Explain(run(tx))
 	}
@@ -212,6 +216,9 @@ func Attempt(ctx context.Context, transact transactFunc, run func(*batches.Trans
 // TrySavepoint undoes what run has done if the server refuses one of its statements, and returns that error as the cause.
 func TrySavepoint(ctx context.Context, tx *batches.Transaction, run func() error) (cause, err error) {
 	const savepoint = "SAVEPOINT " + OwnPrefix + "try"
+	if lockstep.IsMember(ctx) { // after an error, the table tries again alone
+		return nil, run()
+	}
 	if err := tx.ExecAll(ctx, savepoint); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,110 @@
+package replicas
+
+import (
+	"context"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// RunGroup implements [replica.Grouper]. Only PostgreSQL takes many statements in one round trip.
+func (r *Target) RunGroup(ctx context.Context, calls []*replica.Call) error {
+	isOfRows := calls[0].Kind == replica.CallWrite || calls[0].Kind == replica.CallFind
+	if r.DB.Dialect != sqldb.PostgreSQL || len(calls) == 1 || !isOfRows && store.SharedTransactionOf(ctx) != nil {
+		return nil
+	}
+
+	stages := map[*replica.Call][]lockstep.Job{}
+	for _, call := range calls {
+		stages[call] = r.stagesOf(call)
+	}
+	for stage := range stages[calls[0]] {
+		jobs := make([]lockstep.Job, len(calls))
+		for i, call := range calls {
+			jobs[i] = stages[call][stage]
+		}
+		isDone, err := r.RunTogether(ctx, jobs)
+		if err != nil {
+			return err
+		}
+
+		var left []*replica.Call
+		for i, call := range calls {
+			if isDone[i] {
+				left, call.IsDone = append(left, call), stage == len(stages[call])-1
+			}
+		}
+		calls = left
+	}
+	return nil
+}
+
+// stagesOf returns the work of a call. Each stage is committed before the next, so all but the last must be repeatable.
+func (r *Target) stagesOf(call *replica.Call) []lockstep.Job {
+	var job lockstep.Job
+	switch s := call.Step; call.Kind {
+	case replica.CallWrite:
+		job = func(ctx context.Context) error { return r.writeInGroup(ctx, s, call.Batches) }
+	case replica.CallFind:
+		job = func(ctx context.Context) (err error) {
+			call.Found, err = r.Find(ctx, s.Table, call.Wanted)
+			return err
+		}
+	case replica.CallCreate:
+		job = func(ctx context.Context) error { return r.Create(ctx, s) }
+	case replica.CallEndRanges:
+		job = func(ctx context.Context) error { return r.EndRanges(ctx, s, true) }
+	case replica.CallFurnish:
+		return r.full.FurnishInStages(s, &call.Furnishing)
+	default:
+		return nil
+	}
+	return []lockstep.Job{job}
+}
+
+// writeInGroup begins with the state, so that the group's first batch locks all states in the order of their names.
+func (r *Target) writeInGroup(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
+	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
+		if err := r.StoreState(ctx, tx, s); err != nil {
+			return err
+		}
+		if err := r.ensureKeyFor(ctx, s, all); err != nil {
+			return err
+		}
+		return r.writeBatches(ctx, tx, s.Table, all)
+	})
+}
+
+// InspectGroup implements [replica.Grouper]. It takes a few queries for each namespace.
+func (r *Target) InspectGroup(ctx context.Context, names []replica.Name) ([]replica.Inspection, error) {
+	byNamespace := map[string][]string{}
+	for _, name := range names {
+		byNamespace[name.Namespace] = append(byNamespace[name.Namespace], name.Table)
+	}
+
+	surveys := map[string]store.Survey{}
+	for namespace, tables := range byNamespace {
+		var err error
+		if surveys[namespace], err = r.SurveyNamespace(ctx, namespace, tables); err != nil {
+			return nil, err
+		}
+	}
+
+	all := make([]replica.Inspection, len(names))
+	for i, name := range names {
+		survey := surveys[name.Namespace]
+		all[i] = survey.Tables[name.Table]
+		all[i].IsRelaxed = r.full.IsRelaxed(name)
+
+		var err error
+		if survey.MayHaveMark[name.Table] {
+			if all[i].CutoverMark, err = r.FindCutoverMark(ctx, name); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return all, nil
+}
