@@ -75,8 +75,9 @@ workers() {
 }
 
 part idle "an idle server" program idle
-part sync-fast-pg "lineitem and events from PostgreSQL, beside DuckDB and apitap" program path -only sync-fast-pg -rows 1500000 -rounds 3
-part sync-fast-mysql "the same from MySQL, beside apitap" program path -only sync-fast-mysql -rows 1500000 -rounds 3
+part sync-matrix "loads of twelve shapes of tables on several routes, beside DuckDB and apitap" program path -only sync-matrix -rows 2000000 -rounds 3
+part sync-far "100 tables with a server that is 20 ms away, beside pg_dump" program path -only sync-far -rounds 1
+part sync-kinds "backlogs of several kinds of changes, beside a native subscription" program path -only sync-kinds -rows 200000 -rounds 1
 part sync-backlog "a backlog between two PostgreSQL servers, beside apitap" program path -only sync-backlog -rounds 3
 part sync-mysql "a load by penstock sync --once, beside connectorx" program path -only sync-mysql -rows 3000000 -rounds 3
 part sync-postgres "the same, and into PostgreSQL beside pg_dump" program path -only sync-postgres -rows 3000000 -rounds 3

@@ -102,7 +102,8 @@ type race struct {
 	count       int
 	unit        string
 	ours, peers []arm
-	prepare     func() error // is called before each round, unless it is nil
+	prepare     func() error  // is called before each round, unless it is nil
+	onRatio     func(float64) // gets each of our rates, divided by that of the fastest peer, unless it is nil
 }
 
 // run prints the median of each figure, and the ratios of ours to those of the fastest peer.
@@ -136,6 +137,9 @@ func (r race) run(rounds int) error {
 	for i, ours := range medians[:len(r.ours)] {
 		fmt.Printf("  %s, divided by the fastest peer: rate %.2f, CPU %.2f\n",
 			arms[i].name, theirs.seconds/ours.seconds, ours.cpuSeconds/theirs.cpuSeconds)
+		if r.onRatio != nil {
+			r.onRatio(theirs.seconds / ours.seconds)
+		}
 	}
 	return nil
 }

@@ -15,8 +15,9 @@ import (
 var syncSections = map[string]func(rows, rounds int) error{
 	"sync-mysql":        loadFromMySQL,
 	"sync-postgres":     loadFromPostgres,
-	"sync-fast-pg":      fastestFromPostgres,
-	"sync-fast-mysql":   fastestFromMySQL,
+	"sync-matrix":       matrixSection,
+	"sync-far":          farSection,
+	"sync-kinds":        kindsOfChangesSection,
 	"sync-backlog":      fastestBacklog,
 	"sync-search":       loadIntoSearch,
 	"sync-clickhouse":   loadIntoClickHouse,

@@ -17,6 +17,7 @@ type transactionsBench struct {
 	from      *testenv.Postgres
 	sourceURL string
 	nativeURL string
+	flags     []string // of penstock sync
 	pipelines []consistencyRun
 	mark      int // the last row of the table marks
 }
@@ -117,7 +118,8 @@ func (b *transactionsBench) stopNative() error {
 }
 
 func (b *transactionsBench) catchUp(run consistencyRun) (cost, error) {
-	c, _, err := measureCommand(run.command("sync", b.sourceURL, run.url, "--consistency", run.consistency, "--once"), run.dataDir())
+	args := append([]string{"sync", b.sourceURL, run.url, "--consistency", run.consistency, "--once"}, b.flags...)
+	c, _, err := measureCommand(run.command(args...), run.dataDir())
 	return c, err
 }
 

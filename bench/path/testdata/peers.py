@@ -2,7 +2,8 @@
 
 usage: peers.py generate FOLDER SCALE EVENTS    writes lineitem.tsv and events.tsv, and prints the rows of lineitem
        peers.py duckdb|apitap URL TABLE FILE    copies a table into a Parquet file
-       peers.py transfer|changes URL TABLE URL  copies a table, or its changes, into PostgreSQL with apitap
+       peers.py sqlite URL TABLE FILE           copies a table into SQLite with DuckDB
+       peers.py transfer|changes URL TABLE URL  copies a table, or its changes, into a database with apitap
 
 A peer prints its seconds and its CPU seconds. The imports and the extensions do not count.
 """
@@ -32,10 +33,11 @@ FROM (SELECT row_number() OVER (ORDER BY o_orderkey) AS n, * FROM orders) JOIN c
 WHERE n <= {events} ORDER BY n"""
 
 
-def connect(extension: str) -> duckdb.DuckDBPyConnection:
+def connect(*extensions: str) -> duckdb.DuckDBPyConnection:
     db = duckdb.connect(config={"autoinstall_known_extensions": False})
-    folder = os.path.dirname(str(importlib.import_module("duckdb_extension_" + extension).__file__))
-    db.execute("LOAD '%s'" % glob.glob(folder + "/extensions/*/*.duckdb_extension")[0])
+    for extension in extensions:
+        folder = os.path.dirname(str(importlib.import_module("duckdb_extension_" + extension).__file__))
+        db.execute("LOAD '%s'" % glob.glob(folder + "/extensions/*/*.duckdb_extension")[0])
     return db
 
 
@@ -67,6 +69,14 @@ def with_duckdb(url: str, table: str, file: str) -> None:
         COPY source.{table} TO '{file}' (FORMAT parquet, COMPRESSION zstd, COMPRESSION_LEVEL 1)"""))
 
 
+def into_sqlite(url: str, table: str, file: str) -> None:
+    db = connect("postgres_scanner", "sqlite_scanner")
+    measure(lambda: db.execute(f"""
+        ATTACH '{url}' AS source (TYPE postgres, READ_ONLY);
+        ATTACH '{file}' AS target (TYPE sqlite);
+        CREATE TABLE target.{table.partition(".")[2]} AS FROM source.{table}"""))
+
+
 def with_apitap(url: str, table: str, file: str) -> None:
     measure(lambda: apitap.read(url, table=table).to_parquet(file))
 
@@ -81,5 +91,6 @@ def changes(url: str, table: str, target: str) -> None:
 
 COMMANDS: dict[str, Callable[[str, str, str], None]] = {
     "generate": generate, "duckdb": with_duckdb, "apitap": with_apitap, "transfer": transfer, "changes": changes,
+    "sqlite": into_sqlite,
 }
 COMMANDS[sys.argv[1]](*sys.argv[2:])

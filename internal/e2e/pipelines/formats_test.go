@@ -12,11 +12,12 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
-// A table gets the same rows in three ways. The rule where keeps a load from any faster format.
+// A table gets the same rows in three ways. A key that only a rule names keeps a load from any faster format.
 const (
 	fastWay, rowsWay, streamWay = "fast", "slow", "late"
 
-	threeWaysRules = `tables: [{match: "slow*", where: "row.n > -1"}, {match: "*"}]`
+	threeWaysWidth = 45 // columns
+	threeWaysRules = `tables: [{match: "slow*", key: [n]}, {match: "*"}]`
 )
 
 // threeWays has tables whose names are a way and a number.
@@ -28,15 +29,14 @@ type threeWays struct {
 // newThreeWays spreads types over tables. Each row has one value, so that an unusual one sends no other the way of rows. With padding,
 // the tables are not tiny.
 func newThreeWays(db *database, seed uint64, types []exactType, padding int) *threeWays {
-	const width = 45
 	w := &threeWays{exactGenerator: &exactGenerator{Rand: rand.New(rand.NewPCG(seed, 0)), db: db}}
 	types = slices.DeleteFunc(slices.Clone(types), func(t exactType) bool {
 		return db.kind != postgres && !w.try("CREATE TEMPORARY TABLE probe (c "+t.declared+"); DROP TEMPORARY TABLE probe")
 	})
 	w.Shuffle(len(types), func(i, j int) { types[i], types[j] = types[j], types[i] })
 
-	for columns := range slices.Chunk(types, width) {
-		definition, rows := "(n INT PRIMARY KEY", []string{"INSERT INTO @ (n) SELECT 1000 + seq FROM " + db.series(padding)}
+	for columns := range slices.Chunk(types, threeWaysWidth) {
+		definition, rows := "(n INT NOT NULL", []string{"INSERT INTO @ (n) SELECT 1000 + seq FROM " + db.series(padding)}
 		for i, c := range columns {
 			definition += fmt.Sprintf(", c%d %s", i, c.declared)
 			for _, value := range c.values {
@@ -46,15 +46,19 @@ func newThreeWays(db *database, seed uint64, types []exactType, padding int) *th
 
 		for _, way := range []string{fastWay, rowsWay, streamWay} {
 			db.exec(fmt.Sprintf("CREATE TABLE %s%d %s)", way, len(w.rows), definition))
+			if way != rowsWay {
+				db.exec(fmt.Sprintf("ALTER TABLE %s%d ADD PRIMARY KEY (n)", way, len(w.rows)))
+			} else if db.kind == postgres {
+				db.exec(fmt.Sprintf("ALTER TABLE %s%d REPLICA IDENTITY FULL", way, len(w.rows)))
+			}
 		}
 		w.rows = append(w.rows, rows)
 	}
 	return w
 }
 
-// run loads the tables of two ways, and then streams the rows of the third.
-func (w *threeWays) run(p *pipeline, wantedFormat string) {
-	fill := func(way string) {
+func (w *threeWays) fill(ways ...string) {
+	for _, way := range ways {
 		for i, rows := range w.rows {
 			for _, statement := range rows {
 				if !w.try(strings.Replace(statement, "@", fmt.Sprint(way, i), 1)) && w.db.kind == postgres {
@@ -63,18 +67,20 @@ func (w *threeWays) run(p *pipeline, wantedFormat string) {
 			}
 		}
 	}
+}
 
-	fill(fastWay)
-	fill(rowsWay)
+// run loads the tables of two ways, and then streams the rows of the third.
+func (w *threeWays) run(p *pipeline, wantedFormat string) {
+	w.fill(fastWay, rowsWay)
 	w.db.exec(w.db.either("DO 0", "ANALYZE"))
 	p.args = append(p.args, "--log-level", "info")
 	p.once()
-	fill(streamWay)
+	w.fill(streamWay)
 	p.once()
 
 	for i := range w.rows {
 		p.expectOutput(fmt.Sprintf("%s%d format=%s", fastWay, i, wantedFormat),
-			fmt.Sprintf(`%s%d format=rows reason="its rule has where"`, rowsWay, i))
+			fmt.Sprintf(`%s%d format=rows reason="only a rule names its key"`, rowsWay, i))
 	}
 }
 
@@ -230,7 +236,7 @@ func TestRulesAndModesKeepTheFastFormats(t *testing.T) {
 				ALTER TABLE notes REPLICA IDENTITY FULL; ANALYZE`)
 			p, layout := newPipeline(db, kind), map[string]string{iceberg: ", partition_by: [region]"}[kind]
 			p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {a: {url: 'TARGET0', mode: soft_delete}}, tables: [
-				{match: orders, exclude: [secret]`+layout+`}, {match: people, mask: {name: hash}}, {match: notes}]}`)
+				{match: orders, exclude: [secret]`+layout+`}, {match: people, mask: {name: hash}}, {match: notes, key: [text]}]}`)
 
 			var reasons []string
 			for _, table := range p.plan().Tables {
@@ -239,7 +245,7 @@ func TestRulesAndModesKeepTheFastFormats(t *testing.T) {
 			p.args = append(p.args, "--log-level", "info")
 			p.once()
 
-			if want := []string{"it has no key", "", "its rule masks column name"}; !slices.Equal(reasons, want) {
+			if want := []string{"only a rule names its key", "", ""}; !slices.Equal(reasons, want) {
 				t.Errorf("the plan has the reasons %q, want %q", reasons, want)
 			}
 			p.expectOutput("orders format=" + format)

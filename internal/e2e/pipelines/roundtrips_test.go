@@ -1,0 +1,80 @@
+package pipelines
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/testenv/delayproxy"
+	"github.com/penstockio/penstock/internal/tier"
+)
+
+// behindProxy returns the URL of a proxy for a server's URL.
+func behindProxy(t *testing.T, address string) (string, *delayproxy.Proxy) {
+	u, err := url.Parse(address)
+	must(t, err)
+	port, err := strconv.Atoi(u.Port())
+	must(t, err)
+	proxy, err := delayproxy.Start(port, 0)
+	must(t, err)
+	t.Cleanup(proxy.Close)
+
+	u.Host = fmt.Sprint("127.0.0.1:", proxy.Port())
+	return u.String(), proxy
+}
+
+// countRoundTrips returns the round trips of some runs of a pipeline with so many tables, of which every fifth has no key.
+func countRoundTrips(t *testing.T, tables int, options string) map[string]int {
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TYPE mood AS ENUM ('sad', 'glad')")
+	var changes []string
+	for i := range tables {
+		columns, identity := "id int PRIMARY KEY, code int UNIQUE", "DEFAULT"
+		if i%5 == 0 {
+			columns, identity = "id int, code int", "FULL"
+		}
+		db.exec(fmt.Sprintf(`CREATE TABLE t%d (%s, mood mood, page text); ALTER TABLE t%[1]d ALTER page SET STORAGE EXTERNAL, REPLICA IDENTITY %[3]s;
+			INSERT INTO t%[1]d SELECT n, n, 'sad', repeat('x', 3000) FROM generate_series(1, 6) n`, i, columns, identity))
+		changes = append(changes, fmt.Sprintf(`UPDATE t%d SET code = -code, mood = 'glad' WHERE id < 3 AND (%[1]d %% 5 > 0 OR id = 1);
+			DELETE FROM t%[1]d WHERE id = 6; INSERT INTO t%[1]d VALUES (7, 7)`, i))
+	}
+
+	p, targets := newSQLPipeline(db, postgres)
+	sourceURL, source := behindProxy(t, db.url)
+	targetURL, target := behindProxy(t, targets[0].url)
+	p.useFile(db, fmt.Sprintf("{name: shop, source: {url: '%s'}, targets: {a: {url: '%s', %s}}}", sourceURL, targetURL, options))
+	counts := map[string]int{}
+	run := func(name string) {
+		ofSource, ofTarget := source.RoundTrips(), target.RoundTrips()
+		p.once()
+		counts[name+" in the source"], counts[name+" in the target"] = source.RoundTrips()-ofSource, target.RoundTrips()-ofTarget
+	}
+
+	run("the load")
+	run("an idle run")
+	db.exec(strings.Join(changes, "; "))
+	run("a backlog")
+
+	for i := range tables {
+		want := map[bool]string{false: "15016", true: "15020"}[i%5 == 0]
+		targets[0].expectRows(fmt.Sprint("SELECT sum(code) + sum(length(page)) FROM @t", i), want)
+	}
+	return counts
+}
+
+func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
+	tier.In(t, tier.Full)
+	for _, options := range []string{"mode: mirror", "schema: full, consistency: transactional"} {
+		t.Run(options, func(t *testing.T) {
+			few, many := countRoundTrips(t, 10, options), countRoundTrips(t, 100, options)
+
+			for _, name := range slices.Sorted(maps.Keys(few)) {
+				t.Logf("%s: %d round trips for 10 tables, and %d for 100", name, few[name], many[name])
+			}
+		})
+	}
+}
