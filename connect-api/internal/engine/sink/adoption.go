@@ -123,6 +123,9 @@ const misfitPause = 10 * time.Minute
 // Only a load gets past the step after the second. So the table is loaded again, unless its last load is recent, or it would
 // miss changes that it keeps as past rows.
 func (t *storedTable) unlessMisfit(err error) error {
+	if errclass.Is(err, errclass.NeedsLoad) && t.retriesOnWayBack() {
+		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: errors.New(adviseResync(err.Error()))})
+	}
 	if !t.state.IsPrepared || !errclass.Is(err, errclass.Rejected) {
 		return err
 	}

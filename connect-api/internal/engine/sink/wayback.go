@@ -86,3 +86,10 @@ func (t *replica) holdsOthersForLoad(r *tablestream.Record) bool {
 	isGap := r.FollowsGap || r.Kind == tablestream.Invalid && !r.IsRewrite
 	return !isGap && r.Ranges == nil && !t.transactions.hasLaterLoad(t.table)
 }
+
+// retriesOnWayBack reports whether a table repeats a step that seems to call for a load, while the other tables wait. The
+// cause may pass: a table can look damaged while its user alters it.
+func (t *storedTable) retriesOnWayBack() bool {
+	isStreaming := t.state.IsWayBack && t.state.IsCurrent() && t.state.Phase() == follow.Streaming
+	return isStreaming && t.transactions != nil && !t.transactions.hasLaterLoad(t)
+}
