@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/internal/testenv/delayproxy"
 	"github.com/penstockio/penstock/internal/tier"
@@ -27,8 +28,11 @@ func behindProxy(t *testing.T, address string) (string, *delayproxy.Proxy) {
 	return u.String(), proxy
 }
 
+// roundTrips are those of one run. On a slow machine, more of them are polls.
+type roundTrips struct{ count, polls int }
+
 // countRoundTrips returns the round trips of some runs of a pipeline with so many tables, of which every fifth has no key.
-func countRoundTrips(t *testing.T, tables int, options string) map[string]int {
+func countRoundTrips(t *testing.T, tables int, options string) map[string]roundTrips {
 	db := newDatabase(t, postgres)
 	db.exec("CREATE TYPE mood AS ENUM ('sad', 'glad')")
 	var changes []string
@@ -47,14 +51,18 @@ func countRoundTrips(t *testing.T, tables int, options string) map[string]int {
 	sourceURL, source := behindProxy(t, db.url)
 	targetURL, target := behindProxy(t, targets[0].url)
 	p.useFile(db, fmt.Sprintf("{name: shop, source: {url: '%s'}, targets: {a: {url: '%s', %s}}}", sourceURL, targetURL, options))
-	counts := map[string]int{}
+	counts := map[string]roundTrips{}
 	run := func(name string) {
-		ofSource, ofTarget := source.RoundTrips(), target.RoundTrips()
+		const maxPollsPerSecond = 10
+		ofSource, ofTarget, began := source.RoundTrips(), target.RoundTrips(), time.Now()
 		p.once()
-		counts[name+" in the source"], counts[name+" in the target"] = source.RoundTrips()-ofSource, target.RoundTrips()-ofTarget
+
+		polls := int(time.Since(began).Seconds() * maxPollsPerSecond)
+		counts[name+" in the source"] = roundTrips{source.RoundTrips() - ofSource, polls}
+		counts[name+" in the target"] = roundTrips{target.RoundTrips() - ofTarget, polls}
 	}
 
-	run("the load")
+	p.once() // the round trips of a load overlap, but each table has its own
 	run("an idle run")
 	db.exec(strings.Join(changes, "; "))
 	run("a backlog")
@@ -73,7 +81,9 @@ func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
 			few, many := countRoundTrips(t, 10, options), countRoundTrips(t, 100, options)
 
 			for _, name := range slices.Sorted(maps.Keys(few)) {
-				t.Logf("%s: %d round trips for 10 tables, and %d for 100", name, few[name], many[name])
+				if many[name].count-many[name].polls >= few[name].count+50 {
+					t.Errorf("%s has taken %+v for 10 tables, and %+v for 100", name, few[name], many[name])
+				}
 			}
 		})
 	}

@@ -68,7 +68,7 @@ func TestALoadTouchesEachPageOnlyAFewTimes(t *testing.T) {
 			count := cmp.Or(map[string]int{"small": 5000, "filtered": 400}[name], 40000)
 			targets[0].expectRows("SELECT sum(n) FROM @"+name, fmt.Sprint(count*(count+1)/2))
 		}
-		if !regexp.MustCompile(`keyless rows=40000 ranges=([2-9]|\d\d)`).MatchString(p.output.String()) {
+		if !regexp.MustCompile(`ranges=([2-9]|\d\d) .*table=public.keyless`).MatchString(p.output.String()) {
 			t.Errorf("%s has read the table without a key as one range", command)
 		}
 	}

@@ -74,6 +74,9 @@ func (s *rangeSession) Open(ctx context.Context, d load.Destination) error {
 
 // findLoad returns the table of a load, or the failure that says why it takes no ranges.
 func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*storedTable, error) {
+	s.catalog.prefetch(ctx, []contract.Name{d.Name})
+	defer s.catalog.forgetPrefetched()
+
 	for _, name := range s.designer.TableNames(d.Name) {
 		t, err := s.catalog.inspect(ctx, name)
 		switch state := &t.state; {

@@ -11,7 +11,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 )
@@ -48,14 +47,10 @@ func (w *copyRanges) NativeFormat(ctx context.Context, count int) (none tablestr
 		return none, noCopyError("a user has prepared it, so each value has to be checked")
 	}
 
-	var target *catalog.Table
-	err := w.target.InTransaction(ctx, func(tx *batches.Transaction) (err error) {
-		target, err = w.target.describeForRows(ctx, tx, t)
-		return err
-	})
-	if err != nil {
-		return none, err
+	if err := w.openSpool(ctx); err != nil {
+		return none, w.target.Explain(err)
 	}
+	target := w.spool.table
 
 	f := tablestream.NativeFormat{Name: tablestream.PostgreSQLCopy, Types: make([]string, count)}
 	var copied []*cells.Column

@@ -124,8 +124,9 @@ type serverRanges struct {
 	target *Target
 	load   *replica.Load
 
-	spool     *spool // of the present range; nil before its first row
-	isSkipped bool   // the table has the present range already
+	spool     *spool // of the present range, or nil
+	hasBegun  bool
+	isSkipped bool // the table has the present range already
 }
 
 func (w *serverRanges) Add(ctx context.Context, number int64, b *replica.Batch) error {
@@ -145,22 +146,34 @@ func (w *serverRanges) add(ctx context.Context, number int64, rows *rowSource) e
 	return w.unlessStored(ctx, number, err)
 }
 
-// begin begins the transaction of a range, unless it has one or is skipped.
-func (w *serverRanges) begin(ctx context.Context, number int64) (err error) {
-	if w.spool != nil || w.isSkipped {
+// begin is called before each statement of a range.
+func (w *serverRanges) begin(ctx context.Context, number int64) error {
+	if w.hasBegun || w.isSkipped {
 		return nil
 	}
-	if err := w.target.checkRangeIsNew(ctx, w.target.DB, w.load, number); err != nil {
-		return err
-	}
+	w.hasBegun = true
 
-	if w.spool, err = w.target.newSpool(ctx, w.load.Table); err != nil {
+	var q sqldb.Querier = w.target.DB
+	if w.spool != nil { // it has the session's connection
+		q = w.spool.tx
+		w.spool.inUse.Lock()
+		defer w.spool.inUse.Unlock()
+	}
+	if err := w.target.checkRangeIsNew(ctx, q, w.load, number); err != nil {
 		return err
 	}
-	if w.target.DB.Dialect == sqldb.PostgreSQL {
-		return w.spool.tx.ExecAll(ctx, flushEarly+"; "+commitToDisk)
+	return w.openSpool(ctx)
+}
+
+// openSpool begins the transaction for the next range, unless there is one. It has no locks before its first rows.
+func (w *serverRanges) openSpool(ctx context.Context) (err error) {
+	if w.spool != nil {
+		return nil
 	}
-	return nil
+	if w.spool, err = w.target.newSpool(ctx, w.load.Table); err != nil || w.target.DB.Dialect != sqldb.PostgreSQL {
+		return err
+	}
+	return w.spool.tx.ExecAll(ctx, flushEarly+"; "+commitToDisk)
 }
 
 // unlessStored ends the transaction after an error. It returns the error, unless another writer has stored the range.
@@ -198,6 +211,7 @@ func (w *serverRanges) EndRange(ctx context.Context, number int64) (wantsMore bo
 func (*serverRanges) Commit(context.Context) ([]byte, error) { return nil, nil }
 
 func (w *serverRanges) Close() {
+	w.hasBegun = false
 	if w.spool != nil {
 		w.spool.Close()
 		w.spool = nil
