@@ -66,10 +66,17 @@ func (s *rangeScan) measure() (*measuredHeap, error) {
 		return heap, err
 	}
 	rows, usesIndex, err := s.chunker.Estimate(s.conn)
-	if usesIndex {
-		heap.Heap = cdc.Heap{Rows: rows, Bytes: max(heap.Bytes/max(heap.Rows, 1)*rows, 1)}
-		heap.isSampled, heap.needsLargeRanges = true, true
+	if !usesIndex {
+		return heap, err
 	}
+
+	// Few rows are read as one range without a time limit, so an estimate is not enough.
+	rowBytes := max(heap.Bytes/max(heap.Rows, 1), 1)
+	if few := cdc.ChunkBytes / rowBytes; rows <= few {
+		rows, err = s.chunker.CountUpTo(s.conn, few+1)
+	}
+	heap.Heap = cdc.Heap{Rows: rows, Bytes: max(rowBytes*rows, 1)}
+	heap.isSampled, heap.needsLargeRanges = true, true
 	return heap, err
 }
 

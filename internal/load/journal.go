@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -63,7 +64,8 @@ type progress struct {
 	ChangeBytes   int64 `json:"change_bytes,omitempty"` // that were sent since then
 	hasProgressed bool  // in this round
 
-	shared *sharedSnapshot // nil unless the table has no key and several readers
+	shared     *sharedSnapshot // nil unless the table has no key and several readers
+	advancedAt time.Time       // when that snapshot was asked for, or a range was last published
 }
 
 // openRange is a range that is not published yet.
@@ -73,7 +75,8 @@ type openRange struct {
 	isRepeated bool   // a target may have its rows
 	isRestored bool   // an earlier task may have published it (I3)
 
-	interruptions int // of a large range
+	interruptions int   // of a large range
+	mostRows      int64 // that an interrupted read of it has had
 }
 
 // hasSeveralRanges reports whether the progress is stored, so that the next task can go on with the load.

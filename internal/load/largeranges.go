@@ -28,7 +28,8 @@ const (
 	assumedBytesPerSecond = 20 << 20
 
 	// maxInterruptions is how often a large range may be cut off before its load begins again.
-	maxInterruptions = 3
+	// One that has finished other ranges gives way to DDL more often.
+	maxInterruptions, maxLateInterruptions = 3, 20
 )
 
 // LargeRanges tells a reader how to size a large range.
@@ -85,9 +86,14 @@ func (l *load) shrinkLargeRanges(failed returnedLeases) (beginsAgain bool) {
 		return false
 	}
 
-	le.open.interruptions++
-	if beginsAgain = le.open.interruptions >= maxInterruptions || kind == Overdue && l.Rows == 0; beginsAgain {
-		l.largeRows = max(failed.Reports[le.id].Rows/2, 1)
+	allowed, r := maxInterruptions, le.open
+	if l.Rows > 0 && kind == SourceBusy {
+		allowed = maxLateInterruptions
+	}
+
+	r.interruptions, r.mostRows = r.interruptions+1, max(r.mostRows, failed.Reports[le.id].Rows)
+	if beginsAgain = r.interruptions >= allowed || kind == Overdue && l.Rows == 0; beginsAgain {
+		l.largeRows = max(r.mostRows/2, 1)
 	}
 	return beginsAgain
 }

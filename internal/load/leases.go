@@ -283,7 +283,7 @@ func (s *Scheduler) grant(l *load, request leaseRequest, now time.Time) assignme
 	if request.KnownSpec != t.specID {
 		a.Read.Spec = t.description.Spec
 	}
-	if a.Read.MayShare = t.description.Share != nil && !l.avoidsSharing && s.settings.Readers != 1; l.shared != nil {
+	if a.Read.MayShare = s.mayShare(l); l.shared != nil {
 		a.Read.Snapshot = l.shared.Snapshot
 	}
 

@@ -535,7 +535,8 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 	if l.isEnded {
 		return
 	}
-	if l.isSpoiled() {
+	if isStalled := s.wastesSnapshot(l, now); isStalled || l.isSpoiled() {
+		l.avoidsSharing = l.avoidsSharing || isStalled
 		s.beginAgain(l, now)
 		return
 	}
@@ -592,7 +593,7 @@ func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) 
 	slices.Sort(mark.Ranges)
 	s.send(l, stream, mark)
 
-	l.restarts, l.hasProgressed = 0, true
+	l.restarts, l.hasProgressed, l.advancedAt = 0, true, time.Now()
 	s.noteSuccess(l)
 	s.journal.noteProgress(l)
 

@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"slices"
+	"time"
 )
 
 // A table without a key has to be read at one position, so it begins as a single range. If its reader finds it large, the source's
@@ -36,6 +37,7 @@ func (s *Scheduler) share(l *load) {
 	ctx, release := context.WithCancel(context.Background())
 	shared := &sharedSnapshot{release: release}
 	l.shared, l.Open, l.SplitRanges, l.IsSplit, l.problem = shared, nil, 0, false, problem{}
+	l.advancedAt = time.Now()
 
 	go func() {
 		snapshot, err := d.Share(ctx)
@@ -49,6 +51,28 @@ func (s *Scheduler) share(l *load) {
 		}
 		s.wake()
 	}()
+}
+
+// mayShare reports whether a load may ask for a snapshot. Each costs the source a connection, and with several tables all
+// readers have work anyway.
+func (s *Scheduler) mayShare(l *load) bool {
+	const maxSnapshots = 2
+	if l.table.description.Share == nil || l.avoidsSharing || s.settings.Readers == 1 {
+		return false
+	}
+
+	count := 0
+	for _, other := range s.begun {
+		if other.shared != nil {
+			count++
+		}
+	}
+	return count < maxSnapshots
+}
+
+// wastesSnapshot reports whether a load holds back the source's vacuum without getting on, as while its target is down.
+func (s *Scheduler) wastesSnapshot(l *load, now time.Time) bool {
+	return l.shared != nil && l.leases == 0 && now.Sub(l.advancedAt) > max(s.settings.MaxRangeTime, DefaultRangeTime)
 }
 
 // awaitsSnapshot reports whether a load has no ranges to hand out until its snapshot is taken.

@@ -37,7 +37,7 @@ func TestALoadTouchesEachPageOnlyAFewTimes(t *testing.T) {
 		"serial":   {"n, " + rows, "ADD PRIMARY KEY (n)", 4},
 		"small":    {"md5(n::text) AS id, n, " + rows + " LIMIT 5000", "ADD PRIMARY KEY (id)", 1.1},
 		"keyless":  {"n, " + rows, "REPLICA IDENTITY FULL", 1.1},
-		"filtered": {"n, " + rows, "ADD PRIMARY KEY (n); ANALYZE filtered", 0.02},
+		"filtered": {"n, " + rows, "ADD PRIMARY KEY (n); ANALYZE filtered", 0.03},
 	}
 	db := newDatabase(t, postgres)
 	for name, table := range tables {

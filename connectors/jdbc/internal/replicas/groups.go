@@ -12,8 +12,10 @@ import (
 
 // RunGroup implements [replica.Grouper]. Only PostgreSQL takes many statements in one round trip.
 func (r *Target) RunGroup(ctx context.Context, calls []*replica.Call) error {
-	isOfRows := calls[0].Kind == replica.CallWrite || calls[0].Kind == replica.CallFind
-	if r.DB.Dialect != sqldb.PostgreSQL || len(calls) == 1 || !isOfRows && store.SharedTransactionOf(ctx) != nil {
+	isWrite, isShared := calls[0].Kind == replica.CallWrite, store.SharedTransactionOf(ctx) != nil
+	isOfRows := isWrite || calls[0].Kind == replica.CallFind
+	gains := len(calls) > 1 || isWrite && !isShared // a single write gains the brief wait for locks
+	if r.DB.Dialect != sqldb.PostgreSQL || !gains || isShared && !isOfRows {
 		return nil
 	}
 
@@ -26,15 +28,17 @@ func (r *Target) RunGroup(ctx context.Context, calls []*replica.Call) error {
 		for i, call := range calls {
 			jobs[i] = stages[call][stage]
 		}
-		isDone, err := r.RunTogether(ctx, jobs)
+		failures, err := r.RunTogether(ctx, jobs)
 		if err != nil {
 			return err
 		}
 
 		var left []*replica.Call
 		for i, call := range calls {
-			if isDone[i] {
+			if failures[i] == nil {
 				left, call.IsDone = append(left, call), stage == len(stages[call])-1
+			} else if !isShared { // a shared transaction can go on, since the call may succeed alone
+				call.Err = failures[i]
 			}
 		}
 		calls = left

@@ -44,8 +44,10 @@ func (r *Target) ensureKeyFor(ctx context.Context, s *replica.Step, all []*repli
 	return nil
 }
 
-// sortMemory lets a transaction sort a key in memory, unless the server has another setting than the default of 64 MB.
-const sortMemory = "SELECT set_config(name, '256MB', true) FROM pg_settings WHERE name = 'maintenance_work_mem' AND source = 'default'"
+// sortMemory lets a transaction sort a key in memory, unless the server has another setting than the default of 64 MB. Only one
+// at a time gets so much.
+const sortMemory = `SELECT set_config(name, '256MB', true) FROM pg_settings
+WHERE name = 'maintenance_work_mem' AND source = 'default' AND (SELECT pg_try_advisory_xact_lock(hashtext('penstock sorts')))`
 
 // ensureKey adds the primary key to a table in PostgreSQL that lacks it, and then also the index of its hashes.
 func (r *Target) ensureKey(ctx context.Context, t *replica.Table) error {

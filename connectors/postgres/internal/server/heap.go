@@ -100,3 +100,13 @@ func (c *Conn) PreferPageOrder() error {
 
 // ShareSnapshot returns the name under which other sessions can import the snapshot of the open transaction.
 func (c *Conn) ShareSnapshot() (string, error) { return c.Value("SELECT pg_export_snapshot()") }
+
+// CountUpTo counts the rows that meet the conditions, and stops at a limit.
+func (k *Chunker) CountUpTo(c *Conn, limit int64) (count int64, _ error) {
+	query := fmt.Sprintf("SELECT pg_catalog.count(*) FROM (SELECT%s%s LIMIT %d) AS matches", from(k.table), where(k.conditions), limit)
+	err := c.Select(query, nil, nil, func(values [][]byte) (err error) {
+		count, err = strconv.ParseInt(string(values[0]), 10, 64)
+		return err
+	})
+	return count, err
+}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -15,34 +16,24 @@ var ErrSlowStep = errors.New("the step takes too long for a group")
 const groupLimits = "SELECT set_config('lock_timeout', '100ms', true), set_config('statement_timeout', '2s', true)"
 
 // RunTogether runs jobs in one transaction of PostgreSQL, with shared round trips. That is the shared transaction of ctx, or else one
-// that it commits. It reports which jobs are done. The others have had no effect, and one that fails does not keep the rest from being done.
-func (s *Store) RunTogether(ctx context.Context, jobs []lockstep.Job) (isDone []bool, _ error) {
+// that it commits. It returns the error of each job. One that has failed has had no effect, and does not keep the rest from being done.
+func (s *Store) RunTogether(ctx context.Context, jobs []lockstep.Job) (failures []error, _ error) {
 	const maxAttempts = 4
-	isDone, hasFailed := make([]bool, len(jobs)), make([]bool, len(jobs))
+	jobs, failures = slices.Clone(jobs), make([]error, len(jobs))
 
-	for attempt := 0; attempt < maxAttempts && slices.Contains(hasFailed, false); attempt++ {
-		left := slices.Clone(jobs)
-		for i := range left {
-			if hasFailed[i] {
-				left[i] = func(context.Context) error { return nil }
+	for attempt := 1; slices.Contains(failures, nil); attempt++ {
+		errs, err := s.attemptTogether(ctx, jobs)
+		if err != nil || errors.Join(errs...) == nil {
+			return failures, s.Explain(err)
+		}
+
+		for i, err := range errs {
+			if isCause := err != nil && !errors.Is(err, lockstep.ErrAborted); isCause || attempt == maxAttempts {
+				failures[i], jobs[i] = cmp.Or(failures[i], err, lockstep.ErrAborted), func(context.Context) error { return nil }
 			}
 		}
-
-		errs, err := s.attemptTogether(ctx, left)
-		if err != nil {
-			return nil, s.Explain(err)
-		}
-
-		isCommitted := errors.Join(errs...) == nil
-		for i, err := range errs {
-			isDone[i] = isCommitted && !hasFailed[i]
-			hasFailed[i] = hasFailed[i] || err != nil && !errors.Is(err, lockstep.ErrAborted)
-		}
-		if isCommitted {
-			break
-		}
 	}
-	return isDone, nil
+	return failures, nil
 }
 
 // attemptTogether keeps the effects of the jobs only if all have succeeded. By then each has read the counts of its statements.

@@ -200,7 +200,7 @@ func waitingForLocks(err error) error {
 // Attempt runs a function in a transaction. It returns the server's error as a refusal if trying again would not help.
 func Attempt(ctx context.Context, transact transactFunc, run func(*batches.Transaction) error) (refusal, err error) {
 	err = transact(ctx, func(tx *batches.Transaction) (err error) {
-		if tx == SharedTransactionOf(ctx) { // it has to outlast a refusal
+		if tx == SharedTransactionOf(ctx) || lockstep.IsMember(ctx) { // it has to outlast a refusal
 			refusal, err = TrySavepoint(ctx, tx, func() error { return run(tx) })
 			return cmp.Or(err, refusal)
 		}
