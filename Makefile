@@ -7,7 +7,7 @@ PREFIX ?= /usr/local
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 # The folder for what is built.
 BIN := bin
-PLUGINS := file files mysql postgres mongodb redis queues rocketmq clickhouse doris elasticsearch lake jdbc http events replicator java datagen
+PLUGINS := file files mysql postgres mongodb redis queues rocketmq clickhouse doris elasticsearch meilisearch lake jdbc http events replicator java datagen
 JAVA_LIBRARIES := $(BIN)/plugins/penstock-connector-java-libraries
 # With the flags of the binaries, the tests, the linter and the demo compile nothing a second time.
 SAME_FLAGS := CGO_ENABLED=0 GOFLAGS=-trimpath

@@ -265,6 +265,7 @@ need_schemathesis() { install_python schemathesis schemathesis==4.32.5; }
 need_redis() { install_commands redis-check-rdb:redis-tools; } # the server is in the program that checks its files
 need_valkey() { install_conda valkey-server valkey-server=9.1.0 valkey; }
 need_mongodb() { install_conda mongod mongodb=8.0.23 mongodb; }
+need_meilisearch() { install_conda meilisearch meilisearch=1.5.1; }
 need_pgsync() {
   install_python pgsync pgsync==7.3.0
   need_redis

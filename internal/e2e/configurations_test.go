@@ -117,6 +117,7 @@ var pagesWithOwnTests = []string{
 	"replicator.md", "http-sink.md", "http-source.md",
 	"clickhouse.md", "mongodb.md", "mongodb-sink.md", "redis-sink.md", "redis-stream-source.md",
 	"amqp.md", "mqtt.md", "nats.md", "rabbitmq.md", "rocketmq.md",
+	"meilisearch.md", // it is only for pipelines, so its page has no configuration
 }
 
 func (c *configurationCase) runExampleOn(t *testing.T, path string) {

@@ -45,6 +45,7 @@ var Plugins = []Plugin{
 		SinkSchemes:   []string{"mariadb", "mysql", "oceanbase", "postgres", "postgresql", "sqlite"},
 	},
 	{Name: "lake", Classes: []string{"lake", "sftp-sink"}, SinkSchemes: []string{"parquet", "parquet+azure", "parquet+gs", "parquet+s3"}},
+	{Name: "meilisearch", Classes: []string{"meilisearch"}, SinkSchemes: []string{"meilisearch+http", "meilisearch+https"}},
 	{
 		Name:          "mongodb",
 		Classes:       []string{"mongodb", "mongodb-sink"},

@@ -17,7 +17,7 @@ import (
 // connectorName matches the names of the bundled connectors and of their systems, and settings that only some of them have.
 var connectorName = regexp.MustCompile(`(?i)elasticsearch|opensearch|iceberg|mysql|mariadb|postgres|datagen|blackhole|` +
 	`clickhouse|\bdoris|starrocks|oceanbase|\bredis\b|(?-i:[vV]alkey)|mongo|delta.?lake|\bhudi|` +
-	`rabbitmq|amqp|\bnats\b|(mqtt|rocketmq)-?(sink|source)|` +
+	`meilisearch|rabbitmq|amqp|\bnats\b|(mqtt|rocketmq)-?(sink|source)|` +
 	`jdbc-?(sink|source)|\bfile-(sink|source)\b|["'](lake|jdbc)["']|penstock lake|` +
 	`slot\.name|topic\.prefix|database\.(server|hostname|dbname)|signal\.kafka\.topic|schema\.history\.internal|` +
 	`behavior\.on\.null\.values|tombstones\.on\.delete|skipped\.operations|key\.ignore|pk\.mode|delivery\.guarantee`)

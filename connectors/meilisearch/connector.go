@@ -1,0 +1,54 @@
+package meilisearch
+
+import (
+	"context"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tabletarget"
+	"github.com/penstockio/penstock/connect-api/tlsconfig"
+)
+
+// Config has the settings of the target.
+type Config struct {
+	URL    string              `connect:"url,required,affects=connection" doc:"Address of the server, such as http://localhost:7700."`
+	APIKey connectapi.Password `connect:"api.key,default=,affects=connection" doc:"API key, if the server has a master key."`
+	tlsconfig.Settings
+}
+
+// Sink is the target for Meilisearch.
+var Sink = tabletarget.Connector[Config]{
+	Info: connectapi.Info{
+		Name:    "meilisearch",
+		Version: "1.0.0",
+		Doc:     "Keeps each table of a pipeline as a Meilisearch index.",
+	},
+	Endpoints: []connectapi.Endpoint{endpoint("http", "7700"), endpoint("https", "443")},
+	Traits:    tabletarget.Traits{ColumnName: columnName, EmbedsJSON: true},
+	Open:      open,
+}
+
+func endpoint(protocol, defaultPort string) connectapi.Endpoint {
+	return connectapi.Endpoint{
+		Schemes: []string{"meilisearch+" + protocol},
+		Example: "meilisearch+" + protocol + "://:API_KEY@localhost:7700",
+		Needs:   []string{"host"},
+		Settings: map[string]string{
+			"url":     protocol + "://{host}:{port|" + defaultPort + "}",
+			"api.key": "{password}",
+		},
+	}
+}
+
+func open(ctx context.Context, cfg Config) (tabletarget.Target, error) {
+	c, err := newClient(cfg)
+	if err != nil {
+		return nil, err
+	}
+
+	// This request finds a wrong address or key before the pipeline starts.
+	if err := c.get(ctx, "/tasks?limit=1", &struct{}{}); err != nil {
+		c.close()
+		return nil, err
+	}
+	return target{c}, nil
+}
