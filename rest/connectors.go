@@ -62,7 +62,10 @@ func (s *Server) createConnector(c *gin.Context) (response, error) {
 	if request.Config == nil {
 		return response{}, api.Errorf(http.StatusBadRequest, `the request has no "config" object`)
 	}
+	return s.create(c, request)
+}
 
+func (s *Server) create(c *gin.Context, request api.CreateRequest) (response, error) {
 	ctx, cancel := requestContext(c)
 	defer cancel()
 	info, err := s.worker.Create(ctx, request)

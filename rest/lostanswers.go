@@ -30,7 +30,7 @@ func (f *forwardedCall) isDueToLostAnswer(err *api.Error) bool {
 		return false
 	}
 	switch f.c.Request.Method + " " + f.c.FullPath() {
-	case "POST /connectors":
+	case "POST /connectors", "POST /connectors/:name":
 		return err.ErrorCode == http.StatusConflict
 	case "DELETE /connectors/:name":
 		return err.ErrorCode == http.StatusNotFound
@@ -53,12 +53,23 @@ func (f *forwardedCall) recoverLostAnswer(ctx context.Context, err *api.Error) (
 // findCreated returns the connector that the call was to create, if it exists with the configuration that the
 // call asked for.
 func (f *forwardedCall) findCreated(ctx context.Context) (info api.ConnectorInfo, ok bool) {
-	var request api.CreateRequest
-	if json.Unmarshal(f.body, &request) != nil || request.Config == nil || f.server.worker.CatchUp(ctx) != nil {
+	request, err := f.createRequest()
+	if err != nil || request.Config == nil || f.server.worker.CatchUp(ctx) != nil {
 		return api.ConnectorInfo{}, false
 	}
 
 	name, config := request.Stored()
-	info, err := f.server.worker.Info(name)
+	info, err = f.server.worker.Info(name)
 	return info, err == nil && f.server.worker.HasConfig(name, config)
+}
+
+func (f *forwardedCall) createRequest() (request api.CreateRequest, err error) {
+	if f.c.FullPath() == "/connectors" {
+		err = json.Unmarshal(f.body, &request)
+		return request, err
+	}
+	if err := json.Unmarshal(f.body, &request.Config); err != nil {
+		return request, err
+	}
+	return f.server.flatCreateRequest(f.c, request.Config)
 }

@@ -168,6 +168,19 @@ paths:
         "200":
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
+    post:
+      operationId: createFlatConnector
+      summary: Create a connector from a flat configuration, which may have the generic keys of RocketMQ Connect
+      parameters:
+        - $ref: "#/components/parameters/name"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Config"}}}
+      responses:
+        <<: *errors
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
     delete:
       operationId: deleteConnector
       summary: Delete a connector. Its offsets stay. A source removes what it has made in its database, such as a replication slot
@@ -264,6 +277,15 @@ paths:
           description: Accepted
 
   /connectors/{name}/stop:
+    post:
+      operationId: stopByPost
+      summary: Stop the connector as PUT does, for users of RocketMQ Connect. It deletes nothing
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "204":
+          description: Done
     put:
       operationId: stop
       summary: Stop the connector and remove its tasks

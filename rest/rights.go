@@ -124,6 +124,10 @@ var rights = map[string]right{
 	"PATCH /connectors/:name/offsets":            {check: mayEditOffsets, change: "alter-offsets"},
 	"DELETE /connectors/:name/offsets":           {check: mayEditOffsets, change: "reset-offsets"},
 
+	// These are the calls of RocketMQ Connect.
+	"POST /connectors/:name":      {check: mayCreateFlat, change: "create"},
+	"POST /connectors/:name/stop": {check: onConnector(access.Alter, unknownToChange), change: "stop"},
+
 	// Kafka Connect's workers make these without a login.
 	"POST /connectors/:name/tasks": {check: isSignedByWorker, change: "put-tasks", isPublic: true},
 	"PUT /connectors/:name/fence":  {check: isSignedByWorker, change: "fence-tasks", isPublic: true},
@@ -355,6 +359,10 @@ func mayCreate(g *guardedCall) error {
 	if err := g.decode(&request); err != nil {
 		return err
 	}
+	return g.requireToCreate(request)
+}
+
+func (g *guardedCall) requireToCreate(request api.CreateRequest) error {
 	name, config := request.Stored()
 	if err := g.require(access.Create, access.Connector, name); err != nil {
 		return err

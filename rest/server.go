@@ -243,6 +243,7 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 
 	connector := root.Group("/connectors/:name")
 	connector.GET("", respond(s.getConnector))
+	connector.POST("", leader(s.createFlatConnector))
 	connector.DELETE("", leader(s.deleteConnector))
 	connector.GET("/config", respond(s.getConfig))
 	connector.PUT("/config", leader(s.putConfig))
@@ -255,6 +256,7 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	connector.PUT("/pause", respond(change(http.StatusAccepted, s.worker.Pause)))
 	connector.PUT("/resume", respond(change(http.StatusAccepted, s.worker.Resume)))
 	connector.PUT("/stop", leader(change(http.StatusNoContent, s.worker.Stop)))
+	connector.POST("/stop", leader(change(http.StatusNoContent, s.worker.Stop)))
 	connector.POST("/restart", owner(s.restartConnector))
 
 	// Kafka Connect would ignore dry_run. So the calls that have it are also served under a path that only we have.

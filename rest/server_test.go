@@ -52,6 +52,16 @@ func TestStatusesAndBodies(t *testing.T) {
 		{"POST /connectors", `{"name":[1]}`, 400, `\"name\": a value must be a string`},
 		{"POST /connectors", `{"name":"a","config":[]}`, 400, `\"config\" must be an object, found an array`},
 
+		{"POST /connectors/flat1", `{"max.tasks":2}`, 201, `"tasks.max":"2"`},
+		{"POST /connectors/flat2", `{"connect.topicnames":"a; b;"}`, 201, `"topics":"a,b"`},
+		{"POST /connectors/flat3", `{"connect.topicname":"a","transforms":"t"}`, 201, `"transforms":"t,topicname"`},
+		{"POST /connectors/flat4", `{"key.converter":"org.apache.rocketmq.connect.runtime.converter.record.StringConverter"}`, 201, "kafka"},
+		{"POST /connectors/x", `{"connector.class":"org.apache.rocketmq.connect.file.FileSinkConnector"}`, 400, "do not run here"},
+		{"POST /connectors/x", `{"max.tasks":2,"tasks.max":3}`, 400, "remove one"},
+		{"POST " + existingPath, `{}`, 409, "already exists"},
+		{"POST " + existingPath + "/stop", "", 204, ""},
+		{"GET " + existingPath + "/stop", "", 405, "Method Not Allowed"},
+
 		{"POST /connectors/c/signals", `{"id":"7","type":"stop-snapshot"}`, 202, `{"id":"7"}`},
 		{"POST /connectors/c/signals", `{"type":"reload"}`, 400, "one of execute-snapshot"},
 		{"POST /connectors/c/signals", `{"type":"execute-snapshot"}`, 400, "data-collections"},

@@ -6,6 +6,8 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -25,10 +27,12 @@ func main() {
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "penstock",
-		Short: "Moves changes from databases into search engines and data lakes",
-		Long: "Penstock runs connectors: rows changed in MySQL appear in Elasticsearch and in a data lake.\n" +
-			"`penstock server` is all of it on one machine; " +
-			"put plugin binaries into plugin.path and POST connectors to /connectors.",
+		Short: "Copies tables between databases, files and lakes, and keeps them up to date",
+		Long: `Penstock copies tables between databases, files, lakes and search indexes, and
+keeps the copies up to date.
+
+  penstock copy postgres://app@db/shop ./export            copy once
+  penstock sync postgres://app@db/shop iceberg:///lake     copy, then follow`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
@@ -52,5 +56,32 @@ func rootCommand() *cobra.Command {
 	)
 	root.AddCommand(cli.Commands()...)
 	root.AddCommand(cli.PipelineCommands(localServer{})...)
+	groupCommands(root)
 	return root
+}
+
+// commandGroups has the sections of the help. The last one gets all commands that no other names.
+var commandGroups = []struct{ title, commands string }{
+	{"Copy tables:", "copy sync"},
+	{"Check and manage pipelines:", "plan verify cutover pipeline"},
+	{"Run and maintain a server:", "server broker worker doctor backup restore log tier"},
+	{"Work with connectors:", "connector plugin dlq lake"},
+	{"Work with topics and messages:", "topic group message mqtt bus"},
+	{"Control access:", "user acl access request audit"},
+	{"Other commands:", ""},
+}
+
+func groupCommands(root *cobra.Command) {
+	for _, group := range commandGroups {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
+		for _, command := range root.Commands() {
+			if slices.Contains(strings.Fields(group.commands), command.Name()) || command.GroupID+group.commands == "" {
+				command.GroupID = group.title
+			}
+		}
+	}
+
+	last := commandGroups[len(commandGroups)-1].title
+	root.SetHelpCommandGroupID(last)
+	root.SetCompletionCommandGroupID(last)
 }

@@ -36,6 +36,7 @@ type Connector[Config any] struct {
 
 // engineKeys are the settings of package cdc that apply to all sources. Pipelines set most of them.
 var engineKeys = []string{
+	"table.exclude.list",
 	"topic.prefix", tablestream.EnabledKey, tablestream.RulesKey, tablestream.SecretKey, tablestream.SecretCheckKey,
 	tablestream.HidingIDKey, tablestream.LoadsKey, "replica.max.row.bytes",
 }

@@ -73,14 +73,19 @@ type Config struct {
 
 	ReadsNewFormats bool `connect:"input.new.formats,default=false,group=Replica,importance=low" doc:"Whether a pipeline that began with a release without workbooks, zip archives and JSON arrays reads them from now on. Other pipelines always do."`
 
+	Entry     string `connect:"input.entry,default=,group=Replica,importance=low,affects=rows" doc:"Name of the only file or folder in input.path that is read, or a pattern with * and ?. Empty: all."`
+	Namespace string `connect:"input.namespace,default=,group=Replica,importance=low,affects=topics" doc:"Namespace of a pipeline's tables. Empty: the name of the folder."`
+	Copy      string `connect:"replica.copy,default=,group=Replica,importance=low" doc:"Makes the source read its tables once. Only penstock copy sets it."`
+
 	// Package cdc reads these.
-	IsReplica    bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
-	TopicPrefix  string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
-	Rules        string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`
-	Secret       connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
-	ChecksSecret bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether replica.secret is refused if it is shorter than 16 bytes, or a reference that the worker has not resolved. Pipelines set it for mask_secret."`
-	HidingID     string              `connect:"replica.hiding.id,default=,group=Replica,importance=low" doc:"Marks the records that were made with the present masks, so that sinks can tell them from older ones. Pipelines set it."`
-	Loads        string              `connect:"replica.loads,default=blocks,suggest=blocks|ranges,group=Replica,importance=low" doc:"How tables are loaded. With ranges, workers copy the rows to the targets while the changes go on. Pipelines set it."`
+	ExcludedTables string              `connect:"table.exclude.list,default=,selects,group=Replica,importance=low,affects=rows" doc:"Regular expressions of the tables that a pipeline leaves out, as namespace.table."`
+	IsReplica      bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
+	TopicPrefix    string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
+	Rules          string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`
+	Secret         connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
+	ChecksSecret   bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether replica.secret is refused if it is shorter than 16 bytes, or a reference that the worker has not resolved. Pipelines set it for mask_secret."`
+	HidingID       string              `connect:"replica.hiding.id,default=,group=Replica,importance=low" doc:"Marks the records that were made with the present masks, so that sinks can tell them from older ones. Pipelines set it."`
+	Loads          string              `connect:"replica.loads,default=blocks,suggest=blocks|ranges,group=Replica,importance=low" doc:"How tables are loaded. With ranges, workers copy the rows to the targets while the changes go on. Pipelines set it."`
 
 	Models        string        `connect:"replica.models,default=,group=Replica,importance=low" doc:"JSON object with the embedding models that vectors use. Only pipelines can set it."`
 	VectorCleanup time.Duration `connect:"replica.vectors.cleanup.ms,default=86400000,min=0,group=Replica,importance=low" doc:"Time between two removals of the stored vectors that no row uses; 0: never. Each removal reads the tables that have vectors."`
@@ -118,6 +123,8 @@ var Source = connectapi.Source[Config]{
 // urlParameters has the parameters of a pipeline's URL by the settings that they stand for.
 var urlParameters = map[string]string{
 	"input.file.pattern":      "pattern",
+	"input.entry":             "entry",
+	"input.namespace":         "namespace",
 	"input.format":            "format",
 	"input.new.formats":       "new_formats",
 	"file.charset":            "charset",
@@ -222,6 +229,9 @@ func newSettings(raw map[string]string) (*settings, error) {
 	var patternErr error
 	if s.pattern, err = regexp.Compile("^(?:" + cmp.Or(s.Pattern, "(?s).*") + ")$"); err != nil {
 		patternErr = connectapi.ConfigErrorf("input.file.pattern", "it must be a regular expression such as .*\\.csv: %w", err)
+	}
+	if s.Copy != "" { // it fails if a file changes, so it need not wait
+		s.MinimumAge = 0
 	}
 	s.HaltsOnError = s.HaltsOnError && s.OnError == "FAIL"
 	return s, errors.Join(patternErr, s.openStore(), s.checkOutput(), s.formatConfig.Check(), s.readSchemas())
@@ -344,7 +354,7 @@ func (s *settings) idleKeys() []idlekeys.Condition {
 	return append(buckets.IdleKeys(s.bucket.Cloud),
 		idlekeys.When(s.IsReplica, "in a pipeline", "topic", "error.topic", "error.path", "halt.on.error", "behavior.on.error",
 			"key.schema", "schema.generation.key.fields", "metadata.location"),
-		idlekeys.When(!s.IsReplica, "outside a pipeline", "input.new.formats"),
+		idlekeys.When(!s.IsReplica, "outside a pipeline", "input.new.formats", "input.namespace", "table.exclude.list"),
 		idlekeys.When(!s.moves(), "with cleanup.policy="+s.Cleanup, "finished.path"),
 		idlekeys.When(s.Host == "", "without sftp.host", withPrefix("sftp.", "tls.")...),
 		idlekeys.When(s.Bucket == "", "without aws.s3.bucket.name", withPrefix("aws.")...),

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,7 +63,7 @@ func describePart(p filereader.Part) (text string) {
 }
 
 func (s *settings) tableID(name string) cdc.TableID {
-	return cdc.TableID{Namespace: path.Base(s.location), Name: name}
+	return cdc.TableID{Namespace: cmp.Or(s.Namespace, path.Base(s.location)), Name: name}
 }
 
 // topOf returns the first element of a path. If that is a file, it is returned without its extensions.
@@ -122,7 +123,9 @@ func (in *inbox) listTables(ctx context.Context) (*listing, error) {
 func (in *inbox) plainTableOf(f inboxFile) string {
 	name, _, isInFolder := strings.Cut(strings.TrimLeft(f.name, "/"), "/")
 	if !isInFolder {
-		_, name = in.FormatOf(name)
+		if _, name = in.FormatOf(name); name == in.Entry { // its extension shows no format
+			name = cmp.Or(strings.TrimSuffix(name, path.Ext(name)), name)
+		}
 	}
 	return name
 }

@@ -53,6 +53,7 @@ type inbox struct {
 	readsNewFormats bool
 	unread          []unreadFile // of the last listing
 	contents        map[fileVersion]contents
+	firstListed     map[string]bool // the paths to which a copy keeps; nil before its first listing
 }
 
 // sighting is when a version of a file was first listed.
@@ -71,10 +72,20 @@ func (in *inbox) nameOf(filePath string) string {
 
 // enters reports whether the files in a folder below the top one count.
 func (in *inbox) enters(folder string) bool {
-	return in.IsRecursive && folder != in.FinishedPath && folder != in.ErrorPath && !workName.MatchString(path.Base(folder))
+	return in.IsRecursive && in.isInEntry(folder) && folder != in.FinishedPath && folder != in.ErrorPath && !workName.MatchString(path.Base(folder))
+}
+
+// isInEntry reports whether input.entry allows a path.
+func (in *inbox) isInEntry(filePath string) bool {
+	top, _, _ := strings.Cut(in.nameOf(filePath), "/")
+	isMatch, _ := path.Match(in.Entry, top) // a malformed pattern is a plain name
+	return in.Entry == "" || top == in.Entry || isMatch && strings.ContainsAny(in.Entry, "*?")
 }
 
 func (in *inbox) selects(e storage.Entry) bool {
+	if !in.isInEntry(e.Path) || in.firstListed != nil && !in.firstListed[e.Path] {
+		return false
+	}
 	for folder := path.Dir(in.nameOf(e.Path)); folder != "." && folder != "/"; folder = path.Dir(folder) {
 		if !in.enters(path.Join(in.Folder, folder)) {
 			return false
@@ -82,7 +93,7 @@ func (in *inbox) selects(e storage.Entry) bool {
 	}
 
 	base := path.Base(e.Path)
-	isWanted := !workName.MatchString(base) || in.IsReplica && isSetAside(base) // which is only reported
+	isWanted := base == in.Entry || !workName.MatchString(base) || in.IsReplica && isSetAside(base) // which is only reported
 	return isWanted && in.pattern.MatchString(base) && !strings.HasSuffix(e.Path, "/")
 }
 
@@ -91,9 +102,13 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 	began := time.Now()
 	var ignored []string
 	in.unread = nil
+	listed := map[string]bool{}
 	err = in.store.List(ctx, in.Folder, in.enters, func(e storage.Entry) {
 		if !in.selects(e) {
 			return
+		}
+		if in.Copy != "" {
+			listed[e.Path] = true
 		}
 
 		name := in.nameOf(e.Path)
@@ -103,7 +118,7 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 		table, _ := in.topOf(name)
 		format, _ := in.FormatOf(e.Path)
 		switch {
-		case isSetAside(path.Base(e.Path)):
+		case isSetAside(path.Base(e.Path)) && name != in.Entry:
 			in.unread = append(in.unread, unreadFile{name, table, causeSetAside})
 			return
 		case format == "" && (!in.readsNewFormats || !filereader.HasParts(name)):
@@ -114,6 +129,9 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if in.Copy != "" && in.firstListed == nil {
+		in.firstListed = listed
 	}
 
 	slices.SortFunc(files, func(a, b inboxFile) int { return strings.Compare(a.name, b.name) })

@@ -204,6 +204,10 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 	isSame := before.Digest == next.digest || before.Digest == t.pausedDigest(next.digest)
 	switch last := t.byID[id]; {
 	case t.pending[id] != nil: // it is compared with its files when that version has been defined
+	case t.Copy != "" && before.Digest != "" && before.Digest != next.digest:
+		if known.Problem == "" {
+			t.pause(id, fmt.Errorf("a file of table %s has changed during the copy. Run the copy again", id), next.digest)
+		}
 	case len(files) == 0 && (next.schema == nil || isSame && !t.replicas.IsLoading(id)): // its targets have no rows any more
 		t.replicas.Drop(id, 0)
 		t.status.Clear(codeAssumed, connectapi.Subject{Table: id.String()})

@@ -48,9 +48,10 @@ func historyTarget(cfg Config) (_ replica.Target, check func(context.Context) er
 	return target, func(ctx context.Context) error { return checkBucket(ctx, remote, target) }, nil
 }
 
+const bucketCheckTimeout = 20 * time.Second
+
 func checkBucket(ctx context.Context, remote *cloud.Store, target *history.BucketTarget) error {
-	const timeout = 20 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, bucketCheckTimeout)
 	defer cancel()
 
 	if err := remote.CheckBucket(ctx); err != nil {
@@ -63,7 +64,7 @@ func checkBucket(ctx context.Context, remote *cloud.Store, target *history.Bucke
 }
 
 func validateHistory(ctx context.Context, cfg Config) error {
-	_, check, err := historyTarget(cfg)
+	_, check, err := replicaTarget(&cfg)
 	if err != nil {
 		return err
 	}
@@ -71,20 +72,18 @@ func validateHistory(ctx context.Context, cfg Config) error {
 }
 
 func openHistory(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	target, _, err := historyTarget(cfg)
+	target, _, err := replicaTarget(&cfg)
 	if err != nil {
 		return nil, err
 	}
-	cfg.Mode = replica.History
 	return replica.Open(ctx, host, cfg.Config, target)
 }
 
 // openSession returns a session in which the worker writes the ranges of loads.
 func openSession(_ context.Context, cfg Config) (connectapi.Scanner, error) {
-	target, _, err := historyTarget(cfg)
+	target, _, err := replicaTarget(&cfg)
 	if err != nil {
 		return nil, err
 	}
-	cfg.Mode = replica.History
 	return replica.NewSession(cfg.Config, target), nil
 }

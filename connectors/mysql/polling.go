@@ -70,7 +70,10 @@ func (s *polledSession) Structures() cdc.StructureReader {
 func (s *polledSession) IdentifyDatabase(_ context.Context, namespace string) (string, error) {
 	switch row, err := s.conn.Row(1, dbidentity.MySQL(namespace)); {
 	case err == nil:
-		return row[0], nil
+		return dbidentity.MySQLReplica(row[0], func(columns int, statement string) [][]string {
+			rows, _ := s.conn.Rows(columns, statement) // MySQL and MariaDB each lack some variables
+			return rows
+		}), nil
 	case server.Code(err) == 0:
 		return "", err
 	}

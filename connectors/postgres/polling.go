@@ -77,7 +77,8 @@ func (s *polledSession) IdentifyDatabase(context.Context, string) (string, error
 	if server.Code(err) != "" && !server.IsTransient(err) { // the server only speaks PostgreSQL's protocol
 		return "", nil
 	}
-	return identity, err
+	link, _ := s.conn.Value(dbidentity.PostgreSQLStandby) // some services withhold its functions
+	return identity + "\n" + link, err
 }
 
 // Freeze returns the name of the snapshot with the start time of its server, since no other server has that snapshot.

@@ -1,8 +1,7 @@
 package parquetwrite
 
 import (
-	"encoding/binary"
-	"errors"
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -60,19 +59,13 @@ const magic = "PAR1"
 // SchemaOf returns the schema of a file, which a library has usually written without any rows. It must have no unsigned integers,
 // since their bounds have another order.
 func SchemaOf(file []byte) (*Schema, error) {
-	end := len(file) - len(magic) - 4
-	if end < 0 || int(binary.LittleEndian.Uint32(file[end:])) > end {
-		return nil, errors.New("a Parquet file has no footer")
-	}
-
-	var f footer
-	start := end - int(binary.LittleEndian.Uint32(file[end:]))
-	if err := thrift.Unmarshal(new(thrift.CompactProtocol), slices.Clone(file[start:end]), &f); err != nil {
-		return nil, fmt.Errorf("reading the footer of a Parquet file: %w", err)
+	f, _, err := readFooter(bytes.NewReader(file), int64(len(file)))
+	if err != nil {
+		return nil, err
 	}
 
 	s := &Schema{elements: f.Schema}
-	_, err := s.addChildren(Leaf{}, f.Schema[0], f.Schema[1:])
+	_, err = s.addChildren(Leaf{}, f.Schema[0], f.Schema[1:])
 	return s, err
 }
 

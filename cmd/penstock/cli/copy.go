@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/internal/pollspec"
@@ -29,64 +28,121 @@ type copyOptions struct {
 	replaces     bool
 	isConsistent bool
 	targets      targetFlags
+
+	format          string // of exported files
+	escapesFormulas bool
 }
 
 func (s *session) copyCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "copy {SOURCE TARGET... | -f FILE}",
-		Short: "Copy the tables of a database once",
-		Long: `Copies the tables and views of PostgreSQL, MySQL, MariaDB or SQLite, and exits. It needs only SELECT, creates nothing
-in the source, and keeps no data directory. It takes the URLs or the file of penstock sync.
+		Short: "Copy tables once, between databases, files and lakes",
+		Long: `Copies the tables of PostgreSQL, MySQL, MariaDB, SQLite, MongoDB or files, and exits. It only reads the source, and
+keeps no data directory.
 
-It refuses tables that a target already has. With --replace, those keep their rows until all tables are loaded.`,
-		Example: `  penstock copy postgres://reader@replica/shop iceberg:///var/lake
-  penstock copy mysql://reader@replica/shop sqlite:///tmp/shop.db --replace --consistent`,
+SOURCE and TARGET are URLs or paths, or - for standard input and output. A folder or a bucket gets one file for each
+table. A file such as orders.parquet, orders.csv.gz or orders.jsonl takes one table, and shop.db is SQLite. A missing
+password comes from PGPASSWORD, ~/.pgpass, MYSQL_PWD, ~/.my.cnf or a prompt.
+
+It refuses tables and files that a target already has. With --replace, those keep their rows until all tables are loaded.`,
+		Example: `  penstock copy postgres://app@db/shop ./export --tables 'orders,customer*'
+  penstock copy mysql://app@db/shop orders.parquet --query 'SELECT * FROM orders WHERE total > 100'
+  penstock copy postgres://app@db/shop s3://bucket/nightly --replace
+  penstock copy postgres://app@db/shop - --tables orders --format csv
+  penstock copy people.csv postgres://app@db/shop
+  penstock copy mongodb://db/shop shop.db`,
 	}
 
-	var o copyOptions
+	o := copyOptions{targets: targetFlags{changes: pollspec.Poll, isOfCopy: true}}
 	flags := command.Flags()
 	flags.StringVarP(&o.file, "file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
-	flags.BoolVar(&o.replaces, "replace", false, "replace the targets' existing tables, after all tables are loaded")
+	flags.BoolVar(&o.replaces, "replace", false, "replace the targets' existing tables and exported files, after all tables are loaded")
 	flags.BoolVar(&o.isConsistent, "consistent", false, "read all tables with one reader; only MySQL and MariaDB need it for one snapshot")
 	flags.StringVar(&o.targets.schema, "schema", "", "`rows`, or full for native types, defaults, indexes and constraints (default: rows)")
-	parent := flags.String("data-dir", "", "`folder` in which the copy keeps its temporary files (default: $TMPDIR)")
+	flags.StringVar(&o.format, "format", "", "`format` of exported files: parquet, csv or jsonl, or compressed as in csv.gz "+
+		"(default: as a file's name says, parquet in a folder, csv for -)")
+	flags.BoolVar(&o.escapesFormulas, "escape-formulas", false, "put ' before cells of CSV that a spreadsheet would run as formulas")
+	flags.String("data-dir", "", "`folder` in which the copy keeps its temporary files (default: $TMPDIR)")
+	o.targets.selection.addTo(command)
 	s.server.AddFlags(command, false)
+	command.SetFlagErrorFunc(adviseOnCopyFlag)
 
 	return s.local(command, func(ctx context.Context, args []string) error {
-		o.targets.changes = pollspec.Poll
-		file, err := s.pipelineToSync(ctx, o.file, args, o.targets)
-		if err == nil {
-			file, err = o.asCopy(file)
-		}
-		if err != nil {
-			return err
+		run := &copyRun{session: s, options: o, report: newCopyReport(time.Now()), out: s.stdout}
+		defer run.removeFolders()
+		if len(args) > 1 && slices.Contains(args[1:], "-") {
+			s.stdout = s.stderr
 		}
 
-		folder, remove, err := makeCopyFolder(*parent)
-		if err != nil {
-			return exitErrorf(exitFinding, "making a temporary folder: %w", err)
-		}
-		defer remove()
-		_ = flags.Set("data-dir", folder) // it takes any text
-
-		server, err := s.server.Prepare(command, false)
-		if err == nil {
-			server.Expect(file)
-			err = s.withServer(ctx, server, func(ctx context.Context) error { return s.copy(ctx, file) })
-		}
+		err := run.prepareAndCopy(ctx, command, args)
 		switch {
 		case err == nil:
-			return nil
+		case exitCodeOf(err) == exitUsage:
+			run.failure = failedUsage
 		case ctx.Err() != nil:
-			return exitErrorf(exitFinding, "the copy was interrupted: run it again, which also removes its remains")
+			run.failure = failedInterrupted
+			err = exitErrorf(exitFinding, "the copy was interrupted: run it again, which also removes its remains")
+		default:
+			err = exitErrorf(exitFinding, "%w", err)
 		}
-		return exitErrorf(exitFinding, "%w", err)
+		return errors.Join(err, run.printReport(err))
 	})
 }
 
-// makeCopyFolder makes the data directory of a copy, and removes those of copies that were killed. A copy locks its folder.
-func makeCopyFolder(parent string) (folder string, remove func(), err error) {
-	const pattern = "penstock-copy-*"
+// copyRun is one run of penstock copy.
+type copyRun struct {
+	*session
+	options copyOptions
+	report  *copyReport
+	failure failureKind // that an error would be of now
+
+	folder   string // for temporary files
+	removals []func()
+	exports  map[string]export // by target
+	out      io.Writer         // standard output; if that gets rows, the session prints to standard error
+}
+
+func (r *copyRun) removeFolders() {
+	for _, remove := range r.removals {
+		remove()
+	}
+}
+
+func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, args []string) error {
+	dataDir, remove, err := makeCopyFolder(command.Flag("data-dir").Value.String(), "penstock-copy-*")
+	if err != nil {
+		return fmt.Errorf("making a temporary folder: %w", err)
+	}
+	r.folder, r.removals = filepath.Dir(dataDir), append(r.removals, remove)
+	_ = command.Flags().Set("data-dir", dataDir) // it takes any text
+
+	if args, err = r.prepareSource(ctx, args); err != nil {
+		return err
+	}
+	file, err := r.pipelineToSync(ctx, r.options.file, args, r.options.targets)
+	if err == nil {
+		err = r.prepareExports(file)
+	}
+	if err == nil {
+		file, err = r.options.asCopy(file)
+	}
+	if err != nil {
+		return err
+	}
+
+	server, err := r.server.Prepare(command, false)
+	if err != nil {
+		return err
+	}
+	server.Expect(file)
+	if err := r.withServer(ctx, server, func(ctx context.Context) error { return r.copy(ctx, file) }); err != nil {
+		return err
+	}
+	return r.printRows(ctx)
+}
+
+// makeCopyFolder returns a path in a new temporary folder, and removes those of copies that were killed. A copy locks its folder.
+func makeCopyFolder(parent, pattern string) (folder string, remove func(), err error) {
 	lock := func(folder string) (*os.File, error) {
 		f, err := os.Open(folder)
 		if err == nil {
@@ -95,7 +151,9 @@ func makeCopyFolder(parent string) (folder string, remove func(), err error) {
 		return f, err
 	}
 
-	parent = cmp.Or(parent, os.TempDir())
+	if parent, err = filepath.Abs(cmp.Or(parent, os.TempDir())); err != nil {
+		return "", nil, err
+	}
 	earlier, _ := filepath.Glob(filepath.Join(parent, pattern, "state")) // a folder is locked before it gets this one
 	for _, state := range earlier {
 		f, err := lock(filepath.Dir(state))
@@ -137,8 +195,9 @@ func (o copyOptions) asCopy(p api.Pipeline) (api.Pipeline, error) {
 		if target.Mode != "" && target.Mode != "mirror" {
 			return p, usageErrorf("targets.%s: a copy has no changes that the mode %s could keep; remove mode", name, target.Mode)
 		}
-		if o.replaces && target.SSH == p.Source.SSH && isSameDatabase(p.Source.URL, target.URL) {
-			return p, usageErrorf("targets.%s is the source's own database, whose tables --replace would overwrite; "+
+		isExport := target.Config[pollspec.ExportKey] != ""
+		if o.replaces && !isExport && target.SSH == p.Source.SSH && isSameDatabase(p.Source.URL, target.URL) {
+			return p, usageErrorf("target %s is the source's own database, whose tables --replace would overwrite; "+
 				"choose another target", name)
 		}
 		target.Adopt = nil
@@ -159,49 +218,48 @@ func atCopyStep(p api.Pipeline, step string) api.Pipeline {
 	return p
 }
 
-func (s *session) copy(ctx context.Context, file api.Pipeline) error {
-	began := time.Now()
-	plan, err := s.worker.PlanPipeline(ctx, file)
+// check makes the plan of a copy, and returns an error unless all its tables can be copied.
+func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
+	plan, err := r.planWithLogins(ctx, file)
 	if err != nil {
 		return err
 	}
+	if err := cmp.Or(r.options.targets.selection.checkPatterns(plan), r.checkSingleFiles(plan)); err != nil {
+		r.failure = failedSelection
+		return err
+	}
 	if problems := obstaclesOfCopy(plan); len(problems) > 0 {
+		r.failure = failureOfPlan(plan)
 		return fmt.Errorf("nothing was copied:\n%s", listProblems(problems))
 	}
+
 	for _, w := range plan.Warnings {
 		if _, isOfTarget := file.Targets[w.Subject]; isOfTarget { // the source's come with its status
-			s.noteOnce([]string{w.Subject + ": " + w.Message})
+			r.noteOnce([]string{w.Subject + ": " + w.Message})
 		}
 	}
-
-	if _, err := s.runCopyStep(ctx, file, s.stderr); err != nil {
-		return fmt.Errorf("the copy has failed, and the tables that the targets had are as they were:\n%w", err)
-	}
-	status, err := s.runCopyStep(ctx, atCopyStep(file, pollspec.CopyFinishes), io.Discard)
-	if err != nil {
-		return fmt.Errorf("all tables were loaded, but only some may be in place. Run the copy again with --replace:\n%w", err)
-	}
-	if err := s.handCopyOver(ctx, file.Name); err != nil {
-		return fmt.Errorf("the tables are copied, but the last step has failed, and they may still have Penstock's state: %w", err)
-	}
-
-	if s.format != tableFormat {
-		return s.print(status, pipelinesTable(status))
-	}
-	return s.printText(summarizeCopy(status, time.Since(began)))
+	return nil
 }
 
-func summarizeCopy(status api.PipelineStatus, took time.Duration) string {
-	var tables, rows int64
-	for _, t := range status.Tables {
-		var most int64
-		for _, state := range t.Targets {
-			most = max(most, state.Rows)
-		}
-		tables, rows = tables+int64(min(len(t.Targets), 1)), rows+most
+func (r *copyRun) copy(ctx context.Context, file api.Pipeline) error {
+	file = r.withPasswords(ctx, file)
+	if err := r.check(ctx, &file); err != nil {
+		return err
 	}
-	return fmt.Sprintf("Copied %s with %s in %.1f s.\n", english.Plural(int(tables), "table", ""), english.Plural(int(rows), "row", ""),
-		took.Seconds())
+
+	r.failure = failedLoad
+	if err := r.runCopyStep(ctx, file, r.stderr, r.report); err != nil {
+		return fmt.Errorf("the copy has failed, and the tables that the targets had are as they were:\n%w", err)
+	}
+
+	r.failure = failedSwap
+	if err := r.runCopyStep(ctx, atCopyStep(file, pollspec.CopyFinishes), io.Discard, r.report); err != nil {
+		return fmt.Errorf("all tables were loaded, but only some may be in place. Run the copy again with --replace:\n%w", err)
+	}
+	if err := r.handCopyOver(ctx, file.Name); err != nil {
+		return fmt.Errorf("the tables are copied, but the last step has failed, and they may still have Penstock's state: %w", err)
+	}
+	return nil
 }
 
 // obstaclesOfCopy returns what would keep a copy from being complete.
@@ -222,7 +280,7 @@ func obstaclesOfCopy(plan api.PipelinePlan) (problems []string) {
 	}
 
 	if len(problems) == 0 && len(plan.Tables) == 0 {
-		return []string{"the source has no table that the user can see and that the rules match"}
+		return append([]string{"the source has no table that the user can see and that is selected"}, describeLeftOut(plan)...)
 	}
 	return problems
 }
@@ -236,17 +294,18 @@ func listProblems(problems []string) string {
 }
 
 // runCopyStep applies the pipeline of a step, and waits until all tables have done that, or one can't.
-func (s *session) runCopyStep(ctx context.Context, file api.Pipeline, progress io.Writer) (api.PipelineStatus, error) {
+func (s *session) runCopyStep(ctx context.Context, file api.Pipeline, progress io.Writer, report *copyReport) error {
 	result, err := s.worker.ApplyPipeline(ctx, file)
 	if err != nil {
-		return api.PipelineStatus{}, err
+		return err
 	}
 	s.noteOnce(result.Warnings)
 
 	var problems []string
 	goal, shown := newCatchUpGoal(), newProgress(progress, &s.causes)
 	shown.isOfCopy = true
-	status, err := s.followWith(ctx, file.Name, shown, func(status api.PipelineStatus) (isOver bool, _ error) {
+	_, err = s.followWith(ctx, file.Name, shown, func(status api.PipelineStatus) (isOver bool, _ error) {
+		report.note(status, time.Now())
 		if goal.barrier == 0 && status.Source.HasListed {
 			info, err := s.worker.SendBarrier(ctx, file.Name)
 			goal.barrier = info.Barrier
@@ -265,7 +324,7 @@ func (s *session) runCopyStep(ctx context.Context, file api.Pipeline, progress i
 	if err == nil && len(problems) > 0 {
 		err = errors.New(listProblems(problems))
 	}
-	return status, err
+	return err
 }
 
 func (s *session) handCopyOver(ctx context.Context, name string) error {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -46,20 +47,30 @@ func (l loadRates) next(rows []tableRow, now time.Time) loadRates {
 // describe returns the rows of a table, and as far as they are known, the ranges and the average rate of its load, and the
 // time that is left.
 func (l loadRates) describe(r tableRow, now time.Time) string {
+	return l.describeWithin(r, now, math.MaxInt)
+}
+
+// describeWithin is like describe for a limited width. The ranges give way first, and the time that is left never does.
+func (l loadRates) describeWithin(r tableRow, now time.Time, width int) string {
 	const minSpan = 2 * time.Second
-	text, s := r.describeRows()+" rows", l[[2]string{r.name, r.target}]
+	var ranges, speed, timeLeft string
 	if r.ExpectedRanges > 1 {
-		text += fmt.Sprintf(", %d of about %d ranges", r.Ranges, r.ExpectedRanges)
-	}
-	if s.last.at.Sub(s.first.at) < minSpan || !s.hasGrown {
-		return text
+		ranges = fmt.Sprintf(", %d of about %d ranges", r.Ranges, r.ExpectedRanges)
 	}
 
-	rate := float64(s.last.rows-s.first.rows) / now.Sub(s.first.at).Seconds()
-	text += fmt.Sprintf(", %.0f rows/s", rate)
-	if left := r.ExpectedRows - r.Rows; left > 0 {
-		const maxSeconds = 1e9 // so that it fits into a duration
-		text += fmt.Sprintf(", %s left", time.Duration(min(float64(left)/rate+1, maxSeconds))*time.Second)
+	if s := l[[2]string{r.name, r.target}]; s.hasGrown && s.last.at.Sub(s.first.at) >= minSpan {
+		rate := float64(s.last.rows-s.first.rows) / now.Sub(s.first.at).Seconds()
+		speed = fmt.Sprintf(", %.0f rows/s", rate)
+		if left := r.ExpectedRows - r.Rows; left > 0 {
+			const maxSeconds = 1e9 // so that it fits into a duration
+			timeLeft = fmt.Sprintf(", %s left", time.Duration(min(float64(left)/rate+1, maxSeconds))*time.Second)
+		}
 	}
-	return text
+
+	for _, details := range []string{ranges + speed, speed, ""} {
+		if text := r.describeRows() + " rows" + details + timeLeft; len(text) <= width {
+			return text
+		}
+	}
+	return fmt.Sprint(r.Rows, " rows", timeLeft)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,6 +49,7 @@ type PreparedServer struct {
 // PipelineCommands returns the commands copy, plan, sync, verify, cutover and pipeline, to be added to the root command.
 func PipelineCommands(server LocalServer) []*cobra.Command {
 	s := &session{format: tableFormat, timeout: defaultTimeout, server: server, noted: map[string]bool{}}
+	s.passwordOrigins = map[string]string{}
 	return []*cobra.Command{s.copyCommand(), s.planCommand(), s.syncCommand(), s.verifyCommand(), s.cutoverCommand(), s.pipelineCommand()}
 }
 
@@ -126,7 +128,17 @@ func (s *session) forPipelines(command *cobra.Command, run action) *cobra.Comman
 		if err != nil {
 			return err
 		}
-		return s.withServer(ctx, server, func(ctx context.Context) error { return run(ctx, args) })
+		return s.withServer(ctx, server, func(ctx context.Context) (err error) {
+			if slices.Contains([]string{"list", "get", "status", "apply"}, command.Name()) { // they need no stored login
+				_, err = s.restorePasswords(ctx)
+			} else {
+				err = s.requirePasswords(ctx)
+			}
+			if err != nil {
+				return err
+			}
+			return run(ctx, args)
+		})
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -61,7 +62,10 @@ It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
 		var plan api.PipelinePlan
 		err = s.withPlanningServer(ctx, command, &o, func(ctx context.Context) (err error) {
 			if file, err = s.fileToPlan(ctx, file, o); err == nil {
-				plan, err = s.worker.PlanPipeline(ctx, file)
+				plan, err = s.planWithLogins(ctx, &file)
+			}
+			if unmatched := o.targets.selection.checkPatterns(plan); unmatched != nil {
+				plan.IsOK, plan.Problems = false, []api.PlanMessage{{Message: unmatched.Error()}}
 			}
 			if err == nil && o.reverses {
 				file, plan, err = s.planWayBack(ctx, file, plan)
@@ -124,7 +128,7 @@ func (s *session) fileToPlan(ctx context.Context, file api.Pipeline, o planOptio
 	if o.adopts {
 		file = withAdoption(file)
 	}
-	return file, nil
+	return s.withPasswords(ctx, file), o.targets.selection.checkQuery(file)
 }
 
 // printPipelinePlan prints a plan, and returns an error unless the plan is OK.
@@ -422,7 +426,7 @@ func describeProblems(plan api.PipelinePlan, file api.Pipeline) []string {
 		if target := file.Targets[subject]; len(target.Connector) > 0 {
 			return subject + " (" + pipelinefile.AddressOf(target) + ")"
 		}
-		return subject + " (" + pipelinefile.MaskedURL(cmp.Or(file.Targets[subject].URL, file.Source.URL)) + ")"
+		return subject + " (" + pipelinefile.MaskedURL(logins.WithoutReference(cmp.Or(file.Targets[subject].URL, file.Source.URL))) + ")"
 	})
 
 	for _, table := range plan.Tables {

@@ -14,6 +14,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
+	"golang.org/x/term"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/rest/api"
@@ -32,6 +33,8 @@ type progress struct {
 	out  io.Writer
 	bars *mpb.Progress // nil without a terminal
 
+	width, maxBars int // that fit the terminal
+
 	isOfCopy bool // a table that has all its rows is "loaded"
 
 	slots   []*bar
@@ -49,12 +52,22 @@ type bar struct {
 	name, detail atomic.Pointer[string]
 }
 
-const barSteps = 1000
+const barSteps, barWidth = 1000, 16
+
+// fromLineStart begins each write in the first column, since the echo of Ctrl-C moves the cursor.
+type fromLineStart struct{ io.Writer }
+
+func (w fromLineStart) Write(text []byte) (int, error) {
+	n, err := w.Writer.Write(append([]byte{'\r'}, text...))
+	return max(n-1, 0), err
+}
 
 func newProgress(out io.Writer, causes *printedCauses) *progress {
 	p := &progress{out: out, causes: causes, printed: map[string]string{}, loadLine: time.Now()}
 	if file, isFile := out.(*os.File); isFile && isatty.IsTerminal(file.Fd()) && os.Getenv("TERM") != "dumb" {
-		p.bars = mpb.New(mpb.WithOutput(out), mpb.WithWidth(24))
+		width, height, _ := term.GetSize(int(file.Fd())) // 0 if they are unknown
+		p.width, p.maxBars = cmp.Or(width, 80)-1, min(maxBars, max(cmp.Or(height, 24)-2, 1))
+		p.bars = mpb.New(mpb.WithOutput(fromLineStart{out}), mpb.WithWidth(p.width), mpb.WithAutoRefresh())
 		p.out = p.bars // it prints lines above the bars
 	}
 	return p
@@ -209,18 +222,21 @@ func (p *progress) printNew(lines, causes map[string]string, status api.Pipeline
 }
 
 func (p *progress) updateBars(rows []tableRow, status api.PipelineStatus, now time.Time) {
-	if len(rows) > maxBars {
+	if len(rows) > p.maxBars {
 		urgency := func(r tableRow) int {
 			return slices.Index([]bool{r.isHalted(), r.isLoading() && r.Rows > 0, r.isLoading(), true}, true)
 		}
 		slices.SortStableFunc(rows, func(a, b tableRow) int { return urgency(a) - urgency(b) })
-		rows = rows[:maxBars]
+		rows = rows[:p.maxBars]
 	}
 
 	if p.summary == nil {
 		p.summary = p.addBar(mpb.NopStyle(), maxBars)
 	}
-	p.summary.show(status.Name+":", cmp.Or(describeCounts(status), "starting"), 0)
+	// Room is left for the bar, the blanks around it, and the state.
+	nameWidth := min(p.width/4, 40)
+	room := p.width - nameWidth - barWidth - len("  resyncing ")
+	p.summary.show(lastRunes(status.Name+":", nameWidth), cmp.Or(describeCounts(status), "starting"), 0)
 	for len(p.slots) > len(rows) {
 		p.slots[len(p.slots)-1].Abort(true)
 		p.slots = p.slots[:len(p.slots)-1]
@@ -240,10 +256,10 @@ func (p *progress) updateBars(rows []tableRow, status api.PipelineStatus, now ti
 			detail = fmt.Sprintf("%-9s %d rows", r.State, r.Rows)
 		}
 		if r.isLoading() || r.isHalted() {
-			detail = fmt.Sprintf("%-9s %s", r.State, p.rates.describe(r, now))
+			detail = fmt.Sprintf("%-9s %s", r.State, p.rates.describeWithin(r, now, room))
 			done = min(barSteps*r.Rows/max(r.ExpectedRows, r.Rows, 1), barSteps-1)
 		}
-		p.slots[i].show(oneLine(name), detail, done)
+		p.slots[i].show(lastRunes(oneLine(name), nameWidth), detail, done)
 	}
 }
 
@@ -253,7 +269,7 @@ func (p *progress) addBar(style mpb.BarFillerBuilder, place int) *bar {
 	b.detail.Store(new(""))
 
 	// A bar that is made without a total does not end when it is full, so a resync can use it again.
-	b.Bar = p.bars.New(0, style, mpb.BarPriority(place),
+	b.Bar = p.bars.New(0, style, mpb.BarPriority(place), mpb.BarWidth(barWidth),
 		mpb.PrependDecorators(decor.Any(func(decor.Statistics) string { return *b.name.Load() }, decor.WCSyncWidthR)),
 		mpb.AppendDecorators(decor.Any(func(decor.Statistics) string { return *b.detail.Load() })))
 	b.SetTotal(barSteps, false)
@@ -261,11 +277,15 @@ func (p *progress) addBar(style mpb.BarFillerBuilder, place int) *bar {
 }
 
 func (b *bar) show(name, detail string, done int64) {
-	const maxName = 40
-	if runes := []rune(name); len(runes) > maxName {
-		name = "…" + string(runes[len(runes)-maxName+1:])
-	}
 	b.name.Store(&name)
 	b.detail.Store(&detail)
 	b.SetCurrent(done)
+}
+
+// lastRunes shortens a name at its start.
+func lastRunes(name string, limit int) string {
+	if runes := []rune(name); len(runes) > limit && limit > 0 {
+		return "…" + string(runes[len(runes)-limit+1:])
+	}
+	return name
 }

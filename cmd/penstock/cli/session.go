@@ -16,6 +16,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
 
+	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -68,6 +69,9 @@ type session struct {
 	ownServer *PreparedServer // nil unless it runs in this process
 	noted     map[string]bool // the warnings about a pipeline that were printed
 	causes    printedCauses
+
+	logins          logins.Finder
+	passwordOrigins map[string]string // by the variable of a login
 
 	passwordKeys map[string][]string // by connector class, as far as the worker was asked
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -65,6 +65,9 @@ table has failed or is paused, after it has finished the others, or if a server 
 			file = withAdoption(file)
 		}
 		if o.isToShow {
+			if err := o.targets.selection.checkQuery(file); err != nil {
+				return err
+			}
 			return s.printPipelineFile(file)
 		}
 
@@ -76,6 +79,8 @@ table has failed or is paused, after it has finished the others, or if a server 
 		switch isInterrupted := errors.Is(err, context.Canceled) && ctx.Err() != nil; {
 		case err == nil || isInterrupted && !o.isOnce:
 			return nil
+		case exitCodeOf(err) == exitUsage:
+			return err
 		case isInterrupted:
 			return exitErrorf(exitFinding, "it was interrupted before the targets had caught up: run it again to resume")
 		}
@@ -92,35 +97,6 @@ func (s *session) fileOrName(ctx context.Context, o syncOptions, urls []string) 
 		return api.Pipeline{}, usageErrorf("--pipeline runs a pipeline as it is stored: leave out the URLs, the file and the flags that change it")
 	}
 	return api.Pipeline{Name: o.stored}, nil
-}
-
-func (s *session) pipelineToSync(ctx context.Context, path string, urls []string, flags targetFlags) (api.Pipeline, error) {
-	if err := flags.check(); err != nil {
-		return api.Pipeline{}, err
-	}
-
-	switch {
-	case path != "" && len(urls) == 0:
-		return s.readPipelineWith(ctx, path, flags)
-	case path != "" || len(urls) < 2:
-		return api.Pipeline{}, usageErrorf("give either the URL of a source and those of one or more targets, or -f FILE")
-	}
-
-	source, err := pipelinefile.ParseURL(urls[0])
-	if err != nil {
-		return api.Pipeline{}, usageErrorf("the URL of the source: %v", err)
-	}
-	p := api.Pipeline{Name: nameFrom(databaseOf(source), "pipeline"), Source: api.PipelineSource{URL: urls[0]}}
-	p.Targets, err = nameTargets(urls[1:], nil)
-	return flags.applyTo(p), err
-}
-
-// databaseOf returns the name of a source's database. That of SQLite is the name of its file.
-func databaseOf(source *pipelinefile.URL) string {
-	if source.Scheme == "sqlite" {
-		return strings.TrimSuffix(filepath.Base(source.Path), filepath.Ext(source.Path))
-	}
-	return source.Database()
 }
 
 var notInName = regexp.MustCompile(`\$\{[^}]*\}|[^A-Za-z0-9_-]+`)
@@ -145,7 +121,7 @@ func nameTargets(urls []string, stored map[string]api.PipelineTarget) (map[strin
 
 		names := pipelinefile.TargetNames(api.Pipeline{Targets: stored})
 		isSame := func(name string) bool {
-			return stored[name].URL == pipelinefile.MaskedURL(text) && targets[name].URL == ""
+			return logins.WithoutReference(stored[name].URL) == pipelinefile.MaskedURL(text) && targets[name].URL == ""
 		}
 		if at := slices.IndexFunc(names, isSame); at >= 0 {
 			targets[names[at]] = api.PipelineTarget{URL: text}
@@ -169,11 +145,13 @@ func nameTargets(urls []string, stored map[string]api.PipelineTarget) (map[strin
 }
 
 func (s *session) readPipeline(ctx context.Context, path string) (api.Pipeline, error) {
-	return s.readPipelineWith(ctx, path, targetFlags{})
+	return s.readPipelineWith(ctx, path, func(p api.Pipeline) (api.Pipeline, error) { return p, nil })
 }
 
-// readPipelineWith applies some flags before it checks the file, since its keys may depend on them.
-func (s *session) readPipelineWith(ctx context.Context, path string, flags targetFlags) (api.Pipeline, error) {
+// readPipelineWith adjusts a file before it checks that, since its keys may depend on flags.
+func (s *session) readPipelineWith(
+	ctx context.Context, path string, adjust func(api.Pipeline) (api.Pipeline, error),
+) (api.Pipeline, error) {
 	if strings.Contains(path, "://") {
 		return api.Pipeline{}, usageErrorf("-f takes a file, and no URL")
 	}
@@ -184,7 +162,9 @@ func (s *session) readPipelineWith(ctx context.Context, path string, flags targe
 
 	p, err := pipelinefile.Parse(text)
 	if err == nil {
-		p = flags.applyTo(p)
+		p, err = adjust(p)
+	}
+	if err == nil {
 		err = pipelinefile.Check(p)
 	}
 	if err != nil {
@@ -249,6 +229,9 @@ func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipe
 // applyToSync stores a pipeline, and returns it as it is stored.
 func (s *session) applyToSync(ctx context.Context, file api.Pipeline, o syncOptions, dataDir string) (api.Pipeline, error) {
 	if o.stored != "" {
+		if err := s.requirePasswords(ctx); err != nil {
+			return file, err
+		}
 		return s.worker.Pipeline(ctx, o.stored)
 	}
 
@@ -259,7 +242,7 @@ func (s *session) applyToSync(ctx context.Context, file api.Pipeline, o syncOpti
 	if o.adopts { // the targets may have other names now
 		file = withAdoption(file)
 	}
-	result, err := s.worker.ApplyPipeline(ctx, file)
+	result, err := s.applyChecked(ctx, file, o.targets.selection)
 	if err != nil {
 		return file, err
 	}
@@ -270,6 +253,35 @@ func (s *session) applyToSync(ctx context.Context, file api.Pipeline, o syncOpti
 		}
 	}
 	return file, nil
+}
+
+// applyChecked applies a pipeline with the passwords of the databases' clients. It makes a plan, which takes time, only to check
+// new patterns or after a refused login.
+func (s *session) applyChecked(ctx context.Context, file api.Pipeline, chosen selection) (none api.PipelineResult, _ error) {
+	if err := chosen.checkQuery(file); err != nil {
+		return none, err
+	}
+	file = s.withPasswords(ctx, file)
+	if _, err := s.restorePasswords(ctx); err != nil {
+		return none, err
+	}
+
+	stored, _ := s.worker.Pipeline(ctx, file.Name) // it may be new
+	if chosen.tables+chosen.excluded == "" || hasSameTables(file, stored) {
+		result, err := s.worker.ApplyPipeline(ctx, file)
+		if err == nil || len(loginsOf(file)) == 0 || !refusedPassword.MatchString(err.Error()) {
+			return result, err
+		}
+	}
+
+	plan, err := s.planWithLogins(ctx, &file)
+	if err := cmp.Or(err, chosen.checkPatterns(plan)); err != nil {
+		return none, err
+	}
+	if hasRefusedLogin(plan) {
+		return none, errors.New(listProblems(describeProblems(plan, file)))
+	}
+	return s.worker.ApplyPipeline(ctx, file)
 }
 
 // adjustToStored returns the file to apply, given what the data directory has.
@@ -295,10 +307,12 @@ func (s *session) adjustToStored(ctx context.Context, file api.Pipeline, isFromU
 	if err != nil {
 		return file, err
 	}
-	if len(stored.Tables) > 0 || len(stored.Documents)+len(stored.Queries) > 0 { // a pipeline with only documents copies no table
+	if len(stored.Tables)+len(stored.Documents)+len(stored.Queries) > 0 && !fitsFlags(stored) {
 		return file, fmt.Errorf("the pipeline %s in the data directory has rules for its tables, which URLs alone would remove: "+
 			"run penstock sync -f with its file", file.Name)
 	}
+
+	file = withStoredSelection(file, stored)
 
 	var urls []string
 	for _, name := range pipelinefile.TargetNames(file) {

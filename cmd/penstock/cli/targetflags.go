@@ -19,9 +19,13 @@ type targetFlags struct {
 	consistency string
 
 	changes, every string // of the source
+	selection      selection
+
+	isOfCopy bool // plain files can be targets
 }
 
 func (f *targetFlags) addTo(command *cobra.Command) {
+	f.selection.addTo(command)
 	flags := command.Flags()
 	flags.StringVar(&f.changes, "changes", "", "`log` to read the binlog or WAL, or poll, which needs only SELECT (default: log)")
 	flags.StringVar(&f.every, "every", "", "`time` between two rounds of polling (default: 1m)")
@@ -35,7 +39,7 @@ func (f targetFlags) check() error {
 	case f.changes != "" && f.changes != "log" && f.changes != pollspec.Poll:
 		return usageErrorf("--changes must be log or poll")
 	case !slices.Contains([]string{"", tablestream.RowsSchema, tablestream.FullSchema, tablestream.DatabaseSchema}, f.schema):
-		return usageErrorf("--schema must be rows, full or database")
+		return usageErrorf("--schema must be rows, full or database. To choose the tables of one schema, use --tables 'NAME.*'")
 	case f.consistency != "" && f.consistency != tablestream.TableConsistency && f.consistency != tablestream.Transactional:
 		return usageErrorf("--consistency must be table or transactional")
 	}

@@ -237,9 +237,8 @@ func (t *task) identifyDatabases(ctx context.Context) (identities []string, _ er
 		if err != nil {
 			return nil, fmt.Errorf("asking the server for its identity: %w", err)
 		}
-		if identity != "" {
-			identities = append(identities, identity)
-		}
+		// Further lines name the links of a replica to its primary.
+		identities = append(identities, strings.FieldsFunc(identity, func(r rune) bool { return r == '\n' })...)
 	}
 	return identities, nil
 }

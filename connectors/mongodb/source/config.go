@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
+	"github.com/penstockio/penstock/internal/pollspec"
 )
 
 const uriKey = "mongodb.connection.string"
@@ -45,6 +46,8 @@ type Config struct {
 
 	SnapshotMode string `connect:"snapshot.mode,default=initial,suggest=initial|when_needed|always|initial_only|no_data|never" doc:"When collections are read: initial, at the first start; when_needed, also when the oplog has lost the offset; always; initial_only, without streaming; or no_data."`
 	MaxRetries   int    `connect:"errors.max.retries,default=-1,min=-1,importance=low" doc:"How often in a row the task connects again; -1: without end."`
+
+	Copy string `connect:"replica.copy,default=,group=Replica,importance=low" doc:"Makes the source read its tables once. Only penstock copy sets it."`
 
 	dial.SSHConfig
 	cdc.Config
@@ -132,6 +135,9 @@ func newSettings(raw map[string]string) (*settings, error) {
 		if value := strings.TrimSpace(raw[key]); value != "" && !strings.EqualFold(value, "false") {
 			return nil, connectapi.ConfigErrorf(key, "%s is not supported for MongoDB; remove it", key)
 		}
+	}
+	if s.Copy == pollspec.CopyAlone {
+		return nil, errNoSnapshot
 	}
 	if s.IsReplica && (s.Mode != "change_streams_update_full" || s.UpdateType != "lookup") {
 		return nil, connectapi.ConfigErrorf("capture.mode", "a pipeline looks up the whole document of each update; remove capture.mode "+
@@ -227,11 +233,13 @@ func validate(ctx context.Context, cfg Config) error {
 		if err != nil {
 			return err
 		}
-		changes, err := d.watch(ctx, position{time: now})
-		if err != nil {
-			return err
+		if !s.isCopy() {
+			changes, err := d.watch(ctx, position{time: now})
+			if err != nil {
+				return err
+			}
+			server.Close(changes)
 		}
-		server.Close(changes)
 
 		captured, err := d.listCaptured(ctx, collectionType)
 		if err != nil {

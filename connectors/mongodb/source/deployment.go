@@ -38,6 +38,9 @@ func (d deployment) command(ctx context.Context, name string) (bson.Raw, error) 
 
 // clusterTime returns the time of the last write.
 func (d deployment) clusterTime(ctx context.Context) (now bson.Timestamp, err error) {
+	if d.isCopy() {
+		return copyTime, nil
+	}
 	response, err := d.command(ctx, "ping")
 	if err != nil {
 		return now, err
@@ -154,6 +157,9 @@ func (d deployment) uuidOf(ctx context.Context, id cdc.TableID) ([]byte, error) 
 func (d deployment) find(ctx context.Context, id cdc.TableID, after bson.Timestamp, q server.Query, visit func(bson.Raw) error) error {
 	majority := options.Collection().SetReadConcern(readconcern.Majority())
 	q.Collection = d.client.Database(id.Namespace).Collection(id.Name, majority)
+	if d.isCopy() {
+		return q.Each(ctx, visit)
+	}
 
 	return d.client.UseSession(ctx, func(ctx context.Context) error {
 		if err := mongo.SessionFromContext(ctx).AdvanceOperationTime(&after); err != nil {

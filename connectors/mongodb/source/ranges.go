@@ -148,7 +148,10 @@ func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table,
 	})
 
 	if server.HasCode(err, namespaceNotFound) || server.HasCode(err, queryPlanKilled) {
-		return tablescan.ErrChanged
+		err = tablescan.ErrChanged
+	}
+	if s.deployment.isCopy() && errors.Is(err, tablescan.ErrChanged) { // no event will tell of that
+		return errReplacedInCopy
 	}
 	return err
 }

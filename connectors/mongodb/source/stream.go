@@ -50,6 +50,9 @@ func (t *task) Follow(ctx context.Context, run func(cdc.Stream) error) error {
 }
 
 func (t *task) withStream(ctx context.Context, run func(*stream) error) error {
+	if t.isCopy() {
+		return run(&stream{task: t, isIdle: true})
+	}
 	if err := t.checkIdentity(ctx); err != nil {
 		return err
 	}
@@ -153,7 +156,7 @@ func (s *stream) FindEnd() (func() (bool, error), error) {
 	}
 	end, err := s.clusterTime(s.ctx)
 
-	isDefined := false
+	isDefined := s.isCopy() // which keeps to its first collections
 	return func() (bool, error) {
 		if !s.hasRead(end) {
 			return false, nil

@@ -30,7 +30,7 @@ func (t *task) showUnreplicable() error {
 	t.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool { return !t.isTimeSeries(id) || slices.Contains(series, id) })
 	for _, id := range series {
 		problem := fmt.Sprintf("%s is a time series collection, for which MongoDB has no change stream. Leave it out with the "+
-			"pipeline's tables, or with collection.exclude.list", id)
+			"pipeline's tables, or with --exclude-tables", id)
 		t.replicas.Define(cdc.Version{ID: id, Problem: problem, Note: timeSeriesNote})
 	}
 

@@ -55,7 +55,7 @@ func TestAWrongURLIsExplainedInItsOwnWords(t *testing.T) {
 			withPassword(other.url), withPassword(source.url),
 			[]string{"the source can't be used (postgres://", "target mysql can't be used (mysql://"},
 		},
-		{"jdbc:" + source.url, other.url, []string{"leave out jdbc:"}},
+		{"jdbc:" + withPassword(source.url), other.url, []string{"the source can't be used (mysql://"}},
 	} {
 		code, printed := p.run("sync", "--once", c.source, c.target)
 

@@ -218,11 +218,17 @@ func (pl *planner) checkIsNotIn(ctx context.Context, t *storedTable, sources []s
 	}
 
 	identity, err := identifier.IdentifyDatabase(ctx, t.name.Namespace)
-	if err != nil || !slices.Contains(sources, identity) {
+	at := slices.IndexFunc(strings.Split(identity, "\n"), func(line string) bool { return slices.Contains(sources, line) })
+	if err != nil || at < 0 {
 		return err
 	}
-	return &contract.BlockedError{Err: fmt.Errorf("table %s is in the source's own database, and --replace would overwrite it. "+
-		"Choose another target", t.name)}
+
+	where := "the source's own database"
+	if at > 0 { // further lines name the links of a primary to its replicas
+		where = "the primary of the replica that the copy reads"
+	}
+	return &contract.BlockedError{Err: fmt.Errorf("table %s is in %s, and --replace would overwrite it. "+
+		"Choose another target", t.name, where)}
 }
 
 // planAttachment fills in the plan of a table that would be attached.

@@ -33,6 +33,17 @@ func (r *Target) IdentifyDatabase(ctx context.Context, namespace string) (identi
 	if err := r.DB.QueryRowContext(ctx, query).Scan(&identity); err != nil && store.IsTransient(ctx, err) {
 		return "", r.Explain(fmt.Errorf("asking the server for its identity: %w", err))
 	}
+
+	ask := func(_ int, statement string) [][]string {
+		rows, _ := sqldb.Texts(ctx, r.DB, statement) // the server may lack the statement, or the user its privilege
+		return rows
+	}
+	if r.DB.Dialect.IsMySQL() {
+		return dbidentity.MySQLPrimary(identity, ask), nil
+	}
+	for _, row := range ask(1, dbidentity.PostgreSQLPrimary) {
+		identity += "\n" + row[0]
+	}
 	return identity, nil
 }
 

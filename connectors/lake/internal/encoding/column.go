@@ -67,6 +67,7 @@ type column struct {
 // columnBuilder makes the columns of a layout, and numbers their leaves.
 type columnBuilder struct {
 	timesAreIntegers bool // time.type=micros
+	spansAreIntegers bool // the same for only those times that may be longer than a day
 
 	leaves          int // that were made so far
 	repetitionLevel int // of the innermost list or map that is being made
@@ -189,7 +190,7 @@ func (b *columnBuilder) makeLogical(c *column) bool {
 		c.kind, c.node = stringKind, parquet.JSON()
 	case t.Kind == table.Instant && t.IsText():
 		c.kind, c.node = zonedKind, parquet.TimestampAdjusted(unit, true)
-	case t.IsUnsigned, t.Kind == table.Time && t.Unit >= time.Microsecond && b.timesAreIntegers:
+	case t.IsUnsigned, t.Kind == table.Time && t.Unit >= time.Microsecond && (b.timesAreIntegers || b.spansAreIntegers && !IsTimeOfDay(t)):
 		c.kind, c.node = checkedKind, parquet.Int(64)
 	case t.Unit == 0:
 		return false
@@ -241,4 +242,10 @@ func makeDecimal(c *column) (err error) {
 
 func powerOfTen(exponent int) *big.Int {
 	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(exponent)), nil)
+}
+
+// IsTimeOfDay reports whether a type is a time that stays within a day, unlike that of MySQL.
+func IsTimeOfDay(t *table.Type) bool {
+	_, isBeyondDay := t.Schema.Parameter(table.BeyondDayParameter)
+	return t.Kind == table.Time && !isBeyondDay
 }

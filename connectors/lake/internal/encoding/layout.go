@@ -23,8 +23,10 @@ type Layout struct {
 
 // newLayout returns the layout of a schema. If timesAreIntegers is set, times of day are microseconds (time.type).
 func newLayout(s *connectapi.Schema, timesAreIntegers bool) (*Layout, error) {
-	b := columnBuilder{timesAreIntegers: timesAreIntegers}
+	return (&columnBuilder{timesAreIntegers: timesAreIntegers}).layout(s)
+}
 
+func (b *columnBuilder) layout(s *connectapi.Schema) (*Layout, error) {
 	t := table.TypeOf(s)
 	if s.Type() != connectapi.TypeStruct || len(s.Fields()) == 0 || t.Kind == table.Decimal {
 		c, err := b.required(ValueColumn, t)

@@ -27,7 +27,16 @@ type BulkParquet struct {
 // NewBulkParquet returns a writer for structs of a schema. The file has only their fields, and the connector's version. Times of day
 // are microseconds, which all readers take.
 func NewBulkParquet(out io.Writer, s *connectapi.Schema, version string) (*BulkParquet, error) {
-	l, err := newLayout(s, true)
+	return newBulkParquet(out, s, version, columnBuilder{timesAreIntegers: true})
+}
+
+// NewTableParquet is like [NewBulkParquet], but gives times of day the type TIME.
+func NewTableParquet(out io.Writer, s *connectapi.Schema, version string) (*BulkParquet, error) {
+	return newBulkParquet(out, s, version, columnBuilder{spansAreIntegers: true})
+}
+
+func newBulkParquet(out io.Writer, s *connectapi.Schema, version string, b columnBuilder) (*BulkParquet, error) {
+	l, err := b.layout(s)
 	if err != nil {
 		return nil, err
 	}
@@ -201,6 +210,11 @@ func (r *parquetRows) addUsualBytes(c *column, b []byte, def int) (isAdded bool)
 		r.putNumber(c.firstLeaf, kind, uint64(unscaled), 0, def)
 	}
 	return isAdded
+}
+
+// AppendFile adds all rows of a file that a writer of the same kind and schema has written.
+func (p *BulkParquet) AppendFile(file io.ReaderAt, size int64) error {
+	return p.file.AppendFile(file, size)
 }
 
 // Size returns about how many bytes the file would have if it ended now.

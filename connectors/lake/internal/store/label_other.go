@@ -9,6 +9,6 @@ import (
 
 // Local files have no labels on this system.
 
-func setLabel(*os.File, string) error { return errors.ErrUnsupported }
+func SetLabel(*os.File, string) error { return errors.ErrUnsupported }
 
-func readLabel(*os.File) string { return "" }
+func ReadLabel(*os.File) string { return "" }

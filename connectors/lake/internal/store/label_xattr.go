@@ -16,8 +16,8 @@ const (
 	maxLabelBytes = 2048
 )
 
-// setLabel gives a local file its label. It returns errors.ErrUnsupported if the file system can't keep one.
-func setLabel(f *os.File, label string) error {
+// SetLabel gives a local file its label. It returns errors.ErrUnsupported if the file system can't keep one.
+func SetLabel(f *os.File, label string) error {
 	err := unix.Fsetxattr(int(f.Fd()), labelAttribute, []byte(label), 0)
 	if errors.Is(err, unix.EPERM) { // some network file systems answer so
 		return errors.ErrUnsupported
@@ -25,8 +25,8 @@ func setLabel(f *os.File, label string) error {
 	return err
 }
 
-// readLabel returns the label of a local file, or "" if it has none.
-func readLabel(f *os.File) string {
+// ReadLabel returns the label of a local file, or "" if it has none.
+func ReadLabel(f *os.File) string {
 	label := make([]byte, maxLabelBytes)
 	n, err := unix.Fgetxattr(int(f.Fd()), labelAttribute, label)
 	if err != nil {

@@ -55,7 +55,7 @@ func (s *Local) Check(_ context.Context, options CheckOptions) error {
 	}
 
 	var warning error
-	if options.NeedsLabels && setLabel(f, "check") != nil {
+	if options.NeedsLabels && SetLabel(f, "check") != nil {
 		warning = &connectapi.ConfigWarning{
 			Key: s.key,
 			Text: fmt.Sprintf("the file system of %s has no extended attributes, "+
@@ -118,7 +118,7 @@ type localFile struct {
 }
 
 func (f *localFile) Size() int64   { return f.size }
-func (f *localFile) Label() string { return readLabel(f.File) }
+func (f *localFile) Label() string { return ReadLabel(f.File) }
 
 func (s *Local) List(_ context.Context, prefix, _ string, each func(path string)) (err error) {
 	folder := prefix[:strings.LastIndexByte(prefix, '/')+1]
@@ -203,7 +203,7 @@ type localUpload struct {
 
 func (u *localUpload) Publish(_ context.Context, path string, label string) error {
 	// Validation warns of a file system without labels.
-	if err := setLabel(u.File, label); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err := SetLabel(u.File, label); err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return fmt.Errorf("setting an extended attribute of file %s: %w", u.Name(), err)
 	}
 

@@ -142,7 +142,7 @@ func (t *Target) adviceFor(err error) string {
 	case t.UsesIAM() && strings.HasPrefix(Code(err), "28"):
 		return ". " + awsiam.RefusalAdvice
 	case Code(err) == "28P01":
-		return ". Check database.user and database.password, or run ALTER ROLE " + user + " LOGIN PASSWORD '...'"
+		return ". Check database.user and database.password"
 	case Code(err) == "28000" && strings.Contains(text, "pg_hba.conf"):
 		return ". Add a line such as `host " + t.Database + " " + t.User + " ADDRESS scram-sha-256` to pg_hba.conf, and reload it"
 	case Code(err) == "28000" && !strings.Contains(text, "certificate"):

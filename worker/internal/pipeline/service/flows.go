@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pollspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -187,7 +188,8 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 		side.Patterns = kafka.SplitList(connector.Config[pipeline.TablesKey])
 		side.IsTransactional = connector.Config[tablestream.ConsistencyKey] == tablestream.Transactional
 		side.Mode, f.Config = connector.Config[pipeline.ModeKey], f.Config+runtime.Fingerprint(connector.Config)
-		if s.herder.Capabilities(connector.Config).AppendsOnly == connectapi.Always { // it has that mode without the setting
+		isExport := connector.Config[pollspec.ExportKey] != ""
+		if s.herder.Capabilities(connector.Config).AppendsOnly == connectapi.Always && !isExport { // it has that mode without the setting
 			side.Mode = "history"
 		}
 		s.addRefusals(side, connector.Config)

@@ -1,0 +1,209 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+
+	"golang.org/x/term"
+
+	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// databaseLogin is the login of a pipeline's source or target whose password the command line provides.
+type databaseLogin struct {
+	*logins.Login
+	subject      string // the name of the target, or pipelinefile.SourceName
+	usesVariable bool   // PGPASSWORD or MYSQL_PWD may serve it
+}
+
+// loginsOf returns the logins for which a pipeline has no password of its own.
+func loginsOf(p api.Pipeline) (open []databaseLogin) {
+	var all []databaseLogin
+	add := func(subject, url, auth string, config map[string]string) {
+		if l := (databaseLogin{Login: logins.Parse(url), subject: subject}); l.Login != nil {
+			all = append(all, l)
+			hasOther := cmp.Or(auth, "password") != "password" || config["database.password"]+config["connection.password"] != ""
+			if !hasOther && (l.LacksPassword() || l.HasReference()) {
+				open = append(open, l)
+			}
+		}
+	}
+	add(pipelinefile.SourceName, p.Source.URL, p.Source.Auth, p.Source.Config)
+	for _, name := range pipelinefile.TargetNames(p) {
+		add(name, p.Targets[name].URL, p.Targets[name].Auth, p.Targets[name].Config)
+	}
+
+	for i, l := range open {
+		isRival := func(other databaseLogin) bool {
+			return other.IsPostgreSQL() == l.IsPostgreSQL() && other.Account() != l.Account()
+		}
+		open[i].usesVariable = l.subject == pipelinefile.SourceName || !slices.ContainsFunc(all, isRival)
+	}
+	return open
+}
+
+// referredIn returns a copy of a pipeline in which the login's URL refers to its password.
+func (l databaseLogin) referredIn(p api.Pipeline) api.Pipeline {
+	switch target := p.Targets[l.subject]; {
+	case l.HasReference():
+	case l.subject == pipelinefile.SourceName:
+		p.Source.URL = l.WithReference()
+	default:
+		p.Targets, target.URL = maps.Clone(p.Targets), l.WithReference()
+		p.Targets[l.subject] = target
+	}
+	return p
+}
+
+// lend lets the server in this process use a password. It reports whether there is one.
+func (s *session) lend(l databaseLogin, password, origin string) bool {
+	if password == "" {
+		return false
+	}
+	s.passwordOrigins[l.Variable()] = origin
+	return os.Setenv(l.Variable(), password) == nil
+}
+
+// findPassword lends the password that the database's client would use. It reports whether there is one.
+func (s *session) findPassword(l databaseLogin) bool {
+	if os.Getenv(l.Variable()) != "" {
+		return true
+	}
+	password, origin := s.logins.Password(l.Login, l.usesVariable)
+	s.noteOnce(s.logins.Warnings)
+	return s.lend(l, password, origin)
+}
+
+// canAsk reports whether a user could type a password for the server in this process.
+func (s *session) canAsk() bool {
+	file, isFile := s.stdin.(*os.File)
+	return isFile && s.ownServer != nil && term.IsTerminal(int(file.Fd()))
+}
+
+// askForLogin lends a password that the user types. canAsk must be true.
+func (s *session) askForLogin(ctx context.Context, l databaseLogin) error {
+	terminal := int(s.stdin.(*os.File).Fd())
+	before, err := term.MakeRaw(terminal) // so that Ctrl-C ends the input, and the terminal is always restored
+	if err != nil {
+		return fmt.Errorf("asking for the password: %w", err)
+	}
+	defer func() { _ = term.Restore(terminal, before) }()
+
+	// Unlike with interruptible, no read outlasts the answer, which would take that of a later question.
+	typed := make(chan string, 1)
+	go func() {
+		password, _ := term.NewTerminal(struct {
+			io.Reader
+			io.Writer
+		}{s.stdin, s.stderr}, "").ReadPassword("Password for " + oneLine(l.Account()) + ": ")
+		typed <- password
+	}()
+
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case password := <-typed:
+		if !s.lend(l, password, "the prompt") {
+			return fmt.Errorf("no password was given for %s", l.Account())
+		}
+		return nil
+	}
+}
+
+// withPasswords returns a pipeline that refers to the passwords which the databases' clients would use. A server in another process
+// gets none, but may have its own for a pipeline that it runs.
+func (s *session) withPasswords(ctx context.Context, p api.Pipeline) api.Pipeline {
+	var known []databaseLogin
+	if s.ownServer == nil && len(loginsOf(p)) > 0 {
+		stored, _ := s.worker.Pipeline(ctx, p.Name) // it may be new
+		known = loginsOf(stored)
+	}
+
+	for _, l := range loginsOf(p) {
+		isSame := func(other databaseLogin) bool { return other.HasReference() && other.Variable() == l.Variable() }
+		if slices.ContainsFunc(known, isSame) || s.ownServer != nil && s.findPassword(l) {
+			p = l.referredIn(p)
+		}
+	}
+	return p
+}
+
+// restorePasswords lends the passwords to which the pipelines in the data directory refer. It returns the logins that have none.
+func (s *session) restorePasswords(ctx context.Context) (missing []databaseLogin, _ error) {
+	all, err := s.worker.Pipelines(ctx)
+	seen := map[string]bool{} // a way back follows its pipeline, and must not give a target the source's password
+	for _, status := range all {
+		p, _ := s.worker.Pipeline(ctx, status.Name) // a command that needs it reports the error
+		for _, l := range loginsOf(p) {
+			if l.HasReference() && !seen[l.Variable()] && !s.findPassword(l) {
+				missing = append(missing, l)
+			}
+			seen[l.Variable()] = true
+		}
+	}
+	return missing, err
+}
+
+// requirePasswords is like restorePasswords, but asks for the missing passwords, or says where they belong.
+func (s *session) requirePasswords(ctx context.Context) error {
+	missing, err := s.restorePasswords(ctx)
+	for _, l := range missing {
+		if !s.canAsk() {
+			s.notef("Warning: the data directory does not keep the password of %s. Put it into %s", l.Account(), l.Places(l.usesVariable))
+		} else if err := s.askForLogin(ctx, l); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// refusedPassword matches the codes with which PostgreSQL and MySQL refuse a password, in any language.
+var refusedPassword = regexp.MustCompile(`\b28P01\b|\b1045 \(28000\)|(?i:error) 1045\b|password authentication failed|\(using password: `)
+
+// planWithLogins returns the plan of a pipeline from withPasswords. As psql does, it asks for a password only if a server wants one.
+func (s *session) planWithLogins(ctx context.Context, p *api.Pipeline) (api.PipelinePlan, error) {
+	plan, err := s.worker.PlanPipeline(ctx, *p)
+	for _, l := range loginsOf(*p) {
+		at := slices.IndexFunc(plan.Problems, func(m api.PlanMessage) bool {
+			return m.Subject == l.subject && refusedPassword.MatchString(m.Message)
+		})
+		if at < 0 {
+			continue
+		}
+		if l.HasReference() || !s.canAsk() {
+			plan.Problems[at].Message = s.describeRefusal(l)
+			continue
+		}
+
+		if err := s.askForLogin(ctx, l); err != nil {
+			return plan, err
+		}
+		*p = l.referredIn(*p)
+		return s.planWithLogins(ctx, p)
+	}
+	return plan, err
+}
+
+func hasRefusedLogin(plan api.PipelinePlan) bool {
+	return slices.ContainsFunc(plan.Problems, func(m api.PlanMessage) bool { return refusedPassword.MatchString(m.Message) })
+}
+
+// describeRefusal explains a refused login. Only the command knows where the password is from.
+func (s *session) describeRefusal(l databaseLogin) string {
+	text := "password authentication failed for " + l.Account()
+	switch {
+	case l.HasReference():
+		return text + ". Check the user, and the password from " + cmp.Or(s.passwordOrigins[l.Variable()], l.Variable())
+	case s.ownServer == nil:
+		return text + ". The URL has no password, and a running server gets none of yours. Put one into the URL, as in user:password@host"
+	}
+	return text + ". The URL has no password. Put it there, as in user:password@host, or into " + l.Places(l.usesVariable)
+}

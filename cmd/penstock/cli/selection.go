@@ -1,0 +1,217 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+const (
+	excludedTablesKey = "table.exclude.list"
+	defaultQueryName  = "query"
+)
+
+// patternList is the value of a flag that takes patterns with commas between them, and may be repeated. It is empty unless the
+// flag was given.
+type patternList string
+
+func (l *patternList) String() string { return strings.Join(l.patterns(), ",") }
+func (l *patternList) Type() string   { return "patterns" }
+
+func (l *patternList) Set(text string) error {
+	*l += patternList(text + ",")
+	return nil
+}
+
+func (l patternList) patterns() (all []string) {
+	for pattern := range strings.SplitSeq(string(l), ",") {
+		if pattern = strings.TrimSpace(pattern); pattern != "" && !slices.Contains(all, pattern) {
+			all = append(all, pattern)
+		}
+	}
+	return all
+}
+
+// requiredText is the value of a flag that must not be empty, as it would be in a script with an unset variable.
+type requiredText string
+
+func (t *requiredText) String() string { return string(*t) }
+func (t *requiredText) Type() string   { return "string" }
+
+func (t *requiredText) Set(text string) error {
+	if strings.TrimSpace(text) == "" || *t != "" {
+		return errors.New("give it once, with a value")
+	}
+	*t = requiredText(text)
+	return nil
+}
+
+// selection has the flags that choose tables.
+type selection struct {
+	tables, excluded patternList
+	query, name      requiredText
+}
+
+func (f *selection) addTo(command *cobra.Command) {
+	flags := command.Flags()
+	flags.VarP(&f.tables, "tables", "t", "only these tables, as in 'orders,customer*,sales.*'")
+	flags.Var(&f.excluded, "exclude-tables", "leave out these tables")
+	flags.Var(&f.query, "query", "take the result of this `SELECT` as a table; with sync it needs --changes poll")
+	flags.Var(&f.name, "as", "`name` that the query or the only table gets in the targets")
+
+	flags.Var(&f.tables, "table", "")
+	flags.Var(&f.excluded, "exclude-table", "")
+	flags.Lookup("table").Hidden, flags.Lookup("exclude-table").Hidden = true, true
+}
+
+// applyTo returns a pipeline from URLs with the keys that the flags stand for.
+func (f selection) applyTo(p api.Pipeline) (api.Pipeline, error) {
+	for _, pattern := range f.tables.patterns() {
+		p.Tables = append(p.Tables, api.TableRule{Match: pattern})
+	}
+	if f.tables != "" && len(p.Tables) == 0 {
+		return p, usageErrorf("--tables is empty: name some tables, or '*' for all")
+	}
+	if f.excluded != "" {
+		p.Source.Config = withSetting(p.Source.Config, excludedTablesKey, asExpressions(f.excluded.patterns()))
+	}
+
+	switch name := string(f.name); {
+	case f.query != "" && nameFrom(name, "") != name:
+		return p, usageErrorf("--as: the name of a query has only letters, digits, _ and -")
+	case f.query != "":
+		p.Queries = map[string]api.Query{cmp.Or(name, defaultQueryName): {SQL: string(f.query)}}
+	case name == "":
+	case len(p.Tables) == 1 && !strings.ContainsAny(p.Tables[0].Match, "*?"):
+		p.Tables[0].To = name
+	default:
+		return p, usageErrorf("--as renames one table: name that with --tables, without a pattern")
+	}
+	return p, nil
+}
+
+// asExpressions returns the regular expressions over NAMESPACE.TABLE that match like [tablestream.Matches].
+func asExpressions(patterns []string) string {
+	wildcards := strings.NewReplacer(`\\`, `\\`, `\*`, ".*", `\?`, ".")
+	for i, pattern := range patterns {
+		namespace := `[^.]*\.`
+		if strings.Contains(pattern, ".") {
+			namespace = "(" + namespace + ")?"
+		}
+		patterns[i] = "(?-i)" + namespace + wildcards.Replace(regexp.QuoteMeta(pattern))
+	}
+	return strings.Join(patterns, ",")
+}
+
+// checkQuery returns an error if a pipeline can't run the flag's query.
+func (f selection) checkQuery(p api.Pipeline) error {
+	if f.query != "" && !pipelinefile.Polls(p) {
+		return usageErrorf("--query needs polling, since the binlog or WAL has no changes of a query: add --changes poll")
+	}
+	return nil
+}
+
+// checkPatterns returns an error for each pattern that matches no table in a plan, with the nearest table.
+func (f selection) checkPatterns(plan api.PipelinePlan) error {
+	var taken, all []string
+	for _, t := range plan.Tables {
+		if taken = append(taken, t.Sources...); len(t.Sources) == 0 {
+			taken = append(taken, t.Name)
+		}
+	}
+	for _, t := range plan.LeftOut {
+		all = append(all, t.Name)
+	}
+	if all = append(all, taken...); len(all) == 0 { // the plan says why
+		return nil
+	}
+
+	var problems []error
+	check := func(flag string, list patternList) {
+		for _, pattern := range list.patterns() {
+			if !slices.ContainsFunc(all, matcherOf(pattern)) {
+				problems = append(problems, fmt.Errorf("%s: %q matches no table that the user can see. The nearest is %s",
+					flag, pattern, nearestTable(pattern, all)))
+			}
+		}
+	}
+	check("--tables", f.tables)
+	check("--exclude-tables", f.excluded)
+
+	for _, pattern := range f.excluded.patterns() {
+		if slices.ContainsFunc(taken, matcherOf(pattern)) {
+			return fmt.Errorf("--exclude-tables: the source's plugin would not leave out %q. Upgrade it, or use --tables", pattern)
+		}
+	}
+	for _, pattern := range f.tables.patterns() {
+		if len(problems) == 0 && f.excluded != "" && !slices.ContainsFunc(taken, matcherOf(pattern)) {
+			return fmt.Errorf("--tables: all tables that %q matches are left out. Check --exclude-tables", pattern)
+		}
+	}
+	return errors.Join(problems...)
+}
+
+func matcherOf(pattern string) func(name string) bool {
+	return func(name string) bool {
+		namespace, table, _ := strings.Cut(name, ".")
+		return tablestream.Matches(pattern, tablestream.Name{Namespace: namespace, Table: table})
+	}
+}
+
+func nearestTable(pattern string, tables []string) string {
+	bySpelling := map[string]string{}
+	for _, name := range tables {
+		_, own, _ := strings.Cut(strings.ToLower(name), ".")
+		bySpelling[own], bySpelling[strings.ToLower(name)] = name, name
+	}
+	nearest, _ := connectapi.Nearest(strings.ToLower(pattern), slices.Sorted(maps.Keys(bySpelling)))
+	return cmp.Or(bySpelling[nearest], tables[0])
+}
+
+// fitsFlags reports whether flags can say all that a stored pipeline says about its rows, so that URLs lose nothing of it.
+func fitsFlags(p api.Pipeline) bool {
+	var plain []api.TableRule
+	for _, rule := range p.Tables {
+		plain = append(plain, api.TableRule{Match: rule.Match, To: rule.To})
+	}
+	fits := len(p.Documents) == 0 && len(p.Queries) <= 1 && pipelinefile.Equal(api.Pipeline{Tables: plain}, api.Pipeline{Tables: p.Tables})
+
+	for key := range p.Source.Config {
+		fits = fits && key == excludedTablesKey
+	}
+	for _, target := range p.Targets {
+		fits = fits && len(target.Tables)+len(target.Config) == 0
+	}
+	return fits
+}
+
+// withStoredSelection returns a pipeline from URLs with the stored value for each flag that was left out.
+func withStoredSelection(p, stored api.Pipeline) api.Pipeline {
+	if len(p.Tables) == 0 {
+		p.Tables = stored.Tables
+	}
+	if len(p.Queries) == 0 {
+		p.Queries = stored.Queries
+	}
+	if _, isGiven := p.Source.Config[excludedTablesKey]; !isGiven && stored.Source.Config[excludedTablesKey] != "" {
+		p.Source.Config = withSetting(p.Source.Config, excludedTablesKey, stored.Source.Config[excludedTablesKey])
+	}
+	return p
+}
+
+// hasSameTables reports whether two pipelines choose their tables in the same way.
+func hasSameTables(a, b api.Pipeline) bool {
+	return a.Source.Config[excludedTablesKey] == b.Source.Config[excludedTablesKey] &&
+		pipelinefile.Equal(api.Pipeline{Tables: a.Tables}, api.Pipeline{Tables: b.Tables})
+}

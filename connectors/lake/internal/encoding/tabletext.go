@@ -1,0 +1,96 @@
+package encoding
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// TableText writes the rows of a table as lines from which a database can read the same values, if it knows their types.
+type TableText struct {
+	Header []byte // with its line break; may be empty
+
+	// AppendRow appends an encoded struct with its line break. It is not safe for concurrent use.
+	AppendRow func(dst, row []byte) ([]byte, error)
+}
+
+// NewTableCSV returns the format of RFC 4180 for structs of a schema. A null is nothing, and an empty text is "".
+func NewTableCSV(s *connectapi.Schema, escapesFormulas bool) TableText {
+	const lineBreak = "\r\n"
+	line, fields := csvLine{escapesFormulas: escapesFormulas}, table.TypeOf(s).Fields
+
+	var names [][]byte
+	var cells []table.AppendFunc
+	for _, f := range fields {
+		names, cells = append(names, line.appendText(nil, []byte(f.Name))), append(cells, cellTextOf(f.Type))
+	}
+
+	appendRow := func(dst, row []byte) (_ []byte, err error) {
+		in := connectapi.NewReader(row)
+		for i, f := range fields {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			if v := in.Value(f.Type.Schema); !v.IsNull() {
+				if line.text, err = cells[i](line.text[:0], v); err != nil {
+					return nil, fmt.Errorf("column %s: %w", f.Name, err)
+				}
+				dst = line.appendText(dst, line.text)
+			}
+		}
+		return append(dst, lineBreak...), CheckEnd(&in)
+	}
+	return TableText{Header: append(bytes.Join(names, []byte(",")), lineBreak...), AppendRow: appendRow}
+}
+
+func cellTextOf(t *table.Type) table.AppendFunc {
+	switch t.Kind {
+	case table.Bytes:
+		return func(dst []byte, v connectapi.Value) ([]byte, error) {
+			return appendEscaped(dst, v.Encoded(), `\x`), nil
+		}
+	case table.Array, table.Map, table.Struct:
+		return newExactJSON(t).Append
+	}
+	return t.AppendText
+}
+
+// NewTableJSON returns the format with one JSON object for each struct of a schema.
+func NewTableJSON(s *connectapi.Schema) TableText {
+	encoder := newExactJSON(table.TypeOf(s))
+	return TableText{AppendRow: func(dst, row []byte) ([]byte, error) {
+		dst, err := encoder.Append(dst, connectapi.NewValue(s, row))
+		return append(dst, '\n'), err
+	}}
+}
+
+// newExactJSON returns an encoder that writes a decimal as a string if a reader's float could round it.
+func newExactJSON(t *table.Type) *table.JSONEncoder {
+	const floatDigits = 15
+	return table.NewJSONEncoder(t, table.JSONOptions{EmbedsJSON: true, Override: func(_ string, t *table.Type) table.AppendFunc {
+		isLongDecimal := t.Kind == table.Decimal && (t.Precision == 0 || t.Precision > floatDigits)
+		switch {
+		case t.Kind == table.Bytes:
+			return func(dst []byte, v connectapi.Value) ([]byte, error) {
+				return append(appendEscaped(append(dst, '"'), v.Encoded(), `\\x`), '"'), nil
+			}
+		case isLongDecimal, t.Kind == table.Bits:
+			return func(dst []byte, v connectapi.Value) ([]byte, error) {
+				dst, err := t.AppendText(append(dst, '"'), v)
+				return append(dst, '"'), err
+			}
+		}
+		return nil
+	}})
+}
+
+// appendEscaped appends each byte as a prefix and two hexadecimal digits.
+func appendEscaped(dst, data []byte, prefix string) []byte {
+	for i := range data {
+		dst = hex.AppendEncode(append(dst, prefix...), data[i:i+1])
+	}
+	return dst
+}

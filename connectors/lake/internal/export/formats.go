@@ -1,0 +1,126 @@
+package export
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"io"
+	"os"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/internal/pollspec"
+)
+
+const bufferBytes = 256 << 10
+
+// rowEncoder writes encoded structs into a part.
+type rowEncoder interface {
+	Add(rows [][]byte) error
+	Close() error
+}
+
+func (t *Target) newEncoder(out io.Writer, s *connectapi.Schema) (rowEncoder, error) {
+	if t.Format == pollspec.Parquet {
+		return encoding.NewTableParquet(out, s, t.Version)
+	}
+	return t.newTextEncoder(out, s)
+}
+
+// textEncoder writes lines without their header.
+type textEncoder struct {
+	encoding.TableText
+	out        *bufio.Writer
+	compressor io.WriteCloser // may be nil
+}
+
+func (t *Target) newTextEncoder(out io.Writer, s *connectapi.Schema) (e *textEncoder, err error) {
+	e = &textEncoder{}
+	if t.Format == pollspec.CSV {
+		e.TableText = encoding.NewTableCSV(s, t.EscapesFormulas)
+	} else {
+		e.TableText = encoding.NewTableJSON(s)
+	}
+
+	switch t.Compression {
+	case pollspec.Gzip:
+		e.compressor = gzip.NewWriter(out)
+	case pollspec.Zstd:
+		e.compressor, err = zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithZeroFrames(true))
+	}
+	if e.compressor != nil {
+		out = e.compressor
+	}
+	e.out = bufio.NewWriterSize(out, bufferBytes)
+	return e, err
+}
+
+func (e *textEncoder) Add(rows [][]byte) error {
+	for _, row := range rows {
+		line, err := e.AppendRow(e.out.AvailableBuffer(), row)
+		if err != nil {
+			return table.Reject(err)
+		}
+		if _, err := e.out.Write(line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *textEncoder) Close() error {
+	if err := e.out.Flush(); err != nil || e.compressor == nil {
+		return err
+	}
+	return e.compressor.Close()
+}
+
+// join writes the file that has the rows of some parts. Both gzip and zstd allow several streams in a file.
+func (t *Target) join(ctx context.Context, out io.Writer, of *replica.Table, parts []string) error {
+	schema, err := sourceSchema(of)
+	if err != nil {
+		return err
+	}
+	if t.Format == pollspec.Parquet {
+		file, err := encoding.NewTableParquet(out, schema, t.Version)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(eachPart(ctx, parts, file.AppendFile), file.Close())
+	}
+
+	text, err := t.newTextEncoder(out, schema)
+	if err == nil && (len(text.Header) > 0 || len(parts) == 0) {
+		_, _ = text.out.Write(text.Header) // Close returns its error
+		err = text.Close()
+	}
+	if err != nil {
+		return err
+	}
+	return eachPart(ctx, parts, func(part io.ReaderAt, size int64) error {
+		_, err := io.Copy(out, io.NewSectionReader(part, 0, size))
+		return err
+	})
+}
+
+func eachPart(ctx context.Context, paths []string, use func(part io.ReaderAt, size int64) error) error {
+	for _, path := range paths {
+		part, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		info, err := part.Stat()
+		if err == nil {
+			err = use(part, info.Size())
+		}
+		if err := cmp.Or(err, part.Close(), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
