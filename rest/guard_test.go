@@ -185,6 +185,7 @@ func TestCreatingDoesNotAllowToReplace(t *testing.T) {
 	expectAnswer(t, s, requestAs("shop", "PUT /connectors/new/config", `{}`), 201, "")
 	expectAnswer(t, s, requestAs("shop", "PUT "+existingPath+"/config", `{}`), 403, "alter-configs")
 	expectAnswer(t, s, requestAs("shop", "POST /connectors", `{"name":"a/b c","config":{}}`), 403, "describe")
+	expectAnswer(t, s, requestAs("shop", "POST "+existingPath, `{}`), 403, "describe")
 }
 
 // sinkWorker is a worker whose connectors have the dead letter topic dead, with a record from the topic orders.

@@ -31,15 +31,26 @@ func startLogless(t *testing.T, kind string) loglessServer {
 		primary := testenv.StartPostgresWith(t, testenv.PostgresOptions{Settings: []string{"wal_level=replica"}})
 		return loglessServer{kind, primary.Port, primary.StartStandby(t, "max_standby_streaming_delay=500ms").Port}
 	case mySQL:
-		s, err := testenv.StartMySQL("--skip-log-bin", "--skip-log-slave-updates")
+		port := startMySQLOfKind(t, kind, "--skip-log-bin", "--skip-log-slave-updates")
+		return loglessServer{kind, port, port}
+	}
+	port := startMySQLOfKind(t, kind, "--skip-log-bin")
+	return loglessServer{kind, port, port}
+}
+
+// startMySQLOfKind starts MySQL or MariaDB for one test.
+func startMySQLOfKind(t *testing.T, kind string, args ...string) (port int) {
+	t.Helper()
+	if kind == mySQL {
+		s, err := testenv.StartMySQL(args...)
 		must(t, err)
 		t.Cleanup(s.Stop)
-		return loglessServer{kind, s.Port, s.Port}
+		return s.Port
 	}
-	s, err := testenv.StartMariaDB("--skip-log-bin")
+	s, err := testenv.StartMariaDB(args...)
 	must(t, err)
 	t.Cleanup(s.Stop)
-	return loglessServer{kind, s.Port, s.Port}
+	return s.Port
 }
 
 // newDatabase returns a database whose URL is that of a user with only SELECT.
@@ -89,6 +100,12 @@ func testWithoutLog(t *testing.T, s loglessServer) {
 		t.Run("cancel", func(t *testing.T) { testCanceledSnapshot(s.newDatabase(t)) })
 		t.Run("model", func(t *testing.T) { runPollingModel(s.newDatabase(t), testenv.Seed(t)) })
 		t.Run("balancer", func(t *testing.T) { testCopyThroughALoadBalancer(s, s.newDatabase(t)) })
+		t.Run("primary", func(t *testing.T) {
+			db := s.newDatabase(t)
+			db.write("CREATE TABLE t AS SELECT 1 AS n", "ALTER TABLE t OWNER TO "+db.name, "GRANT CREATE ON SCHEMA public TO "+db.name)
+			primary := strings.Replace(db.url, fmt.Sprintf(":%d/", s.readerPort), fmt.Sprintf(":%d/", s.port), 1)
+			newCopies(t, postgres).copy(1, "the primary of the replica", db.url, primary, "--replace")
+		})
 		t.Run("unlogged", func(t *testing.T) {
 			db := s.newDatabase(t)
 			db.write("CREATE UNLOGGED TABLE cache (n INT); CREATE TABLE t AS SELECT 1 AS n")
