@@ -49,6 +49,7 @@ It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
 	flags.StringVar(&o.dataDir, "data-dir", "",
 		"data `folder` of penstock sync or of a server, which is only read (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
 	o.targets.addTo(command)
+	o.targets.selection.addTo(command)
 	s.addServerFlags(command)
 	s.server.AddFlags(command, false)
 

@@ -54,6 +54,7 @@ table has failed or is paused, after it has finished the others, or if a server 
 	flags.BoolVar(&o.adopts, "adopt", false, "take over the targets' existing tables and replace their rows, as after a lost data directory")
 	flags.String("data-dir", "", "`folder` for the pipeline's state (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
 	o.targets.addTo(command)
+	o.targets.selection.addTo(command)
 	s.server.AddFlags(command, true)
 
 	return s.local(command, func(ctx context.Context, args []string) error {

@@ -25,7 +25,6 @@ type targetFlags struct {
 }
 
 func (f *targetFlags) addTo(command *cobra.Command) {
-	f.selection.addTo(command)
 	flags := command.Flags()
 	flags.StringVar(&f.changes, "changes", "", "`log` to read the binlog or WAL, or poll, which needs only SELECT (default: log)")
 	flags.StringVar(&f.every, "every", "", "`time` between two rounds of polling (default: 1m)")
