@@ -15,13 +15,13 @@ import (
 func (s *System) validate(ctx context.Context) error {
 	session, err := s.Connect(ctx, cdc.NewUnreportedStatus())
 	if err != nil {
-		return err
+		return refusal(err)
 	}
 	defer session.Close()
 
 	listed, err := s.list(ctx, session)
 	if err != nil {
-		return err
+		return refusal(err)
 	}
 
 	var findings []error
@@ -43,7 +43,7 @@ func (s *System) validate(ctx context.Context) error {
 			outline.Columns, outline.Key = t.columnNames(), t.Key
 			findings = append(findings, s.checkCursor(ctx, o, t))
 		} else if o.SQL != "" { // a table that can't be read is only paused
-			findings = append(findings, fmt.Errorf("queries.%s: %w", o.ID.Name, err))
+			findings = append(findings, refusal(fmt.Errorf("the query for table %q has failed: %w", o.ID.Name, err)))
 		}
 		outlines = append(outlines, outline)
 
@@ -54,6 +54,9 @@ func (s *System) validate(ctx context.Context) error {
 	}
 	return errors.Join(append(findings, s.Settings.CheckRules(outlines))...)
 }
+
+// refusal makes an error a finding about the source. The worker would otherwise take it for a failure of the validation itself.
+func refusal(err error) error { return connectapi.ConfigError(pollspec.Key, err) }
 
 func warningf(format string, args ...any) error {
 	return &connectapi.ConfigWarning{Key: pollspec.Key, Text: fmt.Sprintf(format, args...)}
