@@ -89,7 +89,8 @@ func (s *session) resolveTarget(text string, flags targetFlags) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	if isExport := url == addresses.Stdout || strings.HasPrefix(url, "file://"); isExport && !flags.isOfCopy {
+	isExport := url == addresses.Stdout || strings.HasPrefix(url, "file://")
+	if isExport && !flags.isOfCopy && url != text { // a plugin may take such a URL
 		return "", errors.New("plain files can't follow changes. Write them once with penstock copy, or choose a SQLite file such " +
 			"as shop.db, iceberg:///FOLDER for tables in Parquet, or parquet:///FOLDER for a history")
 	}

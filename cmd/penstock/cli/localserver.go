@@ -129,7 +129,7 @@ func (s *session) forPipelines(command *cobra.Command, run action) *cobra.Comman
 			return err
 		}
 		return s.withServer(ctx, server, func(ctx context.Context) (err error) {
-			if slices.Contains([]string{"list", "get", "status", "apply"}, command.Name()) { // they need no stored login
+			if slices.Contains([]string{"list", "status", "apply"}, command.Name()) { // they need no stored login
 				_, err = s.restorePasswords(ctx)
 			} else {
 				err = s.requirePasswords(ctx)

@@ -220,7 +220,7 @@ func TestPasswordsOfTheClientAreUsedAndNotStored(t *testing.T) {
 
 	p.variables = append(p.variables, "PGPASSWORD=")
 	p.expectPrinted(once, 1, "The URL has no password")
-	p.expectPrinted([]string{"pipeline", "get", db.name}, 0, "${env:CLIENT_PASSWORD_")
+	p.expectPrinted([]string{"pipeline", "status", db.name, "-o", "json"}, 0, "${env:CLIENT_PASSWORD_")
 	must(t, os.WriteFile(p.pathOf(".pgpass"), []byte("127.0.0.1:*:*:postgres:secret\n"), 0o600))
 	p.expectPrinted(append([]string{"verify"}, p.args...), 0, "equal")
 	p.expectPrinted([]string{"pipeline", "delete", db.name, "--yes"}, 0, "deleted")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
+	"math"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -67,10 +68,15 @@ func NewTableJSON(s *connectapi.Schema) TableText {
 	}}
 }
 
-// newExactJSON returns an encoder that writes a decimal as a string if a reader's float could round it.
+// newExactJSON returns an encoder that writes a number as a string if JSON lacks it, or if a reader's float could round it.
 func newExactJSON(t *table.Type) *table.JSONEncoder {
 	const floatDigits = 15
 	return table.NewJSONEncoder(t, table.JSONOptions{EmbedsJSON: true, Override: func(_ string, t *table.Type) table.AppendFunc {
+		asString := func(dst []byte, v connectapi.Value) ([]byte, error) {
+			dst, err := t.AppendText(append(dst, '"'), v)
+			return append(dst, '"'), err
+		}
+
 		isLongDecimal := t.Kind == table.Decimal && (t.Precision == 0 || t.Precision > floatDigits)
 		switch {
 		case t.Kind == table.Bytes:
@@ -78,9 +84,16 @@ func newExactJSON(t *table.Type) *table.JSONEncoder {
 				return append(appendEscaped(append(dst, '"'), v.Encoded(), `\\x`), '"'), nil
 			}
 		case isLongDecimal, t.Kind == table.Bits:
+			return asString
+		case t.Kind == table.Float32, t.Kind == table.Float64:
 			return func(dst []byte, v connectapi.Value) ([]byte, error) {
-				dst, err := t.AppendText(append(dst, '"'), v)
-				return append(dst, '"'), err
+				switch f, _ := v.Float64(); {
+				case math.IsInf(f, 1): // DuckDB refuses the plus sign
+					return append(dst, `"Inf"`...), nil
+				case math.IsInf(f, -1), math.IsNaN(f):
+					return asString(dst, v)
+				}
+				return t.AppendText(dst, v)
 			}
 		}
 		return nil
