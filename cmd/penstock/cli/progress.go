@@ -33,7 +33,7 @@ type progress struct {
 	out  io.Writer
 	bars *mpb.Progress // nil without a terminal
 
-	width, maxBars int // that fit the terminal
+	width int // of the terminal
 
 	isOfCopy bool // a table that has all its rows is "loaded"
 
@@ -54,20 +54,15 @@ type bar struct {
 
 const barSteps, barWidth = 1000, 16
 
-// fromLineStart begins each write in the first column, since the echo of Ctrl-C moves the cursor.
-type fromLineStart struct{ io.Writer }
-
-func (w fromLineStart) Write(text []byte) (int, error) {
-	n, err := w.Writer.Write(append([]byte{'\r'}, text...))
-	return max(n-1, 0), err
-}
+// fromLineStart begins a line in the first column, since the echo of Ctrl-C moves the cursor.
+func fromLineStart(text string) string { return "\r" + text }
 
 func newProgress(out io.Writer, causes *printedCauses) *progress {
 	p := &progress{out: out, causes: causes, printed: map[string]string{}, loadLine: time.Now()}
 	if file, isFile := out.(*os.File); isFile && isatty.IsTerminal(file.Fd()) && os.Getenv("TERM") != "dumb" {
-		width, height, _ := term.GetSize(int(file.Fd())) // 0 if they are unknown
-		p.width, p.maxBars = cmp.Or(width, 80)-1, min(maxBars, max(cmp.Or(height, 24)-2, 1))
-		p.bars = mpb.New(mpb.WithOutput(fromLineStart{out}), mpb.WithWidth(p.width), mpb.WithAutoRefresh())
+		width, _, _ := term.GetSize(int(file.Fd())) // 0 if it is unknown
+		p.width = cmp.Or(width, 80) - 1
+		p.bars = mpb.New(mpb.WithOutput(out), mpb.WithWidth(barWidth))
 		p.out = p.bars // it prints lines above the bars
 	}
 	return p
@@ -222,12 +217,12 @@ func (p *progress) printNew(lines, causes map[string]string, status api.Pipeline
 }
 
 func (p *progress) updateBars(rows []tableRow, status api.PipelineStatus, now time.Time) {
-	if len(rows) > p.maxBars {
+	if len(rows) > maxBars {
 		urgency := func(r tableRow) int {
 			return slices.Index([]bool{r.isHalted(), r.isLoading() && r.Rows > 0, r.isLoading(), true}, true)
 		}
 		slices.SortStableFunc(rows, func(a, b tableRow) int { return urgency(a) - urgency(b) })
-		rows = rows[:p.maxBars]
+		rows = rows[:maxBars]
 	}
 
 	if p.summary == nil {
@@ -267,10 +262,11 @@ func (p *progress) addBar(style mpb.BarFillerBuilder, place int) *bar {
 	b := &bar{}
 	b.name.Store(new(""))
 	b.detail.Store(new(""))
+	name := decor.Any(func(decor.Statistics) string { return *b.name.Load() }, decor.WCSyncWidthR)
 
 	// A bar that is made without a total does not end when it is full, so a resync can use it again.
-	b.Bar = p.bars.New(0, style, mpb.BarPriority(place), mpb.BarWidth(barWidth),
-		mpb.PrependDecorators(decor.Any(func(decor.Statistics) string { return *b.name.Load() }, decor.WCSyncWidthR)),
+	b.Bar = p.bars.New(0, style, mpb.BarPriority(place),
+		mpb.PrependDecorators(decor.Meta(name, fromLineStart)),
 		mpb.AppendDecorators(decor.Any(func(decor.Statistics) string { return *b.detail.Load() })))
 	b.SetTotal(barSteps, false)
 	return b

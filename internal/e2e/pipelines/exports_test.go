@@ -149,7 +149,8 @@ func TestDuckDBReadsExportsBack(t *testing.T) {
 
 	want := inDuckDB(t, "SELECT COLUMNS(*)::TEXT FROM ("+rows+")")
 	for _, from := range []string{
-		"'FILE.parquet'", "read_csv('FILE.csv.gz', header = true, allow_quoted_nulls = false, " + columns, "read_json('FILE.jsonl.zst', " + columns,
+		"'FILE.parquet'", "read_csv('FILE.csv.gz', header = true, allow_quoted_nulls = false, " + columns,
+		"(SELECT * REPLACE (c9::BLOB AS c9) FROM read_json('FILE.jsonl.zst', " + strings.Replace(columns, "BYTEA", "TEXT", 1) + ")",
 	} {
 		if got := inDuckDB(t, "SELECT COLUMNS(*)::TEXT FROM "+strings.Replace(from, "FILE", p.pathOf("t"), 1)); !slices.Equal(got, want) {
 			t.Errorf("%.30s has %q, want %q", from, got, want)
