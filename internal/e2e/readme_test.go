@@ -67,12 +67,12 @@ func withoutMake(t *testing.T, blocks []string, targets ...string) (others []str
 	return others
 }
 
-// TestREADME runs what the README and the guide to writing connectors tell a newcomer to type, with other ports, another plugin folder
-// and another file.
+// TestREADME runs what the README, the manual's index and the guide to writing connectors tell a newcomer to type, with other ports,
+// another plugin folder and another file.
 func TestREADME(t *testing.T) {
 	t.Parallel()
-	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/writing-connectors.md"))
-	blocks = withoutMake(t, blocks, "build", "demo", "run", "test")
+	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/README.md"), commandsOf(t, "docs/writing-connectors.md"))
+	blocks = withoutMake(t, blocks, "build", "demo", "test")
 	s := server(t, "file")
 	bin, err := testenv.Build()
 	if err != nil {

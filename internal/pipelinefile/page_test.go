@@ -253,6 +253,8 @@ func addSection(t *testing.T, page *keypage.Page, section reflect.Type, isAdded 
 
 func kindOfValue(value reflect.Type) string {
 	switch value.Kind() {
+	case reflect.Pointer:
+		return kindOfValue(value.Elem())
 	case reflect.String:
 		return "text"
 	case reflect.Bool:

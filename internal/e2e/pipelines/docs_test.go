@@ -17,6 +17,18 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
+func TestTheFirstCommandOfTheREADME(t *testing.T) {
+	tier.In(t, tier.Full)
+	g, readme := newGuide(t, "files", "lake"), readFile(t, "README.md")
+	command, want := regexp.MustCompile(`penstock copy .*`).FindString(readme), fencedBlock.FindStringSubmatch(readme)[3]
+
+	printed, err := g.run("unset PENSTOCK_URL\n" + command)
+
+	if err != nil || !hasLines(printed, want) {
+		t.Errorf("%s has printed\n%s%v; want\n%s", command, printed, err, want)
+	}
+}
+
 // The commands run with --once, and with the addresses of the test's own servers.
 func TestTheCommandsOfTheManual(t *testing.T) {
 	tier.In(t, tier.Full)
