@@ -87,7 +87,7 @@ func New(cfg Config) (*Target, error) {
 
 // Close closes the target of a task, and leaves all rows of SQLite in its one file.
 func (r *Target) Close(ctx context.Context) error {
-	return errors.Join(r.Checkpoint(ctx), r.Store.Close(ctx))
+	return errors.Join(r.Checkpoint(context.WithoutCancel(ctx)), r.Store.Close(ctx))
 }
 
 // Close makes no checkpoint, since sessions come and go while a task writes.
