@@ -179,31 +179,47 @@ func nearestTable(pattern string, tables []string) string {
 	return cmp.Or(bySpelling[nearest], tables[0])
 }
 
-// fitsFlags reports whether flags can say all that a stored pipeline says about its rows, so that URLs lose nothing of it.
+// fitsFlags reports whether flags can say all that a stored pipeline says, so that URLs lose nothing of it.
 func fitsFlags(p api.Pipeline) bool {
-	var plain []api.TableRule
-	for _, rule := range p.Tables {
-		plain = append(plain, api.TableRule{Match: rule.Match, To: rule.To})
+	plain := api.Pipeline{Name: p.Name, Targets: map[string]api.PipelineTarget{}, Queries: map[string]api.Query{}}
+	plain.Source = api.PipelineSource{URL: p.Source.URL, Changes: p.Source.Changes, Every: p.Source.Every}
+	if excluded, isSet := p.Source.Config[excludedTablesKey]; isSet {
+		plain.Source.Config = map[string]string{excludedTablesKey: excluded}
 	}
-	fits := len(p.Documents) == 0 && len(p.Queries) <= 1 && pipelinefile.Equal(api.Pipeline{Tables: plain}, api.Pipeline{Tables: p.Tables})
 
-	for key := range p.Source.Config {
-		fits = fits && key == excludedTablesKey
+	for _, rule := range p.Tables {
+		plain.Tables = append(plain.Tables, api.TableRule{Match: rule.Match, To: rule.To})
 	}
-	for _, target := range p.Targets {
-		fits = fits && len(target.Tables)+len(target.Config) == 0
+	for name, query := range p.Queries {
+		plain.Queries[name] = api.Query{SQL: query.SQL}
 	}
-	return fits
+	for name, t := range p.Targets {
+		plain.Targets[name] = api.PipelineTarget{URL: t.URL, Adopt: t.Adopt, Schema: t.Schema, Consistency: t.Consistency}
+	}
+	return len(p.Queries) <= 1 && pipelinefile.Equal(plain, p)
 }
 
 // withStoredSelection returns a pipeline from URLs with the stored value for each flag that was left out.
 func withStoredSelection(p, stored api.Pipeline) api.Pipeline {
+	p.Tables = slices.Clone(p.Tables)
+	for i, rule := range p.Tables {
+		if at := slices.IndexFunc(stored.Tables, func(r api.TableRule) bool { return r.Match == rule.Match }); at >= 0 {
+			p.Tables[i].To = cmp.Or(rule.To, stored.Tables[at].To)
+		}
+	}
 	if len(p.Tables) == 0 {
 		p.Tables = stored.Tables
+	}
+
+	for name := range stored.Queries {
+		if query, isUnnamed := p.Queries[defaultQueryName]; isUnnamed {
+			p.Queries = map[string]api.Query{name: query}
+		}
 	}
 	if len(p.Queries) == 0 {
 		p.Queries = stored.Queries
 	}
+
 	if _, isGiven := p.Source.Config[excludedTablesKey]; !isGiven && stored.Source.Config[excludedTablesKey] != "" {
 		p.Source.Config = withSetting(p.Source.Config, excludedTablesKey, stored.Source.Config[excludedTablesKey])
 	}
