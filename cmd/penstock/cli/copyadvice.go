@@ -25,15 +25,51 @@ var copyAdvice = []struct{ flags, advice string }{
 		"A copy creates tables, or replaces them with --replace, and never appends. To keep them up to date, use penstock sync",
 	},
 	{"stdout", "Give - as the target"},
-	{"csv json jsonl parquet compression compress gzip", "Name a file such as orders.csv.gz, or use --format, as in --format csv.gz"},
+	{"csv json jsonl parquet", "Name a file such as orders.csv, or use --format, as in --format csv"},
 	{
-		"delimiter delim separator sep header no-header encoding F",
-		"Exported CSV always has commas and a header. A source's form is detected, or set as in 'people.csv?separator=;&header=false'",
+		"compression compress codec gzip zstd Z",
+		"Leave it out for Parquet, which is always compressed with Zstandard. For text, name a file such as orders.csv.gz or orders.csv.zst",
+	},
+	{"schema-only no-data ddl s", "A copy always has the rows. For empty tables, use pg_dump --schema-only or mysqldump --no-data"},
+	{"data-only a create create-table", "Leave it out: a copy creates its tables with only their keys. --schema full adds the rest"},
+	{
+		"partition-by partition sort-by file-max-rows file-max-bytes",
+		"An exported table is one file. For partitions, copy into iceberg:///FOLDER with -f and a rule that has partition_by",
+	},
+	{"jobs j threads parallel workers batch-size chunk-size", "Leave it out, since a copy is parallel. A file for -f can set loads.readers"},
+	{"types column-types cast mask transforms", "Use -f with a pipeline file, whose rules have types, mask and add"},
+	{"dry-run list l", listAdvice},
+	{
+		"delimiter delim separator sep header no-header encoding null null-string nullstr quote F",
+		"Leave it out: exported CSV always has commas and a header. For another form, export Parquet and convert it with DuckDB's COPY. " +
+			"A source's form is detected, or set as in 'people.csv?separator=;&header=false'",
 	},
 	{
 		"host port user username password dbname database U u p P d W",
 		"Put the login into the URL, as in postgres://user@host:5432/database. The password may be in PGPASSWORD or MYSQL_PWD",
 	},
+}
+
+const listAdvice = "penstock plan SOURCE any.db lists the tables, and changes nothing. Add --changes poll if the user has only SELECT"
+
+// commandAdvice is like copyAdvice for the commands of similar programs.
+var commandAdvice = []struct{ commands, advice string }{
+	{"run cp export import load dump convert transfer ingest", "To copy tables once, run penstock copy SOURCE TARGET --tables NAMES"},
+	{"replicate stream mirror cdc follow migrate", "To keep tables up to date, run penstock sync SOURCE TARGET"},
+	{"tables list ls discover describe inspect schema conns test", listAdvice},
+	{"query sql exec", "To print the result of a query, run penstock copy SOURCE - --query 'SELECT …'"},
+}
+
+// adviseOnCommand replaces cobra's guess at an unknown command, if a similar program has that command.
+func adviseOnCommand(err error) error {
+	for _, entry := range commandAdvice {
+		for name := range strings.FieldsSeq(entry.commands) {
+			if unknown := fmt.Sprintf(`unknown command %q for "penstock"`, name); strings.HasPrefix(err.Error(), unknown) {
+				return errors.New(unknown + ". " + entry.advice)
+			}
+		}
+	}
+	return err
 }
 
 // adviseOnCopyFlag adds to the error about a flag what the user has probably meant.

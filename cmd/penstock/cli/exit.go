@@ -60,7 +60,7 @@ func Execute(root *cobra.Command) int {
 		return int(exitOK)
 	}
 
-	root.PrintErrln("penstock: " + printable(err.Error()))
+	root.PrintErrln("penstock: " + printable(adviseOnCommand(err).Error()))
 	if !hasStarted {
 		root.PrintErrf("See %s --help.\n", command.CommandPath())
 		return int(exitUsage)

@@ -146,7 +146,9 @@ func (f selection) checkPatterns(plan api.PipelinePlan) error {
 			}
 		}
 	}
-	check("--tables", f.tables)
+	if check("--tables", f.tables); len(problems) > 0 && len(all) == 1 {
+		problems = append(problems, errors.New("--tables chooses among the source's tables. To name the table in the target, use --as"))
+	}
 	check("--exclude-tables", f.excluded)
 
 	for _, pattern := range f.excluded.patterns() {

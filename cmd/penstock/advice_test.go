@@ -1,0 +1,28 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/cmd/penstock/cli"
+)
+
+func TestTheCommandsOfSimilarProgramsGetAdvice(t *testing.T) {
+	for line, want := range map[string]string{
+		"run --src-conn a --tgt-conn b":     "penstock copy SOURCE TARGET",
+		"tables a":                          "penstock plan SOURCE",
+		"copy a b --compression zstd":       "always compressed",
+		"copy a b --schema-only":            "pg_dump --schema-only",
+		"copy a b --partition-by day":       "partition_by",
+		"copy a b --delimiter ; --null NIL": "DuckDB's COPY",
+	} {
+		var printed strings.Builder
+		root := rootCommand()
+		root.SetArgs(strings.Fields(line))
+		root.SetErr(&printed)
+
+		if code := cli.Execute(root); code != 2 || !strings.Contains(printed.String(), want) {
+			t.Errorf("%s has exited with %d and %q, want 2 and %q", line, code, &printed, want)
+		}
+	}
+}
