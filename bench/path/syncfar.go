@@ -28,6 +28,7 @@ import (
 
 var (
 	farTables    = flag.Int("tables", 100, "how many tables of 100 rows the section sync-far has")
+	farVerifies  = flag.Bool("verify", true, "whether the section sync-far also measures verify and the cutover")
 	farRoundTrip = flag.Duration("round-trip", 20*time.Millisecond, "how far away a server is in the section sync-far")
 )
 
@@ -166,9 +167,11 @@ func (b *farBench) measure() (err error) {
 		func() error { return b.inEachTable("update # set n = n + 1; update # set n = n + 1") },
 		b.timed("a start, and 200 updates a table", "sync", "--once"),
 		b.measureLag,
-		b.timed("verify", "verify"),
 	}
-	if slices.Contains(b.flags, "full") {
+	if *farVerifies {
+		steps = append(steps, b.timed("verify", "verify"))
+	}
+	if *farVerifies && slices.Contains(b.flags, "full") {
 		steps = append(steps, b.timed("the cutover", "cutover"))
 	}
 	for i := 0; i < len(steps) && err == nil; i++ {
