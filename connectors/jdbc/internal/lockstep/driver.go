@@ -28,7 +28,13 @@ func Or(ctx context.Context, usual Session) Session {
 }
 
 // groups has no connections of its own. Only a driver can make the results of package sql.
-var groups = sync.OnceValue(func() *sql.DB { return sql.OpenDB(relay{}) })
+var groups = sync.OnceValue(func() *sql.DB {
+	db := sql.OpenDB(relay{})
+
+	// Reading a result locks its connection. If another member had that by then, and waited for the group, neither could go on.
+	db.SetMaxIdleConns(0)
+	return db
+})
 
 // relay is a driver that passes each statement to the group in its context.
 type relay struct{}
