@@ -3,49 +3,37 @@ package replicas
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 )
 
-// maxSQLiteBytes bounds the rows that a writer collects for one transaction. Their cells take some times as much.
-const maxSQLiteBytes = 2 << 20
+// maxSQLiteRangeBytes bounds the rows that a writer collects for one transaction.
+const maxSQLiteRangeBytes = 16 << 20
+
+// largeCache gives a connection 32 MB. With the usual 2 MB, most rows with a random key or a hash would write a page of its index.
+const largeCache = "PRAGMA cache_size = -32000"
 
 // sqliteRanges writes ranges into SQLite. A transaction locks the whole database, so it begins only when the rows have
-// arrived and are encoded. A range that is too large for that takes several, of which the last has its record. So all rows are upserts.
+// arrived. A range that is too large for that takes several, of which the last has its record. So all rows are upserts.
 type sqliteRanges struct {
 	target *Target
 	load   *replica.Load
-	layout *batches.Layout // nil before the first row
 
-	encoded []*batches.Batch
-	bytes   int
+	rows  replica.Batch
+	bytes int
 }
 
 func (w *sqliteRanges) Add(ctx context.Context, number int64, b *replica.Batch) error {
-	upserts := *b
-	upserts.Op = replica.Upsert
-	if w.layout == nil {
-		err := w.fenced(ctx, func(tx *batches.Transaction) (err error) {
-			w.layout, err = w.target.layoutOf(ctx, tx, w.load.Table, &upserts)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-
-	for rows := rowsOf(&upserts); rows.hasMore(); {
-		w.encoded = append(w.encoded, w.target.takeBatch())
-		if err := encodeSome(ctx, w.encoded[len(w.encoded)-1], w.layout, rows); err != nil {
-			return w.target.Explain(err)
-		}
-	}
+	w.rows.Op, w.rows.Columns, w.rows.Schema = replica.Upsert, b.Columns, b.Schema
+	data := slices.Concat(b.Rows...)
+	w.bytes += len(data)
 	for _, row := range b.Rows {
-		w.bytes += len(row)
+		w.rows.Rows, data = append(w.rows.Rows, data[:len(row)]), data[len(row):]
 	}
 
-	if w.bytes < maxSQLiteBytes {
+	if w.bytes < maxSQLiteRangeBytes {
 		return nil
 	}
 	return w.write(ctx, number, func(*batches.Transaction) error { return nil })
@@ -55,26 +43,23 @@ func (w *sqliteRanges) EndRange(ctx context.Context, number int64) (wantsMore bo
 	return false, w.write(ctx, number, func(tx *batches.Transaction) error { return w.target.recordRange(ctx, tx, w.load, number) })
 }
 
-// fenced runs a transaction, if the load still takes ranges.
-func (w *sqliteRanges) fenced(ctx context.Context, work func(*batches.Transaction) error) error {
-	return w.target.InTransaction(ctx, func(tx *batches.Transaction) error {
-		if err := w.target.fence(ctx, tx, w.load); err != nil {
-			return err
-		}
-		return work(tx)
-	})
-}
-
 // write stores the rows so far, and calls finish in their transaction.
 func (w *sqliteRanges) write(ctx context.Context, number int64, finish func(*batches.Transaction) error) error {
 	defer w.Close()
 
-	err := w.fenced(ctx, func(tx *batches.Transaction) error {
-		if err := w.target.checkRangeIsNew(ctx, tx, w.load, number); err != nil {
+	r := w.target
+	err := r.InTransaction(ctx, func(tx *batches.Transaction) error {
+		if err := r.fence(ctx, tx, w.load); err != nil {
 			return err
 		}
-		for _, b := range w.encoded {
-			if err := runBatch(ctx, tx, b); err != nil {
+		if err := r.checkRangeIsNew(ctx, tx, w.load, number); err != nil {
+			return err
+		}
+		if len(w.rows.Rows) > 0 {
+			if err := tx.ExecAll(ctx, largeCache); err != nil {
+				return err
+			}
+			if err := r.writeBatch(ctx, tx, w.load.Table, &w.rows); err != nil {
 				return err
 			}
 		}
@@ -88,9 +73,4 @@ func (w *sqliteRanges) write(ctx context.Context, number int64, finish func(*bat
 
 func (*sqliteRanges) Commit(context.Context) ([]byte, error) { return nil, nil }
 
-func (w *sqliteRanges) Close() {
-	for _, b := range w.encoded {
-		w.target.batches.Put(b)
-	}
-	w.encoded, w.bytes = nil, 0
-}
+func (w *sqliteRanges) Close() { w.rows.Rows, w.bytes = nil, 0 }
