@@ -22,7 +22,8 @@ var copyAdvice = []struct{ flags, advice string }{
 	{"overwrite force truncate drop clean if-exists full-refresh", "Replace existing tables and files with --replace"},
 	{
 		"mode append incremental upsert primary-key update-key",
-		"A copy creates tables, or replaces them with --replace, and never appends. To keep them up to date, use penstock sync",
+		"A copy creates tables, or replaces them with --replace, and never appends. To keep them equal to their source, use penstock sync. " +
+			"To add rows to a table, copy with --as staged, and then run INSERT INTO … SELECT … FROM staged in the target",
 	},
 	{"stdout", "Give - as the target"},
 	{"csv json jsonl parquet", "Name a file such as orders.csv, or use --format, as in --format csv"},

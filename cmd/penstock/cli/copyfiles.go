@@ -152,7 +152,8 @@ func (r *copyRun) checkSingleFiles(plan api.PipelinePlan) error {
 
 		const maxNamed = 5
 		if e := r.exports[target]; e.File != "" && len(names) > 1 {
-			return fmt.Errorf("%s takes one table, but the copy has %d, such as %s. Choose one with --tables, or copy into a folder",
+			return fmt.Errorf("%s takes one table, but the copy has %d, such as %s. Choose one with --tables, or copy into a folder. "+
+				"To make one table of the files in a folder, give its parent as the source, and its name to --tables",
 				e.shown, len(names), listSome(names[:min(len(names), maxNamed)]))
 		}
 	}

@@ -146,7 +146,7 @@ func (f selection) checkPatterns(plan api.PipelinePlan) error {
 			}
 		}
 	}
-	if check("--tables", f.tables); len(problems) > 0 && len(all) == 1 {
+	if check("--tables", f.tables); len(problems) > 0 && len(slices.Compact(slices.Clone(all))) == 1 {
 		problems = append(problems, errors.New("--tables chooses among the source's tables. To name the table in the target, use --as"))
 	}
 	check("--exclude-tables", f.excluded)
@@ -196,7 +196,7 @@ func fitsFlags(p api.Pipeline) bool {
 		plain.Queries[name] = api.Query{SQL: query.SQL}
 	}
 	for name, t := range p.Targets {
-		plain.Targets[name] = api.PipelineTarget{URL: t.URL, Adopt: t.Adopt, Schema: t.Schema, Consistency: t.Consistency}
+		plain.Targets[name] = api.PipelineTarget{URL: t.URL, Adopt: t.Adopt, Schema: t.Schema, Consistency: t.Consistency, Types: t.Types}
 	}
 	return len(p.Queries) <= 1 && pipelinefile.Equal(plain, p)
 }
@@ -205,7 +205,10 @@ func fitsFlags(p api.Pipeline) bool {
 func withStoredSelection(p, stored api.Pipeline) api.Pipeline {
 	p.Tables = slices.Clone(p.Tables)
 	for i, rule := range p.Tables {
-		if at := slices.IndexFunc(stored.Tables, func(r api.TableRule) bool { return r.Match == rule.Match }); at >= 0 {
+		isSame := func(r api.TableRule) bool {
+			return strings.TrimPrefix(r.Match, "public.") == strings.TrimPrefix(rule.Match, "public.")
+		}
+		if at := slices.IndexFunc(stored.Tables, isSame); at >= 0 {
 			p.Tables[i].To = cmp.Or(rule.To, stored.Tables[at].To)
 		}
 	}

@@ -25,7 +25,7 @@ func TestURLsNeverStandForAPipelineWithOtherSettings(t *testing.T) {
 
 func TestARepeatedFlagKeepsTheStoredName(t *testing.T) {
 	stored := api.Pipeline{Tables: []api.TableRule{{Match: "orders", To: "o"}}, Queries: map[string]api.Query{"large": {SQL: "SELECT 1"}}}
-	given := api.Pipeline{Tables: []api.TableRule{{Match: "orders"}}, Queries: map[string]api.Query{defaultQueryName: {SQL: "SELECT 2"}}}
+	given := api.Pipeline{Tables: []api.TableRule{{Match: "public.orders"}}, Queries: map[string]api.Query{defaultQueryName: {SQL: "SELECT 2"}}}
 
 	p := withStoredSelection(given, stored)
 
