@@ -31,7 +31,7 @@ import (
 // claimTo returns the claim of this connector to a table of the source.
 func (c *catalog) claimTo(source contract.Name) tablestate.Claim {
 	parsed, _ := tablestream.ParseClaim(c.cfg.Claim) // Open has checked it
-	return tablestate.Claim{parsed, matchesAny(c.cfg.Adopted, source)}
+	return tablestate.Claim{Claim: parsed, Adopts: matchesAny(c.cfg.Adopted, source)}
 }
 
 func checkClaim(text string) error {

@@ -184,7 +184,7 @@ func TestTheStateOfAnAdoptedTable(t *testing.T) {
 		Version:       2,
 		Owner:         "shop/new/copy",
 		FormerOwners:  []string{"shop/old/copy"},
-		Claim:         tablestate.Claim{tablestream.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, true},
+		Claim:         tablestate.Claim{Claim: tablestream.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, Adopts: true},
 		CreatedMillis: 1767225000000,
 		Mode:          contract.History,
 		Live:          plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, d).Next,

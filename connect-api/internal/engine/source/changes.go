@@ -59,7 +59,6 @@ type ChangeWriter struct {
 // At sets the position of the following changes and versions: the place of their transaction in the log, and an index that
 // grows within the transaction. Both must be the same whenever the log is read. Each change needs its own index, below 2^60.
 func (w *ChangeWriter) At(place load.Place, index uint64, committed time.Time) {
-
 	out := w.out
 	out.isInTransaction, out.millis = true, committed.UnixMilli()
 	isOtherLog := out.enterLog(place)

@@ -91,7 +91,7 @@ func (r *Target) Close(ctx context.Context) error {
 }
 
 // Close makes no checkpoint, since sessions come and go while a task writes.
-func (s sessionTarget) Close(ctx context.Context) error { return s.Store.Close(ctx) }
+func (t sessionTarget) Close(ctx context.Context) error { return t.Store.Close(ctx) }
 
 // OpenSession returns a session for plans, loads, verification and the cutover.
 func OpenSession(cfg Config) (connectapi.Scanner, error) {
