@@ -31,6 +31,14 @@ func (t sessionTarget) Inspect(ctx context.Context, name replica.Name) (bool, re
 	return t.Target.Inspect(ctx, name)
 }
 
+// InspectGroup does not connect to a missing file either.
+func (t sessionTarget) InspectGroup(ctx context.Context, names []replica.Name) ([]replica.Inspection, error) {
+	if t.DB.IsMissingFile() {
+		return make([]replica.Inspection, len(names)), nil
+	}
+	return t.Target.InspectGroup(ctx, names)
+}
+
 // FindCutoverMark does not connect to a missing file either.
 func (t sessionTarget) FindCutoverMark(ctx context.Context, name replica.Name) (*replica.CutoverMark, error) {
 	if t.DB.IsMissingFile() {
