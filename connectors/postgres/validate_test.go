@@ -76,7 +76,7 @@ func TestValidateNamesEachMissingRight(t *testing.T) {
 
 func TestValidateRefuses(t *testing.T) {
 	for words, config := range map[string]settings{
-		"password authentication failed ALTER ROLE":               {"database.password": "wrong"},
+		"password authentication failed database.user":            {"database.password": "wrong"},
 		"does not exist database.dbname":                          {"database.dbname": "nowhere"},
 		"refused TLS ssl=on":                                      {"database.sslmode": "require"},
 		"must be one of disable, allow":                           {"database.sslmode": "always"},
