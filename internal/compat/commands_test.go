@@ -29,7 +29,8 @@ func addCommand(t *testing.T, current facts, command []string) {
 	current.add(subject)
 
 	var section string
-	for _, line := range strings.Split(penstock(t, slices.Concat(command, []string{"--help"})...), "\n") {
+	_, help, _ := strings.Cut(penstock(t, slices.Concat(command, []string{"--help"})...), "Usage:\n")
+	for _, line := range strings.Split(help, "\n") {
 		if !strings.HasPrefix(line, " ") {
 			section = line
 			continue
@@ -40,10 +41,11 @@ func addCommand(t *testing.T, current facts, command []string) {
 			for _, alias := range strings.Split(strings.TrimSpace(line), ", ")[1:] {
 				current.add(subject + " has alias " + alias)
 			}
-		case "Available Commands:":
-			addCommand(t, current, slices.Concat(command, strings.Fields(line)[:1]))
+		case "", "Examples:":
 		case "Flags:", "Global Flags:":
 			addFlag(current, subject, line)
+		default: // a group of commands
+			addCommand(t, current, slices.Concat(command, strings.Fields(line)[:1]))
 		}
 	}
 }

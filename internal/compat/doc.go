@@ -36,6 +36,9 @@
 //   - copies.tar.zst has a load in ranges that is half done, transactional targets with the full schema, a finished cutover, a
 //     partitioned Iceberg table, and stored vectors. The test shows that no row is read and no text is embedded again.
 //   - classic.tar.zst has groups of RocketMQ's classic consumers, with offsets, a retry and a dead letter.
+//   - polling.tar.zst has polled tables with their hashes, a target for change events, a running way back, and a load in
+//     columns that is half done.
+//   - amqp.tar.zst has an AMQP exchange with queues and a dead letter, and an open request.
 //
 // The keys are integers, decimals, texts with emoji, UUIDs, bytes, dates, timestamps and composites. They go to topics with
 // five partitions, through the default converter and those for Avro, Protobuf, JSON Schema, JSON with and without schemas,
