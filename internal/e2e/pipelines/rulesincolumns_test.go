@@ -19,6 +19,9 @@ func TestHashesAndMasksAreTheSameInColumnsAsInChanges(t *testing.T) {
 	for _, kind := range []string{postgres, mariaDB} {
 		t.Run(kind, func(t *testing.T) {
 			db, types := newDatabaseWithTypes(t, kind)
+			types = slices.DeleteFunc(slices.Clone(types), func(t exactType) bool { // with NaN, these can't be hashed in any format
+				return t.declared == "real[]" || t.declared == "double precision[]"
+			})
 			w, p := newThreeWays(db, seed, types, 1), newPipeline(db, iceberg)
 			var rules []string
 			for i := range w.rows {
