@@ -53,7 +53,7 @@ func OperationOf(before, after *Row) Operation {
 func (w *Writer) AddChange(c *Change) {
 	w.counts.count(c)
 	if w.replicator != nil {
-		w.replicator.engine.Settled().Changes.Add(&source.Change{
+		w.replicator.engine.Changes().Add(&source.Change{
 			Table:           c.Table.ID.name(),
 			TableNumber:     c.TableNumber,
 			Layout:          &c.Table.layout,

@@ -54,11 +54,11 @@ func newReplicator(d *Driver) *Replicator {
 	r := &Replicator{driver: d, engine: source.New(c)}
 	if r.LoadsRanges() {
 		loader := source.NewRangeLoader(r.engine)
-		r.engine.Loads.Use(loader)
+		r.engine.Loads().Use(loader)
 		r.runJobs = func(ctx context.Context, _ Snapshot) error { return loader.RunJobs(ctx) }
 	} else {
 		loader := topicloads.New(r.engine, c.Settings)
-		r.engine.Loads.Use(loader)
+		r.engine.Loads().Use(loader)
 		r.runJobs = snapshotLoads{d, r.engine, loader}.run
 	}
 	return r

@@ -83,7 +83,7 @@ func (q loadJobs) Remove(matches func(topic string) bool) {
 // failLoads fails the streams of some jobs.
 func failLoads(e *source.Engine, jobs Jobs, cause error) {
 	for _, job := range slices.Clone(jobs) {
-		e.Loads.Fail(job.Load.Topic, cause, "")
+		e.Loads().Fail(job.Load.Topic, cause, "")
 	}
 }
 
@@ -125,9 +125,9 @@ func (l snapshotLoads) run(ctx context.Context, snapshot Snapshot) error {
 	failed, isOfJob := errors.AsType[*JobError](err)
 	switch repeated, isRepeated := errors.AsType[*tableread.RepeatedKeyError](err); {
 	case isOfJob && isRepeated:
-		l.engine.Loads.Fail(failed.Job.Load.Topic, repeated, "")
+		l.engine.Loads().Fail(failed.Job.Load.Topic, repeated, "")
 	case isOfJob && d.endsOnlyJob(failed):
-		l.engine.Loads.Fail(failed.Job.Load.Topic, errors.New(failed.cause()), failed.Statement)
+		l.engine.Loads().Fail(failed.Job.Load.Topic, errors.New(failed.cause()), failed.Statement)
 	default:
 		return err
 	}

@@ -28,12 +28,12 @@ func (h *signalHandler) passToEngine(e *source.Engine, signal *signal) error {
 	case tablestream.ActionBarrier:
 		e.Barriers.Request(request.Barrier)
 	case tablestream.ActionLoad:
-		e.Loads.Request(request.Topics, load.Request{Targets: request.Targets, Reason: request.Reason})
+		e.Loads().Request(request.Topics, load.Request{Targets: request.Targets, Reason: request.Reason})
 	case tablestream.ActionResume:
 		if len(request.Topics) == 0 {
 			e.Statuses.AcceptReplacement()
 		} else {
-			e.Streams.Resume(request.Topics)
+			e.Streams().Resume(request.Topics)
 		}
 	default:
 		return fmt.Errorf("its action %q is not known", request.Action)
@@ -53,7 +53,7 @@ func (h *signalHandler) requestLoads(e *source.Engine, signal *signal) error {
 		return errors.New("a table stream loads whole tables, so the signal can't have a condition")
 	}
 	for _, job := range jobs {
-		e.Loads.RequestTable(job.Table.name(), "a user has asked for it")
+		e.Loads().RequestTable(job.Table.name(), "a user has asked for it")
 	}
 	return err
 }

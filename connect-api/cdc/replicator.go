@@ -32,7 +32,7 @@ func (d *Driver) Replicator() *Replicator {
 // At says where in the log the following changes and versions are: in the transaction at a place, and at an index that grows
 // within it. Both must be the same whenever the log is read. Each change needs an index of its own, below 2^60.
 func (r *Replicator) At(place Place, index uint64, committed time.Time) {
-	r.engine.Settled().Changes.At(load.Place(place), index, committed)
+	r.engine.Changes().At(load.Place(place), index, committed)
 }
 
 // Known returns the last version of the table with a number, or if that is 0 with a name. It has no Table.
@@ -43,13 +43,13 @@ func (r *Replicator) Known(id TableID, number uint32) (v Version, isKnown bool) 
 
 // Wants reports whether the changes of a table are sent. The source need not read the others, since a load follows.
 func (r *Replicator) Wants(id TableID, number uint32) bool {
-	return r.engine.Settled().Streams.Wants(id.name(), number)
+	return r.engine.Streams().Wants(id.name(), number)
 }
 
 // NeedsWholeRows reports whether the source should fetch the values that the log has left out of an update. It must do so
 // in any case if the key has changed.
 func (r *Replicator) NeedsWholeRows(id TableID, number uint32) bool {
-	return r.engine.Settled().Streams.NeedsWholeRows(id.name(), number)
+	return r.engine.Streams().NeedsWholeRows(id.name(), number)
 }
 
 // Define sets the version that a captured table has from now on, and reports whether that is another one. A table that is
@@ -102,28 +102,28 @@ func (r *Replicator) Doubt(id TableID, number uint32) {
 
 // Resync is like [Replicator.Doubt] for a table that is defined, but the status shows the given reason.
 func (r *Replicator) Resync(id TableID, reason string) {
-	r.engine.Loads.Resync(id.name(), reason)
+	r.engine.Resync(id.name(), reason)
 }
 
 // Invalidate says that the stream lacks changes of a table. Its sinks then ask for a load.
 func (r *Replicator) Invalidate(id TableID, number uint32, reason string) {
-	r.engine.Settled().Streams.Invalidate(id.name(), number, reason)
+	r.engine.Streams().Invalidate(id.name(), number, reason)
 }
 
 // InvalidateAll is like Invalidate for all tables.
 func (r *Replicator) InvalidateAll(reason string) {
-	r.engine.Settled().Streams.InvalidateAll(reason)
+	r.engine.Streams().InvalidateAll(reason)
 }
 
 // Rewrite is like Invalidate for a statement that the log has no changes for, such as DROP PARTITION. It leaves no gap in a history.
 func (r *Replicator) Rewrite(id TableID, number uint32, reason string) {
-	r.engine.Settled().Streams.Rewrite(id.name(), number, reason)
+	r.engine.Streams().Rewrite(id.name(), number, reason)
 }
 
 // Fail says that a table can't be read. Its changes are dropped, and a load is tried with exponential backoff. statement is
 // what a user can run about it, or empty.
 func (r *Replicator) Fail(id TableID, number uint32, cause error, statement string) {
-	r.engine.Settled().Streams.Fail(id.name(), number, cause, statement)
+	r.engine.Streams().Fail(id.name(), number, cause, statement)
 }
 
 // LoseLog reloads all tables, because the changes after the task's position can't be read. The source must then
@@ -153,7 +153,7 @@ func (r *Replicator) AwaitAcceptance(ctx context.Context, reason string) (bool, 
 
 // Jobs returns a copy of the jobs of the loads that are queued.
 func (r *Replicator) Jobs() Jobs {
-	r.engine.Settled()
+	r.engine.Settle()
 	return slices.Clone(r.driver.state.ConsistentJobs)
 }
 
@@ -165,7 +165,7 @@ func (r *Replicator) LoadsRanges() bool {
 
 // IsLoading reports whether a table has a load that is queued or running.
 func (r *Replicator) IsLoading(id TableID) bool {
-	return r.engine.Settled().Loads.IsLoading(id.name())
+	return r.engine.Loads().IsLoading(id.name())
 }
 
 // SetLoadsWaiting shows in the status of the tables what their queued loads wait for, such as "the end of transaction 7". With an
@@ -211,7 +211,7 @@ type KeyFunc func(dst []byte, row *Row) (key []byte, isSent bool, err error)
 // KeyOf returns the columns of a table's key after the rules, and a function that encodes it. Both are nil if the table has no
 // key, or is not replicated.
 func (r *Replicator) KeyOf(id TableID) (columns []string, encode KeyFunc) {
-	columns, appendKey := r.engine.Settled().Streams.KeyOf(id.name())
+	columns, appendKey := r.engine.Streams().KeyOf(id.name())
 	if appendKey == nil {
 		return nil, nil
 	}

@@ -134,7 +134,7 @@ func (t *task) readCatalog() (listing, error) {
 			t.pause(p, problem)
 		}
 	}
-	t.engine.Streams.Settle() // only now, since the tables of a merged table must change together
+	t.engine.Settle() // only now, since the tables of a merged table must change together
 	return l, t.forgetDropped()
 }
 

@@ -210,7 +210,7 @@ func (c *comparison) send(ctx context.Context) error {
 			return err
 		}
 	}
-	t.engine.Changes.EndTransaction()
+	t.engine.EndTransaction()
 
 	clear(c.waiting)
 	t.position, c.waiting, c.waitingBytes = t.store.Position(), c.waiting[:0], 0

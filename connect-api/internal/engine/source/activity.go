@@ -19,8 +19,8 @@ func (s *scanSession) readActivity(ctx context.Context, _ calls.None) (cutovers.
 	}
 
 	return onTask(ctx, e, atEndOfLog, func(context.Context, Log) (cutovers.Activity, error) {
-		activity := e.Changes.activity
-		activity.Schema = e.Streams.hashSchema()
+		activity := e.changes.activity
+		activity.Schema = e.streams.hashSchema()
 		if open != nil {
 			activity.OpenTable = open.Name
 		}

@@ -70,7 +70,7 @@ func (s *scanSession) endCascade(ctx context.Context, o tablescan.Outcome) (isAw
 	return onTask(ctx, e, atOnce, func(ctx context.Context, _ Log) (bool, error) {
 		for _, topic := range slices.Sorted(maps.Keys(o.Reloads)) {
 			const reason = "a foreign key may have changed its rows while the other targets were loaded"
-			e.Loads.Request([]string{topic}, load.Request{Targets: o.Reloads[topic], Reason: reason})
+			e.loads.Request([]string{topic}, load.Request{Targets: o.Reloads[topic], Reason: reason})
 		}
 		if hasEnded, err := e.Cascades.End(s, o, e.state.Barrier); !hasEnded {
 			return err == nil, err

@@ -20,7 +20,7 @@ const maxGoneTables = 1000
 
 // Catalog tracks the tables of the source. A table is identified by its number, or by its name if the number is 0.
 //
-// A change of the catalog reaches the streams with the next [Streams.Settle]. So a table that is dropped and created in one
+// A change of the catalog reaches the streams with the next [Engine.Settle]. So a table that is dropped and created in one
 // statement is only loaded again.
 type Catalog struct {
 	logger *slog.Logger

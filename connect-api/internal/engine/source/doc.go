@@ -22,7 +22,7 @@
 //
 // # The path of a change
 //
-//  1. [Engine.Follow] has the source read a transaction. For each change, [Engine.Settled] applies the schema changes
+//  1. [Engine.Follow] has the source read a transaction. For each change, [Engine.Changes] applies the schema changes
 //     before it, and [ChangeWriter.At] notes its place in the log.
 //  2. [ChangeWriter.Add] finds its table in the catalog. It drops the change if the table is paused or awaits a required load.
 //  3. The table's projection filters and masks the row, and the streamWriter appends it to the stream's pending record.

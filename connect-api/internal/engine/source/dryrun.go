@@ -37,12 +37,15 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ 
 	if err := e.Open(ctx); err != nil {
 		return nil, err
 	}
-	if run.inventory, err = define(); err != nil {
+	err = e.defineAll(func() (err error) {
+		run.inventory, err = define()
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 
-	e.Streams.Settle()
-	e.state.HasBegun, e.state.isCaughtUp = true, true
+	e.state.isCaughtUp = true
 	if err := e.documents.Survey(ctx, true); err != nil {
 		return nil, err
 	}
@@ -97,7 +100,7 @@ func (d *dryRun) addStructures() error {
 
 func (d *dryRun) describe() *tablescan.SourcePlan {
 	plan := &tablescan.SourcePlan{Changes: d.inventory.Changes, Databases: d.inventory.Databases}
-	for _, s := range d.Streams.sorted() {
+	for _, s := range d.streams.sorted() {
 		if !s.isSilent && !s.isDropped() {
 			plan.Tables = append(plan.Tables, d.describeStream(s))
 		}
@@ -239,7 +242,7 @@ func (d *dryRun) sampleVectors(ctx context.Context, plan *tablescan.SourcePlan) 
 			continue
 		}
 
-		stream, reader := d.Streams.byTopic[t.Topic], tableread.JoinReader{Open: joiner.PrepareJoin()}
+		stream, reader := d.streams.byTopic[t.Topic], tableread.JoinReader{Open: joiner.PrepareJoin()}
 		sample := &tablescan.TextSample{Bytes: make([]int64, len(t.Definition.Vectors))}
 		if err := sampleTexts(ctx, &reader, stream, sample); err == nil {
 			t.Texts, sample.IsWhole = sample, sample.IsWhole && len(stream.members) <= 1

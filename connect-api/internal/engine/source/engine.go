@@ -10,17 +10,15 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/internal/outbox"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Engine sends the table streams of one source task. Its loop runs the parts in the right order, and a source calls
-// the exported parts directly.
+// the exported parts directly. It gets the parts that depend on its definitions from the methods in order.go.
 type Engine struct {
 	Tables     *Catalog
-	Streams    *Streams
-	Changes    *ChangeWriter
-	Loads      *Loads
 	Barriers   *Barriers
 	Statuses   *StatusTable
 	Cascades   *Cascades
@@ -38,6 +36,9 @@ type Engine struct {
 	scheduler *load.Scheduler
 	state     *taskState
 
+	streams   *Streams
+	changes   *ChangeWriter
+	loads     *Loads
 	out       *streamWriter
 	documents *documentSet
 	requests  *requestQueue
@@ -52,13 +53,6 @@ type taskState struct {
 	isCaughtUp bool // all tables were described since the task last connected
 }
 
-// Settled applies what the source has said about its tables so far, and returns the engine. A source calls it before
-// it uses another part than the catalog. Within the loop, the engine does so itself.
-func (e *Engine) Settled() *Engine {
-	e.Streams.Settle()
-	return e
-}
-
 // Open reads the tables at the offset, and applies the present rules to them.
 func (e *Engine) Open(ctx context.Context) error {
 	if err := e.Cascades.Restore(e.state.Cascades); err != nil {
@@ -68,18 +62,18 @@ func (e *Engine) Open(ctx context.Context) error {
 		return err
 	}
 
-	e.Streams.restore()
+	e.streams.restore()
 	if err := e.documents.open(); err != nil {
 		return err
 	}
-	if err := e.Loads.restore(); err != nil {
+	if err := e.loads.restore(); err != nil {
 		return err
 	}
 
 	for _, t := range e.Tables.live() {
 		if !e.settings.Needs(t.Name) {
 			e.Tables.Drop(t.Name, t.Number)
-		} else if e.Streams.targetOf(t.Name) != t.Stream {
+		} else if e.streams.targetOf(t.Name) != t.Stream {
 			e.Tables.touch(t)
 		}
 	}
@@ -88,9 +82,8 @@ func (e *Engine) Open(ctx context.Context) error {
 		e.Tables.markAllStale()
 	}
 
-	e.Streams.followPlace()
-	e.Streams.Settle()
-	e.Streams.cancelDescriptions() // they are described when the task has caught up
+	e.streams.followPlace()
+	e.Streams().cancelDescriptions() // they are described when the task has caught up
 	e.Statuses.Publish()
 	return nil
 }
@@ -110,12 +103,10 @@ func (e *Engine) NoteOutage(cause error) { e.requests.outage.Store(&cause) }
 // DefineTables is called when the task has opened a snapshot for its jobs. define passes the tables of the snapshot to
 // the catalog. The loader runs the jobs afterwards.
 func (e *Engine) DefineTables(ctx context.Context, define func() error) error {
-	e.Streams.followPlace()
-	if err := define(); err != nil {
+	e.streams.followPlace()
+	if err := e.defineAll(define); err != nil {
 		return err
 	}
-	e.Streams.Settle()
-	e.state.HasBegun = true
 
 	if err := e.Structures.readDue(); err != nil {
 		return err
@@ -126,7 +117,7 @@ func (e *Engine) DefineTables(ctx context.Context, define func() error) error {
 		}
 	}
 
-	e.Loads.resumeInterrupted()
+	e.loads.resumeInterrupted()
 	return nil
 }
 
@@ -136,8 +127,11 @@ func (e *Engine) LoseLog(reason string) {
 	e.EndTransaction()
 	e.state.Log = ""
 	e.Statuses.endReplacement()
-	e.Streams.reloadAll(reason)
+	e.streams.reloadAll(reason)
 }
+
+// Resync marks a table as stale together with the other changes of the catalog. See [Loads.Resync].
+func (e *Engine) Resync(name tablestream.Name, reason string) { e.loads.Resync(name, reason) }
 
 // PendingBytes returns the size of the rows that are not in the outbox yet.
 func (e *Engine) PendingBytes() int { return e.out.pendingBytes }
@@ -151,9 +145,9 @@ func (e *Engine) EndBuffer() {
 // Checkpoint brings the [State] up to date, and adds the records that it refers to. It reports whether a task could
 // resume from it.
 func (e *Engine) Checkpoint() (canResume bool) {
-	e.Streams.Settle()
+	e.Settle()
 	e.EndBuffer() // the offset counts its commit
-	e.Loads.checkpoint()
+	e.loads.checkpoint()
 	e.Tables.store.write(e.Tables.bySerial)
 	e.Cascades.Store(&e.state.Cascades)
 	return e.documents.Store(&e.state.Documents)

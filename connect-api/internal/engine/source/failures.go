@@ -86,14 +86,14 @@ func (set *Streams) invalidateKeyless() {
 			set.rewrite(t, "the binlog or WAL of another server is read now, which may repeat changes of a table without a key")
 		}
 	}
-	set.Settle()
+	set.settle()
 }
 
 // reloadAll queues a required load for each table.
 func (set *Streams) reloadAll(reason string) {
 	set.tables.markAllStale()
 	set.lossReason = reason
-	set.Settle()
+	set.settle()
 	set.lossReason = ""
 }
 
@@ -119,7 +119,7 @@ func (set *Streams) fail(s *tableStream, cause error, statement string) {
 	f.at, f.pause = time.Now(), min(max(2*f.pause, firstPause), maxPause)
 	set.retryNoLaterThan(f.at.Add(f.pause))
 	set.touch(s)
-	set.Settle()
+	set.settle()
 }
 
 func (set *Streams) retryNoLaterThan(at time.Time) {
@@ -151,7 +151,7 @@ func (set *Streams) retryFailed(now time.Time) {
 func (set *Streams) pauseForRepeatedKey(s *tableStream, cause error) {
 	s.failure = failure{obstacle: obstacle{state: connectapi.TablePaused, cause: cause.Error()}}
 	set.touch(s)
-	set.Settle()
+	set.settle()
 }
 
 func (set *Streams) setObstacle(s *tableStream, o obstacle) {
@@ -197,5 +197,5 @@ func (set *Streams) resume(streams []*tableStream) {
 			}
 		}
 	}
-	set.Settle()
+	set.settle()
 }

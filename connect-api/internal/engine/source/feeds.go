@@ -24,11 +24,11 @@ type Feed struct {
 
 // FeedOf returns the feed of a table, or nil if the table is unknown, paused or failed.
 func (e *Engine) FeedOf(name tablestream.Name) *Feed {
-	t := e.Settled().Tables.find(name, 0)
+	t := e.Streams().tables.find(name, 0)
 	if t == nil || t.stream == nil || t.stream.obstacle.cause != "" || !t.stream.canBeRead() {
 		return nil
 	}
-	return &Feed{t.stream.definition, e.Changes, t, t.projection}
+	return &Feed{t.stream.definition, e.changes, t, t.projection}
 }
 
 // Detach lets another goroutine call Project.
@@ -89,4 +89,4 @@ func (c *Catalog) HidesColumns(name tablestream.Name) bool {
 // UsePolling marks the source as polled. It is called before [Engine.Open], and has two effects. An interrupted load
 // begins again, since the source hashes its rows. And an end of the log stays valid after a load. Otherwise a table
 // that each round resyncs would keep a barrier from ever being reached.
-func (e *Engine) UsePolling() { e.Loads.isPolled = true }
+func (e *Engine) UsePolling() { e.loads.isPolled = true }

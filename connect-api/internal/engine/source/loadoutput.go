@@ -17,7 +17,7 @@ type LoadOutput struct {
 
 // OutputOf returns the output for the jobs with a topic.
 func (e *Engine) OutputOf(topic string) *LoadOutput {
-	return &LoadOutput{engine: e, stream: e.Streams.byTopic[topic]}
+	return &LoadOutput{engine: e, stream: e.streams.byTopic[topic]}
 }
 
 // IsSilent reports whether only documents need the table, so that its rows need not be read.
@@ -47,7 +47,7 @@ func (o *LoadOutput) Begin(ref TableRef) (m tableread.Member, begun *Load, err e
 		o.stream = t.stream
 	}
 
-	if o.engine.Loads.begin(o.stream, t) {
+	if o.engine.loads.begin(o.stream, t) {
 		begun = new(o.stream.load.Load)
 	}
 	return t.member(), begun, nil
@@ -63,7 +63,7 @@ func (o *LoadOutput) Add(row []byte, originals tablestream.Originals) {
 
 // Mirror passes a row of the source, and what the rules have made of it, to the [EventWriter].
 func (o *LoadOutput) Mirror(origin connectapi.Value, row *rules.Row, projected []byte) error {
-	return o.engine.Changes.mirrorRow(o.table, Event{Operation: Read, Origin: origin}, row, projected)
+	return o.engine.changes.mirrorRow(o.table, Event{Operation: Read, Origin: origin}, row, projected)
 }
 
 // End is called after a job has sent its rows and left the queue. It ends the load if this was the last job.
@@ -73,8 +73,8 @@ func (o *LoadOutput) End() {
 		return
 	}
 
-	e.Loads.end(s)
+	e.loads.end(s)
 	if e.state.Barrier != 0 || e.Structures != nil {
-		e.Streams.describeLater(s)
+		e.streams.describeLater(s)
 	}
 }

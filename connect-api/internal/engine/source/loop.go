@@ -26,18 +26,19 @@ func (e *Engine) Follow(ctx context.Context, log Log, isDone func() (bool, error
 		}
 		return e.documents.Send(ctx, joinedLog{log, &e.documents.reader})
 	}
-	return e.run(ctx, log, isDone, readStructures, e.Barriers.step, e.Loads.loader.Step, e.requests.step, sendDocuments, e.readNext)
+	return e.run(ctx, log, isDone, readStructures, e.Barriers.step, e.loads.loader.Step, e.requests.step, sendDocuments)
 }
 
 // CatchUp is like Follow for a task that is on its way to a snapshot. It only passes on changes.
 func (e *Engine) CatchUp(ctx context.Context, log Log, isDone func() (bool, error)) error {
-	return e.run(ctx, log, isDone, e.readNext)
+	return e.run(ctx, log, isDone)
 }
 
+// run repeats some steps, and passes on a transaction after each round of them.
 func (e *Engine) run(ctx context.Context, log Log, isDone func() (bool, error), steps ...step) error {
-	log = settlingLog{log, e.Streams}
+	log, steps = settlingLog{log, e.streams}, append(steps, e.readNext, e.maintain, e.report)
 	defer e.documents.Leave()
-	if err := e.Settled().beginStream(ctx); err != nil {
+	if err := e.runSteps(ctx, log, e.beginStream); err != nil {
 		return err
 	}
 
@@ -51,29 +52,23 @@ func (e *Engine) run(ctx context.Context, log Log, isDone func() (bool, error), 
 			return e.outbox.Flush(ctx)
 		}
 
-		for _, do := range steps {
-			e.Streams.Settle()
-			if err := do(ctx, log); err != nil {
-				return err
-			}
-		}
-		if err := e.maintain(ctx, log); err != nil {
+		if err := e.runSteps(ctx, log, steps...); err != nil {
 			return err
 		}
 	}
 	return ctx.Err()
 }
 
-func (e *Engine) beginStream(ctx context.Context) error {
+func (e *Engine) beginStream(ctx context.Context, _ Log) error {
 	e.signalExpectedAt = time.Now()
-	if e.Loads.isPolled {
+	if e.loads.isPolled {
 		return nil
 	}
 
 	// An end of the log is only valid for the stream that has found it.
 	e.Barriers.forgetEnd()
 	e.requests.forgetEnds()
-	for _, s := range e.Streams.byTopic {
+	for _, s := range e.streams.byTopic {
 		s.mismatch.isReached = nil
 	}
 
@@ -100,10 +95,7 @@ func (e *Engine) readNext(ctx context.Context, log Log) error {
 }
 
 // EndTransaction is called when the source has returned from a transaction.
-func (e *Engine) EndTransaction() { e.Settled().Changes.EndTransaction() }
-
-// NoteSignal is called before a signal is passed to one of the parts.
-func (e *Engine) NoteSignal() { e.Settled().signalExpectedAt = time.Now() }
+func (e *Engine) EndTransaction() { e.Changes().EndTransaction() }
 
 // signalPatience returns how long a stream may wait for a transaction before the loop looks for signals again.
 //
@@ -122,32 +114,18 @@ func (e *Engine) maintain(ctx context.Context, log Log) error {
 		return err
 	}
 
-	e.Streams.followPlace()
-	e.Streams.retryFailed(now)
-	e.Streams.Settle()
+	e.streams.followPlace()
+	e.streams.retryFailed(now)
+	return nil
+}
+
+// report tells the worker and the sinks what has changed in a round of the loop.
+func (e *Engine) report(ctx context.Context, log Log) error {
+	now := time.Now()
 	e.Cascades.offerDue(now)
 	e.Statuses.publishIfDue(now)
-	if err := e.Streams.describeChanged(ctx); err != nil {
+	if err := e.streams.describeChanged(ctx); err != nil {
 		return err
 	}
 	return log.Report(ctx, now)
-}
-
-// settlingLog is a log as the parts see it. A source may define tables while it looks for the end of its log, so the
-// streams are settled before a part goes on.
-type settlingLog struct {
-	Log
-	streams *Streams
-}
-
-func (l settlingLog) FindEnd() (func() (bool, error), error) {
-	isReached, err := l.Log.FindEnd()
-	if err != nil {
-		return nil, err
-	}
-
-	return func() (bool, error) {
-		defer l.streams.Settle()
-		return isReached()
-	}, nil
 }

@@ -46,9 +46,9 @@ func NewRangeLoader(e *Engine) *RangeLoader {
 		state:     e.state,
 		db:        e.db,
 		status:    e.status,
-		loads:     e.Loads,
+		loads:     e.loads,
 		tables:    e.Tables,
-		streams:   e.Streams,
+		streams:   e.streams,
 		out:       e.out,
 		cascades:  e.Cascades,
 		documents: &e.documents.Set,
@@ -269,7 +269,7 @@ func (s scheduledStream) Note(topic string, text json.RawMessage) {
 }
 
 func (s scheduledStream) Fail(topic string, f *load.Failure) error {
-	defer s.streams.Settle() // the scheduler must not go on with a load that this ends
+	defer s.streams.settle() // the scheduler must not go on with a load that this ends
 	stream := s.streams.byTopic[topic]
 
 	switch {

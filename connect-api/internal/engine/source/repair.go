@@ -182,7 +182,7 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 		unchanged := slices.DeleteFunc(slices.Clone(keys), w.has)
 		e.Cascades.NoteRepaired(e.Cascades, stream.route.Topic, unchanged)
 		for _, key := range unchanged {
-			if err := e.Changes.addRepair(ctx, stream, key, rows[key]); err != nil {
+			if err := e.changes.addRepair(ctx, stream, key, rows[key]); err != nil {
 				return none, err
 			}
 		}

@@ -23,7 +23,7 @@ import (
 // OpenScanner returns a session in which the worker verifies and repairs tables, and leases ranges.
 func (e *Engine) OpenScanner() connectapi.Scanner {
 	s := &scanSession{engine: e}
-	s.Router = calls.Router{calls.Reads: calls.OfReads(s.handle), calls.Loads: calls.WithoutRows(e.Loads.loader.Serve)}
+	s.Router = calls.Router{calls.Reads: calls.OfReads(s.handle), calls.Loads: calls.WithoutRows(e.loads.loader.Serve)}
 	cutovers.ReadActivity.Handle(s.Router, s.readActivity)
 	cutovers.ReadSequences.Handle(s.Router, s.readSequences)
 	return s
@@ -94,7 +94,7 @@ func (s *scanSession) handle(
 		err = s.repair(ctx, r)
 	case tablescan.OpLoad:
 		_, err = onStream(ctx, s, atOnce, func(_ context.Context, _ Log, stream *tableStream) (none struct{}, _ error) {
-			s.engine.Loads.repair(stream, load.Request{Targets: r.Targets, Reason: r.Reason})
+			s.engine.loads.repair(stream, load.Request{Targets: r.Targets, Reason: r.Reason})
 			return none, nil
 		})
 	default:
@@ -114,7 +114,7 @@ func onStream[T any](
 ) (T, error) {
 	e, topic, digest := s.engine, s.topic, s.digest
 	return onTask(ctx, e, when, func(ctx context.Context, log Log) (none T, _ error) {
-		stream := e.Streams.byTopic[topic]
+		stream := e.streams.byTopic[topic]
 		if stream == nil || stream.definition == nil || !stream.isFlowing() || stream.isInvalid {
 			return none, tablescan.ErrChanged
 		}

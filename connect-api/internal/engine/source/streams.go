@@ -43,7 +43,7 @@ type Streams struct {
 
 	byTopic     map[string]*tableStream
 	similar     streamsByName
-	changed     []*tableStream // since the last call of Settle
+	changed     []*tableStream // since the last call of settle
 	undescribed []*tableStream
 	retryAt     time.Time // the earliest of the failed streams; zero if there is none
 	lossReason  string    // of reloadAll, while it queues the loads
@@ -82,7 +82,7 @@ type tableStream struct {
 	gapReason string // see Loads.noteGap
 	movedTo   string
 
-	isChanged, hasOtherMembers bool // since the last call of Settle
+	isChanged, hasOtherMembers bool // since the last call of settle
 	isUndescribed              bool
 
 	pending pendingRows
@@ -136,8 +136,8 @@ func (set *Streams) touch(s *tableStream) {
 	}
 }
 
-// Settle brings the streams in line with the tables that have changed.
-func (set *Streams) Settle() {
+// settle brings the streams in line with the tables that have changed.
+func (set *Streams) settle() {
 	if len(set.tables.changed) == 0 && len(set.changed) == 0 {
 		return
 	}

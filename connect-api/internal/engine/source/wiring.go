@@ -30,10 +30,10 @@ func New(c Config) *Engine {
 	e.addControls(c)
 
 	// Earlier parts call back into later ones through small interfaces.
-	streams, documents := e.Streams, e.documents
+	streams, documents := e.streams, e.documents
 	e.out.structures, e.Tables.structures = e.Structures, e.Structures
-	streams.loads, streams.statuses, streams.cascades, streams.documents = e.Loads, e.Statuses, e.Cascades, &documents.Set
-	documents.loads, documents.statuses, documents.cascades = e.Loads, e.Statuses, e.Cascades
+	streams.loads, streams.statuses, streams.cascades, streams.documents = e.loads, e.Statuses, e.Cascades, &documents.Set
+	documents.loads, documents.statuses, documents.cascades = e.loads, e.Statuses, e.Cascades
 	return e
 }
 
@@ -53,7 +53,7 @@ func (e *Engine) addStreams(c Config) {
 	}
 
 	e.Tables = newCatalog(c, e.out)
-	e.Streams = &Streams{
+	e.streams = &Streams{
 		settings:    c.Settings,
 		rules:       c.Settings.Rules,
 		staleReason: c.StaleReason,
@@ -73,7 +73,7 @@ func (e *Engine) addStreams(c Config) {
 // addFeatures makes the parts for omissions, the full schema, joined documents and cascades.
 func (e *Engine) addFeatures(c Config) {
 	e.Omissions = &Omissions{rules: e.rules, status: c.Status}
-	e.Structures = newStructures(c, e.Streams)
+	e.Structures = newStructures(c, e.streams)
 	e.documents = &documentSet{
 		db:       c.Database,
 		host:     c.Host,
@@ -82,7 +82,7 @@ func (e *Engine) addFeatures(c Config) {
 		state:    e.state,
 		status:   c.Status,
 		tables:   e.Tables,
-		streams:  e.Streams,
+		streams:  e.streams,
 		out:      e.out,
 		joiner:   c.Joiner,
 	}
@@ -92,7 +92,7 @@ func (e *Engine) addFeatures(c Config) {
 		state:     e.state,
 		status:    c.Status,
 		tables:    e.Tables,
-		streams:   e.Streams,
+		streams:   e.streams,
 		documents: &e.documents.Set,
 		ready:     make(chan struct{}, 1),
 	}
@@ -103,25 +103,25 @@ func (e *Engine) addFeatures(c Config) {
 
 // addControls makes the parts that the loop and the source drive.
 func (e *Engine) addControls(c Config) {
-	e.requests = &requestQueue{jobs: c.Jobs, streams: e.Streams, arriving: make(chan *request)}
+	e.requests = &requestQueue{jobs: c.Jobs, streams: e.streams, arriving: make(chan *request)}
 	e.Statuses = &StatusTable{
 		rules:     c.Settings.Rules,
 		scheduler: e.scheduler,
 		state:     e.state,
 		status:    c.Status,
 		tables:    e.Tables,
-		streams:   e.Streams,
+		streams:   e.streams,
 		cascades:  e.Cascades,
 	}
 
-	e.Loads = &Loads{
+	e.loads = &Loads{
 		jobs:      c.Jobs,
 		logger:    c.Logger,
 		scheduler: e.scheduler,
 		settings:  c.Settings,
 		state:     e.state,
 		tables:    e.Tables,
-		streams:   e.Streams,
+		streams:   e.streams,
 		out:       e.out,
 		cascades:  e.Cascades,
 		statuses:  e.Statuses,
@@ -131,19 +131,19 @@ func (e *Engine) addControls(c Config) {
 		outbox:     c.Outbox,
 		jobs:       c.Jobs,
 		state:      e.state,
-		streams:    e.Streams,
+		streams:    e.streams,
 		structures: e.Structures,
 		documents:  &e.documents.Set,
 		statuses:   e.Statuses,
 	}
 
-	e.Changes = &ChangeWriter{
+	e.changes = &ChangeWriter{
 		events:    c.Events,
 		settings:  c.Settings,
 		tables:    e.Tables,
-		streams:   e.Streams,
+		streams:   e.streams,
 		out:       e.out,
-		loads:     e.Loads,
+		loads:     e.loads,
 		cascades:  e.Cascades,
 		documents: &e.documents.Set,
 		activity:  tablescan.Activity{Task: time.Now().UnixMicro()},

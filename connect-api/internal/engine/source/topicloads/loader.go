@@ -37,7 +37,7 @@ func (*Loader) Serve(context.Context, []byte) ([]byte, error) {
 // Restore makes the loads in ranges of an earlier task begin again.
 func (l *Loader) Restore(requests map[string]load.Request) error {
 	for topic, request := range requests {
-		l.engine.Loads.Requeue(topic, request)
+		l.engine.Loads().Requeue(topic, request)
 	}
 	return nil
 }
