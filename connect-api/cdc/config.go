@@ -65,6 +65,7 @@ type Config struct {
 	LoadsOnRequest bool                `connect:"replica.loads.on.request,default=false,group=Replica,importance=low" doc:"Whether a table is loaded in ranges only when a sink or a user asks for that. Pipelines set it."`
 	Loads          string              `connect:"replica.loads,default=blocks,suggest=blocks|ranges,group=Replica,importance=low" doc:"How tables are loaded. With ranges, workers copy the rows to the targets while the changes keep streaming. With blocks, the rows pass through the topics, and the changes wait. Pipelines set it."`
 	Details        string              `connect:"replica.details,default=,group=Replica,importance=low" doc:"What changes carry for change events: basic, or also old_rows. Pipelines set it."`
+	SendsWholeRows bool                `connect:"replica.whole.rows,default=false,group=Replica,importance=low" doc:"Whether unchanged TOAST values are fetched, if the source can do that. Pipelines set it."`
 	SendsEvents    bool                `connect:"replica.debezium.topics,default=false,group=Replica,importance=low,affects=topics" doc:"Whether each row of a table stream is also sent as an event to its usual topic, after the rules, as JSON without a schema."`
 	MaxRowBytes    int                 `connect:"replica.max.row.bytes,default=15000000,min=1,max=60000000,group=Replica,importance=low" doc:"Size of a row above which its table fails. Keep it below what the topics accept, since a record that they refuse stops all tables."`
 

@@ -29,17 +29,18 @@ type replicaState source.State
 
 func newReplicator(d *Driver) *Replicator {
 	c := source.Config{
-		Settings:     d.settings.forEngine(),
-		HidingID:     d.settings.HidingID,
-		SendsCommits: d.options.SendsCommits,
-		StaleReason:  d.options.StaleReason,
-		State:        (*source.State)(&d.state.Replica),
-		Host:         engineHost{d.status.host, d.status},
-		Outbox:       d.out.box,
-		Jobs:         loadJobs{&d.state.ConsistentJobs},
-		Database:     engineDatabase{d.db},
-		Status:       d.status.Status,
-		Logger:       d.status.log,
+		Settings:       d.settings.forEngine(),
+		HidingID:       d.settings.HidingID,
+		SendsWholeRows: d.settings.SendsWholeRows,
+		SendsCommits:   d.options.SendsCommits,
+		StaleReason:    d.options.StaleReason,
+		State:          (*source.State)(&d.state.Replica),
+		Host:           engineHost{d.status.host, d.status},
+		Outbox:         d.out.box,
+		Jobs:           loadJobs{&d.state.ConsistentJobs},
+		Database:       engineDatabase{d.db},
+		Status:         d.status.Status,
+		Logger:         d.status.log,
 	}
 	if joiner, ok := d.db.(Joiner); ok {
 		c.Joiner = engineJoiner{joiner}

@@ -18,6 +18,9 @@ const (
 	OldRowDetails = "old_rows"
 )
 
+// WholeRowsKey is the setting of a source that makes it fetch the unchanged TOAST values that an update lacks.
+const WholeRowsKey = "replica.whole.rows"
+
 // FirstLoadReason is the reason of a table's first load. A source that sends details gives it only to the tables that it has
 // found at its first start.
 const FirstLoadReason = "the table is new"

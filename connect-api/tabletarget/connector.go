@@ -47,7 +47,12 @@ func (c Connector[Config]) Definition() (*connectapi.Definition, error) {
 	}
 
 	c.Metrics = replica.Metrics()
-	c.Capabilities = &connectapi.Capabilities{Endpoints: c.Endpoints, LoadsRanges: true, KnowsOriginals: true}
+	c.Capabilities = &connectapi.Capabilities{
+		Endpoints:      c.Endpoints,
+		LoadsRanges:    true,
+		KnowsOriginals: true,
+		NeedsWholeRows: !c.Traits.ReadsUnchanged,
+	}
 	for _, e := range c.Endpoints {
 		c.Capabilities.URLSchemes = append(c.Capabilities.URLSchemes, e.Schemes...)
 	}

@@ -129,8 +129,9 @@ func keysOf(rows []Row) []string {
 // patch puts rows that have only some columns, with their stored values in the others.
 func (s rowStore) patch(ctx context.Context, given []replica.Column, rows []Row) error {
 	if s.reader == nil {
-		return fmt.Errorf("%w: an update lacks its unchanged TOAST values, and the target can't read them. To avoid these resyncs, "+
-			"set REPLICA IDENTITY FULL in PostgreSQL, or binlog_row_image=FULL in MySQL", replica.ErrNeedsLoad)
+		return fmt.Errorf("%w: an update lacks its unchanged TOAST values, and the source could not fetch them. "+
+			"To avoid these resyncs, set REPLICA IDENTITY FULL in PostgreSQL, or binlog_row_image=FULL in MySQL",
+			replica.ErrNeedsLoad)
 	}
 	stored, err := s.reader.Get(ctx, s.described, keysOf(rows))
 	if err != nil {

@@ -104,6 +104,10 @@ type Traits struct {
 	// Limits name the values that the system can't hold. The engine replaces those, and warns the user.
 	Limits table.Limits
 
+	// ReadsUnchanged is for a [Reader]. The engine then takes the unchanged TOAST values of an update from the target. Otherwise
+	// the source fetches them, with one query for each such update.
+	ReadsUnchanged bool
+
 	DecimalsAsText bool // decimals are JSON strings, for a system that would round numbers
 	EmbedsJSON     bool // the values of JSON columns are written as they are, and not as strings
 }

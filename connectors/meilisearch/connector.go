@@ -23,7 +23,7 @@ var Sink = tabletarget.Connector[Config]{
 		Doc:     "Keeps each table of a pipeline as a Meilisearch index.",
 	},
 	Endpoints: []connectapi.Endpoint{endpoint("http", "7700"), endpoint("https", "443")},
-	Traits:    tabletarget.Traits{ColumnName: columnName, EmbedsJSON: true},
+	Traits:    tabletarget.Traits{ColumnName: columnName, EmbedsJSON: true, ReadsUnchanged: true},
 	Open:      open,
 }
 

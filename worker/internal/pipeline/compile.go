@@ -167,6 +167,7 @@ func (in Input) compileSource() (map[string]string, error) {
 		return nil, err
 	}
 	in.askForForeignKeys(fixed, e)
+	in.askForWholeRows(config, e)
 	if err := in.addPolling(fixed, e); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ targets:
 schema_changes: pause
 `
 
-func compile(t *testing.T, text string) (map[string]map[string]string, error) {
+func compile(t *testing.T, text string, changes ...func(source, sink *plugins.ConnectorClass)) (map[string]map[string]string, error) {
 	t.Helper()
 	p, err := pipelinefile.Parse([]byte(text))
 	if err != nil {
@@ -42,6 +42,9 @@ func compile(t *testing.T, text string) (map[string]map[string]string, error) {
 	sink.Capabilities = &connectapi.Capabilities{Endpoints: []connectapi.Endpoint{{
 		Schemes: []string{"files"}, Example: "files:///data", Needs: []string{"path"}, Settings: map[string]string{"folder": "{path}"},
 	}}}
+	for _, change := range changes {
+		change(source, sink)
+	}
 	return Compile(Input{
 		File: p, ID: "id1", Secret: "s", Approved: map[string]string{"lake": "x"},
 		Classes: []*plugins.ConnectorClass{source, sink},
@@ -106,5 +109,28 @@ func TestTheModeOfATargetStays(t *testing.T) {
 	}
 	if CheckChange(with("a", ""), with("a", "mirror")) != nil || CheckChange(with("a", ""), with("b", "history")) != nil {
 		t.Error("the same mode, or a new target, was refused")
+	}
+}
+
+func TestASourceSendsWholeRowsIfItCanAndASinkNeedsThem(t *testing.T) {
+	withSetting, err := connectapi.ConfigOf[struct {
+		SendsWholeRows bool `connect:"replica.whole.rows,default=false" doc:"Whole rows."`
+	}]()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for i, c := range []struct {
+		source   *connectapi.ConfigDef
+		isNeeded bool
+		want     string
+	}{{withSetting, true, "true"}, {withSetting, false, ""}, {&connectapi.ConfigDef{}, true, ""}} {
+		configs, err := compile(t, file, func(source, sink *plugins.ConnectorClass) {
+			source.Config, sink.Capabilities.NeedsWholeRows = c.source, c.isNeeded
+		})
+
+		if got := configs["source"]["replica.whole.rows"]; got != c.want || err != nil {
+			t.Errorf("case %d: got %q and %v, want %q", i, got, err, c.want)
+		}
 	}
 }

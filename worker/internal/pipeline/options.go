@@ -55,6 +55,19 @@ func (in Input) addOptions(fixed map[string]string, e endpoint, targets ...strin
 	return nil
 }
 
+// askForWholeRows has a source fetch unchanged TOAST values if the sink of a target needs them. With a source that lacks the
+// setting, such a sink resyncs the table instead.
+func (in Input) askForWholeRows(config map[string]string, source endpoint) {
+	if _, exists := source.class.Config.Key(tablestream.WholeRowsKey); !exists {
+		return
+	}
+	for _, target := range in.File.Targets {
+		if sink, err := in.findEndpoint(target.URL, "sink"); err == nil && sink.class.Capabilities.NeedsWholeRows {
+			config[tablestream.WholeRowsKey] = "true"
+		}
+	}
+}
+
 // isSearchIndex reports whether the sink of a target declares that it is a search index.
 func (in Input) isSearchIndex(target string) bool {
 	e, err := in.findEndpoint(in.File.Targets[target].URL, "sink")

@@ -17,10 +17,11 @@ import (
 
 // Config connects an [Engine] to its task and its database.
 type Config struct {
-	Settings     *tableread.Settings
-	HidingID     string // see [tablestream.Header]
-	SendsCommits bool   // sinks may keep transactions whole
-	StaleReason  string // set by a source without a log: why its tables are loaded again
+	Settings       *tableread.Settings
+	HidingID       string // see [tablestream.Header]
+	SendsCommits   bool   // sinks may keep transactions whole
+	SendsWholeRows bool   // see tablestream.WholeRowsKey
+	StaleReason    string // set by a source without a log: why its tables are loaded again
 
 	State    *State // the engine keeps it up to date, and the host stores it with each offset
 	Host     Host

@@ -30,7 +30,7 @@ type Streams struct {
 	scheduler   *load.Scheduler
 	state       *taskState
 
-	hasEvents bool // see EventWriter
+	wholeRows bool // a sink or the EventWriter needs the unchanged TOAST values of all tables
 
 	tables    *Catalog
 	out       *streamWriter
@@ -415,7 +415,7 @@ func (set *Streams) Wants(name tablestream.Name, number uint32) bool {
 func (set *Streams) NeedsWholeRows(name tablestream.Name, number uint32) bool {
 	t := set.tables.find(name, number)
 	return t != nil && t.projection != nil && (t.stream == nil || !t.stream.isSilent) &&
-		(t.projection.NeedsWholeRows() || t.projection.HasVectors() || set.hasEvents)
+		(t.projection.NeedsWholeRows() || t.projection.HasVectors() || set.wholeRows)
 }
 
 // KeyOf returns the columns of a table's key after the rules, and a function that encodes it. Both are nil if the table has no

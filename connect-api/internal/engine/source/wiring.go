@@ -62,7 +62,7 @@ func (e *Engine) addStreams(c Config) {
 		status:      c.Status,
 		scheduler:   e.scheduler,
 		state:       e.state,
-		hasEvents:   c.Events != nil,
+		wholeRows:   c.SendsWholeRows || c.Events != nil,
 		tables:      e.Tables,
 		out:         e.out,
 		byTopic:     map[string]*tableStream{},
