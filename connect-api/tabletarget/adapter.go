@@ -15,6 +15,7 @@ import (
 const (
 	ownPrefix     = "penstock_"
 	stagingPrefix = ownPrefix + "new_"
+	emptyPrefix   = ownPrefix + "tmp_" // as long as stagingPrefix
 	minNameBytes  = 40
 )
 
@@ -127,11 +128,11 @@ func (a *adapter) Inspect(ctx context.Context, name replica.Name) (bool, replica
 func (a *adapter) Create(ctx context.Context, s *replica.Step) error {
 	t := a.describe(s.Table)
 	stored, err := a.states.check(ctx, t.Name, s)
-	if err == nil && stored.IsPartial {
-		err = a.target.Drop(ctx, t.Name)
-	}
 	if err != nil {
 		return err
+	}
+	if stored.IsPartial { // a rename may have left the table
+		return a.states.step(ctx, s, func() error { return a.makeEmpty(ctx, t) })
 	}
 
 	if err := a.states.store(ctx, s); err != nil {
@@ -147,12 +148,38 @@ func (a *adapter) recreate(ctx context.Context, t Table) error {
 	return a.target.Create(ctx, t)
 }
 
+// makeEmpty is like recreate, but a [Swapper] keeps the settings of the table. The staging table may be in use for a resync, so
+// the empty table has a name of its own.
+func (a *adapter) makeEmpty(ctx context.Context, t Table) error {
+	exists, err := a.target.Exists(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	if !exists || a.swapper == nil || strings.HasPrefix(t.Name, stagingPrefix) {
+		return a.recreate(ctx, t)
+	}
+
+	empty := t
+	empty.Name = emptyPrefix + t.Name
+	if err := a.recreate(ctx, empty); err != nil {
+		return err
+	}
+	return a.swapIn(ctx, empty, t.Name)
+}
+
+func (a *adapter) swapIn(ctx context.Context, staging Table, name string) error {
+	if err := a.swapper.Swap(ctx, staging, name); err != nil {
+		return err
+	}
+	return a.target.Drop(ctx, staging.Name)
+}
+
 func (a *adapter) Stage(ctx context.Context, s *replica.Step) error {
 	return a.states.step(ctx, s, func() error { return a.recreate(ctx, a.describe(s.Table)) })
 }
 
 func (a *adapter) Truncate(ctx context.Context, s *replica.Step) error {
-	return a.change(ctx, s, func(rows rowStore) error { return a.recreate(ctx, rows.described) })
+	return a.change(ctx, s, func(rows rowStore) error { return a.makeEmpty(ctx, rows.described) })
 }
 
 func (a *adapter) Swap(ctx context.Context, s *replica.Step) error {
@@ -166,10 +193,7 @@ func (a *adapter) Swap(ctx context.Context, s *replica.Step) error {
 		if err := a.checkExists(ctx, staging.Name); err != nil {
 			return err
 		}
-		if err := a.swapper.Swap(ctx, staging, name); err != nil {
-			return err
-		}
-		return a.target.Drop(ctx, staging.Name)
+		return a.swapIn(ctx, staging, name)
 	})
 }
 

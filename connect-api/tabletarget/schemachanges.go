@@ -46,7 +46,8 @@ func alterationOf(s *replica.Step) (_ Alteration, isRepeatable bool) {
 	return alteration, true
 }
 
-// Rename copies a table with past rows, which exist nowhere else. It only drops a mirror, which is then loaded under its new name.
+// Rename copies a table with past rows, which exist nowhere else. A mirror only passes on its settings, and is then
+// loaded under its new name.
 func (a *adapter) Rename(ctx context.Context, s *replica.Step) error {
 	from := s.From.Name.Table
 	if _, err := a.states.check(ctx, from, s); err != nil {
@@ -55,6 +56,9 @@ func (a *adapter) Rename(ctx context.Context, s *replica.Step) error {
 
 	hasPastRows := s.From.ColumnWith(replica.RoleOp) != nil || s.From.ColumnWith(replica.RoleDeleted) != nil
 	if !hasPastRows {
+		if err := a.createSuccessor(ctx, s); err != nil {
+			return err
+		}
 		return cmp.Or(a.remove(ctx, from), errors.ErrUnsupported)
 	}
 	if err := a.copyTable(ctx, s); err != nil {
@@ -63,14 +67,29 @@ func (a *adapter) Rename(ctx context.Context, s *replica.Step) error {
 	return a.remove(ctx, from)
 }
 
-// remove removes a table, its staging table and its state.
+// remove removes a table, its staging tables and its state.
 func (a *adapter) remove(ctx context.Context, name string) error {
-	for _, dropped := range []string{stagingPrefix + name, name} {
+	for _, dropped := range []string{stagingPrefix + name, emptyPrefix + name, name} {
 		if err := a.target.Drop(ctx, dropped); err != nil {
 			return err
 		}
 	}
 	return a.states.write(ctx, name, storedState{})
+}
+
+// createSuccessor creates the empty table for a rename, which does not count as existing until it gets a state. It does nothing if
+// an earlier attempt has already dropped the old table.
+func (a *adapter) createSuccessor(ctx context.Context, s *replica.Step) error {
+	to := a.describe(s.Table)
+	to.FormerName = s.From.Name.Table
+	if exists, err := a.target.Exists(ctx, to.FormerName); err != nil || !exists {
+		return err
+	}
+
+	if err := a.states.write(ctx, to.Name, storedState{IsPartial: true}); err != nil {
+		return err
+	}
+	return a.recreate(ctx, to)
 }
 
 func (a *adapter) copyTable(ctx context.Context, s *replica.Step) error {
@@ -79,14 +98,10 @@ func (a *adapter) copyTable(ctx context.Context, s *replica.Step) error {
 			"and drop that table", s.From.Name)}
 	}
 
-	to := a.describe(s.Table)
-	if err := a.states.write(ctx, to.Name, storedState{IsPartial: true}); err != nil {
+	if err := a.createSuccessor(ctx, s); err != nil {
 		return err
 	}
-	if err := a.recreate(ctx, to); err != nil {
-		return err
-	}
-	if err := a.rowsOf(s.From).copyTo(ctx, to); err != nil {
+	if err := a.rowsOf(s.From).copyTo(ctx, a.describe(s.Table)); err != nil {
 		return err
 	}
 	return a.states.store(ctx, s)

@@ -33,7 +33,8 @@ type Target interface {
 	Close() error
 }
 
-// Swapper is a [Target] whose readers keep the old rows of a table until its resync is complete.
+// Swapper is a [Target] whose readers keep the old rows of a table until its resync is complete. The engine also
+// truncates a table by a swap, so that the table keeps whatever Swap carries over.
 type Swapper interface {
 	// Swap atomically gives the table with a name the columns and the rows of a staging table. Both exist. The engine then drops the
 	// staging table, so Swap may rename it or exchange the two.
@@ -66,11 +67,16 @@ type Reader interface {
 // Table describes a table in the target.
 type Table struct {
 	// Name has only lower-case ASCII letters, digits and underscores. The only names that begin with penstock_ are those of staging
-	// tables, which begin with penstock_new_. So a target can keep its states in a table such as penstock_state.
+	// tables, which begin with penstock_new_ or penstock_tmp_. So a target can keep its states in a table such as
+	// penstock_state.
 	Name string
 
 	Columns []Column
 	Key     []string // the names of the columns that identify a row; never empty
+
+	// FormerName is only set in Create, for a table that is being renamed. The table with that name still exists, so that Create
+	// can copy the settings that users have given it.
+	FormerName string
 }
 
 // Column is a column of a [Table]. It allows null unless it is part of the key.

@@ -228,3 +228,42 @@ func TestKeysAndStatesKeepTheirStoredForms(t *testing.T) {
 		t.Errorf("the state is %s", state)
 	}
 }
+
+// configured is a memory whose tables have a setting. A swap leaves it with the table's name.
+type configured struct {
+	*memory
+	settings map[string]string
+}
+
+func (c configured) Create(ctx context.Context, t tabletarget.Table) error {
+	c.settings[t.Name] = c.settings[t.FormerName]
+	return c.memory.Create(ctx, t)
+}
+
+func (c configured) Drop(ctx context.Context, name string) error {
+	delete(c.settings, name)
+	return c.memory.Drop(ctx, name)
+}
+
+func TestATruncatedAndRenamedTableKeepsItsSettings(t *testing.T) {
+	c := configured{newMemory(), map[string]string{"old": "sorted"}}
+	for _, name := range []string{"old", "penstock_new_old"} {
+		c.tables[name] = map[string]tabletarget.Fields{"1": {}}
+	}
+	ctx, target := t.Context(), tabletarget.Adapt(c, tabletarget.Traits{})
+	from, to := &replica.Table{Name: replica.Name{Table: "old"}}, &replica.Table{Name: replica.Name{Table: "new"}}
+	first, second := replica.State{Revision: 1, Data: []byte(`{}`)}, replica.State{Revision: 2, Data: []byte(`{}`)}
+
+	err := target.Truncate(ctx, &replica.Step{Table: from, State: first})
+	if err != nil || len(c.tables["old"]) != 0 || len(c.tables["penstock_new_old"]) != 1 {
+		t.Fatalf("the truncation returns %v, and leaves %v", err, c.tables)
+	}
+	if err := target.Rename(ctx, &replica.Step{Table: to, From: from, State: second}); !errors.Is(err, errors.ErrUnsupported) {
+		t.Fatalf("the rename of a mirror returns %v", err)
+	}
+	err = target.Create(ctx, &replica.Step{Table: to, State: first})
+
+	if err != nil || !maps.Equal(c.settings, map[string]string{"new": "sorted"}) {
+		t.Errorf("the tables have the settings %v (%v)", c.settings, err)
+	}
+}

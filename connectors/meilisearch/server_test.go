@@ -2,12 +2,8 @@ package meilisearch
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/penstockio/penstock/connect-api/tabletarget"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -18,21 +14,7 @@ const masterKey = "the-master-key-of-the-tests"
 // startServer starts an empty Meilisearch, which ends with the test.
 func startServer(t *testing.T) Config {
 	t.Helper()
-	testenv.Need(t, "meilisearch")
-
-	address := fmt.Sprintf("127.0.0.1:%d", testenv.FreePort())
-	server := exec.CommandContext(t.Context(), filepath.Join(testenv.Cache(), "meilisearch", "bin", "meilisearch"),
-		"--no-analytics", "--http-addr", address, "--master-key", masterKey, "--log-level", "ERROR",
-		"--max-indexing-memory", "64MiB", "--max-indexing-threads", "1")
-	server.Dir = t.TempDir()
-	must(t, server.Start())
-	t.Cleanup(func() { server.Wait() })
-
-	testenv.Eventually(t, time.Minute, "Meilisearch has started", func() bool {
-		response, err := http.Get("http://" + address + "/health")
-		return err == nil && response.Body.Close() == nil
-	})
-	return Config{URL: "http://" + address, APIKey: masterKey}
+	return Config{URL: "http://" + testenv.StartMeilisearch(t, masterKey), APIKey: masterKey}
 }
 
 // read decodes the response for a path, without the target's code.

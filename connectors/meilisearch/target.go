@@ -37,7 +37,19 @@ func (t target) Exists(ctx context.Context, name string) (bool, error) {
 }
 
 func (t target) Create(ctx context.Context, table tabletarget.Table) error {
-	return t.client.write(ctx, http.MethodPost, "/indexes", map[string]string{"uid": table.Name, "primaryKey": idField})
+	err := t.client.write(ctx, http.MethodPost, "/indexes", map[string]string{"uid": table.Name, "primaryKey": idField})
+	if err != nil || table.FormerName == "" {
+		return err
+	}
+	return t.copySettings(ctx, table.FormerName, table.Name)
+}
+
+func (t target) copySettings(ctx context.Context, from, to string) error {
+	var settings json.RawMessage
+	if err := t.client.get(ctx, "/indexes/"+from+"/settings", &settings); err != nil {
+		return err
+	}
+	return t.client.write(ctx, http.MethodPatch, "/indexes/"+to+"/settings", settings)
 }
 
 // Drop looks for the index first, since deleting a missing one would leave a failed task in the server's history.
@@ -50,11 +62,7 @@ func (t target) Drop(ctx context.Context, name string) error {
 
 // Swap copies the settings first, since Meilisearch exchanges them along with the documents.
 func (t target) Swap(ctx context.Context, staging tabletarget.Table, name string) error {
-	var settings json.RawMessage
-	if err := t.client.get(ctx, "/indexes/"+name+"/settings", &settings); err != nil {
-		return err
-	}
-	if err := t.client.write(ctx, http.MethodPatch, "/indexes/"+staging.Name+"/settings", settings); err != nil {
+	if err := t.copySettings(ctx, name, staging.Name); err != nil {
 		return err
 	}
 	return t.client.write(ctx, http.MethodPost, "/swap-indexes", []map[string][]string{{"indexes": {name, staging.Name}}})
