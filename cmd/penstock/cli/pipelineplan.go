@@ -121,7 +121,7 @@ func (s *session) withServerOnCopy(ctx context.Context, server PreparedServer, r
 func (s *session) fileToPlan(ctx context.Context, file api.Pipeline, o planOptions) (api.Pipeline, error) {
 	// Sync refuses a data directory that has another pipeline, but a running server may have many.
 	if _, err := s.worker.Pipeline(ctx, file.Name); err == nil || s.ownServer != nil {
-		if file, err = s.adjustToStored(ctx, file, o.file == "", o.dataDir); err != nil {
+		if file, err = s.adjustToStored(ctx, file, origin{o.file == "", o.targets.selection}, o.dataDir); err != nil {
 			return file, exitErrorf(exitFinding, "%w", err)
 		}
 	}

@@ -181,6 +181,15 @@ func nearestTable(pattern string, tables []string) string {
 	return cmp.Or(bySpelling[nearest], tables[0])
 }
 
+// checkNothingIsLost returns an error if URLs and flags would remove a part of a stored pipeline, such as a mask.
+func checkNothingIsLost(stored api.Pipeline) error {
+	if fitsFlags(stored) {
+		return nil
+	}
+	return fmt.Errorf("the pipeline %s in the data directory has rules for its tables or other settings, which URLs alone "+
+		"would remove: run penstock sync -f with its file", stored.Name)
+}
+
 // fitsFlags reports whether flags can say all that a stored pipeline says, so that URLs lose nothing of it.
 func fitsFlags(p api.Pipeline) bool {
 	plain := api.Pipeline{Name: p.Name, Targets: map[string]api.PipelineTarget{}, Queries: map[string]api.Query{}}
@@ -201,8 +210,8 @@ func fitsFlags(p api.Pipeline) bool {
 	return len(p.Queries) <= 1 && pipelinefile.Equal(plain, p)
 }
 
-// withStoredSelection returns a pipeline from URLs with the stored value for each flag that was left out.
-func withStoredSelection(p, stored api.Pipeline) api.Pipeline {
+// withStored returns a pipeline from URLs with the stored value for each flag that was left out.
+func (f selection) withStored(p, stored api.Pipeline) api.Pipeline {
 	p.Tables = slices.Clone(p.Tables)
 	for i, rule := range p.Tables {
 		isSame := func(r api.TableRule) bool {
@@ -217,7 +226,7 @@ func withStoredSelection(p, stored api.Pipeline) api.Pipeline {
 	}
 
 	for name := range stored.Queries {
-		if query, isUnnamed := p.Queries[defaultQueryName]; isUnnamed {
+		if query, exists := p.Queries[defaultQueryName]; exists && f.name == "" {
 			p.Queries = map[string]api.Query{name: query}
 		}
 	}

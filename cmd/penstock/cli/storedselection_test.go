@@ -20,6 +20,9 @@ func TestURLsNeverStandForAPipelineWithOtherSettings(t *testing.T) {
 		if change(&p); fitsFlags(p) {
 			t.Errorf("URLs would remove %s", name)
 		}
+		if p.Tables = nil; checkNothingIsLost(p) == nil {
+			t.Errorf("URLs would remove %s from a pipeline without rules", name)
+		}
 	}
 }
 
@@ -27,9 +30,20 @@ func TestARepeatedFlagKeepsTheStoredName(t *testing.T) {
 	stored := api.Pipeline{Tables: []api.TableRule{{Match: "orders", To: "o"}}, Queries: map[string]api.Query{"large": {SQL: "SELECT 1"}}}
 	given := api.Pipeline{Tables: []api.TableRule{{Match: "public.orders"}}, Queries: map[string]api.Query{defaultQueryName: {SQL: "SELECT 2"}}}
 
-	p := withStoredSelection(given, stored)
+	p := selection{}.withStored(given, stored)
 
 	if p.Tables[0].To != "o" || len(p.Queries) != 1 || p.Queries["large"].SQL != "SELECT 2" {
 		t.Errorf("it has the rules %+v and the queries %+v", p.Tables, p.Queries)
+	}
+}
+
+func TestAQueryCanGetTheDefaultNameBack(t *testing.T) {
+	flags := selection{query: "SELECT 2", name: defaultQueryName}
+	given, err := flags.applyTo(api.Pipeline{})
+
+	p := flags.withStored(given, api.Pipeline{Queries: map[string]api.Query{"large": {SQL: "SELECT 1"}}})
+
+	if err != nil || len(p.Queries) != 1 || p.Queries[defaultQueryName].SQL != "SELECT 2" {
+		t.Errorf("it has the queries %+v (%v)", p.Queries, err)
 	}
 }

@@ -236,7 +236,7 @@ func (s *session) applyToSync(ctx context.Context, file api.Pipeline, o syncOpti
 		return s.worker.Pipeline(ctx, o.stored)
 	}
 
-	file, err := s.adjustToStored(ctx, file, o.file == "", dataDir)
+	file, err := s.adjustToStored(ctx, file, origin{o.file == "", o.targets.selection}, dataDir)
 	if err != nil {
 		return file, err
 	}
@@ -285,13 +285,19 @@ func (s *session) applyChecked(ctx context.Context, file api.Pipeline, chosen se
 	return s.worker.ApplyPipeline(ctx, file)
 }
 
+// origin says how the user has given a pipeline.
+type origin struct {
+	isURLs bool // false for a file
+	chosen selection
+}
+
 // adjustToStored returns the file to apply, given what the data directory has.
-func (s *session) adjustToStored(ctx context.Context, file api.Pipeline, isFromURLs bool, dataDir string) (api.Pipeline, error) {
+func (s *session) adjustToStored(ctx context.Context, file api.Pipeline, from origin, dataDir string) (api.Pipeline, error) {
 	all, err := s.worker.Pipelines(ctx)
 	if err != nil || len(all) == 0 {
 		return file, err
 	}
-	if back, isFound := s.findWayBack(ctx, file); isFound && isFromURLs {
+	if back, isFound := s.findWayBack(ctx, file); isFound && from.isURLs {
 		return back, nil
 	}
 	if !slices.ContainsFunc(all, func(p api.PipelineStatus) bool { return p.Name == file.Name }) {
@@ -299,21 +305,19 @@ func (s *session) adjustToStored(ctx context.Context, file api.Pipeline, isFromU
 			"Choose another --data-dir, or delete that with: penstock pipeline delete %[1]s --data-dir %[3]s",
 			all[0].Name, file.Name, shellQuoted(dataDir))
 	}
-	if !isFromURLs {
+	if !from.isURLs {
 		return file, nil
 	}
 
-	// URLs alone would remove the rules, and so send the columns that they mask.
 	stored, err := s.worker.Pipeline(ctx, file.Name)
 	if err != nil {
 		return file, err
 	}
-	if len(stored.Tables)+len(stored.Documents)+len(stored.Queries) > 0 && !fitsFlags(stored) {
-		return file, fmt.Errorf("the pipeline %s in the data directory has rules for its tables, which URLs alone would remove: "+
-			"run penstock sync -f with its file", file.Name)
+	if err := checkNothingIsLost(stored); err != nil {
+		return file, err
 	}
 
-	file = withStoredSelection(file, stored)
+	file = from.chosen.withStored(file, stored)
 
 	var urls []string
 	for _, name := range pipelinefile.TargetNames(file) {
