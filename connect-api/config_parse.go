@@ -1,6 +1,7 @@
 package connectapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // ConfigProblem is an error in the value of a configuration key. Its texts are those of Kafka.
@@ -16,13 +19,15 @@ type ConfigProblem struct {
 	Missing bool   // a required key has no value
 	Value   string // as it was given; hidden if it is a secret
 	Reason  string
+
+	name string // of the key in a pipeline; may be empty
 }
 
 func (p *ConfigProblem) Error() string {
 	if p.Missing {
 		return fmt.Sprintf("Missing required configuration %q which has no default value.", p.Key)
 	}
-	return fmt.Sprintf("Invalid value %s for configuration %s: %s", p.Value, p.Key, p.Reason)
+	return fmt.Sprintf("Invalid value %s for %s: %s", p.Value, cmp.Or(p.name, "configuration "+p.Key), p.Reason)
 }
 
 // problem returns the error for a value of the key.
@@ -191,7 +196,12 @@ func (k *ConfigKey) valueIn(values map[string]string) (any, error) {
 	default:
 		text = *k.Default
 	}
-	return k.Parse(text)
+
+	value, err := k.Parse(text)
+	if problem, isProblem := errors.AsType[*ConfigProblem](err); isProblem && values[settingname.Key] != "" {
+		problem.name = settingname.In(values).Phrase(problem.Key)
+	}
+	return value, err
 }
 
 // Parse returns the parsed values of all defined keys. A value is nil if the key is not in the configuration

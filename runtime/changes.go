@@ -64,7 +64,7 @@ func (val *validator) AddChange(v *Validation, change Change) {
 		if v.Class.Sink {
 			existing = "Tables that exist stay as they are: change them with their own tools, or rebuild them"
 		}
-		v.addWarning(keys[0], ChangeWarningPrefix+strings.Join(keys, ", ")+" only applies to what is created later. "+existing)
+		v.addWarning(keys[0], ChangeWarningPrefix+v.names.List(keys)+" only applies to what is created later. "+existing)
 	}
 
 	for _, invalidation := range can.Invalidations {
@@ -88,7 +88,7 @@ func (val *validator) AddChange(v *Validation, change Change) {
 		if strings.HasPrefix(key, "transforms.") { // an alias is no key
 			key = "transforms"
 		}
-		text := ChangeWarningPrefix + strings.Join(keys, ", ") + " only applies to new records. " + explain(effect, can)
+		text := ChangeWarningPrefix + v.names.List(keys) + " only applies to new records. " + explain(effect, can)
 		v.addWarning(key, text)
 
 		if code, leavesWrongData := dataLossCodes[effect]; leavesWrongData && len(change.Topics) > 0 {

@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -80,7 +81,8 @@ func (r *Runner) configFindings(
 	for _, finding := range answer.Findings {
 		for _, texts := range [][]string{finding.Errors, finding.Warnings} {
 			for i, text := range texts {
-				texts[i] = policy.CutAtWord(providers.HideSalts(withKey(finding.Key, resolved.Hide(text))), maxWarningBytes)
+				text = withLabel(settingname.In(resolved.Values), finding.Key, resolved.Hide(text))
+				texts[i] = policy.CutAtWord(providers.HideSalts(text), maxWarningBytes)
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/eventspec"
+	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -75,7 +76,7 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 
 	var unused []UnusedKey
 	for _, name := range slices.Sorted(maps.Keys(cfg)) {
-		if IsWorkersReloadKey(name) || name == OwnerKey || name == eventspec.FollowerKey {
+		if IsWorkersReloadKey(name) || name == OwnerKey || name == eventspec.FollowerKey || name == settingname.Key {
 			continue
 		}
 

@@ -15,6 +15,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -39,7 +40,8 @@ type Validation struct {
 	Conditions []connectapi.Condition
 
 	plugins *plugins.Registry // for the capabilities of other connectors
-	outages map[string]int    // by key: how many of its errors only mean that the connector's server is away
+	names   settingname.Names
+	outages map[string]int // by key: how many of its errors only mean that the connector's server is away
 }
 
 // Item is what validation found about one key.
@@ -56,10 +58,11 @@ func (v *Validation) Errors() []string {
 	var all []string
 	for _, item := range v.Items {
 		for _, text := range item.Value.Errors {
-			if slices.Contains(item.Value.Warnings, item.Value.Name+unresolvedWarning) { // it is probably the cause
-				text += " (" + item.Value.Name + unresolvedWarning + ")"
+			unresolved := v.names.Of(item.Value.Name) + unresolvedWarning
+			if slices.Contains(item.Value.Warnings, unresolved) { // it is probably the cause
+				text += " (" + unresolved + ")"
 			}
-			all = append(all, withKey(item.Value.Name, text))
+			all = append(all, v.labeled(item.Value.Name, text))
 		}
 	}
 	return all
@@ -73,10 +76,30 @@ func (v *Validation) Warnings() []string {
 			continue
 		}
 		for _, text := range item.Value.Warnings {
-			all = append(all, withKey(item.Value.Name, text))
+			all = append(all, v.labeled(item.Value.Name, text))
 		}
 	}
 	return all
+}
+
+// labeled returns a text about any key with the name of that key, if the text needs it.
+func (v *Validation) labeled(key, text string) string {
+	if len(v.names) > 0 {
+		if _, isOfPlugin := v.Class.Config.Key(key); isOfPlugin || key == connectorClassKey || v.names[key] != "" {
+			return withLabel(v.names, key, text)
+		}
+	}
+	return withKey(key, text)
+}
+
+// withLabel is like withKey for the key of a plugin that may run in a pipeline.
+func withLabel(names settingname.Names, key, text string) string {
+	for _, name := range []string{key, names.Of(key), names.Assignment(key)} {
+		if strings.Contains(text, name) {
+			return text
+		}
+	}
+	return names.Label(key) + text
 }
 
 // withKey puts a key before a text that does not name it.
@@ -101,7 +124,7 @@ func (val *validator) Validate(ctx context.Context, cfg map[string]string) (*Val
 	resolved, resolveErr := val.secretsOf(cfg["name"], cfg).Resolve(cfg["name"], cfg, class.Config)
 	secretLists := removeSecretLists(resolved)
 
-	v := &Validation{Class: class, plugins: val.plugins, outages: map[string]int{}}
+	v := &Validation{Class: class, plugins: val.plugins, names: settingname.In(cfg), outages: map[string]int{}}
 	if err := val.validateKeys(ctx, v, resolved.Values); err != nil {
 		return nil, resolved.HideInError(err)
 	}
@@ -276,7 +299,7 @@ func (v *Validation) warnOfUnknownProviders(cfg map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(cfg)) {
 		if wholeReference.MatchString(cfg[key]) {
 			item := v.item(key)
-			item.Value.Warnings = append(item.Value.Warnings, key+unresolvedWarning)
+			item.Value.Warnings = append(item.Value.Warnings, v.names.Of(key)+unresolvedWarning)
 		}
 	}
 }

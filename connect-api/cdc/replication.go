@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/documents"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // These are the codes of the conditions about a table stream, besides those of package tablestream.
@@ -163,7 +164,8 @@ func (s *Settings) readRules() error {
 
 	compiled, err := rules.Parse(s.ReplicaRules, string(s.ReplicaSecret))
 	if err != nil {
-		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s: %w", tablestream.RulesKey, err))
+		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s%w",
+			settingname.Label(tablestream.RulesKey), err))
 	}
 	s.rules, compiled.SendsOriginals = compiled, s.SendsOriginals
 	if s.documents, err = documents.Parse(s.Documents); err != nil {
@@ -185,7 +187,7 @@ func (s *Settings) readRules() error {
 	}
 	if len(keys) > 0 {
 		return connectapi.ConfigError(keys[0], fmt.Errorf("%s does not apply to table streams: use a rule of the pipeline, "+
-			"or %s", keys[0], tablestream.RulesKey))
+			"or %s", keys[0], settingname.Of(tablestream.RulesKey)))
 	}
 
 	if mode := strings.ToLower(strings.TrimSpace(s.Raw["snapshot.mode"])); mode != "" && mode != "initial" && mode != "when_needed" {
@@ -197,7 +199,8 @@ func (s *Settings) readRules() error {
 // readModels compiles the vectors of the rules and the documents.
 func (s *Settings) readModels() error {
 	if err := s.rules.UseModels(s.Models); err != nil {
-		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s: %w", tablestream.RulesKey, err))
+		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s%w",
+			settingname.Label(tablestream.RulesKey), err))
 	}
 	for _, spec := range s.documents {
 		if _, err := s.rules.CompileVectors(spec.Vectors); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/documents"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // TableID names a table. Its namespace is a database in MySQL and a schema in PostgreSQL.
@@ -90,7 +91,7 @@ func (s *Settings) Err() error {
 }
 
 func (s *Settings) fail(key string, err error) {
-	err = connectapi.ConfigError(key, fmt.Errorf("%s: %w", key, err))
+	err = connectapi.ConfigError(key, fmt.Errorf("%s%w", settingname.Label(key), err))
 	s.problem.CompareAndSwap(nil, &err)
 }
 
@@ -243,7 +244,8 @@ func (s *Settings) escapingStrategy() string {
 
 // InvalidValue returns the error for a wrong value, in the words of Kafka Connect.
 func InvalidValue(key, value, reason string) error {
-	return connectapi.ConfigError(key, fmt.Errorf("Invalid value %s for configuration %s: %s", value, key, reason))
+	return connectapi.ConfigError(key, fmt.Errorf("Invalid value %s for %s: %s",
+		value, settingname.Phrase(key), reason))
 }
 
 // NormalizeModes decodes a configuration. Keys with suggested values must have one of those, but in any case, since

@@ -14,6 +14,7 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const (
@@ -62,7 +63,7 @@ func openAvro(f *file) (decoder, error) {
 func (d *avroDecoder) readHeader() error {
 	magic, err := d.readBytes(int64(len(avroMagic)))
 	if err == nil && string(magic) != avroMagic {
-		return errors.New("the file is not an Avro container; check input.format")
+		return fmt.Errorf("the file is not an Avro container; check %s", settingname.Of("input.format"))
 	}
 
 	metadata := map[string]string{}

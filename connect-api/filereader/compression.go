@@ -16,6 +16,8 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const (
@@ -84,7 +86,8 @@ func (f *file) openZip() (io.ReadCloser, error) {
 func (f *file) checkExpansion(bytes int64) error {
 	factor := int64(cmp.Or(f.MaxExpansion, 200))
 	if (bytes-maxBlockBytes)/factor > f.storedSize {
-		return fmt.Errorf("the file expands to more than %d times its size; if that is right, raise file.max.expansion", factor)
+		return fmt.Errorf("the file expands to more than %d times its size; if that is right, raise %s",
+			factor, settingname.Of("file.max.expansion"))
 	}
 	return nil
 }

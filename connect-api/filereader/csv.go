@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // csvRows reads the rows of a CSV file as cells.
@@ -75,7 +76,7 @@ func (r *csvRows) checkSwallowedRows() {
 
 	r.hasSwallowedRows = true
 	r.file.noteGuess(fmt.Sprintf("lines %d to %d are read as one row, since a quoted cell spans them, but each looks like a "+
-		"whole row; if quotes are part of the values, set csv.quote.char to 0", r.line, r.at.Row))
+		"whole row; if quotes are part of the values, set %s to 0", r.line, r.at.Row, settingname.Of("csv.quote.char")))
 }
 
 func (r *csvRows) errWidth(cells int) error {

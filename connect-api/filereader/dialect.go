@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const (
@@ -100,7 +102,7 @@ func findSeparator(f *file, d dialect, head []byte, isWhole bool) (byte, error) 
 		best, rival = dividingAll[0], dividingAll[1]
 	}
 	if rival != 0 {
-		return 0, fmt.Errorf("the separator may be %q or %q; set csv.separator.char", best, rival)
+		return 0, fmt.Errorf("the separator may be %q or %q; set %s", best, rival, settingname.Of("csv.separator.char"))
 	}
 	return best, nil
 }
@@ -126,7 +128,8 @@ func readLayout(t *text) (l layout, err error) {
 	head := t.head()
 	isWhole := t.isAtEnd() && len(head) == len(t.unread())
 	if first, _, _ := bytes.Cut(head, []byte{t.lineEnd}); bytes.IndexByte(first, 0) >= 0 {
-		return l, errors.New("the file is not text, or its encoding is not known; check input.format and file.charset")
+		return l, fmt.Errorf("the file is not text, or its encoding is not known; check %s and %s",
+			settingname.Of("input.format"), settingname.Of("file.charset"))
 	}
 	if l.separator == 0 {
 		if l.separator, err = findSeparator(f, l.dialect, head, isWhole); err != nil {
@@ -179,8 +182,9 @@ func (l *layout) takeHeader(t *text, rows []sampledRow, first int) error {
 	}
 	if at > first && mayBeHeader(rows[at-1:]) {
 		if f.HasHeader != "true" {
-			return &Error{Line: t.at.Row + int64(rows[at-1].lines), Err: errors.New("this may be a title, or a header with " +
-				"unnamed columns; set csv.skip.lines for the first, or csv.first.row.as.header=true for the second")}
+			return &Error{Line: t.at.Row + int64(rows[at-1].lines), Err: fmt.Errorf("this may be a title, or a header with "+
+				"unnamed columns; set %s for the first, or %strue for the second",
+				settingname.Of("csv.skip.lines"), settingname.Assignment("csv.first.row.as.header"))}
 		}
 		at--
 	}
@@ -192,16 +196,18 @@ func (l *layout) takeHeader(t *text, rows []sampledRow, first int) error {
 	isCertain := f.SkipLines > 0 || f.HasHeader == "true" && at == first
 	if i := slices.IndexFunc(row.cells, looksLikeData); i >= 0 && !isCertain {
 		return &Error{Line: t.at.Row, Err: fmt.Errorf("this should be the header, but %.40q looks like data; "+
-			"set csv.first.row.as.header, and csv.skip.lines for the lines above a header", row.cells[i])}
+			"set %s, and %s for the lines above a header",
+			row.cells[i], settingname.Of("csv.first.row.as.header"), settingname.Of("csv.skip.lines"))}
 	}
 	if at > first {
 		f.noteGuess(fmt.Sprintf("line %d is taken for the header, and what is above it for a title; "+
-			"set csv.skip.lines to confirm or correct that", t.at.Row))
+			"set %s to confirm or correct that", t.at.Row, settingname.Of("csv.skip.lines")))
 	}
 
 	if !isCertain && mayBeTitle(rows[at:]) {
-		f.noteGuess(fmt.Sprintf("line %d is taken for the header, but the next row looks like a header too; set csv.skip.lines "+
-			"to %d if line %[1]d is a title, or else csv.first.row.as.header to true", t.at.Row, t.at.Row))
+		f.noteGuess(fmt.Sprintf("line %d is taken for the header, but the next row looks like a header too; set %s "+
+			"to %d if line %[1]d is a title, or else %[4]s to true",
+			t.at.Row, settingname.Of("csv.skip.lines"), t.at.Row, settingname.Of("csv.first.row.as.header")))
 	}
 
 	l.header = row.cells

@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/parquetfile"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // parquetDecoder reads a Parquet file, with one page of each column in memory.
@@ -37,7 +38,7 @@ func openParquet(f *file) (_ decoder, err error) {
 	defer recoverDamage(&err)
 	d := &parquetDecoder{file: f, at: f.From}
 	if d.parquet, err = parquetfile.Open(f, f.Size, f.checkExpansion); errors.Is(err, parquetfile.ErrNotParquet) {
-		return nil, fmt.Errorf("%w; check input.format", err)
+		return nil, fmt.Errorf("%w; check %s", err, settingname.Of("input.format"))
 	} else if err != nil {
 		return nil, err
 	}

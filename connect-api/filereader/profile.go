@@ -8,6 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Profile is what a pass over a file has shown about its columns. It does not change.
@@ -243,7 +244,8 @@ func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 	numbers := c.numbersWith(mark)
 	if numbers.isGrouped && numbers.scale == 0 && !isKnown && !c.hasTwoNumbers() {
 		if !numbers.isRefuted {
-			return staysText("its groups of digits may be no numbers; if they are, set csv.decimal.separator")
+			return staysText("its groups of digits may be no numbers; if they are, set " +
+				settingname.Of("csv.decimal.separator"))
 		}
 		return connectapi.OptionalStringSchema
 	}
@@ -317,16 +319,17 @@ func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 	switch {
 	case to.kind >= dateKind:
 		if to.isMonthFirst, isKnown = p.dateOrderOf(f, c); !isKnown {
-			return isOpen("the day or the month first", "csv.date.order to day-first or month-first")
+			return isOpen("the day or the month first", settingname.Of("csv.date.order")+" to day-first or month-first")
 		}
 	case to.kind >= integerKind && to.kind <= decimalKind:
 		if to.decimalMark, isKnown = p.decimalMarkOf(f, c); !isKnown && c.hasTwoNumbers() {
-			return isOpen("a fraction or thousands", "csv.decimal.separator to point or comma")
+			return isOpen("a fraction or thousands", settingname.Of("csv.decimal.separator")+" to point or comma")
 		}
 		isPlainCSV := p.separator == ',' && to.decimalMark == '.' && c.point.scale > 0
 		if isSet := f.DecimalMark == "point" || f.DecimalMark == "comma"; c.hasTwoNumbers() && !isSet && !isPlainCSV {
 			f.noteGuess(fmt.Sprintf("column %.100q may have fractions or thousands, and is read with %q as its decimal separator, "+
-				"as other columns show; set csv.decimal.separator to confirm or correct that", p.names[column], to.decimalMark))
+				"as other columns show; set %s to confirm or correct that",
+				p.names[column], to.decimalMark, settingname.Of("csv.decimal.separator")))
 		}
 	}
 	return nil
@@ -348,11 +351,13 @@ func (p *Profile) dateOrderOf(f *file, c *columnProfile) (isMonthFirst, isKnown 
 		}
 	}
 	if isDayShown != isMonthShown {
-		f.noteGuess("some columns get the order of day and month from others; set csv.date.order to confirm or correct that")
+		f.noteGuess("some columns get the order of day and month from others; set " + settingname.Of("csv.date.order") +
+			" to confirm or correct that")
 		return isMonthShown, true
 	}
 	if !m.hasUndottedDate {
-		f.noteGuess("dates such as 01.02.2024 are read with the day first; set csv.date.order to confirm or correct that")
+		f.noteGuess("dates such as 01.02.2024 are read with the day first; set " + settingname.Of("csv.date.order") +
+			" to confirm or correct that")
 	}
 	return false, !m.hasUndottedDate
 }

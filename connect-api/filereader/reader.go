@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Options say which file is read, and how.
@@ -253,7 +254,7 @@ func (f *file) openDecoder() (d decoder, err error) {
 	case Parquet:
 		d, err = openParquet(f)
 	default:
-		err = errors.New("the name of the file shows no format; set input.format")
+		err = fmt.Errorf("the name of the file shows no format; set %s", settingname.Of("input.format"))
 	}
 
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
+	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/internal/textfile"
 )
 
@@ -218,7 +219,8 @@ func (t *text) skipLongLine() error {
 }
 
 func (f *file) errTooLong() error {
-	return fmt.Errorf("the row has more than %d bytes; if that is right, raise record.max.bytes", f.maxRecordBytes())
+	return fmt.Errorf("the row has more than %d bytes; if that is right, raise %s",
+		f.maxRecordBytes(), settingname.Of("record.max.bytes"))
 }
 
 // toUTF8 returns a row in UTF-8. One that is not valid is converted if it looks like Windows-1252.
@@ -227,10 +229,12 @@ func (f *file) toUTF8(row []byte) ([]byte, error) {
 		return row, nil
 	}
 	if f.Charset != "" || !looksWestern(row) {
-		return nil, errors.New("the text is not in UTF-8; set file.charset to its encoding, such as windows-1251 or Shift_JIS")
+		return nil, fmt.Errorf("the text is not in UTF-8; set %s to its encoding, such as windows-1251 or Shift_JIS",
+			settingname.Of("file.charset"))
 	}
 
-	f.noteGuess("text that is not UTF-8 is read as Windows-1252; set file.charset to confirm that, " +
+	f.noteGuess("text that is not UTF-8 is read as Windows-1252; set " + settingname.Of("file.charset") +
+		" to confirm that, " +
 		"or to another encoding such as macintosh or windows-1250")
 	return charmap.Windows1252.NewDecoder().Bytes(row)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 )
 
@@ -59,6 +59,10 @@ func definitionsOf(connectors []connectapi.Connector) ([]*connectapi.Definition,
 		names[d.Name] = true
 		if d.Config == nil {
 			d.Config, _ = connectapi.NewConfigDef()
+		}
+		if d.Capabilities != nil && len(d.Capabilities.Endpoints) > 0 {
+			d.Capabilities = new(*d.Capabilities) // the connector's own stay as they are
+			d.Capabilities.NamesSettings = true
 		}
 		definitions = append(definitions, d)
 	}

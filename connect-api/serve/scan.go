@@ -41,7 +41,7 @@ func (s *server) Scan(stream connectpb.Tables_ScanServer) error {
 }
 
 func (s *server) scanOpenerFor(config *connectpb.Config) (func(context.Context) (connectapi.Scanner, error), error) {
-	d, err := s.find(config.GetConnector())
+	d, err := s.prepare(config.GetConnector(), config)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // server answers the worker's calls. Those about whole connectors are in this file; Source and Sink, which
@@ -100,12 +101,15 @@ func callConnector(call func() error) (err error) {
 	return err
 }
 
-// find returns the connector with the name, or the gRPC error NOT_FOUND.
-func (s *server) find(name string) (*connectapi.Definition, error) {
+// prepare returns the connector with the name, or the gRPC error NOT_FOUND. From now on, the messages of this process call
+// settings as the configuration says.
+func (s *server) prepare(name string, config *connectpb.Config) (*connectapi.Definition, error) {
 	i := slices.IndexFunc(s.connectors, func(d *connectapi.Definition) bool { return d.Name == name })
 	if i < 0 {
 		return nil, status.Errorf(codes.NotFound, "this plugin has no connector %q", name)
 	}
+
+	settingname.Use(config.GetValues())
 	return s.connectors[i], nil
 }
 
@@ -121,7 +125,7 @@ func (s *server) Describe(context.Context, *connectpb.DescribeRequest) (*connect
 // Validate checks a configuration. The connector's own functions are called only if the definition of its keys finds
 // no errors.
 func (s *server) Validate(ctx context.Context, config *connectpb.Config) (*connectpb.Validation, error) {
-	d, err := s.find(config.GetConnector())
+	d, err := s.prepare(config.GetConnector(), config)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +157,7 @@ func (s *server) Validate(ctx context.Context, config *connectpb.Config) (*conne
 
 // Tasks returns the configurations of a connector's tasks.
 func (s *server) Tasks(ctx context.Context, r *connectpb.TasksRequest) (*connectpb.TasksReply, error) {
-	d, err := s.find(r.Config.GetConnector())
+	d, err := s.prepare(r.Config.GetConnector(), r.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +183,7 @@ func (s *server) Tasks(ctx context.Context, r *connectpb.TasksRequest) (*connect
 // Watch sends a message whenever the connector wants new task configurations, until the worker ends the call or the
 // connector stops watching.
 func (s *server) Watch(config *connectpb.Config, stream connectpb.Connector_WatchServer) error {
-	d, err := s.find(config.GetConnector())
+	d, err := s.prepare(config.GetConnector(), config)
 	if err != nil {
 		return err
 	}
@@ -210,7 +214,7 @@ func (s *server) Watch(config *connectpb.Config, stream connectpb.Connector_Watc
 
 // Alter asks the connector whether source offsets may be changed, and lets it change those that it stores itself.
 func (s *server) Alter(ctx context.Context, r *connectpb.AlterRequest) (*connectpb.AlterReply, error) {
-	d, err := s.find(r.Config.GetConnector())
+	d, err := s.prepare(r.Config.GetConnector(), r.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -235,7 +239,7 @@ func (s *server) Alter(ctx context.Context, r *connectpb.AlterRequest) (*connect
 
 // Locate asks the connector for the source offsets that belong to a time.
 func (s *server) Locate(ctx context.Context, r *connectpb.LocateRequest) (*connectpb.LocateReply, error) {
-	d, err := s.find(r.Config.GetConnector())
+	d, err := s.prepare(r.Config.GetConnector(), r.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -257,7 +261,7 @@ func (s *server) Locate(ctx context.Context, r *connectpb.LocateRequest) (*conne
 
 // Delete has the connector remove what it keeps in the other system.
 func (s *server) Delete(ctx context.Context, r *connectpb.DeleteRequest) (*connectpb.DeleteReply, error) {
-	d, err := s.find(r.Config.GetConnector())
+	d, err := s.prepare(r.Config.GetConnector(), r.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 )
@@ -34,7 +34,7 @@ type taskStream struct {
 
 // open prepares the stream. If it returns no error, the caller must call s.cancel in the end.
 func (s *taskStream) open(srv *server, stream grpc.ServerStream, options *connectpb.Open) error {
-	connector, err := srv.find(options.GetConnector())
+	connector, err := srv.prepare(options.GetConnector(), options.GetConfig())
 	if err != nil {
 		return err
 	}

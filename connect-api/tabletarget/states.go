@@ -16,7 +16,7 @@ type storedState struct {
 	Revision int64           `json:"revision,omitempty"`
 	Data     json.RawMessage `json:"state,omitempty"`
 
-	// IsPartial says that rows are being copied into the table, which does not count as existing until they are complete.
+	// IsPartial says that a rename has created the table, which does not count as existing until it gets its state.
 	IsPartial bool `json:"partial,omitempty"`
 }
 

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Verification is what a client checks of the server's certificate.
@@ -142,7 +143,7 @@ func (s Store) explain(content string, err error) error {
 		setting = s.PasswordSetting
 	}
 	if setting != "" {
-		err = fmt.Errorf("%w; check %s", err, setting)
+		err = fmt.Errorf("%w; check %s", err, settingname.Of(setting))
 	}
 	return underSetting(setting, err)
 }

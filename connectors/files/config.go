@@ -23,6 +23,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/sftpclient"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/s3"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 type (
@@ -254,7 +255,8 @@ func (s *settings) openStore() (err error) {
 
 	switch {
 	case s.Bucket != "" && s.Host != "":
-		return connectapi.ConfigErrorf("sftp.host", "set sftp.host or aws.s3.bucket.name, not both")
+		return connectapi.ConfigErrorf("sftp.host", "set %s or %s, not both",
+			settingname.Of("sftp.host"), settingname.Of("aws.s3.bucket.name"))
 	case s.bucket.Cloud != "":
 		return s.openBucket()
 	case !isGiven:
@@ -278,11 +280,13 @@ func (s *settings) findBucket() (err error) {
 	}
 
 	if s.Folder != "" || s.Bucket != "" || s.Host != "" {
-		return connectapi.ConfigErrorf("input.url", "it takes the place of input.path, aws.s3.bucket.name and sftp.host; remove those")
+		return connectapi.ConfigErrorf("input.url", "it takes the place of %s, %s and %s; remove those",
+			settingname.Of("input.path"), settingname.Of("aws.s3.bucket.name"), settingname.Of("sftp.host"))
 	}
 	if s.bucket, err = objstore.ParseLocation(s.URL); err != nil || s.bucket.Cloud == objstore.S3 {
 		return connectapi.ConfigErrorf("input.url",
-			"it must be gs://bucket/folder or azure://account/container/folder. For S3, set aws.s3.bucket.name")
+			"it must be gs://bucket/folder or azure://account/container/folder. For S3, set %s",
+			settingname.Of("aws.s3.bucket.name"))
 	}
 	s.Folder = s.bucket.Path
 	return nil
@@ -290,7 +294,8 @@ func (s *settings) findBucket() (err error) {
 
 func (s *settings) openBucket() (err error) {
 	if (s.AccessKey == "") != (s.SecretKey == "") {
-		return connectapi.ConfigErrorf("aws.secret.access.key", "and aws.access.key.id go together: set both or neither")
+		return connectapi.ConfigErrorf("aws.secret.access.key", "and %s go together: set both or neither",
+			settingname.Of("aws.access.key.id"))
 	}
 
 	options := buckets.Options{
@@ -335,9 +340,9 @@ func (s *settings) checkOutput() error {
 	case s.moves() && s.FinishedPath == "":
 		return connectapi.ConfigErrorf("finished.path", "is needed with cleanup.policy=%s", s.Cleanup)
 	case s.moves() && s.FinishedPath == s.Folder:
-		return connectapi.ConfigErrorf("finished.path", "must differ from input.path")
+		return connectapi.ConfigErrorf("finished.path", "must differ from %s", settingname.Of("input.path"))
 	case s.ErrorPath == s.Folder:
-		return connectapi.ConfigErrorf("error.path", "must differ from input.path")
+		return connectapi.ConfigErrorf("error.path", "must differ from %s", settingname.Of("input.path"))
 	}
 	return nil
 }
@@ -356,9 +361,10 @@ func (s *settings) idleKeys() []idlekeys.Condition {
 			"key.schema", "schema.generation.key.fields", "metadata.location"),
 		idlekeys.When(!s.IsReplica, "outside a pipeline", "input.new.formats", "input.namespace", "table.exclude.list"),
 		idlekeys.When(!s.moves(), "with cleanup.policy="+s.Cleanup, "finished.path"),
-		idlekeys.When(s.Host == "", "without sftp.host", withPrefix("sftp.", "tls.")...),
-		idlekeys.When(s.Bucket == "", "without aws.s3.bucket.name", withPrefix("aws.")...),
-		idlekeys.When(s.Format != "auto" && s.Format != filereader.CSV, fmt.Sprint("with input.format=", s.Format), withPrefix("csv.")...),
+		idlekeys.When(s.Host == "", "without "+settingname.Of("sftp.host"), withPrefix("sftp.", "tls.")...),
+		idlekeys.When(s.Bucket == "", "without "+settingname.Of("aws.s3.bucket.name"), withPrefix("aws.")...),
+		idlekeys.When(s.Format != "auto" && s.Format != filereader.CSV, fmt.Sprint("with "+
+			settingname.Assignment("input.format"), s.Format), withPrefix("csv.")...),
 	)
 }
 

@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/filereader"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // The codes of the connector's conditions.
@@ -174,9 +175,10 @@ func (in *inbox) reportIgnored(paths []string) {
 		in.status.Clear(codeIgnored, connectapi.Subject{})
 	default:
 		in.status.Set(connectapi.Condition{
-			Code:    codeIgnored,
-			Count:   int64(len(paths)),
-			Message: fmt.Sprintf("files such as %q are not read, since their names show no format; see input.format", slices.Min(paths)),
+			Code:  codeIgnored,
+			Count: int64(len(paths)),
+			Message: fmt.Sprintf("files such as %q are not read, since their names show no format; see %s",
+				slices.Min(paths), settingname.Of("input.format")),
 		})
 	}
 }

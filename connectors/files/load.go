@@ -167,7 +167,7 @@ func (t *tables) readProfiles(
 		}
 
 		if errors.Is(err, filereader.ErrJSONDocument) {
-			err = fmt.Errorf("%w, and %s", err, causeNewFormat)
+			err = fmt.Errorf("%w, and %s", err, causeNewFormat())
 		}
 		if err != nil {
 			return nil, t.explain(ctx, f, err)

@@ -9,16 +9,19 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/filereader"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // These say why a file is not read, and what to do about it.
 const (
 	causeEmpty    = "it has no bytes; fill or remove it"
 	causeSetAside = "its name begins with _, as those of work files do; rename it to have it read"
-
-	causeNewFormat = "it can be read now, but the pipeline began with a release that could not read it; " +
-		"set input.new.formats=true to have it read"
 )
+
+func causeNewFormat() string {
+	return "it can be read now, but the pipeline began with a release that could not read it; " +
+		"set " + settingname.Assignment("input.new.formats") + "true to have it read"
+}
 
 // whyIgnored returns the cause and the remedy for a file whose name shows no format.
 func whyIgnored(name string) string {
@@ -29,9 +32,10 @@ func whyIgnored(name string) string {
 		return "this kind of archive is not supported; unpack it, or use zip or gzip"
 	}
 	if filereader.HasParts(name) {
-		return causeNewFormat
+		return causeNewFormat()
 	}
-	return "its name shows no format; give it an extension such as .csv, set input.format, or leave it out with input.file.pattern"
+	return "its name shows no format; give it an extension such as .csv, set " + settingname.Of("input.format") +
+		", or leave it out with " + settingname.Of("input.file.pattern")
 }
 
 // isSetAside reports whether a file looks like data, and is taken for a work file only because of its first character.

@@ -32,7 +32,7 @@ func (t *tables) review(next *table, known cdc.Version) (isSettled bool, err err
 	t.use(next)
 	switch {
 	case isPaused:
-		t.pause(next.id, fmt.Errorf("table %s is not read: %s", next.id, causeNewFormat), next.digest)
+		t.pause(next.id, fmt.Errorf("table %s is not read: %s", next.id, causeNewFormat()), next.digest)
 	case next.correction != "":
 		t.resyncMisread(next)
 	default:

@@ -17,6 +17,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // message is a record as it is sent.
@@ -104,7 +105,7 @@ func (e *encoder) encode(index int, record *connectapi.Record) (m message, err e
 	m = message{index: index, origin: record.Original, address: address{isDelete: record.Value.IsNull()}}
 	valueOf := func(name string) (string, error) { return e.placeholderValue(record, name) }
 	if m.url, err = e.url.Fill(valueOf); err != nil {
-		return m, fmt.Errorf("http.url: %w", err)
+		return m, fmt.Errorf("%s: %w", settingname.Of("http.url"), err)
 	}
 	for _, h := range e.headers {
 		value, err := h.value.Fill(valueOf)

@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // sender is a task of the sink.
@@ -59,7 +60,7 @@ func newSender(cfg SinkConfig, host connectapi.SinkContext) (*sender, error) {
 	return s, nil
 }
 
-var errPaused = errors.New("http.url has asked for a pause with Retry-After")
+var errPaused = errors.New("the server has asked for a pause with Retry-After")
 
 // Write implements [connectapi.SinkTask].
 func (s *sender) Write(ctx context.Context, records *connectapi.Records) error {
@@ -77,7 +78,7 @@ func (s *sender) Write(ctx context.Context, records *connectapi.Records) error {
 	s.run(ctx, &s.lanes[0])
 	running.Wait()
 	if err := s.laneError(); err != nil {
-		return fmt.Errorf("sending to http.url: %w", err)
+		return fmt.Errorf("sending to %s: %w", settingname.Of("http.url"), err)
 	}
 
 	s.isPlanned = false
@@ -213,7 +214,8 @@ func (s *sender) send(ctx context.Context, l *lane, messages []message) error {
 		l.retries++
 		return connectapi.Retry(status, status.RetryAfter)
 	case isWrongURL:
-		return fmt.Errorf("%w: check http.url and request.method; redirects are not followed", status)
+		return fmt.Errorf("%w: check %s and request.method; redirects are not followed",
+			status, settingname.Of("http.url"))
 	case code == http.StatusUnsupportedMediaType, code == http.StatusProxyAuthRequired:
 		return fmt.Errorf("%w: check http.headers.content.type and the proxy", status)
 	}

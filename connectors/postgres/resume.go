@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // lostLogError says that the server can't send the changes after the offset.
@@ -99,7 +100,8 @@ func (t *task) fitSystem(r *server.Replication, slot *server.Slot) error {
 		r.Address(), r.System, o.System)
 	if t.settings.OnMismatch != "trust_slot" {
 		lost := replacedLog(t.settings, "%s", reason)
-		lost.advice = "check database.hostname. If pg_upgrade has made the cluster and kept the slot, start the connector once " +
+		lost.advice = "check " + settingname.Of("database.hostname") +
+			". If pg_upgrade has made the cluster and kept the slot, start the connector once " +
 			"with offset.mismatch.strategy=trust_slot. Otherwise " + lost.advice
 		return lost
 	}

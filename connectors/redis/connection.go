@@ -17,6 +17,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Version is the version of the connectors.
@@ -145,7 +146,8 @@ func classify(err error) error {
 	case err == nil:
 		return nil
 	case hasCode(err, "WRONGPASS", "NOAUTH", "ERR AUTH", "ERR invalid password"):
-		return connectapi.ConfigErrorf("redis.password", "the server refuses the login; check redis.username and redis.password: %w", err)
+		return connectapi.ConfigErrorf("redis.password", "the server refuses the login; check %s and %s: %w",
+			settingname.Of("redis.username"), settingname.Of("redis.password"), err)
 	case hasCode(err, "MOVED", "CROSSSLOT"):
 		return connectapi.ConfigErrorf("redis.cluster", "the server is part of a cluster; set redis.cluster=true: %w", err)
 	case hasCode(err, "OOM", "LOADING", "BUSY ", "READONLY", "MISCONF", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS",

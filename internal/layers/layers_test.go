@@ -76,7 +76,7 @@ var everywhere = []string{
 	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
 	"internal/parquetfile", "internal/parquetwrite", "internal/load", "internal/load/loadmagic", "internal/varint", "internal/sharedmemory",
 	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/mqttsessions", "internal/lz4check",
-	"internal/producers", "internal/follow",
+	"internal/producers", "internal/follow", "internal/settingname",
 	"internal/calls", "internal/calls/plans", "internal/calls/cutovers",
 	"internal/keyhash", "internal/pollspec", "internal/eventspec", "internal/eventbus/webhook",
 	"internal/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",

@@ -4,6 +4,7 @@
 //
 //   - activity.go turns an activity with prefixed lines into conditions, and texts.go gives known texts their codes.
 //   - capabilities.go supplies the capabilities of plugins that declare none.
+//   - settingnames.go puts their messages into the words of a pipeline's URL and file.
 //   - javaclasses.go names the Java classes that bundled connectors stand in for.
 //
 // The tables describe what was released. A connector of today declares its own conditions and capabilities instead.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -127,10 +128,13 @@ type UnresolvedError struct {
 	Key       string // of the configuration
 	Reference string
 	Err       error
+
+	name string // of the key in a pipeline; may be empty
 }
 
 func (e *UnresolvedError) Error() string {
-	return fmt.Sprintf("configuration %.300s: the reference %s can't be resolved: %v", e.Key, e.Reference, e.Err)
+	name := cmp.Or(e.name, "configuration "+e.Key)
+	return fmt.Sprintf("%.300s: the reference %s can't be resolved: %v", name, e.Reference, e.Err)
 }
 
 func (e *UnresolvedError) Unwrap() error { return e.Err }
@@ -236,7 +240,12 @@ func (p *Providers) resolve(cfg map[string]string, get func(key string, r Refere
 				return text
 			}
 			if err != nil {
-				unresolved = append(unresolved, &UnresolvedError{Key: key, Reference: shown, Err: err})
+				unresolved = append(unresolved, &UnresolvedError{
+					Key:       key,
+					Reference: shown,
+					Err:       err,
+					name:      settingname.In(cfg).Phrase(key),
+				})
 				return text
 			}
 			resolved.noteValue(key, shown, value)

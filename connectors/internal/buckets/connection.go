@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/internal/objstore/azure"
 	"github.com/penstockio/penstock/internal/objstore/gcs"
 	"github.com/penstockio/penstock/internal/objstore/s3"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Options describe a connection.
@@ -96,7 +97,8 @@ func (c *Connection) openGCS(o Options) (err error) {
 		c.Keys.Credentials = o.KeyPrefix + "gcs.credentials.json"
 	}
 	if o.GCSKey != "" && o.GCSKeyFile != "" || o.GCSIsAnonymous && (o.GCSKey != "" || o.GCSKeyFile != "") {
-		return connectapi.ConfigErrorf(c.Keys.Credentials, "set only one of gcs.credentials.json, gcs.credentials.path and gcs.anonymous")
+		return connectapi.ConfigErrorf(c.Keys.Credentials,
+			"set only one of gcs.credentials.json, gcs.credentials.path and %s", settingname.Of("gcs.anonymous"))
 	}
 
 	c.Bucket, err = gcs.New(o.Location.Bucket, gcs.Options{
@@ -188,7 +190,7 @@ func (c *Connection) WithRemedy(err error) error {
 	if _, isOfRole := errors.AsType[*s3.RoleError](err); isOfRole || !errors.Is(err, objstore.ErrDenied) {
 		return err
 	}
-	return fmt.Errorf("%w; check %s, and that it may %s", err, c.Keys.Credentials, c.rights)
+	return fmt.Errorf("%w; check %s, and that it may %s", err, settingname.Of(c.Keys.Credentials), c.rights)
 }
 
 // Classify marks the error of a request as retriable if it may go away, and as one of the configuration if it is a refusal.

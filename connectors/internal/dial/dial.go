@@ -15,6 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/connectors/internal/sshlogin"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // HostKey is the setting that turns the tunnel on.
@@ -66,7 +67,8 @@ func (c SSHConfig) CheckSSH() error {
 	hasKey := c.SSHKeyFile != "" || c.SSHKey != ""
 	if !c.HasTunnel() {
 		if hasKey || c.SSHUser != "" {
-			return connectapi.ConfigErrorf(HostKey, "the other ssh settings need %s: set it, or remove them", HostKey)
+			return connectapi.ConfigErrorf(HostKey, "the other ssh settings need %s: set it, or remove them",
+				settingname.Of(HostKey))
 		}
 		return nil
 	}
@@ -75,18 +77,21 @@ func (c SSHConfig) CheckSSH() error {
 	_, portErr := strconv.ParseUint(port, 10, 16)
 	switch {
 	case err != nil || portErr != nil || host == "" || strings.ContainsAny(host, "@/ "):
-		return connectapi.ConfigErrorf(HostKey, "%s must have the form host or host:port. The user goes into %s", HostKey, userKey)
+		return connectapi.ConfigErrorf(HostKey, "%s must have the form host or host:port. The user goes into %s",
+			settingname.Of(HostKey), settingname.Of(userKey))
 	case c.SSHUser == "":
-		return connectapi.ConfigErrorf(userKey, "%s needs %s, the user on the SSH server", HostKey, userKey)
+		return connectapi.ConfigErrorf(userKey, "%s needs %s, the user on the SSH server",
+			settingname.Of(HostKey), settingname.Of(userKey))
 	case !hasKey:
-		return connectapi.ConfigErrorf(keyFileKey, "%s needs %s, the file with the user's private key", HostKey, keyFileKey)
+		return connectapi.ConfigErrorf(keyFileKey, "%s needs %s, the file with the user's private key",
+			settingname.Of(HostKey), settingname.Of(keyFileKey))
 	}
 	return nil
 }
 
 // IdleSSHKeys returns the settings that have no effect without a tunnel.
 func (c SSHConfig) IdleSSHKeys() idlekeys.Condition {
-	return idlekeys.When(!c.HasTunnel(), "without "+HostKey,
+	return idlekeys.When(!c.HasTunnel(), "without "+settingname.Of(HostKey),
 		userKey, keyFileKey, "ssh.key", "ssh.key.passphrase", knownHostsKey, fingerprintKey, "ssh.timeout.ms")
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Condition is a group of keys, with the condition under which they have no effect.
@@ -55,7 +56,8 @@ func Warnings[C any](values map[string]string, conditions []Condition) error {
 		for _, name := range condition.Keys {
 			if condition.IsIdle && !hasWarning[name] && isChanged(definition, values, name) {
 				hasWarning[name] = true
-				warnings = append(warnings, &connectapi.ConfigWarning{Key: name, Text: name + " has no effect " + condition.Reason})
+				text := settingname.Of(name) + " has no effect " + condition.Reason
+				warnings = append(warnings, &connectapi.ConfigWarning{Key: name, Text: text})
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // KeyConditions lists the keys of Config whose effect depends on other ones.
@@ -45,7 +46,7 @@ func (s *Settings) WarnOfIdleValues() error {
 	}
 
 	if tasks, _ := strconv.Atoi(strings.TrimSpace(s.Raw["tasks.max"])); tasks > 1 {
-		warn("tasks.max", "tasks.max=%d has no effect: one task reads the binlog or WAL, and snapshot.max.threads speeds up snapshots", tasks)
+		warn("tasks.max", "%s%d has no effect: one task reads the binlog or WAL, and snapshot.max.threads speeds up snapshots", settingname.Assignment("tasks.max"), tasks)
 	}
 
 	for _, channel := range s.SignalChannels {

@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/sshlogin"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const fingerprintKey = "sftp.host.key.fingerprint"
@@ -101,8 +102,8 @@ func (c Config) classifyLogin(err error) error {
 		return refused
 	}
 	if sshlogin.IsRefused(err) {
-		return connectapi.ConfigErrorf("sftp.username", "%s refuses the login of %s; check sftp.password or the private key: %w",
-			c.Address(), c.User, err)
+		return connectapi.ConfigErrorf("sftp.username", "%s refuses the login of %s; check %s or the private key: %w",
+			c.Address(), c.User, settingname.Of("sftp.password"), err)
 	}
 	return connectapi.Retry(fmt.Errorf("the SFTP server %s is unreachable: %w", c.Address(), err), 0)
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // PrivateKey is the key with which a user logs in.
@@ -41,7 +42,8 @@ func (k PrivateKey) Signer() (signer ssh.Signer, err error) {
 		signer, err = ssh.ParsePrivateKeyWithPassphrase(pem, []byte(k.Passphrase))
 	}
 	if err != nil {
-		return nil, connectapi.ConfigErrorf(setting, "reading the private key: %w; check %s", err, setting)
+		return nil, connectapi.ConfigErrorf(setting, "reading the private key: %w; check %s",
+			err, settingname.Of(setting))
 	}
 	return signer, nil
 }
@@ -98,7 +100,7 @@ func (h HostKeys) AddCheck(config *ssh.ClientConfig) error {
 func (h HostKeys) refuse(key ssh.PublicKey, why string) error {
 	return connectapi.ConfigErrorf(h.TrustSetting,
 		"the %s host key of %s, %s, %s. If the server's owner confirms it, put it into %s",
-		key.Type(), h.Address, ssh.FingerprintSHA256(key), why, h.TrustSetting)
+		key.Type(), h.Address, ssh.FingerprintSHA256(key), why, settingname.Of(h.TrustSetting))
 }
 
 func (h HostKeys) readKnownHosts() (ssh.HostKeyCallback, error) {

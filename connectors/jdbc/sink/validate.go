@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/naming"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const (
@@ -139,7 +140,7 @@ func (s *settings) checkOffsets(ctx context.Context, db *sqldb.DB) error {
 func describeAt(ctx context.Context, db *sqldb.DB, name sqldb.TableName, key string) (*sqldb.Table, error) {
 	if db.Dialect.IsMySQL() && name.Catalog == "" && db.Database() == "" {
 		return nil, connectapi.ConfigErrorf(key,
-			"table %s is in no database; name one here, or in connection.url", name)
+			"table %s is in no database; name one here, or in %s", name, settingname.Of("connection.url"))
 	}
 
 	description, err := db.Describe(ctx, db, name)

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Role is a role to assume, unless its ARN is empty.
@@ -76,7 +78,8 @@ func (r *role) RetrieveWithCredContext(cc *credentials.CredContext) (credentials
 	r.own.Expire() // the STS may have refused them as expired
 	own, err := r.own.GetWithContext(cc)
 	if err == nil && own.AccessKeyID == "" {
-		err = errors.New("there are no credentials to ask with: set aws.access.key.id, or give the machine a role")
+		err = fmt.Errorf("there are no credentials to ask with: set %s, or give the machine a role",
+			settingname.Of("aws.access.key.id"))
 	}
 	if err != nil {
 		return credentials.Value{}, r.errorOf(err)

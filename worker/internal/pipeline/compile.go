@@ -85,6 +85,8 @@ func Compile(in Input) (map[string]map[string]string, error) {
 			problems = append(problems, err)
 		}
 	}
+
+	in.addSettingNames(configs)
 	return configs, errors.Join(problems...)
 }
 

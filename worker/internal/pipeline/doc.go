@@ -9,7 +9,7 @@
 //   - loads.go decides whether tables are loaded in ranges, and with which settings.
 //   - lag.go measures how old the oldest change is that a target lacks.
 //   - plan.go joins what the plugins say that their tasks would do into the plan of a pipeline.
-//   - wording.go puts the messages of plugins into the words of the pipeline's file.
+//   - settingnames.go tells plugins what the file calls their settings, and hints.go says where the other settings go.
 //   - status.go joins the reports into what users see, and problems.go names what an operator has to look at.
 //
 // The controller stores nothing. A new leader begins with an empty [State], and finds all that is to be done in the reports.

@@ -13,10 +13,10 @@ import (
 
 // Forecast is what the plugins of a pipeline have said that their tasks would do.
 type Forecast struct {
-	File     api.Pipeline
-	Source   *tablescan.SourcePlan                          // nil if the source has failed
-	Targets  map[string]map[string]tablescan.PlannedReplica // by target and topic, without the targets that have failed
-	Wordings map[string]Wording                             // by the name of the target or pipelinefile.SourceName
+	File    api.Pipeline
+	Source  *tablescan.SourcePlan                          // nil if the source has failed
+	Targets map[string]map[string]tablescan.PlannedReplica // by target and topic, without the targets that have failed
+	Hints   map[string]Hints                               // by the name of the target or pipelinefile.SourceName
 }
 
 // Streams returns the tables that the targets are asked about.
@@ -55,14 +55,14 @@ func (f Forecast) Complete(plan *api.PipelinePlan) {
 }
 
 func (f Forecast) addSource(plan *api.PipelinePlan) {
-	wording := f.Wordings[pipelinefile.SourceName]
+	hints := f.Hints[pipelinefile.SourceName]
 	for _, t := range f.Source.Tables {
 		plan.Tables = append(plan.Tables, f.describeTable(t))
 	}
 	slices.SortFunc(plan.Tables, func(a, b api.PlannedTable) int { return cmp.Compare(a.Name, b.Name) })
 
 	for _, t := range f.Source.LeftOut {
-		plan.LeftOut = append(plan.LeftOut, api.LeftOutTable{Name: t.Name, Reason: wording.Reword(t.Reason)})
+		plan.LeftOut = append(plan.LeftOut, api.LeftOutTable{Name: t.Name, Reason: hints.AddTo(t.Reason)})
 	}
 	f.addSchemaOmissions(plan)
 	for _, change := range f.Source.Changes {
@@ -71,7 +71,7 @@ func (f Forecast) addSource(plan *api.PipelinePlan) {
 
 	if len(plan.Problems) == 0 { // the warnings of a refused source often repeat its problems
 		for _, warning := range f.Source.Warnings {
-			plan.Warnings = append(plan.Warnings, api.PlanMessage{Subject: pipelinefile.SourceName, Message: wording.Reword(warning)})
+			plan.Warnings = append(plan.Warnings, api.PlanMessage{Subject: pipelinefile.SourceName, Message: hints.AddTo(warning)})
 		}
 	}
 }
@@ -99,7 +99,7 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 		Name:    t.Name.String(),
 		Rows:    t.Size.Rows,
 		Bytes:   t.Size.Bytes,
-		Problem: f.Wordings[pipelinefile.SourceName].Reword(t.Problem),
+		Problem: f.Hints[pipelinefile.SourceName].AddTo(t.Problem),
 		Targets: map[string]api.PlannedReplica{},
 
 		SlowLoad:  t.SlowLoad,
@@ -128,7 +128,7 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 
 // describeReplica returns the plan of a table in a target. A table that the source holds back is paused in each target.
 func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isHeldBack bool) api.PlannedReplica {
-	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Wordings[target].Reword(r.Cause)}
+	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Hints[target].AddTo(r.Cause)}
 	described.PartitionBy, described.SortBy, described.LayoutProblems = r.PartitionBy, r.SortBy, r.LayoutProblems
 	if isHeldBack && r.Action != tablescan.ActionPause || r.Action == "" {
 		described.Action, described.Cause = api.PlanPause, ""

@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/tablestate"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Two pipelines may want the same tables, and they can't see each other. Each decides for one table at a time, from
@@ -91,5 +92,5 @@ func (c *catalog) notOurs(t *storedTable, source contract.Name) error {
 		remedy, effect = "Rename it", "take it over. Its past rows stay"
 	}
 	return &contract.BlockedError{Err: fmt.Errorf("the target has a table %s that %s. %s, or run penstock sync --adopt or name it in the "+
-		"target's \"adopt\" (replica.adopt) to %s", t.name, who, remedy, effect)}
+		"target's \"adopt\" (%s) to %s", t.name, who, remedy, settingname.Of("replica.adopt"), effect)}
 }

@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // statusError is the server's refusal of a request.
@@ -94,16 +95,18 @@ func (c *Client) Refusal(status int, why string) error {
 	case http.StatusUnauthorized:
 		hint := "check " + key
 		if c.Username != "" {
-			key, hint = "connection.password", "check connection.username and connection.password"
+			key, hint = "connection.password",
+				"check "+settingname.Of("connection.username")+" and "+settingname.Of("connection.password")
 		} else if key == "connection.username" {
-			hint = "the server wants a user: set connection.username and connection.password, or connection.api.key"
+			hint = "the server wants a user: set " + settingname.Of("connection.username") + " and " +
+				settingname.Of("connection.password") + ", or connection.api.key"
 		}
 		return connectapi.ConfigError(key, fmt.Errorf("Elasticsearch at %s refuses the credentials: %s: %s", c.Hosts(), why, hint))
 
 	case http.StatusForbidden:
 		return connectapi.ConfigError(key, fmt.Errorf("Elasticsearch at %s does not allow it: %s: give the user or API key "+
 			"of %s that privilege (monitor on the cluster; create_index, view_index_metadata and write on the indices)",
-			c.Hosts(), why, key))
+			c.Hosts(), why, settingname.Of(key)))
 
 	case http.StatusProxyAuthRequired:
 		return connectapi.ConfigError("proxy.username",

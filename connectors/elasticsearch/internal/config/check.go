@@ -14,13 +14,15 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // problems collects what is wrong with a configuration.
 type problems []error
 
 func (p *problems) add(key, format string, args ...any) {
-	err := fmt.Errorf("Invalid value for configuration "+key+": "+format, args...) //nolint:staticcheck // Kafka's words
+	name := settingname.Phrase(key)
+	err := fmt.Errorf("Invalid value for "+name+": "+format, args...) //nolint:staticcheck // Kafka's words
 	*p = append(*p, connectapi.ConfigError(key, err))
 }
 
@@ -85,7 +87,8 @@ func (s *Settings) checkURLs(p *problems) {
 		case err != nil: // the error may show a password
 			p.add(key, "one of the URLs cannot be understood; write http://host:9200")
 		case u.User != nil:
-			p.add(key, "%s holds a user; put it into connection.username and connection.password", u.Redacted())
+			p.add(key, "%s holds a user; put it into %s and %s",
+				u.Redacted(), settingname.Of("connection.username"), settingname.Of("connection.password"))
 		case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 			p.add(key, "%q is no http or https URL; write http://host:9200", text)
 		case needsTLS && u.Scheme != "https":
@@ -99,11 +102,14 @@ func (s *Settings) checkURLs(p *problems) {
 func (s *Settings) checkCredentials(p *problems) {
 	switch {
 	case s.BearerToken != "" && (s.APIKey != "" || s.Username != ""):
-		p.add("connection.bearer.token", "an API key or connection.username is set too; take one away")
+		p.add("connection.bearer.token", "an API key or %s is set too; take one away",
+			settingname.Of("connection.username"))
 	case s.APIKey != "" && s.Username != "":
-		p.add("connection.api.key", "both an API key and connection.username are set; take one away")
+		p.add("connection.api.key", "both an API key and %s are set; take one away",
+			settingname.Of("connection.username"))
 	case (s.Username == "") != (s.Password == ""):
-		p.add("connection.username", "connection.username and connection.password go together")
+		p.add("connection.username", "%s and %s go together",
+			settingname.Of("connection.username"), settingname.Of("connection.password"))
 	}
 }
 

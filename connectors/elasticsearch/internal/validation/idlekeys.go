@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // idleKeys lists the keys whose effect depends on other keys.
@@ -28,7 +29,8 @@ func connectionConditions(s *config.Settings) []idlekeys.Condition {
 	return []idlekeys.Condition{
 		idlekeys.RetryTimeout(s.Raw, "while Elasticsearch is away: the task waits until it is back, and says so in its status"),
 
-		when(plainHost != "", "on http://"+plainHost+", where passwords and documents go in plain text: write https:// in connection.url",
+		when(plainHost != "", "on http://"+plainHost+
+			", where passwords and documents go in plain text: write https:// in "+settingname.Of("connection.url"),
 			trust+"location", trust+"password", trust+"certificates", trust+"type",
 			own+"location", own+"password", own+"key", own+"certificate.chain", own+"type",
 			ssl+"key.password", ssl+"endpoint.identification.algorithm", ssl+"ca.fingerprint"),

@@ -25,6 +25,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/s3"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Properties say how buckets are reached. They have the names of Iceberg's properties, such as s3.endpoint, and those of
@@ -142,7 +143,8 @@ func (c *Clients) addAWS(ctx context.Context, o *s3.Options, p Properties) (err 
 
 	switch {
 	case (o.AccessKey == "") != (o.SecretKey == ""):
-		return connectapi.ConfigErrorf(c.keyPrefix+"s3.secret-access-key", "and s3.access-key-id go together: set both or neither")
+		return connectapi.ConfigErrorf(c.keyPrefix+"s3.secret-access-key", "and %s go together: set both or neither",
+			settingname.Of("s3.access-key-id"))
 	case c.aws == nil:
 		config, err := awsconfig.LoadDefaultConfig(ctx)
 		if err != nil {
@@ -167,7 +169,8 @@ func (c *Clients) addAWS(ctx context.Context, o *s3.Options, p Properties) (err 
 	chain := &awsChain{provider: c.aws.Credentials}
 	if p.isTrue("s3.remote-signing-enabled") {
 		chain.advice = "The catalog offers remote signing instead of credentials, which is not supported. Let it give out " +
-			"credentials, or set " + c.keyPrefix + "s3.access-key-id and " + c.keyPrefix + "s3.secret-access-key"
+			"credentials, or set " + settingname.Of(c.keyPrefix+"s3.access-key-id") + " and " +
+			settingname.Of(c.keyPrefix+"s3.secret-access-key")
 	}
 	o.Credentials = credentials.New(chain)
 	if o.AccessKey != "" {

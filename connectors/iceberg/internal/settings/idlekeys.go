@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // KeyConditions lists the keys whose effect depends on other keys. Those for catalogs and storage are in WhyIdle.
@@ -138,17 +139,18 @@ func (s *Settings) WhyIdle(key string) string {
 
 	switch {
 	case keyOfS3.MatchString(key) && !isREST && tables.LocalFolder(s.Warehouse) != "":
-		return fmt.Sprintf("on tables in the local folder %s; for S3, set iceberg.catalog.warehouse to an address that "+
+		return fmt.Sprintf("on tables in the local folder %s; for S3, set %s to an address that "+
 			"begins with s3://",
-			s.Warehouse)
+			s.Warehouse, settingname.Of("iceberg.catalog.warehouse"))
 	case keyOfS3.MatchString(key) && !isREST && cloud != objstore.S3,
 		keyOfGCS.MatchString(key) && !isREST && cloud != objstore.GCS,
 		keyOfAzure.MatchString(key) && !isREST && cloud != objstore.Azure:
 		return "on tables in " + s.Warehouse
 	case keyOfPostgreSQL.MatchString(key) && !isPostgreSQL:
-		return "unless iceberg.catalog.uri is the address of a PostgreSQL"
+		return "unless " + settingname.Of("iceberg.catalog.uri") + " is the address of a PostgreSQL"
 	case (keyOfREST.MatchString(key) || keyOfOAuth.MatchString(key)) && !isREST:
-		return fmt.Sprintf("with a %s catalog; for a REST catalog, set iceberg.catalog.uri to its address", s.Catalog.Kind)
+		return fmt.Sprintf("with a %s catalog; for a REST catalog, set %s to its address",
+			s.Catalog.Kind, settingname.Of("iceberg.catalog.uri"))
 	case keyOfOAuth.MatchString(key) && s.Token != "":
 		return "beside iceberg.catalog.token, which is used instead; remove one of them"
 	case keyOfOAuth.MatchString(key) && s.Credential == "":

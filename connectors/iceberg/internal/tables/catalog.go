@@ -29,6 +29,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // The kinds of catalogs.
@@ -374,7 +375,8 @@ func (c *Catalog) createAtSomeLocation(ctx context.Context, id table.Identifier,
 	if loadErr != nil && !errors.Is(loadErr, catalog.ErrNoSuchNamespace) {
 		return fmt.Errorf("reading the location of its namespace: %w", loadErr)
 	}
-	return fmt.Errorf("%w. Set iceberg.tables.location to s3://bucket/prefix, or give the namespace a location", err)
+	return fmt.Errorf("%w. Set %s to s3://bucket/prefix, or give the namespace a location",
+		err, settingname.Of("iceberg.tables.location"))
 }
 
 // Drop removes a table and its files. Data files stay if the table has gc.enabled=false, since other tables may share them.

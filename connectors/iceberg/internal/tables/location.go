@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // ErrMisplaced is wrapped by the error for a table that was copied or moved together with its catalog. Iceberg's metadata has
@@ -42,8 +44,8 @@ func (c *Catalog) checkLocation(name string, loaded *table.Table, loadErr error)
 
 func (c *Catalog) misplacedError(name, location string) error {
 	return fmt.Errorf("table %s in the warehouse %s %w: its metadata still names the files in %s, which the sink will not touch. "+
-		"After a copy, set iceberg.catalog.warehouse to an empty folder. After a move, make the old path a symbolic link to the new one",
-		name, c.home, ErrMisplaced, location)
+		"After a copy, set %s to an empty folder. After a move, make the old path a symbolic link to the new one",
+		name, c.home, ErrMisplaced, location, settingname.Of("iceberg.catalog.warehouse"))
 }
 
 func folderOfTable(metadataFile string) string {

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // connectTimeout is how long connecting may take, unless the URL says otherwise.
@@ -146,7 +147,8 @@ func (db *DB) Check(ctx context.Context) error {
 		if db.usesIAM {
 			return connectapi.ConfigErrorf(awsiam.Key, "logging in to %s with an IAM token: %w. %s", db, err, awsiam.RefusalAdvice)
 		}
-		err = fmt.Errorf("logging in to %s: %w; check connection.user and connection.password", db, err)
+		err = fmt.Errorf("logging in to %s: %w; check %s and %s",
+			db, err, settingname.Of("connection.user"), settingname.Of("connection.password"))
 		return connectapi.ConfigError("connection.password", err)
 	case Away:
 		err = connectapi.NotConnectedError(err)

@@ -21,6 +21,7 @@ import (
 	"modernc.org/sqlite"
 
 	"github.com/penstockio/penstock/connectors/internal/mysqltls"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const applicationName = "penstock"
@@ -184,7 +185,8 @@ func openSQLite(u *jdbcURL) (*sql.DB, error) {
 
 func openSQLServer(u *jdbcURL, as login) (*sql.DB, error) {
 	if u.takeBool("integratedSecurity") || !slices.Contains([]string{"", "SqlPassword"}, u.take("authentication")) {
-		return nil, errors.New("only a login with connection.user and connection.password is supported")
+		return nil, fmt.Errorf("only a login with %s and %s is supported",
+			settingname.Of("connection.user"), settingname.Of("connection.password"))
 	}
 	security, err := sqlServerSecurity(u)
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // jdbcURL is a parsed JDBC URL.
@@ -72,7 +74,8 @@ func (u *jdbcURL) parseServer(text string) error {
 		return fmt.Errorf("the URL must have the form jdbc:%s://host:port/database", u.dialect.scheme())
 	}
 	if strings.Contains(text, "@") {
-		return errors.New("the URL has a user before its host; use connection.user and connection.password")
+		return fmt.Errorf("the URL has a user before its host; use %s and %s",
+			settingname.Of("connection.user"), settingname.Of("connection.password"))
 	}
 
 	hosts, database, _ := strings.Cut(text, "/")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Endpoint returns the address of the store, which is empty for Amazon S3, and the key that has it.
@@ -31,7 +32,7 @@ func (c *Settings) Role() (key, arn string) {
 func (c *Settings) CheckCredentials() error {
 	if (c.AccessKey == "") != (c.SecretKey == "") {
 		return connectapi.ConfigErrorf("aws.secret.access.key",
-			"and aws.access.key.id go together: set both or neither")
+			"and %s go together: set both or neither", settingname.Of("aws.access.key.id"))
 	}
 	if (c.AivenAccessKey == "") != (c.AivenSecretKey == "") {
 		return connectapi.ConfigErrorf("s3.credentials.provider.secret_access_key",

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Warnings returns a [connectapi.ConfigWarning] for each setting that the user has changed, but that has no effect. C
@@ -140,9 +141,9 @@ func storeKeys(c *config.Settings) []idlekeys.Condition {
 			"enable.conditional.writes", "s3.dualstack.enabled",
 			"aws.s3.region", "aws.s3.endpoint", "s3.credentials.provider.access_key_id", roleKey),
 		without(endpoint != "", "store.url", "s3.path.style.access.enabled"),
-		when(c.Region != "", "beside s3.region", "aws.s3.region"),
-		when(c.StoreURL != "", "beside store.url", "aws.s3.endpoint"),
-		when(c.AccessKey != "", "beside aws.access.key.id", "s3.credentials.provider.access_key_id"),
+		when(c.Region != "", "beside "+settingname.Of("s3.region"), "aws.s3.region"),
+		when(c.StoreURL != "", "beside "+settingname.Of("store.url"), "aws.s3.endpoint"),
+		when(c.AccessKey != "", "beside "+settingname.Of("aws.access.key.id"), "s3.credentials.provider.access_key_id"),
 
 		without(role != "", aiven+"arn or "+confluent+"arn",
 			aiven+"external.id", aiven+"session.name", aiven+"session.duration", "aws.sts.config.endpoint",

@@ -19,6 +19,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/dial"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Version is the version of the connectors.
@@ -69,7 +70,7 @@ func (a Address) Connect() (*mongo.Client, error) {
 
 	// The driver's error may have parts of the password.
 	return nil, connectapi.ConfigErrorf(a.Setting, "%s must be like mongodb://user:password@host:27017/?replicaSet=rs0, with valid "+
-		"options and readable files. Percent-encode special characters in the password", a.Setting)
+		"options and readable files. Percent-encode special characters in the password", settingname.Of(a.Setting))
 }
 
 func (a Address) withUser() string {

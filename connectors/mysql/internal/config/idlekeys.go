@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // keyConditions lists the keys whose effect depends on other keys.
@@ -37,7 +38,8 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 
 		when(tls.Truststore == "", "without database.ssl.truststore", "database.ssl.truststore.password"),
 		when(tls.Keystore == "", "without database.ssl.keystore", "database.ssl.keystore.password"),
-		when(tls.IsTLSDisabled(), "with database.ssl.mode="+tls.SSLMode, "database.ssl.keystore", "database.ssl.keystore.password"),
+		when(tls.IsTLSDisabled(), "with "+settingname.Assignment("database.ssl.mode")+tls.SSLMode,
+			"database.ssl.keystore", "database.ssl.keystore.password"),
 		s.Connection.IdleSSHKeys(), s.Connection.IdleAuthKeys(),
 	}, s.KeyConditions()...)
 }

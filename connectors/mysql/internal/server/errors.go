@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // These are error codes for which go-mysql has no names.
@@ -128,7 +129,8 @@ var errUnreachable = errors.New("the server cannot be reached")
 
 // explain turns an error of connecting into one for the key that the user should look at.
 func (c *Config) explain(err error) error {
-	attempt := fmt.Sprintf("connecting to MySQL at %s as user %s (database.ssl.mode=%s)", c.Address(), c.User, c.SSLMode)
+	attempt := fmt.Sprintf("connecting to MySQL at %s as user %s (%s%s)",
+		c.Address(), c.User, settingname.Assignment("database.ssl.mode"), c.SSLMode)
 
 	if failure, isOnTheWay := errors.AsType[*dial.Error](err); isOnTheWay {
 		if failure.IsTransient {
@@ -144,27 +146,30 @@ func (c *Config) explain(err error) error {
 	switch {
 	case unknownPlugin.MatchString(err.Error()):
 		return connectapi.ConfigErrorf("database.user",
-			"%s: %s. Set database.user to an account with caching_sha2_password, "+
-				"mysql_native_password or ed25519", attempt, err.Error())
+			"%s: %s. Set %s to an account with caching_sha2_password, "+
+				"mysql_native_password or ed25519", attempt, err.Error(), settingname.Of("database.user"))
 	case hasPasswordExpired(err):
 		return connectapi.ConfigError("database.password", fmt.Errorf(
-			"%s: the password has expired: %w. Set a new one with ALTER USER, and put it into database.password", attempt, err))
+			"%s: the password has expired: %w. Set a new one with ALTER USER, and put it into %s",
+			attempt, err, settingname.Of("database.password")))
 	case Code(err) == codeAccountLocked || Code(err) == codeMariaDBLocked:
 		return connectapi.ConfigError("database.user", fmt.Errorf(
-			"%s: %w. Unlock database.user with ALTER USER ... ACCOUNT UNLOCK", attempt, err))
+			"%s: %w. Unlock %s with ALTER USER ... ACCOUNT UNLOCK", attempt, err, settingname.Of("database.user")))
 	case Code(err) == 0:
 		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf(
-			"%s: %w: %w. Check database.hostname, database.port and that the server is running",
-			attempt, errUnreachable, err)))
+			"%s: %w: %w. Check %s, %s and that the server is running",
+			attempt, errUnreachable, err, settingname.Of("database.hostname"), settingname.Of("database.port"))))
 	case isOutOfService(err):
 		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf("%s: %w", attempt, err)))
 	case isLoginRefused(err) && c.UsesIAM():
 		return connectapi.ConfigErrorf(awsiam.Key, "%s: the server refused the IAM token: %w. %s", attempt, err, awsiam.RefusalAdvice)
 	case isLoginRefused(err):
 		return connectapi.ConfigError("database.password", fmt.Errorf(
-			"%s: the server refused user or password: %w. Check database.user and database.password; "+
-				"the account may require TLS or a certificate (database.ssl.mode, database.ssl.keystore); "+
-				"an anonymous user ''@'localhost' may stand in front of '%s'@'%%'", attempt, err, c.User))
+			"%s: the server refused user or password: %w. Check %s and %s; "+
+				"the account may require TLS or a certificate (%s, database.ssl.keystore); "+
+				"an anonymous user ''@'localhost' may stand in front of '%s'@'%%'",
+			attempt, err, settingname.Of("database.user"), settingname.Of("database.password"),
+			settingname.Of("database.ssl.mode"), c.User))
 	}
 	return connectapi.ConfigError("database.user", fmt.Errorf("%s: %w", attempt, err))
 }

@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
 	"github.com/penstockio/penstock/connectors/internal/mysqltls"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const (
@@ -66,10 +67,11 @@ func (c *Config) ApplyDriverKeys(raw map[string]string) error {
 		mode, isKnown := tlsModes[name]
 		switch {
 		case !isKnown:
-			return connectapi.ConfigErrorf(key, "%s=%s is not understood; use %s instead", key, raw[key], modeKey)
+			return connectapi.ConfigErrorf(key, "%s=%s is not understood; use %s instead",
+				key, raw[key], settingname.Of(modeKey))
 		case mode > tlsDisabled && c.mode() == tlsDisabled:
 			return connectapi.ConfigErrorf(key,
-				"%s=%s contradicts %s=%s; remove one of them", key, raw[key], modeKey, c.SSLMode)
+				"%s=%s contradicts %s%s; remove one of them", key, raw[key], settingname.Assignment(modeKey), c.SSLMode)
 		case mode > c.mode():
 			c.SSLMode = name
 		}
@@ -187,18 +189,20 @@ func (c *Config) tlsAdvice(err error) (key, advice string) {
 
 	switch {
 	case isWrongHost:
-		return "database.hostname", "Use a name from the server's certificate, or set " + modeKey + "=verify_ca"
+		return "database.hostname", "Use a name from the server's certificate, or set " +
+			settingname.Assignment(modeKey) + "verify_ca"
 	case isUntrusted:
-		return trustKey, "The server's certificate must be valid, and signed by an authority in " + trustKey
+		return trustKey, "The server's certificate must be valid, and signed by an authority in " +
+			settingname.Of(trustKey)
 	case isTLSNotOffered(err):
-		return modeKey, "Set ssl-cert and ssl-key in the server's configuration, or change " + modeKey
+		return modeKey, "Set ssl-cert and ssl-key in the server's configuration, or change " + settingname.Of(modeKey)
 	case Code(err) == codeTLSRequired:
-		return modeKey, "Set " + modeKey + "=required"
+		return modeKey, "Set " + settingname.Assignment(modeKey) + "required"
 	case certificateAlert.MatchString(err.Error()):
 		return keystoreKey, keystoreKey + " must have a valid certificate from an authority in the server's ssl-ca"
 	case negotiationError.MatchString(err.Error()):
 		return modeKey, "The server must offer TLS 1.3, or TLS 1.2 with AES and ECDHE or RSA key exchange. " +
-			modeKey + "=preferred also takes older versions of TLS, and disabled needs none"
+			settingname.Assignment(modeKey) + "preferred also takes older versions of TLS, and disabled needs none"
 	}
 	return "", ""
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const (
@@ -213,7 +214,7 @@ func (c *checker) checkOperation() {
 	}
 	if c.Connection.IgnoresAuthorities() {
 		c.warn("database.ssl.mode", "the server's certificate is not verified, although authorities are configured: "+
-			"set database.ssl.mode to verify_ca or verify_identity")
+			"set %s to verify_ca or verify_identity", settingname.Of("database.ssl.mode"))
 	}
 	if err := CheckReplicaID(c.Settings, c.conn); err != nil {
 		c.warn("database.server.id", "%v", err)

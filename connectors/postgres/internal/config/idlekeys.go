@@ -5,13 +5,15 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // keyConditions lists the keys whose effect depends on other keys.
 func (s *Settings) keyConditions() []idlekeys.Condition {
 	const based = "snapshot.mode.configuration.based."
 	when := idlekeys.When
-	mode, tls := "with snapshot.mode="+s.SnapshotMode, "with database.sslmode="+s.Target.SSLMode
+	mode, tls := "with snapshot.mode="+s.SnapshotMode, "with "+settingname.Assignment("database.sslmode")+
+		s.Target.SSLMode
 
 	return append([]idlekeys.Condition{
 		when(s.SnapshotMode != "configuration_based", "without snapshot.mode=configuration_based",
@@ -33,7 +35,7 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 
 		when(s.Target.SSLMode == "disable", tls, "database.sslcert", "database.sslkey", "database.sslpassword"),
 		when(!strings.HasPrefix(s.Target.SSLMode, "verify-"), tls+", which does not verify the server", "database.sslrootcert"),
-		when(s.Target.SSLKey == "", "without database.sslkey", "database.sslpassword"),
+		when(s.Target.SSLKey == "", "without "+settingname.Of("database.sslkey"), "database.sslpassword"),
 		s.Target.IdleSSHKeys(), s.Target.IdleAuthKeys(),
 	}, s.KeyConditions()...)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
 	"github.com/penstockio/penstock/connectors/internal/dial"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Config contains the keys for connections.
@@ -84,7 +85,8 @@ func NewTarget(cfg Config, connector string) (*Target, error) {
 		}
 	default:
 		return nil, cdc.InvalidValue("database.sslfactory", cfg.SSLFactory,
-			"Java classes can't run in this connector; use database.sslmode and database.sslrootcert")
+			"Java classes can't run in this connector; use "+settingname.Of("database.sslmode")+" and "+
+				settingname.Of("database.sslrootcert"))
 	}
 
 	if t.UsesIAM() && (t.SSLMode == "allow" || t.SSLMode == "prefer") { // no token is sent without TLS

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/internal/pgstate"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // These are codes of the server's errors.
@@ -134,7 +135,8 @@ const replicationTokenAdvice = "A replication connection also needs rds.iam_auth
 
 func (t *Target) adviceFor(err error) string {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return ". Put the server's authority into database.sslrootcert, and use a host name that its certificate has"
+		return ". Put the server's authority into " + settingname.Of("database.sslrootcert") +
+			", and use a host name that its certificate has"
 	}
 
 	user := QuoteName(t.User)
@@ -142,13 +144,13 @@ func (t *Target) adviceFor(err error) string {
 	case t.UsesIAM() && strings.HasPrefix(Code(err), "28"):
 		return ". " + awsiam.RefusalAdvice
 	case Code(err) == "28P01":
-		return ". Check database.user and database.password"
+		return ". Check " + settingname.Of("database.user") + " and " + settingname.Of("database.password")
 	case Code(err) == "28000" && strings.Contains(text, "pg_hba.conf"):
 		return ". Add a line such as `host " + t.Database + " " + t.User + " ADDRESS scram-sha-256` to pg_hba.conf, and reload it"
 	case Code(err) == "28000" && !strings.Contains(text, "certificate"):
-		return ". Check database.user, or run ALTER ROLE " + user + " LOGIN"
+		return ". Check " + settingname.Of("database.user") + ", or run ALTER ROLE " + user + " LOGIN"
 	case Code(err) == "3D000":
-		return ". Check database.dbname"
+		return ". Check " + settingname.Of("database.dbname")
 	case Code(err) == CodeNoPrivilege && strings.Contains(strings.ToLower(text), "sender"):
 		return ". Run ALTER ROLE " + user + " REPLICATION (on Amazon RDS: GRANT rds_replication TO " + user + ")"
 	case Code(err) == CodeNoPrivilege:
@@ -156,7 +158,7 @@ func (t *Target) adviceFor(err error) string {
 	case Code(err) == CodeTooManyConnections && strings.Contains(text, "max_wal_senders"):
 		return ". Raise it with ALTER SYSTEM SET max_wal_senders, and restart the server"
 	case t.SSLMode != "prefer" && strings.Contains(text, "server refused TLS connection"):
-		return ". Set ssl=on on the server, or change database.sslmode"
+		return ". Set ssl=on on the server, or change " + settingname.Of("database.sslmode")
 	}
 	return ""
 }

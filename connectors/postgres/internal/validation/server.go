@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
 	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Validate checks a configuration against its server. It names each problem with its remedy, and changes nothing.
@@ -181,7 +182,7 @@ func (c *checker) checkConnection() {
 	}
 	if c.Target.SSLMode == "prefer" && !c.conn.IsEncrypted() && c.IsSet("database.sslkey") {
 		c.warn("database.sslmode", "the connection is not encrypted, so the client's certificate is not used. Set ssl=on on the "+
-			"server, and database.sslmode=verify-full")
+			"server, and %sverify-full", settingname.Assignment("database.sslmode"))
 	}
 	if c.conn.Version < 14 && c.Streams {
 		c.warn("database.hostname", "PostgreSQL %d does not send logical messages; that needs 14", c.conn.Version)

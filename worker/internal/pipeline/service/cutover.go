@@ -520,8 +520,8 @@ func (e *editor) askForGaps(ctx context.Context, p topics.Pipeline, target strin
 func (e *editor) inEachTarget(ctx context.Context, p topics.Pipeline, targets []string, do func(tablescan.Client) error) error {
 	for _, target := range targets {
 		if err := e.withSession(ctx, p, target, func(c tablescan.Client, _ hider) error { return do(c) }); err != nil {
-			wording := pipeline.NewWording(p.File, target, e.runtime.Plugins().All())
-			return fmt.Errorf("target %s: %s", target, wording.Reword(err.Error()))
+			hints := pipeline.HintsFor(p, target, e.runtime.Plugins().All())
+			return fmt.Errorf("target %s: %s", target, hints.AddTo(err.Error()))
 		}
 	}
 	return nil

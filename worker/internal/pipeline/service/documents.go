@@ -36,8 +36,8 @@ func (e *editor) PreviewPipeline(ctx context.Context, name string, file *api.Pip
 		return err
 	})
 	if err != nil {
-		wording := pipeline.NewWording(p.File, pipelinefile.SourceName, e.runtime.Plugins().All())
-		return api.PipelinePreview{}, errs.Errorf(errs.Invalid, "%s", wording.Reword(err.Error()))
+		hints := pipeline.HintsFor(p, pipelinefile.SourceName, e.runtime.Plugins().All())
+		return api.PipelinePreview{}, errs.Errorf(errs.Invalid, "%s", hints.AddTo(err.Error()))
 	}
 
 	preview := api.PipelinePreview{Warnings: found.Warnings}

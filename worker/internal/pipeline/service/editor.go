@@ -410,10 +410,10 @@ func (e *editor) examine(ctx context.Context, before, after topics.Pipeline) (pr
 			problems = append(problems, api.PlanMessage{Subject: subject, Message: "connector.class must name a sink, and not a source"})
 			continue
 		}
-		wording := pipeline.NewWording(after.File, subject, e.runtime.Plugins().All())
+		hints := pipeline.HintsFor(after, subject, e.runtime.Plugins().All())
 		add := func(messages []api.PlanMessage, texts []string) []api.PlanMessage {
 			for _, text := range texts { // a plugin may attach the same text to several settings
-				if m := (api.PlanMessage{Subject: subject, Message: wording.Reword(text)}); !slices.Contains(messages, m) {
+				if m := (api.PlanMessage{Subject: subject, Message: hints.AddTo(text)}); !slices.Contains(messages, m) {
 					messages = append(messages, m)
 				}
 			}

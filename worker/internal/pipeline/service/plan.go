@@ -101,12 +101,12 @@ func (e *editor) forecast(
 	ctx context.Context, p topics.Pipeline, stored tablescan.PlanRequest, plan *api.PipelinePlan,
 ) pipeline.Forecast {
 	f := pipeline.Forecast{
-		File:     p.File,
-		Targets:  map[string]map[string]tablescan.PlannedReplica{},
-		Wordings: map[string]pipeline.Wording{},
+		File:    p.File,
+		Targets: map[string]map[string]tablescan.PlannedReplica{},
+		Hints:   map[string]pipeline.Hints{},
 	}
 	for _, name := range append(pipelinefile.TargetNames(p.File), pipelinefile.SourceName) {
-		f.Wordings[name] = pipeline.NewWording(p.File, name, e.runtime.Plugins().All())
+		f.Hints[name] = pipeline.HintsFor(p, name, e.runtime.Plugins().All())
 	}
 
 	isRefused := func(name string) bool {
@@ -114,7 +114,7 @@ func (e *editor) forecast(
 	}
 	note := func(name string, err error) {
 		if err != nil && !isRefused(name) {
-			plan.Problems = append(plan.Problems, api.PlanMessage{Subject: name, Message: f.Wordings[name].Reword(err.Error())})
+			plan.Problems = append(plan.Problems, api.PlanMessage{Subject: name, Message: f.Hints[name].AddTo(err.Error())})
 		}
 	}
 

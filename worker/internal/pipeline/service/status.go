@@ -90,7 +90,7 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	status.Source.UnreadBytes, status.Source.RetainedBytes = flow.Source.Log.UnreadBytes, flow.Source.Log.RetainedBytes
 	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector), lags, now)
 	e.addVerifications(status.Tables, flow.Targets)
-	pipeline.RewordStatus(&status, p.File, e.runtime.Plugins().All())
+	pipeline.ExplainStatus(&status, p, e.runtime.Plugins().All())
 	pipeline.Summarize(&status)
 	if p.IsDeleting {
 		status.State = api.PipelineDeleting

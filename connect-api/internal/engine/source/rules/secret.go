@@ -5,6 +5,7 @@ import (
 	"regexp"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // minSecretBytes is the shortest secret that [CheckSecret] allows. Whoever reads a target can try guesses against its hashes.
@@ -18,10 +19,10 @@ func CheckSecret(secret string) error {
 	switch {
 	case reference.MatchString(secret):
 		return fmt.Errorf("%s refers to a provider that this worker does not have: add it to the worker's config.providers",
-			tablestream.SecretKey)
+			settingname.Of(tablestream.SecretKey))
 	case len(secret) < minSecretBytes:
 		return fmt.Errorf("%s must have at least %d bytes, so that nobody can guess it: make one with openssl rand -hex 32",
-			tablestream.SecretKey, minSecretBytes)
+			settingname.Of(tablestream.SecretKey), minSecretBytes)
 	}
 	return nil
 }

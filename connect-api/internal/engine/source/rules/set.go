@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // hiding is what the rules do to a column. A higher one shows less.
@@ -85,7 +86,8 @@ func (r *rule) compile(hasSecret bool) (err error) {
 		case kind == shown:
 			return fmt.Errorf(`the mask of column %s is %q, but must be "hash" or "null"`, column, r.Mask[column])
 		case kind == hashed && !hasSecret:
-			return fmt.Errorf("the mask of column %s needs a key for its hash: set %s", column, tablestream.SecretKey)
+			return fmt.Errorf("the mask of column %s needs a key for its hash: set %s",
+				column, settingname.Of(tablestream.SecretKey))
 		}
 	}
 

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/documents"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Settings decide what is sent of the tables of a source.
@@ -59,7 +60,8 @@ func (s *Settings) CheckRules(captured []*rules.Table) error {
 		return nil
 	}
 	if err := s.Rules.Check(captured); err != nil {
-		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s: %w", tablestream.RulesKey, err))
+		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s%w",
+			settingname.Label(tablestream.RulesKey), err))
 	}
 	return nil
 }

@@ -5,11 +5,15 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/worker/topics"
 )
 
-func TestMessagesGetTheWordsOfTheURLAndTheFile(t *testing.T) {
+// inputWithURL returns a file whose target "copy" has its settings in all kinds of places.
+func inputWithURL(t *testing.T) Input {
 	type settings struct {
 		Address  string `connect:"db.address" doc:"Address."`
 		Password string `connect:"db.password" doc:"Password."`
@@ -36,7 +40,39 @@ func TestMessagesGetTheWordsOfTheURLAndTheFile(t *testing.T) {
 	}}}
 	target := api.PipelineTarget{URL: "db://host/shop", Config: map[string]string{"fetch.size": "0"}}
 	file := api.Pipeline{Targets: map[string]api.PipelineTarget{"copy": target}}
-	wording := NewWording(file, "copy", []*plugins.ConnectorClass{sink})
+	return Input{File: file, Classes: []*plugins.ConnectorClass{sink}}
+}
+
+func TestAConnectorGetsTheNamesOfItsSettingsAndKeepsItsMessages(t *testing.T) {
+	in, config := inputWithURL(t), map[string]string{}
+	in.Classes[0].Capabilities.NamesSettings = true
+
+	in.addSettingNames(map[string]map[string]string{"copy": config})
+
+	p := topics.Pipeline{File: in.File, Connectors: map[string]map[string]string{".copy": config}}
+	names, hints := settingname.In(config), HintsFor(p, "copy", in.Classes)
+	for _, c := range [][2]string{
+		{names.Of("db.password"), "the URL's password"},
+		{names.Phrase("db.address"), "the URL"},
+		{names.Phrase("fetch.size"), "configuration fetch.size"},
+		{names.Assignment("db.tls.mode"), "?tls="},
+		{hints.AddTo("fetch.size: see targets.copy.adopt"), "fetch.size: see targets.copy.adopt"},
+		{
+			hints.AddTo("slot.name needs db.password"),
+			"slot.name needs db.password (db.password is the URL's password; " +
+				"a pipeline file takes slot.name under targets.copy.config)",
+		},
+		{providers.Mask(config, in.Classes[0].Config)[settingname.Key], names.String()},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got %q, want %q", c[0], c[1])
+		}
+	}
+}
+
+func TestMessagesOfAReleasedPluginGetTheWordsOfTheURLAndTheFile(t *testing.T) {
+	in := inputWithURL(t)
+	hints := HintsFor(topics.Pipeline{File: in.File}, "copy", in.Classes)
 
 	for _, c := range [][2]string{
 		{"Check db.password and db.address.", "Check the URL's password and the URL."},
@@ -56,7 +92,7 @@ func TestMessagesGetTheWordsOfTheURLAndTheFile(t *testing.T) {
 		{"reading /etc/db.password: it is missing"},
 	} {
 		message, want := c[0], cmp.Or(c[1], c[0])
-		if got := wording.Reword(message); got != want {
+		if got := hints.AddTo(message); got != want {
 			t.Errorf("%s\n got: %s\nwant: %s", message, got, want)
 		}
 	}
@@ -66,7 +102,7 @@ func TestAStatusDoesNotWarnOfMissingTopics(t *testing.T) {
 	conditions := []api.ConditionGroup{{Code: "topics-missing"}, {Code: "topics-denied"}}
 	status := api.PipelineStatus{Targets: []api.PipelineConnector{{Name: "copy", Conditions: conditions}}}
 
-	RewordStatus(&status, api.Pipeline{}, nil)
+	ExplainStatus(&status, topics.Pipeline{}, nil)
 
 	if got := status.Targets[0].Conditions; len(got) != 1 || got[0].Code != "topics-denied" {
 		t.Errorf("the target has the conditions %+v", got)
