@@ -48,7 +48,7 @@ func (h *signalHandler) requestLoads(e *source.Engine, signal *signal) error {
 		tables = append(tables, idOf(t.Name))
 	}
 
-	jobs, err := signal.jobs(tables, h.settings.namespace)
+	jobs, err := signal.jobs(tables, h.driver.settings.namespace)
 	if slices.ContainsFunc(jobs, func(job Job) bool { return job.Condition != "" }) {
 		return errors.New("a table stream loads whole tables, so the signal can't have a condition")
 	}

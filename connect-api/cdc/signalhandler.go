@@ -20,7 +20,7 @@ const waitingSignals = 16
 // signalHandler receives the signals of a task, and does what they ask for. Except for run, its methods belong to the
 // task's goroutine.
 type signalHandler struct {
-	*Driver
+	driver *Driver
 
 	fromTopic chan topicSignal
 	next      *topicSignal // taken from fromTopic, and not handled yet
@@ -31,7 +31,7 @@ type signalHandler struct {
 }
 
 func newSignalHandler(d *Driver) *signalHandler {
-	return &signalHandler{Driver: d, fromTopic: make(chan topicSignal, waitingSignals)}
+	return &signalHandler{driver: d, fromTopic: make(chan topicSignal, waitingSignals)}
 }
 
 // HandleSignal does what a new row of the signal table asks for, whose first columns have these texts. See
@@ -45,7 +45,7 @@ func (h *signalHandler) run(ctx context.Context) {
 	signals := make(chan topicSignal, waitingSignals)
 
 	var following sync.WaitGroup
-	following.Go(func() { h.settings.followSignals(ctx, h.status.host, signals) })
+	following.Go(func() { h.driver.settings.followSignals(ctx, h.driver.status.host, signals) })
 	h.relay(ctx, signals)
 	following.Wait()
 }
@@ -100,7 +100,7 @@ func (h *signalHandler) handleTopic() error {
 			h.next = &signal
 		}
 
-		if cursor := &h.state.Signals; cursor.isNew(h.next) {
+		if cursor := &h.driver.state.Signals; cursor.isNew(h.next) {
 			if err := h.handle(h.next.signal, h.next.Err); err != nil {
 				return err
 			}
@@ -114,8 +114,8 @@ func (h *signalHandler) handleTopic() error {
 func (h *signalHandler) handleFile() error {
 	if len(h.fromFile) == 0 {
 		var err error
-		if h.fromFile, err = h.settings.takeFileSignals(); err != nil {
-			h.status.Warn(Warning{h.settings.SignalFile, "no signals are taken from signal.file"}, "error", err)
+		if h.fromFile, err = h.driver.settings.takeFileSignals(); err != nil {
+			h.driver.status.Warn(Warning{h.driver.settings.SignalFile, "no signals are taken from signal.file"}, "error", err)
 		}
 	}
 
@@ -139,23 +139,23 @@ func (h *signalHandler) handle(signal signal, problem error) error {
 	switch {
 	case problem == nil && signal.Data.Signal.Action == tablestream.ActionBarrier: // they are frequent
 	case problem == nil:
-		h.status.signalAccepted(signal.ID)
-		h.status.log.Info("signal received", "id", signal.ID, "type", signal.Type, "tables", signal.Data.Tables,
+		h.driver.status.signalAccepted(signal.ID)
+		h.driver.status.log.Info("signal received", "id", signal.ID, "type", signal.Type, "tables", signal.Data.Tables,
 			"message", signal.Data.Message)
-	case h.db.Classify(problem) == Transient:
+	case h.driver.db.Classify(problem) == Transient:
 		return problem
 	default:
-		h.status.signalFailed(signal.ID, problem)
+		h.driver.status.signalFailed(signal.ID, problem)
 	}
 	return nil
 }
 
 func (h *signalHandler) obey(signal *signal) (err error) {
-	if r := h.Replicator(); r != nil {
+	if r := h.driver.Replicator(); r != nil {
 		return h.passToEngine(r.engine, signal)
 	}
 
-	state := h.state
+	state := h.driver.state
 	switch signal.Type {
 	case logMessage:
 		return nil
@@ -168,19 +168,19 @@ func (h *signalHandler) obey(signal *signal) (err error) {
 	case pauseSnapshot:
 		if len(state.IncrementalJobs) > 0 && !state.IsPaused {
 			state.IsPaused = true
-			h.out.notifyOfIncremental(signal.ID, "PAUSED", nil)
+			h.driver.out.notifyOfIncremental(signal.ID, "PAUSED", nil)
 		}
 	case resumeSnapshot:
 		if state.IsPaused {
 			state.IsPaused = false
-			h.out.notifyOfIncremental(signal.ID, "RESUMED", nil)
+			h.driver.out.notifyOfIncremental(signal.ID, "RESUMED", nil)
 		}
 	default:
 		return fmt.Errorf("its type %q is not known", signal.Type)
 	}
 
 	state.IsPaused = state.IsPaused && len(state.IncrementalJobs) > 0
-	h.RestartIncremental()
+	h.driver.RestartIncremental()
 	return err
 }
 
@@ -195,7 +195,7 @@ func (h *signalHandler) stopJobs(state *SnapshotState, signal *signal) (err erro
 
 	before := len(state.IncrementalJobs)
 	if state.IncrementalJobs, err = signal.stop(state.IncrementalJobs); len(state.IncrementalJobs) < before {
-		h.out.notifyOfIncremental(signal.ID, "ABORTED", nil)
+		h.driver.out.notifyOfIncremental(signal.ID, "ABORTED", nil)
 	}
 	return err
 }
@@ -212,41 +212,41 @@ func (h *signalHandler) warnOfUnreadTables(before, after Jobs) {
 		Severity: connectapi.SeverityDataLoss,
 		Message: fmt.Sprintf("a signal has stopped the snapshot of new tables, so some of their rows are not sent: %.500s. "+
 			"For those, run penstock connector snapshot %s with the names, and with --blocking for tables without a key",
-			stopped.Names(), h.settings.ConnectorName()),
+			stopped.Names(), h.driver.settings.ConnectorName()),
 	}
 	if len(stopped) == 1 {
 		c.Subject.Table, c.Remedy.Action = stopped[0].Table.String(), connectapi.ActionResync
 	}
-	h.status.Set(c)
+	h.driver.status.Set(c)
 }
 
 func (h *signalHandler) addJobs(signal *signal) error {
-	tables, err := h.db.Tables()
+	tables, err := h.driver.db.Tables()
 	if err != nil {
 		return err
 	}
-	jobs, err := signal.jobs(tables, h.settings.namespace)
+	jobs, err := signal.jobs(tables, h.driver.settings.namespace)
 	if err != nil {
 		return err
 	}
 
-	state := h.state
+	state := h.driver.state
 	if !slices.Concat(state.ConsistentJobs, state.IncrementalJobs, jobs).FitIntoOffset() {
 		return errors.New("too many tables would wait, or their conditions are too long; send it later, or in parts")
 	}
-	h.status.forgetFailedSignals()
+	h.driver.status.forgetFailedSignals()
 
 	queue := &state.ConsistentJobs
 	if !signal.isBlocking() {
 		queue = &state.IncrementalJobs
 		state.countForReload(reloadCount{Signal: jobs[0].SignalID, Asked: len(jobs)})
-		h.out.notifyOfIncremental(jobs[0].SignalID, "STARTED", map[string]string{"data_collections": jobs.Names()})
+		h.driver.out.notifyOfIncremental(jobs[0].SignalID, "STARTED", map[string]string{"data_collections": jobs.Names()})
 	}
 	for _, job := range jobs {
 		*queue = queue.Add(job)
 
-		if !signal.isBlocking() && job.Condition == "" && h.settings.SelectFor(job.Table) != "" {
-			h.status.Set(connectapi.Condition{
+		if !signal.isBlocking() && job.Condition == "" && h.driver.settings.SelectFor(job.Table) != "" {
+			h.driver.status.Set(connectapi.Condition{
 				Code:     CodeSelectIgnored,
 				Subject:  connectapi.Subject{Table: job.Table.String()},
 				Severity: connectapi.SeverityDataLoss,

@@ -9,7 +9,7 @@ import (
 // snapshotWriter makes the events for the rows of a consistent snapshot. It holds each row back until the next one
 // comes, because the last row of a table, and of the snapshot, is marked as such.
 type snapshotWriter struct {
-	*Driver
+	driver   *Driver
 	progress progress
 
 	held      Row
@@ -26,7 +26,7 @@ type snapshotWriter struct {
 
 // newSnapshotWriter returns the writer for a snapshot that starts or resumes now.
 func newSnapshotWriter(d *Driver, p progress) *snapshotWriter {
-	w := &snapshotWriter{Driver: d, progress: p}
+	w := &snapshotWriter{driver: d, progress: p}
 	w.report()
 	return w
 }
@@ -56,12 +56,12 @@ func (w *snapshotWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, 
 	if len(w.ended) > 0 {
 		w.noteEndedChunks()
 		w.report()
-		return w.out.Flush(ctx)
+		return w.driver.out.Flush(ctx)
 	}
-	if w.out.IsFull() {
+	if w.driver.out.IsFull() {
 		w.report()
 	}
-	return w.out.FlushIfFull(ctx)
+	return w.driver.out.FlushIfFull(ctx)
 }
 
 func (w *snapshotWriter) endChunk(_ context.Context, c *plannedChunk) error {
@@ -73,7 +73,7 @@ func (w *snapshotWriter) endChunk(_ context.Context, c *plannedChunk) error {
 func (w *snapshotWriter) finish(ctx context.Context, readErr error) error {
 	if readErr != nil {
 		if w.heldChunk != nil && !slices.Contains(w.ended, w.heldChunk) {
-			w.state.ConsistentJobs[0].WasCut = true
+			w.driver.state.ConsistentJobs[0].WasCut = true
 		}
 		w.sendHeldRow("true")
 		w.noteEndedChunks()
@@ -83,10 +83,10 @@ func (w *snapshotWriter) finish(ctx context.Context, readErr error) error {
 	w.sendHeldRow("last")
 	w.noteEndedChunks()
 	w.report()
-	w.out.notifyOfSnapshot("COMPLETED", nil)
+	w.driver.out.notifyOfSnapshot("COMPLETED", nil)
 
-	w.status.log.Info("snapshot is done", "rows", w.progress.rows, "seconds", time.Since(w.progress.started).Seconds())
-	return w.out.Flush(ctx)
+	w.driver.status.log.Info("snapshot is done", "rows", w.progress.rows, "seconds", time.Since(w.progress.started).Seconds())
+	return w.driver.out.Flush(ctx)
 }
 
 func (w *snapshotWriter) sendHeldRow(mark string) {
@@ -95,17 +95,17 @@ func (w *snapshotWriter) sendHeldRow(mark string) {
 	}
 
 	if table := w.heldTable; w.change.Table != table || w.changeMark != mark {
-		w.change = Change{Table: table, Operation: Read, After: &w.held, Source: w.db.SnapshotSource(table.ID, mark)}
+		w.change = Change{Table: table, Operation: Read, After: &w.held, Source: w.driver.db.SnapshotSource(table.ID, mark)}
 		w.changeMark = mark
 	}
 
-	w.out.addChange(&w.change)
+	w.driver.out.addChange(&w.change)
 	w.progress.rows++
 }
 
 // noteEndedChunks moves the jobs in the offset after the chunks that have ended. None of their rows may be held.
 func (w *snapshotWriter) noteEndedChunks() {
-	state := w.state
+	state := w.driver.state
 	for _, c := range w.ended {
 		job := &state.ConsistentJobs[0]
 		job.UseOrder(c.job.Order)
@@ -115,9 +115,9 @@ func (w *snapshotWriter) noteEndedChunks() {
 			continue
 		}
 
-		w.status.log.Info("snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
-		w.out.notifyOfSnapshot("TABLE_SCAN_COMPLETED", scanDetails(*job, jobSucceeded))
-		w.noteJobDone(*job)
+		w.driver.status.log.Info("snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
+		w.driver.out.notifyOfSnapshot("TABLE_SCAN_COMPLETED", scanDetails(*job, jobSucceeded))
+		w.driver.noteJobDone(*job)
 		state.ConsistentJobs = state.ConsistentJobs[1:]
 	}
 	w.ended = nil
@@ -125,6 +125,6 @@ func (w *snapshotWriter) noteEndedChunks() {
 
 func (w *snapshotWriter) report() {
 	metrics := map[string]float64{}
-	activity := "snapshot: " + w.progress.describe(w.state.ConsistentJobs, metrics)
-	w.status.report(activity, w.db.Position(), metrics)
+	activity := "snapshot: " + w.progress.describe(w.driver.state.ConsistentJobs, metrics)
+	w.driver.status.report(activity, w.driver.db.Position(), metrics)
 }

@@ -32,7 +32,7 @@ type Inventory struct {
 
 // Plan makes a dry run, in place of [Engine.Open]. define passes all tables and omissions to the engine.
 func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ *tablescan.SourcePlan, err error) {
-	run := &dryRun{Engine: e}
+	run := &dryRun{engine: e}
 	e.documents.onSurveyed = run.recordIdentityChange
 	if err := e.Open(ctx); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ 
 
 // dryRun turns what an engine has decided into a plan.
 type dryRun struct {
-	*Engine
+	engine    *Engine
 	inventory Inventory
 }
 
@@ -82,17 +82,17 @@ func (d *dryRun) recordIdentityChange(name tablestream.Name, t *joined.Surveyed)
 
 // addStructures reads the full schema for a plan, and adds the objects that belong to no table to its omissions.
 func (d *dryRun) addStructures() error {
-	if d.Structures == nil {
+	if d.engine.Structures == nil {
 		return nil
 	}
-	if err := d.Structures.readDue(); err != nil {
+	if err := d.engine.Structures.readDue(); err != nil {
 		return err
 	}
 
-	others, err := d.Structures.reader.ListOtherObjects(refsOf(d.Tables.live()))
+	others, err := d.engine.Structures.reader.ListOtherObjects(refsOf(d.engine.Tables.live()))
 	for _, other := range others {
-		if !slices.ContainsFunc(d.Omissions.all, func(listed Omission) bool { return listed.Table == other.Table }) {
-			d.Omissions.all = append(d.Omissions.all, other)
+		if !slices.ContainsFunc(d.engine.Omissions.all, func(listed Omission) bool { return listed.Table == other.Table }) {
+			d.engine.Omissions.all = append(d.engine.Omissions.all, other)
 		}
 	}
 	return err
@@ -100,7 +100,7 @@ func (d *dryRun) addStructures() error {
 
 func (d *dryRun) describe() *tablescan.SourcePlan {
 	plan := &tablescan.SourcePlan{Changes: d.inventory.Changes, Databases: d.inventory.Databases}
-	for _, s := range d.streams.sorted() {
+	for _, s := range d.engine.streams.sorted() {
 		if !s.isSilent && !s.isDropped() {
 			plan.Tables = append(plan.Tables, d.describeStream(s))
 		}
@@ -109,11 +109,11 @@ func (d *dryRun) describe() *tablescan.SourcePlan {
 	for _, name := range d.inventory.Uncaptured {
 		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: name.String(), Reason: d.whyUncaptured(name)})
 	}
-	for _, o := range d.Omissions.all {
+	for _, o := range d.engine.Omissions.all {
 		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: o.String(), Reason: o.Reason})
 	}
 
-	for _, c := range d.status.Conditions() {
+	for _, c := range d.engine.status.Conditions() {
 		isOfTable := c.Code == CodeTablePaused || c.Code == CodeTableFailed
 		if c.Severity != connectapi.SeverityInfo && !isOfTable {
 			plan.Warnings = append(plan.Warnings, c.Message)
@@ -124,10 +124,10 @@ func (d *dryRun) describe() *tablescan.SourcePlan {
 
 func (d *dryRun) whyUncaptured(name tablestream.Name) string {
 	reason := "the settings of the source leave it out"
-	if !d.settings.Needs(name) {
+	if !d.engine.settings.Needs(name) {
 		reason = "no rule matches it"
 	}
-	if d.Tables.byName[name] != nil {
+	if d.engine.Tables.byName[name] != nil {
 		reason += ". The targets keep the rows that they have"
 	}
 	return reason
@@ -136,8 +136,8 @@ func (d *dryRun) whyUncaptured(name tablestream.Name) string {
 func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 	t := tablescan.PlannedTable{Name: s.name, Problem: s.obstacle.forDocuments().Cause}
 	t.Topic, t.Definition, t.Domain, t.SlowLoad = s.route.Topic, s.definition, d.inventory.Domain, s.whyRows()
-	if d.Structures != nil {
-		t.Structure = d.Structures.structureOf(s)
+	if d.engine.Structures != nil {
+		t.Structure = d.engine.Structures.structureOf(s)
 	}
 	if s.load.IsRequired && s.load.isRepeated {
 		t.LoadReason = s.load.Reason
@@ -149,14 +149,14 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 		t.Columns = d.addSourceColumns(t.Columns, &member.Table)
 		t.IsFiltered = t.IsFiltered || member.projection != nil && member.projection.HasFilter()
 		if member.projection != nil && t.Prefilter == "" {
-			t.Prefilter = member.projection.Prefilter(&member.Table, d.db.Dialect())
+			t.Prefilter = member.projection.Prefilter(&member.Table, d.engine.db.Dialect())
 		}
 	}
 
 	rule := "add"
 	if document := s.document; document != nil {
 		rule, t.Size = "", unknownSize
-		for _, member := range d.documents.Members(document.Spec) {
+		for _, member := range d.engine.documents.Members(document.Spec) {
 			t.Sources = append(t.Sources, member.Table.Name.String())
 		}
 		if document.Root != nil {
@@ -177,7 +177,7 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 func (d *dryRun) addSourceColumns(columns []tablescan.PlannedColumn, t *rules.Table) []tablescan.PlannedColumn {
 	for i, c := range t.Columns {
 		if !slices.ContainsFunc(columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.Name }) {
-			column := tablescan.PlannedColumn{Name: c.Name, Type: describeType(c.Schema.Schema), Rule: d.rules.MaskOf(t, i)}
+			column := tablescan.PlannedColumn{Name: c.Name, Type: describeType(c.Schema.Schema), Rule: d.engine.rules.MaskOf(t, i)}
 			columns = append(columns, column)
 		}
 	}
@@ -231,7 +231,7 @@ const sampledRows = 200
 // sampleVectors adds the lengths of the texts in the first rows to each planned table that has vectors. It leaves them out for a
 // source that can't read rows without a task, and for a table that can't be read, since they only serve an estimate.
 func (d *dryRun) sampleVectors(ctx context.Context, plan *tablescan.SourcePlan) {
-	joiner := d.documents.joiner
+	joiner := d.engine.documents.joiner
 	if joiner == nil {
 		return
 	}
@@ -242,7 +242,7 @@ func (d *dryRun) sampleVectors(ctx context.Context, plan *tablescan.SourcePlan) 
 			continue
 		}
 
-		stream, reader := d.streams.byTopic[t.Topic], tableread.JoinReader{Open: joiner.PrepareJoin()}
+		stream, reader := d.engine.streams.byTopic[t.Topic], tableread.JoinReader{Open: joiner.PrepareJoin()}
 		sample := &tablescan.TextSample{Bytes: make([]int64, len(t.Definition.Vectors))}
 		if err := sampleTexts(ctx, &reader, stream, sample); err == nil {
 			t.Texts, sample.IsWhole = sample, sample.IsWhole && len(stream.members) <= 1
