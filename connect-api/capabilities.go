@@ -67,8 +67,8 @@ type Capabilities struct {
 	// DeletesOnTombstones holds if only a tombstone deletes a row. The worker warns if the source sends none.
 	DeletesOnTombstones Rule `json:"deletes_on_tombstones,omitempty"`
 
-	// NeedsWholeRows is true if the sink can't keep the unchanged TOAST values that an update lacks. The source of its pipeline
-	// then fetches them, if it can.
+	// NeedsWholeRows is true if the sink can't keep the unchanged TOAST values that an update lacks. The source of its
+	// pipeline then fetches them, if it can.
 	NeedsWholeRows bool `json:"needs_whole_rows,omitempty"`
 
 	// CutsOver is true if an application can take over the sink's replicas when their pipeline ends. See replica.Finisher.

@@ -148,8 +148,8 @@ func (a *adapter) recreate(ctx context.Context, t Table) error {
 	return a.target.Create(ctx, t)
 }
 
-// makeEmpty is like recreate, but a [Swapper] keeps the settings of the table. The staging table may be in use for a resync, so
-// the empty table has a name of its own.
+// makeEmpty is like recreate, but a [Swapper] keeps the settings of the table. The staging table may be in use for a
+// resync, so the empty table has a name of its own.
 func (a *adapter) makeEmpty(ctx context.Context, t Table) error {
 	exists, err := a.target.Exists(ctx, t.Name)
 	if err != nil {

@@ -77,8 +77,8 @@ func (a *adapter) remove(ctx context.Context, name string) error {
 	return a.states.write(ctx, name, storedState{})
 }
 
-// createSuccessor creates the empty table for a rename, which does not count as existing until it gets a state. It does nothing if
-// an earlier attempt has already dropped the old table.
+// createSuccessor creates the empty table for a rename, which does not count as existing until it gets a state. It does
+// nothing if an earlier attempt has already dropped the old table.
 func (a *adapter) createSuccessor(ctx context.Context, s *replica.Step) error {
 	to := a.describe(s.Table)
 	to.FormerName = s.From.Name.Table

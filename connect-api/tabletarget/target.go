@@ -74,8 +74,8 @@ type Table struct {
 	Columns []Column
 	Key     []string // the names of the columns that identify a row; never empty
 
-	// FormerName is only set in Create, for a table that is being renamed. The table with that name still exists, so that Create
-	// can copy the settings that users have given it.
+	// FormerName is only set in Create, for a table that is being renamed. The table with that name still exists, so
+	// that Create can copy the settings that users have given it.
 	FormerName string
 }
 
@@ -110,8 +110,8 @@ type Traits struct {
 	// Limits name the values that the system can't hold. The engine replaces those, and warns the user.
 	Limits table.Limits
 
-	// ReadsUnchanged is for a [Reader]. The engine then takes the unchanged TOAST values of an update from the target. Otherwise
-	// the source fetches them, with one query for each such update.
+	// ReadsUnchanged is for a [Reader]. The engine then takes the unchanged TOAST values of an update from the target.
+	// Otherwise the source fetches them, with one query for each such update.
 	ReadsUnchanged bool
 
 	DecimalsAsText bool // decimals are JSON strings, for a system that would round numbers

@@ -258,7 +258,8 @@ func TestATruncatedAndRenamedTableKeepsItsSettings(t *testing.T) {
 	if err != nil || len(c.tables["old"]) != 0 || len(c.tables["penstock_new_old"]) != 1 {
 		t.Fatalf("the truncation returns %v, and leaves %v", err, c.tables)
 	}
-	if err := target.Rename(ctx, &replica.Step{Table: to, From: from, State: second}); !errors.Is(err, errors.ErrUnsupported) {
+	err = target.Rename(ctx, &replica.Step{Table: to, From: from, State: second})
+	if !errors.Is(err, errors.ErrUnsupported) {
 		t.Fatalf("the rename of a mirror returns %v", err)
 	}
 	err = target.Create(ctx, &replica.Step{Table: to, State: first})

@@ -1,8 +1,8 @@
 // Package settingname lets a message call a setting by the name that its user knows.
 //
-// The user of a connector has written database.password, but the user of a pipeline has written a URL and a file. So a pipeline
-// adds [Key] to the configurations of its connectors, which says where each setting comes from. Code that mentions a setting
-// in a message asks for its name here. Outside a pipeline, that name is the setting itself.
+// The user of a connector has written database.password, but the user of a pipeline has written a URL and a file. So a
+// pipeline adds [Key] to the configurations of its connectors, which says where each setting comes from. Code that
+// mentions a setting in a message asks for its name here. Outside a pipeline, that name is the setting itself.
 //
 // A worker runs many connectors, and gets the names of one with [In]. A plugin process runs one connector at a time, so
 // package serve calls [Use], and the plugin's code calls [Of] without passing a configuration around.
@@ -40,7 +40,8 @@ func In(config map[string]string) Names {
 	return names
 }
 
-// String returns the value of [Key]. It has no equals signs, since workers would take what follows "password=" for a secret.
+// String returns the value of [Key]. It has no equals signs, since workers would take what follows "password=" for a
+// secret.
 func (n Names) String() string {
 	var entries []string
 	for _, setting := range slices.Sorted(maps.Keys(n)) {
@@ -96,8 +97,8 @@ func (n Names) Phrase(setting string) string {
 	return "configuration " + setting
 }
 
-// Label returns what precedes a message about a plugin's setting, such as "fetch.size: ". In a pipeline, only the settings under
-// config and the parameters of the URL have a label, since the user may have written many of those.
+// Label returns what precedes a message about a plugin's setting, such as "fetch.size: ". In a pipeline, only the
+// settings under config and the parameters of the URL have a label, since the user may have written many of those.
 func (n Names) Label(setting string) string {
 	if place := n[setting]; len(n) == 0 || place == Config || strings.HasPrefix(place, URLParameter) {
 		return n.Of(setting) + ": "

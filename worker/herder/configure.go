@@ -137,7 +137,8 @@ func changedKeys(before, after map[string]string) (changed []string) {
 
 // harmlessKey matches the keys that can't decide where a secret is sent. A list of those that can would never be complete,
 // since each plugin has its own.
-var harmlessKey = regexp.MustCompile(`^(?:tasks\.(?:max|weight)|topics(?:\.regex)?|snapshot\.mode|replica\.(?:loads|originals)|errors\..*|` +
+var harmlessKey = regexp.MustCompile(`^(?:tasks\.(?:max|weight)|topics(?:\.regex)?|snapshot\.mode|errors\..*|` +
+	`replica\.(?:loads|originals|whole\.rows)|penstock\.setting\.names|` +
 	`(?:transforms|predicates)(?:\..*)?|(?:database|table|column)\.(?:in|ex)clude\.list|.*\.(?:ms|size))$`)
 
 // checkChanges returns an error for changes that only a super user may make.

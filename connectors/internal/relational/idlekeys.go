@@ -46,7 +46,8 @@ func (s *Settings) WarnOfIdleValues() error {
 	}
 
 	if tasks, _ := strconv.Atoi(strings.TrimSpace(s.Raw["tasks.max"])); tasks > 1 {
-		warn("tasks.max", "%s%d has no effect: one task reads the binlog or WAL, and snapshot.max.threads speeds up snapshots", settingname.Assignment("tasks.max"), tasks)
+		warn("tasks.max", "%s%d has no effect: one task reads the binlog or WAL, and snapshot.max.threads "+
+			"speeds up snapshots", settingname.Assignment("tasks.max"), tasks)
 	}
 
 	for _, channel := range s.SignalChannels {

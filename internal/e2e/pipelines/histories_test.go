@@ -297,3 +297,24 @@ func runHistoryModel(t *testing.T, seed uint64, kind string, steps int) {
 	}
 	expectEqual(db, historyIn(copied))
 }
+
+func TestASourceThatSendsWholeRowsFetchesUnchangedValues(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TABLE notes (id INT PRIMARY KEY, title TEXT, body TEXT)",
+		"ALTER TABLE notes ALTER body SET STORAGE EXTERNAL", "INSERT INTO notes VALUES (1, 'a', repeat('x', 9000))")
+	p := newPipeline(db, sqlite)
+	p.useFile(db, `name: shop
+source: {url: "SOURCE", config: {replica.whole.rows: "true"}}
+targets: {copy: {url: "TARGET0", mode: history}}`)
+	p.once()
+
+	db.exec("UPDATE notes SET title = 'b'")
+	p.once()
+
+	var length int
+	must(t, openTarget(t, p.targets[0]).QueryRow("SELECT length(body) FROM notes WHERE title = 'b'").Scan(&length))
+	if length != 9000 {
+		t.Errorf("the update has a body of %d bytes, want 9000", length)
+	}
+}

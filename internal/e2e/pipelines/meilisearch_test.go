@@ -37,7 +37,8 @@ func (m meilisearchServer) send(method, path, body string, result any) {
 	must(m.t, json.NewDecoder(response.Body).Decode(result))
 }
 
-// expectSorted checks the id, the title and the length of the body of each document. The search fails unless id is sortable.
+// expectSorted checks the id, the title and the length of the body of each document. The search fails unless id is
+// sortable.
 func (m meilisearchServer) expectSorted(index string, want ...string) {
 	m.t.Helper()
 	var found struct {

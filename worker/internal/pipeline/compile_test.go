@@ -22,7 +22,9 @@ targets:
 schema_changes: pause
 `
 
-func compile(t *testing.T, text string, changes ...func(source, sink *plugins.ConnectorClass)) (map[string]map[string]string, error) {
+func compile(
+	t *testing.T, text string, changes ...func(source, sink *plugins.ConnectorClass),
+) (map[string]map[string]string, error) {
 	t.Helper()
 	p, err := pipelinefile.Parse([]byte(text))
 	if err != nil {

@@ -12,8 +12,9 @@ import (
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// Hints tell the user of a pipeline where to write the settings that a message mentions. A connector calls a setting by its part
-// of the URL or its key in the file (see package settingname), but most settings have neither. The zero value adds no hints.
+// Hints tell the user of a pipeline where to write the settings that a message mentions. A connector calls a setting by
+// its part of the URL or its key in the file (see package settingname), but most settings have neither. The zero value
+// adds no hints.
 type Hints struct {
 	part     namedPart
 	isLegacy bool // the connector does not know the names
@@ -111,7 +112,8 @@ func repeatsAnother(g api.ConditionGroup, all []api.ConditionGroup) bool {
 func (h Hints) explainConnector(c *api.PipelineConnector) {
 	c.Problem = h.AddTo(c.Problem)
 
-	// The topics of a pipeline are missing until its source has defined a table. The states of the tables already show that.
+	// The topics of a pipeline are missing until its source has defined a table. The states of the tables already show
+	// that.
 	isAboutTopics := func(group api.ConditionGroup) bool { return group.Code == "topics-missing" }
 	c.Conditions = slices.DeleteFunc(slices.Clone(c.Conditions), isAboutTopics) // the connector's own status may share the slice
 	all := slices.Clone(c.Conditions)

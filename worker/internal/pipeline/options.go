@@ -55,8 +55,8 @@ func (in Input) addOptions(fixed map[string]string, e endpoint, targets ...strin
 	return nil
 }
 
-// askForWholeRows has a source fetch unchanged TOAST values if the sink of a target needs them. With a source that lacks the
-// setting, such a sink resyncs the table instead.
+// askForWholeRows has a source fetch unchanged TOAST values if the sink of a target needs them. With a source that
+// lacks the setting, such a sink resyncs the table instead.
 func (in Input) askForWholeRows(config map[string]string, source endpoint) {
 	if _, exists := source.class.Config.Key(tablestream.WholeRowsKey); !exists {
 		return

@@ -18,7 +18,8 @@ type namedPart struct {
 	names settingname.Names
 }
 
-// findPart returns a target, or the source for pipelinefile.SourceName. It reports false if no plugin takes the part's URL.
+// findPart returns a target, or the source for pipelinefile.SourceName. It reports false if no plugin takes the part's
+// URL.
 func (in Input) findPart(name string) (_ namedPart, isFound bool) {
 	url, config, path, classType := in.File.Source.URL, in.File.Source.Config, "source", "source"
 	if target := in.File.Targets[name]; name != pipelinefile.SourceName {

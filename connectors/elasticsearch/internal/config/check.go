@@ -21,8 +21,8 @@ import (
 type problems []error
 
 func (p *problems) add(key, format string, args ...any) {
-	name := settingname.Phrase(key)
-	err := fmt.Errorf("Invalid value for "+name+": "+format, args...) //nolint:staticcheck // Kafka's words
+	name, cause := settingname.Phrase(key), fmt.Errorf(format, args...)
+	err := fmt.Errorf("Invalid value for %s: %w", name, cause) //nolint:staticcheck // Kafka's words
 	*p = append(*p, connectapi.ConfigError(key, err))
 }
 
