@@ -26,7 +26,7 @@ type Capabilities struct {
 	// read such records, as all do that use package replica. A pipeline sends originals if all its connectors know them.
 	KnowsOriginals bool `json:"originals,omitempty"`
 
-	// NamesSettings is true if the connector's messages can use [SettingName]. Package serve sets it.
+	// NamesSettings is true if the connector's messages can use serve.SettingName. Package serve sets it.
 	NamesSettings bool `json:"names_settings,omitempty"`
 
 	// Resources are what the connector must not share with another one.

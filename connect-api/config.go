@@ -162,6 +162,15 @@ type ConfigDef struct {
 	keys   []ConfigKey
 	index  map[string]int // of the keys, by name
 	groups []string
+
+	phrase func(key string) string // may be nil
+}
+
+// WithPhrases returns a definition whose validation calls a key by a phrase, in the place of "configuration KEY".
+func (d *ConfigDef) WithPhrases(phrase func(key string) string) *ConfigDef {
+	named := *d
+	named.phrase = phrase
+	return &named
 }
 
 // NewConfigDef returns a definition with the given keys.

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // ConfigProblem is an error in the value of a configuration key. Its texts are those of Kafka.
@@ -196,12 +194,7 @@ func (k *ConfigKey) valueIn(values map[string]string) (any, error) {
 	default:
 		text = *k.Default
 	}
-
-	value, err := k.Parse(text)
-	if problem, isProblem := errors.AsType[*ConfigProblem](err); isProblem && values[settingname.Key] != "" {
-		problem.name = settingname.In(values).Phrase(problem.Key)
-	}
-	return value, err
+	return k.Parse(text)
 }
 
 // Parse returns the parsed values of all defined keys. A value is nil if the key is not in the configuration

@@ -38,6 +38,9 @@ func (d *ConfigDef) Validate(values map[string]string) []ConfigValue {
 		value, err := key.valueIn(values)
 		parsed[key.Name] = value
 		results[i] = ConfigValue{Name: key.Name, Value: value, Visible: true}
+		if problem, isProblem := errors.AsType[*ConfigProblem](err); isProblem && d.phrase != nil {
+			problem.name = d.phrase(problem.Key)
+		}
 		if err != nil {
 			results[i].Value, results[i].Errors = nil, []string{err.Error()}
 		}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"time"
-
-	"github.com/penstockio/penstock/internal/settingname"
 )
 
 // Kind is what an error means for a task.
@@ -65,10 +63,6 @@ func ConfigError(key string, err error) error {
 func ConfigErrorf(key, format string, args ...any) error {
 	return ConfigError(key, fmt.Errorf(format, args...))
 }
-
-// SettingName returns what a message should call a configuration key. That is the key itself, unless the user has written
-// something else in a pipeline, such as "the URL's password".
-func SettingName(key string) string { return settingname.Of(key) }
 
 // Retry returns an error for something that may succeed later. If Read, Write, Commit or Assigned returns it, the method
 // is called again after the given time, and the task's status shows the error. Write gets the same records again. If the

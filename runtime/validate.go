@@ -416,7 +416,7 @@ func (v *Validation) addKeys(cfg map[string]string, prefix string, keys []connec
 		return err
 	}
 
-	values := definition.Validate(cfg)
+	values := definition.WithPhrases(settingname.In(cfg).Phrase).Validate(cfg)
 	for i, key := range definition.Keys() {
 		if key.Internal {
 			continue

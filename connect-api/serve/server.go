@@ -113,6 +113,10 @@ func (s *server) prepare(name string, config *connectpb.Config) (*connectapi.Def
 	return s.connectors[i], nil
 }
 
+// SettingName returns what a message should call a configuration key. That is the key itself, unless the user has written
+// something else in a pipeline, such as "the URL's password".
+func SettingName(key string) string { return settingname.Of(key) }
+
 // Describe returns the descriptions of all connectors.
 func (s *server) Describe(context.Context, *connectpb.DescribeRequest) (*connectpb.Descriptions, error) {
 	descriptions := &connectpb.Descriptions{}
@@ -130,7 +134,7 @@ func (s *server) Validate(ctx context.Context, config *connectpb.Config) (*conne
 		return nil, err
 	}
 
-	findings := d.Config.Findings(config.Values)
+	findings := d.Config.WithPhrases(settingname.Phrase).Findings(config.Values)
 	if slices.ContainsFunc(findings, func(f connectapi.Finding) bool { return len(f.Errors) > 0 }) {
 		return &connectpb.Validation{Findings: wire.EncodeFindings(findings)}, nil
 	}

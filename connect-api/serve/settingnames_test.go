@@ -20,7 +20,7 @@ func TestMessagesCallSettingsAsEachConfigurationSays(t *testing.T) {
 		Open:  func(context.Context, config, connectapi.SinkContext) (connectapi.SinkTask, error) { return nil, nil },
 		Tasks: connectapi.OneTask[config],
 		Validate: func(context.Context, config) error {
-			return connectapi.ConfigErrorf("db.port", "check %s", connectapi.SettingName("db.port"))
+			return connectapi.ConfigErrorf("db.port", "check %s", SettingName("db.port"))
 		},
 	}.Definition()
 	if err != nil {

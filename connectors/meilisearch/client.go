@@ -34,8 +34,7 @@ func newClient(cfg Config) (*client, error) {
 	address, err := url.Parse(cfg.URL)
 	isHTTP := err == nil && (address.Scheme == "http" || address.Scheme == "https")
 	if !isHTTP || address.Host == "" || address.User != nil || address.RawQuery != "" {
-		return nil, connectapi.ConfigErrorf("url",
-			"write it as http://host:7700 or https://host, and put the key into %s", connectapi.SettingName("api.key"))
+		return nil, connectapi.ConfigErrorf("url", "write it as http://host:7700 or https://host, and put the key into api.key")
 	}
 	if strings.ContainsAny(string(cfg.APIKey), "\r\n") {
 		return nil, connectapi.ConfigErrorf("api.key", "remove the line break from the key")
