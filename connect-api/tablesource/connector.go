@@ -26,8 +26,8 @@ type Connector[Config any] struct {
 	// validate a configuration, so it must not change anything in the system.
 	Open func(ctx context.Context, cfg Config) (Source, error)
 
-	// OnlyPolls is for a [Freezer] whose tables have no revisions. Its pipelines need changes: poll, and its copies
-	// have one reader.
+	// OnlyPolls is for a [Freezer] whose tables have no revisions. Its pipelines need changes: poll, and the readers
+	// of a copy take turns with one frozen session.
 	OnlyPolls bool
 
 	// QueryNamespace is the namespace of the tables that queries become. It is set for a [Querier].
@@ -54,7 +54,7 @@ func (c Connector[Config]) Definition() (*connectapi.Definition, error) {
 	common := connectapi.ChangeSourceCapabilities()
 	c.Metrics, c.Capabilities = cdc.Metrics, &connectapi.Capabilities{
 		Endpoints:   c.Endpoints,
-		LoadsRanges: !c.OnlyPolls,
+		LoadsRanges: true,
 		Changes:     &connectapi.ChangeStream{TopicPrefix: common.Changes.TopicPrefix, SignalTopic: common.Changes.SignalTopic},
 		OwnTopics:   append(common.OwnTopics, cdc.ReplicaStateTopic),
 	}
@@ -124,9 +124,10 @@ func withEngineKeys(own *connectapi.ConfigDef) (*connectapi.ConfigDef, error) {
 
 // system is a connector with its configuration.
 type system struct {
-	name     string
-	settings *cdc.Settings
-	open     func(context.Context) (Source, error)
+	name      string
+	settings  *cdc.Settings
+	onlyPolls bool
+	open      func(context.Context) (Source, error)
 }
 
 func (c Connector[Config]) configure(own *connectapi.ConfigDef, values map[string]string) (*system, error) {
@@ -151,6 +152,7 @@ func (c Connector[Config]) configure(own *connectapi.ConfigDef, values map[strin
 	}
 
 	s := &system{name: c.Name, open: func(ctx context.Context) (Source, error) { return c.Open(ctx, cfg) }}
+	s.onlyPolls = c.OnlyPolls
 	s.settings, err = cdc.NewSettings(ofEngine, "namespace")
 	return s, err
 }

@@ -64,10 +64,11 @@ func (s *system) polled(namespace string) *polling.System {
 			opened, err := s.connect(ctx)
 			return &polledSession{opened}, err
 		},
-		Classify:  classify,
-		Name:      s.name,
-		Address:   s.name,
-		Namespace: namespace,
+		Classify:        classify,
+		Name:            s.name,
+		Address:         s.name,
+		Namespace:       namespace,
+		SharesSnapshots: s.onlyPolls,
 	}
 }
 
@@ -85,16 +86,26 @@ func (s *polledSession) BlocksWriters(ctx context.Context) string {
 	return ""
 }
 
-func (s *polledSession) Freeze(ctx context.Context, _ string) (string, error) {
+func (s *polledSession) Freeze(ctx context.Context, shared string) (string, error) {
+	if shared != "" {
+		return shared, s.joinSnapshot(shared)
+	}
+	if err := s.freeze(ctx); err != nil || s.isFrozenInLog {
+		return "", err
+	}
+	return s.shareSnapshot(), nil
+}
+
+func (s *polledSession) freeze(ctx context.Context) error {
 	if freezer, ok := s.source.(Freezer); ok {
-		return "", freezer.Freeze(ctx)
+		return freezer.Freeze(ctx)
 	}
 	if _, hasLog := s.source.(Follower); !hasLog {
-		return "", errors.New("the source has no snapshots, so it can't make a consistent copy")
+		return errors.New("the source has no snapshots, so it can't make a consistent copy")
 	}
 	s.isFrozenInLog = true
 	_, err := s.log.BeginSnapshot(ctx)
-	return "", err
+	return err
 }
 
 func (s *polledSession) List(ctx context.Context) (objects []polling.Object, _ error) {

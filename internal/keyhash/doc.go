@@ -13,5 +13,6 @@
 //
 // A store that is missing, damaged, or older than that number is replaced by an empty one with another ID.
 //
-// Nothing in the package is safe for concurrent use, except [Store.Acknowledge]. docs/formats/polling.md has the format.
+// Nothing in the package is safe for concurrent use, except [Store.Acknowledge] and [Store.Add], which takes the rows of
+// loads (loads.go). docs/formats/polling.md has the format.
 package keyhash

@@ -8,13 +8,15 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-const version = 1
+// version 1 lacks the records of loads, so it opens as it is.
+const version = 2
 
 // The first byte of each key in Pebble.
 const (
 	headerKey   = "h"
 	tablePrefix = "t" // then the table's name
 	rowPrefix   = "r" // then the table's number, and the row's key
+	readPrefix  = "l" // see readsOf
 )
 
 type header struct {
@@ -29,6 +31,32 @@ type tableRecord struct {
 	Sequence  int64           `json:"sequence"` // of its last change
 	HasDoubts bool            `json:"doubts,omitempty"`
 	Note      json.RawMessage `json:"note,omitempty"`
+	Loads     loadsRecord     `json:"loads,omitzero"`
+}
+
+// loadsRecord describes the recent loads of a table. Its times are sequence numbers.
+type loadsRecord struct {
+	Filling   int             `json:"filling,omitempty"` // the number of all receivers, until one has the whole table
+	EmptiedAt int64           `json:"emptied_at,omitempty"`
+	Begun     map[int64]int64 `json:"begun"` // when each generation began
+	Batches   int64           `json:"batches,omitempty"`
+	Ended     []Load          `json:"ended,omitempty"` // those that are not settled
+	EndedAt   int64           `json:"ended_at,omitempty"`
+}
+
+// readRecord is stored for a complete read of a range.
+type readRecord struct {
+	Receivers []string        `json:"receivers"`
+	Summary   json.RawMessage `json:"summary,omitempty"`
+}
+
+// readsOf returns a key or a prefix, for the numbers of a table, a generation, a range, a read and a batch.
+func readsOf(numbers ...int64) []byte {
+	key := []byte(readPrefix)
+	for _, n := range numbers {
+		key = binary.BigEndian.AppendUint64(key, uint64(n))
+	}
+	return key
 }
 
 func rowsOf(number int64) []byte {

@@ -23,9 +23,6 @@ const (
 
 // Pass compares some or all rows of a table with the store. It is fastest if the keys come in about their order as bytes.
 type Pass struct {
-	// OnlyDoubts is for rows that just some of the receivers get. What differs is then stored as in doubt.
-	OnlyDoubts bool
-
 	// Defers makes Compare store nothing for a row that differs. The row does not count as vanished, and the caller compares it
 	// again later, without this option.
 	Defers bool
@@ -47,8 +44,12 @@ type Pass struct {
 	encoded  []byte              // reused
 }
 
-// Begin begins a pass over a table, which is empty if the store does not have it.
+// Begin begins a pass over a table, which is empty if the store does not have it. A table has one pass at a time.
 func (s *Store) Begin(name string) *Pass {
+	s.lock(name)
+	s.tablesMu.Lock()
+	defer s.tablesMu.Unlock()
+
 	if s.tables[name] == nil {
 		var highest int64
 		for _, t := range s.tables {
@@ -56,8 +57,11 @@ func (s *Store) Begin(name string) *Pass {
 		}
 		s.tables[name] = &tableRecord{Number: highest + 1}
 	}
+	return s.newPass(name, s.tables[name])
+}
 
-	p := &Pass{store: s, name: name, table: s.tables[name]}
+func (s *Store) newPass(name string, t *tableRecord) *Pass {
+	p := &Pass{store: s, name: name, table: t}
 	p.seen, p.deferred, p.batch, p.added = slotSet{}, slotSet{}, s.db.NewBatch(), map[string]struct{}{}
 	p.key = rowsOf(p.table.Number)
 	p.prefix, p.slotsAtStart = len(p.key), p.table.Slots
@@ -66,6 +70,11 @@ func (s *Store) Begin(name string) *Pass {
 
 // Close discards what was not committed.
 func (p *Pass) Close() {
+	p.free()
+	p.store.inUse.Unlock(p.name)
+}
+
+func (p *Pass) free() {
 	p.forgetIterator()
 	_ = p.batch.Close() // it only frees memory
 }
@@ -94,10 +103,6 @@ func (p *Pass) putInDoubt(key []byte, e entry) {
 
 // putChange adds an entry that the caller sends after the next commit.
 func (p *Pass) putChange(key []byte, e entry) {
-	if p.OnlyDoubts {
-		p.putInDoubt(key, e)
-		return
-	}
 	e.sequence = p.store.header.Sequence + 1
 	p.table.Sequence = e.sequence
 	p.put(key, e)
@@ -114,14 +119,6 @@ func (p *Pass) find(key []byte) (e entry, isFound bool, err error) {
 	}
 	e, err = decodeEntry(p.stored.Value())
 	return e, true, err
-}
-
-// Fill adds a row to a table that was empty when the pass began. The row is never in doubt, so after a crash the caller must know
-// whether all such rows have arrived.
-func (p *Pass) Fill(key []byte, hash uint64) error {
-	p.put(key, entry{hash: hash, slot: p.table.Slots})
-	p.table.Slots++
-	return p.writeIfFull()
 }
 
 // Compare notes a row. If it is New or Changed, the caller must send it after the next commit, and not before.
@@ -287,25 +284,6 @@ func (p *Pass) DoubtSimilar(fingerprint func(key []byte) uint64) error {
 
 // Complete notes that the pass has seen all rows, and that all its changes are committed.
 func (p *Pass) Complete() error {
-	if !p.OnlyDoubts {
-		p.table.HasDoubts = p.leavesDoubts
-	}
+	p.table.HasDoubts = p.leavesDoubts
 	return p.write(pebble.NoSync)
-}
-
-// slotSet is a bitmap in pages, since the slots of a table whose rows come and go are far apart.
-type slotSet map[uint64]*[pageSlots / 64]uint64
-
-const pageSlots = 512
-
-func (s slotSet) has(slot uint64) bool {
-	page := s[slot/pageSlots]
-	return page != nil && page[slot%pageSlots/64]&(1<<(slot%64)) != 0
-}
-
-func (s slotSet) add(slot uint64) {
-	if s[slot/pageSlots] == nil {
-		s[slot/pageSlots] = new([pageSlots / 64]uint64)
-	}
-	s[slot/pageSlots][slot%pageSlots/64] |= 1 << (slot % 64)
 }

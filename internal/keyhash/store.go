@@ -1,6 +1,8 @@
 package keyhash
 
 import (
+	"bytes"
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -10,9 +12,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // batchBytes is the size at which a batch is written.
@@ -27,7 +32,15 @@ type Store struct {
 	header       header
 	tables       map[string]*tableRecord
 	acknowledged atomic.Int64
+
+	// These let Add run beside the other methods. They are locked in this order.
+	closing  sync.RWMutex // guards isClosed
+	inUse    wait.Mutexes // for the record and the entries of each table
+	tablesMu sync.Mutex   // for changes of the map, and for Add
+	isClosed bool
 }
+
+func (s *Store) lock(table string) { _ = s.inUse.Lock(context.Background(), table) } // that context never ends
 
 // Position is how far the changes of a store have got.
 type Position struct {
@@ -59,7 +72,14 @@ func open(folder string, sent Position, log *slog.Logger) (*Store, error) {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return nil, err
 	}
-	db, err := pebble.Open(folder, options(folder, log))
+
+	// Each batch also has records that sort before and after all rows. A file with both would overlap all others, and
+	// each compaction of a load would rewrite rows that are in order already.
+	o, rows := options(folder, log), withPrefix(rowPrefix)
+	span := pebble.KeyRange{Start: rows.LowerBound, End: rows.UpperBound}
+	o.Experimental.SpanPolicyFunc = pebble.MakeStaticSpanPolicyFunc(bytes.Compare, span, pebble.SpanPolicy{})
+
+	db, err := pebble.Open(folder, o)
 	if err != nil {
 		return nil, err
 	}
@@ -107,15 +127,19 @@ func (s *Store) recover(sent Position) error {
 		return err
 	case s.header == header{}:
 		s.header = header{Version: version, ID: rand.Text(), Sequence: sent.Sequence}
-	case s.header.Version != version || s.header.ID != sent.ID || s.header.Sequence < sent.Sequence:
+	case s.header.Version > version || s.header.ID != sent.ID || s.header.Sequence < sent.Sequence:
 		return errUnusable
 	}
 
+	s.header.Version = version
 	for name, t := range s.tables {
-		if t.Sequence <= sent.Sequence {
-			continue
+		var err error
+		if t.Loads.EmptiedAt > sent.Sequence {
+			err = s.Drop(name)
+		} else if t.Sequence > sent.Sequence {
+			err = s.doubt(name, func(_ []byte, e entry) bool { return e.sequence > sent.Sequence })
 		}
-		if err := s.doubt(name, func(_ []byte, e entry) bool { return e.sequence > sent.Sequence }); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -148,8 +172,8 @@ func (s *Store) scan(bounds *pebble.IterOptions, each func(key, value []byte) er
 
 // doubt makes some entries of a table equal no row.
 func (s *Store) doubt(name string, matches func(key []byte, e entry) bool) error {
-	p := s.Begin(name)
-	defer p.Close()
+	p := s.newPass(name, s.tables[name])
+	defer p.free()
 
 	err := p.each(func(key []byte, e entry) error {
 		if !matches(key, e) {
@@ -165,7 +189,13 @@ func (s *Store) doubt(name string, matches func(key []byte, e entry) bool) error
 }
 
 // Close closes the store. All its passes must be closed.
-func (s *Store) Close() error { return s.db.Close() }
+func (s *Store) Close() error {
+	s.closing.Lock()
+	defer s.closing.Unlock()
+
+	s.isClosed = true
+	return s.db.Close()
+}
 
 // Position returns the position after the last commit.
 func (s *Store) Position() Position { return Position{s.header.ID, s.header.Sequence} }
@@ -196,6 +226,7 @@ func putRecord(b *pebble.Batch, key string, record any) {
 func (s *Store) Tables() []string { return slices.Sorted(maps.Keys(s.tables)) }
 
 // HasDoubts reports whether a table needs a complete pass, since it is not known how some of its rows have arrived.
+// The table must have a pass.
 func (s *Store) HasDoubts(name string) bool { return s.tables[name] != nil && s.tables[name].HasDoubts }
 
 // Note returns what was given to [Pass.SetNote], or nil.
@@ -212,9 +243,18 @@ func (s *Store) Drop(name string) error {
 	if t == nil {
 		return nil
 	}
+	s.lock(name)
+	defer s.inUse.Unlock(name)
+
+	s.tablesMu.Lock()
 	delete(s.tables, name)
+	s.tablesMu.Unlock()
 
 	b := s.db.NewBatch()
-	err := errors.Join(b.DeleteRange(rowsOf(t.Number), rowsOf(t.Number+1), nil), b.Delete([]byte(tablePrefix+name), nil))
+	err := errors.Join(
+		b.DeleteRange(rowsOf(t.Number), rowsOf(t.Number+1), nil),
+		b.DeleteRange(readsOf(t.Number), readsOf(t.Number+1), nil),
+		b.Delete([]byte(tablePrefix+name), nil),
+	)
 	return errors.Join(err, b.Commit(pebble.Sync), b.Close())
 }

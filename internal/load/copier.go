@@ -203,6 +203,8 @@ func (c *copier) read(j *job, running *sync.WaitGroup) *Failure {
 			hasStarted = true
 			running.Go(func() { c.awaitClearance(j, clearing) })
 			return nil
+		case m.op == opHashes && hasStarted:
+			return c.passHashes(j, m)
 		case !m.hasRows() && m.op != opShared || !hasStarted:
 			return errors.New("the reader has sent its messages in the wrong order")
 		}

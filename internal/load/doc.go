@@ -33,4 +33,5 @@
 //	I5  A copier holds a bounded number of bytes. A reader that has to wait for it gives way to ALTER TABLE.
 //	I6  A reader proves that it sees all transactions before the mark with which its round has begun, since those are not replayed.
 //	    So a table is described to the readers again after each such mark.
+//	I7  No row of a polled table reaches a target before the source's task has stored its key and its hash (hashes.go).
 package load

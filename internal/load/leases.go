@@ -74,6 +74,8 @@ func (s *Scheduler) Serve(ctx context.Context, request []byte) ([]byte, error) {
 		return handle(m, func(r leaseRequest) (assignment, error) { return s.acquire(ctx, r), nil })
 	case opClear:
 		return handle(m, func(c clearance) (verdict, error) { return s.clear(ctx, c), ctx.Err() })
+	case opHashes:
+		return handle(m, func(h Hashes) (verdict, error) { return s.takeHashes(ctx, h, m.rows) })
 	case opRenew:
 		return handle(m, func(r renewal) ([]int64, error) { return s.renew(r), nil })
 	case opReturn:

@@ -88,6 +88,9 @@ type Output struct {
 	// Rows has the present message. A reader appends each encoded or native row to it, and then calls Add.
 	Rows []byte
 
+	// Hashes has the entries of a polled table that are not sent yet.
+	Hashes Hashes
+
 	op      op // of the messages with rows
 	send    func([]byte) error
 	session *ReaderSession
@@ -160,6 +163,10 @@ func (o *Output) flush() error {
 	if len(o.Rows) <= o.header {
 		return nil
 	}
+	if err := o.sendHashes(); err != nil {
+		return err
+	}
+
 	o.bytes += int64(len(o.Rows) - o.header)
 	if o.op == opNative {
 		o.Rows = binary.LittleEndian.AppendUint32(o.Rows, uint32(o.rows-o.earlier))

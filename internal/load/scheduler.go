@@ -75,7 +75,8 @@ type Description struct {
 // Scheduler decides which ranges are loaded when. Serve and Acknowledge may be called from any goroutine. The other methods belong
 // to the goroutine of the stream, and only they begin, publish or end anything. So the marks and the offset always agree.
 type Scheduler struct {
-	log *slog.Logger
+	log         *slog.Logger
+	storeHashes HashFunc // nil unless the source is polled
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when a waiting call may be able to go on

@@ -24,8 +24,9 @@ type polledTable struct {
 	opened   *Table  // nil if it could not be described
 	openedIn Session // with which it can be read
 
-	needsComparison bool // whatever its cursor finds
-	failures        int  // in a row
+	loadMark        cursorMark // from before the last load
+	needsComparison bool       // whatever its cursor finds
+	failures        int        // in a row
 }
 
 // tableNote is the Note of a table's [cdc.Version].

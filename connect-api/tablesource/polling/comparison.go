@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/keyhash"
 )
@@ -46,7 +47,11 @@ type comparison struct {
 // poll reads a table by its cursor, or all of it if that is due.
 func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) error {
 	last := t.progressOf(p.ID)
-	if last.Version != feed.Version() {
+	isFilling := t.store.IsFilling(storeName(p.ID))
+	if isFilling && t.replicator.IsLoading(p.ID) { // no target has rows to compare with
+		return nil
+	}
+	if isFilling || last.Version != feed.Version() {
 		t.replicator.Resync(p.ID, "its rules have changed, or the stored hashes of its rows are lost")
 		return nil
 	}
@@ -59,9 +64,12 @@ func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) erro
 	defer c.pass.Close()
 	defer c.deferred.close()
 	c.reportedAt = time.Now()
+	if err := t.settleLoads(p.ID, c.pass); err != nil {
+		return err
+	}
 
 	var cursor *cursorColumn
-	if c.hasKey() {
+	if c.HasKey() {
 		cursor = opened.cursorColumn(t.cursorOf(p.ID))
 	}
 	r, next := newReader(t.session, opened, t.spec.RowsPerSecond), last
@@ -219,8 +227,9 @@ func (c *comparison) send(ctx context.Context) error {
 
 // finish deals with the rows that are gone, after all others were read. It then sends the deferred rows.
 func (c *comparison) finish(ctx context.Context, last progress) error {
-	if !c.hasKey() {
-		if sent := last.Content; c.content != sent && c.mayDelete(sent.Rows-c.content.Rows, sent.Rows) {
+	if !c.HasKey() {
+		sent, found := last.Content, content{Content: c.Content}
+		if found != sent && c.mayDelete(sent.Rows-found.Rows, sent.Rows) {
 			c.task.replicator.Resync(c.id, "it has no key, and its rows have changed")
 		}
 		return nil
@@ -248,7 +257,7 @@ func (c *comparison) deleteVanished(ctx context.Context, last progress) error {
 	if err := c.doubtEarlierRows(last); err != nil {
 		return err
 	}
-	return c.pass.RemoveVanished(func(key []byte) error { return c.queue(ctx, deleteOf(key)) })
+	return c.pass.RemoveVanished(func(key []byte) error { return c.queue(ctx, tableread.DeleteOf(key)) })
 }
 
 func (c *comparison) sendDeferred(ctx context.Context) error {

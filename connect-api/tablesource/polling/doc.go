@@ -11,17 +11,20 @@
 //
 // For the engine, the sequence numbers of the store are the log, and the end of the log is the end of the next round.
 //
+// Tables are loaded in ranges (ranges.go), beside the rounds. A table is polled as soon as one target has all its rows. The
+// other targets replay those changes at the end of their loads.
+//
 // # Invariants
 //
 //	I1  A stored hash is that of the row which all targets have, or it is in doubt. Package internal/keyhash has the order of
 //	    writes that keeps this true across a crash.
-//	I2  The rows of a load are hashed as they are sent (loads.go). A read before or after the load would miss a row that came
-//	    and went in between, and the target would keep it for ever. So these loads pass through the task.
-//	I3  A load changes the store only after an offset with its job is stored, and begins again if it is interrupted.
+//	I2  The hashes of a load come from the same reads as its rows (loads.go). A read before or after the load would miss a row
+//	    that came and went in between, and the target would keep it for ever.
+//	I3  The hashes of a load into all targets only outlast a crash if the stored offset has the start of that load.
 //	I4  A table that is locked, altered or unreadable does not keep the others from being read.
 //
 // # Copies
 //
-// A copy has no store and reads no changes. Its tables are loaded in ranges (ranges.go), within one snapshot if the database can share
+// A copy has no store and reads no changes. Its tables are loaded within one snapshot if the database can share
 // that between sessions. It never takes a second snapshot, so it fails when the first is lost.
 package polling

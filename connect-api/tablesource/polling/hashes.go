@@ -1,23 +1,20 @@
 package polling
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/keyhash"
 )
 
 // progress is the note of a table in the store.
 type progress struct {
-	Version    string     `json:"version"` // of the feed; empty while the table is being loaded
+	Version    string     `json:"version"` // of the feed
 	ComparedAt time.Time  `json:"compared_at"`
 	Sequence   int64      `json:"sequence,omitempty"` // of the store, after the last comparison
 	Mark       cursorMark `json:"cursor,omitzero"`
@@ -36,11 +33,10 @@ func (p progress) completeAsOf() time.Time {
 	return p.ComparedAt
 }
 
-// content is a digest of rows that does not depend on their order.
+// content describes the rows that the targets have.
 type content struct {
-	Rows      int64  `json:"rows"`
-	Sum       uint64 `json:"sum"`
-	IsInDoubt bool   `json:"doubt,omitempty"`
+	tableread.Content
+	IsInDoubt bool `json:"doubt,omitempty"`
 }
 
 func (t *task) progressOf(id cdc.TableID) (p progress) {
@@ -55,9 +51,8 @@ func (p progress) saveIn(pass *keyhash.Pass) error {
 
 // hasher makes the keys and the hashes of a table's rows.
 type hasher struct {
-	feed     *source.Feed
-	firstKey *connectapi.Schema // nil if the table has no key
-	content  content            // of all rows so far
+	tableread.Hasher
+	feed *source.Feed
 
 	// These describe the last row.
 	hashedRow
@@ -72,14 +67,8 @@ type hashedRow struct {
 }
 
 func newHasher(feed *source.Feed) *hasher {
-	h := &hasher{feed: feed}
-	if len(feed.Definition.Key) > 0 {
-		h.firstKey = feed.Definition.KeySchema().Fields()[0].Schema
-	}
-	return h
+	return &hasher{Hasher: tableread.NewHasher(feed.Definition), feed: feed}
 }
-
-func (h *hasher) hasKey() bool { return h.firstKey != nil }
 
 // take hashes a row, and reports whether it has an entry in the store.
 func (h *hasher) take(row *cdc.Row) (bool, error) {
@@ -87,35 +76,8 @@ func (h *hasher) take(row *cdc.Row) (bool, error) {
 		return false, err
 	}
 
-	h.hash = xxhash.Sum64(append(h.row.Row, h.row.Originals...))
-	if !h.hasKey() {
-		h.content.Rows, h.content.Sum = h.content.Rows+1, h.content.Sum+h.hash
-		return false, nil
+	if h.hash = h.Hash(h.row.Row, h.row.Originals); h.HasKey() {
+		h.storedKey = h.StoredKey(&h.key)
 	}
-	h.storedKey = appendStoredKey(h.storedKey[:0], h.firstKey, &h.key)
-	return true, nil
-}
-
-const orderBytes = 8
-
-// appendStoredKey encodes a key for the store. Encoded integers do not sort like their values, so a key begins with the first
-// one in a form that does. A read in the order of the key then reads the store from front to back.
-func appendStoredKey(dst []byte, first *connectapi.Schema, key *tablestream.Change) []byte {
-	var order int64
-	if isInteger(first) && !first.Optional() {
-		order, _ = binary.Varint(key.Row)
-	}
-	dst = binary.BigEndian.AppendUint64(dst, uint64(order)^1<<63)
-	return append(connectapi.AppendBytes(dst, key.Row), key.Originals...)
-}
-
-func isInteger(s *connectapi.Schema) bool {
-	return s.Type() == connectapi.TypeInt32 || s.Type() == connectapi.TypeInt64
-}
-
-// deleteOf returns the change that deletes the row with a stored key.
-func deleteOf(stored []byte) tablestream.Change {
-	in := connectapi.NewReader(stored[orderBytes:])
-	key := in.Bytes()
-	return tablestream.Change{Op: tablestream.Delete, Row: key, Originals: stored[len(stored)-in.Len():]}
+	return h.HasKey(), nil
 }

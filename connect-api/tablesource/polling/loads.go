@@ -3,182 +3,154 @@ package polling
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/keyhash"
+	"github.com/penstockio/penstock/internal/load"
 )
 
-// snapshot is the [cdc.Snapshot]. It reads over the task's session, which the task does not use meanwhile.
-type snapshot struct{ task *task }
-
-// FirstSnapshot is not called, since a task always has a position.
-func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) { return t.NextSnapshot(ctx) }
-
-func (t *task) NextSnapshot(context.Context) (cdc.Snapshot, error) { return snapshot{t}, nil }
-
-func (snapshot) Close() {}
-
-func (s snapshot) DefineTables() (err error) {
-	if s.task.rounds.isCatalogOutdated {
-		_, err = s.task.readCatalog()
-	}
-	s.task.rounds.isCatalogOutdated = true // a further load in this round may be due to a schema change
-	return err
+// DescribePolling implements [source.HashKeeper].
+func (t *task) DescribePolling() tableread.Polling {
+	return tableread.Polling{BlocksWriters: t.spec.RowsPerSecond > 0 && blockingOf(t.ctx, t.session) != ""}
 }
 
-func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
-	t := s.task
-	for _, job := range t.replicator.Jobs() {
-		l := &tableLoad{task: t, table: t.tables[job.Table], feed: t.engine.FeedOf(nameOf(job.Table))}
-		if l.isForAll = len(job.Load.Targets) == 0; l.feed != nil {
-			l.feed.Detach()
-		}
-		plan.Tables = append(plan.Tables, cdc.TablePlan{Scan: l, ChunkRows: 1})
-	}
-	return plan, t.storeJobs(ctx)
-}
-
-// storeJobs waits until an offset with the present jobs is stored (I3).
-func (t *task) storeJobs(ctx context.Context) error {
-	if t.store == nil {
+// markBeforeLoad notes how far the cursor of a table has got. If that fails, the first round after the load compares
+// all rows, and the readers report what is wrong with the table.
+func (t *task) markBeforeLoad(p *polledTable) error {
+	cursor := t.cursorOf(p.ID)
+	if t.store == nil || cursor.Column == "" {
 		return nil
 	}
-	if err := t.store.Advance(); err != nil {
-		return ofStore(err)
-	}
 
-	t.position = t.store.Position()
-	if err := t.driver.Writer().Flush(ctx); err != nil {
-		return err
+	opened, err := t.open(p)
+	if err == nil {
+		p.loadMark, err = newReader(t.session, opened, 0).mark(t.ctx, opened.cursorColumn(cursor))
 	}
-	for !t.store.IsAcknowledged() {
-		if !wait.Sleep(ctx, 5*time.Millisecond) {
-			return ctx.Err()
-		}
+	if err != nil {
+		p.loadMark = cursorMark{}
+		return t.reconnect()
 	}
 	return nil
 }
 
-// tableLoad is the [cdc.Scan] of a load that passes through the task. The driver sees a single chunk, so it never resumes one (I3).
-type tableLoad struct {
-	task     *task
-	table    *polledTable
-	feed     *source.Feed
-	isForAll bool // all targets get the rows
+// BeginLoad implements [source.HashKeeper]. The mark is sent at a new position, by which the store can tell after a
+// crash whether the offset has it (I3).
+func (t *task) BeginLoad(l source.PolledLoad) error {
+	return cmp.Or(t.beginLoad(l, t.store.Position().Sequence+1), t.advance())
 }
 
-func (*tableLoad) NextBound(cdc.Chunk, int) (cdc.Bound, error) { return nil, nil }
-
-func (l *tableLoad) Read(ctx context.Context, _ cdc.Chunk, emit emitFunc) error {
-	t := l.task
-	if l.table == nil || l.feed == nil || t.session == nil {
-		return cdc.ErrTableGone
-	}
-
-	cause := l.read(ctx, emit)
-	if cause == nil {
-		l.table.failures = 0
-		return nil
-	}
-	if err := t.reconnect(); err != nil || ctx.Err() != nil {
-		return cmp.Or(err, ctx.Err())
-	}
-
-	// The driver begins again after ErrChanged. All other tables wait meanwhile, so a table that stays locked has to fail (I4).
-	if errors.Is(cause, tableread.ErrBusy) {
-		l.table.failures++
-	}
-	if t.mayPass(l.table, cause) && l.table.failures <= maxFailures {
-		return tablescan.ErrChanged
-	}
-	return finalError{withRemedy(cause)}
+// EndLoad implements [source.HashKeeper].
+func (t *task) EndLoad(l source.PolledLoad) error {
+	return cmp.Or(t.endLoad(l, t.store.Position().Sequence+1), t.advance())
 }
 
-func (l *tableLoad) read(ctx context.Context, emit emitFunc) error {
-	t, id := l.task, l.table.ID
-	opened, err := t.open(l.table)
-	if err != nil {
-		return err
-	}
-
-	r := newReader(t.session, opened, t.spec.RowsPerSecond)
-	switch {
-	case t.store == nil:
-		return r.readAll(ctx, emit)
-	case l.isForAll:
-		return l.readForAll(ctx, r, emit)
-	case t.progressOf(id).Version != l.feed.Version(): // the next round resyncs all targets
-		return r.readAll(ctx, emit)
-	}
-	return l.readForSome(ctx, r, emit)
-}
-
-// readForAll replaces the table's hashes by those of the rows that it sends.
-func (l *tableLoad) readForAll(ctx context.Context, r *reader, emit emitFunc) (err error) {
-	t, id, h := l.task, l.table.ID, newHasher(l.feed)
-	if err := t.store.Drop(storeName(id)); err != nil {
+// advance makes all writes to the store durable, and moves the task to a new position.
+func (t *task) advance() error {
+	if err := t.store.Advance(); err != nil {
 		return ofStore(err)
 	}
-	pass := t.store.Begin(storeName(id))
-	defer pass.Close()
-
-	next := progress{Version: l.feed.Version(), ComparedAt: time.Now()}
-	if next.Mark, err = r.mark(ctx, r.table.cursorColumn(t.cursorOf(id))); err != nil {
-		return err
-	}
-	err = r.readAll(ctx, h.before(emit, func() error { return pass.Fill(h.storedKey, h.hash) }))
-	if err != nil {
-		return err
-	}
-
-	next.Content = h.content
-	return cmp.Or(next.saveIn(pass), ofStore(pass.Commit()))
+	t.position = t.store.Position()
+	return nil
 }
 
-// readForSome doubts the rows in which the targets of the load will differ from the others. The next round sends those to all.
-func (l *tableLoad) readForSome(ctx context.Context, r *reader, emit emitFunc) error {
-	t, id, h := l.task, l.table.ID, newHasher(l.feed)
-	pass := t.store.Begin(storeName(id))
-	defer pass.Close()
-	pass.OnlyDoubts = true
+func storedLoad(l source.PolledLoad) keyhash.Load {
+	return keyhash.Load{Generation: l.Generation, Receivers: l.Targets}
+}
 
-	commitIfFull := func([]byte) error {
-		if !pass.IsFull() {
-			return nil
-		}
-		return pass.Commit()
-	}
-	err := r.readAll(ctx, h.before(emit, func() error {
-		_, err := pass.Compare(h.storedKey, h.hash)
-		return cmp.Or(err, commitIfFull(nil))
-	}))
-	if err != nil {
-		return err
-	}
-	if err := pass.RemoveVanished(commitIfFull); err != nil {
-		return ofStore(err)
-	}
-
+// beginLoad prepares the store for the hashes of a load. Those for all targets replace the earlier ones.
+func (t *task) beginLoad(l source.PolledLoad, sequence int64) error {
+	id := idOf(l.Table)
 	next := t.progressOf(id)
-	next.Content.IsInDoubt = next.Content != h.content
-	return cmp.Or(next.saveIn(pass), ofStore(pass.Commit()))
+	if l.IsForAll || next.Version != l.Version {
+		// Without a note, the next round resyncs the other targets too.
+		if err := t.store.Drop(storeName(id)); err != nil || !l.IsForAll {
+			return ofStore(err)
+		}
+	}
+
+	pass := t.store.Begin(storeName(id))
+	defer pass.Close()
+	if l.IsForAll {
+		next = progress{Version: l.Version, ComparedAt: time.Now(), Mark: t.tables[id].loadMark}
+		pass.BeginFirstLoad(storedLoad(l), sequence)
+	} else {
+		pass.BeginLoad(storedLoad(l), sequence)
+	}
+	return next.saveIn(pass)
 }
 
-// before returns a function that hashes a row, has its entry stored, and then emits it.
-func (h *hasher) before(emit emitFunc, store func() error) emitFunc {
-	return func(t *cdc.Table, row *cdc.Row) error {
-		hasEntry, err := h.take(row)
-		if hasEntry {
-			err = ofStore(store())
+// StoreHashes implements [source.HashKeeper].
+func (t *task) StoreHashes(ctx context.Context, h load.Hashes) error {
+	const usualEntryBytes = 20
+	b := keyhash.Batch{
+		Load:    keyhash.Load{Generation: h.Generation, Receivers: h.Targets},
+		Range:   h.Range,
+		Read:    h.Lease,
+		Rows:    make([]keyhash.Row, 0, len(h.Entries)/usualEntryBytes),
+		IsLast:  h.IsLast,
+		Summary: h.Summary,
+	}
+	add := func(key []byte, hash uint64) { b.Rows = append(b.Rows, keyhash.Row{Key: key, Hash: hash}) }
+	if err := tableread.EachEntry(h.Entries, add); err != nil {
+		return err
+	}
+
+	err := t.store.Add(ctx, storeName(idOf(h.Table)), b)
+	if errors.Is(err, ctx.Err()) {
+		return err
+	}
+	return ofStore(err)
+}
+
+// endLoad notes that some targets have all rows. The next poll finds out in which rows they may differ from the store.
+func (t *task) endLoad(l source.PolledLoad, sequence int64) error {
+	id := idOf(l.Table)
+	next, isFirst := t.progressOf(id), t.store.IsFilling(storeName(id))
+	pass := t.store.Begin(storeName(id))
+	defer pass.Close()
+
+	if !pass.EndLoad(storedLoad(l), sequence) {
+		return progress{}.saveIn(pass) // the next round resyncs the table
+	}
+	if l.HasKey {
+		return next.saveIn(pass)
+	}
+
+	summaries, err := pass.Summaries(storedLoad(l))
+	if err != nil {
+		return ofStore(err)
+	}
+	for i, summary := range summaries {
+		var loaded content
+		if err := json.Unmarshal(summary, &loaded); err != nil {
+			return ofStore(err)
 		}
-		if err != nil {
-			return err
+		if isFirst && i == 0 {
+			next.Content = loaded
 		}
-		return emit(t, row)
+		next.Content.IsInDoubt = next.Content != loaded
+	}
+	return next.saveIn(pass)
+}
+
+// settleLoads takes the loads into account that have ended since a table's last poll.
+func (t *task) settleLoads(id cdc.TableID, pass *keyhash.Pass) error {
+	if err := pass.SettleLoads(); err != nil || t.replicator.IsLoading(id) {
+		return ofStore(err)
+	}
+	return ofStore(pass.ForgetLoads())
+}
+
+// PollSoon implements [source.HashKeeper].
+func (t *task) PollSoon(table tablestream.Name) {
+	if r, id := &t.rounds, idOf(table); !slices.Contains(r.unread, id) && !slices.Contains(r.postponed, id) {
+		r.unread = append(r.unread, id)
 	}
 }

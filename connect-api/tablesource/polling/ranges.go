@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 )
 
-// rangeDetails is what the readers of a copy need to know about a table.
+// rangeDetails is what the readers of a load need to know about a table.
 type rangeDetails struct {
 	Object   Object `json:"object"`
 	Snapshot string `json:"snapshot,omitempty"`
@@ -20,10 +20,13 @@ func (t *task) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, error)
 	if t.tables[id] == nil {
 		return nil, cdc.ErrNotReady
 	}
+	if err := t.markBeforeLoad(t.tables[id]); err != nil {
+		return nil, err
+	}
 	return json.Marshal(rangeDetails{t.tables[id].Object, t.snapshot})
 }
 
-// HasPassed implements [cdc.RangeStream]. A copy has only one place.
+// HasPassed implements [cdc.RangeStream]. Without a log, the task can learn no more about a table than its readers.
 func (*task) HasPassed(cdc.Place) bool { return true }
 
 // misfitDetail is the Detail of a [cdc.RangeError].
@@ -50,10 +53,11 @@ func (t *task) NoteRangeError(detail []byte) bool {
 		return true
 	}
 	t.replicator.Doubt(p.ID, 0)
+	t.rounds.isCatalogOutdated = true
 	return p.widen(d.Columns)
 }
 
-// rangeSession is the [cdc.RangeSession] of a copy. It connects when it learns of the snapshot.
+// rangeSession is the [cdc.RangeSession]. It connects when it learns whether there is a snapshot.
 type rangeSession struct {
 	system  *System
 	ctx     context.Context

@@ -23,7 +23,8 @@ type rounds struct {
 	begun, complete, wanted int // numbers of rounds
 
 	beganAt     time.Time
-	currentAsOf time.Time // when the last complete round began
+	currentAsOf time.Time     // when the last complete round began
+	readTime    time.Duration // of the tables since the last round began
 
 	unread    []cdc.TableID
 	postponed []cdc.TableID // I4
@@ -78,14 +79,10 @@ func (t *task) Lag(map[string]float64) (lag cdc.Lag, _ error) {
 // ReadNext implements [cdc.Stream]. It begins a round, or reads one table.
 func (t *task) ReadNext(ctx context.Context, patience time.Duration) (err error) {
 	r := &t.rounds
-	isRoundDue := r.wanted > r.begun || !t.isCopy() && time.Since(r.beganAt) >= t.spec.Every
-
 	switch {
 	case len(r.unread) > 0:
-		if err = t.visit(ctx, r.unread[0]); err == nil {
-			r.unread = r.unread[1:]
-		}
-	case isRoundDue:
+		err = t.visitNext(ctx)
+	case t.isRoundDue():
 		err = t.beginRound()
 	case len(r.postponed) > 0 && time.Now().After(r.retryAt):
 		r.unread, r.postponed = r.postponed, nil
@@ -111,7 +108,7 @@ func (t *task) beginRound() error {
 	}
 
 	byName := func(a, b cdc.TableID) int { return strings.Compare(a.String(), b.String()) }
-	r.begun, r.beganAt = r.begun+1, now
+	r.begun, r.beganAt, r.readTime = r.begun+1, now, 0
 	r.unread, r.postponed = slices.SortedFunc(maps.Keys(t.tables), byName), nil
 	return nil
 }
@@ -122,7 +119,7 @@ func (t *task) visit(ctx context.Context, id cdc.TableID) error {
 	if _, isKnown := t.replicator.Known(id, 0); p != nil && !isKnown {
 		t.postpone(id, errors.New("it is locked, or is being altered"))
 	}
-	if p == nil || feed == nil || t.isCopy() || t.awaitsLoadOfAll(id) {
+	if p == nil || feed == nil || t.isCopy() || feed.NeedsNoPoll() {
 		return nil
 	}
 
@@ -146,9 +143,28 @@ func (t *task) visit(ctx context.Context, id cdc.TableID) error {
 	return nil
 }
 
-// awaitsLoadOfAll reports whether a table need not be polled, since all targets are about to get all its rows.
-func (t *task) awaitsLoadOfAll(id cdc.TableID) bool {
-	return slices.ContainsFunc(t.state.ConsistentJobs, func(job cdc.Job) bool { return job.Table == id && len(job.Load.Targets) == 0 })
+// isRoundDue reports whether a round should begin. No range is cleared or published while the task reads a table, so
+// rounds that nobody waits for leave at least half of the time to loads.
+func (t *task) isRoundDue() bool {
+	r, interval := &t.rounds, t.spec.Every
+	if t.engine.HasRangesToLoad() {
+		interval = max(interval, 2*r.readTime)
+	}
+	return r.wanted > r.begun || !t.isCopy() && time.Since(r.beganAt) >= interval
+}
+
+// visitNext visits the first unread table.
+func (t *task) visitNext(ctx context.Context) error {
+	r, id, began := &t.rounds, t.rounds.unread[0], time.Now()
+	if err := t.visit(ctx, id); err != nil {
+		return err
+	}
+
+	r.unread, r.readTime = r.unread[1:], r.readTime+time.Since(began)
+	if !slices.Contains(r.postponed, id) {
+		t.engine.NotePolled(nameOf(id))
+	}
+	return nil
 }
 
 func (t *task) postpone(id cdc.TableID, cause error) {

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/language"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
@@ -22,7 +23,7 @@ import (
 // deleted one.
 
 func (c *comparison) hasTextInKey() bool {
-	return c.hasKey() && slices.ContainsFunc(c.feed.Definition.KeySchema().Fields(), isText)
+	return c.HasKey() && slices.ContainsFunc(c.feed.Definition.KeySchema().Fields(), isText)
 }
 
 // doubtEarlierRows has the rows sent again that the deletes may remove by mistake. That takes another comparison.
@@ -49,7 +50,7 @@ func newFingerprinter(fields []connectapi.Field) func(stored []byte) uint64 {
 	var folded []byte
 
 	return func(stored []byte) uint64 {
-		key := deleteOf(stored).Row
+		key := tableread.DeleteOf(stored).Row
 		in := connectapi.NewReader(key)
 		folded = folded[:0]
 		buffer.Reset()

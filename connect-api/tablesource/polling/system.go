@@ -85,6 +85,10 @@ func nameOf(id cdc.TableID) tablestream.Name {
 	return tablestream.Name{Namespace: id.Namespace, Table: id.Name}
 }
 
+func idOf(name tablestream.Name) cdc.TableID {
+	return cdc.TableID{Namespace: name.Namespace, Name: name.Table}
+}
+
 // start starts the source's task.
 func (s *System) start(ctx context.Context, host connectapi.SourceContext) (connectapi.SourceTask, error) {
 	t, err := s.newTask(host)

@@ -73,7 +73,7 @@ func (s *System) newTask(host connectapi.SourceContext) (*task, error) {
 		State:           &t.state,
 		MaxRetries:      -1,
 		Counters:        s.Counters,
-		ReadsRanges:     s.spec.Copy == pollspec.CopyInParallel, // I2
+		ReadsRanges:     s.spec.Copy != pollspec.CopyAlone,
 		ReadsStructures: s.hasFullSchema(),
 		StaleReason:     changedReason,
 	})
@@ -90,6 +90,7 @@ func (t *task) openStore(log *slog.Logger) (err error) {
 	folder := filepath.Join(hashesFolder(), pollspec.FolderOf(t.Settings.Prefix))
 	if t.store, err = keyhash.Open(folder, t.position, log); err == nil {
 		t.position = t.store.Position()
+		t.engine.UseHashes(t)
 	}
 	return err
 }

@@ -63,9 +63,9 @@ func (in Input) sourceConfig() map[string]string {
 	return given
 }
 
-// loadsInTask reports whether the task of a source without a log has to read all rows itself, to hash them or for one snapshot.
+// loadsInTask reports whether the task of a source without a log has to read all rows itself, for one snapshot.
 func loadsInTask(file api.Pipeline) bool {
-	return pipelinefile.Polls(file) && file.Source.Config[pollspec.CopyKey] != pollspec.CopyInParallel
+	return pipelinefile.Polls(file) && file.Source.Config[pollspec.CopyKey] == pollspec.CopyAlone
 }
 
 // PollInterval returns the time between two rounds, or 0 if a pipeline does not poll. So much lag is no problem.

@@ -75,6 +75,9 @@ func (b *Barriers) step(ctx context.Context, log Log) (err error) {
 
 // barrierOf returns the last barrier that all records of a stream so far satisfy.
 func (t *taskState) barrierOf(s *tableStream) int64 {
+	if s.awaitsPoll() {
+		return min(max(s.polled.barrier, 1), t.Barrier)
+	}
 	if s.document == nil {
 		return t.Barrier
 	}

@@ -42,8 +42,10 @@ func (f *Feed) Detach() {
 }
 
 // Version returns a text that changes when earlier results of Project can't be compared with later ones.
-func (f *Feed) Version() string {
-	return rules.Digest(tableread.DigestOfRows(f.Definition), f.Definition.SecretID)
+func (f *Feed) Version() string { return versionOf(f.Definition) }
+
+func versionOf(d *tablestream.Definition) string {
+	return rules.Digest(tableread.DigestOfRows(d), d.SecretID)
 }
 
 // Project encodes a row and its key, and reports false if the rules leave the row out.
@@ -87,6 +89,6 @@ func (c *Catalog) HidesColumns(name tablestream.Name) bool {
 }
 
 // UsePolling marks the source as polled. It is called before [Engine.Open], and has two effects. An interrupted load
-// begins again, since the source hashes its rows. And an end of the log stays valid after a load. Otherwise a table
-// that each round resyncs would keep a barrier from ever being reached.
+// through a topic begins again, since its rows are hashed. And an end of the log stays valid after a load. Otherwise a
+// table that each round resyncs would keep a barrier from ever being reached.
 func (e *Engine) UsePolling() { e.loads.isPolled = true }

@@ -106,7 +106,8 @@ type Loads struct {
 	cascades *Cascades
 	statuses *StatusTable
 	loader   Loader
-	isPolled bool // see [Engine.UsePolling]
+	isPolled bool       // see [Engine.UsePolling]
+	hashes   HashKeeper // nil in a copy, and with a log
 }
 
 // Use sets the loader. It is called once, before [Engine.Open].

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,8 @@ type RangeLoader struct {
 	out       *streamWriter
 	cascades  *Cascades
 	documents *joined.Set
+
+	hashErr error // of the [HashKeeper]. No mark follows it, and it ends the task
 }
 
 // NewRangeLoader returns a loader for an engine.
@@ -93,7 +96,7 @@ func (r *RangeLoader) RunJobs(ctx context.Context) error {
 // Step implements [Loader].
 func (r *RangeLoader) Step(ctx context.Context, log Log) error {
 	needsFlush, err := r.scheduler.Step(time.Now(), scheduledStream{r, log})
-	if err != nil || !needsFlush {
+	if err = cmp.Or(r.hashErr, err); err != nil || !needsFlush {
 		return err
 	}
 
@@ -164,10 +167,11 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 
 	spec := tableread.RangeSpec{
 		Name:    stream.name,
-		Columns: tableread.DigestOfRows(stream.definition),
 		Members: stream.tablesToRead(),
 		Place:   s.db.Place(),
+		Polling: s.describePolling(stream),
 	}
+	spec.Columns = spec.DigestOf(stream.definition)
 	if d := stream.document; d != nil {
 		spec.Joins = d.Plan.Joins
 		spec.Joined = slices.DeleteFunc(s.documents.TablesOf(d), func(t *documents.Table) bool { return t.Err != nil })
@@ -193,7 +197,7 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 	if len(stream.definition.Vectors) > 0 {
 		d.WithVectors = stream.definition
 	}
-	if d.IsExact {
+	if d.IsExact && spec.Polling == nil {
 		d.Share = s.log.PrepareSnapshot(refsOf(stream.members))
 	}
 	d.Spec, err = json.Marshal(spec)
@@ -209,6 +213,12 @@ func (s scheduledStream) HasPassed(p load.Place) (bool, error) {
 
 func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load.Place) {
 	stream := s.streams.byTopic[topic]
+	if s.hashErr == nil {
+		s.hashErr = s.notePolledMark(stream, h)
+	}
+	if s.hashErr != nil {
+		return
+	}
 	h.Position = s.out.position(describeSlot)
 
 	switch h.Ranges.Step {
@@ -231,6 +241,7 @@ func (s scheduledStream) NoteLoaded(topic string, targets []string) {
 	if stream.document != nil || len(stream.members) > 0 {
 		s.cascades.NoteLoaded(stream.cascadeID(), targets)
 	}
+	s.holdLaterBarriers(stream, targets)
 	s.streams.describeLater(stream)
 	stream.load.isRepeated, stream.mismatch, stream.owesBarrier = true, mismatch{}, true
 }

@@ -73,6 +73,7 @@ type tableStream struct {
 	failure  failure
 	load     loadState
 	mismatch mismatch
+	polled   polledLoads
 
 	wasScheduled bool // it has had a load in ranges, so the scheduler may count its changes
 

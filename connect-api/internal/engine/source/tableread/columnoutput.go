@@ -33,7 +33,7 @@ type ColumnOutput struct {
 	ctx  context.Context
 }
 
-func newColumnOutput(m *Member) *ColumnOutput {
+func newColumnOutput(m *Member, polling *Polling) *ColumnOutput {
 	p := m.Projection
 	o := &ColumnOutput{Vectors: make([]*columns.Vector, len(m.Columns)), member: m, inputsOf: p.RuleInputs()}
 	typeOf := func(source int) *table.Type { return table.TypeOf(m.Columns[source].Schema.Schema) }
@@ -45,7 +45,7 @@ func newColumnOutput(m *Member) *ColumnOutput {
 	}
 
 	newVector, schemas := columns.NewVector, p.Schemas()
-	if !p.HasKey() {
+	if !p.HasKey() || polling != nil {
 		newVector = columns.NewExactVector
 	}
 	o.batch.Vectors = make([]columns.Vector, len(schemas))
@@ -128,6 +128,9 @@ func (o *ColumnOutput) flush() error {
 	defer o.reset()
 	if o.batch.Rows == 0 {
 		return o.read.out.AddColumns(o.rows, func(dst []byte) []byte { return dst }) // this only counts the rows
+	}
+	if err := o.read.hasher.addColumns(&o.batch); err != nil {
+		return err
 	}
 	return o.read.out.AddColumns(o.rows, o.batch.AppendMessage)
 }

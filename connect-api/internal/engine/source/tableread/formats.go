@@ -113,7 +113,7 @@ func (r *rangeRead) readColumns(ctx context.Context, m *rangeMember, scan Column
 		return tablescan.ErrChanged
 	}
 	if m.columns == nil {
-		m.columns = newColumnOutput(&m.Member)
+		m.columns = newColumnOutput(&m.Member, r.spec.Polling)
 	}
 
 	out := m.columns

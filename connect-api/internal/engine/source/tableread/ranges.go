@@ -64,9 +64,11 @@ type RangeSource interface {
 // RangeSpec is all that a reader needs to know about a stream, besides the connector's configuration.
 type RangeSpec struct {
 	Name    tablestream.Name `json:"name"`
-	Columns string           `json:"columns"` // see DigestOfRows
+	Columns string           `json:"columns"` // see DigestOf
 	Place   load.Place       `json:"place"`
 	Members []Member         `json:"members"` // for documents, their root
+
+	Polling *Polling `json:"polling,omitempty"` // nil unless the rows have to be hashed
 
 	// These are set for documents.
 	Joined []*documents.Table `json:"joined,omitempty"`
@@ -113,6 +115,8 @@ type RangeReader struct {
 	members  []*rangeMember
 	open     map[int]*OpenTables // in the present session, by load.Range.Member
 	document *documents.Plan     // nil unless the stream has documents
+
+	definition *tablestream.Definition // that the rules give the rows
 }
 
 // rangeMember is a source table that a reader has a spec for.
@@ -158,6 +162,7 @@ func (r *RangeReader) Read(ctx context.Context, request *load.ReadRequest, out *
 		}
 	}
 
+	r.spec.Polling.adapt(request)
 	read := &rangeRead{RangeReader: r, request: request, out: out}
 	if err = read.run(ctx); errors.Is(err, errDivisible) {
 		return report, load.Fail(load.Divisible, err)
@@ -189,8 +194,8 @@ func (r *RangeReader) useSpec(request *load.ReadRequest) error {
 		r.members, tables = append(r.members, m), append(tables, &m.Table)
 	}
 
-	definition := r.applyRules(tables)
-	if definition == nil || DigestOfRows(definition) != r.spec.Columns {
+	r.definition = r.applyRules(tables)
+	if r.definition == nil || r.spec.DigestOf(r.definition) != r.spec.Columns {
 		return errors.New("this worker has other rules for the table than the source's task")
 	}
 	r.specID = request.SpecID
@@ -291,6 +296,9 @@ type rangeRead struct {
 	leftOut documents.LeftOutKeys
 
 	originals tablestream.Originals // of the last row
+
+	hasher  *rangeHasher   // of the present source table; nil unless that is polled
+	hashers []*rangeHasher // of all so far
 }
 
 func (r *rangeRead) run(ctx context.Context) error {
@@ -312,7 +320,10 @@ func (r *rangeRead) run(ctx context.Context) error {
 	if err := r.readChunk(ctx, members, watcherOf(tables.Scans), start); err != nil {
 		return err
 	}
-	return r.session.End()
+	if err := r.session.End(); err != nil {
+		return err
+	}
+	return r.endHashes()
 }
 
 // openTables opens the source tables of the range, unless the session has them.
@@ -392,6 +403,7 @@ func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c Chunk) err
 		return r.readDocuments(ctx, readRows)
 	}
 
+	r.beginHashes(m)
 	keys := NewKeyCheck(&m.Member)
 	defer keys.Close()
 	emit := func(t *Layout, row *rules.Row) (err error) {
@@ -436,7 +448,10 @@ func (r *rangeRead) appendToRange(out *load.Output, p *rules.Projection, row *ru
 	}
 
 	start := len(out.Rows)
-	if out.Rows, err = p.AppendRow(out.Rows, row); out.HasOriginals() {
+	if out.Rows, err = p.AppendRow(out.Rows, row); err == nil {
+		err = r.hasher.addRow(row, out.Rows[start:], r.originals)
+	}
+	if out.HasOriginals() {
 		out.Rows = connectapi.AppendBytes(out.Rows, r.originals)
 	}
 	return len(out.Rows) - start, err
