@@ -121,6 +121,44 @@ func TestAStoreThatDoesNotFitIsReplaced(t *testing.T) {
 	}
 }
 
+var firstLoad = Load{Generation: 7, Receivers: []string{"lake"}}
+
+func beginFirstLoad(t *testing.T, s *Store, table string) {
+	p := s.Begin(table)
+	defer p.Close()
+	p.BeginFirstLoad(firstLoad, s.Position().Sequence+1)
+	must(t, errors.Join(p.SetNote(nil), s.Advance()))
+}
+
+func TestOnlyRowsInWhichTheReadsOfARangeDifferAreSentAgain(t *testing.T) {
+	folder := t.TempDir()
+	s := openAt(t, folder, Position{})
+	defer func() { s.Close() }()
+	beginFirstLoad(t, s, "orders")
+
+	for read, rows := range []map[string]uint64{
+		{"same": 1, "gone": 1}, // this read is interrupted
+		{"same": 1, "later": 1, "changed": 1, "second": 1},
+		{"same": 1, "later": 1, "changed": 2, "third": 1},
+	} {
+		b := Batch{Load: firstLoad, Read: int64(read), IsLast: read > 0}
+		for key, hash := range rows {
+			b.Rows = append(b.Rows, Row{[]byte(key), hash})
+		}
+		must(t, errors.Join(s.Add(t.Context(), "orders", b), s.Close()))
+		s = openAt(t, folder, s.Position())
+	}
+	p := s.Begin("orders")
+	p.EndLoad(firstLoad, 0)
+	must(t, errors.Join(p.SettleLoads(), p.ForgetLoads()))
+	p.Close()
+
+	got := differences(t, s, map[string]uint64{"same": 1, "later": 1, "changed": 1, "second": 1, "third": 1})
+	if want := map[string]uint64{"gone": 0, "changed": 1, "second": 1, "third": 1}; !maps.Equal(got, want) {
+		t.Errorf("the changes are %v, want %v", got, want)
+	}
+}
+
 func TestFormat(t *testing.T) {
 	s := openAt(t, t.TempDir(), Position{})
 	defer s.Close()
@@ -128,6 +166,9 @@ func TestFormat(t *testing.T) {
 	differences(t, s, map[string]uint64{"a": 1, "b": 2, "c": 3})
 	differences(t, s, map[string]uint64{"a": 1, "c": 3})
 	must(t, s.doubt("orders", func(_ []byte, e entry) bool { return e.hash == 3 }))
+
+	beginFirstLoad(t, s, "items")
+	must(t, s.Add(t.Context(), "items", Batch{Load: firstLoad, Read: 9, Rows: []Row{{[]byte("a"), 1}}, IsLast: true}))
 
 	var text []byte
 	must(t, s.scan(&pebble.IterOptions{}, func(key, value []byte) error {

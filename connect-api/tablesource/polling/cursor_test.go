@@ -1,12 +1,7 @@
 package polling
 
 import (
-	"bytes"
-	"math"
 	"testing"
-
-	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 func TestAnOverlapKeepsTheFormOfItsCursor(t *testing.T) {
@@ -25,19 +20,5 @@ func TestAnOverlapKeepsTheFormOfItsCursor(t *testing.T) {
 		if got := stepBack(value, 300); got != want {
 			t.Errorf("300 before %s is %s, want %s", value, got, want)
 		}
-	}
-}
-
-func TestStoredKeysSortLikeTheirIntegersAndKeepTheirOriginals(t *testing.T) {
-	var last []byte
-	for _, n := range []int64{math.MinInt64, -129, -1, 0, 63, 64, 255, 256, math.MaxInt64} {
-		key := tablestream.Change{Row: connectapi.AppendInt(nil, n), Originals: []byte("original")}
-		stored := appendStoredKey(nil, connectapi.Int64Schema, &key)
-
-		deleted := deleteOf(stored)
-		if bytes.Compare(stored, last) <= 0 || !bytes.Equal(deleted.Row, key.Row) || string(deleted.Originals) != "original" {
-			t.Errorf("%d is stored as %x after %x, and deleted as %+v", n, stored, last, deleted)
-		}
-		last = stored
 	}
 }

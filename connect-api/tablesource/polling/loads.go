@@ -103,9 +103,10 @@ func (t *task) StoreHashes(ctx context.Context, h load.Hashes) error {
 	}
 
 	err := t.store.Add(ctx, storeName(idOf(h.Table)), b)
-	if errors.Is(err, ctx.Err()) {
+	if err == nil || errors.Is(err, ctx.Err()) {
 		return err
 	}
+	t.storeFailure.Store(&storeError{err})
 	return ofStore(err)
 }
 

@@ -78,6 +78,10 @@ func (t *task) Lag(map[string]float64) (lag cdc.Lag, _ error) {
 
 // ReadNext implements [cdc.Stream]. It begins a round, or reads one table.
 func (t *task) ReadNext(ctx context.Context, patience time.Duration) (err error) {
+	if failure := t.storeFailure.Load(); failure != nil {
+		return *failure
+	}
+
 	r := &t.rounds
 	switch {
 	case len(r.unread) > 0:

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -11,7 +12,7 @@ func TestKeysThatACollationMayConfuseHaveOneFingerprint(t *testing.T) {
 	fingerprint := newFingerprinter([]connectapi.Field{{Schema: connectapi.Int64Schema}, {Schema: connectapi.StringSchema}})
 	of := func(n int64, text string) uint64 {
 		key := tablestream.Change{Row: connectapi.AppendBytes(connectapi.AppendInt(nil, n), []byte(text))}
-		return fingerprint(appendStoredKey(nil, connectapi.Int64Schema, &key))
+		return fingerprint(new(tableread.Hasher).StoredKey(&key))
 	}
 
 	for a, b := range map[string]string{"a": "A", "José": "jose", "x": "x  ", "Straße": "STRASSE", "Я": "я"} {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -29,6 +30,8 @@ type task struct {
 	engine     *source.Engine
 	store      *keyhash.Store // nil in a copy and in a dry run
 	isDryRun   bool
+
+	storeFailure atomic.Pointer[storeError] // that a reader's hashes have met; it ends the task
 
 	ctx     context.Context // of the sessions
 	session Session         // nil after an error

@@ -152,17 +152,21 @@ func TestEventsDeleteTheOldKeysOfASwappedTable(t *testing.T) {
 func TestEventsRebuildTablesUnderKills(t *testing.T) {
 	tier.In(t, tier.Chaos)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runEventModel(t, seed) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { runEventModel(t, seed, "log") })
+		t.Run(fmt.Sprint(seed, "-poll"), func(t *testing.T) { runEventModel(t, seed, "poll") })
 	}
 }
 
-func runEventModel(t *testing.T, seed uint64) {
+func runEventModel(t *testing.T, seed uint64, changes string) {
 	db, hook := newDatabase(t, sources[seed%2]), startHook(t)
 	m := newModel(t, seed, db)
+	s := startEventServer(db)
+	if s.file.Source.Changes = changes; changes == "poll" {
+		m.rows, s.file.Source.Every, s.file.Loads = 60, "1s", api.LoadLimits{Readers: 3, RowsPerSecond: 180}
+	}
 	for form := range 3 {
 		m.createTable(form)
 	}
-	s := startEventServer(db)
 	s.file.Targets["hook"] = hook.target
 	s.file.Targets["bus"] = api.PipelineTarget{URL: "kafka://", Topic: "{table}", Encoding: "plain_json"}
 	s.apply()
@@ -189,11 +193,17 @@ func runEventModel(t *testing.T, seed uint64) {
 
 func TestEventsOfALoadComeFromAllWorkers(t *testing.T) {
 	tier.In(t, tier.Chaos)
+	for _, changes := range []string{"log", "poll"} {
+		t.Run(changes, func(t *testing.T) { testLoadOnAllWorkers(t, changes) })
+	}
+}
+
+func testLoadOnAllWorkers(t *testing.T, changes string) {
 	db, kafka := newDatabase(t, postgres), testenv.StartKafka(t)
 	db.exec("CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t SELECT generate_series(1, 20000), 0; ANALYZE t")
 	g := &group{t: t, source: db.DB, file: api.Pipeline{
 		Name:    "shop",
-		Source:  api.PipelineSource{URL: db.url},
+		Source:  api.PipelineSource{URL: db.url, Changes: changes},
 		Loads:   api.LoadLimits{Readers: 2, RowsPerSecond: 4000},
 		Targets: map[string]api.PipelineTarget{"bus": {URL: "kafka://", Topic: "{table}", Encoding: "plain_json"}},
 	}}

@@ -219,6 +219,31 @@ func testTypesOfViewsAndQueries(db *database) {
 	}
 }
 
+// A load hashes vectors, and a comparison hashes encoded rows. A history shows each row for which they disagree.
+func TestAPollAfterALoadInColumnsFindsNoChanges(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	for _, kind := range []string{postgres, mariaDB} {
+		t.Run(kind, func(t *testing.T) {
+			db, types := newDatabaseWithTypes(t, kind)
+			w, p := newThreeWays(db, testenv.Seed(t), types, 10), newPipeline(db, postgres)
+			w.fill(fastWay)
+			p.useFile(db, `{name: shop, source: {url: "SOURCE", changes: poll}, tables: [{match: "fast*"}],
+				targets: {copy: {url: "TARGET0", mode: history}}}`)
+			p.args = append(p.args, "--log-level", "info")
+
+			p.once()
+			p.once()
+
+			history := openTarget(t, p.targets[0])
+			for i := range w.rows {
+				table := fmt.Sprintf("%s.%s%d", db.either(db.name, "public"), fastWay, i)
+				p.expectOutput(table + " format=columns")
+				expectRows(t, history, "SELECT n FROM "+table+" WHERE _op IN ('c', 'u', 'd')", "")
+			}
+		})
+	}
+}
+
 // newSQLiteSource returns a file of SQLite, and a pipeline from there.
 func newSQLiteSource(t *testing.T, targets ...*target) (*database, *pipeline) {
 	path := filepath.Join(t.TempDir(), "shop.db")
@@ -337,15 +362,18 @@ func runPollingModel(db *database, seed uint64) {
 	}()
 
 	p := newPipelineOf(t, db.url, db.either(mySQL, postgres), newTargetsInAllModes(t)...)
-	p.useFile(db, `{name: shop, source: {url: "SOURCE", changes: poll, every: 1s, compare_every: 2s},
-		tables: [{match: `+stamped+`, cursor: step, overlap: 3}, {match: "*"}],
-		targets: {a: {url: "TARGET0"}, b: {url: "TARGET1", mode: soft_delete}, c: {url: "TARGET2", mode: history}}}`)
+	const file = `{name: shop, source: {url: "SOURCE", changes: poll, every: 1s, compare_every: 2s},
+		tables: [{match: ` + stamped + `, cursor: step, overlap: 3}, {match: "*"}],
+		targets: {a: {url: "TARGET0"}, b: {url: "TARGET1", mode: soft_delete}, c: {url: "TARGET2", mode: history}},
+		loads: {readers: 3, rows_per_second: %d}}`
+	m.rows = int(seed%2) * 60 // with a limit, these tables have several ranges, and most statements meet a load
+	p.useFile(db, fmt.Sprintf(file, 3*m.rows))
 	for i := range 3 {
 		m.createTable(i)
 	}
 	db.write("CREATE TABLE " + stamped + " (id INT PRIMARY KEY, step INT)")
 	p.start()
-	p.awaitStreaming()
+	p.letWork(patience)
 
 	commitsAt := map[int][]*sql.Tx{}
 	for step := range steps {
@@ -375,6 +403,7 @@ func runPollingModel(db *database, seed uint64) {
 
 	db.write()
 	time.Sleep(2 * time.Second) // until a comparison is due
+	p.useFile(db, fmt.Sprintf(file, 0))
 	p.once()
 	expectEqual(db, p.targets...)
 	p.expectVerified()

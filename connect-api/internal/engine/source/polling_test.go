@@ -3,6 +3,7 @@ package source_test
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -24,39 +25,125 @@ func inPolledWorld(t *testing.T, spec pollspec.Spec, test func(*world)) {
 	text, _ := json.Marshal(spec)
 
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "blocks")
+		w := newWorld(t, tablestream.InRanges)
 		w.config[pollspec.Key] = string(text)
 		test(w)
 	})
 }
 
-// Few ids and values make rows come, go and return to earlier values, also during loads and between a change and its offset.
+var pollingSeeds = flag.Uint64("seeds", 3, "how many seeds the model of polling has")
+
 func TestPolledTablesBecomeEqualAfterRandomCrashes(t *testing.T) {
-	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
+	first := testenv.Seed(t)
+	for seed := first; seed < first+*pollingSeeds; seed++ {
+		loads := []string{tablestream.InRanges, tablestream.InRanges, "blocks"}[seed%3]
+		t.Run(fmt.Sprint(seed, "-", loads), func(t *testing.T) {
+			inPolledWorld(t, pollspec.Spec{}, func(w *world) {
+				w.config["replica.loads"] = loads
+				runPollingModel(w, rand.New(rand.NewPCG(seed, 0)))
+			})
+		})
+	}
+}
+
+// runPollingModel has few ids and values, so that rows come, go and return to earlier values. They also do so between
+// two reads of a range, and between a change and its offset.
+func runPollingModel(w *world, random *rand.Rand) {
+	const rows = 40
+	targets := []*target{w.target, w.addTarget("other")}
+	w.target.keepsFirstRead = true
+	w.db.Drop("orders")
+	w.create("keyed", idKey, rows)
+	w.create("keyless", nil, 4)
+	w.start()
+
+	for range 250 {
+		name, g := []string{"keyed", "keyed", "keyless"}[random.IntN(3)], targets[random.IntN(2)]
+		row := rowOf(random.IntN(4)*rows/4, fmt.Sprint(random.IntN(2)))
+		switch n := random.IntN(40); {
+		case n < 16:
+			w.db.Write(name, row)
+		case n < 27:
+			w.db.Write(name, row[:1])
+		case n < 30:
+			w.start()
+		case n < 32:
+			w.resync(name)
+		case n < 35:
+			w.resync(name, g.name)
+		case n < 37:
+			g.isDown.Store(!g.isDown.Load())
+		default:
+			g.isDown.Store(false)
+			w.expectEqualIn(g, name)
+		}
+		time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
+	}
+}
+
+func TestAPolledLoadResumesAndSendsOnlyWhatHasChanged(t *testing.T) {
 	inPolledWorld(t, pollspec.Spec{}, func(w *world) {
-		names := []string{"keyed", "keyless"}
-		w.db.Drop("orders")
-		w.create(names[0], idKey, 4)
-		w.create(names[1], nil, 4)
+		w.create("orders", idKey, 400)
+		w.start()
+		w.await("most rows are read", func() bool { return w.rowsRead() >= 300 })
+
+		w.kill()
+		w.db.Write("orders", rowOf(0, "loaded"), rowOf(1, "")[:1], rowOf(399, "not loaded"))
 		w.start()
 
-		for range 400 {
-			name, row := names[random.IntN(2)], rowOf(random.IntN(4), fmt.Sprint(random.IntN(2)))
-			switch n := random.IntN(20); {
-			case n < 8:
-				w.db.Write(name, row)
-			case n < 13:
-				w.db.Write(name, row[:1])
-			case n < 16:
-				w.start()
-			case n == 16:
-				w.resync(name)
-			case n == 17:
-				w.signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: []string{topicOf(name)}, Targets: []string{"one"}})
-			default:
-				w.expectEqual(name)
-			}
-			time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
+		w.expectEqual("orders")
+		if changes := w.target.copyOf("orders").changes; changes != 2 {
+			w.t.Errorf("%d changes have followed the load, want those of the two rows that it had before the crash", changes)
+		}
+	})
+}
+
+func TestAPolledLoadThroughATopicBeginsAgainInRanges(t *testing.T) {
+	inPolledWorld(t, pollspec.Spec{}, func(w *world) {
+		w.config["replica.loads"] = "blocks"
+		w.start()
+		w.await("half of the rows are read", func() bool { return w.rowsRead() >= 50 })
+
+		w.kill()
+		w.config["replica.loads"] = tablestream.InRanges
+		w.start()
+
+		w.await("the load ends without a request", func() bool { return w.target.copyOf("orders").loads == 1 })
+		w.expectEqual("orders")
+		w.expectLoads("orders", 1)
+	})
+}
+
+func TestARowThatOneTargetsLoadHasMissedIsSentAgain(t *testing.T) {
+	inPolledWorld(t, pollspec.Spec{}, func(w *world) {
+		other := w.addTarget("other")
+		w.sync()
+
+		w.db.Write("orders", rowOf(7, "")[:1])
+		w.resync("orders", other.name)
+		w.await("the load ends", func() bool { return other.copyOf("orders").loads == 2 })
+		w.db.Write("orders", rowOf(7, "first"))
+
+		w.expectEqualIn(other, "orders")
+		if r := w.target.copyOf("orders"); r.changes != 1 || r.loads != 1 {
+			w.t.Errorf("the first target has got %d changes and %d loads, want one of each", r.changes, r.loads)
+		}
+	})
+}
+
+func TestPollingGoesOnWhileATargetCannotLoad(t *testing.T) {
+	inPolledWorld(t, pollspec.Spec{}, func(w *world) {
+		other := w.addTarget("other")
+		other.isDown.Store(true)
+		w.sync()
+
+		w.db.Write("orders", rowOf(98, "updated"), rowOf(99, "")[:1])
+		w.expectEqual("orders")
+		other.isDown.Store(false)
+
+		w.expectEqualIn(other, "orders")
+		if changes := w.target.copyOf("orders").changes; changes != 2 {
+			w.t.Errorf("the first target has got %d changes, want 2", changes)
 		}
 	})
 }

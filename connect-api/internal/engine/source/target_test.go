@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,7 +21,11 @@ import (
 // target is the simplest sink that relies on the guarantees of package tablestream. It loses nothing, and it appends the rows of
 // loads without looking at their keys, so a row that the source sends twice is there twice.
 type target struct {
-	t *testing.T
+	t    *testing.T
+	name string
+
+	keepsFirstRead bool        // of a range that it gets twice
+	isDown         atomic.Bool // for the writers of ranges
 
 	mu       sync.Mutex
 	replicas map[string]*replica
@@ -33,6 +38,7 @@ type replica struct {
 	barrier    int64
 	needsLoad  bool
 	loads      int // that have ended
+	changes    int // since the last load began
 
 	generation int64                // of the present load; 0 if there is none
 	ranges     map[int64][]string   // nil unless that is a load in ranges
@@ -69,13 +75,14 @@ func (g *target) apply(value []byte) {
 	}
 
 	switch {
+	case record.Generation != 0 && len(record.Targets) > 0 && !slices.Contains(record.Targets, g.name):
 	case record.Generation != 0:
 		g.applyLoad(r, record)
 	case record.Kind == tablestream.Changes:
 		g.applyChanges(r, record)
 	case record.Kind != tablestream.Describe:
 		r.needsLoad = r.needsLoad || isNew
-	case record.IsSettled && record.LoadsFor == "":
+	case record.IsSettled && !tablestream.NamesTarget(record.LoadsFor, g.name):
 		r.barrier = max(r.barrier, record.Barrier)
 		r.needsLoad = r.needsLoad || r.generation != 0 || isNew && r.definition.Epoch != record.Definition.Epoch
 	}
@@ -87,6 +94,7 @@ func (g *target) applyChanges(r *replica, record *tablestream.Record) {
 			continue
 		}
 
+		r.changes++
 		switch r.position = c.Position; {
 		case r.needsLoad || r.definition.Epoch != record.Definition.Epoch:
 			r.needsLoad = true
@@ -211,11 +219,16 @@ func (w *rangeWriter) Commit(context.Context) (receipt tablestream.Receipt, _ er
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
+	if w.isDown.Load() {
+		return receipt, load.Fail(load.TargetAway, errors.New("the target is down"))
+	}
 	r := w.replicas[w.to.Name.Table]
 	if r == nil || r.generation != w.to.Generation {
 		return receipt, load.Fail(load.TargetLost, errors.New("the target is not in that load"))
 	}
-	r.ranges[w.number] = w.decode(r.definition.RowSchema(), w.data)
+	if _, isRepeated := r.ranges[w.number]; !isRepeated || !w.keepsFirstRead {
+		r.ranges[w.number] = w.decode(r.definition.RowSchema(), w.data)
+	}
 	return receipt, nil
 }
 

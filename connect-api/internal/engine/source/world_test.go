@@ -26,7 +26,8 @@ import (
 type world struct {
 	t         *testing.T
 	db        *memorysource.Database
-	target    *target
+	target    *target // the first of targets
+	targets   map[string]*target
 	connector *connectapi.Definition
 	config    map[string]string
 	open      func() tablesource.Source // a session of db
@@ -65,13 +66,14 @@ func newWorld(t *testing.T, loads string) *world {
 	w := &world{
 		t:       t,
 		db:      memorysource.New(),
-		target:  &target{t: t, replicas: map[string]*replica{}},
+		targets: map[string]*target{},
 		config:  map[string]string{"topic.prefix": prefix, "replica.enabled": "true", "replica.loads": loads, "replica.rules": hidingRules},
 		kill:    func() {},
 		offsets: map[connectapi.Partition]connectapi.Offset{},
 		topics:  map[string][]connectapi.Record{},
 		calls:   map[string]int{},
 	}
+	w.target = w.addTarget("copy")
 	w.db.Intercept = w.intercept
 	w.open = func() tablesource.Source { return w.db.Open() }
 	w.create("orders", idKey, 100)
@@ -85,6 +87,11 @@ func newWorld(t *testing.T, loads string) *world {
 	}.Definition()
 	check(t, err)
 	return w
+}
+
+func (w *world) addTarget(name string) *target {
+	w.targets[name] = &target{t: w.t, name: name, replicas: map[string]*replica{}}
+	return w.targets[name]
 }
 
 var idKey = []string{"id"}
@@ -148,11 +155,11 @@ func (w *world) start() {
 	if w.config["replica.loads"] == tablestream.InRanges {
 		running.Go(func() { w.loadRanges(ctx, task) })
 	}
-	w.kill = func() {
+	w.kill = sync.OnceFunc(func() {
 		cancel()
 		task.Close(ctx)
 		running.Wait()
-	}
+	})
 }
 
 func (w *world) loadRanges(ctx context.Context, task connectapi.SourceTask) {
@@ -161,11 +168,16 @@ func (w *world) loadRanges(ctx context.Context, task connectapi.SourceTask) {
 
 	worker := load.Worker{
 		ID:         "worker",
-		Settings:   load.Settings{Version: 1, Targets: []load.Target{{Name: "copy"}}, Readers: 2, BacklogBytes: 1 << 30},
+		Settings:   load.Settings{Version: 1, Readers: 2, BacklogBytes: 1 << 30},
 		Log:        w.Log(),
 		Scheduler:  func(ctx context.Context, request []byte) ([]byte, error) { return scheduler.Scan(ctx, request, nil) },
 		OpenSource: func(ctx context.Context) (connectapi.Scanner, error) { return w.connector.OpenScanner(ctx, w.config) },
-		OpenTarget: func(context.Context, string) (connectapi.Scanner, error) { return w.target.openWriter(), nil },
+		OpenTarget: func(_ context.Context, name string) (connectapi.Scanner, error) {
+			return w.targets[name].openWriter(), nil
+		},
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.targets)) {
+		worker.Settings.Targets = append(worker.Settings.Targets, load.Target{Name: name})
 	}
 	worker.Run(ctx)
 }
@@ -209,7 +221,9 @@ func (w *world) deliver(batch *connectapi.Batch, catalog *connectapi.Catalog, di
 	rows := connectapi.NewRows(batch.Encoded(), batch.Base(), directory)
 	for row := new(connectapi.RawRow); rows.Next(row); {
 		if value := row.Value.Encoded(); tablestream.IsRecord(value) {
-			w.target.apply(value)
+			for _, g := range w.targets {
+				g.apply(value)
+			}
 		} else {
 			w.append(row.Route.Topic, row.Key.Encoded(), value)
 		}
@@ -236,8 +250,8 @@ func (w *world) signal(s tablestream.Signal) {
 	w.append(prefix+"-signal", []byte(prefix), text)
 }
 
-func (w *world) resync(name string) {
-	w.signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: []string{topicOf(name)}})
+func (w *world) resync(name string, targets ...string) {
+	w.signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: []string{topicOf(name)}, Targets: targets})
 }
 
 func (w *world) await(what string, isDone func() bool) {
@@ -268,18 +282,23 @@ func (w *world) awaitState(name string, state connectapi.TableState) (cause stri
 // replica still needs one then.
 func (w *world) expectEqual(name string) {
 	w.t.Helper()
+	w.expectEqualIn(w.target, name)
+}
+
+func (w *world) expectEqualIn(g *target, name string) {
+	w.t.Helper()
 	passBarrier := func() (r replica) {
 		w.barrier++
 		w.signal(tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: w.barrier})
 		w.await("a barrier reaches "+name, func() bool {
-			r = w.target.copyOf(name)
+			r = g.copyOf(name)
 			return r.barrier >= w.barrier
 		})
 		return r
 	}
 	r := passBarrier()
 	if r.needsLoad {
-		w.resync(name)
+		w.resync(name, g.name)
 		r = passBarrier()
 	}
 
