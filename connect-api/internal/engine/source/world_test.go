@@ -69,6 +69,7 @@ func newWorld(t *testing.T, loads string) *world {
 		targets: map[string]*target{},
 		config:  map[string]string{"topic.prefix": prefix, "replica.enabled": "true", "replica.loads": loads, "replica.rules": hidingRules},
 		kill:    func() {},
+		barrier: 1, // a source sends that number while it holds back all barriers
 		offsets: map[connectapi.Partition]connectapi.Offset{},
 		topics:  map[string][]connectapi.Record{},
 		calls:   map[string]int{},
