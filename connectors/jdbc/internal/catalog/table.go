@@ -16,7 +16,7 @@ type Table struct {
 	Columns     map[string]*cells.Column
 	shapes      map[string]*Shape
 	Whole       *Shape // without columns, as for a truncation
-	IsFallback  bool   // it lacks the columns that replicas add
+	IsWayBack   bool   // it lacks the columns that replicas add
 	AllowsCopy  bool   // in PostgreSQL
 	AllowsMerge bool   // in PostgreSQL
 	IsLinked    bool   // a change may affect other rows, as through a foreign key or a trigger

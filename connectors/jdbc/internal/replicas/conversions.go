@@ -162,7 +162,7 @@ func (r *Target) holds(present *cells.Column, c replica.Column) bool {
 	return cells.Fits(r.DB.Dialect, c.Type, r.usualType(c), present)
 }
 
-// holdsIn is like holds. A fallback table also takes the originals of the types that nothing else fits.
+// holdsIn is like holds. A table of the way back also takes the originals of the types that nothing else fits.
 func (r *Target) holdsIn(t *replica.Table, present *cells.Column, c replica.Column) bool {
 	unqualified := present.Type[strings.LastIndexByte(present.Type, '.')+1:]
 	hasSameType := replica.NeedsOriginals(c.Type) || isDeclaredAs(c.Type, unqualified)

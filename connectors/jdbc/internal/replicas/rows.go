@@ -119,7 +119,7 @@ func (r *Target) layoutOf(ctx context.Context, tx *batches.Transaction, t *repli
 func (r *Target) newLayout(target *catalog.Table, b *replica.Batch) (*batches.Layout, error) {
 	var key, others []cells.Field
 	for i, c := range b.Columns {
-		if c.Role != "" && target.IsFallback {
+		if c.Role != "" && target.IsWayBack {
 			continue
 		}
 		f := cells.NewField(c.Name, c.Type.Schema)
@@ -157,7 +157,7 @@ func (r *Target) describeForRows(ctx context.Context, tx *batches.Transaction, t
 		return nil, err
 	}
 	markChosenTypes(target, t)
-	target.IsFallback = t.IsFallback && !t.IsStaged
+	target.IsWayBack = t.IsFallback && !t.IsStaged
 	for _, c := range target.Columns {
 		c.HasFullSchema = hasSourceTypes(t)
 		c.ReplacesNull = (t.IsPrepared || t.IsFull) && r.IsMySQLTimestamp(c) && !c.IsNullable
