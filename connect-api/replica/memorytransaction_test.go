@@ -118,6 +118,19 @@ func TestReadersSeeOnlyStatesThatTheSourceHasHad(t *testing.T) {
 	}
 }
 
+func TestTheWayBackShowsWholeTransactionsThroughGapsAndResyncs(t *testing.T) {
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				system := transactionalMemory(seed)
+				system.Mode, system.IsWayBack = replica.Mirror, true
+
+				replicatest.Run(t, seed, system)
+			})
+		})
+	}
+}
+
 // With this seed, a table joins the others while it is behind, and its schema change then fails. Whether a reader looks before it has
 // caught up depends on the jitter of the retry, which follows from the clock.
 func TestATableThatFailsWhileItJoinsIsNotShownAsStreaming(t *testing.T) {

@@ -37,6 +37,10 @@ type System struct {
 	// WritesKeyByKey says that the target needs many requests for a range and for a swap, although it has atomic writes.
 	WritesKeyByKey bool
 
+	// IsWayBack turns the loaded tables into those of a way back, whose readers must see whole transactions even during a
+	// resync. The target must be a mirror that keeps transactions whole.
+	IsWayBack bool
+
 	Mode  string // see replica.Config; empty: mirror
 	Steps int    // changes of the source; 0: 150
 }
@@ -64,7 +68,13 @@ func Run(t *testing.T, seed uint64, system System) {
 	defer func() { w.copiers.close(); w.close() }()
 
 	for _, table := range src.tables {
+		if system.IsWayBack && !table.hasKey {
+			table.hasKey, table.rows = true, nil
+		}
 		src.load(table, []string{targetName})
+	}
+	if system.IsWayBack {
+		w.beginWayBack()
 	}
 	for step := range system.Steps {
 		src.step()
@@ -106,7 +116,7 @@ func (w *worker) compare() {
 // that a reader has seen. A target without atomic writes may repeat changes after a failure, and is not checked.
 func (w *worker) checkReaders() {
 	w.t.Helper()
-	if w.system.Mode != replica.Mirror || !w.hasAtomicWrites || w.faults.hasCalls() || w.outages != nil {
+	if w.system.Mode != replica.Mirror || !w.hasAtomicWrites || w.faults.hasCalls() || w.outages != nil || w.system.IsWayBack {
 		return
 	}
 

@@ -22,6 +22,7 @@ type source struct {
 	prefix string
 	story  *story
 
+	isWayBack bool       // see System
 	hasRanges bool       // most loads are in ranges
 	commits   *commitLog // nil unless the target keeps transactions whole
 
@@ -159,12 +160,13 @@ func (t *sourceTable) indexOfKey(row sourceRow) int {
 }
 
 // texts returns the table's rows like [textsOf].
-func (t *sourceTable) texts() []string {
-	var rows []Row
+func (t *sourceTable) texts() []string { return textsOf(t.readAll(), t.names(), true) }
+
+func (t *sourceTable) readAll() (rows []Row) {
 	for _, row := range t.rows {
 		rows = append(rows, t.read(row))
 	}
-	return textsOf(rows, t.names(), true)
+	return rows
 }
 
 var texts = []string{"", "it's \"é\"\t\\", "Text"}
@@ -338,6 +340,8 @@ func (s *source) step() {
 		s.transact()
 	case n < 70, n < 80 && t.load != nil: // or few loads would reach their end
 		s.changeRows(t)
+	case s.isWayBack && (n < 85 || n == 91): // in place of the alterations and the rename below
+		s.migrate(t)
 	case n < 85:
 		if s.alter(t); s.commits != nil { // a repeated definition would take the table back to its earlier columns for a moment
 			s.storeOffset()

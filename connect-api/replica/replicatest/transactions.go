@@ -55,7 +55,9 @@ func (s *source) sendCommit(isRepeatable bool) {
 		if len(t.versions) == 0 { // it has not been sent yet
 			continue
 		}
-		state[t] = t.versions[len(t.versions)-1]
+		if state[t] = t.versions[len(t.versions)-1]; s.isWayBack {
+			state[t] = t.steadyTexts(t.readAll())
+		}
 	}
 	c.states = append(c.states, state)
 }
@@ -102,7 +104,7 @@ func (s *source) transact() {
 }
 
 // checkTransactions fails the test unless the mirrors that are streaming have a state that the source has had, and none before
-// the last one that a reader has seen.
+// the last one that a reader has seen. On the way back that holds for all tables.
 func (w *worker) checkTransactions() {
 	w.t.Helper()
 	c := w.source.commits
@@ -112,7 +114,9 @@ func (w *worker) checkTransactions() {
 
 	got := map[*sourceTable][]string{}
 	for _, table := range w.source.tables {
-		if status := w.statusOf(table.topic()); status.State == connectapi.TableStreaming {
+		if w.source.isWayBack {
+			got[table] = table.steadyTexts(w.system.Read(w.t, w.oldNames[table]))
+		} else if status := w.statusOf(table.topic()); status.State == connectapi.TableStreaming {
 			got[table] = textsOf(w.system.Read(w.t, status.Table), nil, true)
 		}
 	}

@@ -35,7 +35,8 @@ type worker struct {
 	outages         *outages // may be nil
 
 	hasAtomicWrites bool
-	resyncing       map[*sourceTable]bool // at the last check of the readers
+	resyncing       map[*sourceTable]bool   // at the last check of the readers
+	oldNames        map[*sourceTable]string // in the target of a way back
 
 	mu     sync.Mutex
 	status connectapi.StatusReport
@@ -185,7 +186,7 @@ func (w *worker) finishLoads() {
 // answer sends the loads that tables need.
 func (w *worker) answer() {
 	for _, table := range w.source.tables {
-		if w.statusOf(table.topic()).NeedsLoad && table.load == nil {
+		if status := w.statusOf(table.topic()); (status.NeedsLoad || asksForResync(status)) && table.load == nil {
 			w.source.load(table, []string{targetName})
 		}
 	}
@@ -213,6 +214,9 @@ func (w *worker) settle() {
 		switch {
 		case slices.ContainsFunc(w.source.tables, isBehind):
 			w.t.Logf("a table has not committed the barrier: %+v", w.report())
+			if w.source.isWayBack { // a table that needs a resync stops before the barrier
+				w.answer()
+			}
 			w.reopen()
 		case slices.ContainsFunc(w.source.tables, isWaiting):
 			w.answer()

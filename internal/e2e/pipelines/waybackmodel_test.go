@@ -82,7 +82,7 @@ func (w *wayBack) isEqual() bool {
 	return true
 }
 
-func TestTheWayBackIntoMySQLWaitsForAnAddedColumn(t *testing.T) {
+func TestTheWayBackIntoMySQLKeepsTransactionsWholeThroughMigrations(t *testing.T) {
 	tier.In(t, tier.Full)
 	w := startWayBack(t, mySQL, postgres)
 
@@ -90,8 +90,19 @@ func TestTheWayBackIntoMySQLWaitsForAnAddedColumn(t *testing.T) {
 	w.transfer("")
 	w.awaitPause("it lacks the column extra")
 	w.old.exec("ALTER TABLE a ADD extra int")
-
 	w.await("the tables are equal", w.isEqual)
+
+	// Table b refuses its part, so whatever the rename in table a commits stays visible.
+	w.old.exec("ALTER TABLE b ADD CONSTRAINT small CHECK (v < 150)")
+	w.transfer("ALTER TABLE @a RENAME extra TO more; UPDATE @a SET more = 1")
+	w.awaitPause("does not fit")
+	w.old.exec("ALTER TABLE b DROP CONSTRAINT small")
+	w.await("the column is renamed", w.isEqual)
+
+	w.old.exec("ALTER TABLE a ADD mine int", "UPDATE a SET mine = 7")
+	w.change("ALTER TABLE @a ALTER more TYPE int USING 2")
+	w.resync(w.prefix + "a")
+	expectRows(t, w.old.DB, "SELECT mine FROM a", "7 7")
 }
 
 func TestTheWayBackKeepsTransactionsWholeThroughRandomMigrations(t *testing.T) {
@@ -131,17 +142,31 @@ func (w *wayBack) runModel(random *rand.Rand) {
 		}
 	}
 
-	// After a restart, a PostgreSQL source takes a dropped column beside a new one for a rewrite. So no kill follows the drop.
-	w.change("ALTER TABLE @a DROP COLUMN y")
+	// A PostgreSQL source that finds a dropped column beside a new one can't tell what the earlier changes meant.
+	w.kill()
 	w.transfer("")
+	w.change("ALTER TABLE @a DROP COLUMN y, ADD z INT")
+	w.old.exec("ALTER TABLE a ADD z INT")
+	w.transfer("")
+	if w.start(); w.moved.kind == postgres {
+		w.awaitPause("it needs a resync")
+		w.resync(w.prefix + "a")
+	}
 	w.await("the tables are equal", w.isEqual)
 
 	// Only a resync gets past a rewrite, and the other table waits for that.
 	w.change("ALTER TABLE @a " + w.moved.either("MODIFY n INT AS (id * 2) STORED", "ALTER n TYPE INT USING id * 2"))
 	w.transfer("")
 	w.awaitPause("it needs a resync")
-	w.expect(0, []string{"pipeline", "resync", "shop-back"})
-	testenv.Eventually(w.t, patience, "the tables are resynced", w.isEqual)
+	w.resync()
+}
+
+// resync resyncs some tables or all, while the new database is written.
+func (w *wayBack) resync(tables ...string) {
+	w.t.Helper()
+	w.expect(0, append([]string{"pipeline", "resync", "shop-back"}, tables...))
+	w.transfer("")
+	w.await("the tables are resynced", w.isEqual)
 }
 
 func (w *wayBack) migrate(m migration, random *rand.Rand) {
@@ -151,8 +176,7 @@ func (w *wayBack) migrate(m migration, random *rand.Rand) {
 	}
 
 	alter, update := "ALTER TABLE @a "+m.clause, "UPDATE @a SET "+cmp.Or(m.update, "v = v")+" WHERE id = 1"
-	mayBeWithin := w.moved.kind == postgres && (w.old.kind == postgres || !strings.HasPrefix(m.clause, "RENAME"))
-	if w.transfer(""); mayBeWithin && random.IntN(2) == 0 {
+	if w.transfer(""); w.moved.kind == postgres && random.IntN(2) == 0 {
 		w.transfer(alter + "; " + update)
 	} else {
 		w.change(alter)

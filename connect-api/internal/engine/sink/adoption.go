@@ -123,7 +123,7 @@ const misfitPause = 10 * time.Minute
 // Only a load gets past the step after the second. So the table is loaded again, unless its last load is recent, or it would
 // miss changes that it keeps as past rows.
 func (t *storedTable) unlessMisfit(err error) error {
-	if errclass.Is(err, errclass.NeedsLoad) && t.retriesOnWayBack() {
+	if errclass.Is(err, errclass.NeedsLoad) && t.stopsForLoad() { // a table can look damaged while its user alters it
 		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: errors.New(adviseResync(err.Error()))})
 	}
 	if !t.state.IsPrepared || !errclass.Is(err, errclass.Rejected) {
@@ -136,13 +136,12 @@ func (t *storedTable) unlessMisfit(err error) error {
 		remedy = "The pipeline does not change its types or constraints. Alter the table, or rename it to have a new one created"
 	}
 
-	mayLoad := !t.state.KeepsPastRows()
+	mayLoad := !t.state.KeepsPastRows() && !t.state.IsWayBack
 	if t.state.IsWayBack {
-		mayLoad = t.transactions.hasLaterLoad(t)
 		remedy = "Alter the table in the old database, or correct the new one and run penstock pipeline resync for the table"
 	}
 
-	if topic := t.topic; topic != nil && mayLoad && (t.state.IsWayBack || time.Since(topic.loadBeganAt) > misfitPause) {
+	if topic := t.topic; topic != nil && mayLoad && time.Since(topic.loadBeganAt) > misfitPause {
 		topic.awaitsLoad = true
 		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", contract.ErrNeedsLoad, text, err))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -44,6 +45,9 @@ func (x *transactions) noteError(t *topic, err error) {
 		return
 	}
 
+	if q.staysInStep {
+		return
+	}
 	_, isForeign := errors.AsType[notOursError](err)
 	if errclass.Is(err, errclass.Aborted) || isForeign || errors.Is(err, errRenamePending) || q.apartUntil > t.last {
 		q.isApart = true
@@ -59,17 +63,20 @@ func (x *transactions) rollBack(except *queue) {
 	}
 
 	for _, q := range slices.Clone(x.members) {
-		if !q.isWritten || q == except {
-			continue
+		if q.isWritten && q != except {
+			x.rewind(q)
 		}
-
-		t := x.dispatcher.topics[q.partition.Topic]
-		x.dispatcher.postpone(t, t.heldFrom)
-		t.hold.Release()
-		t.forget()
-		x.dismiss(q)
-		q.isHeld = true
 	}
+}
+
+// rewind discards what a member has not stored. Its records come again after resumeHeld.
+func (x *transactions) rewind(q *queue) {
+	t := x.dispatcher.topics[q.partition.Topic]
+	x.dispatcher.postpone(t, t.heldFrom)
+	t.hold.Release()
+	t.forget()
+	x.dismiss(q)
+	q.isHeld = true
 }
 
 func (x *transactions) dismiss(q *queue) {
@@ -89,6 +96,13 @@ func (qs *queueSet) resumeHeld() {
 
 // obstacle returns a table whose failure holds the others back, or nil.
 func (x *transactions) obstacle() *topic {
+	for _, q := range slices.SortedFunc(maps.Keys(x.resyncs.loading), compareQueues) {
+		t := x.dispatcher.topics[q.partition.Topic]
+		if t != nil && (t.hasFailed() || t.replica != nil && t.replica.table.stored.Phase() == follow.AwaitingLoad) {
+			return t
+		}
+	}
+
 	for _, q := range slices.Concat(x.queues.pending, x.members) {
 		t := x.dispatcher.topics[q.partition.Topic]
 		if t != nil && t.hasFailed() && (q.isMember || q.isAwaited()) {
@@ -98,35 +112,36 @@ func (x *transactions) obstacle() *topic {
 	return nil
 }
 
-// BeginBatch looks for a later load of the table that holds the others back. It has to look here, since the records of a failed
-// table are not passed on.
+// BeginBatch looks for a later load of the table that holds the others back, and on the way back for that of any table. It has
+// to look here, since the records of a topic that has failed or was cut off are not passed on.
 func (x *transactions) BeginBatch(_ context.Context, records *connectapi.Records) error {
-	t := x.obstacle()
-	if t == nil {
+	obstacle := x.obstacle()
+	if obstacle == nil && !x.resyncs.isWayBack {
 		return nil
 	}
 
-	q := x.queues.of(t.partition.Topic)
 	for record := range records.All() {
-		if record.Original.Topic != t.partition.Topic || record.Original.Offset <= t.failedAt {
+		origin := record.Original
+		q, t := x.queues.byTopic[origin.Topic], x.dispatcher.topics[origin.Topic]
+		if q == nil || q.cutOff == nil && (t == nil || t.failure == nil) {
 			continue
 		}
-		if r, err := tablestream.Decode(record.Value.Encoded(), t.definition); err != nil || !follow.BeginsLoadFor(x.cfg.TargetName, r) {
+		r, err := tablestream.Decode(record.Value.Encoded(), q.definition)
+		if err != nil || !follow.BeginsLoadFor(x.cfg.TargetName, r) {
 			continue
 		}
 
-		if q.apartUntil = record.Original.Offset; !q.isMember {
+		x.noteLoad(q, origin, r)
+		if obstacle == nil || t != obstacle || origin.Offset <= t.failedAt || q.staysInStep {
+			continue
+		}
+		if q.apartUntil = origin.Offset; !q.isMember {
 			q.isApart = true
 			x.queues.resumeHeld()
 			x.status.noteChange()
 		}
 	}
 	return nil
-}
-
-// hasLaterLoad reports whether the topic of a failed table has a load after the record that it takes. x may be nil.
-func (x *transactions) hasLaterLoad(t *storedTable) bool {
-	return x != nil && x.queues.of(t.state.Topic).apartUntil >= max(t.state.Offset, 1)
 }
 
 // mayHaveGoneOnWithout reports whether the other tables may be ahead of one that gets its new name only now. x may be nil.
@@ -145,14 +160,18 @@ func (x *transactions) amendStatus(tables []connectapi.TableStatus) []connectapi
 		return tables
 	}
 
-	obstacle := x.obstacle()
-	if obstacle == nil {
+	switch obstacle := x.obstacle(); {
+	case obstacle != nil:
+		const cause = "it waits for table %s, which can't be written, so that transactions stay whole"
+		tables = x.withWaitingTables(tables, connectapi.TablePaused, fmt.Sprintf(cause, obstacle.definition.Name))
+	case x.resyncs.holdsTables():
+		const cause = "it waits for the resync of another table, so that transactions stay whole"
+		tables = x.withWaitingTables(tables, connectapi.TableLoading, cause)
+	default:
 		tables = slices.DeleteFunc(tables, func(s connectapi.TableStatus) bool {
 			t := x.dispatcher.topics[s.Topic]
 			return x.queues.of(s.Topic).needsListing && !t.hasFailed() && !t.isBusy()
 		})
-	} else {
-		tables = x.withPausedTables(tables, obstacle)
 	}
 
 	for i := range tables {
@@ -163,8 +182,10 @@ func (x *transactions) amendStatus(tables []connectapi.TableStatus) []connectapi
 	return tables
 }
 
-// withPausedTables shows all tables but one as paused, also those that have not got to open their replicas.
-func (x *transactions) withPausedTables(tables []connectapi.TableStatus, obstacle *topic) []connectapi.TableStatus {
+// withWaitingTables gives a state and a cause to the tables that wait, also to those that have not got to open their replicas.
+func (x *transactions) withWaitingTables(
+	tables []connectapi.TableStatus, state connectapi.TableState, cause string,
+) []connectapi.TableStatus {
 	for name, q := range x.queues.byTopic {
 		t := x.dispatcher.topics[name]
 		isReported := t != nil && (t.replica != nil || t.failure != nil)
@@ -173,12 +194,13 @@ func (x *transactions) withPausedTables(tables []connectapi.TableStatus, obstacl
 		}
 	}
 
-	cause := fmt.Sprintf("it waits for table %s, which can't be written, so that transactions stay whole", obstacle.definition.Name)
 	for i := range tables {
 		switch s := &tables[i]; s.State {
 		case connectapi.TableFailed, connectapi.TablePaused, connectapi.TableDropped:
 		default:
-			s.State, s.Cause, s.NeedsLoad = connectapi.TablePaused, cause, false
+			if s.State == "" || x.queues.of(s.Topic).stage != resyncLoading {
+				s.State, s.Cause, s.NeedsLoad = state, cause, false
+			}
 		}
 	}
 	return tables

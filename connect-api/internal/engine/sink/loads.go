@@ -91,6 +91,9 @@ func (ld *loader) finishLoad(ctx context.Context) error {
 		ld.holdSwap()
 		return nil
 	}
+	if ld.table.staysInStep() {
+		return ld.leaveSwapToCommit(ctx)
+	}
 	return ld.swap(ctx)
 }
 

@@ -59,6 +59,11 @@ type queue struct {
 	// needsListing says that only a further commit can show whether the table is consistent with the others. It is not reported
 	// meanwhile, so the leader sends a barrier, whose commits list all tables.
 	needsListing bool
+
+	// These are for waybackresyncs.go.
+	staysInStep bool // see storedTable.staysInStep
+	stage       resyncStage
+	lastLoad    *announcedLoad // nil if the task has seen none in the topic
 }
 
 type queuedRecord struct {
@@ -94,7 +99,7 @@ func (qs *queueSet) isDue(q *queue) bool {
 	}
 
 	isVoid := *commit > qs.log.voidAfter && *commit < qs.log.voidBefore
-	return *commit <= qs.log.number && !isVoid || q.isBehind()
+	return *commit <= qs.log.number && !isVoid || q.isBehind() || q.stage == resyncLoading
 }
 
 func (qs *queueSet) of(topic string) *queue {
@@ -125,6 +130,7 @@ func (x *transactions) enqueue(origin connectapi.Origin, value []byte) error {
 	if t := x.dispatcher.topics[origin.Topic]; t != nil && t.failure != nil { // it is tried again
 		x.queues.resumeHeld()
 	}
+	x.noteLoad(q, origin, r)
 
 	size := len(value) + queuedOverhead
 	q.records = append(q.records, queuedRecord{Record: r, origin: origin, last: last, size: size})

@@ -2,7 +2,6 @@ package sink
 
 import (
 	"context"
-	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
@@ -18,7 +17,7 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		return err
 	}
 
-	s := &t.table.state
+	s, stopsForLoad := &t.table.state, t.table.stopsForLoad()
 	if s.Offset == tablestate.UnknownOffset || s.History != origin.History {
 		t.jump(origin, r)
 	} else if origin.Offset != s.Offset {
@@ -36,13 +35,15 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		return err
 	}
 
-	wasIdle, wasCurrent := t.writer.isIdle, s.IsCurrent()
+	wasIdle := t.writer.isIdle
 	t.writer.isIdle = false
 	if err := t.apply(ctx, origin.Offset, r); err != nil {
 		return err
 	}
-	if wasCurrent && t.holdsOthersForLoad(r) {
-		return &contract.BlockedError{Err: errors.New(adviseResync(s.Cause))}
+	if stopsForLoad {
+		if err := t.table.checkInStep(r); err != nil {
+			return err
+		}
 	}
 	t.writer.isDirty = true
 	if r.Kind == tablestream.Describe {

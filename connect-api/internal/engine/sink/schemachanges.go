@@ -29,6 +29,10 @@ type schemaChanger struct {
 
 // follow brings the table to the definition of a record that is no repeat, or makes it wait for a load.
 func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) error {
+	if err := sc.finishRenames(ctx); err != nil {
+		return err
+	}
+
 	d := r.Definition
 	if sc.table.state.IsDropped {
 		sc.table.state.IsDropped, sc.table.state.MovedTo = false, ""
@@ -110,6 +114,7 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 		return sc.archiveForSchemaChange(ctx)
 	}
 
+	sc.postponeRenames(&next)
 	step := contract.Step{From: old.Table(), Table: e.Next.Table()}
 	if len(step.Alterations()) == 0 {
 		sc.table.state = next
@@ -142,21 +147,24 @@ func (sc *schemaChanger) allowsFills(d *tablestream.Definition) bool {
 // A table of the way back must not need a load because it has waited for its user. Its only DDL renames columns, which can
 // be repeated unless another column takes the old name. Without DDL, the step can be a part of the source's transaction.
 func (sc *schemaChanger) beginAlter(ctx context.Context, step *contract.Step) (context.Context, error) {
-	renames, reusesName := false, false
-	for _, a := range step.Alterations() {
-		if a.From != nil && a.To != nil && a.From.Name != a.To.Name {
-			hasOldName := func(c contract.Column) bool { return c.ID != a.To.ID && strings.EqualFold(c.Name, a.From.Name) }
-			renames, reusesName = true, reusesName || slices.ContainsFunc(step.Table.Columns, hasOldName)
-		}
-	}
-
-	switch {
+	switch renames, reusesName := findRenames(step); {
 	case !sc.table.state.IsWayBack || reusesName:
 		return ctx, sc.table.guard(ctx)
 	case renames:
 		return ctx, nil
 	}
 	return sc.transactions.forRows(ctx, sc.table, false)
+}
+
+// findRenames reports whether a step renames a column, and whether another column then takes the old name.
+func findRenames(step *contract.Step) (renames, reusesName bool) {
+	for _, a := range step.Alterations() {
+		if a.From != nil && a.To != nil && a.From.Name != a.To.Name {
+			hasOldName := func(c contract.Column) bool { return c.ID != a.To.ID && strings.EqualFold(c.Name, a.From.Name) }
+			renames, reusesName = true, reusesName || slices.ContainsFunc(step.Table.Columns, hasOldName)
+		}
+	}
+	return renames, reusesName
 }
 
 // archiveForSchemaChange archives a table whose past rows can't get its new columns or key.

@@ -205,6 +205,19 @@ func TestTheStateOfAnAdoptedTable(t *testing.T) {
 	}
 }
 
+func TestAStateWithPostponedRenamesIsRead(t *testing.T) {
+	stored, err := os.ReadFile("testdata/state-v3-old-names.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got, err := tablestate.Decode(stored)
+
+	if err != nil || !got.HasOldNames || got.Live.Columns[0].Name == got.Live.Columns[0].Source {
+		t.Errorf("got %+v and %v", got, err)
+	}
+}
+
 func TestTheStateOfVersion3(t *testing.T) {
 	const path = "testdata/state-v3.json"
 	want := tablestate.State{

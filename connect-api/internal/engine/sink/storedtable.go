@@ -287,7 +287,7 @@ func (t *storedTable) newEncoder(name contract.Name, s *shapes.Shape, isStaged b
 
 // checkExistence notices if somebody has dropped or created the table.
 func (t *storedTable) checkExistence(ctx context.Context) error {
-	if q := t.transactions.memberFor(t); q != nil && q.isWritten { // Inspect would not see that write, which has checked it
+	if t.transactions.hasWritten(t) { // Inspect would not see that write, which has checked it
 		return nil
 	}
 

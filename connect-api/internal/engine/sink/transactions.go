@@ -25,6 +25,7 @@ import (
 //
 // A table that is being loaded is apart: no commit waits for it, and it is written on its own. It joins the
 // others when it has its indexes and has caught up with them. Any other table holds them back while it fails (blocking.go).
+// A table of the way back also holds them back during its resync (waybackresyncs.go).
 //
 // The task stores nothing about commits. It lets no offset pass a commit or its records until the target has them all, so the next
 // task meets a commit together with its records. A table then skips what it has already, by its stored state.
@@ -43,6 +44,7 @@ type transactions struct {
 	dispatcher *dispatcher
 	transactor contract.Transactor
 	queues     queueSet
+	resyncs    wayBackResyncs
 
 	current      *tablestream.Commit  // the last one that was begun; nil if there is none, or if it is void
 	firstCommit  *connectapi.Origin   // the first one that the target lacks, or nil
@@ -60,6 +62,7 @@ type transactions struct {
 func newTransactions(d *dispatcher, transactor contract.Transactor) *transactions {
 	d.transactions = &transactions{parts: d.parts, dispatcher: d, transactor: transactor}
 	d.transactions.queues = queueSet{parts: d.parts, byTopic: map[string]*queue{}}
+	d.transactions.resyncs = wayBackResyncs{loading: map[*queue]bool{}, announced: map[*queue]bool{}}
 	return d.transactions
 }
 
@@ -112,14 +115,20 @@ func (x *transactions) follow(ctx context.Context, isUrgent bool) error {
 	defer x.catalog.forgetPrefetched()
 
 	for {
+		if err := x.findResyncs(ctx); err != nil {
+			return err
+		}
+		if x.resyncs.hasChanged = false; x.resyncs.holdsTables() {
+			x.rewindMembers()
+		}
 		if err := x.passRecords(ctx); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(x.queues.pending, (*queue).isAwaited) {
-			return nil
-		}
 
 		switch {
+		case x.resyncs.hasChanged:
+		case x.resyncs.holdsTables(), slices.ContainsFunc(x.queues.pending, (*queue).isAwaited):
+			return nil
 		case x.isAtBoundary() && x.shouldCommit(isUrgent):
 			if err := x.commit(ctx); err != nil {
 				return err
@@ -257,6 +266,9 @@ func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err 
 	if t := x.dispatcher.topics[r.origin.Topic]; t != nil && t.isBusy() {
 		return false, nil
 	}
+	if x.resyncs.holdsTables() && q.stage != resyncLoading {
+		return false, nil
+	}
 	if q.firstTaken == nil && r.Commit != 0 {
 		q.firstTaken, x.touched = &r.origin, append(x.touched, q)
 	}
@@ -294,8 +306,14 @@ func (x *transactions) admit(t *topic, r *tablestream.Record) error {
 		return nil
 	}
 
-	// From the end of a round of ranges on, the old table gets no more changes.
 	q, mark := x.queues.of(t.partition.Topic), r.Ranges
+	if x.reviewStage(q, t.replica.table); q.stage == resyncLoading {
+		return x.admitToLoad(q, t.replica)
+	} else if q.stage == resyncStaged {
+		return nil
+	}
+
+	// From the end of a round of ranges on, the old table gets no more changes.
 	endsRanges := mark != nil && s.TakesRanges() && r.Generation == s.Generation &&
 		(mark.Step == tablestream.StepEnd || mark.Step == tablestream.StepReplay)
 	if s.IsJoining && !q.isNewMember || !s.IsCurrent() || endsRanges {
@@ -359,6 +377,13 @@ func (x *transactions) reviewMembership(q *queue, r queuedRecord) {
 		return
 	}
 
+	if x.reviewStage(q, t.replica.table); q.stage == resyncStaged {
+		x.dispatcher.holdRecord(t, r.origin) // after a rollback, the record makes the table a member again
+	}
+	if q.stage != noResync {
+		return
+	}
+
 	s := &t.replica.table.state
 	if !q.isApart {
 		if !s.IsCurrent() && t.replica.writer.isDirty {
@@ -406,6 +431,9 @@ func (x *transactions) commit(ctx context.Context) error {
 		failed = cmp.Or(failed, t)
 		return err
 	})
+	if err == nil {
+		failed, err = x.swapStaged(ctx)
+	}
 	if err != nil {
 		return x.dispatcher.fail(failed, err)
 	}
@@ -416,13 +444,6 @@ func (x *transactions) commit(ctx context.Context) error {
 		return x.dispatcher.fail(x.dispatcher.topics[x.members[written].partition.Topic], err)
 	}
 
-	for _, q := range x.members {
-		if q.isNewMember {
-			x.status.noteChange()
-		}
-		q.isMember, q.isNewMember = false, false
-		x.dispatcher.noteDurable(x.dispatcher.topics[q.partition.Topic])
-	}
 	for _, q := range x.touched {
 		q.firstTaken = nil
 		if q.needsListing && !q.isApart && q.listedIn > x.queues.log.missed && !x.othersMayBeAhead() {
@@ -430,12 +451,32 @@ func (x *transactions) commit(ctx context.Context) error {
 			x.status.noteChange()
 		}
 	}
+	for _, q := range x.members {
+		x.noteCommitted(ctx, q)
+	}
 	x.members, x.touched, x.firstCommit = x.members[:0], x.touched[:0], nil
 
 	if wasOpen { // the offsets move, and other tables may have waited
 		x.task.FlushAt(time.Now())
 	}
 	return nil
+}
+
+// noteCommitted is called for each member after a commit.
+func (x *transactions) noteCommitted(ctx context.Context, q *queue) {
+	t := x.dispatcher.topics[q.partition.Topic]
+	if q.stage == resyncStaged {
+		x.endResync(ctx, q, t.replica.table.name)
+	}
+	if s := &t.replica.table.state; s.HasOldNames && s.IsCurrent() { // the barrier lets it rename its columns
+		q.needsListing = true
+	}
+	if q.isNewMember {
+		x.status.noteChange()
+	}
+
+	q.isMember, q.isNewMember = false, false
+	x.dispatcher.noteDurable(t)
 }
 
 // renewHold keeps the offsets before all that is queued, and before the commits that the target lacks, with their records.
@@ -476,6 +517,8 @@ func (x *transactions) Revoked(ctx context.Context, partitions []connectapi.Topi
 		x.leaveTopic(tp)
 		if q := x.queues.byTopic[tp.Topic]; q != nil {
 			q.needed, q.firstTaken = tablestream.Position{}, nil
+			x.setStage(q, noResync)
+			delete(x.resyncs.announced, q)
 			delete(x.queues.byTopic, tp.Topic)
 		}
 	}

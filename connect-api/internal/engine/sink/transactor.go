@@ -42,6 +42,12 @@ func (x *transactions) memberFor(t *storedTable) *queue {
 	return nil
 }
 
+// hasWritten reports whether the target's open transaction has written a table. x may be nil.
+func (x *transactions) hasWritten(t *storedTable) bool {
+	q := x.memberFor(t)
+	return q != nil && q.isWritten
+}
+
 // enter returns a context with the target's transaction, and begins that if necessary.
 func (x *transactions) enter(ctx context.Context, q *queue) (context.Context, error) {
 	if x.open == nil {

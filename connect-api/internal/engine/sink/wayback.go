@@ -3,10 +3,12 @@ package sink
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/tablestate"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/follow"
 )
@@ -75,21 +77,54 @@ func adviseResync(cause string) string {
 		"If the new database has the right rows, run penstock pipeline resync for this table", cmp.Or(cause, "it lacks changes"))
 }
 
-// holdsOthersForLoad reports whether a table of the way back has to stop before a record that makes it need a load. The other
-// tables would otherwise go on without it until a user asks for the load, and show halves of transactions. A gap in the
-// source's stream is left out, since it usually stops all tables, which would then wait for each other.
-func (t *replica) holdsOthersForLoad(r *tablestream.Record) bool {
-	s := &t.table.state
-	if !s.IsWayBack || s.Phase() != follow.AwaitingLoad || t.transactions == nil || t.catalog.attacher() != nil {
-		return false
-	}
-	isGap := r.FollowsGap || r.Kind == tablestream.Invalid && !r.IsRewrite
-	return !isGap && r.Ranges == nil && !t.transactions.hasLaterLoad(t.table)
+// staysInStep reports whether the table is one of a running way back, which the other tables never go on without.
+func (t *storedTable) staysInStep() bool {
+	return t.exists && t.state.IsWayBack && t.transactions != nil && t.catalog.attacher() == nil
 }
 
-// retriesOnWayBack reports whether a table repeats a step that seems to call for a load, while the other tables wait. The
-// cause may pass: a table can look damaged while its user alters it.
-func (t *storedTable) retriesOnWayBack() bool {
-	isStreaming := t.state.IsWayBack && t.state.IsCurrent() && t.state.Phase() == follow.Streaming
-	return isStreaming && t.transactions != nil && !t.transactions.hasLaterLoad(t)
+// stopsForLoad reports whether the table has to fail where another table would note that it needs a load. All tables then
+// wait until the cause has passed, or until a user asks for a resync (waybackresyncs.go).
+func (t *storedTable) stopsForLoad() bool {
+	return t.staysInStep() && (t.state.IsCurrent() || t.state.IsHeld())
+}
+
+// checkInStep returns an error if a table lacks changes after a record.
+//
+// A restarted source may invalidate a table at a position that the table has passed, and leave out the changes that follow. So
+// an Invalid counts even as a repeat, unless a resync has given the table a later epoch.
+func (t *storedTable) checkInStep(r *tablestream.Record) error {
+	switch s := &t.state; {
+	case s.Phase() == follow.AwaitingLoad:
+		return &contract.BlockedError{Err: errors.New(adviseResync(s.Cause))}
+	case r.Kind == tablestream.Invalid && r.Definition.Epoch == s.Current().Epoch:
+		return &contract.BlockedError{Err: errors.New(adviseResync(r.Reason))}
+	}
+	return nil
+}
+
+// postponeRenames lets the columns of a next state keep their names if renaming them would commit half a transaction, as it
+// does in MySQL. Otherwise it adds the renames that were postponed before.
+func (sc *schemaChanger) postponeRenames(next *tablestate.State) {
+	old := sc.table.state.Live
+	if next.HasOldNames {
+		sc.designer.ResetNames(next.Live)
+	}
+
+	renames, reusesName := findRenames(&contract.Step{From: old.Table(), Table: next.Live.Table()})
+	wouldCommit := !sc.traits.HasAtomicDDL && sc.transactions.hasWritten(sc.table)
+	if next.HasOldNames = next.IsWayBack && wouldCommit && renames && !reusesName; next.HasOldNames {
+		next.Live.KeepNamesOf(old)
+	}
+}
+
+// finishRenames carries out the postponed renames before the first row of a later transaction. It can be repeated.
+func (sc *schemaChanger) finishRenames(ctx context.Context) error {
+	old, next := sc.table.state.Live, sc.table.state
+	if !next.HasOldNames || !next.IsCurrent() || sc.writer.buffer != nil || sc.transactions.hasWritten(sc.table) {
+		return nil
+	}
+
+	next.Live, next.HasOldNames = new(*old), false
+	sc.designer.ResetNames(next.Live)
+	return sc.table.change(ctx, next, old, sc.target.Alter)
 }

@@ -55,12 +55,8 @@ func (s swap) ownColumns(ctx context.Context, present *catalog.Table) (own []*ce
 
 // replaceKeeping replaces the rows of a table, and keeps the values that they have in some columns.
 func (s swap) replaceKeeping(ctx context.Context, c rowCopy, present *catalog.Table, own []*cells.Column) error {
-	saved, err := s.tableForSaving(ctx, present, own)
+	name, err := s.createSaved(ctx, present, own)
 	if err != nil {
-		return err
-	}
-	name := s.Quoted(saved)
-	if err := s.tx.ExecAll(ctx, slices.Insert(s.CreateTable(saved), 0, "DROP TABLE IF EXISTS "+name)...); err != nil {
 		return err
 	}
 
@@ -69,7 +65,7 @@ func (s swap) replaceKeeping(ctx context.Context, c rowCopy, present *catalog.Ta
 		quoted := s.DB.Dialect.Quote(column.Name)
 		kept.into, kept.from = append(slices.Clip(kept.into), quoted), append(slices.Clip(kept.from), "t."+quoted)
 	}
-	save := fmt.Sprintf("INSERT INTO %s SELECT %s FROM %s WHERE %s IS NOT NULL", // a unique index allows null in the key
+	save := fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %s WHERE %s IS NOT NULL", // a unique index allows null in the key
 		name, strings.Join(slices.Concat(c.key, kept.into[len(c.into):]), ", "), s.live, strings.Join(c.key, " IS NOT NULL AND "))
 	join := " JOIN " + name + " t ON " + strings.Join(c.keyMatches, " AND ")
 	insertKept, insertNew := s.insert(kept)+join, s.insert(c)+" LEFT"+join+" WHERE t."+c.key[0]+" IS NULL"
@@ -84,12 +80,15 @@ func (s swap) replaceKeeping(ctx context.Context, c rowCopy, present *catalog.Ta
 	if err := s.runAtomically(ctx, statements...); err != nil {
 		return err
 	}
-	return s.tx.ExecAll(ctx, "DROP TABLE "+name)
+	return s.runDDL(ctx, "DROP TABLE "+name)
 }
 
-// tableForSaving describes a table with the key of a prepared table, followed by some of its other columns.
-func (s swap) tableForSaving(ctx context.Context, present *catalog.Table, own []*cells.Column) (*replica.Table, error) {
+// createSaved creates a table with the key of a prepared table and some of its other columns, and returns its name in quotes.
+func (s swap) createSaved(ctx context.Context, present *catalog.Table, own []*cells.Column) (string, error) {
 	collations, err := catalog.Collations(ctx, s.tx, s.DB.Dialect, present.Name)
+	if err != nil {
+		return "", err
+	}
 	saved := &replica.Table{Name: replica.Name{Namespace: s.Table.Name.Namespace, Table: s.OwnName("old", s.Table.Name).Table}}
 
 	for _, c := range s.Table.Columns {
@@ -102,5 +101,7 @@ func (s swap) tableForSaving(ctx context.Context, present *catalog.Table, own []
 	for _, c := range own {
 		saved.Columns = append(saved.Columns, replica.Column{Name: c.Name, Native: s.typeLike(c, collations)})
 	}
-	return saved, err
+
+	name := s.Quoted(saved)
+	return name, s.runDDL(ctx, slices.Insert(s.CreateTable(saved), 0, "DROP TABLE IF EXISTS "+name)...)
 }

@@ -202,7 +202,7 @@ func (s swap) copyRows(ctx context.Context, found references) error {
 
 	switch class := sqldb.Classify(err); {
 	case err == nil:
-		return s.tx.ExecAll(ctx, "DROP TABLE "+s.staged)
+		return s.runDDL(ctx, "DROP TABLE "+s.staged)
 	case (class == sqldb.BadValue || class == sqldb.Constraint) && store.ExplainForeignKey(err) == nil:
 		return table.Reject(err)
 	}
@@ -212,7 +212,7 @@ func (s swap) copyRows(ctx context.Context, found references) error {
 // runAtomically runs statements that replace rows. In MySQL, an earlier statement that defines a table has ended the transaction of
 // the step. Without a new one, the table would be left empty if it refused a row.
 func (s swap) runAtomically(ctx context.Context, statements ...string) error {
-	if s.DB.Dialect.IsMySQL() {
+	if s.DB.Dialect.IsMySQL() && store.SharedTransactionOf(ctx) == nil {
 		statements = slices.Insert(statements, 0, "START TRANSACTION")
 	}
 	return s.withoutForeignKeys(ctx, s.tx, statements...)

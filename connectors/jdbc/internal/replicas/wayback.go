@@ -211,6 +211,47 @@ func (f *fitting) updateAll(column *cells.Column, constant string) string {
 	return update
 }
 
+// PrepareSwap runs the DDL for the swap of a table of the way back. The swap itself shares a transaction with other tables,
+// which DDL would commit in MySQL.
+func (r *Target) PrepareSwap(ctx context.Context, step *replica.Step) error {
+	return r.Define(ctx, step, func(tx *batches.Transaction) error {
+		f, err := r.fit(ctx, tx, step)
+		if err != nil {
+			return err
+		}
+		if err := tx.ExecAll(ctx, f.statements()...); err != nil || !r.DB.Dialect.IsMySQL() {
+			return err
+		}
+
+		present, err := r.Describe(ctx, tx, r.NameOf(f.table))
+		if err != nil {
+			return err
+		}
+		s := swap{Target: r, Step: &replica.Step{Table: f.table}, tx: tx}
+		own, err := s.ownColumns(ctx, present)
+		if err == nil && len(own) > 0 {
+			_, err = s.createSaved(ctx, present, own)
+		}
+		return err
+	})
+}
+
+// CleanUpSwap drops the tables that a swap has left after [Target.PrepareSwap].
+func (r *Target) CleanUpSwap(ctx context.Context, name replica.Name) error {
+	quote := r.DB.Dialect.QuoteTable
+	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
+		return tx.ExecAll(ctx, "DROP TABLE IF EXISTS "+quote(r.OwnName("new", name))+", "+quote(r.OwnName("old", name)))
+	})
+}
+
+// runDDL runs statements of a swap, unless they are left to [Target.PrepareSwap] and [Target.CleanUpSwap].
+func (s swap) runDDL(ctx context.Context, statements ...string) error {
+	if s.DB.Dialect.IsMySQL() && store.SharedTransactionOf(ctx) != nil {
+		return nil
+	}
+	return s.tx.ExecAll(ctx, statements...)
+}
+
 // lacksColumn reports whether a column of a table exists only in the sink.
 func lacksColumn(t *replica.Table, c replica.Column) bool {
 	return t.IsFallback && !t.IsStaged && c.Role != ""

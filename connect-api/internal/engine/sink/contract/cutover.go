@@ -54,7 +54,8 @@ type CutoverMark struct {
 	Removal string // the statement with which a user removes the mark
 }
 
-// Attacher is an [Adopter] that can have tables with [Table.IsFallback].
+// Attacher is an [Adopter] that can have tables with [Table.IsFallback]. If it is a [Transactor], Swap must use the
+// transaction in its context for such a table, even without atomic DDL.
 type Attacher interface {
 	// IsAttaching reports whether the tables that no pipeline has are equal to those of the source now.
 	IsAttaching() bool

@@ -1,6 +1,7 @@
 package shapes
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -71,4 +72,22 @@ func (ds *Designer) nameColumns(columns []Column) {
 		}
 		columns[i].Name = name
 	}
+}
+
+// KeepNamesOf gives the columns of a new shape the names that they have in an older one.
+func (s *Shape) KeepNamesOf(old *Shape) {
+	for i, c := range s.Columns {
+		if at := slices.IndexFunc(old.Columns, func(was Column) bool { return was.ID == c.ID }); at >= 0 {
+			s.Columns[i].Name = old.Columns[at].Name
+		}
+	}
+}
+
+// ResetNames names the columns of a new shape after those of the source.
+func (ds *Designer) ResetNames(s *Shape) {
+	s.Columns = slices.Clone(s.Columns)
+	for i := range s.SourceColumns() {
+		s.Columns[i].Name = ""
+	}
+	ds.nameColumns(s.Columns)
 }

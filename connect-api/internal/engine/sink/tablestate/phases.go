@@ -179,7 +179,7 @@ func (s *State) RefuseSwap(cause error) {
 	s.PostponeSwap(fmt.Sprintf("%.800s. Remove the obstacle in the target, or correct the row in the source", cause))
 }
 
-// PostponeSwap moves the table to the phase AwaitingSwap. The cause is empty if a one-off copy holds the swap back.
+// PostponeSwap moves the table to the phase AwaitingSwap. The cause is empty if the sink itself holds the swap back.
 func (s *State) PostponeSwap(cause string) {
 	s.Load, s.IsLoading, s.IsSwapRefused, s.Cause = nil, true, true, cause
 }
@@ -232,5 +232,5 @@ func (s *State) FailLoad(cause error, isSpoiled bool) {
 	s.IsRejected = !errclass.Is(cause, errclass.NeedsLoad) || s.FailedLoads >= maxFailedLoads
 }
 
-// IsHeld reports whether the table waits for the second step, and not because its target has refused the swap.
+// IsHeld reports whether the swap waits for the second step of a copy or for a commit of the way back, and was not refused.
 func (s *State) IsHeld() bool { return s.Phase() == follow.AwaitingSwap && s.Cause == "" }

@@ -72,6 +72,9 @@ type State struct {
 	// IsJoining says that a target which keeps transactions whole writes the table on its own, until it has caught up with the others.
 	IsJoining bool `json:"joining,omitempty"`
 
+	// HasOldNames says that a table of the way back has yet to follow the rename of a column.
+	HasOldNames bool `json:"old_names,omitempty"`
+
 	IsDropped bool   `json:"dropped,omitempty"`
 	MovedTo   string `json:"moved_to,omitempty"`
 }
