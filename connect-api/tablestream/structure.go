@@ -118,8 +118,9 @@ type Check struct {
 	Partition Name   `json:"partition,omitzero"`
 	Expression
 
-	IsNotValid bool   `json:"not_valid,omitempty"` // older rows may violate it
-	Comment    string `json:"comment,omitempty"`
+	IsNotValid  bool   `json:"not_valid,omitempty"`  // older rows may violate it
+	IsNoInherit bool   `json:"no_inherit,omitempty"` // it does not hold for the tables that inherit from this one
+	Comment     string `json:"comment,omitempty"`
 }
 
 // ForeignKey is a foreign key of the table.

@@ -16,7 +16,8 @@ const cutoverHelp = `Hands the SQL targets of a pipeline over to an application.
 
 It waits until the targets have caught up, and refuses to go on if the source is still being written. It then validates the
 constraints, sets the sequences, and ends the pipeline for good: it drops the replication slot, and Penstock's own tables and
-columns in the targets. It never changes the source's tables. After an interruption, run it again.`
+columns in the targets. Only the table _penstock_cutover stays there, which keeps pipelines away from the application's rows.
+The cutover never changes the source's tables. After an interruption, run it again.`
 
 // cutoverFlags are those that both commands for a cutover have.
 type cutoverFlags struct {

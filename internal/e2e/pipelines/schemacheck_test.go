@@ -64,10 +64,12 @@ func TestATableThatDiffersIsRebuiltUnlessThatLosesSomething(t *testing.T) {
 		CREATE TABLE early (id int NOT NULL, note text, kind text NOT NULL);
 		ALTER TABLE events ATTACH PARTITION early FOR VALUES FROM (0) TO (10); INSERT INTO events VALUES (1, 'kind', 'note');
 		CREATE TABLE animal (id int PRIMARY KEY, event int REFERENCES events, CHECK (id > 0) NO INHERIT);
-		CREATE TABLE cat (tag serial, PRIMARY KEY (id)) INHERITS (animal); INSERT INTO animal VALUES (1, 1); INSERT INTO cat VALUES (2, 1)`)
+		CREATE TABLE cat (tag serial, PRIMARY KEY (id)) INHERITS (animal); INSERT INTO animal VALUES (1, 1); INSERT INTO cat VALUES (2, 1);
+		CREATE INDEX ON ONLY events (kind); ALTER TABLE animal ADD CHECK (id > 5) NO INHERIT NOT VALID`)
 	copied.exec("ALTER TABLE events ADD mine int")
 
-	p.cutOver(1, "table public.early, because its columns are not in the order [id, note, kind], and only the target has [mine integer]")
+	p.cutOver(1, "table public.early, because its columns are not in the order [id, note, kind], and only the target has [mine integer]. "+
+		"The table can't be rebuilt, since that would discard")
 	copied.exec("ALTER TABLE events DROP mine")
 	p.expectNoDifference()
 
@@ -105,14 +107,15 @@ const reprintedInPostgres = `CREATE DOMAIN state AS varchar(9) CHECK (VALUE IN (
 func TestOnlyRealDifferencesOfTheSchemaAreNamed(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, _, copied := loadedMove(t, postgres, "full", reprintedInPostgres,
-		"CREATE TABLE odd (id int PRIMARY KEY, n int DEFAULT 1, CONSTRAINT own CHECK (n > 0) NO INHERIT)")
+		"CREATE TABLE odd (id int PRIMARY KEY, n int DEFAULT 1, CONSTRAINT own CHECK (n > 0) NO INHERIT)",
+		"CREATE FUNCTION twice(int) RETURNS int LANGUAGE sql IMMUTABLE AS 'select 2 * $1'; CREATE INDEX refused ON odd (twice(n))")
 	copied.exec("ALTER TABLE odd ALTER n SET DEFAULT 2; CREATE INDEX mine ON tasks (s)")
 
-	printed := p.cutOver(0, isIncomplete)
+	printed := p.cutOver(0, isIncomplete, "--allow-missing")
 
-	expectAll(t, printed, "only the source has [n integer DEFAULT 1", "NO INHERIT", "the source does not have index public.mine")
-	if count := strings.Count(printed, "Missing: "); count != 1 {
-		t.Errorf("the cutover lists %d objects, want 1", count)
+	expectAll(t, printed, "only the source has [n integer DEFAULT 1]", "lacks index refused", "the source does not have index public.mine")
+	if count := strings.Count(printed, "Missing: "); count != 3 {
+		t.Errorf("the cutover lists %d objects, want the table, the function and the index", count)
 	}
 }
 

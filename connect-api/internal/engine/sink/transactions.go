@@ -223,7 +223,8 @@ func (x *transactions) passRecords(ctx context.Context) error {
 			}
 		}
 
-		if len(q.records) == 0 && x.queues.isDue(q) && (x.open == nil || q.isAwaited()) {
+		canTake := !x.resyncs.holds(q) && (x.open == nil || q.isAwaited())
+		if len(q.records) == 0 && x.queues.isDue(q) && canTake {
 			x.task.Resume(q.partition)
 			q.cutOff = nil
 		}
@@ -266,7 +267,7 @@ func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err 
 	if t := x.dispatcher.topics[r.origin.Topic]; t != nil && t.isBusy() {
 		return false, nil
 	}
-	if x.resyncs.holdsTables() && q.stage != resyncLoading {
+	if x.resyncs.holds(q) {
 		return false, nil
 	}
 	if q.firstTaken == nil && r.Commit != 0 {

@@ -43,6 +43,9 @@ type wayBackResyncs struct {
 // holdsTables reports whether the tables that are not being loaded have to wait.
 func (w *wayBackResyncs) holdsTables() bool { return len(w.loading) > 0 }
 
+// holds reports whether a table has to wait.
+func (w *wayBackResyncs) holds(q *queue) bool { return w.holdsTables() && q.stage != resyncLoading }
+
 // announcedLoad is the first record of a load.
 type announcedLoad struct {
 	origin     connectapi.Origin

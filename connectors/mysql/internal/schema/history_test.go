@@ -40,8 +40,25 @@ func exampleRecord(t *testing.T) *Record {
 }
 
 func TestRecordMatchesGoldenFile(t *testing.T) {
-	const path = "testdata/record.json"
+	expectGolden(t, "testdata/record.json", exampleRecord(t))
+}
+
+func TestRecordOfAColumnThatReadsDefaultsMatchesGoldenFile(t *testing.T) {
 	record := exampleRecord(t)
+	record.DDL = "ALTER TABLE t ADD v INT AS (DEFAULT(n)) STORED"
+	c := catalogAfter(t, testMariaDB, "CREATE TABLE t (n INT DEFAULT 4)")
+
+	var err error
+	if record.Changes, err = c.Apply(testMariaDB.Parse(record.DDL, testSession)); err != nil {
+		t.Fatal(err)
+	}
+
+	expectGolden(t, "testdata/record-reads-defaults.json", record)
+}
+
+// expectGolden checks that a record is written as a file has it, and is read back from that file.
+func expectGolden(t *testing.T, path string, record *Record) {
+	t.Helper()
 
 	var got bytes.Buffer
 	if err := json.Indent(&got, append(record.Marshal(), '\n'), "", "  "); err != nil {

@@ -75,7 +75,7 @@ WHERE (i.indisvalid OR c.relkind = 'I') AND NOT c.relispartition`
 
 var structureChecks = `
 SELECT json_agg(json_build_object(
-	'name', k.conname, 'partition', tree.partition, 'sql', pg_get_expr(k.conbin, tree.oid),
+	'name', k.conname, 'partition', tree.partition, 'sql', pg_get_expr(k.conbin, tree.oid), 'no_inherit', k.connoinherit,
 	'columns', ` + columnNames("tree.oid", "k.conkey") + `, 'routines', ` + routinesOf("pg_constraint", "k.oid") + `,
 	'not_valid', NOT k.convalidated, 'comment', obj_description(k.oid, 'pg_constraint')) ORDER BY tree.place, k.conname)
 FROM tree JOIN pg_constraint k ON k.conrelid = tree.oid

@@ -20,6 +20,9 @@ type Expectation struct {
 	// DeferredKeys names the foreign keys that wait for the cutover, which has tried them already.
 	DeferredKeys []string
 
+	// RefusedIndexes names the indexes that the server has refused, which the cutover lists already.
+	RefusedIndexes []string
+
 	// HasOmissions is set if the cutover lists a part of the table that no replica can have.
 	HasOmissions bool
 
@@ -49,6 +52,8 @@ func (m *Manager) ExpectationFor(ctx context.Context, t *replica.Table) (*Expect
 
 	for _, o := range record.Objects {
 		switch {
+		case !o.IsDeferred && !o.IsDone && o.Kind.IsIndex():
+			e.RefusedIndexes = append(e.RefusedIndexes, o.Name)
 		case !o.IsDeferred:
 		case o.Kind == ddl.ForeignKey:
 			e.DeferredKeys = append(e.DeferredKeys, o.Name)

@@ -2,6 +2,7 @@ package fullschema
 
 import (
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -27,5 +28,18 @@ func TestStoredSchemaOfVersion1IsRead(t *testing.T) {
 	}
 	if _, err := decodeSchemaRecord(replica.Name{}, []byte(`{"version": 2}`)); err == nil {
 		t.Error("a later version is accepted")
+	}
+}
+
+func TestOptionalMembersOfAStoredSchemaAreRead(t *testing.T) {
+	text, err := os.ReadFile("testdata/schema-record-v1-optional.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	record, err := decodeSchemaRecord(replica.Name{}, text)
+
+	if err != nil || !slices.Equal(record.Uncomputed, []string{"price"}) || !record.Objects[0].IsNoInherit {
+		t.Errorf("got %+v and %v", record, err)
 	}
 }

@@ -54,7 +54,7 @@ func (r refusal) omission() tablestream.Omission {
 	}
 
 	switch {
-	case errors.Is(r.cause, errUncomputable), errors.Is(r.cause, errOtherValues):
+	case errors.Is(r.cause, errUncomputable), errors.Is(r.cause, errOtherValues), errors.Is(r.cause, errLabelOrder):
 		reason = r.cause.Error()
 	case r.isOfRows() && r.kind == ddl.NotNull:
 		reason = "some rows have null there, for example in the place of a value that the target can't hold"

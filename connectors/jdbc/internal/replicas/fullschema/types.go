@@ -32,7 +32,11 @@ const (
 // expressions as the source has.
 const LockTypes = "SELECT pg_advisory_xact_lock(8099000892030428011), set_config('search_path', 'pg_catalog', true)"
 
-var errOtherLabels = errors.New("PostgreSQL neither removes labels nor changes their order")
+var (
+	errOtherLabels = errors.New("PostgreSQL removes no labels")
+	errLabelOrder  = errors.New("its labels have another order, so its values sort differently. PostgreSQL can't move a label: " +
+		"create the type again in the target, and convert its columns")
+)
 
 // PrepareTypes implements [replica.Furnisher].
 func (m *Manager) PrepareTypes(ctx context.Context, t *replica.Table, s *tablestream.Structure) error {
@@ -58,8 +62,8 @@ func (m *Manager) prepareTypes(
 	}
 	for _, e := range extensions {
 		create := "CREATE EXTENSION IF NOT EXISTS " + d.Quote(e.Table) + " SCHEMA " + d.Quote(e.Namespace) + " CASCADE"
-		refused, err := m.changeType(ctx, "extension "+e.Table, e, func(ctx context.Context, tx *batches.Transaction) (bool, error) {
-			return false, tx.ExecAll(ctx, ddl.CreateSchema(e.Namespace), create)
+		refused, err := m.changeType(ctx, "extension "+e.Table, e, func(ctx context.Context, tx *batches.Transaction) (difference, err error) {
+			return nil, tx.ExecAll(ctx, ddl.CreateSchema(e.Namespace), create)
 		})
 		if refusals = append(refusals, refused...); err != nil {
 			return nil, err
@@ -83,7 +87,7 @@ func (m *Manager) prepareTypes(
 			}
 		}
 
-		prepare := func(ctx context.Context, tx *batches.Transaction) (bool, error) {
+		prepare := func(ctx context.Context, tx *batches.Transaction) (difference, err error) {
 			return prepareType(ctx, tx, was, u, mode)
 		}
 		refused, err := m.changeType(ctx, "type "+u.Name.String(), []any{was, u, mode}, prepare)
@@ -97,15 +101,15 @@ func (m *Manager) prepareTypes(
 // changeType changes a type or an extension in a transaction of its own. Tables that ask for the same change at the same time
 // share that transaction. inputs has all that the change depends on.
 func (m *Manager) changeType(
-	ctx context.Context, object string, inputs any, change func(context.Context, *batches.Transaction) (hasOtherLabels bool, err error),
+	ctx context.Context, object string, inputs any, change func(context.Context, *batches.Transaction) (difference, err error),
 ) ([]refusal, error) {
 	ctx = lockstep.Aside(ctx)
 	key, _ := json.Marshal(inputs) // texts and numbers always can be
 	result, err, _ := m.typeChanges.Do(string(key), func() (any, error) {
-		var hasOtherLabels bool
+		var difference error
 		cause, err := store.Attempt(ctx, m.InSeparateTransaction, func(tx *batches.Transaction) (err error) {
 			if err = tx.ExecAll(ctx, LockTypes); err == nil {
-				hasOtherLabels, err = change(ctx, tx)
+				difference, err = change(ctx, tx)
 			}
 			return err
 		})
@@ -114,8 +118,8 @@ func (m *Manager) changeType(
 		if cause != nil {
 			refusals = append(refusals, refusal{object: object, cause: cause})
 		}
-		if hasOtherLabels {
-			refusals = append(refusals, refusal{object: "the exact labels of " + object, cause: errOtherLabels})
+		if difference != nil {
+			refusals = append(refusals, refusal{object: "the exact labels of " + object, cause: difference})
 		}
 		return refusals, err
 	})
@@ -123,13 +127,13 @@ func (m *Manager) changeType(
 }
 
 // prepareType creates or alters a type. was has what the table's earlier structures have said about it.
-func prepareType(ctx context.Context, tx *batches.Transaction, was, u tablestream.UserType, mode typeMode) (hasOtherLabels bool, _ error) {
+func prepareType(ctx context.Context, tx *batches.Transaction, was, u tablestream.UserType, mode typeMode) (difference, _ error) {
 	const query = "SELECT typnotnull::text, COALESCE(obj_description(oid, 'pg_type'), '') FROM pg_type WHERE oid = to_regtype($1)"
 	d := sqldb.PostgreSQL
 	name := ddl.QuoteName(d, u.Name)
 	found, err := sqldb.Texts(ctx, tx, query, name)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 
 	var statements []string
@@ -140,28 +144,28 @@ func prepareType(ctx context.Context, tx *batches.Transaction, was, u tablestrea
 			"":                     "CREATE TYPE " + name + " AS " + u.SQL,
 		}[u.Kind]
 		if err := tx.ExecAll(ctx, ddl.CreateSchema(u.Name.Namespace), create); err != nil {
-			return false, err
+			return nil, err
 		}
 		found, mode = [][]string{{"", ""}}, followTypes
 	}
 
 	switch {
 	case u.Kind == tablestream.EnumType:
-		statements, hasOtherLabels, err = addLabels(ctx, tx, name, u.Labels)
+		statements, difference, err = addLabels(ctx, tx, name, u.Labels)
 	case u.Kind == tablestream.DomainType && mode == followTypes:
 		statements, err = followDomain(ctx, tx, was, u, found[0][0] == "true")
 	}
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if mode == followTypes && u.Comment != found[0][1] {
 		statements = append(statements, "COMMENT ON TYPE "+name+" IS "+ddl.QuoteText(d, u.Comment))
 	}
-	return hasOtherLabels, tx.ExecAll(ctx, statements...)
+	return difference, tx.ExecAll(ctx, statements...)
 }
 
-// addLabels returns the statements that give an enum the labels that it lacks, and whether it then differs from the wanted one.
-func addLabels(ctx context.Context, tx *batches.Transaction, name string, wanted []string) (statements []string, differs bool, _ error) {
+// addLabels returns the statements that give an enum the labels that it lacks, and how it then differs from the wanted one.
+func addLabels(ctx context.Context, tx *batches.Transaction, name string, wanted []string) (statements []string, difference, _ error) {
 	rows, err := sqldb.Texts(ctx, tx, "SELECT enumlabel FROM pg_enum WHERE enumtypid = $1::regtype ORDER BY enumsortorder", name)
 	labels := slices.Concat(rows...)
 
@@ -175,7 +179,19 @@ func addLabels(ctx context.Context, tx *batches.Transaction, name string, wanted
 		}
 		statements, labels = append(statements, statement), slices.Insert(labels, at, label)
 	}
-	return statements, !slices.Equal(labels, wanted), err
+	return statements, compareLabels(labels, wanted), err
+}
+
+// compareLabels returns how an enum that has all wanted labels differs from the wanted one, or nil.
+func compareLabels(labels, wanted []string) error {
+	shared := slices.DeleteFunc(slices.Clone(labels), func(label string) bool { return !slices.Contains(wanted, label) })
+	switch {
+	case !slices.Equal(shared, wanted):
+		return errLabelOrder
+	case len(labels) > len(wanted):
+		return errOtherLabels
+	}
+	return nil
 }
 
 // followDomain returns the statements that give a domain the constraints of the source. It drops only those that the source has had,

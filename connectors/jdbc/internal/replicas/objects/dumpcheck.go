@@ -82,13 +82,17 @@ func (c *dumpCheck) run(ctx context.Context, response *dbobjects.Response) (corr
 
 // report adds the mismatches to a response. An object or a plain index that a user has added only gets a warning.
 func (c *dumpCheck) report(response *dbobjects.Response) {
-	isInSource := map[string]bool{}
+	isInSource, isListed := map[string]bool{}, map[string]bool{}
 	for _, d := range c.source {
-		isInSource[d.Subject] = true
+		isInSource[d.Subject], isListed[d.Subject] = true, isListed[d.Subject] || c.isRefusedIndex(d)
 	}
 
 	var added []string
 	for _, m := range c.mismatches() {
+		if isListed[m.Subject] {
+			continue
+		}
+
 		table := c.tables[m.Table]
 		if !isInSource[m.Subject] && (table == nil || strings.HasPrefix(m.SQL, "CREATE INDEX ")) {
 			added = append(added, m.Subject)
@@ -105,6 +109,17 @@ func (c *dumpCheck) report(response *dbobjects.Response) {
 	if len(added) > 0 {
 		response.Warnings = append(response.Warnings, "the source does not have "+strings.Join(slices.Compact(added), ", "))
 	}
+}
+
+// isRefusedIndex reports whether a definition is that of a missing index, which the cutover lists with the server's reason.
+func (c *dumpCheck) isRefusedIndex(d dbobjects.Definition) bool {
+	table := c.tables[d.Table]
+	if _, exists := c.target[d.Key()]; exists || table == nil {
+		return false
+	}
+	return slices.ContainsFunc(table.RefusedIndexes, func(name string) bool {
+		return d.Kind == kindIndex && d.Name == name || d.Kind == kindConstraint && strings.HasSuffix(d.Name, " "+name)
+	})
 }
 
 // inherits reports whether a table has a parent. Unless it is rebuilt, its copy declares the inherited columns itself.

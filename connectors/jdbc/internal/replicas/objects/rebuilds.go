@@ -28,12 +28,52 @@ const sizeQuery = `SELECT sum(pg_total_relation_size(id))::bigint
 	FROM (SELECT $1::regclass AS id UNION SELECT relid FROM pg_partition_tree($1::regclass)) tree`
 
 // planRebuilds returns the rebuilds that may remove the mismatches and the refusals of rules. Parents precede their children.
-func (c *dumpCheck) planRebuilds(ctx context.Context, s *store.Store) (rebuilds []dbobjects.Object, _ error) {
-	isNeeded, isHarmful := map[replica.Name]bool{}, map[replica.Name]bool{}
+// It also returns why other tables are not rebuilt.
+func (c *dumpCheck) planRebuilds(
+	ctx context.Context, s *store.Store,
+) (rebuilds []dbobjects.Object, obstacles map[replica.Name]string, _ error) {
+	isNeeded, obstacles := c.findRebuilds()
+
+	var total int64
+	for _, d := range c.source {
+		if d.Kind != dbobjects.Table || d.Name != d.Table.Table || !isNeeded[d.Table] || obstacles[d.Table] != "" {
+			continue
+		}
+		table := c.tables[d.Table]
+		delete(isNeeded, d.Table)
+
+		var size int64
+		if err := c.tx.QueryRowContext(ctx, sizeQuery, s.Quoted(table.Table)).Scan(&size); err != nil {
+			return nil, nil, err
+		}
+		if total+size > maxRebuiltBytes {
+			obstacles[d.Table] = fmt.Sprintf("the rebuilt tables would have more than %d MiB", maxRebuiltBytes>>20)
+			continue
+		}
+
+		total += size
+		rebuilds = append(rebuilds, dbobjects.Object{Kind: sourcesDefinition, Identity: d.Subject, SQL: c.rebuildSQL(s, table)})
+	}
+	return rebuilds, obstacles, nil
+}
+
+// findRebuilds returns the tables that need a rebuild, and the harm that one would do to some tables.
+func (c *dumpCheck) findRebuilds() (isNeeded map[replica.Name]bool, obstacles map[replica.Name]string) {
+	isNeeded, obstacles = map[replica.Name]bool{}, map[replica.Name]string{}
+
+	// The target gives each partition the indexes of its table, even if the source has created them ON ONLY that table.
+	isAttached := map[string]bool{}
+	for _, d := range c.target {
+		isAttached[d.Subject] = isAttached[d.Subject] || d.Kind == "index attach"
+	}
+
 	for _, m := range c.mismatches() {
-		if table := c.tables[m.Table]; table != nil {
-			isNeeded[m.Table] = isNeeded[m.Table] || m.IsOfSchema
-			isHarmful[m.Table] = isHarmful[m.Table] || c.wouldLose(m, table)
+		table := c.tables[m.Table]
+		if table == nil {
+			continue
+		}
+		if isNeeded[m.Table] = isNeeded[m.Table] || m.IsOfSchema; !isAttached[m.Subject] && c.wouldLose(m, table) {
+			obstacles[m.Table] = "that would discard the target's version of " + m.Subject
 		}
 	}
 
@@ -42,28 +82,12 @@ func (c *dumpCheck) planRebuilds(ctx context.Context, s *store.Store) (rebuilds 
 		table := c.tables[d.Table]
 		isChanged[d.Subject] = d.IsOfSchema && (d.SQL == "" || table == nil || hasChosenColumns(table))
 		inheritsChanges := d.Kind == dbobjects.Table && slices.ContainsFunc(d.Needs, func(key string) bool { return isChanged[key] })
-		isHarmful[d.Table] = isHarmful[d.Table] || isChanged[d.Subject] || inheritsChanges
+		if isChanged[d.Subject] || inheritsChanges {
+			obstacles[d.Table] = "the pipeline changes or leaves out a part of it or of its parent"
+		}
 		isNeeded[d.Table] = isNeeded[d.Table] || d.Kind == dbobjects.Rule && c.isNamed[d.Subject] && table != nil
 	}
-
-	var total int64
-	for _, d := range c.source {
-		if d.Kind != dbobjects.Table || d.Name != d.Table.Table || !isNeeded[d.Table] || isHarmful[d.Table] {
-			continue
-		}
-		table := c.tables[d.Table]
-		delete(isNeeded, d.Table)
-
-		var size int64
-		if err := c.tx.QueryRowContext(ctx, sizeQuery, s.Quoted(table.Table)).Scan(&size); err != nil {
-			return nil, err
-		}
-		if total+size <= maxRebuiltBytes {
-			total += size
-			rebuilds = append(rebuilds, dbobjects.Object{Kind: sourcesDefinition, Identity: d.Subject, SQL: c.rebuildSQL(s, table)})
-		}
-	}
-	return rebuilds, nil
+	return isNeeded, obstacles
 }
 
 // hasChosenColumns reports whether a table keeps a column that the source does not have in that form.

@@ -23,6 +23,8 @@ type rehearsal struct {
 	tables   expectations
 	response dbobjects.Response
 	rebuilds []dbobjects.Object // that the first pass has planned for a second one
+
+	obstacles map[replica.Name]string // why other tables are not rebuilt
 }
 
 func (p postgreSQL) newRehearsal(ctx context.Context, request dbobjects.Request) (*rehearsal, error) {
@@ -78,12 +80,27 @@ func (h *rehearsal) tryLastSteps(ctx context.Context, r *restorer) error {
 	stored.Objects = slices.Concat(stored.Objects, corrections)
 	r.record.Rehearsed, r.record.Rebuilds = &stored, rebuilt
 
-	for i, gap := range h.response.Gaps {
-		if at := slices.IndexFunc(notRebuilt, func(other tablescan.SchemaGap) bool { return other.Object == gap.Object }); at >= 0 {
-			h.response.Gaps[i].Reason += ". The table can't be rebuilt, since " + notRebuilt[at].Reason
+	h.explainNotRebuilt(notRebuilt)
+	return err
+}
+
+// explainNotRebuilt adds to the difference of each table or partition why no rebuild has removed it.
+func (h *rehearsal) explainNotRebuilt(refusals []tablescan.SchemaGap) {
+	tables := map[string]replica.Name{} // by the objects of their gaps
+	for _, d := range h.request.Database.Definitions {
+		if d.Kind == dbobjects.Table {
+			tables[difference{}.gap(d.Subject).Object] = d.Table
 		}
 	}
-	return err
+	for _, refusal := range refusals {
+		h.obstacles[tables[refusal.Object]] = refusal.Reason
+	}
+
+	for i, gap := range h.response.Gaps {
+		if table, isTable := tables[gap.Object]; isTable && h.obstacles[table] != "" {
+			h.response.Gaps[i].Reason += ". The table can't be rebuilt, since " + h.obstacles[table]
+		}
+	}
 }
 
 // checkTables first gives partitions their own defaults and the names of their indexes, which are in the way of no change.
@@ -209,7 +226,7 @@ func (h *rehearsal) compareDumps(ctx context.Context, r *restorer) (corrections 
 		cause, err = store.TrySavepoint(ctx, r.tx, func() (err error) {
 			corrections, err = check.run(ctx, &h.response)
 			if err == nil && check.isWhole && h.rebuilds == nil {
-				h.rebuilds, err = check.planRebuilds(ctx, h.Store)
+				h.rebuilds, h.obstacles, err = check.planRebuilds(ctx, h.Store)
 			}
 			return err
 		})

@@ -176,6 +176,7 @@ func (d designer) addCheck(check tablestream.Check) {
 		o.Name = d.withTableName(o.Name)
 	}
 	o.Name, o.IsNotValid = d.fitLength(o.Name), check.IsNotValid
+	o.IsNoInherit = check.IsNoInherit && d.Dialect == sqldb.PostgreSQL
 	d.add(o)
 	d.addCommentOn(o, check.Comment)
 }

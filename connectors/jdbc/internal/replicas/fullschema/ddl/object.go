@@ -58,6 +58,7 @@ type Object struct {
 	IsConstraint bool   `json:"constraint,omitempty"` // of an index or its comment in PostgreSQL
 	Comment      string `json:"comment,omitempty"`    // in PostgreSQL
 	Collation    string `json:"collation,omitempty"`  // of a type in PostgreSQL
+	IsNoInherit  bool   `json:"no_inherit,omitempty"` // of a check in PostgreSQL
 
 	Sequence replica.Name `json:"sequence,omitzero"` // of a sequence or an identity in PostgreSQL
 	IsOwned  bool         `json:"owned,omitempty"`
@@ -81,7 +82,7 @@ func (o Object) Is(other Object) bool {
 // Equal reports whether two objects also have the same definition.
 func (o Object) Equal(other Object) bool {
 	return o.Is(other) && o.SQL == other.SQL && o.Comment == other.Comment && o.Collation == other.Collation &&
-		o.IsConstraint == other.IsConstraint && o.IsOwned == other.IsOwned
+		o.IsConstraint == other.IsConstraint && o.IsOwned == other.IsOwned && o.IsNoInherit == other.IsNoInherit
 }
 
 // Uses reports whether the object needs one of some columns.

@@ -61,10 +61,15 @@ func clauseInPostgreSQL(o Object, presentType string) string {
 		return "ALTER COLUMN " + name + " DROP DEFAULT, " + RetypeInPostgreSQL(o, presentType)
 	case o.Kind == NotNull:
 		return "ALTER COLUMN " + name + " SET NOT NULL"
-	case o.Kind == Check && o.IsNotValid:
-		return "ADD CONSTRAINT " + name + " CHECK (" + o.SQL + ") NOT VALID"
 	case o.Kind == Check:
-		return "ADD CONSTRAINT " + name + " CHECK (" + o.SQL + ")"
+		clause := "ADD CONSTRAINT " + name + " CHECK (" + o.SQL + ")"
+		if o.IsNoInherit {
+			clause += " NO INHERIT"
+		}
+		if o.IsNotValid {
+			clause += " NOT VALID"
+		}
+		return clause
 	case o.Kind.IsIndex() && o.IsConstraint:
 		return "ADD CONSTRAINT " + name + " " + o.SQL
 	}
