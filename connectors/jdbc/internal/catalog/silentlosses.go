@@ -31,7 +31,7 @@ SELECT EXISTS (SELECT 1 FROM information_schema.triggers
 // silentLossesInPostgreSQL asks whether a table or one of its partitions is unlogged, and whether it hides rows from the user.
 const silentLossesInPostgreSQL = `
 SELECT COALESCE(bool_or(relpersistence = 'u'), false), COALESCE(row_security_active(to_regclass($1)), false)
-FROM pg_class WHERE oid = to_regclass($1) OR oid IN (SELECT relid FROM pg_partition_tree(to_regclass($1)))`
+FROM pg_class WHERE oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree(to_regclass($1))) || to_regclass($1)::oid)`
 
 // warnOfSilentLosses warns if a table of PostgreSQL can lose changes without an error.
 func (t *Table) warnOfSilentLosses(ctx context.Context, db *sqldb.DB, status *connectapi.Status) error {

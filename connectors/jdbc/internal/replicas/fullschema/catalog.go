@@ -31,11 +31,15 @@ const (
 	factCollation = "column collation"
 )
 
+// isInTree is the condition for the rows of pg_class of the table $1 and its partitions. With OR or IN, the server would read
+// the catalog of all tables for each table.
+const isInTree = "oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree($1::regclass)) || $1::regclass::oid)"
+
 // Each row of these queries has the kind, the partition, the name and the value of a fact.
 const postgreSQLFactsQuery = `
 WITH tree AS (
 	SELECT oid, CASE WHEN oid = $1::regclass THEN '' ELSE relname::text END AS partition FROM pg_class
-	WHERE oid = $1::regclass OR oid IN (SELECT relid FROM pg_partition_tree($1::regclass))
+	WHERE ` + isInTree + `
 ), columns AS (
 	SELECT a.*, pg_get_expr(adbin, adrelid) AS expression FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 	WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped

@@ -155,7 +155,7 @@ func (m *Manager) planMoves(
 	ctx context.Context, tx *batches.Transaction, dropped []*replica.Table,
 ) (moves []nameChange, _ error) {
 	const movesQuery = `SELECT format('ALTER TABLE %s SET SCHEMA %I', oid::regclass, $2::text) FROM pg_class
-		WHERE oid = $1::regclass OR oid IN (SELECT relid FROM pg_partition_tree($1::regclass))`
+		WHERE ` + isInTree
 
 	rows, err := sqldb.Texts(ctx, tx, "SELECT nspname FROM pg_namespace WHERE starts_with(nspname, $1)", DroppedPrefix)
 	if err != nil {

@@ -398,7 +398,7 @@ func (m *Manager) rebuildInSQLite(ctx context.Context, tx *batches.Transaction, 
 // unsecuredQuery selects the statements that turn row level security on for the table $1 and its partitions, where it is off.
 const unsecuredQuery = `
 SELECT format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', oid::regclass) FROM pg_class
-WHERE NOT relrowsecurity AND (oid = $1::regclass OR oid IN (SELECT relid FROM pg_partition_tree($1::regclass)))`
+WHERE NOT relrowsecurity AND ` + isInTree
 
 // secureRows turns row level security on if the source of a table has it. It does not limit the sink, which owns the table. It is
 // never turned off, since a user may have come to rely on it.
