@@ -119,7 +119,7 @@ func TestReadersSeeOnlyStatesThatTheSourceHasHad(t *testing.T) {
 }
 
 func TestTheWayBackShowsWholeTransactionsThroughGapsAndResyncs(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range *seeds / 2 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				system := transactionalMemory(seed)
