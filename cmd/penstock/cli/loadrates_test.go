@@ -32,3 +32,12 @@ func TestProgressShowsTheRateAndTheTimeLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestATableShowsNoRowsUntilItsTargetHasReportedIt(t *testing.T) {
+	unreported := tableRow{TableState: api.TableState{State: api.TableLoading}}
+	empty := tableRow{TableState: api.TableState{State: api.TableLoading, Table: "orders"}}
+
+	if unreported.rowsCell() != "-" || empty.rowsCell() != "0" {
+		t.Errorf("got %q and %q, want - and 0", unreported.rowsCell(), empty.rowsCell())
+	}
+}

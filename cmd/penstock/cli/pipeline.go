@@ -250,7 +250,7 @@ func tablesTable(status api.PipelineStatus) *table {
 	var approvals []string
 	causes := statusCauses{}
 	for _, r := range rowsOf(status) {
-		t.add(r.name, r.target, r.State, r.describeRows(), describeLag(r.LagMillis), describeVerified(r.Verified), causes.cell(r))
+		t.add(r.name, r.target, r.State, r.rowsCell(), describeLag(r.LagMillis), describeVerified(r.Verified), causes.cell(r))
 		if r.NeedsApproval {
 			approvals = append(approvals, fmt.Sprintf("To approve the change of %s: penstock pipeline resume %s %s",
 				oneLine(r.name), status.Name, shellQuoted(oneLine(r.name))))

@@ -104,6 +104,14 @@ func (r tableRow) isWaiting() bool { return r.isLoading() && r.IsWaiting }
 
 func (r tableRow) isHalted() bool { return r.State == api.TableFailed || r.State == api.TablePaused }
 
+// rowsCell is like describeRows, but shows no number until the target has reported the table, as after a restart.
+func (r tableRow) rowsCell() string {
+	if r.isLoading() && r.Table == "" && r.Rows == 0 {
+		return "-"
+	}
+	return r.describeRows()
+}
+
 func (r tableRow) describeRows() string {
 	if r.isLoading() && r.ExpectedRows > r.Rows {
 		return fmt.Sprintf("%d of about %d", r.Rows, r.ExpectedRows)
