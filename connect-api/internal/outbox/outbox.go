@@ -17,6 +17,9 @@ const (
 	// FlushInterval is the shortest time between two flushes of buffers that are not full. A change after a quiet time
 	// is flushed at once.
 	FlushInterval = 5 * time.Millisecond
+
+	// backlogInterval counts instead for changes that are older than backlogAge. A flush costs the worker as much as hundreds of rows.
+	backlogInterval, backlogAge = 50 * time.Millisecond, 2 * time.Second
 )
 
 // Checkpoint is the state of a task after some records.
@@ -49,9 +52,10 @@ type Collector interface {
 
 // Outbox belongs to the goroutine that follows the log. Only Read is called by another one.
 type Outbox struct {
-	Current   *Buffer
-	Collector Collector // may be nil
-	FlushedAt time.Time // of the last call of Flush
+	Current     *Buffer
+	Collector   Collector // may be nil
+	FlushedAt   time.Time // of the last call of Flush
+	CommittedAt time.Time // of the last change since then, in its database; may be zero
 
 	options Options
 	flushed chan *Buffer // closed by Close
@@ -99,7 +103,7 @@ func (o *Outbox) Flush(ctx context.Context) error {
 	}
 
 	err := o.send(ctx, checkpoint)
-	o.FlushedAt = time.Now()
+	o.FlushedAt, o.CommittedAt = time.Now(), time.Time{}
 	return err
 }
 
@@ -119,7 +123,11 @@ func (o *Outbox) FlushIfDue(ctx context.Context, patience time.Duration) (time.D
 		return patience, nil
 	}
 
-	if left := FlushInterval - time.Since(o.FlushedAt); left > 0 && size < bufferBytes*3/4 {
+	interval := FlushInterval
+	if !o.CommittedAt.IsZero() && o.FlushedAt.Sub(o.CommittedAt) > backlogAge {
+		interval = backlogInterval
+	}
+	if left := interval - time.Since(o.FlushedAt); left > 0 && size < bufferBytes*3/4 {
 		return min(left, patience), nil
 	}
 	return patience, o.Flush(ctx)

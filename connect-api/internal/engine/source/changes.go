@@ -61,6 +61,7 @@ type ChangeWriter struct {
 func (w *ChangeWriter) At(place load.Place, index uint64, committed time.Time) {
 	out := w.out
 	out.isInTransaction, out.millis = true, committed.UnixMilli()
+	out.outbox.CommittedAt = committed
 	isOtherLog := out.enterLog(place)
 	out.at = tablestream.Position{out.fileOf(place), 2*place.Offset + 1, slotCount * index}
 	if isOtherLog {

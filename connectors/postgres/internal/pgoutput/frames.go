@@ -13,11 +13,6 @@ const (
 	bufferBytes   = 256 << 10
 	headerBytes   = 5             // of a frame: its type and its length
 	maxFrameBytes = 1<<30 + 1<<20 // the server can't build a larger one
-
-	// The server writes each message by itself. To read each by itself would cost more than all the rest. So after some
-	// small reads in quick succession, messages are left to gather for a moment.
-	gatherTime    = time.Millisecond
-	maxQuickReads = 4
 )
 
 // frameReader divides the bytes of a connection into the messages of PostgreSQL's protocol.
@@ -26,8 +21,7 @@ type frameReader struct {
 	buffer     []byte
 	start, end int // of the bytes in the buffer that were not returned yet
 
-	readAt     time.Time // when bytes have last come
-	quickReads int
+	readAt time.Time // when bytes have last come
 }
 
 // next returns the next frame, which is valid until the next call. Its type is 0 if it has not come within wait.
@@ -73,9 +67,6 @@ func (f *frameReader) makeRoom(size int) {
 }
 
 func (f *frameReader) read(deadline time.Time) error {
-	if f.quickReads >= maxQuickReads {
-		time.Sleep(gatherTime - time.Since(f.readAt))
-	}
 	if err := f.conn.SetReadDeadline(deadline); err != nil {
 		return err
 	}
@@ -84,14 +75,6 @@ func (f *frameReader) read(deadline time.Time) error {
 	if n == 0 {
 		return err
 	}
-	f.end += n
-
-	// A read over TLS returns one record of at most 16 KB, although more may be there.
-	const largeRead = 8 << 10
-	now := time.Now()
-	if f.quickReads++; n >= largeRead || now.Sub(f.readAt) > 3*gatherTime {
-		f.quickReads = 0
-	}
-	f.readAt = now
+	f.end, f.readAt = f.end+n, time.Now()
 	return nil
 }

@@ -160,6 +160,8 @@ func (t *Target) driverConfig(h host, parameters map[string]string) (*pgconn.Con
 		cfg.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
 			return pgproto3.NewFrontend(bufio.NewReaderSize(r, readBufferBytes), w)
 		}
+	} else {
+		cfg.DialFunc = gathering(cfg.DialFunc)
 	}
 
 	cfg.RuntimeParams = map[string]string{"application_name": t.Application, "client_encoding": "UTF8"}

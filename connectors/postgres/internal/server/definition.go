@@ -50,17 +50,17 @@ SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod, a.attcollation,
 		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum
 	), t.typtype = 'd',
 	a.attgenerated, CASE WHEN a.attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, c.description,
-	base.nspname, base.typname, base.typtype = 'e',
+	n.nspname, base.typname, base.typtype = 'e',
 	CASE WHEN a.attgenerated <> '' THEN (
 		SELECT string_agg(DISTINCT m[1], ' ') FROM regexp_matches(d.adbin::text, ':varattno (-?\d+)', 'g') m) END,
 	CASE WHEN a.attgenerated <> '' THEN ` + isHarmlessExpression + ` END
 FROM pg_attribute a
 JOIN pg_type t ON t.oid = a.atttypid
-LEFT JOIN LATERAL (
-	WITH RECURSIVE chain(oid) AS (SELECT t.oid UNION SELECT typbasetype FROM chain JOIN pg_type USING (oid))
-	SELECT n.nspname, b.typname, b.typtype FROM chain JOIN pg_type b USING (oid) JOIN pg_namespace n ON n.oid = b.typnamespace
-	WHERE b.typtype <> 'd' AND (b.oid < 16384 OR b.typtype = 'e' OR b.typtype = 'b' AND b.typcategory <> 'A')
-) base ON true
+LEFT JOIN pg_type base ON base.oid = CASE WHEN t.typtype <> 'd' THEN t.oid ELSE (
+		WITH RECURSIVE chain(oid) AS (SELECT t.oid UNION SELECT typbasetype FROM chain JOIN pg_type USING (oid))
+		SELECT oid FROM chain JOIN pg_type b USING (oid) WHERE b.typtype <> 'd') END
+	AND (base.oid < 16384 OR base.typtype = 'e' OR base.typtype = 'b' AND base.typcategory <> 'A')
+LEFT JOIN pg_namespace n ON n.oid = base.typnamespace
 LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
 LEFT JOIN pg_description c ON c.classoid = 'pg_class'::regclass AND c.objoid = a.attrelid AND c.objsubid = a.attnum
 WHERE a.attrelid IN (%s) AND a.attnum > 0 AND NOT a.attisdropped
