@@ -28,6 +28,7 @@ const (
 	KeyRange          = tableread.KeyRange
 	UnorderedKeyRange = tableread.UnorderedKeyRange // its rows should be read in the order of their pages
 	PageRange         = tableread.PageRange         // each bound is the number of a page. After belongs to it, and Last does not
+	SortedKeyRange    = tableread.SortedKeyRange    // its rows should be read in the order of their pages, and then sorted
 )
 
 // SnapshotSharer is a [RangeStream] whose tables without a key can have several readers. Their scans must be [HeapScan]s, and

@@ -173,8 +173,7 @@ type rangeSession struct {
 func (s rangeSession) Open(ctx context.Context, spec *tableread.RangeSpec, members []*tableread.Member) (*tableread.OpenTables, error) {
 	var scans []RangeScan
 	for _, m := range members {
-		v := source.Version{TableRef: source.TableRef{Name: m.Name, Number: m.Number}, Columns: m.Columns, Key: m.Key, Note: m.Note}
-		scan, err := s.RangeSession.Open(ctx, RangeTable{Version: versionOf(v), Place: Place(spec.Place), Details: m.Details, IsJoined: spec.Joined != nil})
+		scan, err := s.RangeSession.Open(ctx, rangeTableOf(spec, m))
 		if narrower, canNarrow := scan.Scan.(Narrower); canNarrow && err == nil && m.Projection != nil {
 			if condition := m.Projection.Prefilter(&m.Table, narrower.Dialect()); condition != "" {
 				err = narrower.Narrow(condition)
@@ -191,6 +190,11 @@ func (s rangeSession) Open(ctx context.Context, spec *tableread.RangeSpec, membe
 		return load.Place(place), err
 	}
 	return &tableread.OpenTables{Scans: convertAll(scans, RangeScan.forEngine), Begin: begin}, nil
+}
+
+func rangeTableOf(spec *tableread.RangeSpec, m *tableread.Member) RangeTable {
+	v := source.Version{TableRef: source.TableRef{Name: m.Name, Number: m.Number}, Columns: m.Columns, Key: m.Key, Note: m.Note}
+	return RangeTable{Version: versionOf(v), Place: Place(spec.Place), Details: m.Details, IsJoined: spec.Joined != nil}
 }
 
 func (s rangeSession) begin(ctx context.Context, r *load.ReadRequest, scans []RangeScan) (Place, error) {

@@ -26,4 +26,5 @@ const (
 	CallCreate    = contract.CallCreate
 	CallEndRanges = contract.CallEndRanges
 	CallFurnish   = contract.CallFurnish
+	CallRange     = contract.CallRange
 )

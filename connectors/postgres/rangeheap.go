@@ -103,7 +103,8 @@ func (s *rangeScan) SampleKeys(after []string) (none cdc.KeySample, _ error) {
 
 // prepareFor is called in the transaction of a chunk, before its query.
 func (s *rangeScan) prepareFor(c cdc.Chunk) error {
-	if hasCondition := c.After != nil || c.Last != nil || s.prefilter != ""; c.Kind == cdc.UnorderedKeyRange && hasCondition {
+	hasCondition := c.After != nil || c.Last != nil || s.prefilter != ""
+	if c.Kind == cdc.SortedKeyRange || c.Kind == cdc.UnorderedKeyRange && hasCondition {
 		return s.conn.PreferPageOrder()
 	}
 	return nil

@@ -31,7 +31,11 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	}
 
 	openRanges := func(ctx context.Context, status *cdc.Status) (cdc.RangeSession, error) {
-		return openRangeSession(ctx, s, status)
+		opened, err := openRangeSession(ctx, s, status)
+		if err != nil {
+			return nil, err
+		}
+		return groupSession{opened.(*rangeSession)}, nil
 	}
 	session := cdc.WithPlans(s.NewSession(openRanges, joinOver(s, unreported(), nil, s.Target.Connect)), openPlanner(s))
 	return objects.NewSession(s.Target, session), nil
@@ -74,13 +78,14 @@ func (s *rangeSession) Classify(err error) cdc.Failure { return classify(err) }
 
 func (s *rangeSession) End() error { return s.conn.Exec("ROLLBACK") }
 
-func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.RangeScan, _ error) {
+// newScan returns the scan of a table, which has yet to be planned.
+func (s *rangeSession) newScan(t cdc.RangeTable) (*rangeScan, error) {
 	var d rangeDetails
 	if err := json.Unmarshal(t.Details, &d); err != nil { // there are none if the table is gone
-		return none, tablescan.ErrChanged
+		return nil, tablescan.ErrChanged
 	}
 	if d.Server != s.conn.StartedAt() {
-		return none, cdc.ErrOtherLog
+		return nil, cdc.ErrOtherLog
 	}
 
 	table := &server.Table{
@@ -94,9 +99,16 @@ func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.Ran
 	for _, oid := range d.Partitions {
 		table.Partitions = append(table.Partitions, &server.Table{OID: oid})
 	}
-	scan := &rangeScan{tableScan: tableScan{conn: s.conn, table: table}, session: s, described: t, details: d}
+	return &rangeScan{tableScan: tableScan{conn: s.conn, table: table}, session: s, described: t, details: d}, nil
+}
 
-	err := scan.awaitTransactions(ctx)
+func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.RangeScan, _ error) {
+	scan, err := s.newScan(t)
+	if err != nil {
+		return none, err
+	}
+
+	err = scan.awaitTransactions(ctx)
 	if err == nil {
 		err = s.conn.InSnapshot(func(server.Visibility) error { return scan.plan() })
 	}
@@ -336,47 +348,53 @@ func (s *rangeScan) findAwaited() (reason string, err error) {
 // plan makes the capture and the chunker for the columns and rows that the stream has of the table. The session must be in a
 // transaction.
 func (s *rangeScan) plan() error {
-	v, settings, factory := s.described.Version, s.session.settings, s.session.factory
-	definitions, err := s.conn.Definitions(v.Number)
-	d := definitions[v.Number]
+	definitions, err := s.conn.Definitions(s.table.OID)
+	d := definitions[s.table.OID]
 	if d == nil {
 		return cmp.Or(err, server.ErrTableChanged)
 	}
 
+	if slices.ContainsFunc(d.Columns, func(c server.Column) bool { return c.Type >= server.FirstUserOID }) {
+		s.session.factory.ForgetTypes() // the labels of an enum may have changed
+	}
+	key, err := s.makeCapture(d)
+	if err != nil {
+		return err
+	}
+
+	filter, err := s.conn.RowFilterOf(s.details.Filter)
+	if err != nil {
+		return err
+	}
+	s.chunker, err = s.conn.NewChunker(s.table, d, key, filter, s.prefilter)
+	s.chunkRows = chunkRows(s.session.settings, s.table, d)
+	return err
+}
+
+// makeCapture checks that a definition has the stream's columns, and makes their capture. It returns the indexes of the key.
+func (s *rangeScan) makeCapture(d *server.Definition) (key []int, err error) {
+	v := s.described.Version
 	relation := &pgoutput.Relation{OID: v.Number, Schema: v.ID.Namespace, Name: v.ID.Name, Identity: pgoutput.IdentityFull}
 	indexes := map[string]int{}
 	for _, known := range v.Columns {
 		i := slices.IndexFunc(d.Columns, func(c server.Column) bool { return strconv.FormatInt(c.Number, 10) == known.ID })
 		if i < 0 || d.Columns[i].Name != known.Name {
-			return server.ErrTableChanged
+			return nil, server.ErrTableChanged
 		}
 
 		c := d.Columns[i]
 		indexes[c.Name] = i
 		column := pgoutput.Column{Name: c.Name, Type: c.Type, Modifier: c.Modifier, IsInIdentity: true}
 		relation.Columns = append(relation.Columns, column)
-		if c.Type >= server.FirstUserOID { // its labels may have changed
-			factory.ForgetTypes()
-		}
 	}
-
-	shape := withJSONArrays(shapes.Shape{Relation: relation, Definition: d}, v)
-	rules := settings.RulesFor(v.ID, shape.Names(), relational.Lineage{})
-	if s.capture, err = factory.NewCapture(s.conn, shape, rules); err != nil {
-		return err
-	}
-
-	var key []int
 	for _, name := range v.Key {
 		key = append(key, indexes[name])
 	}
-	filter, err := s.conn.RowFilterOf(s.details.Filter)
-	if err != nil {
-		return err
-	}
-	s.chunker, err = s.conn.NewChunker(s.table, d, key, filter, s.prefilter)
-	s.chunkRows = chunkRows(settings, s.table, d)
-	return err
+
+	shape := withJSONArrays(shapes.Shape{Relation: relation, Definition: d}, v)
+	rules := s.session.settings.RulesFor(v.ID, shape.Names(), relational.Lineage{})
+	s.capture, err = s.session.factory.NewCapture(s.conn, shape, rules)
+	return key, err
 }
 
 // order is empty for a table that has one range. Its pages are only valid within one snapshot, so they are no bounds.

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -46,6 +47,23 @@ type job struct {
 	pieces  chan heldPiece
 	report  Report
 	failure *Failure
+
+	// A job that was offered in a group has these. Its Targets are then those that have not stored it.
+	receipts   map[string]tablestream.Receipt
+	hasWritten bool
+}
+
+// newJob returns the job for a lease, which the worker renews from now on.
+func (w *Worker) newJob(ctx context.Context, a assignment) *job {
+	j := &job{
+		assignment: a,
+		ready:      make(chan struct{}),
+		cleared:    make(chan struct{}),
+		pieces:     make(chan heldPiece, copierBytes/PieceBytes+1),
+	}
+	j.ctx, j.cancel = context.WithCancel(ctx)
+	w.add(j)
+	return j
 }
 
 // awaitWriter returns when the copier's writer has begun with the job.
@@ -133,9 +151,7 @@ func (c *copier) readNext(ctx context.Context, running *sync.WaitGroup) error {
 		return err
 	}
 
-	j := &job{assignment: a, ready: make(chan struct{}), cleared: make(chan struct{}), pieces: make(chan heldPiece, copierBytes/PieceBytes+1)}
-	j.ctx, j.cancel = context.WithCancel(ctx)
-	c.add(j)
+	j := c.newJob(ctx, a)
 	c.continues.Store(a.Load)
 	c.jobs <- j
 	defer close(j.pieces)
@@ -165,6 +181,7 @@ func (c *copier) acquire(ctx context.Context) (assignment, error) {
 		Continues:       c.continues.Load(),
 		KnownSpec:       c.specID,
 		PassesSnapshots: true,
+		LeavesGroups:    c.Settings.takesGroups(),
 		TakesOnlyTiny:   c.Settings.Readers == 0 && c.index >= defaultCopiers(),
 	}
 	return call[assignment](ctx, c.Scheduler, opAcquire, request)
@@ -182,12 +199,14 @@ func (c *copier) read(j *job, running *sync.WaitGroup) *Failure {
 		return Fail(Released, err)
 	}
 
-	if c.ring == nil || c.ring.isSpoiled.Load() {
-		c.ring.retire()
-		c.ring = newRing()
-	}
 	request := j.Read
-	request.Ring, request.Offer = c.ring.address, j.offer
+	if request.Offer = j.offer; c.index != groupCopierIndex { // a group has more pieces than a ring has slots
+		if c.ring == nil || c.ring.isSpoiled.Load() {
+			c.ring.retire()
+			c.ring = newRing()
+		}
+		request.Ring = c.ring.address
+	}
 
 	var result readResult
 	err := c.source.request(j.ctx, encode(nil, opRead, request), func(data []byte) error {

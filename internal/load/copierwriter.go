@@ -3,6 +3,8 @@ package load
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -91,7 +93,7 @@ func (w *copierWriter) take(ctx context.Context, j *job) {
 // write passes the rows of a job to the targets, as soon as the scheduler allows that.
 func (w *copierWriter) write(j *job) (wantsMore bool, failure *Failure) {
 	if w.open = append(w.open, j); len(w.open) == 1 {
-		w.openedAt, w.outcome = time.Now(), outcome{Seconds: map[string]float64{}}
+		w.openedAt, w.outcome = time.Now(), outcome{Seconds: map[string]float64{}, HasWritten: j.hasWritten}
 		w.continues.CompareAndSwap(anyLoad, j.Load)
 		if failure := w.openTargets(j); failure != nil {
 			return false, failure
@@ -141,7 +143,9 @@ func (w *copierWriter) openTargets(j *job) *Failure {
 	for {
 		results, failure := w.sendToAll(j.ctx, encode(nil, opOpen, j.Table), openTimeout)
 		if failure == nil {
-			w.opened.Store(&openedOffer{commonOffer(j.Targets, results), j.Load, j.Targets})
+			offer := commonOffer(j.Targets, results)
+			offer.PrefersKeyOrder = slices.ContainsFunc(results, func(r writeResult) bool { return r.Offer.PrefersKeyOrder })
+			w.opened.Store(&openedOffer{offer, j.Load, j.Targets})
 		}
 
 		isEarly := failure != nil && failure.Kind == TargetBehind && !j.WasBehind && time.Since(w.openedAt) < readyPatience
@@ -160,6 +164,7 @@ func (w *copierWriter) commit(ctx context.Context) {
 	}
 
 	w.outcome.Receipts = map[string]tablestream.Receipt{}
+	maps.Copy(w.outcome.Receipts, first.receipts)
 	for i, target := range first.Targets {
 		results[i].Receipt.Replaced = append(results[i].Receipt.Replaced, w.conditions...)
 		w.outcome.Receipts[target] = results[i].Receipt

@@ -30,6 +30,8 @@ type Offer struct {
 	// Exact says that they take the vectors of [columns.NewExactVector], which a table without a key needs for its hashes.
 	Exact bool `json:"exact,omitempty"`
 
+	PrefersKeyOrder bool `json:"key_order,omitempty"` // one of them is much faster with sorted rows
+
 	Obstacle string `json:"obstacle,omitempty"` // why they take no other; may be empty
 }
 

@@ -72,6 +72,15 @@ func (s *Scheduler) Serve(ctx context.Context, request []byte) ([]byte, error) {
 	switch m.op {
 	case opAcquire:
 		return handle(m, func(r leaseRequest) (assignment, error) { return s.acquire(ctx, r), nil })
+	case opAcquireGroup:
+		return handle(m, func(r leaseRequest) ([]assignment, error) { return s.acquireGroup(ctx, r), nil })
+	case opReturnGroup:
+		return handle(m, func(all []outcome) (struct{}, error) {
+			for _, o := range all {
+				s.takeBack(o)
+			}
+			return struct{}{}, nil
+		})
 	case opClear:
 		return handle(m, func(c clearance) (verdict, error) { return s.clear(ctx, c), ctx.Err() })
 	case opHashes:
@@ -123,7 +132,7 @@ func (s *Scheduler) acquire(ctx context.Context, request leaseRequest) (a assign
 		if request.TakesOnlyTiny {
 			l = s.chooseTiny(request.Continues != 0, now)
 		} else if request.Copier < s.copiersOf(request.Worker, now) {
-			l = s.choose(copierID{request.Worker, request.Copier}, request.Continues, now)
+			l = s.choose(request, now)
 		}
 		if l != nil && l.shared != nil && !request.PassesSnapshots {
 			l = nil
@@ -163,18 +172,18 @@ func (s *Scheduler) copiersOf(worker string, now time.Time) int {
 // A small table goes first if all copiers are busy with far larger ones. Otherwise a copier stays with its load until it commits. It
 // then takes the oldest load of those targets that have the fewest copiers, so that few tables are loaded at once, and a slow target
 // does not get all copiers.
-func (s *Scheduler) choose(copier copierID, continues int64, now time.Time) (best *load) {
-	copiers, fewestServed := s.countCopiers(copier)
+func (s *Scheduler) choose(request leaseRequest, now time.Time) (best *load) {
+	copiers, fewestServed := s.countCopiers(copierID{request.Worker, request.Copier})
 	hasFewerCopiers := func(l, than *load) bool {
 		return than == nil || len(copiers[l.targetsKey()]) < len(copiers[than.targetsKey()])
 	}
 
 	var continued, large, smallest *load
 	for _, l := range s.begun {
-		if !s.hasWork(l, now) {
+		if l.isForGroup && request.LeavesGroups || !s.hasWork(l, now) {
 			continue
 		}
-		if l.id == continues {
+		if l.id == request.Continues {
 			continued, fewestServed = l, min(fewestServed, l.size())
 		}
 		if l.isSmall() && s.hasFreeRange(l) && (smallest == nil || l.size() < smallest.size()) {
@@ -200,7 +209,8 @@ func (s *Scheduler) chooseTiny(hasSessions bool, now time.Time) (first *load) {
 	const maxRows = 10 * tinyRows
 	count := 0
 	for _, l := range s.begun {
-		if l.size() < maxRows && l.SplitRows == 0 && !l.hasVectors() && s.hasWork(l, now) && s.hasFreeRange(l) {
+		isTiny := l.size() < maxRows && l.SplitRows == 0 && !l.hasVectors()
+		if isTiny && !l.isForGroup && s.hasWork(l, now) && s.hasFreeRange(l) {
 			if first, count = cmp.Or(first, l), count+1; hasSessions || count >= minTinyTables {
 				return first
 			}
@@ -266,7 +276,7 @@ func (s *Scheduler) grant(l *load, request leaseRequest, now time.Time) assignme
 	s.leases[le.id], le.rate = le, s.settings.RowsPerSecond
 	l.leases++
 	if !l.isTried {
-		l.isTried, s.reviewAt = true, time.Time{}
+		l.isTried, l.isForGroup, s.reviewAt = true, false, time.Time{}
 	}
 
 	a := assignment{

@@ -14,7 +14,7 @@ import (
 var (
 	firstSeed  = flag.Uint64("first", 0, "the first seed of the model")
 	seeds      = flag.Uint64("seeds", 200, "how many seeds the model has")
-	largeSeeds = flag.Uint64("large", 40, "how many of those also run with large ranges and shared snapshots")
+	largeSeeds = flag.Uint64("large", 20, "how many of those also run with large ranges and shared snapshots, and with groups")
 )
 
 // TestLoadsConvergeUnderChangesAndKills checks each row that reaches a target, and each table whose load ends.
@@ -36,6 +36,13 @@ func TestLoadsConvergeUnderChangesAndKills(t *testing.T) {
 				runModel(w)
 			})
 		})
+		t.Run(fmt.Sprint(seed, " with groups"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, seed)
+				w.createGroup()
+				runModel(w)
+			})
+		})
 	}
 }
 
@@ -52,7 +59,12 @@ func runModel(w *world) {
 	w.faults = 30 + w.random.IntN(200)
 	settings := Settings{Readers: w.random.IntN(6), BacklogBytes: int64(w.random.IntN(3) * 5), MaxRangeTime: DefaultRangeTime}
 	w.start(w.runSinks)
-	task, workers := w.start(w.runTask), []*process{w.startWorker("0", settings), w.startWorker("1", settings)}
+	task := w.start(w.runTask)
+	if len(w.tables) > minGroupTables {
+		settings.Readers = 0
+		w.await("all loads are queued", func() bool { return w.passed == len(w.log) })
+	}
+	workers := []*process{w.startWorker("0", settings), w.startWorker("1", settings)}
 
 	for range steps {
 		var n int
@@ -254,4 +266,29 @@ func TestLargeRangesFillWholeTurnsOfTheReaders(t *testing.T) {
 			t.Errorf("%+v gets %d ranges", c, got)
 		}
 	}
+}
+
+func (w *world) createGroup() {
+	for i := range minGroupTables {
+		w.create(fmt.Sprint("tiny", i), i).isKeyless = i%3 == 0
+	}
+}
+
+func TestTinyTablesAreReadOnceForATargetWithGroupsAndOneWithout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.addTarget("lake", true)
+		w.addTarget("sql", false)
+		w.createGroup()
+		w.start(w.runSinks)
+		w.start(w.runTask)
+		w.await("all loads are queued", func() bool { return w.passed == len(w.log) })
+
+		w.startWorker("0", Settings{})
+		w.await("all targets have all tables", w.isSettled)
+
+		if rows := minGroupTables * (minGroupTables - 1) / 2; w.groupedRanges != minGroupTables || w.readRows != rows {
+			t.Errorf("%d tables were written in groups, and %d of %d rows were read", w.groupedRanges, w.readRows, rows)
+		}
+	})
 }

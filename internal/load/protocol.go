@@ -41,6 +41,12 @@ const (
 	opColumns op = "columns"
 	opNative  op = "native"
 
+	// These are for groups of tables, in the scheduler, a reader and a writer (groups.go).
+	opAcquireGroup op = "claim-group"
+	opReturnGroup  op = "return-group"
+	opReadAhead    op = "read-ahead"
+	opWriteGroup   op = "write-group"
+
 	// A copier sends these to a writer.
 	opOpen     op = "open"
 	opRows     op = "rows"
@@ -58,10 +64,10 @@ type message struct {
 
 // Rows are some rows of a range.
 type Rows struct {
-	Data         []byte
-	Format       Format // empty: InRows
-	HasOriginals bool   // of encoded rows, as in a block; see [tablestream.Header]
-	Count        int    // of native rows
+	Data         []byte `json:"data"`
+	Format       Format `json:"-"`                   // empty: InRows
+	HasOriginals bool   `json:"originals,omitempty"` // of encoded rows, as in a block; see [tablestream.Header]
+	Count        int    `json:"-"`                   // of native rows
 }
 
 func (m message) hasRows() bool {
@@ -185,6 +191,7 @@ type leaseRequest struct {
 	Continues int64 `json:"continues,omitempty"` // the load for which the copier's writers are open
 	KnownSpec int64 `json:"known_plan,omitempty"`
 
+	LeavesGroups    bool `json:"leaves_groups,omitempty"` // to the groupCopier of its worker
 	TakesOnlyTiny   bool `json:"only_tiny,omitempty"`
 	PassesSnapshots bool `json:"snapshots,omitempty"` // workers of earlier releases would drop [ReadRequest.Snapshot]
 }

@@ -202,6 +202,9 @@ func (s *ReaderSession) Scan(ctx context.Context, request []byte, send func([]by
 	if err != nil {
 		return nil, err
 	}
+	if m.op == opReadAhead {
+		return handle(m, func(requests []ReadRequest) ([]bool, error) { return readAhead(ctx, s.Reader, requests) })
+	}
 	if m.op != opRead {
 		return nil, fmt.Errorf("a reader has no operation %.40q", m.op)
 	}

@@ -119,11 +119,12 @@ type load struct {
 	table *table
 	id    int64 // changes when its open commits can't go on
 
-	isEnded  bool
-	isTried  bool // a copier has had a range of it
-	leases   int
-	splitter *lease // that is finding the end of the next range
-	version  int64  // of the journal, which must be stored before a range is written (I2)
+	isEnded    bool
+	isTried    bool // a copier has had a range of it
+	isForGroup bool // see formGroup
+	leases     int
+	splitter   *lease // that is finding the end of the next range
+	version    int64  // of the journal, which must be stored before a range is written (I2)
 
 	rangeRows, hint int   // for the next range; see ReadRequest
 	largeRows       int64 // see LargeRanges.MaxRows
@@ -460,7 +461,7 @@ func (s *Scheduler) beginQueued(now time.Time, stream Stream) (err error) {
 
 // beginSome begins up to so many loads of a queue, and returns the rest.
 func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream Stream) (_ []*load, err error) {
-	var postponed []*load
+	var postponed, begun []*load
 	for ; len(queue) > 0 && count > 0 && err == nil; queue = queue[1:] {
 		switch l := queue[0]; {
 		case l.isEnded:
@@ -469,9 +470,16 @@ func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream St
 		default:
 			if err = s.begin(l, now, stream); l.Generation == 0 && !l.isEnded {
 				postponed = append(postponed, l)
+			} else if !l.isEnded {
+				begun = append(begun, l)
 			}
 			count--
 		}
+	}
+	s.formGroup(begun)
+	s.begun = append(s.begun, slices.DeleteFunc(begun, func(l *load) bool { return l.isEnded })...)
+	if len(begun) > 0 {
+		s.wake()
 	}
 
 	if len(postponed) == 0 {
@@ -497,9 +505,7 @@ func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 		l.useSingleRange()
 	}
 
-	s.begun = append(s.begun, l)
 	s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepBegin})
-	s.wake()
 	return nil
 }
 
@@ -537,7 +543,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 		return
 	}
 	if isStalled := s.wastesSnapshot(l, now); isStalled || l.isSpoiled() {
-		l.avoidsSharing = l.avoidsSharing || isStalled
+		l.avoidsSharing = l.avoidsSharing || isStalled && l.problem.Kind != "" // else it has only waited for its turn
 		s.beginAgain(l, now)
 		return
 	}

@@ -50,6 +50,9 @@ func (w *Worker) Run(ctx context.Context) {
 	for index := range cmp.Or(w.Settings.Readers, copiersOfTinyTables) {
 		running.Go(func() { newCopier(w, index).run(ctx) })
 	}
+	if w.Settings.takesGroups() {
+		running.Go(func() { newGroupCopier(w).run(ctx) })
+	}
 
 	const renewalInterval = 500 * time.Millisecond
 	for wait.Sleep(ctx, renewalInterval) {
@@ -112,16 +115,23 @@ func (w *Worker) add(j *job) {
 
 // giveBack returns the leases of some jobs. If that fails, they expire.
 func (w *Worker) giveBack(ctx context.Context, jobs []*job, o outcome) {
-	const timeout = 5 * time.Second
 	o.Reports = map[int64]Report{}
 	for _, j := range jobs {
 		o.Reports[j.Lease] = j.report
+	}
+	w.endJobs(ctx, jobs, opReturn, o)
+}
+
+// endJobs forgets some jobs, after it has sent the message that returns their leases.
+func (w *Worker) endJobs(ctx context.Context, jobs []*job, o op, body any) {
+	const timeout = 5 * time.Second
+	for _, j := range jobs {
 		j.cancel()
 	}
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	if _, err := call[struct{}](ctx, w.Scheduler, opReturn, o); err != nil {
+	if _, err := call[struct{}](ctx, w.Scheduler, o, body); err != nil {
 		w.Log.Debug("ranges of a load could not be returned", "error", err)
 	}
 

@@ -29,10 +29,11 @@ type world struct {
 	random *rand.Rand
 	faults int // one step in so many fails; 0: none does
 
-	log      []entry
-	tables   map[string]*sourceTable
-	readRows int
-	reads    struct{ now, most int }
+	log           []entry
+	tables        map[string]*sourceTable
+	readRows      int
+	groupedRanges int // that a writer has stored in a group
+	reads         struct{ now, most int }
 
 	snapshots   map[string]map[int]int // the shared ones that are open; nil if the source can't share any
 	yieldsAfter int                    // a read gives way to DDL after so many rows; 0: never
@@ -316,6 +317,20 @@ func (r *reader) Read(_ context.Context, request *ReadRequest, out *Output) (Rep
 	return Report{}, err
 }
 
+// ReadAhead takes most tables. Their rows are read afterwards, which is as valid a time.
+func (r *reader) ReadAhead(_ context.Context, requests []ReadRequest) (isAhead []bool, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.fails() {
+		return nil, errAway
+	}
+
+	for range requests {
+		isAhead = append(isAhead, r.faults == 0 || r.random.IntN(8) > 0)
+	}
+	return isAhead, nil
+}
+
 func (r *reader) read(request *ReadRequest) (start Start, rows []row, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -597,6 +612,26 @@ func (w *writer) Commit(context.Context) (receipt tablestream.Receipt, err error
 		}
 	}
 	return receipt, nil
+}
+
+// WriteGroup stores nothing in a lake.
+func (w *writer) WriteGroup(ctx context.Context, ranges []WholeRange) ([]GroupResult, error) {
+	results := make([]GroupResult, len(ranges))
+	for i, r := range ranges {
+		if failure := failureOf(w.Open(ctx, r.Table), TargetFailed); failure != nil || w.target.isLake || w.fails() {
+			results[i].IsBehind = failure != nil && failure.Kind == TargetBehind
+			continue
+		}
+
+		for _, rows := range r.Pieces {
+			w.Add(ctx, r.Number, rows)
+		}
+		w.EndRange(ctx, RangeEnd{Number: r.Number})
+		receipt, _ := w.Commit(ctx)
+		results[i].Receipt = &receipt
+		w.groupedRanges++
+	}
+	return results, nil
 }
 
 func (w *writer) Discard() {}

@@ -112,6 +112,8 @@ func serveWriter(ctx context.Context, w Writer, m message) ([]byte, error) {
 			receipt, err := w.Commit(ctx)
 			return writeResult{Receipt: receipt, Failure: failureOf(err, TargetFailed)}, nil
 		})
+	case opWriteGroup:
+		return handle(m, func(ranges []WholeRange) ([]GroupResult, error) { return writeGroup(ctx, w, ranges) })
 	case opDiscard:
 		w.Discard()
 		return []byte("{}"), nil

@@ -252,6 +252,7 @@ func TestAFrozenWorkerGivesUpItsSlotAndItsLocks(t *testing.T) {
 		"source without plugins": (*cluster).freezeSourceWithoutItsPlugins,
 		"source with plugins":    (*cluster).freezeSourceWithItsPlugins,
 		"target":                 (*cluster).freezeTargetInATransaction,
+		"target in a group":      (*cluster).freezeTargetInAGroup,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -263,4 +264,21 @@ func TestAFrozenWorkerGivesUpItsSlotAndItsLocks(t *testing.T) {
 			c.expectProgress("the worker has woken up")
 		})
 	}
+}
+
+// freezeTargetInAGroup freezes the target's worker and its plugins after a group has locked its states. Only a group has that timeout.
+func (c *cluster) freezeTargetInAGroup() {
+	worker := c.workerOf("shop.copy")
+	c.expectProgress("the tasks were shared out")
+	c.target.exec(`CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS
+			'BEGIN PERFORM pg_sleep(1.5) WHERE current_setting(''statement_timeout'') = ''2s''; RETURN NULL; END';
+		CREATE TRIGGER slow AFTER UPDATE ON t FOR EACH ROW WHEN (NEW.n < 0) EXECUTE FUNCTION linger()`)
+
+	c.source.exec("UPDATE t SET n = -1 WHERE id = 0")
+	c.awaitTargetSession("wait_event = 'PgSleep'")
+	thaw := c.freeze(withPlugins(worker)...)
+	c.awaitTargetSession("state = 'idle in transaction'")
+
+	c.expectProgress("the target's worker has frozen in a group")
+	thaw()
 }

@@ -64,7 +64,61 @@ func TestAGroupWhoseConnectionBreaksInItsCommitIsWrittenOnce(t *testing.T) {
 			p.once()
 
 			target.expectRows("SELECT last_value FROM commits", "2")
-			target.expectRows("SELECT "+forEachTable(0, "(SELECT count(*) FROM # WHERE n = 1)", ", "), "1,1,1,1,1,1")
+			target.expectRows("SELECT "+forEachTable(0, "(SELECT count(*) FROM # WHERE n = 1) AS #", ", "), "1,1,1,1,1,1")
 		})
 	}
+}
+
+// The tables are too different for one way: some are loaded in the group, and some are left out of it by either side.
+func TestTinyTablesOfAllKindsAreLoadedAndChangedInGroups(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec(forEachTable(0, "CREATE TABLE # (id int PRIMARY KEY, n int UNIQUE); INSERT INTO # VALUES (1, 1), (2, 2), (3, NULL)", ";"))
+	db.exec(`CREATE TABLE "No Rows" (id int PRIMARY KEY);
+		CREATE TABLE twins (n int); ALTER TABLE twins REPLICA IDENTITY FULL; INSERT INTO twins VALUES (7), (7);
+		CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF parts DEFAULT;
+		INSERT INTO parts VALUES (5);
+		CREATE TABLE unanalyzed (id int PRIMARY KEY) WITH (autovacuum_enabled = off);
+		INSERT INTO unanalyzed SELECT generate_series(1, 20000);
+		CREATE TABLE packed (id int PRIMARY KEY, page text);
+		INSERT INTO packed SELECT n, repeat('x', 500000) FROM generate_series(1, 20) n`)
+	p, targets := newSQLPipeline(db, postgres, mariaDB)
+	p = withOptions(db, p, "schema: full, consistency: transactional")
+	sums := "SELECT " + forEachTable(0, "(SELECT sum(id * n) FROM @#) AS #", ", ")
+
+	p.once()
+	for _, target := range targets {
+		target.expectRows(sums, "5,5,5,5,5,5")
+		target.expectRows(`SELECT (SELECT sum(n) FROM @twins), (SELECT id FROM @parts), (SELECT count(*) FROM @unanalyzed),
+			(SELECT sum(length(page)) FROM @packed) AS pages`, "14,5,20000,10000000")
+	}
+
+	db.exec(forEachTable(0, "UPDATE # SET n = -n; UPDATE # SET n = 3 + n; DELETE FROM # WHERE id = 3; INSERT INTO # VALUES (4, 4)", ";"))
+	p.once()
+	for _, target := range targets {
+		target.expectRows(sums, "20,20,20,20,20,20")
+	}
+}
+
+func TestALockedTableInMySQLHoldsNoOtherUp(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec(forEachTable(4, "CREATE TABLE # (id int PRIMARY KEY, n int); INSERT INTO # VALUES (1, 0)", ";"))
+	p, targets := newSQLPipeline(db, mariaDB)
+	target := targets[0]
+	p.start()
+	target.awaitCount("SELECT count(*) FROM @t4, @t5", 1)
+	lock, err := target.Begin()
+	must(t, err)
+	defer lock.Rollback()
+	_, err = lock.Exec("UPDATE " + target.schema + "t4 SET n = -1")
+	must(t, err)
+
+	for n := 1; n <= 2; n++ {
+		db.exec(forEachTable(4, "UPDATE # SET n = n + 1", ";"))
+		target.awaitCount("SELECT n FROM @t5", n)
+	}
+
+	must(t, lock.Rollback())
+	target.awaitCount("SELECT n FROM @t4", 2)
 }

@@ -62,7 +62,7 @@ func countRoundTrips(t *testing.T, tables int, options string) map[string]roundT
 		counts[name+" in the target"] = roundTrips{target.RoundTrips() - ofTarget, polls}
 	}
 
-	p.once() // the round trips of a load overlap, but each table has its own
+	run("the first load")
 	run("an idle run")
 	db.exec(strings.Join(changes, "; "))
 	run("a backlog")

@@ -154,26 +154,45 @@ func (b *background) leave(t *topic) {
 
 // ifSlow returns a call of the target that suspends the table's coroutine if it has not returned after some time.
 func (b *background) ifSlow(topic *topic, patience time.Duration, call stepFunc) stepFunc {
+	return b.suspending(topic, b.slots, patience, call)
+}
+
+// ifLocked is like ifSlow for a small write, which is only slow if it waits for a lock. It takes its turn among the usual calls, so
+// long steps never hold it up, and its time counts from then.
+func (b *background) ifLocked(topic *topic, call stepFunc) stepFunc {
+	if topic != nil && topic.failure != nil {
+		return b.suspending(topic, b.calls.slots, definitionPatience, call)
+	}
+	return b.suspending(topic, b.calls.slots, lockPatience, call)
+}
+
+func (b *background) suspending(topic *topic, slots chan struct{}, patience time.Duration, call stepFunc) stepFunc {
 	return func(ctx context.Context, s *contract.Step) (err error) {
 		if topic == nil || topic.work == nil || contract.TransactionOf(ctx) != nil {
 			return b.calls.overlap(ctx, func() error { return call(ctx, s) })
 		}
 
-		ended, c := make(chan struct{}), topic.work
-		waitFor := patience
-		if len(b.slots) == cap(b.slots) && !(b.calls.isConcurrent() && b.calls.waves.IsActive()) { // a wave waits only once
+		ended, c, waitFor := make(chan struct{}), topic.work, patience
+		hasSlot := slots == b.calls.slots
+		if hasSlot {
+			b.calls.waves.Await(func() { slots <- struct{}{} })
+		} else if len(slots) == cap(slots) && !(b.calls.isConcurrent() && b.calls.waves.IsActive()) { // a wave waits only once
 			waitFor = 0
 		}
+
 		var running sync.WaitGroup
 		running.Go(func() {
 			defer close(ended)
-			select {
-			case b.slots <- struct{}{}:
-				defer func() { <-b.slots }()
-				err = call(ctx, s)
-			case <-ctx.Done():
-				err = ctx.Err()
+			if !hasSlot {
+				select {
+				case slots <- struct{}{}:
+				case <-ctx.Done():
+					err = ctx.Err()
+					return
+				}
 			}
+			defer func() { <-slots }()
+			err = call(ctx, s)
 		})
 
 		b.calls.waves.Await(func() {
@@ -221,5 +240,6 @@ const (
 	definitionPatience = 100 * time.Millisecond // of a step that may copy or index a whole table
 	loadWritePatience  = 500 * time.Millisecond // of a write of rows during a load, whose records then have to be read again
 	loadStatePatience  = 50 * time.Millisecond  // of a write of the state alone
+	lockPatience       = time.Second            // of a small write for which the target has no group
 	retryPatience      = 50 * time.Millisecond  // of a write that has failed in its group, and may wait for a lock
 )

@@ -15,7 +15,7 @@ import (
 
 // makeOffer notes which formats the writer of the present commit takes.
 func (s *rangeSession) makeOffer(ctx context.Context, l *contract.Load) error {
-	s.offer = load.Offer{Exact: true}
+	s.offer = load.Offer{Exact: true, PrefersKeyOrder: s.traits.PrefersKeyOrder}
 	_, s.offer.Columns = s.ranges.(contract.ColumnWriter)
 
 	w, isNative := s.ranges.(contract.NativeWriter)

@@ -44,6 +44,15 @@ func (s *rangeSession) Open(ctx context.Context, d load.Destination) error {
 		return errors.New("its plugin can't load tables in ranges. Apply the pipeline again")
 	}
 
+	s.catalog.prefetch(ctx, []contract.Name{d.Name})
+	defer s.catalog.forgetPrefetched()
+	return s.open(ctx, d, loader.OpenRanges)
+}
+
+// openRanges is like [contract.Loader.OpenRanges].
+type openRanges func(context.Context, *contract.Load) (contract.RangeWriter, error)
+
+func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter openRanges) error {
 	t, err := s.findLoad(ctx, d)
 	if err != nil {
 		return err
@@ -59,7 +68,7 @@ func (s *rangeSession) Open(ctx context.Context, d load.Destination) error {
 		now, err := tablestate.Decode(stored.Data)
 		return err == nil && now.Generation == d.Generation && now.TakesRanges() && now.Load.Round == round
 	}
-	if s.ranges, err = loader.OpenRanges(ctx, l); err != nil {
+	if s.ranges, err = openWriter(ctx, l); err != nil {
 		return t.failureOf(err)
 	}
 
@@ -74,9 +83,6 @@ func (s *rangeSession) Open(ctx context.Context, d load.Destination) error {
 
 // findLoad returns the table of a load, or the failure that says why it takes no ranges.
 func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*storedTable, error) {
-	s.catalog.prefetch(ctx, []contract.Name{d.Name})
-	defer s.catalog.forgetPrefetched()
-
 	for _, name := range s.designer.TableNames(d.Name) {
 		t, err := s.catalog.inspect(ctx, name)
 		switch state := &t.state; {

@@ -146,9 +146,18 @@ func (t *storedTable) write(ctx context.Context, s tablestate.State, batches []*
 		if call.Err != nil {
 			return t.background.ifSlow(t.topic, retryPatience, write)(ctx, step)
 		}
+		if t.expectsQuickWrite(batches) {
+			return t.background.ifLocked(t.topic, write)(ctx, step)
+		}
 		return t.asWrite(len(batches) > 0, write)(ctx, step)
 	}
 	return t.store(ctx, s, contract.Step{Table: t.encoder.Table}, t.calls.grouped(call, alone))
+}
+
+// expectsQuickWrite reports whether a write is small, holds up other tables, and goes to a target that is usually quick.
+func (t *storedTable) expectsQuickWrite(batches []*contract.Batch) bool {
+	isQuick := t.calls.grouper != nil && t.traits.Concurrency > 0
+	return isQuick && t.transactions == nil && t.state.Load == nil && len(batches) > 0 && !isLarge(batches)
 }
 
 // asWrite returns a call of the target during which other tables are written, if several are flushed at once or it is slow.

@@ -21,7 +21,7 @@ import (
 // ErrAborted is the result of a job that another job's error has ended.
 var ErrAborted = errors.New("another table has failed in its group")
 
-// Statement is a statement with encoded parameters. It is never prepared, so poolers can pass it on.
+// Statement is a statement with encoded parameters. It never gets a name, so poolers can pass it on.
 type Statement struct {
 	SQL     string
 	Values  [][]byte
@@ -112,11 +112,18 @@ func exchange(ctx context.Context, conn *pgconn.PgConn, first []string, members 
 		for _, sql := range first {
 			batch.ExecParams(sql, nil, nil, nil, nil)
 		}
+		var last Statement
 		for _, m := range members {
-			if s, isRunning := <-m.statements; isRunning {
+			s, isRunning := <-m.statements
+			switch {
+			case !isRunning:
+				continue
+			case s.SQL != "" && s.SQL == last.SQL && slices.Equal(s.Types, last.Types): // the server can keep its plan
+				batch.ExecPrepared("", s.Values, s.Formats, nil)
+			default:
 				batch.ExecParams(s.SQL, s.Values, s.Types, s.Formats, nil)
-				senders = append(senders, m)
 			}
+			senders, last = append(senders, m), s
 		}
 		if len(senders) == 0 {
 			return nil, nil

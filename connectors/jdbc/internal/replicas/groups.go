@@ -10,9 +10,13 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// RunGroup implements [replica.Grouper]. Only PostgreSQL takes many statements in one round trip.
+// RunGroup implements [replica.Grouper].
 func (r *Target) RunGroup(ctx context.Context, calls []*replica.Call) error {
 	isWrite, isShared := calls[0].Kind == replica.CallWrite, store.SharedTransactionOf(ctx) != nil
+	if isWrite && isShared && r.DB.Dialect.IsMySQL() && !r.DB.IsOceanBase() {
+		return r.writeGroupInMySQL(ctx, store.SharedTransactionOf(ctx), calls)
+	}
+
 	isOfRows := isWrite || calls[0].Kind == replica.CallFind
 	gains := len(calls) > 1 || isWrite && !isShared // a single write gains the brief wait for locks
 	if r.DB.Dialect != sqldb.PostgreSQL || !gains || isShared && !isOfRows {
@@ -61,6 +65,8 @@ func (r *Target) stagesOf(call *replica.Call) []lockstep.Job {
 		job = func(ctx context.Context) error { return r.Create(ctx, s) }
 	case replica.CallEndRanges:
 		job = func(ctx context.Context) error { return r.EndRanges(ctx, s, true) }
+	case replica.CallRange:
+		job = func(ctx context.Context) error { return r.writeRangeInGroup(ctx, call) }
 	case replica.CallFurnish:
 		return r.full.FurnishInStages(s, &call.Furnishing)
 	default:
@@ -79,6 +85,27 @@ func (r *Target) writeInGroup(ctx context.Context, s *replica.Step, all []*repli
 			return err
 		}
 		return r.writeBatches(ctx, tx, s.Table, all)
+	})
+}
+
+// writeRangeInGroup stores a whole range. If the table has the range already, this fails, and the usual writer then skips it.
+func (r *Target) writeRangeInGroup(ctx context.Context, call *replica.Call) error {
+	t := call.Load.Table
+	defer r.Cache.Layouts.Set(r.NameOf(t), nil) // a session loads any number of tables
+
+	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
+		for _, b := range call.Batches {
+			if err := r.writeBatch(ctx, tx, t, b); err != nil {
+				return err
+			}
+		}
+		if err := tx.ExecAll(ctx, commitToDisk); err != nil {
+			return err
+		}
+		if err := r.fence(ctx, tx, call.Load); err != nil {
+			return err
+		}
+		return r.recordRange(ctx, tx, call.Load, call.Range)
 	})
 }
 

@@ -92,16 +92,30 @@ func (r *Target) ensureKey(ctx context.Context, t *replica.Table) error {
 }
 
 func (r *Target) ensureHashIndex(ctx context.Context, tx *batches.Transaction, t *replica.Table) error {
-	const query = `SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]
-		WHERE indrelid = $1::regclass AND attname = $2`
 	hash := t.ColumnWith(replica.RoleHash)
 	if hash == nil {
 		return nil
 	}
 
-	indexes, err := sqldb.Texts(ctx, tx, query, r.Quoted(t), hash.Name)
+	query := `SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]
+		WHERE indrelid = $1::regclass AND attname = $2`
+	args := []any{r.Quoted(t), hash.Name}
+	switch name := r.NameOf(t); {
+	case r.DB.Dialect == sqldb.SQLite:
+		query = "SELECT c.name FROM pragma_index_list(?) i, pragma_index_info(i.name) c WHERE c.seqno = 0 AND c.name = ?"
+		args = []any{name.Table, hash.Name}
+	case r.DB.Dialect.IsMySQL():
+		query = "SELECT column_name FROM information_schema.statistics WHERE " + store.MySQLTable +
+			" AND seq_in_index = 1 AND column_name = ?"
+		args = []any{name.Catalog, name.Table, hash.Name}
+	}
+
+	indexes, err := sqldb.Texts(ctx, tx, query, args...)
 	if err != nil || len(indexes) > 0 {
 		return err
+	}
+	if r.DB.Dialect == sqldb.PostgreSQL { // without statistics, each lookup of some hashes would scan the table
+		return tx.ExecAll(ctx, r.CreateHashIndex(t), "ANALYZE "+r.Quoted(t)+" ("+r.DB.Dialect.Quote(hash.Name)+")")
 	}
 	return tx.ExecAll(ctx, r.CreateHashIndex(t))
 }

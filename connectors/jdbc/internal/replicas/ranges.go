@@ -73,7 +73,7 @@ func (r *Target) recordRange(ctx context.Context, tx *batches.Transaction, l *re
 // OpenRanges implements [replica.Loader].
 func (r *Target) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {
 	if r.DB.Dialect == sqldb.SQLite {
-		return &sqliteRanges{target: r, load: l}, nil
+		return r.openSQLiteRanges(l), nil
 	}
 
 	if l.MayOverlap { // an earlier load may have been given up before it had added the key
@@ -108,6 +108,12 @@ func (r *Target) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
 
 	if err := r.ensureKey(ctx, s.Table); err != nil {
 		return err
+	}
+	if r.DB.Dialect != sqldb.PostgreSQL && s.Table.ColumnWith(replica.RoleHash) != nil && !s.Table.IsPrepared {
+		err := r.InTransaction(ctx, func(tx *batches.Transaction) error { return r.ensureHashIndex(ctx, tx, s.Table) })
+		if err != nil {
+			return err
+		}
 	}
 	return r.write(ctx, s, nil)
 }

@@ -185,6 +185,11 @@ func (r *Target) describeForRows(ctx context.Context, tx *batches.Transaction, t
 // encodeSome fills a batch of cells with as many rows as it takes.
 func encodeSome(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *rowSource) error {
 	into.Reset()
+	return encodeMore(ctx, into, usual, b)
+}
+
+// encodeMore is like encodeSome, but keeps the rows that the batch has.
+func encodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *rowSource) error {
 	statement := statements.Statement{Verb: verbs[b.Op], Shape: usual.Shape}
 	if first := usual.Shape.Columns[0]; b.Op == replica.Patch && (first.IsPrepared || first.HasFullSchema) {
 		// An upsert would be refused for the columns that allow no null.
@@ -285,7 +290,7 @@ func (r *Target) Find(ctx context.Context, t *replica.Table, wanted map[string]i
 		query += "NOT " + d.Quote(deleted.Name) + " AND "
 	}
 
-	for hashes := range slices.Chunk(slices.Collect(maps.Keys(wanted)), hashesPerQuery) {
+	for hashes := range slices.Chunk(slices.Sorted(maps.Keys(wanted)), hashesPerQuery) {
 		params, args := make([]string, len(hashes)), make([]any, len(hashes))
 		for i := range hashes {
 			params[i], args[i] = d.Param(i+1), hashes[i]

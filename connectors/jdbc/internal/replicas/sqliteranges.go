@@ -3,40 +3,64 @@ package replicas
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 )
 
-// maxSQLiteRangeBytes bounds the rows that a writer collects for one transaction.
-const maxSQLiteRangeBytes = 16 << 20
+// largeCache gives a connection 16 MB, so that a transaction writes each page of its indexes once.
+const largeCache = "PRAGMA cache_size = -16000"
 
-// largeCache gives a connection 32 MB. With the usual 2 MB, most rows with a random key or a hash would write a page of its index.
-const largeCache = "PRAGMA cache_size = -32000"
-
-// sqliteRanges writes ranges into SQLite. A transaction locks the whole database, so it begins only when the rows have
-// arrived. A range that is too large for that takes several, of which the last has its record. So all rows are upserts.
+// sqliteRanges writes ranges into SQLite. A transaction locks the whole database, so it begins only when a batch of rows is
+// encoded, and other writers encode theirs meanwhile. A range can take several transactions, of which the last has its
+// record. So all rows are upserts.
 type sqliteRanges struct {
 	target *Target
 	load   *replica.Load
+	rows   *batches.Batch
+}
 
-	rows  replica.Batch
-	bytes int
+// loadLayout is the layout of the rows in a load.
+type loadLayout struct {
+	name       replica.Name
+	generation int64
+	*batches.Layout
+}
+
+func (r *Target) openSQLiteRanges(l *replica.Load) *sqliteRanges {
+	w := &sqliteRanges{target: r, load: l, rows: r.takeBatch()}
+	w.rows.Reset()
+	return w
 }
 
 func (w *sqliteRanges) Add(ctx context.Context, number int64, b *replica.Batch) error {
-	w.rows.Op, w.rows.Columns, w.rows.Schema = replica.Upsert, b.Columns, b.Schema
-	data := slices.Concat(b.Rows...)
-	w.bytes += len(data)
-	for _, row := range b.Rows {
-		w.rows.Rows, data = append(w.rows.Rows, data[:len(row)]), data[len(row):]
+	upserts := *b
+	upserts.Op = replica.Upsert
+	layout, err := w.layoutFor(ctx, b)
+
+	for rows := rowsOf(&upserts); rows.hasMore() && err == nil; {
+		if err = w.target.Explain(encodeMore(ctx, w.rows, layout, rows)); err == nil && w.rows.IsFull() {
+			err = w.write(ctx, number, func(*batches.Transaction) error { return nil })
+		}
+	}
+	return err
+}
+
+// layoutFor describes the table only for the first range that a session has of a load, since that has to wait for its turn.
+func (w *sqliteRanges) layoutFor(ctx context.Context, b *replica.Batch) (*batches.Layout, error) {
+	r, l := w.target, w.load
+	if last := r.lastLoad; last.Layout != nil && last.name == l.Table.Name && last.generation == l.Generation {
+		return last.Layout, nil
 	}
 
-	if w.bytes < maxSQLiteRangeBytes {
-		return nil
-	}
-	return w.write(ctx, number, func(*batches.Transaction) error { return nil })
+	r.lastLoad = loadLayout{name: l.Table.Name, generation: l.Generation}
+	err := r.InTransaction(ctx, func(tx *batches.Transaction) (err error) {
+		if err = r.fence(ctx, tx, l); err == nil {
+			r.lastLoad.Layout, err = r.layoutOf(ctx, tx, l.Table, b)
+		}
+		return err
+	})
+	return r.lastLoad.Layout, err
 }
 
 func (w *sqliteRanges) EndRange(ctx context.Context, number int64) (wantsMore bool, err error) {
@@ -45,7 +69,7 @@ func (w *sqliteRanges) EndRange(ctx context.Context, number int64) (wantsMore bo
 
 // write stores the rows so far, and calls finish in their transaction.
 func (w *sqliteRanges) write(ctx context.Context, number int64, finish func(*batches.Transaction) error) error {
-	defer w.Close()
+	defer w.rows.Reset()
 
 	r := w.target
 	err := r.InTransaction(ctx, func(tx *batches.Transaction) error {
@@ -55,22 +79,22 @@ func (w *sqliteRanges) write(ctx context.Context, number int64, finish func(*bat
 		if err := r.checkRangeIsNew(ctx, tx, w.load, number); err != nil {
 			return err
 		}
-		if len(w.rows.Rows) > 0 {
-			if err := tx.ExecAll(ctx, largeCache); err != nil {
-				return err
-			}
-			if err := r.writeBatch(ctx, tx, w.load.Table, &w.rows); err != nil {
-				return err
-			}
+		if err := tx.ExecAll(ctx, largeCache); err != nil {
+			return err
+		}
+		if err := runBatch(ctx, tx, w.rows); err != nil {
+			return err
 		}
 		return finish(tx)
 	})
-	if errors.Is(err, errHasRange) {
+	if err == nil || errors.Is(err, errHasRange) {
 		return nil
 	}
+
+	r.lastLoad = loadLayout{} // somebody may have altered the table
 	return err
 }
 
 func (*sqliteRanges) Commit(context.Context) ([]byte, error) { return nil, nil }
 
-func (w *sqliteRanges) Close() { w.rows.Rows, w.bytes = nil, 0 }
+func (w *sqliteRanges) Close() { w.target.batches.Put(w.rows) }

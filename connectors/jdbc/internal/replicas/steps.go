@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
@@ -48,8 +49,10 @@ func (r *Target) Create(ctx context.Context, s *replica.Step) error {
 
 	r.Cache.HasKey.Set(r.NameOf(s.Table), false)
 	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
-		if err := r.PrepareNamespace(ctx, tx, s.Table.Name); err != nil {
-			return err
+		if !lockstep.IsMember(ctx) { // if somebody has dropped the namespace, a member fails and tries again alone
+			if err := r.PrepareNamespace(ctx, tx, s.Table.Name); err != nil {
+				return err
+			}
 		}
 		if err := r.StoreState(ctx, tx, s); err != nil {
 			return err

@@ -39,7 +39,8 @@ type Target struct {
 	keepsTransactions bool
 	swapping          sync.Mutex // held by the swaps of a one-off copy
 	hasSpool          atomic.Bool
-	minRenamedBytes   int // see the constant
+	lastLoad          loadLayout // of a session with SQLite
+	minRenamedBytes   int        // see the constant
 }
 
 // Package replica finds these interfaces by type assertions. Those would fail silently if two embedded parts had the
@@ -139,8 +140,9 @@ func (r *Target) Traits() replica.Traits {
 		traits.IgnoresCase, traits.HasAtomicDDL = true, true
 	}
 
+	traits.PrefersKeyOrder = r.DB.Dialect != sqldb.PostgreSQL
 	if r.DB.Dialect != sqldb.SQLite {
-		traits.Concurrency = store.Concurrency
+		traits.Concurrency = store.ConcurrencyOf(r.DB.Dialect)
 	}
 	return traits
 }

@@ -46,6 +46,7 @@ const (
 	CallCreate                        // Target.Create, with Step
 	CallEndRanges                     // Indexer.EndRanges after the last round, with Step
 	CallFurnish                       // Furnisher.Furnish, with Step. Its result is Furnishing
+	CallRange                         // all calls of a RangeWriter without receipts for one range, with Step.Table, Load, Range and Batches
 )
 
 // Call is the call of one table in a group.
@@ -54,6 +55,8 @@ type Call struct {
 	Step    *Step
 	Batches []*Batch
 	Wanted  map[string]int
+	Load    *Load
+	Range   int64
 
 	// The target sets these.
 	IsDone     bool

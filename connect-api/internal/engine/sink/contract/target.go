@@ -113,6 +113,10 @@ type Traits struct {
 	// As many slow steps again, and at least 8, may go on in the background.
 	Concurrency int
 
+	// PrefersKeyOrder asks for the rows of each range in the order of their key, even if the source has to sort them. It is for a
+	// target that inserts each loaded row into a B-tree.
+	PrefersKeyOrder bool
+
 	BatchBytes int           // bounds the rows of all tables that wait; 0: 16 MiB
 	Linger     time.Duration // how long a change may wait for others; 0: 100 ms
 

@@ -16,6 +16,7 @@ const (
 	KeyRange          ChunkKind = iota
 	UnorderedKeyRange           // its rows should be read in the order of their pages
 	PageRange                   // each bound is the number of a page. After belongs to the chunk, and Last does not
+	SortedKeyRange              // its rows should be read in the order of their pages, and then sorted
 )
 
 // HeapScan is the scan of a table whose rows lie on pages in any order. Its methods are called outside a transaction.
@@ -107,10 +108,11 @@ func (r *rangeRead) cutHeap(scan RangeScan, start *load.Start) (isCut bool, _ er
 		return false, nil
 	}
 
+	mayUsePages := within.After == nil && !request.Offer.PrefersKeyOrder
 	switch heap, err := scan.Heap.Measure(); {
 	case err != nil:
 		return false, err
-	case needsPages, heap.IsFrozen && heap.Pages > 0 && heap.Bytes > usualRangeBytes && within.After == nil:
+	case needsPages, heap.IsFrozen && heap.Pages > 0 && heap.Bytes > usualRangeBytes && mayUsePages:
 		start.Order, start.Last = pageOrder, heap.pageAfter(within.After, start.Rows)
 		return true, nil
 	case heap.Bytes <= usualRangeBytes:

@@ -32,7 +32,8 @@ type RangeSession interface {
 
 // OpenTables are tables that are open in a [RangeSession].
 type OpenTables struct {
-	Scans []RangeScan // one for each
+	Scans      []RangeScan // one for each
+	IsInMemory bool        // their transaction has ended
 
 	// Begin begins the transaction for a request, and returns the place that the stream has to pass.
 	Begin func(ctx context.Context, r *load.ReadRequest) (load.Place, error)
@@ -109,6 +110,7 @@ type RangeReader struct {
 	noted   RangeNotes   // the conditions and the counters that the task has been told of
 	session RangeSession // nil while there is none
 	joins   JoinReader
+	ahead   map[int64]*OpenTables // of the last group, by the IDs of their specs
 
 	specID   int64
 	spec     RangeSpec
@@ -140,6 +142,15 @@ func (r *RangeReader) Close(context.Context) error {
 	return nil
 }
 
+func (r *RangeReader) connect() (err error) {
+	if r.session == nil {
+		if r.session, err = r.source.Open(r.ctx); err != nil {
+			r.session = nil
+		}
+	}
+	return err
+}
+
 func (r *RangeReader) disconnect() {
 	r.joins.Close()
 	if r.session != nil {
@@ -155,11 +166,11 @@ func (r *RangeReader) Read(ctx context.Context, request *load.ReadRequest, out *
 	if err := r.useSpec(request); err != nil {
 		return report, load.Fail(load.SourceAway, err)
 	}
-	if r.session == nil {
-		if r.session, err = r.source.Open(r.ctx); err != nil {
-			r.session = nil
-			return report, load.Fail(load.SourceAway, err)
-		}
+	if err := r.connect(); err != nil {
+		return report, load.Fail(load.SourceAway, err)
+	}
+	if tables := r.ahead[request.SpecID]; tables != nil {
+		r.open[request.Range.Member] = tables
 	}
 
 	r.spec.Polling.adapt(request)
@@ -317,7 +328,7 @@ func (r *rangeRead) run(ctx context.Context) error {
 	if err := r.out.Start(start); err != nil {
 		return err
 	}
-	if err := r.readChunk(ctx, members, watcherOf(tables.Scans), start); err != nil {
+	if err := r.readChunk(ctx, members, watcherOf(tables.Scans), start); err != nil || tables.IsInMemory {
 		return err
 	}
 	if err := r.session.End(); err != nil {
@@ -363,6 +374,8 @@ func (r *rangeRead) readChunk(ctx context.Context, members []*rangeMember, watch
 	switch {
 	case start.Order == pageOrder:
 		c.Kind = PageRange
+	case members[0].scan.Heap != nil && isLarge && r.request.Offer.PrefersKeyOrder:
+		c.Kind = SortedKeyRange
 	case members[0].scan.Heap != nil && (isLarge || c.After == nil && c.Last == nil):
 		c.Kind = UnorderedKeyRange
 	}

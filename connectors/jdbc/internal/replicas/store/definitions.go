@@ -20,6 +20,9 @@ import (
 // DefineColumn returns the name and the type of a column.
 func (s *Store) DefineColumn(t *replica.Table, c *replica.Column) string {
 	declaration := s.NativeType(t, c)
+	if c.Role == replica.RoleHash && s.DB.Dialect == sqldb.PostgreSQL { // its index is then several times faster to build
+		declaration += ` COLLATE "C"`
+	}
 	if c.IsKey {
 		declaration += " NOT NULL"
 	} else if s.DB.Dialect.IsMySQL() && mySQLTimestamp.MatchString(declaration) { // some servers would make it NOT NULL
@@ -58,6 +61,11 @@ func (s *Store) PrimaryKey(t *replica.Table) string {
 
 // CreateTable returns the statements that create a table with its index.
 func (s *Store) CreateTable(t *replica.Table) []string {
+	return s.createWithIndexOn(t, t.ColumnWith(replica.RoleHash))
+}
+
+// createWithIndexOn creates only the primary key if hash is nil.
+func (s *Store) createWithIndexOn(t *replica.Table, hash *replica.Column) []string {
 	define, key := s.DefineColumn, []string{s.PrimaryKey(t)}
 	if s.DB.Dialect.IsMySQL() && len(t.Key) > maxMySQLKeyColumns {
 		define, key = s.defineUnlimited, s.hashedKey(t)
@@ -69,7 +77,7 @@ func (s *Store) CreateTable(t *replica.Table) []string {
 	}
 	parts = append(parts, key...)
 
-	hash, options := t.ColumnWith(replica.RoleHash), ""
+	options := ""
 	if s.DB.Dialect.IsMySQL() {
 		options = MySQLTableOptions
 		if hash != nil {
@@ -84,10 +92,14 @@ func (s *Store) CreateTable(t *replica.Table) []string {
 	return statements
 }
 
-// CreateHashIndex returns a statement for PostgreSQL or SQLite, whose indexes need names that no other in the namespace has.
+// CreateHashIndex returns a statement. Indexes in PostgreSQL and SQLite need names that no other in the namespace has.
 func (s *Store) CreateHashIndex(t *replica.Table) string {
 	column := s.DB.Dialect.Quote(t.ColumnWith(replica.RoleHash).Name)
-	return "CREATE INDEX " + NewIndexName() + " ON " + s.Quoted(t) + " (" + column + ")"
+	name := NewIndexName()
+	if s.DB.Dialect.IsMySQL() {
+		name = OwnPrefix + "hash"
+	}
+	return "CREATE INDEX " + name + " ON " + s.Quoted(t) + " (" + column + ")"
 }
 
 // NewIndexName returns a random, unused name.
@@ -126,8 +138,11 @@ const minRowsWithoutKey = 10_000
 
 // CreateForLoad is like CreateTable for the table of a step. It leaves out the indexes that can wait for the end of its ranges.
 func (s *Store) CreateForLoad(step *replica.Step, t *replica.Table) []string {
-	if s.DB.Dialect != sqldb.PostgreSQL || !step.AwaitsRanges || step.ExpectedRows < minRowsWithoutKey || t.IsPrepared {
+	if !step.AwaitsRanges || step.ExpectedRows < minRowsWithoutKey || t.IsPrepared {
 		return s.CreateTable(t)
+	}
+	if s.DB.Dialect != sqldb.PostgreSQL { // their primary keys are part of the table
+		return s.createWithIndexOn(t, nil)
 	}
 
 	var columns []string

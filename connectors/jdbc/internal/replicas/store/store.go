@@ -53,11 +53,16 @@ type Store struct {
 	namespaces   map[string]bool // see PrepareNamespaceOnce
 }
 
-// Concurrency is the [replica.Traits.Concurrency] of a server.
-const Concurrency = 8
+// ConcurrencyOf returns the [replica.Traits.Concurrency] of a server. MySQL needs more, since tables can't share its round trips.
+func ConcurrencyOf(d sqldb.Dialect) int {
+	if d.IsMySQL() {
+		return 16
+	}
+	return 8
+}
 
-// maxConnections is enough for the task, its spool, and the steps that go on in the background.
-const maxConnections = 2*Concurrency + 2
+// otherConnections is enough for the task's transaction, its spool, and the steps that go on in the background.
+const otherConnections = 10
 
 // Open returns a store. It does not connect yet.
 func Open(cfg Config) (*Store, error) {
@@ -75,8 +80,8 @@ func Open(cfg Config) (*Store, error) {
 
 	switch {
 	case db.Dialect != sqldb.SQLite:
-		db.SetMaxOpenConns(maxConnections)
-		db.SetMaxIdleConns(Concurrency + 1) // a new connection takes several round trips
+		db.SetMaxOpenConns(ConcurrencyOf(db.Dialect) + otherConnections)
+		db.SetMaxIdleConns(ConcurrencyOf(db.Dialect) + 1) // a new connection takes several round trips
 	case cfg.Consistency == tablestream.Transactional: // tables are inspected beside the open transaction
 		db.SetMaxOpenConns(2)
 	default: // it allows only one writer

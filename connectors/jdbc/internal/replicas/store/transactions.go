@@ -46,7 +46,7 @@ func (s *Store) transact(ctx context.Context, conn *sql.Conn, run func(*batches.
 		defer turn.Release(1)
 	}
 
-	tx, err := s.beginOn(ctx, conn)
+	tx, err := s.BeginOn(ctx, conn)
 	if err != nil {
 		return s.Explain(err)
 	}
@@ -76,14 +76,15 @@ func (s *Store) BeginTransaction(ctx context.Context) (*batches.Transaction, err
 		return nil, err
 	}
 
-	tx, err := s.beginOn(ctx, conn)
+	tx, err := s.BeginOn(ctx, conn)
 	if err != nil {
 		_ = conn.Close()
 	}
 	return tx, err
 }
 
-func (s *Store) beginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transaction, err error) {
+// BeginOn begins a transaction on a connection that the caller closes.
+func (s *Store) BeginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transaction, err error) {
 	const mySQLTimeouts = "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5"
 
 	settings, err := s.prepareConnection(ctx, conn)

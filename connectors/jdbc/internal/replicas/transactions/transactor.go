@@ -4,6 +4,7 @@ package transactions
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
@@ -12,13 +13,17 @@ import (
 )
 
 // Transactor implements [replica.Transactor].
-type Transactor struct{ *store.Store }
+type Transactor struct {
+	*store.Store
+	waiting atomic.Pointer[session]
+}
 
 // sharedTransaction is a transaction in which several tables are written.
 type sharedTransaction struct {
-	store *store.Store
-	tx    *batches.Transaction
-	end   func() // returns the connection, and in SQLite the turn
+	store   *store.Store
+	session *session
+	tx      *batches.Transaction
+	end     func() // returns the connection, and in SQLite the turn
 }
 
 // Begin implements [replica.Transactor].
@@ -36,7 +41,13 @@ func (x *Transactor) Begin(ctx context.Context) (replica.Transaction, error) {
 		endTurn = func() { turn.Release(1) }
 	}
 
-	tx, err := x.BeginTransaction(lasting)
+	var tx *batches.Transaction
+	s, err := x.takeSession(lasting)
+	if err == nil {
+		if tx, err = x.BeginOn(lasting, s.conn); err != nil {
+			s.close()
+		}
+	}
 	if err != nil {
 		endTurn()
 		cancel()
@@ -44,11 +55,12 @@ func (x *Transactor) Begin(ctx context.Context) (replica.Transaction, error) {
 	}
 
 	end := func() {
-		store.Release(tx)
+		_ = tx.Rollback() // unless it is committed
+		x.returnSession(s)
 		endTurn()
 		cancel()
 	}
-	return &sharedTransaction{store: x.Store, tx: tx, end: end}, nil
+	return &sharedTransaction{store: x.Store, session: s, tx: tx, end: end}, nil
 }
 
 // Tx implements [store.SharedTransaction].
@@ -67,6 +79,7 @@ func (s *sharedTransaction) Commit(context.Context) error {
 
 // Rollback implements [replica.Transaction]. What the target knows of its tables may have come from the transaction.
 func (s *sharedTransaction) Rollback() {
+	s.session.kept.Close()
 	s.end()
 	s.store.Cache.Layouts.Clear()
 	s.store.Cache.HasKey.Clear()
