@@ -222,7 +222,8 @@ func (p *Providers) resolve(cfg map[string]string, get func(key string, r Refere
 	var unresolved []error
 	for _, key := range slices.Sorted(maps.Keys(cfg)) {
 		isOfProvider := strings.HasPrefix(key, KeyPrefix+".")
-		if isOfProvider || !strings.Contains(cfg[key], "${") {
+		isQuotedInMessages := key == settingname.Key
+		if isOfProvider || isQuotedInMessages || !strings.Contains(cfg[key], "${") {
 			continue
 		}
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/penstockio/penstock/internal/settingname"
 )
 
 func writeFile(t *testing.T, file, content string) string {
@@ -310,5 +312,16 @@ func TestReferencesCannotMultiplyAConfiguration(t *testing.T) {
 		if got := len(p.References(cfg)); got != test.count {
 			t.Errorf("%v: the rights for only %d references would be checked", test, got)
 		}
+	}
+}
+
+func TestTheNamesOfSettingsGetNoSecrets(t *testing.T) {
+	const names = "database.port ${env:PROVIDERS_TEST}"
+	t.Setenv("PROVIDERS_TEST", "secret")
+
+	resolved, err := newProviderOfEachKind(t).Resolve(map[string]string{settingname.Key: names})
+
+	if got := resolved.Values[settingname.Key]; err != nil || got != names {
+		t.Errorf("the names are %q, %v", got, err)
 	}
 }

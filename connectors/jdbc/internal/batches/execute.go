@@ -159,16 +159,13 @@ func (b *Batch) runPrepared(ctx context.Context, tx *Transaction, s statements.S
 
 	for len(rows) > 0 {
 		n := b.rowsPerStatement(s, rows)
-		prepared, sent, err := tx.prepareKept(ctx, b.db.Dialect, s, rows[:n])
-		if prepared == nil && err == nil {
-			prepared, err = tx.prepare(ctx, b.db.Dialect, s, n)
-		}
+		prepared, err := tx.prepare(ctx, b.db.Dialect, s, n)
 		if err != nil {
 			return 0, err
 		}
 
 		args = args[:0]
-		for _, row := range sent {
+		for _, row := range rows[:n] {
 			args = b.appendArguments(args, s, row)
 		}
 		result, err := prepared.ExecContext(ctx, args...)
