@@ -233,7 +233,11 @@ func TestWholeTransactionsOfAHundredTablesTakeNoMoreRoundTripsThanOfTen(t *testi
 	}
 }
 
-func TestALockedTableDoesNotHoldItsGroupBack(t *testing.T) {
+func TestALockedTableDoesNotHoldItsGroupBack(t *testing.T) { testLockedTable(t, errLocked) }
+
+func TestALockedTableWithoutAGroupHoldsNoOtherBack(t *testing.T) { testLockedTable(t, nil) }
+
+func testLockedTable(t *testing.T, errInGroup error) {
 	synctest.Test(t, func(t *testing.T) {
 		unlocked, plain := make(chan struct{}), newMemory(true)
 		plain.delay = func(context.Context) error { <-unlocked; return nil }
@@ -241,10 +245,11 @@ func TestALockedTableDoesNotHoldItsGroupBack(t *testing.T) {
 		p := newPipeline(t, m)
 		p.forEachTable(3, p.sendEmptyLoad)
 		m.declines = func(_ context.Context, c *replica.Call) bool {
-			if c.Step.Table.Name.Table == "t1" {
-				c.Err = errLocked
+			isLocked := c.Step.Table.Name.Table == "t1"
+			if isLocked {
+				c.Err = errInGroup
 			}
-			return c.Err != nil
+			return isLocked
 		}
 
 		for id := range int64(2) {

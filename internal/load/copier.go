@@ -48,7 +48,7 @@ type job struct {
 	report  Report
 	failure *Failure
 
-	// A job that was offered in a group has these. Its Targets are then those that have not stored it.
+	// A job of a group has these. Its Targets are then those that have not stored it.
 	receipts   map[string]tablestream.Receipt
 	hasWritten bool
 }

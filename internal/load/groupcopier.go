@@ -30,7 +30,7 @@ type groupCopier struct {
 type groupedJob struct {
 	*job
 	whole     WholeRange
-	unoffered []string // the targets that have yet to decide whether they store it in a group
+	undecided []string // the targets that have yet to decide whether they store it in a group
 }
 
 // takesGroups reports whether a worker has a groupCopier. It has none if the user limits the connections or the rate.
@@ -92,14 +92,16 @@ func (g *groupCopier) readAll(ctx context.Context, jobs []*job) (read []*grouped
 		g.Log.Debug("tables could not be read as a group", "error", err)
 	}
 
+	var leftOut []*job
 	var clearances sync.WaitGroup
 	for i, j := range jobs {
 		if hasSession := g.source.scanner != nil; hasSession && i < len(isAhead) && isAhead[i] {
 			read = append(read, g.readWhole(j, &clearances))
 		} else {
-			g.giveBack(ctx, []*job{j}, outcome{Failure: &Failure{Kind: Released}})
+			leftOut = append(leftOut, j)
 		}
 	}
+	g.returnAll(ctx, leftOut, &Failure{Kind: NotInGroup})
 	clearances.Wait()
 
 	return slices.DeleteFunc(read, func(j *groupedJob) bool {
@@ -126,7 +128,7 @@ func (g *groupCopier) readWhole(j *job, clearances *sync.WaitGroup) *groupedJob 
 	}
 
 	grouped := &groupedJob{job: j, whole: WholeRange{Table: j.Table, Number: j.Read.Range.Number}}
-	grouped.unoffered, j.receipts = slices.Clone(j.Targets), map[string]tablestream.Receipt{}
+	grouped.undecided, j.receipts = slices.Clone(j.Targets), map[string]tablestream.Receipt{}
 	j.pieces = make(chan heldPiece, len(pieces))
 	defer close(j.pieces)
 
@@ -138,7 +140,7 @@ func (g *groupCopier) readWhole(j *job, clearances *sync.WaitGroup) *groupedJob 
 	return grouped
 }
 
-// writeAll offers jobs to their targets as the sinks prepare their tables. A job that some target does not store
+// writeAll passes jobs to their targets as the sinks prepare their tables. A job that some target does not store
 // in a group goes on to the usual writers.
 func (g *groupCopier) writeAll(ctx context.Context, jobs []*groupedJob) {
 	if len(jobs) == 0 {
@@ -149,7 +151,7 @@ func (g *groupCopier) writeAll(ctx context.Context, jobs []*groupedJob) {
 	pauses := wait.Backoff{First: 20 * time.Millisecond, Max: 200 * time.Millisecond}
 	for advancedAt := time.Now(); len(jobs) > 0; {
 		for _, target := range targets {
-			g.offer(ctx, target, jobs)
+			g.writeInto(ctx, target, jobs)
 		}
 		if left := g.returnStored(ctx, jobs); len(left) < len(jobs) {
 			jobs, advancedAt = left, time.Now()
@@ -157,7 +159,7 @@ func (g *groupCopier) writeAll(ctx context.Context, jobs []*groupedJob) {
 
 		isOverdue := time.Since(advancedAt) > groupPatience
 		jobs = slices.DeleteFunc(jobs, func(j *groupedJob) bool {
-			if j.WasBehind = len(j.unoffered) > 0; j.WasBehind && !isOverdue && j.ctx.Err() == nil {
+			if j.WasBehind = len(j.undecided) > 0; j.WasBehind && !isOverdue && j.ctx.Err() == nil {
 				return false
 			}
 			g.jobs <- j.job
@@ -170,11 +172,9 @@ func (g *groupCopier) writeAll(ctx context.Context, jobs []*groupedJob) {
 	}
 }
 
-// returnStored returns the leases of the jobs that all targets have, and returns the other jobs. It sends one message, so that the
-// sinks get the marks of these tables together.
+// returnStored returns the leases of the jobs that all targets have, and returns the other jobs.
 func (g *groupCopier) returnStored(ctx context.Context, jobs []*groupedJob) (left []*groupedJob) {
 	var stored []*job
-	var outcomes []outcome
 	for _, j := range jobs {
 		if len(j.Targets) > 0 {
 			left = append(left, j)
@@ -182,22 +182,30 @@ func (g *groupCopier) returnStored(ctx context.Context, jobs []*groupedJob) (lef
 		}
 
 		stored = append(stored, j.job)
-		outcomes = append(outcomes, outcome{Reports: map[int64]Report{j.Lease: j.report}, Receipts: j.receipts})
 		if g.CountRows != nil {
 			g.CountRows(j.report.Rows)
 		}
 	}
 
-	if len(stored) > 0 {
-		g.endJobs(ctx, stored, opReturnGroup, outcomes)
-	}
+	g.returnAll(ctx, stored, nil)
 	return left
 }
 
-// offer asks a target to store those jobs together that it has not decided on.
-func (g *groupCopier) offer(ctx context.Context, target string, jobs []*groupedJob) {
+// returnAll returns leases in one message, so that the sinks get the marks of their tables together. failure may be nil.
+func (g *groupCopier) returnAll(ctx context.Context, jobs []*job, failure *Failure) {
+	var outcomes []outcome
+	for _, j := range jobs {
+		outcomes = append(outcomes, outcome{Reports: map[int64]Report{j.Lease: j.report}, Receipts: j.receipts, Failure: failure})
+	}
+	if len(jobs) > 0 {
+		g.endJobs(ctx, jobs, opReturnGroup, outcomes)
+	}
+}
+
+// writeInto asks a target to store those jobs together that it has not decided on.
+func (g *groupCopier) writeInto(ctx context.Context, target string, jobs []*groupedJob) {
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *groupedJob) bool {
-		return j.ctx.Err() != nil || !slices.Contains(j.unoffered, target)
+		return j.ctx.Err() != nil || !slices.Contains(j.undecided, target)
 	})
 	if len(jobs) == 0 || !g.holdsLeases() {
 		return
@@ -210,6 +218,9 @@ func (g *groupCopier) offer(ctx context.Context, target string, jobs []*groupedJ
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	err := g.sessions.sessionOf(target).request(ctx, encode(nil, opWriteGroup, ranges), refuseData, &results)
+	if err != nil {
+		g.Log.Debug("tables could not be written as a group", "target", target, "error", err)
+	}
 
 	isTarget := func(name string) bool { return name == target }
 	for i, j := range jobs {
@@ -221,6 +232,6 @@ func (g *groupCopier) offer(ctx context.Context, target string, jobs []*groupedJ
 		case results[i].Receipt != nil:
 			j.receipts[target], j.Targets, j.hasWritten = *results[i].Receipt, slices.DeleteFunc(j.Targets, isTarget), true
 		}
-		j.unoffered = slices.DeleteFunc(j.unoffered, isTarget)
+		j.undecided = slices.DeleteFunc(j.undecided, isTarget)
 	}
 }

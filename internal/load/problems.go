@@ -76,6 +76,10 @@ func (s *Scheduler) fail(l *load, o returnedLeases, now time.Time, stream Stream
 		s.removeTargets(l, []string{f.Target})
 		return nil
 	}
+	if f.Kind == NotInGroup { // it waits for a copier again, so further loads should not begin
+		l.isTried = false
+		return nil
+	}
 	if f.Kind == Divisible {
 		s.share(l)
 		return nil

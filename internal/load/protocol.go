@@ -250,7 +250,8 @@ type FailureKind string
 
 // The kinds of failures. After most of them the range is tried again with exponential backoff.
 const (
-	Released FailureKind = "released" // the copier has given the range up, and nothing is wrong
+	Released   FailureKind = "released"     // the copier has given the range up, and nothing is wrong
+	NotInGroup FailureKind = "not-in-group" // the reader has left the table out of its group
 
 	SourceAway    FailureKind = "source-away"    // the reader has no connection
 	SourceBusy    FailureKind = "source-busy"    // it waits for a lock or for a transaction

@@ -17,7 +17,8 @@ const (
 	fastWay, rowsWay, streamWay = "fast", "slow", "late"
 
 	threeWaysWidth = 45 // columns
-	threeWaysRules = `tables: [{match: "slow*", key: [n]}, {match: "*"}]`
+	// With a number of readers, tiny tables are not loaded in groups, which always take rows.
+	threeWaysRules = `loads: {readers: 4}, tables: [{match: "slow*", key: [n]}, {match: "*"}]`
 )
 
 // threeWays has tables whose names are a way and a number.

@@ -85,8 +85,10 @@ func TestTinyTablesOfAllKindsAreLoadedAndChangedInGroups(t *testing.T) {
 	p, targets := newSQLPipeline(db, postgres, mariaDB)
 	p = withOptions(db, p, "schema: full, consistency: transactional")
 	sums := "SELECT " + forEachTable(0, "(SELECT sum(id * n) FROM @#) AS #", ", ")
+	p.args = append(p.args, "--log-level", "info")
 
 	p.once()
+	p.expectOutput(`t3 format=rows reason="it is in a group of small tables"`)
 	for _, target := range targets {
 		target.expectRows(sums, "5,5,5,5,5,5")
 		target.expectRows(`SELECT (SELECT sum(n) FROM @twins), (SELECT id FROM @parts), (SELECT count(*) FROM @unanalyzed),
@@ -100,7 +102,7 @@ func TestTinyTablesOfAllKindsAreLoadedAndChangedInGroups(t *testing.T) {
 	}
 }
 
-func TestALockedTableInMySQLHoldsNoOtherUp(t *testing.T) {
+func TestALockedTableInMySQLGetsItsChangesWhenItIsFree(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
 	db.exec(forEachTable(4, "CREATE TABLE # (id int PRIMARY KEY, n int); INSERT INTO # VALUES (1, 0)", ";"))

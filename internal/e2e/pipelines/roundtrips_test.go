@@ -88,3 +88,31 @@ func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
 		})
 	}
 }
+
+func TestWholeTransactionsCostMySQLAboutOneRoundTripForATable(t *testing.T) {
+	tier.In(t, tier.Full)
+	const tables, transactions = 20, 4
+	db := newDatabase(t, postgres)
+	var updates []string
+	for i := range tables {
+		db.exec(fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY, n int); INSERT INTO t%[1]d SELECT generate_series(1, 5), 0", i))
+		updates = append(updates, fmt.Sprintf("UPDATE t%d SET n = n + 1", i))
+	}
+	p, targets := newSQLPipeline(db, mariaDB)
+	targetURL, proxy := behindProxy(t, targets[0].url)
+	p.useFile(db, "{name: shop, source: {url: 'SOURCE'}, targets: {a: {url: '"+targetURL+"', consistency: transactional}}}")
+	p.once()
+	p.start()
+
+	var counts []int
+	for n := 1; n <= transactions; n++ {
+		before := proxy.RoundTrips()
+		db.exec(strings.Join(updates, "; "))
+		targets[0].awaitCount("SELECT sum(n) FROM @t7", 5*n)
+		counts = append(counts, proxy.RoundTrips()-before)
+	}
+
+	if slices.Min(counts) >= 2*tables {
+		t.Errorf("transactions in %d tables have taken %v round trips", tables, counts)
+	}
+}

@@ -34,7 +34,7 @@ func TestHashesAndMasksAreTheSameInColumnsAsInChanges(t *testing.T) {
 				rule := fmt.Sprintf(`mask: {%s}, where: "row.n %% 50 != 0", add: {copy: "row.n * 2"}`, strings.Join(masks, ", "))
 				rules = append(rules, fmt.Sprintf("{match: fast%d, %s}, {match: late%[1]d, %[2]s}", i, rule))
 			}
-			p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {a: {url: 'TARGET0'}},
+			p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {a: {url: 'TARGET0'}}, loads: {readers: 4},
 				tables: [`+strings.Join(rules, ", ")+`, {match: "slow*"}]}`)
 			p.args = append(p.args, "--log-level", "info")
 

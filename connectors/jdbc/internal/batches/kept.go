@@ -3,9 +3,12 @@ package batches
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
+	"errors"
 	"slices"
 
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/go-sql-driver/mysql"
+
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 )
 
@@ -16,42 +19,74 @@ import (
 const (
 	maxKeptStatements = 512 // a server allows 16,382 for all its sessions
 	maxKeptCells      = 1024
-	maxRepeatedBytes  = 4 << 10
+	maxKeptRowBytes   = 4 << 10
 	keptRowsStep      = 16
 )
 
-// KeptStatements are the prepared statements of one connection to MySQL, by their text.
-type KeptStatements map[string]*sql.Stmt
-
-// Close closes and forgets all statements.
-func (k KeptStatements) Close() {
-	for _, s := range k {
-		_ = s.Close() // a broken connection has none left
-	}
-	clear(k)
+// KeptStatements are the prepared statements of one connection to MySQL. They are the driver's own. With a [sql.Stmt] of the
+// connection, a broken socket would make package sql wait for the open transaction, which waits for the statement.
+type KeptStatements struct {
+	Conn   *sql.Conn
+	byText map[string]driver.Stmt
 }
 
-// prepareKept returns a kept statement and the rows for it. It returns no statement if the rows need one of their own.
-func (tx *Transaction) prepareKept(
-	ctx context.Context, d sqldb.Dialect, s statements.Statement, rows []*Change,
-) (*sql.Stmt, []*Change, error) {
-	count, last := (len(rows)+keptRowsStep-1)/keptRowsStep*keptRowsStep, rows[len(rows)-1]
-	isRepeatable := (s.Verb == statements.Upsert || s.Verb == statements.Remove) && countLenient(s.Shape) == 0
-	isSmall := count <= 4*keptRowsStep && count*len(s.Columns) <= maxKeptCells && last.size <= maxRepeatedBytes
-	if tx.Kept == nil || !isRepeatable || !isSmall {
-		return nil, rows, nil
+// IsEmpty reports whether no statement is kept.
+func (k *KeptStatements) IsEmpty() bool { return len(k.byText) == 0 }
+
+// Clear closes all statements. k may be nil.
+func (k *KeptStatements) Clear() {
+	if k == nil || k.IsEmpty() {
+		return
 	}
 
-	text := s.SQL(d, count)
-	if tx.Kept[text] == nil {
-		if len(tx.Kept) >= maxKeptStatements {
-			tx.Kept.Close()
+	_ = k.Conn.Raw(func(any) error { // a broken connection has none left
+		for _, s := range k.byText {
+			_ = s.Close()
 		}
-		prepared, err := tx.Conn.PrepareContext(ctx, text)
-		if err != nil {
-			return nil, nil, err
-		}
-		tx.Kept[text] = prepared
+		return nil
+	})
+	k.byText = nil
+}
+
+func (k *KeptStatements) exec(ctx context.Context, text string, args []driver.NamedValue) error {
+	if k.IsEmpty() || k.byText[text] == nil && len(k.byText) >= maxKeptStatements {
+		k.Clear()
+		k.byText = map[string]driver.Stmt{}
 	}
-	return tx.Kept[text], slices.Concat(rows, slices.Repeat([]*Change{last}, count-len(rows))), nil
+
+	return k.Conn.Raw(func(conn any) (err error) {
+		prepared := k.byText[text]
+		if prepared == nil {
+			prepared, err = conn.(driver.ConnPrepareContext).PrepareContext(ctx, text)
+		}
+		if err == nil {
+			k.byText[text] = prepared
+			_, err = prepared.(driver.StmtExecContext).ExecContext(ctx, args)
+		}
+		if errors.Is(err, driver.ErrBadConn) {
+			return mysql.ErrInvalidConn
+		}
+		return err
+	})
+}
+
+func roundRows(rows []*Change) int {
+	return (len(rows) + keptRowsStep - 1) / keptRowsStep * keptRowsStep
+}
+
+// mayKeep reports whether some rows can be written by a kept statement.
+func mayKeep(s statements.Statement, rows []*Change) bool {
+	isRepeatable := (s.Verb == statements.Upsert || s.Verb == statements.Remove) && countLenient(s.Shape) == 0
+	isSmall := len(rows) <= 4*keptRowsStep && roundRows(rows)*len(s.Columns) <= maxKeptCells
+	return isRepeatable && isSmall && !slices.ContainsFunc(rows, func(c *Change) bool { return c.size > maxKeptRowBytes })
+}
+
+func (b *Batch) runKept(ctx context.Context, kept *KeptStatements, s statements.Statement, rows []*Change) error {
+	var args []driver.NamedValue
+	for i := range roundRows(rows) {
+		for _, value := range b.appendArguments(nil, s, rows[min(i, len(rows)-1)]) {
+			args = append(args, driver.NamedValue{Ordinal: len(args) + 1, Value: value})
+		}
+	}
+	return kept.exec(ctx, s.SQL(b.db.Dialect, roundRows(rows)), args)
 }

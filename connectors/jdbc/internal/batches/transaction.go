@@ -30,8 +30,8 @@ type Transaction struct {
 	*sql.Tx
 	Conn    *sql.Conn
 	Attempt Attempt
-	Loader  *DataLoader    // nil unless it writes a load into MySQL
-	Kept    KeptStatements // nil unless it writes a group of tables without triggers into MySQL
+	Loader  *DataLoader     // nil unless it writes a load into MySQL
+	Kept    *KeptStatements // nil unless it writes a group of tables without triggers into MySQL
 
 	// The last prepared statement. A server allows only so many.
 	prepared     *sql.Stmt

@@ -2,7 +2,6 @@ package transactions
 
 import (
 	"context"
-	"database/sql"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -14,14 +13,13 @@ const maxSessionPause = 5 * time.Second
 
 // session is a connection with the statements that groups of tables have prepared on it.
 type session struct {
-	conn   *sql.Conn
-	kept   batches.KeptStatements
+	batches.KeptStatements
 	expiry *time.Timer // closes it while it waits
 }
 
 func (s *session) close() {
-	s.kept.Close()
-	_ = s.conn.Close()
+	s.Clear()
+	_ = s.Conn.Close()
 }
 
 // takeSession returns the session of the last transaction if that still waits, or else one from the pool.
@@ -30,12 +28,12 @@ func (x *Transactor) takeSession(ctx context.Context) (*session, error) {
 		return s, nil
 	}
 	conn, err := x.DB.Conn(ctx)
-	return &session{conn: conn, kept: batches.KeptStatements{}}, err
+	return &session{KeptStatements: batches.KeptStatements{Conn: conn}}, err
 }
 
 // returnSession lets a session wait for the next transaction if it has statements.
 func (x *Transactor) returnSession(s *session) {
-	if len(s.kept) == 0 {
+	if s.IsEmpty() {
 		s.close()
 		return
 	}
@@ -43,10 +41,10 @@ func (x *Transactor) returnSession(s *session) {
 	x.waiting.Store(s)
 }
 
-// KeptStatementsOf returns the statements of the connection that has the shared transaction of ctx.
-func KeptStatementsOf(ctx context.Context) batches.KeptStatements {
+// KeptStatementsOf returns the statements of the connection that has the shared transaction of ctx, or nil.
+func KeptStatementsOf(ctx context.Context) *batches.KeptStatements {
 	if shared, isShared := replica.TransactionOf(ctx).(*sharedTransaction); isShared {
-		return shared.session.kept
+		return &shared.session.KeptStatements
 	}
 	return nil
 }

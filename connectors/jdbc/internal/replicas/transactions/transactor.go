@@ -44,7 +44,7 @@ func (x *Transactor) Begin(ctx context.Context) (replica.Transaction, error) {
 	var tx *batches.Transaction
 	s, err := x.takeSession(lasting)
 	if err == nil {
-		if tx, err = x.BeginOn(lasting, s.conn); err != nil {
+		if tx, err = x.BeginOn(lasting, s.Conn); err != nil {
 			s.close()
 		}
 	}
@@ -79,7 +79,7 @@ func (s *sharedTransaction) Commit(context.Context) error {
 
 // Rollback implements [replica.Transaction]. What the target knows of its tables may have come from the transaction.
 func (s *sharedTransaction) Rollback() {
-	s.session.kept.Close()
+	s.session.Clear()
 	s.end()
 	s.store.Cache.Layouts.Clear()
 	s.store.Cache.HasKey.Clear()
