@@ -77,13 +77,16 @@ func (f *frozenSource) use(ctx context.Context, call func(Source) error) error {
 	return call(f.source)
 }
 
-// remember returns the result of the first call with a key.
+// remember returns the result of the first successful call with a key.
 func remember[T any](f *frozenSource, key any, call func(Source) (T, error)) (T, error) {
 	once, _ := f.remembered.LoadOrStore(key, sync.OnceValues(func() (result T, _ error) {
 		err := f.use(f.ctx, func(s Source) (err error) {
 			result, err = call(s)
 			return err
 		})
+		if err != nil {
+			f.remembered.Delete(key)
+		}
 		return result, err
 	}))
 	return once.(func() (T, error))()

@@ -52,7 +52,9 @@ func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) erro
 		return nil
 	}
 	if isFilling || last.Version != feed.Version() {
-		t.replicator.Resync(p.ID, "its rules have changed, or the stored hashes of its rows are lost")
+		if !feed.HasNoTarget() {
+			t.replicator.Resync(p.ID, "its rules have changed, or the stored hashes of its rows are lost")
+		}
 		return nil
 	}
 	opened, err := t.open(p)

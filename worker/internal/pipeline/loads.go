@@ -88,7 +88,7 @@ func BlockLoads(f Flow, file api.Pipeline, configs map[string]map[string]string,
 	return []api.ConditionGroup{{
 		Code:     api.CodeLoadsInBlocks,
 		Severity: connectapi.SeverityInfo.String(),
-		Message: "the changes of all tables wait while a table is loaded, and the keys under loads have no effect, because " +
+		Message: "the changes of all tables wait while a table is loaded, and loads.readers has no effect, because " +
 			cmp.Or(whyBlocks(file, configs, can), "the source has the setting replica.loads: blocks"),
 	}}
 }

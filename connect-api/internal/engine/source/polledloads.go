@@ -58,14 +58,19 @@ func (e *Engine) UseHashes(k HashKeeper) {
 // HasRangesToLoad reports whether any table has a load in ranges.
 func (e *Engine) HasRangesToLoad() bool { return e.scheduler.IsBusy() }
 
-// NeedsNoPoll reports whether a load of a table into all targets has yet to begin, or no target keeps the table.
+// NeedsNoPoll reports whether a load of a table into all targets has yet to begin.
 func (f *Feed) NeedsNoPoll() bool {
 	s, scheduler := f.table.stream, f.out.out.scheduler
 	if s.load.hasJobs() {
 		return len(s.load.Targets) == 0
 	}
-	keepers, areKnown := scheduler.TargetsOf(s.name)
-	return areKnown && len(keepers) == 0 || scheduler.LoadsFor(s.route.Topic) == connectapi.AllTargets
+	return scheduler.LoadsFor(s.route.Topic) == connectapi.AllTargets
+}
+
+// HasNoTarget reports whether no target kept the table during the last load. A target that gets it later asks for its own load.
+func (f *Feed) HasNoTarget() bool {
+	keepers, areKnown := f.out.out.scheduler.TargetsOf(f.table.stream.name)
+	return areKnown && len(keepers) == 0
 }
 
 // NotePolled is called when the changes of a table are sent, or when it waits for a load or shows a problem instead.
