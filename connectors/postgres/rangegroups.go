@@ -47,7 +47,13 @@ func (s groupSession) ReadGroup(
 		return nil, none, nil
 	}
 
+	const exactAttempts = 4
 	snapshot, err := s.beginGroup(tablesOf(group))
+	for i := 1; i < exactAttempts && err == nil && !snapshot.isExact && slices.Contains(isExact, true); i++ {
+		if err = s.End(); err == nil {
+			snapshot, err = s.beginGroup(tablesOf(group))
+		}
+	}
 	if err == nil {
 		err = s.fetch(slices.DeleteFunc(slices.Clone(group), snapshot.misses))
 	}
