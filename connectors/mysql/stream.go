@@ -44,6 +44,7 @@ type stream struct {
 
 	lookahead *server.Lookahead
 	verified  map[*schema.Table]binlog.Position // where the log ended when a definition was last verified
+	burst     verificationBurst
 	temporary schema.TemporaryTables
 
 	visibleUpTo binlog.Position // queries are known to see the transactions before it

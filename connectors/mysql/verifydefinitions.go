@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
@@ -25,10 +26,12 @@ func (s *sender) verifyForRows(
 	if known.IsSequence || s.conn.Order.IsBefore(s.commit.Start, s.verified[known]) {
 		return known, nil
 	}
+	began := time.Now()
 	end, err := s.conn.LogEnd()
 	if err != nil {
 		return nil, err
 	}
+	roundTrip := time.Since(began)
 
 	table, err := s.verify(ctx, known, fits)
 	switch {
@@ -44,6 +47,9 @@ func (s *sender) verifyForRows(
 	}
 	if !errors.Is(err, errRebuiltLater) { // otherwise the next table map may be from after the change
 		s.verified[table] = end
+	}
+	if s.burst.note(began, roundTrip) {
+		s.verifyAhead(ctx, end)
 	}
 	return table, nil
 }
