@@ -128,7 +128,7 @@ compile-race:
 	@echo "compiling with the race detector"
 	@packages=$$($(SUITE) -list test-full | sed -n 's|^race \(.*\)/.*|./\1|p' | sort -u) && \
 		packages=$$($(GO) list -e -f '{{if not .Error}}{{.ImportPath}}{{end}}' $$packages) && \
-		CGO_ENABLED=1 $(GO) build -race $$(CGO_ENABLED=1 $(GO) list -test -deps -f $(NOT_FOR_TEST) $$packages)
+		CGO_ENABLED=1 $(GO) build -race -trimpath $$(CGO_ENABLED=1 $(GO) list -test -deps -f $(NOT_FOR_TEST) $$packages)
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
 	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \

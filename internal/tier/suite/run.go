@@ -66,7 +66,7 @@ func (s suite) run(ctx context.Context, jobs []job, passed *results) error {
 // command returns the call of go test. Without the race detector it has the flags of the released binaries, so that tests
 // which build those compile nothing twice. go vet is part of make lint.
 func (j job) command(ctx context.Context, timeout string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "go", "test", "-json", "-vet=off", "-parallel=4", "-timeout="+timeout,
+	cmd := exec.CommandContext(ctx, "go", "test", "-json", "-vet=off", "-trimpath", "-parallel=4", "-timeout="+timeout,
 		"-count="+strconv.Itoa(max(j.pass.count, 1)), "-run=^("+strings.Join(j.tests, "|")+")$")
 	cmd.Dir, cmd.Stderr = j.folder, os.Stderr
 	cmd.Env = append(os.Environ(), tier.Variable+"="+string(j.pass.tier), "AWS_EC2_METADATA_DISABLED=true")
@@ -78,7 +78,7 @@ func (j job) command(ctx context.Context, timeout string) *exec.Cmd {
 	if j.pass.hasRace {
 		cmd.Args, cmd.Env = append(cmd.Args, "-race"), append(cmd.Env, "CGO_ENABLED=1", raceOptions)
 	} else {
-		cmd.Args, cmd.Env = append(cmd.Args, "-trimpath"), append(cmd.Env, "CGO_ENABLED=0")
+		cmd.Env = append(cmd.Env, "CGO_ENABLED=0")
 	}
 	return cmd
 }
