@@ -109,7 +109,9 @@ func (s *server) prepare(name string, config *connectpb.Config) (*connectapi.Def
 		return nil, status.Errorf(codes.NotFound, "this plugin has no connector %q", name)
 	}
 
-	settingname.Use(config.GetValues())
+	if len(config.GetValues()) > 0 { // a session with a running task has none
+		settingname.Use(config.GetValues())
+	}
 	return s.connectors[i], nil
 }
 
