@@ -25,7 +25,7 @@ func (s *stream) PrepareSnapshot(oids []uint32) cdc.ShareFunc {
 		if holder.conn, err = conn.Sibling(ctx); err != nil {
 			return "", place, err
 		}
-		defer context.AfterFunc(ctx, holder.Close) // from the return on, since a session is not safe for concurrent use
+		defer func() { context.AfterFunc(ctx, holder.Close) }() // only after the return, since a session is not safe for concurrent use
 
 		position, err := holder.beginExact(ctx, tables)
 		if err == nil {

@@ -100,6 +100,7 @@ func TestSnapshotsWhenNeededAreLimited(t *testing.T) {
 func TestSlotOfAnotherConnectorIsRefusedAtOnce(t *testing.T) {
 	first := runningConnector(t, settings{"name": "first"}, keyedTable)
 	second := pgtest.NewConnector(t, postgres.Source, first.Database, settings{"name": "second", "slot.name": first.Slot()})
+	first.Database.Await("SELECT active FROM pg_replication_slots WHERE slot_name = '" + first.Slot() + "'")
 
 	second.Start()
 

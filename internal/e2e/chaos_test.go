@@ -246,10 +246,10 @@ func TestChangesKilled(t *testing.T) {
 	}
 	stage(fmt.Sprintf("killed %d times while rows changed", streamKills))
 	db.Exec(t, fmt.Sprintf("INSERT INTO %s.orders VALUES (999, 'the last', 1, 1) ON DUPLICATE KEY UPDATE name = 'the last'", name))
+	searched := len(p.recs)
 	p.until(t, 240*time.Second, "the last change", func(recs []*kgo.Record) bool {
-		n := len(recs)
-		for _, r := range recs[max(0, n-2000):] {
-			if bytes.Contains(r.Value, []byte(`"the last"`)) {
+		for ; searched < len(recs); searched++ { // any number of records of the other topics may follow it
+			if bytes.Contains(recs[searched].Value, []byte(`"the last"`)) {
 				return true
 			}
 		}

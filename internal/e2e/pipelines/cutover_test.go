@@ -159,9 +159,9 @@ func TestCutoverStopsForANewTableAndForARefusedIndex(t *testing.T) {
 
 	start(api.CutoverRequest{AllowsMissing: true})
 	report := s.awaitCutover("it ends", func(c api.Cutover) bool { return c.State != api.CutoverRunning })
-	if report.State != api.CutoverDone || len(report.Missing) != 3 || !strings.Contains(report.Missing[0], "doubled") ||
-		!strings.Contains(report.Missing[2], "CREATE INDEX doubled") {
-		t.Errorf("the cutover should be done, and should list the index, its function and its statement: %+v", report)
+	if report.State != api.CutoverDone || len(report.Missing) != 2 || !strings.Contains(report.Missing[0], "doubled") ||
+		!strings.Contains(report.Missing[1], "lacks function public.twice") {
+		t.Errorf("the cutover should be done, and should list the index and its function: %+v", report)
 	}
 	expectRows(t, copied.DB, "SELECT * FROM late", "1")
 }
