@@ -100,7 +100,7 @@ test: compile ## unit tests, and the main job against real servers
 	@tools/deps.sh quick-tests
 	@$(SUITE) $(SUITE_FLAGS) $@
 
-test-full: deps compile compile-race ## the other tests that CI runs, and the unit tests with the race detector
+test-full: deps compile compile-race ## the other tests that CI runs, and the most concurrent packages with the race detector
 	@$(SUITE) $(SUITE_FLAGS) $@
 
 chaos: deps compile ## the tests that kill processes, at full length; it continues an unfinished run

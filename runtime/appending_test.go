@@ -48,3 +48,5 @@ func TestAJDBCSinkDependsOnPartitionsOnlyIfItUsesKeys(t *testing.T) {
 		}
 	}
 }
+
+//tier:race Its goroutines share state.

@@ -706,3 +706,5 @@ func TestSegmentOfANewerVersionIsNotTakenForDamaged(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+//tier:race Its goroutines share state.

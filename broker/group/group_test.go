@@ -429,3 +429,5 @@ func TestRefusedRequestsLeaveNothingBehind(t *testing.T) {
 		t.Errorf("%d groups are left", n)
 	}
 }
+
+//tier:race Its goroutines share state.

@@ -32,3 +32,5 @@ func TestRequestsOfUnfinishedFeaturesAreNotAdvertised(t *testing.T) {
 		}
 	}
 }
+
+//tier:race Its goroutines share state.

@@ -167,3 +167,5 @@ func TestIdleProducersExpire(t *testing.T) {
 		t.Errorf("%+v are left", producers)
 	}
 }
+
+//tier:race Its goroutines share state.

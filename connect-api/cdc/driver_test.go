@@ -133,3 +133,5 @@ func TestMaskAppliesToValuesWithinADocument(t *testing.T) {
 		}
 	}
 }
+
+//tier:race Its goroutines share state.

@@ -169,3 +169,5 @@ func TestAFormerOwnerTakesItsHistoryBackOnlyWithANewClaim(t *testing.T) {
 		}
 	})
 }
+
+//tier:race Its goroutines share state.

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 func TestTaskLearnsTheLastDurablePositionOfEachPartition(t *testing.T) {
@@ -61,3 +61,5 @@ func TestDeliveredWaitsUntilTheTaskWasTold(t *testing.T) {
 		t.Error("the channel is still open")
 	}
 }
+
+//tier:race Its goroutines share state.

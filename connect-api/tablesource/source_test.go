@@ -30,3 +30,5 @@ func TestEachColumnNeedsAnIDOfItsOwn(t *testing.T) {
 		}
 	}
 }
+
+//tier:race Its goroutines share state.

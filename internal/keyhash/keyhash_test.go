@@ -177,3 +177,5 @@ func TestFormat(t *testing.T) {
 	}))
 	golden.Compare(t, "store.golden", text)
 }
+
+//tier:race Its goroutines share state.

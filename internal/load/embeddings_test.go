@@ -68,3 +68,5 @@ func TestRangesGrowAlthoughEachRequestToAModelTakesLong(t *testing.T) {
 		}
 	})
 }
+
+//tier:race Its goroutines share state.

@@ -11,8 +11,8 @@
 //
 // The comment //tier:full, followed by its reason, moves all tests of a package from make test to make test-full.
 //
-// make test-full runs the tiers Quick and Full with the race detector. Two comments, each followed by its reason, exempt a
-// test if they are part of its doc comment, and otherwise all tests of the package:
+// make chaos runs the tiers Quick and Full with the race detector. For a package with the comment //tier:race, make test-full does.
+// Two comments, each followed by its reason, exempt a test if they are part of its doc comment, and otherwise its package:
 //
 //	//tier:slowrace   only make chaos runs it with the race detector
 //	//tier:norace     it never runs with the race detector

@@ -48,3 +48,5 @@ func TestDecodingStopsWhenHeadersAreTooLargeTogether(t *testing.T) {
 		}
 	}
 }
+
+//tier:race Its goroutines share state.

@@ -74,3 +74,5 @@ func TestHeadersOfAFailedRowAreWrittenWithinLimits(t *testing.T) {
 		t.Errorf("more than the first header was turned into text: %s", headers[len(headers)-40:])
 	}
 }
+
+//tier:race Its goroutines share state.

@@ -84,3 +84,5 @@ func TestLeaderKnowsTheKeysThatEveryMemberHas(t *testing.T) {
 		}
 	}
 }
+
+//tier:race Its goroutines share state.

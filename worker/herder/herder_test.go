@@ -93,3 +93,5 @@ func TestObsoleteStatesAreDeletedBeforeTheNextRebalance(t *testing.T) {
 		t.Error("the rebalance has ended before the state was deleted")
 	}
 }
+
+//tier:race Its goroutines share state.

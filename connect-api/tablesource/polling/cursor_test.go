@@ -22,3 +22,5 @@ func TestAnOverlapKeepsTheFormOfItsCursor(t *testing.T) {
 		}
 	}
 }
+
+//tier:race Its goroutines share state.

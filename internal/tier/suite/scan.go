@@ -34,10 +34,11 @@ type test struct {
 
 // A testPackage is a folder with tests.
 type testPackage struct {
-	folder string
-	race   raceMode // for the tests that don't have a stricter one
-	isFull bool     // its tests of the tier Quick are in the tier Full instead
-	tests  []test
+	folder      string
+	race        raceMode // for the tests that don't have a stricter one
+	hasRaceInCI bool     // make test-full runs its tests with the race detector
+	isFull      bool     // its tests of the tier Quick are in the tier Full instead
+	tests       []test
 }
 
 // scan returns the tests of all packages of the project.
@@ -105,19 +106,22 @@ func (p *testPackage) addFile(project fs.FS, name string) error {
 	for _, comments := range file.Comments {
 		if !isDocOfTest[comments] {
 			p.race = max(p.race, declaredRaceMode(comments))
-			p.isFull = p.isFull || slices.ContainsFunc(comments.List, isFullDirective)
+			p.isFull = p.isFull || slices.ContainsFunc(comments.List, isDirective("//tier:full"))
+			p.hasRaceInCI = p.hasRaceInCI || slices.ContainsFunc(comments.List, isDirective("//tier:race"))
 		}
 	}
 	return nil
 }
 
-func isFullDirective(comment *ast.Comment) bool {
-	return strings.HasPrefix(comment.Text, "//tier:full")
+func isDirective(name string) func(*ast.Comment) bool {
+	return func(comment *ast.Comment) bool { return strings.HasPrefix(comment.Text, name) }
 }
 
 // applyDirectives returns a test with what the package declares for all its tests.
 func (p *testPackage) applyDirectives(t test) test {
-	t.race = max(t.race, p.race)
+	if t.race = max(t.race, p.race); !p.hasRaceInCI {
+		t.race = max(t.race, raceInChaos)
+	}
 	if i := slices.Index(t.tiers, tier.Quick); i >= 0 && p.isFull {
 		t.tiers = slices.Replace(slices.Clone(t.tiers), i, i+1, tier.Full)
 	}

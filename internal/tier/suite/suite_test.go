@@ -12,6 +12,8 @@ import (
 
 var sample = fstest.MapFS{
 	"a/a_test.go": {Data: []byte(`package a
+//tier:race It has goroutines.
+
 func TestMain(m *testing.M) {}
 func TestPlain(t *testing.T) {}
 func ExampleA() {}
@@ -32,6 +34,7 @@ func TestServers(t *testing.T) { tier.In(t, tier.Full) }
 //tier:full It needs a server.
 
 func TestPlain(t *testing.T) {}
+//tier:norace It starts processes.
 func TestPeer(t *testing.T) { tier.In(t, tier.Quick, tier.Oracle) }
 `)},
 	"a/testdata/other_test.go": {Data: []byte("not Go")},
@@ -57,8 +60,8 @@ func describe(jobs []job) string {
 func TestSuitesHaveTheTestsThatDeclareThem(t *testing.T) {
 	for suite, want := range map[string]string{
 		"test":      "quick a TestPlain ExampleA TestModel TestLong; quick e2e TestMainJob",
-		"test-full": "full e2e TestServers; race a TestPlain ExampleA TestKills TestModel; race slow TestPlain TestPeer",
-		"chaos":     "chaos a TestKills; seeds a TestModel; race a TestLong",
+		"test-full": "full slow TestPlain TestPeer; full e2e TestServers; race a TestPlain ExampleA TestKills TestModel",
+		"chaos":     "chaos a TestKills; seeds a TestModel; race a TestLong; race slow TestPlain",
 		"oracle":    "oracle a TestPeer; oracle slow TestPeer",
 	} {
 		if got := describe(planOf(t, suite)); got != want {
@@ -102,7 +105,7 @@ func TestARunContinuesWithWhatHasNotPassed(t *testing.T) {
 	}
 
 	left := runWith(event("pass", "TestKills/one")+event("fail", "TestKills"), strings.Repeat(event("pass", "TestModel"), 19),
-		event("pass", "TestLong"))
+		event("pass", "TestLong"), event("pass", "TestPlain"))
 	if want := "chaos a TestKills; seeds a TestModel"; left != want {
 		t.Errorf("after a failure and 19 of 20 seeds, %q is left, want %q", left, want)
 	}

@@ -33,3 +33,5 @@ func TestColumnsKeepDistinctFieldsWhileOthersComeAndGo(t *testing.T) {
 		}
 	}
 }
+
+//tier:race Its goroutines share state.

@@ -308,3 +308,5 @@ func (w *world) step(random *rand.Rand, name string, key []string) {
 		w.db.Write(name, rowOf(random.IntN(110), text), rowOf(random.IntN(20), text), rowOf(random.IntN(50), "")[:1])
 	}
 }
+
+//tier:race Its goroutines share state.

@@ -39,3 +39,5 @@ func TestAMemberReadsItsResultWhileAnotherWaitsForTheGroup(t *testing.T) {
 		t.Error("the members wait for each other")
 	}
 }
+
+//tier:race Its goroutines share state.

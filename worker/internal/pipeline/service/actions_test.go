@@ -93,3 +93,5 @@ func TestOnlyTargetsThatAdoptRenewTheirClaims(t *testing.T) {
 		w.equal("applying the file again", must(w.apply(shopFile)).Result, "unchanged")
 	})
 }
+
+//tier:race Its goroutines share state.
