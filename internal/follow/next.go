@@ -180,7 +180,7 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 		if after.IsDropped = true; after.Phase == Copying {
 			after = after.AbandonLoad()
 		}
-		if order > 0 || order == 0 && r.Barrier != 0 {
+		if order > 0 || order == 0 && (r.Barrier != 0 || !m.IsDropped) { // a restarted source's load has undone the first
 			m.add(Drop, after, "the table was dropped or renamed during its load")
 		}
 	case tablestream.Invalid:
