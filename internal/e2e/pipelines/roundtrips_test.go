@@ -92,6 +92,8 @@ func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
 				allowed := 75
 				if strings.HasPrefix(name, "the first load") { // a table alone takes 15 to 40, and there is only one round
 					allowed = 800
+				} else if strings.Contains(options, "schema: full") { // a longer run may pass over all tables once more
+					allowed = 170
 				}
 				if many[name].count-many[name].polls >= few[name].count+allowed {
 					t.Errorf("%s has taken %+v for 10 tables, and %+v for 100", name, few[name], many[name])
