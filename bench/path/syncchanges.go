@@ -109,12 +109,6 @@ func (b *changesBench) createDebezium(target *testenv.Postgres) error {
 			"primary.key.mode":       "record_key",
 			"delete.enabled":         "true",
 			"schema.evolution":       "basic",
-
-			"batch.size":                                  "5000",
-			"consumer.override.max.poll.records":          "5000",
-			"consumer.override.max.partition.fetch.bytes": "33554432",
-			"use.reduction.buffer":                        "true",
-			"dialect.postgres.unnest.insert.enabled":      "true",
 		},
 	}
 	for name, config := range configs {
