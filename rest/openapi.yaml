@@ -2384,6 +2384,7 @@ components:
             properties:
               url: {type: string}
               mode: {enum: [mirror, soft_delete, history]}
+              synced_at: {type: boolean}
               tables: {type: array, minItems: 1, items: {type: string}}
               adopt: {type: [boolean, array], items: {type: string}, description: Existing tables that may be replaced}
               tasks: {type: integer, minimum: 1}
@@ -2557,6 +2558,8 @@ components:
               converted: {type: boolean, description: "The target has no such type, and stores the values as another"}
               zone: {type: string}
               losses: {type: array, items: {type: string}}
+              role: {type: string, description: "Of a column that Penstock adds, such as row_number"}
+              former_names: {type: array, items: {type: string}}
         partition_by: {type: array, items: {type: string}}
         sort_by: {type: array, items: {type: string}}
         layout_problems: {type: array, items: {type: string}, description: Why fields of the table's rule are left out}

@@ -194,6 +194,7 @@ need_pg_repack() { # for the system's newest PostgreSQL
   [ -x "$bin/pg_repack" ] || install_packages "postgresql-$(basename "${bin%/bin}")-repack"
 }
 
+need_dbt() { install_python dbt dbt-core==1.10.13 dbt-postgres==1.9.1; }
 need_wagtail() { install_python wagtail wagtail==7.0.10 django==5.2.20 pymysql==1.2.4 "psycopg[binary]==3.3.11"; }
 need_pgloader() { install_commands pgloader:pgloader; }
 need_percona_toolkit() { install_commands pt-online-schema-change:percona-toolkit; }

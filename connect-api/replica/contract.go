@@ -123,6 +123,9 @@ type (
 	// Scanner is a [Target] whose rows can be read, so that they can be verified.
 	Scanner = contract.Scanner
 
+	// Stamping is what [Target.Sweep] does with the column _synced_at.
+	Stamping = contract.Stamping
+
 	// Spool holds rows that readers don't see yet.
 	Spool = contract.Spool
 
@@ -222,6 +225,7 @@ const (
 	RoleOp          = contract.RoleOp
 	RoleTime        = contract.RoleTime
 	RoleUnavailable = contract.RoleUnavailable
+	RoleSyncedAt    = contract.RoleSyncedAt
 )
 
 // DecodeReceipt reads a receipt that is a JSON object, whose member "format" has the version of its format.
@@ -258,3 +262,9 @@ func NewLayouts(setting string, canUse func(tablestream.LayoutField, Column, boo
 func TransactionOf(ctx context.Context) Transaction {
 	return contract.TransactionOf(ctx)
 }
+
+// The kinds of [Stamping].
+const (
+	StampsMarkedRows = contract.StampsMarkedRows
+	StampsNulls      = contract.StampsNulls
+)

@@ -32,6 +32,8 @@ type memory struct {
 	// delay is called before each step, and may be nil.
 	delay func(context.Context) error
 
+	afterStep func(*replica.Step) // is called with the lock, and may be nil
+
 	transaction  *memoryTransaction // nil unless one is open
 	commitFaults *rand.Rand
 
@@ -94,6 +96,9 @@ func (m *memory) step(ctx context.Context, s *replica.Step, mayLose bool, change
 	}
 	if err := change(t); err != nil {
 		return err
+	}
+	if m.afterStep != nil {
+		m.afterStep(s)
 	}
 	if mayLose && m.losses != nil && m.losses.IntN(30) == 0 {
 		return errors.New("the state is lost")
@@ -263,8 +268,14 @@ func (m *memory) Rename(_ context.Context, s *replica.Step) error {
 func (m *memory) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	return m.step(ctx, s, true, func(t *memoryTable) error {
 		for _, row := range t.rows {
-			if row["_generation"] != strconv.FormatInt(generation, 10) {
+			marks := row["_is_deleted"] == "false" && row["_generation"] != strconv.FormatInt(generation, 10)
+			if marks {
 				row["_is_deleted"] = "true"
+			}
+			for c, v := range s.Fills() {
+				if marks || row[c.Name] == "" {
+					row[c.Name] = string(v.Encoded())
+				}
 			}
 		}
 		return nil

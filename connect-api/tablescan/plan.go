@@ -139,6 +139,9 @@ type ReplicaColumn struct {
 	IsConverted bool     `json:"converted,omitempty"`
 	Losses      []string `json:"losses,omitempty"`
 	Zone        string   `json:"zone,omitempty"`
+
+	Role        string   `json:"role,omitempty"`         // of a column that Penstock adds, such as row_number
+	FormerNames []string `json:"former_names,omitempty"` // in a history, whose column _unavailable may have them
 }
 
 // IsPlanRequest reports whether the request of a session has the operation OpPlan.

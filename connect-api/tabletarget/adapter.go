@@ -44,6 +44,7 @@ func (a *adapter) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: a.traits.MaxNameBytes - len(stagingPrefix),
 		IgnoresCase:  true,
+		Stamping:     replica.StampsMarkedRows,
 		Concurrency:  cmp.Or(a.traits.Concurrency, 8),
 		BatchBytes:   4 << 20, // rows take several times as much as JSON
 	}
@@ -232,7 +233,7 @@ func (a *adapter) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeW
 }
 
 func (a *adapter) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
-	return a.change(ctx, s, func(rows rowStore) error { return rows.sweep(ctx, generation) })
+	return a.change(ctx, s, func(rows rowStore) error { return rows.sweep(ctx, s, generation) })
 }
 
 func (a *adapter) Find(ctx context.Context, t *replica.Table, wanted map[string]int) (map[string][]int64, error) {

@@ -83,7 +83,7 @@ func (s rowStore) find(ctx context.Context, wanted map[string]int) (map[string][
 }
 
 // sweep implements [replica.Target.Sweep]. A write could move rows past a running scan, so it writes only between scans.
-func (s rowStore) sweep(ctx context.Context, generation int64) error {
+func (s rowStore) sweep(ctx context.Context, step *replica.Step, generation int64) error {
 	if s.reader == nil {
 		return errors.New("the mode soft_delete needs a target that can read rows")
 	}
@@ -99,6 +99,9 @@ func (s rowStore) sweep(ctx context.Context, generation int64) error {
 
 			row, size := s.rowOf(fields)
 			row.Fields[deleted] = json.RawMessage("true")
+			for c, v := range step.Fills() {
+				row.Fields[c.Name] = strconv.AppendQuote(nil, string(v.Encoded()))
+			}
 			if rows, total = append(rows, row), total+size; total >= maxSweptBytes {
 				return errEnough
 			}

@@ -362,6 +362,11 @@ func (t *target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 			return false
 		}
 		row[deletedColumn] = "true"
+		for c, v := range s.Fills() {
+			if row[c.Name] = string(v.Encoded()); t.isJSON() {
+				row[c.Name] = strconv.Quote(row[c.Name])
+			}
+		}
 		pipe.ZRem(ctx, space.index, space.suffixOf(key))
 		return true
 	})

@@ -40,7 +40,13 @@ func (t *target) stateKey(name replica.Name) string {
 
 func (t *target) Traits() replica.Traits {
 	// The server does nothing else while it runs a transaction, so batches are small.
-	return replica.Traits{HasAtomicWrites: true, BatchBytes: 256 << 10, Linger: 10 * time.Millisecond, CheckInterval: 5 * time.Second}
+	return replica.Traits{
+		HasAtomicWrites: true,
+		Stamping:        replica.StampsMarkedRows,
+		BatchBytes:      256 << 10,
+		Linger:          10 * time.Millisecond,
+		CheckInterval:   5 * time.Second,
+	}
 }
 
 // TableName returns a name without the separator, so that the keys of no table begin like those of another.

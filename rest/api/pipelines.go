@@ -99,6 +99,8 @@ type PipelineTarget struct {
 
 	Types []TypeRule `json:"types,omitempty"` // the first one that matches a column counts
 
+	HasSyncedAt bool `json:"synced_at,omitempty"` // its tables get the column _synced_at
+
 	// These are for a target of change events.
 	Connector      map[string]string `json:"connector,omitempty"`       // the configuration of a sink, in the place of URL
 	Topic          string            `json:"topic,omitempty"`           // such as shop.{table}

@@ -93,6 +93,9 @@ type ReplicaColumn struct {
 	IsConverted bool     `json:"converted,omitempty"` // the target has no such type, and stores the values as another
 	Losses      []string `json:"losses,omitempty"`    // what the target can't hold, and what it stores instead
 	Zone        string   `json:"zone,omitempty"`      // of the target's entry in types
+
+	Role        string   `json:"role,omitempty"`         // of a column that Penstock adds, such as row_number
+	FormerNames []string `json:"former_names,omitempty"` // in a history, whose column _unavailable may have them
 }
 
 // LeftOutTable is something in the source that a pipeline would not copy.

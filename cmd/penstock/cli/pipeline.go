@@ -29,6 +29,7 @@ func (s *session) pipelineCommand() *cobra.Command {
 		s.pipelineResyncCommand(),
 		s.pipelineAcknowledgeCommand(),
 		s.pipelineVerifyCommand(),
+		s.pipelineVersionsCommand(),
 		s.pipelineCutoverCommand(),
 		s.pipelineDeleteCommand(),
 	)

@@ -41,6 +41,8 @@ type System struct {
 	// resync. The target must be a mirror that keeps transactions whole.
 	IsWayBack bool
 
+	HasSyncedAt bool // see replica.Config
+
 	Mode  string // see replica.Config; empty: mirror
 	Steps int    // changes of the source; 0: 150
 }

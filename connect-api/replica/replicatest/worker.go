@@ -75,7 +75,13 @@ func (w *worker) statusOf(topic string) connectapi.TableStatus {
 }
 
 func (w *worker) config() replica.Config {
-	return w.outages.configure(replica.Config{IsEnabled: true, Owner: "model", TargetName: targetName, Mode: w.system.Mode})
+	return w.outages.configure(replica.Config{
+		IsEnabled:   true,
+		Owner:       "model",
+		TargetName:  targetName,
+		Mode:        w.system.Mode,
+		HasSyncedAt: w.system.HasSyncedAt,
+	})
 }
 
 // open opens a task at the committed offsets.

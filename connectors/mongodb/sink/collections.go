@@ -341,10 +341,18 @@ func (t *target) Truncate(ctx context.Context, s *replica.Step) error {
 	})
 }
 
-func (t *target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
+func (t *target) Sweep(ctx context.Context, s *replica.Step, generation int64) (err error) {
+	deleted := s.Table.ColumnWith(replica.RoleDeleted).Name
+	start, fields := bsoncore.AppendDocumentStart(nil)
+	for c, v := range s.Fills() {
+		if fields, err = appendColumn(fields, c, v); err != nil {
+			return err
+		}
+	}
+	update := bson.M{"$set": bson.Raw(endDocument(bsoncore.AppendBooleanElement(fields, deleted, true), start))}
+
 	return t.step(ctx, s, func(collection *mongo.Collection, comment string) error {
-		filter := bson.M{s.Table.ColumnWith(replica.RoleGeneration).Name: bson.M{"$ne": generation}}
-		update := bson.M{"$set": bson.M{s.Table.ColumnWith(replica.RoleDeleted).Name: true}}
+		filter := bson.M{s.Table.ColumnWith(replica.RoleGeneration).Name: bson.M{"$ne": generation}, deleted: bson.M{"$ne": true}}
 		_, err := collection.UpdateMany(ctx, filter, update, options.UpdateMany().SetComment(comment))
 		return err
 	})

@@ -33,7 +33,13 @@ type target struct {
 }
 
 func (t *target) Traits() replica.Traits {
-	return replica.Traits{MaxNameBytes: 150, FillsColumns: true, Writers: 4, BatchBytes: 4 << 20}
+	return replica.Traits{
+		MaxNameBytes: 150,
+		FillsColumns: true,
+		Writers:      4,
+		BatchBytes:   4 << 20,
+		Stamping:     replica.StampsMarkedRows,
+	}
 }
 
 func (t *target) TableName(source replica.Name) replica.Name {

@@ -55,6 +55,20 @@ func (in Input) addOptions(fixed map[string]string, e endpoint, targets ...strin
 	return nil
 }
 
+// addSyncedAt has a sink add the column _synced_at, if its target asks for that.
+func (in Input) addSyncedAt(fixed map[string]string, e endpoint, name string) error {
+	const setting = "replica.synced.at"
+	if !in.File.Targets[name].HasSyncedAt {
+		return nil
+	}
+	if _, exists := e.class.Config.Key(setting); !exists {
+		return fmt.Errorf("targets.%s: the plugin %s does not support synced_at. Upgrade it, or remove that key", name, e.class.Name)
+	}
+
+	fixed[setting] = "true"
+	return nil
+}
+
 // askForWholeRows has a source fetch unchanged TOAST values if the sink of a target needs them. With a source that
 // lacks the setting, such a sink resyncs the table instead.
 func (in Input) askForWholeRows(config map[string]string, source endpoint) {

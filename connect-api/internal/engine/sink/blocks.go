@@ -57,8 +57,7 @@ func (ld *loader) endBlocks(ctx context.Context, r *tablestream.Record) error {
 		return nil
 	case next.Mode == contract.SoftDelete && next.MayOverlap && next.Staged == nil:
 		next.EndLoad()
-		sweep := func(ctx context.Context, s *contract.Step) error { return ld.target.Sweep(ctx, s, next.Generation) }
-		return ld.table.change(ctx, next, nil, sweep)
+		return ld.table.sweep(ctx, next, next.Generation)
 	}
 	return ld.finishLoad(ctx)
 }

@@ -68,6 +68,7 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 	ld.table.forgetIdentity()
 	ld.table.checkIdentity(ctx) // only notes the present one
 	next = ld.table.state
+	ld.chooseLoadStamp(&next)
 	if ld.designer.WantsFullSchema() { // the barrier comes again after the load, and then also waits for the indexes and constraints
 		next.Barrier = 0
 	}

@@ -161,7 +161,12 @@ func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, strea
 
 func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (columns []tablescan.ReplicaColumn) {
 	for _, stored := range s.Columns {
-		described := tablescan.ReplicaColumn{Name: stored.Name, Type: stored.Native}
+		described := tablescan.ReplicaColumn{Name: stored.Name, Type: stored.Native, Role: string(stored.Role)}
+		for _, former := range append(slices.Clone(stored.FormerNames), stored.Source) {
+			if former = pl.target.ColumnName(former); former != stored.Name && pl.cfg.Mode == contract.History {
+				described.FormerNames = append(described.FormerNames, former)
+			}
+		}
 		if stored.IsOfSource() {
 			c := stored.Column()
 			c.Native = ""

@@ -97,6 +97,9 @@ func (s *rangeSession) ownVectors(rows int) []columns.Vector {
 		contract.RoleDeleted:    0,
 		contract.RoleGeneration: state.Generation,
 	}
+	if stamp := state.RangeStamp(); stamp != 0 {
+		constants[contract.RoleSyncedAt] = int64(stamp)
+	}
 	for i, c := range l.Columns[l.SourceCount():] {
 		v := &s.own.Vectors[i]
 		if c.Role == contract.RoleHash {

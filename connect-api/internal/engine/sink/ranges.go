@@ -183,7 +183,7 @@ func (ld *loader) beginReplay(ctx context.Context, offset int64, mark *tablestre
 func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 	l := ld.table.state.Load
 	indexer, hasIndexes := ld.target.(contract.Indexer)
-	sweeps := isLast && ld.table.state.Mode == contract.SoftDelete && l.MayOverlap
+	sweeps := isLast && (ld.table.state.Mode == contract.SoftDelete && l.MayOverlap || ld.table.lacksStamps())
 
 	// The receipts of a small first load can wait for the barrier that follows, which saves a commit for each table.
 	if hasIndexes || sweeps || l.HasChanges || ld.table.state.Staged != nil || !isLast {
@@ -209,9 +209,8 @@ func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 		}
 		err = ld.table.store(ctx, ld.table.state, step, end)
 	}
-	if generation := ld.table.state.Generation; sweeps && err == nil { // first, or a delete without a key could find an old row
-		sweep := func(ctx context.Context, s *contract.Step) error { return ld.target.Sweep(ctx, s, generation) }
-		err = ld.table.store(ctx, ld.table.state, step, ld.table.asLongStep(sweep))
+	if sweeps && err == nil { // first, or a delete without a key could find an old row
+		err = ld.table.sweep(ctx, ld.table.state, ld.table.state.Generation)
 	}
 	return err
 }

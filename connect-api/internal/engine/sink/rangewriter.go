@@ -74,6 +74,7 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 
 	s.buffer, t.state.Rows, t.state.MayOverlap = rowbuffer.NewBuffer(t.encoder), 0, false
 	s.buffer.Reuse(s.memory.spareData)
+	s.buffer.Stamp = t.state.RangeStamp().Text()
 	s.table, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{}, contract.Append
 	if l.MayOverlap {
 		s.op = contract.Upsert

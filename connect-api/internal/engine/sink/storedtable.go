@@ -56,6 +56,7 @@ func (t *storedTable) begin(topic string, source contract.Name) {
 		Mode:    t.cfg.Mode,
 		Topic:   topic,
 		Offset:  tablestate.UnknownOffset,
+		Clock:   former.Clock,
 	}
 	t.state.Fidelity, t.state.Claim = t.catalog.fidelity(), t.catalog.claimTo(source)
 	t.state.Copy = t.firstCopyState(former)

@@ -93,6 +93,9 @@ func (w *tableWriter) writeBuffer(ctx context.Context) error {
 	if err := w.findRows(ctx); err != nil {
 		return err
 	}
+	if err := w.table.storeClock(ctx); err != nil {
+		return err
+	}
 	if w.buffer.DeletesRows && !w.traits.HasAtomicWrites { // a second attempt would delete other equal rows
 		guarded, unguarded := w.table.stored, w.table.stored
 		w.shown = &unguarded
@@ -142,6 +145,7 @@ func (w *tableWriter) uncountBuffer() {
 func (w *tableWriter) fill(r *tablestream.Record, add func(*rowbuffer.Builder, *tablestream.Record) error) error {
 	if w.buffer == nil {
 		w.buffer, w.oldest = rowbuffer.NewBuffer(w.table.encoder), r.Time()
+		w.buffer.Stamp = w.table.nextStamp()
 		if len(r.Data) >= tablestream.BlockBytes/4 { // more is likely to follow
 			w.buffer.Reuse(w.memory.spareData)
 			w.memory.spareData = nil
@@ -173,7 +177,7 @@ func (w *tableWriter) removeRows(ctx context.Context, next tablestate.State) err
 	case err != nil:
 		return err
 	case next.Mode == contract.SoftDelete:
-		return w.table.change(ctx, next, nil, func(ctx context.Context, s *contract.Step) error { return w.target.Sweep(ctx, s, 0) })
+		return w.table.sweep(ctx, next, 0)
 	case contract.TransactionOf(ctx) == nil:
 		if err := w.table.guard(ctx); err != nil {
 			return err

@@ -40,7 +40,14 @@ func New(client *server.Client, layouts *replica.Layouts) *Target {
 // Traits implements [replica.Target]. Each insert makes a part that the server has to merge, so changes wait for a second.
 func (t *Target) Traits() replica.Traits {
 	const maxNameBytes = 64 // a file is named after it, with three bytes for each that is no letter or digit
-	return replica.Traits{MaxNameBytes: maxNameBytes, FillsColumns: true, Writers: 4, Linger: time.Second, Layouts: t.layouts}
+	return replica.Traits{
+		MaxNameBytes: maxNameBytes,
+		FillsColumns: true,
+		Writers:      4,
+		Linger:       time.Second,
+		Layouts:      t.layouts,
+		Stamping:     replica.StampsMarkedRows,
+	}
 }
 
 // TableName implements [replica.Target].
@@ -197,13 +204,22 @@ func (t *Target) send(ctx context.Context, in server.Insert, body *[]byte) error
 // Sweep implements [replica.Target].
 func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	mark, loaded := s.Table.ColumnWith(replica.RoleDeleted).Name, s.Table.ColumnWith(replica.RoleGeneration).Name
-	others := server.List(slices.DeleteFunc(namesOf(s.Table.Columns), func(name string) bool { return name == mark }))
+	defaults, err := defaultsFor(s)
+	if err != nil {
+		return err
+	}
+
+	changed, values := []string{mark}, "true"
+	for c := range s.Fills() {
+		changed, values = append(changed, c.Name), values+","+strings.TrimPrefix(defaults[c.ID], " DEFAULT")
+	}
+	others := slices.DeleteFunc(namesOf(s.Table.Columns), func(name string) bool { return slices.Contains(changed, name) })
 
 	return t.step(ctx, s, func(version uint64) error {
 		return t.client.InsertSelected(ctx, nameOf(s.Table), fmt.Sprintf(
-			"INSERT INTO %s (%s, %s, %s) SELECT %[2]s, true, %[5]d %s AND NOT ifNull(%[3]s, false) AND ifNull(%[7]s != %d, true)",
-			t.client.Table(nameOf(s.Table)), others, server.Quote(mark), server.VersionColumn, version, t.fromRowsOf(s.Table),
-			server.Quote(loaded), generation))
+			"INSERT INTO %s (%s, %s, %s) SELECT %[2]s, %[5]s, %d %s AND NOT ifNull(%s, false) AND ifNull(%s != %d, true)",
+			t.client.Table(nameOf(s.Table)), server.List(others), server.List(changed), server.VersionColumn, values, version,
+			t.fromRowsOf(s.Table), server.Quote(mark), server.Quote(loaded), generation))
 	})
 }
 

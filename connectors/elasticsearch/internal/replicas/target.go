@@ -44,7 +44,12 @@ func New(client *cluster.Client, options Options) *Target {
 
 // Traits says that nothing is atomic.
 func (*Target) Traits() replica.Traits {
-	return replica.Traits{MaxNameBytes: maxTableBytes, FillsColumns: true, Concurrency: 16}
+	return replica.Traits{
+		MaxNameBytes: maxTableBytes,
+		FillsColumns: true,
+		Concurrency:  16,
+		Stamping:     replica.StampsMarkedRows,
+	}
 }
 
 // TableName returns the name of a table's alias.
@@ -327,7 +332,12 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 // Sweep marks the documents of other generations as deleted.
 func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	deleted := s.Table.ColumnWith(replica.RoleDeleted).Name
-	mark, err := json.Marshal(object{deleted: true})
+	fields := object{deleted: true}
+	for c, v := range s.Fills() {
+		fields[c.Name] = string(v.Encoded())
+	}
+
+	mark, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,7 @@ func (r *Replicas) Close(context.Context) error { return r.Warehouse.Close() }
 func (r *Replicas) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
+		Stamping:    replica.StampsNulls,
 		Concurrency: 8, // a small commit mostly waits for its files
 		BatchBytes:  r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
 	}
@@ -338,7 +339,11 @@ func (r *Replicas) Truncate(ctx context.Context, s *replica.Step) error {
 // Sweep rewrites the files with rows that it marks.
 func (r *Replicas) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	return r.runOn(ctx, s, func(e *logtables.Edit, c *logtables.Contents) error {
-		return e.Update(ctx, c, replicarows.Sweeper(s.Table, generation))
+		sweep, err := replicarows.Sweeper(s, generation)
+		if err != nil {
+			return err
+		}
+		return e.Update(ctx, c, sweep)
 	})
 }
 

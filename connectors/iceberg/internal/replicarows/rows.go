@@ -42,26 +42,37 @@ func Filler(s *replica.Step) (func(rows.Row) rows.Row, error) {
 
 var isTrue = []byte{1}
 
-// Sweeper returns a function for [replica.Target.Sweep]. That returns a row marked as deleted, or nil if the row stays as it is.
-func Sweeper(t *replica.Table, generation int64) func(rows.Row) rows.Row {
+// Sweeper returns a function for [replica.Target.Sweep]. That returns a marked or stamped row, or nil if the row stays as it is.
+func Sweeper(s *replica.Step, generation int64) (func(rows.Row) rows.Row, error) {
+	t := s.Table
 	indexOf := func(role replica.Role) int {
 		return slices.IndexFunc(t.Columns, func(c replica.Column) bool { return c.Role == role })
 	}
-	deletedAt, generationAt := indexOf(replica.RoleDeleted), indexOf(replica.RoleGeneration)
+	deletedAt, generationAt, stampAt := indexOf(replica.RoleDeleted), indexOf(replica.RoleGeneration), indexOf(replica.RoleSyncedAt)
 
 	var mark rows.Row
 	isGiven := make([]bool, len(t.Columns))
 	for i := range t.Columns {
 		mark, isGiven[i] = mark.Append(isTrue), i == deletedAt
 	}
-
-	return func(row rows.Row) rows.Row {
+	needsMark := func(row rows.Row) bool {
 		of := row.Field(generationAt)
-		if of != nil && rows.Int(of) == generation || bytes.Equal(row.Field(deletedAt), isTrue) {
+		return (of == nil || rows.Int(of) != generation) && !bytes.Equal(row.Field(deletedAt), isTrue)
+	}
+
+	stamp, err := Filler(s)
+	return func(row rows.Row) rows.Row {
+		if deletedAt >= 0 && needsMark(row) {
+			row = mark.Complete(row, isGiven)
+		} else if stamp == nil || row.Field(stampAt) != nil {
 			return nil
 		}
-		return mark.Complete(row, isGiven)
-	}
+
+		if stamp != nil {
+			row = stamp(row)
+		}
+		return row
+	}, err
 }
 
 // Finder collects the result of [replica.Target.Find].

@@ -71,7 +71,11 @@ func (c *commit) copyTable(ctx context.Context, from *tables.Table, s *replica.S
 
 // Sweep replaces the rows that it marks.
 func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
-	sweep := replicarows.Sweeper(s.Table, generation)
+	sweep, err := replicarows.Sweeper(s, generation)
+	if err != nil {
+		return err
+	}
+
 	return t.run(ctx, s.Table, s, func(c *commit) error {
 		layout, err := layoutOf(c.table, s.Table)
 		if err != nil {

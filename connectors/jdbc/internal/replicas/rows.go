@@ -271,13 +271,27 @@ func (r *Target) Truncate(ctx context.Context, s *replica.Step) error {
 }
 
 func (r *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
-	quote := r.DB.Dialect.Quote
-	deleted, of := quote(s.Table.ColumnWith(replica.RoleDeleted).Name), quote(s.Table.ColumnWith(replica.RoleGeneration).Name)
+	quote, update := r.DB.Dialect.Quote, "UPDATE "+r.Quoted(s.Table)+" SET "
+	var statements []string
+	var stamp string
+	for c, v := range s.Fills() {
+		constant, isExact := catalog.Constant(r.DB, cells.Declare(r.DB.Dialect, c.Name, c.Native), v)
+		if !isExact {
+			return fmt.Errorf("column %s of the type %s can't hold the present time", c.Name, c.Native)
+		}
+		stamp = fmt.Sprintf(", %s = %s", quote(c.Name), constant)
+		statements = append(statements, update+fmt.Sprintf("%s = %s WHERE %[1]s IS NULL", quote(c.Name), constant))
+	}
+	if deleted := s.Table.ColumnWith(replica.RoleDeleted); deleted != nil {
+		statements = append(statements, update+fmt.Sprintf("%s = TRUE%s WHERE %s <> %d AND NOT %[1]s",
+			quote(deleted.Name), stamp, quote(s.Table.ColumnWith(replica.RoleGeneration).Name), generation))
+	}
+
 	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.StoreState(ctx, tx, s); err != nil {
 			return err
 		}
-		return tx.ExecAll(ctx, fmt.Sprintf("UPDATE %s SET %s = TRUE WHERE %s <> %d AND NOT %[2]s", r.Quoted(s.Table), deleted, of, generation))
+		return tx.ExecAll(ctx, statements...)
 	})
 }
 

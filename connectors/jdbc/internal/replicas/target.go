@@ -130,7 +130,12 @@ func (r *Target) takeBatch() *batches.Batch {
 }
 
 func (r *Target) Traits() replica.Traits {
-	traits := replica.Traits{HasAtomicWrites: true, FillsColumns: true, KeepsTransactions: r.keepsTransactions}
+	traits := replica.Traits{
+		HasAtomicWrites:   true,
+		FillsColumns:      true,
+		KeepsTransactions: r.keepsTransactions,
+		Stamping:          replica.StampsNulls,
+	}
 	switch d := r.DB.Dialect; {
 	case d == sqldb.PostgreSQL:
 		traits.MaxNameBytes, traits.HasAtomicDDL, traits.Linger = 63, true, 20*time.Millisecond

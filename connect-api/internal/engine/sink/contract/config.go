@@ -21,6 +21,7 @@ type Config struct {
 	TargetName    string   `connect:"replica.target,default=,group=Replica,importance=low" doc:"Name by which loads are addressed to this connector."`
 	Mode          string   `connect:"replica.mode,default=mirror,one_of=mirror|soft_delete|history,group=Replica,importance=low" doc:"Whether a table has the source's rows, also its deleted rows, or all its changes."`
 	SchemaChanges string   `connect:"replica.schema.changes,default=evolve,one_of=evolve|keep_columns|pause,group=Replica,importance=low" doc:"Whether tables follow schema changes, also keep dropped columns, or wait for approval."`
+	HasSyncedAt   bool     `connect:"replica.synced.at,default=false,group=Replica,importance=low" doc:"Whether tables get the column _synced_at."`
 	Tables        []string `connect:"replica.tables,default=,group=Replica,importance=low" doc:"Patterns of the tables to keep, with * and ?; default: all."`
 	Adopted       []string `connect:"replica.adopt,default=,group=Replica,importance=low" doc:"Patterns of the tables that may replace one which this connector has not created."`
 	Claim         string   `connect:"replica.claim,default=,group=Replica,importance=low" doc:"Decides between two pipelines that want the same tables. Pipelines set it."`

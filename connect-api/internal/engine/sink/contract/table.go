@@ -23,6 +23,7 @@ const (
 	RoleOp          Role = "op"          // String
 	RoleTime        Role = "ts"          // Instant
 	RoleUnavailable Role = "unavailable" // String
+	RoleSyncedAt    Role = "synced_at"   // Instant with microseconds, see [Stamping]
 )
 
 // Column is a column of a replica.

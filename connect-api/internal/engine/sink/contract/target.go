@@ -68,7 +68,7 @@ type Target interface {
 	// replaces any that the new name has. After [errors.ErrUnsupported], a mirror is loaded under its new name instead.
 	Rename(ctx context.Context, s *Step) error
 
-	// Sweep sets the column with RoleDeleted in the rows whose column with RoleGeneration is not generation.
+	// Sweep sets the column with RoleDeleted in the rows whose column with RoleGeneration is not generation. See also [Stamping].
 	Sweep(ctx context.Context, s *Step, generation int64) error
 
 	// Find returns the keys of rows by their column with RoleHash, and for each hash at most as many as wanted has. It leaves out
@@ -100,6 +100,8 @@ type Traits struct {
 	// FillsColumns says that Alter gives the table's rows the values in [Step.Fill]. Otherwise a new column with a default needs a
 	// load.
 	FillsColumns bool
+
+	Stamping Stamping
 
 	// KeepsTransactions says that the tables are written together, so that no transaction of the source is split. See [Transactor].
 	KeepsTransactions bool
@@ -160,7 +162,7 @@ type Step struct {
 	EndsRanges bool
 
 	// Fill has the values that all rows get in some of the columns that Alter adds. It is a Patch with one row and without the key,
-	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad.
+	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad. For Sweep, see [Stamping].
 	Fill *Batch
 
 	// Structure is for Create, Stage and [Furnisher.Furnish] of a table with the full schema. The first two may lack it.

@@ -14,6 +14,7 @@ const entryOverhead = 128
 // Buffer has the rows of a table that wait, with at most one for each key.
 type Buffer struct {
 	Encoder *Encoder
+	Stamp   []byte // the encoded _synced_at of all rows; nil: null
 	data    []byte // rows with all columns
 
 	loaded  []int // the ends of rows whose keys are new. They are first in data

@@ -226,6 +226,7 @@ func (rb *Builder) encode(isDeleted bool) (err error) {
 		enc.set(contract.RoleDeleted, connectapi.AppendBool(nil, isDeleted))
 		enc.setInt(contract.RoleGeneration, rb.State.Generation)
 	}
+	enc.set(contract.RoleSyncedAt, rb.Buffer.Stamp)
 	rb.Buffer.data, err = enc.appendRow(rb.Buffer.data, rb.NoteReplaced)
 	return err
 }
@@ -259,7 +260,7 @@ func (rb *Builder) addDelete() error {
 	case err != nil:
 		return err
 	case rb.State.Mode == contract.SoftDelete:
-		rb.Buffer.add(contract.Patch, from, rb.Encoder.allBut(contract.RoleDeleted, contract.RoleGeneration))
+		rb.Buffer.add(contract.Patch, from, rb.Encoder.allBut(contract.RoleDeleted, contract.RoleGeneration, contract.RoleSyncedAt))
 	default:
 		rb.Buffer.add(contract.Delete, from, nil)
 	}

@@ -98,6 +98,15 @@ func (enc *Encoder) part(missing []int) (contract.Batch, error) {
 	return b, nil
 }
 
+// FillWith returns a [contract.Step.Fill] with a value for the column that has a role.
+func (enc *Encoder) FillWith(role contract.Role, encoded []byte) (*contract.Batch, error) {
+	i := enc.indexOf(role)
+	c := enc.Columns[i]
+	row, _, err := enc.fitters[i].Append(nil, connectapi.NewValue(enc.Shape.Columns[i].Schema.Schema, encoded))
+	schema := connectapi.NewStruct("").Field(c.Name, c.Type.Schema).MustBuild()
+	return &contract.Batch{Op: contract.Patch, Columns: []contract.Column{c}, Schema: schema, Rows: [][]byte{row}}, err
+}
+
 // allBut returns the indexes of the columns that are neither part of the key nor have one of some roles.
 func (enc *Encoder) allBut(roles ...contract.Role) (indexes []int) {
 	for i, c := range enc.Columns {

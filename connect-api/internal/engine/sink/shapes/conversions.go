@@ -63,5 +63,5 @@ func (ds *Designer) converted(s *Shape, source contract.Name, c Column) Column {
 // IsUpToDate reports whether a shape takes the rows of a definition, and has the conversions that it should.
 func (ds *Designer) IsUpToDate(s *Shape, d *tablestream.Definition) bool {
 	isOutdated := func(c Column) bool { return ds.converted(s, d.Name, c).Conversion != c.Conversion }
-	return s.IsFor(d) && !slices.ContainsFunc(s.SourceColumns(), isOutdated)
+	return s.IsFor(d) && s.HasSyncedAt() == ds.cfg.HasSyncedAt && !slices.ContainsFunc(s.SourceColumns(), isOutdated)
 }

@@ -19,6 +19,7 @@ var roleSchemas = map[contract.Role]*connectapi.Schema{
 	contract.RoleOp:          connectapi.StringSchema,
 	contract.RoleTime:        connectapi.NewSchema(connectapi.TypeInt64).Name(connectapi.TimestampName).Version(1).MustBuild(),
 	contract.RoleUnavailable: connectapi.StringSchema,
+	contract.RoleSyncedAt:    connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.time.ZonedTimestamp").Version(1).MustBuild(),
 }
 
 // rolesOf returns the columns that a mode adds to a table.
@@ -87,7 +88,13 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 		}
 	}
 
-	for _, role := range rolesOf(ds.cfg.Mode, len(d.Key) > 0) {
+	roles := rolesOf(ds.cfg.Mode, len(d.Key) > 0)
+	if ds.cfg.HasSyncedAt {
+		if roles = append(roles, contract.RoleSyncedAt); !old.HasSyncedAt() {
+			e.needLoad("the table gets the column _synced_at")
+		}
+	}
+	for _, role := range roles {
 		c := Column{
 			Source: "_" + string(role),
 			Schema: tablestream.Schema{Schema: roleSchemas[role]},

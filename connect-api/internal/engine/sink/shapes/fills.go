@@ -11,11 +11,12 @@ import (
 // notes that the evolution needs a load, and returns nil.
 //
 // Only a mirror is filled. In the other modes the table also has rows that the source had deleted before it got the column.
+// Nor is a table with _synced_at, whose readers would miss the new values.
 func (ds *Designer) FillFor(e *evolution, d *tablestream.Definition, tableAllows bool) *contract.Batch {
 	if len(e.backfilled) == 0 {
 		return nil
 	}
-	mayFill := ds.traits.FillsColumns && ds.cfg.Mode == contract.Mirror && tableAllows
+	mayFill := ds.traits.FillsColumns && ds.cfg.Mode == contract.Mirror && !ds.cfg.HasSyncedAt && tableAllows
 
 	fill, schema := &contract.Batch{Op: contract.Patch, Rows: [][]byte{nil}}, connectapi.NewStruct("")
 	for _, i := range e.backfilled {

@@ -36,7 +36,7 @@ type Column struct {
 	IsKey    bool               `json:"key,omitempty"`
 	IsKept   bool               `json:"kept,omitempty"` // the source no longer has it
 
-	FormerNames []string `json:"former_names,omitempty"` // in the source, for layouts
+	FormerNames []string `json:"former_names,omitempty"` // in the source, for layouts and for the names in _unavailable
 
 	Conversion contract.Conversion `json:"conversion,omitzero"`
 	Lineage    contract.Lineage    `json:"lineage,omitzero"` // if the conversion depends on it
@@ -102,6 +102,11 @@ func (s *Shape) Key() []int {
 // HasOtherSecretThan reports whether a definition has hashed columns, and the shape has no hashes of the same secret.
 func (s *Shape) HasOtherSecretThan(d *tablestream.Definition) bool {
 	return d.SecretID != "" && s.SecretID != d.SecretID
+}
+
+// HasSyncedAt reports whether a shape, which may be nil, has the column _synced_at.
+func (s *Shape) HasSyncedAt() bool {
+	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Role == contract.RoleSyncedAt })
 }
 
 // HasConversions reports whether a shape, which may be nil, has a converted column.

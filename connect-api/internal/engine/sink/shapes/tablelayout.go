@@ -18,7 +18,7 @@ const maxFormerNames = 16
 
 // formerNamesAfter returns the former names of a column that now has some name in the source.
 func (ds *Designer) formerNamesAfter(was Column, name string) []string {
-	if was.Source == name || ds.traits.Layouts == nil {
+	if was.Source == name || ds.traits.Layouts == nil && ds.cfg.Mode != contract.History {
 		return was.FormerNames
 	}
 	return append(slices.Clone(was.FormerNames[max(len(was.FormerNames)-maxFormerNames+1, 0):]), was.Source)

@@ -29,7 +29,7 @@ func (s *State) AddGap(cause string) {
 // MigrateGap adds the gap of a state from before version 3. A table with past rows then skipped its changes after a refusal or an
 // adoption, which only its flags showed.
 func (s *State) MigrateGap() {
-	if s.Version < latestVersion && s.KeepsPastRows() && (s.IsRejected || s.SkipsChanges) {
+	if s.Version < gapsVersion && s.KeepsPastRows() && (s.IsRejected || s.SkipsChanges) {
 		s.AddGap(cmp.Or(s.Cause, CauseAdopted))
 		s.IsRejected = false
 	}

@@ -11,7 +11,7 @@ import (
 
 // These are the versions of the format in docs/formats/replica-state.md. A state is stored with the lowest version that can
 // hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
-const FirstVersion, loadsVersion, latestVersion = 1, 2, 3
+const FirstVersion, loadsVersion, gapsVersion, latestVersion = 1, 2, 3, 4
 
 // State is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
 type State struct {
@@ -43,6 +43,8 @@ type State struct {
 
 	Live   *shapes.Shape `json:"live,omitempty"`   // nil while an adopted table still has its former columns
 	Staged *shapes.Shape `json:"staged,omitempty"` // of the staging table
+
+	Clock Clock `json:"clock,omitzero"`
 
 	// The members from here to IsSwapRefused are those of the state machine in phases.go.
 	Generation   int64 `json:"generation,omitempty"`
@@ -104,8 +106,10 @@ func (s *State) fitsVersion2() bool {
 // Encode returns a state in the lowest version of the format that holds it.
 func Encode(s State) ([]byte, error) {
 	switch {
-	case !s.fitsVersion2():
+	case s.Live.HasSyncedAt() || s.Staged.HasSyncedAt():
 		s.Version = latestVersion
+	case !s.fitsVersion2():
+		s.Version = gapsVersion
 	case !s.fitsVersion1():
 		s.Version = loadsVersion
 	default:
