@@ -169,6 +169,10 @@ type Definition struct {
 	// Vectors describes the embeddings in the last columns. See [Definition.VectorColumn].
 	Vectors []Vector `json:"vectors,omitempty"`
 
+	// IsOnlyCopy says that the source may be unable to send the rows again, as when it reads a topic. A replica must then not
+	// skip changes in the hope of a load.
+	IsOnlyCopy bool `json:"only_copy,omitempty"`
+
 	// Dialect is that of a source that sends originals. It is only set in the sessions of package tablescan.
 	Dialect string `json:"dialect,omitempty"`
 

@@ -20,12 +20,18 @@ const BlockBytes = 512 << 10
 // since a plugin that ignored them could take two keys for one.
 const magic, magicWithOriginals = "\x00PTS\x01", "\x00PTS\x02"
 
+// magicOfOnlyCopy begins the records of a table with [Definition.IsOnlyCopy]. A plugin that ignored [Header.Partial] would replace
+// that table by fewer rows.
+const magicOfOnlyCopy = "\x00PTS\x03"
+
 // cutMagic returns what follows the magic of a record, and whether this release knows its version.
 func cutMagic(value []byte) (rest []byte, isKnown bool) {
-	if rest, isKnown = bytes.CutPrefix(value, []byte(magic)); isKnown {
-		return rest, true
+	for _, known := range [...]string{magic, magicWithOriginals, magicOfOnlyCopy} {
+		if rest, isKnown = bytes.CutPrefix(value, []byte(known)); isKnown {
+			break
+		}
 	}
-	return bytes.CutPrefix(value, []byte(magicWithOriginals))
+	return rest, isKnown
 }
 
 // Kind is what a record says.
@@ -93,12 +99,15 @@ type Header struct {
 	// Details describes the changes further, if the source has [DetailsKey].
 	Details Details `json:"details,omitempty"`
 
-	// These are for loads.
+	// These are for loads. Changes with a Generation are part of that load, and are only for the replicas that take it.
 	Generation   int64    `json:"generation,omitempty"` // not 0
 	Targets      []string `json:"targets,omitempty"`    // of LoadBegin: those that must take it; empty: all
 	ExpectedRows int64    `json:"expected_rows,omitempty"`
 	MayOverlap   bool     `json:"may_overlap,omitempty"` // of Block: replicas may have some of its rows already
 	Rows         int      `json:"rows,omitempty"`        // of Block
+
+	// Partial says of a LoadBegin why the load lacks rows. A replica that has rows keeps them, and ignores the load.
+	Partial string `json:"partial,omitempty"`
 
 	// Ranges makes a Describe a step of a load in ranges.
 	Ranges *RangeMark `json:"ranges,omitempty"`
@@ -121,9 +130,12 @@ type Record struct {
 // Append appends the encoded record. Its definition must be sealed.
 func (r *Record) Append(dst []byte) []byte {
 	header, _ := json.Marshal(r.Header) // strings and numbers always can be
-	if r.HasOriginals {
+	switch {
+	case r.Definition.IsOnlyCopy:
+		dst = append(dst, magicOfOnlyCopy...)
+	case r.HasOriginals:
 		dst = append(dst, magicWithOriginals...)
-	} else {
+	default:
 		dst = append(dst, magic...)
 	}
 

@@ -71,7 +71,7 @@ func (s State) Next(offset int64, r *tablestream.Record) (State, []Action) {
 
 	if isOfLoad(r) {
 		m.takeLoadRecord(offset, r)
-	} else {
+	} else if !m.isOfOtherLoad(r) {
 		m.takeSourceRecord(r)
 	}
 	if m.Offset++; !s.awaitsLoadIn(r) {
@@ -105,6 +105,11 @@ func BeginsLoadFor(target string, r *tablestream.Record) bool {
 		return r.Ranges.Step == tablestream.StepBegin && slices.Contains(r.Targets, target)
 	}
 	return r.Kind == tablestream.LoadBegin && (len(r.Targets) == 0 || slices.Contains(r.Targets, target))
+}
+
+// isOfOtherLoad reports whether a record has changes that a source sends again, for a load that the consumer does not take.
+func (s State) isOfOtherLoad(r *tablestream.Record) bool {
+	return r.Kind == tablestream.Changes && r.Generation != 0 && (r.Generation != s.Generation || s.Phase != InBlocks)
 }
 
 func isOfLoad(r *tablestream.Record) bool {

@@ -49,7 +49,8 @@ var errTargetCount = fmt.Errorf("targets: a pipeline needs from 1 to %d, each wi
 func CheckDraft(p api.Pipeline) error {
 	problems := []error{
 		checkName("name", p.Name),
-		checkURL("source.url", p.Source.URL),
+		checkURL("source.url", SourceURL(p)),
+		checkTopics(p),
 		checkAccess("source", p.Source.SSH, p.Source.Auth),
 		checkRetainedWAL(p.Source.MaxRetainedWAL),
 		checkChoice("schema_changes", p.SchemaChanges, "evolve", "keep_columns", "pause"),

@@ -36,6 +36,9 @@ func FollowerName(target string) string { return target + ".sink" }
 // PartNames returns SourceName, and the names of all targets and their followers. Each is a connector.
 func PartNames(p api.Pipeline) []string {
 	names := []string{SourceName}
+	if HasSourceConnector(p) {
+		names = append(names, SourceConnectorName)
+	}
 	for _, name := range TargetNames(p) {
 		if names = append(names, name); HasFollower(p.Targets[name]) {
 			names = append(names, FollowerName(name))

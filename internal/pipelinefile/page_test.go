@@ -70,7 +70,10 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	}},
 
 	reflect.TypeFor[api.PipelineSource](): {"Source", "source.", map[string]keyDoc{
-		"url": {required, "The address of the source. [Sources and targets](sources-and-targets.md#sources) lists the forms."},
+		"url":               {required, "The address of the source. [Sources and targets](sources-and-targets.md#sources) lists the forms."},
+		"connector":         {"", "The configuration of [any source connector](topics.md#any-source-connector), in the place of `url`."},
+		"schema_registry":   {"Penstock's own", "Only for `kafka://`: the URL of the schema registry."},
+		"dead_letter_topic": {"", "The topic for [unreadable messages](topics.md#unreadable-messages), which otherwise pause their table."},
 		"replica_identity": {"`manual`", "Only for PostgreSQL, which can't report the updates and deletes of a table that has " +
 			"neither a primary key nor a replica identity. With `auto`, Penstock sets `REPLICA IDENTITY FULL` on such a table. " +
 			"With `manual`, the table is paused until you do that."},

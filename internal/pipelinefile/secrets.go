@@ -53,6 +53,14 @@ func replaceSecrets(
 	}
 
 	p.Source.URL, p.Source.Config = replaceIn(SourceName, p.Source.URL, p.Source.Config)
+	if HasSourceConnector(p) {
+		p.Source.URL = ""
+		_, p.Source.Connector = replaceIn(SourceConnectorName, "", p.Source.Connector)
+	}
+	if registry := &p.Source.SchemaRegistry; strings.Contains(*registry, "@") {
+		*registry = replaceInURL(*registry, func(key string) string { return replace(SourceName, "registry_"+key) })
+	}
+
 	p.Targets, p.Models = maps.Clone(p.Targets), replaceModelSecrets(p.Models, replace)
 	for name, target := range p.Targets {
 		url, config := replaceIn(name, target.URL, target.Config)

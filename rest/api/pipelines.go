@@ -50,6 +50,11 @@ type PipelineSource struct {
 	Changes      string `json:"changes,omitempty"`       // log or poll
 	Every        string `json:"every,omitempty"`         // between two rounds of polling, such as 1m
 	CompareEvery string `json:"compare_every,omitempty"` // between two comparisons of a table with a cursor
+
+	// These are for topics.
+	Connector       map[string]string `json:"connector,omitempty"` // a source connector that writes them, in the place of URL
+	SchemaRegistry  string            `json:"schema_registry,omitempty"`
+	DeadLetterTopic string            `json:"dead_letter_topic,omitempty"`
 }
 
 // SSHTunnel is the SSH server through which a source or a target is reached. The files are those of the workers.

@@ -427,6 +427,9 @@ func describeProblems(plan api.PipelinePlan, file api.Pipeline) []string {
 		if target := file.Targets[subject]; len(target.Connector) > 0 {
 			return subject + " (" + pipelinefile.AddressOf(target) + ")"
 		}
+		if subject == pipelinefile.SourceName && pipelinefile.HasSourceConnector(file) {
+			return subject + " (" + pipelinefile.SourceAddress(file) + ")"
+		}
 		return subject + " (" + pipelinefile.MaskedURL(logins.WithoutReference(cmp.Or(file.Targets[subject].URL, file.Source.URL))) + ")"
 	})
 

@@ -187,6 +187,10 @@ func (s *session) printPipelineFile(p api.Pipeline) error {
 
 // sync applies a pipeline to the server of this process, and shows how it gets on.
 func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipeline, o syncOptions) error {
+	if o.isOnce && pipelinefile.HasSourceConnector(file) {
+		return usageErrorf("--once can't be used with source.connector, since a connector does not say when it has caught up")
+	}
+
 	file, err := s.applyToSync(ctx, file, o, server.DataDir)
 	if err != nil {
 		return err

@@ -183,8 +183,15 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 	s.abandonLoad()
 	s.Generation, t.task.isUrgent = r.Generation, true
 
+	if r.Partial != "" && s.NeedsLoad {
+		t.reportMissing("lack rows: " + r.Partial)
+	}
+
 	switch {
 	case t.isUnwantedLoad(r):
+		return nil
+	case r.Partial != "" && s.HasLoaded: // its end would delete the keys that it lacks
+		s.NeedsLoad, s.Cause, s.Gap = false, "", ""
 		return nil
 	case len(t.task.hiddenIn(r.Definition, r.HidingID)) > 0:
 		s.needLoad(hiddenCause)
@@ -272,12 +279,17 @@ func (t *table) noteGap(cause string) {
 func (s *state) canHaveGap() bool { return s.HasLoaded && !s.IsDropped && s.Generation+s.Sequence != 0 }
 
 func (t *table) reportGap() {
-	name, cause := t.state.Definition.Name.String(), cmp.Or(t.state.Gap, follow.CauseOfJump)
+	t.reportMissing("lack changes: " + cmp.Or(t.state.Gap, follow.CauseOfJump) + ". A resync sends its present rows")
+}
+
+// reportMissing reports a loss of data. The text continues the sentence "the events of the table".
+func (t *table) reportMissing(text string) {
+	name := t.state.Definition.Name.String()
 	t.task.status.Set(connectapi.Condition{
 		Code:     tablestream.CodeChangesMissing,
 		Subject:  connectapi.Subject{Topic: t.stream, Table: name},
 		Severity: connectapi.SeverityDataLoss,
-		Message:  fmt.Sprintf("the events of table %s lack changes: %s. A resync sends its present rows", name, cause),
+		Message:  fmt.Sprintf("the events of table %s %s", name, text),
 	})
 }
 

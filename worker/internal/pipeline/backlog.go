@@ -45,6 +45,7 @@ type Backlogs struct {
 	Budget    Budget
 	Topics    map[string]Topic
 	Committed map[Key]int64
+	Connector ConnectorTopics
 	FreeBytes int64 // on the bundled broker's disk; negative if that is not known
 }
 
@@ -90,6 +91,7 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 	for name, pace := range next.targets {
 		next.IsThrottled = next.IsThrottled || mayPause && isBehind[name] && !pace.isDetached
 	}
+	next.IsThrottled = next.IsThrottled || next.IsExhausted && f.ReadsTopics
 	if next.IsExhausted && !next.IsThrottled {
 		needs.giveUpOldest(excess, func(name string) bool { return isBehind[name] || next.targets[name].isDetached }, next.givenUp)
 		next.Usage.Bytes = needs.bytes()
@@ -103,6 +105,8 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 	if p.sweepAt.IsZero() || now.Before(p.sweepAt) {
 		maps.DeleteFunc(deleteBefore, func(topic string, _ int64) bool { return b.Topics[topic].Bytes < smallTopicBytes })
 	}
+
+	b.Connector.addDeletions(deleteBefore, b.Budget)
 
 	largestFirst := func(x, y string) int { return cmp.Compare(b.Topics[y].Bytes, b.Topics[x].Bytes) }
 	if topics := slices.SortedFunc(maps.Keys(deleteBefore), largestFirst); len(topics) > maxDeletions {

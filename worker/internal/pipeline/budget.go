@@ -119,7 +119,7 @@ func (n needs) first(topic string, isLeftOut func(need) bool) int64 {
 
 // bytes returns the size of all records that a target needs.
 func (n needs) bytes() int64 {
-	bytes := n.Topics[n.flow.CommitsTopic()].bytesFrom(n.firstNeededCommit(n.flow))
+	bytes := n.Topics[n.flow.CommitsTopic()].bytesFrom(n.firstNeededCommit(n.flow)) + n.Connector.bytes()
 	for topic := range n.byTopic {
 		bytes += n.Topics[topic].bytesFrom(n.first(topic, nil))
 	}
@@ -181,6 +181,10 @@ func (n needs) giveUp(topic string, before int64, givenUp map[Key]int64) {
 // one. It returns what the flow takes of the budget afterwards.
 func (n needs) giveUpReplaceable(givenUp map[Key]int64) Usage {
 	usage := Usage{Bytes: n.bytes()}
+	if n.flow.ReadsTopics {
+		return usage
+	}
+
 	for _, c := range n.candidates(func(_ string, own need) bool { return !own.target.KeepsPastRows() }) {
 		if n.Budget.excess(usage.Bytes, 100) <= 0 || c.bytes < n.Budget.replaceable() {
 			usage.Replaceable = c.bytes
@@ -256,7 +260,8 @@ func (t *Trend) TimeUntil(bytes int64) time.Duration {
 // TopicsWithPastRows returns the topics of a flow whose changes a table with past rows needs.
 func TopicsWithPastRows(f Flow) (topics []string) {
 	for topic, table := range f.Source.Tables {
-		if slices.ContainsFunc(f.Targets, func(target Side) bool { return target.KeepsPastRows() && f.Keeps(target, table) }) {
+		needsChanges := func(target Side) bool { return target.KeepsPastRows() && f.Keeps(target, table) }
+		if f.ReadsTopics || slices.ContainsFunc(f.Targets, needsChanges) {
 			topics = append(topics, topic)
 		}
 	}

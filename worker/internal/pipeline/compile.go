@@ -87,12 +87,16 @@ func Compile(in Input) (map[string]map[string]string, error) {
 	}
 
 	in.addSettingNames(configs)
+	if pipelinefile.HasSourceConnector(in.File) {
+		configs[pipelinefile.SourceConnectorName], err = in.compileSourceConnector()
+		problems = append(problems, err)
+	}
 	return configs, errors.Join(problems...)
 }
 
 func (in Input) compileSource() (map[string]string, error) {
 	source := in.File.Source
-	e, err := in.findEndpoint(source.URL, "source")
+	e, err := in.findEndpoint(pipelinefile.SourceURL(in.File), "source")
 	if err != nil {
 		return nil, fmt.Errorf("source.url: %w", err)
 	}
@@ -171,6 +175,9 @@ func (in Input) compileSource() (map[string]string, error) {
 	in.askForForeignKeys(fixed, e)
 	in.askForWholeRows(config, e)
 	if err := in.addPolling(fixed, e); err != nil {
+		return nil, err
+	}
+	if err := in.addTopics(config, fixed, e); err != nil {
 		return nil, err
 	}
 	return merge("source.config", config, in.sourceConfig(), fixed)
@@ -379,6 +386,9 @@ func checkParameters(url *pipelinefile.URL, usedParts []string) error {
 func CheckChange(before, after api.Pipeline) error {
 	if before.Name != "" && pipelinefile.Polls(before) != pipelinefile.Polls(after) {
 		return errors.New("source.changes can't change between log and poll. Delete the pipeline, and let a new one adopt its tables")
+	}
+	if before.Name != "" && pipelinefile.HasSourceConnector(before) != pipelinefile.HasSourceConnector(after) {
+		return errors.New("source can't change between a url and a connector. Create a new pipeline")
 	}
 	if before.IsWayBack && !after.IsWayBack {
 		return errors.New("way_back can't be removed, since the pipeline would then replace the old tables by itself")

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/topicspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -249,7 +250,7 @@ func (p *plan) loadSignals() (signals []tablestream.Signal) {
 }
 
 // UserReason is the reason of a load that a user asks for.
-const UserReason = "a user has asked for it"
+const UserReason = topicspec.UserReason
 
 // LoadSignals returns the signals for loads that a user asks for. It has the targets by topic.
 func LoadSignals(targets map[string][]string) []tablestream.Signal {

@@ -20,6 +20,6 @@
 //	    on its way is not asked for again.
 //	I2  Each load is followed by a barrier, and a barrier without an answer is followed by another. So no lost signal is final.
 //	I3  Barriers increase, also past those that an earlier leader with another clock has sent.
-//	I4  A table that is paused or failed never makes the source wait.
+//	I4  A table that is paused or failed never makes the source wait, unless that reads topics and the budget is used up.
 //	I5  A record that a target needs is deleted only at the end of the budget.
 package pipeline

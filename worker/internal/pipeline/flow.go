@@ -19,6 +19,9 @@ type Flow struct {
 
 	Config           string // changes with the configuration of any of its connectors
 	MaxRetainedBytes int64  // of WAL, beyond which the source is not paused for a target; 0: there is no limit
+
+	ReadsTopics  bool // no resync can be counted on, so no change is given up
+	HasConnector bool // the topics are those of its own source connector
 }
 
 // Side is the source or a target.

@@ -81,7 +81,7 @@ func IsLoading(source Side) bool {
 
 // BlockLoads returns a condition while a pipeline loads tables in blocks, since that holds up its other tables.
 func BlockLoads(f Flow, file api.Pipeline, configs map[string]map[string]string, can CapabilitiesFunc) []api.ConditionGroup {
-	if LoadsRanges(configs[f.Source.Connector]) || !IsLoading(f.Source) || pipelinefile.IsCopy(file) {
+	if LoadsRanges(configs[f.Source.Connector]) || !IsLoading(f.Source) || pipelinefile.IsCopy(file) || f.ReadsTopics {
 		return nil
 	}
 

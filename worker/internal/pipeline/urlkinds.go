@@ -19,7 +19,7 @@ func URLKinds(file api.Pipeline) (kinds []plugins.URLKind) {
 		}
 	}
 
-	add("source", file.Source.URL)
+	add("source", pipelinefile.SourceURL(file))
 	for _, target := range file.Targets {
 		add("sink", target.URL)
 		if pipelinefile.HasFollower(target) {

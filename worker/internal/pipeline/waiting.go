@@ -42,7 +42,7 @@ func HasOlderRules(before, after api.Pipeline, source map[string]string) bool {
 // hiding returns what the sinks have to hide in older records. It returns nil if there are none, or if the source's plugin can't
 // tell its records from them.
 func (in Input) hiding() *tablestream.Hiding {
-	source, err := in.findEndpoint(in.File.Source.URL, pipelinefile.SourceName)
+	source, err := in.findEndpoint(pipelinefile.SourceURL(in.File), pipelinefile.SourceName)
 	if !in.HasOlderRules || err != nil {
 		return nil
 	}

@@ -80,12 +80,7 @@ func (t *storedTable) warnOf(g tablestate.Gap, hasMark bool) {
 	if hasMark {
 		message += ". A row with _op t and _unavailable " + tablestate.GapMark + " marks the gap"
 	}
-	t.task.Status.Set(connectapi.Condition{
-		Code:     tablestream.CodeChangesMissing,
-		Subject:  connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
-		Severity: connectapi.SeverityDataLoss,
-		Message:  message,
-	})
+	t.warnOfMissing(message)
 }
 
 // continueAfter lets a table that does not exist go on where its predecessor has ended.

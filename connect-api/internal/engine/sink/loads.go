@@ -28,6 +28,9 @@ func (ld *loader) begin(ctx context.Context, offset int64, r *tablestream.Record
 	if r.Ranges != nil {
 		return ld.beginRanges(ctx, offset, r)
 	}
+	if r.Partial != "" {
+		return ld.beginPartial(ctx, r)
+	}
 	return ld.beginBlocks(ctx, r)
 }
 

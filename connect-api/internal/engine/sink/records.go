@@ -18,6 +18,7 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 	}
 
 	s, stopsForLoad := &t.table.state, t.table.stopsForLoad()
+	s.IsOnlyCopy = r.Definition.IsOnlyCopy
 	if s.Offset == tablestate.UnknownOffset || s.History != origin.History {
 		t.jump(origin, r)
 	} else if origin.Offset != s.Offset {

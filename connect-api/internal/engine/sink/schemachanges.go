@@ -105,6 +105,9 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 	e, next := sc.designer.Evolve(old, old.WithoutNewMarks(d)), sc.table.state
 	fill := sc.designer.FillFor(&e, d, sc.allowsFills(d))
 	if next.Live = e.Next; e.WhyLoad != "" {
+		if d.IsOnlyCopy && next.Mode == contract.Mirror {
+			return holdChanges(fmt.Errorf("it can't be changed in place: %s", e.WhyLoad))
+		}
 		if sc.table.state.NeedLoad(e.WhyLoad); next.Mode == contract.Mirror {
 			return nil
 		}

@@ -60,7 +60,7 @@ func (w *tableWriter) giveUpBuffer(ctx context.Context, cause error) error {
 	switch {
 	case w.buffer.HasReceipts(), !w.table.state.KeepsPastRows() && !w.table.state.IsFollowing():
 		return w.giveUpRanges(cause)
-	case w.table.state.KeepsPastRows() && errclass.Is(cause, errclass.NeedsLoad):
+	case w.table.state.NeedsEachChange() && errclass.Is(cause, errclass.NeedsLoad):
 		return w.noteDamage(ctx, cause)
 	}
 	return w.giveUpRows(cause)

@@ -20,7 +20,7 @@ import (
 // giveUpRows handles rows that can't be written. A mirror discards them, since a load gets past them. A table with past rows
 // needs each of them (I7), so for that it returns the error with which the table waits.
 func (w *tableWriter) giveUpRows(cause error) error {
-	if w.table.state.KeepsPastRows() || w.table.isContinued {
+	if s := &w.table.state; s.KeepsPastRows() || s.IsOnlyCopy || w.table.isContinued {
 		return holdChanges(cause)
 	}
 
@@ -57,7 +57,7 @@ func (d *dispatcher) describeFailure(t *topic) string {
 	pipeline, _, _ := strings.Cut(d.cfg.Owner, "/")
 	command := fmt.Sprintf("penstock pipeline resync %s %s --target %s",
 		shellWord(pipeline), shellWord(t.definition.Name.String()), shellWord(d.cfg.TargetName))
-	if d.cfg.Mode == contract.Mirror {
+	if d.cfg.Mode == contract.Mirror && !t.definition.IsOnlyCopy {
 		return fmt.Sprintf("%s. Remove the obstacle in the target, or correct the row in the source and resync the table with %s",
 			t.failure, command)
 	}

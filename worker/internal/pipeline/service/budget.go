@@ -79,6 +79,11 @@ func (s *flowSet) liftRetention(ctx context.Context, f *flow, flow pipeline.Flow
 		_, exists := backlogs.Topics[topic]
 		return !exists || f.retentions.isLifted[topic]
 	})
+	for topic := range backlogs.Connector.Topics {
+		if !f.retentions.isLifted[topic] {
+			names = append(names, topic)
+		}
+	}
 	if names = names[:min(len(names), maxTopics)]; len(names) == 0 {
 		return nil
 	}

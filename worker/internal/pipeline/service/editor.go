@@ -291,6 +291,9 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 			_, _ = e.runtime.Plugins().Find(waitCtx, plugins.SelectorOf(follower)) // the validation says if it is missing
 			return e.runtime.KeysOf(follower)
 		}
+		if name == pipelinefile.SourceConnectorName {
+			_, _ = e.runtime.Plugins().Find(waitCtx, plugins.SelectorOf(configs[name])) // the same
+		}
 		return e.runtime.KeysOf(configs[name])
 	})
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
@@ -355,7 +358,7 @@ func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (w
 	var lines []string
 	for i, problem := range problems {
 		if i == 0 || problem.Subject != problems[i-1].Subject {
-			subject, url := "the source", after.File.Source.URL
+			subject, url := "the source", pipelinefile.SourceAddress(after.File)
 			if target, isTarget := after.File.Targets[problem.Subject]; isTarget {
 				subject, url = "target "+problem.Subject, pipelinefile.AddressOf(target)
 			}
@@ -406,8 +409,12 @@ func (e *editor) examine(ctx context.Context, before, after topics.Pipeline) (pr
 			continue
 		}
 		subject, _, isFollower := strings.Cut(names[i], ".")
-		if isFollower && result.Class != nil && !result.Class.Sink {
-			problems = append(problems, api.PlanMessage{Subject: subject, Message: "connector.class must name a sink, and not a source"})
+		if isFollower && result.Class != nil && result.Class.Sink == (names[i] == pipelinefile.SourceConnectorName) {
+			message := "connector.class must name a sink, and not a source"
+			if result.Class.Sink {
+				message = "connector.class must name a source, and not a sink"
+			}
+			problems = append(problems, api.PlanMessage{Subject: subject, Message: message})
 			continue
 		}
 		hints := pipeline.HintsFor(after, subject, e.runtime.Plugins().All())

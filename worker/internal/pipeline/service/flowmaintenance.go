@@ -109,6 +109,9 @@ func (s *flowSet) followBacklogs(ctx context.Context, f *flow, m members, isPaus
 
 	flow, began := s.observe(m), time.Now()
 	backlogs, err := s.measureBacklogs(ctx, flow)
+	if err == nil {
+		backlogs.Connector, err = s.measureConnector(ctx, flow)
+	}
 	if err != nil {
 		return fmt.Errorf("measuring what its targets have left to read: %w", err)
 	}
@@ -170,7 +173,11 @@ func (s *flowSet) measureBacklogs(ctx context.Context, flow pipeline.Flow) (pipe
 			}
 		})
 	}
+	return s.measureTopics(ctx, b, names)
+}
 
+// measureTopics returns b with the offsets and the sizes of some topics added.
+func (s *flowSet) measureTopics(ctx context.Context, b pipeline.Backlogs, names []string) (pipeline.Backlogs, error) {
 	starts, startsErr := s.admin.ListStartOffsets(ctx, names...)
 	ends, endsErr := s.admin.ListEndOffsets(ctx, names...)
 	if err := errors.Join(startsErr, endsErr); err != nil {

@@ -179,6 +179,7 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 	f := pipeline.Flow{Prefix: s.herder.Capabilities(source.Config).TopicPrefix(source.Config), Source: s.observeSide(m.source, source)}
 	p, _ := s.configs.Pipeline(m.pipeline)
 	f.Config = runtime.Fingerprint(source.Config)
+	f.ReadsTopics, f.HasConnector = pipelinefile.ReadsTopics(p.File), pipelinefile.HasSourceConnector(p.File)
 	f.MaxRetainedBytes, _ = pipelinefile.ParseRetainedWAL(p.File.Source.MaxRetainedWAL) // it was checked
 
 	for _, name := range m.sinks {

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
@@ -45,7 +46,9 @@ func (p *localPipeline) OpenSource(ctx context.Context) (connectapi.Scanner, err
 func (p *localPipeline) OpenTarget(ctx context.Context, name string) (_ connectapi.Scanner, err error) {
 	sink := sinkOf(p.members.pipeline, name)
 	connector, exists := p.configs.Get(sink)
-	switch {
+	switch stored, _ := p.configs.Pipeline(p.members.pipeline); {
+	case pipelinefile.ReadsTopics(stored.File):
+		return nil, fmt.Errorf("%w: its source is a topic, which has no current rows to compare", tablescan.ErrUnsupported)
 	case !exists:
 		return nil, errs.Errorf(errs.NotFound, "Unknown connector: %s", sink)
 	case connector.Config["replica.mode"] == "history":

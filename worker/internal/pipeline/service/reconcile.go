@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/topicspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -106,7 +107,7 @@ func (e *editor) hasConnectors(p topics.Pipeline) bool {
 // wrongTargetState returns the target state that a connector should have, or "" if it has it.
 func (e *editor) wrongTargetState(p topics.Pipeline, name string) runtime.TargetState {
 	wanted := runtime.TargetStarted
-	if p.IsPaused || e.flows.isThrottled(name) {
+	if p.IsPaused || e.mustWait(p, name) {
 		wanted = runtime.TargetPaused
 	}
 	if present, _ := e.configs.Get(name); present.Target == wanted {
@@ -259,7 +260,7 @@ func (e *editor) removeConnector(ctx context.Context, name string) (warnings []s
 
 // deleteOffsets deletes those that the worker keeps. The plugin of a sink is not asked, since its target must stay as it is.
 func (e *editor) deleteOffsets(ctx context.Context, name string, config map[string]string) error {
-	if config["topics.regex"] == "" {
+	if config["topics.regex"] == "" && !topicspec.IsSet(config) {
 		edit := runtime.OffsetsEdit{Connector: name, Config: config, Request: offsets.Request{To: offsets.Deleted}}
 		return e.herder.EditOffsets(ctx, edit)
 	}

@@ -66,6 +66,7 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 
 	status.Source = e.describeSide(flow.Source, p.File.Source.URL)
 	status.Source.Conditions = append(status.Source.Conditions, pipeline.BlockLoads(flow, p.File, p.Connectors, e.herder.Capabilities)...)
+	e.addSourceConnector(&status.Source, p)
 	if p.Problem != nil {
 		status.Source.State, status.Source.Problem = api.Failed, p.Problem.Error()
 	}
@@ -85,6 +86,9 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	}
 
 	status.Resources = e.resourcesOf(p.Connectors[flow.Source.Connector])
+	if flow.HasConnector {
+		status.Resources = e.resourcesOf(p.Connectors[sourceConnectorOf(p)])
+	}
 	lags, now := e.flows.lagsOf(flow.Source.Connector), time.Now()
 	status.Source.LagMillis = lags.OfSource(now).Milliseconds()
 	status.Source.UnreadBytes, status.Source.RetainedBytes = flow.Source.Log.UnreadBytes, flow.Source.Log.RetainedBytes

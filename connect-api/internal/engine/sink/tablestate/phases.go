@@ -92,7 +92,7 @@ func (s *State) IsFollowing() bool {
 		return s.Staged != nil && s.Live != nil && !s.NeedsLoad
 	}
 	if s.NeedsLoad {
-		return s.Mode != contract.Mirror && s.Live != nil && s.Staged == nil && !s.SkipsChanges
+		return s.NeedsEachChange() && s.Staged == nil && !s.SkipsChanges
 	}
 	return s.Current() != nil
 }

@@ -77,9 +77,15 @@ type State struct {
 	// HasOldNames says that a table of the way back has yet to follow the rename of a column.
 	HasOldNames bool `json:"old_names,omitempty"`
 
+	// IsOnlyCopy is that of the last record's definition. See onlycopy.go.
+	IsOnlyCopy bool `json:"-"`
+
 	IsDropped bool   `json:"dropped,omitempty"`
 	MovedTo   string `json:"moved_to,omitempty"`
 }
+
+// NeedsEachChange reports whether a later load may not make up for a change that the table skips.
+func (s *State) NeedsEachChange() bool { return s.KeepsPastRows() || s.IsOnlyCopy && s.Live != nil }
 
 // KeepsPastRows reports whether the table may have rows that the source no longer has.
 func (s *State) KeepsPastRows() bool { return s.Mode != contract.Mirror && s.Live != nil }
