@@ -74,6 +74,12 @@ type Capabilities struct {
 	// CutsOver is true if an application can take over the sink's replicas when their pipeline ends. See replica.Finisher.
 	CutsOver bool `json:"cuts_over,omitempty"`
 
+	// TagsVersions is true if the sink can give a name to a version of a replica. See replica.Tagger.
+	TagsVersions bool `json:"tags_versions,omitempty"`
+
+	// RemovesRows is true if the sink can remove the past rows of a replica. See replica.Remover and replica.Rewriter.
+	RemovesRows bool `json:"removes_rows,omitempty"`
+
 	// StoresOffsets holds if the target has offsets of its own, which count more than those of the consumer group.
 	StoresOffsets Rule `json:"stores_offsets,omitempty"`
 

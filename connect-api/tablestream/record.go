@@ -76,6 +76,10 @@ type Header struct {
 	// killed before it had stored that load.
 	IsSettled bool `json:"settled,omitempty"`
 
+	// Moment identifies a point between two transactions, at which the source has sent a Describe for all its tables. A target
+	// with versions commits exactly there, so that the version can get a tag.
+	Moment string `json:"moment,omitempty"`
+
 	// IsRewrite says of an Invalid that no change of a row is missing. Something that the log has no changes for, such as
 	// DROP PARTITION, has given the table other rows.
 	IsRewrite bool `json:"rewrite,omitempty"`
