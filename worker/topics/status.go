@@ -89,6 +89,7 @@ type Statuses struct {
 	conditions   map[string]map[string]StoredCondition  // by connector and id
 	tables       map[string]map[int]*TableReport        // by connector and task
 	verified     map[string]map[string]api.LastVerified // by connector and topic
+	jobs         map[string][]Job                       // by connector
 	captured     map[string]Capture                     // by connector
 	changed      chan struct{}                          // see Changed; nil if nobody waits
 	events       map[string][]Event                     // by connector
@@ -108,6 +109,7 @@ func OpenStatuses(
 		conditions:   map[string]map[string]StoredCondition{},
 		tables:       map[string]map[int]*TableReport{},
 		verified:     map[string]map[string]api.LastVerified{},
+		jobs:         map[string][]Job{},
 		captured:     map[string]Capture{},
 		events:       map[string][]Event{},
 	}
@@ -178,6 +180,9 @@ func (s *Statuses) Names() []string {
 	for name := range s.verified {
 		names[name] = true
 	}
+	for name := range s.jobs {
+		names[name] = true
+	}
 	for name := range s.captured {
 		names[name] = true
 	}
@@ -225,6 +230,9 @@ func (s *Statuses) DeleteConnector(ctx context.Context, name string) error {
 	for topic := range s.Verified(name) {
 		records = append(records, table.Record{Key: verifiedKey(name, topic)})
 	}
+	if len(s.Jobs(name)) > 0 {
+		records = append(records, table.Record{Key: []byte(jobsPrefix + name)})
+	}
 	if !s.Capture(name).Until.IsZero() {
 		records = append(records, table.Record{Key: []byte(capturedPrefix + name)})
 	}
@@ -255,6 +263,10 @@ func (s *Statuses) apply(r *kgo.Record) {
 	}
 	if rest, ok := strings.CutPrefix(key, verifiedPrefix); ok {
 		s.applyVerified(rest, r.Value)
+		return
+	}
+	if rest, ok := strings.CutPrefix(key, jobsPrefix); ok {
+		s.applyJobs(rest, r.Value)
 		return
 	}
 	if rest, ok := strings.CutPrefix(key, capturedPrefix); ok {

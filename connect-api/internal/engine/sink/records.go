@@ -155,6 +155,9 @@ func (t *replica) takeDescription(ctx context.Context, r *tablestream.Record) er
 	if err := t.schema.attach(ctx, r); err != nil {
 		return err
 	}
+	if err := t.writer.commitMoment(ctx, r); err != nil {
+		return err
+	}
 	return t.fullSchema.takeStructure(ctx, r)
 }
 

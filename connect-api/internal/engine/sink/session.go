@@ -44,6 +44,7 @@ func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner 
 	cutovers.SetSequences.Handle(s.router, s.setSequences)
 	cutovers.AddDeferred.Handle(s.router, s.addDeferred)
 	cutovers.HandOver.Handle(s.router, s.handOver)
+	s.handleTags()
 	return s
 }
 

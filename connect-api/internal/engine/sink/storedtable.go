@@ -27,6 +27,8 @@ type storedTable struct {
 	stored   tablestate.State // as the target has it, or would if the table were ours
 	revision int64
 
+	moment string // that the present write is for, see tags.go
+
 	isContinued bool // it takes the place of a table with past rows, and needs all changes although it has had no load
 
 	encoder *rowbuffer.Encoder      // of state.Current(); nil if there is none
@@ -92,6 +94,9 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 	step.State, step.IsLoading = contract.State{Revision: t.revision + 1, Data: data}, s.IsApplying()
 	step.IsAwaited = !s.HasLoad() && (s.Barrier > t.stored.Barrier || t.stored.HasLoad())
 	step.EndsRanges = t.stored.Load != nil && (s.Load == nil || s.Generation != t.stored.Generation)
+	if isStreaming(&s) { // the target may have refused the rows before the moment
+		step.Moment = t.moment
+	}
 	if s.TakesRanges() {
 		step.IsLoading = step.Table.IsStaged || !s.IsFollowing()
 		step.AwaitsRanges, step.ExpectedRows = step.Table.IsStaged || s.Staged == nil, s.ExpectedRows

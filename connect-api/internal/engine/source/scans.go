@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/calls"
 	"github.com/penstockio/penstock/internal/calls/cutovers"
+	"github.com/penstockio/penstock/internal/calls/tags"
 	"github.com/penstockio/penstock/internal/load"
 )
 
@@ -26,6 +27,7 @@ func (e *Engine) OpenScanner() connectapi.Scanner {
 	s.Router = calls.Router{calls.Reads: calls.OfReads(s.handle), calls.Loads: calls.WithoutRows(e.loads.loader.Serve)}
 	cutovers.ReadActivity.Handle(s.Router, s.readActivity)
 	cutovers.ReadSequences.Handle(s.Router, s.readSequences)
+	tags.SendMoment.Handle(s.Router, s.sendMoment)
 	return s
 }
 

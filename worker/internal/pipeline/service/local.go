@@ -43,16 +43,23 @@ func (p *localPipeline) OpenSource(ctx context.Context) (connectapi.Scanner, err
 	return runner.OpenScanner(ctx)
 }
 
-func (p *localPipeline) OpenTarget(ctx context.Context, name string) (_ connectapi.Scanner, err error) {
-	sink := sinkOf(p.members.pipeline, name)
-	connector, exists := p.configs.Get(sink)
+func (p *localPipeline) OpenTarget(ctx context.Context, name string) (connectapi.Scanner, error) {
+	connector, _ := p.configs.Get(sinkOf(p.members.pipeline, name))
 	switch stored, _ := p.configs.Pipeline(p.members.pipeline); {
 	case pipelinefile.ReadsTopics(stored.File):
 		return nil, fmt.Errorf("%w: its source is a topic, which has no current rows to compare", tablescan.ErrUnsupported)
-	case !exists:
-		return nil, errs.Errorf(errs.NotFound, "Unknown connector: %s", sink)
 	case connector.Config["replica.mode"] == "history":
 		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
+	}
+	return p.openSink(ctx, name)
+}
+
+// openSink opens a session with a target of any mode.
+func (p *localPipeline) openSink(ctx context.Context, name string) (_ connectapi.Scanner, err error) {
+	sink := sinkOf(p.members.pipeline, name)
+	connector, exists := p.configs.Get(sink)
+	if !exists {
+		return nil, errs.Errorf(errs.NotFound, "Unknown connector: %s", sink)
 	}
 
 	p.mu.Lock()

@@ -143,6 +143,7 @@ type Service struct {
 	loader
 	recorder
 	cutovers
+	jobRunner
 	vectors embedders
 
 	isOpen atomic.Bool
@@ -206,6 +207,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		byName:      map[string]*cutover{},
 		followers:   map[string]*objectFollower{},
 	}
+	s.jobRunner = jobRunner{environment: env, verifier: &s.verifier, cancels: map[string]context.CancelFunc{}}
 	s.isOpen.Store(true)
 }
 
@@ -215,6 +217,7 @@ func (s *Service) RunPipelines(ctx context.Context) {
 
 	var running sync.WaitGroup
 	running.Go(func() { s.followSchedules(ctx) })
+	running.Go(func() { s.followJobs(ctx) })
 	running.Go(func() { s.followLoads(ctx) })
 	running.Go(func() { s.followObjects(ctx) })
 	running.Go(func() { s.vectors.run(ctx) })

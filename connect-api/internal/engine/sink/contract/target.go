@@ -149,6 +149,9 @@ type Step struct {
 	// readers see its writes with a delay should make all rows of the table visible before it stores the State.
 	IsAwaited bool
 
+	// Moment is set if the table has exactly the rows that the source had at that moment after this step. See [Tagger].
+	Moment string
+
 	// AwaitsRanges says that the writers of a [Loader] fill the table, with about ExpectedRows. After Create or Stage, a target may
 	// leave its indexes to [Indexer.EndRanges].
 	AwaitsRanges bool

@@ -1,0 +1,14 @@
+package replica
+
+import "github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+
+type (
+	// Tagger is a [Target] that keeps the earlier versions of a table, and can give them names.
+	Tagger = contract.Tagger
+
+	// Tag is the name of a version.
+	Tag = contract.Tag
+)
+
+// ErrNoVersion means that a table has not committed at a moment, or no longer has that version.
+var ErrNoVersion = contract.ErrNoVersion
