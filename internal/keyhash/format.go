@@ -17,6 +17,7 @@ const (
 	tablePrefix = "t" // then the table's name
 	rowPrefix   = "r" // then the table's number, and the row's key
 	readPrefix  = "l" // see readsOf
+	spoolPrefix = "s" // see spoolOf
 )
 
 type header struct {
@@ -32,6 +33,8 @@ type tableRecord struct {
 	HasDoubts bool            `json:"doubts,omitempty"`
 	Note      json.RawMessage `json:"note,omitempty"`
 	Loads     loadsRecord     `json:"loads,omitzero"`
+
+	isIndexed bool // its spool is known to be empty
 }
 
 // loadsRecord describes the recent loads of a table. Its times are sequence numbers.

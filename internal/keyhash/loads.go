@@ -84,7 +84,6 @@ func (s *Store) Add(ctx context.Context, name string, b Batch) error {
 		return errors.New("the store is closed")
 	}
 
-	slices.SortFunc(b.Rows, func(x, y Row) int { return bytes.Compare(x.Key, y.Key) })
 	if err := s.addUnsynced(ctx, name, b); err != nil {
 		return err
 	}
@@ -109,7 +108,7 @@ func (s *Store) addUnsynced(ctx context.Context, name string, b Batch) error {
 
 	p := s.newPass(name, t)
 	defer p.free()
-	slots, err := p.putLoaded(b)
+	slots, err := p.putLoaded(ctx, b)
 	if err != nil {
 		return err
 	}
@@ -124,19 +123,24 @@ func (s *Store) addUnsynced(ctx context.Context, name string, b Batch) error {
 }
 
 // putLoaded applies the first rule to the rows of a batch, and returns their slots.
-func (p *Pass) putLoaded(b Batch) ([]uint64, error) {
+func (p *Pass) putLoaded(ctx context.Context, b Batch) ([]uint64, error) {
 	isFirst, err := p.isFirstRead(b)
 	if err != nil {
 		return nil, err
 	}
+	if isFirst {
+		return p.spool(b.Rows), nil
+	}
+	if err := p.Index(ctx); err != nil {
+		return nil, err
+	}
 
+	slices.SortFunc(b.Rows, func(x, y Row) int { return bytes.Compare(x.Key, y.Key) })
 	slots := make([]uint64, len(b.Rows))
 	for i, row := range b.Rows {
-		e, isFound := entry{}, false
-		if !isFirst {
-			if e, isFound, err = p.find(row.Key); err != nil {
-				return nil, err
-			}
+		e, isFound, err := p.find(row.Key)
+		if err != nil {
+			return nil, err
 		}
 		if !isFound {
 			e = entry{hash: row.Hash, slot: p.table.Slots}

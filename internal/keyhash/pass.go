@@ -3,6 +3,7 @@ package keyhash
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"slices"
 
@@ -110,6 +111,9 @@ func (p *Pass) putChange(key []byte, e entry) {
 
 func (p *Pass) find(key []byte) (e entry, isFound bool, err error) {
 	if p.stored == nil {
+		if err := p.Index(context.Background()); err != nil {
+			return e, false, err
+		}
 		if p.stored, err = p.store.db.NewIter(p.table.bounds()); err != nil {
 			return e, false, err
 		}
@@ -189,6 +193,9 @@ func (p *Pass) SetNote(note json.RawMessage) error {
 }
 
 func (p *Pass) each(visit func(key []byte, e entry) error) error {
+	if err := p.Index(context.Background()); err != nil {
+		return err
+	}
 	return p.store.scan(p.table.bounds(), func(key, value []byte) error {
 		e, err := decodeEntry(value)
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -75,9 +76,13 @@ func open(folder string, sent Position, log *slog.Logger) (*Store, error) {
 
 	// Each batch also has records that sort before and after all rows. A file with both would overlap all others, and
 	// each compaction of a load would rewrite rows that are in order already.
-	o, rows := options(folder, log), withPrefix(rowPrefix)
-	span := pebble.KeyRange{Start: rows.LowerBound, End: rows.UpperBound}
+	o := options(folder, log)
+	span := pebble.KeyRange{Start: []byte(rowPrefix), End: withPrefix(spoolPrefix).UpperBound}
 	o.Experimental.SpanPolicyFunc = pebble.MakeStaticSpanPolicyFunc(bytes.Compare, span, pebble.SpanPolicy{})
+
+	// The files of the first level are soon written again.
+	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
+	o.Levels[1].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
 
 	db, err := pebble.Open(folder, o)
 	if err != nil {
@@ -254,6 +259,7 @@ func (s *Store) Drop(name string) error {
 	err := errors.Join(
 		b.DeleteRange(rowsOf(t.Number), rowsOf(t.Number+1), nil),
 		b.DeleteRange(readsOf(t.Number), readsOf(t.Number+1), nil),
+		b.DeleteRange(spoolOf(t.Number, 0), spoolOf(t.Number+1, 0), nil),
 		b.Delete([]byte(tablePrefix+name), nil),
 	)
 	return errors.Join(err, b.Commit(pebble.Sync), b.Close())

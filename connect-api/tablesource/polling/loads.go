@@ -143,6 +143,9 @@ func (t *task) endLoad(l source.PolledLoad, sequence int64) error {
 
 // settleLoads takes the loads into account that have ended since a table's last poll.
 func (t *task) settleLoads(id cdc.TableID, pass *keyhash.Pass) error {
+	if err := pass.Index(t.ctx); err != nil {
+		return cmp.Or(t.ctx.Err(), ofStore(err))
+	}
 	if err := pass.SettleLoads(); err != nil || t.replicator.IsLoading(id) {
 		return ofStore(err)
 	}
