@@ -25,6 +25,7 @@ type Layout struct {
 	Shape          *catalog.Shape
 	Encoders       []*cells.Encoder      // one for each column of the shape
 	binaryEncoders []cells.BinaryEncoder // the same for PostgreSQL's binary format; nil: it can't be used
+	copyEncoders   []cells.BinaryEncoder // the same for the rows of a load
 	indexes        []int                 // of the value for each column
 
 	forOriginals map[string]*Layout // see WithOriginals
@@ -36,12 +37,14 @@ func NewLayout(target *catalog.Table, encoders []*cells.Encoder, keys int) Layou
 	var columns []*cells.Column
 	for _, e := range encoders {
 		columns, l.binaryEncoders = append(columns, e.Column()), append(l.binaryEncoders, e.BinaryEncoder())
-		l.indexes = append(l.indexes, e.Field().Index)
+		l.indexes, l.copyEncoders = append(l.indexes, e.Field().Index), append(l.copyEncoders, e.CopyEncoder())
 	}
 
 	l.Shape = target.ShapeOf(columns, keys)
-	if slices.ContainsFunc(l.binaryEncoders, func(e cells.BinaryEncoder) bool { return e == nil }) {
-		l.binaryEncoders = nil
+	for _, encoders := range []*[]cells.BinaryEncoder{&l.binaryEncoders, &l.copyEncoders} {
+		if slices.ContainsFunc(*encoders, func(e cells.BinaryEncoder) bool { return e == nil }) {
+			*encoders = nil
+		}
 	}
 	return l
 }

@@ -17,7 +17,7 @@ import (
 // AddLoaded adds a row for [Batch.CopyLoaded], and reports whether it could. Otherwise the row needs [Batch.Encode]. All
 // such rows of a batch must have the same layout.
 func (b *Batch) AddLoaded(l *Layout, values []connectapi.Value) bool {
-	if l.binaryEncoders == nil || !l.Shape.Table.AllowsCopy {
+	if l.copyEncoders == nil || !l.Shape.Table.AllowsCopy {
 		return false
 	}
 
@@ -29,7 +29,7 @@ func (b *Batch) AddLoaded(l *Layout, values []connectapi.Value) bool {
 		}
 
 		var fits bool
-		if data, fits = l.binaryEncoders[i].AppendField(data, v); !fits {
+		if data, fits = l.copyEncoders[i].AppendField(data, v); !fits {
 			return false
 		}
 	}

@@ -139,6 +139,41 @@ func (e *Encoder) BinaryEncoder() BinaryEncoder {
 	return nil
 }
 
+// CopyEncoder is like BinaryEncoder, but also encodes arrays with one dimension. Only COPY can take those, since other statements
+// get the cells of a column as an array themselves.
+func (e *Encoder) CopyEncoder() BinaryEncoder {
+	if e.field.Kind != table.Array || e.element == nil || e.isForOriginals || e.column.IsPrepared || e.column.HasFullSchema {
+		return e.BinaryEncoder()
+	}
+
+	of := e.element.column
+	encode, oid := e.element.BinaryEncoder(), of.binaryType().OID
+	if isOnlyLikeText := oid == pgtype.TextOID && of.Type != "text"; encode == nil || isOnlyLikeText {
+		return nil
+	}
+	return func(dst []byte, v connectapi.Value) ([]byte, bool) { return appendBinaryArray(dst, v, oid, encode) }
+}
+
+func appendBinaryArray(dst []byte, v connectapi.Value, elementType uint32, encode BinaryEncoder) (_ []byte, fits bool) {
+	const dimensions, flags, lowerBound = 1, 0, 1
+	var length uint32
+	for _, n := range [...]uint32{dimensions, flags, elementType, length, lowerBound} {
+		dst = binary.BigEndian.AppendUint32(dst, n)
+	}
+
+	in, schema, lengthAt := v.Reader(), v.Schema(), len(dst)-8
+	for count := in.Block(schema); count > 0; count = in.Block(schema) {
+		for range count {
+			if dst, fits = encode.AppendField(dst, in.Value(schema.Elem())); !fits {
+				return nil, false
+			}
+			length++
+		}
+	}
+	binary.BigEndian.PutUint32(dst[lengthAt:], length)
+	return dst, in.Err() == nil
+}
+
 // keepsTimestamps reports whether the field has timestamps that are neither rounded nor moved to another time zone.
 func (e *Encoder) keepsTimestamps() bool {
 	k := e.field.Kind

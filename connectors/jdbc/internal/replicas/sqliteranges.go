@@ -82,6 +82,7 @@ func (w *sqliteRanges) write(ctx context.Context, number int64, finish func(*bat
 		if err := tx.ExecAll(ctx, largeCache); err != nil {
 			return err
 		}
+		tx.LoadsSQLite = true
 		if err := runBatch(ctx, tx, w.rows); err != nil {
 			return err
 		}

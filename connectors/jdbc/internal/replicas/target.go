@@ -135,6 +135,7 @@ func (r *Target) Traits() replica.Traits {
 		FillsColumns:      true,
 		KeepsTransactions: r.keepsTransactions,
 		Stamping:          replica.StampsNulls,
+		CopiesPlainly:     true,
 	}
 	switch d := r.DB.Dialect; {
 	case d == sqldb.PostgreSQL:

@@ -41,8 +41,8 @@ const MaxUnsigned = "18446744073709551615"
 // SQL returns the statement for a number of rows.
 //
 // That for PostgreSQL has an array for each column, whatever the number. The others have the values of each row in the
-// order of the columns, but an update has its key last. Only those of MySQL that don't update can have more than one
-// row.
+// order of the columns, but an update has its key last. Only those of MySQL that don't update, and the inserts and
+// upserts of SQLite, can have more than one row.
 func (s Statement) SQL(d sqldb.Dialect, rows int) string {
 	w := sqlWriter{Statement: s, dialect: d, name: d.QuoteTable(s.Table.Name)}
 	switch {

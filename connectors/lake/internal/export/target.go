@@ -32,7 +32,13 @@ type Target struct {
 // Traits asks for large batches, since each becomes a row group.
 func (*Target) Traits() replica.Traits {
 	const maxNameBytes = 255
-	return replica.Traits{MaxNameBytes: maxNameBytes, HasAtomicWrites: true, HasAtomicDDL: true, Linger: 10 * time.Second}
+	return replica.Traits{
+		MaxNameBytes:    maxNameBytes,
+		HasAtomicWrites: true,
+		HasAtomicDDL:    true,
+		CopiesPlainly:   true,
+		Linger:          10 * time.Second,
+	}
 }
 
 // notInFileName matches what would lead into another folder, hide a file, or make its name a pattern.

@@ -213,8 +213,12 @@ func (rb *Builder) identify() (hash []byte) {
 	}
 
 	rb.State.LastID++
-	hash = rb.Encoder.hash()
 	rb.Encoder.setInt(contract.RoleID, rb.State.LastID)
+	if rb.Encoder.indexOf(contract.RoleHash) == none { // as in a one-off copy
+		return nil
+	}
+
+	hash = rb.Encoder.hash()
 	rb.Encoder.set(contract.RoleHash, hash)
 	return hash
 }

@@ -89,6 +89,9 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 	}
 
 	roles := rolesOf(ds.cfg.Mode, len(d.Key) > 0)
+	if ds.cfg.Copy != "" && ds.traits.CopiesPlainly {
+		roles = slices.DeleteFunc(roles, func(role contract.Role) bool { return role == contract.RoleHash })
+	}
 	if ds.cfg.HasSyncedAt {
 		if roles = append(roles, contract.RoleSyncedAt); !old.HasSyncedAt() {
 			e.needLoad("the table gets the column _synced_at")
