@@ -101,7 +101,7 @@ func (b *changesBench) createDebezium(target *testenv.Postgres) error {
 		"sink": {
 			"connector.class":        "io.debezium.connector.jdbc.JdbcSinkConnector",
 			"topics":                 "shop.shop.orders",
-			"connection.url":         "jdbc:postgresql://" + target.Addr() + "/theirs",
+			"connection.url":         "jdbc:postgresql://" + target.Addr() + "/theirs?reWriteBatchedInserts=true",
 			"connection.username":    testenv.PostgresUser,
 			"connection.password":    testenv.PostgresPassword,
 			"collection.name.format": "shop.orders",
@@ -109,6 +109,12 @@ func (b *changesBench) createDebezium(target *testenv.Postgres) error {
 			"primary.key.mode":       "record_key",
 			"delete.enabled":         "true",
 			"schema.evolution":       "basic",
+
+			// With dialect.postgres.unnest.insert.enabled, version 3.5.0 fails at the first timestamp.
+			"batch.size":                                  "5000",
+			"consumer.override.max.poll.records":          "5000",
+			"consumer.override.max.partition.fetch.bytes": "33554432",
+			"use.reduction.buffer":                        "true",
 		},
 	}
 	for name, config := range configs {

@@ -67,9 +67,7 @@ func TestTheVersionsOfAHistory(t *testing.T) {
 	db, copied, lake := newDatabase(t, postgres), newDatabase(t, postgres), t.TempDir()
 	db.exec(`CREATE TABLE t (id INT PRIMARY KEY, n INT, "it's" TEXT, doc JSON DEFAULT '{}'); ALTER TABLE t ALTER "it's" SET STORAGE EXTERNAL;
 		INSERT INTO t SELECT generate_series(1, 4), 0, repeat('x', 9000)`)
-	_, err := testenv.Build(iceberg)
-	must(t, err)
-	s := startServer(db)
+	s := startEventServer(db, "jdbc", iceberg)
 	s.file.Targets["copy"] = api.PipelineTarget{URL: copied.url, Mode: "history"}
 	s.file.Targets["lake"] = api.PipelineTarget{URL: "iceberg://" + lake, Mode: "history", HasSyncedAt: true}
 	s.apply()
