@@ -898,6 +898,7 @@ paths:
       operationId: verifyPipeline
       summary: Start to compare the targets with the source, and perhaps to repair them
       parameters:
+        - {name: server, in: query, schema: {type: string}, description: Only this one of several servers}
         - $ref: "#/components/parameters/pipeline"
       requestBody:
         required: false
@@ -2292,10 +2293,14 @@ components:
 
     Pipeline:
       type: object
-      required: [source, targets]
+      required: [targets]
       additionalProperties: false
       properties:
         name: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9_-]{0,47}$", description: It may be left out if the path has it}
+        sources:
+          type: object
+          description: Several servers by their names, in the place of source
+          additionalProperties: {$ref: "#/components/schemas/Pipeline/properties/source"}
         source:
           type: object
           required: [url]
@@ -2645,6 +2650,7 @@ components:
         state: {enum: [loading, streaming, resyncing, paused, failed, deleting, cut_over]}
         paused: {type: boolean, description: By a user}
         source: {$ref: "#/components/schemas/PipelineConnector"}
+        sources: {type: array, items: {$ref: "#/components/schemas/PipelineConnector"}, description: Each of several servers}
         targets: {type: array, items: {$ref: "#/components/schemas/PipelineConnector"}}
         counts: {type: object, additionalProperties: {type: integer}, description: "Tables of all targets, by state"}
         lag_ms: {type: integer}
@@ -2668,6 +2674,7 @@ components:
             properties:
               name: {type: string}
               topic: {type: string}
+              server: {type: string, description: The one of several whose part of the table this is}
               source: {$ref: "#/components/schemas/TableState"}
               targets: {type: object, additionalProperties: {$ref: "#/components/schemas/TableState"}}
         resources:

@@ -248,6 +248,9 @@ func mayApplyPipeline(g *guardedCall) error {
 func auditedPipeline(file api.Pipeline) api.Pipeline {
 	file = pipelinefile.Masked(file, nil) // a copy
 	configs := []map[string]string{file.Source.Config}
+	for _, source := range file.Sources {
+		configs = append(configs, source.Config)
+	}
 	for _, target := range file.Targets {
 		configs = append(configs, target.Config)
 	}

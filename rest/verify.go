@@ -1,8 +1,10 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -42,7 +44,7 @@ func (s *Server) routeVerifications(root *gin.RouterGroup) {
 type verifyHandler func(context.Context, verifyingWorker, *gin.Context) (api.Verification, error)
 
 func startVerification(ctx context.Context, worker verifyingWorker, c *gin.Context) (api.Verification, error) {
-	var request api.VerifyRequest
+	request := api.VerifyRequest{Server: c.Query("server")}
 	if c.Request.ContentLength != 0 {
 		if err := decodeBody(c, &request); err != nil {
 			return api.Verification{}, err
@@ -59,7 +61,8 @@ func byID(do func(verifyingWorker, context.Context, string, string) (api.Verific
 
 // toSourceTask is the route to the worker that runs the source of the pipeline in the path.
 func (s *Server) toSourceTask(ctx context.Context, c *gin.Context) (workerURL string, err error) {
-	source := pipelinefile.ConnectorName(pathParam(c, "name"), pipelinefile.SourceName)
+	_, server, _ := strings.Cut(c.Query("id"), "@") // the id of a verification ends with its server
+	source := pipelinefile.ConnectorName(pathParam(c, "name"), pipelinefile.SourcePart(cmp.Or(server, c.Query("server"))))
 	if tasks, err := s.worker.Tasks(source); err != nil || len(tasks) == 0 {
 		return "", nil // this worker's handler says what is wrong
 	}

@@ -42,6 +42,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-changes":      changesSection,
 	"sync-transactions": transactionsSection,
 	"sync-scale":        scaleSection,
+	"sync-servers":      serversSection,
 	"sync-outage":       outageSection,
 	"sync-cascades":     cascadesSection,
 	"sync-documents":    documentsSection,

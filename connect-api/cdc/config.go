@@ -69,6 +69,9 @@ type Config struct {
 	SendsEvents    bool                `connect:"replica.debezium.topics,default=false,group=Replica,importance=low,affects=topics" doc:"Whether each row of a table stream is also sent as an event to its usual topic, after the rules, as JSON without a schema."`
 	MaxRowBytes    int                 `connect:"replica.max.row.bytes,default=15000000,min=1,max=60000000,group=Replica,importance=low" doc:"Size of a row above which its table fails. Keep it below what the topics accept, since a record that they refuse stops all tables."`
 
+	ReplicaServer    string `connect:"replica.server,default=,group=Replica,importance=low" doc:"Name of this source among several whose tables are merged. Pipelines set it."`
+	ReplicaNamespace string `connect:"replica.namespace,default=,group=Replica,importance=low" doc:"Namespace of all tables in targets; default: their own. Pipelines set it."`
+
 	SendsOriginals bool `connect:"replica.originals,default=false,group=Replica,importance=low" doc:"Whether a value that the type of its field does not hold is also sent in the server's own form. Pipelines set it if all their plugins can read that."`
 
 	Models        string        `connect:"replica.models,default=,group=Replica,importance=low" doc:"JSON object with the embedding models that vectors use. Only pipelines can set it."`

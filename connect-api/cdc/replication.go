@@ -168,6 +168,7 @@ func (s *Settings) readRules() error {
 			settingname.Label(tablestream.RulesKey), err))
 	}
 	s.rules, compiled.SendsOriginals = compiled, s.SendsOriginals
+	compiled.Server, compiled.Namespace = s.ReplicaServer, s.ReplicaNamespace
 	if s.documents, err = documents.Parse(s.Documents); err != nil {
 		return connectapi.ConfigError(tablestream.DocumentsKey, err)
 	}

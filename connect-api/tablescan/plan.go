@@ -49,7 +49,8 @@ type SourcePlan struct {
 	Changes  []SourceChange `json:"changes,omitempty"`
 	Warnings []string       `json:"warnings,omitempty"`
 
-	// Databases identify what a one-off copy reads, so that a target can tell whether it is the source.
+	// Databases identify what a one-off copy reads, so that a target can tell whether it is the source. Each of
+	// several servers has them too, so that no database is read twice.
 	Databases []string `json:"databases,omitempty"`
 }
 

@@ -175,6 +175,9 @@ func (a *adapter) swapIn(ctx context.Context, staging Table, name string) error 
 	return a.target.Drop(ctx, staging.Name)
 }
 
+// StagesInPlace reports whether Stage empties the table itself. A table that several servers share is then never rebuilt.
+func (a *adapter) StagesInPlace() bool { return a.swapper == nil }
+
 func (a *adapter) Stage(ctx context.Context, s *replica.Step) error {
 	return a.states.step(ctx, s, func() error { return a.recreate(ctx, a.describe(s.Table)) })
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/internal/dbidentity"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -38,6 +39,10 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 	captured, err := t.conn.Tables(s.IsCaptured)
 	if err != nil {
 		return inventory, err
+	}
+
+	if s.ReplicaServer != "" {
+		inventory.Databases = t.identifyDatabases(captured)
 	}
 
 	inventory.Domain = table.Domain{HasInvalidDates: true, OnlyFiniteNumbers: true, OnlyUsualYears: true}
@@ -76,4 +81,20 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 		return inventory, err
 	}
 	return inventory, t.showOmissions(workTables)
+}
+
+// identifyDatabases returns the identities of the databases with some tables. A server that only speaks MySQL's protocol
+// has none.
+func (t *task) identifyDatabases(tables []schema.TableID) (identities []string) {
+	databases := map[string]bool{}
+	for _, id := range tables {
+		databases[id.Database] = true
+	}
+
+	for database := range databases {
+		if row, err := t.conn.Row(1, dbidentity.MySQL(database)); err == nil {
+			identities = append(identities, row[0])
+		}
+	}
+	return identities
 }

@@ -7,6 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/internal/dbidentity"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
@@ -63,6 +64,14 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 		return inventory, err
 	}
 	t.applyLook(l)
+
+	if s.ReplicaServer != "" {
+		identity, err := t.conn.Value(dbidentity.PostgreSQL)
+		if err != nil {
+			return inventory, err
+		}
+		inventory.Databases = []string{identity}
+	}
 
 	inventory.Domain.NoNULCharacters = true
 	inventory.Sizes = map[cdc.TableID]tablescan.Size{}

@@ -47,6 +47,10 @@ var errTargetCount = fmt.Errorf("targets: a pipeline needs from 1 to %d, each wi
 
 // CheckDraft is like Check for a pipeline that may have no targets yet.
 func CheckDraft(p api.Pipeline) error {
+	if HasServers(p) {
+		return checkServers(p)
+	}
+
 	problems := []error{
 		checkName("name", p.Name),
 		checkURL("source.url", SourceURL(p)),

@@ -33,9 +33,12 @@ func GetsEvents(t api.PipelineTarget) bool {
 // FollowerName returns what stands for the follower of a target among the names of targets.
 func FollowerName(target string) string { return target + ".sink" }
 
-// PartNames returns SourceName, and the names of all targets and their followers. Each is a connector.
+// PartNames returns the names of all sources, targets and followers. Each is a connector.
 func PartNames(p api.Pipeline) []string {
-	names := []string{SourceName}
+	var names []string
+	for _, server := range Servers(p) {
+		names = append(names, SourcePart(server))
+	}
 	if HasSourceConnector(p) {
 		names = append(names, SourceConnectorName)
 	}

@@ -26,8 +26,9 @@ const authDoc = "With `aws-iam`, the user logs in to Amazon RDS or Aurora with a
 
 var sectionDocs = map[reflect.Type]sectionDoc{
 	reflect.TypeFor[api.Pipeline](): {"Top level", "", map[string]keyDoc{
-		"name":   {required, "The name of the pipeline. It has up to 48 letters, digits, `_` and `-`, and begins with a letter or a digit."},
-		"source": {required, "The [database that is read](#source)."},
+		"name":    {required, "The name of the pipeline. It has up to 48 letters, digits, `_` and `-`, and begins with a letter or a digit."},
+		"source":  {"required without `sources`", "The [database that is read](#source)."},
+		"sources": {"", "Up to 64 [servers whose tables are merged](several-servers.md), each with the keys of `source`."},
 		"tables": {"all tables", "The [rules](#tables) that select and change tables. A table follows the first rule that " +
 			"matches it, and is not copied if no rule does."},
 		"documents": {"", "[Documents](#documents) that join several tables, each under the name that its table or index " +

@@ -15,10 +15,10 @@ import (
 )
 
 // Polls reports whether a pipeline does without its source's log. A one-off copy does too.
-func Polls(p api.Pipeline) bool { return p.Source.Changes == pollspec.Poll }
+func Polls(p api.Pipeline) bool { return FirstSource(p).Changes == pollspec.Poll }
 
 // IsCopy reports whether a pipeline is that of penstock copy.
-func IsCopy(p api.Pipeline) bool { return Polls(p) && p.Source.Config[pollspec.CopyKey] != "" }
+func IsCopy(p api.Pipeline) bool { return Polls(p) && FirstSource(p).Config[pollspec.CopyKey] != "" }
 
 // PollingOf returns how a pipeline that polls reads its source.
 func PollingOf(p api.Pipeline) (pollspec.Spec, error) {

@@ -52,7 +52,7 @@ func replaceSecrets(
 		return replaceInURL(url, func(key string) string { return replace(name, key) }), masked
 	}
 
-	p.Source.URL, p.Source.Config = replaceIn(SourceName, p.Source.URL, p.Source.Config)
+	p = EditSources(p, func(part string, s *api.PipelineSource) { s.URL, s.Config = replaceIn(part, s.URL, s.Config) })
 	if HasSourceConnector(p) {
 		p.Source.URL = ""
 		_, p.Source.Connector = replaceIn(SourceConnectorName, "", p.Source.Connector)

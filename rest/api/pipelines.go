@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 )
 
@@ -11,6 +12,7 @@ import (
 type Pipeline struct {
 	Name          string                    `json:"name"`
 	Source        PipelineSource            `json:"source"`
+	Sources       map[string]PipelineSource `json:"sources,omitempty"`   // several servers, in the place of Source
 	Tables        []TableRule               `json:"tables,omitempty"`    // none: all tables as they are
 	Documents     map[string]Document       `json:"documents,omitempty"` // with them and without Tables, no other table is taken
 	Targets       map[string]PipelineTarget `json:"targets"`
@@ -165,6 +167,9 @@ type PipelineStatus struct {
 	Source  PipelineConnector   `json:"source"`
 	Targets []PipelineConnector `json:"targets"` // sorted by name
 
+	// Sources has each of several servers, sorted by name. Source then sums them up.
+	Sources []PipelineConnector `json:"sources,omitempty"`
+
 	Counts    map[string]int `json:"counts"` // of the tables of all targets, by state
 	LagMillis int64          `json:"lag_ms"` // the highest of a table
 
@@ -177,6 +182,14 @@ type PipelineStatus struct {
 
 	Tables    []PipelineTable    `json:"tables,omitempty"` // sorted by name
 	Resources []PipelineResource `json:"resources,omitempty"`
+}
+
+// AllSources returns the status of each server, also if there is only one.
+func (s PipelineStatus) AllSources() []PipelineConnector {
+	if len(s.Sources) == 0 {
+		return []PipelineConnector{s.Source}
+	}
+	return slices.Clip(s.Sources)
 }
 
 // PipelineBacklog says for how long changes can go on waiting for the targets of a pipeline. On the bundled broker, all pipelines share a
@@ -192,7 +205,7 @@ type PipelineBacklog struct {
 
 // PipelineConnector is the status of the source or of a target.
 type PipelineConnector struct {
-	Name      string `json:"name"` // of the target, or "source"
+	Name      string `json:"name"` // of the target or the server, or "source"
 	Connector string `json:"connector"`
 	URL       string `json:"url"` // without secrets
 	State     State  `json:"state"`
@@ -212,6 +225,14 @@ type PipelineConnector struct {
 	RetainedBytes int64 `json:"retained_bytes,omitempty"` // of its log, which it keeps for the pipeline's replication slot
 
 	Conditions []ConditionGroup `json:"conditions,omitempty"`
+}
+
+// SourceTitle returns what a sentence calls the source, or one of several servers.
+func (c PipelineConnector) SourceTitle() string {
+	if c.Name == "" || c.Name == "source" {
+		return "the source"
+	}
+	return "server " + c.Name
 }
 
 // IsDown reports whether the connector has failed, or can't reach its server or the broker.
@@ -234,6 +255,9 @@ type PipelineTable struct {
 	Topic   string                `json:"topic"`
 	Source  *TableState           `json:"source,omitempty"` // nil: the source does not list it
 	Targets map[string]TableState `json:"targets"`          // those that keep it
+
+	// With several servers, the part of each counts as a table, and has a name such as shop.orders@eu.
+	Server string `json:"server,omitempty"`
 }
 
 // TableState is the status of a table in the source or in one target.

@@ -22,6 +22,9 @@ type VerifyRequest struct {
 
 	// IsConfirmed lets a repair delete more than both 1,000 rows and half a table.
 	IsConfirmed bool `json:"confirm,omitempty"`
+
+	// Server selects one of several servers. It is the query parameter server.
+	Server string `json:"-"`
 }
 
 // The states of a [Verification].
@@ -147,7 +150,11 @@ type LastVerified struct {
 
 // Verify starts a verification of a pipeline. It does not wait for that.
 func (c *Client) Verify(ctx context.Context, name string, request VerifyRequest) (v Verification, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/verify", request, &v)
+	path := pipelinePath(name) + "/verify"
+	if request.Server != "" {
+		path += "?server=" + url.QueryEscape(request.Server)
+	}
+	err = c.do(ctx, http.MethodPost, path, request, &v)
 	return v, err
 }
 

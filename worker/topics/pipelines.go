@@ -24,6 +24,9 @@ const (
 
 	// wayBackVersion is that of a record with a way back, or of one that is a way back. An earlier worker would forget either.
 	wayBackVersion = 3
+
+	// serversVersion is that of a record with several sources. An earlier worker would ask none of them for loads.
+	serversVersion = 4
 )
 
 // Pipeline is what the config topic says about a pipeline.
@@ -91,7 +94,7 @@ func (c *Config) applyPipeline(name string, value []byte) {
 func decodePipeline(name string, value []byte) *Pipeline {
 	p := &Pipeline{}
 	err := json.Unmarshal(value, p)
-	if p.Version > wayBackVersion {
+	if p.Version > serversVersion {
 		err = fmt.Errorf("it has version %d of the format: upgrade this worker", p.Version)
 	}
 	if err != nil {
@@ -107,6 +110,9 @@ func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
 	}
 	if p.WayBack != nil || p.File.IsWayBack {
 		p.Version = wayBackVersion
+	}
+	if len(p.File.Sources) > 0 {
+		p.Version = serversVersion
 	}
 	records := []table.Record{{Key: []byte(pipelinePrefix + p.File.Name), Value: encodeJSON(p)}}
 

@@ -36,7 +36,7 @@ func TestPipelineRecordKeepsItsFormat(t *testing.T) {
 	if got := decodePipeline("shop", encodeJSON(want)); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if later := decodePipeline("shop", []byte(`{"version": 4, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
+	if later := decodePipeline("shop", []byte(`{"version": 5, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
 		t.Errorf("a later version gives %+v", later)
 	}
 }
@@ -135,5 +135,16 @@ func TestThousandsOfFailedTablesFitIntoARecord(t *testing.T) {
 
 	if got, err := tablesIn(t, value); len(value) > 1e6 || err != nil || len(got) != len(tables) || got[0].Cause != tables[0].Cause[:100] {
 		t.Errorf("%d bytes have %d tables: %v", len(value), len(got), err)
+	}
+}
+
+func TestRecordWithSeveralServersKeepsItsFormat(t *testing.T) {
+	const record = `{"version":4,"id":"abcdefghij","file":{"name":"shop","source":{"url":""},` +
+		`"sources":{"eu":{"url":"db://eu/shop"}},"targets":{}},"connectors":{"shop.sources.eu":{"replica.server":"eu"}}}`
+
+	p := decodePipeline("shop", []byte(record))
+
+	if again := strings.TrimSpace(string(encodeJSON(p))); p.Problem != nil || again != record {
+		t.Errorf("the record is stored again as %s, with the problem %v", again, p.Problem)
 	}
 }

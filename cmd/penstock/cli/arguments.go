@@ -101,11 +101,17 @@ func (s *session) resolveTarget(text string, flags targetFlags) (string, error) 
 // its login there, so its URL stays.
 func (s *session) resolveFile(p api.Pipeline, flags targetFlags) (_ api.Pipeline, err error) {
 	p = flags.applyTo(p)
-	if p.Source.URL != "" {
-		if p.Source.URL, err = s.resolveSource(p.Source.URL, flags); err != nil {
-			return p, fmt.Errorf("source.url: %w", err)
+	p = pipelinefile.EditSources(p, func(part string, source *api.PipelineSource) {
+		if source.URL != "" && err == nil {
+			if source.URL, err = s.resolveSource(source.URL, flags); err != nil {
+				err = fmt.Errorf("%s.url: %w", part, err)
+			}
 		}
+	})
+	if err != nil {
+		return p, err
 	}
+
 	for _, name := range pipelinefile.TargetNames(p) {
 		if target := p.Targets[name]; len(target.Config) == 0 || !strings.Contains(target.URL, "://") {
 			if target.URL, err = s.resolveTarget(target.URL, flags); err != nil {

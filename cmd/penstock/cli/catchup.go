@@ -176,6 +176,10 @@ func (g *catchUpGoal) check(status api.PipelineStatus, now time.Time) (isOver bo
 		return true, []string{"it is paused: run penstock pipeline resume " + status.Name}
 	}
 
+	if len(status.Sources) > 0 {
+		return g.checkServers(status, now)
+	}
+
 	isGivenUp := map[string]bool{}
 	for _, target := range status.Targets {
 		if problem := g.checkConnector(target, now); problem != "" {
@@ -183,7 +187,7 @@ func (g *catchUpGoal) check(status api.PipelineStatus, now time.Time) (isOver bo
 		}
 	}
 	if problem := g.checkConnector(status.Source, now); problem != "" {
-		return true, append([]string{"the source " + problem}, problems...)
+		return true, append([]string{status.Source.SourceTitle() + " " + problem}, problems...)
 	}
 	if len(isGivenUp) == len(status.Targets) {
 		return true, problems

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -187,7 +188,10 @@ func (o copyOptions) asCopy(p api.Pipeline) (api.Pipeline, error) {
 	if o.isConsistent {
 		how = pollspec.CopyAlone
 	}
-	p.Source.Config = withSetting(p.Source.Config, pollspec.CopyKey, how)
+	var sources []api.PipelineSource
+	p = pipelinefile.EditSources(p, func(_ string, s *api.PipelineSource) {
+		s.Config, sources = withSetting(s.Config, pollspec.CopyKey, how), append(sources, *s)
+	})
 	p.Verify, p.SchemaChanges = api.VerifySchedule{}, ""
 
 	p = atCopyStep(p, pollspec.CopyLoads)
@@ -196,7 +200,8 @@ func (o copyOptions) asCopy(p api.Pipeline) (api.Pipeline, error) {
 			return p, usageErrorf("targets.%s: a copy has no changes that the mode %s could keep; remove mode", name, target.Mode)
 		}
 		isExport := target.Config[pollspec.ExportKey] != ""
-		if o.replaces && !isExport && target.SSH == p.Source.SSH && isSameDatabase(p.Source.URL, target.URL) {
+		isTarget := func(s api.PipelineSource) bool { return target.SSH == s.SSH && isSameDatabase(s.URL, target.URL) }
+		if o.replaces && !isExport && slices.ContainsFunc(sources, isTarget) {
 			return p, usageErrorf("target %s is the source's own database, whose tables --replace would overwrite; "+
 				"choose another target", name)
 		}
@@ -224,7 +229,7 @@ func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(r.options.targets.selection.checkPatterns(plan), r.checkSingleFiles(plan)); err != nil {
+	if err := cmp.Or(r.options.targets.selection.checkPatterns(plan), r.checkSingleFiles(*file, plan)); err != nil {
 		r.failure = failedSelection
 		return err
 	}

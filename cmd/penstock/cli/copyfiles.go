@@ -18,6 +18,7 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/addresses"
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/pollspec"
 	"github.com/penstockio/penstock/rest/api"
@@ -68,11 +69,11 @@ func (r *copyRun) prepareExports(p api.Pipeline) error {
 
 		e := export{Export: found, isStdout: target.URL == addresses.Stdout}
 		e.shown, _, _ = strings.Cut(strings.TrimPrefix(pipelinefile.MaskedURL(target.URL), "file://"), "?")
-		e.Namespace, e.EscapesFormulas = usualNamespaceOf(p.Source.URL), r.options.escapesFormulas
+		e.Namespace, e.EscapesFormulas = usualNamespaceOf(pipelinefile.FirstSource(p).URL), r.options.escapesFormulas
 		if e.isStdout {
 			e.shown, e.Folder, e.URL, r.stdout = "standard output", r.folder, addresses.LocalURL("parquet", r.folder), r.stderr
 		}
-		if err := r.checkExport(e, p.Source.URL, target); err != nil {
+		if err := r.checkExport(e, pipelinefile.FirstSource(p).URL, target); err != nil {
 			return err
 		}
 		if e.WorkFolder, err = r.makeWorkFolder(cmp.Or(e.Folder, r.folder)); err != nil {
@@ -141,11 +142,14 @@ func (r *copyRun) makeWorkFolder(near string) (string, error) {
 }
 
 // checkSingleFiles returns an error if a single file would get several tables.
-func (r *copyRun) checkSingleFiles(plan api.PipelinePlan) error {
+func (r *copyRun) checkSingleFiles(file api.Pipeline, plan api.PipelinePlan) error {
 	for _, target := range slices.Sorted(maps.Keys(r.exports)) {
 		var names []string
 		for _, t := range plan.Tables {
-			if _, isTaken := t.Targets[target]; isTaken {
+			if pipelinefile.HasServers(file) {
+				t.Name, _ = tablestream.CutPartName(t.Name)
+			}
+			if _, isTaken := t.Targets[target]; isTaken && !slices.Contains(names, t.Name) {
 				names = append(names, t.Name)
 			}
 		}

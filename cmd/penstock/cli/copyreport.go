@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize/english"
@@ -34,6 +35,9 @@ func failureOfPlan(plan api.PipelinePlan) failureKind {
 	case hasRefusedLogin(plan):
 		return failedLogin
 	case len(plan.Problems) > 0:
+		if strings.Contains(plan.Problems[0].Subject, ".") { // one of several servers
+			return failedSource
+		}
 		return cmp.Or(map[string]failureKind{"": failedUsage, pipelinefile.SourceName: failedSource}[plan.Problems[0].Subject], failedTarget)
 	case len(plan.Tables) == 0:
 		return failedSelection

@@ -196,7 +196,7 @@ func (d *doctor) checkPipelines(ctx context.Context) {
 
 	d.ofPipelines = map[string]bool{}
 	for _, status := range statuses {
-		for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+		for _, c := range append(status.AllSources(), status.Targets...) {
 			d.ofPipelines[c.Connector] = true
 		}
 

@@ -36,7 +36,10 @@ func loginsOf(p api.Pipeline) (open []databaseLogin) {
 			}
 		}
 	}
-	add(pipelinefile.SourceName, p.Source.URL, p.Source.Auth, p.Source.Config)
+	for _, server := range pipelinefile.Servers(p) {
+		source := pipelinefile.ForServer(p, server).Source
+		add(pipelinefile.SourcePart(server), source.URL, source.Auth, source.Config)
+	}
 	for _, name := range pipelinefile.TargetNames(p) {
 		add(name, p.Targets[name].URL, p.Targets[name].Auth, p.Targets[name].Config)
 	}
@@ -45,17 +48,22 @@ func loginsOf(p api.Pipeline) (open []databaseLogin) {
 		isRival := func(other databaseLogin) bool {
 			return other.IsPostgreSQL() == l.IsPostgreSQL() && other.Account() != l.Account()
 		}
-		open[i].usesVariable = l.subject == pipelinefile.SourceName || !slices.ContainsFunc(all, isRival)
+		_, isServer := pipelinefile.ServerOf(p, l.subject)
+		open[i].usesVariable = isServer || !slices.ContainsFunc(all, isRival)
 	}
 	return open
 }
 
 // referredIn returns a copy of a pipeline in which the login's URL refers to its password.
 func (l databaseLogin) referredIn(p api.Pipeline) api.Pipeline {
-	switch target := p.Targets[l.subject]; {
+	switch target, isTarget := p.Targets[l.subject]; {
 	case l.HasReference():
-	case l.subject == pipelinefile.SourceName:
-		p.Source.URL = l.WithReference()
+	case !isTarget:
+		p = pipelinefile.EditSources(p, func(part string, s *api.PipelineSource) {
+			if part == l.subject {
+				s.URL = l.WithReference()
+			}
+		})
 	default:
 		p.Targets, target.URL = maps.Clone(p.Targets), l.WithReference()
 		p.Targets[l.subject] = target

@@ -258,9 +258,10 @@ func tablesTable(status api.PipelineStatus) *table {
 		}
 	}
 
-	notes := slices.Concat(describeLog(status.Source), describeBacklog(status.Backlog), causes.notes(), approvals)
+	notes := slices.Concat(describeServers(status), describeLog(status.Source), describeBacklog(status.Backlog),
+		causes.notes(), approvals)
 	hasHaltedTables := status.Counts[api.TablePaused]+status.Counts[api.TableFailed] > 0
-	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+	for _, c := range append(status.AllSources(), status.Targets...) {
 		if c.Problem != "" && causes[c.Problem] == nil {
 			notes = append(notes, c.Name+": "+c.Problem)
 		}

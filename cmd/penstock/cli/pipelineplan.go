@@ -430,7 +430,9 @@ func describeProblems(plan api.PipelinePlan, file api.Pipeline) []string {
 		if subject == pipelinefile.SourceName && pipelinefile.HasSourceConnector(file) {
 			return subject + " (" + pipelinefile.SourceAddress(file) + ")"
 		}
-		return subject + " (" + pipelinefile.MaskedURL(logins.WithoutReference(cmp.Or(file.Targets[subject].URL, file.Source.URL))) + ")"
+		server, _ := pipelinefile.ServerOf(file, subject)
+		url := cmp.Or(file.Targets[subject].URL, pipelinefile.ForServer(file, server).Source.URL)
+		return subject + " (" + pipelinefile.MaskedURL(logins.WithoutReference(url)) + ")"
 	})
 
 	for _, table := range plan.Tables {

@@ -137,7 +137,7 @@ func describeCounts(status api.PipelineStatus) string {
 
 // warningsOf returns the messages of the conditions that need attention.
 func warningsOf(status api.PipelineStatus) (warnings []string) {
-	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+	for _, c := range append(status.AllSources(), status.Targets...) {
 		for _, condition := range c.Conditions {
 			messages := condition.Messages()
 			switch {
@@ -168,7 +168,7 @@ func (p *progress) update(status api.PipelineStatus, now time.Time) {
 		status.Counts = asLoaded(rows)
 	}
 	p.rates = p.rates.next(rows, now)
-	for _, c := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+	for _, c := range append(status.AllSources(), status.Targets...) {
 		if c.Problem != "" {
 			lines["0 "+c.Name], causes["0 "+c.Name] = c.Name+": "+c.Problem, c.Problem
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -47,7 +48,9 @@ func (f targetFlags) check() error {
 
 // applyTo returns a copy of a pipeline whose targets have the values of the flags that were given.
 func (f targetFlags) applyTo(p api.Pipeline) api.Pipeline {
-	p.Source.Changes, p.Source.Every = cmp.Or(f.changes, p.Source.Changes), cmp.Or(f.every, p.Source.Every)
+	p = pipelinefile.EditSources(p, func(_ string, s *api.PipelineSource) {
+		s.Changes, s.Every = cmp.Or(f.changes, s.Changes), cmp.Or(f.every, s.Every)
+	})
 	p.Targets = maps.Clone(p.Targets)
 	for name, target := range p.Targets {
 		target.Schema, target.Consistency = cmp.Or(f.schema, target.Schema), cmp.Or(f.consistency, target.Consistency)

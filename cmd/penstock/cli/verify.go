@@ -85,10 +85,11 @@ func (s *session) findStored(ctx context.Context, file api.Pipeline) (api.Pipeli
 		return file, err
 	}
 
-	all = slices.DeleteFunc(all, func(p api.PipelineStatus) bool { return !pipelinefile.IsSamePlace(file.Source.URL, p.Source.URL) })
+	url := pipelinefile.FirstSource(file).URL
+	all = slices.DeleteFunc(all, func(p api.PipelineStatus) bool { return !pipelinefile.IsSamePlace(url, p.Source.URL) })
 	if len(all) == 0 {
 		return file, exitErrorf(exitNotFound, "no pipeline there reads %s: name the --data-dir of its penstock sync",
-			pipelinefile.MaskedURL(file.Source.URL))
+			pipelinefile.MaskedURL(url))
 	}
 	hasEnded := func(p api.PipelineStatus) bool { return p.State == api.PipelineCutOver && len(p.Problems) == 0 }
 	isWayBack := func(p api.PipelineStatus) bool { return strings.HasPrefix(p.Name, file.Name+"-back") && !hasEnded(p) }
@@ -140,11 +141,7 @@ func (s *session) verify(ctx context.Context, name string, request api.VerifyReq
 	if err := s.learnTables(ctx, name); err != nil {
 		return err
 	}
-	started, err := s.worker.Verify(ctx, name, request)
-	if err != nil {
-		return err
-	}
-	report, err := s.awaitVerification(ctx, started)
+	report, err := s.verifyServers(ctx, name, request)
 	if err != nil {
 		return err
 	}

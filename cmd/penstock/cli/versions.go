@@ -29,6 +29,10 @@ func (s *session) pipelineVersionsCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if len(file.Sources) > 0 {
+			return usageErrorf("pipeline %s merges several servers, and the query would take a resync of one for that of all",
+				file.Name)
+		}
 		plan, err := s.worker.PlanPipeline(ctx, file)
 		if err != nil {
 			return err

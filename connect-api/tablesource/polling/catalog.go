@@ -216,7 +216,7 @@ func (t *task) DefineForPlan(ctx context.Context) (cdc.Inventory, error) {
 			inventory.Sizes[id] = tablescan.Size{Rows: -1, Bytes: -1}
 		}
 	}
-	if err == nil && t.isCopy() {
+	if err == nil && (t.isCopy() || t.Settings.ReplicaServer != "") {
 		inventory.Databases, err = t.identifyDatabases(ctx)
 	}
 	return inventory, err

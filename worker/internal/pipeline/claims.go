@@ -14,7 +14,8 @@ import (
 // NewClaim returns a value of [tablestream.ClaimKey] for a target. It is later than the target's earlier claim, which may be empty.
 func NewClaim(file api.Pipeline, target, earlier string, now time.Time) string {
 	last, _ := tablestream.ParseClaim(earlier) // this function has made it
-	job := sha256.Sum256([]byte(file.Name + "\x00" + target + "\x00" + pipelinefile.MaskedURL(file.Source.URL)))
+	url := pipelinefile.MaskedURL(pipelinefile.FirstSource(file).URL)
+	job := sha256.Sum256([]byte(file.Name + "\x00" + target + "\x00" + url))
 	return tablestream.Claim{Millis: max(now.UnixMilli(), last.Millis+1), Job: hex.EncodeToString(job[:5])}.String()
 }
 

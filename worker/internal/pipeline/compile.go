@@ -60,6 +60,7 @@ type Input struct {
 
 	HasOlderRules bool     // the topics may have records from before an edit of the rules, see [HasOlderRules]
 	FormerNames   []string // see [FormerNames]
+	Namespace     string   // with several servers, see [NamespaceOf]
 
 	Unavailable []plugins.Problem // the files whose classes are not among Classes
 }
@@ -75,6 +76,10 @@ var ErrUnknownScheme = errors.New("no installed plugin takes this kind of URL")
 
 // Compile returns the configurations of a pipeline's connectors, by the name of the target or pipelinefile.SourceName.
 func Compile(in Input) (map[string]map[string]string, error) {
+	if pipelinefile.HasServers(in.File) {
+		return in.compileServers()
+	}
+
 	source, err := in.compileSource()
 	configs, problems := map[string]map[string]string{pipelinefile.SourceName: source}, []error{err, in.checkMappings()}
 	for _, name := range pipelinefile.TargetNames(in.File) {
@@ -384,6 +389,9 @@ func checkParameters(url *pipelinefile.URL, usedParts []string) error {
 
 // CheckChange returns an error if a pipeline can't become another.
 func CheckChange(before, after api.Pipeline) error {
+	if err := checkChangeOfServers(before, after); err != nil {
+		return err
+	}
 	if before.Name != "" && pipelinefile.Polls(before) != pipelinefile.Polls(after) {
 		return errors.New("source.changes can't change between log and poll. Delete the pipeline, and let a new one adopt its tables")
 	}

@@ -10,6 +10,7 @@
 //   - lag.go measures how old the oldest change is that a target lacks.
 //   - plan.go joins what the plugins say that their tasks would do into the plan of a pipeline.
 //   - settingnames.go tells plugins what the file calls their settings, and hints.go says where the other settings go.
+//   - servers.go compiles a pipeline with several servers, and joins their plans and statuses.
 //   - status.go joins the reports into what users see, and problems.go names what an operator has to look at.
 //
 // The controller stores nothing. A new leader begins with an empty [State], and finds all that is to be done in the reports.

@@ -20,6 +20,7 @@ type Flow struct {
 	Config           string // changes with the configuration of any of its connectors
 	MaxRetainedBytes int64  // of WAL, beyond which the source is not paused for a target; 0: there is no limit
 
+	HasServers   bool // its pipeline has several, see servers.go
 	ReadsTopics  bool // no resync can be counted on, so no change is given up
 	HasConnector bool // the topics are those of its own source connector
 }
@@ -81,6 +82,11 @@ func keeps(patterns []string, name tablestream.Name) bool {
 // NameOf returns the name that a table has in the stream. Its status has it as one text, in which either part may have dots, and
 // its topic tells where they are joined.
 func (f Flow) NameOf(table connectapi.TableStatus) tablestream.Name {
+	if server, rest := tablestream.CutServer(table.Topic); f.HasServers {
+		f.Prefix = strings.TrimSuffix(table.Topic, "."+rest)
+		table.Table = strings.TrimSuffix(table.Table, tablestream.PartName("", server))
+	}
+
 	for i, c := range table.Table {
 		if c != '.' {
 			continue

@@ -68,6 +68,9 @@ func (h Hints) AddTo(message string) string {
 func ExplainStatus(status *api.PipelineStatus, p topics.Pipeline, classes []*plugins.ConnectorClass) {
 	source := HintsFor(p, pipelinefile.SourceName, classes)
 	source.explainConnector(&status.Source)
+	for i, server := range status.Sources {
+		HintsFor(p, pipelinefile.SourcePart(server.Name), classes).explainConnector(&status.Sources[i])
+	}
 
 	for i := range status.Targets {
 		name := status.Targets[i].Name

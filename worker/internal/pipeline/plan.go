@@ -108,6 +108,9 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 	if !slices.Equal(t.Sources, []string{described.Name}) {
 		described.Sources = t.Sources
 	}
+	if server, _ := tablestream.CutServer(t.Topic); pipelinefile.HasServers(f.File) {
+		described.Name = tablestream.PartName(described.Name, server)
+	}
 	for _, c := range t.Columns {
 		described.Columns = append(described.Columns, api.PlannedColumn(c))
 	}

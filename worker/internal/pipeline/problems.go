@@ -15,10 +15,10 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 	maxLag := api.MaxHealthyLag + time.Duration(status.PollMillis)*time.Millisecond
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 
-	for i, side := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
+	for i, side := range append(status.AllSources(), status.Targets...) {
 		name := "target " + side.Name
-		if i == 0 {
-			name = "the source"
+		if i < len(status.AllSources()) {
+			name = side.SourceTitle()
 		}
 		switch {
 		case side.State == api.Failed:

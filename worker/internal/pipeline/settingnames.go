@@ -21,8 +21,10 @@ type namedPart struct {
 // findPart returns a target, or the source for pipelinefile.SourceName. It reports false if no plugin takes the part's
 // URL.
 func (in Input) findPart(name string) (_ namedPart, isFound bool) {
-	url, config, path, classType := in.File.Source.URL, in.File.Source.Config, "source", "source"
-	if target := in.File.Targets[name]; name != pipelinefile.SourceName {
+	server, isServer := pipelinefile.ServerOf(in.File, name)
+	source := pipelinefile.ForServer(in.File, server).Source
+	url, config, path, classType := source.URL, source.Config, name, "source"
+	if target := in.File.Targets[name]; !isServer {
 		url, config, path, classType = target.URL, target.Config, "targets."+name, "sink"
 	}
 	e, err := in.findEndpoint(url, classType)
@@ -34,7 +36,7 @@ func (in Input) findPart(name string) (_ namedPart, isFound bool) {
 		tablestream.RulesKey:     "tables",
 		tablestream.DocumentsKey: "documents",
 		tablestream.SecretKey:    "mask_secret",
-		"replica.identity":       "source." + identityParameter,
+		"replica.identity":       pipelinefile.SourcePart(server) + "." + identityParameter,
 		"replica.schema.changes": "schema_changes",
 		"replica.mode":           path + ".mode",
 		"replica.adopt":          path + ".adopt",
@@ -77,7 +79,9 @@ func placeInURL(template string) string {
 // addSettingNames tells the connectors of a pipeline what their messages should call their settings.
 func (in Input) addSettingNames(configs map[string]map[string]string) {
 	for name, config := range configs {
-		name, _, _ = strings.Cut(name, ".") // a follower has the names of its target
+		if !pipelinefile.HasServers(in.File) {
+			name, _, _ = strings.Cut(name, ".") // a follower has the names of its target
+		}
 		if part, isFound := in.findPart(name); isFound && config != nil && part.class.Capabilities.NamesSettings {
 			config[settingname.Key] = part.names.String()
 		}

@@ -18,7 +18,8 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 	all := f.AllTables()
 	tables := make([]api.PipelineTable, 0, len(all))
 	for topic, reported := range all {
-		table := api.PipelineTable{Name: f.NameOf(reported).String(), Topic: topic, Targets: map[string]api.TableState{}}
+		table := api.PipelineTable{Name: f.ShownName(reported), Topic: topic, Targets: map[string]api.TableState{}}
+		table.Server = f.ServerOf(topic)
 		if source, isListed := f.Source.Tables[topic]; isListed {
 			table.Source = new(describe(source))
 		}
@@ -236,7 +237,7 @@ func Select(f Flow, patterns []string) (tables []connectapi.TableStatus, err err
 	for _, topic := range slices.Sorted(maps.Keys(f.Source.Tables)) {
 		name, isSelected := f.NameOf(f.Source.Tables[topic]), len(patterns) == 0
 		for _, pattern := range patterns {
-			if tablestream.Matches(pattern, name) {
+			if f.matches(pattern, f.Source.Tables[topic]) {
 				isUsed[pattern], isSelected = true, true
 			}
 		}

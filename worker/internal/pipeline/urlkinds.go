@@ -19,7 +19,9 @@ func URLKinds(file api.Pipeline) (kinds []plugins.URLKind) {
 		}
 	}
 
-	add("source", pipelinefile.SourceURL(file))
+	for _, server := range pipelinefile.Servers(file) {
+		add("source", pipelinefile.SourceURL(pipelinefile.ForServer(file, server)))
+	}
 	for _, target := range file.Targets {
 		add("sink", target.URL)
 		if pipelinefile.HasFollower(target) {

@@ -51,7 +51,7 @@ func (in Input) hiding() *tablestream.Hiding {
 	}
 
 	h := hidingOf(in.File)
-	h.FormerNames = in.FormerNames
+	h.FormerNames, h.Rules = in.FormerNames, withNamespace(h.Rules, in.Namespace)
 	return h
 }
 

@@ -26,7 +26,7 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 	var first *storedTable
 	var obstacle error
 	for _, name := range c.designer.TableNames(source) {
-		t, err := c.inspect(ctx, name)
+		t, err := c.inspect(ctx, c.shared.NameOf(name, topic))
 		switch s := &t.state; {
 		case err != nil:
 			return nil, err
@@ -34,6 +34,7 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 			return t, c.checkCutoverMark(ctx, t)
 		case first != nil || obstacle != nil || c.isOfNamesake(name, d):
 		case s.Version != 0 && s.Owner == c.cfg.Owner && s.Topic != topic: // another of our tables has the name
+		case c.shared != nil && c.shared.IsTaken(t.name, topic):
 		case t.mayAttach():
 			first = t
 		case !t.exists || c.mayTake(s, source):

@@ -41,6 +41,12 @@ func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (d
 
 // openCutover returns what each request of a cutover works with.
 func (s *scanSession) openCutover(ctx context.Context) (_ contract.Finisher, own ownTables, err error) {
+	if s.shared != nil { // a copy hands over the tables themselves, and not their parts
+		cfg := s.cfg
+		cfg.Servers = nil
+		s = &scanSession{parts: newParts(cfg, s.shared.Unwrap())}
+	}
+
 	finisher, canFinish := s.target.(contract.Finisher)
 	if !canFinish || s.cfg.Mode != contract.Mirror {
 		return nil, own, fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)

@@ -398,7 +398,7 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 			due = append(due, t)
 		}
 	}
-	if len(due) > 0 && d.calls.grouper != nil { // they would otherwise wait for this group, and then cost another
+	if len(due) > 0 && (d.calls.grouper != nil || d.shared != nil) { // they would wait for this commit, and then cost another
 		due = append(due, soon...)
 	}
 

@@ -24,6 +24,8 @@
 // The packages below do no input or output. shapes decides on names, types and schema changes, rowbuffer makes the rows of each
 // mode, tablestate is the stored state, and errclass says what an error means.
 //
+// With several servers, package shared wraps the target, and each server's part of a table counts as a table here.
+//
 // # Invariants
 //
 //	I1  A table's State describes exactly the records that it has. Where a target can't store both at once, a step that must not

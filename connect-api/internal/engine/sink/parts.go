@@ -7,6 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/shapes"
+	"github.com/penstockio/penstock/connect-api/internal/engine/sink/shared"
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
@@ -14,6 +15,7 @@ import (
 type parts struct {
 	cfg        contract.Config
 	target     contract.Target
+	shared     *shared.Target // the same target if several servers share its tables, or else nil
 	traits     contract.Traits
 	designer   *shapes.Designer
 	catalog    *catalog
@@ -30,11 +32,16 @@ type parts struct {
 }
 
 func newParts(cfg contract.Config, target contract.Target) *parts {
+	cfg.Mode = cmp.Or(cfg.Mode, contract.Mirror)
+	if len(cfg.Servers) > 0 {
+		target = shared.New(cfg, target)
+	}
+
 	traits := target.Traits()
 	traits.BatchBytes, traits.Linger = cmp.Or(traits.BatchBytes, 16<<20), cmp.Or(traits.Linger, 100*time.Millisecond)
-	cfg.Mode = cmp.Or(cfg.Mode, contract.Mirror)
 
 	p := &parts{cfg: cfg, target: target, traits: traits}
+	p.shared, _ = target.(*shared.Target)
 	p.designer, p.memory = shapes.NewDesigner(cfg, target, traits), &memory{}
 	p.calls = newCaller(p)
 	p.catalog = &catalog{parts: p, identities: map[string]string{}}

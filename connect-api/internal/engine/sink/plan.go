@@ -73,6 +73,12 @@ func (pl *planner) planTable(
 		return p, err
 	}
 
+	if pl.shared != nil {
+		if err := pl.shared.Plan(t.name, d); err != nil {
+			return p, err
+		}
+	}
+
 	former, err := pl.findFormer(ctx, t, d)
 	switch {
 	case err != nil:

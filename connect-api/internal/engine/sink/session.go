@@ -25,7 +25,7 @@ import (
 func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner {
 	p := newParts(cfg, target)
 	s := &scanSession{parts: p, planner: planner{p}, ranges: rangeSession{parts: p}}
-	s.scanner, _ = target.(contract.Scanner)
+	s.scanner, _ = p.target.(contract.Scanner)
 	s.messages.Writer = &s.ranges
 
 	s.router = calls.Router{
@@ -129,6 +129,7 @@ func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, erro
 	}
 
 	for _, name := range s.designer.TableNames(s.definition.Name) {
+		name = s.shared.NameOf(name, s.topic)
 		t, err := s.catalog.inspect(ctx, name)
 		switch state := &t.state; {
 		case err != nil:

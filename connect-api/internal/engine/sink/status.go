@@ -98,4 +98,7 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		status.State = connectapi.TableResyncing
 	}
 	t.describeCopy(s, status)
+	if t.shared != nil {
+		t.shared.Amend(t.table.name, t.schema.customization.customized, status)
+	}
 }

@@ -71,8 +71,9 @@ func (e *editor) ResumePipeline(ctx context.Context, name string, request api.Pi
 		}
 
 		flow := e.flows.observe(e.flows.membersOf(before))
-		if isReplaced := e.hasCondition(sourceOf(name), tablestream.CodeSourceReplaced); isReplaced || request.AcceptsReplacedSource {
-			if err := e.acceptSource(ctx, before, isReplaced, request); err != nil {
+		isIntact := func(source string) bool { return !e.hasCondition(source, tablestream.CodeSourceReplaced) }
+		if replaced := slices.DeleteFunc(sourcesOf(before), isIntact); len(replaced) > 0 || request.AcceptsReplacedSource {
+			if err := e.acceptSource(ctx, before, replaced, request); err != nil {
 				return err
 			}
 			return e.storeAndFollow(ctx, before, after)
@@ -90,7 +91,7 @@ func (e *editor) ResumePipeline(ctx context.Context, name string, request api.Pi
 		}
 		for topics := range slices.Chunk(paused, 1000) {
 			signal := tablestream.Signal{Action: tablestream.ActionResume, Topics: topics}
-			if err := e.flows.send(ctx, before.Connectors[sourceOf(name)], signal); err != nil {
+			if err := e.flows.signal(ctx, before, signal); err != nil {
 				return err
 			}
 		}
@@ -121,18 +122,23 @@ func (e *editor) hasCondition(connector, code string) bool {
 }
 
 // acceptSource lets a source go on that looks restored or replaced, if the user has said so.
-func (e *editor) acceptSource(ctx context.Context, p topics.Pipeline, isReplaced bool, request api.PipelineRequest) error {
+func (e *editor) acceptSource(ctx context.Context, p topics.Pipeline, replaced []string, request api.PipelineRequest) error {
 	switch name := p.File.Name; {
-	case !isReplaced:
+	case len(replaced) == 0:
 		return errs.Errorf(errs.Invalid, "The source of pipeline %s does not look restored or replaced. "+
 			"To send all tables again, resync it", name)
 	case !request.AcceptsReplacedSource:
 		return errs.Errorf(errs.Invalid, "The source of pipeline %s looks restored or replaced, so its targets may have the last "+
 			"good copy of some rows. To replace them by what the source has now, add --accept-replaced-source "+
 			`("accept_replaced_source": true)`, name)
-	default:
-		return e.flows.send(ctx, p.Connectors[sourceOf(name)], tablestream.Signal{Action: tablestream.ActionResume})
 	}
+
+	for _, source := range replaced {
+		if err := e.flows.send(ctx, p.Connectors[source], tablestream.Signal{Action: tablestream.ActionResume}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // approvalsOf returns the schema changes at which a target has paused some tables, and warnings about its other pauses.
@@ -199,7 +205,7 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 		}
 		if len(request.Tables) == 0 {
 			signal := tablestream.Signal{Action: tablestream.ActionLoad, Targets: request.Targets, Reason: pipeline.UserReason}
-			return e.flows.send(ctx, p.Connectors[sourceOf(name)], signal)
+			return e.flows.signal(ctx, p, signal)
 		}
 
 		loads := map[string][]string{}
@@ -218,7 +224,7 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 		if len(loads) == 0 {
 			result.Result = "unchanged"
 		}
-		return e.flows.send(ctx, p.Connectors[sourceOf(name)], pipeline.LoadSignals(loads)...)
+		return e.flows.signal(ctx, p, pipeline.LoadSignals(loads)...)
 	})
 	return result, err
 }

@@ -16,15 +16,17 @@ import (
 func (s *flowSet) storeCaptures(ctx context.Context) {
 	for wait.Sleep(ctx, maintenanceInterval) {
 		for _, name := range s.configs.PipelineNames() {
-			if err := s.storeCapture(ctx, name); err != nil && ctx.Err() == nil {
-				s.log.Debug("storing the progress of a source failed, trying again", "pipeline", name, "error", err)
+			p, _ := s.configs.Pipeline(name)
+			for _, source := range sourcesOf(p) {
+				if err := s.storeCapture(ctx, name, source); err != nil && ctx.Err() == nil {
+					s.log.Debug("storing the progress of a source failed, trying again", "pipeline", name, "error", err)
+				}
 			}
 		}
 	}
 }
 
-func (s *flowSet) storeCapture(ctx context.Context, name string) error {
-	source := sourceOf(name)
+func (s *flowSet) storeCapture(ctx context.Context, name, source string) error {
 	stored := s.statuses.Capture(source)
 	until, isDue := s.lagsOf(source).CaptureToStore(stored.Until)
 
@@ -91,8 +93,7 @@ var (
 		[]string{"pipeline", "connector"}, nil)
 )
 
-func (e *editor) collectSource(values chan<- prometheus.Metric, status api.PipelineStatus) {
-	source := status.Source
+func (e *editor) collectSource(values chan<- prometheus.Metric, status api.PipelineStatus, source api.PipelineConnector) {
 	if retention := e.statuses.Capture(source.Connector).Retention; retention > 0 {
 		used := float64(source.LagMillis) / float64(retention.Milliseconds())
 		values <- gauge(pipelineRetentionUsed, used, status.Name, source.Connector)

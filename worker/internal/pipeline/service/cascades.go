@@ -11,28 +11,31 @@ import (
 )
 
 // runsSourceOf reports whether this worker has the task of a pipeline's source.
-func (v *verifier) runsSourceOf(p topics.Pipeline) bool {
-	task, _ := v.statuses.Task(sourceOf(p.File.Name), 0)
+func (v *verifier) runsSourceOf(p topics.Pipeline) bool { return v.runsServer(p, "") }
+
+func (v *verifier) runsServer(p topics.Pipeline, server string) bool {
+	task, _ := v.statuses.Task(sourceOn(p.File.Name, server), 0)
 	return task.WorkerID == v.workerID && !p.IsPaused && !p.IsDeleting && p.Cutover == nil
 }
 
 // followCascades starts to repair the cascades of a pipeline, unless that is under way. It goes on while the source runs here.
-func (v *verifier) followCascades(ctx context.Context, p topics.Pipeline) {
-	if !v.runsSourceOf(p) {
+func (v *verifier) followCascades(ctx context.Context, p topics.Pipeline, server string) {
+	if !v.runsServer(p, server) {
 		return
 	}
-	if _, isFollowed := v.runs.cascading.LoadOrStore(p.ID, true); isFollowed {
+	if _, isFollowed := v.runs.cascading.LoadOrStore(p.ID+server, true); isFollowed {
 		return
 	}
 
 	v.runs.running.Go(func() {
-		defer v.runs.cascading.Delete(p.ID)
+		defer v.runs.cascading.Delete(p.ID + server)
 		local := v.openLocal(p)
+		local.members = local.members.on(server)
 		defer local.close()
 
 		for pauses := (wait.Backoff{First: 100 * time.Millisecond, Max: 5 * time.Second}); ; {
 			now, _ := v.configs.Pipeline(p.File.Name)
-			if now.ID != p.ID || !v.runsSourceOf(now) {
+			if now.ID != p.ID || !v.runsServer(now, server) {
 				return
 			}
 
@@ -59,7 +62,7 @@ func (p *localPipeline) repairNextCascade(ctx context.Context) error {
 		return err
 	}
 	if now, exists := p.configs.Pipeline(p.members.pipeline); exists { // it may have other targets by now
-		p.members = p.pipelines.flows.membersOf(now)
+		p.members = p.pipelines.flows.membersOf(now).on(p.members.server)
 	}
 
 	began := time.Now()

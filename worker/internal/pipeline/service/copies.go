@@ -16,6 +16,9 @@ import (
 func (s *Service) StartCutover(ctx context.Context, name string, request api.CutoverRequest) (api.Cutover, error) {
 	p, err := s.editor.findToDelete(ctx, name)
 	switch {
+	case err == nil && pipelinefile.HasServers(p.File) && !pipelinefile.IsCopy(p.File):
+		return api.Cutover{}, errs.Errorf(errs.Invalid, "Pipeline %s merges several servers, so its tables have other keys "+
+			"than an application expects. For a cutover, give each server a pipeline of its own", name)
 	case err != nil || !pipelinefile.Polls(p.File) || p.Cutover != nil:
 		return s.cutovers.StartCutover(ctx, name, request)
 	case pipelinefile.IsCopy(p.File):

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -203,7 +204,7 @@ func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (
 // sendFirstBarrier creates the signal topic of a new pipeline. A source that misses it looks for it again only after a while.
 func (e *editor) sendFirstBarrier(ctx context.Context, p topics.Pipeline) error {
 	_, first := pipeline.Request(pipeline.State{}, pipeline.Flow{}, time.Now())
-	return e.flows.send(ctx, p.Connectors[sourceOf(p.File.Name)], first)
+	return e.flows.signal(ctx, p, first)
 }
 
 // skipEarlierRecords lets the targets that are added to a pipeline begin at the ends of its topics, so that they ask for loads.
@@ -211,7 +212,7 @@ func (e *editor) sendFirstBarrier(ctx context.Context, p topics.Pipeline) error 
 func (e *editor) skipEarlierRecords(ctx context.Context, before, after topics.Pipeline) error {
 	added := slices.DeleteFunc(connectorsOf(after), func(name string) bool {
 		_, exists := e.configs.Get(name)
-		return exists || !runtime.IsReplica(after.Connectors[name])
+		return exists || !runtime.IsReplica(after.Connectors[name]) || slices.Contains(sourcesOf(after), name)
 	})
 	if len(added) == 0 {
 		return nil
@@ -219,6 +220,9 @@ func (e *editor) skipEarlierRecords(ctx context.Context, before, after topics.Pi
 
 	own, err := e.topicsOf(ctx, before)
 	tables := regexp.MustCompile("^" + tablestream.TopicPatternWithCommits(pipeline.Prefix(before.File.Name, before.ID)))
+	if pipelinefile.HasServers(before.File) {
+		tables = regexp.MustCompile("^" + tablestream.TopicPatternOfServers(pipeline.Prefix(before.File.Name, before.ID)))
+	}
 	if own = slices.DeleteFunc(own, func(topic string) bool { return !tables.MatchString(topic) }); err != nil || len(own) == 0 {
 		return err
 	}
@@ -241,6 +245,11 @@ func (e *editor) checkChange(ctx context.Context, before topics.Pipeline, file a
 	for _, name := range pipelinefile.PartNames(file) {
 		if connector := pipelinefile.ConnectorName(file.Name, name); before.Connectors[connector] == nil {
 			problems = append(problems, e.require(ctx, access.Create, access.Connector, connector))
+		}
+	}
+	for server := range before.File.Sources {
+		if _, stays := file.Sources[server]; !stays {
+			problems = append(problems, e.require(ctx, access.Delete, access.Connector, sourceOn(file.Name, server)))
 		}
 	}
 	for name := range before.File.Targets {
@@ -299,8 +308,10 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		connector := configs[name]["name"]
 		stored := before.Connectors[connector]
-		if stored != nil && name == pipelinefile.SourceName && stored["connector.class"] != configs[name]["connector.class"] {
-			return before, errs.Errorf(errs.Invalid, "source.url: a pipeline can't move to another kind of database: create a new one")
+		_, isServer := pipelinefile.ServerOf(file, name)
+		if stored != nil && isServer && stored["connector.class"] != configs[name]["connector.class"] {
+			return before, errs.Errorf(errs.Invalid,
+				"%s.url: a pipeline can't move to another kind of database: create a new one", name)
 		}
 		if after.Connectors[connector], err = e.herder.ConfigToStore(ctx, configs[name], stored); err != nil {
 			return before, err
@@ -325,6 +336,7 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.Input, error) {
 	in := pipeline.Input{File: file, ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
 	in.Site = pipeline.SiteOf(e.clusterID, e.group)
+	in.Namespace = pipeline.NamespaceOf(file, before.Connectors)
 	in.Claims = pipeline.Claims(before.File, file, before.Connectors, time.Now())
 	if before.ID == "" {
 		in.ID, in.Secret = pipeline.NewID(), pipeline.NewSecret()
@@ -336,7 +348,7 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 		config := before.Connectors[pipelinefile.ConnectorName(file.Name, name)]
 		in.Approved[name], in.Skipped[name] = config[pipeline.ApprovedKey], config[tablestream.SkippedKey]
 	}
-	source := sourceOf(file.Name)
+	source := sourcesOf(before)[0]
 	in.HasOlderRules = pipeline.HasOlderRules(before.File, file, before.Connectors[source])
 	in.FormerNames = pipeline.FormerNames(before.File, file, before.Connectors)
 	sealed := map[string]string{tablestream.SecretKey: before.Connectors[source][tablestream.SecretKey]}
@@ -361,6 +373,8 @@ func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (w
 			subject, url := "the source", pipelinefile.SourceAddress(after.File)
 			if target, isTarget := after.File.Targets[problem.Subject]; isTarget {
 				subject, url = "target "+problem.Subject, pipelinefile.AddressOf(target)
+			} else if server, _ := pipelinefile.ServerOf(after.File, problem.Subject); server != "" {
+				subject, url = "server "+server, after.File.Sources[server].URL
 			}
 			lines = append(lines, fmt.Sprintf("%s can't be used (%s):", subject, url))
 		}
@@ -371,9 +385,10 @@ func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (w
 	}
 
 	for _, warning := range found {
-		warnings = append(warnings, warning.Subject+": "+warning.Message)
+		server, _ := pipelinefile.ServerOf(after.File, warning.Subject) // as the status names it
+		warnings = append(warnings, cmp.Or(server, warning.Subject)+": "+warning.Message)
 	}
-	return warnings, nil
+	return warnings, e.checkDatabases(ctx, before, after)
 }
 
 // maxProcesses is how many plugins are asked about one pipeline at once.
@@ -409,6 +424,9 @@ func (e *editor) examine(ctx context.Context, before, after topics.Pipeline) (pr
 			continue
 		}
 		subject, _, isFollower := strings.Cut(names[i], ".")
+		if pipelinefile.HasServers(after.File) {
+			subject, isFollower = names[i], false
+		}
 		if isFollower && result.Class != nil && result.Class.Sink == (names[i] == pipelinefile.SourceConnectorName) {
 			message := "connector.class must name a sink, and not a source"
 			if result.Class.Sink {

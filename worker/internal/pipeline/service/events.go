@@ -78,7 +78,8 @@ func (e *editor) describeTarget(p topics.Pipeline, side pipeline.Side) api.Pipel
 }
 
 // deleteRetiredTopics deletes the queues, keys and states of removed targets. A later target with the same name would otherwise
-// get no initial load, and would get the old events, which may have columns that the rules now hide.
+// get no initial load, and would get the old events, which may have columns that the rules now hide. It also deletes
+// the topics of removed servers.
 func (e *editor) deleteRetiredTopics(ctx context.Context, p topics.Pipeline) error {
 	if len(p.Retired) == 0 {
 		return nil
@@ -91,6 +92,9 @@ func (e *editor) deleteRetiredTopics(ctx context.Context, p topics.Pipeline) err
 	return e.deleteNamedTopics(ctx, slices.DeleteFunc(own, func(topic string) bool {
 		return !slices.ContainsFunc(p.Retired, func(connector string) bool {
 			target := strings.TrimPrefix(connector, sinkOf(p.File.Name, ""))
+			if server, _ := pipelinefile.ServerOf(p.File, target); server != "" {
+				return strings.HasPrefix(topic, pipeline.ServerPrefix(p.File.Name, p.ID, server)+".")
+			}
 			isFollower := strings.Contains(target, ".")
 			return !isFollower && eventspec.Spec{Prefix: pipeline.Prefix(p.File.Name, p.ID), Target: target}.OwnsTopic(topic)
 		})

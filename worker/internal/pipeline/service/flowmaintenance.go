@@ -43,7 +43,8 @@ func (s *flowSet) maintain(ctx context.Context, f *flow) {
 
 		var err error
 		began := time.Now()
-		if !p.IsDeleting && !p.IsPaused {
+		isFirst := m.source == sourcesOf(p)[0] // that flow looks after the connectors of all servers
+		if isFirst && !p.IsDeleting && !p.IsPaused {
 			err = s.restartFailed(ctx, p, restarts)
 		}
 		if !p.IsDeleting {
@@ -51,7 +52,10 @@ func (s *flowSet) maintain(ctx context.Context, f *flow) {
 		}
 		pause = max(maintenanceInterval, min(maintenancePauseFactor*time.Since(began), maxMaintenanceInterval))
 
-		if err = errors.Join(err, s.reconcile(ctx, m.pipeline)); err == nil {
+		if isFirst {
+			err = errors.Join(err, s.reconcile(ctx, m.pipeline))
+		}
+		if err == nil {
 			backoff.Reset()
 		} else if pause = backoff.Next(); ctx.Err() == nil {
 			s.log.Warn("looking after a pipeline failed, trying again", "pipeline", m.pipeline, "error", err, "in", pause)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -47,6 +48,10 @@ type members struct {
 	pipeline string // "" if a user has written them
 	source   string
 	sinks    []string
+
+	// With several servers, a flow has one of them. The members of the whole pipeline have all, and no source.
+	server  string
+	servers []string
 }
 
 // flow is what the leader remembers of one.
@@ -129,7 +134,7 @@ func (s *flowSet) flowLocked(m members) *flow {
 }
 
 func (s *flowSet) membersOf(p topics.Pipeline) members {
-	m := members{pipeline: p.File.Name, source: sourceOf(p.File.Name)}
+	m := members{pipeline: p.File.Name, source: sourceOf(p.File.Name), servers: slices.Sorted(maps.Keys(p.File.Sources))}
 	for _, target := range pipelinefile.TargetNames(p.File) {
 		m.sinks = append(m.sinks, pipelinefile.ConnectorName(p.File.Name, target))
 	}
@@ -141,7 +146,9 @@ func (s *flowSet) findFlows() (flows map[string]members, isComplete bool) {
 	flows, isComplete = map[string]members{}, true
 	for _, name := range s.configs.PipelineNames() {
 		if p, exists := s.configs.Pipeline(name); exists && p.Problem == nil && !p.HasEnded() {
-			flows[sourceOf(name)] = s.membersOf(p)
+			for _, server := range pipelinefile.Servers(p.File) {
+				flows[sourceOn(name, server)] = s.membersOf(p).on(server)
+			}
 		}
 	}
 
@@ -180,7 +187,8 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 	p, _ := s.configs.Pipeline(m.pipeline)
 	f.Config = runtime.Fingerprint(source.Config)
 	f.ReadsTopics, f.HasConnector = pipelinefile.ReadsTopics(p.File), pipelinefile.HasSourceConnector(p.File)
-	f.MaxRetainedBytes, _ = pipelinefile.ParseRetainedWAL(p.File.Source.MaxRetainedWAL) // it was checked
+	retainedWAL := pipelinefile.ForServer(p.File, m.server).Source.MaxRetainedWAL
+	f.MaxRetainedBytes, _ = pipelinefile.ParseRetainedWAL(retainedWAL) // it was checked
 
 	for _, name := range m.sinks {
 		connector, _ := s.configs.Get(name)
@@ -195,6 +203,10 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 		}
 		s.addRefusals(side, connector.Config)
 		f.Targets = append(f.Targets, side)
+	}
+
+	if f.HasServers = pipelinefile.HasServers(p.File); f.HasServers {
+		s.focus(&f, m)
 	}
 	return f
 }
@@ -327,11 +339,19 @@ func (s *flowSet) step(ctx context.Context, f *flow, decide decision) (pipeline.
 }
 
 func (s *flowSet) requestBarrier(ctx context.Context, m members) (int64, error) {
+	if len(m.servers) > 0 {
+		return s.requestBarriers(ctx, m)
+	}
+	return s.requestBarrierFrom(ctx, m, 0)
+}
+
+func (s *flowSet) requestBarrierFrom(ctx context.Context, m members, lowest int64) (int64, error) {
 	s.mu.Lock()
 	f := s.flowLocked(m)
 	s.mu.Unlock()
 
 	state, err := s.step(ctx, f, func(state pipeline.State, flow pipeline.Flow, now time.Time) (pipeline.State, []tablestream.Signal) {
+		state.Barrier = max(state.Barrier, lowest-1)
 		state, signal := pipeline.Request(state, flow, now)
 		return state, []tablestream.Signal{signal}
 	})

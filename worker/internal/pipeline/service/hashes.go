@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/pollspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
@@ -35,7 +36,9 @@ func (e *environment) sweepHashFolder(folder string) {
 		if p.Problem != nil {
 			return
 		}
-		isUsed[pollspec.FolderOf(pipeline.Prefix(name, p.ID))] = true
+		for _, server := range pipelinefile.Servers(p.File) {
+			isUsed[pollspec.FolderOf(pipeline.ServerPrefix(name, p.ID, server))] = true
+		}
 	}
 
 	for _, entry := range entries {

@@ -78,7 +78,7 @@ func (c *objectCopier) readPlan(ctx context.Context) error {
 		return nil
 	}
 	running, _ := c.configs.Pipeline(c.pipeline.File.Name)
-	stored, err := c.readStored(ctx, running)
+	stored, err := c.readStored(ctx, running, "")
 	if err != nil {
 		return err
 	}

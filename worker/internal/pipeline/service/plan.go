@@ -55,27 +55,29 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 	if file.IsWayBack && !exists {
 		after.Connectors = pipeline.WithAttaching(file.Name, after.Connectors, true)
 	}
-	stored, err := e.readStored(ctx, before)
-	if err != nil {
-		return plan, fmt.Errorf("reading what the source of pipeline %s has stored: %w", file.Name, err)
+	stored := map[string]tablescan.PlanRequest{}
+	for _, server := range pipelinefile.Servers(before.File) {
+		if stored[server], err = e.readStored(ctx, before, server); err != nil {
+			return plan, fmt.Errorf("reading what the source of pipeline %s has stored: %w", file.Name, err)
+		}
 	}
 	forecast := e.forecast(ctx, after, stored, &plan)
 	e.planObjects(ctx, after, forecast, &plan)
 	forecast.Complete(&plan)
 	if !exists {
-		e.hideProvisionalNames(&plan, after.ID)
+		e.hideProvisionalNames(&plan, after)
 	}
 	return plan, ctx.Err()
 }
 
 // readStored returns the state with which the task of a pipeline's source would start. The offsets are read first, so that the
 // topic has all records that they name.
-func (e *editor) readStored(ctx context.Context, p topics.Pipeline) (stored tablescan.PlanRequest, err error) {
+func (e *editor) readStored(ctx context.Context, p topics.Pipeline, server string) (stored tablescan.PlanRequest, err error) {
 	if p.ID == "" {
 		return stored, nil
 	}
 
-	source := sourceOf(p.File.Name)
+	source := sourceOn(p.File.Name, server)
 	positions, err := e.runtime.Offsets(ctx, source, p.Connectors[source])
 	if err != nil {
 		return stored, err
@@ -85,7 +87,7 @@ func (e *editor) readStored(ctx context.Context, p topics.Pipeline) (stored tabl
 		stored.Offsets[position.Partition] = position.Offset
 	}
 
-	topic := pipeline.Prefix(p.File.Name, p.ID) + tablestream.StateTopicSuffix
+	topic := pipeline.ServerPrefix(p.File.Name, p.ID, server) + tablestream.StateTopicSuffix
 	err = e.clients.ReadTopic(ctx, e.admin, topic, kafka.ReadOptions{}, func(r *kgo.Record) error {
 		if r != nil { // else a fetch has ended
 			stored.Records = append(stored.Records, tablescan.StoredRecord{Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)})
@@ -98,7 +100,7 @@ func (e *editor) readStored(ctx context.Context, p topics.Pipeline) (stored tabl
 // forecast asks the source for its tables, and then all targets at once. Each plugin that fails adds a problem to the plan.
 // A source that the validation has refused is still asked, since its tables help to correct the file.
 func (e *editor) forecast(
-	ctx context.Context, p topics.Pipeline, stored tablescan.PlanRequest, plan *api.PipelinePlan,
+	ctx context.Context, p topics.Pipeline, stored map[string]tablescan.PlanRequest, plan *api.PipelinePlan,
 ) pipeline.Forecast {
 	f := pipeline.Forecast{
 		File:    p.File,
@@ -118,16 +120,13 @@ func (e *editor) forecast(
 		}
 	}
 
-	note(pipelinefile.SourceName, e.askPlugin(ctx, p, pipelinefile.SourceName, func(c tablescan.Client, hide hider) error {
-		source, err := plans.OfSource.Call(ctx, c, plans.Request{Plan: stored})
-		if err == nil {
-			f.Source = &source.Plan
-			noteRoundTrip(plan, pipelinefile.SourceName, source.RoundTrip)
-			hide.inSource(f.Source)
-		}
-		return err
-	}))
-	if f.Source == nil {
+	sources := e.planSources(ctx, p, stored)
+	for _, server := range pipelinefile.Servers(p.File) {
+		note(pipelinefile.SourcePart(server), sources.failures[server])
+		noteRoundTrip(plan, pipelinefile.SourcePart(server), sources.roundTrips[server])
+	}
+	note("", pipeline.CheckDatabases(sources.plans))
+	if f.Source = pipeline.JoinPlans(p.File, sources.plans); f.Source == nil {
 		return f
 	}
 
@@ -223,9 +222,12 @@ func (e *editor) withSession(ctx context.Context, p topics.Pipeline, name string
 
 // hideProvisionalNames puts placeholders into the names that a new pipeline gets only when it is applied, so that nobody
 // prepares the database for them.
-func (e *editor) hideProvisionalNames(plan *api.PipelinePlan, id string) {
+func (e *editor) hideProvisionalNames(plan *api.PipelinePlan, p topics.Pipeline) {
 	const sitePlaceholder = "<site>"
-	pairs := []string{id, "<id>"}
+	pairs := []string{p.ID, "<id>"}
+	for server := range p.File.Sources {
+		pairs = append(pairs, pipeline.ServerID(p.ID, server), "<id>")
+	}
 	if e.onlyPlans { // a new data directory will have another site
 		pairs = append(pairs, pipeline.SiteOf(e.clusterID, e.group), sitePlaceholder)
 	}

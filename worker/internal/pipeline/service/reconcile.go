@@ -83,15 +83,16 @@ func (e *editor) isReconciled(p topics.Pipeline) bool {
 // withLoads returns the connectors of a pipeline, with the way of loading and the originals that their plugins allow now. A
 // plugin may have been upgraded or replaced since the pipeline was applied.
 func (e *editor) withLoads(p topics.Pipeline) map[string]map[string]string {
-	source := sourceOf(p.File.Name)
 	isUnknown := func(name string) bool { return e.herder.TypeOf(p.Connectors[name]) == "unknown" }
-	if p.Connectors[source] == nil || slices.ContainsFunc(connectorsOf(p), isUnknown) {
+	if p.Connectors[sourcesOf(p)[0]] == nil || slices.ContainsFunc(connectorsOf(p), isUnknown) {
 		return p.Connectors
 	}
 
 	connectors := maps.Clone(p.Connectors)
-	connectors[source] = pipeline.WithLoads(p.File, p.Connectors[source], p.Connectors, e.herder.Capabilities)
-	connectors[source] = pipeline.WithOriginals(connectors[source], p.Connectors, e.herder.Capabilities)
+	for _, source := range sourcesOf(p) {
+		connectors[source] = pipeline.WithLoads(p.File, p.Connectors[source], p.Connectors, e.herder.Capabilities)
+		connectors[source] = pipeline.WithOriginals(connectors[source], p.Connectors, e.herder.Capabilities)
+	}
 	return connectors
 }
 
@@ -148,11 +149,13 @@ func (e *editor) DeletePipeline(ctx context.Context, name string, request api.Pi
 		return result, err
 	}
 
-	source := before.Connectors[sourceOf(name)]
-	if resources := e.resourcesOf(source); len(resources) > 0 && !request.IsForced {
-		if _, err := e.secrets.Resolve(sourceOf(name), source, e.runtime.KeysOf(source)); err != nil {
-			return result, errs.Errorf(errs.Invalid, "Pipeline %s is not deleted, since its %s %s would be left: %v. "+
-				"Provide that, or add --force (?force=true)", name, resources[0].Kind, resources[0].Name, err)
+	for _, connector := range sourcesOf(before) {
+		source := before.Connectors[connector]
+		if resources := e.resourcesOf(source); len(resources) > 0 && !request.IsForced {
+			if _, err := e.secrets.Resolve(connector, source, e.runtime.KeysOf(source)); err != nil {
+				return result, errs.Errorf(errs.Invalid, "Pipeline %s is not deleted, since its %s %s would be left: %v. "+
+					"Provide that, or add --force (?force=true)", name, resources[0].Kind, resources[0].Name, err)
+			}
 		}
 	}
 
@@ -280,10 +283,13 @@ func (e *editor) topicsOf(ctx context.Context, p topics.Pipeline) ([]string, err
 		return nil, fmt.Errorf("listing the topics of pipeline %s: %w", p.File.Name, err)
 	}
 
-	prefix, source := pipeline.Prefix(p.File.Name, p.ID), p.Connectors[sourceOf(p.File.Name)]
+	prefix := pipeline.Prefix(p.File.Name, p.ID)
 	var declared []string
-	for _, topic := range e.herder.Capabilities(source).OwnTopics {
-		declared = append(declared, topic.Of(source))
+	for _, connector := range sourcesOf(p) {
+		source := p.Connectors[connector]
+		for _, topic := range e.herder.Capabilities(source).OwnTopics {
+			declared = append(declared, topic.Of(source))
+		}
 	}
 	return slices.DeleteFunc(existing.Names(), func(topic string) bool {
 		isOwn := strings.HasPrefix(topic, prefix) || slices.Contains(declared, topic) && strings.Contains(topic, p.ID)

@@ -60,11 +60,29 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 		return describeCutOver(p)
 	}
 
-	status := api.PipelineStatus{Name: p.File.Name, IsPaused: p.IsPaused, Targets: []api.PipelineConnector{}}
-	status.PollMillis = pipeline.PollInterval(p.File).Milliseconds()
 	flow := e.flows.observe(e.flows.membersOf(p))
+	status := e.describeServers(p, flow)
+	status.Name, status.IsPaused, status.Targets = p.File.Name, p.IsPaused, []api.PipelineConnector{}
+	for _, target := range flow.Targets {
+		described := e.describeTarget(p, target)
+		described.Conditions = append(described.Conditions, pipeline.Unmatched(flow, target)...)
+		status.Targets = append(status.Targets, described)
+	}
 
-	status.Source = e.describeSide(flow.Source, p.File.Source.URL)
+	e.addVerifications(status.Tables, flow.Targets)
+	pipeline.ExplainStatus(&status, p, e.runtime.Plugins().All())
+	pipeline.Summarize(&status)
+	if p.IsDeleting {
+		status.State = api.PipelineDeleting
+	}
+	return status
+}
+
+// describeServer returns the part of a status that is about one server and its tables.
+func (e *editor) describeServer(p topics.Pipeline, server string, flow pipeline.Flow) (status api.PipelineStatus) {
+	file := pipelinefile.ForServer(p.File, server)
+	status.PollMillis = pipeline.PollInterval(file).Milliseconds()
+	status.Source = e.describeSide(flow.Source, file.Source.URL)
 	status.Source.Conditions = append(status.Source.Conditions, pipeline.BlockLoads(flow, p.File, p.Connectors, e.herder.Capabilities)...)
 	e.addSourceConnector(&status.Source, p)
 	if p.Problem != nil {
@@ -79,11 +97,6 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 		status.Source.IsStalled, status.Source.Problem = true, "the broker takes no writes: "+err.Error()
 	}
 	status.Backlog = e.flows.backlogOf(flow.Source.Connector)
-	for _, target := range flow.Targets {
-		described := e.describeTarget(p, target)
-		described.Conditions = append(described.Conditions, pipeline.Unmatched(flow, target)...)
-		status.Targets = append(status.Targets, described)
-	}
 
 	status.Resources = e.resourcesOf(p.Connectors[flow.Source.Connector])
 	if flow.HasConnector {
@@ -93,12 +106,6 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	status.Source.LagMillis = lags.OfSource(now).Milliseconds()
 	status.Source.UnreadBytes, status.Source.RetainedBytes = flow.Source.Log.UnreadBytes, flow.Source.Log.RetainedBytes
 	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector), lags, now)
-	e.addVerifications(status.Tables, flow.Targets)
-	pipeline.ExplainStatus(&status, p, e.runtime.Plugins().All())
-	pipeline.Summarize(&status)
-	if p.IsDeleting {
-		status.State = api.PipelineDeleting
-	}
 	return status
 }
 
@@ -239,7 +246,9 @@ func (c collector) Collect(values chan<- prometheus.Metric) {
 	for _, name := range e.configs.PipelineNames() {
 		if p, exists := e.configs.Pipeline(name); exists && p.Cutover == nil {
 			status := e.describePipeline(p)
-			e.collectSource(values, status)
+			for _, source := range status.AllSources() {
+				e.collectSource(values, status, source)
+			}
 			collectBacklog(values, status)
 			for _, target := range status.Targets {
 				collectTarget(values, status, target)

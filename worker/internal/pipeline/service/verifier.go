@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -47,7 +48,7 @@ type verification struct {
 // tableInTarget is what is verified at a time.
 type tableInTarget struct {
 	pipeline.Key
-	name string
+	name, server string
 }
 
 func sinkOf(name, target string) string { return pipelinefile.ConnectorName(name, target) }
@@ -75,10 +76,12 @@ func (v *verifier) StartVerification(ctx context.Context, name string, request a
 	}
 
 	tables, targets, err := selectIn(flow, api.PipelineRequest{Tables: request.Tables, Targets: request.Targets})
-	if err != nil {
+	if err = cmp.Or(v.checkVerifiable(p, request.Server), err); err != nil {
 		return api.Verification{}, err
 	}
-	work := listWork(flow, tables, targets, func(pipeline.Side, connectapi.TableStatus) bool { return true })
+	work := listWork(flow, tables, targets, func(_ pipeline.Side, table connectapi.TableStatus) bool {
+		return request.Server == "" || flow.ServerOf(table.Topic) == request.Server
+	})
 	return v.start(p, request, work, api.Verification{})
 }
 
@@ -89,7 +92,8 @@ func listWork(
 	for _, target := range targets {
 		for _, table := range tables {
 			if flow.Keeps(target, table) && isWanted(target, table) {
-				work = append(work, tableInTarget{pipeline.Key{Target: target.Name, Topic: table.Topic}, flow.NameOf(table).String()})
+				key := pipeline.Key{Target: target.Name, Topic: table.Topic}
+				work = append(work, tableInTarget{key, flow.ShownName(table), flow.ServerOf(table.Topic)})
 			}
 		}
 	}
@@ -114,7 +118,8 @@ func (v *verifier) start(p topics.Pipeline, request api.VerifyRequest, work []ta
 		predecessor.cancel()
 	}
 
-	report.ID, report.Pipeline, report.State = pipeline.NewID(), p.File.Name, api.VerificationRunning
+	report.ID = tablestream.PartName(pipeline.NewID(), request.Server)
+	report.Pipeline, report.State = p.File.Name, api.VerificationRunning
 	report.StartedAt, report.Total = time.Now().UnixMilli(), len(work)
 	ctx, cancel := context.WithCancel(v.workerCtx)
 	run := &verification{report: report, cancel: cancel, done: make(chan struct{})}
@@ -138,6 +143,7 @@ func (v *verifier) verify(ctx context.Context, p topics.Pipeline, request api.Ve
 	roomForRows := 4 << 20 // bytes, so that the report can be forwarded
 	var results []api.TableVerification
 	for _, table := range work {
+		local.members = local.members.on(table.server)
 		result := verify.Run(ctx, local, table.Key, request)
 		if ctx.Err() != nil {
 			break
@@ -274,8 +280,10 @@ func (v *verifier) followSchedules(ctx context.Context) {
 		began := time.Now()
 		for _, name := range v.configs.PipelineNames() {
 			p, _ := v.configs.Pipeline(name)
-			v.startIfDue(p)
-			v.followCascades(ctx, p)
+			for _, server := range pipelinefile.Servers(p.File) {
+				v.startIfDue(p, server)
+				v.followCascades(ctx, p, server)
+			}
 			v.followCommits(ctx, p)
 		}
 		v.forgetDeleted()
@@ -300,14 +308,14 @@ func (v *verifier) forgetDeleted() {
 	}
 }
 
-func (v *verifier) startIfDue(p topics.Pipeline) {
+func (v *verifier) startIfDue(p topics.Pipeline, server string) {
 	schedule := p.File.Verify
 	interval, err := pipelinefile.ParseInterval(schedule.Every)
-	if err != nil || !v.runsSourceOf(p) {
+	if err != nil || !v.runsServer(p, server) {
 		return
 	}
 
-	flow := v.pipelines.flows.observe(v.pipelines.flows.membersOf(p))
+	flow := v.pipelines.flows.observe(v.pipelines.flows.membersOf(p).on(server))
 	tables, _ := pipeline.Select(flow, nil) // only a pattern can be wrong
 	work := listWork(flow, tables, flow.Targets, func(target pipeline.Side, table connectapi.TableStatus) bool {
 		isStreaming := flow.Source.IsRunning && target.IsRunning && table.State == connectapi.TableStreaming &&

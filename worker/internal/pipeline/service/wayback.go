@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
@@ -57,11 +58,12 @@ func (c *cutover) planWayBack(ctx context.Context) (*topics.Pipeline, error) {
 	}
 
 	var forward api.PipelinePlan
-	stored, err := e.readStored(ctx, c.pipeline)
+	stored, err := e.readStored(ctx, c.pipeline, "")
 	if err != nil {
 		return nil, err
 	}
-	if e.forecast(ctx, c.pipeline, stored, &forward).Complete(&forward); len(forward.Problems) > 0 {
+	e.forecast(ctx, c.pipeline, map[string]tablescan.PlanRequest{"": stored}, &forward).Complete(&forward)
+	if len(forward.Problems) > 0 {
 		return nil, errors.New(forward.Problems[0].Message)
 	}
 	if file, err = pipelinefile.Reverse(file, forward.Tables); err != nil {

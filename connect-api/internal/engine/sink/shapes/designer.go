@@ -11,6 +11,8 @@ type Designer struct {
 	target   contract.Target
 	traits   contract.Traits
 	lineages map[contract.Name]map[string]contract.Lineage // by the names of tables and columns in the source
+
+	addsGenerations bool // see WithGenerations
 }
 
 // NewDesigner returns the designer for a target.

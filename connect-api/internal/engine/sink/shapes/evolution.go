@@ -92,6 +92,9 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 	if ds.cfg.Copy != "" && ds.traits.CopiesPlainly {
 		roles = slices.DeleteFunc(roles, func(role contract.Role) bool { return role == contract.RoleHash })
 	}
+	if ds.addsGenerations {
+		roles = append(roles, contract.RoleGeneration)
+	}
 	if ds.cfg.HasSyncedAt {
 		if roles = append(roles, contract.RoleSyncedAt); !old.HasSyncedAt() {
 			e.needLoad("the table gets the column _synced_at")

@@ -17,7 +17,7 @@ import (
 )
 
 // shardColumn is the column of a merged table that names the shard a row came from.
-const shardColumn = "_shard"
+const shardColumn = tablestream.ShardColumn
 
 // Result maps one or more source tables to one replicated table.
 type Result struct {
@@ -65,7 +65,7 @@ func (s *Set) apply(p *Result, name tablestream.Name, tables []*Table) *Result {
 		p.Projections = append(p.Projections, s.project(p, t))
 	}
 	if p.IsMerged {
-		p.merge(name, tables)
+		p.merge(name, tables, s.Server)
 	}
 
 	first := p.Projections[0]
@@ -174,7 +174,7 @@ func (p *Projection) KeyNames() (names []string) {
 }
 
 // merge aligns the columns of all projections by name, and adds the shard column.
-func (p *Result) merge(name tablestream.Name, tables []*Table) {
+func (p *Result) merge(name tablestream.Name, tables []*Table, server string) {
 	keyNames := p.Projections[0].KeyNames()
 	columns := []tablestream.Column{{ID: shardColumn, Name: shardColumn, Schema: tablestream.Schema{Schema: connectapi.StringSchema}}}
 	indexes := map[string]int{shardColumn: 0}
@@ -216,7 +216,9 @@ func (p *Result) merge(name tablestream.Name, tables []*Table) {
 
 	for i, projection := range p.Projections {
 		shard := tables[i].Name.String()
-		if tables[i].Name.Namespace == name.Namespace {
+		if server != "" {
+			shard = tablestream.ShardPrefix(server) + shard
+		} else if tables[i].Name.Namespace == name.Namespace {
 			shard = tables[i].Name.Table
 		}
 		projection.fit(columns, key, shard)

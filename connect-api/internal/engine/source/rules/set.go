@@ -27,7 +27,9 @@ var maskKinds = map[string]hiding{"hash": hashed, "null": nulled}
 
 // Set is the rules of a connector, in their order.
 type Set struct {
-	SendsOriginals bool // see tablestream.OriginalsKey
+	SendsOriginals bool   // see tablestream.OriginalsKey
+	Server         string // see tablestream.ServerKey
+	Namespace      string // see tablestream.NamespaceKey
 
 	rules  []*rule
 	secret []byte
@@ -175,7 +177,7 @@ func (s *Set) HasPatterns() bool {
 
 // Merges reports whether a table is a shard, even while it is the only one.
 func (s *Set) Merges(name tablestream.Name) bool {
-	return s.ruleFor(name).merges()
+	return s.Server != "" || s.ruleFor(name).merges()
 }
 
 // Target returns the name of the replicated table that the rows of a table go into.
@@ -184,7 +186,7 @@ func (s *Set) Target(name tablestream.Name) tablestream.Name {
 	if namespace, table, isQualified := strings.Cut(to, "."); isQualified {
 		return tablestream.Name{Namespace: namespace, Table: table}
 	}
-	return tablestream.Name{Namespace: name.Namespace, Table: cmp.Or(to, name.Table)}
+	return tablestream.Name{Namespace: cmp.Or(s.Namespace, name.Namespace), Table: cmp.Or(to, name.Table)}
 }
 
 // Unmatched returns an error for each rule that matches none of some tables, and for each column of a rule that none of its
