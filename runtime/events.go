@@ -38,23 +38,28 @@ func (e *environment) commitIntervalOf(cfg map[string]string) time.Duration {
 	return e.cfg.OffsetCommitInterval
 }
 
-// eventsTask ends with the process of its plugin, as the runner expects of all tasks.
+// eventsTask is the task of a sink that [WritesEvents].
 type eventsTask struct {
 	*eventwriter.Task
 	process *host.Process
 }
 
 func (t *eventsTask) Run(ctx context.Context) error {
+	return runWithProcess(ctx, t.process, t.Task.Run)
+}
+
+// runWithProcess ends a task of the worker with the process of its plugin, as the runner expects of all tasks.
+func runWithProcess(ctx context.Context, process *host.Process, run func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
 		select {
-		case <-t.process.Done():
+		case <-process.Done():
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
-	return t.Task.Run(ctx)
+	return run(ctx)
 }
 
 func (b *taskBuilder) openEvents(ctx context.Context) (runningTask, error) {

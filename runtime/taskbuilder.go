@@ -17,6 +17,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/topicspec"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
@@ -100,6 +101,9 @@ func (b *taskBuilder) open(ctx context.Context) (runningTask, error) {
 	}
 	if b.task.class.Sink {
 		return b.openSink(ctx)
+	}
+	if topicspec.IsSet(b.connectorConfig) {
+		return b.openTopics(ctx)
 	}
 	return b.openSource(ctx)
 }

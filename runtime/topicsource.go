@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablesource/messages"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/calls"
@@ -27,7 +29,9 @@ type topicsTask struct {
 	process *host.Process
 }
 
-func (t *topicsTask) Run(ctx context.Context) error { return runWithProcess(ctx, t.process, t.Task.Run) }
+func (t *topicsTask) Run(ctx context.Context) error {
+	return runWithProcess(ctx, t.process, t.Task.Run)
+}
 
 func (b *taskBuilder) openTopics(ctx context.Context) (runningTask, error) {
 	cfg, err := b.rt.readTopicSettings(b.connectorConfig, b.rights, b.account)

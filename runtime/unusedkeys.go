@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/eventspec"
 	"github.com/penstockio/penstock/internal/settingname"
+	"github.com/penstockio/penstock/internal/topicspec"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -142,7 +143,7 @@ func whyIdle(name string, cfg map[string]string, class *plugins.ConnectorClass) 
 		return "it needs producer.override.acks=all"
 	case name == consumerGroupKey && class.Sink && policy.Is(cfg[name], ""):
 		return "it is empty, so the sink reads in its usual group"
-	case strings.HasPrefix(name, "consumer.override.") && !class.Sink:
+	case strings.HasPrefix(name, "consumer.override.") && !class.Sink && !topicspec.IsSet(cfg):
 		return "a source has no consumer, and reads its own topics with the settings of producer.override"
 	}
 	return ""

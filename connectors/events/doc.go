@@ -1,4 +1,6 @@
-// Package events declares the target of pipelines that writes change events into topics: its URL, its settings and its plan.
+// Package events declares both ends of pipelines with kafka://: the target that writes change events into topics, and the source
+// that reads topics.
 //
-// It has no task. That needs the worker's Kafka clients, converters and ACLs, so the worker runs it (runtime/internal/eventwriter).
+// Neither has a task. That needs the worker's Kafka clients, converters and ACLs, so the worker runs it
+// (runtime/internal/eventwriter and runtime/internal/topicreader).
 package events

@@ -25,7 +25,7 @@ var Plugins = []Plugin{
 		Classes:     []string{"elasticsearch"},
 		SinkSchemes: []string{"elasticsearch+http", "elasticsearch+https", "opensearch+http", "opensearch+https"},
 	},
-	{Name: "events", Classes: []string{"events"}, SinkSchemes: []string{"kafka"}},
+	{Name: "events", Classes: []string{"events", "topics"}, SourceSchemes: []string{"kafka"}, SinkSchemes: []string{"kafka"}},
 	{Name: "file", Classes: []string{"file-sink", "file-source"}},
 	{Name: "files", Classes: []string{"files"}, SourceSchemes: []string{"azure", "file", "gs", "s3", "sftp"}},
 	{Name: "http", Classes: []string{"http-sink", "http-source"}, SinkSchemes: []string{"webhook+http", "webhook+https"}},

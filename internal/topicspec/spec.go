@@ -22,6 +22,9 @@ const (
 	// ServersKey names the Kafka cluster that has the topics. Without it, the worker's own cluster does.
 	ServersKey = "consumer.override.bootstrap.servers"
 
+	// SignalSuffix follows the pipeline's prefix in the name of the topic with its signals.
+	SignalSuffix = "-signal"
+
 	// UserReason is the reason of a load that a user asks for.
 	UserReason = "a user has asked for it"
 )
@@ -29,7 +32,7 @@ const (
 // Config is the configuration of the source.
 type Config struct {
 	Patterns    []string `connect:"messages.topics,required" doc:"Topics to read, with * and ?."`
-	Format      string   `connect:"messages.format,default=auto,oneof=auto|text|bytes" doc:"auto reads JSON, Avro and Protobuf. The others store each message in the column value."`
+	Format      string   `connect:"messages.format,default=auto,one_of=auto|text|bytes" doc:"auto reads JSON, Avro and Protobuf. The others store each message in the column value."`
 	MaxColumns  int      `connect:"messages.max.columns,default=200,min=1,max=1000" doc:"Most columns that a table gets from JSON without a schema."`
 	Placeholder string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value" doc:"What Debezium sends for an unchanged TOAST value."`
 
@@ -40,6 +43,8 @@ type Config struct {
 	Secret       connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
 	ChecksSecret bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether a secret is refused that is easy to guess."`
 	HidingID     string              `connect:"replica.hiding.id,default=,group=Replica,importance=low" doc:"Text that tells the records of these rules from older ones."`
+
+	NeedsWholeRows bool `connect:"replica.whole.rows,default=false,group=Replica,importance=low" doc:"Whether a target needs unchanged TOAST values."`
 }
 
 // Spec is what the source has to know of its pipeline.

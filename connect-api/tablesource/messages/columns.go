@@ -15,7 +15,7 @@ import (
 // Table has the columns of one topic.
 type Table struct {
 	rules.Table
-	Topic string `json:"topic"`
+	Topic      string `json:"topic"`
 	ShownTopic string `json:"shown_topic"` // without the prefix that a pipeline gives to the topics of its connector
 
 	HasEvents bool             `json:"events,omitempty"`   // its messages are Debezium's envelopes
@@ -263,7 +263,7 @@ func (g *growth) addOtherType(field string, column *tablestream.Schema, wanted *
 	default:
 		name := g.addColumn(field+"_"+strings.ReplaceAll(to.Kind.String(), " ", "_"), field, wanted)
 		g.warn(CodeColumnSplit, field, "has the column %s as %s. Its values of the type %s are in the column %s",
-field, from, to, name)
+			field, from, to, name)
 	}
 	return nil
 }
@@ -299,7 +299,7 @@ func (g *growth) addColumn(name, field string, schema *connectapi.Schema) string
 }
 
 func (g *growth) warn(code, column, format string, args ...any) {
-g.conditions = append(g.conditions, g.conditionf(code, column, format, args...))
+	g.conditions = append(g.conditions, g.conditionf(code, column, format, args...))
 }
 
 // conditionf returns a condition of data loss. Its text follows the name of the table.
@@ -334,9 +334,9 @@ func (g *growth) checkHidden(row *connectapi.Schema) error {
 	for i := t.firstField(); i < len(t.Columns); i++ {
 		field := fieldOf(&t.Columns[i])
 		if t.settings.rules.Hides(&t.Table, i) && !slices.Contains(names, field) {
-		return obstaclef(accept, "it lacks the column %s, which a rule hides, and may have its values under another name. "+
-			"Add that name to the rule if so, and resume the table", field)
-}
+			return obstaclef(accept, "it lacks the column %s, which a rule hides, and may have its values under another name. "+
+				"Add that name to the rule if so, and resume the table", field)
+		}
 	}
 	accept()
 	return nil

@@ -37,7 +37,7 @@ type Parser struct {
 	settings *Settings
 	sources  sourceReader
 	wrapper  *connectapi.Schema // the last struct around a value that has no fields
-	lastRow *connectapi.Schema // the last schema that has fields
+	lastRow  *connectapi.Schema // the last schema that has fields
 }
 
 // NewParser returns a parser for a topic.

@@ -146,10 +146,12 @@ var sourceFields = map[string]func(*Event, connectapi.Value){
 			e.origin.namespace = v.Encoded()
 		}
 	},
-	"schema":   func(e *Event, v connectapi.Value) { e.origin.namespace = v.Encoded() },
-	"snapshot": func(e *Event, v connectapi.Value) { e.origin.beginsSnapshot = bytes.HasPrefix(v.Encoded(), []byte("first")) },
-	"ts_ms":    func(e *Event, v connectapi.Value) { e.Stamp.Micros = cmp.Or(e.Stamp.Micros, 1000*numberOf(v)) },
-	"ts_us":    func(e *Event, v connectapi.Value) { e.Stamp.Micros = cmp.Or(numberOf(v), e.Stamp.Micros) },
+	"schema": func(e *Event, v connectapi.Value) { e.origin.namespace = v.Encoded() },
+	"snapshot": func(e *Event, v connectapi.Value) {
+		e.origin.beginsSnapshot = bytes.HasPrefix(v.Encoded(), []byte("first"))
+	},
+	"ts_ms": func(e *Event, v connectapi.Value) { e.Stamp.Micros = cmp.Or(e.Stamp.Micros, 1000*numberOf(v)) },
+	"ts_us": func(e *Event, v connectapi.Value) { e.Stamp.Micros = cmp.Or(numberOf(v), e.Stamp.Micros) },
 
 	// MySQL and MariaDB. The row is no part of the position, since all events of a compressed transaction have the same pos.
 	"file": func(e *Event, v connectapi.Value) {

@@ -63,6 +63,9 @@ func (t *Table) Rewind() {
 	}
 }
 
+// ForgetRows is called if that read is given up, since the rows that it has found are outdated.
+func (t *Table) ForgetRows() { t.recall.pass = 0 }
+
 // completeRow fills in the unavailable values of a row if the targets can't. isNew says that they have no row with its key.
 func (t *Table) completeRow(e *Event, before, after *rules.Row, isNew bool) error {
 	r, p := &t.recall, t.projection

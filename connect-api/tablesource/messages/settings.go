@@ -36,9 +36,6 @@ func NewSettings(cfg topicspec.Config) (*Settings, error) {
 	return &Settings{Config: cfg, rules: set, reader: reader}, nil
 }
 
-// HidesColumns reports whether any rule masks or excludes a column.
-func (s *Settings) HidesColumns() bool { return s.rules.HidesColumns() }
-
 // HidesAnything reports whether any rule hides a column, or leaves out rows.
 func (s *Settings) HidesAnything() bool { return s.rules.HidesColumns() || s.rules.HidesRows() }
 

@@ -1,4 +1,4 @@
-// Command penstock-connector-events is the plugin with the target for change events.
+// Command penstock-connector-events is the plugin with the target for change events, and the source that reads topics.
 package main
 
 import (
@@ -6,4 +6,4 @@ import (
 	"github.com/penstockio/penstock/connectors/events"
 )
 
-func main() { serve.Main(events.Sink) }
+func main() { serve.Main(events.Sink, events.Source) }

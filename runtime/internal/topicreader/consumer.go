@@ -24,10 +24,10 @@ const (
 
 // consumer fetches the messages of all partitions. It belongs to no group.
 type consumer struct {
-	task       *Task
-	client     *kgo.Client // nil if nothing is read
-	isOutdated bool        // other partitions or offsets are wanted
-	queuedBytes int // at the last poll
+	task        *Task
+	client      *kgo.Client // nil if nothing is read
+	isOutdated  bool        // other partitions or offsets are wanted
+	queuedBytes int         // at the last poll
 }
 
 func (c *consumer) close() {

@@ -124,7 +124,9 @@ func (s *stream) advance(ctx context.Context) error {
 	return nil
 }
 
-func (s *stream) takesMessages() bool { return s.obstacle == nil && (s.replay != nil || !s.needsLoad()) }
+func (s *stream) takesMessages() bool {
+	return s.obstacle == nil && (s.replay != nil || !s.needsLoad())
+}
 
 func (s *stream) drain(ctx context.Context, in *input) error {
 	if !in.isListed {

@@ -50,14 +50,14 @@ type Task struct {
 	*reporter
 
 	cluster  *kafka.Clients // that has the topics
-	client *kgo.Client // of that cluster
-	admin *kadm.Client
+	client   *kgo.Client    // of that cluster
+	admin    *kadm.Client
 	consumer consumer
 	store    store
 
 	streams   []*stream
-	inputs    map[string]*input    // by topic
-	unused    map[string]*leftOut  // the selected topics that have no input
+	inputs    map[string]*input   // by topic
+	unused    map[string]*leftOut // the selected topics that have no input
 	refreshAt time.Time
 
 	own     taskState

@@ -7,6 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/topicspec"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
@@ -66,6 +67,14 @@ func (r processRuntime) hashFolder() string {
 func (r processRuntime) withScanner(
 	ctx context.Context, connector string, config map[string]string, do func(connectapi.Scanner) error,
 ) error {
+	if topicspec.IsSet(config) {
+		planner, err := r.OpenTopicPlanner(connector, config)
+		if err != nil {
+			return err
+		}
+		return do(planner)
+	}
+
 	reader, err := r.StartSinkReader(ctx, connector, config)
 	if err != nil {
 		return err
