@@ -26,7 +26,7 @@ The rows that mark the gaps stay in the histories. A warning comes back if the l
 		}
 
 		result := api.PipelineResult{Name: status.Name, Result: "unchanged"}
-		for _, target := range status.Targets {
+		for _, target := range append(status.Targets, status.Source) {
 			for _, gap := range target.Gaps() {
 				if err := s.worker.AcknowledgeConditions(ctx, target.Connector, gap.Code); err != nil {
 					return err

@@ -108,6 +108,7 @@ func TestATableFromATopicIsNeverReplacedByLess(t *testing.T) {
 	s.awaitIDs(second, "clicks", 3, 28)
 
 	v, err := s.Client().Verify(ctx, "shop", api.VerifyRequest{})
+	must(t, err)
 	s.await("verify has ended", func(api.PipelineStatus) bool {
 		v, err = s.Client().Verification(ctx, "shop", v.ID)
 		return err != nil || v.State != api.VerificationRunning

@@ -43,8 +43,8 @@ func debeziumConfig(db *database) map[string]string {
 	return cfg
 }
 
-// newEventModel returns a model with three tables, and with the table marks, whose rows show how far Debezium is.
-func newEventModel(t *testing.T, kind string) *model {
+// newDebeziumModel returns a model with three tables, and with the table marks, whose rows show how far Debezium is.
+func newDebeziumModel(t *testing.T, kind string) *model {
 	m := newModel(t, testenv.Seed(t), newDatabase(t, kind))
 	for form := range 3 {
 		m.createTable(form)
@@ -88,11 +88,11 @@ func TestRandomChangesAndKillsThroughDebeziumOnKafka(t *testing.T) {
 	connect.Start(t)
 
 	for _, kind := range []string{postgres, mySQL} {
-		t.Run(kind, func(t *testing.T) { runEventModel(newEventModel(t, kind), broker, connect) })
+		t.Run(kind, func(t *testing.T) { runDebeziumModel(newDebeziumModel(t, kind), broker, connect) })
 	}
 }
 
-func runEventModel(m *model, broker string, connect *testenv.JavaConnect) {
+func runDebeziumModel(m *model, broker string, connect *testenv.JavaConnect) {
 	const steps = 150
 	db, t, cfg := m.db, m.db.t, debeziumConfig(m.db)
 	for _, key := range []string{"key.converter", "value.converter"} {
@@ -141,7 +141,7 @@ func TestDebeziumsJarsGiveTheTablesOfANativePipeline(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	for _, kind := range []string{postgres, mySQL} {
 		t.Run(kind, func(t *testing.T) {
-			m := newEventModel(t, kind)
+			m := newDebeziumModel(t, kind)
 			cfg := debeziumConfig(m.db)
 			cfg["penstock.plugin"] = "java"
 			s, theirs := startTopicServer(t, api.PipelineSource{Connector: cfg}, "java", kind), newDatabase(t, postgres)

@@ -45,7 +45,7 @@ func (c *consumer) reopen() (err error) {
 		if in.isRead() {
 			offsets[topic] = map[int32]kgo.Offset{}
 			for i, p := range in.partitions {
-				offsets[topic][int32(i)], p.isFetchPaused = kgo.NewOffset().At(p.fetched), false
+				offsets[topic][int32(i)], p.isFetchPaused, p.hasNewClient = kgo.NewOffset().At(p.fetched), false, true
 			}
 		}
 	}
@@ -95,7 +95,7 @@ func (c *consumer) poll(ctx context.Context) (failure error) {
 			case p.Err != nil && !kafka.IsTransient(p.Err):
 				failure = fmt.Errorf("reading partition %d of topic %s: %w", p.Partition, t.Topic, p.Err)
 			default:
-				in.partitions[p.Partition].add(p)
+				c.add(in.partitions[p.Partition], p)
 			}
 		}
 	})
@@ -103,6 +103,17 @@ func (c *consumer) poll(ctx context.Context) (failure error) {
 		wait.Sleep(ctx, pollTime)
 	}
 	return failure
+}
+
+// add queues fetched messages. A new client skips expired offsets without an error, so if its first message comes later than
+// expected, the start of the partition is listed again before that message is taken.
+func (c *consumer) add(p *partition, from kgo.FetchPartition) {
+	if p.hasNewClient && len(from.Records) > 0 {
+		if p.hasNewClient = false; from.Records[0].Offset > p.fetched {
+			c.task.refreshAt = time.Time{}
+		}
+	}
+	p.add(from)
 }
 
 func (c *consumer) pauseFullQueues() {

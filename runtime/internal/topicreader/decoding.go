@@ -54,7 +54,7 @@ func (k *Task) decode(ctx context.Context, parser *messages.Parser, r *kgo.Recor
 }
 
 func isOfRegistry(err error) bool {
-	return convert.IsRegistryUnavailable(err) || connectapi.KindOf(err) == connectapi.KindOf(connectapi.ConfigError("", err))
+	return convert.IsRegistryUnavailable(err) || connectapi.KindOf(err) == connectapi.Config
 }
 
 // keep copies the key and the value out of the memory of the converters.

@@ -69,6 +69,7 @@ type partition struct {
 	queuedBytes   int
 	fetched       int64 // the offset after the queue
 	isFetchPaused bool
+	hasNewClient  bool // that has fetched no message yet
 
 	head message // the first of the queue, if it has a record
 }
@@ -253,6 +254,10 @@ func (in *input) next(ctx context.Context, now time.Time) (first *partition, _ e
 func (in *input) decodeHead(ctx context.Context, p *partition) error {
 	for len(p.queue) > 0 {
 		r := p.queue[0].records[0]
+		if p.cursor.Next < min(r.Offset, p.start) { // skipExpired reports that
+			in.seek(p, p.cursor)
+			return nil
+		}
 		if !r.Attrs.IsControl() {
 			p.cursor.Next = r.Offset
 			return in.stream.task.decode(ctx, in.parser, r, &p.head)

@@ -146,7 +146,7 @@ func (w *world) replicaOf(target string) (live replica) {
 		r, err := tablestream.Decode(stored.Value, nil)
 		must(w.t, err)
 
-		var actions []follow.Action
+		var actions []follow.Action // the records of two tasks never overlap, so Apply means all changes
 		state, actions = state.Next(stored.Offset, r)
 		for _, action := range actions {
 			switch action.Kind {

@@ -7,6 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/tablestate"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -333,7 +334,15 @@ func (rb *Builder) DeleteFound(found map[string][]int64) error {
 			ids = append(ids, takeIDs(b.inserted, fieldHash, count-len(ids))...)
 			deleted, count = append(deleted, ids...), count-len(ids)
 		}
-		if count > 0 {
+		if count > 0 && rb.State.IsOnlyCopy { // a load would repeat the same delete
+			rb.NoteReplaced(connectapi.Condition{
+				Code:     table.CodeDeletesLost,
+				Subject:  connectapi.Subject{Table: rb.Encoder.Name.String()},
+				Severity: connectapi.SeverityDataLoss,
+				Message:  "table " + rb.Encoder.Name.String() + " has no key, and no row that equals one which its source has deleted",
+				Count:    int64(count),
+			})
+		} else if count > 0 {
 			rb.State.NeedLoad("the source has deleted a row that the target does not have")
 		}
 	}
