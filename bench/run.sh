@@ -82,6 +82,7 @@ part sync-backlog "a backlog between two PostgreSQL servers, beside apitap" prog
 part sync-mysql "a load by penstock sync --once, beside connectorx" program path -only sync-mysql -rows 3000000 -rounds 3
 part sync-postgres "the same, and into PostgreSQL beside pg_dump" program path -only sync-postgres -rows 3000000 -rounds 3
 part sync-search "a load into Elasticsearch, beside a bare bulk loop" program path -only sync-search -rounds 3
+part sync-topics "Avro topics into Iceberg beside the Iceberg sink" program path -only sync-topics
 part sync-events "change events into Apache Kafka beside Debezium, and into a webhook" program path -only sync-events
 part sync-redis "a load into Redis, beside a bare loop" program path -only sync-redis -rounds 3
 part sync-clickhouse "a load into ClickHouse, beside a bare loop and connectorx" program path -only sync-clickhouse -rounds 3

@@ -21,6 +21,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-backlog":      fastestBacklog,
 	"sync-search":       loadIntoSearch,
 	"sync-clickhouse":   loadIntoClickHouse,
+	"sync-topics":       topicsSection,
 	"sync-events":       eventsSection,
 	"sync-redis":        loadIntoRedis,
 	"sync-mongodb":      loadIntoMongoDB,

@@ -34,6 +34,10 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 			add("%.300s", c.Message)
 		}
 	}
+	if names := tablesWithGaps(status.Source); names != "" {
+		add("messages are missing in the source: %s. When you have dealt with that, run penstock pipeline acknowledge %s",
+			names, status.Name)
+	}
 
 	for _, target := range status.Targets {
 		for _, state := range []string{api.TableFailed, api.TablePaused} {
