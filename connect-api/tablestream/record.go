@@ -100,6 +100,10 @@ type Header struct {
 	// SendsOriginals says that the source had [OriginalsKey] set, so a row without originals needs none.
 	SendsOriginals bool `json:"sends_originals,omitempty"`
 
+	// HasNewRows says that all changes insert whole rows, with keys that the table has never had. In a table without a key, no
+	// change will delete these rows. A sink may ignore it.
+	HasNewRows bool `json:"new_rows,omitempty"`
+
 	// Details describes the changes further, if the source has [DetailsKey].
 	Details Details `json:"details,omitempty"`
 

@@ -24,6 +24,9 @@ type converter struct {
 	keySchema *connectapi.Schema
 	appendKey table.AppendFunc
 
+	integerKey int  // the index of the key's column if that is one integer, or else -1
+	isNewRow   bool // see IsNewRow
+
 	recall recall
 }
 
@@ -67,11 +70,38 @@ func (t *Table) Convert(e *Event) ([]tablestream.Change, error) {
 		added.Row, err = p.AppendRow(added.Row, after)
 	}
 
+	t.isNewRow = isThere && t.noteKey(after) && gone == nil && len(after.Unavailable) == 0
 	if size := len(removed.Row) + len(added.Row); size > maxMessageBytes {
 		t.changes = [2]tablestream.Change{}
 		return nil, fmt.Errorf("its rows have %d bytes, and the limit is %d", size, maxMessageBytes)
 	}
 	return changes, err
+}
+
+// IsNewRow reports whether the last changes of Convert are as [tablestream.Header.HasNewRows] says.
+func (t *Table) IsNewRow() bool { return t.isNewRow }
+
+// noteKey reports whether no earlier row can have had the key of a row. Snapshots and counters give their keys in ascending order.
+func (t *Table) noteKey(row *rules.Row) (isNew bool) {
+	if t.integerKey < 0 {
+		return !t.IsOrdered()
+	}
+
+	in, highest := connectapi.NewReader(row.Value(t.integerKey)), t.HighestKey
+	if in.Union() {
+		t.HighestKey = max(highest, in.Int())
+	}
+	return t.HighestKey > highest
+}
+
+// useProjection is called when the rules have been applied to the table's present columns.
+func (t *Table) useProjection(p *rules.Projection) {
+	if t.projection, t.MayBeCopy, t.integerKey = p, false, -1; len(t.Key) != 1 {
+		return
+	}
+	if i := t.Find(t.Key[0]); table.TypeOf(t.Columns[i].Schema.Schema).Kind.IsInteger() {
+		t.integerKey = i
+	}
 }
 
 // rowsOf returns the row that an event removes or replaces, as far as it is needed, and the row that it writes. Either may be nil.

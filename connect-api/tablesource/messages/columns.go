@@ -25,6 +25,9 @@ type Table struct {
 	// NeedsOldEvents says that a row is not all in the last message with its key, so that compaction loses values.
 	NeedsOldEvents bool `json:"needs_old_events,omitempty"`
 
+	// HighestKey is at least the highest key of all rows so far, if the key is one integer.
+	HighestKey int64 `json:"highest_key,omitempty"`
+
 	// FieldSets has digests of the recent sets of field names. None of them is a rename of a hidden column.
 	FieldSets []string `json:"field_sets,omitempty"`
 

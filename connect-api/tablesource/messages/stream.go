@@ -68,7 +68,7 @@ func (s *Stream) Define(settings *Settings, whyPartial string) (whyLoad string, 
 
 	s.Definition, s.RuleIDs = d, ruleIDs
 	for i, t := range s.Tables {
-		t.projection, t.MayBeCopy = result.Projections[i], false
+		t.useProjection(result.Projections[i])
 	}
 	return whyLoad, nil
 }

@@ -36,6 +36,8 @@ type stream struct {
 	records []*kgo.Record // that wait for a flush. Each has its checkpoint
 	isDirty bool
 
+	hadOtherChanges bool // than new rows, in the last record
+
 	end int64 // of the topic, or -1 if that may not exist. It belongs to the goroutine that writes
 }
 
@@ -186,7 +188,7 @@ func (s *stream) take(in *input, p *partition) {
 		if s.replay == nil && m.Offset > p.start {
 			in.table.NoteLater(&m.Event)
 		}
-		s.add(changes, m.Millis())
+		s.add(in.table, changes, m.Millis())
 		p.cursor.Trail, p.sentMillis = trail, m.Stamp.Sent
 		p.pop()
 	case errors.Is(err, messages.ErrNeedsRecall):
@@ -282,16 +284,17 @@ func (s *stream) nextPosition() tablestream.Position {
 }
 
 // add adds the changes of one message to the next record.
-func (s *stream) add(changes []tablestream.Change, millis int64) {
-	if s.replay != nil && s.replay.generation == 0 {
+func (s *stream) add(t *messages.Table, changes []tablestream.Change, millis int64) {
+	if len(changes) == 0 || s.replay != nil && s.replay.generation == 0 {
 		return
 	}
 	if len(s.data) == 0 {
-		if s.header = (tablestream.Header{Kind: tablestream.Changes, Millis: millis}); s.replay != nil {
+		if s.header = (tablestream.Header{Kind: tablestream.Changes, Millis: millis, HasNewRows: true}); s.replay != nil {
 			s.header.Generation = s.replay.generation
 		}
 	}
 
+	s.header.HasNewRows = s.header.HasNewRows && t.IsNewRow()
 	size := len(s.data)
 	for i := range changes {
 		changes[i].Position = s.nextPosition()
@@ -302,10 +305,15 @@ func (s *stream) add(changes []tablestream.Change, millis int64) {
 
 // cut ends the next record. It is called between two messages (I2), and before any change of the state that another record stands for.
 func (s *stream) cut() {
-	if len(s.data) > 0 {
-		s.addRecord(s.header, s.data)
-		s.data = s.data[:0]
+	if len(s.data) == 0 {
+		return
 	}
+
+	// A sink commits new rows before it takes other changes, which is only worth it for many rows.
+	isWorthIt := !s.hadOtherChanges || len(s.data) >= tablestream.BlockBytes
+	s.header.HasNewRows = s.header.HasNewRows && isWorthIt
+	s.addRecord(s.header, s.data)
+	s.data, s.hadOtherChanges = s.data[:0], !s.header.HasNewRows
 }
 
 // send adds a record without data, and has it written soon. No changes may wait.

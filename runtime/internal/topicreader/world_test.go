@@ -161,7 +161,10 @@ func (w *world) replicaOf(target string) (live replica) {
 			case follow.Apply:
 				for c, err := range r.All() {
 					must(w.t, err)
-					current.apply(r.Definition, c)
+					count := len(current.rows)
+					if current.apply(r.Definition, c); r.HasNewRows && len(current.rows) != count+1 {
+						w.t.Fatalf("the row %q is not new", c.Row)
+					}
 				}
 			}
 		}

@@ -179,7 +179,12 @@ func (t *replica) drop(ctx context.Context, r *tablestream.Record, cause string)
 
 // takeChanges takes the changes of a record, of which the last has a position.
 func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last tablestream.Position) error {
+	add := (*rowbuffer.Builder).AddChanges
 	mayNameLoadedRow := t.table.state.Mode != contract.History && t.writer.buffer.HasLoadedRows()
+	if _, canSpool := t.target.(contract.Spooler); canSpool && r.HasNewRows && t.cfg.Mode == contract.Mirror && t.writer.hidden == nil {
+		add, mayNameLoadedRow = (*rowbuffer.Builder).AddNewRows, false
+	}
+
 	// Only the stored state keeps late writers out, and says which numbers the loaded rows have.
 	followsRanges := t.table.stored.TakesRanges() && !t.table.state.TakesRanges()
 	if mayNameLoadedRow || followsRanges || t.writer.buffer.HasReceipts() && t.table.state.IsFollowing() {
@@ -191,7 +196,7 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last t
 		return err
 	}
 	if t.table.state.IsFollowing() {
-		if err := t.writer.fill(r, (*rowbuffer.Builder).AddChanges); err != nil {
+		if err := t.writer.fill(r, add); err != nil {
 			return err
 		}
 	}

@@ -125,13 +125,20 @@ func (enc *Encoder) clearRow() {
 
 // copyRow is like readRow, but faster. It may leave the source's columns out of values.
 func (enc *Encoder) copyRow(in *connectapi.Reader) {
-	if len(enc.Shape.SourceKey) > 0 { // other rows are hashed
-		if head, rest, isUsual := enc.whole.Append(enc.head[:0], in.Rest()); isUsual {
-			enc.head, enc.headColumns, enc.originals = head, len(enc.byID), enc.originals[:0]
-			clear(enc.values[enc.headColumns:])
-			in.Advance(in.Len() - len(rest))
-			return
-		}
+	if len(enc.Shape.SourceKey) > 0 {
+		enc.copyUnhashedRow(in)
+	} else {
+		enc.readRow(in)
+	}
+}
+
+// copyUnhashedRow is copyRow for a row that needs no hash.
+func (enc *Encoder) copyUnhashedRow(in *connectapi.Reader) {
+	if head, rest, isUsual := enc.whole.Append(enc.head[:0], in.Rest()); isUsual {
+		enc.head, enc.headColumns, enc.originals = head, len(enc.byID), enc.originals[:0]
+		clear(enc.values[enc.headColumns:])
+		in.Advance(in.Len() - len(rest))
+		return
 	}
 	enc.readRow(in)
 }
