@@ -27,7 +27,8 @@ type converter struct {
 	integerKey int  // the index of the key's column if that is one integer, or else -1
 	isNewRow   bool // see IsNewRow
 
-	recall recall
+	recall    recall
+	eventPass int // identifies its events in seenEvents; 0: they are not known
 }
 
 // Convert returns the changes for an event that the table has learned, without their positions. They are valid until the next call.

@@ -57,14 +57,14 @@ type recall struct {
 
 // Rewind is called before the topic is read from its start again.
 func (t *Table) Rewind() {
-	if t.recall.isNeeded {
+	if t.ClearEvents(); t.recall.isNeeded {
 		t.settings.recent.lastPass++
 		t.recall = recall{isNeeded: true, pass: t.settings.recent.lastPass}
 	}
 }
 
 // ForgetRows is called if that read is given up, since the rows that it has found are outdated.
-func (t *Table) ForgetRows() { t.recall.pass = 0 }
+func (t *Table) ForgetRows() { t.recall.pass, t.eventPass = 0, 0 }
 
 // completeRow fills in the unavailable values of a row if the targets can't. isNew says that they have no row with its key.
 func (t *Table) completeRow(e *Event, before, after *rules.Row, isNew bool) error {

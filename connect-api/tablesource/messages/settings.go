@@ -18,6 +18,7 @@ type Settings struct {
 	rules  *rules.Set
 	reader *table.Reader
 	recent recentRows
+	seen   seenEvents
 }
 
 // NewSettings compiles the rules of a configuration.

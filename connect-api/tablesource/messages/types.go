@@ -135,8 +135,9 @@ func throughText(from *table.Type, write func(dst, text []byte) ([]byte, error))
 		appendText = table.NewJSONEncoder(from, table.JSONOptions{EmbedsJSON: true}).Append
 	}
 
+	short := make([]byte, 0, 64) // a longer text is not kept
 	return func(dst []byte, v connectapi.Value) ([]byte, error) {
-		text, err := appendText(make([]byte, 0, 64), v)
+		text, err := appendText(short, v)
 		if err != nil {
 			return dst, err
 		}

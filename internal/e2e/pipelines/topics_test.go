@@ -177,7 +177,7 @@ func TestEventsInEachEncodingBecomeTablesInEachMode(t *testing.T) {
 		s.passBarrier(len(converters))
 		expectEqual(db, mirror)
 		for _, table := range db.tables() {
-			s.awaitIDs(soft, table.name+" WHERE _deleted", 2, 3)
+			s.awaitIDs(soft, table.name+" WHERE _is_deleted", 2, 3)
 			s.awaitIDs(history, table.name, 8, 38)
 		}
 		_, err := s.Client().ResyncPipeline(t.Context(), "shop", api.PipelineRequest{Targets: []string{"mirror", "soft"}})

@@ -38,11 +38,6 @@ type truncation struct {
 	Offset    int64 `json:"offset"`
 }
 
-// undoes reports whether a message came before the truncation, which may be nil.
-func (t *truncation) undoes(m *message) bool {
-	return t != nil && (m.Partition == t.Partition && m.Offset <= t.Offset || m.IsUndoneBy(&t.Stamp))
-}
-
 // input is a topic that has a table.
 type input struct {
 	inputState // without Cursors, which are in the partitions
@@ -266,4 +261,25 @@ func (in *input) decodeHead(ctx context.Context, p *partition) error {
 		in.stream.isDirty = true
 	}
 	return nil
+}
+
+func (in *input) isScattered(m *message) bool { return len(in.partitions) > 1 && m.IsScattered() }
+
+// isObsolete reports whether an event is a repeat, or came before the last truncation. It adds the event to its partition's trail.
+func (in *input) isObsolete(m *message, trail *messages.Trail) bool {
+	t := in.Truncation
+	if t != nil && m.Partition == t.Partition && m.Offset <= t.Offset {
+		return true
+	}
+
+	isUndone := t != nil && m.IsUndoneBy(&t.Stamp)
+	if m.IsTruncation() {
+		return isUndone || in.stream.replay != nil
+	}
+
+	isRepeat := trail.Follow(&m.Event)
+	if in.isScattered(m) {
+		isRepeat = in.table.HasSeen(&m.Event)
+	}
+	return isRepeat || isUndone
 }

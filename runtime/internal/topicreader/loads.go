@@ -1,6 +1,7 @@
 package topicreader
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -22,7 +23,8 @@ type loadRequest struct {
 
 // replay is a second read of a stream's topics.
 type replay struct {
-	generation int64 // of its load; 0: it only recalls unchanged TOAST values, and sends nothing
+	generation int64 // of its load; 0: it only reminds the tables of earlier events, and sends nothing
+	last       int64 // it reads only so many messages of each partition; 0: all
 	isComplete bool  // targets replace their tables by its rows
 }
 
@@ -90,7 +92,7 @@ func (s *stream) beginReplay(r replay) {
 		in.table.Rewind()
 		for _, p := range in.partitions {
 			p.live = p.cursor
-			in.seek(p, cursor{Next: p.start})
+			in.seek(p, cursor{Next: max(p.start, p.live.Next-cmp.Or(r.last, p.live.Next))})
 		}
 	}
 }

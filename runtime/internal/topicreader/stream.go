@@ -164,7 +164,11 @@ func (s *stream) take(in *input, p *partition) {
 		s.refuse(in, p, m.problem)
 		return
 	}
-	if in.table.HasEvents && (trail.Follow(&m.Event) || in.Truncation.undoes(m) || s.replay != nil && m.IsTruncation()) {
+	if in.isScattered(m) && !in.table.KnowsRecentEvents() {
+		s.beginReplay(replay{last: messages.RememberedEvents})
+		return
+	}
+	if in.table.HasEvents && in.isObsolete(m, &trail) {
 		p.cursor.Trail = trail
 		p.pop()
 		return
@@ -177,7 +181,7 @@ func (s *stream) take(in *input, p *partition) {
 		s.define()
 		return
 	case err == nil && m.IsTruncation():
-		s.truncate(in, p, trail)
+		s.truncate(in, p)
 		return
 	case err == nil:
 		changes, err = in.table.Convert(&m.Event)
@@ -230,7 +234,7 @@ func (s *stream) refuse(in *input, p *partition, problem error) {
 }
 
 // truncate takes a truncation. A partition that has had later events already is read again.
-func (s *stream) truncate(in *input, p *partition, trail messages.Trail) {
+func (s *stream) truncate(in *input, p *partition) {
 	m, isMerged := &p.head, len(s.inputs) > 1
 	t := &truncation{m.Stamp, m.Partition, m.Offset}
 	if why := s.whyPartial(); isMerged && why != "" {
@@ -239,7 +243,8 @@ func (s *stream) truncate(in *input, p *partition, trail messages.Trail) {
 	}
 
 	s.cut()
-	in.Truncation, p.cursor.Trail = t, trail
+	in.Truncation, p.cursor.Trail = t, messages.Trail{}
+	in.table.ClearEvents()
 	if p.pop(); isMerged {
 		s.requestLoad(nil, "the shard "+in.table.Name.String()+" was truncated")
 		return

@@ -130,6 +130,21 @@ func TestRepeatedEventsAreSkippedButNotThoseAfterAFailover(t *testing.T) {
 	w.expect("n:1", "n:2", "n:3")
 }
 
+func TestAnEventWithoutAKeyIsKnownInAnyPartition(t *testing.T) {
+	w := newWorld(t, 2, "")
+	first, lost, last := event(1, "c", "null", `{"n":1}`), event(2, "c", "null", `{"n":2}`), event(3, "c", "null", `{"n":1}`)
+	w.put(0, "", first, last)
+	w.catchUp()
+	w.restart()
+
+	w.put(1, "", first, last)
+	w.put(0, "", lost)
+
+	w.expect("n:1", "n:1", "n:2")
+	w.catchUp(resync)
+	w.expect("n:1", "n:1", "n:2")
+}
+
 func TestALateTruncationKeepsTheRowsAfterIt(t *testing.T) {
 	w := newWorld(t, 3, "")
 	w.put(1, `{"id":1}`, event(1, "c", "null", `{"id":1}`))
