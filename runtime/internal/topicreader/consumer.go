@@ -55,6 +55,7 @@ func (c *consumer) reopen() (err error) {
 
 	c.client, err = c.task.cluster.Raw("topics-reader-"+c.task.Connector,
 		kgo.ConsumePartitions(offsets),
+		c.task.cluster.PooledRecords(),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords(), // the last record may be one

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -123,7 +124,10 @@ func (k *Task) deadLetterOf(r *kgo.Record, problem error) *kgo.Record {
 	if k.Settings.HidesAnything() || sizeOf(r) > maxCopiedBytes {
 		letter.Value = fmt.Appendf(nil, `{"topic":%q,"partition":%d,"offset":%d}`, r.Topic, r.Partition, r.Offset)
 	} else {
-		letter.Key, letter.Value, letter.Headers = r.Key, r.Value, slices.Clone(r.Headers)
+		letter.Key, letter.Value = slices.Clone(r.Key), slices.Clone(r.Value)
+		for _, h := range r.Headers {
+			letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: strings.Clone(h.Key), Value: slices.Clone(h.Value)})
+		}
 		add("connector.name", k.Connector)
 		add("exception.message", fmt.Sprintf("%.1000s", problem))
 	}

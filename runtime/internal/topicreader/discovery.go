@@ -311,7 +311,7 @@ func (k *Task) warnOfTopics(listings map[string]*listing) {
 	var tables []*messages.Table
 	for topic, in := range k.inputs {
 		if tables = append(tables, in.table); !in.isListed && k.Spec.Selects(k.Settings.Patterns, topic) {
-			missing = append(missing, fmt.Sprintf("topic %s is gone or can't be read, and its table keeps its rows", topic))
+			unread = append(unread, fmt.Sprintf("topic %s is gone or can't be read, and its table keeps its rows", topic))
 		}
 	}
 	for topic, u := range k.unused {
@@ -325,7 +325,7 @@ func (k *Task) warnOfTopics(listings map[string]*listing) {
 		}
 	}
 
-	k.warn(codeTopicsMissing, missing)
+	k.warn(codeUnmatched, missing)
 	k.warn(tablestream.CodeNotReplicated, unread)
 	k.warn(tablestream.CodeRuleUnmatched, unmatched)
 }

@@ -87,10 +87,11 @@ func (p *partition) add(from kgo.FetchPartition) {
 	p.queue, p.queuedBytes, p.fetched = append(p.queue, f), p.queuedBytes+f.bytes, f.records[len(f.records)-1].Offset+1
 }
 
-// pop passes the first message.
+// pop passes the first message. The memory of its record is reused.
 func (p *partition) pop() {
 	f := &p.queue[0]
 	p.cursor.Next, p.head.record = f.records[0].Offset+1, nil
+	f.records[0].Recycle()
 	if f.records = f.records[1:]; len(f.records) == 0 {
 		p.queuedBytes -= f.bytes
 		p.queue[0], p.queue = fetched{}, p.queue[1:]

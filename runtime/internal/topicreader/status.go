@@ -21,7 +21,7 @@ const (
 	codeDeadLettered  = "records-dead-lettered"
 	codeResyncRefused = "resync-refused"
 	codeTopicsDenied  = "topics-denied"
-	codeTopicsMissing = "topics-missing"
+	codeUnmatched     = "pattern-unmatched"
 )
 
 // reporter keeps what the runtime asks a running task. It is safe for concurrent use.
