@@ -2308,6 +2308,9 @@ components:
           properties:
             url: {type: string, description: Its parts may be references to secrets}
             replica_identity: {type: string}
+            connector: {type: object, additionalProperties: {type: string}, description: A source connector in the place of url}
+            schema_registry: {type: string}
+            dead_letter_topic: {type: string}
             changes: {enum: [log, poll]}
             every: {type: string, description: The time between two rounds of polling}
             compare_every: {type: string}

@@ -113,7 +113,8 @@ func (e *environment) isInternalTopic(topic string) bool {
 	return slices.Contains(e.cfg.InternalTopics, topic) || topic == store.Topic() || topic == store.RequestTopic()
 }
 
-// OpenTopicPlanner returns the session that makes the plan of a source which reads topics. Its configuration may hold references.
+// OpenTopicPlanner returns the session that makes the plan of a source which reads topics. Its configuration may hold
+// references.
 func (e *environment) OpenTopicPlanner(connector string, config map[string]string) (connectapi.Scanner, error) {
 	resolved, err := e.resolve(config)
 	if err != nil {

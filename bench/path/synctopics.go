@@ -15,8 +15,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// topicsSection compares a pipeline from an Avro topic into Iceberg with the Iceberg sink on the same topic. Each time runs from
-// the request that creates the contestant until its last commit.
+// topicsSection compares a pipeline from an Avro topic into Iceberg with the Iceberg sink on the same topic. Each time
+// runs from the request that creates the contestant until its last commit.
 func topicsSection(rows, rounds int) error {
 	mysql, err := startMySQLWithOrders(rows)
 	if err != nil {
@@ -69,7 +69,8 @@ func (c topicCase) topic() string { return c.name + ".shop.orders" }
 
 func (s *server) fillTopic(mysql *testenv.MySQL, c topicCase) error {
 	const metric = "penstock_source_records_written_total"
-	if err := s.create(c.name, sourceConfig(mysql, "orders"), c.transforms, avro, map[string]string{"topic.prefix": c.name}); err != nil {
+	err := s.create(c.name, sourceConfig(mysql, "orders"), c.transforms, avro, map[string]string{"topic.prefix": c.name})
+	if err != nil {
 		return err
 	}
 	if err := s.awaitMetric(metric, c.name, c.rows); err != nil {

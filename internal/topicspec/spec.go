@@ -78,8 +78,8 @@ func (s Spec) String() string {
 // ConnectorPrefix returns the text with which the topics of a pipeline's source connector begin.
 func ConnectorPrefix(prefix string) string { return prefix + ".source." }
 
-// ofPipeline matches the topics that any pipeline keeps for itself. Those of source connectors are missing, since a name such as
-// shop.production.source.orders may be a user's.
+// ofPipeline matches the topics that any pipeline keeps for itself. Those of source connectors are missing, since a
+// name such as shop.production.source.orders may be a user's.
 var ofPipeline = regexp.MustCompile(
 	`^[\w-]+\.[a-z2-7]{10}(-signal|\.(replica-state|events-state\..+|table\.[\w-]*\..+|keys\..+\.table\..+))$`)
 
@@ -95,8 +95,8 @@ func (s Spec) Selects(patterns []string, topic string) bool {
 	return !isOwn && !isInternal && slices.ContainsFunc(patterns, matches)
 }
 
-// Select returns those of a cluster's topics that the source reads, sorted. It also leaves out all topics with the prefix of another
-// pipeline, which it knows by that pipeline's state topic.
+// Select returns those of a cluster's topics that the source reads, sorted. It also leaves out all topics with the
+// prefix of another pipeline, which it knows by that pipeline's state topic.
 func (s Spec) Select(patterns, topics []string) (selected []string) {
 	var prefixes []string
 	for _, topic := range topics {

@@ -12,8 +12,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
-// Detector decodes keys or values whose format is not known beforehand: JSON with or without its schema, and all formats of a
-// schema registry. It is used by one goroutine.
+// Detector decodes keys or values whose format is not known beforehand: JSON with or without its schema, and all
+// formats of a schema registry. It is used by one goroutine.
 type Detector struct {
 	json       *jsonConverter
 	registered map[schemas.Type]*registeredConverter
@@ -44,7 +44,8 @@ func NewDetector(options Options, cfg map[string]string) (*Detector, error) {
 	return d, nil
 }
 
-// IsRegistered reports whether data refers to a schema in a registry. No schema has the id 0, with which a small Long begins.
+// IsRegistered reports whether data refers to a schema in a registry. No schema has the id 0, with which a small Long
+// begins.
 func (d *Detector) IsRegistered(record *kgo.Record, data []byte) bool {
 	id, _, err := d.lookup.headers.find(record, data)
 	return err == nil && id != schemaID{}

@@ -31,8 +31,8 @@ type converter struct {
 	eventPass int // identifies its events in seenEvents; 0: they are not known
 }
 
-// Convert returns the changes for an event that the table has learned, without their positions. They are valid until the next call.
-// It may return [ErrNeedsRecall].
+// Convert returns the changes for an event that the table has learned, without their positions. They are valid until
+// the next call. It may return [ErrNeedsRecall].
 func (t *Table) Convert(e *Event) ([]tablestream.Change, error) {
 	p := t.projection
 	before, after, err := t.rowsOf(e)
@@ -82,7 +82,8 @@ func (t *Table) Convert(e *Event) ([]tablestream.Change, error) {
 // IsNewRow reports whether the last changes of Convert are as [tablestream.Header.HasNewRows] says.
 func (t *Table) IsNewRow() bool { return t.isNewRow }
 
-// noteKey reports whether no earlier row can have had the key of a row. Snapshots and counters give their keys in ascending order.
+// noteKey reports whether no earlier row can have had the key of a row. Snapshots and counters give their keys in
+// ascending order.
 func (t *Table) noteKey(row *rules.Row) (isNew bool) {
 	if t.integerKey < 0 {
 		return !t.IsOrdered()
@@ -105,7 +106,8 @@ func (t *Table) useProjection(p *rules.Projection) {
 	}
 }
 
-// rowsOf returns the row that an event removes or replaces, as far as it is needed, and the row that it writes. Either may be nil.
+// rowsOf returns the row that an event removes or replaces, as far as it is needed, and the row that it writes. Either
+// may be nil.
 func (t *Table) rowsOf(e *Event) (before, after *rules.Row, err error) {
 	hasKey := len(t.Key) > 0
 	switch {

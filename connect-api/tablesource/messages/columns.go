@@ -22,7 +22,7 @@ type Table struct {
 	Described tablestream.Name `json:"described,omitzero"` // the table that they name
 	EventKey  []string         `json:"event_key,omitempty"`
 
-	// NeedsOldEvents says that a row is not all in the last message with its key, so that compaction loses values.
+	// NeedsOldEvents is true if an event has lacked unchanged TOAST values, which compaction would lose.
 	NeedsOldEvents bool `json:"needs_old_events,omitempty"`
 
 	// HighestKey is at least the highest key of all rows so far, if the key is one integer.
@@ -99,8 +99,8 @@ func newColumn(name string, schema *connectapi.Schema) rules.Column {
 	return rules.Column{Column: tablestream.Column{ID: name, Name: name, Schema: tablestream.Schema{Schema: schema}}}
 }
 
-// fieldOf returns the name of the field whose values a column has. If the column has another name, the field's is its former name,
-// so that the same masks apply.
+// fieldOf returns the name of the field whose values a column has. If the column has another name, the field's is its
+// former name, so that the same masks apply.
 func fieldOf(c *rules.Column) string {
 	if len(c.FormerNames) > 0 {
 		return c.FormerNames[0]
@@ -116,8 +116,9 @@ func (t *Table) firstField() int {
 	return placeColumns
 }
 
-// Learn gives the table the columns that an event needs, and reports whether the stream has to be defined again. canRebuild reports
-// whether the topic can be read again, so that a column may get a type to which targets can't change it in place.
+// Learn adds or widens the columns that an event needs, and reports whether the stream has to be defined again.
+// canRebuild reports whether the topic can be read again, so that a column may get a type to which targets can't change
+// it in place.
 func (t *Table) Learn(e *Event, canRebuild func() bool) (isChanged bool, err error) {
 	switch o := &e.origin; {
 	case e.isTombstone():
@@ -148,7 +149,7 @@ func (t *Table) Learn(e *Event, canRebuild func() bool) (isChanged bool, err err
 	return isChanged, nil
 }
 
-// checkKey takes the table's key from its first event, and returns an error if a later one has another.
+// checkKey returns an error if an event has another key than the table. The first event sets the table's key.
 func (t *Table) checkKey(e *Event) error {
 	schema := e.key.Schema()
 	if !t.HasEvents || len(t.rule.Key) > 0 || schema == t.checkedKey && schema != nil && !e.key.IsNull() {
@@ -252,7 +253,8 @@ func (g *growth) add(f connectapi.Field) error {
 	return g.addOtherType(f.Name, &g.columns[own[0]].Schema, wanted)
 }
 
-// addOtherType makes room for values that a column can't get in place. One stray text in JSON does not turn all numbers into texts.
+// addOtherType makes room for values that a column can't get in place. One stray text in JSON does not turn all numbers
+// into texts.
 func (g *growth) addOtherType(field string, column *tablestream.Schema, wanted *connectapi.Schema) error {
 	from, to := table.TypeOf(column.Schema), table.TypeOf(wanted)
 	isStray := g.event.isInferred && !g.HasEvents && join(column.Schema, wanted) == textSchema
@@ -315,8 +317,8 @@ func (t *Table) conditionf(code, column, format string, args ...any) connectapi.
 	}
 }
 
-// checkHidden returns an obstacle if a hidden column may have been renamed. Plain JSON often leaves members out, and so may the old
-// row of an event. There, a hidden column only counts as missing if the message also brings a new one.
+// checkHidden returns an obstacle if a hidden column may have been renamed. Plain JSON often leaves members out, and so
+// may the old row of an event. There, a hidden column only counts as missing if the message also brings a new one.
 func (g *growth) checkHidden(row *connectapi.Schema) error {
 	t, e := g.Table, g.event
 	mayOmit := e.isInferred && (!t.HasEvents || e.op == table.Delete || row != e.row.Schema())

@@ -83,8 +83,8 @@ func (p *Parser) wrap(e *Event) (err error) {
 // ErrNoTable means that a topic has Debezium's records about itself.
 var ErrNoTable = errors.New("it has Debezium's heartbeats, transactions, schema changes or logical messages, and no rows")
 
-// NewTable returns the table of a topic, from some of its first events. The table has no columns yet. Unless the events name their
-// table, it is named after topicName.
+// NewTable returns the table of a topic, from some of its first events. The table has no columns yet. Unless the events
+// name their table, it is named after topicName.
 func (s *Settings) NewTable(topicName string, sample []*Event) (*Table, error) {
 	t := &Table{Topic: sample[0].Topic, ShownTopic: topicName}
 	t.Name = NameOfTopic(topicName)

@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
-// layout says how the structs of one schema become rows of a table.
+// layout maps the fields of one struct schema to the columns of a table.
 type layout struct {
 	schema    *connectapi.Schema
 	cells     []cell // for the columns from Table.firstField on
@@ -101,7 +101,8 @@ func (t *Table) encode(row *rules.Row, e *Event, v connectapi.Value) error {
 		switch {
 		case c.field < 0:
 			data = connectapi.AppendNull(data)
-		case mayLackValues && (t.settings.reader.IsPlaceholder(values[c.field]) || slices.Contains(e.Unavailable, fields[c.field].Name)):
+		case mayLackValues && (t.settings.reader.IsPlaceholder(values[c.field]) ||
+			slices.Contains(e.Unavailable, fields[c.field].Name)):
 			data, row.Unavailable = connectapi.AppendNull(data), append(row.Unavailable, len(ends))
 		case values[c.field].IsNull():
 			data = connectapi.AppendNull(data)

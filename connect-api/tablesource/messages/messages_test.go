@@ -24,7 +24,8 @@ func TestAJoinedColumnKeepsTheValuesOfBothTypes(t *testing.T) {
 	}
 	samples := map[*connectapi.Schema]any{
 		connectapi.Int16Schema: -7, connectapi.Int64Schema: 1 << 40, connectapi.Float32Schema: float32(1.5),
-		connectapi.Float64Schema: 0.1, connectapi.BooleanSchema: true, connectapi.StringSchema: "a", connectapi.BytesSchema: []byte{0},
+		connectapi.Float64Schema: 0.1, connectapi.BooleanSchema: true, connectapi.StringSchema: "a",
+		connectapi.BytesSchema: []byte{0},
 
 		decimal("6", 2): connectapi.Decimal{Unscaled: big.NewInt(-125), Scale: 2},
 		decimal("5", 4): connectapi.Decimal{Unscaled: big.NewInt(1), Scale: 4},
@@ -120,7 +121,8 @@ func TestRandomJSONGivesWellFormedRowsWithoutHiddenValues(t *testing.T) {
 			var e Event
 			value := pick(object(), object(), "7", "")
 			if own.HasEvents {
-				value = fmt.Sprintf(`{"op":%q,"source":{},"before":%s,"after":%s}`, pick("c", "u", "d", "r", "x"), pick("null", object()), object())
+				value = fmt.Sprintf(`{"op":%q,"source":{},"before":%s,"after":%s}`, pick("c", "u", "d", "r", "x"),
+					pick("null", object()), object())
 			}
 			e.Key = connectapi.NewValue(nil, append([]byte(nil), pick("", `{"id":1,"pin":"SECRET"}`, `"7"`)...))
 			e.Value = connectapi.NewValue(nil, append([]byte(nil), value...))

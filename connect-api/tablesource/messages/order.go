@@ -15,10 +15,11 @@ import (
 // After a crash, Debezium sends its last events again. They would be wrong in a history and in a table without a key. And a
 // truncation is in only one partition, so the events of the others have to be placed before or after it.
 //
-// Both need the position of an event in its binlog or WAL. But positions go back after a failover, and dropping a new event would be
-// worse than repeating an old one. So an event only counts as earlier if its position and its time both say so.
+// Both need the position of an event in its binlog or WAL. But positions go back after a failover, and dropping a new
+// event would be worse than repeating an old one. So an event only counts as earlier if its position and its time both
+// say so.
 
-// Stamp says when an event has happened.
+// Stamp is the position and the time of an event.
 type Stamp struct {
 	Position [4]uint64 `json:"position,omitzero"` // zero if it is not known; several events may have the same
 	Micros   int64     `json:"us,omitempty"`      // the time in the database
@@ -50,7 +51,8 @@ func (e *Event) IsUndoneBy(truncation *Stamp) bool {
 	return e.Stamp.Precedes(truncation)
 }
 
-// ComesBefore reports whether an event is applied before one in another partition. When a key changes, the delete comes first.
+// ComesBefore reports whether an event is applied before one in another partition. When a key changes, the delete comes
+// first.
 func (e *Event) ComesBefore(other *Event) bool {
 	order := cmp.Compare(e.Stamp.Sent, other.Stamp.Sent)
 	if e.Stamp.hasPosition() && other.Stamp.hasPosition() {

@@ -9,9 +9,10 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
-// Debezium leaves unchanged TOAST values out of an update, and targets keep the values that they have. That is not enough if the
-// key has changed, or if a rule or a target needs whole rows. No database can be asked, but an earlier event has the value. So at
-// the first such update, a table reads its topic again, and from then on it remembers its recent rows.
+// Debezium leaves unchanged TOAST values out of an update, and targets keep the values that they have. That is not
+// enough if the key has changed, or if a rule or a target needs whole rows. No database can be asked, but an earlier
+// event has the value. So at the first such update, a table reads its topic again, and from then on it remembers its
+// recent rows.
 
 // ErrNeedsRecall means that the table has to convert the earlier events of its topic first, after [Table.Rewind].
 var ErrNeedsRecall = errors.New("the event lacks values that earlier events have")
@@ -42,7 +43,11 @@ func (r *recentRows) put(key recentKey, row *rules.Row) {
 		r.bytes += overhead + len(key.key) + 8*len(row.Ends)
 	}
 
-	r.newer[key] = &rules.Row{Data: slices.Clone(row.Data), Ends: slices.Clone(row.Ends), Unavailable: slices.Clone(row.Unavailable)}
+	r.newer[key] = &rules.Row{
+		Data:        slices.Clone(row.Data),
+		Ends:        slices.Clone(row.Ends),
+		Unavailable: slices.Clone(row.Unavailable),
+	}
 	r.bytes += len(row.Data)
 }
 
@@ -70,7 +75,8 @@ func (t *Table) ForgetRows() { t.recall.pass, t.eventPass = 0, 0 }
 func (t *Table) completeRow(e *Event, before, after *rules.Row, isNew bool) error {
 	r, p := &t.recall, t.projection
 	lacksValues := after != nil && len(after.Unavailable) > 0
-	needsValues := lacksValues && (p.NeedsWholeRows() || (isNew || t.settings.NeedsWholeRows) && p.AppendUnavailable(nil, after) != nil)
+	targetLacksValues := lacksValues && (isNew || t.settings.NeedsWholeRows) && p.AppendUnavailable(nil, after) != nil
+	needsValues := targetLacksValues || lacksValues && p.NeedsWholeRows()
 	t.NeedsOldEvents = t.NeedsOldEvents || lacksValues
 
 	if r.pass == 0 {

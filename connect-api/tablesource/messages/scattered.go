@@ -6,8 +6,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
-// An event without a key goes to any partition, so its repeat may be in another one, where no [Trail] knows it. And a lower position
-// does not prove a repeat there, since the crash may have lost one partition's batch. So such events are remembered one by one.
+// An event without a key goes to any partition, so its repeat may be in another one, where no [Trail] knows it. And a
+// lower position does not prove a repeat there, since the crash may have lost one partition's batch. So such events are
+// remembered one by one.
 
 // RememberedEvents is how many events without a key a source remembers at least.
 const RememberedEvents = 200_000

@@ -55,7 +55,8 @@ func forRules(tables []*Table) (inner []*rules.Table) {
 	return inner
 }
 
-// Obstacle is an error that pauses a table even if there is a dead letter topic, since the later messages would have it too.
+// Obstacle is an error that pauses a table even if there is a dead letter topic, since the later messages would have it
+// too.
 type Obstacle struct {
 	error
 

@@ -21,8 +21,9 @@ type Stream struct {
 	isEditApproved bool
 }
 
-// Define applies the rules to the tables. If the targets can't follow in place, it returns why they need a load. If whyPartial then
-// says why the topics can't give them all rows, it returns an [Obstacle] instead, and keeps the last definition.
+// Define applies the rules to the tables. If the targets can't follow in place, it returns why they need a load. If
+// whyPartial then says why the topics can't give them all rows, it returns an [Obstacle] instead, and keeps the last
+// definition.
 func (s *Stream) Define(settings *Settings, whyPartial string) (whyLoad string, _ error) {
 	result := settings.rules.Apply(s.Name, forRules(s.Tables))
 	d := result.Definition
@@ -52,8 +53,9 @@ func (s *Stream) Define(settings *Settings, whyPartial string) (whyLoad string, 
 	case isEdited && whyPartial == "":
 		whyLoad = "its rule was edited"
 	case isEdited && !s.isEditApproved:
-		return "", obstaclef(func() { s.isEditApproved = true }, "the rule of table %s was edited, but the table is not replaced, "+
-			"since %s. Resume it to apply the rule only to new messages", s.Name, whyPartial)
+		return "", obstaclef(func() { s.isEditApproved = true },
+			"the rule of table %s was edited, but the table is not replaced, "+
+				"since %s. Resume it to apply the rule only to new messages", s.Name, whyPartial)
 	}
 
 	if d.Epoch, d.IsOnlyCopy = rand.Text()[:16], true; whyLoad == "" {

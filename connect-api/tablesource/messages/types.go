@@ -18,8 +18,9 @@ var (
 	jsonSchema = connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").Optional().MustBuild()
 )
 
-// columnSchemaOf returns the schema of a new column for a field. It leaves out what would make a harmless change of the field look
-// like another type, such as its default and its length. Nested records become JSON, since no target can alter them in place.
+// columnSchemaOf returns the schema of a new column for a field. It leaves out what would make a harmless change of the
+// field look like another type, such as its default and its length. Nested records become JSON, since no target can
+// alter them in place.
 func columnSchemaOf(t *table.Type) *connectapi.Schema {
 	switch {
 	case t.Kind == table.JSON, t.Contains(func(inner *table.Type) bool { return inner.Kind == table.Struct }):
@@ -98,8 +99,8 @@ func widensInPlace(from, to *connectapi.Schema) bool {
 
 var errMisfit = errors.New("the value does not fit")
 
-// conversionOf returns the function that appends a value of one type as a field of another, which join has returned. It returns nil
-// if both types have the same encoding.
+// conversionOf returns the function that appends a value of one type as a field of another, which join has returned. It
+// returns nil if both types have the same encoding.
 func conversionOf(from, to *table.Type) table.AppendFunc {
 	switch {
 	case from.IsText() && to.IsText():

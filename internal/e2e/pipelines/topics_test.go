@@ -76,7 +76,8 @@ func TestATableFromATopicIsNeverReplacedByLess(t *testing.T) {
 	}
 
 	put(`{"id":1}`, `{"id":2,"page":{"path":"/"}}`)
-	if plan, err := s.Client().PlanPipeline(ctx, s.file); err != nil || len(plan.Tables) != 1 || len(plan.Problems)+len(plan.Warnings) > 0 {
+	if plan, err := s.Client().PlanPipeline(ctx, s.file); err != nil || len(plan.Tables) != 1 ||
+		len(plan.Problems)+len(plan.Warnings) > 0 {
 		t.Fatalf("the plan is %+v: %v", plan, err)
 	}
 	s.apply()
@@ -132,7 +133,11 @@ func TestAnyConnectorIsASource(t *testing.T) {
 	must(t, os.WriteFile(path, []byte("1\n2\n"), 0o600))
 	connector := map[string]string{"connector.class": "file-source", "file": path, "topic": "lines"}
 	s := startTopicServer(t, api.PipelineSource{Connector: connector}, "file")
-	s.file.Tables = []api.TableRule{{Match: "lines", Add: map[string]string{"id": "int(row.value)"}, Exclude: []string{"value"}}}
+	s.file.Tables = []api.TableRule{{
+		Match:   "lines",
+		Add:     map[string]string{"id": "int(row.value)"},
+		Exclude: []string{"value"},
+	}}
 	target := s.addSQLite("copy", "")
 
 	if plan, err := s.Client().PlanPipeline(t.Context(), s.file); !strings.Contains(fmt.Sprint(plan.Warnings), "rest in") {
@@ -144,7 +149,8 @@ func TestAnyConnectorIsASource(t *testing.T) {
 
 	result, err := s.Client().DeletePipeline(t.Context(), "shop", api.PipelineRequest{})
 	left, _ := kadm.NewClient(s.kafkaClient()).ListTopics(t.Context())
-	if err != nil || result.Warnings != nil || slices.ContainsFunc(left.Names(), func(name string) bool { return strings.HasPrefix(name, "shop") }) {
+	if err != nil || result.Warnings != nil || slices.ContainsFunc(left.Names(),
+		func(name string) bool { return strings.HasPrefix(name, "shop") }) {
 		t.Errorf("the topics %q are left, with %+v: %v", left.Names(), result, err)
 	}
 }
@@ -169,7 +175,8 @@ func TestEventsInEachEncodingBecomeTablesInEachMode(t *testing.T) {
 	s.passBarrier(len(converters))
 
 	for _, table := range db.tables() {
-		db.exec(strings.ReplaceAll("DELETE FROM @ WHERE id = 1; ALTER TABLE @ ADD extra INT; UPDATE @ SET id = 20, extra = 0 WHERE id = 2",
+		db.exec(strings.ReplaceAll("DELETE FROM @ WHERE id = 1; ALTER TABLE @ ADD extra INT; "+
+			"UPDATE @ SET id = 20, extra = 0 WHERE id = 2",
 			"@", table.name))
 		s.awaitIDs(history, table.name, 8, 38)
 	}

@@ -74,7 +74,8 @@ func (m *model) stepWithEvents() {
 	case n < 94:
 		m.try("ALTER TABLE %s ADD %s %s", t.name, m.name("c"), m.dataType())
 	case strings.Contains(c.dataType, "int"):
-		m.try(m.db.either("ALTER TABLE %s MODIFY %s %s", "ALTER TABLE %s ALTER %s TYPE %s"), t.name, c.name, pick(m, "BIGINT", "DECIMAL(22,2)"))
+		m.try(m.db.either("ALTER TABLE %s MODIFY %s %s", "ALTER TABLE %s ALTER %s TYPE %s"), t.name, c.name,
+			pick(m, "BIGINT", "DECIMAL(22,2)"))
 	}
 }
 
@@ -115,7 +116,8 @@ func runDebeziumModel(m *model, broker string, connect *testenv.JavaConnect) {
 
 	awaitMark(0)
 	awaitMark(1)
-	p := newPipelineOf(t, "kafka://"+broker+"?topics="+db.name+"*", "events", newTarget(t, iceberg), newTarget(t, postgres), newTarget(t, parquet))
+	p := newPipelineOf(t, "kafka://"+broker+"?topics="+db.name+"*", "events", newTarget(t, iceberg),
+		newTarget(t, postgres), newTarget(t, parquet))
 	p.once()
 	expectEqual(db, p.targets...)
 
@@ -172,7 +174,8 @@ func TestDebeziumsJarsGiveTheTablesOfANativePipeline(t *testing.T) {
 	}
 }
 
-// expectEventsOfJar fails the test unless the connector's events have the version of Debezium's jar, and no native source runs.
+// expectEventsOfJar fails the test unless the connector's events have the version of Debezium's jar, and no native
+// source runs.
 func (s *server) expectEventsOfJar() {
 	listed, err := kadm.NewClient(s.kafkaClient()).ListTopics(s.t.Context())
 	must(s.t, err)
@@ -186,7 +189,8 @@ func (s *server) expectEventsOfJar() {
 		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		commands += string(command) + "\n"
 	}
-	isNative := strings.Contains(commands, "penstock-connector-mysql") || strings.Contains(commands, "penstock-connector-postgres")
+	isNative := strings.Contains(commands, "penstock-connector-mysql") ||
+		strings.Contains(commands, "penstock-connector-postgres")
 	if isNative || !strings.Contains(commands, "java") || !strings.Contains(string(event), `"version":"`+debeziumRelease+`"`) {
 		s.t.Errorf("the jar has not run. The plugins are %q, and an event is %s", commands, event)
 	}

@@ -106,8 +106,8 @@ func (c *consumer) poll(ctx context.Context) (failure error) {
 	return failure
 }
 
-// add queues fetched messages. A new client skips expired offsets without an error, so if its first message comes later than
-// expected, the start of the partition is listed again before that message is taken.
+// add queues fetched messages. A new client skips expired offsets without an error, so if its first message comes later
+// than expected, the start of the partition is listed again before that message is taken.
 func (c *consumer) add(p *partition, from kgo.FetchPartition) {
 	if p.hasNewClient && len(from.Records) > 0 {
 		if p.hasNewClient = false; from.Records[0].Offset > p.fetched {

@@ -28,7 +28,8 @@ type message struct {
 	memory  []byte // of the decoded key and value
 }
 
-// decode sets a message from a record. It returns an error only if the schema registry fails, which is not the message's fault.
+// decode sets a message from a record. It returns an error only if the schema registry fails, which is not the
+// message's fault.
 func (k *Task) decode(ctx context.Context, parser *messages.Parser, r *kgo.Record, m *message) (err error) {
 	m.record, m.Unavailable = r, nil
 	m.Topic, m.Partition, m.Offset, m.Time = r.Topic, r.Partition, r.Offset, r.Timestamp
@@ -92,7 +93,8 @@ func (k *Task) decodeKey(ctx context.Context, r *kgo.Record) (connectapi.Value, 
 		return connectapi.Value{}, nil
 	}
 
-	if r.Key[0] == '{' || r.Key[0] == '"' || k.Keys.IsRegistered(r, r.Key) && (r.Value == nil || k.Values.IsRegistered(r, r.Value)) {
+	isRegistered := k.Keys.IsRegistered(r, r.Key) && (r.Value == nil || k.Values.IsRegistered(r, r.Value))
+	if isRegistered || r.Key[0] == '{' || r.Key[0] == '"' {
 		if key, err := k.Keys.Decode(ctx, r, r.Key); err == nil || isOfRegistry(err) {
 			return key, err
 		}
@@ -105,14 +107,16 @@ func (k *Task) decodeKey(ctx context.Context, r *kgo.Record) (connectapi.Value, 
 
 // explain returns the cause of a pause at a message.
 func explain(r *kgo.Record, problem error) error {
-	err := fmt.Errorf("the message at offset %d in partition %d of topic %s can't be read: %w", r.Offset, r.Partition, r.Topic, problem)
+	err := fmt.Errorf("the message at offset %d in partition %d of topic %s can't be read: %w", r.Offset, r.Partition,
+		r.Topic, problem)
 	if messages.IsObstacle(problem) {
 		return err
 	}
 	return fmt.Errorf("%w. To go on without such messages, set source.dead_letter_topic", err)
 }
 
-// deadLetterOf returns the record for the dead letter topic. It only names the message if the rules hide anything, or if it is large.
+// deadLetterOf returns the record for the dead letter topic. It only names the message if the rules hide anything, or
+// if it is large.
 func (k *Task) deadLetterOf(r *kgo.Record, problem error) *kgo.Record {
 	const maxCopiedBytes = 900 << 10 // a topic takes 1 MB by default
 

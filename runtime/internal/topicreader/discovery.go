@@ -56,14 +56,17 @@ func (k *Task) refresh(ctx context.Context) error {
 	began := time.Now()
 	listings, err := k.listWithRetries(ctx)
 	if err != nil {
-		return connectapi.NotConnectedError(fmt.Errorf("listing the topics: %w. Check the source's URL and its security settings", err))
+		return connectapi.NotConnectedError(
+			fmt.Errorf("listing the topics: %w. Check the source's URL and its security settings", err))
 	}
 	k.refreshAt = time.Now().Add(max(refreshInterval, min(20*time.Since(began), time.Minute)))
 
 	for topic, in := range k.inputs {
 		in.follow(listings[topic])
 	}
-	maps.DeleteFunc(k.unused, func(topic string, u *leftOut) bool { return listings[topic] == nil || listings[topic].id != u.id })
+	maps.DeleteFunc(k.unused, func(topic string, u *leftOut) bool {
+		return listings[topic] == nil || listings[topic].id != u.id
+	})
 	for _, topic := range slices.Sorted(maps.Keys(listings)) {
 		if k.inputs[topic] == nil && !k.isOutput(topic) {
 			if err := k.discover(ctx, topic, listings[topic]); err != nil {
@@ -129,7 +132,12 @@ func (k *Task) list(ctx context.Context) (map[string]*listing, error) {
 	for _, topic := range names {
 		l := &listing{id: kafka.TopicID(details[topic].ID)}
 		for i := range int32(min(len(starts[topic]), len(ends[topic]))) {
-			l.parts = append(l.parts, kafka.TopicPart{Topic: topic, Partition: i, Start: starts[topic][i].Offset, End: ends[topic][i].Offset})
+			l.parts = append(l.parts, kafka.TopicPart{
+				Topic:     topic,
+				Partition: i,
+				Start:     starts[topic][i].Offset,
+				End:       ends[topic][i].Offset,
+			})
 		}
 		listings[topic] = l
 	}
@@ -185,7 +193,8 @@ func (k *Task) discover(ctx context.Context, topic string, l *listing) error {
 		u.reason, u.isFinal = "it is a table stream", true
 		return nil
 	case k.Spec.DeadLetterTopic != "":
-		u.reason, u.isWarning = fmt.Sprintf("none of its messages can be read, so they wait for one that can: %.500s", unreadable.problem), true
+		u.reason = fmt.Sprintf("none of its messages can be read, so they wait for one that can: %.500s", unreadable.problem)
+		u.isWarning = true
 		return nil
 	default:
 		u.reason = fmt.Sprintf("%.900s. To store messages as they are, add format=text or format=bytes to the URL",
@@ -213,7 +222,8 @@ func (k *Task) adopt(t *messages.Table, sample []*messages.Event, u *leftOut) {
 	}
 	for _, other := range k.inputs {
 		if other.table.Name == t.Name {
-			u.reason = fmt.Sprintf("topic %s has the table %s too. Read one of the two in another pipeline", other.table.Topic, t.Name)
+			u.reason = fmt.Sprintf("topic %s has the table %s too. Read one of the two in another pipeline", other.table.Topic,
+				t.Name)
 			u.name, u.isPaused = tablestream.Name{Namespace: "topics", Table: t.ShownTopic}, true
 			return
 		}
@@ -259,9 +269,11 @@ func (k *Task) adopt(t *messages.Table, sample []*messages.Event, u *leftOut) {
 
 var errEnough = errors.New("the sample is complete")
 
-// sample returns the first events of a topic's partitions in the order of their times, without tombstones, and the first message that
-// can't be read.
-func (k *Task) sample(ctx context.Context, topic string, l *listing) (events []*messages.Event, unreadable *message, _ error) {
+// sample returns the first events of a topic's partitions in the order of their times, without tombstones, and the
+// first message that can't be read.
+func (k *Task) sample(
+	ctx context.Context, topic string, l *listing,
+) (events []*messages.Event, unreadable *message, _ error) {
 	parser := k.Settings.NewParser()
 	for _, part := range l.parts {
 		if part.Start == part.End {
@@ -288,7 +300,8 @@ func (k *Task) sample(ctx context.Context, topic string, l *listing) (events []*
 			}
 			return nil
 		})
-		if cancel(); err != nil && !errors.Is(err, errEnough) && (unreadable == nil || !errors.Is(err, context.DeadlineExceeded)) {
+		if cancel(); err != nil && !errors.Is(err, errEnough) &&
+			(unreadable == nil || !errors.Is(err, context.DeadlineExceeded)) {
 			return nil, nil, fmt.Errorf("reading the first messages of topic %s: %w", topic, err)
 		}
 	}

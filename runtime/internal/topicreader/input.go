@@ -23,7 +23,7 @@ type inputState struct {
 
 	DeadLetters  int64  `json:"dead_letters,omitempty"`
 	WasCompacted bool   `json:"compacted,omitempty"`
-	Loss         string `json:"loss,omitempty"` // why the topic lacks messages that the table has, if its offsets do not show that
+	Loss         string `json:"loss,omitempty"` // why the topic lacks messages that the table has
 }
 
 // cursor is a place in a partition.
@@ -217,7 +217,8 @@ func (in *input) skipExpired() {
 	}
 }
 
-// next returns the partition whose head is to be taken now, or nil. If the order matters, that is the earliest of all heads.
+// next returns the partition whose head is to be taken now, or nil. If the order matters, that is the earliest of all
+// heads.
 func (in *input) next(ctx context.Context, now time.Time) (first *partition, _ error) {
 	isOrdered, isReplay, hasIdle := in.table.IsOrdered(), in.stream.replay != nil, false
 	for _, p := range in.partitions {
@@ -266,7 +267,8 @@ func (in *input) decodeHead(ctx context.Context, p *partition) error {
 
 func (in *input) isScattered(m *message) bool { return len(in.partitions) > 1 && m.IsScattered() }
 
-// isObsolete reports whether an event is a repeat, or came before the last truncation. It adds the event to its partition's trail.
+// isObsolete reports whether an event is a repeat, or came before the last truncation. It adds the event to its
+// partition's trail.
 func (in *input) isObsolete(m *message, trail *messages.Trail) bool {
 	t := in.Truncation
 	if t != nil && m.Partition == t.Partition && m.Offset <= t.Offset {

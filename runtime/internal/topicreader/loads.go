@@ -11,8 +11,9 @@ import (
 	"github.com/penstockio/penstock/internal/topicspec"
 )
 
-// A load replays the topics of a table from their start, up to the messages that the other targets have. Newer messages wait
-// meanwhile. The first load is therefore empty. Only the request for a load is stored, so an interrupted load begins again.
+// A load replays the topics of a table from their start, up to the messages that the other targets have. Newer messages
+// wait meanwhile. The first load is therefore empty. Only the request for a load is stored, so an interrupted load
+// begins again.
 
 // loadRequest is the last load that was asked for. It is due until a checkpoint has its number.
 type loadRequest struct {
@@ -51,7 +52,8 @@ func (s *stream) resync(targets []string, reason string) {
 			Code:     codeResyncRefused,
 			Subject:  connectapi.Subject{Topic: s.topic, Table: s.Name.String()},
 			Severity: connectapi.SeverityWarning,
-			Message:  fmt.Sprintf("table %s is not resynced, since its targets may have the only copy of some rows: %s", s.Name, why),
+			Message: fmt.Sprintf("table %s is not resynced, since its targets may have the only copy of some rows: %s",
+				s.Name, why),
 		})
 	default:
 		s.requestLoad(targets, reason)

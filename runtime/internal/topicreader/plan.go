@@ -51,7 +51,8 @@ func Plan(ctx context.Context, cfg Config, stored []tablescan.StoredRecord) (pla
 	}
 	if k.Spec.HasConnector && k.Settings.HidesAnything() {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf("the values that the rules hide rest in the connector's topics, %s*. "+
-			"To keep them out, use the connector's own settings, such as column.exclude.list", topicspec.ConnectorPrefix(k.Spec.Prefix)))
+			"To keep them out, use the connector's own settings, such as column.exclude.list",
+			topicspec.ConnectorPrefix(k.Spec.Prefix)))
 	}
 	return plan, nil
 }

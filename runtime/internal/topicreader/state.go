@@ -112,7 +112,12 @@ func (k *Task) restoreStream(value []byte) error {
 		s.addInput(t, inputState{})
 	}
 	for _, l := range s.Losses {
-		s.noteLoss(connectapi.Condition{Code: l.Code, Subject: l.subject(), Severity: connectapi.SeverityDataLoss, Message: l.Message})
+		s.noteLoss(connectapi.Condition{
+			Code:     l.Code,
+			Subject:  l.subject(),
+			Severity: connectapi.SeverityDataLoss,
+			Message:  l.Message,
+		})
 	}
 	k.streams = append(k.streams, s)
 	return nil

@@ -89,7 +89,11 @@ func (r *reporter) warn(code string, sentences []string) {
 		return
 	}
 	slices.Sort(sentences)
-	r.status.Set(connectapi.Condition{Code: code, Severity: connectapi.SeverityWarning, Message: strings.Join(sentences, "; ")})
+	r.status.Set(connectapi.Condition{
+		Code:     code,
+		Severity: connectapi.SeverityWarning,
+		Message:  strings.Join(sentences, "; "),
+	})
 }
 
 // listTables returns the status that the tables have once all records so far are written.
@@ -101,7 +105,12 @@ func (k *Task) listTables() []connectapi.TableStatus {
 	for _, u := range k.unused {
 		if u.isPaused {
 			topic := tablestream.TopicOf(k.Spec.Prefix, u.name)
-			tables = append(tables, connectapi.TableStatus{Topic: topic, Table: u.name.String(), State: connectapi.TablePaused, Cause: u.reason})
+			tables = append(tables, connectapi.TableStatus{
+				Topic: topic,
+				Table: u.name.String(),
+				State: connectapi.TablePaused,
+				Cause: u.reason,
+			})
 		}
 	}
 
@@ -110,7 +119,12 @@ func (k *Task) listTables() []connectapi.TableStatus {
 }
 
 func (s *stream) describe() connectapi.TableStatus {
-	status := connectapi.TableStatus{Topic: s.topic, Table: s.Name.String(), State: connectapi.TableStreaming, Barrier: s.barrier}
+	status := connectapi.TableStatus{
+		Topic:   s.topic,
+		Table:   s.Name.String(),
+		State:   connectapi.TableStreaming,
+		Barrier: s.barrier,
+	}
 	switch {
 	case s.obstacle != nil:
 		status.State, status.Cause = connectapi.TablePaused, fmt.Sprintf("%.1000s", s.obstacle)

@@ -19,11 +19,12 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// Other sources repeat their last changes after a crash, and sinks know those by their positions. That needs the same order each
-// time, which several partitions do not have. And a table stream can't be written in transactions.
+// Other sources repeat their last changes after a crash, and sinks know those by their positions. That needs the same
+// order each time, which several partitions do not have. And a table stream can't be written in transactions.
 //
-// So the state is written ahead of the records, with a checkpoint for each of them (I1). The end of a stream then says which
-// checkpoint holds, even if its records were deleted since. The state is written in a transaction, which a replaced task can't commit.
+// So the state is written ahead of the records, with a checkpoint for each of them (I1). The end of a stream then says
+// which checkpoint holds, even if its records were deleted since. The state is written in a transaction, which a
+// replaced task can't commit.
 
 const (
 	flushInterval   = 100 * time.Millisecond
@@ -100,8 +101,9 @@ func (w *store) open(ctx context.Context) (err error) {
 	return err
 }
 
-// recover chooses the checkpoint of a stream. If records are missing, the earlier task may still be sending one. So this task sends
-// an empty record with a higher position. Sinks take the changes before that record, and skip the older ones after it.
+// recover chooses the checkpoint of a stream. If records are missing, the earlier task may still be sending one. So
+// this task sends an empty record with a higher position. Sinks take the changes before that record, and skip the older
+// ones after it.
 func (w *store) recover(ctx context.Context, s *stream) error {
 	if err := w.findEnd(ctx, s); err != nil {
 		return err
@@ -256,7 +258,8 @@ func (w *store) write(ctx context.Context, b batch) error {
 		return err
 	}
 
-	// A stream has one record in flight. If a later one could be stored after an earlier one has failed, it would take its checkpoint.
+	// A stream has one record in flight. If a later one could be stored after an earlier one has failed, it would take its
+	// checkpoint.
 	for i := 0; ; i++ {
 		var round []*kgo.Record
 		for _, records := range b.records {

@@ -69,7 +69,8 @@ func (s *stream) define() {
 
 	for _, topic := range s.outputs {
 		if s.task.inputs[topic] != nil {
-			s.pause(fmt.Errorf("its change events would go to the topic %s, which the pipeline reads. Give the target another topic", topic))
+			s.pause(fmt.Errorf("its change events would go to the topic %s, which the pipeline reads. "+
+				"Give the target another topic", topic))
 			return
 		}
 	}
@@ -226,8 +227,9 @@ func (s *stream) refuse(in *input, p *partition, problem error) {
 			Code:     codeDeadLettered,
 			Subject:  connectapi.Subject{Topic: r.Topic},
 			Severity: connectapi.SeverityDataLoss,
-			Message:  fmt.Sprintf("messages of topic %s that can't be read have gone to the topic %s", r.Topic, k.Spec.DeadLetterTopic),
-			Count:    1,
+			Message: fmt.Sprintf("messages of topic %s that can't be read have gone to the topic %s", r.Topic,
+				k.Spec.DeadLetterTopic),
+			Count: 1,
 		})
 	}
 	p.pop()
@@ -280,7 +282,9 @@ func (s *stream) followBarrier() {
 
 func (s *stream) hasReached(offsetOf func(*partition) int64) bool {
 	isBehind := func(p *partition) bool { return p.cursor.Next < offsetOf(p) }
-	return !slices.ContainsFunc(s.inputs, func(in *input) bool { return in.isListed && slices.ContainsFunc(in.partitions, isBehind) })
+	return !slices.ContainsFunc(s.inputs, func(in *input) bool {
+		return in.isListed && slices.ContainsFunc(in.partitions, isBehind)
+	})
 }
 
 func (s *stream) nextPosition() tablestream.Position {
@@ -308,7 +312,8 @@ func (s *stream) add(t *messages.Table, changes []tablestream.Change, millis int
 	s.task.store.pendingBytes += len(s.data) - size
 }
 
-// cut ends the next record. It is called between two messages (I2), and before any change of the state that another record stands for.
+// cut ends the next record. It is called between two messages (I2), and before any change of the state that another
+// record stands for.
 func (s *stream) cut() {
 	if len(s.data) == 0 {
 		return
@@ -329,7 +334,8 @@ func (s *stream) send(header tablestream.Header) {
 }
 
 func (s *stream) addRecord(header tablestream.Header, data []byte) {
-	s.records, s.Checkpoints, s.isDirty = append(s.records, s.encode(header, data)), append(s.Checkpoints, s.checkpoint()), true
+	s.records = append(s.records, s.encode(header, data))
+	s.Checkpoints, s.isDirty = append(s.Checkpoints, s.checkpoint()), true
 	s.task.store.pendingBytes += s.Definition.Size()
 	if len(s.records) >= maxFlushRecords {
 		s.task.store.pendingBytes += flushBytes

@@ -26,7 +26,8 @@ var (
 	resync = tablestream.Signal{Action: tablestream.ActionLoad, Reason: topicspec.UserReason}
 )
 
-// crash lets the task make several records, of which only some reach the stream. One more arrives when the next task has begun.
+// crash lets the task make several records, of which only some reach the stream. One more arrives when the next task
+// has begun.
 func (w *world) crash(random *rand.Rand) {
 	ctx := w.t.Context()
 	must(w.t, w.refresh(ctx))
@@ -250,7 +251,8 @@ func TestAnUnreadableMessagePausesItsTableOrBecomesADeadLetter(t *testing.T) {
 			w.expect("n:1", "n:2")
 			w.expectStatus("Count:2")
 			letters := w.read("dead")
-			if len(letters) != 2 || string(letters[0].Value) != want || rules != "" && (letters[0].Key != nil || len(letters[0].Headers) != 3) {
+			if len(letters) != 2 || string(letters[0].Value) != want || rules != "" &&
+				(letters[0].Key != nil || len(letters[0].Headers) != 3) {
 				t.Errorf("got %d dead letters, first %+v", len(letters), letters[0])
 			}
 		})

@@ -49,12 +49,19 @@ func must(t testing.TB, err error) {
 func newWorld(t *testing.T, partitions int32, rules string) *world {
 	t.Parallel()
 	_, clients := kafkatest.NewCluster(t)
-	writer, err := clients.Internal("test", kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))
+	writer, err := clients.Internal("test", kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.MetadataMinAge(10*time.Millisecond))
 	must(t, err)
 	t.Cleanup(writer.Close)
 
 	w := &world{t: t, writer: writer, adm: kadm.NewClient(writer)}
-	w.own = topicspec.Config{Patterns: []string{"*"}, MaxColumns: 5, Placeholder: table.DefaultPlaceholder, Rules: rules, Secret: "s"}
+	w.own = topicspec.Config{
+		Patterns:    []string{"*"},
+		MaxColumns:  5,
+		Placeholder: table.DefaultPlaceholder,
+		Rules:       rules,
+		Secret:      "s",
+	}
 	w.cfg = Config{
 		Spec:            topicspec.Spec{Prefix: "p.abcdefghij"},
 		Clients:         clients,
@@ -95,7 +102,12 @@ func (w *world) restart() {
 func (w *world) put(partition int32, key string, values ...string) {
 	w.t.Helper()
 	for _, value := range values {
-		r := &kgo.Record{Topic: orders, Partition: partition, Key: append([]byte(nil), key...), Value: append([]byte(nil), value...)}
+		r := &kgo.Record{
+			Topic:     orders,
+			Partition: partition,
+			Key:       append([]byte(nil), key...),
+			Value:     append([]byte(nil), value...),
+		}
 		must(w.t, w.writer.ProduceSync(w.t.Context(), r).FirstErr())
 	}
 }
@@ -117,7 +129,8 @@ func (w *world) catchUp(signals ...tablestream.Signal) {
 		queue <- signal{s, w.signalCount}
 		w.signalCount++
 	}
-	for len(queue) > 0 || slices.ContainsFunc(w.streams, func(s *stream) bool { return s.obstacle == nil && s.barrier < w.barrier }) {
+	isBehind := func(s *stream) bool { return s.obstacle == nil && s.barrier < w.barrier }
+	for len(queue) > 0 || slices.ContainsFunc(w.streams, isBehind) {
 		must(w.t, w.step(ctx, queue))
 	}
 	must(w.t, w.store.flush(ctx))

@@ -47,8 +47,8 @@ func (in Input) addTopics(config, fixed map[string]string, e endpoint) error {
 
 const placeholderKey = "unavailable.value.placeholder"
 
-// compileSourceConnector returns the configuration of the connector under source.connector. Its topics have one partition, so that
-// its events stay in their order.
+// compileSourceConnector returns the configuration of the connector under source.connector. Its topics have one
+// partition, so that its events stay in their order.
 func (in Input) compileSourceConnector() (map[string]string, error) {
 	const rename = "penstockTopic" // the transform that puts the pipeline's prefix before the names of topics
 
@@ -96,8 +96,8 @@ func (c ConnectorTopics) bytes() (bytes int64) {
 	return bytes
 }
 
-// addDeletions adds the records that the source has read. They stay while they take a negligible part of the budget, since they
-// allow resyncs and new targets.
+// addDeletions adds the records that the source has read. They stay while they take a negligible part of the budget,
+// since they allow resyncs and new targets.
 func (c ConnectorTopics) addDeletions(deleteBefore map[string]int64, budget Budget) {
 	if budget.Bytes == 0 || c.bytes() <= budget.negligibleBytes() {
 		return

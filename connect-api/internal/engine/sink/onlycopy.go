@@ -11,9 +11,10 @@ import (
 	"github.com/penstockio/penstock/internal/follow"
 )
 
-// A mirror usually skips what it can't write, since a load brings all rows again. A topic may have lost its older messages by
-// then. So a mirror whose definition has IsOnlyCopy treats its changes as a history does: it takes them while it waits for a load,
-// and waits at a change that it can't write. If the load turns out to be partial, the table keeps its rows and goes on.
+// A mirror usually skips what it can't write, since a load brings all rows again. A topic may have lost its older
+// messages by then. So a mirror whose definition has IsOnlyCopy treats its changes as a history does: it takes them
+// while it waits for a load, and waits at a change that it can't write. If the load turns out to be partial, the table
+// keeps its rows and goes on.
 
 // beginPartial handles the start of a load that lacks rows. Only a table that has nothing to lose takes it.
 func (ld *loader) beginPartial(ctx context.Context, r *tablestream.Record) error {

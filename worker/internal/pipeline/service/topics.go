@@ -35,8 +35,8 @@ func (e *editor) addSourceConnector(source *api.PipelineConnector, p topics.Pipe
 	}
 }
 
-// mustWait reports whether a connector has to be paused for a target or for the budget. A source connector is paused in the place
-// of the task that reads its topics, since only that task can empty them.
+// mustWait reports whether a connector has to be paused for a target or for the budget. A source connector is paused in
+// the place of the task that reads its topics, since only that task can empty them.
 func (e *editor) mustWait(p topics.Pipeline, connector string) bool {
 	if pipelinefile.HasSourceConnector(p.File) {
 		return connector == sourceConnectorOf(p) && e.flows.isThrottled(sourceOf(p.File.Name))

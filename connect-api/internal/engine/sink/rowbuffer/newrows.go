@@ -6,8 +6,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// AddNewRows is AddChanges for a mirror and a record with HasNewRows. It adds the rows as those of a load, which need no lookup
-// and can be spooled. A row without a key gets an empty hash, since no change will delete it.
+// AddNewRows is AddChanges for a mirror and a record with HasNewRows. It adds the rows as those of a load, which need
+// no lookup and can be spooled. A row without a key gets an empty hash, since no change will delete it.
 func (rb *Builder) AddNewRows(r *tablestream.Record) error {
 	enc, s := rb.Encoder, rb.State
 	for c, err := range r.All() {
