@@ -931,6 +931,34 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/Verification"}}}
 
+  /pipelines/{name}/tag:
+    post:
+      operationId: tagPipeline
+      summary: Start to tag one moment in all Iceberg tables, or to remove a tag
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/TagRequest"}}}
+      responses:
+        <<: *errors
+        "202":
+          description: It has started
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineJob"}}}
+
+  /pipelines/{name}/jobs/{id}:
+    get:
+      operationId: getPipelineJob
+      summary: The state of a job, or its report
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineJob"}}}
+
   /connector-plugins:
     get:
       operationId: listPlugins
@@ -2801,6 +2829,33 @@ components:
         rows_per_second: {type: integer, minimum: 0, description: "That are read from the source; 0: no limit"}
         repair: {type: boolean}
         confirm: {type: boolean, description: "Let a repair delete more than both 1,000 rows and half a table"}
+
+    TagRequest:
+      type: object
+      required: [tag]
+      properties:
+        tag: {type: string}
+        keep: {type: string, default: 7d}
+        within: {type: string, default: 10m, description: How long to wait for the targets}
+        remove: {type: boolean}
+
+    PipelineJob:
+      type: object
+      required: [id, pipeline, kind, state, started_at_ms]
+      properties:
+        id: {type: string}
+        pipeline: {type: string}
+        kind: {enum: [tag]}
+        state: {enum: [running, done, refused, failed, timed_out]}
+        problem: {type: string}
+        started_at_ms: {type: integer}
+        tag:
+          type: object
+          properties:
+            name: {type: string}
+            tables: {type: object, additionalProperties: {type: integer}, description: By target}
+            untagged_targets: {type: array, items: {type: string}}
+            inconsistent: {type: array, items: {type: string}}
 
     Verification:
       type: object

@@ -75,6 +75,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.POST("/:name/preview", leader(repeatable, previewPipeline))
 	root.POST("/:name/plan", leader(repeatable, planPipeline))
 	s.routeVerifications(root)
+	s.routeJobs(root)
 	root.POST("/:name/loads", respond(s.serveLoads))
 
 	engine.GET("/api/v1/table-events", s.requireReady, leader(repeatable, listTableEvents))

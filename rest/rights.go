@@ -168,6 +168,8 @@ var rights = map[string]right{
 	"POST /pipelines/:name/verify":    {check: onPipeline(access.Alter), change: "verify-pipeline"},
 	"GET /pipelines/:name/verify":     {check: onPipeline(access.Describe)},
 	"DELETE /pipelines/:name/verify":  {check: onPipeline(access.Alter), change: "cancel-verification"},
+	"POST /pipelines/:name/tag":       {check: onPipeline(access.Alter), change: "tag-pipeline"},
+	"GET /pipelines/:name/jobs/:id":   {check: onPipeline(access.Describe)},
 
 	"GET /buses":                         {check: filtered},
 	"GET /buses/:bus":                    {check: onBus(access.Describe)},

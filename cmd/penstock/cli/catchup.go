@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -114,7 +115,11 @@ func (p *statusPacer) pauses(asked, now time.Time) (shortest, longest time.Durat
 // catchUp waits until the targets of a pipeline have all that its source has committed so far. If some can't get that,
 // it waits for the others, and returns an error with exitFinding.
 func (s *session) catchUp(ctx context.Context, name string) (api.PipelineStatus, error) {
-	goal := newCatchUpGoal()
+	return s.reach(ctx, name, newCatchUpGoal())
+}
+
+// reach is like catchUp for the part of a pipeline that a goal selects.
+func (s *session) reach(ctx context.Context, name string, goal *catchUpGoal) (api.PipelineStatus, error) {
 	return s.follow(ctx, name, func(status api.PipelineStatus) (bool, error) {
 		if status.State == api.PipelineCutOver {
 			return true, nil
@@ -124,9 +129,13 @@ func (s *session) catchUp(ctx context.Context, name string) (api.PipelineStatus,
 		if goal.barrier == 0 && status.Source.HasListed && !status.IsPaused {
 			info, err := s.worker.SendBarrier(ctx, name)
 			goal.barrier = info.Barrier
-			return false, err
+			return hasStatus(err, http.StatusForbidden), err
 		}
 
+		status, err := goal.narrow(status)
+		if err != nil {
+			return true, err
+		}
 		isOver, problems := goal.check(status, time.Now())
 		if !isOver || len(problems) == 0 {
 			return isOver, nil
@@ -147,6 +156,9 @@ var errNotCaughtUp = errors.New("has not caught up")
 // catchUpGoal decides when the wait for a barrier is over.
 type catchUpGoal struct {
 	barrier int64 // 0: none was sent yet
+
+	targets, tables []string // names and patterns; none: all
+	hasDeadline     bool     // so it waits for a server that is unreachable
 
 	since        map[[2]string]time.Time // when something was first seen wrong, by connector or target, and topic or code
 	troubleAt    map[string]time.Time    // when a connector was last seen in trouble
@@ -276,7 +288,7 @@ func (g *catchUpGoal) checkConnector(c api.PipelineConnector, now time.Time) str
 		return "has failed: " + c.Problem
 	case c.IsStalled && lasted >= failedTaskPatience:
 		return "makes no progress: " + c.Problem
-	case lasted >= unreachablePatience:
+	case lasted >= unreachablePatience && !g.hasDeadline:
 		return fmt.Sprintf("has been unreachable for %.0f s; %s", unreachablePatience.Seconds(), c.Problem)
 	}
 	return ""

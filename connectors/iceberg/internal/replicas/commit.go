@@ -137,6 +137,9 @@ func (t *Target) runAfter(
 			after.Stamp = state.Revision
 		}
 		c.Properties, c.TableProperties = map[string]string{stampProperty: strconv.FormatInt(state.Revision, 10)}, after.properties()
+		if s.Moment != "" {
+			c.Properties[tables.MomentProperty] = s.Moment
+		}
 		if s.AwaitsRanges || version.Properties()[tables.LoadingProperty] == "true" {
 			c.TableProperties[tables.LoadingProperty] = strconv.FormatBool(s.AwaitsRanges)
 		}

@@ -164,15 +164,20 @@ func (t *Table) schemaFor(spec iceberg.PartitionSpec) *iceberg.Schema {
 	return t.Schema()
 }
 
-// CheckRefs returns a [replica.BlockedError] if a schema would cost the table a tag or a branch that somebody else has made.
+// CheckRefs returns a [replica.BlockedError] if a schema would cost the table a tag, or a branch that somebody else has made.
 func (t *Table) CheckRefs(schema *iceberg.Schema) error {
 	if len(t.SpecsToRemove(schema)) == 0 {
 		return nil
 	}
-	for name := range t.Metadata().Refs() {
+	for name, ref := range t.Metadata().Refs() {
+		if ref.SnapshotRefType == table.TagRef {
+			return &replica.BlockedError{Err: fmt.Errorf("a partition column of table %s is dropped or replaced, after which "+
+				"Iceberg could not read its tag %s. Copy the rows of that if you need them, and remove the tag with "+
+				"penstock pipeline tag PIPELINE %[2]s --remove", t.Name, name)}
+		}
 		if name != table.MainBranch && name != StagingBranch {
 			return &replica.BlockedError{Err: fmt.Errorf("a partition column of table %s is dropped or replaced, after which "+
-				"Iceberg could not read its tag or branch %s. Copy the rows of that if you need them, and drop it", t.Name, name)}
+				"Iceberg could not read its branch %s. Copy the rows of that if you need them, and drop it", t.Name, name)}
 		}
 	}
 	return nil

@@ -1,0 +1,40 @@
+package replicas
+
+import (
+	"context"
+	"errors"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+)
+
+var _ replica.Tagger = (*Target)(nil)
+
+// Tags implements [replica.Tagger].
+func (t *Target) Tags(ctx context.Context, table replica.Name) (map[string]string, error) {
+	loaded, err := t.load(ctx, &replica.Table{Name: table})
+	if err != nil {
+		return nil, err
+	}
+	if !loaded.HasBranches() {
+		return nil, errors.New("a table in Nessie has no tags of its own. Use another catalog for tags")
+	}
+	return loaded.Tags(), nil
+}
+
+// SetTag implements [replica.Tagger].
+func (t *Target) SetTag(ctx context.Context, table replica.Name, tag replica.Tag) error {
+	loaded, err := t.load(ctx, &replica.Table{Name: table})
+	if err != nil {
+		return err
+	}
+	return loaded.SetTag(ctx, tag)
+}
+
+// RemoveTag implements [replica.Tagger].
+func (t *Target) RemoveTag(ctx context.Context, table replica.Name, tag string) error {
+	loaded, err := t.load(ctx, &replica.Table{Name: table})
+	if err != nil {
+		return err
+	}
+	return loaded.RemoveTag(ctx, tag)
+}

@@ -1,0 +1,52 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// jobWorker is a [Worker] that runs the jobs of pipelines. It checks the caller's ACLs on their connectors.
+type jobWorker interface {
+	TagPipeline(ctx context.Context, name string, request api.TagRequest) (api.PipelineJob, error)
+	PipelineJob(ctx context.Context, name, id string) (api.PipelineJob, error)
+}
+
+type jobHandler func(context.Context, jobWorker, *gin.Context) (response, error)
+
+// routeJobs adds the requests for jobs. The worker that runs the source's task responds to them.
+func (s *Server) routeJobs(root *gin.RouterGroup) {
+	route := func(repeats repetition, handle jobHandler) gin.HandlerFunc {
+		return respond(s.forward(s.toSourceTask, repeats, func(c *gin.Context) (response, error) {
+			worker, runsJobs := s.worker.(jobWorker)
+			if !runsJobs {
+				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
+			}
+			ctx, cancel := requestContext(c)
+			defer cancel()
+			return handle(ctx, worker, c)
+		}))
+	}
+
+	root.POST("/:name/tag", route(onlyOnce, startJob(jobWorker.TagPipeline)))
+	root.GET("/:name/jobs/:id", route(repeatable, getJob))
+}
+
+func startJob[Request any](start func(jobWorker, context.Context, string, Request) (api.PipelineJob, error)) jobHandler {
+	return func(ctx context.Context, worker jobWorker, c *gin.Context) (response, error) {
+		var request Request
+		if err := decodeBody(c, &request); err != nil {
+			return response{}, err
+		}
+		job, err := start(worker, ctx, pathParam(c, "name"), request)
+		return response{status: http.StatusAccepted, body: job}, err
+	}
+}
+
+func getJob(ctx context.Context, worker jobWorker, c *gin.Context) (response, error) {
+	job, err := worker.PipelineJob(ctx, pathParam(c, "name"), pathParam(c, "id"))
+	return success(job), err
+}
