@@ -186,6 +186,25 @@ func (l *Log) LeaveSegment() bool {
 	return true
 }
 
+// EndSegment goes on in a new segment although the current one is not full. It does nothing unless the log is being written.
+// After an error the log stays in the current segment.
+func (l *Log) EndSegment() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if l.failure != nil || l.state != writerOpen || l.currentSegment == nil || l.space.err != nil {
+		return nil
+	}
+	s, err := l.createNextSegment(l.capacityFor(l.options.FileBytes, 0))
+	if err != nil {
+		return err
+	}
+
+	l.continueIn(s)
+	l.batchPending.Signal() // the end of the current segment has to be written
+	return nil
+}
+
 // IsOutOfSpace reports whether the log could not grow when it last tried.
 func (l *Log) IsOutOfSpace() bool {
 	l.mu.Lock()

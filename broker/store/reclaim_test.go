@@ -557,3 +557,33 @@ func TestDeletingManyBatches(t *testing.T) {
 		t.Fatalf("%d bytes are left: %v", size, err)
 	}
 }
+
+func TestDeletedRecordsLeaveAnIdleBrokerWithinWeeks(t *testing.T) {
+	s, now := startWithClock(t, func(o *Options) {
+		o.Maintenance.Since = func(time.Time) time.Duration { return 365 * 24 * time.Hour }
+	})
+	for _, q := range []queue.ID{1, 2} {
+		open(t, s, forever, q)
+		put(t, s, q, newBatch(t, 0, "value"))
+	}
+	awaitRemoval := func(log *commitlog.Log) {
+		first := log.First()
+		*now = now.Add(8 * 24 * time.Hour)
+		testenv.Eventually(t, time.Minute, "the segment is removed", func() bool {
+			if err := s.maintenance.ReclaimSpace(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			return log.First() > first
+		})
+	}
+
+	awaitRemoval(s.dir.Log) // both records move into the cold log
+	if _, err := s.DeleteRecords(1, -1); err != nil {
+		t.Fatal(err)
+	}
+	awaitRemoval(s.dir.ColdLog)
+
+	if main, cold := s.dir.Log.Segments(), s.dir.ColdLog.Segments(); len(main) > 2 || len(cold) != 1 {
+		t.Errorf("the segments are %v and %v", main, cold)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/index"
@@ -42,7 +43,7 @@ func (r *reclaimer) run(ctx context.Context) error {
 	// Empty segments are deleted even if emptying others has failed: on a full disk nothing else helps, and the next
 	// attempt to empty some may succeed after it.
 	err := r.emptySegments(ctx)
-	err = errors.Join(err, r.deleteEmptySegments(ctx))
+	err = errors.Join(err, r.deleteEmptySegments(ctx), r.leaveOldSegment(index.StoreMain), r.leaveOldSegment(index.StoreCold))
 	if err != nil {
 		return err
 	}
@@ -67,6 +68,30 @@ func (r *reclaimer) leaveSegmentOfFullLog() {
 		r.logger.Info("the log goes on in a short segment, so that the one before can be removed",
 			"position", current.First)
 	}
+}
+
+// maxSegmentAge is Kafka's default for segment.ms. The report of penstock pipeline forget counts on it.
+const maxSegmentAge = 7 * 24 * time.Hour
+
+// leaveOldSegment ends the segment that is being written, if it is old and little lives in it. A broker with few writes would
+// otherwise have deleted records on its disk for years.
+func (r *reclaimer) leaveOldSegment(store uint8) error {
+	log := r.Batches.LogOf(store)
+	segments := log.Segments()
+	if len(segments) == 0 || r.Tier != nil { // tiered storage would get a whole segment of padding
+		return nil
+	}
+
+	current := segments[len(segments)-1]
+	live := r.Usage.Live()[batches.Segment{Store: store, First: current.First}]
+	if log.Durable() <= current.First || liveShare(live, current) >= maxLiveToEmpty {
+		return nil
+	}
+	began, err := log.AppendTime(current.First)
+	if isOld := err == nil && r.clock.now()-began >= maxSegmentAge.Milliseconds(); !isOld { // scrubbing reports damage
+		return nil
+	}
+	return log.EndSegment()
 }
 
 func mainSegment(s commitlog.Segment) batches.Segment {
