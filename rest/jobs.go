@@ -6,12 +6,15 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 )
 
 // jobWorker is a [Worker] that runs the jobs of pipelines. It checks the caller's ACLs on their connectors.
 type jobWorker interface {
 	TagPipeline(ctx context.Context, name string, request api.TagRequest) (api.PipelineJob, error)
+	ForgetKeys(ctx context.Context, name string, request api.ForgetRequest) (api.PipelineJob, error)
+	ExpireRows(ctx context.Context, name string) (api.PipelineJob, error)
 	PipelineJob(ctx context.Context, name, id string) (api.PipelineJob, error)
 }
 
@@ -32,6 +35,8 @@ func (s *Server) routeJobs(root *gin.RouterGroup) {
 	}
 
 	root.POST("/:name/tag", route(onlyOnce, startJob(jobWorker.TagPipeline)))
+	root.POST("/:name/forget", route(onlyOnce, startJob(jobWorker.ForgetKeys)))
+	root.POST("/:name/expire", route(repeatable, expireRows))
 	root.GET("/:name/jobs/:id", route(repeatable, getJob))
 }
 
@@ -49,4 +54,24 @@ func startJob[Request any](start func(jobWorker, context.Context, string, Reques
 func getJob(ctx context.Context, worker jobWorker, c *gin.Context) (response, error) {
 	job, err := worker.PipelineJob(ctx, pathParam(c, "name"), pathParam(c, "id"))
 	return success(job), err
+}
+
+func expireRows(ctx context.Context, worker jobWorker, c *gin.Context) (response, error) {
+	job, err := worker.ExpireRows(ctx, pathParam(c, "name"))
+	return response{status: http.StatusAccepted, body: job}, err
+}
+
+// mayForget needs the permission to delete the pipeline. The audit log gets the number of the keys instead of their values.
+func mayForget(g *guardedCall) error {
+	g.isAboutConfigs = true
+	if err := onPipeline(access.Delete)(g); err != nil {
+		return err
+	}
+
+	var r api.ForgetRequest
+	if err := g.decode(&r); err != nil {
+		return err
+	}
+	g.after = map[string]any{"table": r.Table, "keys": len(r.Keys), "confirmed": r.IsConfirmed, "remove_tags": r.RemovesTags}
+	return nil
 }

@@ -946,6 +946,33 @@ paths:
           description: It has started
           content: {application/json: {schema: {$ref: "#/components/schemas/PipelineJob"}}}
 
+  /pipelines/{name}/forget:
+    post:
+      operationId: forgetKeys
+      summary: Start to remove the past of some keys from all targets
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/ForgetRequest"}}}
+      responses:
+        <<: *errors
+        "202":
+          description: It has started
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineJob"}}}
+
+  /pipelines/{name}/expire:
+    post:
+      operationId: expireRows
+      summary: Start to apply the keep of all targets, if that is due
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      responses:
+        <<: *errors
+        "202":
+          description: The new job, or the last one
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineJob"}}}
+
   /pipelines/{name}/jobs/{id}:
     get:
       operationId: getPipelineJob
@@ -2421,6 +2448,7 @@ components:
               url: {type: string}
               mode: {enum: [mirror, soft_delete, history]}
               synced_at: {type: boolean}
+              keep: {type: string}
               tables: {type: array, minItems: 1, items: {type: string}}
               adopt: {type: [boolean, array], items: {type: string}, description: Existing tables that may be replaced}
               tasks: {type: integer, minimum: 1}
@@ -2845,7 +2873,7 @@ components:
       properties:
         id: {type: string}
         pipeline: {type: string}
-        kind: {enum: [tag]}
+        kind: {enum: [tag, forget, expire]}
         state: {enum: [running, done, refused, failed, timed_out]}
         problem: {type: string}
         started_at_ms: {type: integer}
@@ -2856,6 +2884,33 @@ components:
             tables: {type: object, additionalProperties: {type: integer}, description: By target}
             untagged_targets: {type: array, items: {type: string}}
             inconsistent: {type: array, items: {type: string}}
+        erasure:
+          type: object
+          properties:
+            tables:
+              type: array
+              items:
+                type: object
+                required: [target, table, rows]
+                properties:
+                  target: {type: string}
+                  table: {type: string}
+                  rows: {type: integer}
+                  files: {type: integer}
+                  problem: {type: string}
+            tags: {type: array, items: {type: string}}
+            out_of_reach: {type: array, items: {type: string}}
+            own_stores: {type: array, items: {type: string}}
+
+    ForgetRequest:
+      type: object
+      required: [table, keys]
+      properties:
+        table: {type: string}
+        keys: {type: array, maxItems: 10000, items: {type: object, additionalProperties: {type: string}}}
+        within: {type: string, default: 10m, description: How long to wait for the targets}
+        confirmed: {type: boolean, description: Otherwise the job only reports what it would remove}
+        remove_tags: {type: boolean}
 
     Verification:
       type: object

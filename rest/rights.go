@@ -169,6 +169,8 @@ var rights = map[string]right{
 	"GET /pipelines/:name/verify":     {check: onPipeline(access.Describe)},
 	"DELETE /pipelines/:name/verify":  {check: onPipeline(access.Alter), change: "cancel-verification"},
 	"POST /pipelines/:name/tag":       {check: onPipeline(access.Alter), change: "tag-pipeline"},
+	"POST /pipelines/:name/forget":    {check: mayForget, change: "forget-keys"},
+	"POST /pipelines/:name/expire":    {check: onPipeline(access.Alter), change: "expire-rows"},
 	"GET /pipelines/:name/jobs/:id":   {check: onPipeline(access.Describe)},
 
 	"GET /buses":                         {check: filtered},

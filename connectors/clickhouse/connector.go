@@ -35,6 +35,7 @@ var capabilities = &connectapi.Capabilities{
 	Endpoints:  []connectapi.Endpoint{endpoint("http", "8123", "false"), endpoint("https", "8443", "true")},
 
 	LoadsRanges:    true,
+	RemovesRows:    true,
 	KnowsOriginals: true,
 	YieldsToJar:    true,
 	AppendsOnly:    "debeziumCDCEnabled!=true and replica.enabled!=true",

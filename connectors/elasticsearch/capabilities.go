@@ -4,6 +4,7 @@ import connectapi "github.com/penstockio/penstock/connect-api"
 
 var capabilities = &connectapi.Capabilities{
 	LoadsRanges:    true,
+	RemovesRows:    true,
 	KnowsOriginals: true,
 	IsSearchIndex:  true,
 

@@ -17,6 +17,7 @@ var capabilities = &connectapi.Capabilities{
 		"iceberg.tables.write-mode= and iceberg.tables.upsert-mode-enabled!=true and iceberg.tables.cdc-field=",
 	StoresOffsets:  connectapi.Always,
 	LoadsRanges:    true,
+	RemovesRows:    true,
 	TagsVersions:   true,
 	KnowsOriginals: true,
 

@@ -155,12 +155,7 @@ func (t *target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 }
 
 func (t *target) queueBatch(ctx context.Context, pipe goredis.Pipeliner, described *replica.Table, b *replica.Batch) error {
-	var keyColumns []int
-	for _, i := range described.Key {
-		isThatColumn := func(c replica.Column) bool { return c.ID == described.Columns[i].ID }
-		keyColumns = append(keyColumns, slices.IndexFunc(b.Columns, isThatColumn))
-	}
-
+	keyColumns := keyColumnsIn(b, described)
 	space, r, isIndexed := t.keyspaceOf(described), newRow(b.Schema), described.ColumnWith(replica.RoleHash) != nil
 	keys := make([]string, len(b.Rows))
 	for i, encoded := range b.Rows {
@@ -241,6 +236,16 @@ func (t *target) queueJSONPatches(ctx context.Context, pipe goredis.Pipeliner, k
 func scoreOf(hash string) float64 {
 	n, _ := strconv.ParseUint(fmt.Sprintf("%.13s", hash), 16, 64)
 	return float64(n)
+}
+
+// keyColumnsIn returns where a batch has the columns of its table's key.
+func keyColumnsIn(b *replica.Batch, described *replica.Table) []int {
+	var keyColumns []int
+	for _, i := range described.Key {
+		isThatColumn := func(c replica.Column) bool { return c.ID == described.Columns[i].ID }
+		keyColumns = append(keyColumns, slices.IndexFunc(b.Columns, isThatColumn))
+	}
+	return keyColumns
 }
 
 // queueIndexChange keeps the index of a table without a key. It has the numbers of the rows that are not deleted.

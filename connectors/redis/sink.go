@@ -61,6 +61,7 @@ var Sink = connectapi.Sink[SinkConfig]{
 			URLSchemes:     []string{"redis", "rediss", "valkey", "valkeys"},
 			Endpoints:      []connectapi.Endpoint{endpoint("", "redis", "valkey"), endpoint("true", "rediss", "valkeys")},
 			LoadsRanges:    true,
+			RemovesRows:    true,
 			KnowsOriginals: true,
 			YieldsToJar:    true,
 			AppendsOnly:    "redis.type=|stream and replica.enabled!=true",

@@ -301,6 +301,12 @@ func TestPipelineOnAServerKeepsToACLs(t *testing.T) {
 		}
 	}
 
+	// The audit log, which is searched below, must not get the key.
+	forget := api.ForgetRequest{Table: "users", Keys: []map[string]string{{"id": plantedSecret}}, IsConfirmed: true}
+	as("eve", 403, "POST", "/pipelines/shop/forget", forget, "shop.source")
+	as("ada", 202, "POST", "/pipelines/shop/forget", forget, "running")
+	as("ada", 400, "POST", "/pipelines/shop/tag", api.TagRequest{Tag: "a"}, "has tags")
+
 	as("ada", 403, "DELETE", "/pipelines/shop", nil, "topic")
 	allow(access.Topic, "shop.", access.Delete)
 	if got := as("ada", 200, "DELETE", "/pipelines/shop", nil, "deleted"); strings.Contains(got.body, "warnings") {
@@ -318,7 +324,8 @@ func TestPipelineOnAServerKeepsToACLs(t *testing.T) {
 		content, _ := os.ReadFile(file)
 		records += string(content)
 	}
-	if !strings.Contains(records, "create-pipeline") || strings.Contains(records, plantedSecret) || shop.slots() != 0 {
+	isAudited := strings.Contains(records, "create-pipeline") && strings.Contains(records, "forget-keys")
+	if !isAudited || strings.Contains(records, plantedSecret) || shop.slots() != 0 {
 		t.Errorf("%d slots are left, and the log and the audit log have:\n%s", shop.slots(), records)
 	}
 }

@@ -77,7 +77,7 @@ var everywhere = []string{
 	"internal/parquetfile", "internal/parquetwrite", "internal/load", "internal/load/loadmagic", "internal/varint", "internal/sharedmemory",
 	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/mqttsessions", "internal/lz4check",
 	"internal/producers", "internal/follow", "internal/settingname",
-	"internal/calls", "internal/calls/plans", "internal/calls/cutovers", "internal/calls/tags",
+	"internal/calls", "internal/calls/plans", "internal/calls/cutovers", "internal/calls/tags", "internal/calls/erasures",
 	"internal/keyhash", "internal/pollspec", "internal/eventspec", "internal/topicspec", "internal/eventbus/webhook",
 	"internal/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",
 	"internal/eventbus/rawjson", "internal/eventbus/pattern", "internal/eventbus/shape", "internal/eventbus/cloudevent",

@@ -96,6 +96,7 @@ func checkEvents(p api.Pipeline, name string) error {
 	refuse("can't be used with a target that gets change events", map[string]bool{
 		"mode":           t.Mode != "",
 		"synced_at":      t.HasSyncedAt,
+		"keep":           t.Keep != "",
 		"adopt":          len(t.Adopt) > 0,
 		"ssh":            t.SSH != api.SSHTunnel{},
 		"auth":           t.Auth != "",

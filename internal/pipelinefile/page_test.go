@@ -162,6 +162,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"old_values":      {"`false`", "Whether the field `before` of an event has the whole old row."},
 		"initial_load":    {"`true`", "With `false`, the rows that the tables have at the start are not sent as events."},
 		"synced_at":       {"`false`", "Whether tables get the column [`_synced_at`](guides/dbt.md#which-rows-are-new)."},
+		"keep":            {"for ever", "How long [past rows stay](erasure.md#keep), such as `90d`."},
 		"secret":          {"", "The secret that signs the requests to a [webhook](change-events.md#webhooks). Make one with `echo whsec_$(openssl rand -base64 32)`."},
 		"freshness":       {"`10s`", "How often Iceberg, Delta Lake or Parquet [commits](layouts.md#freshness), from `1s` to `4m`."},
 		"url":             {"required without `connector`", "The address of the target. [Sources and targets](sources-and-targets.md#targets) lists the forms."},

@@ -11,7 +11,9 @@ type JobKind string
 
 // The kinds of jobs.
 const (
-	JobTag JobKind = "tag"
+	JobTag    JobKind = "tag"
+	JobForget JobKind = "forget"
+	JobExpire JobKind = "expire" // applies the keep of all targets
 )
 
 // JobState says how a [PipelineJob] has ended, if it has.
@@ -35,7 +37,8 @@ type PipelineJob struct {
 	Problem   string   `json:"problem,omitempty"`
 	StartedAt int64    `json:"started_at_ms"`
 
-	Tag TagReport `json:"tag,omitzero"`
+	Tag     TagReport     `json:"tag,omitzero"`
+	Erasure ErasureReport `json:"erasure,omitzero"`
 }
 
 // TagRequest is the body of POST /pipelines/{name}/tag.

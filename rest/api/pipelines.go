@@ -108,6 +108,8 @@ type PipelineTarget struct {
 
 	HasSyncedAt bool `json:"synced_at,omitempty"` // its tables get the column _synced_at
 
+	Keep string `json:"keep,omitempty"` // for how long deleted rows and replaced versions stay, such as 90d; empty: for ever
+
 	// These are for a target of change events.
 	Connector      map[string]string `json:"connector,omitempty"`       // the configuration of a sink, in the place of URL
 	Topic          string            `json:"topic,omitempty"`           // such as shop.{table}

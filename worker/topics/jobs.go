@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka/table"
 )
 
-// The last jobs of a pipeline are one record of the status topic. The key is "status-jobs-connector-<source>". Java's workers
-// ignore it. See docs/formats/pipelines.md.
+// The last jobs of a pipeline are one record of the status topic. The key is "status-jobs-connector-<source>". Java's
+// workers ignore it. See docs/formats/pipelines.md.
 const (
 	jobsPrefix  = "status-jobs-connector-"
 	jobsVersion = 1

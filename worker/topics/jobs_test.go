@@ -18,7 +18,10 @@ func TestJobsKeepTheirFormatAndAreDeletedWithTheirConnector(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer statuses.Close()
-	report := api.PipelineJob{ID: "a", Pipeline: "shop", Kind: api.JobTag, State: api.JobRunning, Tag: api.TagReport{Name: "t"}}
+	report := api.PipelineJob{
+		ID: "a", Pipeline: "shop",
+		Kind: api.JobTag, State: api.JobRunning, Tag: api.TagReport{Name: "t"},
+	}
 	want := []Job{{report, json.RawMessage(`{"moment":"a"}`)}}
 
 	golden.Compare(t, "pipelines/jobs-1.json", encodeJSON(jobsRecord{jobsVersion, want}))

@@ -31,14 +31,15 @@ func (s *session) pipelineCommand() *cobra.Command {
 		s.pipelineVerifyCommand(),
 		s.pipelineWaitCommand(),
 		s.pipelineTagCommand(),
+		s.pipelineForgetCommand(),
 		s.pipelineVersionsCommand(),
 		s.pipelineCutoverCommand(),
 		s.pipelineDeleteCommand(),
 	)
 
 	command.Long = `With --data-dir these commands use the socket of the penstock sync or the server that runs there.
-If none does, they start one for their own time. Then apply, status, resume, resync, verify, wait and tag let the pipeline
-catch up, as penstock sync --once does.`
+If none does, they start one for their own time. Then apply, status, resume, resync, verify, wait, tag and forget let
+the pipeline catch up, as penstock sync --once does.`
 	return command
 }
 

@@ -31,8 +31,11 @@ func timeUntil(deadline time.Time) string {
 	return max(time.Until(deadline).Round(time.Second), time.Second).String()
 }
 
-// runJob starts a job, and returns it when it has ended. Until a deadline, it waits for the source to start and for other jobs to end.
-func (s *session) runJob(ctx context.Context, deadline time.Time, start func() (api.PipelineJob, error)) (api.PipelineJob, error) {
+// runJob starts a job, and returns it when it has ended. Until a deadline, it waits for the source to start and for
+// other jobs to end.
+func (s *session) runJob(
+	ctx context.Context, deadline time.Time, start func() (api.PipelineJob, error),
+) (api.PipelineJob, error) {
 	job, err := start()
 	for pauses := (wait.Backoff{First: 100 * time.Millisecond, Max: 5 * time.Second}); err != nil; job, err = start() {
 		switch {

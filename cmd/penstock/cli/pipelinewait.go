@@ -18,7 +18,8 @@ import (
 const defaultWithin = 10 * time.Minute
 
 func addWithinFlag(command *cobra.Command) *time.Duration {
-	within := command.Flags().Duration("within", defaultWithin, "exit with 6 if the targets have not caught up after this time")
+	within := command.Flags().Duration("within",
+		defaultWithin, "exit with 6 if the targets have not caught up after this time")
 	command.PreRunE = func(*cobra.Command, []string) error {
 		if *within < time.Second {
 			return usageErrorf("--within must be at least 1s")
@@ -109,7 +110,9 @@ func (g *catchUpGoal) narrow(status api.PipelineStatus) (api.PipelineStatus, err
 		return status, usageErrorf("%q matches no table in the targets of pipeline %s", g.tables[i], status.Name)
 	}
 	status.Tables = tables
-	status.Targets = slices.DeleteFunc(slices.Clone(status.Targets), func(t api.PipelineConnector) bool { return !keepsOne[t.Name] })
+	status.Targets = slices.DeleteFunc(slices.Clone(status.Targets), func(t api.PipelineConnector) bool {
+		return !keepsOne[t.Name]
+	})
 	return status, nil
 }
 
@@ -122,7 +125,8 @@ func matchesTable(pattern, name string) bool {
 	return tablestream.Matches(pattern, tablestream.Name{Namespace: namespace, Table: table})
 }
 
-// timeoutError names what has not reached the goal. A table that has failed counts more than the time, even if it is still retried.
+// timeoutError names what has not reached the goal. A table that has failed counts more than the time, even if it is
+// still retried.
 func (g *catchUpGoal) timeoutError(name string, status api.PipelineStatus) error {
 	const maxListed = 20
 	status, _ = g.narrow(status) // a mistake would have ended the wait
@@ -138,7 +142,8 @@ func (g *catchUpGoal) timeoutError(name string, status api.PipelineStatus) error
 	for _, table := range status.Tables {
 		for _, target := range status.Targets {
 			state, isKept := table.Targets[target.Name]
-			line := fmt.Sprintf("table %s in target %s (%s): %s", table.Name, target.Name, state.State, cmp.Or(state.Cause, "it is behind"))
+			line := fmt.Sprintf("table %s in target %s (%s): %s",
+				table.Name, target.Name, state.State, cmp.Or(state.Cause, "it is behind"))
 			switch {
 			case !isKept || table.Source == nil || state.State == api.TableDropped:
 			case (state.State == api.TableFailed || state.State == api.TablePaused) && !target.IsUnreachable:

@@ -198,7 +198,9 @@ func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipe
 
 	var status api.PipelineStatus
 	if o.isOnce {
-		status, err = s.catchUp(ctx, file.Name)
+		if status, err = s.catchUp(ctx, file.Name); err == nil {
+			err = s.expireIfDue(ctx, file)
+		}
 	} else {
 		if server.RESTAddress != "" {
 			s.notef("The console and the REST API are at %s.", server.RESTAddress)

@@ -21,6 +21,7 @@ var capabilities = &connectapi.Capabilities{
 	},
 
 	LoadsRanges:    true,
+	RemovesRows:    true,
 	KnowsOriginals: true,
 	CutsOver:       true,
 

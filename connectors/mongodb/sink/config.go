@@ -79,6 +79,7 @@ var Sink = connectapi.Sink[Config]{
 				"database":            "{database}",
 			}),
 			LoadsRanges:         true,
+			RemovesRows:         true,
 			KnowsOriginals:      true,
 			YieldsToJar:         true,
 			NeedsOrder:          connectapi.Always,

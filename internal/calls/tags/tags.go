@@ -6,7 +6,8 @@ import (
 	"github.com/penstockio/penstock/internal/calls"
 )
 
-// SendMoment goes to the task of a source. Once that has sent all that is committed by now, it sends the moment to all tables.
+// SendMoment goes to the task of a source. Once that has sent all that is committed by now, it sends the moment to all
+// tables.
 var SendMoment = calls.Method[Moment, Sent]{Name: "send-moment"}
 
 // Method is a request to a session of a sink.

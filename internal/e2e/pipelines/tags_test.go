@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +22,8 @@ const totalBalance = "600"
 // newBank returns a pipeline with two tables of accounts, between which money moves until stop is called.
 func newBank(db *database) (p *pipeline, stop func()) {
 	for _, name := range []string{"checking", "savings"} {
-		db.exec("CREATE TABLE "+name+" (id INT PRIMARY KEY, balance INT)", "INSERT INTO "+name+" VALUES (0, 100), (1, 100), (2, 100)")
+		db.exec("CREATE TABLE "+name+" (id INT PRIMARY KEY, balance INT)",
+			"INSERT INTO "+name+" VALUES (0, 100), (1, 100), (2, 100)")
 	}
 	p = newPipeline(db, iceberg, sqlite)
 	p.useFile(db, `{name: bank, source: {url: "SOURCE"}, targets: {lake: {url: "TARGET0", freshness: 3m}, copy: {url: "TARGET1"}}}`)
@@ -49,7 +51,8 @@ func (g *target) folder() string {
 	return folder
 }
 
-// taggedBalances returns for each tag its name, the number of its tables, the sum of both, and that of savings. pyiceberg reads them.
+// taggedBalances returns for each tag its name, the number of its tables, the sum of both, and that of savings.
+// pyiceberg reads them.
 func taggedBalances(db *database, lake *target) [][]string {
 	const script = `
 import glob, re, pyarrow
@@ -163,6 +166,42 @@ func TestFiftyTagsHaveTheSameSumUnderTransfersAndKills(t *testing.T) {
 	}
 }
 
+func TestATagThatAKillHasLeftOnSomeTablesIsRemoved(t *testing.T) {
+	tier.In(t, tier.Chaos)
+	db := newCustomers(t, postgres)
+	p := newShopInto(db, "", iceberg, iceberg, iceberg, iceberg)
+	p.start()
+	p.awaitStreaming()
+	countTagged := func(tag string) (count int) {
+		for _, lake := range p.targets {
+			folder := lake.folder() + "/public/customers/metadata/"
+			version, _ := os.ReadFile(folder + "version-hint.text")
+			if text, _ := os.ReadFile(fmt.Sprintf("%sv%s.metadata.json", folder, version)); strings.Contains(string(text), tag) {
+				count++
+			}
+		}
+		return count
+	}
+
+	for attempt := range 10 { // the kill may come too late
+		name := fmt.Sprint("attempt", attempt)
+		command := p.command(t.Context(), "pipeline", "tag", "shop", name)
+		command.Stderr = p.output
+		must(t, command.Start())
+		testenv.Eventually(t, patience, "a table has the tag", func() bool { return countTagged(name) > 0 })
+		p.kill()
+		p.start()
+
+		if command.Wait() != nil {
+			if count := countTagged(name); count > 0 || !strings.Contains(p.output.String(), "incomplete, and is removed") {
+				t.Errorf("%d tables still have the tag, or it was not reported", count)
+			}
+			return
+		}
+	}
+	t.Error("no kill has interrupted a tag")
+}
+
 // killAtRandom kills a plugin of the running pipeline, or else its server, which it starts again.
 func (p *pipeline) killAtRandom(random *rand.Rand) {
 	if plugins := p.plugins(); len(plugins) > 0 && random.IntN(2) == 0 {
@@ -171,4 +210,29 @@ func (p *pipeline) killAtRandom(random *rand.Rand) {
 	}
 	p.kill()
 	p.start()
+}
+
+func TestATagNamesPausedTablesAndAResyncNamesTheTag(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db := newCustomers(t, mariaDB)
+	db.exec("CREATE TABLE orders (id INT PRIMARY KEY, customer INT, FOREIGN KEY (customer) REFERENCES customers (id) ON DELETE CASCADE)",
+		"INSERT INTO orders VALUES (1, 1), (2, 42)")
+	p := newShopInto(db, "tables: [{match: customers, partition_by: [name]}, {match: orders}]", iceberg)
+	p.once()
+	db.exec("DELETE FROM customers WHERE id = 42")
+	if code, printed := p.run("pipeline", "tag", "shop", "first"); code != 0 || strings.Contains(printed, "Not consistent") {
+		t.Fatalf("after a cascade, tag exits with %d: %s", code, printed)
+	}
+	expectEqual(db, p.targets...)
+	p.start()
+	p.awaitStreaming()
+
+	db.exec("ALTER TABLE customers DROP name")
+	p.expectOf("wait shop", 1, "first --remove")
+	p.expectOf("wait shop orders", 0, "caught up")
+	p.expectOf("tag shop second", 1, "customers in target t0 (paused)")
+	p.expectOf("tag shop first --remove", 0, "tag removed")
+
+	p.once()
+	expectEqual(db, p.targets...)
 }

@@ -246,6 +246,9 @@ func (in Input) compileTarget(name string) (map[string]string, error) {
 	if err := in.addOptions(fixed, e, name); err != nil {
 		return nil, err
 	}
+	if err := in.checkKeep(e, name); err != nil {
+		return nil, err
+	}
 	if err := in.addSyncedAt(fixed, e, name); err != nil {
 		return nil, err
 	}

@@ -58,7 +58,8 @@ func (in Input) addOptions(fixed map[string]string, e endpoint, targets ...strin
 // addSyncedAt has a sink add the column _synced_at, if its target asks for that.
 func (in Input) addSyncedAt(fixed map[string]string, e endpoint, name string) error {
 	const setting = "replica.synced.at"
-	if !in.File.Targets[name].HasSyncedAt {
+	target := in.File.Targets[name]
+	if needsTimeOfDelete := target.Keep != "" && target.Mode == "soft_delete"; !target.HasSyncedAt && !needsTimeOfDelete {
 		return nil
 	}
 	if _, exists := e.class.Config.Key(setting); !exists {
@@ -97,4 +98,20 @@ func (in Input) checkMappings() error {
 	}
 	return fmt.Errorf("tables: rule %d has mapping or index_settings, but no target is a search index that uses them. Remove "+
 		"them, or upgrade the plugin of the search target if it is an old one", i+1)
+}
+
+// checkKeep returns an error if a target has a keep that it can't follow.
+func (in Input) checkKeep(e endpoint, name string) error {
+	target := in.File.Targets[name]
+	switch _, err := pipelinefile.ParseInterval(target.Keep); {
+	case target.Keep == "":
+	case err != nil:
+		return fmt.Errorf("targets.%s.keep %w", name, err)
+	case !e.class.Capabilities.RemovesRows:
+		return fmt.Errorf("targets.%s: a target with %s:// can't remove past rows. Remove keep, or upgrade the plugin %s if it is "+
+			"an old one", name, e.url.Scheme, e.class.Name)
+	case !keepsPastRows(target.Mode):
+		return fmt.Errorf("targets.%s: a mirror has no past rows. Remove keep, or use the mode history or soft_delete", name)
+	}
+	return nil
 }

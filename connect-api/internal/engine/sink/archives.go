@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 )
 
-// maxDroppedArchives is how many archives in a row a user may have dropped before the later ones are no longer found. Targets
-// can't list their tables.
+// maxDroppedArchives is how many archives in a row a user may have dropped before the later ones are no longer found.
+// Targets can't list their tables.
 const maxDroppedArchives = 8
 
 // findOurs returns the table that the connector has written for a topic, or nil.
@@ -26,7 +26,9 @@ func (c *catalog) findOurs(ctx context.Context, topic string, source contract.Na
 }
 
 // findWithArchives returns the table of a topic if it exists, and then the tables that were archived under its name.
-func (c *catalog) findWithArchives(ctx context.Context, topic string, source contract.Name) (found []*storedTable, _ error) {
+func (c *catalog) findWithArchives(
+	ctx context.Context, topic string, source contract.Name,
+) (found []*storedTable, _ error) {
 	t, err := c.findOurs(ctx, topic, source)
 	if err != nil {
 		return nil, err

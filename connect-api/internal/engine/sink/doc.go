@@ -20,8 +20,9 @@
 //	reporter       shows conditions and the list of tables
 //
 // A session (session.go) uses the catalog and stored tables to write ranges, to scan, to plan and to cut over.
+// It also tags versions (tags.go), and has package erasure remove past rows.
 //
-// The packages below do no input or output. shapes decides on names, types and schema changes, rowbuffer makes the rows of each
+// The other packages below do no input or output. shapes decides on names, types and schema changes, rowbuffer makes the rows of each
 // mode, tablestate is the stored state, and errclass says what an error means.
 //
 // With several servers, package shared wraps the target, and each server's part of a table counts as a table here.
@@ -36,6 +37,7 @@
 //	I3  An offset is committed only after a State with it, if the table exists. So a gap in the offsets means lost records.
 //	I4  No error of one table stops another, unless it is one of the connection.
 //	I5  A task holds at most Traits.BatchBytes of rows, and its inbox, apart from the steps in the background.
-//	I6  The past rows of the modes soft_delete and history are never removed.
+//	I6  The past rows of the modes soft_delete and history are never removed by a task. Only a session does that, when a
+//	    user has asked for it (package erasure).
 //	I7  From its first load on, a table of those modes takes every change in its topic, or has a gap that it reports (gaps.go).
 package sink

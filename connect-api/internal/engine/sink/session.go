@@ -45,6 +45,7 @@ func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner 
 	cutovers.AddDeferred.Handle(s.router, s.addDeferred)
 	cutovers.HandOver.Handle(s.router, s.handOver)
 	s.handleTags()
+	s.handleErasures()
 	return s
 }
 

@@ -17,14 +17,15 @@ import (
 	"github.com/penstockio/penstock/internal/follow"
 )
 
-// A tag is made in two steps. First the task commits each table at the record with a moment, and the target notes the moment with
-// that version. No table waits for another. When all have passed the moment, the worker names those versions in a session. If the
-// task named them itself, a table that is behind could get a tag long after the worker has given it up.
+// A tag is made in two steps. First the task commits each table at the record with a moment, and the target notes the
+// moment with that version. No table waits for another. When all have passed the moment, the worker names those
+// versions in a session. If the task named them itself, a table that is behind could get a tag long after the worker
+// has given it up.
 
 func isStreaming(s *tablestate.State) bool { return s.Phase() == follow.Streaming && s.Live != nil }
 
-// commitMoment commits the table if a record has a moment. It commits an unchanged table too, since the age of a tag is that of
-// its version.
+// commitMoment commits the table if a record has a moment. It commits an unchanged table too, since the age of a tag
+// is that of its version.
 func (w *tableWriter) commitMoment(ctx context.Context, r *tablestream.Record) error {
 	if _, isTagger := w.target.(contract.Tagger); !isTagger || r.Moment == "" {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/internal/calls/tags"
 )
 
-// sendMoment handles [tags.SendMoment]. Requests run between two transactions, so in each topic the record follows exactly the
-// same transactions.
+// sendMoment handles [tags.SendMoment]. Requests run between two transactions, so in each topic the record follows
+// exactly the same transactions.
 func (s *scanSession) sendMoment(ctx context.Context, moment tags.Moment) (tags.Sent, error) {
 	e := s.engine
 	return onTask(ctx, e, atEndOfLog, func(ctx context.Context, _ Log) (sent tags.Sent, _ error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/calls"
 	"github.com/penstockio/penstock/internal/calls/cutovers"
+	"github.com/penstockio/penstock/internal/calls/erasures"
 	"github.com/penstockio/penstock/internal/calls/tags"
 	"github.com/penstockio/penstock/internal/load"
 )
@@ -28,6 +29,7 @@ func (e *Engine) OpenScanner() connectapi.Scanner {
 	cutovers.ReadActivity.Handle(s.Router, s.readActivity)
 	cutovers.ReadSequences.Handle(s.Router, s.readSequences)
 	tags.SendMoment.Handle(s.Router, s.sendMoment)
+	erasures.Locate.Handle(s.Router, s.locateKeys)
 	return s
 }
 

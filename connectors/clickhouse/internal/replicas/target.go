@@ -133,20 +133,23 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 		if len(batches) == 0 {
 			return nil
 		}
+		return t.writeBatches(ctx, s.Table, batches, version)
+	})
+}
 
-		present, err := t.arrangementOf(ctx, s.Table)
-		if err != nil {
+func (t *Target) writeBatches(ctx context.Context, into *replica.Table, batches []*replica.Batch, version uint64) error {
+	present, err := t.arrangementOf(ctx, into)
+	if err != nil {
+		return err
+	}
+	for _, b := range batches {
+		in := newInsert(into, b)
+		in.MayRepeatKeys = present.sortingKey != nil
+		if err := t.insert(ctx, into, in, b, version); err != nil {
 			return err
 		}
-		for _, b := range batches {
-			in := newInsert(s.Table, b)
-			in.MayRepeatKeys = present.sortingKey != nil
-			if err := t.insert(ctx, s.Table, in, b, version); err != nil {
-				return err
-			}
-		}
-		return t.retire(ctx, s.Table, present.sortingKey, version)
-	})
+	}
+	return t.retire(ctx, into, present.sortingKey, version)
 }
 
 func (t *Target) insert(ctx context.Context, into *replica.Table, in server.Insert, b *replica.Batch, version uint64) (err error) {

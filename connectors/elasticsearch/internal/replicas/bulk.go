@@ -66,13 +66,17 @@ func (t *Target) bulk(ctx context.Context, alias string, fill func(*bulk) error)
 }
 
 // add adds an operation. An update has some fields of a document, and creates it if necessary.
-func (b *bulk) add(op cluster.Op, id, source []byte) error {
+func (b *bulk) add(op cluster.Op, id, source []byte) error { return b.addIf(op, id, source, "") }
+
+// addIf is like add with a condition, which is further members of the operation, each after a comma.
+func (b *bulk) addIf(op cluster.Op, id, source []byte, condition string) error {
 	if b.next == nil {
 		b.next = spareRequests.Get().(*request)
 	}
 
 	body := append(append(b.next.body, `{"`...), op.String()...)
-	body = append(jsonvalue.AppendString(append(body, `":{"_id":`...), id), "}}\n"...)
+	body = jsonvalue.AppendString(append(body, `":{"_id":`...), id)
+	body = append(append(body, condition...), "}}\n"...)
 	switch op {
 	case cluster.OpIndex:
 		body = append(append(body, source...), '\n')

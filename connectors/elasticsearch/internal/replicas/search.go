@@ -26,6 +26,10 @@ func term(field string, value any) object { return object{"term": object{field: 
 type hit struct {
 	ID     string                     `json:"_id"`
 	Source map[string]json.RawMessage `json:"_source"`
+
+	// These are set if the search asks for them.
+	Sequence int64 `json:"_seq_no"`
+	Term     int64 `json:"_primary_term"`
 }
 
 // page is the response to a search. That to a refresh has only its Shards.

@@ -81,3 +81,29 @@ func (l *tableLog) Drop(ctx context.Context) error {
 	defer l.folder.RemoveEmpty()
 	return l.log.Remove(ctx, last)
 }
+
+// DataFolders returns the table's own folder.
+func (*tableLog) DataFolders() []string { return []string{""} }
+
+// DropHistory writes a checkpoint, and removes the files that have tombstones and the log before it.
+func (l *tableLog) DropHistory(ctx context.Context) error {
+	isNeeded := map[string]bool{}
+	for _, a := range l.files {
+		isNeeded[a.file.Path] = true
+	}
+	for _, r := range l.tombstones {
+		if path, err := localPath(r.Path); err == nil && !isNeeded[path] {
+			if err := l.folder.Remove(ctx, path); err != nil {
+				return err
+			}
+		}
+	}
+
+	if err := l.checkpoint(ctx); err != nil {
+		return err
+	}
+	return filestore.RemoveFiles(ctx, l.log, "", func(e filestore.Entry) bool {
+		number, _, isNumbered := splitName(e.Name)
+		return isNumbered && number < l.commits-1 || logtables.IsAbandoned(e)
+	})
+}

@@ -73,12 +73,15 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 
 // writeNext writes the next commit. A log that has lost the last one since it was loaded counts as changed by another writer.
 func (l *tableLog) writeNext(ctx context.Context, text []byte) error {
-	if hadLastCommit := l.commits > 0 && l.lastHash != sha256.Sum256(nil); hadLastCommit {
-		if isIntact, _, err := l.hasLastCommit(ctx); !isIntact {
-			return cmp.Or(err, fs.ErrExist)
+	check := func() error {
+		if hadLastCommit := l.commits > 0 && l.lastHash != sha256.Sum256(nil); hadLastCommit {
+			if isIntact, _, err := l.hasLastCommit(ctx); !isIntact {
+				return cmp.Or(err, fs.ErrExist)
+			}
 		}
+		return nil
 	}
-	return filestore.WriteNew(ctx, l.log, commitName(l.commits), text)
+	return logtables.CheckedWrite(check, func() error { return filestore.WriteNew(ctx, l.log, commitName(l.commits), text) })
 }
 
 func (l *tableLog) commitInfo(op logtables.Operation, now int64) *action {

@@ -171,12 +171,15 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 
 // writeNext writes the next entry. A log that has lost the last one since it was loaded counts as changed by another writer.
 func (l *tableLog) writeNext(ctx context.Context, text []byte) error {
-	if l.number > 0 {
-		if entries, err := l.listLog(ctx, entryName(l.number-1)); len(entries) == 0 || entries[0].Name != entryName(l.number) {
-			return cmp.Or(err, fs.ErrExist)
+	check := func() error {
+		if l.number > 0 {
+			if entries, err := l.listLog(ctx, entryName(l.number-1)); len(entries) == 0 || entries[0].Name != entryName(l.number) {
+				return cmp.Or(err, fs.ErrExist)
+			}
 		}
+		return nil
 	}
-	return filestore.WriteNew(ctx, l.log, entryName(l.number+1), text)
+	return logtables.CheckedWrite(check, func() error { return filestore.WriteNew(ctx, l.log, entryName(l.number+1), text) })
 }
 
 // Clean removes the entries that are older than the retention, with their instants and the files that they have replaced.
@@ -265,4 +268,24 @@ func (l *tableLog) Drop(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// DataFolders returns the folders of published and of pending files.
+func (*tableLog) DataFolders() []string { return []string{"", pendingFolder} }
+
+// DropHistory expires all entries before the last one.
+func (l *tableLog) DropHistory(ctx context.Context) error {
+	entries, err := l.listLog(ctx, "")
+	if err != nil {
+		return err
+	}
+	cleaned, err := l.expire(ctx, slices.DeleteFunc(entries, func(e filestore.Entry) bool { return e.Name >= entryName(l.number) }))
+	if err != nil {
+		return err
+	}
+
+	return filestore.RemoveFiles(ctx, l.folder, timelineFolder, func(e filestore.Entry) bool {
+		instant, isInstant := instantIn(e.Name)
+		return isInstant && instant < cleaned // I3
+	})
 }

@@ -68,6 +68,7 @@ type Options struct {
 // Sink returns a connector. It completes the info.
 func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) connectapi.Sink[C] {
 	info.Version, info.Metrics, info.Capabilities.LoadsRanges = "1.0.0", table.TargetMetrics(), true
+	info.Capabilities.RemovesRows = true
 	info.Capabilities.KnowsOriginals = true
 	for _, m := range replica.Metrics() {
 		if !slices.ContainsFunc(info.Metrics, func(other connectapi.Metric) bool { return other.Name == m.Name }) {

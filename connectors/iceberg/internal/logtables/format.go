@@ -44,6 +44,13 @@ type Log interface {
 	// Clean removes what only old versions need, and what failed commits have left.
 	Clean(ctx context.Context, now time.Time) error
 
+	// DropHistory removes the versions before the one that was committed last, and the data files that only they have. That commit
+	// must have changed no file, and be [PurgeDelay] old.
+	DropHistory(ctx context.Context) error
+
+	// DataFolders returns the folders that may have data files.
+	DataFolders() []string
+
 	// Drop removes all files of a table whose newest version has no rows. If it is interrupted, that version can still be loaded.
 	Drop(ctx context.Context) error
 }

@@ -110,8 +110,8 @@ type Edit struct {
 	Op Operation
 
 	table   *Table
-	after   time.Time // that of the version before
-	written []string  // the paths of new files
+	base    *Version // the one before
+	written []string // the paths of new files
 }
 
 // ErrUnchanged is returned by the function of a change that finds nothing to do.
@@ -145,7 +145,9 @@ func (t *Table) commit(ctx context.Context, change func(*Edit) error) (*Version,
 		if err := change(e); errors.Is(err, ErrUnchanged) {
 			return nil, nil
 		} else if err != nil {
-			e.Discard(ctx)
+			if e.Discard(ctx); e.missesPurgedFile(ctx, err) {
+				continue
+			}
 			return nil, err
 		}
 
@@ -166,13 +168,13 @@ func (t *Table) Begin(ctx context.Context) (*Edit, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Edit{Version: v.successor(), table: t, after: v.Time}, nil
+	return &Edit{Version: v.successor(), table: t, base: v}, nil
 }
 
 // Continue reuses the commit time of an earlier edit whose files e commits, since their rows may contain that time. It
 // does nothing if the table has a later commit by now.
 func (e *Edit) Continue(earlier *Edit) {
-	if earlier.Time.After(e.after) {
+	if earlier.Time.After(e.base.Time) {
 		e.Time = earlier.Time
 	}
 }
@@ -200,6 +202,18 @@ func (e *Edit) CheckNames(columns Columns) (err error) {
 // ErrFileLost means that the log has a data file which the store has not.
 var ErrFileLost = errors.New("somebody has removed a data file")
 
+// lostFileError is [ErrFileLost] for one file.
+type lostFileError struct {
+	path  string
+	cause error
+}
+
+func (e lostFileError) Error() string {
+	return fmt.Sprintf("%v, so the table needs a resync: %v", ErrFileLost, e.cause)
+}
+
+func (e lostFileError) Unwrap() []error { return []error{ErrFileLost, e.cause} }
+
 // read calls visit for all rows of a file, also for deleted ones.
 func (t *Table) read(ctx context.Context, f *File, layout *rows.Layout, visit func(uint32, rows.Row) error) error {
 	file, err := t.folder.Open(ctx, f.Path)
@@ -216,7 +230,7 @@ func (t *Table) read(ctx context.Context, f *File, layout *rows.Layout, visit fu
 // readError explains why a file can't be read. It returns nil for nil.
 func readError(f *File, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w, so the table needs a resync: %w", ErrFileLost, err)
+		err = lostFileError{f.Path, err}
 	}
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", f.Path, err)

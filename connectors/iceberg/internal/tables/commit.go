@@ -32,6 +32,10 @@ type Change struct {
 	// so that later equality deletes apply to them. It is nil if the commit changes rows.
 	Rewrites *table.Snapshot
 
+	ErasesRows bool // the copies of Rewrites lack some rows
+
+	dropsRemovedEntries bool // see Table.Purge
+
 	Properties map[string]string // are set in the table and in the summary of the snapshot
 
 	// These are for replicas, whose commits fail if either the main or the staging branch has moved.
@@ -141,6 +145,12 @@ func (w *snapshotWriter) write() (*table.Snapshot, error) {
 	}
 	for _, f := range w.change.Removed {
 		mustRewrite[f.manifest] = true
+	}
+
+	for _, m := range existing {
+		if w.change.dropsRemovedEntries && m.DeletedDataFiles() != 0 {
+			mustRewrite[m.FilePath()] = true
+		}
 	}
 
 	manifests, planned := w.plan(existing, mustRewrite)
@@ -309,7 +319,7 @@ func (w *snapshotWriter) summary() *table.Summary {
 
 	operation := table.OpOverwrite
 	switch {
-	case w.change.Rewrites != nil:
+	case w.change.Rewrites != nil && !w.change.ErasesRows:
 		operation = table.OpReplace
 	case added[deleteFiles] == 0 && len(w.change.Removed) == 0:
 		operation = table.OpAppend

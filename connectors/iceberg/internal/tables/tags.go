@@ -59,8 +59,8 @@ func (t *Table) RemoveTag(ctx context.Context, name string) error {
 	})
 }
 
-// retry calls a function that changes the table's metadata. If that fails and the table has changed, it calls it again with the
-// new version.
+// retry calls a function that changes the table's metadata. If that fails and the table has changed, it calls it again
+// with the new version.
 func (t *Table) retry(ctx context.Context, change func(*Table) error) error {
 	delays := backoff.Backoff{First: 20 * time.Millisecond, Max: 200 * time.Millisecond}
 	for number := 1; ; number++ {

@@ -79,6 +79,7 @@ type compactor struct {
 	tx         *tables.Transaction
 	targetSize int64
 	copies     []fileCopy
+	erased     tables.Positions // rows that are not copied although they are not deleted
 
 	movedRows        int
 	hasRepartitioned bool
@@ -147,6 +148,9 @@ func (c *compactor) copyRows(ctx context.Context, files []*tables.File) error {
 		if err != nil {
 			return err
 		}
+		if erased := c.erased[f.FilePath()]; erased != nil {
+			deleted.Or(erased)
+		}
 		result.sources = append(result.sources, source{f, deleted, count})
 		count += uint32(uint64(f.Count()) - deleted.CardinalityInRange(0, uint64(f.Count())))
 	}
@@ -196,6 +200,9 @@ func (c *compactor) plan(ctx context.Context, t *tables.Table) (_ *tables.Change
 	isSameTable := t.Metadata().TableUUID() == c.start.Metadata().TableUUID()
 	if !isSameTable || !t.HasAncestor(c.start.HeadID()) {
 		return nil, nil // it was rolled back or replaced
+	}
+	if t.Properties()[tables.PurgeProperty] != c.start.Properties()[tables.PurgeProperty] {
+		return nil, nil // the copies were removed as orphans
 	}
 	if c.contents, err = t.Contents(ctx, c.contents); err != nil {
 		return nil, err

@@ -7,7 +7,7 @@
 //
 // # Invariants
 //
-//	I1. A compaction changes no row that a query sees.
+//	I1. A compaction changes no row that a query sees. [RewriteWithout] works like one, but leaves some rows out.
 //	I2. Snapshots expire only in a table that has the property history.expire.max-snapshot-age-ms.
 //	I3. Only files that this connector has written for the table count as orphans.
 //	I4. In format version 3, a compaction keeps the id and the last sequence number of each row.

@@ -23,8 +23,8 @@ import (
 
 // jobRunner runs the jobs of the pipelines whose source's task runs on this worker.
 //
-// A job changes many tables, and must not end half done. So it is stored in the status topic, and before its first change it adds
-// a plan to that record. A worker that finds a stored job which it does not run carries out the plan.
+// A job changes many tables, and must not end half done. So it is stored in the status topic, and before its first
+// change it adds a plan to that record. A worker that finds a stored job which it does not run carries out the plan.
 type jobRunner struct {
 	*environment
 	verifier *verifier
@@ -48,6 +48,7 @@ type jobFunc func(*job, context.Context) error
 const (
 	keptJobsOfKind  = 3
 	maxProblemBytes = 4000
+	maxPlanBytes    = 750_000 // the record of all jobs must fit into a batch of a Kafka cluster
 )
 
 var errTimeIsUp = errors.New("the time is up")
@@ -114,7 +115,9 @@ func (r *jobRunner) PipelineJob(ctx context.Context, name, id string) (api.Pipel
 }
 
 // startJob stores a new job, and runs it.
-func (r *jobRunner) startJob(ctx context.Context, p topics.Pipeline, report api.PipelineJob, work jobFunc) (api.PipelineJob, error) {
+func (r *jobRunner) startJob(
+	ctx context.Context, p topics.Pipeline, report api.PipelineJob, work jobFunc,
+) (api.PipelineJob, error) {
 	r.jobsMu.Lock()
 	defer r.jobsMu.Unlock()
 
@@ -122,7 +125,9 @@ func (r *jobRunner) startJob(ctx context.Context, p topics.Pipeline, report api.
 		return report, errs.Errorf(errs.NotReady, "The source does not run: try again when it does; see the pipeline's status")
 	}
 	for _, other := range r.statuses.Jobs(sourceOf(p.File.Name)) {
-		if other.State == api.JobRunning && other.Kind == report.Kind {
+		// Forgetting removes the versions and the uncommitted files that other jobs need.
+		isInTheWay := other.Kind == report.Kind || other.Kind == api.JobForget || report.Kind == api.JobForget
+		if other.State == api.JobRunning && isInTheWay {
 			return report, errs.Errorf(errs.AlreadyExists,
 				"Pipeline %s is busy with the %s job %s: try again when that has ended", p.File.Name, other.Kind, other.ID)
 		}
@@ -198,6 +203,9 @@ func (j *job) storePlan(ctx context.Context, plan any) (err error) {
 	if j.Plan, err = json.Marshal(plan); err != nil {
 		return err
 	}
+	if len(j.Plan) > maxPlanBytes {
+		return refusef("the job has %d kB, and at most %d kB can be stored. Split it up", len(j.Plan)/1000, maxPlanBytes/1000)
+	}
 
 	j.runner.jobsMu.Lock()
 	defer j.runner.jobsMu.Unlock()
@@ -206,16 +214,26 @@ func (j *job) storePlan(ctx context.Context, plan any) (err error) {
 
 // resume goes on with a job that was interrupted.
 func (j *job) resume(ctx context.Context) error {
-	if j.Plan == nil {
+	switch {
+	case j.Kind == api.JobExpire:
+		return j.expire(ctx)
+	case j.Plan == nil:
 		return errors.New("it was interrupted before it had changed anything. Run the command again")
+	case j.Kind == api.JobForget:
+		return j.resumeForget(ctx)
+	case j.Kind == api.JobTag:
+		return j.resumeTag(ctx)
 	}
-	return j.resumeTag(ctx)
+	return errors.New("a later release has begun it. Upgrade this worker, and run the command again")
 }
 
-// followJobs takes over interrupted jobs until ctx ends, and then waits for those that run.
+// followJobs takes over interrupted jobs and starts those that are due until ctx ends, and then waits for those that run.
 func (r *jobRunner) followJobs(ctx context.Context) {
-	for !r.onlyPlans && wait.Sleep(ctx, time.Second) {
-		r.takeOverJobs()
+	for checkedAt := time.Now(); !r.onlyPlans && wait.Sleep(ctx, time.Second); {
+		if r.takeOverJobs(); time.Since(checkedAt) >= expiryCheckInterval {
+			r.startDueExpiries(ctx)
+			checkedAt = time.Now()
+		}
 	}
 
 	r.jobsMu.Lock()

@@ -22,7 +22,9 @@ func (e *environment) capabilitiesOfTarget(p topics.Pipeline, target string) con
 }
 
 // askSource makes a request to the task of a job's source.
-func askSource[Args, Result any](ctx context.Context, j *job, m calls.Method[Args, Result], args Args) (none Result, _ error) {
+func askSource[Args, Result any](
+	ctx context.Context, j *job, m calls.Method[Args, Result], args Args,
+) (none Result, _ error) {
 	session, err := j.local.OpenSource(ctx)
 	if err != nil {
 		return none, err
@@ -31,8 +33,11 @@ func askSource[Args, Result any](ctx context.Context, j *job, m calls.Method[Arg
 	return m.Call(ctx, session, args)
 }
 
-// askTarget makes a request that can be repeated. It repeats it for some seconds, since the plugin or its server may be restarting.
-func askTarget[Args, Result any](ctx context.Context, j *job, target string, m calls.Method[Args, Result], args Args) (Result, error) {
+// askTarget makes a request that can be repeated. It repeats it for some seconds, since the plugin or its server may
+// be restarting.
+func askTarget[Args, Result any](
+	ctx context.Context, j *job, target string, m calls.Method[Args, Result], args Args,
+) (Result, error) {
 	ask := func() (none Result, _ error) {
 		session, err := j.local.openSink(ctx, target)
 		if err != nil {

@@ -72,6 +72,7 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	e.addVerifications(status.Tables, flow.Targets)
 	pipeline.ExplainStatus(&status, p, e.runtime.Plugins().All())
 	pipeline.Summarize(&status)
+	status.Problems = append(status.Problems, e.expiryProblems(p)...)
 	if p.IsDeleting {
 		status.State = api.PipelineDeleting
 	}

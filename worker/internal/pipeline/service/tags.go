@@ -72,7 +72,7 @@ func (r *jobRunner) checkTag(p topics.Pipeline, request api.TagRequest) error {
 
 	switch tagged, _ := r.taggedTargets(p); {
 	case len(tagged) == 0:
-		return errs.Errorf(errs.Invalid, "No target of pipeline %s has tags, as Iceberg does. Use penstock pipeline wait", p.File.Name)
+		return errs.Errorf(errs.Invalid, "No target of pipeline %s has tags. Use penstock pipeline wait", p.File.Name)
 	case request.Removes && name != "" && len(name) <= maxForeignName:
 		return nil
 	case !tagName.MatchString(name) || isReserved:
@@ -141,7 +141,8 @@ func (j *job) tag(ctx context.Context, keep, within time.Duration) error {
 
 // commitMoment has the tables commit at one moment, and returns them by their targets.
 func (j *job) commitMoment(ctx context.Context) (map[string][]tags.Table, error) {
-	// The first barrier also waits for earlier cascades and documents, so that the tag has all that penstock pipeline wait would.
+	// The first barrier also waits for earlier cascades and documents, so that the tag has all that penstock pipeline wait
+	// would.
 	targets, _ := j.runner.taggedTargets(j.pipeline)
 	if err := j.awaitBarrier(ctx, pipeline.Goal{Targets: targets}); err != nil {
 		return nil, err
@@ -183,7 +184,9 @@ func (j *job) commitMoment(ctx context.Context) (map[string][]tags.Table, error)
 
 // keptBy returns those of some tables that a target keeps.
 func keptBy(flow pipeline.Flow, target string, tables []tags.Table) []tags.Table {
-	return slices.DeleteFunc(slices.Clone(tables), func(t tags.Table) bool { return !keepsTable(flow, target, t.Topic, t.Name) })
+	return slices.DeleteFunc(slices.Clone(tables), func(t tags.Table) bool {
+		return !keepsTable(flow, target, t.Topic, t.Name)
+	})
 }
 
 func keepsTable(flow pipeline.Flow, target, topic string, name tablestream.Name) bool {

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Tagger is a [Target] that keeps the earlier versions of a table, and can give them names. It notes [Step.Moment] with the
-// version that the step commits. The methods are called in a session, for as many tables at once as [Traits.Concurrency] allows.
+// Tagger is a [Target] that keeps the earlier versions of a table, and can give them names. It notes [Step.Moment]
+// with the version that the step commits. The methods are called in a session, for as many tables at once as
+// [Traits.Concurrency] allows.
 type Tagger interface {
 	Target
 

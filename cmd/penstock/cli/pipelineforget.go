@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func (s *session) pipelineForgetCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "forget NAME TABLE {COLUMN=VALUE... | --keys FILE}",
+		Short: "Remove the past of deleted rows from all targets",
+		Long: `Removes all that the targets still have of rows that the source has deleted: histories, marked rows, archived tables,
+and the old files and snapshots of lakes. Then it reads the targets again, and reports what it can't reach.
+Give a key as the source had it, with all its columns. Without --yes it only shows what it would remove.`,
+		Example: `  penstock pipeline forget shop customers id=42 --yes
+  penstock pipeline forget shop customers --keys ids.csv --remove-tags --yes`,
+		Args: cobra.MinimumNArgs(2),
+	}
+	var request api.ForgetRequest
+	within := addWithinFlag(command)
+	path := command.Flags().String("keys", "", "CSV `file` with the key's columns in its header, or - for stdin")
+	command.Flags().BoolVarP(&request.IsConfirmed, "yes", "y", false, "remove the rows, which can't be undone")
+	command.Flags().BoolVar(&request.RemovesTags, "remove-tags", false, "also remove the tags whose snapshots have the rows")
+
+	return s.forPipelines(command, func(ctx context.Context, args []string) (err error) {
+		request.Table = args[1]
+		if request.Keys, err = s.readKeys(ctx, *path, args[2:]); err != nil {
+			return usageErrorf("%w", err)
+		}
+		return s.forget(ctx, args[0], request, time.Now().Add(*within))
+	})
+}
+
+// readKeys returns the keys in a file, or the one key in some arguments.
+func (s *session) readKeys(ctx context.Context, path string, args []string) ([]map[string]string, error) {
+	if (path == "") == (len(args) == 0) {
+		return nil, errors.New("give either one key, as in id=42, or a file with --keys")
+	}
+	if path == "" {
+		var columns, values []string
+		for _, arg := range args {
+			column, value, hasValue := strings.Cut(arg, "=")
+			if !hasValue {
+				return nil, errors.New("give each column of the key with its value, as in id=42")
+			}
+			columns, values = append(columns, column), append(values, value)
+		}
+		return keysOf(columns, [][]string{values})
+	}
+
+	text, err := s.readFile(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	lines, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("reading %s: %w", path, err)
+	case len(lines) < 2:
+		return nil, fmt.Errorf("%s has no keys. It needs a header with the key's columns, and a line for each key", path)
+	case len(lines)-1 > api.MaxForgottenKeys:
+		return nil, fmt.Errorf("%s has more than %d keys. Split it up", path, api.MaxForgottenKeys)
+	}
+	return keysOf(lines[0], lines[1:])
+}
+
+func keysOf(columns []string, lines [][]string) (keys []map[string]string, _ error) {
+	for _, values := range lines {
+		key := map[string]string{}
+		for i, column := range columns {
+			key[strings.TrimSpace(column)] = values[i]
+		}
+		if len(key) < len(columns) {
+			return nil, errors.New("a column is given twice. For several keys, use --keys with a line for each")
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
+func (s *session) forget(ctx context.Context, name string, request api.ForgetRequest, deadline time.Time) error {
+	if err := s.learnTablesUntil(ctx, name, deadline); err != nil {
+		return err
+	}
+	job, err := s.runJob(ctx, deadline, func() (api.PipelineJob, error) {
+		request.Within = timeUntil(deadline)
+		return s.worker.ForgetKeys(ctx, name, request)
+	})
+	if err != nil {
+		return err
+	}
+
+	if hasReport := len(job.Erasure.OutOfReach) > 0; hasReport {
+		if err := s.print(job, erasureTable(job.Erasure, request)); err != nil {
+			return err
+		}
+	}
+	return errorOfJob(job, "forgetting keys of "+request.Table)
+}
+
+func erasureTable(report api.ErasureReport, request api.ForgetRequest) *table {
+	result, aboutTags := "would be removed", "These tags have the rows, and need --remove-tags"
+	if request.IsConfirmed {
+		result, aboutTags = "removed, and checked", "These tags had the rows, and were removed"
+	}
+
+	t := newTable("TARGET", "TABLE", "PAST ROWS", "FILES", "RESULT")
+	var problems []string
+	for _, found := range report.Tables {
+		cell := result
+		if found.Problem != "" {
+			cell, problems = "INCOMPLETE", append(problems, fmt.Sprintf("%s in %s: %s", found.Table, found.Target, found.Problem))
+		} else if found.Rows+found.Files == 0 {
+			cell = "nothing found"
+		}
+		t.add(found.Target, found.Table, fmt.Sprint(found.Rows), fmt.Sprint(found.Files), cell)
+	}
+
+	addList := func(title string, lines []string) {
+		if len(lines) > 0 {
+			t.footer += "\n" + title + ":\n  " + strings.Join(lines, "\n  ") + "\n"
+		}
+	}
+	addList("Incomplete", problems)
+	addList(aboutTags, report.Tags)
+	addList("Out of reach", report.OutOfReach)
+	addList("Penstock's own stores", report.OwnStores)
+	if !request.IsConfirmed {
+		t.footer += "\nNothing was removed. To remove the rows, add --yes.\n"
+	}
+	return t
+}
+
+// expireIfDue applies the keep of a pipeline's targets, for a server that would not run long enough to do that by itself.
+func (s *session) expireIfDue(ctx context.Context, file api.Pipeline) error {
+	hasKeep := func(t api.PipelineTarget) bool { return t.Keep != "" }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(file.Targets)), hasKeep) {
+		return nil
+	}
+
+	job, err := s.runJob(ctx, time.Now().Add(defaultWithin), func() (api.PipelineJob, error) {
+		return s.worker.ExpireRows(ctx, file.Name)
+	})
+	if err != nil {
+		return err
+	}
+	return errorOfJob(job, "the targets have caught up, but past rows stay longer than keep allows")
+}

@@ -1,0 +1,61 @@
+package rules
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// HasShardOf reports whether a key that a user has given names the projection's table. It always does unless tables
+// are merged.
+func (p *Projection) HasShardOf(given map[string]string) bool {
+	o := &p.outputs[0]
+	return o.Name != shardColumn || o.constant == nil || bytes.Equal(o.constant, connectapi.AppendString(nil, given[shardColumn]))
+}
+
+// ReplicatedKey returns the key that targets have for a row, whose key a user has given as the source has it. Its
+// errors have no values.
+func (p *Projection) ReplicatedKey(given map[string]string) (tablescan.Tuple, error) {
+	var texts [][]byte
+	for _, i := range p.key {
+		o := &p.outputs[i]
+		text, err := p.replicatedText(o, given[o.Name])
+		if err != nil {
+			return "", err
+		}
+		texts = append(texts, text)
+	}
+	return tablescan.TupleOf(texts...), nil
+}
+
+func (p *Projection) replicatedText(o *output, given string) ([]byte, error) {
+	from := o.from
+	if !o.readsColumn() {
+		from = table.TypeOf(o.Schema.Schema)
+	}
+	switch from.Kind {
+	case table.UUID:
+		given = strings.ToLower(given)
+	case table.Bytes: // as psql and mysql print them
+		given = strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(given), `\x`), "0x")
+	}
+
+	text := tablescan.AppendText([]byte{}, from, []byte(given))
+	alone := &tablestream.Definition{Columns: []tablestream.Column{{Schema: tablestream.Schema{Schema: from.Schema}}}, Key: []int{0}}
+	field, isValid := tablescan.EncodeKey(alone, tablescan.TupleOf(text))
+	if !isValid {
+		return nil, fmt.Errorf("its value for %s is not of the type %s", o.Name, from)
+	}
+	if !o.readsColumn() || !o.isText {
+		return text, nil
+	}
+
+	field, err := p.appendText(nil, o, field)
+	in := connectapi.NewReader(field)
+	return in.Bytes(), err
+}

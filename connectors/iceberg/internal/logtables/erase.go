@@ -1,0 +1,242 @@
+package logtables
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/internal/filestore"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+// PurgeDelay is how long a purge leaves the earlier entries of a log after its own commit. A writer checks that the
+// last entry it knows still exists, and then creates the next one. If a purge removed that next one in between, the
+// writer would take its place unnoticed. So a writer that has needed this long checks again, see [CheckedWrite].
+const PurgeDelay = 2 * time.Second
+
+// CheckedWrite calls write if check returns nil. After an error of the second check, the entry may or may not count.
+func CheckedWrite(check, write func() error) error {
+	began := time.Now()
+	if err := check(); err != nil {
+		return err
+	}
+	if err := write(); err != nil || time.Since(began) < PurgeDelay {
+		return err
+	}
+
+	err := check()
+	if errors.Is(err, fs.ErrExist) {
+		return errors.New("the earlier versions of the table were removed during the commit")
+	}
+	return err
+}
+
+// missesPurgedFile reports whether the error of an edit is about a file that a later version has replaced. The edit
+// can then begin again.
+func (e *Edit) missesPurgedFile(ctx context.Context, err error) bool {
+	lost, isLost := errors.AsType[lostFileError](err)
+	if !isLost || e.base.Files[lost.path] == nil {
+		return false
+	}
+	v, err := e.table.Load(ctx)
+	return err == nil && v.Exists() && v.Files[lost.path] == nil
+}
+
+// Selection selects rows in data files. A row is dead if the newest version does not have it.
+type Selection struct {
+	Columns Columns
+	Selects func(row rows.Row, isDead bool) bool
+}
+
+// search returns the positions of the selected rows in a file of the newest version.
+func (t *Table) search(ctx context.Context, f *File, s Selection) (*roaring.Bitmap, error) {
+	found := roaring.New()
+	return found, t.read(ctx, f, s.Columns.Layout(), func(position uint32, row rows.Row) error {
+		if s.Selects(row, f.isDeleted(position)) {
+			found.Add(position)
+		}
+		return nil
+	})
+}
+
+// RewriteWithout replaces each file that has a selected row by one without those rows. Each file is written ahead of a
+// commit of its own, since the task of the table would always overtake one long change.
+func (t *Table) RewriteWithout(ctx context.Context, s Selection) error {
+	isClean := map[string]bool{}
+	for range maxAttempts {
+		v, err := t.Load(ctx)
+		if err != nil {
+			return err
+		}
+
+		isComplete := true
+		for _, f := range inOrder(v.Files) {
+			if !isClean[f.Path] {
+				if isClean[f.Path], err = t.rewriteFileWithout(ctx, f, s); err != nil {
+					return err
+				}
+			}
+			isComplete = isComplete && isClean[f.Path]
+		}
+		if isComplete {
+			return nil
+		}
+	}
+	return errors.New("its files change faster than they can be rewritten. Let the target commit less often, and try again")
+}
+
+// rewriteFileWithout reports false if another commit has changed the file first.
+func (t *Table) rewriteFileWithout(ctx context.Context, f *File, s Selection) (isDone bool, _ error) {
+	found, err := t.search(ctx, f, s)
+	if err != nil || found.IsEmpty() {
+		return true, err
+	}
+	ahead, err := t.Begin(ctx)
+	if err != nil {
+		return false, err
+	}
+
+	copied := Contents{Columns: ahead.Columns, Key: ahead.Key, Files: map[string]*File{}}
+	err = ahead.rewrite(ctx, &copied, f, copied.Columns, func(position uint32, row rows.Row) rows.Row {
+		if found.Contains(position) {
+			return nil
+		}
+		return row
+	})
+	if err != nil {
+		return false, err
+	}
+
+	committed, err := t.commit(ctx, func(e *Edit) error {
+		if now := e.Files[f.Path]; now == nil || now.deletedRows() != f.deletedRows() {
+			ahead.Discard(ctx)
+			return ErrUnchanged
+		}
+		e.Continue(ahead)
+		delete(e.Files, f.Path)
+		maps.Copy(e.Files, copied.Files)
+		return nil
+	})
+	return committed != nil, err
+}
+
+func (f *File) deletedRows() uint64 {
+	if f.Deleted == nil {
+		return 0
+	}
+	return f.Deleted.GetCardinality()
+}
+
+// listData returns the paths of the data files in the table's folder, and those of unfinished uploads.
+func (t *Table) listData(ctx context.Context) (finished, unfinished []string, _ error) {
+	for _, folder := range t.DataFolders() {
+		entries, err := t.folder.List(ctx, folder, "")
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, e := range entries {
+			if e.IsUnfinished() {
+				unfinished = append(unfinished, path.Join(folder, e.Name))
+			} else if strings.HasSuffix(e.Name, ".parquet") {
+				finished = append(finished, path.Join(folder, e.Name))
+			}
+		}
+	}
+	return finished, unfinished, nil
+}
+
+// searchDead returns those of some files that have a selected row, and that a version does not have.
+func (t *Table) searchDead(ctx context.Context, paths []string, v *Version, s Selection) (found []string, _ error) {
+	for _, path := range paths {
+		if v.Files[path] != nil {
+			continue
+		}
+		contents, err := t.folder.Read(ctx, path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+
+		hasRows := false
+		err = rows.ReadByName(ctx, bytes.NewReader(contents), s.Columns.Layout(), func(_ uint32, row rows.Row) error {
+			hasRows = hasRows || s.Selects(row, true)
+			return nil
+		})
+		if hasRows || err != nil { // its columns may have had other types
+			found = append(found, path)
+		}
+	}
+	return found, ctx.Err()
+}
+
+// CountTraces returns how many files in the table's folder have a selected row.
+func (t *Table) CountTraces(ctx context.Context, s Selection) (count int64, _ error) {
+	listed, _, err := t.listData(ctx)
+	if err != nil {
+		return 0, err
+	}
+	v, err := t.Load(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	for _, f := range v.Files {
+		if found, err := t.search(ctx, f, s); err != nil {
+			return 0, err
+		} else if !found.IsEmpty() {
+			count++
+		}
+	}
+	dead, err := t.searchDead(ctx, listed, v, s)
+	return count + int64(len(dead)), err
+}
+
+// Purge removes all earlier versions, since a log can only lose its beginning, and has the bounds of files that are
+// long gone. It also removes what failed commits have left of the selected rows. Its own commit makes all others fail
+// that were under way when it listed those files (I1, I2).
+func (t *Table) Purge(ctx context.Context, s Selection) error {
+	listed, unfinished, err := t.listData(ctx)
+	if err != nil {
+		return err
+	}
+	v, err := t.commit(ctx, func(e *Edit) error {
+		if e.Op = Compact; !e.Exists() || e.IsLoading() || e.LacksCommit {
+			return errors.New("it is being loaded, or needs a load. Run the command again afterwards")
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	if !wait.Sleep(ctx, PurgeDelay) {
+		return ctx.Err()
+	}
+	if err := t.DropHistory(ctx); err != nil {
+		return err
+	}
+	dead, err := t.searchDead(ctx, listed, v, s)
+	if err != nil {
+		return err
+	}
+	for _, path := range append(dead, unfinished...) {
+		if err := t.folder.Remove(ctx, path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsAbandoned reports whether a file of a log is an upload that has begun before the commit of a purge.
+func IsAbandoned(e filestore.Entry) bool {
+	return e.IsUnfinished() && time.Since(e.Modified) > PurgeDelay
+}

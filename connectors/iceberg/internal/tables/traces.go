@@ -1,0 +1,225 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	iceio "github.com/apache/iceberg-go/io"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+)
+
+// Selection selects rows in data files, see [replica.Selection].
+type Selection struct {
+	Layout  *rows.Layout
+	Selects func(row rows.Row, isDead bool) bool
+}
+
+// tracer finds the files and the snapshots that have selected rows. It reads each file once.
+type tracer struct {
+	Selection
+	table     *Table
+	head      *Contents
+	hasRows   map[string]bool     // by the paths of data files that exist
+	manifests map[string][]string // the paths of their files, including the removed ones
+	isDeletes map[string]bool     // the paths of position deletes, which have no values
+}
+
+func newTracer(s Selection) *tracer {
+	return &tracer{Selection: s, hasRows: map[string]bool{}, manifests: map[string][]string{}, isDeletes: map[string]bool{}}
+}
+
+// follow makes the tracer look at another version of the table.
+func (tr *tracer) follow(ctx context.Context, t *Table) (err error) {
+	tr.table = t
+	tr.head, err = t.Contents(ctx, tr.head)
+	return err
+}
+
+// filesOf returns the manifests of a snapshot with their list, and all files that those name.
+func (tr *tracer) filesOf(s table.Snapshot) (metadata, files []string, _ error) {
+	manifests, err := s.Manifests(tr.table.fs)
+	if err != nil {
+		return nil, nil, fmt.Errorf("reading %s: %w", s.ManifestList, err)
+	}
+
+	for _, m := range manifests {
+		named, isRead := tr.manifests[m.FilePath()]
+		if !isRead {
+			for entry, err := range m.Entries(tr.table.fs, false) {
+				if err != nil {
+					return nil, nil, fmt.Errorf("reading %s: %w", m.FilePath(), err)
+				}
+				f := entry.DataFile()
+				named, tr.isDeletes[f.FilePath()] = append(named, f.FilePath()), f.ContentType() == iceberg.EntryContentPosDeletes
+			}
+			tr.manifests[m.FilePath()] = named
+		}
+		metadata, files = append(metadata, m.FilePath()), append(files, named...)
+	}
+	return append(metadata, s.ManifestList), files, nil
+}
+
+// namesInUse returns the base names of all files that some snapshot has. A listing may spell their folders in another way.
+func (tr *tracer) namesInUse() (map[string]bool, error) {
+	names := map[string]bool{}
+	for _, s := range tr.table.Metadata().Snapshots() {
+		metadata, files, err := tr.filesOf(s)
+		if err != nil {
+			return nil, err
+		}
+		for _, location := range append(metadata, files...) {
+			names[path.Base(location)] = true
+		}
+	}
+	return names, nil
+}
+
+// search reports whether a file has a selected row.
+func (tr *tracer) search(ctx context.Context, location string) (isFound bool, _ error) {
+	if isFound, isRead := tr.hasRows[location]; isRead || tr.isDeletes[location] {
+		return isFound, nil
+	}
+	file, err := tr.table.fs.Open(location)
+	if err != nil {
+		return false, fmt.Errorf("opening %s: %w", location, err)
+	}
+	defer func() { _ = file.Close() }()
+
+	isDead := func(uint32) bool { return true }
+	if current := tr.head.Data[location]; current != nil {
+		isDead = tr.head.Deleted(current).Contains
+	}
+	err = rows.Read(ctx, file, tr.Layout, func(position uint32, row rows.Row) error {
+		isFound = isFound || tr.Selects(row, isDead(position))
+		return nil
+	})
+	if err != nil {
+		return false, fmt.Errorf("reading %s: %w", location, err)
+	}
+	tr.hasRows[location] = isFound
+	return isFound, nil
+}
+
+// findSnapshots returns the snapshots that may have values of the selected rows. A manifest keeps the bounds of a file
+// that it has removed, even after the file is gone. And before a resync, the columns may have had other ids.
+func (tr *tracer) findSnapshots(ctx context.Context) (found []table.Snapshot, _ error) {
+	for _, s := range tr.table.Metadata().Snapshots() {
+		_, files, err := tr.filesOf(s)
+		if err != nil {
+			return nil, err
+		}
+
+		mayHaveRows := !tr.hasColumns(s)
+		for _, location := range files {
+			hasRows, err := tr.search(ctx, location)
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return nil, err
+			}
+			mayHaveRows = mayHaveRows || hasRows || err != nil
+		}
+		if mayHaveRows {
+			found = append(found, s)
+		}
+	}
+	return found, nil
+}
+
+func (tr *tracer) hasColumns(s table.Snapshot) bool {
+	return slices.ContainsFunc(tr.table.Metadata().Schemas(), func(schema *iceberg.Schema) bool {
+		return schema.ID == valueOf(s.SchemaID) && !slices.ContainsFunc(tr.Layout.IDs(), func(id int) bool {
+			_, exists := schema.FindFieldByID(id)
+			return !exists
+		})
+	})
+}
+
+// refsOf returns the tags and branches of some snapshots, without the main branch.
+func (t *Table) refsOf(snapshots []table.Snapshot) (names []string) {
+	for name, ref := range t.Metadata().Refs() {
+		isNamed := func(s table.Snapshot) bool { return s.SnapshotID == ref.SnapshotID }
+		if name != table.MainBranch && slices.ContainsFunc(snapshots, isNamed) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// ownFile is a file in the table's folder that this package has written.
+type ownFile struct {
+	location     string
+	mayBeSpooled bool // a task may be about to commit it, whatever else is committed first
+}
+
+func (t *Table) listOwnFiles() (files []ownFile, _ error) {
+	const maxSpoolAge = time.Hour
+	listable, canList := t.fs.(iceio.ListableIO)
+	if !canList || t.IsManaged() {
+		return nil, nil
+	}
+
+	err := listable.WalkDir(t.Location(), func(location string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || !strings.HasPrefix(path.Base(location), t.FilePrefix()) {
+			return err
+		}
+		info, err := entry.Info()
+		if err != nil {
+			return err
+		}
+
+		isOfLoad := strings.HasPrefix(path.Base(location), t.FilePrefix()+loadPrefix)
+		files = append(files, ownFile{location, isOfLoad && time.Since(info.ModTime()) < maxSpoolAge})
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("listing %s: %w", t.Location(), err)
+	}
+	return files, nil
+}
+
+// FindTraces reads the data files of all snapshots, and the orphans.
+func (t *Table) FindTraces(ctx context.Context, s Selection) (replica.Traces, error) {
+	tr, traces := newTracer(s), replica.Traces{Tags: map[string]string{}}
+	if err := tr.follow(ctx, t); err != nil {
+		return traces, err
+	}
+	snapshots, err := tr.findSnapshots(ctx)
+	if err != nil {
+		return traces, err
+	}
+	for _, name := range t.refsOf(snapshots) {
+		if moment, isTag := t.Tags()[name]; isTag {
+			traces.Tags[name] = moment
+		}
+	}
+
+	listed, listErr := t.listOwnFiles()
+	isInUse, err := tr.namesInUse()
+	if err = errors.Join(listErr, err); err != nil {
+		return traces, err
+	}
+	for _, f := range listed {
+		if isInUse[path.Base(f.location)] || path.Ext(f.location) != ".parquet" {
+			continue
+		}
+		if _, err := tr.search(ctx, f.location); err != nil && f.mayBeSpooled { // Purge removes any other orphan unread
+			traces.Unfinished++
+		}
+	}
+
+	for _, hasRows := range tr.hasRows {
+		if hasRows {
+			traces.Files++
+		}
+	}
+	return traces, ctx.Err()
+}

@@ -1,0 +1,235 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/access"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/calls/erasures"
+	"github.com/penstockio/penstock/internal/calls/tags"
+	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+)
+
+// forgetPlan is the plan of a job that forgets keys. It has them as the targets do, so a key that a rule hides is not
+// stored.
+type forgetPlan struct {
+	Places       []erasures.Place `json:"places"`
+	WithinMillis int64            `json:"within_ms"`
+	RemovesTags  bool             `json:"remove_tags,omitempty"`
+}
+
+// ForgetKeys starts a job that removes the past of some keys from all targets, or that only reports what it would remove.
+func (r *jobRunner) ForgetKeys(ctx context.Context, name string, request api.ForgetRequest) (api.PipelineJob, error) {
+	report := api.PipelineJob{Kind: api.JobForget}
+	p, err := r.findRunning(ctx, name, access.Delete)
+	if err != nil {
+		return report, err
+	}
+
+	within, err := parseTime("within", request.Within, defaultWithin)
+	switch {
+	case err != nil:
+		return report, err
+	case len(request.Keys) == 0 || len(request.Keys) > api.MaxForgottenKeys:
+		return report, errs.Errorf(errs.Invalid, "Give from 1 to %d keys at a time", api.MaxForgottenKeys)
+	case pipelinefile.ReadsTopics(p.File) || pipelinefile.HasServers(p.File):
+		return report, errs.Errorf(errs.Invalid, "Pipeline %s does not read one database, so its source can't be asked whether "+
+			"it still has the keys", name)
+	}
+	return r.startJob(ctx, p, report, func(j *job, ctx context.Context) error { return j.forget(ctx, request, within) })
+}
+
+func (j *job) forget(ctx context.Context, request api.ForgetRequest, within time.Duration) error {
+	asking, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	located, err := askSource(asking, j, erasures.Locate, erasures.Keys{Table: request.Table, Keys: request.Keys})
+	if errors.Is(err, erasures.ErrRefused) {
+		return refusedError{err}
+	} else if err != nil {
+		return refusef("the source can't be asked whether it still has the keys: %w", err)
+	}
+
+	plan := forgetPlan{Places: located.Places, WithinMillis: within.Milliseconds(), RemovesTags: request.RemovesTags}
+	if !request.IsConfirmed {
+		return j.report(ctx, plan, j.survey(ctx, plan))
+	}
+	if err := j.storePlan(ctx, plan); err != nil {
+		return err
+	}
+	return j.resumeForget(ctx)
+}
+
+// placeInTarget is what a job forgets at a time.
+type placeInTarget struct {
+	erasures.Place
+	target   string
+	findings []erasures.Finding
+	err      error // why the job has given it up
+}
+
+// resumeForget carries out the plan from its start. A target that fails does not keep the others from forgetting.
+func (j *job) resumeForget(ctx context.Context) error {
+	var plan forgetPlan
+	if err := json.Unmarshal(j.Plan, &plan); err != nil {
+		return fmt.Errorf("reading the plan of the job: %w", err)
+	}
+
+	places := j.survey(ctx, plan)
+	if names := tagsIn(places); len(names) > 0 && !plan.RemovesTags {
+		return refusef("these tags have the rows: %s. To remove them from all tables, add --remove-tags", listOf(names))
+	}
+	j.removeTagsOf(ctx, places)
+
+	for _, p := range places {
+		if p.err == nil {
+			p.err = j.forgetIn(ctx, p)
+		}
+	}
+	return j.report(ctx, plan, places)
+}
+
+// whyOutOfReach returns why a target keeps what it has got, or "".
+func (j *job) whyOutOfReach(target string) string {
+	switch {
+	case pipelinefile.GetsEvents(j.pipeline.File.Targets[target]):
+		return "its topics and the consumers of its events"
+	case j.runner.capabilitiesOfTarget(j.pipeline, target).AppendsOnly == connectapi.Always:
+		return "its files are never rewritten"
+	}
+	return ""
+}
+
+// survey waits for the changes that are on their way to each target, and then finds the rows there. The source had
+// deleted the rows before, and a target never takes a change again after it has committed a later barrier.
+func (j *job) survey(ctx context.Context, plan forgetPlan) (places []*placeInTarget) {
+	flow, _ := j.local.Observe()
+	for _, target := range pipelinefile.TargetNames(j.pipeline.File) {
+		if j.whyOutOfReach(target) != "" {
+			continue
+		}
+
+		goal := pipeline.Goal{Targets: []string{target}, AwaitsLoads: true}
+		for _, place := range plan.Places {
+			goal.Topics = append(goal.Topics, place.Topic)
+		}
+		waiting, cancel := context.WithTimeoutCause(ctx, time.Duration(plan.WithinMillis)*time.Millisecond, errTimeIsUp)
+		err := j.awaitBarrier(waiting, goal)
+		cancel()
+
+		// A target that no longer takes a table may still have it.
+		for _, place := range plan.Places {
+			p := &placeInTarget{Place: place, target: target, err: err}
+			if p.IsAbandoned = !keepsTable(flow, target, place.Topic, place.Name); err == nil {
+				var found erasures.Findings
+				found, p.err = askTarget(ctx, j, target, erasures.Survey, p.Place)
+				p.findings = found.Tables
+			}
+			places = append(places, p)
+		}
+	}
+	return places
+}
+
+func tagsIn(places []*placeInTarget) (names []string) {
+	for _, p := range places {
+		for _, f := range p.findings {
+			names = slices.AppendSeq(names, maps.Keys(f.Tags))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// removeTagsOf removes the tags that have the rows. A tag of a moment leaves all tables, since it is of no use on only
+// some.
+func (j *job) removeTagsOf(ctx context.Context, places []*placeInTarget) {
+	isRemoved := map[string]bool{} // by moment and name
+	for _, p := range places {
+		own := []tags.Table{{Topic: p.Topic, Name: p.Name}}
+		for _, f := range p.findings {
+			for name, moment := range f.Tags {
+				var err error
+				if moment == "" {
+					_, err = j.askAboutTag(ctx, p.target, tags.Remove, tags.Request{Tag: name, Tables: own})
+				} else if !isRemoved[moment+name] {
+					_, err = j.removeTag(ctx, tags.Request{Tag: name, Moment: moment})
+				}
+				isRemoved[moment+name], p.err = true, cmp.Or(p.err, err)
+			}
+		}
+	}
+}
+
+// forgetIn removes the rows, and then reads the tables again.
+func (j *job) forgetIn(ctx context.Context, p *placeInTarget) error {
+	if len(p.findings) == 0 {
+		return nil
+	}
+	if _, err := askTarget(ctx, j, p.target, erasures.Forget, p.Place); err != nil {
+		return err
+	}
+	left, err := askTarget(ctx, j, p.target, erasures.Survey, p.Place)
+	if err != nil {
+		return err
+	}
+
+	for i, now := range left.Tables {
+		// Without a key, any dead row counts as a trace, and a table that is written gets new ones all the time.
+		if hasFiles := now.Files > 0 && len(p.Keyless) == 0; now.Problem == "" && (now.Rows > 0 || hasFiles) {
+			now.Problem = fmt.Sprintf("%d rows and %d files are left. Run the command again", now.Rows, now.Files)
+		}
+		if at := slices.IndexFunc(p.findings, func(f erasures.Finding) bool { return f.Table == now.Table }); at >= 0 {
+			left.Tables[i] = p.findings[at]
+		}
+		left.Tables[i].Problem = now.Problem
+	}
+	p.findings = left.Tables
+	return nil
+}
+
+// report fills in the report, and returns an error if a table keeps some of the rows.
+func (j *job) report(ctx context.Context, plan forgetPlan, places []*placeInTarget) error {
+	j.Erasure = api.ErasureReport{Tags: firstOf(tagsIn(places)), OutOfReach: j.outOfReach(), OwnStores: j.ownStores(ctx, plan)}
+
+	var result error
+	for _, p := range places {
+		if p.err != nil {
+			p.findings = []erasures.Finding{{Table: p.Name.String(), Problem: p.err.Error()}}
+		}
+		if errors.Is(p.err, errTimeIsUp) {
+			result = fmt.Errorf("%w for target %s. Run the command again when that has caught up", errTimeIsUp, p.target)
+		}
+		for _, f := range p.findings {
+			j.Erasure.Tables = append(j.Erasure.Tables, erasedTable(p.target, f))
+		}
+	}
+
+	if result == nil && slices.ContainsFunc(j.Erasure.Tables, hasProblem) {
+		result = errors.New("some tables may keep values of the keys; the report says why")
+	}
+	return result
+}
+
+func (j *job) outOfReach() (places []string) {
+	for _, target := range pipelinefile.TargetNames(j.pipeline.File) {
+		if why := j.whyOutOfReach(target); why != "" {
+			places = append(places, "target "+target+": "+why)
+		}
+	}
+	if j.pipeline.File.Topics != "" {
+		places = append(places, "the topics with Debezium's events, and their consumers")
+	}
+	return append(places,
+		"backups, including those of Penstock, earlier versions in versioned buckets, and copies that others have made",
+		"the free space, tombstones and logs of databases and search indexes, and the source's binlog or WAL")
+}

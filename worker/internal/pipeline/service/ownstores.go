@@ -1,0 +1,58 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/penstockio/penstock/internal/pipelinefile"
+)
+
+// brokerErasureTime is how long the files of the bundled broker may have a deleted record. It leaves a segment after a
+// week. A record that is live then moves to the cold log, whose segment is left after one or two more.
+const brokerErasureTime = 22 * 24 * time.Hour
+
+func dateAfter(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.DateOnly) }
+
+// ownStores says until when Penstock itself may have values of the rows that a job forgets.
+func (j *job) ownStores(ctx context.Context, plan forgetPlan) (stores []string) {
+	if j.runner.hasBundledBroker {
+		stores = append(stores, "topics: until a minute after all targets have stored the changes", fmt.Sprintf(
+			"the broker's files: until %s if it keeps running; longer with tiered storage, or beside other large topics",
+			dateAfter(brokerErasureTime)))
+	} else {
+		for _, place := range plan.Places {
+			stores = append(stores, j.describeRetention(ctx, place.Topic))
+		}
+	}
+
+	if len(j.pipeline.File.Models) > 0 {
+		stores = append(stores, "stored embeddings: until their daily cleanup, and the next compaction of their topic")
+	}
+	if pipelinefile.Polls(j.pipeline.File) {
+		stores = append(stores, "only keys and hashes of rows: the store of polling, until it is compacted")
+	}
+	return append(stores, "only the keys: the status topic and the key indexes of lakes, until they are compacted")
+}
+
+// describeRetention says until when a topic of a Kafka cluster may have today's records. Kafka only deletes whole segments.
+func (j *job) describeRetention(ctx context.Context, topic string) string {
+	const maxMillis = int64(100 * 365 * 24 * time.Hour / time.Millisecond)
+	described, _ := j.runner.admin.DescribeTopicConfigs(ctx, topic) // without it, the limit is not known
+
+	var limits []time.Duration
+	for _, resource := range described {
+		for _, c := range resource.Configs {
+			millis, err := strconv.ParseInt(c.MaybeValue(), 10, 64)
+			if isLimit := c.Key == retentionKey || c.Key == "segment.ms"; isLimit && err == nil && millis >= 0 && millis < maxMillis {
+				limits = append(limits, time.Duration(millis)*time.Millisecond)
+			}
+		}
+	}
+
+	if len(limits) != 2 {
+		return fmt.Sprintf("topic %s: no limit is known. Set its retention.ms and segment.ms", topic)
+	}
+	return fmt.Sprintf("topic %s: until %s, by its retention.ms and segment.ms", topic, dateAfter(limits[0]+limits[1]))
+}
