@@ -164,6 +164,7 @@ func checkKeysForServers(p api.Pipeline) error {
 		refuse(t.Schema != "" && t.Schema != tablestream.RowsSchema, path+".schema", "a merged table has no single schema")
 		refuse(len(t.Types) > 0, path+".types", "the servers' types may differ")
 		refuse(t.HasSyncedAt, path+".synced_at", "the servers' rows would not appear in the order of that column")
+		refuse(t.Keep != "", path+".keep", "past rows expire only in tables with one source")
 		refuse(t.Tasks > 1, path+".tasks", "one task has to write all parts of a table")
 	}
 	return errors.Join(problems...)

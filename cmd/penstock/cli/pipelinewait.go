@@ -92,7 +92,7 @@ func (g *catchUpGoal) narrow(status api.PipelineStatus) (api.PipelineStatus, err
 		for _, target := range status.Targets {
 			_, isKept := table.Targets[target.Name]
 			for _, pattern := range g.tables {
-				if isKept && matchesTable(pattern, table.Name) {
+				if isKept && matchesPart(pattern, table) {
 					isSelected, isUsed[pattern], keepsOne[target.Name] = true, true, true
 				}
 			}
@@ -104,7 +104,7 @@ func (g *catchUpGoal) narrow(status api.PipelineStatus) (api.PipelineStatus, err
 
 	if i := slices.IndexFunc(g.tables, func(pattern string) bool { return !isUsed[pattern] }); i >= 0 {
 		// A table that was created just before the command is listed only with the barrier.
-		if g.barrier == 0 || !g.hasSourceAnswered(status, time.Now()) {
+		if g.barrier == 0 || !g.haveSourcesAnswered(status, g.tables[i]) {
 			return status, nil
 		}
 		return status, usageErrorf("%q matches no table in the targets of pipeline %s", g.tables[i], status.Name)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -24,13 +25,12 @@ func describeServers(status api.PipelineStatus) (lines []string) {
 
 // checkServers is like check for a pipeline with several servers. It waits for the others after one is given up.
 func (g *catchUpGoal) checkServers(status api.PipelineStatus, now time.Time) (isOver bool, problems []string) {
-	isOver, awaitsRebuild := true, false
+	isOver, awaitsRebuild, isChecked := true, false, false
 	for _, source := range status.Sources {
-		own := status
-		own.Source, own.Sources = source, nil
-		own.Tables = slices.DeleteFunc(slices.Clone(status.Tables), func(t api.PipelineTable) bool {
-			return t.Server != source.Name
-		})
+		if len(g.tables) > 0 && !mayConcern(g.tables, source.Name) {
+			continue
+		}
+		own := statusOfServer(status, source)
 
 		// A part that waits for a rebuild has done its share. It would wait for good if another server is given up.
 		for i := range own.Tables {
@@ -43,14 +43,34 @@ func (g *catchUpGoal) checkServers(status api.PipelineStatus, now time.Time) (is
 		}
 
 		hasEnded, found := g.check(own, now)
-		isOver = isOver && hasEnded
+		isOver, isChecked = isOver && hasEnded, true
 		for _, problem := range found {
 			if !slices.Contains(problems, problem) { // that of a target comes with each server
 				problems = append(problems, problem)
 			}
 		}
 	}
-	return isOver && (len(problems) > 0 || !awaitsRebuild && g.barrier != 0), problems
+	return isChecked && isOver && (len(problems) > 0 || !awaitsRebuild), problems
+}
+
+// matchesPart is like matchesTable, but also takes a pattern such as orders@eu for the part of one server.
+func matchesPart(pattern string, table api.PipelineTable) bool {
+	suffix := tablestream.PartName("", table.Server)
+	return matchesTable(strings.TrimSuffix(pattern, suffix), strings.TrimSuffix(table.Name, suffix))
+}
+
+// haveSourcesAnswered is like hasSourceAnswered for all servers whose tables a pattern could match.
+func (g *catchUpGoal) haveSourcesAnswered(status api.PipelineStatus, pattern string) bool {
+	return g.hasSourceAnswered(status, time.Now()) && !slices.ContainsFunc(status.Sources, func(s api.PipelineConnector) bool {
+		return mayConcern([]string{pattern}, s.Name) && !g.hasSourceAnswered(statusOfServer(status, s), time.Now())
+	})
+}
+
+// statusOfServer returns a status as if one of several servers were the only source.
+func statusOfServer(status api.PipelineStatus, source api.PipelineConnector) api.PipelineStatus {
+	isOfOther := func(t api.PipelineTable) bool { return t.Server != source.Name }
+	status.Source, status.Sources, status.Tables = source, nil, slices.DeleteFunc(slices.Clone(status.Tables), isOfOther)
+	return status
 }
 
 // mayConcern reports whether one of some patterns could match a table of a server.

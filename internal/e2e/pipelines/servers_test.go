@@ -193,7 +193,7 @@ func TestRowsOfAbsentServersAreKept(t *testing.T) {
 		})
 	}
 
-	t.Log("A database is not read twice, and there is no cutover.")
+	t.Log("A database is not read twice, and there is neither a cutover nor a tag.")
 	s.file.Sources["twin"] = api.PipelineSource{URL: strings.Replace(eu.url, "127.0.0.1", "localhost", 1)}
 	if _, err := s.Client().ApplyPipeline(t.Context(), s.file); !strings.Contains(fmt.Sprint(err), "same database") {
 		t.Errorf("a second address of a database gives %v", err)
@@ -203,11 +203,16 @@ func TestRowsOfAbsentServersAreKept(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(err), "several") {
 		t.Errorf("a cutover gives %v", err)
 	}
+	_, err = s.Client().TagPipeline(t.Context(), "shop", api.TagRequest{})
+	if !strings.Contains(fmt.Sprint(err), "several") {
+		t.Errorf("a tag gives %v", err)
+	}
 
 	t.Log("A server that is down holds up no other.")
 	far.Stop()
 	eu.exec("TRUNCATE orders", "ALTER TABLE orders ADD extra INT", "INSERT INTO orders VALUES (10)")
-	s.awaitIDs(target.DB, "orders", 3, 1+2+10)
+	s.command("pipeline", "wait", "shop", "orders@eu")
+	expectRows(t, target.DB, "SELECT id FROM orders ORDER BY id", "1 2 10")
 	s.await("only us lags", func(status api.PipelineStatus) bool {
 		return status.Sources[0].LagMillis == 0 && status.Sources[1].LagMillis > 0
 	})
@@ -217,7 +222,8 @@ func TestRowsOfAbsentServersAreKept(t *testing.T) {
 	awaitState(api.TableResyncing, "waits for us")
 	s.awaitIDs(target.DB, "orders", 3, 1+2+10)
 	must(t, far.Start())
-	s.awaitBarrier()
+	s.command("pipeline", "wait", "shop", "orders")
+	expectRows(t, target.DB, "SELECT pg_typeof(extra)::text FROM orders", "text text text")
 
 	t.Log("With a removed server, a change that needs a rebuild pauses until it is taken back.")
 	delete(s.file.Sources, "us")
