@@ -73,7 +73,27 @@ func TestPagesListTheKeysOfTheFramework(t *testing.T) {
 		}
 	}
 
+	page.AddKeys(keypage.SharedTitle, sharedKeys(t))
 	page.Compare(t, "keys.md", updatePages)
+}
+
+// sharedKeys returns the settings that connectors take from the same packages.
+func sharedKeys(t *testing.T) (shared []connectapi.ConfigKey) {
+	isShared := regexp.MustCompile(`^((replica|ssh|tls)\.|auth$|auth\.aws)`).MatchString
+	for _, connector := range []connectapi.Connector{clickhouse.Sink, mysql.Source} {
+		definition, err := connector.Definition()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, key := range keysWithout(definition.Config.Keys(), shared) {
+			if isShared(key.Name) {
+				shared = append(shared, key)
+			}
+		}
+	}
+
+	slices.SortFunc(shared, func(a, b connectapi.ConfigKey) int { return strings.Compare(a.Name, b.Name) })
+	return shared
 }
 
 var commentedSetting = regexp.MustCompile(`((?:\t// .*\n)+)\t.*connect:"([^,"]+)`)

@@ -33,6 +33,10 @@ func (p *Page) AddRow(cells ...string) {
 // AddKeys adds a section that lists keys.
 func (p *Page) AddKeys(title string, keys []connectapi.ConfigKey) {
 	p.AddTable(title, "setting", "default", "meaning")
+	p.addKeyRows(keys...)
+}
+
+func (p *Page) addKeyRows(keys ...connectapi.ConfigKey) {
 	for _, key := range keys {
 		defaultValue := ""
 		if key.Required {
@@ -74,8 +78,12 @@ func CompareConnector(t *testing.T, connector connectapi.Connector, marker strin
 	}
 
 	var page Page
-	page.AddKeys("Settings", definition.Config.Keys())
-	page.WriteString("\nIt also has [the settings of all connectors](../keys.md).\n")
+	own, shared := splitShared(t, definition.Config.Keys())
+	page.AddKeys("Settings", own)
+	if page.WriteString("\nIt also has [the settings of all connectors](../keys.md)"); shared != nil {
+		page.WriteString(", and these [shared settings](../keys.md#shared-settings): `" + strings.Join(shared, "`, `") + "`")
+	}
+	page.WriteString(".\n")
 
 	if len(definition.OtherKeys) > 0 {
 		page.AddTable("Other settings of the Java connectors", "pattern", "what happens")
@@ -91,4 +99,26 @@ func CompareConnector(t *testing.T, connector connectapi.Connector, marker strin
 	}
 
 	page.Compare(t, "connectors/"+definition.Name+".md", marker)
+}
+
+// SharedTitle is the title of the last section in keys.md, which has the settings that several connectors have in common.
+const SharedTitle = "Shared settings"
+
+// splitShared returns the names of the keys that have the very same row among the shared settings, and the other keys.
+func splitShared(t *testing.T, keys []connectapi.ConfigKey) (own []connectapi.ConfigKey, shared []string) {
+	text, err := os.ReadFile("../../docs/keys.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(text), "## "+SharedTitle)
+
+	for _, key := range keys {
+		var row Page
+		if row.addKeyRows(key); row.Len() > 0 && strings.Contains(section, row.String()) {
+			shared = append(shared, key.Name)
+		} else {
+			own = append(own, key)
+		}
+	}
+	return own, shared
 }
