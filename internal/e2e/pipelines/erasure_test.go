@@ -100,7 +100,7 @@ func TestAfterForgetNoFileOfALakeHasTheRow(t *testing.T) {
 	}
 
 	p.expectOf("forget shop customers id=42 --yes --remove-tags", 0, "and checked", "t3: its files are never rewritten",
-		"until")
+		"until", "an earlier key of the row", "that the pipeline no longer has")
 	db.exec("UPDATE customers SET name = 'Lovelace' WHERE id = 1")
 	p.expectOf("tag shop january", 0, "tagged")
 
@@ -255,9 +255,11 @@ func TestKeepAndForgetWorkInEachKindOfTarget(t *testing.T) {
 
 func TestKeepIsRefusedWhereItCannotWork(t *testing.T) {
 	db := newCustomers(t, postgres)
-	p := newShopInto(db, "", "sqlite, keep: 90d", "parquet, keep: 90d", "sqlite, mode: history, keep: 3 months")
+	p := newShopInto(db, "", "sqlite, keep: 90d", "parquet, keep: 90d", "sqlite, mode: history, keep: 3 months",
+		"sqlite, mode: history, keep: 6m")
 
-	p.expectFailure("t0: a mirror has no past rows", "t1: a target with parquet:// can't remove", "t2.keep must be a time")
+	p.expectFailure("t0: a mirror has no past rows", "t1: a target with parquet:// can't remove", "t2.keep must be a time",
+		"t3.keep must be a time in days")
 
 	p.useFile(db, `{name: shop, sources: {eu: {url: "SOURCE"}, us: {url: "SOURCE_us"}},
   targets: {t: {url: "TARGET0", mode: history, keep: 1d}}}`)
@@ -268,7 +270,8 @@ func TestForgetTakesKeysAsDatabasesPrintThem(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	const id = "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11"
 	db := newDatabase(t, postgres)
-	db.exec(`CREATE TABLE old ("Price" NUMERIC(6, 2), note TEXT, at TIMESTAMPTZ, id UUID, PRIMARY KEY (id, at, "Price"))`,
+	db.exec(`CREATE TABLE old ("Price" NUMERIC(6, 2), note TEXT, at TIMESTAMPTZ, id UUID, code CHAR(5) DEFAULT 'äb',
+		PRIMARY KEY (id, at, "Price", code))`,
 		"INSERT INTO old VALUES (1.5, 'zzgone', '2027-01-31 09:00Z', '"+id+"'), (2, 'stays', now(), '"+id+"')")
 	p := newShopInto(db, "", "iceberg, mode: history", "sqlite, mode: soft_delete",
 		"postgres, mode: soft_delete, consistency: transactional")
@@ -276,7 +279,7 @@ func TestForgetTakesKeysAsDatabasesPrintThem(t *testing.T) {
 	db.exec("ALTER TABLE old RENAME TO customers", "DELETE FROM customers WHERE note = 'zzgone'")
 	command := []string{
 		"pipeline", "forget", "shop", "public.customers", "id=" + id, "at=2027-01-31 10:00:00+01",
-		"Price=1.50", "--yes",
+		"Price=1.50", "code=äb", "--yes",
 	}
 
 	p.expectPrinted(command, 0, "and checked")

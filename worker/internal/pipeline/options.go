@@ -3,6 +3,7 @@ package pipeline
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipelinefile"
@@ -105,8 +106,9 @@ func (in Input) checkKeep(e endpoint, name string) error {
 	target := in.File.Targets[name]
 	switch _, err := pipelinefile.ParseInterval(target.Keep); {
 	case target.Keep == "":
-	case err != nil:
-		return fmt.Errorf("targets.%s.keep %w", name, err)
+	case err != nil, strings.HasSuffix(target.Keep, "m"): // whoever means months by 6m would lose the history at once
+		return fmt.Errorf("targets.%s.keep must be a time in days, hours or seconds, such as 90d or 12h. Write months as days",
+			name)
 	case !e.class.Capabilities.RemovesRows:
 		return fmt.Errorf("targets.%s: a target with %s:// can't remove past rows. Remove keep, or upgrade the plugin %s if it is "+
 			"an old one", name, e.url.Scheme, e.class.Name)

@@ -230,6 +230,9 @@ func (j *job) outOfReach() (places []string) {
 		places = append(places, "the topics with Debezium's events, and their consumers")
 	}
 	return append(places,
+		"rows under another key: an earlier key of the row, another letter case, or the hash of a mask that was removed",
+		"targets, documents and embedded fields that the pipeline no longer has",
+		"other tables with the rows, such as the copies that a migration or a rename before the last one has left",
 		"backups, including those of Penstock, earlier versions in versioned buckets, and copies that others have made",
 		"the free space, tombstones and logs of databases and search indexes, and the source's binlog or WAL")
 }

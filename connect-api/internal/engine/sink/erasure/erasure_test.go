@@ -204,3 +204,19 @@ func TestForgettingLeavesCurrentRowsAndNamesThem(t *testing.T) {
 		}
 	}
 }
+
+func TestForgettingReportsRowsFromBeforeTheirKeyWasHashed(t *testing.T) {
+	gone, other := strings.Repeat("a1", 32), strings.Repeat("b2", 32)
+	match := erasures.Match{Fields: []erasures.Field{{Name: "id"}}, Keys: []tablescan.Tuple{tablescan.TupleOf([]byte(gone))}}
+	place := erasures.Place{SecretID: "s", Matches: []erasures.Match{match}}
+	h := newHistory(true, "r id=ada", "t", "r id="+gone, "r id="+other, "d id="+gone)
+	table := h.table()
+	table.Shape.SecretID = place.SecretID
+
+	err := h.table().Forget(t.Context(), place)
+	left, surveyErr := table.Survey(t.Context(), place)
+
+	if err = errors.Join(err, surveyErr); err != nil || h.numbers() != "124" || !strings.HasPrefix(left.Problem, "1 of its") {
+		t.Errorf("the rows %s are left, want 124; the survey has %+v, %v", h.numbers(), left, err)
+	}
+}

@@ -60,7 +60,11 @@ func (t *Table) search(ctx context.Context, place erasures.Place) (_ *keySearch,
 	s := &keySearch{Table: t, place: place}
 	t.useAll(t.Key)
 	for _, match := range place.Matches {
-		s.matchers = append(s.matchers, t.newMatcher(match))
+		m := t.newMatcher(match)
+		if place.SecretID != "" {
+			m.hashed = hashedFields(match)
+		}
+		s.matchers = append(s.matchers, m)
 	}
 	if t.Mode == contract.History {
 		s.op = t.useRole(contract.RoleOp)
@@ -101,6 +105,10 @@ func (s *keySearch) lookup() (*tablescan.Filter, error) {
 	}
 
 	m := s.matchers[0]
+	if len(m.hashed) > 0 && s.Mode != contract.Mirror { // a lookup would miss the past rows whose keys are not hashed
+		return nil, nil
+	}
+
 	match := &tablescan.Match{Values: slices.Collect(maps.Keys(m.keys))}
 	for _, f := range m.Fields {
 		if len(m.positions[f.Name]) != 1 {
@@ -183,8 +191,8 @@ func (s *keySearch) problem(traces contract.Traces) string {
 		return fmt.Sprintf("its past documents embed rows without their key in %s, so those can't be found. Remove them with keep",
 			strings.Join(s.place.Keyless, " and "))
 	case s.unknown > 0:
-		return fmt.Sprintf("%d of its rows lack a column of the present key, so they can't be told apart. Check them yourself",
-			s.unknown)
+		return fmt.Sprintf("%d of its rows lack a column of the present key or its hash, since they are older than the key or "+
+			"its mask. Check them yourself, or remove them with keep", s.unknown)
 	case traces.Unfinished > 0:
 		return fmt.Sprintf("%d of its files are unfinished, and can't be read. Run the command again in an hour",
 			traces.Unfinished)

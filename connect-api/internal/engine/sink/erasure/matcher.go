@@ -1,6 +1,8 @@
 package erasure
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +17,7 @@ type relation int
 
 const (
 	unrelated relation = iota
-	unknown            // it lacks a column of the key
+	unknown            // it lacks a column of the key, or is from before a rule began to hash that
 	embeds
 	hasKey
 )
@@ -28,6 +30,8 @@ type matcher struct {
 	// positions has the scanned columns for each name in the source. After a change of its type, a column's old values are
 	// in another.
 	positions map[string][]int
+
+	hashed []int // the fields in which the keys have hashes
 }
 
 func (t *Table) newMatcher(match erasures.Match) *matcher {
@@ -59,6 +63,21 @@ func (t *Table) newMatcher(match erasures.Match) *matcher {
 		m.keys[key], m.keys[tablescan.TupleOf(texts...)] = true, true
 	}
 	return m
+}
+
+// isHash reports whether a text has the form that the mask "hash" gives it.
+func isHash(text []byte) bool {
+	return len(text) == 2*sha256.Size && len(bytes.TrimLeft(text, "0123456789abcdef")) == 0
+}
+
+// hashedFields returns the fields in which all keys of a match have hashes.
+func hashedFields(match erasures.Match) (fields []int) {
+	for i := range match.Fields {
+		if !slices.ContainsFunc(match.Keys, func(key tablescan.Tuple) bool { return !isHash(key.Texts()[i]) }) {
+			fields = append(fields, i)
+		}
+	}
+	return fields
 }
 
 // object returns the canonical text of a field, or nil for null.
@@ -120,7 +139,7 @@ func (m *matcher) compare(parent, own object) relation {
 		if texts[i] = own(f.Name); f.IsOfParent {
 			texts[i] = parent(f.Name)
 		}
-		if texts[i] == nil {
+		if texts[i] == nil || slices.Contains(m.hashed, i) && !isHash(texts[i]) {
 			return unknown
 		}
 	}

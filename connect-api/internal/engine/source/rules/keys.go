@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -39,6 +40,8 @@ func (p *Projection) replicatedText(o *output, given string) ([]byte, error) {
 		from = table.TypeOf(o.Schema.Schema)
 	}
 	switch from.Kind {
+	case table.String:
+		given = withPadding(from, given)
 	case table.UUID:
 		given = strings.ToLower(given)
 	case table.Bytes: // as psql and mysql print them
@@ -58,4 +61,14 @@ func (p *Projection) replicatedText(o *output, given string) ([]byte, error) {
 	field, err := p.appendText(nil, o, field)
 	in := connectapi.NewReader(field)
 	return in.Bytes(), err
+}
+
+// withPadding returns a text as a column stores it. PostgreSQL fills a CHAR(n) with spaces, which users don't type.
+func withPadding(t *table.Type, text string) string {
+	const maxLength = 10 << 20 // a column without a limit reports more
+	length := lengthOf(t.Schema)
+	if t.SourceType() != "BPCHAR" || length > maxLength {
+		return text
+	}
+	return text + strings.Repeat(" ", max(length-utf8.RuneCountInString(text), 0))
 }

@@ -262,6 +262,13 @@ func isEncodedAlike(a, b *connectapi.Schema) bool {
 	return a.Type() == b.Type() && a.Name() == b.Name() && x.Scale == y.Scale
 }
 
+// lengthOf returns the length of a column's type in the source, or 0 if it is not known.
+func lengthOf(s *connectapi.Schema) int {
+	text, _ := s.Parameter("__debezium.source.column.length")
+	length, _ := strconv.Atoi(text)
+	return length
+}
+
 // commonSchema returns a schema for the values of two: the wider one, or else text.
 func commonSchema(a, b *connectapi.Schema) *connectapi.Schema {
 	if a.AsOptional().Equal(b.AsOptional()) {
@@ -272,12 +279,6 @@ func commonSchema(a, b *connectapi.Schema) *connectapi.Schema {
 	}
 
 	x, y := table.TypeOf(a), table.TypeOf(b)
-	lengthOf := func(s *connectapi.Schema) int {
-		text, _ := s.Parameter("__debezium.source.column.length")
-		length, _ := strconv.Atoi(text)
-		return length
-	}
-
 	switch {
 	case x.Kind == table.String:
 		return connectapi.OptionalStringSchema
